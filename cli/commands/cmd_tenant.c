@@ -467,14 +467,16 @@ static int tenant_rm(struct cli *cli, int argc, char **argv) {
     return each_run(cli, &rm_usage, NULL, remove_tenant, NULL, argc, argv);
 }
 
-static const struct cli_command verbs[] = {{"create", "create a tenant", tenant_create},
-                                           {"ls", "list tenants and their usage", tenant_ls},
-                                           {"inspect", "show tenant details", tenant_inspect},
-                                           {"update", "change a tenant's quotas", tenant_update},
-                                           {"lock", "block a tenant's users", tenant_lock},
-                                           {"unlock", "admit them again", tenant_unlock},
-                                           {"rm", "remove tenants", tenant_rm},
-                                           {0}};
+static const struct cli_command verbs[] = {
+    {"create", "create a tenant", tenant_create},
+    {"ls", "list tenants and their usage", tenant_ls},
+    {"inspect", "show tenant details", tenant_inspect},
+    {"usage", "show daily totals for billing", cmd_tenant_usage},
+    {"update", "change a tenant's quotas", tenant_update},
+    {"lock", "block a tenant's users", tenant_lock},
+    {"unlock", "admit them again", tenant_unlock},
+    {"rm", "remove tenants", tenant_rm},
+    {0}};
 
 int cmd_tenant(struct cli *cli, int argc, char **argv) {
     return cli_group(cli, argc, argv, verbs);

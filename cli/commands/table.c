@@ -74,6 +74,7 @@ const struct cli_command cli_commands[] = {
     {"token", "manage join and API tokens", cmd_token},
     {"context", "use a cluster from another computer", cmd_context},
     {"audit", "list who changed what, and when", cmd_audit},
+    {"sandbox", "run micro-VMs on demand, for E2B's SDK", cmd_sandbox},
     {"tenant", "manage tenants and their quotas", cmd_tenant},
     {"ca", "list, revoke and renew the cluster's certificates", cmd_ca},
     {"webhook", "send events to a URL", cmd_webhook},

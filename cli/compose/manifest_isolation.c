@@ -26,10 +26,17 @@ static void suspend_after(struct cf_manifest *m, Orlop__Service *s, const struct
     if (error) cf_refuse(m->c, cf_get(x, "suspend_after"), "%s", error);
 }
 
+static void guest_kernel(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *x) {
+    s->kernel = cf_m_text(m, cf_get_str(x, "kernel"));
+    const char *error = microvm_kernel_error(s);
+    if (error) cf_refuse(m->c, cf_get(x, "kernel"), "%s", error);
+}
+
 void cf_m_isolation(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *n) {
     struct microvm_refusal refusal;
     s->isolation = cf_m_text(m, class_of(m, n));
     suspend_after(m, s, cf_get(n, "x-orlop"));
+    guest_kernel(m, s, cf_get(n, "x-orlop"));
     for (size_t at = 0; microvm_wanted(s) && microvm_refuses(s, &at, &refusal);)
         cf_refuse(m->c, error_location(n, refusal.key), "`%s` is not possible in a micro-VM: %s",
                   refusal.key, refusal.why);

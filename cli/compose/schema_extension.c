@@ -189,6 +189,7 @@ static const struct cf_key orlop_keys[] = {
      .why = "how long the logs of replaced containers are kept (default `7d`)"},
     {"suspend_after", DURATION, DOES,
      .why = "saves a micro-VM to disk after this idle time; a connection or `exec` resumes it"},
+    {"kernel", TEXT, DOES, .why = "the name of a micro-VM's guest kernel, installed on the node"},
     {"on_partition", TEXT, .words = WORDS("keep", "stop"), DOES,
      .why = "`stop`: stop when no scheduler is reachable, so that a replica never runs twice"},
 };

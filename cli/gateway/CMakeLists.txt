@@ -1,9 +1,9 @@
 # Everything but the mains: tests link it.
-file(GLOB sources CONFIGURE_DEPENDS *.c api/*.c docker/*.c server/*.c)
+file(GLOB sources CONFIGURE_DEPENDS *.c api/*.c docker/*.c e2b/*.c server/*.c)
 list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.c ${CMAKE_CURRENT_SOURCE_DIR}/activator.c)
 add_library(orlop_http_core STATIC ${sources})
 set_property(SOURCE api/openapi.c APPEND PROPERTY COMPILE_DEFINITIONS ORLOP_VERSION="${PROJECT_VERSION}")
-target_link_libraries(orlop_http_core PUBLIC orlop_cli orlop_confine PRIVATE PkgConfig::libmicrohttpd PkgConfig::zlib PkgConfig::libcrypto)
+target_link_libraries(orlop_http_core PUBLIC orlop_cli orlop_confine orlop_http1 PRIVATE PkgConfig::libmicrohttpd PkgConfig::zlib PkgConfig::libcrypto)
 
 add_executable(orlop-http main.c)
 target_link_libraries(orlop-http PRIVATE orlop_http_core orlop_confine_join)

@@ -17,7 +17,7 @@ json_t *reply_error(const struct err *err) {
                           *plain.text ? plain.text : err_text(err->code)));
 }
 
-static unsigned status_for(int code) {
+unsigned reply_http_status(int code) {
     static const struct {
         int code;
         unsigned status;
@@ -34,7 +34,7 @@ static unsigned status_for(int code) {
 }
 
 void reply_refuse(struct call *c, const struct err *err) {
-    unsigned status = status_for(err->code);
+    unsigned status = reply_http_status(err->code);
     if (status == 401) {
         http_set_header(c->http, "WWW-Authenticate", "Bearer");
         http_deauthenticate(c->http);

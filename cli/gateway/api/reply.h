@@ -10,6 +10,7 @@ enum { REPLY_ARENA_BYTES = 128 << 20 }; /* for the scheduler's responses to one 
 /* {"error": {"code": "ENOENT", "message": "..."}} */
 json_t *reply_error(const struct err *err);
 /* Sends ERR with the HTTP status for its errno. call_fail uses this. */
+unsigned reply_http_status(int code); /* for a negative errno */
 void reply_refuse(struct call *c, const struct err *err);
 /* Sends an error with an explicit status. */
 void reply_status(struct call *c, unsigned status, int code, const char *fmt, ...)

@@ -10,6 +10,7 @@
 #include "cli/compose/zone_file.h"
 #include "cli/core/cli.h"
 #include "cli/docker/dump.h"
+#include "cli/gateway/e2b/e2b.h"
 #include "cli/gateway/server/http_rate_limit.h"
 #include "handlers.h"
 #include "http_auth.h"
@@ -17,6 +18,7 @@
 #include "metrics.pb-c.h"
 #include "openapi.h"
 #include "proto/base/clock.h"
+#include "proto/model/sandbox.h"
 #include "reply.h"
 #include "snapshot_api.pb-c.h"
 #include "token_recheck.h"
@@ -170,8 +172,9 @@ static void call_handler(struct call *c) {
     }
     http_rate_begin(&work, c->group);
     arena_init(&a, MESSAGE_BYTES);
-    ProtobufCMessage *m = socket ? NULL : read_request(c, in->what, &a, &err);
-    if (m || socket)
+    const bool reads_itself = socket || !in->what->request;
+    ProtobufCMessage *m = reads_itself ? NULL : read_request(c, in->what, &a, &err);
+    if (m || reads_itself)
         in->handler(c, in->what, m);
     else
         call_fail(c, &err);
@@ -213,9 +216,23 @@ static void admit(struct call *c, const struct http_auth_headers *h, const struc
     }
     c->bearer.is = !e->open;
     if (what->flow == FLOW_UPLOAD) call_upload(c, true);
+    if (str_starts(http_group(c->http), E2B_GROUP_PREFIX)) http_deauthenticate(c->http);
     bool verified = e->open || http_is_authenticated(c->http);
     if (!verified) session_ask(c, &in->who);
     call_then(c, verified ? call_handler : on_token_verified);
+}
+
+static void admit_e2b_control(struct call *c, struct http_auth_headers h) {
+    static const struct endpoint e = {{.name = "e2b", .flow = FLOW_ONE}, e2b_control, false};
+    const char *key = http_header(c->http, "X-API-Key");
+    const bool prefixed = key && str_starts(key, SANDBOX_KEY_PREFIX);
+    char bearer[2 * TOKEN_TEXT_MAX];
+    snprintf(bearer, sizeof bearer, "Bearer %s%.100s", prefixed ? TOKEN_API_PREFIX : "",
+             key ? key + (prefixed ? strlen(SANDBOX_KEY_PREFIX) : 0) : "");
+    if (key) h.authorization = bearer;
+    http_set_header(c->http, "Cache-Control", "no-store");
+    admit(c, &h, &e.call, &e);
+    explicit_bzero(bearer, sizeof bearer);
 }
 
 static void begin_request(struct call *c) {
@@ -228,12 +245,19 @@ static void begin_request(struct call *c) {
     struct endpoint e;
     const struct api_call *what = find_call(http_path(r), &e);
     c->arena.budget = REPLY_ARENA_BYTES;
-    if (!secure && !http_auth_is_loopback(h.host)) {
-        reply_status(c, 403, -EPERM, "without TLS, the Host header must be 127.0.0.1 or localhost");
-    } else if (!what && (get || str_eq(http_method(r), "HEAD"))) {
+    const bool e2b = !what && e2b_is_control_call(r);
+    if (e2b) c->refuse = e2b_refuse;
+    if (e2b_is_guest_call(r)) {
+        e2b_relay(c); /* its credentials are in the request, so no origin can misuse any */
+    } else if (!secure && !http_auth_is_loopback(h.host)) {
+        call_fail(c, &(struct err){-EPERM,
+                                   "without TLS, the Host header must be 127.0.0.1 or localhost"});
+    } else if (!what && !e2b && (get || str_eq(http_method(r), "HEAD"))) {
         www_serve(c); /* no origin check: any site may link to the dashboard */
     } else if (!http_auth_same_origin(&h, secure)) {
         reply_status(c, 403, -EPERM, "requests from other sites are refused");
+    } else if (e2b) {
+        admit_e2b_control(c, h);
     } else if (!what) {
         reply_status(c, 404, -ENOENT, "no such endpoint");
     } else if (get ? !api_call_takes_get(what) : !post || api_call_is_socket(what)) {
@@ -254,10 +278,11 @@ static void on_api_request(void *ctx, struct http_request *http) {
     call_begin(o, http, "", begin_request);
 }
 
-static bool is_upload(const char *method, const char *path) {
+static bool is_upload(const struct http_request *r) {
     struct endpoint e;
-    const struct api_call *what = find_call(path, &e);
-    return what && what->flow == FLOW_UPLOAD && str_eq(method, "POST");
+    const struct api_call *what = find_call(http_path(r), &e);
+    return e2b_is_guest_call(r) ||
+           (what && what->flow == FLOW_UPLOAD && str_eq(http_method(r), "POST"));
 }
 
 static const char *const security_headers[][2] = {

@@ -130,10 +130,10 @@ static const struct function *find_route(const char *method, const char *path,
     return NULL;
 }
 
-bool docker_streams(const char *method, const char *path) {
+bool docker_streams(const struct http_request *r) {
     char name[ENDPOINT_NAME_MAX];
-    const char *rest = endpoint_path(path, NULL);
-    const struct function *f = rest ? find_route(method, rest, name) : NULL;
+    const char *rest = endpoint_path(http_path(r), NULL);
+    const struct function *f = rest ? find_route(http_method(r), rest, name) : NULL;
     return f && (f->handler == docker_build || f->handler == docker_load_images ||
                  f->handler == docker_create_image || f->handler == docker_write_archive);
 }

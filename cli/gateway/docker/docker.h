@@ -12,7 +12,7 @@ extern const char *const docker_headers[][2]; /* sent with every response */
 void docker_serve(void *orlop, struct http_request *http);
 
 /* True if the endpoint streams its request body, with no size limit. */
-bool docker_streams(const char *method, const char *path);
+bool docker_streams(const struct http_request *r);
 
 /* system.c */
 void docker_ping(struct call *c);

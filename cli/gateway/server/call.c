@@ -663,6 +663,8 @@ static unsigned status_of(int code) {
 void call_fail(struct call *c, const struct err *err) {
     if (http_has_responded(c->http))
         http_break(c->http);
+    else if (c->refuse)
+        c->refuse(c, err);
     else if (c->orlop->refuse)
         c->orlop->refuse(c, err);
     else if (err->code == -ENOENT && c->kind && str_eq(c->kind, "volume"))

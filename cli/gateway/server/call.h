@@ -79,7 +79,8 @@ struct call {
     } bearer;
     struct err err;
     void (*next)(struct call *c);
-    void (*fini)(struct call *c); /* frees DATA; NULL allowed */
+    void (*refuse)(struct call *c, const struct err *err); /* replaces orlop.refuse; may be NULL */
+    void (*fini)(struct call *c);                          /* frees DATA; NULL allowed */
     void *data;
 };
 

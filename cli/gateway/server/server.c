@@ -112,12 +112,13 @@ static void respond(struct http_request *r, unsigned status, const char *type, u
                                                                read_response_body, r, NULL);
     if (r->response && r->input)
         (void) MHD_add_response_header(r->response, "Upgrade", r->websocket ? "websocket" : "tcp");
-    for (const char *const(*h)[2] = r->server->ops->headers; r->response && (*h)[0]; h++)
+    for (const char *const(*h)[2] = r->server->ops->headers;
+         r->response && !r->omits_common_headers && (*h)[0]; h++)
         /* Omitted if out of memory. */
         (void) MHD_add_response_header(r->response, (*h)[0], (*h)[1]);
     if (r->response && type) (void) MHD_add_response_header(r->response, "Content-Type", type);
-    for (size_t i = 0; r->response && i < OWN_HEADERS_MAX && r->headers[i].value; i++)
-        (void) MHD_add_response_header(r->response, r->headers[i].name, r->headers[i].value);
+    for (size_t i = 0; r->response && i < r->headers.n; i += 2)
+        (void) MHD_add_response_header(r->response, r->headers.v[i], r->headers.v[i + 1]);
     if (!r->response) r->broken = true;
     http__resume(r);
 }
@@ -144,11 +145,16 @@ void http_respond(struct http_request *r, unsigned status, const char *type, str
     http__keep_to_limit(r);
 }
 
-void http_stream(struct http_request *r, unsigned status, const char *type,
-                 void (*drained)(void *ctx)) {
+void http_stream_sized(struct http_request *r, unsigned status, const char *type, uint64_t size,
+                       void (*drained)(void *ctx)) {
     buf_init(&r->out, HTTP_RESPONSE_MAX);
     r->drained = drained;
-    respond(r, status, type, MHD_SIZE_UNKNOWN);
+    respond(r, status, type, size == HTTP_SIZE_UNKNOWN ? MHD_SIZE_UNKNOWN : size);
+}
+
+void http_stream(struct http_request *r, unsigned status, const char *type,
+                 void (*drained)(void *ctx)) {
+    http_stream_sized(r, status, type, HTTP_SIZE_UNKNOWN, drained);
 }
 
 bool http_wants_upgrade(const struct http_request *r) {
@@ -197,13 +203,23 @@ bool http_has_responded(const struct http_request *r) {
     return r->answered;
 }
 
+void http_add_header(struct http_request *r, const char *name, const char *value) {
+    if (strv_add(&r->headers, name) < 0 || strv_add(&r->headers, value) == 0) return;
+    mem_free(steal_ptr(&r->headers.v[--r->headers.n]));
+}
+
 void http_set_header(struct http_request *r, const char *name, const char *value) {
     size_t i = 0;
-    while (i < OWN_HEADERS_MAX && r->headers[i].name && !str_eq(r->headers[i].name, name)) i++;
-    ensure(i < OWN_HEADERS_MAX);
-    mem_free(r->headers[i].value);
-    r->headers[i].name = name;
-    r->headers[i].value = mem_strdup(value); /* omitted if out of memory */
+    while (i < r->headers.n && !str_eq(r->headers.v[i], name)) i += 2;
+    char *copy = i < r->headers.n ? mem_strdup(value) : NULL;
+    if (i == r->headers.n) http_add_header(r, name, value);
+    if (!copy) return;
+    mem_free(r->headers.v[i + 1]);
+    r->headers.v[i + 1] = copy;
+}
+
+void http_omit_common_headers(struct http_request *r) {
+    r->omits_common_headers = true;
 }
 
 void http_take(struct http_request *r, bool (*take)(void *ctx, const char *data, size_t n)) {
@@ -219,6 +235,10 @@ void http_break(struct http_request *r) {
 
 const char *http_method(const struct http_request *r) {
     return r->method;
+}
+
+const char *http_uri(const struct http_request *r) {
+    return r->uri;
 }
 
 const char *http_path(const struct http_request *r) {
@@ -248,6 +268,11 @@ void http_query_each(const struct http_request *r, const char *name, struct strv
     (void) MHD_get_connection_values(r->connection, MHD_GET_ARGUMENT_KIND, add_value, &w);
 }
 
+void http_header_all(const struct http_request *r, struct strv *ret) {
+    struct wanted w = {NULL, ret};
+    (void) MHD_get_connection_values(r->connection, MHD_HEADER_KIND, add_value, &w);
+}
+
 void http_query_all(const struct http_request *r, struct strv *ret) {
     http_query_each(r, NULL, ret);
 }
@@ -269,17 +294,16 @@ void http_on_gone(struct http_request *r, void (*gone)(void *ctx), void *ctx) {
     r->ctx = ctx;
 }
 
-static struct http_request *request_new(struct http_server *s, struct MHD_Connection *c,
-                                        const char *method, const char *path) {
+/* libmicrohttpd shows the URI only here, before it decodes it. on_completed follows in any case. */
+static void *on_request_line(void *cls, const char *uri, struct MHD_Connection *c) {
+    struct http_server *s = cls;
     struct http_request *r = mem_zalloc(sizeof *r);
     if (!r) return NULL;
     r->server = s;
     r->connection = c;
     list_init(&r->unread);
-    r->method = mem_strdup(method);
-    r->path = mem_strdup(path);
+    r->uri = mem_strdup(uri);
     buf_init(&r->body, HTTP_BODY_MAX);
-    r->streams = s->ops->streams && s->ops->streams(method, path);
     list_add_tail(&s->requests, &r->all);
     return r;
 }
@@ -320,9 +344,10 @@ static enum MHD_Result on_request(void *cls, struct MHD_Connection *c, const cha
     struct http_server *s = cls;
     struct http_request *r = *own;
     (void) version;
-    if (!r) {
-        *own = r = request_new(s, c, method, path);
-        if (!r || !r->method || !r->path) return MHD_NO;
+    if (!r || !r->uri) return MHD_NO;
+    if (!r->method) {
+        if (!(r->path = mem_strdup(path)) || !(r->method = mem_strdup(method))) return MHD_NO;
+        r->streams = s->ops->streams && s->ops->streams(r);
         return !r->streams && content_length_exceeds_limit(r) ? refuse_body(r) : MHD_YES;
     }
     if (r->broken) return MHD_NO;
@@ -363,7 +388,8 @@ static void on_completed(void *cls, struct MHD_Connection *c, void **own,
     http__forget(r);
     r->server->kept -= r->kept;
     buf_fini(&r->body);
-    for (size_t i = 0; i < OWN_HEADERS_MAX; i++) mem_free(r->headers[i].value);
+    strv_fini(&r->headers);
+    mem_free(r->uri);
     mem_free(r->method);
     mem_free(r->path);
     mem_free(r);
@@ -431,10 +457,11 @@ int http_server_new(uv_loop_t *loop, int listener, const struct http_ops *ops, v
     list_init(&s->vouched);
     s->daemon = MHD_start_daemon(
         MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | MHD_ALLOW_UPGRADE, 0, NULL, NULL, on_request, s,
-        MHD_OPTION_LISTEN_SOCKET, listener, MHD_OPTION_NOTIFY_COMPLETED, on_completed, s,
-        MHD_OPTION_NOTIFY_CONNECTION, http__on_connection, s, MHD_OPTION_CONNECTION_LIMIT,
-        (unsigned) HTTP_CONNECTIONS_MAX, MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t) HTTP_HEAD_MAX,
-        MHD_OPTION_CONNECTION_TIMEOUT, (unsigned) HTTP_IDLE_S, MHD_OPTION_END);
+        MHD_OPTION_LISTEN_SOCKET, listener, MHD_OPTION_URI_LOG_CALLBACK, on_request_line, s,
+        MHD_OPTION_NOTIFY_COMPLETED, on_completed, s, MHD_OPTION_NOTIFY_CONNECTION,
+        http__on_connection, s, MHD_OPTION_CONNECTION_LIMIT, (unsigned) HTTP_CONNECTIONS_MAX,
+        MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t) HTTP_HEAD_MAX, MHD_OPTION_CONNECTION_TIMEOUT,
+        (unsigned) HTTP_IDLE_S, MHD_OPTION_END);
     if (!s->daemon) {
         mem_free(s);
         return err_say(err, -EIO, "cannot start libmicrohttpd");

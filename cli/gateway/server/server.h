@@ -13,6 +13,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 #include <uv.h>
 
 #include "proto/base/buf.h"
@@ -32,13 +33,15 @@ enum {
     HTTP_RESPONSE_MAX = 128 << 20, /* one response; may evict queued output, even its own */
 };
 
+#define HTTP_SIZE_UNKNOWN UINT64_MAX
+
 struct http_server;
 struct http_request;
 
 struct http_ops {
     void (*request)(void *ctx, struct http_request *r);
     /* True if the request is dispatched before its body, which streams without limit (http_take). May be NULL. */
-    bool (*streams)(const char *method, const char *path);
+    bool (*streams)(const struct http_request *r);
     const char *const (*headers)[2]; /* sent with every response; ends with a NULL name */
     /* The listener is public TCP, where a half-close looks like a disconnect and is treated as one. */
     bool strangers;
@@ -56,10 +59,12 @@ void http_server_quiesce(struct http_server *s);
 /* The method, and the percent-decoded path without the query. */
 const char *http_method(const struct http_request *r);
 const char *http_path(const struct http_request *r);
+const char *http_uri(const struct http_request *r); /* the path and query as they were sent */
 const char *http_query(const struct http_request *r, const char *name); /* NULL: it is not there */
 void http_query_each(const struct http_request *r, const char *name, struct strv *ret);
 void http_query_all(const struct http_request *r, struct strv *ret); /* each name, then its value */
 const char *http_header(const struct http_request *r, const char *name);
+void http_header_all(const struct http_request *r, struct strv *ret); /* as http_query_all */
 const char *http_body(const struct http_request *r); /* NUL-terminated; "" for none */
 size_t http_body_len(const struct http_request *r);
 
@@ -85,14 +90,19 @@ void http_respond(struct http_request *r, unsigned status, const char *type, str
 /* Streams a response until http_end. DRAINED (may be NULL) is called when all queued output is sent. */
 void http_stream(struct http_request *r, unsigned status, const char *type,
                  void (*drained)(void *ctx));
+/* The same with a Content-Length, unless SIZE is HTTP_SIZE_UNKNOWN. */
+void http_stream_sized(struct http_request *r, unsigned status, const char *type, uint64_t size,
+                       void (*drained)(void *ctx));
 void http_write(struct http_request *r, const void *data, size_t n);
 /* Ends an HTTP chunk of the response after each newline. */
 void http_chunk_by_line(struct http_request *r);
 size_t http_waiting(const struct http_request *r); /* unsent bytes */
 void http_end(struct http_request *r);
 bool http_has_responded(const struct http_request *r); /* a response has started */
-/* Sets one of a few extra headers, before the response starts. NAME is static. */
+/* Before the response starts. The first replaces an earlier value. A header is omitted if memory is short. */
 void http_set_header(struct http_request *r, const char *name, const char *value);
+void http_add_header(struct http_request *r, const char *name, const char *value);
+void http_omit_common_headers(struct http_request *r); /* those of http_ops */
 /* Passes a streamed body to TAKE, like INPUT of http_upgrade. Data after the response is discarded. */
 void http_take(struct http_request *r, bool (*take)(void *ctx, const char *data, size_t n));
 /* Aborts the response, so that the client sees it as truncated. */

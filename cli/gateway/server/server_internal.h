@@ -39,15 +39,13 @@ struct http_peer {
     bool stranger, vouched; /* unauthenticated, authenticated; neither: closing */
 };
 
-enum { OWN_HEADERS_MAX = 4 };
-
 struct http_request {
     struct list all, unread;
     struct http_server *server;
     struct MHD_Connection *connection;
     struct MHD_Response *response;
     unsigned status;
-    char *method, *path;
+    char *uri, *method, *path; /* the last two are NULL until the headers have arrived */
     struct buf body, out;
     size_t sent;                     /* bytes of OUT already sent */
     size_t kept;                     /* BODY plus http_charge_memory; 0 once evicted */
@@ -56,10 +54,8 @@ struct http_request {
     bool paused;                     /* input is paused */
     bool taken;                      /* the body and its EOF were delivered */
     bool (*take)(void *ctx, const char *data, size_t n);
-    struct {
-        const char *name; /* NULL: no more */
-        char *value;
-    } headers[OWN_HEADERS_MAX];
+    struct strv headers; /* of the response: each name, then its value */
+    bool omits_common_headers;
     bool websocket;
     bool line_chunks;
     bool ended;  /* no more output will be added */

@@ -48,8 +48,8 @@ static bool on_input(void *ctx, const char *data, size_t n) {
     return !w.one_at_a_time;
 }
 
-static bool streams(const char *method, const char *path) {
-    return str_eq(method, "PUT") && str_eq(path, "/take");
+static bool streams(const struct http_request *r) {
+    return str_eq(http_method(r), "PUT") && str_eq(http_path(r), "/take");
 }
 
 /* A piece at a time; its end is answered. */

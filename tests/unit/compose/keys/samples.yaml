@@ -123,7 +123,7 @@ services:
 secrets: {s: {file: htpasswd}}
 ---
 services:
-  idle: {image: x, isolation: microvm, x-orlop: {suspend_after: 5m}}
+  idle: {image: x, isolation: microvm, x-orlop: {suspend_after: 5m, kernel: lts}}
 ---
 services:
   db: {image: x, volumes: ["vol:/v"], x-orlop: {standby: {every: 1m, max_loss: 10m, after: 2m}}}

@@ -1,0 +1,263 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <stdio.h>
+
+#include "cli/client/dashboard.h"
+#include "cli/client/token_create.h"
+#include "cli/core/duration.h"
+#include "proto/base/clock.h"
+#include "proto/base/mem.h"
+#include "proto/identity/token.h"
+#include "proto/model/sandbox.h"
+#include "sandbox_commands.h"
+
+static const struct usage create_usage = {
+    .line = "sandbox create [OPTIONS] [TEMPLATE]",
+    .summary = "Start a sandbox from a template (default: base), and print its ID.",
+    .examples = "orlop sandbox create --timeout 1h --metadata user=42",
+    .max = 1};
+static const struct usage env_usage = {
+    .line = "sandbox env [OPTIONS]",
+    .summary = "Create an API token, and print the variables that point E2B's SDK at this\n"
+               "cluster. With --tenant, the token and its sandboxes belong to that tenant.\n"
+               "Without it, the token is an administrator's.",
+    .examples = "eval \"$(orlop sandbox env)\""};
+static const struct usage exec_usage = {
+    .line = "sandbox exec [OPTIONS] ID COMMAND [ARG...]",
+    .summary = "Run a command in a running sandbox, and exit with its exit code.",
+    .examples = "orlop sandbox exec \"$id\" python3 -c 'print(6 * 7)'",
+    .min = 2,
+    .max = -1,
+    .stop_at_operand = true};
+static const struct usage ls_usage = {.line = "sandbox ls [OPTIONS]",
+                                      .summary = "List sandboxes, including paused ones."};
+static const struct usage pause_usage = {
+    .line = "sandbox pause [OPTIONS] ID...",
+    .summary = "Save the files and memory of sandboxes, and release their CPU and memory. A\n"
+               "paused sandbox does not expire.",
+    .min = 1,
+    .max = -1};
+static const struct usage resume_usage = {.line = "sandbox resume [OPTIONS] ID...",
+                                          .summary = "Resume sandboxes, or extend their timeout.",
+                                          .min = 1,
+                                          .max = -1};
+static const struct usage rm_usage = {.line = "sandbox rm ID...",
+                                      .summary = "Kill sandboxes, and delete their files.",
+                                      .min = 1,
+                                      .max = -1};
+
+int sandbox_call(struct client *c, uint32_t method, Orlop__SandboxRequest q, char *id,
+                 struct arena *a, const Orlop__SandboxInfo **ret) {
+    void *response = NULL;
+    q.id = id;
+    int r = client_call(c, method, &q.base,
+                        ret ? &orlop__sandbox_info__descriptor : &orlop__empty__descriptor, a,
+                        &response);
+    if (ret) *ret = response;
+    return r;
+}
+
+/* --- create and env --- */
+
+static int create_and_print(struct cli *cli, Orlop__SandboxCreateRequest *q, struct arena *a) {
+    auto_client struct client *c = NULL;
+    void *made;
+    int r = client_open(cli, &c);
+    if (!r)
+        r = client_call_write(c, ORLOP__SANDBOX_METHOD__SANDBOX_CREATE, &q->base,
+                              &orlop__sandbox_info__descriptor, a, &made);
+    if (!r) puts(((const Orlop__SandboxInfo *) made)->id);
+    return r;
+}
+
+static int sandbox_create(struct cli *cli, int argc, char **argv) {
+    static char base[] = "base";
+    Orlop__SandboxCreateRequest q = ORLOP__SANDBOX_CREATE_REQUEST__INIT;
+    Orlop__SandboxSettings settings = ORLOP__SANDBOX_SETTINGS__INIT;
+    auto_strv struct strv env = {0}, metadata = {0};
+    uint32_t timeout_s = 0;
+    bool pause = false;
+    auto_args struct args args = {0};
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    const struct opt opts[] = {
+        {0, "timeout", "TIME", OPT_SECONDS, &timeout_s, "remove it after this time (default 5m)"},
+        {0, "pause-on-timeout", NULL, OPT_FLAG, &pause, "pause it then instead"},
+        {'e', "env", "NAME=VALUE", OPT_LIST, &env, "set a variable for its commands (repeatable)"},
+        {0, "metadata", "KEY=VALUE", OPT_LIST, &metadata, "attach a value (repeatable)"},
+        {0}};
+    int r = args_parse(cli, &create_usage, opts, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    for (size_t i = 0; i < env.n; i++)
+        if (!strchr(env.v[i], '='))
+            return args_error(&create_usage, "--env: '%s' is not NAME=VALUE", env.v[i]);
+    settings.environment = subcommand_pairs(&env, &a);
+    settings.n_environment = env.n;
+    settings.metadata = subcommand_pairs(&metadata, &a);
+    settings.n_metadata = metadata.n;
+    settings.pause_on_timeout = pause;
+    q.settings = &settings;
+    q.template_ = args.n ? args.operands[0] : base;
+    q.timeout_ms = (uint64_t) timeout_s * 1000;
+    return create_and_print(cli, &q, &a);
+}
+
+static int sandbox_env(struct cli *cli, int argc, char **argv) {
+    struct token_options options = {
+        .role = "admin", .kind = ORLOP__TOKEN_KIND__TOKEN_API, .uses = 1};
+    uint32_t ttl_s = 24 * 3600;
+    struct dashboard d;
+    auto_args struct args args = {0};
+    const struct opt opts[] = {
+        {0, "ttl", "TIME", OPT_SECONDS, &ttl_s, "lifetime of the token (default 24h)"}, {0}};
+    int r = args_parse(cli, &env_usage, opts, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    if (cli->tenant && !*cli->tenant) return args_error(&env_usage, "--tenant needs a name");
+    options.ttl_ms = (int64_t) ttl_s * 1000;
+    r = dashboard_open(cli, &options, &d);
+    if (r) return r;
+    if (strchr(d.url, '\'')) return cli_fail(EXIT_FAILED, "the cluster reports an invalid address");
+    printf("export E2B_API_URL='%s'\nexport E2B_SANDBOX_URL='%s'\nexport "
+           "E2B_API_KEY=" SANDBOX_KEY_PREFIX "%s\n",
+           d.url, d.url, d.token + strlen(TOKEN_API_PREFIX));
+    if (d.elsewhere)
+        fprintf(stderr, "orlop: %s works only on the scheduler's machine; see `orlop help api`\n",
+                d.url);
+    return EXIT_OK;
+}
+
+/* --- exec --- */
+
+int sandbox_exec(struct cli *cli, const Orlop__SandboxInfo *m, const char *user, bool no_tty,
+                 char *const *command) {
+    const char *const words[] = {"exec",
+                                 no_tty ? "--no-tty" : "--interactive",
+                                 "--project-name",
+                                 m->app,
+                                 SANDBOX_SERVICE,
+                                 SANDBOX_DAEMON,
+                                 user};
+    auto_strv struct strv argv = {0};
+    for (size_t i = 0; i < array_len(words); i++) ensure(strv_add(&argv, words[i]) == 0);
+    for (; *command; command++) ensure(strv_add(&argv, *command) == 0);
+    return cmd_exec(cli, (int) argv.n, argv.v);
+}
+
+static int find_running(struct cli *cli, char *id, struct arena *a,
+                        const Orlop__SandboxInfo **ret) {
+    Orlop__SandboxRequest q = ORLOP__SANDBOX_REQUEST__INIT;
+    auto_client struct client *c = NULL;
+    q.only_token = true;
+    int r = client_open(cli, &c);
+    if (!r) r = sandbox_call(c, ORLOP__SANDBOX_METHOD__SANDBOX_CONNECT, q, id, a, ret);
+    if (r || str_eq((*ret)->state, "running")) return r;
+    if (str_eq((*ret)->state, "paused"))
+        return cli_fail(EXIT_FAILED, "sandbox %s is paused; run `orlop sandbox resume %s`", id, id);
+    return cli_fail(EXIT_FAILED, "sandbox %s is %s%s%s", id, (*ret)->state,
+                    *(*ret)->reason ? ": " : "", (*ret)->reason);
+}
+
+static int sandbox_exec_command(struct cli *cli, int argc, char **argv) {
+    const Orlop__SandboxInfo *m;
+    const char *user = "";
+    bool no_tty = false;
+    auto_args struct args args = {0};
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    const struct opt opts[] = {
+        {'T', "no-tty", NULL, OPT_FLAG, &no_tty, "do not allocate a terminal"},
+        {'u', "user", "USER", OPT_TEXT, &user, "user to run as (default: the template's)"},
+        {0}};
+    int r = args_parse(cli, &exec_usage, opts, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    char **command = args.operands + 1 + (args.n > 2 && str_eq(args.operands[1], "--"));
+    r = find_running(cli, args.operands[0], &a, &m);
+    return r ? r : sandbox_exec(cli, m, user, no_tty, command);
+}
+
+/* --- pause, resume and rm --- */
+
+struct sandbox_action {
+    uint32_t method, timeout_s;
+    bool without_memory;
+};
+
+static int act_on_sandbox(void *ctx, struct client *c, char *id, struct arena *a) {
+    const struct sandbox_action *action = ctx;
+    const bool removes = action->method == ORLOP__SANDBOX_METHOD__SANDBOX_REMOVE;
+    Orlop__SandboxRequest q = ORLOP__SANDBOX_REQUEST__INIT;
+    const Orlop__SandboxInfo *m = NULL;
+    q.timeout_ms = (uint64_t) action->timeout_s * 1000;
+    q.without_memory = action->without_memory;
+    int r = sandbox_call(c, action->method, q, id, a, removes ? NULL : &m);
+    if (r) return r;
+    if (m && m->was_paused && *m->memory_lost && !q.without_memory)
+        fprintf(stderr, "orlop: warning: sandbox %s has its files, but has booted again: %s\n", id,
+                m->memory_lost);
+    puts(id);
+    return EXIT_OK;
+}
+
+static int sandbox_pause(struct cli *cli, int argc, char **argv) {
+    struct sandbox_action action = {.method = ORLOP__SANDBOX_METHOD__SANDBOX_PAUSE};
+    const struct opt opts[] = {
+        {0, "no-memory", NULL, OPT_FLAG, &action.without_memory, "save only the files"}, {0}};
+    return each_run(cli, &pause_usage, opts, act_on_sandbox, &action, argc, argv);
+}
+
+static int sandbox_resume(struct cli *cli, int argc, char **argv) {
+    struct sandbox_action action = {.method = ORLOP__SANDBOX_METHOD__SANDBOX_CONNECT};
+    const struct opt opts[] = {
+        {0, "timeout", "TIME", OPT_SECONDS, &action.timeout_s,
+         "let it run at least this long (default 5m)"},
+        {0, "no-memory", NULL, OPT_FLAG, &action.without_memory, "boot with the saved files"},
+        {0}};
+    return each_run(cli, &resume_usage, opts, act_on_sandbox, &action, argc, argv);
+}
+
+static int sandbox_rm(struct cli *cli, int argc, char **argv) {
+    struct sandbox_action action = {.method = ORLOP__SANDBOX_METHOD__SANDBOX_REMOVE};
+    return each_run(cli, &rm_usage, NULL, act_on_sandbox, &action, argc, argv);
+}
+
+/* --- ls --- */
+
+static json_t *show_time_left(json_t *value, const struct field_of *of) {
+    char text[DURATION_TEXT_MAX];
+    const char *state = json_string_value(json_object_get(of->row, "state"));
+    const int64_t left_ms = json_integer_value(value) - clock_unix_ms();
+    if (state && str_eq(state, "paused")) return need(json_string("never"));
+    return need(json_sprintf("in %s", duration_text(left_ms > 0 ? left_ms : 0, text)));
+}
+
+static const struct field fields[] = {{"ID", "id", NULL, COLUMN, NULL},
+                                      {"Template", "template", NULL, COLUMN, NULL},
+                                      {"State", "state", NULL, COLUMN, NULL},
+                                      {"Node", "node", NULL, COLUMN, NULL},
+                                      {"CreatedAt", "created_unix_ms", rows_age, COLUMN, "CREATED"},
+                                      {"Expires", "deadline_unix_ms", show_time_left, COLUMN, NULL},
+                                      {"Error", "reason", NULL, COLUMN, NULL},
+                                      {0}};
+
+static int sandbox_ls(struct cli *cli, int argc, char **argv) {
+    const Orlop__SandboxRequest q = ORLOP__SANDBOX_REQUEST__INIT;
+    const struct list_command list = {.usage = &ls_usage,
+                                      .method = ORLOP__SANDBOX_METHOD__SANDBOX_LIST,
+                                      .request = &q.base,
+                                      .answer = &orlop__sandbox_info_list__descriptor,
+                                      .fields = fields,
+                                      .key = "ID"};
+    return list_run(cli, &list, argc, argv);
+}
+
+static const struct cli_command subcommands[] = {
+    {"template", "manage the templates that sandboxes start from", cmd_sandbox_template},
+    {"env", "print the variables for E2B's SDK", sandbox_env},
+    {"create", "start a sandbox", sandbox_create},
+    {"ls", "list sandboxes", sandbox_ls},
+    {"exec", "run a command in a sandbox", sandbox_exec_command},
+    {"pause", "save sandboxes to disk", sandbox_pause},
+    {"resume", "resume paused sandboxes", sandbox_resume},
+    {"rm", "kill sandboxes, and delete their files", sandbox_rm},
+    {0}};
+
+int cmd_sandbox(struct cli *cli, int argc, char **argv) {
+    return cli_group(cli, argc, argv, subcommands);
+}

@@ -1,0 +1,217 @@
+// SPDX-License-Identifier: Apache-2.0
+/* `orlop sandbox template`. A template with a start command is the snapshot of a temporary sandbox. That sandbox and its
+ * own template expire if this command is interrupted. */
+#include <stdio.h>
+
+#include "cli/compose/compose.h"
+#include "cli/core/quantity.h"
+#include "cli/operations/up/app_images.h"
+#include "proto/base/mem.h"
+#include "proto/model/sandbox.h"
+#include "sandbox_commands.h"
+
+enum { READY_TIMEOUT_S = 300, SNAPSHOT_MS = 600000 };
+
+static const struct usage create_usage = {
+    .line = "sandbox template create [OPTIONS] NAME",
+    .summary = "Define a template from an image, or replace it. With --start, run that command\n"
+               "once, and keep the memory: each sandbox begins with the command running.",
+    .examples = "orlop sandbox template create base --image base\n"
+                "orlop sandbox template create web --image web --start 'npm start' --ready 'curl "
+                "-s localhost:3000'",
+    .min = 1,
+    .max = 1};
+static const struct usage ls_usage = {.line = "sandbox template ls [OPTIONS]",
+                                      .summary =
+                                          "List templates, including snapshots of sandboxes."};
+static const struct usage rm_usage = {.line = "sandbox template rm NAME...",
+                                      .summary = "Remove templates. Their sandboxes keep running.",
+                                      .min = 1,
+                                      .max = -1};
+
+struct template_options {
+    const char *cpus, *memory, *disk;
+    char *ready;
+    uint32_t timeout_s;
+};
+
+/* --- create --- */
+
+/* Finds or pulls the image as `up` does. */
+static int pin_image(struct cli *cli, struct client *c, Orlop__SandboxTemplateRequest *q,
+                     struct arena *a) {
+    json_auto_t *file = json_pack("{s:{s:{s:s}}}", "services", "template", "image", q->image);
+    if (!file || strchr(q->image, '$'))
+        return args_error(&create_usage, "--image: '%s' is not a valid image name", q->image);
+    auto_free char *text = need(json_dumps(file, JSON_COMPACT));
+    const struct compose_upload sent = {"compose.yaml", text, false};
+    const struct compose_options o = {.sent = &sent, .n_sent = 1, .project_name = "sandbox"};
+    const struct strv all = {0};
+    struct app_images images = {.cli = cli, .client = c, .only = &all, .no_build = true};
+    Orlop__App *app;
+    int r =
+        compose_load(&o, &images.project) < 0 || compose_to_manifest(images.project, a, &app) < 0
+            ? args_error(&create_usage, "--image: '%s' is not a valid image name", q->image)
+            : app_images_provide(&images, app, a);
+    if (!r) q->image_digest = need(arena_strdup(a, app->services[0]->image_digest));
+    compose_project_free(images.project);
+    return r;
+}
+
+static int await_ready(struct cli *cli, const Orlop__SandboxInfo *m,
+                       const struct template_options *o) {
+    static char shell[] = "/bin/sh", option[] = "-c", name[] = "ready";
+    static char script[] =
+        "exec </dev/null; end=$(($(date +%s) + $2)); until sh -lc \"$1\" >/dev/null 2>&1; do "
+        "[ \"$(date +%s)\" -lt $end ] || { tail -n 20 " SANDBOX_START_LOG " >&2; exit 1; }; "
+        "sleep 0.2; done";
+    char seconds[16];
+    snprintf(seconds, sizeof seconds, "%u", o->timeout_s);
+    if (sandbox_exec(cli, m, "", true,
+                     (char *[]){shell, option, script, name, o->ready, seconds, NULL}) == 0)
+        return EXIT_OK;
+    return cli_fail(EXIT_FAILED, "the --ready command has not succeeded within %u s", o->timeout_s);
+}
+
+static int snapshot_when_ready(struct cli *cli, struct client *c, char *template, char *name,
+                               const struct template_options *o, struct arena *a) {
+    Orlop__SandboxCreateRequest create = ORLOP__SANDBOX_CREATE_REQUEST__INIT;
+    Orlop__SandboxSnapshotRequest snapshot = ORLOP__SANDBOX_SNAPSHOT_REQUEST__INIT;
+    void *made, *saved;
+    create.template_ = template;
+    create.timeout_ms = (uint64_t) o->timeout_s * 1000 + SNAPSHOT_MS;
+    int r = client_call_write(c, ORLOP__SANDBOX_METHOD__SANDBOX_CREATE, &create.base,
+                              &orlop__sandbox_info__descriptor, a, &made);
+    if (r) return r;
+    snapshot.id = ((const Orlop__SandboxInfo *) made)->id;
+    snapshot.name = name;
+    r = await_ready(cli, made, o);
+    if (!r)
+        r = client_call_write(c, ORLOP__SANDBOX_METHOD__SANDBOX_SNAPSHOT, &snapshot.base,
+                              &orlop__sandbox_template_info__descriptor, a, &saved);
+    int removed =
+        sandbox_call(c, ORLOP__SANDBOX_METHOD__SANDBOX_REMOVE,
+                     (Orlop__SandboxRequest) ORLOP__SANDBOX_REQUEST__INIT, snapshot.id, a, NULL);
+    return r ? r : removed;
+}
+
+static int remove_template(struct client *c, char *name, struct arena *a) {
+    Orlop__SandboxTemplateRequest q = ORLOP__SANDBOX_TEMPLATE_REQUEST__INIT;
+    void *nothing;
+    q.name = name;
+    return client_call(c, ORLOP__SANDBOX_METHOD__SANDBOX_TEMPLATE_REMOVE, &q.base,
+                       &orlop__empty__descriptor, a, &nothing);
+}
+
+static int create_template(struct cli *cli, Orlop__SandboxTemplateRequest *q, char *name,
+                           const struct template_options *o) {
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    void *made;
+    q->temporary = *q->start != 0;
+    if (!q->temporary) q->name = name;
+    int r = client_open(cli, &c);
+    if (!r) r = pin_image(cli, c, q, &a);
+    if (!r)
+        r = client_call_write(c, ORLOP__SANDBOX_METHOD__SANDBOX_TEMPLATE_CREATE, &q->base,
+                              &orlop__sandbox_template_info__descriptor, &a, &made);
+    if (r || !q->temporary) return r;
+    char *id = ((const Orlop__SandboxTemplateInfo *) made)->id;
+    r = snapshot_when_ready(cli, c, id, name, o, &a);
+    int removed = remove_template(c, id, &a);
+    return r ? r : removed;
+}
+
+static int read_sizes(const struct template_options *o, Orlop__SandboxTemplateRequest *q) {
+    if (o->cpus && (quantity_cpus(o->cpus, &q->cpu_millis) < 0 || !q->cpu_millis))
+        return args_error(&create_usage, "--cpus: invalid number '%s' (examples: 2, 0.5)", o->cpus);
+    if (o->memory && (quantity_bytes(o->memory, &q->memory_bytes) < 0 || !q->memory_bytes))
+        return args_error(&create_usage, "--memory: invalid size '%s' (examples: 512m, 4g)",
+                          o->memory);
+    if (o->disk && (quantity_bytes(o->disk, &q->disk_bytes) < 0 || !q->disk_bytes))
+        return args_error(&create_usage, "--disk: invalid size '%s' (examples: 512m, 4g)", o->disk);
+    return 0;
+}
+
+static int template_create(struct cli *cli, int argc, char **argv) {
+    Orlop__SandboxTemplateRequest q = ORLOP__SANDBOX_TEMPLATE_REQUEST__INIT;
+    struct template_options o = {.timeout_s = READY_TIMEOUT_S};
+    auto_args struct args args = {0};
+    const struct opt opts[] = {
+        {0, "image", "IMAGE", OPT_TEXT, &q.image,
+         "the image (required); the SDK needs /bin/bash in it"},
+        {0, "cpus", "N", OPT_TEXT, &o.cpus, "CPUs of each sandbox (default 1)"},
+        {0, "memory", "SIZE", OPT_TEXT, &o.memory, "its memory (default 512m)"},
+        {0, "disk", "SIZE", OPT_TEXT, &o.disk, "room for the files that it writes (default 2g)"},
+        {'u', "user", "USER", OPT_TEXT, &q.user, "user of commands (default: user, else root)"},
+        {0, "kernel", "NAME", OPT_TEXT, &q.kernel,
+         "an installed guest kernel (default: the node's)"},
+        {0, "start", "COMMAND", OPT_TEXT, &q.start, "a shell command to start in the background"},
+        {0, "ready", "COMMAND", OPT_TEXT, &o.ready,
+         "with --start: succeeds once the memory should be kept"},
+        {0, "timeout", "TIME", OPT_SECONDS, &o.timeout_s, "how long to wait for that (default 5m)"},
+        {0}};
+    int r = args_parse(cli, &create_usage, opts, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    if (!*q.image || !*args.operands[0])
+        return args_error(&create_usage, "a name and --image are required");
+    if (!*q.start != str_empty(o.ready))
+        return args_error(&create_usage, "--start and --ready need each other");
+    r = read_sizes(&o, &q);
+    if (!r) r = create_template(cli, &q, args.operands[0], &o);
+    if (!r) puts(args.operands[0]);
+    return r;
+}
+
+/* --- ls and rm --- */
+
+static json_t *show_name(json_t *value, const struct field_of *of) {
+    return json_incref(json_string_length(value) ? value : json_object_get(of->row, "id"));
+}
+
+static json_t *show_cpus(json_t *value, const struct field_of *of) {
+    (void) of;
+    return need(json_sprintf("%g", (double) json_integer_value(value) / 1000));
+}
+
+static const struct field fields[] = {{"Name", "name", show_name, COLUMN, NULL},
+                                      {"ID", "id", NULL, COLUMN_NONE, NULL},
+                                      {"Image", "image", NULL, COLUMN, NULL},
+                                      {"CPUs", "cpu_millis", show_cpus, COLUMN, "CPUS"},
+                                      {"Memory", "memory_bytes", rows_bytes, COLUMN, NULL},
+                                      {"Disk", "disk_bytes", rows_bytes, COLUMN, NULL},
+                                      {"Kernel", "kernel", NULL, COLUMN_NONE, NULL},
+                                      {"Start", "start", NULL, COLUMN_NONE, NULL},
+                                      {"Source", "source", NULL, COLUMN, "SNAPSHOT OF"},
+                                      {"CreatedAt", "created_unix_ms", rows_age, COLUMN, "CREATED"},
+                                      {0}};
+
+static int template_ls(struct cli *cli, int argc, char **argv) {
+    const Orlop__SandboxTemplateRequest q = ORLOP__SANDBOX_TEMPLATE_REQUEST__INIT;
+    const struct list_command list = {.usage = &ls_usage,
+                                      .method = ORLOP__SANDBOX_METHOD__SANDBOX_TEMPLATE_LIST,
+                                      .request = &q.base,
+                                      .answer = &orlop__sandbox_template_list__descriptor,
+                                      .fields = fields};
+    return list_run(cli, &list, argc, argv);
+}
+
+static int remove_and_print(void *ctx, struct client *c, char *name, struct arena *a) {
+    (void) ctx;
+    int r = remove_template(c, name, a);
+    if (!r) puts(name);
+    return r;
+}
+
+static int template_rm(struct cli *cli, int argc, char **argv) {
+    return each_run(cli, &rm_usage, NULL, remove_and_print, NULL, argc, argv);
+}
+
+static const struct cli_command subcommands[] = {{"create", "define a template", template_create},
+                                                 {"ls", "list templates", template_ls},
+                                                 {"rm", "remove templates", template_rm},
+                                                 {0}};
+
+int cmd_sandbox_template(struct cli *cli, int argc, char **argv) {
+    return cli_group(cli, argc, argv, subcommands);
+}

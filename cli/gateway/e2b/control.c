@@ -1,0 +1,332 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <errno.h>
+
+#include "cli/core/cli.h"
+#include "cli/gateway/api/http_auth.h"
+#include "cli/gateway/api/reply.h"
+#include "convert.h"
+#include "e2b.h"
+#include "listing.h"
+
+enum { FORKS_MAX = 100, FORKS_AT_ONCE = 8, DOMAIN_MAX = 260 };
+
+/* --- errors and responses --- */
+
+static json_t *error_json(unsigned status, const char *text) {
+    auto_free char *plain = need(mem_strdup(text));
+    str_make_printable(plain, "");
+    return need(json_pack("{s:i, s:s}", "code", (int) status, "message", plain));
+}
+
+void e2b_respond_error(struct call *c, unsigned status, const char *text) {
+    if (status == 401) http_deauthenticate(c->http);
+    call_respond(c, status, error_json(status, text));
+}
+
+/* The SDK's "not enough space" is about a guest's disk. */
+static unsigned status_of_error(const struct err *err) {
+    return err->code == -EALREADY ? 409 : err->code == -ENOSPC ? 503 : reply_http_status(err->code);
+}
+
+void e2b_refuse(struct call *c, const struct err *err) {
+    e2b_respond_error(c, status_of_error(err), *err->text ? err->text : err_text(err->code));
+}
+
+struct control {
+    Orlop__SandboxRequest request; /* has the ID from the path */
+    const void *response;
+    char domain[DOMAIN_MAX];
+    struct forks *forks;
+};
+
+/* Browsers and curl resolve every name below "localhost" to the loopback address. */
+static void find_domain(const char *host, char ret[static DOMAIN_MAX]) {
+    const char *port = host ? strrchr(host, ':') : NULL;
+    if (!host || http_auth_is_loopback(host))
+        snprintf(ret, DOMAIN_MAX, "localhost%s", port && !strchr(port, ']') ? port : "");
+    else
+        snprintf(ret, DOMAIN_MAX, "%s", host + (str_starts(host, "api.") ? strlen("api.") : 0));
+    str_make_printable(ret, "");
+}
+
+static void send_method(struct call *c, Orlop__SandboxMethod method,
+                        const ProtobufCMessage *request, void (*next)(struct call *c)) {
+    call_request(c, method, request, &((struct control *) c->data)->response);
+    call_then(c, next);
+}
+
+static void respond_empty(struct call *c) {
+    call_respond_text(c, 204, NULL, "");
+}
+
+static void respond_created(struct call *c) {
+    const struct control *x = c->data;
+    call_respond(c, 201, e2b_sandbox_json(x->response, x->domain));
+}
+
+static void respond_connected(struct call *c) {
+    const struct control *x = c->data;
+    const Orlop__SandboxInfo *m = x->response;
+    call_respond(c, m->was_paused ? 201 : 200, e2b_sandbox_json(m, x->domain));
+}
+
+static void respond_details(struct call *c) {
+    const struct control *x = c->data;
+    const Orlop__SandboxInfoList *list = x->response;
+    if (list->n_sandboxes == 1)
+        call_respond(c, 200, e2b_sandbox_json(list->sandboxes[0], x->domain));
+    else
+        e2b_respond_error(c, 404, "no such sandbox");
+}
+
+static void respond_sandboxes(struct call *c) {
+    const struct control *x = c->data;
+    e2b_list_sandboxes(c, x->response, x->domain);
+}
+
+static void respond_snapshots(struct call *c) {
+    e2b_list_snapshots(c, ((struct control *) c->data)->response);
+}
+
+static void respond_snapshot(struct call *c) {
+    call_respond(c, 201, e2b_snapshot_json(((struct control *) c->data)->response));
+}
+
+/* --- handlers: each sends a request, or returns an error --- */
+
+typedef int control_handler(struct call *c, struct control *x, struct err *err);
+
+static int create_sandbox(struct call *c, struct control *x, struct err *err) {
+    Orlop__SandboxCreateRequest q = ORLOP__SANDBOX_CREATE_REQUEST__INIT;
+    (void) x;
+    if (e2b_read_creation(&c->arena, c->body, &q, err) < 0) return -EINVAL;
+    q.request = call_request_id(c);
+    send_method(c, ORLOP__SANDBOX_METHOD__SANDBOX_CREATE, &q.base, respond_created);
+    return 0;
+}
+
+static int list_sandboxes(struct call *c, struct control *x, struct err *err) {
+    (void) err;
+    send_method(c, ORLOP__SANDBOX_METHOD__SANDBOX_LIST, &x->request.base,
+                *x->request.id ? respond_details : respond_sandboxes);
+    return 0;
+}
+
+static int kill_sandbox(struct call *c, struct control *x, struct err *err) {
+    (void) err;
+    send_method(c, ORLOP__SANDBOX_METHOD__SANDBOX_REMOVE, &x->request.base, respond_empty);
+    return 0;
+}
+
+static int read_options(struct call *c, struct control *x, const char *known, struct err *err) {
+    bool memory = true;
+    if (e2b_check_members(c->body, known, err) < 0 ||
+        e2b_read_timeout(c->body, &x->request.timeout_ms, err) < 0 ||
+        e2b_read_flag(c->body, "memory", &memory, err) < 0)
+        return -EINVAL;
+    x->request.without_memory = !memory;
+    return 0;
+}
+
+static int connect_sandbox(struct call *c, struct control *x, struct err *err) {
+    if (read_options(c, x, "timeout memory", err) < 0) return -EINVAL;
+    send_method(c, ORLOP__SANDBOX_METHOD__SANDBOX_CONNECT, &x->request.base, respond_connected);
+    return 0;
+}
+
+static int set_timeout(struct call *c, struct control *x, struct err *err) {
+    if (read_options(c, x, "timeout", err) < 0) return -EINVAL;
+    if (!json_is_integer(json_object_get(c->body, "timeout"))) /* 0 would end the sandbox */
+        return err_say(err, -EINVAL, "`timeout` is required");
+    send_method(c, ORLOP__SANDBOX_METHOD__SANDBOX_TIMEOUT, &x->request.base, respond_empty);
+    return 0;
+}
+
+static int pause_sandbox(struct call *c, struct control *x, struct err *err) {
+    if (read_options(c, x, "memory", err) < 0) return -EINVAL;
+    send_method(c, ORLOP__SANDBOX_METHOD__SANDBOX_PAUSE, &x->request.base, respond_empty);
+    return 0;
+}
+
+static int update_network(struct call *c, struct control *x, struct err *err) {
+    if (e2b_read_network_update(&c->arena, c->body, &x->request.network, err) < 0) return -EINVAL;
+    send_method(c, ORLOP__SANDBOX_METHOD__SANDBOX_NETWORK, &x->request.base, respond_empty);
+    return 0;
+}
+
+static uint64_t query_seconds(const struct call *c, const char *name, uint64_t otherwise) {
+    const char *text = http_query(c->http, name);
+    uint64_t seconds;
+    return text && str_to_u64(text, INT64_MAX, &seconds) == 0 ? seconds : otherwise;
+}
+
+static void relay_metrics(struct call *c) {
+    const Orlop__SandboxInfo *m = ((struct control *) c->data)->response;
+    char target[80];
+    snprintf(target, sizeof target, "/metrics?start=%ju&end=%ju",
+             (uintmax_t) query_seconds(c, "start", 0),
+             (uintmax_t) query_seconds(c, "end", INT64_MAX));
+    if (str_eq(m->state, "running"))
+        e2b_relay_get(c, m->id, m->access_token, target);
+    else
+        call_respond(c, 200, json_array());
+}
+
+static int get_metrics(struct call *c, struct control *x, struct err *err) {
+    (void) err;
+    x->request.only_token = true;
+    send_method(c, ORLOP__SANDBOX_METHOD__SANDBOX_CONNECT, &x->request.base, relay_metrics);
+    return 0;
+}
+
+static int create_snapshot(struct call *c, struct control *x, struct err *err) {
+    Orlop__SandboxSnapshotRequest q = ORLOP__SANDBOX_SNAPSHOT_REQUEST__INIT;
+    if (e2b_check_members(c->body, "name", err) < 0 ||
+        e2b_read_text(&c->arena, c->body, "name", &q.name, err) < 0)
+        return -EINVAL;
+    q.request = call_request_id(c);
+    q.id = x->request.id;
+    send_method(c, ORLOP__SANDBOX_METHOD__SANDBOX_SNAPSHOT, &q.base, respond_snapshot);
+    return 0;
+}
+
+static int list_snapshots(struct call *c, struct control *x, struct err *err) {
+    static const Orlop__SandboxTemplateRequest all = ORLOP__SANDBOX_TEMPLATE_REQUEST__INIT;
+    (void) x, (void) err;
+    send_method(c, ORLOP__SANDBOX_METHOD__SANDBOX_TEMPLATE_LIST, &all.base, respond_snapshots);
+    return 0;
+}
+
+static int delete_template(struct call *c, struct control *x, struct err *err) {
+    Orlop__SandboxTemplateRequest q = ORLOP__SANDBOX_TEMPLATE_REQUEST__INIT;
+    (void) err;
+    q.name = x->request.id;
+    send_method(c, ORLOP__SANDBOX_METHOD__SANDBOX_TEMPLATE_REMOVE, &q.base, respond_empty);
+    return 0;
+}
+
+/* --- forks: one temporary snapshot, and sandboxes from it --- */
+
+struct forks {
+    uint64_t wanted, begun;
+    const Orlop__SandboxInfo *made[FORKS_MAX];
+    struct err errors[FORKS_MAX], removal_error; /* the snapshot expires if its removal fails */
+    const Orlop__Empty *removed;
+};
+
+static void respond_forks(struct call *c) {
+    const struct control *x = c->data;
+    json_t *all = need(json_array());
+    for (size_t i = 0; i < x->forks->wanted; i++) {
+        const struct err *err = &x->forks->errors[i];
+        json_t *one =
+            x->forks->made[i]
+                ? json_pack("{s:o}", "sandbox", e2b_sandbox_json(x->forks->made[i], x->domain))
+                : json_pack("{s:o}", "error", error_json(status_of_error(err), err->text));
+        ensure(json_array_append_new(all, one) == 0);
+    }
+    call_respond(c, 201, all);
+}
+
+static void create_forks(struct call *c) {
+    const struct control *x = c->data;
+    struct forks *f = x->forks;
+    Orlop__SandboxCreateRequest q = ORLOP__SANDBOX_CREATE_REQUEST__INIT;
+    Orlop__SandboxTemplateRequest removal = ORLOP__SANDBOX_TEMPLATE_REQUEST__INIT;
+    q.template_ = removal.name = ((const Orlop__SandboxTemplateInfo *) x->response)->id;
+    q.timeout_ms = x->request.timeout_ms;
+    q.fork = true;
+    if (f->begun == f->wanted) {
+        call_try(c, ORLOP__SANDBOX_METHOD__SANDBOX_TEMPLATE_REMOVE, &removal.base, &f->removed,
+                 &f->removal_error);
+        call_then(c, respond_forks);
+        return;
+    }
+    for (int i = 0; i < FORKS_AT_ONCE && f->begun < f->wanted; i++, f->begun++) {
+        q.request = call_request_id(c);
+        call_try(c, ORLOP__SANDBOX_METHOD__SANDBOX_CREATE, &q.base, &f->made[f->begun],
+                 &f->errors[f->begun]);
+    }
+    call_then(c, create_forks);
+}
+
+static int fork_sandbox(struct call *c, struct control *x, struct err *err) {
+    Orlop__SandboxSnapshotRequest q = ORLOP__SANDBOX_SNAPSHOT_REQUEST__INIT;
+    x->forks = need(arena_alloc(&c->arena, sizeof *x->forks));
+    x->forks->wanted = 1;
+    if (read_options(c, x, "timeout count", err) < 0 ||
+        e2b_read_number(c->body, "count", FORKS_MAX, &x->forks->wanted, err) < 0)
+        return -EINVAL;
+    q.request = call_request_id(c);
+    q.id = x->request.id;
+    q.temporary = true;
+    send_method(c, ORLOP__SANDBOX_METHOD__SANDBOX_SNAPSHOT, &q.base, create_forks);
+    return 0;
+}
+
+/* --- routing --- */
+
+/* Each path may also begin with "/v2". */
+static const struct {
+    const char *method, *pattern;
+    control_handler *handler;
+} routes[] = {
+    {"POST", "/sandboxes", create_sandbox},
+    {"GET", "/sandboxes", list_sandboxes},
+    {"GET", "/sandboxes/*/metrics", get_metrics},
+    {"GET", "/sandboxes/*", list_sandboxes},
+    {"DELETE", "/sandboxes/*", kill_sandbox},
+    {"POST", "/sandboxes/*/connect", connect_sandbox},
+    {"POST", "/sandboxes/*/resume", connect_sandbox},
+    {"POST", "/sandboxes/*/timeout", set_timeout},
+    {"POST", "/sandboxes/*/pause", pause_sandbox},
+    {"POST", "/sandboxes/*/fork", fork_sandbox},
+    {"POST", "/sandboxes/*/snapshots", create_snapshot},
+    {"PUT", "/sandboxes/*/network", update_network},
+    {"GET", "/snapshots", list_snapshots},
+    {"DELETE", "/templates/*", delete_template},
+};
+
+static const char *unversioned_path(const struct http_request *r) {
+    return http_path(r) + (str_starts(http_path(r), "/v2/") ? strlen("/v2") : 0);
+}
+
+bool e2b_is_control_call(const struct http_request *r) {
+    return http_header(r, "X-API-Key") || str_starts(unversioned_path(r), "/sandboxes");
+}
+
+static control_handler *find_handler(struct call *c) {
+    for (size_t i = 0; i < array_len(routes); i++) {
+        *c->name = 0;
+        if (str_eq(routes[i].method, http_method(c->http)) &&
+            endpoint_matches(routes[i].pattern, unversioned_path(c->http), c->name) &&
+            (!strchr(c->name, '/') || routes[i].handler == delete_template))
+            return routes[i].handler;
+    }
+    return NULL;
+}
+
+static int dispatch_control(struct call *c, struct control *x, struct err *err) {
+    const char *text = http_body(c->http);
+    control_handler *handler = find_handler(c);
+    if (!handler)
+        return err_say(err, -ENOSYS,
+                       "Orlop does not support %.10s %.100s; see `orlop help sandboxes`",
+                       http_method(c->http), http_path(c->http));
+    c->body = *text ? json_loadb(text, http_body_len(c->http), JSON_REJECT_DUPLICATES, NULL)
+                    : json_object();
+    if (!json_is_object(c->body))
+        return err_say(err, -EINVAL, "the body must be a JSON object without NUL characters");
+    str_make_printable(c->name, "");
+    x->request.id = c->name;
+    find_domain(http_header(c->http, "Host"), x->domain);
+    return handler(c, x, err);
+}
+
+void e2b_control(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
+    struct control *x = c->data = need(arena_alloc(&c->arena, sizeof *x));
+    struct err err = {0};
+    (void) what, (void) request;
+    orlop__sandbox_request__init(&x->request);
+    if (dispatch_control(c, x, &err) < 0) call_fail(c, &err);
+}

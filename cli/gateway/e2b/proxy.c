@@ -1,0 +1,365 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Relays one HTTP request to a port of a guest, on a connection of its own. Nothing is sent before the guest has
+ * connected, so every attempt until then can be repeated. */
+#include <errno.h>
+#include <strings.h>
+#include <time.h>
+
+#include "cli/core/cli.h"
+#include "cli/gateway/api/http_auth.h"
+#include "e2b.h"
+#include "metrics.pb-c.h"
+#include "proto/base/clock.h"
+#include "proto/base/timer.h"
+#include "proto/http/http1.h"
+#include "proto/model/sandbox.h"
+#include "sandbox.pb-c.h"
+
+enum {
+    PIECE_BYTES = 32 << 10,
+    BUFFER_BYTES = 256 << 10, /* for a head and one piece */
+    RETRY_MS = 100,
+    PATIENCE_MS = (HTTP_UNAUTH_TIMEOUT_S - 5) * 1000,
+    CONNECTIONS_OF_TENANT = 512,
+    INTERIM_RESPONSES_MAX = 8,
+};
+#define TRAFFIC_TOKEN_HEADER "E2b-Traffic-Access-Token"
+
+struct relay {
+    Orlop__SandboxOpenRequest open;
+    struct timer retry;
+    int64_t deadline_ms;
+    struct buf up;   /* not yet sent to the guest */
+    struct buf head; /* the response, until its head is complete */
+    struct http1_body body;
+    unsigned interim;
+    bool connected, chunked, wants_upgrade;
+};
+
+/* --- the target --- */
+
+/* Reads the host name PORT-ID.DOMAIN. */
+static bool parse_host(const char *host, uint32_t *ret_port, const char **ret_id) {
+    const size_t digits = host ? strspn(host, "0123456789") : 0;
+    char number[6];
+    if (!digits || digits >= sizeof number || host[digits] != '-') return false;
+    snprintf(number, sizeof number, "%.*s", (int) digits, host);
+    *ret_id = host + digits + 1;
+    return strspn(*ret_id, "0123456789abcdef") == SANDBOX_ID_LEN &&
+           (*ret_id)[SANDBOX_ID_LEN] == '.' && str_to_u32(number, UINT16_MAX, ret_port) == 0;
+}
+
+bool e2b_is_guest_call(const struct http_request *r) {
+    uint32_t port;
+    const char *id;
+    return parse_host(http_header(r, "Host"), &port, &id) || http_header(r, "E2b-Sandbox-Id") ||
+           str_eq(http_path(r), "/files");
+}
+
+/* Scheduler requests must be UTF-8, and can only be compared with ASCII. */
+static char *copy_text(struct call *c, const char *text) {
+    return call_text(c, text && str_is_utf8(text, strlen(text)) ? text : "");
+}
+
+static int read_signature(struct call *c, Orlop__SandboxOpenRequest *q, struct err *err) {
+    const char *expires = http_query(c->http, "signature_expiration"),
+               *path = http_query(c->http, "path"), *user = http_query(c->http, "username");
+    struct strv paths = {0}, users = {0};
+    uint64_t unix_s;
+    if (!str_eq(http_path(c->http), "/files") || !http_query(c->http, "signature")) return 0;
+    http_query_each(c->http, "path", &paths);
+    http_query_each(c->http, "username", &users);
+    const bool repeats = paths.n > 1 || users.n > 1;
+    strv_fini(&paths);
+    strv_fini(&users);
+    if (repeats) return err_say(err, -EINVAL, "a signed URL has one path and one user");
+    if (expires && (str_to_u64(expires, INT64_MAX, &unix_s) < 0 || (time_t) unix_s < time(NULL)))
+        return err_say(err, -ENOKEY, "signature is already expired");
+    auto_free char *before =
+        need(mem_printf("%s:%s:%s:", path ? path : "",
+                        str_eq(http_method(c->http), "GET") ? "read" : "write", user ? user : ""));
+    auto_free char *after = need(mem_printf("%s%s", expires ? ":" : "", expires ? expires : ""));
+    q->signature = copy_text(c, http_query(c->http, "signature"));
+    q->before = copy_text(c, before);
+    q->after = call_text(c, after);
+    return 0;
+}
+
+static int read_target(struct call *c, Orlop__SandboxOpenRequest *q, struct err *err) {
+    const char *id, *port = http_header(c->http, "E2b-Sandbox-Port");
+    if (parse_host(http_header(c->http, "Host"), &q->port, &id)) {
+        q->id = need(arena_strndup(&c->arena, id, SANDBOX_ID_LEN));
+    } else {
+        q->id = copy_text(c, http_header(c->http, "E2b-Sandbox-Id"));
+        q->port = SANDBOX_DAEMON_PORT;
+        if (*q->id && port && str_to_u32(port, UINT16_MAX, &q->port) < 0)
+            return err_say(err, -EINVAL, "E2b-Sandbox-Port must be a port number");
+    }
+    const bool daemon = q->port == SANDBOX_DAEMON_PORT;
+    q->token = copy_text(c, http_header(c->http, daemon ? "X-Access-Token" : TRAFFIC_TOKEN_HEADER));
+    int r = daemon ? read_signature(c, q, err) : 0;
+    if (r == 0 && !*q->id && !*q->signature) r = err_say(err, -ENOKEY, "the URL has no signature");
+    return r;
+}
+
+/* --- the request --- */
+
+static bool is_hop_by_hop(const char *name) {
+    return http_auth_lists("Connection Keep-Alive Proxy-Connection TE Trailer Transfer-Encoding "
+                           "Upgrade Expect Content-Length",
+                           name);
+}
+
+/* The daemon gets the parameters that a signature covers as they were decoded here. */
+static void add_daemon_target(struct buf *to, const struct http_request *r) {
+    static const char *const names[] = {"path", "username", "start", "end"};
+    const char *uri = http_uri(r);
+    buf_add(to, uri, strcspn(uri, "?"));
+    for (size_t i = 0; i < array_len(names); i++) {
+        buf_printf(to, "%c%s=", i ? '&' : '?', names[i]);
+        for (const char *at = http_query(r, names[i]); at && *at; at++)
+            buf_printf(to, *at > ' ' && !strchr("%&+#\x7f", *at) ? "%c" : "%%%02x",
+                       (unsigned char) *at);
+    }
+}
+
+static void write_request_head(struct call *c, struct relay *x) {
+    const struct http_request *r = c->http;
+    const char *length = http_header(r, "Content-Length"), *upgrade = http_header(r, "Upgrade");
+    auto_strv struct strv headers = {0};
+    buf_printf(&x->up, "%s ", http_method(r));
+    if (x->open.port == SANDBOX_DAEMON_PORT)
+        add_daemon_target(&x->up, r);
+    else
+        buf_puts(&x->up, http_uri(r));
+    buf_puts(&x->up, " HTTP/1.1\r\n");
+    http_header_all(r, &headers);
+    for (size_t i = 0; i < headers.n; i += 2)
+        if (!is_hop_by_hop(headers.v[i]) && !strpbrk(headers.v[i + 1], "\r\n") &&
+            !http_auth_lists("X-API-Key X-Access-Token " TRAFFIC_TOKEN_HEADER, headers.v[i]))
+            buf_printf(&x->up, "%s: %s\r\n", headers.v[i], headers.v[i + 1]);
+    x->chunked = http_header(r, "Transfer-Encoding") != NULL;
+    x->wants_upgrade = x->open.port != SANDBOX_DAEMON_PORT && http_auth_lists(upgrade, "websocket");
+    if (x->chunked) buf_puts(&x->up, "Transfer-Encoding: chunked\r\n");
+    if (!x->chunked && length) buf_printf(&x->up, "Content-Length: %s\r\n", length);
+    buf_puts(&x->up, x->wants_upgrade ? "Connection: Upgrade\r\nUpgrade: websocket\r\n\r\n"
+                                      : "Connection: close\r\n\r\n");
+}
+
+/* Returns false if the client must wait. */
+static bool flush_to_guest(struct call *c) {
+    struct relay *x = c->data;
+    Orlop__PortForwardData m = ORLOP__PORT_FORWARD_DATA__INIT;
+    if (!x->connected || call_is_throttled(c)) return false;
+    while (x->up.len) {
+        m.data = (ProtobufCBinaryData){x->up.len < PIECE_BYTES ? x->up.len : PIECE_BYTES,
+                                       (uint8_t *) x->up.data};
+        if (call_send(c, &m.base) == -EAGAIN) return false; /* other errors end the stream */
+        buf_consume(&x->up, m.data.len);
+    }
+    return true;
+}
+
+static void on_guest_writable(struct call *c) {
+    if (flush_to_guest(c)) http_more(c->http);
+}
+
+static bool on_request_body(void *ctx, const char *data, size_t n) {
+    struct call *c = ctx;
+    struct relay *x = c->data;
+    if (x->chunked) buf_printf(&x->up, "%zx\r\n", n);
+    if (n) buf_add(&x->up, data, n);
+    if (x->chunked) buf_puts(&x->up, "\r\n");
+    return flush_to_guest(c);
+}
+
+static bool on_upgraded_input(void *ctx, const char *data, size_t n) {
+    struct call *c = ctx;
+    if (n) return on_request_body(c, data, n);
+    call_feed_stop(c);
+    http_end(c->http);
+    return false;
+}
+
+/* --- the response --- */
+
+static void fail_relay(struct call *c, unsigned status, const char *text) {
+    call_feed_stop(c);
+    if (http_has_responded(c->http))
+        http_break(c->http);
+    else
+        e2b_respond_error(c, status, text);
+}
+
+/* The daemon's responses may share the dashboard's origin, and the guest can replace the daemon. */
+static const char *harmless_type(const struct http1_head *h) {
+    static const char *const types[] = {"application/json", "application/connect+json"};
+    const char *type = http1_field(h, "Content-Type");
+    for (size_t i = 0; type && i < array_len(types); i++)
+        if (str_eq(type, types[i])) return types[i];
+    return "application/octet-stream";
+}
+
+static void relay_headers(struct call *c, const struct http1_head *h) {
+    http_omit_common_headers(c->http);
+    for (size_t i = 0; i < h->n_fields; i++)
+        if (!is_hop_by_hop(h->fields[i].name))
+            http_add_header(c->http, h->fields[i].name, h->fields[i].value);
+}
+
+static int read_status(const struct http1_head *h, uint32_t *ret) {
+    char digits[4];
+    if (!str_starts(h->line, "HTTP/1.") || strlen(h->line) < strlen("HTTP/1.1 200"))
+        return -EBADMSG;
+    snprintf(digits, sizeof digits, "%.3s", h->line + strlen("HTTP/1.1 "));
+    return str_to_u32(digits, 599, ret) < 0 || *ret < 100 ? -EBADMSG : 0;
+}
+
+static int begin_response(struct call *c, const struct http1_head *h) {
+    struct relay *x = c->data;
+    const bool daemon = x->open.port == SANDBOX_DAEMON_PORT;
+    uint32_t status;
+    if (read_status(h, &status) < 0 || http1_body_init(&x->body, h, true) < 0) return -EBADMSG;
+    if (status < 200 && (status != 101 || !x->wants_upgrade))
+        return x->interim++ < INTERIM_RESPONSES_MAX ? 0 : -EBADMSG;
+    if (daemon) http_set_header(c->http, "Cache-Control", "no-store");
+    if (!daemon) relay_headers(c, h);
+    if (status == 101) {
+        x->body = (struct http1_body){.state = HTTP1_UNTIL_CLOSE};
+        x->chunked = false;
+        http_upgrade_websocket(c->http, on_upgraded_input, call_drained);
+        return 0;
+    }
+    if (status == 204 || status == 304) x->body = (struct http1_body){.state = HTTP1_DONE};
+    const bool sized = x->body.state == HTTP1_DONE || x->body.state == HTTP1_SIZED;
+    http_stream_sized(c->http, status, daemon ? harmless_type(h) : NULL,
+                      sized ? x->body.left : HTTP_SIZE_UNKNOWN, call_drained);
+    if (str_eq(http_method(c->http), "HEAD")) x->body.state = HTTP1_DONE;
+    return 0;
+}
+
+static int relay_body(struct call *c, const char *data, size_t len) {
+    struct relay *x = c->data;
+    while (len && x->body.state != HTTP1_DONE) {
+        size_t payload;
+        const ssize_t used = http1_body_next(&x->body, data, len, &payload);
+        if (used < 0) return -EBADMSG;
+        http_write(c->http, data + (size_t) used - payload, payload);
+        data += used;
+        len -= (size_t) used;
+    }
+    return 0;
+}
+
+static int relay_response(struct call *c, const char *data, size_t len) {
+    struct relay *x = c->data;
+    struct http1_head h;
+    if (http_has_responded(c->http)) return relay_body(c, data, len);
+    int r = buf_add(&x->head, data, len);
+    while (r == 0 && !http_has_responded(c->http)) {
+        const ssize_t n = http1_parse_head(x->head.data, x->head.len, &h);
+        if (n <= 0) return (int) n;
+        r = begin_response(c, &h);
+        buf_consume(&x->head, (size_t) n);
+    }
+    if (r == 0) r = relay_body(c, x->head.data, x->head.len);
+    buf_fini(&x->head);
+    return r;
+}
+
+/* --- the stream --- */
+
+static void on_guest_connected(struct call *c, const char *tenant) {
+    char group[HTTP_GROUP_MAX];
+    snprintf(group, sizeof group, E2B_GROUP_PREFIX "%.62s", tenant);
+    snprintf(c->group, sizeof c->group, "%s", tenant);
+    ((struct relay *) c->data)->connected = true;
+    if (http_authenticate(c->http, group, CONNECTIONS_OF_TENANT))
+        on_guest_writable(c);
+    else
+        fail_relay(c, 429, "too many open connections to sandboxes");
+}
+
+static void on_guest_message(struct call *c, const uint8_t *body, size_t len) {
+    struct relay *x = c->data;
+    SCOPED_ARENA(a, BUFFER_BYTES);
+    const Orlop__PortForwardData *m =
+        arena_unpack(&a, &orlop__port_forward_data__descriptor, body, len);
+    if (m && !x->connected) {
+        on_guest_connected(c, m->tenant);
+    } else if (!m || (m->data.len && relay_response(c, (char *) m->data.data, m->data.len) < 0)) {
+        fail_relay(c, 502, "the sandbox's response is not valid HTTP");
+    } else if (http_has_responded(c->http) &&
+               (x->body.state == HTTP1_DONE || (m->eof && x->body.state == HTTP1_UNTIL_CLOSE))) {
+        call_feed_stop(c);
+        http_end(c->http);
+    } else if (m->eof || m->reset) {
+        fail_relay(c, 502, "the sandbox has closed the connection");
+    }
+}
+
+static void open_stream(void *ctx);
+
+/* To the SDK, 502 means that the sandbox is not running, so a passing fault must have another status. */
+static void on_guest_closed(struct call *c, const struct err *err) {
+    struct relay *x = c->data;
+    const int code = -err->code;
+    const bool passing = code == EINPROGRESS || code == EAGAIN || code == EBUSY || code == ESRCH ||
+                         code == ENOTCONN || code == ECONNRESET || code == ESHUTDOWN ||
+                         code == EHOSTDOWN || !code;
+    if (!x->connected && passing && clock_mono_ms() < x->deadline_ms)
+        timer_start(&x->retry, c->orlop->loop, RETRY_MS, open_stream, c);
+    else if (passing)
+        fail_relay(c, 503, *err->text ? err->text : "the connection to the sandbox was lost");
+    else if (code == ENOENT || code == ENODATA || code == ECONNREFUSED)
+        fail_relay(c, 502, err->text);
+    else
+        call_fail(c, err);
+}
+
+static void open_stream(void *ctx) {
+    struct call *c = ctx;
+    call_feed(c, ORLOP__SANDBOX_METHOD__SANDBOX_OPEN, &((struct relay *) c->data)->open.base,
+              on_guest_message, on_guest_closed);
+}
+
+static void free_relay(struct call *c) {
+    struct relay *x = c->data;
+    timer_stop(&x->retry);
+    buf_fini(&x->up);
+    buf_fini(&x->head);
+}
+
+static struct relay *new_relay(struct call *c) {
+    struct relay *x = c->data = need(arena_alloc(&c->arena, sizeof *x));
+    *x = (struct relay){.open = ORLOP__SANDBOX_OPEN_REQUEST__INIT,
+                        .deadline_ms = clock_mono_ms() + PATIENCE_MS};
+    buf_init(&x->up, BUFFER_BYTES);
+    buf_init(&x->head, BUFFER_BYTES);
+    c->fini = free_relay;
+    c->writable = on_guest_writable;
+    c->refuse = e2b_refuse;
+    c->bearer.is = false;
+    return x;
+}
+
+void e2b_relay(struct call *c) {
+    struct relay *x = new_relay(c);
+    struct err err = {0};
+    if (read_target(c, &x->open, &err) < 0) {
+        call_fail(c, &err);
+        return;
+    }
+    write_request_head(c, x);
+    http_take(c->http, on_request_body);
+    open_stream(c);
+}
+
+void e2b_relay_get(struct call *c, char *id, char *token, const char *target) {
+    struct relay *x = new_relay(c);
+    x->open.id = id;
+    x->open.port = SANDBOX_DAEMON_PORT;
+    x->open.token = token;
+    buf_printf(&x->up, "GET %s HTTP/1.1\r\n\r\n", target);
+    open_stream(c);
+}
