@@ -318,6 +318,8 @@ static int add_directory(struct writer *w, int fd, uint64_t parent, int depth, u
     struct stat st;
     if (depth > IMAGE_DEPTH_MAX) return err_say(err, -ELOOP, "directories are nested too deeply");
     if (fstat(fd, &st) < 0) return err_set(err, -errno, "cannot stat a directory of the image");
+    if (!parent)
+        st.st_mtim = (struct timespec){0}; /* it is a mount's, which differs on each node */
     int r = add_inode(w, &st, fd, ret, err);
     if (r == 0) r = read_names(fd, &e, err);
     for (size_t i = 0; r == 0 && i < e.names.n; i++) {

@@ -53,13 +53,18 @@ static int charge_entry(struct image_unpack *u, struct err *err) {
     return r < 0 ? r : image__budget_bytes(u->budget, 2 * u->acl_bytes, err);
 }
 
+/* For directories that the archive omits. Saved memory of a micro-VM resumes only on an identical image disk. */
+static const struct timespec no_times[2];
+
 /* NAME in ABOVE, whose times stay. A name that is there but leads nowhere is a dangling symlink. */
 static int make_dir(int above, const char *name) {
     struct stat st;
     if (fstat(above, &st) < 0) return -errno;
     if (mkdirat(above, name, 0755) < 0) return errno == EEXIST ? -ENOENT : -errno;
     const struct timespec times[2] = {st.st_atim, st.st_mtim};
-    return futimens(above, times) < 0 ? -errno : 0;
+    return utimensat(above, name, no_times, AT_SYMLINK_NOFOLLOW) < 0 || futimens(above, times) < 0
+               ? -errno
+               : 0;
 }
 
 /* Open PATH, making the levels that the archive left out. A symlink on the way is followed inside
