@@ -462,7 +462,8 @@ int requests_new(struct agent *a) {
     if (r == 0) r = history_new(&a->core, &a->history);
     if (r == 0) r = billing_init(&a->billing, &a->core);
     a->port_forwards.billing = &a->billing;
-    list_init(&a->port_forwards.of_sandboxes);
+    list_init(&a->port_forwards.of_daemons);
+    list_init(&a->port_forwards.of_sandbox_ports);
     list_init(&a->port_forwards.others);
     a->builds = (struct agent_builds){.core = &a->core, .bus = a->bus, .images = a->image_requests};
     return r;

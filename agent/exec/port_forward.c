@@ -19,6 +19,7 @@
 #include "proto/base/timer.h"
 #include "proto/bus/tunnel.h"
 #include "proto/model/microvm.h"
+#include "proto/model/sandbox.h"
 #include "runtime/vm/vm.h"
 
 enum { FORWARD_REQUEST_BYTES = 64 << 10, FORWARD_POLL_MAX_MS = 100 };
@@ -28,7 +29,8 @@ struct port_forward {
     struct core *core;
     uint64_t *sent_bytes;      /* its tenant's counter, or NULL */
     struct bus_stream *stream; /* NULL once closed or handed to the tunnel */
-    char name[SPEC_NAME_MAX];
+    struct tunnel *tunnel;
+    char name[SPEC_NAME_MAX], task[TASK_ID_MAX];
     int32_t pid;
     uint64_t start_ticks;
     bool opening; /* a pool thread is opening NETNS */
@@ -79,6 +81,7 @@ static void end_when_delivered(void *ctx) {
 
 static void end_forward(void *ctx, const struct err *err) {
     (void) err;
+    ((struct port_forward *) ctx)->tunnel = NULL;
     end_when_delivered(ctx);
 }
 
@@ -135,6 +138,7 @@ static void start_tunnel(struct port_forward *f) {
         return;
     }
     tunnel_count(t, f->sent_bytes);
+    f->tunnel = t;
     f->stream = NULL;
     f->fd = steal_fd(&kept);
 }
@@ -190,6 +194,10 @@ static int check_sandbox_share(const struct list *places, const char *app, struc
                    FORWARDS_SANDBOX_MAX, FORWARDS_SANDBOXES_TENANT_MAX);
 }
 
+static bool is_pausing(const struct task *t) {
+    return t->st->spec->sandbox && t->st->spec->sandbox->pausing;
+}
+
 static int check_forward(const struct task *t, const Orlop__PortForwardRequest *q,
                          const struct list *places, struct err *why) {
     char name[SPEC_NAME_MAX];
@@ -199,6 +207,7 @@ static int check_forward(const struct task *t, const Orlop__PortForwardRequest *
     if (!q->port || q->port > UINT16_MAX) return err_say(why, -EINVAL, "invalid port %u", q->port);
     if (t->state < TASK_RUNNING || t->state > TASK_STOPPING || t->run.pid <= 0)
         return err_say(why, -ESRCH, "%s is not running", name);
+    if (is_pausing(t)) return err_say(why, -EINPROGRESS, "the sandbox is pausing");
     if (*t->st->spec->spec->sandbox) return check_sandbox_share(places, app, why);
     int all = t->st->owner.set ? FORWARDS_TENANTS_MAX : FORWARDS_MAX;
     if (q->probe || fair_share_is_free(places, app, (size_t) all, FORWARDS_TENANT_MAX)) return 0;
@@ -290,6 +299,7 @@ static int begin_forward(struct billing *b, struct list *places, struct bus_stre
                                .addresses = {INADDR_LOOPBACK, 0},
                                .n = 2};
     spec_known_name(spec, f->name);
+    snprintf(f->task, sizeof f->task, "%s", t->id);
     if (t->st->owner.set) f->sent_bytes = billing_relayed(b, t->st->owner.name);
     f->pid = t->run.pid;
     f->start_ticks = t->run.start_ticks;
@@ -324,8 +334,9 @@ void port_forward_open(struct core *c, struct port_forwards *all, struct bus_str
     const Orlop__PortForwardRequest *q =
         arena_unpack(&a, &orlop__port_forward_request__descriptor, body, len);
     const struct task *t = q ? rec_task(&c->rec, q->task) : NULL;
-    struct list *places =
-        t && t->st && *t->st->spec->spec->sandbox ? &all->of_sandboxes : &all->others;
+    struct list *places = !t || !t->st || !*t->st->spec->spec->sandbox ? &all->others
+                          : q->port == SANDBOX_DAEMON_PORT             ? &all->of_daemons
+                                                                       : &all->of_sandbox_ports;
     int r = q ? check_forward(t, q, places, &why) : why.code;
     if (r == 0 && q->probe)
         answer_probe(s, t);
@@ -333,4 +344,24 @@ void port_forward_open(struct core *c, struct port_forwards *all, struct bus_str
         r = begin_forward(all->billing, places, s, t, (uint16_t) q->port, &why);
     if (r < 0) bus_fail(s, r, "%s", why.text);
     arena_fini(&a);
+}
+
+static void end_pausing(const struct list *places) {
+    list_each_safe (it, places) {
+        struct port_forward *f = list_entry(it, struct port_forward, share.node);
+        const struct task *t = rec_task(&f->core->rec, f->task);
+        if (!t || !t->st || !is_pausing(t)) continue;
+        if (f->tunnel) {
+            tunnel_abort(steal_ptr(&f->tunnel));
+        } else if (f->poll) {
+            stop_polling(f);
+            timer_stop(&f->timer);
+            bus_fail(f->stream, EINPROGRESS, "the sandbox is pausing");
+        }
+    }
+}
+
+void port_forwards_end_pausing(const struct port_forwards *all) {
+    end_pausing(&all->of_daemons);
+    end_pausing(&all->of_sandbox_ports);
 }

@@ -10,7 +10,8 @@
 #include "proto/bus/bus.h"
 
 enum { FORWARDS_MAX = 256, FORWARDS_TENANTS_MAX = 128, FORWARDS_TENANT_MAX = 32 };
-/* Each running command of a sandbox has a connection. */
+/* Each running command of a sandbox has a connection. Its public ports have the same limits, but count separately, so
+ * that visitors cannot lock out its owner. */
 enum {
     FORWARDS_SANDBOXES_MAX = 1024,
     FORWARDS_SANDBOXES_TENANT_MAX = 256,
@@ -22,11 +23,13 @@ enum {
 }; /* a guest may have to resume first */
 
 struct port_forwards { /* the open connections, as struct fair_share */
-    struct list of_sandboxes, others;
+    struct list of_daemons, of_sandbox_ports, others;
     struct billing *billing;
 };
 
 void port_forward_open(struct core *c, struct port_forwards *all, struct bus_stream *s,
                        const uint8_t *body, size_t len);
+/* Ends the connections of pausing sandboxes, which must not acknowledge writes that their snapshot lacks. */
+void port_forwards_end_pausing(const struct port_forwards *all);
 
 #endif

@@ -112,9 +112,13 @@ static const char *tenant_policy(const Orlop__TaskSpec *task, const struct map *
     return EGRESS_NONE;
 }
 
+static const char *service_policy(const Orlop__TaskSpec *task) {
+    return task->sandbox ? task->sandbox->egress : task->spec->egress;
+}
+
 enum dns_access dns_client_access(const Orlop__TaskSpec *task, const struct map *networks,
                                   const struct dns_query *q) {
-    const char *tenant = tenant_policy(task, networks), *service = task->spec->egress;
+    const char *tenant = tenant_policy(task, networks), *service = service_policy(task);
     const char *name = q->plain ? q->name : ""; /* a dot within a label would fake a subdomain */
     if (!egress_allows_query(tenant, name) || !egress_allows_query(service, name))
         return DNS_ACCESS_DENY;
@@ -134,7 +138,7 @@ static bool is_local(const Orlop__TaskSpec *task, const struct map *networks, ui
 
 static bool policies_allow(const Orlop__TaskSpec *task, const struct map *networks,
                            const char *server) {
-    const char *tenant = tenant_policy(task, networks), *service = task->spec->egress;
+    const char *tenant = tenant_policy(task, networks), *service = service_policy(task);
     struct cidr address;
     uint32_t v4;
     if (!*tenant && !*service) return true;

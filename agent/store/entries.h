@@ -38,9 +38,10 @@ struct astore_attempt {
 struct astore_task {
     const char *id;
     struct tenant_id owner;
-    const Orlop__TaskSpec *spec; /* valid until the task is deleted, even if replaced */
-    bool amended;                /* updated in place; limits or networks may differ */
-    Orlop__Want want;            /* current; spec has the original want, orders and revision */
+    /* Valid until the task is deleted, even if replaced. Its `sandbox` changes in place, so only the loop reads that. */
+    const Orlop__TaskSpec *spec;
+    bool amended;     /* updated in place; limits or networks may differ */
+    Orlop__Want want; /* current; spec has the original want, orders and revision */
     uint64_t revision;
     Orlop__TaskOrders orders;     /* user requests such as kill, pause and signals */
     uint64_t accept_boot;         /* if older than the current boot, a reboot ended its processes */

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
+#include "proto/model/egress.h"
 #include "proto/model/endpoints.h"
 #include "proto/model/limits.h"
 #include "proto/model/tenant.h"
@@ -165,6 +166,21 @@ static bool is_beyond_share(const struct store_tables *t, const struct tenant_id
     return own > ASTORE_TENANT_ADDRESSES || all > ASTORE_TENANTS_ADDRESSES;
 }
 
+/* The policy has a buffer of EGRESS_POLICY_MAX, because a tenant can change it any number of times. */
+static void take_sandbox_orders(Orlop__SandboxOrders *to, const Orlop__SandboxOrders *m) {
+    to->pausing = m->pausing;
+    snprintf(to->egress, EGRESS_POLICY_MAX, "%s",
+             strlen(m->egress) < EGRESS_POLICY_MAX ? m->egress : EGRESS_NONE);
+}
+
+static const Orlop__TaskSpec *copy_spec(struct arena *a, const Orlop__TaskSpec *spec) {
+    Orlop__TaskSpec *copy = arena_copy(a, &spec->base);
+    if (!copy || !copy->sandbox) return copy;
+    if (!(copy->sandbox->egress = arena_alloc(a, EGRESS_POLICY_MAX))) return NULL;
+    take_sandbox_orders(copy->sandbox, spec->sandbox);
+    return copy;
+}
+
 static int put_task(struct store_tables *t, const Orlop__TaskSpec *spec, uint64_t boot,
                     bool in_set) {
     struct astore_task *known = map_get(&t->tasks, spec->task);
@@ -172,6 +188,11 @@ static int put_task(struct store_tables *t, const Orlop__TaskSpec *spec, uint64_
         known->want = spec->want;
         take_orders(known, spec);
         known->in_set = in_set;
+        if (spec->sandbox && known->spec->sandbox && !is_gone(known)) {
+            if (!str_eq(spec->sandbox->egress, known->spec->sandbox->egress))
+                store_changes_task(&t->changes, known->spec);
+            take_sandbox_orders(known->spec->sandbox, spec->sandbox);
+        }
         bool newer = spec->revision > known->revision && spec->spec && known->spec->spec;
         return newer && !known->end ? take_revision(t, known, spec) : 0;
     }
@@ -179,7 +200,7 @@ static int put_task(struct store_tables *t, const Orlop__TaskSpec *spec, uint64_
     if (!new) return -ENOMEM;
     arena_init(&new->arena, NO_BUDGET);
     arena_init(&new->end_arena, NO_BUDGET);
-    new->spec = arena_copy(&new->arena, &spec->base);
+    new->spec = copy_spec(&new->arena, spec);
     new->owner = tenant_of(spec->app);
     new->revision = spec->revision;
     new->want = spec->want;

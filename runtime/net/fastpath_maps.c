@@ -11,7 +11,7 @@
 
 static void put_network(struct fastpath *f, const struct net__network *n, bool present) {
     struct fastpath_subnet key = {n->prefix_len, htonl(n->subnet)};
-    if (present)
+    if (present && !n->isolated) /* only nftables enforces the isolation */
         (void) bpf_map_update_elem(f->networks, &key, &n->id, BPF_ANY);
     else
         (void) bpf_map_delete_elem(f->networks, &key);
