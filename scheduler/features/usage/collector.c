@@ -8,6 +8,7 @@
 #include "scheduler/fanout/node_call.h"
 #include "scheduler/features/descriptors.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
+#include "scheduler/features/snapshots/state/snaps.h"
 #include "scheduler/features/tenants/state/quota.h"
 #include "state/account.h"
 
@@ -16,6 +17,7 @@ enum {
     POLLS_PER_TICK = 64,
     REPORT_BYTES = 1 << 20,
     REPORT_TIMEOUT_MS = 30000,
+    RESCAN_TICKS = 60,
     SCAN_MS = 10, /* per tick; each tenant's sum visits all apps */
 };
 
@@ -28,9 +30,9 @@ static void on_reservations_applied(void *ctx, int status, uint64_t idx) {
     if (status < 0) c->scanned_idx = 0;
 }
 
-static void add_if_changed(const struct state *s, const Orlop__Tenant *t, struct arena *a,
-                           Orlop__UsageChange *change) {
-    char key[USAGE_KEY_MAX];
+static void add_if_due(const struct state *s, const Orlop__Tenant *t, int64_t now_ms,
+                       struct arena *a, Orlop__UsageChange *change) {
+    char key[USAGE_KEY_MAX], prefix[TENANT_FULL_MAX];
     Orlop__UsageReservation now = ORLOP__USAGE_RESERVATION__INIT;
     const Orlop__UsageAccount *m =
         map_get(&s->usage_accounts, usage_account_key(t->name, t->created_unix_ms, key));
@@ -39,8 +41,11 @@ static void add_if_changed(const struct state *s, const Orlop__Tenant *t, struct
     now.tenant = t->name;
     now.cpu_millis = use.cpu_millis;
     now.memory_mib = use.memory_bytes >> 20;
-    now.disk_mib = use.disk_bytes >> 20;
-    if (!usage_reservations_equal(m ? m->reserved : NULL, &now))
+    now.disk_mib = (use.disk_bytes >> 20) +
+                   (snaps_count(s, tenant_full(t->name, "", prefix)).own.file_bytes >> 20);
+    const bool stale = m && !usage_reservations_equal(m->reserved, NULL) &&
+                       now_ms - m->counted_unix_ms >= USAGE_CHECKPOINT_MS;
+    if (stale || !usage_reservations_equal(m ? m->reserved : NULL, &now))
         PB_LIST_ADD(a, change, reservations, arena_copy(a, &now.base));
 }
 
@@ -50,10 +55,11 @@ static void log_reservations(struct sched *s, struct usage_collector *c) {
     const char *name;
     bool more;
     SCOPED_ARENA(a, REPORT_BYTES);
+    if (++c->ticks % RESCAN_TICKS == 0) c->scanned_idx = 0;
     if (c->proposing || (!c->position && c->scanned_idx == s->state.applied_idx)) return;
     if (!c->position) c->scanned_idx = s->state.applied_idx;
     while ((more = map_next(&s->state.tenants, &c->position, &name, NULL))) {
-        add_if_changed(&s->state, state_tenant(&s->state, name), &a, &change);
+        add_if_due(&s->state, state_tenant(&s->state, name), sched_now_ms(s), &a, &change);
         if (clock_mono_ms() > end_ms) break;
     }
     if (!more) c->position = 0;

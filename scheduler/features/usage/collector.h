@@ -9,6 +9,7 @@ struct usage_collector {
     struct map polls;     /* by node */
     uint64_t scanned_idx; /* the state at which the last pass over the tenants began */
     size_t position;      /* of that pass in state.tenants; 0: it has ended */
+    unsigned ticks;
     bool proposing;
 };
 

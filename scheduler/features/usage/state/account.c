@@ -17,9 +17,9 @@ bool usage_reservations_equal(const Orlop__UsageReservation *a, const Orlop__Usa
            a->disk_mib == b->disk_mib;
 }
 
-/* M has room for USAGE_DAYS_KEPT days, and none after DAY. */
+/* Days ascend, so an earlier DAY is counted as the last one. */
 static Orlop__UsageDay *last_day(Orlop__UsageAccount *m, Orlop__UsageDay *storage, int64_t day) {
-    if (m->n_days && m->days[m->n_days - 1]->day == day) return m->days[m->n_days - 1];
+    if (m->n_days && m->days[m->n_days - 1]->day >= day) return m->days[m->n_days - 1];
     Orlop__UsageDay *d = m->days[m->n_days] = &storage[m->n_days];
     m->n_days++;
     orlop__usage_day__init(d);
@@ -40,31 +40,35 @@ static void add_reservation(Orlop__UsageAccount *m, Orlop__UsageDay *storage, in
     }
 }
 
+static void add_day(Orlop__UsageDay *to, const Orlop__UsageDay *d) {
+    quota_add(&to->cpu_usec, d->cpu_usec, 1);
+    quota_add(&to->sent_bytes, d->sent_bytes, 1);
+    quota_add(&to->reserved_cpu_usec, d->reserved_cpu_usec, 1);
+    quota_add(&to->memory_mib_ms, d->memory_mib_ms, 1);
+    quota_add(&to->disk_mib_ms, d->disk_mib_ms, 1);
+}
+
 Orlop__UsageAccount *usage_account_advance(struct arena *a, const Orlop__UsageAccount *m,
                                            int64_t now_ms, const Orlop__UsageAmount *used) {
-    const int64_t today = now_ms / USAGE_DAY_MS, first = today - USAGE_DAYS_KEPT + 1;
+    const int64_t today = now_ms / USAGE_DAY_MS;
+    const size_t room = m->n_days + 2; /* the interval can span midnight */
     Orlop__UsageAccount *next = arena_alloc(a, sizeof *next);
-    Orlop__UsageDay *storage = arena_alloc(a, USAGE_DAYS_KEPT * sizeof *storage);
-    Orlop__UsageDay **days = arena_alloc(a, USAGE_DAYS_KEPT * sizeof *days);
-    int64_t from_day = first; /* days must ascend, also if the clock has gone back */
+    Orlop__UsageDay *storage = arena_alloc(a, room * sizeof *storage);
+    Orlop__UsageDay **days = arena_alloc(a, room * sizeof *days);
     if (!next || !storage || !days) return NULL;
     *next = *m;
     next->days = days;
     next->n_days = 0;
     next->counted_unix_ms = now_ms;
-    for (size_t i = 0; i < m->n_days; i++) {
-        if (m->days[i]->day < from_day || m->days[i]->day > today) continue;
-        from_day = m->days[i]->day;
-        *last_day(next, storage, from_day) = *m->days[i];
-    }
-    const int64_t earliest_ms = from_day * USAGE_DAY_MS;
-    if (!usage_reservations_equal(m->reserved, NULL))
-        add_reservation(next, storage,
-                        m->counted_unix_ms > earliest_ms ? m->counted_unix_ms : earliest_ms,
-                        now_ms);
-    if (!used) return next;
-    Orlop__UsageDay *d = last_day(next, storage, today);
-    quota_add(&d->cpu_usec, used->cpu_usec, 1);
-    quota_add(&d->sent_bytes, used->sent_bytes, 1);
+    for (size_t i = 0; i < m->n_days; i++) /* a later day is from a clock that was ahead */
+        add_day(last_day(next, storage, m->days[i]->day < today ? m->days[i]->day : today),
+                m->days[i]);
+    if (!usage_reservations_equal(m->reserved, NULL) &&
+        m->counted_unix_ms >= now_ms - USAGE_GAP_MAX_MS)
+        add_reservation(next, storage, m->counted_unix_ms, now_ms);
+    if (used)
+        add_day(last_day(next, storage, today),
+                &(Orlop__UsageDay){.cpu_usec = used->cpu_usec, .sent_bytes = used->sent_bytes});
+    for (; next->n_days > USAGE_DAYS_KEPT; next->n_days--) next->days++;
     return next;
 }

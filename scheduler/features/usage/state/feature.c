@@ -120,19 +120,11 @@ static void free_usage(struct state *s) {
 
 /* --- hooks --- */
 
-/* Nothing is known about the time since the backup, so it is not billed. */
-static int skip_to_now(struct state *s, struct replaced_state *old) {
-    Orlop__UsageAccount *m;
-    (void) old;
-    for (size_t i = 0; (m = rows_next(&s->usage_accounts, &i));) m->counted_unix_ms = s->now_ms;
-    return 0;
-}
-
 static void remove_expired_accounts(struct state *s) {
     char key[USAGE_KEY_MAX];
     Orlop__UsageAccount *m;
     for (size_t i = 0; (m = rows_next(&s->usage_accounts, &i));) {
-        if (!usage_reservations_equal(m->reserved, NULL) ||
+        if (state_tenant(s, m->tenant) ||
             s->now_ms - m->counted_unix_ms <= (int64_t) USAGE_DAYS_KEPT * USAGE_DAY_MS)
             continue;
         map_del(&s->usage_accounts, usage_account_key(m->tenant, m->tenant_created_unix_ms, key));
@@ -152,6 +144,5 @@ const struct state_feature usage_state = {
     .save = save_usage,
     .load = load_usage,
     .fini = free_usage,
-    .backup_restored = skip_to_now,
     .tenant_removed = close_account,
 };
