@@ -221,9 +221,8 @@ static int sandbox_rm(struct cli *cli, int argc, char **argv) {
 
 static json_t *show_time_left(json_t *value, const struct field_of *of) {
     char text[DURATION_TEXT_MAX];
-    const char *state = json_string_value(json_object_get(of->row, "state"));
     const int64_t left_ms = json_integer_value(value) - clock_unix_ms();
-    if (state && str_eq(state, "paused")) return need(json_string("never"));
+    if (!json_string_length(json_object_get(of->row, "app"))) return need(json_string("never"));
     return need(json_sprintf("in %s", duration_text(left_ms > 0 ? left_ms : 0, text)));
 }
 

@@ -128,7 +128,7 @@ static int poll_drain(struct drain *d, struct client *c, char *name) {
         print_new_blockers(d, name, n);
         bool blocked = note_progress(d, n);
         bool stuck = wait_check(&d->wait, blocked, clock_mono_ms()) != WAIT_CONTINUE && blocked;
-        r = !n->tasks ? 0 : stuck ? -EBUSY : -EAGAIN;
+        r = !n->tasks ? (n->pending_copies ? -EAGAIN : 0) : stuck ? -EBUSY : -EAGAIN;
     }
     return r;
 }

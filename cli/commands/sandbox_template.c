@@ -47,7 +47,8 @@ static int pin_image(struct cli *cli, struct client *c, Orlop__SandboxTemplateRe
     const struct compose_upload sent = {"compose.yaml", text, false};
     const struct compose_options o = {.sent = &sent, .n_sent = 1, .project_name = "sandbox"};
     const struct strv all = {0};
-    struct app_images images = {.cli = cli, .client = c, .only = &all, .no_build = true};
+    struct app_images images = {
+        .cli = cli, .client = c, .only = &all, .no_build = true, .origin = "--image"};
     Orlop__App *app;
     int r =
         compose_load(&o, &images.project) < 0 || compose_to_manifest(images.project, a, &app) < 0

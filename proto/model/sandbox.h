@@ -16,6 +16,7 @@
 enum {
     SANDBOX_DAEMON_PORT = 49983, /* fixed by E2B's protocol */
     SANDBOX_ID_LEN = 20,         /* hexadecimal digits */
+    SANDBOX_SHORT_ID_LEN = 8,    /* for read-only users */
 };
 
 #endif

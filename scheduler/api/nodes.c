@@ -68,6 +68,7 @@ static int add_stays(const struct sched *s, const struct node *n, struct arena *
     if (n->mode != ORLOP__NODE_MODE__NODE_DRAINING) return 0;
     m->stays = arena_alloc(a, STAYS_MAX * sizeof *m->stays);
     if (!m->stays) return -ENOMEM;
+    feature_each (f, drain_copies) m->pending_copies += f->drain_copies(n);
     struct map moving = {0};
     int r = 0;
     list_each (it, &n->tasks) {

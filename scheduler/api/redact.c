@@ -4,6 +4,8 @@
 #include <errno.h>
 #include <string.h>
 
+#include "proto/model/sandbox.h"
+
 static char nothing[] = "";
 
 static const ProtobufCFieldDescriptor *redaction_field(const ProtobufCMessageDescriptor *desc) {
@@ -55,6 +57,7 @@ static void blank_route(const Orlop__RouteOptions *o) {
 Orlop__Service *redact_service(struct arena *a, const Orlop__Service *def) {
     Orlop__Service *s = arena_copy(a, &def->base);
     if (!s) return NULL;
+    if (strlen(s->sandbox) > SANDBOX_SHORT_ID_LEN) s->sandbox[SANDBOX_SHORT_ID_LEN] = 0;
     redact_options(s->environment, s->n_environment);
     blank_words(s->entrypoint, 1, s->n_entrypoint);
     blank_words(s->command, 0, s->n_command); /* even the first word may be an argument */

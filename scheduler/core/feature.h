@@ -63,6 +63,8 @@ struct feature {
     char *(*unsaved_blocker)(struct describe *d, const struct task *t);
     /* Appends to TEXT a way to move T, which its data ties to a draining node, or clears TEXT if the feature moves T. */
     void (*drain_hint)(const struct task *t, struct err *text);
+    /* The number of items that the feature still has to copy from the draining node N. */
+    uint32_t (*drain_copies)(const struct node *n);
 
     /* `orlop why`. WHY_TASK returns true if its lines replace the standard explanation. */
     bool (*why_task)(struct why *w, const struct task *t);

@@ -33,6 +33,12 @@ static enum urgency urgency_of_verb(Orlop__LifeVerb verb) {
     }
 }
 
+static enum urgency urgency_of_sandbox(const Orlop__SandboxChange *c) {
+    if (c->remove || (c->sandbox && c->sandbox->phase == ORLOP__SANDBOX__PHASE__REMOVING))
+        return URGENCY_VITAL;
+    return c->sandbox && !c->deploy && !c->swap ? URGENCY_ROUTINE : URGENCY_NONE;
+}
+
 static enum urgency urgency_of_entry(const struct state *s, const Orlop__Entry *e) {
     switch ((int) e->what_case) {
     case ORLOP__ENTRY__WHAT_LEADER_START:
@@ -77,6 +83,8 @@ static enum urgency urgency_of_entry(const struct state *s, const Orlop__Entry *
         return *e->image_name->digest ? URGENCY_ROUTINE : URGENCY_VITAL;
     case ORLOP__ENTRY__WHAT_APP_LIFE:
         return urgency_of_verb(e->app_life->verb);
+    case ORLOP__ENTRY__WHAT_SANDBOX:
+        return urgency_of_sandbox(e->sandbox);
     case ORLOP__ENTRY__WHAT_APP_SCALE:
         return scales_down(s, e->app_scale) ? URGENCY_VITAL : URGENCY_NONE;
     default:

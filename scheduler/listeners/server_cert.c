@@ -19,8 +19,9 @@ enum { NAMES_MAX = 4096, DAY_S = 86400 };
 static bool add_name(struct buf *b, const char *host) {
     struct in6_addr parsed;
     bool ip = inet_pton(AF_INET, host, &parsed) == 1 || inet_pton(AF_INET6, host, &parsed) == 1;
-    size_t n = strspn(host, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-");
-    if (!ip && (!n || host[n])) return false;
+    const char *name = host + (str_starts(host, "*.") ? strlen("*.") : 0);
+    size_t n = strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-");
+    if (!ip && (!n || name[n])) return false;
     buf_printf(b, ",%s:%s", ip ? "IP" : "DNS", host);
     return true;
 }

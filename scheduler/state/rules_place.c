@@ -235,7 +235,8 @@ static bool is_still_moving(const Orlop__Swap *w, const struct task *t) {
 /* SLOT must wait for the node on which a swap has put its files, even if that node cannot run it. */
 static bool swaps_needs_node(const struct service *svc, uint32_t slot) {
     const Orlop__Swap *w = snaps_swap(svc->app->state, svc->app->name);
-    return w && (restores_anonymous(w, svc, slot) || is_still_moving(w, state_newest(svc, slot)));
+    return w && (sandbox_is_app(svc->app->spec->app) || restores_anonymous(w, svc, slot) ||
+                 is_still_moving(w, state_newest(svc, slot)));
 }
 
 /* The node on which a swap has put the files of SLOT. A replica without volume data is not pinned to

@@ -192,7 +192,7 @@ static json_t *time_json(int64_t unix_ms) {
 }
 
 const char *e2b_state(const Orlop__SandboxInfo *m) {
-    return str_eq(m->state, "paused") ? "paused" : "running";
+    return *m->app || str_eq(m->state, "starting") ? "running" : "paused";
 }
 
 /* The protocol has no field for a resume that has lost the memory. */

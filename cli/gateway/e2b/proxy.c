@@ -21,6 +21,9 @@ enum {
     RETRY_MS = 100,
     PATIENCE_MS = (HTTP_UNAUTH_TIMEOUT_S - 5) * 1000,
     CONNECTIONS_OF_TENANT = 512,
+    /* Anyone may visit a public port, so visitors have limits of their own. */
+    VISITORS_OF_TENANT = 256,
+    VISITORS_MAX = 512,
     INTERIM_RESPONSES_MAX = 8,
 };
 #define TRAFFIC_TOKEN_HEADER "E2b-Traffic-Access-Token"
@@ -33,8 +36,14 @@ struct relay {
     struct buf head; /* the response, until its head is complete */
     struct http1_body body;
     unsigned interim;
-    bool connected, chunked, wants_upgrade;
+    bool by_host, connected, chunked, wants_upgrade;
 };
+
+static unsigned n_visitors;
+
+static bool is_visitor(const struct relay *x) {
+    return x->open.port != SANDBOX_DAEMON_PORT;
+}
 
 /* --- the target --- */
 
@@ -89,6 +98,7 @@ static int read_target(struct call *c, Orlop__SandboxOpenRequest *q, struct err 
     const char *id, *port = http_header(c->http, "E2b-Sandbox-Port");
     if (parse_host(http_header(c->http, "Host"), &q->port, &id)) {
         q->id = need(arena_strndup(&c->arena, id, SANDBOX_ID_LEN));
+        ((struct relay *) c->data)->by_host = true;
     } else {
         q->id = copy_text(c, http_header(c->http, "E2b-Sandbox-Id"));
         q->port = SANDBOX_DAEMON_PORT;
@@ -200,11 +210,19 @@ static const char *harmless_type(const struct http1_head *h) {
     return "application/octet-stream";
 }
 
-static void relay_headers(struct call *c, const struct http1_head *h) {
+/* Without a host name of its own, the response has the dashboard's origin. An idle connection would keep its slot. */
+static void relay_headers(struct call *c, const struct http1_head *h, bool upgrades) {
+    const struct relay *x = c->data;
     http_omit_common_headers(c->http);
     for (size_t i = 0; i < h->n_fields; i++)
-        if (!is_hop_by_hop(h->fields[i].name))
+        if (!is_hop_by_hop(h->fields[i].name) &&
+            (x->by_host || !http_auth_lists("Set-Cookie Cache-Control Content-Security-Policy",
+                                            h->fields[i].name)))
             http_add_header(c->http, h->fields[i].name, h->fields[i].value);
+    if (!upgrades) http_set_header(c->http, "Connection", "close");
+    if (x->by_host) return;
+    http_set_header(c->http, "Cache-Control", "no-store");
+    http_set_header(c->http, "Content-Security-Policy", "sandbox");
 }
 
 static int read_status(const struct http1_head *h, uint32_t *ret) {
@@ -223,7 +241,7 @@ static int begin_response(struct call *c, const struct http1_head *h) {
     if (status < 200 && (status != 101 || !x->wants_upgrade))
         return x->interim++ < INTERIM_RESPONSES_MAX ? 0 : -EBADMSG;
     if (daemon) http_set_header(c->http, "Cache-Control", "no-store");
-    if (!daemon) relay_headers(c, h);
+    if (!daemon) relay_headers(c, h, status == 101);
     if (status == 101) {
         x->body = (struct http1_body){.state = HTTP1_UNTIL_CLOSE};
         x->chunked = false;
@@ -270,11 +288,16 @@ static int relay_response(struct call *c, const char *data, size_t len) {
 /* --- the stream --- */
 
 static void on_guest_connected(struct call *c, const char *tenant) {
+    struct relay *x = c->data;
+    const bool visits = is_visitor(x);
     char group[HTTP_GROUP_MAX];
-    snprintf(group, sizeof group, E2B_GROUP_PREFIX "%.62s", tenant);
-    snprintf(c->group, sizeof c->group, "%s", tenant);
-    ((struct relay *) c->data)->connected = true;
-    if (http_authenticate(c->http, group, CONNECTIONS_OF_TENANT))
+    snprintf(group, sizeof group, E2B_GROUP_PREFIX "%s%.61s", visits ? "/" : "", tenant);
+    snprintf(c->group, sizeof c->group, "%s", visits ? group : tenant);
+    x->connected = true;
+    n_visitors += visits;
+    if (visits) http_deauthenticate(c->http); /* it may have come with a token before */
+    if ((!visits || n_visitors <= VISITORS_MAX) &&
+        http_authenticate(c->http, group, visits ? VISITORS_OF_TENANT : CONNECTIONS_OF_TENANT))
         on_guest_writable(c);
     else
         fail_relay(c, 429, "too many open connections to sandboxes");
@@ -325,6 +348,7 @@ static void open_stream(void *ctx) {
 
 static void free_relay(struct call *c) {
     struct relay *x = c->data;
+    n_visitors -= x->connected && is_visitor(x);
     timer_stop(&x->retry);
     buf_fini(&x->up);
     buf_fini(&x->head);

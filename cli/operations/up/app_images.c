@@ -27,7 +27,7 @@ struct provider {
 static void print_location(const struct provider *p, const char *path) {
     const char *file;
     unsigned line, column;
-    if (compose_locate(p->how->project, path, &file, &line, &column))
+    if (!p->how->origin && compose_locate(p->how->project, path, &file, &line, &column))
         fprintf(stderr, "%s:%u:%u: ", file, line, column);
 }
 
@@ -41,6 +41,7 @@ static bool names_registry(const char *image) {
 /* PATH is the Compose key that names IMAGE. LOST_ON is the node that had it, or "". */
 static int report_missing(const struct provider *p, const char *path, char *image,
                           const char *lost_on) {
+    if (p->how->origin) path = p->how->origin;
     print_location(p, path);
     str_make_printable(image, "");
     if (*lost_on)

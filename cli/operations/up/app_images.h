@@ -15,7 +15,8 @@ struct app_images {
     bool build, no_build;    /* --build, --no-build */
     bool dry_run;            /* only say what would be built and pulled */
     bool quiet;
-    const char *pull;       /* --pull: a policy for all; NULL: the file's */
+    const char *origin; /* in errors, instead of the file and key that name an image; may be NULL */
+    const char *pull;   /* --pull: a policy for all; NULL: the file's */
     struct strv *uncertain; /* receives pipeline_list_uncertain; may be NULL */
 };
 

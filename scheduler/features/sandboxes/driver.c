@@ -97,20 +97,26 @@ static bool is_active(const struct node *n) {
     return n->up && n->mode == ORLOP__NODE_MODE__NODE_ACTIVE;
 }
 
-/* A drained node may be switched off, so its snapshots need a copy. True: M lacks one. */
-static bool copy_from_draining_node(struct sandbox_driver *d, const Orlop__Snap *m) {
-    const struct state *s = &d->sched->state;
-    const struct node *holder = snap_holder_of_all(s, m), *target = NULL;
+/* A drained node may be switched off, so its snapshots need a copy. NULL: M needs none, or no node can take it. */
+static const struct node *copy_target(const struct state *s, const Orlop__Snap *m) {
+    const struct node *holder = m->of_sandbox ? snap_holder_of_all(s, m) : NULL, *target = NULL;
     void *value;
-    if (!holder || holder->mode != ORLOP__NODE_MODE__NODE_DRAINING) return false;
+    if (!holder || holder->mode != ORLOP__NODE_MODE__NODE_DRAINING) return NULL;
     for (size_t i = 0; map_next(&s->nodes, &i, NULL, &value);) {
         const struct node *n = value;
         if (!is_active(n)) continue;
-        if (snap_has_copy(s, m, n->name)) return false;
+        if (snap_has_copy(s, m, n->name)) return NULL;
         if (!target || (!*target->inventory->microvms && *n->inventory->microvms)) target = n;
     }
-    if (target) (void) replication_request(snapshots_of(d->sched), m, target->name);
-    return target != NULL;
+    return target;
+}
+
+uint32_t sandbox_driver_copies(const struct node *n) {
+    const Orlop__Snap *m;
+    uint32_t pending = 0;
+    for (size_t i = 0; (m = snaps_next(n->state, &i));)
+        pending += copy_target(n->state, m) && snap_is_on(n->state, m, n->name);
+    return pending;
 }
 
 /* A capture can end after its owner has given up on it. */
@@ -119,10 +125,13 @@ static void maintain_snapshots(struct sandbox_driver *d) {
     const Orlop__Snap *m;
     unsigned copying = 0;
     for (size_t i = 0; (m = snaps_next(s, &i));) {
-        if (m->of_sandbox && !sandbox_snapshot_is_owned(s, m))
+        const struct node *target = copying < COPIES_AT_ONCE ? copy_target(s, m) : NULL;
+        if (m->of_sandbox && !sandbox_snapshot_is_owned(s, m)) {
             temporary_remove(d->sched, m);
-        else if (m->of_sandbox && copying < COPIES_AT_ONCE)
-            copying += copy_from_draining_node(d, m);
+        } else if (target) {
+            (void) replication_request(snapshots_of(d->sched), m, target->name);
+            copying++;
+        }
     }
 }
 
@@ -136,12 +145,17 @@ struct batch {
     size_t n;
 };
 
-static void add_change(struct batch *b, const char *id, uint64_t mod) {
+bool sandbox_driver_may_propose(struct sched *s, const char *id, uint64_t mod) {
+    struct map *proposed = &driver_of(s)->proposed;
     void *const mark = (void *) (uintptr_t) mod; /* NOLINT(performance-no-int-to-ptr) */
-    if (map_get(&b->driver->proposed, id) == mark) return;
+    return map_get(proposed, id) != mark && map_set(proposed, id, mark) == 0;
+}
+
+static void add_change(struct batch *b, const char *id, uint64_t mod) {
+    if (!sandbox_driver_may_propose(b->driver->sched, id, mod)) return;
     Orlop__Entry *e = arena_alloc(&b->arena, sizeof *e);
     Orlop__SandboxChange *change = arena_copy(&b->arena, &b->plan.change.base);
-    if (!e || !change || b->arena.exhausted || map_set(&b->driver->proposed, id, mark) < 0) return;
+    if (!e || !change || b->arena.exhausted) return;
     orlop__entry__init(e);
     e->what_case = ORLOP__ENTRY__WHAT_SANDBOX;
     e->sandbox = change;

@@ -4,6 +4,7 @@
 #define ORLOP_SCHEDULER_FEATURES_SANDBOXES_DRIVER_H
 
 #include "lifecycle.h"
+#include "proto/base/ratelimit.h"
 #include "scheduler/fanout/operation.h"
 
 enum { SANDBOX_ACK_POLL_MS = 5, SANDBOX_PLAN_BYTES = 64 << 20 };
@@ -16,8 +17,9 @@ struct sandbox_driver {
     bool proposing;
     struct map
         proposed; /* ID -> the row's `mod` as a pointer, until the next tick; limits retries */
-    struct map captures; /* snapshot name -> struct capture */
-    struct list waiting; /* struct sandbox_wait */
+    struct map captures;       /* snapshot name -> struct capture */
+    struct ratelimit searches; /* in ns; for open.c */
+    struct list waiting;       /* struct sandbox_wait */
 };
 
 struct sandbox_wait {
@@ -33,6 +35,9 @@ void sandbox_driver_tick(struct sched *s, bool may_plan);
 /* An action of W->op: continues with NEXT when the state has changed, or within a second. The operation's `finish` must
  * unlink W. */
 must_use int sandbox_driver_await(struct sandbox_wait *w, op_step *next);
+/* True at most once a second for each version MOD of the row ID. */
+bool sandbox_driver_may_propose(struct sched *s, const char *id, uint64_t mod);
+uint32_t sandbox_driver_copies(const struct node *n); /* as feature.drain_copies */
 /* Whether the node of T has applied the last change of M. */
 bool sandbox_node_is_current(const struct sched *s, const Orlop__Sandbox *m, const struct task *t);
 

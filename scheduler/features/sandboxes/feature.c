@@ -4,7 +4,7 @@
 #include "request.h"
 #include "scheduler/features/descriptors.h"
 
-/* A run that its sandbox has left may connect nowhere. */
+/* A run that should have ended may connect nowhere. */
 static int view_sandbox(const struct task *t, struct arena *a, Orlop__TaskSpec *out) {
     char egress[EGRESS_POLICY_MAX];
     if (!*t->def->def->sandbox) return 0;
@@ -13,8 +13,9 @@ static int view_sandbox(const struct task *t, struct arena *a, Orlop__TaskSpec *
     orlop__sandbox_orders__init(out->sandbox);
     out->sandbox->pausing = m && m->phase == SANDBOX_PAUSING;
     out->sandbox->egress = arena_strdup(
-        a, m ? manifest_egress(t->service->app->state, m->tenant, m->settings->network, egress)
-             : EGRESS_NONE);
+        a, m && !lifecycle_is_overdue(m)
+               ? manifest_egress(t->service->app->state, m->tenant, m->settings->network, egress)
+               : EGRESS_NONE);
     return out->sandbox->egress ? 0 : -ENOMEM;
 }
 
@@ -22,7 +23,9 @@ static void explain_drain(const struct task *t, struct err *text) {
     const Orlop__Sandbox *m = sandbox_of_service(t->service);
     struct err obstacle = {0};
     if (!m) return;
-    if (m->phase != SANDBOX_RUNNING || lifecycle_can_move(t->service->app->state, m, &obstacle))
+    if (m->pause_failed_unix_ms) (void) err_say(&obstacle, -EIO, "%.200s", m->error);
+    if (m->phase != SANDBOX_RUNNING ||
+        (!obstacle.code && lifecycle_can_move(t->service->app->state, m, &obstacle)))
         *text = (struct err){0};
     else
         (void) err_say(text, -EBUSY, "sandbox %s cannot move (%.150s); pause or remove it", m->id,
@@ -52,6 +55,7 @@ const struct feature sandboxes_feature = {
     .stop = sandbox_driver_stop,
     .fini = sandbox_driver_fini,
     .tick = sandbox_driver_tick,
+    .drain_copies = sandbox_driver_copies,
     .drain_hint = explain_drain,
     .view_task = view_sandbox,
 };

@@ -4,13 +4,23 @@
 #include <errno.h>
 
 #include "lifecycle.h"
+#include "scheduler/api/redact.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/state/rows.h"
 
+static char unavailable[] = "unavailable";
+
+static void describe_pause(struct arena *a, const struct state *s, const Orlop__Sandbox *m,
+                           Orlop__SandboxInfo *info) {
+    struct err why = {0};
+    if (sandbox_check_saved_disk(s, m->tenant, m->snapshot, &why) == 0) return;
+    info->state = unavailable;
+    info->reason = arena_strdup(a, why.text);
+}
+
 static void describe_run(struct arena *a, const struct state *s, const Orlop__Sandbox *m,
                          Orlop__SandboxInfo *info) {
-    static char unavailable[] = "unavailable",
-                restarted[] = "its micro-VM has crashed, or its node has restarted";
+    static char restarted[] = "its micro-VM has crashed, or its node has restarted";
     const struct task *t = sandbox_task(s, m);
     struct err why = {0};
     info->app = m->app;
@@ -45,6 +55,7 @@ Orlop__SandboxInfo *sandbox_info(struct arena *a, const struct state *s, const O
                                  : m->deadline_unix_ms;
     info->memory_lost = m->memory_lost;
     if (m->phase != SANDBOX_PAUSED) describe_run(a, s, m, info);
+    if (m->phase == SANDBOX_PAUSED) describe_pause(a, s, m, info);
     return a->exhausted ? NULL : info;
 }
 
@@ -76,6 +87,15 @@ static void respond_with_list(struct bus_stream *stream, const struct arena *a,
         bus_respond_pb(stream, list);
 }
 
+/* An ID opens the sandbox's public ports. */
+static void redact_sandbox(struct arena *a, Orlop__SandboxInfo *m) {
+    char *reason = arena_strdup(a, m->reason), *id = reason ? strstr(reason, m->id) : NULL;
+    if (id) memset(id + SANDBOX_SHORT_ID_LEN, '.', SANDBOX_ID_LEN - SANDBOX_SHORT_ID_LEN);
+    m->reason = reason;
+    m->id = arena_strndup(a, m->id, SANDBOX_SHORT_ID_LEN);
+    m->settings->n_metadata = 0;
+}
+
 void api__sandbox_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__SandboxRequest *q = (const void *) req;
     Orlop__SandboxInfoList list = ORLOP__SANDBOX_INFO_LIST__INIT;
@@ -86,6 +106,8 @@ void api__sandbox_list(struct sched *s, struct bus_stream *stream, const Protobu
     for (size_t i = 0; !*q->id && (m = rows_next(&s->state.sandboxes, &i));)
         if (str_eq(m->tenant, q->tenant) && m->phase != SANDBOX_REMOVING)
             PB_LIST_ADD(&a, &list, sandboxes, sandbox_info(&a, &s->state, m));
+    for (size_t i = 0; q->without_values && !a.exhausted && i < list.n_sandboxes; i++)
+        redact_sandbox(&a, list.sandboxes[i]);
     respond_with_list(stream, &a, &list.base, &why);
 }
 
@@ -101,5 +123,10 @@ void api__sandbox_template_list(struct sched *s, struct bus_stream *stream,
     for (size_t i = 0; !*q->name && (t = rows_next(&s->state.sandbox_templates, &i));)
         if (str_eq(t->tenant, q->tenant) && !t->capturing && !t->expires_unix_ms)
             PB_LIST_ADD(&a, &list, templates, sandbox_template_info(&a, t));
+    for (size_t i = 0; q->without_values && !a.exhausted && i < list.n_templates; i++) {
+        Orlop__SandboxTemplateInfo *m = list.templates[i];
+        m->source = arena_strndup(&a, m->source, strnlen(m->source, SANDBOX_SHORT_ID_LEN));
+        m->start = redact_command(&a, m->start);
+    }
     respond_with_list(stream, &a, &list.base, &why);
 }

@@ -9,9 +9,10 @@
 #include "scheduler/state/swap_locks.h"
 
 enum {
-    UNPLACED_MS = 15000,    /* it fitted when it was planned, but another start may have won */
-    ERROR_KEPT_MS = 5000,   /* for the request that waits for the row */
-    PAUSE_RETRY_MS = 60000, /* after a pause at the deadline has failed */
+    UNPLACED_MS = 15000,  /* it fitted when it was planned, but another start may have won */
+    ERROR_KEPT_MS = 5000, /* for the request that waits for the row */
+    PAUSE_RETRY_MS = 60000,
+    MEMORY_PATIENCE_MS = 300000, /* after the deadline; then its files alone are saved */
 };
 
 const struct task *lifecycle_running_task(const struct state *s, const Orlop__Sandbox *m,
@@ -67,11 +68,17 @@ static enum lifecycle_step next_of_starting(struct sandbox_plan *p, const Orlop_
 
 /* --- RUNNING and PAUSING --- */
 
+bool lifecycle_is_overdue(const Orlop__Sandbox *m) {
+    return m->phase == SANDBOX_RUNNING && m->pause_failed_unix_ms >= m->deadline_unix_ms;
+}
+
+/* The interval grows while the sandbox is overdue. */
+static bool may_retry_pause(const Orlop__Sandbox *m, int64_t now_ms) {
+    const int64_t overdue_ms = lifecycle_is_overdue(m) ? now_ms - m->deadline_unix_ms : 0;
+    return now_ms - m->pause_failed_unix_ms >= PAUSE_RETRY_MS + overdue_ms / 4;
+}
+
 bool lifecycle_can_move(const struct state *s, const Orlop__Sandbox *m, struct err *why) {
-    if (*m->error) {
-        (void) err_say(why, -EIO, "%.200s", m->error);
-        return false;
-    }
     const struct task *t = lifecycle_running_task(s, m, why);
     return t && run_choose_node(s, t->def, NULL, why);
 }
@@ -81,13 +88,15 @@ static enum lifecycle_step next_of_running(struct sandbox_plan *p, const Orlop__
     struct err why = {0};
     if (p->now_ms < m->deadline_unix_ms) {
         if (!t || !t->node || t->node->mode != ORLOP__NODE_MODE__NODE_DRAINING ||
-            !lifecycle_can_move(p->state, m, NULL))
+            !may_retry_pause(m, p->now_ms) || !lifecycle_can_move(p->state, m, NULL))
             return LIFECYCLE_WAIT;
         run_plan_pause(p, m, true);
         p->sandbox.moving = true;
         p->sandbox.timeout_ms = (uint64_t) (m->deadline_unix_ms - p->now_ms);
     } else if (m->settings->pause_on_timeout && lifecycle_running_task(p->state, m, &why)) {
-        run_plan_pause(p, m, !m->settings->pause_without_memory);
+        if (!may_retry_pause(m, p->now_ms)) return LIFECYCLE_WAIT;
+        const bool gives_up = m->pause_failed_unix_ms - m->deadline_unix_ms > MEMORY_PATIENCE_MS;
+        run_plan_pause(p, m, !m->settings->pause_without_memory && !gives_up);
     } else if (why.code == -EHOSTDOWN) {
         return LIFECYCLE_WAIT;
     } else {
@@ -112,8 +121,7 @@ static enum lifecycle_step next_of_pausing(struct sandbox_plan *p, const Orlop__
     next->moving = false;
     next->snapshot = plan_text(p, "");
     next->error = plan_text(p, capture_error ? capture_error : why.text);
-    if (m->settings->pause_on_timeout && m->deadline_unix_ms <= p->now_ms)
-        next->deadline_unix_ms = p->now_ms + PAUSE_RETRY_MS;
+    next->pause_failed_unix_ms = p->now_ms;
     return LIFECYCLE_CHANGE;
 }
 

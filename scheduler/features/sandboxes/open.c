@@ -7,14 +7,21 @@
 
 #include "bus.pb-c.h"
 #include "metrics.pb-c.h"
+#include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "request.h"
 #include "scheduler/api/scope.h"
 #include "scheduler/fanout/fanout.h"
+#include "scheduler/features/descriptors.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/rows.h"
 
-enum { SIGNED_TEXT_MAX = 4200, SIGNATURE_LEN = 46 };
+enum {
+    SIGNED_TEXT_MAX = 4200,
+    SIGNATURE_LEN = 46,
+    SEARCH_SHARE = 10,
+    SEARCH_BURST_NS = 1000000000
+};
 
 static bool is_same_secret(const char *given, const char *secret) {
     return strlen(given) == strlen(secret) && CRYPTO_memcmp(given, secret, strlen(secret)) == 0;
@@ -31,22 +38,30 @@ static bool has_signed(const Orlop__Sandbox *m, const Orlop__SandboxOpenRequest 
     return is_same_secret(q->signature, signature);
 }
 
-/* With a single address for all sandboxes, a signed URL does not name one. */
-static const Orlop__Sandbox *find_signer(const struct state *s,
-                                         const Orlop__SandboxOpenRequest *q) {
+/* With a single address for all sandboxes, a signed URL does not name one. Anyone can cause this search, so it gets a
+ * share of the leader's time. */
+static int find_signer(struct sched *s, const Orlop__SandboxOpenRequest *q,
+                       const Orlop__Sandbox **ret, struct err *why) {
+    struct sandbox_driver *d = feature_data(s, &sandboxes_feature);
+    const int64_t began_ns = clock_mono_ns();
     const Orlop__Sandbox *m;
-    for (size_t i = 0; (m = rows_next(&s->sandboxes, &i));)
+    if (ratelimit_delay(&d->searches, SEARCH_BURST_NS, began_ns))
+        return err_say(why, -EMFILE, "too many requests with signed URLs; retry");
+    for (size_t i = 0; (m = rows_next(&s->state.sandboxes, &i));)
         if ((m->phase != SANDBOX_PAUSED || m->settings->auto_resume) && has_signed(m, q)) break;
-    return m;
+    ratelimit_charge(&d->searches, SEARCH_SHARE * (clock_mono_ns() - began_ns), began_ns);
+    *ret = m;
+    return 0;
 }
 
-static int authenticate(const struct state *s, const Orlop__SandboxOpenRequest *q,
+static int authenticate(struct sched *s, const Orlop__SandboxOpenRequest *q,
                         const Orlop__Sandbox **ret, struct err *why) {
     const bool daemon = q->port == SANDBOX_DAEMON_PORT, is_signed = daemon && *q->signature;
     if (strlen(q->before) + strlen(q->after) > SIGNED_TEXT_MAX)
         return err_say(why, -EINVAL, "the path is too long");
-    const Orlop__Sandbox *m = *ret =
-        is_signed && !*q->id ? find_signer(s, q) : map_get(&s->sandboxes, q->id);
+    *ret = map_get(&s->state.sandboxes, q->id);
+    if (is_signed && !*q->id && find_signer(s, q, ret, why) < 0) return why->code;
+    const Orlop__Sandbox *m = *ret;
     if (is_signed && (m ? !has_signed(m, q) : !*q->id))
         return err_say(why, -ENOKEY, "invalid signature");
     if (!m || m->phase == SANDBOX_REMOVING)
@@ -55,7 +70,7 @@ static int authenticate(const struct state *s, const Orlop__SandboxOpenRequest *
         return err_say(why, -ENOKEY, "missing or invalid access token");
     if (!daemon && m->settings->private_ports && !is_same_secret(q->token, m->traffic_token))
         return err_say(why, -EPERM, "missing or invalid traffic access token");
-    const Orlop__Tenant *tenant = state_tenant(s, m->tenant);
+    const Orlop__Tenant *tenant = state_tenant(&s->state, m->tenant);
     return tenant && tenant->locked ? err_say(why, -EPERM, "the sandbox's tenant is locked") : 0;
 }
 
@@ -64,7 +79,9 @@ static int resume_for_request(struct sched *s, const Orlop__Sandbox *m, struct e
     struct sandbox_plan plan;
     SCOPED_ARENA(a, SANDBOX_PLAN_BYTES);
     if (*m->error) return err_say(why, -EIO, "cannot resume the sandbox: %.200s", m->error);
-    if (!sandbox_run_is_gone(&s->state, m)) return 0;
+    if (s->restoring || !sandbox_run_is_gone(&s->state, m) ||
+        !sandbox_driver_may_propose(s, m->id, m->mod))
+        return 0;
     plan_init_sandbox(&plan, &s->state, &a, sched_now_ms(s));
     int r = run_plan_resume(&plan, m, SANDBOX_DEFAULT_TIMEOUT_MS, true, why);
     if (r < 0) return r;
@@ -90,7 +107,7 @@ void api__sandbox_open(struct sched *s, struct bus_stream *stream, const Protobu
     const Orlop__Sandbox *m = NULL;
     struct task *t = NULL;
     struct err why = {0};
-    if (authenticate(&s->state, q, &m, &why) == 0 && check_phase(s, m, &why) == 0 &&
+    if (authenticate(s, q, &m, &why) == 0 && check_phase(s, m, &why) == 0 &&
         lifecycle_running_task(&s->state, m, &why))
         t = sandbox_task(&s->state, m);
     if (!t) {

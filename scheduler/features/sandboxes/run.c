@@ -56,7 +56,7 @@ static int check_node(const struct node *n, const struct spec_service *def, stru
     if (!n->up || n->mode != ORLOP__NODE_MODE__NODE_ACTIVE)
         return err_say(why, -ENOSPC, "node %s is down, cordoned or draining", n->name);
     int r = rule_allows(n, def, why);
-    return r < 0 ? r : rule_fits(n, def, why);
+    return r < 0 ? r : sandbox_check_room(n, def->def, why);
 }
 
 const struct node *run_choose_node(const struct state *s, const struct spec_service *def,
@@ -104,10 +104,7 @@ static int add_fill(struct sandbox_plan *p, Orlop__Swap *w, const Orlop__SnapPar
                     const struct node *n, struct err *why) {
     const Orlop__Service *def = p->sandbox.program->app->services[0];
     const bool is_memory = snap_is_memory(part->place);
-    if (!snap_holder(p->state, part, NULL))
-        return is_memory ? 0
-                         : snap_refuse_unreachable(p->state, "the sandbox's saved disk",
-                                                   part->nodes, part->n_nodes, why);
+    if (!snap_holder(p->state, part, NULL)) return 0; /* only the memory */
     Orlop__SwapFill *f = pb_list_new(p->arena, &orlop__swap_fill__descriptor);
     if (!f) return err_set(why, -ENOMEM, "cannot start the sandbox");
     f->place = part->place;
@@ -161,9 +158,10 @@ static int plan_deployment(struct sandbox_plan *p, Orlop__App *app, const char *
         p->change.deploy = q;
         return choose_node_for(p->state, app, NULL, &n, why);
     }
-    const Orlop__Snap *from = sandbox_snapshot(p->state, app->tenant, snapshot);
-    return from ? plan_swap(p, app, from, with_memory, why)
-                : err_say(why, -ENODATA, "the sandbox's saved disk is lost");
+    r = sandbox_check_saved_disk(p->state, app->tenant, snapshot, why);
+    return r < 0 ? r
+                 : plan_swap(p, app, sandbox_snapshot(p->state, app->tenant, snapshot), with_memory,
+                             why);
 }
 
 /* Sandboxes can look up each other's container names, so the app's name does not contain the ID, which opens ports. */
@@ -200,4 +198,5 @@ void run_plan_pause(struct sandbox_plan *p, const Orlop__Sandbox *m, bool with_m
     next->without_memory = !with_memory;
     next->snapshot = plan_text(p, sandbox_snapshot_name(p->state, m->id, name));
     next->error = plan_text(p, "");
+    next->pause_failed_unix_ms = 0;
 }

@@ -10,6 +10,7 @@
 #include "scheduler/features/images/state/images.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/snapshots/state/selection.h"
+#include "scheduler/features/snapshots/state/snaps.h"
 #include "scheduler/state/accepted.h"
 #include "scheduler/state/rows.h"
 
@@ -87,6 +88,10 @@ void coverage_list_omitted(struct arena *a, const struct state *s,
     if (data_list(s, (struct data_filter){0}, &data) < 0) a->exhausted = true;
     for (size_t i = 0; out->n_not_covered < COVERAGE_LINES_MAX && i < data.n; i++)
         list_if_excluded(a, s, data.v[i], out);
+    const size_t saved_sandboxes = snaps_count(s, "").all.of_sandboxes;
+    if (saved_sandboxes)
+        PB_LIST_ADD(a, out, not_covered,
+                    backup_text(a, "paused sandboxes and sandbox snapshots: %zu", saved_sandboxes));
     for (size_t i = 0; out->n_not_covered < COVERAGE_LINES_MAX && i < record->n_notes; i++)
         PB_LIST_ADD_WORD(a, out, not_covered, record->notes[i]);
     if (out->n_not_covered >= COVERAGE_LINES_MAX) PB_LIST_ADD_WORD(a, out, not_covered, "and more");
@@ -133,6 +138,11 @@ int coverage_add_images_of_removed(const struct state *s, struct map *images) {
                 r = add_if_still_named(s, def->mounts[m]->source, def->mounts[m]->image_digest,
                                        images);
         }
+    const Orlop__SandboxTemplate *t;
+    for (size_t i = 0; !r && (t = rows_next(&s->sandbox_templates, &i));) {
+        const Orlop__Service *def = t->program->app->services[0];
+        r = add_if_still_named(s, def->image, def->image_digest, images);
+    }
     return r;
 }
 

@@ -11,7 +11,7 @@
 #include "scheduler/state/state_feature.h"
 #include "scheduler/state/swap_locks.h"
 
-enum { ROW_BUDGET_BYTES = 1 << 20, ANSWER_BYTES = 4096 };
+enum { ROW_BUDGET_BYTES = 1 << 20, ANSWER_BYTES = 4096, RESTORE_GRACE_MS = 3600000 };
 
 /* For an action that may be rejected because it is not needed. */
 static int only_fatal(int result) {
@@ -39,9 +39,17 @@ static int remove_unused_network(struct state *s, char *tenant) {
     return only_fatal(apply__network_remove(s, &r, NULL));
 }
 
+/* Concurrent requests may have chosen the same node. The loser then plans again. */
+static int begin_swap(struct state *s, const Orlop__SwapBeginRequest *q, struct err *why) {
+    const struct node *n = q->swap->n_fills ? state_node(s, q->swap->fills[0]->node) : NULL;
+    if (!n || sandbox_check_room(n, q->manifest->services[0], NULL) < 0)
+        return err_say(why, -ESTALE, "the node has no room any more");
+    return apply__swap_begin(s, q, why);
+}
+
 static int begin_run(struct state *s, const Orlop__SandboxChange *c, struct err *why) {
     struct buf answer;
-    if (c->swap) return apply__swap_begin(s, c->swap, why);
+    if (c->swap) return begin_swap(s, c->swap, why);
     if (!c->deploy) return 0;
     buf_init(&answer, ANSWER_BYTES);
     int r = apply__app_apply(s, c->deploy, &answer, why);
@@ -220,6 +228,32 @@ static int clamp_deadlines(struct state *s) {
     return 0;
 }
 
+/* Deadlines may have been extended since the backup, so their owners get time to do it again. */
+static int extend_deadlines(struct state *s, struct replaced_state *old) {
+    Orlop__Sandbox *m;
+    (void) old;
+    for (size_t i = 0; (m = rows_next(&s->sandboxes, &i));)
+        if (m->phase == SANDBOX_RUNNING && m->deadline_unix_ms < s->now_ms + RESTORE_GRACE_MS)
+            m->deadline_unix_ms = s->now_ms + RESTORE_GRACE_MS;
+    return 0;
+}
+
+/* A sandbox's egress policy depends on whether its tenant has one. */
+static void resend_orders(struct state *s) {
+    const Orlop__Sandbox *m;
+    for (size_t i = 0; (m = rows_next(&s->sandboxes, &i));) {
+        struct task *t = sandbox_task(s, m);
+        if (t) state__touch_task(s, t);
+    }
+}
+
+static void find_owner(const Orlop__Entry *e, const char **tenant, const char **app) {
+    const Orlop__SandboxChange *c = e->what_case == ORLOP__ENTRY__WHAT_SANDBOX ? e->sandbox : NULL;
+    (void) app;
+    if (c && c->sandbox) *tenant = c->sandbox->tenant;
+    if (c && c->template_) *tenant = c->template_->tenant;
+}
+
 static int check_disk_exists(const struct task *t, struct err *why) {
     char what[LOCALITY_TEXT_MAX];
     const Orlop__Sandbox *m = sandbox_of_service(t->service);
@@ -253,6 +287,9 @@ const struct state_feature sandboxes_state = {
     .save = save_sandboxes,
     .load = load_sandboxes,
     .fini = free_sandboxes,
+    .entry_owner = find_owner,
+    .backup_restored = extend_deadlines,
+    .tenant_changing = resend_orders,
     .clamp_times = clamp_deadlines,
     .check_task_data = check_disk_exists,
     .list_saved_apps = list_templates,

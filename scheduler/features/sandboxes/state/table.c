@@ -4,8 +4,10 @@
 #include <errno.h>
 
 #include "proto/base/str.h"
+#include "scheduler/features/snapshots/state/info.h"
 #include "scheduler/features/snapshots/state/snaps.h"
 #include "scheduler/state/rows.h"
+#include "scheduler/state/rules_place.h"
 #include "scheduler/state/shares.h"
 #include "scheduler/state/swap_locks.h"
 
@@ -65,6 +67,19 @@ bool sandbox_run_is_gone(const struct state *s, const Orlop__Sandbox *m) {
     return !sandbox_app(s, m) && !sandbox_swap(s, m);
 }
 
+int sandbox_check_room(const struct node *n, const Orlop__Service *def, struct err *why) {
+    struct node after = rule_node_for(n, NULL);
+    const Orlop__Sandbox *m;
+    for (size_t i = 0; (m = rows_next(&n->state->sandboxes, &i));) {
+        const Orlop__Swap *w = m->phase == SANDBOX_STARTING ? sandbox_swap(n->state, m) : NULL;
+        if (!w || !w->n_fills || !str_eq(w->fills[0]->node, n->name)) continue;
+        const struct task *t = sandbox_task(n->state, m);
+        if (!t || !t->node)
+            after.memory_reserved_bytes += rule_memory(m->program->app->services[0]);
+    }
+    return rule_fits(&after, &(struct spec_service){.def = def}, why);
+}
+
 /* --- snapshots --- */
 
 const char *sandbox_snapshot_name(const struct state *s, const char *owner,
@@ -78,6 +93,19 @@ const Orlop__Snap *sandbox_snapshot(const struct state *s, const char *tenant, c
     char key[TENANT_FULL_MAX];
     const Orlop__Snap *m = *name ? snaps_find(s, tenant_full(tenant, name, key)) : NULL;
     return m && m->of_sandbox ? m : NULL;
+}
+
+int sandbox_check_saved_disk(const struct state *s, const char *tenant, const char *name,
+                             struct err *why) {
+    const Orlop__Snap *m = sandbox_snapshot(s, tenant, name);
+    for (size_t i = 0; m && i < m->n_parts; i++) {
+        const Orlop__SnapPart *part = m->parts[i];
+        if (snap_is_memory(part->place) || snap_holder(s, part, NULL)) continue;
+        if (!snap_part_is_omitted(s, part))
+            return err_say(why, -EHOSTDOWN, "the node with the sandbox's saved disk is down");
+        m = NULL;
+    }
+    return m ? 0 : err_say(why, -ENODATA, "the sandbox's saved disk is lost");
 }
 
 bool sandbox_snapshot_is_owned(const struct state *s, const Orlop__Snap *m) {

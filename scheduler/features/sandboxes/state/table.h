@@ -40,10 +40,16 @@ const Orlop__Swap *sandbox_swap(const struct state *s, const Orlop__Sandbox *m);
 /* Whether nothing is left of M's last run. */
 bool sandbox_run_is_gone(const struct state *s, const Orlop__Sandbox *m);
 
+/* -ENOSPC unless DEF fits on N, beside the sandboxes whose saved disks are on their way to N. */
+must_use int sandbox_check_room(const struct node *n, const Orlop__Service *def, struct err *why);
+
 /* A snapshot's name contains the ID of its OWNER, a sandbox or a template. */
 const char *sandbox_snapshot_name(const struct state *s, const char *owner,
                                   char buf[static SANDBOX_SNAPSHOT_NAME_MAX]);
 const Orlop__Snap *sandbox_snapshot(const struct state *s, const char *tenant, const char *name);
+/* -EHOSTDOWN or -ENODATA unless a node that is up has the disk in the snapshot NAME. */
+must_use int sandbox_check_saved_disk(const struct state *s, const char *tenant, const char *name,
+                                      struct err *why);
 bool sandbox_snapshot_is_owned(const struct state *s, const Orlop__Snap *m);
 
 /* Checks that TENANT may add a row to TABLE, which is state.sandboxes or state.sandbox_templates. */
