@@ -166,6 +166,9 @@ async function backups() {
   await see(page, "This cluster has no backups");
   await see(page.getByRole("row", { name: /before-upgrade/ }), "complete");
   await examine(page, "backups");
+  await go(page, "sandboxes");
+  await see(page, "No templates");
+  await examine(page, "sandboxes");
   await go(page, "volumes");
   await see(page.getByRole("row", { name: /shop_data/ }), /^[\d.]+ (B|KiB)$/);
 }

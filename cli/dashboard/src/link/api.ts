@@ -19,6 +19,9 @@ interface Methods {
   "app-scale": [M.AppScaleRequest, M.AppApplyAnswer];
   "app-status": [M.AppStatusRequest, M.AppStatusAnswer];
   "backup-status": [M.Empty, M.BackupStatus];
+  "sandbox-list": [M.SandboxRequest, M.SandboxInfoList];
+  "sandbox-remove": [M.SandboxRequest, M.Empty];
+  "sandbox-template-list": [M.SandboxTemplateRequest, M.SandboxTemplateList];
   "data-list": [M.DataListRequest, M.DataList];
   "canary-decide": [M.CanaryDecideRequest, M.WriteAnswer];
   "canary-list": [M.CanaryListRequest, M.CanaryList];

@@ -20,6 +20,7 @@ import { Manual } from "./manual";
 import { Missing } from "./missing";
 import { Nodes, OneNode } from "./nodes";
 import { Images, Secrets, Volumes } from "./resources";
+import { Sandboxes } from "./sandboxes";
 import { isOffered, Sidebar } from "./sidebar";
 
 const PLAIN = new Map(
@@ -28,6 +29,7 @@ const PLAIN = new Map(
     images: Images,
     volumes: Volumes,
     backups: Backups,
+    sandboxes: Sandboxes,
     secrets: Secrets,
     deploy: Deploy,
   }),

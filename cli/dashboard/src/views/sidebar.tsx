@@ -20,6 +20,7 @@ const PLACES: [IconName, string][] = [
   ["images", "Images"],
   ["volumes", "Volumes"],
   ["backups", "Backups"],
+  ["sandboxes", "Sandboxes"],
   ["secrets", "Secrets"],
   ["deploy", "Deploy"],
   ["manual", "Manual"],
