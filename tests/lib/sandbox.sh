@@ -13,3 +13,20 @@ sdk() {
     node -e 'const {Sandbox} = require("e2b-2.52"), assert = require("node:assert/strict"), args = process.argv.slice(1);
         (async () => {'"$1"'})().then(() => process.exit(0), (e) => { console.error(e); process.exit(1); })' "${@:2}"
 }
+
+# keep_counter ID: starts a command that answers each line on a FIFO with the next number, which only its memory holds.
+keep_counter() {
+    sdk 'const s = await Sandbox.connect(args[0]);
+        await s.commands.run("mkfifo ask answer");
+        await s.commands.run("n=0; while read <ask; do echo $((++n)) >answer; done", {background: true, timeoutMs: 0})' "$1" ||
+        fail "cannot start the counter in $1"
+}
+# next_count ID: prints that number. It resumes the sandbox.
+next_count() {
+    sdk 'const s = await Sandbox.connect(args[0], {timeoutMs: 3600000, requestTimeoutMs: 600000});
+        assert.equal((await s.getInfo()).metadata["orlop.memory_lost"], undefined);
+        process.stdout.write((await s.commands.run("echo >ask; cat answer")).stdout)' "$1"
+}
+
+# The process that serves HTTP.
+gateway_pid() { pgrep -P "$(pgrep -d , -P "$(holder scheduler)" orlop-http)" orlop-http | head -n 1; }

@@ -3,9 +3,9 @@
 READ_ONLY = """
 app diff, app history, app ls, audit, backup ls, backup state, backup status, ca ls, canary ls, completion, config, context ls, context show,
 data ls, doctor, events, export, help, image history, image inspect, image ls, image save, images, inspect, job history, job ls, logs, ls,
-network inspect, network ls, node inspect, node ls, port, port-forward, ps, route logs, route ls, route stats, secret inspect, secret ls,
+network inspect, network ls, node inspect, node ls, port, port-forward, ps, route logs, route ls, route stats, sandbox ls, secret inspect, secret ls,
 sim, snapshot inspect, snapshot ls, stats, status, system df, task inspect, task ls, tenant inspect, tenant ls, token ls, top, version,
-volume inspect, volume ls, volumes, wait, webhook ls, why
+tenant usage, volume inspect, volume ls, volumes, wait, webhook ls, why
 """
 
 # Mutating commands, and why they are not steps.
@@ -28,6 +28,9 @@ NOT_STEPS = {
     "data rm": "it only gives up copies that no service uses",
     "node label": "the app has no placement constraints",
     "tenant create, tenant update, tenant lock, tenant unlock, tenant rm": "the app has a bind mount, so it cannot belong to a tenant",
+    "sandbox template, sandbox env, sandbox create, sandbox exec, sandbox pause, sandbox resume, sandbox rm": (
+        "they need micro-VMs; tests/full/sandbox_churn.sh kills daemons while it creates and removes sandboxes"
+    ),
     "token rm, ca revoke, dashboard": "they change users' access, and the operator uses the nodes' local sockets",
     "context create, context use, context rm, context export, context import": "they configure remote clients",
     "webhook add, webhook create, webhook rm": "they change nothing that the app's clients see",

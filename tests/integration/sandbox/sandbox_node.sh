@@ -1,0 +1,214 @@
+#!/bin/bash
+# Sandboxes on one node: the commands, warm templates, isolation, egress, quotas, crashes and a power cut.
+# Arguments select cases. ORLOP_SANDBOX_MIB (default 32) is the size of the large transfers.
+export ORLOP_HTTPS='7443,*.sandboxes.test'
+# shellcheck source=tests/lib/microvm_node.sh
+. "$(dirname "$0")/../../lib/microvm_node.sh"
+# shellcheck source=tests/lib/sandbox.sh
+. "$test_root/tests/lib/sandbox.sh"
+# shellcheck source=tests/lib/internet.sh
+. "$test_root/tests/lib/internet.sh"
+mib=${ORLOP_SANDBOX_MIB:-32}
+
+import base
+expect_code 0 orlop tenant create acme --cpus 3 --memory 2g --disk 16g --egress public
+expect_code 0 orlop tenant create other
+acme() { orlop --tenant acme "$@"; }
+first_app() { acme sandbox ls --format json | python3 -c 'import json, sys; print(json.load(sys.stdin)[0]["app"])'; }
+boot_node() { orlop dev --detach --microvm-emulation >/dev/null || fail "dev --microvm-emulation"; }
+expect_code 0 acme sandbox template create base --image base --memory 192m --disk $((mib + 100))m \
+    --start 'echo started >>~/log; exec busybox httpd -f -p 8000 -h ~' --ready 'busybox wget -qO- localhost:8000/log'
+variables=$(acme sandbox env) || fail "sandbox env"
+eval "$variables"
+first=$(acme sandbox create --timeout 1h --env WORD=hello) || fail "sandbox create"
+second=$(acme sandbox create --timeout 1h) || fail "sandbox create"
+keep_counter "$first"
+count=0
+case_variables+=(count)
+expect_memory_kept() { expect "the counter" $((++count)) "$(next_count "$first")"; }
+
+case_commands() {
+    # shellcheck disable=SC2016 # for the guest
+    expect "exec" "user hello started" "$(acme sandbox exec "$first" sh -c 'echo $(id -un) $WORD $(cat log)')"
+    expect "input" "0 text" "$(echo text | acme sandbox exec -u root "$first" sh -c 'id -u; cat' | xargs)"
+    expect_code 5 acme sandbox exec "$first" sh -c 'exit 5'
+    expect "the templates" base "$(acme sandbox template ls -q)"
+    expect_output 5 'no such template' acme sandbox create nothing
+    expect_output 5 'no such sandbox' acme sandbox rm nothing
+    expect_output 3 'no such image' acme sandbox template create t --image nothing
+    expect_output 1 '128' acme sandbox template create t --image base --memory 64m
+    expect_output 2 'invalid size' acme sandbox template create t --image base --memory lots
+}
+
+case_runs_are_protected() {
+    local app
+    app=$(first_app)
+    expect_empty "apps" acme ls -q
+    for verb in down stop kill; do expect_output 7 'orlop sandbox' acme -p "$app" $verb; done
+    expect_output 7 'runs a sandbox' acme -p "$app" snapshot create
+    expect_output 0 "$app.*vm-disk" acme data ls
+    expect_code 1 orlop tenant rm acme
+    expect_code 0 acme sandbox pause "$first"
+    expect_output 0 "$first" orlop node inspect "$(orlop node ls -q)"
+    expect_empty "snapshots" acme snapshot ls -q
+    expect_code 0 orlop image prune --all --force
+    expect_output 1 'in use|used by' orlop image rm base
+    expect_memory_kept
+}
+
+case_tenants_are_separate() {
+    expect_empty "another tenant's list" orlop --tenant other sandbox ls -q
+    for verb in rm pause resume; do expect_output 5 'no such sandbox' orlop --tenant other sandbox $verb "$first"; done
+    expect_output 5 'no such template' orlop --tenant other sandbox create
+    local token
+    token=$(acme token create --api --role viewer 2>/dev/null) || fail "token create"
+    expect "a viewer's list" "${first:0:8}" "$(curl -s -H "X-API-Key: $token" "$E2B_API_URL/v2/sandboxes" | grep -o "${first:0:8}[0-9a-f]*")"
+    expect_code 0 orlop tenant lock acme
+    expect "a port of a locked tenant" 403 "$(curl -s -o /dev/null -w '%{http_code}' -H "Host: 8000-$first.localhost" "$E2B_API_URL/log")"
+    expect_code 0 orlop tenant unlock acme
+}
+
+case_sandboxes_cannot_reach_each_other() {
+    local address
+    address=$(acme sandbox exec "$second" hostname -i) || fail "no address"
+    expect_output 0 started acme sandbox exec "$second" busybox wget -qO- "http://$address:8000/log"
+    expect_code 28 acme sandbox exec "$first" curl -sS --connect-timeout 2 "$address:8000"
+}
+
+case_egress_changes_while_it_runs() {
+    fetch() { acme sandbox exec "$first" busybox wget -qO- "http://$1/"; }
+    rules() { sdk 'await Sandbox.updateNetwork(args[0], JSON.parse(args[1]))' "$first" "$1" || fail "rules $1"; }
+    expect_code 0 fetch api.example.test
+    expect_output 1 refused fetch 192.168.77.2
+    rules '{"allowInternetAccess": false}'
+    expect_output 1 refused fetch 11.0.0.1
+    expect_output 1 'bad address' fetch offline.test
+    expect_absent "DNS queries" offline.test cat "$queries"
+    expect_code 0 acme sandbox exec "$second" busybox wget -qO- http://11.0.0.1/
+    rules '{"denyOut": ["0.0.0.0/0"], "allowOut": ["api.example.test"]}'
+    expect_code 0 fetch api.example.test
+    expect_output 1 'bad address' fetch other.test
+    rules '{}'
+    expect_code 0 orlop tenant update acme --egress any
+    expect_code 0 fetch 11.0.0.1
+    expect_output 1 refused fetch 192.168.77.2
+    expect_code 0 orlop tenant update acme --egress public
+    expect_memory_kept
+}
+
+case_a_pause_frees_quota() {
+    local third
+    expect_code 0 orlop tenant update acme --cpus 2
+    sdk 'await assert.rejects(Sandbox.create(), /quota/)' || fail "the SDK's error"
+    expect_code 0 acme sandbox pause "$first"
+    third=$(acme sandbox create) || fail "the pause has freed nothing"
+    expect_output 1 quota acme sandbox resume "$first"
+    expect_code 0 acme sandbox rm "$third"
+    expect_memory_kept
+    expect_code 0 orlop tenant update acme --cpus 3
+}
+
+# Its image needs a registry, so the program runs on the host.
+case_example_app() {
+    local example=$test_root/deploy/examples/code-runner server
+    expect_code 0 orlop -f "$example/compose.yaml" config -q
+    mkdir modules && ln -s "$NODE_PATH/e2b-2.52" modules/e2b && echo "$E2B_API_KEY" >key
+    NODE_PATH=$PWD/modules API_KEY_FILE=key E2B_API_KEY='' node "$example/server.js" &
+    server=$!
+    # shellcheck disable=SC2064 # the PID is known now
+    trap "kill $server" EXIT
+    wait_until 60 curl -s 127.0.0.1:8000 || fail "it does not listen"
+    expect "the output" 42 "$(curl -fsS -d 'print(6 * 7)' 127.0.0.1:8000)"
+    expect "endless output" "limit exceeded" "$(curl -sS -d 'while True: print("x" * 1000)' 127.0.0.1:8000)"
+}
+
+case_port_forward_of_a_micro_vm() {
+    local app forwarder
+    app=$(first_app)
+    "$ORLOP_BUILD/cli/orlop" --tenant acme -p "$app" port-forward sandbox 8001:8000 &
+    forwarder=$!
+    wait_until 60 output_matches started curl -s 127.0.0.1:8001/log
+    local reached=$?
+    kill $forwarder
+    expect "a response" 0 $reached
+}
+
+case_wildcard_name_with_tls() {
+    local host=8000-$second.sandboxes.test:7443
+    expect_code 0 orlop init --address 127.0.0.1
+    wait_until 60 curl -ksS --resolve "$host:127.0.0.1" "https://$host/" || fail "nothing listens"
+    expect_output 0 started curl -fsS --cacert "$ORLOP_STATE_DIR/cluster/ca.pem" --resolve "$host:127.0.0.1" "https://$host/log"
+}
+
+peak_kib() { awk '/^VmHWM:/ {sum += $2} END {print sum}' "/proc/"{"$(holder scheduler)","$(holder agent)","$(gateway_pid)"}/status; }
+
+case_large_transfers_need_little_memory() {
+    local before after
+    before=$(peak_kib)
+    sdk 'const s = await Sandbox.connect(args[0]), piece = new Uint8Array(1 << 20), slow = {requestTimeoutMs: 0};
+        let left = Number(args[1]), read = 0;
+        await s.files.write("large", new ReadableStream({pull: (c) => (left-- ? c.enqueue(piece) : c.close())}), {useOctetStream: true, ...slow});
+        for await (const bytes of await s.files.read("large", {format: "stream", ...slow})) read += bytes.length;
+        assert.equal(read, args[1] << 20);
+        await s.files.remove("large");
+        // Endless output for a client that has stopped reading: the writer must block.
+        const frame = Buffer.from("\0\0\0\0\0" + JSON.stringify({process: {cmd: "yes"}}));
+        frame.writeUInt32BE(frame.length - 5, 1);
+        const request = require("node:http").request(process.env.E2B_API_URL + "/process.Process/Start", {method: "POST",
+            headers: {"E2b-Sandbox-Id": args[0], "X-Access-Token": s.envdAccessToken, "Content-Type": "application/connect+json"}});
+        await require("node:events").once(request.end(frame), "response");
+        const [{pid}] = await s.commands.list();
+        for (let written, last; (written = (await s.commands.run(`sudo grep wchar /proc/${pid}/io`)).stdout) !== last;) last = written;
+        await s.commands.kill(pid)' "$second" "$mib" || fail "the transfers"
+    after=$(peak_kib)
+    echo "the daemons' peak memory grew by $((after - before)) KiB"
+    [ $((after - before)) -lt 16384 ] || fail "that is too much"
+}
+
+case_a_command_survives_crashes() {
+    local pid
+    for role in gateway agent scheduler keeper; do
+        pid=$([ $role = gateway ] && gateway_pid || holder $role)
+        kill -9 "$pid" || fail "no $role"
+        wait_until 60 sdk 'await (await Sandbox.connect(args[0])).commands.run("true")' "$first" || fail "no command after the $role's crash"
+        expect_memory_kept
+    done
+}
+
+case_power_cut() {
+    expect_code 0 acme sandbox exec "$second" sh -c 'echo kept >file && sync'
+    expect_code 0 acme sandbox pause "$first"
+    power_cut
+    boot_node
+    wait_until 120 acme sandbox exec "$second" true || fail "the running sandbox does not return: $(acme sandbox ls)"
+    expect "its file" kept "$(acme sandbox exec "$second" cat file)"
+    sdk 'assert.match((await Sandbox.getInfo(args[0])).metadata["orlop.memory_lost"], /restarted/)' "$second" || fail "the caller is not told"
+    expect_memory_kept
+}
+
+case_named_kernels() {
+    local kernels=$ORLOP_STATE_DIR/kernels id
+    expect_code 0 acme sandbox template create named --image base --memory 192m --kernel lts
+    expect_output 1 'needs the guest kernel lts' acme sandbox create named
+    mkdir -p "$kernels/lts/boot" "$kernels/broken/boot"
+    cp "$ORLOP_MICROVM_KERNEL" "$kernels/lts/boot/"
+    ln -s "${ORLOP_MICROVM_KERNEL%/*}/../lib" "$kernels/lts/lib"
+    kill "$(holder agent)"
+    wait_until 60 output_matches lts orlop node inspect "$(orlop node ls -q)" || fail "the node does not report the kernel"
+    id=$(acme sandbox create named) || fail "no sandbox with the named kernel"
+    compgen -G "$ORLOP_STATE_DIR/vm/named/lts/kernel-*" >/dev/null || fail "the kernel was not used"
+    expect_code 0 acme sandbox rm "$id"
+    expect_code 0 acme sandbox template create named --image base --memory 192m --kernel broken
+    expect_output 1 'kernels/broken' acme sandbox create named
+    expect_code 0 acme sandbox template rm named
+    echo 'services: {vm: {image: busybox, x-orlop: {kernel: lts}}}' >compose.yaml
+    expect_output 3 'requires .isolation: microvm' orlop up -d
+    echo 'services: {vm: {image: busybox, isolation: microvm, x-orlop: {kernel: ../x}}}' >compose.yaml
+    expect_output 3 'lowercase letters' orlop up -d
+}
+
+run_cases "$@"
+expect_code 0 acme sandbox rm "$first" "$second"
+expect_code 0 acme sandbox template rm base
+wait_until 60 orlop tenant rm acme || fail "something is left: $(orlop tenant rm acme 2>&1)"
+expect_empty "QEMU" pids_of qemu
