@@ -200,7 +200,7 @@ static void view_applied(void *ctx, uint64_t idx) {
     struct agent *a = ctx;
     afirewall_view(a->firewall);
     live_update_all(a);
-    if (a->logs) port_forwards_end_pausing(&a->port_forwards);
+    if (a->port_forwards.billing) port_forwards_end_pausing(&a->port_forwards);
     relink_widen_all(&a->core, a->view);
     if (aview_has_rechecked(a->view))
         core_event(&a->core, &(struct rec_event){.kind = REC_EV_RESUME});

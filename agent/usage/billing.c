@@ -44,7 +44,7 @@ void billing_attempt_ended(const struct billing *b, const Orlop__TaskSpec *spec,
                            const char *cgroup, uint64_t relayed_bytes) {
     const struct tenant_id owner = tenant_of(spec->app);
     struct counted t;
-    if (!owner.set) return;
+    if (!owner.set || !b->ledger) return;
     (void) counters_read_final(&b->core->paths, spec, sandbox, cgroup, &t);
     const struct ledger_sample samples[] = {
         sample_of(&t, owner.name, true),

@@ -24,7 +24,7 @@ static const struct usage env_usage = {
 static const struct usage exec_usage = {
     .line = "sandbox exec [OPTIONS] ID COMMAND [ARG...]",
     .summary = "Run a command in a running sandbox, and exit with its exit code.",
-    .examples = "orlop sandbox exec \"$id\" python3 -c 'print(6 * 7)'",
+    .examples = "orlop sandbox exec \"$id\" python3 main.py",
     .min = 2,
     .max = -1,
     .stop_at_operand = true};
@@ -80,7 +80,7 @@ static int sandbox_create(struct cli *cli, int argc, char **argv) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     const struct opt opts[] = {
         {0, "timeout", "TIME", OPT_SECONDS, &timeout_s, "remove it after this time (default 5m)"},
-        {0, "pause-on-timeout", NULL, OPT_FLAG, &pause, "pause it then instead"},
+        {0, "auto-pause", NULL, OPT_FLAG, &pause, "pause it then instead"},
         {'e', "env", "NAME=VALUE", OPT_LIST, &env, "set a variable for its commands (repeatable)"},
         {0, "metadata", "KEY=VALUE", OPT_LIST, &metadata, "attach a value (repeatable)"},
         {0}};

@@ -18,7 +18,7 @@ static const struct usage create_usage = {
                "once, and keep the memory: each sandbox begins with the command running.",
     .examples = "orlop sandbox template create base --image base\n"
                 "orlop sandbox template create web --image web --start 'npm start' --ready 'curl "
-                "-s localhost:3000'",
+                "localhost:3000'",
     .min = 1,
     .max = 1};
 static const struct usage ls_usage = {.line = "sandbox template ls [OPTIONS]",
@@ -214,5 +214,7 @@ static const struct cli_command subcommands[] = {{"create", "define a template",
                                                  {0}};
 
 int cmd_sandbox_template(struct cli *cli, int argc, char **argv) {
+    static char name[] = "sandbox template";
+    argv[0] = name; /* for the usage */
     return cli_group(cli, argc, argv, subcommands);
 }

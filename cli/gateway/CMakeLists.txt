@@ -1,5 +1,5 @@
 # Everything but the mains: tests link it.
-file(GLOB sources CONFIGURE_DEPENDS *.c api/*.c docker/*.c e2b/*.c server/*.c)
+file(GLOB sources CONFIGURE_DEPENDS *.c api/*.c docker/*.c api/e2b/*.c server/*.c)
 list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.c ${CMAKE_CURRENT_SOURCE_DIR}/activator.c)
 add_library(orlop_http_core STATIC ${sources})
 set_property(SOURCE api/openapi.c APPEND PROPERTY COMPILE_DEFINITIONS ORLOP_VERSION="${PROJECT_VERSION}")

@@ -302,6 +302,20 @@ void counters_carry_over(const struct paths *p, const Orlop__TaskSpec *spec, cha
     (void) p, (void) spec, (void) sandbox, (void) cgroup;
 }
 
+uint64_t billing_take_relayed(struct billing *b, const char *tenant) {
+    (void) b, (void) tenant;
+    return 0;
+}
+
+void billing_attempt_ended(const struct billing *b, const Orlop__TaskSpec *spec, char *sandbox,
+                           const char *cgroup, uint64_t relayed_bytes) {
+    (void) b, (void) spec, (void) sandbox, (void) cgroup, (void) relayed_bytes;
+}
+
+void port_forwards_end_pausing(const struct port_forwards *all) {
+    (void) all;
+}
+
 int disk_rates_add(struct disk_rates *d, const char *sandbox, const char *cgroup, uint64_t bytes) {
     (void) d, (void) sandbox, (void) cgroup, (void) bytes;
     return 0;

@@ -281,7 +281,7 @@ static void on_forwarded(void *ctx, struct bus_stream *s, const uint8_t *body, s
 }
 
 static bool forwards_nothing(void) {
-    return list_empty(&node.agent.port_forwards);
+    return list_empty(&node.agent.port_forwards.others);
 }
 
 static void test_what_a_tenant_leaves_unread_keeps_the_place_of_its_forward(void **state) {
@@ -308,7 +308,9 @@ static void test_what_a_tenant_leaves_unread_keeps_the_place_of_its_forward(void
     node.agent.logs = (void *) &node;
     node.agent.core.loop = &streams.loop;
     node.agent.core.rec = w.rec; /* borrowed */
-    list_init(&node.agent.port_forwards);
+    list_init(&node.agent.port_forwards.others);
+    node.agent.billing.core = &node.agent.core;
+    node.agent.port_forwards.billing = &node.agent.billing;
     core_init_threads(&node.agent.core);
     q.task = (char[]){"1.1.0"};
     q.port = ntohs(at.sin_port);
@@ -332,6 +334,7 @@ static void test_what_a_tenant_leaves_unread_keeps_the_place_of_its_forward(void
     assert_int_equal(fd_read_full(program, got, sizeof got), FORWARDED);
     streams_run_until(forwards_nothing);
     fd_close(&program);
+    billing_fini(&node.agent.billing);
     world_fini(&w);
     assert_int_equal(streams_close(), 0);
 }

@@ -83,6 +83,9 @@ static void same_inode(int a, int b, const char *name) {
     assert_int_equal(x.st_gid, y.st_gid);
     assert_int_equal(x.st_rdev, y.st_rdev);
     assert_int_equal(x.st_nlink, y.st_nlink);
+    struct statx root;
+    assert_int_equal(statx(b, name, AT_SYMLINK_NOFOLLOW, 0, &root), 0);
+    if (root.stx_attributes & STATX_ATTR_MOUNT_ROOT) x.st_mtim = (struct timespec){0};
     assert_int_equal(x.st_mtim.tv_sec, y.st_mtim.tv_sec);
     assert_int_equal(x.st_mtim.tv_nsec, y.st_mtim.tv_nsec);
     if (!S_ISDIR(x.st_mode)) assert_int_equal(x.st_size, y.st_size);

@@ -22,7 +22,8 @@ static const ProtobufCEnumDescriptor *const enums[] = {
     &orlop__images_method__descriptor,   &orlop__build_method__descriptor,
     &orlop__problems_method__descriptor, &orlop__traffic_method__descriptor,
     &orlop__history_method__descriptor,  &orlop__data_method__descriptor,
-    &orlop__programs_method__descriptor};
+    &orlop__programs_method__descriptor, &orlop__sandbox_method__descriptor,
+    &orlop__usage_method__descriptor};
 
 static const char *name_of(const struct method *m) {
     for (size_t i = 0; m->number && i < array_len(enums); i++) {
