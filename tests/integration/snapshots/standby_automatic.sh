@@ -75,6 +75,42 @@ case_partition_stops_the_old_container_first() {
     await_copy
 }
 
+# Frozen processes, like suspended ones, handle the kill of the lease's timer only when they resume. The container resumes first.
+case_write_after_a_suspension_is_only_in_the_snapshot() {
+    local container old freezer
+    [ -d /sys/fs/cgroup/freezer ] || { skip_case "a suspension: only cgroup v1 delays a kill"; return; }
+    deploy '{every: 2s, max_loss: 1h, after: 15s}' suspended
+    eventually '^true$' standby .automatic
+    expect_code 0 o exec -d db sh -c 'trap "echo late >/data/word; sync /data/word" CONT; sleep 1d & : >/wal/armed; wait; wait'
+    wait_until 60 o exec -T db test -e /wal/armed || fail "the writer does not start"
+    for name in $(o snapshot ls -q); do expect_code 0 o snapshot rm "$name"; done
+    mapfile -t container < <(as "$primary" node_processes)
+    mapfile -t old < <(daemons "$primary")
+    freezer=/sys/fs/cgroup/freezer/$(as "$primary" node_cgroup)/suspended
+    mkdir "$freezer" || fail "no cgroup"
+    for pid in $(pgrep -x orlop-fuse --ns "${holder_of[$primary]}" --nslist net); do echo "$pid" >"$freezer/cgroup.procs"; done
+    echo FROZEN >"$freezer/freezer.state"
+    kill -STOP "${old[@]}" "${container[@]}"
+    machine_cut "$primary"
+    await_down "$primary"
+    expect_db "$second" suspended
+    kill -CONT "${container[@]}"
+    wait_until 60 grep -qx late "/proc/${container[0]}/root/data/word"
+    local written=$?
+    echo THAWED >"$freezer/freezer.state"
+    kill -CONT "${old[@]}"
+    wait_until 60 rmdir "$freezer" || fail "the lease's watchdog survives"
+    expect "the old container's write" 0 $written
+    eventually '^0$' eval "as $primary node_processes | wc -l" # without contact to the leader
+    machine_heal "$primary"
+    await_salvage
+    expect_db "$second" suspended
+    expect_code 0 o clone shop lost --snapshot "$salvage"
+    eventually '^late$' o -p lost exec -T db cat /data/word
+    expect_code 0 o -p lost down -v
+    await_copy
+}
+
 case_command_waits_for_the_lease_and_fails_over_once() {
     deploy '{every: 2s, max_loss: 1h, after: 30s}' waited
     before=$(count_failovers)
