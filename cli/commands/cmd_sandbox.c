@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <signal.h>
 #include <stdio.h>
 
 #include "cli/client/dashboard.h"
@@ -9,6 +10,8 @@
 #include "proto/identity/token.h"
 #include "proto/model/sandbox.h"
 #include "sandbox_commands.h"
+
+enum { DEFAULT_TIMEOUT_S = 300, EXIT_KILLED = 128 + SIGKILL };
 
 static const struct usage create_usage = {
     .line = "sandbox create [OPTIONS] [TEMPLATE]",
@@ -23,7 +26,8 @@ static const struct usage env_usage = {
     .examples = "eval \"$(orlop sandbox env)\""};
 static const struct usage exec_usage = {
     .line = "sandbox exec [OPTIONS] ID COMMAND [ARG...]",
-    .summary = "Run a command in a running sandbox, and exit with its exit code.",
+    .summary = "Run a command in a running sandbox, and exit with its exit code. A pause or\n"
+               "a disconnect kills it, but not what it has started with nohup.",
     .examples = "orlop sandbox exec \"$id\" python3 main.py",
     .min = 2,
     .max = -1,
@@ -74,7 +78,7 @@ static int sandbox_create(struct cli *cli, int argc, char **argv) {
     Orlop__SandboxCreateRequest q = ORLOP__SANDBOX_CREATE_REQUEST__INIT;
     Orlop__SandboxSettings settings = ORLOP__SANDBOX_SETTINGS__INIT;
     auto_strv struct strv env = {0}, metadata = {0};
-    uint32_t timeout_s = 0;
+    uint32_t timeout_s = DEFAULT_TIMEOUT_S;
     bool pause = false;
     auto_args struct args args = {0};
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
@@ -86,6 +90,7 @@ static int sandbox_create(struct cli *cli, int argc, char **argv) {
         {0}};
     int r = args_parse(cli, &create_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
+    if (!timeout_s) return args_error(&create_usage, "--timeout must be at least one second");
     for (size_t i = 0; i < env.n; i++)
         if (!strchr(env.v[i], '='))
             return args_error(&create_usage, "--env: '%s' is not NAME=VALUE", env.v[i]);
@@ -169,7 +174,10 @@ static int sandbox_exec_command(struct cli *cli, int argc, char **argv) {
     if (r) return args_exit(r);
     char **command = args.operands + 1 + (args.n > 2 && str_eq(args.operands[1], "--"));
     r = find_running(cli, args.operands[0], &a, &m);
-    return r ? r : sandbox_exec(cli, m, user, no_tty, command);
+    if (r) return r;
+    r = sandbox_exec(cli, m, user, no_tty, command);
+    if (r == EXIT_KILLED) (void) find_running(cli, args.operands[0], &a, &m); /* prints the cause */
+    return r;
 }
 
 /* --- pause, resume and rm --- */
@@ -191,6 +199,9 @@ static int act_on_sandbox(void *ctx, struct client *c, char *id, struct arena *a
     if (m && m->was_paused && *m->memory_lost && !q.without_memory)
         fprintf(stderr, "orlop: warning: sandbox %s has its files, but has booted again: %s\n", id,
                 m->memory_lost);
+    if (m && !m->was_paused && q.without_memory &&
+        action->method == ORLOP__SANDBOX_METHOD__SANDBOX_CONNECT)
+        fprintf(stderr, "orlop: warning: sandbox %s was not paused, so it has not booted\n", id);
     puts(id);
     return EXIT_OK;
 }

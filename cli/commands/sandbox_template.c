@@ -10,7 +10,7 @@
 #include "proto/model/sandbox.h"
 #include "sandbox_commands.h"
 
-enum { READY_TIMEOUT_S = 300, SNAPSHOT_MS = 600000 };
+enum { READY_TIMEOUT_S = 300, MARGIN_MS = 30000, SNAPSHOT_MS = 600000 };
 
 static const struct usage create_usage = {
     .line = "sandbox template create [OPTIONS] NAME",
@@ -63,9 +63,9 @@ static int await_ready(struct cli *cli, const Orlop__SandboxInfo *m,
                        const struct template_options *o) {
     static char shell[] = "/bin/sh", option[] = "-c", name[] = "ready";
     static char script[] =
-        "exec </dev/null; end=$(($(date +%s) + $2)); until sh -lc \"$1\" >/dev/null 2>&1; do "
-        "[ \"$(date +%s)\" -lt $end ] || { tail -n 20 " SANDBOX_START_LOG " >&2; exit 1; }; "
-        "sleep 0.2; done";
+        "exec </dev/null; end=$(($(date +%s) + $2)); until out=$(sh -lc \"$1\" 2>&1); do "
+        "[ \"$(date +%s)\" -lt $end ] || { tail -n 20 " SANDBOX_START_LOG "; "
+        "echo \"$out\" | tail -n 20; exit 1; } >&2; sleep 0.2; done";
     char seconds[16];
     snprintf(seconds, sizeof seconds, "%u", o->timeout_s);
     if (sandbox_exec(cli, m, "", true,
@@ -78,15 +78,21 @@ static int snapshot_when_ready(struct cli *cli, struct client *c, char *template
                                const struct template_options *o, struct arena *a) {
     Orlop__SandboxCreateRequest create = ORLOP__SANDBOX_CREATE_REQUEST__INIT;
     Orlop__SandboxSnapshotRequest snapshot = ORLOP__SANDBOX_SNAPSHOT_REQUEST__INIT;
+    Orlop__SandboxRequest extension = ORLOP__SANDBOX_REQUEST__INIT;
+    const Orlop__SandboxInfo *extended;
     void *made, *saved;
     create.template_ = template;
-    create.timeout_ms = (uint64_t) o->timeout_s * 1000 + SNAPSHOT_MS;
+    create.timeout_ms = (uint64_t) o->timeout_s * 1000 + MARGIN_MS;
     int r = client_call_write(c, ORLOP__SANDBOX_METHOD__SANDBOX_CREATE, &create.base,
                               &orlop__sandbox_info__descriptor, a, &made);
     if (r) return r;
     snapshot.id = ((const Orlop__SandboxInfo *) made)->id;
     snapshot.name = name;
     r = await_ready(cli, made, o);
+    extension.timeout_ms = SNAPSHOT_MS;
+    if (!r)
+        r = sandbox_call(c, ORLOP__SANDBOX_METHOD__SANDBOX_TIMEOUT, extension, snapshot.id, a,
+                         &extended);
     if (!r)
         r = client_call_write(c, ORLOP__SANDBOX_METHOD__SANDBOX_SNAPSHOT, &snapshot.base,
                               &orlop__sandbox_template_info__descriptor, a, &saved);
@@ -147,7 +153,7 @@ static int template_create(struct cli *cli, int argc, char **argv) {
         {'u', "user", "USER", OPT_TEXT, &q.user, "user of commands (default: user, else root)"},
         {0, "kernel", "NAME", OPT_TEXT, &q.kernel,
          "an installed guest kernel (default: the node's)"},
-        {0, "start", "COMMAND", OPT_TEXT, &q.start, "a shell command to start in the background"},
+        {0, "start", "COMMAND", OPT_TEXT, &q.start, "a shell command to start; needs --ready"},
         {0, "ready", "COMMAND", OPT_TEXT, &o.ready,
          "with --start: succeeds once the memory should be kept"},
         {0, "timeout", "TIME", OPT_SECONDS, &o.timeout_s, "how long to wait for that (default 5m)"},

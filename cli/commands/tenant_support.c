@@ -67,7 +67,7 @@ static void report_trusted(const struct tenant_support *o, const Orlop__Tenant *
     else if (!chosen)
         render_message(
             "orlop: containers of %s share the kernel of their node, so a kernel exploit "
-            "exposes every container there. No node runs micro-VMs%s%s",
+            "exposes every container there. No node runs micro-VMs with KVM%s%s",
             t->name, *o->no_microvms ? ": " : "", o->no_microvms);
     if (!*t->userns && *o->no_userns && !str_eq(t->isolation, "microvm"))
         fprintf(stderr,

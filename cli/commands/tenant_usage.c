@@ -65,12 +65,17 @@ int cmd_tenant_usage(struct cli *cli, int argc, char **argv) {
         {0, "since", "DATE", OPT_TEXT, &q.since,
          "the first day (default: 30 days before the last)"},
         {0, "until", "DATE", OPT_TEXT, &q.until, "the last day (default: today)"},
-        {0, "format", "table|json|csv|TEMPLATE", OPT_TEXT, &rows.format, ROWS_FORMAT_HELP},
+        {0, "format", "table|json|csv|TEMPLATE", OPT_TEXT, &rows.format,
+         "a Go template is like '{{.Tenant}} {{.CPU}}'"},
         {0}};
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     const bool csv = rows.format && str_eq(rows.format, "csv");
     if (args.n) q.name = args.operands[0];
+    if (!csv && rows.format && !strstr(rows.format, "{{") && !rows_is_json(rows.format) &&
+        !str_eq(rows.format, "table"))
+        return args_error(&usage, "--format: '%s' is not table, json, csv or a template",
+                          rows.format);
     if (!csv) r = rows_check(&usage, rows.format);
     if (!r) r = client_open(cli, &c);
     if (!r)
@@ -78,6 +83,8 @@ int cmd_tenant_usage(struct cli *cli, int argc, char **argv) {
                         &orlop__tenant_usage_list__descriptor, &a, &response);
     if (r) return r;
     warn_of_silent_nodes(response);
+    if (!rows.format && !((const Orlop__TenantUsageList *) response)->n_days)
+        fputs("orlop: no usage on these days; only tenants are counted\n", stderr);
     if (csv) {
         print_csv(response);
         return EXIT_OK;

@@ -49,6 +49,20 @@ void multipart_fini(struct multipart *m) {
     buf_fini(&m->pending);
 }
 
+/* HTML's form encoding escapes only these three characters. */
+static void unescape_file_name(char *name) {
+    const char *from = name;
+    while (*from) {
+        const char escaped = str_starts(from, "%22")   ? '"'
+                             : str_starts(from, "%0A") ? '\n'
+                             : str_starts(from, "%0D") ? '\r'
+                                                       : 0;
+        *name++ = escaped ? escaped : *from;
+        from += escaped ? strlen("%22") : 1;
+    }
+    *name = 0;
+}
+
 /* These two return 1 if the state has changed. The head's first line is the rest of the delimiter's. */
 static int read_part_head(struct multipart *m) {
     struct http1_head head;
@@ -61,6 +75,7 @@ static int read_part_head(struct multipart *m) {
     if (len <= 0) return len < 0 ? -EBADMSG : 0;
     const bool is_file =
         find_parameter(http1_field(&head, "Content-Disposition"), "filename", name, sizeof name);
+    if (is_file) unescape_file_name(name);
     int r = is_file ? m->ops->open(m->ctx, name) : 0;
     m->state = is_file ? MULTIPART_FILE : MULTIPART_SKIP;
     buf_consume(&m->pending, (size_t) len);

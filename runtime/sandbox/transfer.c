@@ -4,7 +4,9 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <strings.h>
+#include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <sys/xattr.h>
 #include <unistd.h>
@@ -50,7 +52,8 @@ struct upload {
     struct account account;
     struct multipart *parts; /* NULL: the body is the file */
     char path[PATH_MAX];
-    int fd;
+    int fd,
+        staged; /* STAGED has the new content of an existing file until it is complete, or is -1 */
     json_t *written;
     struct err *err;
 };
@@ -76,6 +79,24 @@ static int write_metadata(const struct upload *u) {
     return 0;
 }
 
+/* It is not beside the file, where watchers would see it. */
+static int open_staging_file(void) {
+    char path[] = "/var/tmp/.upload-XXXXXX";
+    const int fd = mkostemp(path, O_CLOEXEC);
+    if (fd >= 0) (void) unlink(path);
+    return fd;
+}
+
+/* Writes in place, so that links and watchers keep working. The space is reserved first. */
+static int replace_content(const struct upload *u) {
+    const off_t size = lseek(u->staged, 0, SEEK_CUR);
+    if (size > 0 && fallocate(u->fd, FALLOC_FL_KEEP_SIZE, 0, size) < 0 && errno != EOPNOTSUPP)
+        return -errno;
+    for (off_t at = 0; at < size;)
+        if (sendfile(u->fd, u->staged, &at, (size_t) (size - at)) < 0) return -errno;
+    return ftruncate(u->fd, size) < 0 ? -errno : 0;
+}
+
 static int open_upload(void *ctx, const char *file_name) {
     struct upload *u = ctx;
     const char *given = request_query(u->request, "path");
@@ -84,8 +105,11 @@ static int open_upload(void *ctx, const char *file_name) {
         return err_say(u->err, -EINVAL, "each file of an upload needs its own path");
     int r = account_resolve(&u->account, *given ? given : file_name, u->path, u->err);
     if (r == 0) r = account_make_parents(&u->account, u->path, u->err);
-    if (r == 0) r = u->fd = open_regular(u->path, O_WRONLY | O_CREAT | O_TRUNC, &st, u->err);
+    if (r == 0) r = u->fd = open_regular(u->path, O_WRONLY | O_CREAT, &st, u->err);
     if (r < 0) return r;
+    if (st.st_size && st.st_blocks) u->staged = open_staging_file();
+    if (u->staged < 0 && st.st_size && ftruncate(u->fd, 0) < 0)
+        return err_set(u->err, -errno, "cannot write %s", u->path);
     if (fchown(u->fd, u->account.id.uid, u->account.id.gid) < 0)
         return err_set(u->err, -errno, "cannot set the owner of %s", u->path);
     r = write_metadata(u);
@@ -94,13 +118,16 @@ static int open_upload(void *ctx, const char *file_name) {
 
 static int write_upload(void *ctx, const char *data, size_t n) {
     const struct upload *u = ctx;
-    int r = fd_write_all(u->fd, data, n);
+    int r = fd_write_all(u->staged < 0 ? u->fd : u->staged, data, n);
     return r < 0 ? err_set(u->err, r, "cannot write %s", u->path) : 0;
 }
 
 static int close_upload(void *ctx) {
     struct upload *u = ctx;
+    int r = u->staged < 0 ? 0 : replace_content(u);
+    fd_close(&u->staged);
     fd_close(&u->fd);
+    if (r < 0) return err_set(u->err, r, "cannot write %s", u->path);
     json_t *info =
         json_pack("{s:o, s:s, s:o, s:o}", "name", json_of_name(strrchr(u->path, '/') + 1), "type",
                   "file", "path", json_of_name(u->path), "metadata", entry_metadata(u->path));
@@ -153,7 +180,7 @@ int transfer_upload(struct request *q, struct err *err) {
     const bool gzip = coding && strcasecmp(coding, "gzip") == 0;
     struct multipart parts = {0};
     json_auto_t *written = json_array();
-    struct upload u = {.request = q, .fd = -1, .written = written, .err = err};
+    struct upload u = {.request = q, .fd = -1, .staged = -1, .written = written, .err = err};
     if (coding && !gzip && strcasecmp(coding, "identity") != 0)
         return err_say(err, -EINVAL, "Content-Encoding %.40s is not supported", coding);
     if (type && strncasecmp(type, "multipart/", strlen("multipart/")) == 0) u.parts = &parts;
@@ -162,6 +189,7 @@ int transfer_upload(struct request *q, struct err *err) {
     if (r == 0) r = read_upload_body(&u, gzip);
     if (r == 0 && !u.parts) r = close_upload(&u);
     fd_close(&u.fd);
+    fd_close(&u.staged);
     multipart_fini(&parts);
     account_fini(&u.account);
     return r < 0 ? r : response_send_json(q, json_incref(written));

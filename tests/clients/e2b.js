@@ -155,9 +155,9 @@ describe("files", () => {
     assert.equal(await new Response(await box.files.read("~/bytes", { format: "stream" })).text(), "short");
     await box.files.write("empty", "");
     assert.equal(await box.files.read("empty"), "");
-    const many = await box.files.writeFiles([{ path: "many/1", data: "one" }, { path: "/tmp/2", data: "two" }]);
-    assert.deepEqual(many.map((file) => file.path), ["/home/user/many/1", "/tmp/2"]);
-    assert.equal(await output(box, "cat many/1 /tmp/2"), "onetwo");
+    const many = await box.files.writeFiles([{ path: "many/1", data: "one" }, { path: '/tmp/"2"', data: "two" }]);
+    assert.deepEqual(many.map((file) => file.path), ["/home/user/many/1", '/tmp/"2"']);
+    assert.equal(await output(box, "cat many/1 /tmp/?2?"), "onetwo");
     await assert.rejects(box.files.read("missing"), e2b.FileNotFoundError);
     await assert.rejects(box.files.read("many"), e2b.InvalidArgumentError);
     await assert.rejects(box.files.write("many", "x"), e2b.InvalidArgumentError);
@@ -204,8 +204,9 @@ describe("files", () => {
   });
   it("report a full disk", async () => {
     await assert.rejects(box.commands.run("for i in $(seq 40); do fallocate -l 8M /full$i || exit 9; done", { user: "root" }), { exitCode: 9 });
-    await assert.rejects(box.files.write("large", new Blob([Buffer.alloc(16 << 20)])), e2b.NotEnoughSpaceError);
-    await box.commands.run("rm -f /full* /home/user/large", { user: "root" });
+    await assert.rejects(box.files.write("bytes", new Blob([Buffer.alloc(16 << 20)])), e2b.NotEnoughSpaceError);
+    assert.equal(await box.files.read("bytes"), "short");
+    await box.commands.run("rm -f /full*", { user: "root" });
   });
 });
 

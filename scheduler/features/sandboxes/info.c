@@ -25,6 +25,7 @@ static void describe_run(struct arena *a, const struct state *s, const Orlop__Sa
     struct err why = {0};
     info->app = m->app;
     if (t && t->node) info->node = t->node->name;
+    if (t && m->phase == SANDBOX_STARTING) info->reason = t->status.reason;
     if (t && *t->more->not_resumed) info->memory_lost = t->more->not_resumed;
     if (t && (t->status.restarts || t->older)) info->memory_lost = restarted;
     if (m->phase != SANDBOX_RUNNING || lifecycle_running_task(s, m, &why)) return;

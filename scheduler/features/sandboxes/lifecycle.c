@@ -43,7 +43,8 @@ static const char *start_failure(const struct sandbox_plan *p, const Orlop__Sand
             return *k->status.reason ? k->status.reason : "its micro-VM has exited";
     if (t && !t->node && p->now_ms - t->created_ms > UNPLACED_MS) return "no node has room for it";
     if (sandbox_run_is_gone(p->state, m)) return "its start was interrupted";
-    return p->now_ms >= m->deadline_unix_ms ? "it has not started within ten minutes" : NULL;
+    if (p->now_ms < m->deadline_unix_ms) return NULL;
+    return t && *t->status.reason ? t->status.reason : "it has not started within ten minutes";
 }
 
 /* A sandbox that has a snapshot of its own keeps it until it runs. */

@@ -7,7 +7,13 @@
 #include "request.h"
 #include "scheduler/core/feature.h"
 
-enum { TEMPORARY_MS = 3600000, NAME_LEN_MAX = 63, COMMAND_MAX = 4096 };
+enum {
+    TEMPORARY_MS = 3600000,
+    NAME_LEN_MAX = 63,
+    COMMAND_MAX = 4096,
+    MEMORY_MIN_MIB = 128,
+    DISK_MIN_MIB = 16
+};
 
 static int respond_with_template(struct sandbox_request *r, struct sandbox_plan *p,
                                  const Orlop__SandboxTemplate *t, const char *tenant,
@@ -48,6 +54,10 @@ static int check_program(const struct sched *s, struct sandbox_plan *p, struct e
     if (strlen(program->start) > COMMAND_MAX || strlen(program->user) > NAME_LEN_MAX)
         return err_say(why, -EINVAL, "the start command can have at most %d bytes, and the user %d",
                        COMMAND_MAX, NAME_LEN_MAX);
+    const Orlop__Resources *size = program->app->services[0]->resources;
+    if (size->memory_limit_bytes >> 20 < MEMORY_MIN_MIB || size->root_bytes >> 20 < DISK_MIN_MIB)
+        return err_say(why, -EINVAL, "a sandbox needs at least %d MiB of memory and %d MiB of disk",
+                       MEMORY_MIN_MIB, DISK_MIN_MIB);
     feature_each (f, admit_images) r = r ? r : f->admit_images(s, program->app, NULL, 0, why);
     if (r < 0) return r;
     example.id = p->template.id;

@@ -37,6 +37,8 @@ case_commands() {
     expect_output 5 'no such sandbox' acme sandbox rm nothing
     expect_output 3 'no such image' acme sandbox template create t --image nothing
     expect_output 1 '128' acme sandbox template create t --image base --memory 64m
+    expect_output 1 '16 MiB of disk' acme sandbox template create t --image base --disk 1k
+    expect_output 2 'one second' acme sandbox create --timeout 0
     expect_output 2 'invalid size' acme sandbox template create t --image base --memory lots
 }
 
