@@ -22,9 +22,11 @@
 #include "problems.pb-c.h"
 #include "proto/base/mem.h"
 #include "rpc.pb-c.h"
+#include "sandbox.pb-c.h"
 #include "snapshot_api.pb-c.h"
 #include "snapshot_pack.pb-c.h"
 #include "traffic.pb-c.h"
+#include "usage.pb-c.h"
 
 enum { DEPTH = 4, PATIENCE_MS = 5000 };
 
@@ -298,6 +300,20 @@ static const struct row {
     ROW_OF(BACKUP_METHOD, BACKUP_PLAN, backup_restore_request),
     ROW_OF(BACKUP_METHOD, BACKUP_RESTORE, backup_restore_request),
     ROW_OF(BACKUP_METHOD, NODE_BACKUP, node_backup_request),
+    ROW_OF(SANDBOX_METHOD, SANDBOX_CREATE, sandbox_create_request),
+    ROW_OF(SANDBOX_METHOD, SANDBOX_LIST, sandbox_request),
+    ROW_OF(SANDBOX_METHOD, SANDBOX_CONNECT, sandbox_request),
+    ROW_OF(SANDBOX_METHOD, SANDBOX_TIMEOUT, sandbox_request),
+    ROW_OF(SANDBOX_METHOD, SANDBOX_NETWORK, sandbox_request),
+    ROW_OF(SANDBOX_METHOD, SANDBOX_PAUSE, sandbox_request),
+    ROW_OF(SANDBOX_METHOD, SANDBOX_REMOVE, sandbox_request),
+    ROW_OF(SANDBOX_METHOD, SANDBOX_SNAPSHOT, sandbox_snapshot_request),
+    ROW_OF(SANDBOX_METHOD, SANDBOX_TEMPLATE_CREATE, sandbox_template_request),
+    ROW_OF(SANDBOX_METHOD, SANDBOX_TEMPLATE_LIST, sandbox_template_request),
+    ROW_OF(SANDBOX_METHOD, SANDBOX_TEMPLATE_REMOVE, sandbox_template_request),
+    ROW_OF(SANDBOX_METHOD, SANDBOX_OPEN, sandbox_open_request),
+    ROW_OF(USAGE_METHOD, TENANT_USAGE, tenant_usage_request),
+    ROW_OF(USAGE_METHOD, NODE_USAGE_REPORT, usage_cursor),
 };
 
 static const struct row *row_of(uint32_t method) {
@@ -367,6 +383,8 @@ int main(int argc, char **argv) {
            try_all(&orlop__problems_method__descriptor, argc, argv) ||
            try_all(&orlop__snapshot_method__descriptor, argc, argv) ||
            try_all(&orlop__data_method__descriptor, argc, argv) ||
+           try_all(&orlop__sandbox_method__descriptor, argc, argv) ||
+           try_all(&orlop__usage_method__descriptor, argc, argv) ||
            try_all(&orlop__pack_method__descriptor, argc, argv) ||
            try_all(&orlop__backup_method__descriptor, argc, argv);
 }

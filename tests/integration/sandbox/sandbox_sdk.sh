@@ -7,7 +7,9 @@
 . "$test_root/tests/lib/sandbox.sh"
 
 import base
-expect_code 0 orlop tenant create acme --cpus 8 --memory 2g --egress public
+# The limits of --untrusted, which needs KVM, but with CPUs for the forks.
+expect_code 0 orlop tenant create acme --isolation microvm --egress public --cpus 4 --memory 2g --disk 20g \
+    --tasks 10 --volumes 10 --ports 10 --bandwidth 10m --disk-rate 50m
 export ORLOP_TENANT=acme
 expect_code 0 orlop sandbox template create base --image base --memory 256m --disk 200m
 variables=$(orlop sandbox env) || fail "sandbox env"
