@@ -1,5 +1,4 @@
 // Calls each public method of E2B's SDK, with its errors. Run by tests/integration/sandbox/sandbox_sdk.sh.
-"use strict";
 const assert = require("node:assert/strict");
 const crypto = require("node:crypto");
 const { once } = require("node:events");
@@ -78,10 +77,10 @@ describe("commands", () => {
     await assert.rejects(box.commands.run("true", { cwd: "/nowhere" }), e2b.InvalidArgumentError);
   });
   it("streams long output", async () => {
-    let streamed = "";
-    const result = await box.commands.run("yes é | head -n 200000", { onStdout: (piece) => void (streamed += piece) });
+    const pieces = [];
+    const result = await box.commands.run("yes é | head -n 200000", { onStdout: (piece) => void pieces.push(piece) });
     assert.equal(result.stdout, "é\n".repeat(200000));
-    assert.equal(streamed, result.stdout);
+    assert.equal(pieces.join(""), result.stdout);
   });
   it("is killed at its timeout", async () => {
     await assert.rejects(box.commands.run("sleep 1d", { timeoutMs: 1500 }), e2b.TimeoutError);
@@ -122,7 +121,9 @@ describe("commands", () => {
 describe("terminals", () => {
   it("are resized, reattached and killed", async () => {
     let screen = "";
-    const onData = (bytes) => void (screen += text(bytes));
+    const onData = (bytes) => {
+      screen += text(bytes);
+    };
     const type = (pid, line) => box.pty.sendInput(pid, new TextEncoder().encode(line));
     const first = await box.pty.create({ cols: 80, rows: 24, onData, envs: { WORD: "hello" } });
     await type(first.pid, "echo $WORD $(stty size)\n");

@@ -1,7 +1,6 @@
 // e2b_churn.js COUNT SEED: runs COUNT sandboxes, ten at a time, for tests/full/sandbox_churn.sh. Some clients are separate
 // processes, which are killed at random and leave their sandbox to expire.
 // Prints the sum of the sandboxes' lifetimes in ms, as a poll of the list has seen them, and a summary.
-"use strict";
 const assert = require("node:assert/strict");
 const { fork } = require("node:child_process");
 const { once } = require("node:events");
@@ -10,7 +9,7 @@ const { Sandbox } = require("e2b-2.52");
 
 const AT_ONCE = 10;
 
-async function useSandbox(number, timeoutMs) {
+async function runSandbox(number, timeoutMs) {
   const sandbox = await Sandbox.create("base", { timeoutMs, metadata: { number }, requestTimeoutMs: 300_000 });
   const { stdout } = await sandbox.commands.run("echo $E2B_SANDBOX_ID", { timeoutMs: 300_000 });
   assert.equal(stdout.trim(), sandbox.sandboxId);
@@ -18,7 +17,11 @@ async function useSandbox(number, timeoutMs) {
 }
 
 async function main(count, seed) {
-  const random = () => (seed = (seed * 48271) % 2147483647) / 2147483647;
+  let state = seed;
+  const random = () => {
+    state = (state * 48271) % 2147483647;
+    return state / 2147483647;
+  };
   const lives = new Map();
   const tally = { completed: 0, interrupted: 0, abandoned: 0 };
   let listed = { at: 0, sandboxes: [] };
@@ -54,7 +57,7 @@ async function main(count, seed) {
         tally.abandoned++;
       } else {
         try {
-          await useSandbox(number, 30_000);
+          await runSandbox(number, 20_000);
           tally.completed++;
         } catch (error) {
           if (error instanceof assert.AssertionError) throw error;
@@ -74,5 +77,5 @@ async function main(count, seed) {
   console.log([...lives.values()].reduce((sum, ms) => sum + ms), `${lives.size} sandboxes,`, JSON.stringify(tally));
 }
 
-if (process.argv[2] === "client") process.send("ready", () => useSandbox(process.argv[3], 5000));
+if (process.argv[2] === "client") process.send("ready", () => runSandbox(process.argv[3], 5000));
 else main(Number(process.argv[2]), Number(process.argv[3]) + 1);
