@@ -100,7 +100,7 @@ static int replace_content(const struct upload *u) {
 static int open_upload(void *ctx, const char *file_name) {
     struct upload *u = ctx;
     const char *given = request_query(u->request, "path");
-    struct stat st;
+    struct stat st = {0};
     if (*given ? json_array_size(u->written) != 0 : !*file_name)
         return err_say(u->err, -EINVAL, "each file of an upload needs its own path");
     int r = account_resolve(&u->account, *given ? given : file_name, u->path, u->err);

@@ -122,7 +122,7 @@ static int read_events(struct watcher *w, json_t *events, struct err *err) {
 /* *RET is the caller's, also after a failure. */
 static int new_watcher(const struct request *q, struct watcher **ret, struct err *err) {
     auto_account struct account a = {0};
-    char path[PATH_MAX];
+    char path[PATH_MAX] = "";
     int r = account_load(q->user, &a, err);
     if (r == 0) r = account_resolve(&a, json_text(q->message, "path"), path, err);
     if (r < 0) return r;

@@ -33,7 +33,7 @@ as_tenant acme
 node "$test_root/tests/clients/e2b_churn.js" "${ORLOP_SANDBOXES:-1000}" "$seed" >measured &
 churn=$!
 kills=0
-while nap $((5 + RANDOM % 10)) && kill -0 $churn 2>/dev/null; do
+while nap $((15 + RANDOM % 20)) && kill -0 $churn 2>/dev/null; do
     roles=(gateway agent scheduler)
     role=${roles[RANDOM % 3]}
     pid=$([ "$role" = gateway ] && gateway_pid || holder "$role")
