@@ -32,11 +32,12 @@ began=$(now_ms)
 expect_code 0 acme up --wait
 started=$(now_ms)
 
-# The limit ends each shell after one second of CPU time. A one-off is gone before any poll need see it.
-burn='ulimit -t 1; while :; do :; done'
+# Each shell uses one second of CPU time; `ulimit -t` counts ticks, which is not exact. A one-off can be gone before a poll.
+# shellcheck disable=SC2016 # for the container
+burn='while read -r _ _ _ _ _ _ _ _ _ _ _ _ _ user system _ </proc/$$/stat && [ $((user + system)) -lt 100 ]; do :; done'
 for role in agent scheduler; do
-    acme exec -T idle sh -c "$burn"
-    acme run --rm -T job sh -c "$burn"
+    expect_code 0 acme exec -T idle sh -c "$burn"
+    expect_code 0 acme run --rm -T job sh -c "$burn"
     expect "the upload" 5000000 "$(acme run --rm -T job sh -c 'head -c 5000000 /dev/zero | tr "\0" x >/b; wget -qO- --post-file /b http://11.0.0.1/')"
     crash $role
 done
@@ -45,7 +46,8 @@ expect_code 0 acme down
 ended=$(now_ms)
 
 expect_between sent_bytes 10000000 10200000
-expect_between cpu_ms 3920 6000
+expect_between cpu_ms 4000 6000
+echo "CPU time: $(total cpu_ms) ms, of which 4000 in the loops; sent: $(total sent_bytes) bytes, of which 10000000 in bodies"
 # The leader samples reservations once a second.
 expect_between reserved_cpu_ms $((stopping - started - 3000)) $((ended - began + 3000))
 expect_between memory_mib_seconds $((stopping - started - 3000)) $((ended - began + 3000))
