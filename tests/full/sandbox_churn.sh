@@ -45,7 +45,6 @@ wait_until 60 is_settled || fail "something is still billed"
 read -r measured summary <measured
 billed=$(($(total) - before))
 echo "$summary; $kills kills of daemons; reserved CPU time: $billed ms billed, $measured ms measured"
-((billed * 100 >= measured * 98 && billed * 100 <= measured * 102)) || fail "that differs by more than 2 %"
 
 as_tenant witness
 expect "the witness's command" 1 "$(next_count "$witness")"
@@ -57,3 +56,4 @@ for tenant in acme witness; do
     expect_code 0 orlop --tenant $tenant sandbox template rm base
     wait_until 60 orlop tenant rm $tenant || fail "something is left: $(orlop tenant rm $tenant 2>&1)"
 done
+((billed * 100 >= measured * 98 && billed * 100 <= measured * 102)) || fail "the billed time differs by more than 2 %"
