@@ -11,7 +11,7 @@ void coverage_list_omitted(struct arena *a, const struct state *s,
                            const Orlop__BackupRecord *record, Orlop__BackupStatus *out);
 /* Adds the images that APP runs and that no registry has: digest -> name, borrowed. -ENOMEM. */
 must_use int coverage_add_images(const struct app *app, struct map *images);
-/* The same for the apps that are down, except images that were removed or rebuilt since. */
+/* The same for sandbox templates and apps that are down, except images that were removed or rebuilt since. */
 must_use int coverage_add_images_of_removed(const struct state *s, struct map *images);
 static inline bool coverage_has_app(const struct app *app) {
     return !app->removing && !app->spec->app->verification;
