@@ -247,7 +247,7 @@ static void serve(struct agent_images *a, struct bus_stream *s, uint32_t method,
     if (method == ORLOP__METHOD__IMAGE_IMPORT || method == ORLOP__METHOD__IMAGE_PULL)
         agent_images__collect(a, bus_stream_conn(s));
     if (method == ORLOP__METHOD__IMAGE_IMPORT)
-        agent_images__import(a, s, ((const Orlop__ImageImportRequest *) m)->name);
+        agent_images__import(a, s, m);
     else if (method == ORLOP__METHOD__IMAGE_PULL)
         agent_images__pull(a, s, m);
     else if (method == ORLOP__METHOD__IMAGE_PUSH)

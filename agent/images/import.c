@@ -81,9 +81,12 @@ static void run(void *ctx) {
     struct import *m = ctx;
     struct image_store *s = m->owner->store;
     const struct image_arrival a = {is_whole, on_staged, m, m->share.of};
-    m->result = *m->digest
-                    ? image_import_digest(s, m->read_fd, m->digest, &a, &m->info, &m->err)
-                    : image_import_if(s, m->read_fd, m->name, is_whole, m, &m->info, &m->err);
+    if (*m->digest)
+        m->result = image_import_digest(s, m->read_fd, m->digest, &a, &m->info, &m->err);
+    else if (m->share.of.tenant)
+        m->result = image_import_for_tenant(s, m->read_fd, m->name, &a, &m->info, &m->err);
+    else
+        m->result = image_import_if(s, m->read_fd, m->name, is_whole, m, &m->info, &m->err);
     fd_close(&m->read_fd); /* the loop's writes fail from here on */
 }
 
@@ -209,7 +212,8 @@ static void tell_over(struct import *m) {
 
 static void answer(struct import *m) {
     struct strv in_use = {0};
-    if (m->owner->in_use) m->owner->in_use(m->owner->ctx, NULL, &in_use);
+    if (m->result >= 0 || m->result == -EAGAIN) agent_images__evict(m->owner, &m->share.of);
+    if (m->owner->in_use && !m->share.of.tenant) m->owner->in_use(m->owner->ctx, NULL, &in_use);
     agent_images__answer_info(m->stream, m->result, &m->err, &m->info, &in_use);
     strv_fini(&in_use);
 }
@@ -269,17 +273,19 @@ static bool has_place(const struct agent_images *a, const char *app) {
                               AGENT_IMAGES_TENANT_PULLS_MAX);
 }
 
-void agent_images__import(struct agent_images *a, struct bus_stream *s, const char *name) {
-    if (!has_place(a, "")) {
-        bus_fail(s, EBUSY, "%d imports are in progress on this node: try again later",
-                 AGENT_IMAGES_IMPORTS_MAX);
+void agent_images__import(struct agent_images *a, struct bus_stream *s,
+                          const Orlop__ImageImportRequest *q) {
+    char owner[TENANT_FULL_MAX];
+    if (!has_place(a, tenant_full(q->tenant, "", owner))) {
+        bus_fail(s, EBUSY, "too many imports are in progress on this node: try again later");
         return;
     }
-    struct import *m = import_new(a, name, "");
+    struct import *m = import_new(a, *q->tenant ? q->stored_name : q->name, owner);
     if (!m) {
         bus_fail(s, ENOMEM, "out of memory");
         return;
     }
+    agent_images__share_init(&m->share, a, owner, q->image_bytes);
     int r = start(m);
     if (r < 0) {
         bus_fail(s, -r, "import: %s", err_text(r));

@@ -150,6 +150,7 @@ void agent_images__stop_fetches(struct agent_images *a);   /* asynchronous */
 void agent_images__forget_fetches(struct agent_images *a); /* none may be in progress */
 
 /* Fails S when out of memory. */
-void agent_images__import(struct agent_images *a, struct bus_stream *s, const char *name);
+void agent_images__import(struct agent_images *a, struct bus_stream *s,
+                          const Orlop__ImageImportRequest *q);
 
 #endif

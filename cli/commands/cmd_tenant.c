@@ -455,12 +455,23 @@ static int tenant_inspect(struct cli *cli, int argc, char **argv) {
 
 static int remove_tenant(void *ctx, struct client *c, char *name, struct arena *a) {
     Orlop__TenantRemoveRequest q = ORLOP__TENANT_REMOVE_REQUEST__INIT;
-    (void) ctx, (void) a;
+    Orlop__RequestId id;
+    struct err err = {0};
+    void *response;
+    (void) ctx;
     q.name = name;
     int r = *name && data_loss_of_snapshots(c, name, NULL, "") ? data_loss_pause(c) : 0;
-    if (!r) r = client_write(c, ORLOP__METHOD__TENANT_REMOVE, &q.base);
-    if (!r) puts(name);
-    return r;
+    if (r) return r;
+    client_request_id(c, q.request = &id);
+    r = client_try(c, ORLOP__METHOD__TENANT_REMOVE, &q.base, &orlop__write_answer__descriptor, a,
+                   &response, &err);
+    if (r >= 0) {
+        puts(name);
+        return 0;
+    }
+    const int code = cli_fail(cli_exit_of(r), "%s", err.text);
+    if (r == -EBUSY && strstr(err.text, "--tenant")) tenant_print_leftovers(c, name);
+    return code;
 }
 
 static int tenant_rm(struct cli *cli, int argc, char **argv) {

@@ -11,6 +11,7 @@
 #include "cli/core/project.h"
 #include "cli/operations/up/lifecycle.h"
 #include "cli/operations/up/shared_volumes.h"
+#include "cli/operations/up/tenant_problems.h"
 #include "cli/operations/up/up.h"
 #include "proto/base/clock.h"
 #include "proto/validate/check.h"
@@ -94,7 +95,7 @@ static void say_shared_volumes(const struct up *up, const Orlop__App *app,
 
 static int deploy_app(struct cli *cli, struct up *up, const struct args *args,
                       struct compose_project *p, struct arena *a) {
-    Orlop__App *app;
+    Orlop__App *app = NULL;
     struct client *c = NULL;
     auto_strv struct strv only = {0}, keep = {0}, uncertain = {0};
     int64_t begin = clock_unix_ns();
@@ -110,6 +111,8 @@ static int deploy_app(struct cli *cli, struct up *up, const struct args *args,
     if (!r) r = provide_images(cli, c, up, p, &only, app, a);
     if (!r) r = up_write(c, up, args, app, &only, &keep, a);
     up->images.uncertain = NULL;
+    if (r && c && r != EXIT_INTERRUPTED && r != EXIT_NOT_RUNNING)
+        tenant_problems_print(&up->images, app);
     if (!r) say_shared_volumes(up, app, &only);
     if (!r && !cli->dry_run) r = up_follow(cli, c, up, p, args, app, &only, begin);
     client_close(c);

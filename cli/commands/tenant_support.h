@@ -20,4 +20,6 @@ void tenant_support_report(const struct tenant_support *o, const Orlop__Tenant *
 /* Warns about nodes that will reject the tenant's containers. */
 void tenant_support_warn(const struct tenant_support *o, const Orlop__Tenant *t);
 
+void tenant_print_leftovers(struct client *c, const char *tenant);
+
 #endif

@@ -16,6 +16,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/model/tenant_image.h"
 #include "proto/platform/program.h"
 
 enum { CHUNK_MAX = 64 << 10, ANSWER_MAX = 4 << 20, SHOW_MS = 200 };
@@ -199,6 +200,12 @@ static int say_result(struct import *m, enum import_print says) {
         arena_unpack(&a, &orlop__image_info__descriptor, buf_str(&m->answer), m->answer.len);
     char size[RENDER_BYTES_MAX];
     if (info) image_make_printable(info);
+    if (info && info->n_names == 1 && image_name_is_of_tenant(info->names[0])) {
+        auto_free char *own = need(tenant_image_own_name(info->names[0]));
+        info->names[0] = need(arena_strdup(&a, own));
+        int r = image_await_name(m->client, own, info->digest); /* only the log has that name */
+        if (r) return r;
+    }
     if (info && m->ret_digest) snprintf(m->ret_digest, IMPORT_DIGEST_MAX, "%s", info->digest);
     if (info && says == IMPORT_PRINT_DIGEST)
         puts(info->digest);

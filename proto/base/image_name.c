@@ -166,3 +166,7 @@ const char *image_name_short(const char *full) {
     if (str_starts(full, hub)) return full + sizeof hub - 1;
     return full;
 }
+
+bool image_name_is_of_tenant(const char *full) {
+    return str_starts(full, IMAGE_TENANT_PREFIX);
+}

@@ -16,6 +16,10 @@ enum { IMAGE_HEX_LEN = 64, IMAGE_HEX_MAX = 65 };
 /* Marks a blob or layer that only tenants have supplied. The builder also reads the store. */
 #define IMAGE_PRIVATE_XATTR "trusted.orlop.private"
 
+/* Starts the stored name of an image that a tenant has imported (proto/model/tenant_image.h). */
+#define IMAGE_TENANT_PREFIX "tenant.invalid/"
+bool image_name_is_of_tenant(const char *full);
+
 /* The full name, registry/path:tag, without the @digest part. A digest in TEXT is checked and given
  * as hex in ret_hex (65 bytes; "" = none; NULL: a digest is refused). *ret: mem_free. -EINVAL. */
 must_use int image_name_parse(const char *text, char **ret, char *ret_hex, struct err *err);

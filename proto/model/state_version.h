@@ -59,6 +59,7 @@ enum {
     RULES_TENANT_TOKENS = 9,    /* each tenant has its own limit of API tokens */
     RULES_SANDBOXES = 9,        /* SandboxChange, Network.isolated and Service.kernel */
     RULES_USAGE = 9,            /* UsageChange */
+    RULES_TENANT_IMAGES = 9,    /* the names of tenants' images are never evicted */
     RULES_NEWEST = 9,
 };
 

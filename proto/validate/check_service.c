@@ -4,7 +4,9 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "check.h"
 #include "check_canary.h"
+#include "host_access.h"
 #include "proto/base/image_name.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
@@ -455,57 +457,16 @@ static int check_limits(const Orlop__Service *s, struct err *err) {
     return e;
 }
 
-/* To drop all and add some again is to ask for less. */
-static bool adds_capability(const Orlop__Service *s) {
-    uint64_t bits;
-    for (size_t i = 0; i < s->n_cap_add; i++)
-        if (os_capability(s->cap_add[i], &bits, NULL) < 0 || bits & ~os_default_capabilities())
-            return true;
+static bool stop_at_first(void *ctx, const char *what, const char *detail) {
+    (void) detail;
+    *(const char **) ctx = what;
     return false;
 }
 
-/* What takes away of a container's walls. */
-static const char *confines_less(const Orlop__Service *s) {
-    const struct {
-        bool has;
-        const char *what;
-    } t[] = {
-        {shared_ns_any_container(s) != NULL, "namespaces of another app's container"},
-        {*s->pid_mode, "the host's PID namespace"},
-        {*s->ipc_mode, "the host's IPC namespace"},
-        {s->host_cgroup, "the host's cgroup namespace"},
-        {s->host_uts, "the host's UTS namespace"},
-        {str_eq(s->network_mode, "host"), "the host's network"},
-        {s->n_devices + s->n_device_rules + s->n_device_requests, "devices"},
-        {s->n_generic_resources, "generic_resources"},
-        {adds_capability(s), "cap_add beyond the default"},
-        {s->seccomp_unconfined || s->seccomp_profile, "another seccomp profile"},
-        {*s->apparmor, "an AppArmor profile"},
-        {s->system_paths_unconfined, "systempaths=unconfined"},
-    };
-#define REFUSE(kind, key, service, sandbox, min, max, monitor, has, what)                          \
-    if (has) return what;
-    SETTINGS(REFUSE)
-    for (size_t i = 0; i < array_len(t); i++)
-        if (t[i].has) return t[i].what;
-    return NULL;
-}
-
 const char *check_opens_node(const Orlop__Service *s) {
-    for (size_t i = 0; i < s->n_mounts; i++)
-        if (s->mounts[i]->kind == ORLOP__MOUNT__KIND__BIND && !docker_socket_is(s, s->mounts[i]))
-            return "a bind mount";
-    for (size_t i = 0; i < s->n_post_start; i++)
-        if (s->post_start[i]->privileged) return "a privileged hook";
-    for (size_t i = 0; i < s->n_pre_stop; i++)
-        if (s->pre_stop[i]->privileged) return "a privileged hook";
-    for (size_t i = 0; i < s->n_ulimits; i++) /* no limit of the CPU holds for what has it */
-        if (str_eq(s->ulimits[i]->name, "rtprio") && s->ulimits[i]->hard)
-            return "real-time priority";
-    if (s->resources && s->resources->n_device_rates) return "block device limits";
-    if (s->logging && logging_sends(s->logging->driver))
-        return "the syslog or journald logging driver";
-    return confines_less(s);
+    const char *what = NULL;
+    (void) host_access_each(s, stop_at_first, &what);
+    return what;
 }
 
 /* What all containers of a machine have together, and no limit of one's own holds back. */
@@ -555,26 +516,47 @@ static bool has_low_port(const Orlop__Service *s) {
     return false;
 }
 
+struct restrictions {
+    const char *tenant;
+    check_problem *found;
+    void *ctx;
+};
+
+static bool report_restriction(const struct restrictions *r, const char *what, const char *reason) {
+    char text[ERR_TEXT_MAX];
+    snprintf(text, sizeof text, "tenant %s must not have %s%s", r->tenant, what, reason);
+    return r->found(r->ctx, text);
+}
+
+static bool report_host_access(void *ctx, const char *what, const char *detail) {
+    (void) detail;
+    return report_restriction(ctx, what, ": it gives access to the node");
+}
+
+bool check_tenant_restrictions(const Orlop__App *a, const Orlop__Service *s, check_problem *found,
+                               void *ctx) {
+    struct restrictions r = {a->tenant, found, ctx};
+    const char *sysctl = unsafe_sysctl(s), *shared = takes_of_all(s);
+    bool more = !has_low_port(s) || report_restriction(&r, "a port below 1024",
+                                                       "; publish a higher one, as in \"8080:80\"");
+    more = more && host_access_each(s, report_host_access, &r);
+    for (size_t i = 0; more && i < a->n_volumes; i++)
+        if (a->volumes[i]->n_options) more = report_host_access(&r, "driver_opts of a volume", "");
+    /* A new process briefly has the node's network and mounts, which /proc shows to the whole namespace. */
+    if (more && *s->pid_of) more = report_host_access(&r, "a shared PID namespace", "");
+    if (more && sysctl) more = report_host_access(&r, sysctl, "");
+    if (more && shared)
+        more = report_restriction(&r, shared, ": the resource is shared by the whole node");
+    return more;
+}
+
+static bool fail_with_problem(void *err, const char *text) {
+    (void) err_say(err, -EINVAL, "%s", text);
+    return false;
+}
+
 static int check_tenant(const Orlop__App *a, const Orlop__Service *s, struct err *err) {
-    if (*a->tenant && has_low_port(s))
-        return err_say(
-            err, -EINVAL,
-            "tenant %s must not have a port below 1024; publish a higher one, as in \"8080:80\"",
-            a->tenant);
-    const char *what = *a->tenant ? check_opens_node(s) : NULL;
-    for (size_t i = 0; *a->tenant && !what && i < a->n_volumes; i++)
-        if (a->volumes[i]->n_options) what = "driver_opts of a volume";
-    /* A start is born there with the node's network and mounts, which /proc shows to all in it. */
-    if (*a->tenant && !what && *s->pid_of) what = "a shared PID namespace";
-    if (*a->tenant && !what) what = unsafe_sysctl(s);
-    if (what)
-        return err_say(err, -EINVAL, "tenant %s must not have %s: it gives access to the node",
-                       a->tenant, what);
-    what = *a->tenant ? takes_of_all(s) : NULL;
-    return what ? err_say(err, -EINVAL,
-                          "tenant %s must not have %s: the resource is shared by the whole node",
-                          a->tenant, what)
-                : 0;
+    return !*a->tenant || check_tenant_restrictions(a, s, fail_with_problem, err) ? 0 : -EINVAL;
 }
 
 /* A disk is in one machine at a time, a folder of the node in none. */

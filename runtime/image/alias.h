@@ -11,6 +11,11 @@ static inline bool image__is_alias(const char *name) {
     return strchr(name, '@') != NULL;
 }
 
+/* Whether NAME (may be NULL) is an administrator's tag. Only such a name exempts an image from tenants' quotas. */
+static inline bool image__is_shared_name(const char *name) {
+    return name && !image__is_alias(name) && !image_name_is_of_tenant(name);
+}
+
 /* The image of the index HEX; NULL: none is known. */
 const struct image_entry *image__alias_find(const struct image_index *x, const char *hex);
 /* Returns the digest that the name FULL resolved to at its last pull, or "". */

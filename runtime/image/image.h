@@ -111,6 +111,10 @@ struct image_arrival {
 must_use int image_import_digest(struct image_store *s, int fd, const char *digest,
                                  const struct image_arrival *a, struct image_info *ret,
                                  struct err *err);
+/* Imports an archive that must contain all of its layers, and charges it to A's tenant. Ignores A's STAGED. */
+must_use int image_import_for_tenant(struct image_store *s, int fd, const char *name,
+                                     const struct image_arrival *a, struct image_info *ret,
+                                     struct err *err);
 /* Opens the growing file of bytes received so far, from any thread. -ENOENT if there are none yet. */
 must_use int image_spool_open(int stage);
 

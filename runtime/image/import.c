@@ -148,6 +148,8 @@ static int import(struct image_store *s, int fd, const char *name, const char *d
     }
     if (r == 0 && full) r = check_names(&found, full, err);
     if (r == 0 && digest) r = check_digest(&found, digest, err);
+    if (r == 0 && im.fetched && found.n != 1)
+        r = err_say(err, -EINVAL, "the archive must contain exactly one image");
     if (r == 0 && im.fetched) r = check_received(&im, &g, found.v[0].hex, err);
     if (r == -ENOENT && im.fetched)
         r = err_say(err, -EAGAIN, "part of the image was removed during the import");
@@ -177,6 +179,14 @@ int image_import_digest(struct image_store *s, int fd, const char *digest,
                         .fetched = true};
     if (!str_starts(digest, "sha256:")) return err_set(err, -EINVAL, "invalid digest '%s'", digest);
     return import(s, fd, "fetched.invalid/image:latest", digest, im, ret, err);
+}
+
+int image_import_for_tenant(struct image_store *s, int fd, const char *name,
+                            const struct image_arrival *a, struct image_info *ret,
+                            struct err *err) {
+    struct import im = {
+        .store = s, .whole = a->whole, .ctx = a->ctx, .share = a->share, .fetched = true};
+    return import(s, fd, name, NULL, im, ret, err);
 }
 
 /* Whoever reads the archive may have been taken over by it: nothing but a file of his own is opened. */

@@ -142,7 +142,7 @@ void image__index_set_pulled(struct image_index *x, const char *full) {
 bool image__index_is_pulled(const struct image_index *x, const char *hex) {
     for (size_t i = 0; i < x->n; i++) {
         const struct image_entry *e = &x->v[i];
-        if (e->name && !image__is_alias(e->name) && !e->pulled && str_eq(e->hex, hex)) return false;
+        if (image__is_shared_name(e->name) && !e->pulled && str_eq(e->hex, hex)) return false;
     }
     return true;
 }

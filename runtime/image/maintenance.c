@@ -44,7 +44,7 @@ int image_tag(struct image_store *s, const char *name, const char *to, bool pull
     if (r == 0) r = image__store_swap(s, &x, err);
     pthread_mutex_unlock(&s->mutex);
     image__index_fini(&x);
-    if (r == 0) image__quota_adopt(s, e.hex);
+    if (r == 0 && !image_name_is_of_tenant(full)) image__quota_adopt(s, e.hex);
     return r;
 }
 

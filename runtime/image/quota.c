@@ -52,7 +52,7 @@ static bool is_marked(const struct image_store *s, const char *hex, const char *
 /* Whether entry I is the first one of its image, and that image has no tag. */
 static bool is_first_of_unnamed(const struct image_index *x, size_t i) {
     for (size_t k = 0; k < x->n; k++) {
-        bool named = x->v[k].name && !image__is_alias(x->v[k].name);
+        bool named = image__is_shared_name(x->v[k].name);
         if ((named || k < i) && str_eq(x->v[k].hex, x->v[i].hex)) return false;
     }
     return true;
@@ -102,6 +102,18 @@ static int copy_index(struct image_store *s, struct image_index *ret) {
     return r;
 }
 
+/* Whether TENANT, which ends with "@", has imported the image HEX and still has a name for it. */
+static bool is_named_by(const struct image_index *x, const char *hex, const char *tenant) {
+    const size_t n = strlen(tenant) - 1;
+    for (size_t i = 0; i < x->n; i++) {
+        const char *name = x->v[i].name;
+        if (!name || !image_name_is_of_tenant(name) || !str_eq(x->v[i].hex, hex)) continue;
+        const char *tag = strrchr(name, ':') + 1;
+        if (strncmp(tag, tenant, n) == 0 && tag[n] == '.') return true;
+    }
+    return false;
+}
+
 /* Lists the images that are charged to TENANT. IN_USE may be NULL. The caller frees *RET. */
 static int list_own(struct image_store *s, const char *tenant, const struct strv *in_use,
                     struct own **ret, size_t *ret_n) {
@@ -113,9 +125,10 @@ static int list_own(struct image_store *s, const char *tenant, const struct strv
     struct own *v = r < 0 ? NULL : mem_array(x.n + 1, sizeof *v);
     for (size_t i = 0; v && i < x.n; i++) {
         struct own o = own_of(s, x.v[i].hex, tenant);
-        bool counts = o.brought || (o.taken && is_marked(s, x.v[i].hex, NULL));
+        const bool named = is_named_by(&x, x.v[i].hex, tenant); /* so it cannot be evicted */
+        bool counts = named || o.brought || (o.taken && is_marked(s, x.v[i].hex, NULL));
         if (!counts || !is_first_of_unnamed(&x, i)) continue;
-        o.in_use = map_get(&used, o.digest) != NULL;
+        o.in_use = named || map_get(&used, o.digest) != NULL;
         o.used = last_use(s, x.v[i].hex);
         v[n++] = o;
     }

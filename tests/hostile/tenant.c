@@ -174,7 +174,7 @@ static const struct row {
     ROW(LOGS, logs_request),
     ROW(EXEC, exec_request),
     ROW(IMAGE_IMPORT, image_import_request),
-    ROW(IMAGE_LIST, empty),
+    ROW(IMAGE_LIST, image_list_request),
     ROW(IMAGE_INSPECT, image_ref),
     ROW(IMAGE_REMOVE, image_ref),
     ROW(IMAGE_RESOLVE, image_ref),

@@ -33,7 +33,7 @@ static const char *client_source(const struct app_images *how, const Orlop__Serv
     char context[CONTEXT_NAME_MAX];
     if (m->kind != ORLOP__MOUNT__KIND__BIND || (how->only->n && !strv_has(how->only, s->name)))
         return NULL;
-    return context_current(how->cli, context)
+    return context_current(how->cli, context) || client_acts_for_tenant(how->client)
                ? compose_relative_bind(how->project, s->name, m->target)
                : NULL;
 }
@@ -53,6 +53,11 @@ static bool can_send(const Orlop__App *app, const Orlop__Mount *m) {
                 return false;
         }
     return stat(m->source, &st) == 0 && (S_ISDIR(st.st_mode) || S_ISREG(st.st_mode));
+}
+
+bool client_binds_can_send(const struct app_images *how, const Orlop__App *app,
+                           const Orlop__Service *s, const Orlop__Mount *m) {
+    return client_source(how, s, m) && can_send(app, m);
 }
 
 /* Whether the deployed app, from an older client or from one on a node, has SOURCE as an ordinary path on the node. */
@@ -144,14 +149,14 @@ static int find_uploaded(struct client *c, Orlop__Mount *m, const struct bind_di
     q.name = m->source;
     int r = client_try(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor, a,
                        &response, err);
-    if (r == -EPERM)
-        return err_say(err, r,
-                       "only administrators can use bind mounts; use `configs`, or put the files "
-                       "in the image");
+    if (r == -EPERM) /* a tenant */
+        r = client_try(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &orlop__image_info__descriptor, a,
+                       &response, err);
     if (r < 0) return r == -ENOENT ? 0 : r;
     const Orlop__ImageInfo *image = response;
-    if (strstr(image->config_json, digests->files) || strstr(image->config_json, digests->layer))
-        m->image_digest = image->digest;
+    bool same = strstr(image->config_json, digests->layer);
+    for (size_t i = 0; i < image->n_labels; i++) same |= !!strstr(image->labels[i], digests->files);
+    if (same) m->image_digest = image->digest;
     return 0;
 }
 

@@ -9,6 +9,7 @@
 #include "image_access.h"
 #include "image_names.h"
 #include "image_save.h"
+#include "private_images.h"
 #include "proto/base/image_name.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
@@ -179,7 +180,8 @@ static int merge_removed(struct arena *a, struct map *seen, ProtobufCMessage *in
 
 static void handle_image_import(struct sched *s, struct bus_stream *stream,
                                 const ProtobufCMessage *req) {
-    image_names_import(s, stream, (const void *) req);
+    const Orlop__ImageImportRequest *r = (const void *) req;
+    (*r->tenant ? private_images_import : image_names_import)(s, stream, r);
 }
 
 static void handle_image_list(struct sched *s, struct bus_stream *stream,
@@ -189,7 +191,13 @@ static void handle_image_list(struct sched *s, struct bus_stream *stream,
                                            .sift = drop_invalid_images,
                                            .finish = finish_images,
                                            .mark = mark_images};
-    fanout_all(s, stream, ORLOP__METHOD__IMAGE_LIST, req, &kind);
+    static const struct fanout_ops of_tenant = {.answer = &orlop__image_list_answer__descriptor,
+                                                .merge = merge_images,
+                                                .sift = drop_invalid_images,
+                                                .narrow = private_images_narrow_list,
+                                                .mark = mark_images};
+    const Orlop__ImageListRequest *r = (const void *) req;
+    fanout_all(s, stream, ORLOP__METHOD__IMAGE_LIST, req, *r->tenant ? &of_tenant : &kind);
 }
 
 static void drop_manifest(const ProtobufCMessage *req, ProtobufCMessage *one) {
@@ -240,6 +248,7 @@ static void inspect_for_tenant(struct sched *s, struct bus_stream *stream,
 static void handle_image_resolve(struct sched *s, struct bus_stream *stream,
                                  const ProtobufCMessage *req) {
     Orlop__ImageRef r = *(const Orlop__ImageRef *) (const void *) req;
+    if (*r.tenant && private_images_resolve(s, stream, &r)) return;
     if (*r.tenant && r.known && image_name_is_digest(r.name) &&
         image_access_has(s, r.tenant, r.name)) {
         inspect_for_tenant(s, stream, &r);
@@ -268,7 +277,10 @@ static void handle_image_remove(struct sched *s, struct bus_stream *stream,
                                            .merge = merge_removed,
                                            .done = image_names_removed};
     const Orlop__ImageRef *r = (const void *) req;
-    image_names_request(s, stream, r->name, ORLOP__METHOD__IMAGE_REMOVE, req, &kind);
+    if (*r->tenant)
+        private_images_remove(s, stream, r);
+    else
+        image_names_request(s, stream, r->name, ORLOP__METHOD__IMAGE_REMOVE, req, &kind);
 }
 
 static void handle_image_tag(struct sched *s, struct bus_stream *stream,

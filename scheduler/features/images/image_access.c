@@ -12,6 +12,7 @@
 #include "proto/base/str.h"
 #include "proto/model/bind_image.h"
 #include "proto/model/state_version.h"
+#include "proto/model/tenant_image.h"
 #include "scheduler/features/images/state/images.h"
 #include "scheduler/features/images/state/tenant_tags.h"
 #include "scheduler/features/tenants/state/tenants.h"
@@ -167,12 +168,16 @@ static int add_app_images(const struct state *s, const char *tenant, struct map 
     return r;
 }
 
-static int add_imported_images(const struct state *s, struct map *ret) {
+static bool is_available_to(const Orlop__ImageName *m, const char *tenant) {
+    if (image_name_is_of_tenant(m->name)) return tenant_image_is_of(m->name, tenant);
+    return m->origin == ORLOP__IMAGE_ORIGIN__IMAGE_FILE && !str_starts(m->name, BIND_IMAGE_PREFIX);
+}
+
+static int add_imported_images(const struct state *s, const char *tenant, struct map *ret) {
     const Orlop__ImageName *m;
     int r = 0;
     for (size_t i = 0; !r && (m = images_next(s, &i));)
-        if (m->origin == ORLOP__IMAGE_ORIGIN__IMAGE_FILE && !str_starts(m->name, BIND_IMAGE_PREFIX))
-            r = map_set(ret, m->digest, m->digest);
+        if (is_available_to(m, tenant)) r = map_set(ret, m->digest, m->digest);
     return r;
 }
 
@@ -195,7 +200,7 @@ static int add_pulled_images(const struct state *s, const Orlop__Tenant *t, stru
 /* Adds the digests of all images that T may run to RET. The values are borrowed. */
 static int collect_allowed_images(const struct sched *s, const Orlop__Tenant *t, struct map *ret) {
     int r = add_app_images(&s->state, t->name, ret);
-    if (!r) r = add_imported_images(&s->state, ret);
+    if (!r) r = add_imported_images(&s->state, t->name, ret);
     if (!r) r = add_pulled_images(&s->state, t, ret);
     return r ? r : add_granted_images(find_grants(s, t), ret);
 }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Controls which images a tenant may run. Nodes share images by digest, regardless of whose credentials pulled them.
  * An image is allowed if the tenant resolved it with its own registry credentials under this leader, if it is the one
- * that the tenant last pulled under a tag, if one of its apps already uses it, or if an administrator
- * imported, built or tagged it.
+ * that the tenant last pulled under a tag, if one of its apps already uses it, if it has imported it, or if an
+ * administrator imported, built or tagged it.
  * The newest IMAGE_ACCESS_MAX grants per tenant are kept in memory; after a leader change, `up` queries the registry
  * again. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_FEATURES_IMAGES_IMAGE_ACCESS_H

@@ -74,6 +74,11 @@ struct arrival {
 
 static void record_new_image(const struct arrival *w, const Orlop__ImageInfo *m, const char *node) {
     bool file = w->method == ORLOP__METHOD__IMAGE_IMPORT;
+    if (*w->tenant && file) {
+        grant_if_trusted(w->sched, w->tenant, m->digest, node);
+        record_name(w->sched, w->full, m->digest, node, ORLOP__IMAGE_ORIGIN__IMAGE_FILE);
+        return;
+    }
     if (*w->tenant) {
         grant_if_trusted(w->sched, w->tenant, m->digest, node);
         if (w->full && forward_is_trusted(w->sched, node))
@@ -132,7 +137,12 @@ static void forward_and_record(struct sched *s, struct bus_stream *stream, const
 
 void image_names_import(struct sched *s, struct bus_stream *stream,
                         const Orlop__ImageImportRequest *r) {
-    forward_and_record(s, stream, r->node, ORLOP__METHOD__IMAGE_IMPORT, &r->base, r->name, "");
+    forward_and_record(s, stream, r->node, ORLOP__METHOD__IMAGE_IMPORT, &r->base,
+                       *r->tenant ? r->stored_name : r->name, r->tenant);
+}
+
+void image_names_forget(struct sched *s, const char *full, const char *node) {
+    record_name(s, full, "", node, ORLOP__IMAGE_ORIGIN__IMAGE_ORIGIN_UNSET);
 }
 
 void image_names_pull(struct sched *s, struct bus_stream *stream,

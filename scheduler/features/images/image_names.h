@@ -20,6 +20,8 @@ void image_names_import(struct sched *s, struct bus_stream *stream,
                         const Orlop__ImageImportRequest *r);
 void image_names_pull(struct sched *s, struct bus_stream *stream, const Orlop__ImagePullRequest *r);
 
+/* Records that NODE has removed the name FULL. */
+void image_names_forget(struct sched *s, const char *full, const char *node);
 /* fanout_ops.done for IMAGE_TAG, and for methods that return an ImageRemoveAnswer. */
 void image_names_tagged(struct sched *s, const ProtobufCMessage *req, const ProtobufCMessage *one,
                         const char *node);

@@ -98,11 +98,12 @@ void coverage_list_omitted(struct arena *a, const struct state *s,
 }
 
 /* The name's digest is not compared, because a newer build may have taken the name. */
-static int add_if_local(const struct state *s, char *image, const char *digest,
+static int add_if_local(const struct state *s, const char *tenant, char *image, const char *digest,
                         struct map *images) {
     auto_free char *name = NULL;
     char hex[IMAGE_HEX_MAX];
     if (!*digest) return 0;
+    if (images_of_tenant(s, tenant, image)) return map_set(images, digest, image);
     int r = image_name_parse(image, &name, hex, NULL);
     if (r == -ENOMEM) return r;
     const Orlop__ImageName *m = r < 0 ? NULL : images_find(s, name);
@@ -115,16 +116,18 @@ static int add_images_of(const struct service *svc, const struct spec *spec, str
     const struct spec_service *found = spec ? spec_find(spec, svc->name) : NULL;
     if (!found) return 0;
     const Orlop__Service *def = found->def;
-    int r = add_if_local(svc->app->state, def->image, def->image_digest, images);
+    int r = add_if_local(svc->app->state, spec->app->tenant, def->image, def->image_digest, images);
     for (size_t i = 0; !r && i < def->n_mounts; i++)
-        r = add_if_local(svc->app->state, def->mounts[i]->source, def->mounts[i]->image_digest,
-                         images);
+        r = add_if_local(svc->app->state, spec->app->tenant, def->mounts[i]->source,
+                         def->mounts[i]->image_digest, images);
     return r;
 }
 
-static int add_if_still_named(const struct state *s, char *image, const char *digest,
-                              struct map *images) {
-    return *digest && images_given(s, image, digest) ? map_set(images, digest, image) : 0;
+static int add_if_still_named(const struct state *s, const char *tenant, char *image,
+                              const char *digest, struct map *images) {
+    const Orlop__ImageName *own = images_of_tenant(s, tenant, image);
+    const bool named = (own && str_eq(own->digest, digest)) || images_given(s, image, digest);
+    return *digest && named ? map_set(images, digest, image) : 0;
 }
 
 int coverage_add_images_of_removed(const struct state *s, struct map *images) {
@@ -133,15 +136,15 @@ int coverage_add_images_of_removed(const struct state *s, struct map *images) {
     for (size_t i = 0; (app = rows_next(&s->data_apps, &i));)
         for (size_t k = 0; !r && k < app->n_services; k++) {
             const Orlop__Service *def = app->services[k];
-            r = add_if_still_named(s, def->image, def->image_digest, images);
+            r = add_if_still_named(s, app->tenant, def->image, def->image_digest, images);
             for (size_t m = 0; !r && m < def->n_mounts; m++)
-                r = add_if_still_named(s, def->mounts[m]->source, def->mounts[m]->image_digest,
-                                       images);
+                r = add_if_still_named(s, app->tenant, def->mounts[m]->source,
+                                       def->mounts[m]->image_digest, images);
         }
     const Orlop__SandboxTemplate *t;
     for (size_t i = 0; !r && (t = rows_next(&s->sandbox_templates, &i));) {
         const Orlop__Service *def = t->program->app->services[0];
-        r = add_if_still_named(s, def->image, def->image_digest, images);
+        r = add_if_still_named(s, t->tenant, def->image, def->image_digest, images);
     }
     return r;
 }

@@ -26,5 +26,6 @@ const struct state_feature images_state = {
     .save = images_put,
     .load = load_images,
     .fini = images_fini,
+    .check_tenant_removal = images_check_tenant_removal,
     .tenant_removed = tenant_tags_forget,
 };

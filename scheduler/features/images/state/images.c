@@ -6,6 +6,8 @@
 #include "proto/base/image_name.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/model/state_version.h"
+#include "proto/model/tenant_image.h"
 #include "proto/validate/check.h"
 #include "scheduler/state/rows.h"
 #include "scheduler/state/state_feature.h"
@@ -28,16 +30,31 @@ static int check_image_name(const Orlop__ImageName *m, struct err *why) {
     return *m->digest ? image_digest_parse(m->digest, hex, why) : 0;
 }
 
+/* Without its row, a tenant could not use its image. */
+static bool is_tenant_name(const struct state *s, const char *name) {
+    return s->rules >= RULES_TENANT_IMAGES && image_name_is_of_tenant(name);
+}
+
+static void evict_oldest_name(struct state *s) {
+    const char *name;
+    for (size_t i = 0; map_next(&s->images, &i, &name, NULL);) {
+        if (is_tenant_name(s, name)) continue;
+        row_free(map_del(&s->images, name));
+        return;
+    }
+}
+
 int images_take(struct state *s, const Orlop__ImageName *m, struct err *why) {
-    const char *oldest;
-    size_t first = 0;
     void *row;
     int r = check_image_name(m, why);
     if (!r) r = row_new(&m->base, ROW_BYTES, "the name of an image", &row, why);
     if (r < 0) return r;
     row_free(map_del(&s->images, m->name)); /* reinserting makes it the newest entry */
-    if (map_len(&s->images) >= STATE_IMAGES_MAX && map_next(&s->images, &first, &oldest, NULL))
-        row_free(map_del(&s->images, oldest));
+    if (!*m->digest && is_tenant_name(s, m->name)) {
+        row_free(row);
+        return 0;
+    }
+    if (map_len(&s->images) >= STATE_IMAGES_MAX) evict_oldest_name(s);
     if (map_set(&s->images, m->name, row) == 0) return 0;
     row_free(row);
     return -ENOMEM;
@@ -61,6 +78,22 @@ const Orlop__ImageName *images_given(const struct state *s, const char *image, c
     const Orlop__ImageName *m = images_find(s, name);
     return m && m->origin == ORLOP__IMAGE_ORIGIN__IMAGE_FILE && str_eq(m->digest, digest) ? m
                                                                                           : NULL;
+}
+
+const Orlop__ImageName *images_of_tenant(const struct state *s, const char *tenant,
+                                         const char *image) {
+    auto_free char *stored = tenant_image_stored_name(tenant, image);
+    return stored && is_tenant_name(s, stored) ? images_find(s, stored) : NULL;
+}
+
+int images_check_tenant_removal(const struct state *s, const char *tenant, struct err *why) {
+    const Orlop__ImageName *m;
+    for (size_t i = 0; (m = images_next(s, &i));) {
+        if (!is_tenant_name(s, m->name) || !tenant_image_is_of(m->name, tenant)) continue;
+        auto_free char *own = tenant_image_own_name(m->name);
+        return own ? state_tenant_in_use(why, tenant, "images", "image rm", own) : -ENOMEM;
+    }
+    return 0;
 }
 
 static bool are_all_imported(const struct state *s, const Orlop__Service *d) {

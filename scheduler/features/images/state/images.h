@@ -10,6 +10,11 @@
 const Orlop__ImageName *images_find(const struct state *s, const char *full);
 /* Returns the row if IMAGE, as named in a Compose file, was loaded from a file and has DIGEST; otherwise NULL. */
 const Orlop__ImageName *images_given(const struct state *s, const char *image, const char *digest);
+/* The row of the image that TENANT (may be "") has imported as IMAGE, or NULL. */
+const Orlop__ImageName *images_of_tenant(const struct state *s, const char *tenant,
+                                         const char *image);
+must_use int images_check_tenant_removal(const struct state *s, const char *tenant,
+                                         struct err *why);
 /* TaskSpec.image_bytes for D of TENANT (may be NULL). 0 if images_given() finds all of D's images. */
 uint64_t images_share_bytes(const struct state *s, const Orlop__Tenant *tenant,
                             const Orlop__Service *d);
