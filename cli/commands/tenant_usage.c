@@ -36,13 +36,13 @@ static const struct field fields[] = {
 /* The columns are the members of the JSON. Tenants' names need no quoting. */
 static void print_csv(const Orlop__TenantUsageList *m) {
     puts("tenant,day,cpu_ms,reserved_cpu_ms,memory_mib_seconds,disk_mib_seconds,sent_bytes,"
-         "tenant_created_unix_ms");
+         "tenant_created_unix_ms,uncounted_seconds");
     for (size_t i = 0; i < m->n_days; i++) {
         const Orlop__TenantUsageDay *d = m->days[i];
-        printf("%s,%s,%ju,%ju,%ju,%ju,%ju,%jd\n", d->tenant, d->day, (uintmax_t) d->cpu_ms,
+        printf("%s,%s,%ju,%ju,%ju,%ju,%ju,%jd,%ju\n", d->tenant, d->day, (uintmax_t) d->cpu_ms,
                (uintmax_t) d->reserved_cpu_ms, (uintmax_t) d->memory_mib_seconds,
                (uintmax_t) d->disk_mib_seconds, (uintmax_t) d->sent_bytes,
-               (intmax_t) d->tenant_created_unix_ms);
+               (intmax_t) d->tenant_created_unix_ms, (uintmax_t) d->uncounted_seconds);
     }
 }
 
@@ -52,6 +52,15 @@ static void warn_of_silent_nodes(const Orlop__TenantUsageList *m) {
     for (size_t i = 0; i < m->n_silent_nodes; i++)
         fprintf(stderr, "%s%s", i ? ", " : ": ", m->silent_nodes[i]);
     fputc('\n', stderr);
+}
+
+static void warn_of_outages(const Orlop__TenantUsageList *m) {
+    for (size_t i = 0; i < m->n_days; i++)
+        if (m->days[i]->uncounted_seconds)
+            render_message("orlop: warning: %s, %s: limits were not counted for %ju s, in which no "
+                           "scheduler ran or the clock jumped",
+                           m->days[i]->tenant, m->days[i]->day,
+                           (uintmax_t) m->days[i]->uncounted_seconds);
 }
 
 int cmd_tenant_usage(struct cli *cli, int argc, char **argv) {
@@ -83,6 +92,7 @@ int cmd_tenant_usage(struct cli *cli, int argc, char **argv) {
                         &orlop__tenant_usage_list__descriptor, &a, &response);
     if (r) return r;
     warn_of_silent_nodes(response);
+    warn_of_outages(response);
     if (!rows.format && !((const Orlop__TenantUsageList *) response)->n_days)
         fputs("orlop: no usage on these days; only tenants are counted\n", stderr);
     if (csv) {

@@ -7,9 +7,11 @@
 #include "proto/model/state_version.h"
 #include "scheduler/fanout/node_call.h"
 #include "scheduler/features/descriptors.h"
+#include "scheduler/features/sandboxes/state/table.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/snapshots/state/snaps.h"
 #include "scheduler/features/tenants/state/quota.h"
+#include "scheduler/state/rows.h"
 #include "state/account.h"
 
 enum {
@@ -30,6 +32,17 @@ static void on_reservations_applied(void *ctx, int status, uint64_t idx) {
     if (status < 0) c->scanned_idx = 0;
 }
 
+/* A sandbox is billed from its start time, although its app is created only after its disk. */
+static void add_starting_sandboxes(const struct state *s, const char *tenant, struct quota_use *u) {
+    const Orlop__Sandbox *m;
+    for (size_t i = 0; (m = rows_next(&s->sandboxes, &i));) {
+        if (m->phase != SANDBOX_STARTING || !str_eq(m->tenant, tenant) || sandbox_app(s, m))
+            continue;
+        u->cpu_millis += m->program->app->services[0]->resources->cpu_limit_millis;
+        u->memory_bytes += m->program->app->services[0]->resources->memory_limit_bytes;
+    }
+}
+
 static void add_if_due(const struct state *s, const Orlop__Tenant *t, int64_t now_ms,
                        struct arena *a, Orlop__UsageChange *change) {
     char key[USAGE_KEY_MAX], prefix[TENANT_FULL_MAX];
@@ -37,7 +50,8 @@ static void add_if_due(const struct state *s, const Orlop__Tenant *t, int64_t no
     const Orlop__UsageAccount *m =
         map_get(&s->usage_accounts, usage_account_key(t->name, t->created_unix_ms, key));
     struct quota_use use;
-    if (quota_all(s, t->name, &use) < 0) return;
+    if (quota_billed(s, t->name, &use) < 0) return;
+    add_starting_sandboxes(s, t->name, &use);
     now.tenant = t->name;
     now.cpu_millis = use.cpu_millis;
     now.memory_mib = use.memory_bytes >> 20;

@@ -54,6 +54,7 @@ static void list_account(struct usage_query *q, const Orlop__UsageAccount *store
         row->memory_mib_seconds = d->memory_mib_ms / 1000;
         row->disk_mib_seconds = d->disk_mib_ms / 1000;
         row->sent_bytes = d->sent_bytes;
+        row->uncounted_seconds = d->uncounted_ms / 1000;
         PB_LIST_ADD(q->arena, &q->list, days, row);
     }
 }

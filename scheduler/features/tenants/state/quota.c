@@ -361,6 +361,16 @@ int quota_all(const struct state *s, const char *tenant, struct quota_use *ret) 
     return r;
 }
 
+int quota_billed(const struct state *s, const char *tenant, struct quota_use *ret) {
+    struct balance b = {0};
+    int r = sum_current_usage(s, tenant, &b);
+    if (r < 0) return r;
+    *ret = b.has;
+    ret->cpu_millis -= b.left.sandbox_cpu_millis;
+    ret->memory_bytes -= b.left.sandbox_memory_bytes;
+    return 0;
+}
+
 /* B->wants must hold the apps' desired state after NEXT. Adds volumes and lingering containers,
  * then checks the quotas. */
 static int check_change(const struct state *s, struct balance *b, struct quota_change next,

@@ -24,6 +24,8 @@ void quota_sum(const struct state *s, const char *tenant, const struct app *but,
                struct quota_use *ret);
 /* Total usage, including named volumes and lingering containers. -ENOMEM. */
 must_use int quota_all(const struct state *s, const char *tenant, struct quota_use *ret);
+/* The same, without the CPUs and memory of sandboxes that have ended and are being torn down. */
+must_use int quota_billed(const struct state *s, const char *tenant, struct quota_use *ret);
 
 /* Checks that APP may replace OLD (may be NULL). REQUEST is the deployment, or NULL for scaling. -EDQUOT. */
 must_use int quota_check(const struct state *s, const struct app *old, const Orlop__App *app,

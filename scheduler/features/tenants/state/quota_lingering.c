@@ -51,6 +51,10 @@ static struct places allowance_of(const struct service *svc, const Orlop__App *n
 static void add_task_usage(struct quota_lingering *l, const struct task *t, uint64_t tasks,
                            uint64_t cpu_millis, uint64_t memory_bytes) {
     if (!tasks && !cpu_millis && !memory_bytes) return;
+    if (*t->def->def->sandbox) {
+        l->sandbox_cpu_millis += cpu_millis;
+        l->sandbox_memory_bytes += memory_bytes;
+    }
     l->tasks += tasks;
     l->cpu_millis += cpu_millis;
     quota_add(&l->memory_bytes, memory_bytes, 1);

@@ -11,7 +11,8 @@
 
 struct quota_lingering {
     uint64_t tasks, cpu_millis, memory_bytes, disk_bytes;
-    const struct task *one; /* an example, or NULL */
+    uint64_t sandbox_cpu_millis, sandbox_memory_bytes; /* the part of sandboxes that have ended */
+    const struct task *one;                            /* an example, or NULL */
     size_t n;
     const struct task *ended;  /* the oldest exited one-off that still has files, or NULL */
     const struct task *larger; /* a task with more disk than now desired, or NULL */

@@ -46,6 +46,7 @@ static void add_day(Orlop__UsageDay *to, const Orlop__UsageDay *d) {
     quota_add(&to->reserved_cpu_usec, d->reserved_cpu_usec, 1);
     quota_add(&to->memory_mib_ms, d->memory_mib_ms, 1);
     quota_add(&to->disk_mib_ms, d->disk_mib_ms, 1);
+    quota_add(&to->uncounted_ms, d->uncounted_ms, 1);
 }
 
 Orlop__UsageAccount *usage_account_advance(struct arena *a, const Orlop__UsageAccount *m,
@@ -63,9 +64,12 @@ Orlop__UsageAccount *usage_account_advance(struct arena *a, const Orlop__UsageAc
     for (size_t i = 0; i < m->n_days; i++) /* a later day is from a clock that was ahead */
         add_day(last_day(next, storage, m->days[i]->day < today ? m->days[i]->day : today),
                 m->days[i]);
-    if (!usage_reservations_equal(m->reserved, NULL) &&
-        m->counted_unix_ms >= now_ms - USAGE_GAP_MAX_MS)
+    const bool reserves = !usage_reservations_equal(m->reserved, NULL);
+    if (reserves && m->counted_unix_ms >= now_ms - USAGE_GAP_MAX_MS)
         add_reservation(next, storage, m->counted_unix_ms, now_ms);
+    else if (reserves)
+        quota_add(&last_day(next, storage, today)->uncounted_ms,
+                  (uint64_t) now_ms - (uint64_t) m->counted_unix_ms, 1);
     if (used)
         add_day(last_day(next, storage, today),
                 &(Orlop__UsageDay){.cpu_usec = used->cpu_usec, .sent_bytes = used->sent_bytes});

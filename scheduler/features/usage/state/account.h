@@ -8,7 +8,7 @@
 #include "usage.pb-c.h"
 
 enum { USAGE_DAYS_KEPT = 400, USAGE_DAY_MS = 86400000, USAGE_ACCOUNT_BYTES = 256 << 10 };
-/* The leader logs a reservation at least this often. A longer gap is an outage or a wrong clock, and is not billed. */
+/* The leader logs a reservation at least this often. A longer gap is an outage or a wrong clock, and is only reported. */
 enum { USAGE_CHECKPOINT_MS = 600000, USAGE_GAP_MAX_MS = 900000 };
 enum { USAGE_KEY_MAX = TENANT_NAME_MAX + 24 };
 
