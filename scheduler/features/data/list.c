@@ -6,8 +6,10 @@
 #include "scheduler/features/backups/state/contents.h"
 #include "scheduler/features/backups/state/coverage.h"
 #include "scheduler/features/descriptors.h"
+#include "scheduler/features/sandboxes/state/table.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/snapshots/state/standbys.h"
+#include "scheduler/state/rows.h"
 
 enum {
     LIST_ENTRIES_MAX = 2000,
@@ -125,6 +127,46 @@ static void add_last_copies(struct data_listing *x) {
     }
 }
 
+/* A paused sandbox has no app; a snapshot holds its disk and memory. Viewers must not see its whole ID. */
+static void add_paused_sandbox(struct data_listing *x, const Orlop__Sandbox *sandbox) {
+    static char kind[] = "sandbox", paused[] = "paused", lost[] = "lost", down[] = "node down",
+                excluded[] = "sandboxes are not backed up";
+    const struct state *s = &x->op.sched->state;
+    const Orlop__Snap *snap = sandbox_snapshot(s, sandbox->tenant, sandbox->snapshot);
+    const int saved = sandbox_check_saved_disk(s, sandbox->tenant, sandbox->snapshot, NULL);
+    const char *owner = tenant_of(x->request->app).set ? "" : sandbox->tenant;
+    struct arena *a = &x->op.arena;
+    Orlop__DataInfo *m = pb_list_new(a, &orlop__data_info__descriptor);
+    if (!m) return;
+    m->name =
+        backup_text(a, "%s%s%.*s", owner, *owner ? "@" : "", SANDBOX_SHORT_ID_LEN, sandbox->id);
+    m->kind = kind;
+    m->state = saved == 0 ? paused : saved == -EHOSTDOWN ? down : lost;
+    m->excluded = excluded;
+    m->backup_known = m->size_known = true;
+    for (size_t i = 0; snap && i < snap->n_parts; i++) {
+        const Orlop__SnapPart *p = snap->parts[i];
+        m->size_bytes += p->bytes;
+        for (size_t k = 0; k < p->n_nodes; k++) {
+            if (!state_node(s, p->nodes[k])) continue;
+            if (!*m->node) m->node = arena_strdup(a, p->nodes[k]);
+            if (!m->node) return;
+            if (!str_eq(m->node, p->nodes[k])) PB_LIST_ADD_WORD(a, m, copies, p->nodes[k]);
+        }
+    }
+    if (!*x->request->node || str_eq(x->request->node, m->node))
+        PB_LIST_ADD(a, &x->response, entries, m);
+}
+
+static void add_paused_sandboxes(struct data_listing *x) {
+    const struct tenant_id tenant = tenant_of(x->request->app);
+    const Orlop__Sandbox *m;
+    if (*tenant_bare(x->request->app)) return;
+    for (size_t i = 0; (m = rows_next(&x->op.sched->state.sandboxes, &i));)
+        if (m->phase == SANDBOX_PAUSED && (!tenant.set || str_eq(tenant.name, m->tenant)))
+            add_paused_sandbox(x, m);
+}
+
 /* --- sizes from the nodes --- */
 
 static Orlop__DataInfo *add_mount_entry(struct data_listing *x, const Orlop__DataInfo *bind,
@@ -235,6 +277,7 @@ static int start_listing(struct operation *op) {
         r = add_to_request(x, x->data.v[i]);
     }
     add_last_copies(x);
+    add_paused_sandboxes(x);
     if (r < 0 || op->arena.exhausted) return err_say(&op->err, -ENOMEM, "out of memory");
     size_t limit = tenant_of(q->app).set ? MEASURE_REQUESTS_MAX / 2 : MEASURE_REQUESTS_MAX;
     if (!q->sizes || leader->n_measuring >= limit) return send_listing(op);

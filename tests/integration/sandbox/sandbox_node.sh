@@ -53,6 +53,8 @@ case_runs_are_protected() {
     expect_code 0 acme sandbox pause "$first"
     expect_output 0 "$first" orlop node inspect "$(orlop node ls -q)"
     expect_empty "snapshots" acme snapshot ls -q
+    expect_output 0 "${first:0:8} +sandbox .* paused" acme data ls
+    expect_absent "another tenant's data" "${first:0:8}" orlop --tenant other data ls
     expect_code 0 orlop image prune --all --force
     expect_output 1 'in use|used by' orlop image rm base
     expect_memory_kept
@@ -185,6 +187,14 @@ case_power_cut() {
     wait_until 120 acme sandbox exec "$second" true || fail "the running sandbox does not return: $(acme sandbox ls)"
     expect "its file" kept "$(acme sandbox exec "$second" cat file)"
     sdk 'assert.match((await Sandbox.getInfo(args[0])).metadata["orlop.memory_lost"], /restarted/)' "$second" || fail "the caller is not told"
+    expect_memory_kept
+}
+
+case_restore_of_the_cluster_state() {
+    expect_code 0 acme sandbox pause "$first"
+    expect_code 0 orlop backup state saved
+    expect_code 0 orlop restore --force saved
+    wait_until 120 acme sandbox exec "$second" true || fail "the running sandbox does not return: $(acme sandbox ls)"
     expect_memory_kept
 }
 
