@@ -1,6 +1,6 @@
 #!/bin/bash
 # tests/vm/kvm.sh STEP: micro-VMs under real KVM, in the guest. The steps of one boot share a node, in the order of `tests`.
-# shellcheck disable=SC2016 # the guests' shells expand those
+# shellcheck disable=SC2016,SC2154 # the guests' shells expand those; root is from /job/environment
 set -u
 [ -e /job/environment ] || { echo "$0 changes the whole machine, so it runs only in the guest of tests/vm/run" >&2; exit 2; }
 # shellcheck source=tests/lib/expect.sh
@@ -135,6 +135,22 @@ step_tenant() {
     ok orlop tenant create "$@"
     ok orlop --tenant "$1" -f tenant.yaml run --rm -T a cat $clocksource
     expect_match "a new tenant gets micro-VMs" '^kvm-clock$' "$out"
+}
+
+# The image is smaller than `base`, whose import would take many minutes here.
+step_sandbox() {
+    local variables
+    mkdir -p root/bin root/etc root/root
+    ldd /bin/bash | grep -o '/[^ ]*' | xargs cp -L --parents -t root /bin/bash
+    cp /job/busybox root/bin && chroot root /bin/busybox --install -s /bin
+    echo root:x:0:0::/root:/bin/bash >root/etc/passwd
+    ok orlop tenant create agents --untrusted
+    ok orlop --tenant agents image import root base
+    ok orlop --tenant agents sandbox template create base --image base --cpus 0.5 --memory 160m --disk 64m
+    variables=$(orlop --tenant agents sandbox env) || fail "sandbox env"
+    eval "$variables"
+    NODE_PATH=/job/node_modules /job/node "$root/tests/clients/e2b_kvm.js" || fail "the SDK"
+    expect_empty "sandboxes" orlop --tenant agents sandbox ls -q
 }
 
 step_suspend() {
