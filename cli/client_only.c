@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Takes the place of cli/node and cli/build with ORLOP_CLIENT_ONLY: their commands are refused, and this host has no
+/* Takes the place of cli/node, cli/build and cli/source with ORLOP_CLIENT_ONLY: their commands are refused, and this host has no
  * migrations, build cache or test cluster. */
 #include "cli/core/args.h"
 #include "cli/core/local_node.h"
@@ -48,6 +48,10 @@ const char local_node_missing_hint[] =
 int local_node_exec(const char *program, char *const argv[]) {
     (void) argv;
     return cli_fail(EXIT_FAILED, "%s is " UNAVAILABLE "; " USE_NODE, program);
+}
+
+int local_node_run_source_job(void) {
+    return cli_fail(EXIT_FAILED, "the worker of sources is " UNAVAILABLE);
 }
 
 bool local_node_is_dev_cluster(const struct paths *p) {

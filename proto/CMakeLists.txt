@@ -5,7 +5,7 @@ orlop_protobuf(orlop_pb_keeper keeper.proto)
 orlop_protobuf(orlop_pb_guest guest.proto)
 target_link_libraries(orlop_pb_guest PUBLIC orlop_pb_keeper)
 orlop_protobuf(orlop_pb manifest.proto agent.proto api.proto raft.proto bus.proto build.proto images.proto metrics.proto rpc.proto store.proto
-  backup.proto data.proto history.proto problems.proto programs.proto sandbox.proto snapshot.proto snapshot_api.proto snapshot_pack.proto traffic.proto usage.proto)
+  backup.proto data.proto history.proto problems.proto programs.proto sandbox.proto snapshot.proto snapshot_api.proto snapshot_pack.proto source.proto team.proto traffic.proto usage.proto)
 target_link_libraries(orlop_pb PUBLIC PkgConfig::libprotobuf_c)
 orlop_protobuf(orlop_pb_http http.proto)
 target_link_libraries(orlop_pb_http PUBLIC orlop_pb)
@@ -27,7 +27,7 @@ add_library(orlop_proto STATIC validate/check.c model/check_bounds.c validate/ch
 target_link_libraries(orlop_proto PUBLIC orlop_arena orlop_pb orlop_pb_keeper orlop_settings
   PkgConfig::libprotobuf_c)
 
-target_sources(orlop_proto PRIVATE model/ipv6.c model/ipv6_map.c model/node_files.c model/node_path.c)
+target_sources(orlop_proto PRIVATE validate/source_settings.c model/ipv6.c model/ipv6_map.c model/node_files.c model/node_path.c)
 
 add_subdirectory(guest)
 add_subdirectory(http)

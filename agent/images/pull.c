@@ -200,6 +200,7 @@ static bool copy_request(struct pull *p, const struct pull_order *o) {
     if (!o->ask) return true;
     Orlop__ImageRef bare = *o->ask;
     bare.login = NULL; /* copied above */
+    p->request.keep_name = bare.keep_name;
     p->ask = arena_copy(&p->arena, &bare.base);
     return p->ask != NULL;
 }

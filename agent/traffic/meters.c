@@ -28,6 +28,7 @@ struct route_meter {
     struct service_meter *service;
     uint64_t round;
     struct request_counts total;
+    struct meter_counts fresh; /* since meters_take_new */
     struct revision_counts revisions[REQUEST_REVISIONS];
     struct step_counts steps[REQUEST_STEPS];
     struct error_step error_steps[ERROR_RATE_STEPS];
@@ -144,6 +145,9 @@ static void count_step(struct route_meter *r, const struct request_line *line) {
     c->requests++;
     c->errors += is_server_error(line);
     c->latency_ms += line->latency_ms;
+    r->fresh.requests++;
+    r->fresh.errors += is_server_error(line);
+    r->fresh.latency_ms += line->latency_ms;
 }
 
 static void count_error_rate(struct route_meter *r, uint64_t revision,
@@ -194,6 +198,20 @@ bool meters_count(struct meters *m, const char *id, const struct request_line *l
 }
 
 /* --- reports --------------------------------------------------------------------------------- */
+
+void meters_take_new(struct meters *m, meters_visit *visit, void *ctx) {
+    const char *name;
+    void *value, *route;
+    for (size_t i = 0; map_next(&m->services, &i, NULL, &value);) {
+        const struct service_meter *s = value;
+        for (size_t k = 0; map_next(&s->routes, &k, &name, &route);) {
+            struct route_meter *r = route;
+            if (r->fresh.requests)
+                visit(ctx, (struct request_owner){s->app, s->name, 0}, name, r->fresh);
+            r->fresh = (struct meter_counts){0};
+        }
+    }
+}
 
 static void encode_history(const struct route_meter *r, int64_t until_ms, struct arena *a,
                            Orlop__RouteStats *out) {

@@ -31,6 +31,14 @@ struct request_owner {
 bool meters_count(struct meters *m, const char *id, const struct request_line *line,
                   struct request_owner *ret);
 
+struct meter_counts {
+    uint64_t requests, errors, latency_ms;
+};
+typedef void meters_visit(void *ctx, struct request_owner owner, const char *route,
+                          struct meter_counts c);
+/* Visits the routes that had requests since the last call. */
+void meters_take_new(struct meters *m, meters_visit *visit, void *ctx);
+
 /* These results borrow from M, and a failure marks A exhausted. APP is a full name, or "TENANT@" or "" for all apps of
  * that owner, or NULL for all. The history ends at UNTIL_MS; 0: no history. */
 Orlop__RouteStatsList meters_stats(const struct meters *m, const char *app, int64_t until_ms,

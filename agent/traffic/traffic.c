@@ -8,6 +8,7 @@
 #include "agent/traffic/log_writer.h"
 #include "agent/traffic/request_log.h"
 #include "agent/traffic/request_pipe.h"
+#include "agent/traffic/route_history.h"
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/log.h"
@@ -25,6 +26,7 @@ struct traffic {
     struct core *core;
     struct meters meters;
     struct log_writer writer;
+    struct route_history history;
     int pipe; /* -1: this node has not been a route node */
     uv_poll_t poll;
     struct timer pause;
@@ -86,6 +88,7 @@ static void start_reading(struct traffic *t) {
         return;
     }
     t->pipe = fd;
+    route_history_start(&t->history, t->core, &t->meters);
     t->input = core_must(mem_alloc(INPUT_BYTES));
     ensure(uv_poll_init(t->core->loop, &t->poll, fd) == 0);
     t->poll.data = t;
@@ -100,6 +103,7 @@ void traffic_view(struct traffic *t) {
     else if (astore_info(store)->proxy.http_port)
         start_reading(t);
     if (t->pipe < 0) return;
+    route_history_collect(&t->history);
     meters_begin(&t->meters);
     for (size_t i = 0; map_next(astore_services(store), &i, NULL, &value);) {
         const Orlop__ViewService *s = ((const struct astore_object *) value)->message;
@@ -123,6 +127,11 @@ static void serve_stats(struct traffic *t, struct bus_stream *s, const uint8_t *
         arena_unpack(&a, &orlop__route_stats_request__descriptor, body, len);
     if (!q) {
         bus_fail(s, EBADMSG, "malformed request");
+        return;
+    }
+    if (q->hours) {
+        if (t->pipe >= 0) (void) read_lines(t);
+        route_history_serve(&t->history, q, s);
         return;
     }
     const Orlop__RouteStatsList m =
@@ -231,6 +240,7 @@ void traffic_close(struct traffic *t) {
     if (t->pipe >= 0) (void) read_lines(t);
     timer_stop(&t->pause);
     log_writer_close(&t->writer);
+    route_history_close(&t->history);
     meters_fini(&t->meters);
     if (t->pipe >= 0)
         uv_close((uv_handle_t *) &t->poll, on_poll_closed);

@@ -5,9 +5,11 @@
 #include <stdlib.h>
 
 #include "agent/usage/counters.h"
+#include "agent/usage/metric_store.h"
 #include "agent/usage/ring.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "proto/base/timer.h"
 
 enum { TIMER_SLACK_MS = 5 }; /* the loop's timers may be a little early */
@@ -15,6 +17,7 @@ enum { TIMER_SLACK_MS = 5 }; /* the loop's timers may be a little early */
 struct history {
     struct core *core;
     struct usage_ring hour;
+    struct metric_store *month;
     struct timer timer;
     bool reading, closing;
     int64_t step; /* the step being sampled */
@@ -37,6 +40,13 @@ static struct usage_ring_point point_of(const int64_t *now, const int64_t *befor
     return p;
 }
 
+static void store_point(struct history *h, const char *app, const char *service, uint32_t slot,
+                        const struct usage_ring_point *p) {
+    usage_ring_add(&h->hour, app, service, slot, p);
+    metric_store_add(h->month, (struct metric_key){app, service, ""}, h->step * h->hour.step_ms - 1,
+                     p->v);
+}
+
 static void store_step(struct history *h) {
     static const int of_node[] = {NODE_COUNTER_BUSY_USEC, NODE_COUNTER_MEMORY_USED_BYTES,
                                   NODE_COUNTER_RECEIVED_BYTES, NODE_COUNTER_SENT_BYTES},
@@ -50,11 +60,11 @@ static void store_step(struct history *h) {
     usage_ring_begin_step(&h->hour, h->step);
     struct usage_ring_point p =
         point_of(now->node, before->read_ns ? before->node : NULL, of_node, seconds);
-    usage_ring_add(&h->hour, "", "", 0, &p);
+    store_point(h, "", "", 0, &p);
     for (size_t i = 0; i < now->n; i++) {
         const struct counted *t = &now->v[i];
         p = point_of(t->values, map_get(&known, t->sandbox), of_task, seconds);
-        usage_ring_add(&h->hour, t->app, t->service, t->slot, &p);
+        store_point(h, t->app, t->service, t->slot, &p);
     }
     map_fini(&known);
     counters_fini(before);
@@ -113,6 +123,7 @@ int history_new(struct core *core, struct history **ret) {
     struct history *h = mem_zalloc(sizeof *h);
     if (!h) return -ENOMEM;
     h->core = core;
+    h->month = core_must(metric_store_new(core, "usage", NULL, NULL));
     h->now = &h->both[0];
     h->before = &h->both[1];
     h->hour.step_ms = series_step_ms();
@@ -125,7 +136,49 @@ int history_new(struct core *core, struct history **ret) {
 void history_close(struct history *h) {
     if (!h) return;
     h->closing = true;
+    metric_store_close(steal_ptr(&h->month));
     if (!h->reading) history_free(h);
+}
+
+struct month_query {
+    struct metric_query base;
+    struct series sums;
+    uint32_t rounds[SERIES_LONG_POINTS]; /* how often the node has sampled */
+};
+
+/* The average is over the time for which the node ran, so a service that has moved counts once in the cluster's sum. */
+static void add_averages(void *ctx, struct metric_key key, const struct metric_sums *points) {
+    struct month_query *m = ctx;
+    const Orlop__UsageHistoryRequest *q = m->sums.request;
+    for (size_t i = 0; !*key.app && i < m->sums.points; i++) m->rounds[i] = points[i].samples;
+    if (*key.app ? *q->service && !str_eq(q->service, key.service) : m->base.app != NULL) return;
+    Orlop__UsageSeries *to =
+        series_for(&m->sums, (struct series_name){key.app, key.service, "", 0});
+    for (enum series_kind kind = 0; to && kind < SERIES_KINDS; kind++)
+        for (size_t i = 0; i < m->sums.points; i++) {
+            const double unit = kind == SERIES_CPU ? 1000 : 1;
+            if (m->rounds[i] && points[i].known & 1U << kind)
+                series_add(&series_list(to, kind)[i],
+                           (int64_t) (points[i].values[kind] / m->rounds[i] / unit + 0.5));
+        }
+}
+
+static void month_query_fini(struct metric_query *q) {
+    series_fini(&((struct month_query *) (void *) q)->sums);
+}
+
+static void query_month(const struct history *h, const Orlop__UsageHistoryRequest *request,
+                        struct bus_stream *s) {
+    struct month_query *m = core_must(mem_zalloc(sizeof *m));
+    arena_init(&m->base.arena, (size_t) 2 * SERIES_BYTES);
+    const Orlop__UsageHistoryRequest *q = core_must(arena_copy(&m->base.arena, &request->base));
+    series_init_window(&m->sums, q, &m->base.arena);
+    m->base.app = q->by == ORLOP__USAGE_HISTORY_REQUEST__BY__NODES ? NULL : q->app;
+    m->base.window = series_window_of(q->hours, q->now_unix_ms, q->since_unix_ms);
+    m->base.visit = add_averages;
+    m->base.response = &m->sums.answer.base;
+    m->base.fini = month_query_fini;
+    metric_store_query(h->month, &m->base, s);
 }
 
 void history_answer(const struct history *h, struct bus_stream *s, const uint8_t *body,
@@ -135,7 +188,9 @@ void history_answer(const struct history *h, struct bus_stream *s, const uint8_t
     arena_init(&a, SERIES_BYTES);
     const Orlop__UsageHistoryRequest *q =
         arena_unpack(&a, &orlop__usage_history_request__descriptor, body, len);
-    if (q) {
+    if (q && q->hours) {
+        query_month(h, q, s);
+    } else if (q) {
         usage_ring_query(&h->hour, q, &a, &sums);
         bus_respond_pb(s, &sums.answer.base);
         series_fini(&sums);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Serves USAGE_HISTORY: samples the counters periodically and stores their rates (ring.h). The history is in memory,
- * and lost on an agent restart. Runs on the event loop, with one pool job at a time. */
+/* Serves USAGE_HISTORY: samples the counters periodically and stores their rates. The last hour is in memory, by replica
+ * (ring.h); 30 days are on disk, by service (metric_store.h). Runs on the event loop, with one sampling job at a time. */
 #ifndef ORLOP_AGENT_USAGE_HISTORY_H
 #define ORLOP_AGENT_USAGE_HISTORY_H
 

@@ -190,6 +190,10 @@ static int connect_ssh(struct client *c, struct err *err) {
     return r;
 }
 
+const char *client_ssh_url(const struct client *c) {
+    return c->ssh ? ssh_transport_host(c->ssh) : NULL;
+}
+
 int client_dial_ssh(const struct strv *urls, client_ssh_check *check, const char *context,
                     struct client **ret, struct err *err) {
     auto_client struct client *c = need(mem_zalloc(sizeof *c));

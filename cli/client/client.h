@@ -45,6 +45,9 @@ static inline void client__auto_close(struct client **c) {
 void client_act_for(struct client *c, const char *tenant);
 bool client_acts_for_tenant(const struct client *c);
 
+/* The host of an SSH context that C is connected to; otherwise NULL. */
+const char *client_ssh_url(const struct client *c);
+
 uv_loop_t *client_loop(struct client *c);
 struct bus_conn *client_conn(struct client *c);
 /* Runs one iteration of the event loop; may block. */

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "dashboard.h"
 
+#include <errno.h>
+#include <fcntl.h>
+#include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -8,18 +11,23 @@
 #include "context.h"
 #include "http.pb-c.h"
 #include "open.h"
+#include "proto/base/fd.h"
 #include "proto/base/str.h"
+#include "ssh.h"
 
-/* Uses HTTPS if it has a configured name, the client is remote, or plain HTTP is off. */
-static int choose_url(struct client *c, bool remote, const Orlop__HttpOpenAnswer *m,
-                      struct dashboard *ret) {
+/* Uses HTTPS if it has a configured name, the client is remote without SSH, or plain HTTP is off. */
+static int choose_url(struct client *c, bool remote, bool for_others,
+                      const Orlop__HttpOpenAnswer *m, struct dashboard *ret) {
     const struct host_ip peer_ip = bus_conn_peer_ip(client_conn(c));
     char address[HOST_IP_MAX] = "127.0.0.1";
     if (!m->port && !m->tls_port)
         return cli_fail(EXIT_FAILED, "the scheduler has no port for HTTP: %s",
                         *m->trouble ? m->trouble : "ORLOP_HTTP is off, and ORLOP_HTTPS is not set");
     if (*m->trouble) fprintf(stderr, "orlop: warning: %s\n", m->trouble);
-    if (!m->tls_port || (m->port && !remote && !*m->tls_name)) {
+    const char *ssh_url = client_ssh_url(c);
+    if (!m->tls_port || (m->port && (!remote || ssh_url) && !*m->tls_name && !for_others)) {
+        snprintf(ret->ssh_url, sizeof ret->ssh_url, "%s", ssh_url ? ssh_url : "");
+        ret->port = m->port;
         snprintf(ret->url, sizeof ret->url, "http://127.0.0.1:%u", m->port);
         ret->elsewhere = remote;
         return 0;
@@ -31,20 +39,57 @@ static int choose_url(struct client *c, bool remote, const Orlop__HttpOpenAnswer
     return 0;
 }
 
-int dashboard_open(struct cli *cli, const struct token_options *wish, struct dashboard *ret) {
+int dashboard_find_url(struct cli *cli, struct client *c, bool for_others, struct dashboard *ret) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
-    auto_client struct client *c = NULL;
     char context[CONTEXT_NAME_MAX];
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *answer;
     *ret = (struct dashboard){0};
+    const int r = client_call(c, ORLOP__METHOD__HTTP_OPEN, &q.base,
+                              &orlop__http_open_answer__descriptor, &a, &answer);
+    return r ? r : choose_url(c, context_current(cli, context), for_others, answer, ret);
+}
+
+int dashboard_open(struct cli *cli, const struct token_options *wish, struct dashboard *ret) {
+    auto_client struct client *c = NULL;
     int r = client_open(cli, &c);
-    if (!r)
-        r = client_call(c, ORLOP__METHOD__HTTP_OPEN, &q.base, &orlop__http_open_answer__descriptor,
-                        &a, &answer);
-    if (!r) r = choose_url(c, context_current(cli, context), answer, ret);
-    if (!r) r = client_create_token(c, NULL, wish, ret->token);
-    return r;
+    if (!r) r = dashboard_find_url(cli, c, false, ret);
+    return r ? r : client_create_token(c, NULL, wish, ret->token);
+}
+
+/* If another program takes it before ssh does, ssh fails and no link is printed. */
+static int find_free_port(void) {
+    struct sockaddr_in a = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    auto_fd int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (fd < 0 || bind(fd, (struct sockaddr *) &a, sizeof a) < 0 ||
+        getsockname(fd, (struct sockaddr *) &a, &(socklen_t){sizeof a}) < 0)
+        return -errno;
+    return ntohs(a.sin_port);
+}
+
+/* The remote command reads a pipe from this process, so the tunnel ends even if this process is killed. */
+int dashboard_run_tunnel(const struct dashboard *d) {
+    char forward[64];
+    struct err err = {0};
+    struct ssh ssh;
+    int ends[2];
+    const int port = find_free_port();
+    if (port < 0 || pipe2(ends, O_CLOEXEC) < 0)
+        return cli_fail(EXIT_FAILED, "cannot open a tunnel: %s",
+                        err_text(port < 0 ? port : -errno));
+    auto_fd int reader = ends[0], writer = ends[1];
+    snprintf(forward, sizeof forward, "127.0.0.1:%d:127.0.0.1:%u", port, d->port);
+    if (ssh_start_forwarding(&ssh, d->ssh_url, forward, "sh -c 'echo orlop-tunnel >&2; exec cat'",
+                             reader, STDERR_FILENO, &err) < 0)
+        return cli_fail(EXIT_FAILED, "%s", err.text);
+    if (ssh_read_errors(&ssh, "orlop-tunnel")) {
+        printf("http://127.0.0.1:%d/#login=%s\n", port, d->token);
+        fflush(stdout);
+        fprintf(stderr, "The tunnel to %s stays open until Ctrl-C.\n", d->ssh_url);
+        (void) ssh_read_errors(&ssh, NULL);
+    }
+    const int r = ssh_wait(&ssh, &err);
+    return cli_fail(EXIT_NOT_RUNNING, "the tunnel has closed%s%s", r < 0 ? ": " : "", err.text);
 }
 
 void dashboard_print_link(struct cli *cli) {

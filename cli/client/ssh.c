@@ -56,6 +56,11 @@ static void add(struct strv *argv, const char *first, const char *second) {
 
 int ssh_start(struct ssh *s, const char *url, const char *command, int in, int out,
               struct err *err) {
+    return ssh_start_forwarding(s, url, NULL, command, in, out, err);
+}
+
+int ssh_start_forwarding(struct ssh *s, const char *url, const char *forward, const char *command,
+                         int in, int out, struct err *err) {
     auto_strv struct strv argv = {0};
     struct ssh_target t;
     char program[PROGRAM_PATH_MAX];
@@ -68,7 +73,10 @@ int ssh_start(struct ssh *s, const char *url, const char *command, int in, int o
     /* Three lost keepalives end a shared connection about as soon as a new one would time out. */
     add(&argv, "-oConnectTimeout=15", "-oServerAliveInterval=5");
     /* As scp does: these settings are meant for logins. */
-    add(&argv, "-oClearAllForwardings=yes", "-oRemoteCommand=none");
+    add(&argv, forward ? "-oExitOnForwardFailure=yes" : "-oClearAllForwardings=yes",
+        "-oRemoteCommand=none");
+    if (forward) add(&argv, "-L", forward);
+    if (forward) add(&argv, "-S", "none"); /* a shared connection would keep the port open */
     if (*t.user) add(&argv, "-l", t.user);
     if (*t.port) add(&argv, "-p", t.port);
     add(&argv, t.host, command);

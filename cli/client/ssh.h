@@ -29,6 +29,9 @@ struct ssh {
  * caller can still use the connection to stop in an orderly way. */
 must_use int ssh_start(struct ssh *s, const char *url, const char *command, int in, int out,
                        struct err *err);
+/* The same, with FORWARD as the value of `ssh -L`. */
+must_use int ssh_start_forwarding(struct ssh *s, const char *url, const char *forward,
+                                  const char *command, int in, int out, struct err *err);
 /* Prints the standard error until a line ends in MARKER (true; that line is not printed) or ssh exits. MARKER may be
  * NULL. SIGINT and SIGTERM end ssh before they take their usual effect. */
 bool ssh_read_errors(struct ssh *s, const char *marker);

@@ -3,6 +3,9 @@
 
 #include <string.h>
 
+#include "proto/model/state_version.h"
+#include "state_version.h"
+
 int client_create_token(struct client *c, const Orlop__Cluster *cluster,
                         const struct token_options *wish, char ret[static TOKEN_TEXT_MAX]) {
     struct token t;
@@ -19,7 +22,13 @@ int client_create_token(struct client *c, const Orlop__Cluster *cluster,
     q.ttl_ms = wish->ttl_ms;
     q.uses = wish->uses;
     q.kind = wish->kind;
-    int r = client_write(c, ORLOP__METHOD__TOKEN_CREATE, &q.base);
+    if (wish->user) q.user = (char *) (uintptr_t) wish->user;
+    if (wish->app) q.deploy_app = (char *) (uintptr_t) wish->app;
+    /* An older scheduler would ignore the owner. */
+    int r = wish->user || wish->app
+                ? client_require_state_version(c, RULES_USERS, "--user and --app")
+                : 0;
+    if (!r) r = client_write(c, ORLOP__METHOD__TOKEN_CREATE, &q.base);
     if (!r && wish->kind) token_api_print(t.secret, ret);
     if (!r && !wish->kind) token_print(&t, ret);
     return r;

@@ -138,6 +138,14 @@ static json_t *show_result(json_t *value, const struct field_of *of) {
                         n > 1 ? " and others" : "");
 }
 
+static json_t *show_commit(json_t *value, const struct field_of *of) {
+    const char *id = json_string_value(json_object_get(value, "id"));
+    (void) of;
+    if (!id) return json_string("-");
+    return json_sprintf("%.7s %s: %s", id, json_string_value(json_object_get(value, "author")),
+                        json_string_value(json_object_get(value, "subject")));
+}
+
 static json_t *show_user(json_t *value, const struct field_of *of) {
     (void) of;
     return json_string_length(value) ? json_incref(value) : json_string("unknown");
@@ -150,6 +158,7 @@ static const struct field fields[] = {{"Revision", "revision", NULL, COLUMN, NUL
                                       {"NewImages", "new_images", show_images, COLUMN, NULL},
                                       {"Result", "failed", show_result, COLUMN, NULL},
                                       {"Changes", "changes", NULL, COLUMN, NULL},
+                                      {"Commit", "commit", show_commit, COLUMN_OF_SEVERAL, NULL},
                                       {0}};
 
 static json_t *history_rows(const Orlop__AppHistory *h) {
@@ -184,6 +193,7 @@ int app_history(struct cli *cli, int argc, char **argv) {
     if (!r && !app) r = project_app(cli, false, &app);
     if (!r) r = client_open(cli, &c);
     if (!r) r = get_history(c, app, &a, &history);
+    for (size_t i = 0; i < history.n_revisions; i++) rows.several |= !!history.revisions[i]->commit;
     return r ? r : rows_print(&rows, history_rows(&history));
 }
 

@@ -31,6 +31,7 @@ static int app_ls(struct cli *cli, int argc, char **argv) {
     const struct list_command verb = {
         .usage = &ls_usage,
         .method = ORLOP__METHOD__APP_LIST,
+        .of_tenants = true,
         .sorted = true,
         .request = &q.base,
         .answer = &orlop__app_list_answer__descriptor,

@@ -20,7 +20,8 @@ static const struct usage rotate_usage = {
                "During a rotation, this command only lists those members."};
 static const struct usage revoke_usage = {
     .line = "ca revoke NAME...",
-    .summary = "Revoke user certificates. For nodes, use 'orlop node rm'.",
+    .summary = "Revoke user certificates, and the tokens of their users. 'orlop user revoke' also\n"
+               "revokes a user's other certificates. For nodes, use 'orlop node rm'.",
     .min = 1,
     .max = -1};
 
@@ -44,7 +45,8 @@ static void print_principals(const Orlop__Cluster *m) {
     for (size_t i = 0; i < m->n_principals; i++) {
         const Orlop__PrincipalInfo *p = m->principals[i];
         table_cell(&t, "%s", p->name);
-        table_cell(&t, *p->tenant ? "%s %s" : "%s", p->role, p->tenant);
+        table_cell(&t, "%s%s%s%s", p->role, *p->tenant || *p->deploy_app ? " " : "", p->tenant,
+                   p->deploy_app);
         table_cell(&t, "%s", render_age(p->joined_unix_ms, age));
         table_cell(&t, "%s", p->keeps_key ? "fixed" : "open");
         table_cell(&t, "%s", p->ca);

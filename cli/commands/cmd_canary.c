@@ -66,6 +66,7 @@ static int canary_ls(struct cli *cli, int argc, char **argv) {
     Orlop__CanaryListRequest q = ORLOP__CANARY_LIST_REQUEST__INIT;
     const struct list_command verb = {.usage = &canary_ls_usage,
                                       .method = ORLOP__TRAFFIC_METHOD__CANARY_LIST,
+                                      .of_tenants = true,
                                       .request = &q.base,
                                       .app = &q.app,
                                       .answer = &orlop__canary_list__descriptor,

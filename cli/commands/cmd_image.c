@@ -226,6 +226,7 @@ static const struct cli_command verbs[] = {
     {"tag", "tag an image", cmd_image_tag},
     {"inspect", "show image details", image_inspect},
     {"history", "show an image's build history", cmd_image_history},
+    {"outdated", "list services whose tag has moved in its registry", cmd_image_outdated},
     {"rm", "remove images", image_rm},
     {"prune", "remove unused images", cmd_image_prune},
     {0}};

@@ -11,6 +11,7 @@
 #include "cli/output/render.h"
 #include "cli/output/rows.h"
 #include "proto/base/mem.h"
+#include "subcommand.h"
 
 static const struct usage usage = {
     .dry_run = true,
@@ -74,6 +75,8 @@ static int list_apps(struct cli *cli, const struct ls *q) {
                         &a, &apps);
     if (!r) r = containers_list(c, &of, &a, &tasks);
     if (!r) r = print(q, apps, tasks);
+    if (!r && !q->rows.format && !q->rows.only)
+        subcommand_mention_tenants(c, "'orlop app ls --all-tenants'");
     return r;
 }
 

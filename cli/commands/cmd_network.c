@@ -217,6 +217,7 @@ static int network_ls(struct cli *cli, int argc, char **argv) {
     const struct list_command verb = {
         .usage = &ls_usage,
         .method = ORLOP__METHOD__NETWORK_LIST,
+        .of_tenants = true,
         .sorted = true,
         .request = &q.base,
         .answer = &orlop__network_list_answer__descriptor,

@@ -13,6 +13,7 @@
 #include "cli/output/render.h"
 #include "cli/output/rows.h"
 #include "proto/base/mem.h"
+#include "subcommand.h"
 
 static const struct usage usage = {
     .dry_run = true,
@@ -102,6 +103,8 @@ static int list(struct cli *cli, struct ps *ps) {
     if (!r && ps->rows.format) ask_spec(c, ps, &a);
     if (!r && !((const Orlop__TaskListAnswer *) answer)->n_tasks) note_unknown(cli, c, ps, &a);
     if (!r) r = print(ps, answer);
+    if (!r && !ps->app && !ps->rows.format)
+        subcommand_mention_tenants(c, "'orlop --tenant NAME ps'");
     return r;
 }
 

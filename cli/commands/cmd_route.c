@@ -81,6 +81,7 @@ static int route_ls(struct cli *cli, int argc, char **argv) {
     Orlop__RouteListRequest q = ORLOP__ROUTE_LIST_REQUEST__INIT;
     const struct list_command verb = {.usage = &route_ls_usage,
                                       .method = ORLOP__METHOD__ROUTE_LIST,
+                                      .of_tenants = true,
                                       .request = &q.base,
                                       .app = &q.app,
                                       .answer = &orlop__route_list_answer__descriptor,

@@ -250,6 +250,7 @@ static int sandbox_ls(struct cli *cli, int argc, char **argv) {
     const Orlop__SandboxRequest q = ORLOP__SANDBOX_REQUEST__INIT;
     const struct list_command list = {.usage = &ls_usage,
                                       .method = ORLOP__SANDBOX_METHOD__SANDBOX_LIST,
+                                      .of_tenants = true,
                                       .request = &q.base,
                                       .answer = &orlop__sandbox_info_list__descriptor,
                                       .fields = fields,

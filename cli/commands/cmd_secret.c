@@ -100,6 +100,7 @@ static int secret_ls(struct cli *cli, int argc, char **argv) {
     const struct list_command verb = {
         .usage = &ls_usage,
         .method = ORLOP__METHOD__CONTENT_LIST,
+        .of_tenants = true,
         .request = &q.base,
         .answer = &orlop__content_list_answer__descriptor,
         .fields = fields,

@@ -122,6 +122,7 @@ static int snapshot_ls(struct cli *cli, int argc, char **argv) {
     Orlop__SnapListRequest q = ORLOP__SNAP_LIST_REQUEST__INIT;
     const struct list_command verb = {.usage = &ls_usage,
                                       .method = ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST,
+                                      .of_tenants = true,
                                       .request = &q.base,
                                       .app = &q.app,
                                       .answer = &orlop__snap_list_answer__descriptor,

@@ -66,15 +66,19 @@ static void print_standbys(const Orlop__ClusterStatus *st) {
 }
 
 static void print_problem(const Orlop__Problem *m) {
-    char age[RENDER_AGE_MAX];
+    char age[RENDER_AGE_MAX], stamp[DURATION_STAMP_MAX];
     printf("\n%s  %s  ", render_printable(m->severity), render_printable(m->code));
     if (*m->app)
-        printf("%s/%s", render_printable(m->app), render_printable(m->service));
+        printf("%s%s%s", render_printable(m->app), *m->service ? "/" : "",
+               render_printable(m->service));
     else
         printf("%s", *m->node ? render_printable(m->node) : "cluster");
     if (*m->tenant) printf(" of tenant %s", render_printable(m->tenant));
     printf("  (%s)\n  %s\n  Remedy: %s\n", render_age(m->since_unix_ms, age),
            render_printable(m->text), render_printable(m->remedy));
+    if (m->silenced_until_unix_ms)
+        printf("  Silenced until %.19sZ\n",
+               duration_stamp(m->silenced_until_unix_ms * 1000000, stamp));
 }
 
 static int print_status(const Orlop__ClusterStatus *st, bool json) {

@@ -21,10 +21,13 @@ static const struct usage create_usage = {
     .line = "token create [OPTIONS]",
     .summary = "Create a token, which is shown only once. Node and scheduler tokens are for\n"
                "'orlop join'. Admin and viewer tokens are for 'orlop context create', or with\n"
-               "--api for the HTTP API. --tenant restricts a token to one tenant.",
+               "--api for the HTTP API. --tenant restricts a token to one tenant, and --app to\n"
+               "deploying one app.",
     .examples = "orlop token create --role scheduler\n"
                 "orlop token create --tenant acme --role viewer\n"
-                "orlop token create --api --role admin --ttl 90d"};
+                "orlop token create --api --role admin --ttl 90d\n"
+                "orlop token create --role admin --user alice\n"
+                "orlop token create --app shop --user ci"};
 static const struct usage ls_usage = {.line = "token ls [OPTIONS]",
                                       .summary = "List tokens, without their secrets."};
 static const struct usage rm_usage = {
@@ -51,7 +54,7 @@ static void print_usage_hint(const struct cli *cli, const Orlop__Cluster *cluste
     const char *role = options->role;
     const char *host = join_host(cli, cluster, buf), *tenant = cli->tenant;
     if (!tenant) tenant = getenv("ORLOP_TENANT");
-    if (str_eq(role, "admin") || str_eq(role, "viewer"))
+    if (str_eq(role, "admin") || str_eq(role, "viewer") || options->app)
         fprintf(stderr,
                 "Use it with:\n\n    orlop context create %s --host %s " TOKEN_BY_STDIN "\n",
                 str_empty(tenant) ? "cluster" : tenant, host, token);
@@ -108,12 +111,22 @@ static int token_create(struct cli *cli, int argc, char **argv) {
         {0, "ttl", "TIME", OPT_TEXT, &ttl, "lifetime (default 24h)"},
         {0, "uses", "N", OPT_NUMBER, &options.uses,
          "maximum number of uses (default 1; 0 is unlimited)"},
+        {0, "user", "NAME", OPT_TEXT, &options.user,
+         "its owner (default: you; for a join token, the name that the context chooses)"},
+        {0, "app", "APP", OPT_TEXT, &options.app, "a deploy token for this app"},
         {0, "api", NULL, OPT_FLAG, &api, "for the HTTP API; its role is viewer (default) or admin"},
         {0}};
     int r = args_parse(cli, &create_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     if (cli->tenant && !*cli->tenant) return args_error(&create_usage, "--tenant needs a name");
     if (api && options.uses != 1) return args_error(&create_usage, "--uses conflicts with --api");
+    if ((options.user && !*options.user) || (options.app && !*options.app))
+        return args_error(&create_usage, "--user and --app need a name");
+    if (options.app && options.role && !str_eq(options.role, "deployer"))
+        return args_error(&create_usage, "--app conflicts with --role");
+    if (options.app) options.role = "deployer";
+    if (options.user && !options.role && !api && !cli->tenant && str_empty(getenv("ORLOP_TENANT")))
+        return args_error(&create_usage, "--user needs --role admin, --role viewer or --app");
     if (api && !options.role) options.role = "viewer";
     if (!options.role)
         options.role = cli->tenant || !str_empty(getenv("ORLOP_TENANT")) ? "admin" : "node";
@@ -132,6 +145,7 @@ static json_int_t number(const struct field_of *of, const char *key) {
 
 static json_t *role(json_t *value, const struct field_of *of) {
     const char *tenant = json_string_value(json_object_get(of->row, "tenant"));
+    if (str_empty(tenant)) tenant = json_string_value(json_object_get(of->row, "deploy_app"));
     return need(json_sprintf("%s%s%s", json_string_value(value), str_empty(tenant) ? "" : " ",
                              tenant ? tenant : ""));
 }
@@ -156,12 +170,18 @@ static json_t *valid_for(json_t *value, const struct field_of *of) {
                                         : duration_text(left, buf)));
 }
 
+static json_t *owner(json_t *value, const struct field_of *of) {
+    (void) of;
+    return json_string_length(value) ? json_incref(value) : need(json_string("(no owner)"));
+}
+
 static const struct field fields[] = {{"ID", "id", NULL, COLUMN, NULL},
                                       {"Role", "role", role, COLUMN, NULL},
                                       {"Tenant", "tenant", NULL, COLUMN_NONE, NULL},
                                       {"Used", "used", used, COLUMN, NULL},
                                       {"ValidFor", "until_unix_ms", valid_for, COLUMN, NULL},
                                       {"CreatedAt", "created_unix_ms", rows_age, COLUMN, "CREATED"},
+                                      {"User", "user", owner, COLUMN, NULL},
                                       {0}};
 
 static int token_ls(struct cli *cli, int argc, char **argv) {

@@ -62,6 +62,7 @@ static int volume_ls(struct cli *cli, int argc, char **argv) {
     const struct list_command verb = {
         .usage = &ls_usage,
         .method = ORLOP__METHOD__VOLUME_LIST,
+        .of_tenants = true,
         .sorted = true,
         .of_nodes = true,
         .request = &q.base,

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cli/client/open.h"
 #include "cli/output/inspect_print.h"
@@ -72,22 +73,27 @@ struct list_options {
     const char *format;
     struct strv filter_texts;
     struct filters filters;
-    bool quiet;
+    bool quiet, all_tenants;
 };
 
 static int parse_list(struct cli *cli, const struct list_command *verb, int argc, char **argv,
                       struct list_options *o) {
     auto_args struct args args = {0};
     bool all = false;
-    struct opt opts[6] = {ROWS_FORMAT(&o->format),
+    struct opt opts[7] = {ROWS_FORMAT(&o->format),
                           {'q', "quiet", NULL, OPT_FLAG, &o->quiet, "print only names or IDs"},
                           {'f', "filter", verb->filter ? verb->filter_words : "name=EXPRESSION",
                            OPT_LIST, &o->filter_texts, "filter the list"}};
     size_t n = 3;
     if (verb->all) opts[n++] = (struct opt){'a', "all", NULL, OPT_FLAG, &all, verb->all};
+    if (verb->of_tenants)
+        opts[n++] = (struct opt){0,        "all-tenants",   NULL,
+                                 OPT_FLAG, &o->all_tenants, "include those of all tenants"};
     if (verb->app) opts[n] = (struct opt) APP_OPTION(cli);
     int r = args_parse(cli, verb->usage, opts, false, argc, argv, &args);
     if (r) return r;
+    if (o->all_tenants && (o->quiet || cli->tenant || cli->project.name))
+        return args_error(verb->usage, "--all-tenants conflicts with -q, -p and --tenant");
     if (verb->app && cli->project.name) *verb->app = (char *) (uintptr_t) cli->project.name;
     if (verb->filter) r = verb->filter(verb->usage, &o->filter_texts, NULL);
     for (size_t i = 0; i < o->filter_texts.n && !r && !verb->filter; i++)
@@ -114,23 +120,88 @@ static int by_name(const void *a, const void *b) {
     return strcmp(name_of(*(ProtobufCMessage *const *) a), name_of(*(ProtobufCMessage *const *) b));
 }
 
-static int print_list(const struct list_command *verb, const struct list_options *o,
-                      const ProtobufCMessage *answer) {
+static json_t *rows_of(const struct list_command *verb, const struct list_options *o,
+                       const ProtobufCMessage *answer) {
     ProtobufCMessage **items;
     size_t n = items_of(answer, &items);
+    if (verb->sorted && n) qsort(items, n, sizeof *items, by_name);
+    json_t *list = render_json_list(n, items);
+    return verb->spread && (o->quiet || !rows_is_json(o->format)) ? verb->spread(list) : list;
+}
+
+/* Takes LIST. */
+static int print_list(const struct list_command *verb, const struct list_options *o,
+                      const ProtobufCMessage *answer, json_t *list, struct arena *a) {
     const char *key = verb->key ? verb->key : "Name";
+    size_t n = 0;
+    while (verb->fields[n].name) n++;
+    struct field *fields = need(arena_alloc(a, (n + 2) * sizeof *fields));
+    fields[0] = (struct field){"Tenant", "tenant", NULL, COLUMN, NULL};
+    memcpy(fields + 1, verb->fields, n * sizeof *fields);
     const struct rows rows = {.usage = verb->usage,
-                              .fields = verb->fields,
+                              .fields = fields + !o->all_tenants,
                               .format = o->format,
                               .only = o->quiet ? key : NULL,
                               .several = verb->several && verb->several(answer)};
-    if (verb->sorted && n) qsort(items, n, sizeof *items, by_name);
-    json_t *list = render_json_list(n, items);
-    if (verb->spread && (o->quiet || !rows_is_json(o->format))) list = verb->spread(list);
     if (o->filters.n) list = filter(&rows, key, &o->filters, list);
     int r = rows_print(&rows, list);
     if (!r && verb->after && !o->format && !o->quiet) verb->after(answer);
     return r;
+}
+
+static const Orlop__TenantListAnswer *list_tenants(struct client *c, struct arena *a,
+                                                   struct err *err) {
+    const Orlop__TenantListRequest q = ORLOP__TENANT_LIST_REQUEST__INIT;
+    void *response;
+    return client_try(c, ORLOP__METHOD__TENANT_LIST, &q.base,
+                      &orlop__tenant_list_answer__descriptor, a, &response, err) < 0
+               ? NULL
+               : response;
+}
+
+void subcommand_mention_tenants(struct client *c, const char *how) {
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    size_t n = 0;
+    if (!isatty(STDOUT_FILENO) || client_acts_for_tenant(c)) return;
+    const Orlop__TenantListAnswer *m = list_tenants(c, &a, &(struct err){0});
+    for (size_t i = 0; m && !m->own && i < m->n_tenants; i++) n += m->tenants[i]->n_apps > 0;
+    fflush(stdout);
+    if (n) render_message("Not shown: %zu tenant%s with apps; see %s.", n, n == 1 ? "" : "s", how);
+}
+
+static int request_list(struct client *c, const struct list_command *verb,
+                        const struct list_options *o, struct arena *a, void **ret) {
+    const int r = client_call(c, verb->method, verb->request, verb->answer, a, ret);
+    return !r && verb->filter ? verb->filter(verb->usage, &o->filter_texts, *ret) : r;
+}
+
+static void set_tenant(json_t *rows, const char *tenant) {
+    json_t *row;
+    size_t i;
+    json_array_foreach(rows, i, row)
+        ensure(json_object_set_new(row, "tenant", json_string(tenant)) == 0);
+}
+
+static int add_rows_of_tenants(struct client *c, const struct list_command *verb,
+                               const struct list_options *o, struct arena *a, json_t *to) {
+    struct err err = {0};
+    const Orlop__TenantListAnswer *m = list_tenants(c, a, &err);
+    if (!m) return cli_fail(cli_exit_of(err.code), "%s", err.text);
+    if (m->own)
+        return cli_fail(EXIT_NOT_PERMITTED, "--all-tenants is for the cluster's administrators");
+    set_tenant(to, "");
+    for (size_t i = 0; i < m->n_tenants; i++) {
+        void *answer;
+        if (!m->tenants[i]->wanted) continue;
+        client_act_for(c, m->tenants[i]->wanted->name);
+        const int r = request_list(c, verb, o, a, &answer);
+        client_act_for(c, "");
+        if (r) return r;
+        json_auto_t *rows = rows_of(verb, o, answer);
+        set_tenant(rows, m->tenants[i]->wanted->name);
+        ensure(json_array_extend(to, rows) == 0);
+    }
+    return 0;
 }
 
 void subcommand_warn_down(struct client *c, struct arena *a) {
@@ -156,9 +227,14 @@ static int list_items(struct cli *cli, const struct list_command *verb,
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *answer;
     int r = client_open(cli, &c);
-    if (!r) r = client_call(c, verb->method, verb->request, verb->answer, &a, &answer);
-    if (!r && verb->filter) r = verb->filter(verb->usage, &o->filter_texts, answer);
-    if (!r) r = print_list(verb, o, answer);
+    if (!r && o->all_tenants) client_act_for(c, "");
+    if (!r) r = request_list(c, verb, o, &a, &answer);
+    if (r) return r;
+    json_auto_t *list = rows_of(verb, o, answer);
+    if (o->all_tenants) r = add_rows_of_tenants(c, verb, o, &a, list);
+    if (!r) r = print_list(verb, o, answer, json_incref(list), &a);
+    if (!r && verb->of_tenants && !o->all_tenants && !o->format && !o->quiet)
+        subcommand_mention_tenants(c, "--all-tenants");
     if (!r && verb->of_nodes) subcommand_warn_down(c, &a);
     return r;
 }

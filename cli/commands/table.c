@@ -22,6 +22,7 @@ const struct cli_command cli_commands[] = {
     {"config", "validate a Compose file and print it resolved", cmd_config},
     {"create", "create an app's containers without starting them", cmd_create},
     {"ls", "list the running apps and their Compose files", cmd_ls},
+    {"source", "deploy apps from Git repositories", cmd_source},
     {"job", "list scheduled jobs and their runs, or run one now", cmd_job},
     {"canary", "list, promote or abort canary releases", cmd_canary},
     {"snapshot", "take and manage snapshots of an app's data", cmd_snapshot},
@@ -34,6 +35,7 @@ const struct cli_command cli_commands[] = {
 
     {"events", "stream events", cmd_events},
     {"dashboard", "print a login link for the web dashboard", cmd_dashboard},
+    {"silence", "keep problems out of webhooks for a time", cmd_silence},
     {"stats", "show the CPU and memory use of containers", cmd_stats},
     {"top", "list the processes in containers", cmd_top},
     {"port", "show where a container's port is published", cmd_port},
@@ -72,6 +74,7 @@ const struct cli_command cli_commands[] = {
     {"join", "add this machine to a cluster", cmd_join},
     {"node", "list, drain, label and remove nodes", cmd_node},
     {"token", "manage join and API tokens", cmd_token},
+    {"user", "list users, and revoke all access of one", cmd_user},
     {"context", "use a cluster from another computer", cmd_context},
     {"audit", "list who changed what, and when", cmd_audit},
     {"sandbox", "run micro-VMs on demand, for E2B's SDK", cmd_sandbox},

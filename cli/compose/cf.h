@@ -112,6 +112,7 @@ struct compose_project {
     bool parsing, event_live;
 
     const struct compose_options *options; /* only while loading */
+    sops_decrypt_fn *decrypt;
     bool permissive;
     const struct compose_upload *sent; /* uploaded files, under CF_UPLOAD_DIR */
     size_t n_sent;
@@ -300,5 +301,12 @@ void cf_note_variables(struct compose_project *c, const struct cf_node *n);
  * False after an issue. RAW: values verbatim. */
 bool cf_dotenv(struct compose_project *c, uint32_t file, const struct cf_env *env, bool raw,
                struct cf_node *vars);
+
+/* decrypt.c. Returns the plaintext of the *LEN bytes of DATA, and sets *LEN; NULL after an issue. Frees c->pending. */
+char *cf_decrypt(struct compose_project *c, const char *name, const char *data, size_t *len,
+                 bool as_json, const struct cf_node *at);
+bool cf_dotenv_encrypted(struct compose_project *c, uint32_t file, struct cf_node *vars);
+void cf_refuse_ciphertext(struct compose_project *c, const struct cf_node *at, const char *name,
+                          const char *value, size_t len);
 
 #endif

@@ -12,6 +12,7 @@
 #include "manifest.pb-c.h"
 #include "proto/base/str.h"
 #include "proto/codec/arena.h"
+#include "sops.h"
 
 /* The key of the network that takes the place of Docker's default bridge, for an app's services with
  * `network_mode: bridge` or `default`. As in Docker, it is separate from the app's default network. */
@@ -46,6 +47,8 @@ struct compose_options {
     size_t n_sent;
     struct compose_frozen *held; /* from compose_freeze(), or NULL; must outlive the project */
     unsigned time_ms;            /* CPU time limit for loading and conversion; 0: none */
+    sops_decrypt_fn *decrypt;    /* NULL: sops_decrypt */
+    bool stay_in_directory;      /* look for the Compose file only in the working directory */
     bool no_interpolate, no_path_resolution, no_env_resolution, no_consistency;
     bool permissive; /* list refused keys as warnings and go on */
     bool variables;  /* only collect the referenced variables */

@@ -157,9 +157,11 @@ static bool try_directory(struct compose_project *c, const char *dir, struct cf_
 static bool search(struct compose_project *c, const char *dir, struct cf_node *paths) {
     for (const char *d = dir;; d = cf_path_dir(c, d)) {
         if (try_directory(c, d, paths)) return true;
-        if (str_eq(d, "/")) break;
+        if (str_eq(d, "/") || c->options->stay_in_directory) break;
     }
-    if (c->sent)
+    if (c->options->stay_in_directory)
+        cf_issue(c, NULL, "io", "no compose.yaml in %s; name one with --file", dir);
+    else if (c->sent)
         cf_issue(c, NULL, "io", "no compose.yaml among the uploaded files");
     else
         cf_issue(c, NULL, "io", "no compose.yaml in %s or above it; name one with -f", dir);

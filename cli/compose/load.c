@@ -181,6 +181,7 @@ int compose_load(const struct compose_options *o, struct compose_project **ret) 
     c->options = o;
     c->held = o->held;
     c->sent = o->sent;
+    c->decrypt = o->decrypt ? o->decrypt : sops_decrypt;
     c->n_sent = o->n_sent;
     if (o->time_ms)
         c->until_ns = clock__ns(CLOCK_THREAD_CPUTIME_ID) + (int64_t) o->time_ms * 1000000;

@@ -73,7 +73,31 @@ static void look_at_template(struct cf_manifest *m, const Orlop__Content *o,
     }
 }
 
-static Orlop__Content *make(struct cf_manifest *m, const char *name, const struct cf_node *n) {
+static void decrypt_secret(struct cf_manifest *m, Orlop__Content *o, const struct cf_node *n) {
+    const struct cf_node *file = cf_get(n, "file");
+    const char *data = (const char *) o->data.data;
+    size_t len = o->data.len;
+    if (!file) cf_refuse_ciphertext(m->c, n, o->name, data, len);
+    if (!file || !sops_is_encrypted(data, len)) return;
+    data = cf_decrypt(m->c, file->s, data, &len, false, file);
+    if (data) set_data(m, o, data, len);
+}
+
+static void refuse_encrypted_variables(struct cf_manifest *m) {
+    const struct cf_node *services = cf_get(m->model, "services");
+    for (uint32_t i = 0; services && i < services->n; i++) {
+        const struct cf_node *env = cf_get(services->entries[i].value, "environment");
+        for (uint32_t k = 0; env && k < env->n; k++) {
+            const char *value = cf_scalar_text(m->c, env->entries[k].value);
+            if (value)
+                cf_refuse_ciphertext(m->c, env->entries[k].value, env->entries[k].key, value,
+                                     strlen(value));
+        }
+    }
+}
+
+static Orlop__Content *make(struct cf_manifest *m, const char *name, const struct cf_node *n,
+                            bool is_secret) {
     Orlop__Content *o = cf_m_alloc(m, sizeof *o);
     orlop__content__init(o);
     o->name = cf_m_text(m, name);
@@ -88,6 +112,7 @@ static Orlop__Content *make(struct cf_manifest *m, const char *name, const struc
                 "`name` has no effect without `external`: an app's own secrets and configs are "
                 "identified by content");
     read_content(m, o, n);
+    if (is_secret) decrypt_secret(m, o, n);
     if (o->is_template) look_at_template(m, o, n);
     digest(m, o);
     return o;
@@ -101,11 +126,12 @@ bool cf_m_config_is_executable(struct cf_manifest *m, const char *name) {
 
 void cf_m_contents(struct cf_manifest *m) {
     static const char *const sections[] = {"secrets", "configs"};
+    refuse_encrypted_variables(m);
     for (size_t s = 0; s < array_len(sections); s++) {
         const struct cf_node *map = cf_get(m->model, sections[s]);
         for (uint32_t i = 0; map && i < map->n; i++) {
             if (!cf_is_used(m->model, sections[s], map->entries[i].key)) continue;
-            Orlop__Content *o = make(m, map->entries[i].key, map->entries[i].value);
+            Orlop__Content *o = make(m, map->entries[i].key, map->entries[i].value, s == 0);
             if (s == 0)
                 CF_M_ADD(m, m->app->secrets, m->app->n_secrets, o);
             else

@@ -48,7 +48,8 @@ struct cli {
     const char *tenant;              /* the tenant that an administrator acts for; NULL: none */
     struct paths paths;              /* valid after cli_paths() */
     struct project_flags project;
-    struct compose_frozen *held; /* project_freeze; NULL: files are read as they are */
+    struct compose_frozen *held;  /* project_freeze; NULL: files are read as they are */
+    struct Orlop__Commit *commit; /* in a source's worker: what it deploys; otherwise NULL */
 };
 
 struct cli_command {
@@ -132,6 +133,10 @@ int cmd_watch(struct cli *cli, int argc, char **argv);
 int cmd_tenant_usage(struct cli *cli, int argc, char **argv);
 int cmd_sandbox(struct cli *cli, int argc, char **argv);
 int cmd_webhook(struct cli *cli, int argc, char **argv);
+int cmd_silence(struct cli *cli, int argc, char **argv);
+int cmd_source(struct cli *cli, int argc, char **argv);
+int cmd_user(struct cli *cli, int argc, char **argv);
+int cmd_image_outdated(struct cli *cli, int argc, char **argv);
 int cmd_audit(struct cli *cli, int argc, char **argv);
 int cmd_status(struct cli *cli, int argc, char **argv);
 int cmd_why(struct cli *cli, int argc, char **argv);

@@ -23,6 +23,12 @@ struct age_keys {
 must_use int age_add_public(struct age_keys *w, const char *text, struct err *err);
 must_use int age_add_private(struct age_keys *w, const char *text, struct err *err);
 
+enum { AGE_TEXT_MAX = 80 };
+/* Prints SECRET and its public key as age-keygen does. False: out of memory. */
+must_use bool age_print_keys(const uint8_t secret[static AGE_KEY_LEN],
+                             char private_key[static AGE_TEXT_MAX],
+                             char public_key[static AGE_TEXT_MAX]);
+
 struct age; /* streaming encryptor */
 
 /* These functions call OUT synchronously with the ciphertext. A negative return value aborts. */

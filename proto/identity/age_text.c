@@ -42,17 +42,49 @@ static uint32_t bech32_step(uint32_t sum, uint32_t value) {
     return sum;
 }
 
+static const char letters[] = "qpzry9x8gf2tvdw0s3jn54khce6mua7l";
+enum { LETTERS = 52, CHECK = 6 };
+
+static uint32_t bech32_begin(const char *prefix) {
+    uint32_t sum = 1;
+    for (const char *c = prefix; *c; c++) sum = bech32_step(sum, (uint32_t) *c >> 5);
+    sum = bech32_step(sum, 0);
+    for (const char *c = prefix; *c; c++) sum = bech32_step(sum, (uint32_t) *c & 31);
+    return sum;
+}
+
+static void encode_key(const uint8_t *key, const char *prefix, char ret[static AGE_TEXT_MAX]) {
+    uint32_t sum = bech32_begin(prefix);
+    char *to = stpcpy(ret, prefix);
+    *to++ = '1';
+    for (size_t bit = 0; bit < (size_t) 5 * LETTERS; bit += 5) {
+        const size_t at = bit / 8;
+        const uint32_t pair = (uint32_t) key[at] << 8 | (at + 1 < AGE_KEY_LEN ? key[at + 1] : 0U);
+        const uint32_t value = pair >> (11 - bit % 8) & 31;
+        sum = bech32_step(sum, value);
+        *to++ = letters[value];
+    }
+    for (size_t i = 0; i < CHECK; i++) sum = bech32_step(sum, 0);
+    for (size_t i = CHECK; i-- > 0;) *to++ = letters[(sum ^ 1) >> 5 * i & 31];
+    *to = '\0';
+}
+
+bool age_print_keys(const uint8_t secret[static AGE_KEY_LEN], char private_key[static AGE_TEXT_MAX],
+                    char public_key[static AGE_TEXT_MAX]) {
+    uint8_t key[AGE_KEY_LEN];
+    if (!age__public_of(secret, key)) return false;
+    encode_key(key, "age", public_key);
+    encode_key(secret, "age-secret-key-", private_key);
+    for (char *c = private_key; *c; c++) *c = (char) toupper((unsigned char) *c);
+    return true;
+}
+
 static bool decode_key(const char *text, const char *prefix, bool upper, uint8_t *ret) {
-    static const char letters[] = "qpzry9x8gf2tvdw0s3jn54khce6mua7l";
-    enum { LETTERS = 52, CHECK = 6 };
     size_t n = strlen(prefix);
-    uint32_t sum = 1, bits = 0, have = 0, at = 0;
+    uint32_t sum = bech32_begin(prefix), bits = 0, have = 0, at = 0;
     if (strlen(text) != n + 1 + LETTERS + CHECK || text[n] != '1') return false;
     for (size_t i = 0; i < n; i++)
         if ((upper ? tolower((unsigned char) text[i]) : text[i]) != prefix[i]) return false;
-    for (size_t i = 0; i < n; i++) sum = bech32_step(sum, (uint32_t) prefix[i] >> 5);
-    sum = bech32_step(sum, 0);
-    for (size_t i = 0; i < n; i++) sum = bech32_step(sum, (uint32_t) prefix[i] & 31);
     for (size_t i = 0; i < LETTERS + CHECK; i++) {
         int c = (unsigned char) text[n + 1 + i];
         if (upper ? islower(c) : isupper(c)) return false;

@@ -12,6 +12,7 @@ static const char *const names[ROLE__COUNT] = {
     [ROLE_ADMIN] = "admin",
     [ROLE_TENANT] = "tenant",
     [ROLE_TENANT_VIEWER] = "tenant-viewer",
+    [ROLE_DEPLOYER] = "deployer",
 };
 
 const char *role_name(enum role r) {

@@ -11,6 +11,7 @@ enum role {
     ROLE_ADMIN,
     ROLE_TENANT, /* administrator of one tenant, named in the member record */
     ROLE_TENANT_VIEWER,
+    ROLE_DEPLOYER, /* of one app, named in the member record */
     ROLE__COUNT
 };
 

@@ -18,6 +18,26 @@ size_t series_points(const Orlop__UsageHistoryRequest *q, uint32_t step_ms) {
     return n && n < SERIES_POINTS ? (size_t) n : SERIES_POINTS;
 }
 
+struct series_window series_window_of(uint32_t hours, int64_t now_ms, int64_t since_ms) {
+    const int64_t steps = (int64_t) (!hours                      ? 1
+                                     : hours < SERIES_LONG_HOURS ? hours
+                                                                 : SERIES_LONG_HOURS) *
+                          (SERIES_LONG_STEPS / SERIES_LONG_HOURS);
+    struct series_window w = {.until = now_ms > 0 ? now_ms / SERIES_LONG_STEP_MS : 0,
+                              .factor = (steps + SERIES_LONG_POINTS - 1) / SERIES_LONG_POINTS};
+    w.points = (size_t) ((steps + w.factor - 1) / w.factor);
+    w.step_ms = (uint32_t) (w.factor * SERIES_LONG_STEP_MS);
+    w.first = (w.until / w.factor - (int64_t) w.points + 1) * w.factor;
+    w.since = since_ms > 0 ? (since_ms - 1) / SERIES_LONG_STEP_MS + 1 : 0;
+    if (w.since < w.first) w.since = w.first;
+    return w;
+}
+
+void series_init_window(struct series *s, const Orlop__UsageHistoryRequest *q, struct arena *a) {
+    const struct series_window w = series_window_of(q->hours, q->now_unix_ms, 0);
+    series_init(s, q, a, w.step_ms, w.until / w.factor + 1, w.points);
+}
+
 void series_init(struct series *s, const Orlop__UsageHistoryRequest *q, struct arena *a,
                  uint32_t step_ms, int64_t last, size_t points) {
     *s = (struct series){.answer = ORLOP__USAGE_HISTORY_ANSWER__INIT,

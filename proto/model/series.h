@@ -16,6 +16,25 @@ enum {
     SERIES_BYTES = 8 << 20, /* arena size for SERIES_MAX series */
     SERIES_GAP = -1,
 };
+enum {
+    SERIES_LONG_STEP_MS = 5 * 60 * 1000,
+    SERIES_LONG_HOURS = 30 * 24,
+    SERIES_LONG_STEPS = SERIES_LONG_HOURS * 12,
+    SERIES_LONG_POINTS = 120, /* of a response */
+};
+
+/* A part of the 30-day history. Steps are times in units of SERIES_LONG_STEP_MS. */
+struct series_window {
+    int64_t first;        /* the step at which the first point begins */
+    int64_t since, until; /* the first and last step to report */
+    int64_t factor;       /* steps in a point */
+    size_t points;        /* the last one is in progress */
+    uint32_t step_ms;     /* of a point */
+};
+
+/* The last HOURS, limited to SERIES_LONG_HOURS, without the steps that began before SINCE_MS. */
+struct series_window series_window_of(uint32_t hours, int64_t now_ms, int64_t since_ms);
+
 enum series_kind { SERIES_CPU, SERIES_MEMORY, SERIES_RECEIVED, SERIES_SENT, SERIES_KINDS };
 
 struct series {
@@ -40,6 +59,8 @@ size_t series_points(const Orlop__UsageHistoryRequest *q, uint32_t step_ms);
 /* POINTS steps, of which the last ends at LAST times STEP_MS. Q and A are borrowed. */
 void series_init(struct series *s, const Orlop__UsageHistoryRequest *q, struct arena *a,
                  uint32_t step_ms, int64_t last, size_t points);
+/* The same for a Q with `hours`. */
+void series_init_window(struct series *s, const Orlop__UsageHistoryRequest *q, struct arena *a);
 void series_fini(struct series *s);
 
 /* Finds or creates the series for NAME under the request's grouping. NULL: a limit is reached. */

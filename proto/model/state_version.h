@@ -60,6 +60,9 @@ enum {
     RULES_SANDBOXES = 9,        /* SandboxChange, Network.isolated and Service.kernel */
     RULES_USAGE = 9,            /* UsageChange */
     RULES_TENANT_IMAGES = 9,    /* the names of tenants' images are never evicted */
+    RULES_USERS = 9,            /* owners of credentials, and deploy tokens */
+    RULES_SOURCES = 9,          /* Git sources, and the commits of revisions */
+    RULES_SILENCES = 9,         /* Silence */
     RULES_NEWEST = 9,
 };
 

@@ -155,6 +155,7 @@ struct image_pull_request {
     const char *user, *password, *identity_token; /* optional; never in a log or error */
     bool all_platforms;       /* also store other platforms, for push and save */
     bool unnamed;             /* do not tag the image with the name */
+    bool keep_name;           /* image_resolve_remote: change nothing in the store */
     struct image_quota share; /* the pulling tenant, if any, and its quota */
     /* Progress and cancellation callbacks, run on the calling thread. A true `stopped` gives -ECANCELED. */
     void (*say)(void *ctx, const struct image_pull_event *n);

@@ -538,11 +538,11 @@ int image_resolve_remote(struct image_store *s, const struct image_pull_request 
     explicit_bzero(&i->login, sizeof i->login);
     (void) helper_stop(&fetcher, SIGTERM);
     if (r == 0 && !f.text) memcpy(f.hex, here, sizeof f.hex);
-    if (r == 0 && f.text) r = move_name(s, q, i, full, &f, err);
+    if (r == 0 && f.text && !q->keep_name) r = move_name(s, q, i, full, &f, err);
     if (r == 0) (void) snprintf(ret, IMAGE_DIGEST_MAX, "sha256:%s", f.hex);
     /* Refresh the age of a stored image. A tenant's registry proves nothing about other users'
      * tags. */
-    if (r == 0 && !q->share.tenant) (void) utimensat(s->blobs, f.hex, NULL, 0);
+    if (r == 0 && !q->share.tenant && !q->keep_name) (void) utimensat(s->blobs, f.hex, NULL, 0);
     found_fini(&f);
     return r;
 }

@@ -8,6 +8,7 @@
 #include "audit.h"
 #include "bearer.h"
 #include "caller.h"
+#include "deployer.h"
 #include "problems.pb-c.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
@@ -62,6 +63,7 @@ static bool is_onlooker(const struct method *m, const struct scope *q) {
 static size_t budget_of(const struct method *m, const struct scope *q) {
     bool has_app = m->number == ORLOP__METHOD__APP_APPLY || m->number == ORLOP__METHOD__APP_RUN ||
                    m->number == ORLOP__METHOD__DRY_RUN;
+    if (m->number == ORLOP__SOURCE_METHOD__SOURCE_HOOK) return API_HOOK_BYTES;
     if (m->need == NEED_NOTHING) return API_ANONYMOUS_BYTES;
     if (is_onlooker(m, q) && m->by == BY_NODE && m->number != ORLOP__METHOD__LOGS)
         return API_VIEWER_BYTES;
@@ -138,6 +140,9 @@ static void answer_request(struct sched *s, struct bus_stream *stream, const str
     if (r == 0 && q->looks) redact_request(req);
     if (r == 0) r = scope_fill(q->tenant, req, &arena, &why);
     if (r == 0 && *q->task) r = socket_narrow(s, q, req, &arena, &why);
+    if (r == 0) caller_fill(&s->state, q, req);
+    if (r == 0 && q->role == ROLE_DEPLOYER && m->need != NEED_NOTHING)
+        r = deployer_narrow(&s->state, q, req, &arena, &why);
     Orlop__AuditRecord *record = NULL;
     if (r == 0 && audit_begin(s, stream, m, q, req, &arena, &record) < 0)
         r = err_say(&why, -ENOMEM, "out of memory");
@@ -220,13 +225,16 @@ static int let_in(const struct sched *s, const struct bus_peer *peer, struct sco
     const struct method *m = method_lookup(q->method);
     /* First of all: which tenants there are is nothing for strangers. */
     int r = roles_check(s, peer, need_of(m, peer->role == ROLE_TENANT_VIEWER), why);
+    const unsigned source_rights = deployer_source_rights(peer);
+    if (r == 0 && peer->role == ROLE_DEPLOYER && m && m->need != NEED_NOTHING)
+        r = deployer_check_method(q->method, source_rights, why);
     if (r == 0) r = scope_open(s, peer, a, q, why);
     if (r == 0 && wrapped) {
         m = method_lookup(q->method);
         r = roles_check(s, peer, need_of(m, true), why);
     }
     if (r < 0) return r;
-    if (peer->bears && peer->role && m &&
+    if (peer->bears && peer->role && !source_rights && m &&
         m->flow == FLOW_INTERNAL) /* their handlers ask who is at the other end */
         return err_say(why, -EPERM, "API tokens cannot call this method");
     /* Not decoded yet: that takes time, which a tenant beyond its share does not have. */
@@ -331,7 +339,7 @@ static void take(struct sched *s, struct bus_stream *stream, struct scope *q, st
     }
     renew_record_key(s, &peer);
     name_asker(stream, &asker, q);
-    caller_identify(&asker, m, q);
+    caller_identify(&s->state, &asker, m, q);
     if (!m)
         bus_fail(stream, -ENOSYS, "the scheduler does not support method %u", q->method);
     else if (m->by != BY_THIS && (r = admit(s, q, m->effect == METHOD_WRITES, &why)) < 0)

@@ -17,6 +17,7 @@ enum {
     API_TENANT_BYTES =
         4 << 20, /* decoded request without a manifest; also for viewers and containers */
     API_VIEWER_BYTES = 1 << 20,     /* their fan-out requests, which every node buffers */
+    API_HOOK_BYTES = 2 << 20,       /* the body of a Git server's webhook */
     API_ANONYMOUS_BYTES = 64 << 10, /* names and a key */
     API_LOGS_MAX = 256,
     API_LOGS_BYTES = 32 << 20,

@@ -189,7 +189,8 @@ void api__app_apply(struct sched *s, struct bus_stream *stream, const ProtobufCM
     char key[TENANT_FULL_MAX];
     const struct app *a = r.app ? state_app(&s->state, state_app_key(&s->state, r.app, key)) : NULL;
     if (a) order_as_before(&r, a->spec->app);
-    r.origin = (char *) (uintptr_t) (here ? here : nowhere);
+    /* A source runs on whichever node leads, and the app's host paths must not follow it. */
+    r.origin = (char *) (uintptr_t) (here && !r.restricted && !r.commit ? here : nowhere);
     api__write_app(s, stream, &r, answer_with_warnings);
 }
 

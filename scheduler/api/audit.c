@@ -55,7 +55,7 @@ static const char *identify_caller(const struct sched *s, struct bus_stream *str
         return AUDIT_ROLE_CONTAINER;
     }
     if (q->role != ROLE_NONE && q->role != ROLE_SCHEDULER) {
-        snprintf(user, USER_MAX, "%s", q->caller);
+        snprintf(user, USER_MAX, "%s", *q->user ? q->user : q->caller);
         return role_name(q->role);
     }
     const char *node = *q->caller ? q->caller : forward_local_node(s, stream);
@@ -114,6 +114,7 @@ int audit_begin(struct sched *s, struct bus_stream *stream, const struct method 
     r->m.time_unix_ms = clock_unix_ms();
     r->m.role = (char *) (uintptr_t) identify_caller(s, stream, q, r->user);
     r->m.user = r->user;
+    if (!str_eq(r->user, q->caller)) r->m.credential = (char *) (uintptr_t) q->credential;
     r->m.tenant = (char *) (uintptr_t) affected_tenant(q, req);
     r->m.action = (char *) (uintptr_t) action;
     r->m.target = r->target;

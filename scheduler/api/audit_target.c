@@ -11,12 +11,14 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/identity/role.h"
+#include "proto/identity/token.h"
 #include "proto/model/tenant.h"
 
 enum { VALUE_MAX = 100, ITEMS_MAX = 4 };
 
 static const char recorded[] =
-    " accept action address all app backup compare config content create dry_run force id lost "
+    " accept action address all allow_build app approve backup code compare config content create "
+    "dry_run force id lost redeploy ref settings silence "
     "mode name names network networks node only path privileged registry remove replicas role "
     "service services set signal slot snapshot subject task to undo verb vips volumes wanted "
     "webhook write ";
@@ -122,10 +124,14 @@ static void put_fields(struct writer *w, const ProtobufCMessage *m, bool lists) 
 
 /* With a tenant, the requested role is the one within that tenant. */
 static void put_token(struct writer *w, const Orlop__TokenCreateRequest *r) {
+    char id[TOKEN_ID_MAX];
     enum role granted = role_of_name(r->role) == ROLE_ADMIN ? ROLE_TENANT : ROLE_TENANT_VIEWER;
     put_field(w, "role", *r->tenant ? role_name(granted) : r->role);
     put_enum(w, protobuf_c_message_descriptor_get_field_by_name(r->base.descriptor, "kind"),
              (int) r->kind);
+    put_field(w, "user", r->user);
+    put_field(w, "app", r->deploy_app);
+    if (r->hash.len == TOKEN_HASH_LEN) put_field(w, "id", token_id(r->hash.data, id));
 }
 
 /* Lists come last, so that a long one cannot push the other fields out. */

@@ -4,9 +4,12 @@
 #include <errno.h>
 
 #include "bus.pb-c.h"
+#include "deployer.h"
+#include "proto/base/str.h"
 #include "proto/model/state_version.h"
 #include "scheduler/core/group.h"
 #include "scheduler/core/roles.h"
+#include "scheduler/state/users.h"
 
 static int wrap_for_member(struct arena *a, Orlop__ForMember *m, struct scope *q) {
     m->method = q->method;
@@ -35,8 +38,56 @@ int caller_wrap_local(const struct sched *s, struct arena *a, struct scope *q) {
     return r < 0 || !*m.local_user || s->state.rules < RULES_AUDIT ? r : wrap_for_member(a, &m, q);
 }
 
-void caller_identify(const struct bus_peer *peer, const struct method *m, struct scope *q) {
+static void find_owner(const struct state *s, const struct bus_peer *peer, struct scope *q) {
+    const Orlop__StoredToken *t = peer->bears ? identities_bearer(s, peer->key, 0) : NULL;
+    const Orlop__StoredPrincipal *p = peer->bears ? NULL : identities_find(s, peer->name);
+    q->source_rights = deployer_source_rights(peer);
+    if (q->source_rights) {
+        snprintf(q->user, sizeof q->user, "source %s", peer->issuer);
+        snprintf(q->deploy_app, sizeof q->deploy_app, "%s", peer->issuer);
+    } else if (t || (p && *users_of_principal(p))) {
+        snprintf(q->user, sizeof q->user, "%s", t ? users_of_token(t) : users_of_principal(p));
+        snprintf(q->credential, sizeof q->credential, "%s%s", t ? "" : USERS_CERTIFICATE,
+                 peer->name);
+        snprintf(q->deploy_app, sizeof q->deploy_app, "%s", t ? t->deploy_app : p->deploy_app);
+    }
+}
+
+static void bound_commit(Orlop__Commit *m) {
+    enum { TEXT_MAX = 200 };
+    char *const texts[] = {m->id, m->author, m->subject, m->ref};
+    pb_forget_unknown(&m->base);
+    for (size_t i = 0; i < array_len(texts); i++) {
+        if (strlen(texts[i]) > TEXT_MAX) texts[i][TEXT_MAX] = '\0';
+        if (*texts[i]) str_make_printable(texts[i], "");
+    }
+}
+
+void caller_fill(const struct state *s, const struct scope *q, ProtobufCMessage *req) {
+    static char none[] = "";
+    /* What a container or a token without an owner creates has no owner either. */
+    char *user = (char *) (uintptr_t) (*q->user ? q->user : q->local_user);
+    if (req->descriptor == &orlop__token_create_request__descriptor) {
+        Orlop__TokenCreateRequest *r = (void *) req;
+        r->creator = s->rules >= RULES_USERS ? user : none;
+        r->credential = (char *) (uintptr_t) q->credential;
+    } else if (req->descriptor == &orlop__app_apply_request__descriptor) {
+        Orlop__AppApplyRequest *r = (void *) req;
+        r->restricted = false;
+        if (!q->source_rights) r->commit = NULL;
+        if (r->commit) bound_commit(r->commit);
+    } else if (req->descriptor == &orlop__source_add_request__descriptor) {
+        ((Orlop__SourceAddRequest *) (void *) req)->user = user;
+    } else if (req->descriptor == &orlop__silence_add_request__descriptor) {
+        Orlop__Silence *m = ((Orlop__SilenceAddRequest *) (void *) req)->silence;
+        if (m) m->user = user;
+    }
+}
+
+void caller_identify(const struct state *s, const struct bus_peer *peer, const struct method *m,
+                     struct scope *q) {
     memcpy(q->caller, peer->name, sizeof q->caller);
+    if (!*q->task) find_owner(s, peer, q);
     q->role = peer->role;
     bool is_local = peer->uid != (uid_t) -1 && peer->role == ROLE_NONE && !peer->bears;
     if (is_local && !*q->task && m && m->effect == METHOD_WRITES && m->flow != FLOW_INTERNAL)

@@ -39,7 +39,7 @@ method_handler api__volume_list;
 method_handler api__volume_remove;
 method_handler api__pools;
 method_handler api__network_list;
-method_handler api__token_list;
+method_handler api__token_list, api__user_list;
 method_handler api__principal_remove;
 
 method_handler api__overview;

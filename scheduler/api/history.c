@@ -90,6 +90,7 @@ static bool list_revisions(const struct app *a, struct arena *arena, Orlop__AppH
             revisions_summarize(before ? before->app : NULL, p->app, p->revision, arena);
         if (!m) return false;
         m->time_unix_ms = p->created_ms;
+        m->commit = (Orlop__Commit *) (uintptr_t) p->commit;
         if (p->cause && !mark_cause(p, arena, m)) return false;
         m->user = !*p->author && p->cause >= SPEC_REVERT ? automatic : p->author;
         if (!list_failures(a, p, arena, m)) return false;

@@ -90,7 +90,8 @@ static uint64_t container_fingerprint(const struct task *t, const Orlop__Overvie
     return str_hash(parts, sizeof parts);
 }
 
-static int put_container(struct change_feed *b, struct describe *d, const struct task *t) {
+static int put_container(struct change_feed *b, struct describe *d, const struct task *t,
+                         bool of_tenant) {
     Orlop__OverviewContainer m, *list = &m;
     Orlop__Overview row = ORLOP__OVERVIEW__INIT;
     char name[STATE_NAME_MAX], unknown[TASK_REPORT_TEXT_MAX];
@@ -103,8 +104,10 @@ static int put_container(struct change_feed *b, struct describe *d, const struct
     uint64_t mark = container_fingerprint(t, &m);
     if (feed_keep(b, FEED_CONTAINER, t->id, mark)) return 0;
     m.name = (char *) (uintptr_t) state_task_name(t, name);
-    row.containers = &list;
-    row.n_containers = 1;
+    if (of_tenant) m.tenant = t->spec->app->tenant;
+    row.containers = row.tenant_containers = &list;
+    row.n_containers = !of_tenant;
+    row.n_tenant_containers = of_tenant;
     return feed_put(b, FEED_CONTAINER, t->id, mark, &row);
 }
 
@@ -135,7 +138,7 @@ static int put_app(struct change_feed *b, struct describe *d, const struct app *
         const struct service *svc = value;
         if (!svc->oneoff) r = put_service(b, d, svc);
         list_each (it, &svc->tasks)
-            if (!r) r = put_container(b, d, list_entry(it, struct task, service_link));
+            if (!r) r = put_container(b, d, list_entry(it, struct task, service_link), false);
     }
     return r;
 }
@@ -160,14 +163,28 @@ static int put_nodes(struct change_feed *b, struct sched *s, struct arena *a) {
 static int put_problems(struct overview *o) {
     Orlop__Overview row = ORLOP__OVERVIEW__INIT;
     struct problem_cursor at = {0};
-    char owner[TENANT_FULL_MAX], key[PROBLEM_KEY_MAX];
+    char owner[TENANT_FULL_MAX], app[TENANT_FULL_MAX], key[PROBLEM_KEY_MAX];
     int r = 0;
     for (const Orlop__Problem *m; !r && (m = problems_next(o->sched, &at));) {
-        if (!str_eq(o->whose, tenant_full(m->tenant, "", owner))) continue;
+        Orlop__Problem named = *m;
+        if (*o->whose && !str_eq(o->whose, tenant_full(m->tenant, "", owner))) continue;
+        if (!*o->whose) named.app = (char *) (uintptr_t) tenant_full(m->tenant, m->app, app);
         row.problems = (Orlop__Problem **) (uintptr_t) &m;
         row.n_problems = 1;
-        r = feed_put(&o->board, FEED_PROBLEM, problem_key(m, key), 0, &row);
+        r = feed_put(&o->board, FEED_PROBLEM, problem_key(&named, key), 0, &row);
     }
+    return r;
+}
+
+/* For the pages of nodes. Sandboxes come and go too fast for the feed, and have a page of their own. */
+static int put_tenant_containers(struct change_feed *b, struct describe *d, const struct app *a) {
+    void *value;
+    int r = 0;
+    for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &value);)
+        list_each (it, &((struct service *) value)->tasks) {
+            const struct task *t = list_entry(it, struct task, service_link);
+            if (!r && !rule_final(t)) r = put_container(b, d, t, true);
+        }
     return r;
 }
 
@@ -188,9 +205,13 @@ static int update_feed(struct overview *o) {
     describe_init(&d, s);
     d.without_values = true;
     int r = *o->whose ? 0 : put_nodes(&o->board, s, &d.arena);
-    for (size_t i = 0; !r && map_next(&s->state.apps, &i, &name, &value);)
-        if (tenant_same(o->whose, name) && !sandbox_is_app(((struct app *) value)->spec->app))
+    for (size_t i = 0; !r && map_next(&s->state.apps, &i, &name, &value);) {
+        if (sandbox_is_app(((struct app *) value)->spec->app)) continue;
+        if (tenant_same(o->whose, name))
             r = put_app(&o->board, &d, value);
+        else if (!*o->whose)
+            r = put_tenant_containers(&o->board, &d, value);
+    }
     if (!r) r = put_problems(o);
     arena_fini(&d.arena);
     o->idx = s->state.applied_idx;

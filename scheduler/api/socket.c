@@ -184,7 +184,7 @@ int socket_narrow(const struct sched *s, const struct scope *q, ProtobufCMessage
     if (!own) return err_say(why, -EPERM, "%s", ended);
     if (req->descriptor == &orlop__empty__descriptor) return 0; /* it names nothing */
     if (own->def->def->docker_api == ORLOP__SERVICE__DOCKER_API__APP)
-        return socket__app_narrow(&s->state, own, q->method, req, a, why);
+        return socket__app_narrow(&s->state, own->service->app->name, own, q->method, req, a, why);
     if (q->method == ORLOP__METHOD__TASK_INSPECT) unredact_own_task(&s->state, own, (void *) req);
     return 0;
 }

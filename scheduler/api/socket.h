@@ -28,7 +28,8 @@ const struct method *socket_stub_method(uint32_t method);
 
 /* socket_app.c, for APP. OWN is the calling task. */
 bool socket__app_may(uint32_t method);
-must_use int socket__app_narrow(const struct state *s, const struct task *own, uint32_t method,
-                                ProtobufCMessage *req, struct arena *a, struct err *why);
+must_use int socket__app_narrow(const struct state *s, char *app, const struct task *own,
+                                uint32_t method, ProtobufCMessage *req, struct arena *a,
+                                struct err *why);
 
 #endif

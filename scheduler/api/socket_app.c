@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* `docker_api: app`. This level cannot create objects. Handlers resolve names across a tenant, so each name is first
+/* `docker_api: app`, and the same requests from deploy tokens. This level cannot create objects. Handlers resolve names across a tenant, so each name is first
  * resolved within the app here and replaced by an ID, which cannot later refer to another app's container. */
 #include <errno.h>
 
@@ -16,8 +16,8 @@
 
 struct asker {
     const struct state *state;
-    const struct task *own;
-    char *app; /* its full name */
+    const struct task *own; /* NULL: a deployer, which has all the access of its app */
+    char *app;              /* its full name */
     struct arena *arena;
     struct err *why;
 };
@@ -86,13 +86,13 @@ static int check_confined(const struct asker *k, const Orlop__App *app, const Or
 /* The caller gains no access from a container with its own definition. */
 static int check_no_escalation(const struct asker *k, const Orlop__App *app,
                                const Orlop__Service *d, struct err *why) {
-    return d == k->own->def->def ? 0 : check_confined(k, app, d, why);
+    return !k->own || d == k->own->def->def ? 0 : check_confined(k, app, d, why);
 }
 
 /* --- names ----------------------------------------------------------------------------------- */
 
 static bool is_own(const struct asker *k, const struct task *t) {
-    return t && t->service->app == k->own->service->app;
+    return t && str_eq(t->service->app->name, k->app);
 }
 
 static int no_such_container(const struct asker *k, const char *name) {
@@ -128,18 +128,28 @@ static int restrict_names(const struct asker *k, char **app, char **names, size_
 
 /* For exec, attach and copy. A replica of the caller's own service is checked too if it is on
  * another node, because it could give access to that node. */
-static int restrict_container(const struct asker *k, char **app, char **task) {
-    const struct task *t = api__container(k->state, k->app, *task);
-    if (!is_own(k, t)) return no_such_container(k, *task);
-    int r = t->node == k->own->node ? check_no_escalation(k, t->spec->app, t->def->def, k->why)
-                                    : check_confined(k, t->spec->app, t->def->def, k->why);
-    if (r == 0 && t != k->own && has_outside_access_by_pid(t))
+static int restrict_container(const struct asker *k, char **app, const char *service, char **task) {
+    const bool by_service = !k->own && !**task; /* as the CLI asks */
+    const char *name = by_service ? service : *task;
+    if (by_service && state_service(k->state, k->app, name)) return restrict_to_app(k, app);
+    const struct task *t = api__container(k->state, k->app, name);
+    if (!is_own(k, t)) return no_such_container(k, name);
+    int r = !k->own || t->node == k->own->node
+                ? check_no_escalation(k, t->spec->app, t->def->def, k->why)
+                : check_confined(k, t->spec->app, t->def->def, k->why);
+    if (r == 0 && k->own && t != k->own && has_outside_access_by_pid(t))
         r = err_say(k->why, -EPERM,
                     "service %s has `docker_api: app`, but %s has access outside the app through a "
                     "container that shares its PID namespace",
                     k->own->service->name, t->service->name);
     if (r == 0) r = restrict_to_app(k, app);
     return r < 0 ? r : set_text(k, task, t->id);
+}
+
+static int refuse(const struct asker *k, const char *what) {
+    if (!k->own) return err_say(k->why, -EPERM, "with a deploy token, %s", what);
+    return err_say(k->why, -EPERM, "service %s has `docker_api: app`: %s", k->own->service->name,
+                   what);
 }
 
 /* --- the methods ----------------------------------------------------------------------------- */
@@ -212,19 +222,16 @@ static int narrow_usage(const struct asker *k, void *req) {
  * name. */
 static int narrow_lifecycle(const struct asker *k, void *req) {
     Orlop__AppLifeRequest *r = req;
-    if (r->verb == ORLOP__LIFE_VERB__LIFE_RENAME)
-        return err_say(k->why, -EPERM,
-                       "service %s has `docker_api: app`: it cannot rename containers",
-                       k->own->service->name);
+    if (r->verb == ORLOP__LIFE_VERB__LIFE_RENAME) return refuse(k, "containers cannot be renamed");
     return restrict_to_app(k, &r->app); /* names are resolved only within the app */
 }
 
 /* Scaling a service with outside access would extend that access to more nodes. */
 static int narrow_scale(const struct asker *k, void *req) {
     Orlop__AppScaleRequest *r = req;
-    const struct spec *now = k->own->service->app->spec;
     int e = restrict_to_app(k, &r->app);
-    for (size_t i = 0; i < r->n_services && !e; i++) {
+    for (size_t i = 0; k->own && i < r->n_services && !e; i++) {
+        const struct spec *now = k->own->service->app->spec;
         const struct spec_service *d = spec_find(now, r->services[i]->service);
         if (d) e = check_no_escalation(k, now->app, d->def, k->why);
     }
@@ -233,21 +240,18 @@ static int narrow_scale(const struct asker *k, void *req) {
 
 static int narrow_exec(const struct asker *k, void *req) {
     Orlop__ExecRequest *r = req;
-    if (r->privileged)
-        return err_say(k->why, -EPERM,
-                       "service %s has `docker_api: app`: privileged exec is not allowed",
-                       k->own->service->name);
-    return restrict_container(k, &r->app, &r->task);
+    if (r->privileged) return refuse(k, "privileged exec is not allowed");
+    return restrict_container(k, &r->app, r->service, &r->task);
 }
 
 static int narrow_attach(const struct asker *k, void *req) {
     Orlop__AttachRequest *r = req;
-    return restrict_container(k, &r->app, &r->task);
+    return restrict_container(k, &r->app, r->service, &r->task);
 }
 
 static int narrow_copy(const struct asker *k, void *req) {
     Orlop__CopyRequest *r = req;
-    return restrict_container(k, &r->app, &r->task);
+    return restrict_container(k, &r->app, r->service, &r->task);
 }
 
 /* The allowed methods, apart from VERSION. */
@@ -282,10 +286,9 @@ bool socket__app_may(uint32_t method) {
     return method == ORLOP__METHOD__VERSION || narrowing_of(method);
 }
 
-int socket__app_narrow(const struct state *s, const struct task *own, uint32_t method,
+int socket__app_narrow(const struct state *s, char *app, const struct task *own, uint32_t method,
                        ProtobufCMessage *req, struct arena *a, struct err *why) {
-    const struct asker k = {
-        .state = s, .own = own, .app = own->service->app->name, .arena = a, .why = why};
+    const struct asker k = {.state = s, .own = own, .app = app, .arena = a, .why = why};
     const struct narrowing *n = narrowing_of(method);
     ensure(n);
     return n->narrow(&k, req);

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Handlers for tokens and certificate revocation. */
+/* Handlers for tokens, users and certificate revocation. */
 #include <errno.h>
 
 #include "handlers.h"
+#include "proto/base/str.h"
 #include "proto/identity/token.h"
 #include "scheduler/state/members.h"
+#include "scheduler/state/users.h"
 #include "write.h"
 
 void api__principal_remove(struct sched *s, struct bus_stream *stream,
@@ -25,6 +27,9 @@ void api__token_info(const struct state *s, const Orlop__StoredToken *t, char *i
     m->id = (char *) (uintptr_t) token_id(t->hash.data, id);
     m->role = t->role;
     m->tenant = t->tenant;
+    m->user = users_of_token(t);
+    m->creator = t->creator;
+    m->deploy_app = t->deploy_app;
     m->kind = t->kind;
     m->uses = t->uses;
     m->used = t->used;
@@ -58,4 +63,48 @@ void api__token_list(struct sched *s, struct bus_stream *stream, const ProtobufC
     else
         bus_fail(stream, -ENOMEM, "out of memory");
     arena_fini(&a);
+}
+
+struct user_listing {
+    struct arena arena;
+    struct map by_name; /* -> Orlop__UserInfo */
+    Orlop__UserList m;
+};
+
+/* The length of the list is a power of two whenever it is full. */
+static void *append(struct arena *a, void *list, size_t *n, void *item) {
+    void **to = *n & (*n - 1) ? list : arena_alloc(a, (*n ? 2 * *n : 1) * sizeof *to);
+    if (!to || !item) return list;
+    if (*n && to != list) memcpy(to, list, *n * sizeof *to);
+    to[(*n)++] = item;
+    return to;
+}
+
+static void list_credential(void *ctx, const Orlop__UserCredential *c, const char *creator) {
+    struct user_listing *l = ctx;
+    Orlop__UserInfo *user = map_get(&l->by_name, c->user);
+    (void) creator;
+    if (!*c->user && str_eq(c->kind, "certificate")) return; /* a node */
+    if (!user && (user = arena_alloc(&l->arena, sizeof *user))) {
+        orlop__user_info__init(user);
+        user->name = c->user;
+        l->m.users = append(&l->arena, l->m.users, &l->m.n_users, user);
+        l->arena.exhausted |= map_set(&l->by_name, c->user, user) < 0;
+    }
+    if (user)
+        user->credentials = append(&l->arena, user->credentials, &user->n_credentials,
+                                   arena_copy(&l->arena, &c->base));
+}
+
+void api__user_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    struct user_listing l = {.m = ORLOP__USER_LIST__INIT};
+    (void) req;
+    arena_init(&l.arena, 64 << 20);
+    users_each_credential(&s->state, sched_now_ms(s), list_credential, &l);
+    if (l.arena.exhausted)
+        bus_fail(stream, -ENOMEM, "out of memory");
+    else
+        bus_respond_pb(stream, &l.m.base);
+    map_fini(&l.by_name);
+    arena_fini(&l.arena);
 }

@@ -24,6 +24,7 @@
 #include "renew.h"
 #include "scheduler/core/roles.h"
 #include "scheduler/session/agents.h"
+#include "scheduler/state/users.h"
 #include "sign.h"
 
 /* --- cluster information ---------------------------------------------------------------------- */
@@ -66,6 +67,8 @@ static int fill_principals(const struct state *s, struct arena *a, Orlop__Cluste
         out->ca = p->ca;
         out->joined_unix_ms = p->joined_unix_ms;
         out->tenant = p->tenant;
+        out->user = users_of_principal(p);
+        out->deploy_app = p->deploy_app;
         out->keeps_key = identities_keeps_key(p);
     }
     return 0;

@@ -42,6 +42,10 @@ struct feature {
     /* Checks the images of the services ONLY (none: all). A dry run skips it. */
     int (*admit_images)(const struct sched *s, const Orlop__App *app, char *const *only,
                         size_t n_only, struct err *why);
+    /* The same for a deployer of APP (api/deployer.h), and whether it may pull IMAGE. */
+    int (*admit_deployer_images)(const struct state *s, const Orlop__App *app, struct err *why);
+    int (*admit_deployer_pull)(const struct state *s, const char *app, const char *image,
+                               struct err *why);
     /* May modify the services of APP before it is proposed, with memory from A. */
     int (*prepare_app)(const struct state *s, const Orlop__App *app, struct arena *a,
                        struct err *why);

@@ -23,6 +23,7 @@ static bool role_has(enum role role, enum roles_need need) {
         [ROLE_ADMIN] = ALL,
         [ROLE_TENANT] = ALL, /* limited to its tenant by api/scope.c */
         [ROLE_TENANT_VIEWER] = 1 << NEED_READ,
+        [ROLE_DEPLOYER] = 1 << NEED_READ | 1 << NEED_WRITE, /* limited by api/deployer.c */
     };
     return need == NEED_NOTHING || (has[role] & 1u << need);
 }

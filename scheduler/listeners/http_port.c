@@ -110,7 +110,8 @@ static void on_worker_request(void *ctx, struct bus_conn *c, struct bus_stream *
     bool has_token = method == ORLOP__METHOD__FOR_BEARER;
     if (!has_token && method != ORLOP__METHOD__TOKEN_SHOW &&
         method != ORLOP__METHOD__TOKEN_EXCHANGE && method != ORLOP__METHOD__TOKEN_END &&
-        method != ORLOP__SANDBOX_METHOD__SANDBOX_OPEN)
+        method != ORLOP__SANDBOX_METHOD__SANDBOX_OPEN &&
+        method != ORLOP__SOURCE_METHOD__SOURCE_HOOK)
         bus_fail(stream, -ENOKEY, "an API token is required");
     else if (has_token && add_lease(p, stream, body, len) < 0)
         bus_fail(stream, -ENOMEM, "out of memory");
@@ -186,8 +187,10 @@ static void open_plain(struct http_port *p) {
     if (!p->plain && listen_plain(p, &p->plain_error) < 0) log_port_error(&p->plain_error);
 }
 
-static bool has_api_tokens(const struct state *s) {
+/* A source may get webhooks. */
+static bool has_http_clients(const struct state *s) {
     const Orlop__StoredToken *t;
+    if (map_len(&s->sources)) return true;
     for (size_t i = 0; (t = identities_next(&s->identities.tokens, &i));)
         if (t->kind) return true;
     return false;
@@ -195,7 +198,7 @@ static bool has_api_tokens(const struct state *s) {
 
 static void on_entries(struct sched_waiter *w) {
     struct http_port *p = container_of(w, struct http_port, waiter);
-    if (!p->tried && has_api_tokens(&p->sched->state)) open_plain(p);
+    if (!p->tried && has_http_clients(&p->sched->state)) open_plain(p);
     if (!list_empty(&p->leases)) check_leases(p);
 }
 
@@ -380,7 +383,7 @@ struct http_port *http_port_new(struct sched *s) {
     list_init(&p->shaken);
     p->accept_poll.data = p;
     sched_add_waiter(s, &p->waiter);
-    if (!str_empty(getenv("ORLOP_HTTP")) || has_api_tokens(&s->state)) open_plain(p);
+    if (!str_empty(getenv("ORLOP_HTTP")) || has_http_clients(&s->state)) open_plain(p);
     if (!str_empty(secure) && listen_secure(p, secure, &p->secure_error) < 0)
         log_port_error(&p->secure_error);
     return p;

@@ -21,7 +21,8 @@ struct group {
 static struct row *row_new(const Orlop__AuditRecord *from) {
     static const Orlop__AuditRecord empty = ORLOP__AUDIT_RECORD__INIT;
     Orlop__AuditRecord m = *from;
-    char **const strings[] = {&m.user, &m.role, &m.tenant, &m.action, &m.target, &m.result};
+    char **const strings[] = {&m.user,   &m.role,   &m.tenant,    &m.action,
+                              &m.target, &m.result, &m.credential};
     size_t bytes = sizeof(struct row);
     for (size_t i = 0; i < array_len(strings); i++) bytes += strlen(*strings[i]) + 1;
     struct row *row = mem_zalloc(bytes);
@@ -40,6 +41,7 @@ static struct row *row_new(const Orlop__AuditRecord *from) {
 /* No tenant's name contains "@". */
 static const char *group_name(const Orlop__AuditRecord *m) {
     if (str_eq(m->role, AUDIT_ROLE_CONTAINER)) return *m->tenant ? m->tenant : "@containers";
+    if (str_eq(m->role, "deployer")) return "@deployers";
     return str_starts(m->role, "tenant") ? m->tenant : "@administrators";
 }
 

@@ -28,7 +28,9 @@ struct finding {
     enum problem_kind kind;
     const char *node; /* the subject is a node, a service, or with neither the cluster */
     const struct service *service;
-    int64_t since_ms; /* 0: the time at which it is first found */
+    const char *app; /* instead of a service: an app that need not exist; for cluster_problems */
+    const char *severity; /* NULL: that of its kind */
+    int64_t since_ms;     /* 0: the time at which it is first found */
     int64_t delay_ms;
     const char *remedy; /* NULL: the usual one of its kind */
 };

@@ -85,7 +85,11 @@ void problems_derive_node(const struct problem_sink *to, const struct node *n,
     if (!n->up) {
         struct finding f = {.kind = PROBLEM_NODE_DOWN, .node = n->name, .since_ms = n->down_ms};
         if (n->returning_idx || !n->down_ms) f.delay_ms = PROBLEM_STARTUP_MS; /* it is joining */
-        problem_report(to, f, "node %s is %s", n->name, n->returning_idx ? "reconnecting" : "down");
+        /* A service that could not leave it has a problem of its own. */
+        const bool drained = n->mode == ORLOP__NODE_MODE__NODE_DRAINING;
+        if (drained) f.severity = PROBLEM_WARNING;
+        problem_report(to, f, "node %s is %s%s", n->name, drained ? "drained and " : "",
+                       n->returning_idx ? "reconnecting" : "down");
     }
     check_disk(to, n, (struct disk_space){.bytes = d->bytes, .free_bytes = d->free_bytes},
                PROBLEM_DISK_LOW, PROBLEM_DISK_FULL);

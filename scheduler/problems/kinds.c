@@ -84,7 +84,7 @@ const struct problem_def problem_defs[PROBLEM__KINDS] = {
     [PROBLEM_SNAPSHOT_FAILED] = {"snapshot.failed", PROBLEM_WARNING, retake_snapshot},
     [PROBLEM_SNAPSHOT_OVERDUE] = {"snapshot.overdue", PROBLEM_WARNING, retake_snapshot},
     [PROBLEM_COPY_FAILED] = {"snapshot.copy_failed", PROBLEM_WARNING,
-                             "fix the cause; the copy is retried, or run `orlop snapshot copy`"},
+                             "fix the cause; the copy is retried"},
     [PROBLEM_COPY_OVERDUE] = {"snapshot.copy_overdue", PROBLEM_WARNING,
                               "check the connection to the target, or take snapshots less often"},
     [PROBLEM_COPY_SAME_NODE] =
@@ -104,4 +104,13 @@ const struct problem_def problem_defs[PROBLEM__KINDS] = {
     [PROBLEM_DATA_DIVERGED] = {"data.diverged", PROBLEM_WARNING, "see `orlop data ls`"},
     [PROBLEM_DATA_LOST] = {"data.lost", PROBLEM_WARNING, "see `orlop data ls`"},
     [PROBLEM_DATA_UNSAVED] = {"data.unsaved", PROBLEM_WARNING, "see `orlop data ls`"},
+    [PROBLEM_SOURCE_FAILED] = {"source.failed", PROBLEM_WARNING,
+                               "check the repository and its credential, then run `orlop source "
+                               "sync APP`"},
+    [PROBLEM_SOURCE_STALE] = {"source.stale", PROBLEM_WARNING,
+                              "find the sources that are slow in `orlop source ls`"},
+    [PROBLEM_SOURCE_REJECTED] =
+        {"source.rejected", PROBLEM_WARNING,
+         "read `orlop source logs APP` and push a fix, or retry with `orlop "
+         "source sync --redeploy APP`"},
 };

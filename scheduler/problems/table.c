@@ -5,12 +5,18 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "kinds.h"
 #include "proto/base/mem.h"
+#include "proto/base/str.h"
 #include "proto/model/tenant.h"
 
 const char *problem_key(const Orlop__Problem *m, char buf[static PROBLEM_KEY_MAX]) {
     snprintf(buf, PROBLEM_KEY_MAX, "%s/%s/%s/%s", m->code, m->app, m->service, m->node);
     return buf;
+}
+
+static const char *scope_of(const Orlop__Problem *m, char buf[static TENANT_FULL_MAX]) {
+    return tenant_full(m->tenant, *m->service ? m->app : "", buf);
 }
 
 static struct problem *problem_new(const Orlop__Problem *from) {
@@ -57,13 +63,13 @@ struct problem *problem_table_next(const struct problem_table *t, struct problem
 
 struct problem *problem_table_find(const struct problem_table *t, const Orlop__Problem *m) {
     char scope[TENANT_FULL_MAX], key[PROBLEM_KEY_MAX];
-    const struct map *items = map_get(&t->scopes, tenant_full(m->tenant, m->app, scope));
+    const struct map *items = map_get(&t->scopes, scope_of(m, scope));
     return items ? map_get(items, problem_key(m, key)) : NULL;
 }
 
 struct problem *problem_table_put(struct problem_table *t, const Orlop__Problem *m) {
     char scope[TENANT_FULL_MAX], key[PROBLEM_KEY_MAX];
-    struct map *items = map_get(&t->scopes, tenant_full(m->tenant, m->app, scope));
+    struct map *items = map_get(&t->scopes, scope_of(m, scope));
     if (!items && (!(items = mem_zalloc(sizeof *items)) || map_set(&t->scopes, scope, items) < 0)) {
         mem_free(items);
         return NULL;
@@ -80,7 +86,7 @@ struct problem *problem_table_put(struct problem_table *t, const Orlop__Problem 
 
 void problem_table_remove(struct problem_table *t, const Orlop__Problem *m) {
     char scope[TENANT_FULL_MAX], key[PROBLEM_KEY_MAX];
-    struct map *items = map_get(&t->scopes, tenant_full(m->tenant, m->app, scope));
+    struct map *items = map_get(&t->scopes, scope_of(m, scope));
     if (!items) return;
     mem_free(map_del(items, problem_key(m, key)));
     if (!map_len(items)) free_scope(map_del(&t->scopes, scope));
@@ -90,7 +96,10 @@ int problem_table_add(struct problem_table *t, const Orlop__Problem *m, int64_t 
                       int64_t now_ms) {
     const struct problem *old = problem_table_find(t, m);
     if (old && old->found) return 0;
+    /* A warning that becomes critical is announced again. */
     bool was_open = old && old->open;
+    const bool escalates =
+        was_open && !str_eq(old->m.severity, m->severity) && str_eq(m->severity, PROBLEM_CRITICAL);
     int64_t first_ms = old ? old->first_ms : now_ms;
     int64_t since_ms = old ? old->m.since_unix_ms : m->since_unix_ms;
     struct problem *p = problem_table_put(t, m);
@@ -100,7 +109,7 @@ int problem_table_add(struct problem_table *t, const Orlop__Problem *m, int64_t 
     p->resolve_ms = now_ms + PROBLEM_RESOLVE_MS;
     p->found = true;
     p->open = was_open || now_ms - first_ms >= delay_ms;
-    if (p->open && !was_open && t->notify) t->notify(t->ctx, &p->m, true);
+    if (p->open && (!was_open || escalates) && t->notify) t->notify(t->ctx, &p->m, true);
     return 0;
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Tracks problems over time. A finding opens once it has lasted for its delay, and resolves after PROBLEM_RESOLVE_MS
- * of absence. Problems are grouped by scope: an app's full name, or "" for nodes and the cluster. One pass replaces
+ * of absence. Problems are grouped by scope: an app's full name for those of its services, or "" for all others. One pass replaces
  * the findings of one scope.
  * The caller supplies the monotonic time. Not thread-safe. A pointer to a problem is valid until the table changes. */
 #ifndef ORLOP_SCHEDULER_PROBLEMS_TABLE_H

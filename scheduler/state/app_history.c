@@ -225,6 +225,12 @@ int app_history_record_revision(struct app *a) {
     return app_history_entry_user(s, a->spec->author, sizeof a->spec->author);
 }
 
+int app_history_set_origin(struct spec *p, bool restricted, const Orlop__Commit *commit) {
+    p->restricted = restricted;
+    p->commit = commit ? arena_copy(&p->arena, &commit->base) : NULL;
+    return commit && !p->commit ? -ENOMEM : 0;
+}
+
 int app_history_entry_user(const struct state *s, char *user, size_t size) {
     if (!s->audit.len) return 0;
     SCOPED_ARENA(arena, AUDIT_BUDGET_BYTES);
@@ -284,6 +290,8 @@ int app_history_encode(const struct app *a, struct arena *arena, Orlop__Snapshot
         m->user = p->author;
         m->cause = p->cause;
         m->staged = p->staged;
+        m->restricted = p->restricted;
+        m->commit = (Orlop__Commit *) (uintptr_t) p->commit;
         m->revert_reason = p->revert_reason;
         m->failed = failed;
         m->n_failed = n_failed;
@@ -318,6 +326,8 @@ int app_history_decode(struct app *a, const Orlop__SnapshotApp *m) {
             p->staged = m->authors[k]->staged;
             set_revert_reason(p, m->authors[k]->revert_reason);
             mark_failed(p, m->authors[k]);
+            if (app_history_set_origin(p, m->authors[k]->restricted, m->authors[k]->commit) < 0)
+                return -ENOMEM;
         }
     a->instance = m->instance;
     if (!m->n_log_nodes) return 0;

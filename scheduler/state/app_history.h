@@ -12,6 +12,8 @@ must_use int app_history_record_revision(struct app *a);
 must_use int app_history_begin(struct app *a);
 /* Copies the user from the audit record of the entry being applied. Leaves USER unchanged if there is none. -ENOMEM. */
 must_use int app_history_entry_user(const struct state *s, char *user, size_t size);
+/* Stores the fields of these names in AppApplyRequest. -ENOMEM. */
+must_use int app_history_set_origin(struct spec *p, bool restricted, const Orlop__Commit *commit);
 /* What the request R to A is part of. Always SPEC_DEPLOY before RULES_ACCEPTED. */
 enum spec_cause app_history_cause(const struct app *a, const Orlop__AppApplyRequest *r);
 /* The newest revision has reverted the previous one, because SERVICE failed. */

@@ -12,6 +12,7 @@
 #include "shares.h"
 #include "state.h"
 #include "tables.h"
+#include "users.h"
 
 enum { ROW_BUDGET = 64 << 10 };
 static const int64_t day_ms = 24 * 3600 * 1000;
@@ -142,6 +143,10 @@ bool identities_is_of_older_ca(const struct state *s, const Orlop__StoredToken *
     return ca && t->created_unix_ms < ca->created_unix_ms;
 }
 
+bool identities_token_is_valid(const struct state *s, const Orlop__StoredToken *t, int64_t now_ms) {
+    return !is_token_spent(t, now_ms) && !identities_is_of_older_ca(s, t);
+}
+
 static int admit_of_any_ca(const struct state *s, ProtobufCBinaryData hash, int64_t now_ms,
                            const Orlop__StoredToken **ret, struct err *why) {
     const Orlop__StoredToken *t = *ret = find_token(s, hash);
@@ -170,8 +175,7 @@ const Orlop__StoredToken *identities_bearer(const struct state *s, const uint8_t
                                             int64_t now_ms) {
     const Orlop__StoredToken *t =
         find_token(s, (ProtobufCBinaryData){TOKEN_HASH_LEN, (uint8_t *) (uintptr_t) hash});
-    return t && t->kind && !is_token_spent(t, now_ms) && !identities_is_of_older_ca(s, t) ? t
-                                                                                          : NULL;
+    return t && t->kind && identities_token_is_valid(s, t, now_ms) ? t : NULL;
 }
 
 static bool is_of_browser(const Orlop__StoredToken *t) {
@@ -221,6 +225,12 @@ static int make_room_for_token(struct state *s, const Orlop__StoredToken *next, 
 
 int identities_admit_token(const struct state *s, const Orlop__TokenCreateRequest *r,
                            struct err *why) {
+    const bool deploys = role_of_name(r->role) == ROLE_DEPLOYER;
+    if ((*r->user || *r->deploy_app || deploys) && s->rules < RULES_USERS)
+        return err_say(why, -ENOTSUP,
+                       "owners of tokens and deploy tokens need all schedulers to be upgraded");
+    if (*r->user && !str_eq(r->user, r->creator) && users_check_name(r->user, why) < 0)
+        return -EINVAL;
     if (!r->kind || s->rules >= RULES_BEARERS) return 0;
     return err_say(why, -ENOTSUP,
                    "API tokens require all nodes to run this release: upgrade them first");
@@ -228,6 +238,29 @@ int identities_admit_token(const struct state *s, const Orlop__TokenCreateReques
 
 static Orlop__TokenKind kind_of_token(const struct state *s, const Orlop__TokenCreateRequest *r) {
     return s->rules >= RULES_BEARERS ? r->kind : ORLOP__TOKEN_KIND__TOKEN_JOIN;
+}
+
+/* The creator may have been revoked while the request was on its way into the log. */
+static int check_creator(const struct state *s, const char *credential, struct err *why) {
+    const bool revoked = str_starts(credential, USERS_TOKEN)
+                             ? !get_row(&s->identities.tokens, credential + strlen(USERS_TOKEN))
+                             : str_starts(credential, USERS_CERTIFICATE) &&
+                                   !identities_find(s, credential + strlen(USERS_CERTIFICATE));
+    return revoked ? err_say(why, -EKEYREVOKED, "the %.80s was revoked", credential) : 0;
+}
+
+static int check_owner(const struct state *s, const Orlop__TokenCreateRequest *r, struct err *why) {
+    const enum role role = role_of_name(r->role);
+    const struct app *a = state_app(s, r->deploy_app);
+    if (*r->user && (role == ROLE_NODE || role == ROLE_SCHEDULER))
+        return err_say(why, -EINVAL, "a node belongs to no user");
+    if ((role == ROLE_DEPLOYER) != (*r->deploy_app != '\0'))
+        return err_say(why, -EINVAL, "a deploy token has both the role deployer and an app");
+    if (role == ROLE_DEPLOYER && (!a || a->removing || a->owner.set))
+        return err_say(why, -ENOENT, "there is no app %.64s; deploy it first", r->deploy_app);
+    if (role == ROLE_DEPLOYER && r->kind > ORLOP__TOKEN_KIND__TOKEN_API)
+        return err_say(why, -EINVAL, "the dashboard needs the role admin or viewer");
+    return check_creator(s, r->credential, why);
 }
 
 static int check_token(const struct state *s, const Orlop__TokenCreateRequest *r, struct err *why) {
@@ -239,21 +272,22 @@ static int check_token(const struct state *s, const Orlop__TokenCreateRequest *r
     if (*r->tenant && !state_tenant(s, r->tenant))
         return err_say(why, -ENOENT, "there is no tenant %.64s", r->tenant);
     enum role role = role_of_name(r->role);
-    if (role == ROLE_NONE || role == ROLE_TENANT || role == ROLE_TENANT_VIEWER)
+    if (role == ROLE_NONE || role == ROLE_TENANT || role == ROLE_TENANT_VIEWER ||
+        (role == ROLE_DEPLOYER && s->rules < RULES_USERS))
         return err_say(why, -EINVAL, "unknown role '%.40s': use node, scheduler, admin or viewer",
                        r->role);
     if (*r->tenant && role != ROLE_ADMIN && role != ROLE_VIEWER)
         return err_say(why, -EINVAL, "a tenant's token must have the role admin or viewer");
-    if (kind && role != ROLE_ADMIN && role != ROLE_VIEWER)
+    if (kind && role != ROLE_ADMIN && role != ROLE_VIEWER && role != ROLE_DEPLOYER)
         return err_say(why, -EINVAL, "an API token must have the role admin or viewer");
     if ((unsigned) kind > ORLOP__TOKEN_KIND__TOKEN_SESSION)
         return err_say(why, -EINVAL, "there is no such kind of token");
     if (r->ttl_ms <= 0 || r->ttl_ms > IDENTITIES_TTL_DAYS_MAX * day_ms)
         return err_say(why, -EINVAL, "a token is valid for up to %d days", IDENTITIES_TTL_DAYS_MAX);
-    return 0;
+    return s->rules >= RULES_USERS ? check_owner(s, r, why) : 0;
 }
 
-/* Consumes the login link, and gives T its role and tenant. */
+/* Consumes the login link, and gives T its role, tenant and owner. */
 static int add_session(struct state *s, Orlop__StoredToken *t, ProtobufCBinaryData hash,
                        struct err *why) {
     const Orlop__StoredToken *link =
@@ -263,6 +297,8 @@ static int add_session(struct state *s, Orlop__StoredToken *t, ProtobufCBinaryDa
         return err_say(why, -ENOKEY, IDENTITIES_NO_LINK);
     t->role = link->role;
     t->tenant = link->tenant;
+    t->user = link->user;
+    t->creator = link->creator;
     int r = set_row(&s->identities.tokens, token_id(t->hash.data, id), &t->base);
     if (r == 0) forget_token(s, link);
     return r;
@@ -282,6 +318,11 @@ int apply__token_create(struct state *s, const Orlop__TokenCreateRequest *r, str
     if (*r->tenant) /* a distinct role name, to which older versions grant nothing */
         t.role = (char *) (uintptr_t) role_name(
             role_of_name(r->role) == ROLE_ADMIN ? ROLE_TENANT : ROLE_TENANT_VIEWER);
+    if (s->rules >= RULES_USERS) {
+        t.user = r->user;
+        t.creator = r->creator;
+        t.deploy_app = r->deploy_app;
+    }
     t.kind = kind_of_token(s, r);
     t.uses = t.kind ? 0 : r->uses;
     t.created_unix_ms = s->now_ms;
@@ -431,7 +472,11 @@ static int join_with_token(struct state *s, const Orlop__EntryPrincipal *e, stru
     if (r < 0) return r;
     if (identities_find(s, e->principal->name) || state_node(s, e->principal->name))
         return err_say(why, -EEXIST, "a node or user named %s already exists", e->principal->name);
-    r = add_principal(s, e->principal, t->role, t->tenant);
+    Orlop__StoredPrincipal p = *e->principal;
+    p.user = t->user;
+    p.creator = t->creator;
+    p.deploy_app = t->deploy_app;
+    r = add_principal(s, &p, t->role, t->tenant);
     return r < 0 ? r : count_use(s, t);
 }
 
@@ -489,11 +534,29 @@ static int revoke_principal(struct state *s, const Orlop__StoredPrincipal *p) {
     return set_row(&s->identities.principals, p->name, &m.base);
 }
 
+static void forget_tokens_of(struct state *s, const char *user) {
+    const Orlop__StoredToken *t;
+    for (size_t i = 0; *user && (t = identities_next(&s->identities.tokens, &i));)
+        if (str_eq(users_of_token(t), user)) forget_token(s, t);
+}
+
+int identities_revoke_user(struct state *s, const char *user) {
+    const Orlop__StoredPrincipal *p;
+    int r = 0;
+    forget_tokens_of(s, user);
+    forget_removed(s);
+    for (size_t i = 0; !r && (p = identities_next(&s->identities.principals, &i));)
+        if (!p->removed_unix_ms && str_eq(users_of_principal(p), user)) r = revoke_principal(s, p);
+    return r;
+}
+
 int apply__principal_remove(struct state *s, const Orlop__PrincipalRemoveRequest *r,
                             struct err *why) {
     const Orlop__StoredPrincipal *p = identities_find(s, r->name);
     if (!p) return err_say(why, -ENOENT, "%.64s has no certificate of this cluster", r->name);
     forget_removed(s);
+    /* Whoever had the certificate could have created them. */
+    if (s->rules >= RULES_USERS) forget_tokens_of(s, users_of_principal(p));
     return revoke_principal(s, p);
 }
 

@@ -52,6 +52,7 @@ bool identities_has_key(const Orlop__StoredPrincipal *p, const uint8_t key[stati
 const Orlop__StoredPrincipal *identities_scheduler(const struct state *s); /* the first one */
 /* Whether T predates `ca rotate`. It is then invalid, as its creator may have been removed. */
 bool identities_is_of_older_ca(const struct state *s, const Orlop__StoredToken *t);
+bool identities_token_is_valid(const struct state *s, const Orlop__StoredToken *t, int64_t now_ms);
 /* Validates a join token; -EACCES with the reason. Sets *RET even if the token is used up or expired, and to NULL if
  * it is unknown or from an older CA. */
 must_use int identities_admit(const struct state *s, ProtobufCBinaryData hash, int64_t now_ms,
@@ -70,6 +71,8 @@ const void *identities_next(const struct map *table, size_t *i);
 
 /* Revokes the tenant's certificates and tokens. -ENOMEM. */
 must_use int identities_forget_tenant(struct state *s, const char *tenant);
+/* The same for those of USER, which is not "" (users.h). -ENOMEM. */
+must_use int identities_revoke_user(struct state *s, const char *user);
 /* Forgets keys that may have been rotated since this state was saved, so that they are learned again. -ENOMEM. */
 must_use int identities_forget_keys(struct state *s);
 /* Frees the first scheduler's identity for a replacement node. It is unusable until that writes its key. -ENOMEM. */

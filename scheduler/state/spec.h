@@ -60,9 +60,11 @@ struct spec {
     unsigned refs; /* from the state; they affect retention and quotas, so must be deterministic */
     unsigned pins; /* references from outside the state */
     uint64_t revision;
-    int64_t created_ms; /* 0: unknown */
-    char author[160];   /* the user in the audit record; "": unknown */
-    uint64_t name_bits; /* spec_name_bits() of all its container_names */
+    int64_t created_ms;                 /* 0: unknown */
+    char author[160];                   /* the user in the audit record; "": unknown */
+    bool restricted;                    /* no administrator has deployed it: app_access.h */
+    const struct Orlop__Commit *commit; /* in the arena; NULL: none */
+    uint64_t name_bits;                 /* spec_name_bits() of all its container_names */
     struct arena arena;
     size_t bytes;                  /* packed, as it was copied */
     size_t sealed_bytes;           /* tenants only: size in a Raft snapshot */

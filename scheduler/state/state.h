@@ -384,6 +384,9 @@ struct state {
     struct links *links;                      /* reach.h; NULL: no link is blocked */
     struct map sandboxes, sandbox_templates;  /* by ID: features/sandboxes */
     struct map usage_accounts, usage_cursors; /* features/usage */
+    struct map silences;                      /* features/silences */
+    struct map sources;                       /* features/sources, as is the next */
+    uint8_t source_seed[32];                  /* all zeros: there is none */
     struct derived derived;
     state_observer observer;
     void *observer_ctx;

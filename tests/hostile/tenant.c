@@ -25,6 +25,8 @@
 #include "sandbox.pb-c.h"
 #include "snapshot_api.pb-c.h"
 #include "snapshot_pack.pb-c.h"
+#include "source.pb-c.h"
+#include "team.pb-c.h"
 #include "traffic.pb-c.h"
 #include "usage.pb-c.h"
 
@@ -314,6 +316,18 @@ static const struct row {
     ROW_OF(SANDBOX_METHOD, SANDBOX_OPEN, sandbox_open_request),
     ROW_OF(USAGE_METHOD, TENANT_USAGE, tenant_usage_request),
     ROW_OF(USAGE_METHOD, NODE_USAGE_REPORT, usage_cursor),
+    ROW_OF(SOURCE_METHOD, SOURCE_ADD, source_add_request),
+    ROW_OF(SOURCE_METHOD, SOURCE_CHANGE, source_change_request),
+    ROW_OF(SOURCE_METHOD, SOURCE_LIST, source_list_request),
+    ROW_OF(SOURCE_METHOD, SOURCE_LOGS, source_list_request),
+    ROW_OF(SOURCE_METHOD, SOURCE_SYNC, source_sync_request),
+    ROW_OF(SOURCE_METHOD, SOURCE_KEY, source_key_request),
+    ROW_OF(SOURCE_METHOD, SOURCE_HOOK, source_hook_request),
+    ROW_OF(TEAM_METHOD, USER_LIST, empty),
+    ROW_OF(TEAM_METHOD, USER_REVOKE, user_revoke_request),
+    ROW_OF(TEAM_METHOD, SILENCE_ADD, silence_add_request),
+    ROW_OF(TEAM_METHOD, SILENCE_REMOVE, silence_remove_request),
+    ROW_OF(TEAM_METHOD, SILENCE_LIST, empty),
 };
 
 static const struct row *row_of(uint32_t method) {

@@ -5,7 +5,7 @@ app diff, app history, app ls, audit, backup ls, backup state, backup status, ca
 data ls, doctor, events, export, help, image history, image inspect, image ls, image save, images, inspect, job history, job ls, logs, ls,
 network inspect, network ls, node inspect, node ls, port, port-forward, ps, route logs, route ls, route stats, sandbox ls, secret inspect, secret ls,
 sim, snapshot inspect, snapshot ls, stats, status, system df, task inspect, task ls, tenant inspect, tenant ls, token ls, top, version,
-tenant usage, volume inspect, volume ls, volumes, wait, webhook ls, why
+image outdated, silence ls, source logs, source ls, source webhook, tenant usage, user ls, volume inspect, volume ls, volumes, wait, webhook ls, why
 """
 
 # Mutating commands, and why they are not steps.
@@ -31,7 +31,8 @@ NOT_STEPS = {
     "sandbox template, sandbox env, sandbox create, sandbox exec, sandbox pause, sandbox resume, sandbox rm": (
         "they need micro-VMs; tests/full/sandbox_churn.sh kills daemons while it creates and removes sandboxes"
     ),
-    "token rm, ca revoke, dashboard": "they change users' access, and the operator uses the nodes' local sockets",
+    "token rm, ca revoke, user revoke, dashboard": "they change users' access, and the operator uses the nodes' local sockets",
     "context create, context use, context rm, context export, context import": "they configure remote clients",
-    "webhook add, webhook create, webhook rm": "they change nothing that the app's clients see",
+    "source key": "it only creates the seed of keys, as `source add` does",
+    "webhook add, webhook create, webhook rm, silence add, silence rm": "they change nothing that the app's clients see",
 }

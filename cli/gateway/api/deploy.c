@@ -362,7 +362,7 @@ static bool has_free_slot(const struct deploying *d) {
 static void read_files(struct call *c) {
     struct deploying *d = c->data;
     enum role role = role_of_name(d->who->role);
-    if (role != ROLE_ADMIN && role != ROLE_TENANT) {
+    if (role != ROLE_ADMIN && role != ROLE_TENANT && role != ROLE_DEPLOYER) {
         reply_status(c, 403, -EPERM, "token %s has the role %s; this needs admin", d->who->id,
                      d->who->role);
         return;

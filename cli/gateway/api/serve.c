@@ -21,6 +21,7 @@
 #include "proto/model/sandbox.h"
 #include "reply.h"
 #include "snapshot_api.pb-c.h"
+#include "source_hook.h"
 #include "token_recheck.h"
 #include "www.h"
 
@@ -249,6 +250,8 @@ static void begin_request(struct call *c) {
     if (e2b) c->refuse = e2b_refuse;
     if (e2b_is_guest_call(r)) {
         e2b_relay(c); /* its credentials are in the request, so no origin can misuse any */
+    } else if (post && str_starts(http_path(r), SOURCE_HOOK_PATH)) {
+        source_hook_forward(c); /* likewise */
     } else if (!secure && !http_auth_is_loopback(h.host)) {
         call_fail(c, &(struct err){-EPERM,
                                    "without TLS, the Host header must be 127.0.0.1 or localhost"});

@@ -96,6 +96,8 @@ void session_make_token(struct call *c, const struct api_call *what, ProtobufCMe
     q.request = call_request_id(c);
     q.kind = ORLOP__TOKEN_KIND__TOKEN_API;
     q.role = params->role;
+    q.user = params->user;
+    q.deploy_app = params->deploy_app;
     q.ttl_ms = params->ttl_ms;
     q.hash = make_secret(s);
     call_request(c, ORLOP__METHOD__TOKEN_CREATE, &q.base, &s->written);

@@ -201,6 +201,8 @@ static const ProtobufCMessageDescriptor *response_type(uint32_t method) {
 #include "proto/model/methods.def"
     case ORLOP__METHOD__TOKEN_SHOW: /* internal methods declare no response */
         return &orlop__token_info__descriptor;
+    case ORLOP__SOURCE_METHOD__SOURCE_HOOK:
+        return &orlop__empty__descriptor;
     default:
         ensure(method == ORLOP__METHOD__TOKEN_EXCHANGE || method == ORLOP__METHOD__TOKEN_END);
         return &orlop__write_answer__descriptor;

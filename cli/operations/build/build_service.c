@@ -47,7 +47,8 @@ static char **with_source_date(char **args, struct arena *a) {
 static int build_image(struct cli *cli, struct client *c, const struct compose_build *b, bool quiet,
                        bool print_digest) {
     char context[CONTEXT_NAME_MAX];
-    bool possible = build_local_possible() && (!b->arch || str_eq(b->arch, compose_host_arch()));
+    bool possible = build_local_possible() && !cli->commit &&
+                    (!b->arch || str_eq(b->arch, compose_host_arch()));
     /* Only a local build can reach the user's SSH agent. */
     if (possible && (!context_current(cli, context) || b->ssh))
         return build_local(cli, c, b, quiet, print_digest);

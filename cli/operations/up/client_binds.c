@@ -33,7 +33,8 @@ static const char *client_source(const struct app_images *how, const Orlop__Serv
     char context[CONTEXT_NAME_MAX];
     if (m->kind != ORLOP__MOUNT__KIND__BIND || (how->only->n && !strv_has(how->only, s->name)))
         return NULL;
-    return context_current(how->cli, context) || client_acts_for_tenant(how->client)
+    return context_current(how->cli, context) || client_acts_for_tenant(how->client) ||
+                   how->cli->commit
                ? compose_relative_bind(how->project, s->name, m->target)
                : NULL;
 }
@@ -198,6 +199,12 @@ static int send_or_keep(const struct app_images *how, const Orlop__App *app, Orl
     int r = is_deployed(how->client, app->name, m->source, &deployed);
     if (r) return r;
     if (!deployed && can_send(app, m)) return send_one(how, app, m, source, a);
+    if (how->cli->commit)
+        return cli_fail(
+            EXIT_MANIFEST,
+            "the bind mount %s is writable or not in the repository, and the checkout "
+            "is deleted after the deployment: add ':ro', or use a named volume for data",
+            source);
     if (!deployed) m->create_host_path = false;
     if (!how->quiet)
         render_message("orlop: warning: the bind mount %s is not sent from this machine: %s %s",

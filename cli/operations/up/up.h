@@ -30,6 +30,8 @@ struct up {
     struct attached attached;
     const Orlop__AppStatusAnswer *before;
     uint64_t revision;   /* the deployed revision */
+    bool changed;        /* it is a new one */
+    bool busy;           /* the write failed because the app is locked for now, as by a restore */
     uint32_t timeout_s;  /* --wait-timeout */
     uint64_t timeout_ms; /* -t */
     struct strv scale;

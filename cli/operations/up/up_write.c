@@ -145,6 +145,7 @@ static int submit(struct client *c, struct up *up, Orlop__AppApplyRequest *q, st
         may_be_rejected(up->before) ? app_changes_fetch_accepted(c, app->name, &previous) : NULL;
     int r = client_try(c, ORLOP__METHOD__APP_APPLY, &q->base, &orlop__app_apply_answer__descriptor,
                        a, &answer, &err);
+    up->busy = r == -EBUSY || r == -EAGAIN || r == -ENOSPC;
     if (r == -EINVAL) return report_rejection(up, err.text);
     if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
     const Orlop__AppApplyAnswer *done = answer;
@@ -154,6 +155,7 @@ static int submit(struct client *c, struct up *up, Orlop__AppApplyRequest *q, st
     if (done->changed && up->before && up->before->exists)
         print_changes(c, q, accepted, up->before->revision, done->revision);
     up->revision = done->revision;
+    up->changed = done->changed;
     return 0;
 }
 
@@ -184,7 +186,8 @@ int up_write(struct client *c, struct up *up, const struct args *args, Orlop__Ap
     q->request = &id;
     q->files = need(compose_files(up->images.project, a));
     q->renew_volumes = up->renew_volumes;
-    q->start = !up->creates;
+    q->commit = up->images.cli->commit;
+    q->start = !up->creates && !q->commit; /* a push does not undo `orlop stop` */
     q->create = up->creates;
     q->has_timeout = up->attached.timeout != NULL;
     q->timeout_ms = up->timeout_ms;

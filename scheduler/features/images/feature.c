@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "deployer_images.h"
 #include "distribute.h"
 #include "handlers.h"
 #include "image_access.h"
@@ -101,6 +102,8 @@ const struct feature images_feature = {
     .check_images = image_prefetch_check,
     .image_status = image_prefetch_status,
     .disk_pressure = node_gc_start,
+    .admit_deployer_images = deployer_images_check,
+    .admit_deployer_pull = deployer_images_check_pull,
     .admit_images = image_access_check,
     .service_status = add_image_status,
     .view_task = view_task,

@@ -157,7 +157,7 @@ void image_names_pull(struct sched *s, struct bus_stream *stream,
 void image_names_query_registry(struct sched *s, struct bus_stream *stream,
                                 const Orlop__ImageRef *r) {
     /* A tenant always queries the registry. MISSING, which dry runs use, must not move its tag. */
-    const char *tag = r->ask == ORLOP__IMAGE_REF__ASK__MISSING ? "" : r->name;
+    const char *tag = r->ask == ORLOP__IMAGE_REF__ASK__MISSING || r->keep_name ? "" : r->name;
     Orlop__ImageRef always = *r;
     always.ask = ORLOP__IMAGE_REF__ASK__ALWAYS;
     if (*r->tenant)

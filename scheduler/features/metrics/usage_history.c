@@ -33,6 +33,13 @@ static void clamp_to_tenant_age(struct sched *s, Orlop__UsageHistoryRequest *q) 
 static void init_sums(struct gather *g) {
     struct history_call *h = g->ctx;
     uint32_t step_ms = series_step_ms();
+    if (h->request->hours) {
+        h->of_nodes = *h->request;
+        h->of_nodes.now_unix_ms = clock_unix_ms();
+        h->of_nodes.since_unix_ms = scope_since_ms(g->sched, h->request->app);
+        series_init_window(&h->sums, &h->of_nodes, &g->arena);
+        return;
+    }
     uint32_t settle_ms = step_ms < HISTORY_SETTLE_MS ? step_ms : HISTORY_SETTLE_MS;
     series_init(&h->sums, h->request, &g->arena, step_ms, (clock_unix_ms() - settle_ms) / step_ms,
                 series_points(h->request, step_ms));
@@ -92,6 +99,10 @@ static int check_history(const struct state *s, const Orlop__UsageHistoryRequest
         return err_say(why, -EPERM, "node metrics are not available to tenants");
     if (machines && (*q->app || *q->service || q->slot))
         return err_say(why, -EINVAL, "node metrics cannot be filtered by app, service or replica");
+    if (q->hours > SERIES_LONG_HOURS)
+        return err_say(why, -EINVAL, "the history has at most %d hours", SERIES_LONG_HOURS);
+    if (q->hours && (q->slot || q->by == ORLOP__USAGE_HISTORY_REQUEST__BY__CONTAINERS))
+        return err_say(why, -EINVAL, "only the last hour is kept for each replica");
     if (strlen(q->service) > CHECK_NAME_MAX)
         return err_say(why, -ENOENT, "no such service: the name is too long");
     if (*q->node && !state_node(s, q->node))

@@ -86,6 +86,7 @@ static bool check_copy(const struct health_check *c, const struct service *svc,
     const struct state *s = svc->app->state;
     struct err why = {0};
     const char *failure = replication_check_target(s, target, &why) < 0 ? why.text : NULL;
+    char retry[ERR_TEXT_MAX] = "";
     bool behind = false;
     for (size_t i = c->history.n; !failure && i-- > 0;) {
         const Orlop__Snap *m = c->history.v[i];
@@ -96,9 +97,16 @@ static bool check_copy(const struct health_check *c, const struct service *svc,
         }
         behind = true;
         if (c->x) failure = replication_failure(c->x, m, target);
+        if (failure)
+            snprintf(retry, sizeof retry,
+                     "fix the cause; the copy is retried, or run `orlop snapshot copy %s %s`",
+                     tenant_bare(m->name), target);
     }
     if (failure)
-        problem_report(c->to, (struct finding){.kind = PROBLEM_COPY_FAILED, .service = svc},
+        problem_report(c->to,
+                       (struct finding){.kind = PROBLEM_COPY_FAILED,
+                                        .service = svc,
+                                        .remedy = *retry ? retry : NULL},
                        "cannot copy snapshots to %s: %s", target, failure);
     else if (behind)
         problem_report(c->to,

@@ -6,7 +6,12 @@
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
 #include "proto/model/request_counts.h"
+#include "proto/model/series.h"
+#include "scheduler/api/scope.h"
 #include "scheduler/state/names.h"
+
+_Static_assert((int) SERIES_LONG_POINTS <= (int) REQUEST_STEPS,
+               "both histories use the same lists");
 
 struct route_sum {
     Orlop__RouteStats out;
@@ -20,6 +25,8 @@ struct stats_call {
     struct map sums; /* "APP SERVICE ROUTE" -> struct route_sum, in the arena */
     char *missing[ROUTE_NODES_MAX];
     size_t n_missing;
+    struct series_window window; /* with `hours` */
+    protobuf_c_boolean measured[REQUEST_STEPS];
 };
 
 static struct route_sum *sum_for(struct gather *g, const Orlop__RouteStats *m) {
@@ -58,6 +65,10 @@ static void add_stats(struct route_sum *sum, const Orlop__RouteStats *m) {
 static void on_node_stats(struct gather *g, const char *node, const void *message) {
     struct stats_call *call = g->ctx;
     const Orlop__RouteStatsList *list = message;
+    /* An older node responds with its last hour. */
+    if (list && call->request.hours && list->step_ms != call->window.step_ms) list = NULL;
+    for (size_t i = 0; list && i < list->n_step_measured && i < REQUEST_STEPS; i++)
+        call->measured[i] |= list->step_measured[i];
     if (!list) call->missing[call->n_missing++] = arena_strdup(&g->arena, node);
     for (size_t i = 0; list && i < list->n_routes && !g->arena.exhausted; i++) {
         const Orlop__RouteStats *m = list->routes[i];
@@ -71,27 +82,36 @@ static void on_node_stats(struct gather *g, const char *node, const void *messag
     }
 }
 
-static Orlop__RouteStats *encode_sum(struct route_sum *sum, bool history, struct arena *a) {
+static Orlop__RouteStats *encode_sum(struct route_sum *sum, size_t steps, struct arena *a) {
     Orlop__RouteStats *m = &sum->out;
     m->total = request_counts_encode(&sum->total, a);
     revision_counts_encode(sum->revisions, a, m);
     m->step_requests = sum->requests;
     m->step_errors = sum->errors;
     m->step_latency_sum_ms = sum->latency_ms;
-    m->n_step_requests = m->n_step_errors = m->n_step_latency_sum_ms = history ? REQUEST_STEPS : 0;
+    m->n_step_requests = m->n_step_errors = m->n_step_latency_sum_ms = steps;
     return m;
 }
 
 static void respond_stats(struct gather *g) {
     struct stats_call *call = g->ctx;
     Orlop__RouteStatsList m = ORLOP__ROUTE_STATS_LIST__INIT;
+    const size_t steps = call->request.hours     ? call->window.points
+                         : call->request.history ? REQUEST_STEPS
+                                                 : 0;
     void *sum;
     m.routes = arena_alloc(&g->arena, (map_len(&call->sums) + 1) * sizeof *m.routes);
     for (size_t i = 0; m.routes && map_next(&call->sums, &i, NULL, &sum);)
-        m.routes[m.n_routes++] = encode_sum(sum, call->request.history, &g->arena);
+        m.routes[m.n_routes++] = encode_sum(sum, steps, &g->arena);
     m.step_ms = REQUEST_STEP_MS;
     m.first_unix_ms =
         (call->request.now_unix_ms / REQUEST_STEP_MS - (REQUEST_STEPS - 1)) * REQUEST_STEP_MS;
+    if (call->request.hours) {
+        m.step_ms = call->window.step_ms;
+        m.first_unix_ms = call->window.first * SERIES_LONG_STEP_MS;
+        m.step_measured = call->measured;
+        m.n_step_measured = steps;
+    }
     m.missing_nodes = call->missing;
     m.n_missing_nodes = call->n_missing;
     if (g->arena.exhausted)
@@ -108,6 +128,10 @@ void api__route_stats(struct sched *s, struct bus_stream *stream, const Protobuf
     static const struct gather_ops ops = {sizeof(struct stats_call), on_node_stats, respond_stats,
                                           stats_call_fini};
     const Orlop__RouteStatsRequest *q = (const void *) req;
+    if (q->hours > SERIES_LONG_HOURS) {
+        bus_fail(stream, -EINVAL, "the history has at most %d hours", SERIES_LONG_HOURS);
+        return;
+    }
     struct gather *g = gather_open(s, stream, q->app, &ops);
     if (!g) return;
     struct stats_call *call = g->ctx;
@@ -115,6 +139,9 @@ void api__route_stats(struct sched *s, struct bus_stream *stream, const Protobuf
     call->request.app = arena_strdup(&g->arena, q->app);
     call->request.history = q->history;
     call->request.now_unix_ms = clock_unix_ms();
+    call->request.hours = q->hours;
+    call->request.since_unix_ms = scope_since_ms(s, q->app);
+    call->window = series_window_of(q->hours, call->request.now_unix_ms, 0);
     traffic_ask_proxies(g, ORLOP__TRAFFIC_METHOD__ROUTE_STATS, &call->request.base,
                         &orlop__route_stats_list__descriptor);
 }

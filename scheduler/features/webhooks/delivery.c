@@ -18,6 +18,7 @@ struct delivery_queue {
     struct list queue; /* struct webhook_payload; the first is being tried */
     uint32_t waiting, of_tenants;
     unsigned tries; /* failed attempts for the first payload */
+    bool throttled; /* the receiver has asked for the current pause */
     bool posted;    /* a request is in flight */
     struct sender *sender;
     int64_t sender_since_ms;
@@ -55,6 +56,21 @@ static void record_result(struct delivery_queue *c, const struct webhook_result 
                  c->last);
 }
 
+static bool is_urgent(const struct list *link) {
+    return list_entry(link, struct webhook_payload, link)->urgent;
+}
+
+/* Moves the first payload, which has failed, behind the urgent ones. False: none is waiting. */
+static bool yield_to_urgent(struct delivery_queue *c) {
+    struct list *first = c->queue.next, *at = first->next;
+    if (is_urgent(first) || at == &c->queue || !is_urgent(at)) return false;
+    while (at != &c->queue && is_urgent(at)) at = at->next;
+    list_del(first);
+    list_add_tail(at, first);
+    c->tries = 0;
+    return !c->throttled;
+}
+
 static void finish_attempt(struct delivery_queue *c, const struct webhook_result *r) {
     bool accepted = payload_is_accepted(r);
     int64_t pause_ms = accepted ? -1 : payload_pause_ms(++c->tries, r);
@@ -62,8 +78,9 @@ static void finish_attempt(struct delivery_queue *c, const struct webhook_result
     record_result(c, r, !accepted && pause_ms < 0);
     if (!accepted || clock_mono_ms() - c->sender_since_ms > DELIVERY_SENDER_MS)
         sender_end(steal_ptr(&c->sender));
+    c->throttled = pause_ms >= 0 && r->retry_after_s > 0;
     if (pause_ms >= 0) {
-        wake_in(c, pause_ms);
+        wake_in(c, yield_to_urgent(c) ? 0 : pause_ms);
         return;
     }
     c->delivered += accepted;
@@ -111,15 +128,19 @@ static struct list *payload_to_evict(const struct delivery_queue *c) {
     struct list *oldest = c->queue.next->next;
     for (struct list *it = oldest; c->of_tenants && it != &c->queue; it = it->next)
         if (list_entry(it, struct webhook_payload, link)->of_tenant) return it;
+    for (struct list *it = oldest; it != &c->queue; it = it->next)
+        if (!is_urgent(it)) return it;
     return oldest;
 }
 
 void delivery_add(struct delivery_queue *c, struct webhook_payload *l) {
     c->dropped += !l || c->waiting == DELIVERY_QUEUE_MAX;
     if (!l) return;
-    list_add_tail(&c->queue, &l->link);
+    struct list *before = l->urgent && c->waiting ? c->queue.next->next : &c->queue;
+    while (before != &c->queue && is_urgent(before)) before = before->next;
+    list_add_tail(before, &l->link);
     c->of_tenants += l->of_tenant;
-    if (!c->waiting++) wake_in(c, 0);
+    if (!c->waiting++ || (!c->posted && yield_to_urgent(c))) wake_in(c, 0);
     if (c->waiting > DELIVERY_QUEUE_MAX) remove_payload(c, payload_to_evict(c));
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* One webhook's delivery queue. Events are sent in order, and a retry (payload.h) blocks later ones. Above
- * DELIVERY_QUEUE_MAX the oldest waiting event is dropped, tenants' first. The sender process keeps the host's mounts
+/* One webhook's delivery queue. Events are sent in order, and a retry (payload.h) blocks later ones, except that
+ * those of critical problems overtake all others. Above DELIVERY_QUEUE_MAX the oldest waiting event is dropped, tenants' first. The sender process keeps the host's mounts
  * busy, so it exits when idle, or after DELIVERY_SENDER_MS. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_FEATURES_WEBHOOKS_DELIVERY_H
 #define ORLOP_SCHEDULER_FEATURES_WEBHOOKS_DELIVERY_H

@@ -8,12 +8,15 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "scheduler/core/events.h"
+#include "scheduler/features/silences/state/silences.h"
 #include "scheduler/features/webhooks/state/webhooks.h"
 
 static void close_all(struct notifier *c) {
     void *one;
     for (size_t i = 0; map_next(&c->all, &i, NULL, &one);) delivery_close(one);
     map_fini(&c->all);
+    map_fini(&c->withheld);
+    digests_fini(&c->digests);
 }
 
 /* A webhook that was removed and added again gets a new queue. */
@@ -44,33 +47,45 @@ static void reset_for_leadership(struct notifier *c) {
     while (events_get(s->events, &c->next, &e) && e.idx < s->started_idx) c->next++;
 }
 
-/* A program can look up the release that an event is about; the reader of a chat needs it in the text. */
-static struct webhook_payload *chat_payload(const struct state *s, Orlop__Event e, const char *id,
-                                            const char *format) {
-    const struct service *svc =
-        str_eq(e.kind, "service.update") ? state_service(s, e.app, e.service) : NULL;
-    const struct spec *spec = svc ? state_newest_spec(svc) : NULL;
-    const struct spec_service *def = spec ? spec_find(spec, svc->name) : NULL;
-    auto_free char *text =
-        def ? mem_printf("revision %" PRIu64 " (image %.200s%s%s): %s", spec->revision,
-                         def->def->image, *spec->author ? ", deployed by " : "", spec->author,
-                         e.text)
-            : NULL;
-    if (text) e.text = text;
-    return payload_new(&e, id, format);
+static bool is_wanted(const Orlop__StoredWebhook *to, const Orlop__Event *e) {
+    return !(e->idx && e->idx < to->created_idx) && webhooks_wants(to, e->kind, e->app);
+}
+
+static void enqueue_digest(void *ctx, const Orlop__Event *e) {
+    struct notifier *c = ctx;
+    char id[64];
+    void *one;
+    snprintf(id, sizeof id, "msg_%016" PRIx64 "_d%" PRIu64, c->chance, c->n_digests++);
+    for (size_t i = 0; map_next(&c->all, &i, NULL, &one);) {
+        const Orlop__StoredWebhook *to = delivery_webhook(one);
+        if (*to->format && is_wanted(to, e)) delivery_add(one, payload_new(e, id, to->format));
+    }
+}
+
+/* The end of a problem is withheld only if its start was, so that a pager can close what it has opened. */
+static bool is_silenced(struct notifier *c, const Orlop__Event *e) {
+    if (!*e->code) return false;
+    auto_free char *key = mem_printf("%s/%s/%s/%s", e->code, e->app, e->service, e->name);
+    const bool withheld = key && map_del(&c->withheld, key);
+    if (!str_eq(e->kind, "problem.opened")) return withheld;
+    return key &&
+           silences_until_ms(&c->sched->state, (struct silence_subject){e->code, e->app, e->name},
+                             sched_now_ms(c->sched)) &&
+           map_set(&c->withheld, key, c) == 0;
 }
 
 /* With GAP, E reports lost events of unknown kinds, so it bypasses the webhooks' filters. */
 static void enqueue_event(struct notifier *c, const Orlop__Event *e, uint64_t number, bool gap) {
     char id[64];
     void *one;
+    if (is_silenced(c, e)) return;
+    const bool in_digest =
+        str_eq(e->kind, "service.update") && digests_add(&c->digests, &c->sched->state, e) == 0;
     snprintf(id, sizeof id, "msg_%016" PRIx64 "_%" PRIu64, c->chance, number);
     for (size_t i = 0; map_next(&c->all, &i, NULL, &one);) {
         const Orlop__StoredWebhook *to = delivery_webhook(one);
-        bool is_older = e->idx && e->idx < to->created_idx;
-        if (gap || (!is_older && webhooks_wants(to, e->kind, e->app)))
-            delivery_add(one, *to->format ? chat_payload(&c->sched->state, *e, id, to->format)
-                                          : payload_new(e, id, ""));
+        if ((gap || is_wanted(to, e)) && !(in_digest && *to->format))
+            delivery_add(one, payload_new(e, id, to->format));
     }
 }
 
@@ -101,6 +116,7 @@ static void dispatch_events(struct sched_waiter *w) {
         enqueue_event(c, &e, at, false);
     }
     c->next = events_next(s->events);
+    digests_flush(&c->digests, &s->state, enqueue_digest, c);
 }
 
 void notifier_start(struct notifier *c, struct sched *s) {

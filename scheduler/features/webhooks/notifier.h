@@ -5,6 +5,7 @@
 #ifndef ORLOP_SCHEDULER_FEATURES_WEBHOOKS_NOTIFIER_H
 #define ORLOP_SCHEDULER_FEATURES_WEBHOOKS_NOTIFIER_H
 
+#include "digest.h"
 #include "scheduler/core/sched.h"
 
 struct notifier {
@@ -14,6 +15,9 @@ struct notifier {
     uint64_t started_idx; /* identifies the current leadership */
     uint64_t next;        /* number of the next event */
     uint64_t chance;      /* random part of message IDs, per leadership */
+    uint64_t n_digests;   /* for their message IDs */
+    struct digests digests;
+    struct map withheld; /* the keys of open problems that a silence has kept from webhooks */
 };
 
 void notifier_start(struct notifier *c, struct sched *s);

@@ -110,6 +110,7 @@ struct webhook_payload *payload_new(const Orlop__Event *e, const char *id, const
     struct webhook_payload *l = buf_error(&b) ? NULL : mem_zalloc(sizeof *l + b.len + 1);
     if (l) snprintf(l->id, sizeof l->id, "%s", id);
     if (l) l->of_tenant = tenant_of(e->app).set;
+    if (l) l->urgent = str_eq(e->severity, "critical");
     if (l) memcpy(l->body, b.data, b.len);
     buf_fini(&b);
     return l;

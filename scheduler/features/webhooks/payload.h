@@ -13,6 +13,7 @@ struct webhook_payload {
     struct list link;
     char id[64]; /* the same in each attempt */
     bool of_tenant;
+    bool urgent; /* the start or end of a critical problem */
     char body[];
 };
 

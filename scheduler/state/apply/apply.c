@@ -23,6 +23,7 @@
 #include "scheduler/state/secret_store.h"
 #include "scheduler/state/shares.h"
 #include "scheduler/state/state_feature.h"
+#include "scheduler/state/users.h"
 #include "scheduler/state/volume_format.h"
 
 enum {
@@ -111,6 +112,8 @@ static int write_of(struct state *s, const Orlop__Entry *e, struct buf *answer, 
         return apply__token_remove(s, e->token_remove, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_PRINCIPAL_REMOVE)
         return apply__principal_remove(s, e->principal_remove, why);
+    if (e->what_case == ORLOP__ENTRY__WHAT_USER_REVOKE)
+        return apply__user_revoke(s, e->user_revoke, answer, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_POOLS_SET) return apply__pools_set(s, e->pools_set, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_APP_RESTART)
         return apply__app_restart(s, e->app_restart, why);
@@ -142,6 +145,7 @@ static int admit_by_type(const struct state *s, Orlop__Entry__WhatCase what, con
     if (what == ORLOP__ENTRY__WHAT_NETWORK_CREATE) return net_may_create(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_NETWORK_REMOVE) return net_may_remove(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_TOKEN_CREATE) return identities_admit_token(s, r, why);
+    if (what == ORLOP__ENTRY__WHAT_USER_REVOKE) return users_admit_revoke(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_NODE_PLACEMENT)
         return place_policy_is_known(s, "`orlop node placement`", why);
     return STATE_FEATURES_CALL(admit, s, what, r, why);

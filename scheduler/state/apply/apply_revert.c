@@ -25,6 +25,7 @@ enum { RESPONSE_BYTES = 1024 };
 static int deploy_manifest(const struct app *a, Orlop__App *app, bool within_quota,
                            struct err *why) {
     Orlop__AppApplyRequest request = ORLOP__APP_APPLY_REQUEST__INIT;
+    request.restricted = true;
     struct state *s = a->state;
     const uint64_t before = a->spec->revision;
     const bool admitted = s->admitted;

@@ -70,3 +70,4 @@ orlop_unit_test(test_probe_table SOURCES test_probe_table.c LIBS orlop_agent_cor
 orlop_unit_test(test_agent_view SOURCES test_view.c LIBS orlop_agent orlop_keeper_core PkgConfig::libnftables)
 set_tests_properties(unit/test_agent_view PROPERTIES SKIP_RETURN_CODE 77)
 orlop_unit_test(test_usage_ledger SOURCES test_usage_ledger.c LIBS orlop_agent_core)
+orlop_unit_test(test_metric_files SOURCES test_metric_files.c LIBS orlop_agent)

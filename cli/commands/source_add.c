@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <ctype.h>
+#include <fcntl.h>
+#include <stdio.h>
+
+#include "cli/core/args.h"
+#include "cli/core/quantity.h"
+#include "cli/output/render.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/base/text.h"
+#include "proto/validate/source_settings.h"
+#include "source_commands.h"
+
+static const struct usage usage = {
+    .line = "source add [OPTIONS] APP URL",
+    .summary = "Deploy APP from a Git repository, now and after every push. Whoever can push gets\n"
+               "the rights of a deploy token. Waits for the first commit to be written; if that\n"
+               "fails, the source stays and reports the problem.",
+    .examples =
+        "orlop source add shop git@github.com:acme/shop.git --ssh-key deploy_key\n"
+        "orlop source add shop https://git.example.org/acme/shop.git --token - --allow-build",
+    .min = 2,
+    .max = 2};
+
+/* Such files are often pasted or saved on Windows. ssh needs a key with LF, and with one at its end. */
+static int read_credential(const char *path, bool one_line, struct arena *a, char **ret) {
+    auto_free char *text = NULL;
+    size_t n, len = 0;
+    if (!path) return 0;
+    int r = fd_read_file(AT_FDCWD, str_eq(path, "-") ? "/dev/stdin" : path, SOURCE_CREDENTIAL_MAX,
+                         &text, &n);
+    if (r >= 0) r = text_to_utf8(&text, &n);
+    /* The name is not repeated, since it may be a token that was passed by mistake. */
+    if (r < 0 && one_line)
+        return cli_fail(EXIT_USAGE, "--token takes a file, or - for the standard input: %s",
+                        err_text(r));
+    if (r < 0) return cli_fail(EXIT_USAGE, "cannot read %s: %s", path, err_text(r));
+    char *to = *ret = need(arena_alloc(a, n + 2));
+    for (const char *c = text + strspn(text, " \t\r\n"); *c; c++)
+        if (*c != '\r') to[len++] = *c;
+    while (len && isspace((unsigned char) to[len - 1])) to[--len] = '\0';
+    explicit_bzero(text, n);
+    if (!len) return cli_fail(EXIT_USAGE, "%s is empty", one_line ? "the token" : path);
+    if (!one_line) to[len] = '\n';
+    return 0;
+}
+
+static void warn_of_risks(const Orlop__SourceSettings *m, const Orlop__SourceCredentials *secrets) {
+    if (m->allow_build)
+        render_message(
+            "orlop: warning: builds run as root on a scheduler's node, so whoever can push "
+            "to this repository can take over the cluster");
+    if (*secrets->token && str_starts(m->url, "http://"))
+        render_message("orlop: warning: the token is sent without encryption; prefer https://");
+}
+
+static int send_source(struct cli *cli, Orlop__SourceAddRequest *q, bool waits) {
+    Orlop__SourceSyncRequest sync = ORLOP__SOURCE_SYNC_REQUEST__INIT;
+    auto_client struct client *c = NULL;
+    struct err why = {0};
+    if (source_settings_check(q->settings, q->credentials, &why) < 0)
+        return args_error(&usage, "%s", why.text);
+    int r = source_open(cli, &c);
+    if (!r) r = client_write(c, ORLOP__SOURCE_METHOD__SOURCE_ADD, &q->base);
+    if (r) return r;
+    warn_of_risks(q->settings, q->credentials);
+    sync.app = q->settings->app;
+    return waits ? source_sync_and_report(c, &sync) : 0;
+}
+
+int source_add(struct cli *cli, int argc, char **argv) {
+    Orlop__SourceAddRequest q = ORLOP__SOURCE_ADD_REQUEST__INIT;
+    Orlop__SourceSettings m = ORLOP__SOURCE_SETTINGS__INIT;
+    Orlop__SourceCredentials secrets = ORLOP__SOURCE_CREDENTIALS__INIT;
+    const char *key = NULL, *token = NULL, *hosts = NULL, *ca = NULL, *size = NULL;
+    bool allow_build = false, replace = false, detach = false;
+    auto_strv struct strv files = {0}, profiles = {0};
+    auto_args struct args args = {0};
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    m.every_seconds = SOURCE_EVERY_DEFAULT_S;
+    const struct opt opts[] = {
+        {0, "ref", "REF", OPT_TEXT, &m.ref, "a branch or tag (default: the default branch)"},
+        {0, "path", "DIR", OPT_TEXT, &m.path, "the project's directory in the repository"},
+        {'f', "file", "FILE", OPT_LIST, &files, "a Compose file, relative to that (repeatable)"},
+        {0, "profile", "NAME", OPT_LIST, &profiles, "a profile to enable (repeatable)"},
+        {0, "every", "TIME", OPT_SECONDS, &m.every_seconds, "how often to poll (default 1m)"},
+        {0, "ssh-key", "FILE", OPT_TEXT, &key, "a private deploy key without a passphrase"},
+        {0, "known-hosts", "FILE", OPT_TEXT, &hosts,
+         "the server's host keys (default: trust the first)"},
+        {0, "token", "FILE|-", OPT_TEXT, &token, "read an access token for HTTPS"},
+        {0, "token-user", "NAME", OPT_TEXT, &secrets.token_user,
+         "its user, if the server needs one"},
+        {0, "ca", "FILE", OPT_TEXT, &ca, "trust this CA instead of the system's"},
+        {0, "allow-build", NULL, OPT_FLAG, &allow_build,
+         "build images; they run as root, so push access becomes root access to the cluster"},
+        {0, "max-size", "SIZE", OPT_TEXT, &size,
+         "memory for the download and checkout (default 512m)"},
+        {0, "replace", NULL, OPT_FLAG, &replace, "replace all settings of the app's source"},
+        {'d', "detach", NULL, OPT_FLAG, &detach, "do not wait for the first deployment"},
+        {0}};
+    int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    if (!m.every_seconds) return args_error(&usage, "--every must be at least 1s");
+    if (size && (quantity_bytes(size, &m.max_bytes) < 0 || !m.max_bytes))
+        return args_error(&usage, "--max-size: '%s' is not a size such as 2g", size);
+    m.app = args.operands[0];
+    m.url = args.operands[1];
+    m.files = files.v, m.n_files = files.n;
+    m.profiles = profiles.v, m.n_profiles = profiles.n;
+    m.allow_build = allow_build;
+    q.settings = &m;
+    q.credentials = &secrets;
+    q.replace = replace;
+    r = read_credential(key, false, &a, &secrets.ssh_key);
+    if (!r) r = read_credential(token, true, &a, &secrets.token);
+    if (!r) r = read_credential(hosts, false, &a, &secrets.known_hosts);
+    if (!r) r = read_credential(ca, false, &a, &secrets.ca);
+    return r ? r : send_source(cli, &q, !detach);
+}

@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Deploys the checkout as `orlop up -d` would, in a jail. Stopped containers stay stopped. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cli/client/open.h"
+#include "cli/compose/pre_start.h"
+#include "cli/core/project.h"
+#include "cli/operations/up/up.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "worker.h"
+
+struct outcome {
+    uint64_t revision;
+    bool changed;
+    bool temporary; /* the failure is not the commit's */
+};
+
+struct pipeline_run {
+    const Orlop__SourceJob *job;
+    Orlop__Commit *commit;
+    struct outcome *outcome; /* shared with the worker */
+};
+
+/* Without a build, the service would keep the image of an earlier commit. An image of a registry can be pulled instead. */
+static int check_builds(const Orlop__SourceSettings *m, struct compose_project *p,
+                        const Orlop__App *app) {
+    for (size_t i = 0; i < app->n_services; i++) {
+        const Orlop__Service *s = app->services[i];
+        const struct compose_build *b;
+        if (!compose_pull_of(p, s->name).built) continue;
+        if (!m->allow_build && !strchr(s->image, '/'))
+            return cli_fail(
+                EXIT_NOT_PERMITTED,
+                "service %s has `build`, which runs as root on a node; to allow that, add "
+                "the source again with --replace and --allow-build",
+                s->name);
+        if (m->allow_build && compose_build_of(p, s->name, &b) == 0 &&
+            (compose_is_git_url(b->context) || b->ssh))
+            return cli_fail(EXIT_MANIFEST,
+                            "service %s: a source cannot build from a Git URL or with `ssh`; use a "
+                            "submodule",
+                            s->name);
+    }
+    return 0;
+}
+
+static int deploy_project(struct cli *cli, const struct pipeline_run *run,
+                          struct compose_project *p) {
+    static const struct strv all = {0};
+    const bool builds = run->job->settings->allow_build;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    auto_client struct client *c = NULL;
+    auto_strv struct strv keep = {0};
+    Orlop__App *app = NULL;
+    int r = compose_to_manifest(p, &a, &app) < 0 ? EXIT_MANIFEST : 0;
+    compose_print_issues(p, stderr);
+    ensure(compose_inactive(p, &keep) == 0);
+    if (!r) r = check_builds(run->job->settings, p, app);
+    if (!r) r = client_open(cli, &c);
+    struct up up = {.remove_orphans = true,
+                    .images = {.cli = cli,
+                               .client = c,
+                               .project = p,
+                               .only = &all,
+                               .build = builds,
+                               .no_build = !builds}};
+    if (!r) r = app_images_provide(&up.images, app, &a);
+    if (r) {
+        run->outcome->temporary = r == EXIT_NOT_RUNNING;
+        return r;
+    }
+    r = up_write(c, &up, &(struct args){0}, app, &all, &keep, &a);
+    *run->outcome = (struct outcome){up.revision, up.changed, r == EXIT_NOT_RUNNING || up.busy};
+    return r;
+}
+
+static int run_pipeline(void *ctx) {
+    const struct pipeline_run *run = ctx;
+    const Orlop__SourceSettings *m = run->job->settings;
+    struct cli cli = {.run_dir = "/run",
+                      .state_dir = "/state",
+                      .context = "default",
+                      .commit = run->commit,
+                      .project = {.name = m->app,
+                                  .files = {.v = m->files, .n = m->n_files},
+                                  .profiles = {.v = m->profiles, .n = m->n_profiles}}};
+    struct compose_project *p = NULL;
+    explicit_bzero(run->job->age_key, strlen(run->job->age_key));
+    if (clearenv() != 0 || setenv("HOME", "/tmp", 1) < 0) return EXIT_FAILED;
+    if (chdir("/" WORKER_CHECKOUT) < 0 || (*m->path && chdir(m->path) < 0))
+        return cli_fail(EXIT_MANIFEST, "the repository has no directory %s", m->path);
+    const struct compose_options options = {.decrypt = decrypt_request, .stay_in_directory = true};
+    int r = project_load(&cli, &options, &p);
+    if (!r) r = deploy_project(&cli, run, p);
+    compose_project_free(p);
+    return r;
+}
+
+static int run_in_jail(struct source_worker *w, struct pipeline_run *run, struct err *err) {
+    const struct jail_mount mounts[] = {{WORKER_CHECKOUT, "/" WORKER_CHECKOUT, false},
+                                        {.from = "/usr/share/zoneinfo"},
+                                        {w->job->socket, "/run/api.sock", true},
+                                        {0}};
+    int pair[2];
+    if (chown(w->job->socket, JAIL_USER, JAIL_USER) < 0 ||
+        socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0)
+        return err_set(err, -errno, "cannot prepare the sockets of the deployment");
+    auto_fd int ours = pair[0], theirs = pair[1];
+    const struct jail j = {
+        .mounts = mounts, .in = -1, .out = -1, .extra = theirs, .run = run_pipeline, .ctx = run};
+    return worker_run_jail(w, j, ours, decrypt_serve, err);
+}
+
+int deploy_checkout(struct source_worker *w, Orlop__SourceRun *run, struct err *err) {
+    static const char *const causes[] = {"orlop: ", ".yaml:", ".yml:", ".env", "Error: ", NULL};
+    static char deployed[] = "deployed", unchanged[] = "unchanged";
+    struct outcome *shared =
+        mmap(NULL, sizeof *shared, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (shared == MAP_FAILED) return err_set(err, -errno, "cannot map memory");
+    const int r = run_in_jail(w, &(struct pipeline_run){w->job, run->commit, shared}, err);
+    const struct outcome outcome = *shared;
+    (void) munmap(shared, sizeof *shared);
+    if (r == 0) {
+        run->result = outcome.changed ? deployed : unchanged;
+        run->revision = outcome.revision;
+        return 0;
+    }
+    if (r < 0 && r != -ETIMEDOUT) return r;
+    run->error =
+        r < 0 ? need(arena_strdup(&w->arena, "the deployment did not finish in an hour"))
+        : r > 128
+            ? need(arena_strdup(&w->arena, r == 128 + SIGKILL
+                                               ? "the deployment was killed, perhaps for its memory"
+                                               : "the deployment has crashed"))
+            : worker_error_line(w, causes);
+    return outcome.temporary || r == JAIL_SETUP_FAILED ? err_say(err, -EAGAIN, "%s", run->error)
+                                                       : 0;
+}

@@ -1,0 +1,213 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Runs git in a jail. The credential is in files of the jail's home directory, never in arguments or the environment. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <openssl/evp.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "cli/core/cli.h"
+#include "proto/base/clock.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/validate/source_settings.h"
+#include "worker.h"
+
+enum { OUTPUT_MAX = 64 << 10, TEXT_MAX = 200, USES_LFS = 90, FETCH_TIMEOUT_MS = 15 * 60 * 1000 };
+
+/* $1 is the URL and $2 the ref. The Git directories are deleted, so that they reach neither builds nor mounts. */
+static const char check_out_script[] =
+    "set -e; cd /" WORKER_CHECKOUT "; git init -q --template= --object-format=\"$3\"\n"
+    "git remote add -- origin \"$1\"\n"
+    "git fetch -q --depth=1 --no-tags -- origin \"$2\"\n"
+    "git log -1 --no-show-signature --format='%H%n%an%n%s' 'FETCH_HEAD^{commit}'\n"
+    "exec >&2; git checkout -q --detach 'FETCH_HEAD^{commit}'\n"
+    "[ ! -e .gitmodules ] || git submodule update -q --init --recursive --depth=1\n"
+    "[ -z \"$(git ls-files --recurse-submodules ':(attr:filter=lfs)' 2>/dev/null || "
+    "git ls-files ':(attr:filter=lfs)')\" ] || exit 90\n"
+    "find . -name .git -prune -exec rm -rf {} +\n";
+
+/* Git sends an extra header to the target of a redirect too. */
+static void add_token(struct buf *config, const char *url, const Orlop__SourceCredentials *m) {
+    const char *host = strstr(url, "://") + 3;
+    auto_free char *plain =
+        need(mem_printf("%s:%s", *m->token_user ? m->token_user : "git", m->token));
+    auto_free unsigned char *encoded = need(mem_alloc(2 * strlen(plain) + 4));
+    EVP_EncodeBlock(encoded, (const unsigned char *) plain, (int) strlen(plain));
+    buf_printf(config, "[http]\nfollowRedirects = false\n[http \"%.*s/\"]\n",
+               (int) ((size_t) (host - url) + strcspn(host, "/")), url);
+    buf_printf(config, "extraHeader = Authorization: Basic %s\n", (const char *) encoded);
+}
+
+int git_prepare(struct source_worker *w, struct err *err) {
+    const Orlop__SourceCredentials *m = w->job->credentials;
+    struct buf config;
+    buf_init(&config, (size_t) 4 * SOURCE_CREDENTIAL_MAX);
+    buf_printf(&config,
+               "[core]\nsshCommand = ssh -F none -i /home/key -oIdentitiesOnly=yes -oBatchMode=yes "
+               "-oConnectTimeout=20 -oServerAliveInterval=20 -oLogLevel=ERROR -oUpdateHostKeys=no "
+               "-oGlobalKnownHostsFile=/dev/null -oUserKnownHostsFile=/home/known_hosts "
+               "-oStrictHostKeyChecking=%s\n[ssh]\nvariant = ssh\n[init]\ndefaultBranch = main\n"
+               "[gc]\nauto = 0\n[maintenance]\nauto = false\n"
+               "[http]\nlowSpeedLimit = 1\nlowSpeedTime = 60\n%s",
+               *m->known_hosts ? "yes" : "accept-new", *m->ca ? "sslCAInfo = /home/ca.pem\n" : "");
+    if (*m->token) add_token(&config, w->job->settings->url, m);
+    int r = jail_make_directory("home", err);
+    if (r == 0) r = jail_make_directory(WORKER_CHECKOUT, err);
+    if (r == 0) r = jail_write_file("home/.gitconfig", buf_str(&config), err);
+    if (r == 0) r = jail_write_file("home/key", m->ssh_key, err);
+    if (r == 0) r = jail_write_file("home/known_hosts", m->known_hosts, err);
+    if (r == 0) r = jail_write_file("home/ca.pem", m->ca, err);
+    buf_fini(&config);
+    return r;
+}
+
+static int exec_program(void *ctx) {
+    static const char *const fixed[] = {"PATH=/usr/local/bin:/usr/bin:/bin",
+                                        "HOME=/home",
+                                        "LC_ALL=C",
+                                        "GIT_CONFIG_NOSYSTEM=1",
+                                        "GIT_TERMINAL_PROMPT=0",
+                                        "GIT_ALLOW_PROTOCOL=https:http:ssh"};
+    const struct rlimit memory = {UINT64_C(1) << 30, UINT64_C(1) << 30};
+    char *const *argv = ctx;
+    struct strv env = {0};
+    for (size_t i = 0; i < array_len(fixed); i++) ensure(strv_add(&env, fixed[i]) == 0);
+    for (char **e = environ; *e; e++)
+        if (!strncasecmp(*e, "http_proxy=", 11) || !strncasecmp(*e, "https_proxy=", 12) ||
+            !strncasecmp(*e, "no_proxy=", 9))
+            ensure(strv_add(&env, *e) == 0);
+    environ = env.v;
+    (void) setrlimit(RLIMIT_DATA, &memory); /* fails only if the limit is lower */
+    execvp(argv[0], argv);
+    fprintf(stderr, "fatal: %s is not installed on the scheduler's node\n", argv[0]);
+    return EXIT_FAILED;
+}
+
+/* *RET is its standard output. */
+static int run_git(struct source_worker *w, const char *const argv[], char **ret, struct err *err) {
+    static const struct jail_mount mounts[] = {
+        {"home", "/home", true}, {WORKER_CHECKOUT, "/" WORKER_CHECKOUT, true}, {0}};
+    static const char *const causes[] = {"Permission denied", "Host key", "HOST IDENTIFICATION",
+                                         "Load key",          "ssh: ",    "fatal: ",
+                                         "error: ",           NULL};
+    auto_fd int out = open("output", O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    *ret = need(arena_strdup(&w->arena, ""));
+    if (out < 0) return err_set(err, -errno, "cannot create a file");
+    const struct jail j = {.mounts = mounts,
+                           .programs = true,
+                           .network = true,
+                           .in = -1,
+                           .out = out,
+                           .extra = -1,
+                           .run = exec_program,
+                           .ctx = (void *) (uintptr_t) argv};
+    const int r = worker_run_jail(w, j, -1, NULL, err);
+    if (r < 0) return err_wrap(err, r, "git");
+    *ret = worker_read(w, out, OUTPUT_MAX, "\n\t");
+    if (r == 0) return 0;
+    if (r == USES_LFS) return err_say(err, -ENOTSUP, "files in Git LFS are not supported");
+    if (strstr(buf_str(&w->log), "No space left") || strstr(buf_str(&w->log), "Out of diskspace"))
+        return -ENOSPC;
+    const char *line = worker_error_line(w, causes);
+    if (strstr(line, "could not read Username"))
+        return err_say(err, -EACCES, "git: the server %s",
+                       *w->job->credentials->token
+                           ? "has refused the token"
+                           : "needs a token (--token), or has no such repository");
+    if (strstr(line, "HOST IDENTIFICATION") || strstr(line, "Host key"))
+        return err_say(err, -EACCES,
+                       "git: the server's SSH host key has changed; if that is expected, add the "
+                       "source again with --replace and --known-hosts");
+    return err_say(err, -EIO, "git: %s",
+                   line + (str_starts(line, "fatal: ") ? strlen("fatal: ") : 0));
+}
+
+/* LIST has lines of "ID\tNAME". Returns NULL if NAME is not there. */
+static char *find_ref(struct source_worker *w, const char *list, const char *name,
+                      const char *suffix) {
+    auto_free char *end = need(mem_printf("\t%s%s\n", name, suffix));
+    const char *at = strstr(list, end), *start = at;
+    if (!at) return NULL;
+    while (start > list && start[-1] != '\n') start--;
+    char *id = need(arena_strndup(&w->arena, start, (size_t) (at - start)));
+    return source_is_commit_id(id) ? id : NULL;
+}
+
+static char *learned_host_keys(struct source_worker *w) {
+    auto_fd int home = open("home", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    auto_fd int fd = openat(home, "known_hosts", O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    return worker_read(w, fd, *w->job->credentials->known_hosts ? 0 : SOURCE_CREDENTIAL_MAX, "\n");
+}
+
+int git_poll(struct source_worker *w, Orlop__SourceResult *ret, struct err *err) {
+    const char *ref = w->job->settings->ref;
+    const bool is_full = !*ref || str_starts(ref, "refs/");
+    auto_free char *branch =
+        need(mem_printf("%s%s", is_full ? "" : "refs/heads/", *ref ? ref : "HEAD"));
+    auto_free char *tag = need(is_full ? mem_strdup(branch) : mem_printf("refs/tags/%s", ref));
+    auto_free char *peeled = need(mem_printf("%s^{}", tag));
+    const char *const argv[] = {"git",  "ls-remote", "--",   w->job->settings->url,
+                                branch, tag,         peeled, NULL};
+    char *list;
+    const int r = run_git(w, argv, &list, err);
+    if (r == -ENOSPC)
+        return err_say(err, r, "git: the server's list of refs exceeds the size limit");
+    if (r < 0) return r;
+    char *commit = is_full ? NULL : find_ref(w, list, branch, "");
+    const char *found = commit ? branch : tag;
+    if (!commit) commit = find_ref(w, list, tag, "^{}");
+    if (!commit) commit = find_ref(w, list, tag, "");
+    if (!commit && !*ref) return err_say(err, -ENOENT, "the repository has no default branch");
+    if (!commit) return err_say(err, -ENOENT, "the repository has no branch or tag '%s'", ref);
+    ret->commit = commit;
+    ret->full_ref = need(arena_strdup(&w->arena, found));
+    ret->known_hosts = learned_host_keys(w);
+    return 0;
+}
+
+static char *take_line(char **rest) {
+    char *line = *rest;
+    const size_t len = strcspn(line, "\n");
+    *rest += len + (line[len] != '\0');
+    line[len < TEXT_MAX ? len : TEXT_MAX] = '\0';
+    str_make_printable(line, "");
+    return line;
+}
+
+int git_check_out(struct source_worker *w, Orlop__Commit *ret, struct err *err) {
+    const Orlop__SourceJob *job = w->job;
+    const char *const argv[] = {"sh",
+                                "-c",
+                                check_out_script,
+                                "sh",
+                                job->settings->url,
+                                job->full_ref,
+                                job->sha256 ? "sha256" : "sha1",
+                                NULL};
+    const int64_t deadline_ms = w->deadline_ms;
+    char *output;
+    w->deadline_ms = clock_mono_ms() + FETCH_TIMEOUT_MS;
+    const int r = run_git(w, argv, &output, err);
+    w->deadline_ms = deadline_ms;
+    char *id = take_line(&output);
+    if (source_is_commit_id(id)) ret->id = id;
+    ret->author = take_line(&output);
+    ret->subject = take_line(&output);
+    ret->ref = job->settings->ref;
+    if (r == -ENOSPC)
+        return err_say(
+            err, -EFBIG,
+            "the repository needs more than %" PRIu64
+            " MiB; add the source again with --replace and a larger --max-size",
+            (job->settings->max_bytes ? job->settings->max_bytes : SOURCE_DEFAULT_BYTES) >> 20);
+    if (r < 0) return r;
+    if (!*ret->id) return err_say(err, -EIO, "git did not name the commit");
+    if (*job->only_commit && !str_eq(ret->id, job->only_commit))
+        return err_say(err, -ESTALE, "the ref has moved since the commit was approved");
+    return 0;
+}

@@ -1,0 +1,229 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Requests about containers are restricted as for `docker_api: app` (socket_app.c). This file adds deployments. */
+#include "deployer.h"
+
+#include <errno.h>
+
+#include "build.pb-c.h"
+#include "bus.pb-c.h"
+#include "history.pb-c.h"
+#include "proto/base/image_name.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/bind_image.h"
+#include "scheduler/core/feature.h"
+#include "scheduler/state/app_access.h"
+#include "scheduler/state/names.h"
+#include "socket.h"
+#include "traffic.pb-c.h"
+
+struct deployer {
+    const struct state *state;
+    char *name;
+    const struct app *app; /* NULL: it does not exist */
+    unsigned rights;
+    struct arena *arena;
+    struct err *why;
+};
+
+static int restrict_app(const struct deployer *d, char **app) {
+    if (**app && !str_eq(*app, d->name))
+        return err_say(d->why, -EPERM, "this deploy token is for app %s, not for %.64s", d->name,
+                       *app);
+    *app = d->name;
+    return 0;
+}
+
+/* For requests whose handlers look only within their `app`. */
+static int narrow_by_app(const struct deployer *d, void *req) {
+    const ProtobufCMessage *m = req;
+    const ProtobufCFieldDescriptor *f =
+        protobuf_c_message_descriptor_get_field_by_name(m->descriptor, "app");
+    return restrict_app(d, (char **) (void *) ((char *) req + f->offset));
+}
+
+static int narrow_why(const struct deployer *d, void *req) {
+    Orlop__WhyRequest *r = req;
+    const int e = restrict_app(d, &r->app);
+    if (e < 0 || !*r->subject || state_service(d->state, d->name, r->subject)) return e;
+    const struct task *t = names_task(d->state, d->name, r->subject);
+    return t && t->service->app == d->app
+               ? 0
+               : err_say(d->why, -ENOENT, "no such service or container: %.64s", r->subject);
+}
+
+/* --- deployments ----------------------------------------------------------------------------- */
+
+/* The project's directory selects the bind mounts that snapshots include. It is a path on the node that the deployer's
+ * own directory must not replace. */
+static void keep_project_directory(const struct deployer *d, const Orlop__App *app) {
+    static char none[] = "";
+    for (size_t i = 0; i < app->n_services; i++) {
+        const struct spec_service *old =
+            d->app ? spec_find(d->app->spec, app->services[i]->name) : NULL;
+        const Orlop__SnapshotPolicy *had = old ? old->def->snapshot : NULL;
+        if (app->services[i]->snapshot)
+            app->services[i]->snapshot->project_directory = had ? had->project_directory : none;
+    }
+}
+
+static int check_images(const struct deployer *d, const Orlop__App *app) {
+    int r = 0;
+    /* A build runs as root, so it could read any image. */
+    if (d->rights & DEPLOYER_BUILDS) return 0;
+    feature_each (f, admit_deployer_images)
+        r = r ? r : f->admit_deployer_images(d->state, app, d->why);
+    return r;
+}
+
+static int narrow_manifest(const struct deployer *d, Orlop__App *app) {
+    if (!app) return err_say(d->why, -EINVAL, "the request has no app");
+    int r = restrict_app(d, &app->name);
+    if (r < 0) return r;
+    if (!(d->rights & DEPLOYER_SOURCE) && (!d->app || d->app->removing))
+        return err_say(d->why, -EPERM,
+                       "app %s does not exist; an administrator must deploy it first", d->name);
+    /* Each of these would let the app be removed, or lose its ports. */
+    if (app->verification || app->remove_ended || app->ports_at_run)
+        return err_say(d->why, -EPERM, "a deploy token can only deploy Compose files");
+    keep_project_directory(d, app);
+    if (d->rights & DEPLOYER_APPROVED) return 0;
+    r = app_access_check(d->state, d->app, app, d->why);
+    return r < 0 ? r : check_images(d, app);
+}
+
+static int narrow_apply(const struct deployer *d, void *req) {
+    static char unchanged[] = "";
+    Orlop__AppApplyRequest *r = req;
+    r->files = unchanged;
+    r->restricted = !(d->rights & DEPLOYER_APPROVED);
+    return narrow_manifest(d, r->app);
+}
+
+static int narrow_run(const struct deployer *d, void *req) {
+    return narrow_manifest(d, ((Orlop__AppRunRequest *) req)->app);
+}
+
+static int narrow_dry_run(const struct deployer *d, void *req) {
+    const Orlop__DryRunRequest *r = req;
+    int e = r->remove ? deployer_check_method(ORLOP__METHOD__APP_REMOVE, 0, d->why) : 0;
+    if (!e && r->apply) e = narrow_apply(d, r->apply);
+    if (!e && r->scale) e = restrict_app(d, &r->scale->app);
+    return !e && r->life ? restrict_app(d, &r->life->app) : e;
+}
+
+/* --- images ---------------------------------------------------------------------------------- */
+
+/* A copy of bind-mounted files gets the app's name as its tag, so a deployer can neither read nor replace that of another
+ * app. Returns 1 for such a NAME. */
+static int tag_bind_image(const struct deployer *d, char **name) {
+    if (!str_starts(*name, BIND_IMAGE_PREFIX)) return 0;
+    const int len = (int) strcspn(*name, ":@");
+    auto_free char *tagged = mem_printf("%.*s:%s", len, *name, d->name);
+    *name = tagged ? arena_strdup(d->arena, tagged) : NULL;
+    return *name ? 1 : err_say(d->why, -ENOMEM, "out of memory");
+}
+
+static int narrow_import(const struct deployer *d, void *req) {
+    Orlop__ImageImportRequest *r = req;
+    const int e = tag_bind_image(d, &r->name);
+    if (e) return e < 0 ? e : 0;
+    return err_say(d->why, -EPERM, "a deploy token cannot import images; push them to a registry");
+}
+
+/* Uses the credentials that the app was last deployed with, since a source has none of its own. */
+static void add_stored_login(const struct deployer *d, const char *image,
+                             Orlop__RegistryLogin **login) {
+    auto_free char *full = NULL;
+    char hex[IMAGE_HEX_MAX];
+    if (*login || !d->app || image_name_parse(image, &full, hex, NULL) < 0 || !full) return;
+    full[strcspn(full, "/")] = '\0';
+    const Orlop__RegistryLogin *stored = credentials_find(d->app->logins.v, d->app->logins.n, full);
+    if (stored) *login = arena_copy(d->arena, &stored->base);
+}
+
+static int check_pull(const struct deployer *d, const char *image) {
+    int r = 0;
+    feature_each (f, admit_deployer_pull)
+        r = r ? r : f->admit_deployer_pull(d->state, d->name, image, d->why);
+    return r;
+}
+
+static int narrow_image_ref(const struct deployer *d, void *req) {
+    Orlop__ImageRef *r = req;
+    const int e = tag_bind_image(d, &r->name);
+    r->without_values = true;
+    r->with_manifest = false;
+    if (e < 0 || !r->ask) return e < 0 ? e : 0;
+    add_stored_login(d, r->name, &r->login);
+    return r->keep_name ? 0 : check_pull(d, r->name);
+}
+
+static int narrow_pull(const struct deployer *d, void *req) {
+    Orlop__ImagePullRequest *r = req;
+    add_stored_login(d, r->name, &r->login);
+    return check_pull(d, r->name);
+}
+
+/* --- the methods ----------------------------------------------------------------------------- */
+
+static const struct deployer_method {
+    uint32_t method;
+    int (*narrow)(const struct deployer *d, void *req);
+} methods[] = {
+    {ORLOP__METHOD__APP_APPLY, narrow_apply},
+    {ORLOP__METHOD__APP_RUN, narrow_run},
+    {ORLOP__METHOD__DRY_RUN, narrow_dry_run},
+    {ORLOP__METHOD__APP_SPEC, narrow_by_app},
+    {ORLOP__METHOD__APP_RESTART, narrow_by_app},
+    {ORLOP__HISTORY_METHOD__APP_HISTORY, narrow_by_app},
+    {ORLOP__HISTORY_METHOD__APP_DIFF, narrow_by_app},
+    {ORLOP__METHOD__JOB_RUN, narrow_by_app},
+    {ORLOP__METHOD__JOB_LIST, narrow_by_app},
+    {ORLOP__METHOD__ROUTE_LIST, narrow_by_app},
+    {ORLOP__TRAFFIC_METHOD__CANARY_LIST, narrow_by_app},
+    {ORLOP__TRAFFIC_METHOD__CANARY_DECIDE, narrow_by_app},
+    {ORLOP__METHOD__WHY, narrow_why},
+    {ORLOP__METHOD__IMAGE_IMPORT, narrow_import},
+    {ORLOP__METHOD__IMAGE_INSPECT, narrow_image_ref},
+    {ORLOP__METHOD__IMAGE_RESOLVE, narrow_image_ref},
+    {ORLOP__METHOD__IMAGE_PULL, narrow_pull},
+};
+
+static const struct deployer_method *find_method(uint32_t method) {
+    for (size_t i = 0; i < array_len(methods); i++)
+        if (methods[i].method == method) return &methods[i];
+    return NULL;
+}
+
+static bool is_build(uint32_t method) {
+    return method == ORLOP__BUILD_METHOD__BUILD_NODE || method == ORLOP__BUILD_METHOD__BUILD_RUN ||
+           method == ORLOP__METHOD__IMAGE_TAG;
+}
+
+int deployer_check_method(uint32_t method, unsigned rights, struct err *why) {
+    if (find_method(method) || socket__app_may(method)) return 0;
+    if (is_build(method) && rights & DEPLOYER_BUILDS) return 0;
+    return err_say(why, -EPERM, "%s",
+                   is_build(method)
+                       ? "a deploy token cannot build, because builds run as root on a node; push "
+                         "the image to a registry"
+                       : "a deploy token can only deploy and operate its own app; this needs an "
+                         "administrator");
+}
+
+int deployer_narrow(const struct state *s, const struct scope *q, ProtobufCMessage *req,
+                    struct arena *a, struct err *why) {
+    const struct deployer d = {.state = s,
+                               .name = arena_strdup(a, q->deploy_app),
+                               .app = state_app(s, q->deploy_app),
+                               .rights = q->source_rights,
+                               .arena = a,
+                               .why = why};
+    const struct deployer_method *m = find_method(q->method);
+    if (!d.name) return err_say(why, -ENOMEM, "out of memory");
+    if (!*d.name) return err_say(why, -EPERM, "this deploy token names no app");
+    if (m) return m->narrow(&d, req);
+    if (q->method == ORLOP__METHOD__VERSION || is_build(q->method)) return 0;
+    return socket__app_narrow(s, d.name, NULL, q->method, req, a, why);
+}

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The role "deployer" of deploy tokens and Git sources: it can deploy and operate one app, and nothing else. See
+ * deploy/manual/team.md. Loop thread only. */
+#ifndef ORLOP_SCHEDULER_API_DEPLOYER_H
+#define ORLOP_SCHEDULER_API_DEPLOYER_H
+
+#include "scope.h"
+
+/* The worker of a source has no credential. The scheduler vouches for its connection with a peer that `bears`, has the app
+ * as its `issuer`, and has these bits as its `id`. */
+enum {
+    DEPLOYER_SOURCE = 1 << 0,
+    DEPLOYER_BUILDS = 1 << 1,
+    DEPLOYER_APPROVED = 1 << 2, /* an administrator has approved the commit */
+};
+
+static inline unsigned deployer_source_rights(const struct bus_peer *p) {
+    return p->bears && p->role == ROLE_DEPLOYER ? (unsigned) p->id : 0;
+}
+
+/* -EPERM unless a deployer with the RIGHTS above may call METHOD. */
+must_use int deployer_check_method(uint32_t method, unsigned rights, struct err *why);
+/* Restricts REQ to Q's app, with memory from A. */
+must_use int deployer_narrow(const struct state *s, const struct scope *q, ProtobufCMessage *req,
+                             struct arena *a, struct err *why);
+
+#endif

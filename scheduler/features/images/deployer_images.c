@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "deployer_images.h"
+
+#include <errno.h>
+
+#include "proto/base/image_name.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/bind_image.h"
+#include "scheduler/state/app_access.h"
+#include "state/images.h"
+
+static bool app_uses(const Orlop__App *app, const char *digest) {
+    for (size_t i = 0; i < app->n_services; i++) {
+        const Orlop__Service *d = app->services[i];
+        if (str_eq(d->image_digest, digest)) return true;
+        for (size_t k = 0; k < d->n_mounts; k++)
+            if (str_eq(d->mounts[k]->image_digest, digest)) return true;
+    }
+    return false;
+}
+
+static bool has_used(const struct app *a, const char *digest) {
+    const struct spec *p;
+    for (size_t i = 0; (p = app_access_revision(a, i)); i++)
+        if (app_uses(p->app, digest)) return true;
+    return false;
+}
+
+static bool is_used_by_others(const struct state *s, const char *app, const char *digest) {
+    const char *name;
+    void *value;
+    for (size_t i = 0; map_next(&s->apps, &i, &name, &value);)
+        if (!str_eq(name, app) && app_uses(((const struct app *) value)->spec->app, digest))
+            return true;
+    return false;
+}
+
+static bool may_run(const struct state *s, const char *app, const char *digest) {
+    const Orlop__ImageName *m;
+    bool local = false, private = false;
+    if (has_used(state_app(s, app), digest)) return true;
+    for (size_t i = 0; (m = images_next(s, &i));) {
+        if (!str_eq(m->digest, digest) || m->origin != ORLOP__IMAGE_ORIGIN__IMAGE_FILE) continue;
+        const char *tag = strrchr(m->name, ':');
+        const bool is_bind = str_starts(m->name, BIND_IMAGE_PREFIX);
+        if (is_bind && tag && str_eq(tag + 1, app)) return true;
+        local = true;
+        private |= is_bind || image_name_is_of_tenant(m->name);
+    }
+    return !private && !(local && is_used_by_others(s, app, digest));
+}
+
+static int check_image(const struct state *s, const char *app, const Orlop__Service *d,
+                       const char *image, const char *digest, struct err *why) {
+    auto_free char *full = NULL;
+    char hex[IMAGE_HEX_MAX];
+    /* Without a digest, the node would look the name up. */
+    const Orlop__ImageName *named =
+        !*digest && image_name_parse(image, &full, hex, NULL) == 0 && full ? images_find(s, full)
+                                                                           : NULL;
+    if (named) digest = named->digest;
+    if (!*digest || may_run(s, app, digest)) return 0;
+    return err_say(why, -EPERM,
+                   "service %.64s: the image %.100s was built or imported for others: only an "
+                   "administrator can give this to app %s",
+                   d->name, image, app);
+}
+
+int deployer_images_check(const struct state *s, const Orlop__App *app, struct err *why) {
+    int r = 0;
+    for (size_t i = 0; !r && i < app->n_services; i++) {
+        const Orlop__Service *d = app->services[i];
+        r = check_image(s, app->name, d, d->image, d->image_digest, why);
+        for (size_t k = 0; !r && k < d->n_mounts; k++)
+            if (d->mounts[k]->kind == ORLOP__MOUNT__KIND__IMAGE)
+                r = check_image(s, app->name, d, d->mounts[k]->source, d->mounts[k]->image_digest,
+                                why);
+    }
+    return r;
+}
+
+int deployer_images_check_pull(const struct state *s, const char *app, const char *image,
+                               struct err *why) {
+    auto_free char *full = NULL;
+    char hex[IMAGE_HEX_MAX];
+    const Orlop__ImageName *m =
+        image_name_parse(image, &full, hex, NULL) == 0 && full ? images_find(s, full) : NULL;
+    if (!m || m->origin != ORLOP__IMAGE_ORIGIN__IMAGE_FILE) return 0;
+    if (has_used(state_app(s, app), m->digest) && !is_used_by_others(s, app, m->digest)) return 0;
+    return err_say(
+        why, -EPERM,
+        "%.100s is a built or imported image; a deploy token cannot replace it by a pull", image);
+}

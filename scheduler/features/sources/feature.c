@@ -1,0 +1,223 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The methods and problems of Git sources. */
+#include <errno.h>
+
+#include "keys.h"
+#include "poller.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/state_version.h"
+#include "proto/platform/os.h"
+#include "proto/validate/source_settings.h"
+#include "scheduler/api/write.h"
+#include "scheduler/features/descriptors.h"
+#include "scheduler/problems/problems.h"
+#include "scheduler/state/rows.h"
+#include "state/sources.h"
+
+static void source_add(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    static Orlop__SourceCredentials none = ORLOP__SOURCE_CREDENTIALS__INIT;
+    Orlop__SourceAddRequest r = *(const Orlop__SourceAddRequest *) (const void *) req;
+    uint8_t seed[sizeof s->state.source_seed];
+    if (os_random(seed, sizeof seed) < 0) {
+        bus_fail(stream, -EIO, "cannot generate a key");
+        return;
+    }
+    if (!r.credentials) r.credentials = &none;
+    pb_forget_unknown(&r.base);
+    r.seed = (ProtobufCBinaryData){sizeof seed, seed};
+    api__write(s, stream, ORLOP__ENTRY__WHAT_SOURCE_ADD, &r.base, r.request);
+    explicit_bzero(seed, sizeof seed);
+}
+
+static const Orlop__StoredSource *find_source(const struct sched *s, struct bus_stream *stream,
+                                              const char *app) {
+    const Orlop__StoredSource *m = sources_find(&s->state, app);
+    if (!m) bus_fail(stream, -ENOENT, "app %.64s has no source; see `orlop source ls`", app);
+    return m;
+}
+
+static void source_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const char *app = ((const Orlop__SourceListRequest *) (const void *) req)->app;
+    Orlop__SourceList list = ORLOP__SOURCE_LIST__INIT;
+    Orlop__SourceInfo *infos[SOURCES_MAX];
+    const Orlop__StoredSource *m;
+    auto_free struct {
+        Orlop__SourceInfo info;
+        Orlop__SourceRun last;
+    } *rows = mem_array(map_len(&s->state.sources) + 1, sizeof *rows);
+    list.sources = infos;
+    for (size_t i = 0, n = 0; rows && (m = rows_next(&s->state.sources, &i)); n++) {
+        if (*app && !str_eq(app, m->settings->app)) continue;
+        poller_describe(s, m, &rows[n].last, &rows[n].info);
+        infos[list.n_sources++] = &rows[n].info;
+    }
+    if (rows)
+        bus_respond_pb(stream, &list.base);
+    else
+        bus_fail(stream, -ENOMEM, "out of memory");
+}
+
+static void source_logs(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__StoredSource *m =
+        find_source(s, stream, ((const Orlop__SourceListRequest *) (const void *) req)->app);
+    Orlop__SourceRuns runs = ORLOP__SOURCE_RUNS__INIT;
+    if (!m) return;
+    runs.runs = m->runs;
+    runs.n_runs = m->n_runs;
+    bus_respond_pb(stream, &runs.base);
+}
+
+static void source_sync(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__SourceSyncRequest *r = (const void *) req;
+    const Orlop__StoredSource *m = find_source(s, stream, r->app);
+    if (!m) return;
+    if (m->paused)
+        bus_fail(stream, -EBUSY, "the source of %s is paused; run `orlop source resume %s`", r->app,
+                 r->app);
+    else if (*r->approve && !source_is_commit_id(r->approve))
+        bus_fail(stream, -EINVAL, "approve a commit by its full ID, as `git rev-parse` prints it");
+    else
+        poller_sync(s, r, stream);
+}
+
+/* --- keys ------------------------------------------------------------------------------------ */
+
+struct key_call {
+    struct sched *sched;
+    struct bus_stream *stream; /* NULL: the client is gone */
+    bool proposed;
+    char app[];
+};
+
+static void send_keys(const struct state *s, const char *app, struct bus_stream *stream) {
+    char private_key[AGE_TEXT_MAX], public_key[AGE_TEXT_MAX], secret[SOURCE_SECRET_TEXT_MAX] = "";
+    const Orlop__StoredSource *source = sources_find(s, app);
+    Orlop__SourceKey m = ORLOP__SOURCE_KEY__INIT;
+    m.age_recipient = public_key;
+    m.webhook_secret = secret;
+    if (!sources_have_seed(s))
+        bus_fail(stream, -EAGAIN, "the key cannot be written to the Raft log now; retry");
+    else if (source_age_keys(s, app, private_key, public_key) &&
+             (!source || source_webhook_secret(s, source, secret)))
+        bus_respond_pb(stream, &m.base);
+    else
+        bus_fail(stream, -ENOMEM, "out of memory");
+    explicit_bzero(private_key, sizeof private_key);
+}
+
+static void on_key_client_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+    struct key_call *k = ctx;
+    (void) stream, (void) err;
+    k->stream = NULL;
+    if (!k->proposed) mem_free(k);
+}
+
+static void on_seed_logged(void *ctx, int status, uint64_t idx) {
+    struct key_call *k = ctx;
+    (void) status, (void) idx;
+    k->proposed = false;
+    if (k->stream)
+        send_keys(&k->sched->state, k->app, k->stream);
+    else
+        mem_free(k);
+}
+
+/* Files are encrypted before the first source is added, so this may have to create the seed. */
+static void create_seed(struct sched *s, const char *app, struct bus_stream *stream) {
+    static const struct bus_stream_ops ops = {.closed = on_key_client_closed};
+    Orlop__SourceProgress e = ORLOP__SOURCE_PROGRESS__INIT;
+    uint8_t seed[sizeof s->state.source_seed];
+    struct key_call *k = mem_zalloc(sizeof *k + strlen(app) + 1);
+    if (!k) {
+        bus_fail(stream, -ENOMEM, "out of memory");
+        return;
+    }
+    *k = (struct key_call){.sched = s, .stream = stream, .proposed = true};
+    memcpy(k->app, app, strlen(app) + 1);
+    bus_stream_accept(stream, &ops, k);
+    e.seed = (ProtobufCBinaryData){sizeof seed, seed};
+    int r = os_random(seed, sizeof seed);
+    if (!r) r = sched_propose_one(s, ORLOP__ENTRY__WHAT_SOURCE_PROGRESS, &e, on_seed_logged, k);
+    explicit_bzero(seed, sizeof seed);
+    if (r < 0) on_seed_logged(k, r, 0);
+}
+
+static void source_key(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const char *app = ((const Orlop__SourceKeyRequest *) (const void *) req)->app;
+    struct err why = {0};
+    if (s->state.rules < RULES_SOURCES)
+        bus_fail(stream, -ENOTSUP, "Git sources need all schedulers to be upgraded");
+    else if (source_check_app(app, &why) < 0)
+        bus_fail(stream, why.code, "%s", why.text);
+    else if (sources_have_seed(&s->state))
+        send_keys(&s->state, app, stream);
+    else
+        create_seed(s, app, stream);
+}
+
+/* The body is only hashed. An unknown app gets the response of a wrong secret, so that strangers learn no names. */
+static void source_hook(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    static const Orlop__Empty accepted = ORLOP__EMPTY__INIT;
+    const Orlop__SourceHookRequest *r = (const void *) req;
+    const Orlop__StoredSource *m = sources_find(&s->state, r->app);
+    char secret[SOURCE_SECRET_TEXT_MAX];
+    if (!m || !source_webhook_secret(&s->state, m, secret) ||
+        !source_webhook_is_authentic(secret, r)) {
+        bus_fail(stream, -ENOKEY,
+                 "wrong secret, or no such source; `orlop source webhook APP` prints the secret");
+    } else if (m->paused) {
+        bus_fail(stream, -EBUSY, "the source is paused");
+    } else {
+        poller_trigger(s, r->app);
+        bus_respond_pb(stream, &accepted.base);
+    }
+}
+
+/* --- problems -------------------------------------------------------------------------------- */
+
+static void report_source(struct sched *s, const struct problem_sink *to,
+                          const Orlop__StoredSource *m) {
+    Orlop__SourceInfo info;
+    Orlop__SourceRun last;
+    struct finding f = {.app = m->settings->app};
+    poller_describe(s, m, &last, &info);
+    if (str_eq(info.state, "failed")) {
+        f.kind = PROBLEM_SOURCE_FAILED;
+        problem_report(to, f, "app %s gets no new commits: %s", f.app, info.detail);
+    } else if (str_eq(info.state, "stale")) {
+        f.kind = PROBLEM_SOURCE_STALE;
+        problem_report(to, f, "app %s gets no new commits: its source is waiting for others",
+                       f.app);
+    }
+    /* It lasts while a later commit is being deployed, and while the repository is unreachable. */
+    if (m->paused || !m->n_runs || !source_run_is_rejected(m->runs[0])) return;
+    f.kind = PROBLEM_SOURCE_REJECTED;
+    f.since_ms = m->runs[0]->time_unix_ms;
+    problem_report(to, f, "commit %.7s was not deployed: %s", m->runs[0]->commit->id,
+                   m->runs[0]->error);
+}
+
+static void report_sources(struct sched *s, const struct problem_sink *to) {
+    const Orlop__StoredSource *m;
+    for (size_t i = 0; (m = rows_next(&s->state.sources, &i));) report_source(s, to, m);
+}
+
+static const struct method_binding methods[] = {
+    {ORLOP__SOURCE_METHOD__SOURCE_ADD, .handler = source_add},
+    {ORLOP__SOURCE_METHOD__SOURCE_CHANGE, .entry = ORLOP__ENTRY__WHAT_SOURCE_CHANGE},
+    {ORLOP__SOURCE_METHOD__SOURCE_LIST, .handler = source_list},
+    {ORLOP__SOURCE_METHOD__SOURCE_LOGS, .handler = source_logs},
+    {ORLOP__SOURCE_METHOD__SOURCE_SYNC, .handler = source_sync},
+    {ORLOP__SOURCE_METHOD__SOURCE_KEY, .handler = source_key},
+    {ORLOP__SOURCE_METHOD__SOURCE_HOOK, .handler = source_hook},
+    {0},
+};
+
+const struct feature sources_feature = {
+    .methods = methods,
+    .data_size = sizeof(struct poller),
+    .stop = poller_stop,
+    .tick = poller_tick,
+    .cluster_problems = report_sources,
+};

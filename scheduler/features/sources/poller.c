@@ -1,0 +1,391 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "poller.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "job.h"
+#include "proto/base/clock.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/platform/os.h"
+#include "proto/validate/source_settings.h"
+#include "scheduler/features/descriptors.h"
+#include "scheduler/state/rows.h"
+#include "state/sources.h"
+
+enum {
+    POLLS_MAX = 8,
+    DEPLOYMENTS_MAX = 2,
+    SYNCS_MAX = 16,         /* waiting clients of one source */
+    TRIGGER_PAUSE_MS = 250, /* between the polls of a source, however many webhooks arrive */
+    STALE_MIN_MS = 5 * 60 * 1000,
+    ID_MAX = 65,
+    REF_MAX = 256,
+};
+
+enum phase { IDLE, POLLING, QUEUED, DEPLOYING, LOGGING };
+
+struct sync_wish {
+    bool redeploy;
+    char approved[ID_MAX];
+};
+
+struct sync_client {
+    struct list link;
+    struct bus_stream *stream;
+    struct sync_wish wish;
+    bool served; /* by the current cycle */
+};
+
+/* A cycle is a poll, and a deployment if the poll finds a new commit. Times are monotonic, except CHECKED_MS. */
+struct watch {
+    struct sched *sched;
+    uint64_t changed_idx;
+    enum phase phase;
+    struct source_job *job;
+    struct sync_wish wish; /* of the current cycle */
+    struct list clients;
+    bool triggered, orphaned; /* ORPHANED: only the callback of a proposal still refers to it */
+    int64_t due_ms, started_ms, ended_ms, checked_ms;
+    char head[ID_MAX], full_ref[REF_MAX], error[ERR_TEXT_MAX];
+    char app[];
+};
+
+static struct poller *poller_of(const struct sched *s) {
+    return feature_data(s, &sources_feature);
+}
+
+static int64_t interval_ms(const Orlop__StoredSource *m) {
+    const uint32_t s = m->settings->every_seconds;
+    return (int64_t) (s ? s : SOURCE_EVERY_DEFAULT_S) * 1000;
+}
+
+static void run_due(void *ctx);
+
+static void run_soon(struct sched *s, int64_t delay_ms) {
+    if (!s->closing) timer_start(&poller_of(s)->soon, s->loop, delay_ms, run_due, s);
+}
+
+/* --- status ---------------------------------------------------------------------------------- */
+
+static const char *state_of(const struct watch *w, const Orlop__StoredSource *m,
+                            const char **ret_detail) {
+    const int64_t stale_ms = 3 * interval_ms(m) > STALE_MIN_MS ? 3 * interval_ms(m) : STALE_MIN_MS;
+    const bool rejected = m->n_runs && source_run_is_rejected(m->runs[0]) &&
+                          str_eq(m->runs[0]->commit->id, m->handled);
+    if (m->paused) return "paused";
+    if (w && w->phase == DEPLOYING) return "deploying";
+    if (w && clock_mono_ms() - w->ended_ms > stale_ms) return "stale";
+    *ret_detail = w && *w->error ? w->error : rejected ? m->runs[0]->error : "";
+    if (w && *w->error) return "failed";
+    if (w && (w->phase == QUEUED || (w->phase == LOGGING && !str_eq(w->head, m->handled))))
+        return "deploying";
+    if (rejected) return "rejected";
+    return w && w->checked_ms ? "current" : "checking";
+}
+
+static struct watch *current_watch(const struct sched *s, const Orlop__StoredSource *m) {
+    struct watch *w = map_get(&poller_of(s)->watches, m->settings->app);
+    return w && w->changed_idx == m->changed_idx && poller_of(s)->started_idx == s->started_idx
+               ? w
+               : NULL;
+}
+
+void poller_describe(struct sched *s, const Orlop__StoredSource *m, Orlop__SourceRun *last,
+                     Orlop__SourceInfo *out) {
+    static char no_log[] = "", credentials[][8] = {"none", "ssh key", "token"};
+    struct watch *w = current_watch(s, m);
+    const char *detail = "";
+    orlop__source_info__init(out);
+    out->app = m->settings->app;
+    out->settings = m->settings;
+    out->state = (char *) (uintptr_t) state_of(w, m, &detail);
+    out->detail = (char *) (uintptr_t) detail;
+    out->checked_unix_ms = w ? w->checked_ms : 0;
+    if (w) out->head = w->head;
+    out->credential = credentials[*m->credentials->ssh_key ? 1 : *m->credentials->token ? 2 : 0];
+    out->user = m->user;
+    out->created_unix_ms = m->created_unix_ms;
+    for (size_t i = m->n_runs; i-- > 0;)
+        if (!source_run_is_rejected(m->runs[i])) out->deployed = m->runs[i]->commit;
+    if (!m->n_runs) return;
+    *last = *m->runs[0];
+    last->log = no_log;
+    out->last = last;
+}
+
+/* --- the end of a cycle ---------------------------------------------------------------------- */
+
+static void on_client_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+    struct sync_client *k = ctx;
+    (void) stream, (void) err;
+    list_del(&k->link);
+    mem_free(k);
+}
+
+/* Detaches K at once, since its stream closes later. */
+static struct bus_stream *release_client(struct sync_client *k) {
+    static const struct bus_stream_ops nobody = {0};
+    struct bus_stream *stream = k->stream;
+    bus_stream_accept(stream, &nobody, NULL);
+    on_client_closed(k, NULL, NULL);
+    return stream;
+}
+
+static void end_cycle(struct watch *w) {
+    const Orlop__StoredSource *m = sources_find(&w->sched->state, w->app);
+    Orlop__SourceInfo info;
+    Orlop__SourceRun last;
+    w->phase = IDLE;
+    w->ended_ms = clock_mono_ms();
+    run_soon(w->sched, 0);
+    if (!m || m->changed_idx != w->changed_idx) return; /* sync_watches tells its clients */
+    /* The jitter spreads the polls of sources that a new leader has started together. */
+    w->due_ms = w->ended_ms + interval_ms(m) -
+                (int64_t) (os_random_nonblocking() % (uint64_t) (interval_ms(m) / 10));
+    poller_describe(w->sched, m, &last, &info);
+    list_each_safe (it, &w->clients) {
+        struct sync_client *k = list_entry(it, struct sync_client, link);
+        if (k->served) bus_respond_pb(release_client(k), &info.base);
+    }
+}
+
+static void fail_cycle(struct watch *w, const char *text) {
+    if (!str_eq(w->error, text)) log_warn("source.failed", "app=%s error=\"%s\"", w->app, text);
+    snprintf(w->error, sizeof w->error, "%s", text);
+    str_make_printable(w->error, "");
+    end_cycle(w);
+}
+
+static void after_poll(struct watch *w) {
+    const Orlop__StoredSource *m = sources_find(&w->sched->state, w->app);
+    char text[ERR_TEXT_MAX];
+    if (*w->wish.approved && !str_eq(w->wish.approved, w->head)) {
+        snprintf(text, sizeof text, "the ref is at commit %s, not at the approved one", w->head);
+        list_each_safe (it, &w->clients) {
+            struct sync_client *k = list_entry(it, struct sync_client, link);
+            if (k->served) bus_fail(release_client(k), -ESTALE, "%s", text);
+        }
+        w->wish = (struct sync_wish){0};
+    }
+    if (m && (!str_eq(w->head, m->handled) || w->wish.redeploy || *w->wish.approved)) {
+        w->phase = QUEUED;
+        run_soon(w->sched, 0);
+        return;
+    }
+    *w->error = '\0';
+    end_cycle(w);
+}
+
+/* False: the cycle is over. */
+static bool is_logged(struct watch *w, int status) {
+    if (w->orphaned)
+        mem_free(w);
+    else if (status < 0)
+        fail_cycle(w, "the result cannot be written to the Raft log");
+    else
+        return true;
+    return false;
+}
+
+static void on_host_key_logged(void *ctx, int status, uint64_t idx) {
+    (void) idx;
+    if (is_logged(ctx, status)) after_poll(ctx);
+}
+
+static void on_run_logged(void *ctx, int status, uint64_t idx) {
+    (void) idx;
+    if (is_logged(ctx, status)) end_cycle(ctx);
+}
+
+static void log_progress(struct watch *w, const Orlop__SourceResult *result, sched_cb then) {
+    Orlop__SourceProgress e = ORLOP__SOURCE_PROGRESS__INIT;
+    e.app = w->app;
+    e.changed_idx = w->changed_idx;
+    e.known_hosts = result->known_hosts;
+    e.run = result->run;
+    w->phase = LOGGING;
+    const int r = sched_propose_one(w->sched, ORLOP__ENTRY__WHAT_SOURCE_PROGRESS, &e, then, w);
+    if (r < 0) then(w, r, 0);
+}
+
+static void on_polled(void *ctx, Orlop__SourceResult *result) {
+    struct watch *w = ctx;
+    w->job = NULL;
+    if (*result->error) {
+        fail_cycle(w, result->error);
+        return;
+    }
+    w->checked_ms = sched_now_ms(w->sched);
+    snprintf(w->head, sizeof w->head, "%s", result->commit);
+    snprintf(w->full_ref, sizeof w->full_ref, "%s", result->full_ref);
+    if (*result->known_hosts)
+        log_progress(w, result, on_host_key_logged);
+    else
+        after_poll(w);
+}
+
+static void on_deployed(void *ctx, Orlop__SourceResult *result) {
+    struct watch *w = ctx;
+    w->job = NULL;
+    if (!result->run || !result->run->commit) {
+        fail_cycle(w, result->error);
+        return;
+    }
+    /* A download that exceeds the size limit does not tell which commit it was. */
+    if (!*result->run->commit->id) result->run->commit->id = w->head;
+    memmove(w->head, result->run->commit->id, strnlen(result->run->commit->id, ID_MAX - 1) + 1);
+    w->head[ID_MAX - 1] = *w->error = '\0';
+    log_info("source.run", "app=%s commit=%s result=%s", w->app, w->head, result->run->result);
+    log_progress(w, result, on_run_logged);
+}
+
+/* --- starting jobs --------------------------------------------------------------------------- */
+
+static void start_job(struct watch *w, enum phase phase) {
+    struct err err = {0};
+    const struct source_job_options o = {.source = sources_find(&w->sched->state, w->app),
+                                         .full_ref = phase == DEPLOYING ? w->full_ref : NULL,
+                                         .head = w->head,
+                                         .approved = w->wish.approved,
+                                         .done = phase == DEPLOYING ? on_deployed : on_polled,
+                                         .ctx = w};
+    w->phase = phase;
+    if (source_job_start(w->sched, &o, &w->job, &err) < 0) fail_cycle(w, err.text);
+}
+
+/* One cycle serves all waiting clients that want the same as the first. */
+static void start_cycle(struct watch *w) {
+    w->wish = list_empty(&w->clients) ? (struct sync_wish){0}
+                                      : list_entry(w->clients.next, struct sync_client, link)->wish;
+    list_each (it, &w->clients) {
+        struct sync_client *k = list_entry(it, struct sync_client, link);
+        k->served =
+            k->wish.redeploy == w->wish.redeploy && str_eq(k->wish.approved, w->wish.approved);
+    }
+    w->triggered = false;
+    w->started_ms = clock_mono_ms();
+    start_job(w, POLLING);
+}
+
+static int64_t next_poll_ms(const struct watch *w) {
+    return w->triggered || !list_empty(&w->clients) ? w->started_ms + TRIGGER_PAUSE_MS : w->due_ms;
+}
+
+static void drop_watch(struct watch *w, int code, const char *why) {
+    source_job_cancel(w->job);
+    list_each_safe (it, &w->clients)
+        bus_fail(release_client(list_entry(it, struct sync_client, link)), code, "%s", why);
+    w->orphaned = true;
+    if (w->phase != LOGGING) mem_free(w);
+}
+
+static void drop_all(struct poller *p) {
+    void *w;
+    for (size_t i = 0; map_next(&p->watches, &i, NULL, &w);)
+        drop_watch(w, -EAGAIN, "the leader has changed; retry");
+    map_fini(&p->watches);
+    timer_stop(&p->soon);
+}
+
+static void sync_watches(struct sched *s) {
+    struct poller *p = poller_of(s);
+    const Orlop__StoredSource *m;
+    const char *app;
+    void *value;
+    if (p->started_idx != s->started_idx) drop_all(p);
+    p->started_idx = s->started_idx;
+    for (size_t i = 0; map_next(&p->watches, &i, &app, &value);) {
+        m = sources_find(&s->state, app);
+        if (!m || m->changed_idx != ((struct watch *) value)->changed_idx)
+            drop_watch(map_del(&p->watches, app), -ECANCELED,
+                       "the source was paused, replaced or removed meanwhile");
+    }
+    for (size_t i = 0; (m = rows_next(&s->state.sources, &i));) {
+        app = m->settings->app;
+        if (m->paused || map_get(&p->watches, app)) continue;
+        struct watch *w = mem_zalloc(sizeof *w + strlen(app) + 1);
+        if (!w || map_set(&p->watches, app, w) < 0) sched_die("out of memory");
+        *w = (struct watch){.sched = s, .changed_idx = m->changed_idx, .ended_ms = clock_mono_ms()};
+        memcpy(w->app, app, strlen(app) + 1);
+        list_init(&w->clients);
+    }
+}
+
+/* The one that has waited longest, so that slow sources cannot starve others. *RET_BUSY counts those in phase BUSY. */
+static struct watch *first_in(const struct poller *p, enum phase phase, enum phase busy,
+                              size_t *ret_busy) {
+    struct watch *first = NULL;
+    void *value;
+    *ret_busy = 0;
+    for (size_t i = 0; map_next(&p->watches, &i, NULL, &value);) {
+        struct watch *w = value;
+        *ret_busy += w->phase == busy;
+        if (w->phase != phase) continue;
+        if (!first || (phase == IDLE ? next_poll_ms(w) < next_poll_ms(first)
+                                     : w->started_ms < first->started_ms))
+            first = w;
+    }
+    return first;
+}
+
+static void run_due(void *ctx) {
+    struct sched *s = ctx;
+    struct poller *p = poller_of(s);
+    struct watch *w;
+    size_t busy;
+    if (!s->ready) {
+        drop_all(p);
+        return;
+    }
+    sync_watches(s);
+    while ((w = first_in(p, QUEUED, DEPLOYING, &busy)) && busy < DEPLOYMENTS_MAX)
+        start_job(w, DEPLOYING);
+    while ((w = first_in(p, IDLE, POLLING, &busy)) && busy < POLLS_MAX) {
+        const int64_t wait_ms = next_poll_ms(w) - clock_mono_ms();
+        if (wait_ms > 0) {
+            run_soon(s, wait_ms);
+            return;
+        }
+        start_cycle(w);
+    }
+}
+
+/* Builds and pulls need the nodes, which reconnect after an election. */
+void poller_tick(struct sched *s, bool may_plan) {
+    if ((may_plan || !s->ready) && (map_len(&s->state.sources) || map_len(&poller_of(s)->watches)))
+        run_due(s);
+}
+
+void poller_stop(struct sched *s) {
+    drop_all(poller_of(s));
+}
+
+void poller_trigger(struct sched *s, const char *app) {
+    sync_watches(s);
+    struct watch *w = map_get(&poller_of(s)->watches, app);
+    if (w) w->triggered = true;
+    run_soon(s, 0);
+}
+
+void poller_sync(struct sched *s, const Orlop__SourceSyncRequest *r, struct bus_stream *stream) {
+    static const struct bus_stream_ops ops = {.closed = on_client_closed};
+    size_t waiting = 0;
+    sync_watches(s);
+    struct watch *w = map_get(&poller_of(s)->watches, r->app);
+    ensure(w);
+    list_each (it, &w->clients) waiting++;
+    struct sync_client *k = waiting < SYNCS_MAX ? mem_zalloc(sizeof *k) : NULL;
+    if (!k) {
+        bus_fail(stream, -EBUSY, "%zu clients are already waiting for this source", waiting);
+        return;
+    }
+    k->stream = stream;
+    k->wish.redeploy = r->redeploy;
+    snprintf(k->wish.approved, sizeof k->wish.approved, "%s", r->approve);
+    list_add_tail(&w->clients, &k->link);
+    bus_stream_accept(stream, &ops, k);
+    run_soon(s, 0);
+}

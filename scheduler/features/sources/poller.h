@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+/* On the leader: decides when each source is polled and deployed, and remembers the results of polls. Loop thread only. */
+#ifndef ORLOP_SCHEDULER_FEATURES_SOURCES_POLLER_H
+#define ORLOP_SCHEDULER_FEATURES_SOURCES_POLLER_H
+
+#include "scheduler/core/sched.h"
+
+/* Starts zeroed. */
+struct poller {
+    struct map watches;   /* by app */
+    uint64_t started_idx; /* of the leadership that they belong to */
+    struct timer soon;
+};
+
+void poller_tick(struct sched *s, bool may_plan);
+void poller_stop(struct sched *s);
+
+/* Polls the source of APP as soon as possible. */
+void poller_trigger(struct sched *s, const char *app);
+/* The same, and responds to STREAM when that poll and its deployment have ended. */
+void poller_sync(struct sched *s, const Orlop__SourceSyncRequest *r, struct bus_stream *stream);
+
+/* OUT borrows from the state and the poller. *LAST is storage for it. */
+void poller_describe(struct sched *s, const Orlop__StoredSource *m, Orlop__SourceRun *last,
+                     Orlop__SourceInfo *out);
+
+#endif

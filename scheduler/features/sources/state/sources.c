@@ -1,0 +1,219 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "sources.h"
+
+#include "proto/base/mem.h"
+#include "proto/model/state_version.h"
+#include "proto/validate/source_settings.h"
+#include "scheduler/state/rows.h"
+#include "scheduler/state/state_feature.h"
+
+enum { ROW_BUDGET = 2 << 20 };
+
+bool sources_have_seed(const struct state *s) {
+    static const uint8_t none[sizeof s->source_seed];
+    return memcmp(s->source_seed, none, sizeof none) != 0;
+}
+
+bool source_run_is_rejected(const Orlop__SourceRun *run) {
+    return str_eq(run->result, "rejected");
+}
+
+static void take_seed(struct state *s, ProtobufCBinaryData seed) {
+    if (!sources_have_seed(s) && seed.len == sizeof s->source_seed)
+        memcpy(s->source_seed, seed.data, seed.len);
+}
+
+static void free_source(void *row) {
+    const Orlop__StoredSource *m = row;
+    if (!m) return;
+    explicit_bzero(m->credentials->ssh_key, strlen(m->credentials->ssh_key));
+    explicit_bzero(m->credentials->token, strlen(m->credentials->token));
+    row_free(row);
+}
+
+/* M may borrow from the row that it replaces. */
+static int put_source(struct state *s, const Orlop__StoredSource *m, struct err *why) {
+    void *row, *old = map_get(&s->sources, m->settings->app);
+    int r = row_new(&m->base, ROW_BUDGET, "source", &row, why);
+    if (r < 0) return r;
+    r = map_set(&s->sources, m->settings->app, row);
+    free_source(r < 0 ? row : old);
+    return r;
+}
+
+static int check_add(const struct state *s, const Orlop__SourceAddRequest *r, struct err *why) {
+    if (s->rules < RULES_SOURCES)
+        return err_say(why, -ENOTSUP, "Git sources need all schedulers to be upgraded");
+    if (!r->settings || !r->credentials)
+        return err_say(why, -EINVAL, "the request lacks the source's settings");
+    const bool exists = sources_find(s, r->settings->app);
+    if (exists && !r->replace)
+        return err_say(why, -EEXIST, "app %s already has a source; pass --replace to change it",
+                       r->settings->app);
+    if (exists || map_len(&s->sources) < SOURCES_MAX) return 0;
+    return err_say(why, -ENOSPC, "a cluster has at most %d sources", SOURCES_MAX);
+}
+
+static bool same_list(char *const *a, size_t n_a, char *const *b, size_t n_b) {
+    for (size_t i = 0; i < n_a && i < n_b; i++)
+        if (!str_eq(a[i], b[i])) return false;
+    return n_a == n_b;
+}
+
+/* A new credential or interval must not undo a rollback. */
+static bool deploys_the_same(const Orlop__SourceSettings *a, const Orlop__SourceSettings *b) {
+    return str_eq(a->path, b->path) && same_list(a->files, a->n_files, b->files, b->n_files) &&
+           same_list(a->profiles, a->n_profiles, b->profiles, b->n_profiles);
+}
+
+static int add_source(struct state *s, const Orlop__SourceAddRequest *r, struct err *why) {
+    Orlop__StoredSource m = ORLOP__STORED_SOURCE__INIT;
+    int e = check_add(s, r, why);
+    if (e < 0) return e;
+    const Orlop__StoredSource *old = sources_find(s, r->settings->app);
+    Orlop__SourceCredentials credentials = *r->credentials;
+    m.created_unix_ms = old ? old->created_unix_ms : s->now_ms;
+    if (old) {
+        const bool rejected = old->n_runs && source_run_is_rejected(old->runs[0]);
+        m.runs = old->runs;
+        m.n_runs = old->n_runs;
+        m.paused = old->paused;
+        if (!rejected && deploys_the_same(old->settings, r->settings)) m.handled = old->handled;
+        if (!*credentials.known_hosts && str_eq(old->settings->url, r->settings->url))
+            credentials.known_hosts = old->credentials->known_hosts;
+    }
+    m.settings = r->settings;
+    m.credentials = &credentials;
+    m.user = r->user;
+    m.changed_idx = s->applied_idx;
+    e = put_source(s, &m, why);
+    if (!e) take_seed(s, r->seed);
+    return e;
+}
+
+static int check_change(const struct state *s, const Orlop__SourceChangeRequest *r,
+                        struct err *why) {
+    if (!sources_find(s, r->app)) return err_say(why, -ENOENT, "app %.64s has no source", r->app);
+    if (str_eq(r->action, "pause") || str_eq(r->action, "resume") || str_eq(r->action, "remove"))
+        return 0;
+    return err_say(why, -EINVAL, "the action must be pause, resume or remove");
+}
+
+static int change_source(struct state *s, const Orlop__SourceChangeRequest *r, struct err *why) {
+    Orlop__StoredSource *m = map_get(&s->sources, r->app);
+    const int e = check_change(s, r, why);
+    if (e < 0) return e;
+    if (m->paused != str_eq(r->action, "pause")) m->changed_idx = s->applied_idx;
+    m->paused = str_eq(r->action, "pause");
+    if (str_eq(r->action, "remove")) free_source(map_del(&s->sources, r->app));
+    return 0;
+}
+
+static int record_progress(struct state *s, const Orlop__SourceProgress *e, struct err *why) {
+    const Orlop__StoredSource *old = sources_find(s, e->app);
+    Orlop__SourceRun *runs[SOURCE_RUNS_MAX], run;
+    take_seed(s, e->seed);
+    if (!old || old->changed_idx != e->changed_idx) return 0;
+    Orlop__StoredSource m = *old;
+    Orlop__SourceCredentials credentials = *old->credentials;
+    if (!*credentials.known_hosts) credentials.known_hosts = e->known_hosts;
+    m.credentials = &credentials;
+    if (e->run && e->run->commit) {
+        run = *e->run;
+        run.time_unix_ms = s->now_ms;
+        runs[0] = &run;
+        m.runs = runs;
+        m.n_runs = 1;
+        m.handled = run.commit->id;
+        /* Commits that change nothing must not displace the build logs of the retained revisions. */
+        for (size_t i = 0; i < old->n_runs && m.n_runs < SOURCE_RUNS_MAX; i++)
+            if (!str_eq(old->runs[i]->result, "unchanged") &&
+                (i < SOURCE_RUNS_MAX / 4 || !source_run_is_rejected(old->runs[i])))
+                runs[m.n_runs++] = old->runs[i];
+    }
+    return put_source(s, &m, why);
+}
+
+static int apply_entry(struct state *s, const Orlop__Entry *e, struct buf *response,
+                       struct err *why) {
+    (void) response;
+    if (e->what_case == ORLOP__ENTRY__WHAT_SOURCE_ADD) return add_source(s, e->source_add, why);
+    if (e->what_case == ORLOP__ENTRY__WHAT_SOURCE_CHANGE)
+        return change_source(s, e->source_change, why);
+    if (e->what_case == ORLOP__ENTRY__WHAT_SOURCE_PROGRESS)
+        return record_progress(s, e->source_progress, why);
+    return ENTRY_NOT_HANDLED;
+}
+
+static int admit_write(const struct state *s, Orlop__Entry__WhatCase what, const void *request,
+                       struct err *why) {
+    const Orlop__SourceAddRequest *add = request;
+    if (what == ORLOP__ENTRY__WHAT_SOURCE_CHANGE) return check_change(s, request, why);
+    if (what != ORLOP__ENTRY__WHAT_SOURCE_ADD) return 0;
+    const int r = source_settings_check(add->settings, add->credentials, why);
+    return r < 0 ? r : check_add(s, add, why);
+}
+
+/* Otherwise the next push would undo `orlop down`. */
+static int pause_with_app(struct state *s, const char *app, bool volumes) {
+    Orlop__StoredSource *m = map_get(&s->sources, app);
+    static char none[] = "";
+    (void) volumes;
+    if (!m) return 0;
+    m->paused = true;
+    m->handled = none;
+    m->changed_idx = s->applied_idx;
+    return 0;
+}
+
+/* The restored cluster may be a copy beside the original, or have data that the newest commit would migrate again. */
+static int pause_all(struct state *s, struct replaced_state *old) {
+    Orlop__StoredSource *m;
+    (void) old;
+    for (size_t i = 0; (m = rows_next(&s->sources, &i));) {
+        m->paused = true;
+        m->changed_idx = s->applied_idx;
+    }
+    return 0;
+}
+
+static int save(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
+    if (!sources_have_seed(s)) return 0;
+    Orlop__SourceState *m = out->sources = arena_alloc(a, sizeof *m);
+    if (!m) return -ENOMEM;
+    orlop__source_state__init(m);
+    m->seed = (ProtobufCBinaryData){sizeof s->source_seed, (uint8_t *) (uintptr_t) s->source_seed};
+    m->sources = rows_list(a, &s->sources, &m->n_sources);
+    return m->sources ? 0 : -ENOMEM;
+}
+
+static bool is_complete(const Orlop__StoredSource *m) {
+    for (size_t i = 0; i < m->n_runs; i++)
+        if (!m->runs[i]->commit) return false;
+    return m->n_runs <= SOURCE_RUNS_MAX &&
+           source_settings_check(m->settings, m->credentials, NULL) == 0;
+}
+
+static int load(struct state *s, const Orlop__Snapshot *snapshot, struct err *why) {
+    const Orlop__SourceState *m = snapshot->sources;
+    int r = m && m->n_sources > SOURCES_MAX ? -EINVAL : 0;
+    if (m) take_seed(s, m->seed);
+    for (size_t i = 0; m && !r && i < m->n_sources; i++)
+        r = is_complete(m->sources[i]) ? put_source(s, m->sources[i], why) : -EINVAL;
+    return state_load_result(r, "a source", why);
+}
+
+static void fini(struct state *s) {
+    rows_fini(&s->sources, free_source);
+    explicit_bzero(s->source_seed, sizeof s->source_seed);
+}
+
+const struct state_feature sources_state = {
+    .apply = apply_entry,
+    .admit = admit_write,
+    .save = save,
+    .load = load,
+    .fini = fini,
+    .backup_restored = pause_all,
+    .app_removing = pause_with_app,
+};

@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The table of Git sources, by app. Event loop only; rows are valid until the next apply. */
+#ifndef ORLOP_SCHEDULER_FEATURES_SOURCES_STATE_SOURCES_H
+#define ORLOP_SCHEDULER_FEATURES_SOURCES_STATE_SOURCES_H
+
+#include "scheduler/state/state.h"
+
+enum { SOURCES_MAX = 256, SOURCE_RUNS_MAX = 10 };
+
+static inline const Orlop__StoredSource *sources_find(const struct state *s, const char *app) {
+    return map_get(&s->sources, app);
+}
+
+bool sources_have_seed(const struct state *s);
+bool source_run_is_rejected(const Orlop__SourceRun *run);
+
+#endif

@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "digest.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "proto/base/buf.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "scheduler/state/app_history.h"
+#include "scheduler/state/update.h"
+
+enum { TEXT_MAX = 600, SERVICE_NAME_MAX = 64 };
+
+struct digest {
+    uint64_t idx;
+    int64_t time_ms;
+    unsigned events;
+    char service[SERVICE_NAME_MAX]; /* "" if the events are of several */
+    char head[TEXT_MAX / 2];
+    char failure[TEXT_MAX / 2]; /* the first one */
+    char outcome[TEXT_MAX / 2]; /* of a single service */
+    struct strv done;
+};
+
+/* The acceptance or revert of a release is a revision of its own, without an author. */
+static void describe_release(const struct service *svc, char *to, size_t size) {
+    const struct spec *p = svc->app->spec, *before = app_history_at(svc->app, 1);
+    if (p->cause >= SPEC_REVERT && before) p = before;
+    const struct spec_service *def = spec_find(p, svc->name);
+    if (p->commit)
+        snprintf(to, size, "revision %" PRIu64 " (commit %.7s by %.60s: %.100s)", p->revision,
+                 p->commit->id, p->commit->author, p->commit->subject);
+    else
+        snprintf(to, size, "revision %" PRIu64 " (image %.140s%s%.80s)", p->revision,
+                 def ? def->def->image : "unknown", *p->author ? ", deployed by " : "", p->author);
+}
+
+int digests_add(struct digests *d, const struct state *s, const Orlop__Event *e) {
+    const struct service *svc = state_service(s, e->app, e->service);
+    struct digest *g = map_get(&d->apps, e->app);
+    if (svc && svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING)
+        return 0; /* no result yet */
+    if (!g && (!(g = mem_zalloc(sizeof *g)) || map_set(&d->apps, e->app, g) < 0)) {
+        mem_free(g);
+        return -ENOMEM;
+    }
+    if (!g->events++) {
+        snprintf(g->service, sizeof g->service, "%s", e->service);
+        if (svc) describe_release(svc, g->head, sizeof g->head);
+    }
+    if (!str_eq(g->service, e->service)) *g->service = '\0';
+    g->idx = e->idx;
+    g->time_ms = e->time_unix_ms;
+    snprintf(g->outcome, sizeof g->outcome, "%s", e->text);
+    if (str_eq(e->text, "done")) return strv_add(&g->done, e->service);
+    /* "rolled back" follows "rolling back". */
+    if (!*g->failure ||
+        (str_starts(g->failure, e->service) && g->failure[strlen(e->service)] == ' '))
+        snprintf(g->failure, sizeof g->failure, "%s %s", e->service, e->text);
+    return 0;
+}
+
+static bool is_under_way(const struct app *a) {
+    void *svc;
+    for (size_t i = 0; a && !a->removing && map_next(&a->services, &i, NULL, &svc);)
+        if (update_is_under_way(svc)) return true;
+    return false;
+}
+
+static void describe(const struct digest *g, struct buf *b) {
+    char names[TEXT_MAX / 4];
+    str_join(g->done.v, g->done.n, names, sizeof names);
+    buf_printf(b, "%s%s", g->head, *g->head ? ": " : "");
+    if (*g->service)
+        buf_puts(b, strchr(g->outcome, ':') || !*g->failure ? g->outcome
+                                                            : g->failure + strlen(g->service) + 1);
+    else if (*g->failure)
+        buf_puts(b, g->failure);
+    else
+        buf_printf(b, "done, %zu services: %s", g->done.n, names);
+}
+
+static void free_digest(struct digest *g) {
+    strv_fini(&g->done);
+    mem_free(g);
+}
+
+void digests_flush(struct digests *d, const struct state *s,
+                   void (*send)(void *ctx, const Orlop__Event *e), void *ctx) {
+    static char kind[] = "service.update";
+    const char *app;
+    void *value;
+    for (size_t i = 0; map_next(&d->apps, &i, &app, &value);) {
+        struct digest *g = value;
+        Orlop__Event e = ORLOP__EVENT__INIT;
+        struct buf text;
+        if (is_under_way(state_app(s, app))) continue;
+        buf_init(&text, (size_t) 2 * TEXT_MAX);
+        describe(g, &text);
+        e.kind = kind;
+        e.app = (char *) (uintptr_t) app;
+        e.service = g->service;
+        e.text = (char *) (uintptr_t) buf_str(&text);
+        e.idx = g->idx;
+        e.time_unix_ms = g->time_ms;
+        send(ctx, &e);
+        buf_fini(&text);
+        free_digest(map_del(&d->apps, app));
+    }
+}
+
+void digests_fini(struct digests *d) {
+    void *value;
+    for (size_t i = 0; map_next(&d->apps, &i, NULL, &value);) free_digest(value);
+    map_fini(&d->apps);
+}

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Collects the `service.update` events of a deployment, so that a chat gets one message for all its services. No I/O. */
+#ifndef ORLOP_SCHEDULER_FEATURES_WEBHOOKS_DIGEST_H
+#define ORLOP_SCHEDULER_FEATURES_WEBHOOKS_DIGEST_H
+
+#include "scheduler/state/state.h"
+
+struct digests {
+    struct map apps; /* full name -> struct digest */
+};
+
+/* -ENOMEM. */
+must_use int digests_add(struct digests *d, const struct state *s, const Orlop__Event *e);
+/* Calls SEND with one borrowed event for each deployment that has ended. */
+void digests_flush(struct digests *d, const struct state *s,
+                   void (*send)(void *ctx, const Orlop__Event *e), void *ctx);
+void digests_fini(struct digests *d);
+
+#endif
