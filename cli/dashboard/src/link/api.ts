@@ -18,6 +18,7 @@ interface Methods {
   "app-remove": [M.AppRemoveRequest, M.WriteAnswer];
   "app-scale": [M.AppScaleRequest, M.AppApplyAnswer];
   "app-status": [M.AppStatusRequest, M.AppStatusAnswer];
+  "audit-list": [M.AuditListRequest, M.AuditList];
   "backup-status": [M.Empty, M.BackupStatus];
   "sandbox-list": [M.SandboxRequest, M.SandboxInfoList];
   "sandbox-remove": [M.SandboxRequest, M.Empty];
@@ -33,9 +34,15 @@ interface Methods {
   "route-list": [M.RouteListRequest, M.RouteListAnswer];
   "route-stats": [M.RouteStatsRequest, M.RouteStatsList];
   "snapshot-list": [M.SnapListRequest, M.SnapListAnswer];
+  "source-change": [M.SourceChangeRequest, M.WriteAnswer];
+  "source-list": [M.SourceListRequest, M.SourceList];
+  "source-logs": [M.SourceListRequest, M.SourceRuns];
+  "source-sync": [M.SourceSyncRequest, M.SourceInfo];
   "task-inspect": [M.TaskInspectRequest, M.TaskInspectAnswer];
   "tenant-list": [M.TenantListRequest, M.TenantListAnswer];
   "usage-history": [M.UsageHistoryRequest, M.UsageHistoryAnswer];
+  "user-list": [M.Empty, M.UserList];
+  "user-revoke": [M.UserRevokeRequest, M.UserRevocation];
 }
 
 export type Method = keyof Methods;
@@ -69,7 +76,7 @@ export async function post(method: string, body: object, signal?: AbortSignal, o
 }
 
 /** These are about who asks, whomever that one acts for. */
-const OWN: Method[] = ["login", "logout", "whoami", "tenant-list"];
+const OWN: Method[] = ["login", "logout", "whoami", "tenant-list", "user-list", "user-revoke"];
 
 export async function call<K extends Method>(method: K, body: Question<K>, signal?: AbortSignal): Promise<Answer<K>> {
   return (await post(method, body, signal, OWN.includes(method))).json();

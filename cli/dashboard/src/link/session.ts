@@ -25,9 +25,9 @@ export function signOut(why: string) {
   token.set("");
 }
 
-export function actFor(tenant: string) {
+export function actFor(tenant: string, page = "#/") {
   sessionStorage.setItem("tenant", tenant);
-  location.hash = "#/";
+  location.hash = page;
   location.reload();
 }
 

@@ -14,6 +14,8 @@ export interface Cluster {
   services: Service[];
   nodes: Node[];
   containers: Container[];
+  /** Only an administrator who acts for no tenant gets these. */
+  tenantContainers: Container[];
   /** Critical ones first, and nodes before services. */
   problems: M.Problem[];
 }
@@ -63,34 +65,51 @@ const noRows = () => ({
   service: new Rows<Service>(),
   node: new Rows<M.NodeInfo>(),
   container: new Rows<Container>(),
+  tenantContainer: new Rows<Container>(),
   problem: new Rows<M.Problem>(),
 });
+
+/** Only a tenant's own stream has no nodes. Its keys and names do not include the tenant. */
+const isOfTenant = (nodes: Rows<M.NodeInfo>) => !nodes.list().length;
 
 function take(rows: ReturnType<typeof noRows>, news: M.Overview) {
   for (const app of news.apps) rows.app.put(app.name, app);
   for (const node of news.nodes) rows.node.put(node.name, node);
   for (const one of news.containers) rows.container.put(one.task, one, `${one.name} ${one.task}`);
+  for (const one of news.tenant_containers) rows.tenantContainer.put(one.task, one, `${one.name} ${one.task}`);
   for (const { app, image, status } of news.services)
     if (status) rows.service.put(`${app}/${status.service}`, { ...status, app, image });
   for (const p of news.problems)
     rows.problem.put(
-      `${p.code}/${p.app}/${p.service}/${p.node}`,
+      `${p.code}/${appOf(p)}/${p.service}/${p.node}`,
       p,
       `${p.severity} ${p.app ? 1 : 0} ${subjectOf(p)} ${p.code}`,
     );
-  for (const { kind, key } of news.gone) rows[kind as keyof typeof rows]?.remove(key);
+  for (const { kind, key } of news.gone) {
+    const tenant = kind === "problem" && isOfTenant(rows.node) && rows.problem.list()[0]?.tenant;
+    rows[kind as keyof typeof rows]?.remove(tenant ? key.replace("/", `/${tenant}@`) : key);
+    if (kind === "container") rows.tenantContainer.remove(key);
+  }
 }
 
-export const subjectOf = (p: M.Problem) => p.node || `${p.app}/${p.service}`;
+const appOf = (p: M.Problem) => (p.tenant ? `${p.tenant}@${p.app}` : p.app);
+export const subjectOf = (p: M.Problem) => p.node || `${appOf(p)}/${p.service}`;
 
-function clusterOf({ app, service, node, container, problem }: ReturnType<typeof noRows>): Cluster {
-  const problems = problem.list();
+function clusterOf({ app, service, node, container, tenantContainer, problem }: ReturnType<typeof noRows>): Cluster {
+  const problems = isOfTenant(node) ? problem.list().map((p) => ({ ...p, tenant: "" })) : problem.list();
   const bySubject = groupBy(problems, subjectOf);
   const withProblems = <T>(rows: T[], keyOf: (row: T) => string) =>
     problems.length ? rows.map((row) => ({ ...row, problems: bySubject.get(keyOf(row)) ?? [] })) : rows;
   const services = withProblems(service.list(), (s) => `${s.app}/${s.service}`);
   const nodes = withProblems(node.list(), (n) => n.name);
-  return { apps: app.list(), services, nodes, containers: container.list(), problems };
+  return {
+    apps: app.list(),
+    services,
+    nodes,
+    containers: container.list(),
+    tenantContainers: tenantContainer.list(),
+    problems,
+  };
 }
 
 export function followCluster() {

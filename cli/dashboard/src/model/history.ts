@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Pure functions for revisions, their traffic, and log searches.
-import type { AppHistory, LogsRequest, RequestCounts, RouteStatsList } from "../link/messages";
+import type { AppHistory, Commit, LogsRequest, RequestCounts, RouteStatsList } from "../link/messages";
 import { count, number } from "./format";
 import type { Status } from "./status";
 
@@ -14,6 +14,8 @@ export function rollbackTarget({ revisions, rollback_revision }: AppHistory, ser
 }
 
 export const failures = (services: string[]) => (services.length ? `${services.join(", ")} failed` : "");
+
+export const commitText = (c?: Commit) => (c?.id ? `${c.id.slice(0, 12)} ${c.subject} (${c.author})` : "");
 
 export function errorRate(requests: number, errors: number): Status {
   if (!requests) return { tone: "idle", word: "no requests" };
@@ -31,15 +33,17 @@ export function errorRateOf(counts: (RequestCounts | undefined)[]) {
   );
 }
 
-/** Sums all routes. The last step is still in progress, so it has no rate yet. A latency of -1 is unknown. */
-export function trafficSeries({ routes, first_unix_ms, step_ms }: RouteStatsList) {
+/** Sums all routes. The last step is still in progress, so it has no rate yet. -1 is unknown. */
+export function trafficSeries({ routes, first_unix_ms, step_ms, step_measured = [] }: RouteStatsList) {
   const steps = Array.from({ length: Math.max(1, ...routes.map((r) => r.step_requests.length)) - 1 }, (_, i) => i);
   const sum = (key: "step_requests" | "step_errors" | "step_latency_sum_ms", i: number) =>
     routes.reduce((n, route) => n + (route[key][i] ?? 0), 0);
+  const rate = (key: "step_requests" | "step_errors") =>
+    steps.map((i) => (step_measured[i] === false ? -1 : (1000 * sum(key, i)) / step_ms));
   return {
     seconds: steps.map((i) => (first_unix_ms + (i + 1) * step_ms) / 1000),
-    requests: steps.map((i) => (1000 * sum("step_requests", i)) / step_ms),
-    errors: steps.map((i) => (1000 * sum("step_errors", i)) / step_ms),
+    requests: rate("step_requests"),
+    errors: rate("step_errors"),
     latency: steps.map((i) => (sum("step_requests", i) ? sum("step_latency_sum_ms", i) / sum("step_requests", i) : -1)),
   };
 }

@@ -1,17 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
-// CPU, memory and network of the last hour.
+// Charts of CPU, memory and network.
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Question } from "../link/api";
 import { useAnswer } from "../link/poll";
-import { bytes, clock, percent } from "../model/format";
+import { bytes, moment, percent } from "../model/format";
 import { theme } from "../model/theme";
 import { useValue } from "../model/value";
 import { Failure } from "./basics";
+import { type Period, PeriodChoice, usePeriod } from "./period";
 import type { plot, Scale } from "./plot";
 
 interface Props {
   title: string;
   scale: Scale;
+  period: Period;
   seconds: number[];
   /** -1: nothing was measured. */
   lines: [name: string, values?: number[]][];
@@ -22,7 +24,7 @@ const MEMORY: Scale = { words: bytes, least: 1 << 20, binary: true };
 const NETWORK: Scale = { words: (n) => `${bytes(n)}/s`, least: 1024, binary: true };
 const FRESH = 3; // the newest points may still be on their way
 
-export function Chart({ title, scale, seconds, lines }: Props) {
+export function Chart({ title, scale, period, seconds, lines }: Props) {
   const box = useRef<HTMLDivElement>(null);
   const [chart, setChart] = useState<ReturnType<typeof plot>>();
   const [at, setAt] = useState<number>();
@@ -34,7 +36,8 @@ export function Chart({ title, scale, seconds, lines }: Props) {
     void made.then(setChart);
     return () => void made.then((one) => one?.close());
   }, []);
-  useEffect(() => chart?.draw(seconds, values), [chart, lines[0]?.[1], useValue(theme)]);
+  const marks = period.deployments.map((one) => ({ second: one.time_unix_ms / 1000, label: String(one.revision) }));
+  useEffect(() => chart?.draw(seconds, values, marks), [chart, lines[0]?.[1], period, useValue(theme)]);
 
   const wordsOf = (all: (number | null)[]) => {
     const value = at === undefined ? all.slice(-FRESH).findLast((one) => one !== null) : all[at];
@@ -45,7 +48,7 @@ export function Chart({ title, scale, seconds, lines }: Props) {
   return (
     <figure class="card chart">
       <figcaption>
-        <span class="muted">{`${title}, ${at === undefined ? "last hour" : clock((seconds[at] ?? 0) * 1000)}`}</span>
+        <span class="muted">{`${title}, ${at === undefined ? `last ${period.name}` : moment((seconds[at] ?? 0) * 1000)}`}</span>
         {lines.map(([name], i) => (
           <b key={name} class={name && `key line-${i}`}>
             {name && <small>{name}</small>} {wordsOf(values[i] ?? [])}
@@ -55,7 +58,7 @@ export function Chart({ title, scale, seconds, lines }: Props) {
       <div
         ref={box}
         role="img"
-        aria-label={`${title} in the last hour: ${summary}`}
+        aria-label={`${title} in the last ${period.name}: ${summary}`}
         data-none={most < 0 ? summary : undefined}
       />
     </figure>
@@ -63,7 +66,8 @@ export function Chart({ title, scale, seconds, lines }: Props) {
 }
 
 export function Charts({ of }: { of: Question<"usage-history"> }) {
-  const { answer, error } = useAnswer("usage-history", of, 15_000);
+  const period = usePeriod(of.app, !!of.slot);
+  const { answer, error } = useAnswer("usage-history", { ...of, hours: period.hours }, period.hours ? 60_000 : 15_000);
   const series = answer?.series[0];
   const seconds =
     answer && series ? series.cpu_millis.map((_, i) => (answer.first_unix_ms + i * answer.step_ms) / 1000) : [];
@@ -74,12 +78,13 @@ export function Charts({ of }: { of: Question<"usage-history"> }) {
   ];
   return (
     <>
+      {!of.slot && <PeriodChoice label="Period" />}
       <Failure error={error} old={answer} />
       <Failure error={silent && `these charts are incomplete: no response from ${silent}`} />
       <div class="charts">
-        <Chart title="CPU" scale={CPU} seconds={seconds} lines={[["", series?.cpu_millis]]} />
-        <Chart title="Memory" scale={MEMORY} seconds={seconds} lines={[["", series?.memory_bytes]]} />
-        <Chart title="Network" scale={NETWORK} seconds={seconds} lines={network} />
+        <Chart title="CPU" scale={CPU} period={period} seconds={seconds} lines={[["", series?.cpu_millis]]} />
+        <Chart title="Memory" scale={MEMORY} period={period} seconds={seconds} lines={[["", series?.memory_bytes]]} />
+        <Chart title="Network" scale={NETWORK} period={period} seconds={seconds} lines={network} />
       </div>
     </>
   );

@@ -10,6 +10,12 @@ export interface Scale {
   binary?: boolean;
 }
 
+export interface Mark {
+  second: number;
+  label: string;
+}
+
+const DAY = 86_400;
 const HEIGHT = 132;
 const POWERS = Array.from({ length: 50 }, (_, i) => 2 ** i);
 
@@ -25,6 +31,32 @@ function isolatedPoints(chart: uPlot, series: number) {
   return known.flatMap((is, i) => (is && !known[i - 1] && !known[i + 1] ? [i] : []));
 }
 
+function timeLabels(all: number[]) {
+  if (all.length > 1 && (all[1] ?? 0) - (all[0] ?? 0) >= DAY)
+    return all.map((s) => new Date(s * 1000).toDateString().slice(4, 10));
+  return all.map((s) => clock(s * 1000).slice(0, all.some((t) => t % 60) ? 8 : 5));
+}
+
+function drawMarks(chart: uPlot, marks: Mark[], color: string) {
+  const { ctx, bbox } = chart;
+  ctx.save();
+  ctx.fillStyle = color;
+  ctx.font = `${11 * uPlot.pxRatio}px Geist, sans-serif`;
+  ctx.textAlign = "right";
+  ctx.textBaseline = "top";
+  let labelled = Number.POSITIVE_INFINITY; // marks come newest first; a label that would overlap is left out
+  for (const { second, label } of marks) {
+    // A deployment in the step that is still in progress is after the last point.
+    const x = Math.min(chart.valToPos(second, "x", true), bbox.left + bbox.width);
+    if (!(x >= bbox.left)) continue;
+    ctx.fillRect(x, bbox.top, uPlot.pxRatio, bbox.height);
+    if (x > labelled) continue;
+    ctx.fillText(`${label} `, x, bbox.top);
+    labelled = x - ctx.measureText(`${label}  `).width;
+  }
+  ctx.restore();
+}
+
 /** POINT hears which one the pointer is at. */
 export function plot(box: HTMLElement, lines: number, scale: Scale, point: (at: number | undefined) => void) {
   const color = (name: string) => () => getComputedStyle(box).getPropertyValue(name);
@@ -35,7 +67,7 @@ export function plot(box: HTMLElement, lines: number, scale: Scale, point: (at: 
     width: 1.5,
     points: { show: false, size: 4, fill: color(`--line-${i}`), filter: isolatedPoints },
   });
-  const time = (all: number[]) => all.map((s) => clock(s * 1000).slice(0, all.some((t) => t % 60) ? 8 : 5));
+  let marks: Mark[] = [];
   const chart = new uPlot(
     {
       width: box.clientWidth,
@@ -46,7 +78,7 @@ export function plot(box: HTMLElement, lines: number, scale: Scale, point: (at: 
       scales: { y: { range: (_, __, most) => [0, topOf(most ?? 0, scale)] } },
       series: [{}, ...Array.from({ length: lines }, (_, i) => line(i))],
       axes: [
-        { ...axis, size: 24, space: 70, grid: { show: false }, values: (_, all) => time(all) },
+        { ...axis, size: 24, space: 70, grid: { show: false }, values: (_, all) => timeLabels(all) },
         {
           ...axis,
           size: 66,
@@ -55,7 +87,10 @@ export function plot(box: HTMLElement, lines: number, scale: Scale, point: (at: 
           values: (_, all) => all.map(scale.words),
         },
       ],
-      hooks: { setCursor: [({ cursor }) => point(cursor.idx ?? undefined)] },
+      hooks: {
+        setCursor: [({ cursor }) => point(cursor.idx ?? undefined)],
+        draw: [(self) => drawMarks(self, marks, color("--muted")())],
+      },
     },
     [[]],
     box,
@@ -63,7 +98,10 @@ export function plot(box: HTMLElement, lines: number, scale: Scale, point: (at: 
   const sizes = new ResizeObserver(() => chart.setSize({ width: box.clientWidth, height: HEIGHT }));
   sizes.observe(box);
   return {
-    draw: (seconds: number[], values: (number | null)[][]) => chart.setData([seconds, ...values]),
+    draw(seconds: number[], values: (number | null)[][], deployments: Mark[]) {
+      marks = deployments;
+      chart.setData([seconds, ...values]);
+    },
     close() {
       sizes.disconnect();
       chart.destroy();

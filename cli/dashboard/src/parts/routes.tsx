@@ -1,12 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
 // The host names by which an app is reached, with their request metrics.
-import { useAnswer } from "../link/poll";
+import { call } from "../link/api";
+import type { RouteStatsList } from "../link/messages";
+import { useAnswer, useRepeated } from "../link/poll";
 import { count } from "../model/format";
 import { Failure } from "./basics";
+import { Deployments, PeriodChoice, usePeriod } from "./period";
 import { missingNodes, Totals, TrafficCharts } from "./traffic";
 import { Sentences } from "./why";
 
 const hostAndPath = (url: string) => url.replace(/^https?:\/\/([^/:]*)(:\d+)?/, "$1").replace(/\/$/, "");
+
+function RouteCharts({ app, lastHour }: { app: string; lastHour?: RouteStatsList }) {
+  const period = usePeriod(app);
+  const { hours } = period;
+  const stored = async (signal: AbortSignal) => (hours ? call("route-stats", { app, hours }, signal) : undefined);
+  const { answer, error } = useRepeated(`${app}/${hours}`, stored, 60_000);
+  const stats = hours ? answer : lastHour;
+  return (
+    <>
+      <PeriodChoice label="Period of the requests" />
+      <Failure error={error ?? missingNodes(answer)} />
+      {!!stats?.routes.length && <TrafficCharts stats={stats} period={period} />}
+      <Deployments app={app} period={period} />
+    </>
+  );
+}
 
 export function Routes({ app, news }: { app: string; news: string }) {
   const { answer, error } = useAnswer("route-list", { app }, 10_000, news);
@@ -35,7 +54,7 @@ export function Routes({ app, news }: { app: string; news: string }) {
           </div>
         ))}
       </div>
-      {!!stats?.routes.length && <TrafficCharts stats={stats} />}
+      <RouteCharts app={app} lastHour={stats} />
     </section>
   );
 }

@@ -1,9 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 // Containers as small squares. The tables offer the same links for keyboard and touch users.
+import { actFor } from "../link/session";
 import { type Container, groupBy } from "../model/cluster";
 import { number } from "../model/format";
 import { href } from "../model/location";
 import { isUnhealthy, ofContainer } from "../model/status";
+
+function open({ name, task, tenant }: Container) {
+  const page = href(["containers", name], { task });
+  if (tenant) actFor(tenant, page);
+  else location.assign(page);
+}
 
 export function Tiles({ containers, most = 24 }: { containers: Container[]; most?: number }) {
   const all = containers.map((one) => ({ one, status: ofContainer(one) }));
@@ -18,7 +25,7 @@ export function Tiles({ containers, most = 24 }: { containers: Container[]; most
           key={one.task}
           class={one.current ? status.tone : `${status.tone} older`}
           title={`${one.name}: ${status.word}${one.current ? "" : `, revision ${one.revision}`}`}
-          onClick={() => location.assign(href(["containers", one.name], { task: one.task }))}
+          onClick={() => open(one)}
         />
       ))}
       {all.length > most && <small class="muted">+{number(all.length - most)}</small>}

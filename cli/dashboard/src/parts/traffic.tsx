@@ -5,9 +5,11 @@ import type { RequestCounts, RouteStatsList } from "../link/messages";
 import { count, number } from "../model/format";
 import { trafficSeries } from "../model/history";
 import { Chart } from "./charts";
+import type { Period } from "./period";
 import type { Scale } from "./plot";
 
 const RATE: Scale = { words: (n) => `${Number(n.toPrecision(3))}/s`, least: 1 };
+const MEAN_RATE: Scale = { ...RATE, least: 0.01 }; // long steps flatten a burst
 const LATENCY: Scale = { words: (n) => `${Number(n.toPrecision(3))} ms`, least: 10 };
 
 export const missingNodes = (stats?: RouteStatsList) =>
@@ -21,13 +23,14 @@ export function Totals({ of: { requests, statuses, p50_ms, p95_ms, p99_ms } }: {
   return <p class="muted">{[count(requests, "request"), ...classes, ...latency].join("  ·  ")}</p>;
 }
 
-export function TrafficCharts({ stats }: { stats: RouteStatsList }) {
+export function TrafficCharts({ stats, period }: { stats: RouteStatsList; period: Period }) {
   const { seconds, requests, errors, latency } = useMemo(() => trafficSeries(stats), [stats]);
+  const rate = period.hours ? MEAN_RATE : RATE;
   return (
-    <div class="charts">
-      <Chart title="Requests" scale={RATE} seconds={seconds} lines={[["", requests]]} />
-      <Chart title="5xx responses" scale={RATE} seconds={seconds} lines={[["", errors]]} />
-      <Chart title="Mean latency" scale={LATENCY} seconds={seconds} lines={[["", latency]]} />
+    <div class="charts" key={period.hours}>
+      <Chart title="Requests" scale={rate} period={period} seconds={seconds} lines={[["", requests]]} />
+      <Chart title="5xx responses" scale={rate} period={period} seconds={seconds} lines={[["", errors]]} />
+      <Chart title="Mean latency" scale={LATENCY} period={period} seconds={seconds} lines={[["", latency]]} />
     </div>
   );
 }

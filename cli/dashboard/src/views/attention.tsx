@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // "Needs attention": the scheduler's list of problems, grouped by node or service.
 import type { Problem } from "../link/messages";
+import { actFor } from "../link/session";
 import { type Cluster, groupBy, subjectOf } from "../model/cluster";
 import { ago, count } from "../model/format";
 import { href } from "../model/location";
@@ -13,12 +14,16 @@ const SUBJECTS_MAX = 8;
 function Subject({ problems, cluster }: { problems: Problem[]; cluster: Cluster }) {
   const [worst] = problems;
   if (!worst) return null;
-  const { app, service, node } = worst;
-  const s = cluster.services.find((one) => one.app === app && one.service === service);
+  const { tenant, app, service, node, code } = worst;
+  const s = !tenant && cluster.services.find((one) => one.app === app && one.service === service);
+  const page = href(code.startsWith("source.") ? ["sources", app] : app ? ["apps", app] : ["nodes", node]);
+  const name = app ? [app, service].filter(Boolean).join(" / ") : `Node ${node}`;
   return (
     <article>
       <h3>
-        <a href={href(app ? ["apps", app] : ["nodes", node])}>{app ? `${app} / ${service}` : `Node ${node}`}</a>{" "}
+        <a href={page} onClick={tenant ? () => actFor(tenant, page) : undefined}>
+          {tenant ? `Tenant ${tenant}: ${name}` : name}
+        </a>{" "}
         <State of={ofProblem(worst)} /> <small class="muted">{ago(worst.since_unix_ms)}</small>
       </h3>
       <Sentences tone={ofProblem(worst).tone} lines={problemLines(problems)}>

@@ -11,6 +11,7 @@ import { Actions } from "../parts/action";
 import { Empty, Failure } from "../parts/basics";
 import { App } from "./app";
 import { Apps } from "./apps";
+import { Audit } from "./audit";
 import { Backups } from "./backups";
 import { OneContainer } from "./container";
 import { Containers } from "./containers";
@@ -22,6 +23,8 @@ import { Nodes, OneNode } from "./nodes";
 import { Images, Secrets, Volumes } from "./resources";
 import { Sandboxes } from "./sandboxes";
 import { isOffered, Sidebar } from "./sidebar";
+import { OneSource, Sources } from "./sources";
+import { Users } from "./users";
 
 const PLAIN = new Map(
   Object.entries({
@@ -31,6 +34,8 @@ const PLAIN = new Map(
     backups: Backups,
     sandboxes: Sandboxes,
     secrets: Secrets,
+    users: Users,
+    audit: Audit,
     deploy: Deploy,
   }),
 );
@@ -45,6 +50,7 @@ function View({ path: [kind = "apps", ...rest] }: { path: string[] }) {
   if (error) return <Failure error={`cannot display this page: ${error}`} />;
   if (!isOffered(kind)) return <Missing what="such page for your role" />;
   if (kind === "manual") return <Manual name={rest.join("/") || "dashboard"} />;
+  if (kind === "sources") return name ? <OneSource app={name} /> : <Sources />;
   if (Plain) return <Plain />;
   if (!all) return old ? null : <Empty>Loading…</Empty>;
   if (kind === "apps") return name ? <App cluster={all} name={name} tab={tab ?? "services"} /> : <Apps cluster={all} />;

@@ -2,6 +2,7 @@
 // The map of nodes and their containers, and the node details.
 import { useMemo, useState } from "preact/hooks";
 import type { NodeInfo } from "../link/messages";
+import { actFor } from "../link/session";
 import { type Cluster, type Container, groupBy, type Node } from "../model/cluster";
 import { bytes, count, matcher, number } from "../model/format";
 import { href, useQuery } from "../model/location";
@@ -19,7 +20,16 @@ const NODES_AT_ONCE = 24;
 const SERVICES_MAX = 8;
 
 const actionOf = (n: NodeInfo) => (n.mode === "node_active" ? drain(n) : activate(n));
-const serviceOf = (c: Container) => `${c.app} / ${c.service}`;
+const serviceOf = (c: Container) => `${c.tenant && `Tenant ${c.tenant}: `}${c.app} / ${c.service}`;
+
+function ServiceLink({ of: c }: { of: Container }) {
+  const page = href(["apps", c.app]);
+  return (
+    <a href={page} onClick={c.tenant ? () => actFor(c.tenant, page) : undefined}>
+      {serviceOf(c)}
+    </a>
+  );
+}
 
 export function WhyNode({ node: n }: { node: Node }) {
   const lines = [...problemLines(n.problems ?? []), ...n.stays, ...n.notes];
@@ -43,17 +53,22 @@ function Meter({ what, taken, of, words }: { what: string; taken: number; of: nu
   );
 }
 
-function Reserved({ node: n }: { node: NodeInfo }) {
-  if (!n.inventory) return null;
+const cpus = (millis: number) => number(Math.round(millis / 10) / 100);
+
+function Usage({ node: n }: { node: NodeInfo }) {
+  const { inventory: has, disk } = n;
+  if (!has) return null;
   return (
     <div class="meters">
-      <Meter
-        what="CPUs reserved"
-        taken={n.cpu_reserved_millis}
-        of={n.inventory.cpu_millis}
-        words={(m) => number(m / 1000)}
-      />
-      <Meter what="Memory reserved" taken={n.memory_reserved_bytes} of={n.inventory.memory_bytes} words={bytes} />
+      {n.connected && n.memory_used_bytes > 0 && (
+        <>
+          <Meter what="CPUs used" taken={(n.cpu_permille * has.cpu_millis) / 1000} of={has.cpu_millis} words={cpus} />
+          <Meter what="Memory used" taken={n.memory_used_bytes} of={has.memory_bytes} words={bytes} />
+        </>
+      )}
+      <Meter what="CPUs reserved" taken={n.cpu_reserved_millis} of={has.cpu_millis} words={cpus} />
+      <Meter what="Memory reserved" taken={n.memory_reserved_bytes} of={has.memory_bytes} words={bytes} />
+      {disk && <Meter what="Disk used" taken={disk.bytes - disk.free_bytes} of={disk.bytes} words={bytes} />}
     </div>
   );
 }
@@ -75,12 +90,12 @@ function NodeCard({ node: n, containers }: { node: NodeInfo; containers: Contain
           .filter(Boolean)
           .join(" · ")}
       </p>
-      <Reserved node={n} />
+      <Usage node={n} />
       <WhyNode node={n} />
       <ul>
         {services.slice(0, SERVICES_MAX).map(([name, own]) => (
           <li key={name}>
-            <a href={href(["apps", own[0]?.app ?? ""])}>{name}</a>
+            {own[0] && <ServiceLink of={own[0]} />}
             <Tiles containers={own} most={30} />
           </li>
         ))}
@@ -99,13 +114,15 @@ export function Nodes({ cluster }: { cluster: Cluster }) {
   const [most, setMost] = useState(NODES_AT_ONCE);
   const found = useMemo(() => {
     const matches = matcher(search);
-    const live = cluster.containers.filter((c) => !hasEnded(c) && matches(`${c.node} ${c.name}`));
+    const live = [...cluster.containers, ...cluster.tenantContainers].filter(
+      (c) => !hasEnded(c) && matches(`${c.node} ${c.tenant} ${c.name}`),
+    );
     const on = groupBy(live, ({ node }) => node);
     return cluster.nodes
       .filter(({ name }) => on.has(name) || matches(name))
       .sort((a, b) => +isUnhealthy(ofNode(b)) - +isUnhealthy(ofNode(a)))
       .map((node) => ({ node, containers: on.get(node.name) ?? [] }));
-  }, [cluster.nodes, cluster.containers, search]);
+  }, [cluster.nodes, cluster.containers, cluster.tenantContainers, search]);
   return (
     <>
       <Head title="Nodes" />
@@ -133,6 +150,10 @@ export function OneNode({ cluster, name }: { cluster: Cluster; name: string }) {
   const n = cluster.nodes.find((one) => one.name === name);
   if (!n) return <Missing what={`node ${name}`} />;
   const has = n.inventory;
+  const ofTenants = groupBy(
+    cluster.tenantContainers.filter(({ node }) => node === name),
+    serviceOf,
+  );
   return (
     <>
       <Head title={name} above={[["Nodes", "#/nodes"]]} state={ofNode(n)}>
@@ -153,6 +174,21 @@ export function OneNode({ cluster, name }: { cluster: Cluster; name: string }) {
       </div>
       <h2>Containers</h2>
       <ContainerList containers={containers} />
+      {ofTenants.size > 0 && (
+        <>
+          <h2>Containers of tenants</h2>
+          <div class="card node">
+            <ul>
+              {[...ofTenants].map(([key, own]) => (
+                <li key={key}>
+                  {own[0] && <ServiceLink of={own[0]} />}
+                  <Tiles containers={own} most={30} />
+                </li>
+              ))}
+            </ul>
+          </div>
+        </>
+      )}
     </>
   );
 }

@@ -4,7 +4,7 @@ import { useState } from "preact/hooks";
 import type { RevisionInfo, RevisionStats } from "../link/messages";
 import { useAnswer } from "../link/poll";
 import { moment } from "../model/format";
-import { errorRateOf, failures } from "../model/history";
+import { commitText, errorRateOf, failures } from "../model/history";
 import { href } from "../model/location";
 import { ActionButton } from "../parts/action";
 import { Failure, State } from "../parts/basics";
@@ -31,7 +31,7 @@ function imagesOf(info: RevisionInfo, previous?: RevisionInfo) {
 }
 
 function Revision({ app, info, previous, current, stats }: Props) {
-  const { revision, time_unix_ms, user, changes, failed } = info;
+  const { revision, time_unix_ms, user, changes, failed, commit } = info;
   const [open, setOpen] = useState(false);
   const counts = stats.filter((s) => s.revision === revision).map(({ total }) => total);
   return (
@@ -46,6 +46,11 @@ function Revision({ app, info, previous, current, stats }: Props) {
         </div>
         <div>
           {changes}
+          {commit && (
+            <p>
+              <a href={href(["sources", app])}>Commit</a> {commitText(commit)}
+            </p>
+          )}
           <p class="muted mono">{imagesOf(info, previous)}</p>
         </div>
         <div>{counts.length > 0 && <State of={errorRateOf(counts)} />}</div>

@@ -22,13 +22,17 @@ const PLACES: [IconName, string][] = [
   ["backups", "Backups"],
   ["sandboxes", "Sandboxes"],
   ["secrets", "Secrets"],
+  ["sources", "Sources"],
+  ["users", "Users"],
+  ["audit", "Audit log"],
   ["deploy", "Deploy"],
   ["manual", "Manual"],
 ];
 
 export function isOffered(name: string) {
   if (name === "deploy") return mayWrite();
-  return seesNodes() || (name !== "nodes" && name !== "images");
+  if (name === "users" || name === "audit") return me.get()?.role === "admin";
+  return seesNodes() || !["nodes", "images", "sources"].includes(name);
 }
 
 function Tenants() {
@@ -88,7 +92,7 @@ export function Sidebar() {
         ))}
       </nav>
       <div class="who">
-        <span class="muted">{who?.tenant ? `${who.tenant} (${who.role})` : who?.role}</span>
+        <span class="muted">{who?.user || who?.tenant ? `${who.user || who.tenant} (${who.role})` : who?.role}</span>
         <button
           type="button"
           class="plain"
