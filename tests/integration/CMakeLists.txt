@@ -18,6 +18,9 @@ target_link_libraries(numbered PRIVATE orlop_options)
 if(ORLOP_SANITIZE STREQUAL "")
   target_link_options(numbered PRIVATE -static)
 endif()
+# monitoring/remedies
+add_executable(remedies remedies.c)
+target_link_libraries(remedies PRIVATE orlop_options orlop_scheduler)
 # cluster_leader
 add_executable(writer writer.c)
 target_link_libraries(writer PRIVATE orlop_cli)

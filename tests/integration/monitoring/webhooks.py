@@ -27,7 +27,8 @@ class Receiver(http.server.BaseHTTPRequestHandler):
         body = self.rfile.read(int(self.headers["Content-Length"]))
         event = json.loads(body)
         if "type" not in event:
-            file(".chat").write_bytes(body)
+            with file(".chat").open("ab") as chat:
+                chat.write(body + b"\n")
             self.send_response(204)
             self.end_headers()
             return

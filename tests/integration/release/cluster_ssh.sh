@@ -87,6 +87,18 @@ expect_code 0 laptop orlop app ls
 [[ $out != *192.0.2.1* ]] || fail "the unreachable host is tried first again: $out"
 sshd_start 1
 
+echo "== the dashboard's tunnel"
+sed -i 's/^DisableForwarding yes/PermitOpen 127.0.0.1:*/' "$test_dir/3/sshd_config"
+sshd_stop 3 && sshd_start 3
+laptop orlop --context sudo dashboard --tunnel >"$test_dir/link" 2>"$test_dir/tunnel" &
+wait_until 60 grep -q '#login=' "$test_dir/link" || fail "no link: $(<"$test_dir/tunnel")"
+link=$(<"$test_dir/link")
+log_in() { laptop curl -sS -H 'Content-Type: application/json' -d "{\"link\": \"${link#*=}\"}" "${link%/#*}/api/v1/login"; }
+expect_output 0 '"token"' log_in
+kill "$(descendants $! orlop)"
+wait $!
+eventually "Couldn't connect" log_in
+
 echo "== node upgrade"
 agents() { for m in 1 2 3; do as $m holder agent; done; }
 containers() { for m in 1 2 3; do as $m node_processes | xargs ps -o pid=,comm= -p | grep httpd; done; }

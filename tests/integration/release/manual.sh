@@ -65,7 +65,7 @@ run() {
         PATH=${PATH//"$ORLOP_BUILD/cli:"/} page_run "$test_root/README.md" "$test_dir/clone"
         ;;
     cluster) no_node && fresh 1 nginx && fresh 2 && fresh 3 && page_run "$file" ;;
-    ci | microvms | tenants) no_node && fresh 1 nginx && page_run "$file" && clear_away ;;
+    ci | microvms | team | tenants) no_node && fresh 1 nginx && page_run "$file" && clear_away ;;
     standby) no_node && cluster_new 2 1 && on 1 orlop image import "$images/redis.tar" redis >/dev/null && page_run "$file" && clear_away ;;
     moving) # Docker's own clients; in the place of its engine is a second Orlop
         no_node && ORLOP_DOCKER_API=1 fresh 1 redis && one_node
@@ -79,7 +79,7 @@ run() {
 # Those with machines of their own come last.
 pages=("$@")
 [ $# != 0 ] || mapfile -t pages < <(echo README && cd "$test_root/deploy/manual" && grep -rl '^```console' . | sed 's,^\./,,; s/\.md$//' |
-    sort | grep -vx 'ci\|cluster\|microvms\|standby\|tenants' && printf '%s\n' ci microvms standby tenants cluster)
+    sort | grep -vx 'ci\|cluster\|microvms\|standby\|team\|tenants' && printf '%s\n' ci microvms standby team tenants cluster)
 for page in "${pages[@]}"; do
     echo "== $page"
     run "$page"

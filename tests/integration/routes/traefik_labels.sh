@@ -3,8 +3,8 @@
 # get the requests of traefik/cases. The status, redirect, response headers, and the path and headers at the backend must be equal.
 . "$(dirname "$0")/../../lib/node.sh"
 . "$test_root/tests/lib/routes.sh"
-traefik=$("$test_root/tests/lib/traefik_install" --path)
-[ -x "$traefik" ] || { echo "SKIP: needs tests/lib/traefik_install, which needs micromamba"; exit 77; }
+traefik=$("$test_root/tests/lib/conda_install" --path traefik)
+[ -x "$traefik" ] || { echo "SKIP: needs tests/lib/conda_install traefik, which needs micromamba"; exit 77; }
 compare() { python3 "$test_root/tests/integration/routes/traefik/compare.py" "$@"; }
 ORLOP_HTTP=7380 orlop dev --detach --docker-api || fail "dev --docker-api"
 import nginx busybox

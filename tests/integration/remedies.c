@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+/* remedies TENANT: prints the code and the usual remedy of each kind of problem, for monitoring/remedies.sh. */
+#include <stdio.h>
+
+#include "scheduler/core/tenant_hint.h"
+#include "scheduler/problems/kinds.h"
+
+int main(int argc, char **argv) {
+    char remedy[1024];
+    for (size_t i = 0; argc == 2 && i < PROBLEM__KINDS; i++) {
+        tenant_hint_add(problem_defs[i].remedy, argv[1], remedy, sizeof remedy);
+        printf("%s %s\n", problem_defs[i].code, remedy);
+    }
+    return argc == 2 ? 0 : 2;
+}
