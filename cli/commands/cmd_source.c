@@ -72,14 +72,25 @@ static int report_sync(Orlop__SourceInfo *m) {
         return cli_fail(EXIT_FAILED, "the source of %s has failed: %s", app,
                         render_printable(m->detail));
     const char *id = render_printable(last->commit->id);
-    if (!str_eq(m->state, "rejected")) {
+    const bool rejected = str_eq(m->state, "rejected");
+    str_make_printable(last->log, "\n\t");
+    if (!rejected) fputs(last->log, stderr);
+    if (!rejected && !m->attempted) {
+        printf("%s: no new commit; %.7s was revision %" PRIu64 "\n", app, id, last->revision);
+        if (m->app_revision != last->revision)
+            render_message("The app is at revision %" PRIu64
+                           " now; --redeploy deploys the commit again.",
+                           m->app_revision);
+        return EXIT_OK;
+    }
+    if (!rejected) {
         printf("%s: commit %.7s is %s revision %" PRIu64 "\n", app, id,
                str_eq(last->result, "unchanged") ? "the same as" : "written as", last->revision);
         return EXIT_OK;
     }
     (void) cli_fail(EXIT_MANIFEST, "commit %.7s of %s was rejected: %s", id, app,
                     render_printable(m->detail));
-    if (strstr(m->detail, "only an administrator"))
+    if (strstr(m->detail, SOURCE_NEEDS_APPROVAL))
         render_message("Review it, then run: orlop source sync %s --approve %s", app, id);
     else
         render_message("'orlop source logs %s' shows the output", app);
@@ -183,7 +194,9 @@ static int show_key(struct cli *cli, const struct usage *usage, int argc, char *
                         &orlop__source_key__descriptor, &a, &response);
     if (r) return r;
     if (usage == &webhook_usage) return print_webhook(cli, c, q.app, response);
-    puts(render_printable(((Orlop__SourceKey *) response)->age_recipient));
+    Orlop__SourceKey *m = response;
+    if (!*m->webhook_secret) render_message("orlop: note: app %s has no source yet", q.app);
+    puts(render_printable(m->age_recipient));
     return EXIT_OK;
 }
 

@@ -55,6 +55,17 @@ static void warn_of_risks(const Orlop__SourceSettings *m, const Orlop__SourceCre
         render_message("orlop: warning: the token is sent without encryption; prefer https://");
 }
 
+static bool is_paused(struct client *c, char *app) {
+    Orlop__SourceListRequest q = ORLOP__SOURCE_LIST_REQUEST__INIT;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    void *response = NULL;
+    q.app = app;
+    const int r = client_try(c, ORLOP__SOURCE_METHOD__SOURCE_LIST, &q.base,
+                             &orlop__source_list__descriptor, &a, &response, NULL);
+    const Orlop__SourceList *m = response;
+    return r == 0 && m->n_sources && str_eq(m->sources[0]->state, "paused");
+}
+
 static int send_source(struct cli *cli, Orlop__SourceAddRequest *q, bool waits) {
     Orlop__SourceSyncRequest sync = ORLOP__SOURCE_SYNC_REQUEST__INIT;
     auto_client struct client *c = NULL;
@@ -66,6 +77,11 @@ static int send_source(struct cli *cli, Orlop__SourceAddRequest *q, bool waits) 
     if (r) return r;
     warn_of_risks(q->settings, q->credentials);
     sync.app = q->settings->app;
+    if (q->replace && is_paused(c, sync.app)) {
+        render_message("The settings are saved. 'orlop source resume %s' ends the pause.",
+                       sync.app);
+        return 0;
+    }
     return waits ? source_sync_and_report(c, &sync) : 0;
 }
 

@@ -4,10 +4,12 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/utsname.h>
 
 #include "load.h"
 #include "manifest.h"
+#include "sops.h"
 
 const char *cf_image_name(struct compose_project *c, const char *service, const struct cf_node *n) {
     const char *name = cf_get_str(n, "image");
@@ -91,6 +93,22 @@ static char **ulimits(struct compose_project *c, const struct cf_node *map) {
     return list;
 }
 
+/* A pipe must stay unread, and the build reports a file that is missing. */
+static void refuse_encrypted_file(struct compose_project *c, const struct cf_node *at,
+                                  const char *path) {
+    struct stat st;
+    if (stat(path, &st) < 0 || !S_ISREG(st.st_mode) ||
+        cf_file_bytes(c, path, 1 << 20, &c->pending, &c->pending_len) < 0)
+        return;
+    const bool encrypted = sops_is_encrypted(c->pending, c->pending_len);
+    explicit_bzero(c->pending, c->pending_len);
+    mem_free(steal_ptr(&c->pending));
+    if (encrypted)
+        cf_issue(c, at, "encrypted",
+                 "the file of a build secret is not decrypted; put its value into an encrypted "
+                 ".env, and use `environment`");
+}
+
 /* As in Compose, the target is the ID for `RUN --mount=type=secret`. */
 static void add_secret(struct compose_project *c, struct compose_build *b,
                        const struct cf_node *use) {
@@ -101,6 +119,7 @@ static void add_secret(struct compose_project *c, struct compose_build *b,
     struct compose_build_secret *s = &b->secrets[b->n_secrets++];
     s->id = target && str_starts(target, below) ? target + sizeof below - 1 : target;
     if (file) s->file = value_of(c, file);
+    if (s->file) refuse_encrypted_file(c, file, s->file);
     if (env) s->value = cf_env_get(cf_file(c, env->file)->env, env->s);
     if (env && !s->value)
         cf_issue(c, env, "environment", "environment variable \"%.100s\" is not set", env->s);

@@ -7,25 +7,32 @@
 #include "cf.h"
 #include "sops.h"
 
-/* Git may have checked the file out with CRLF, and editors add byte-order marks. Neither is part of an encrypted value. */
-static char *without_line_damage(struct compose_project *c, const char *data, size_t len) {
+#define BOM "\xEF\xBB\xBF"
+
+/* Git may have checked the file out with CRLF, which is never part of an encrypted value. */
+static char *without_crlf(struct compose_project *c, const char *data, size_t len) {
     char *text = cf_alloc(c, len + 1), *to = text;
-    for (size_t i = len >= 3 && memcmp(data, "\xEF\xBB\xBF", 3) == 0 ? 3 : 0; i < len; i++)
+    for (size_t i = 0; i < len; i++)
         if (data[i] != '\r' || i + 1 == len || data[i + 1] != '\n') *to++ = data[i];
     return text;
 }
 
 char *cf_decrypt(struct compose_project *c, const char *name, const char *data, size_t *len,
                  bool as_json, const struct cf_node *at) {
-    const char *text = without_line_damage(c, data, *len), *type = sops_type_of(name, text);
+    const char *whole = without_crlf(c, data, *len);
+    const char *text = whole + (str_starts(whole, BOM) ? strlen(BOM) : 0),
+               *type = sops_type_of(name, text);
+    const char *output = as_json ? "json" : type;
     struct err err = {0};
     char *plain = NULL;
     if (c->sent)
         (void) err_say(&err, -ENOTSUP, "uploaded files cannot be decrypted; decrypt it first");
     else if (as_json && (str_eq(type, "binary") || str_eq(type, "ini")))
         (void) err_say(&err, -EINVAL, "encrypt it with `--input-type dotenv --output-type dotenv`");
-    else if (c->decrypt(text, strlen(text), type, as_json ? "json" : type, &plain, len, &err) ==
-             0) {
+    /* A byte-order mark from before the encryption is part of the first name, which SOPS authenticates. */
+    else if (c->decrypt(text, strlen(text), type, output, &plain, len, &err) == 0 ||
+             (text != whole &&
+              c->decrypt(whole, strlen(whole), type, output, &plain, len, &err) == 0)) {
         mem_free(c->pending);
         c->pending = plain; /* freed with the project if the allocation jumps */
         c->pending_len = *len;
@@ -74,8 +81,10 @@ bool cf_dotenv_encrypted(struct compose_project *c, uint32_t file, struct cf_nod
         if (end > 1 && strchr("\"'", *value) && value[end - 1] == *value)
             cf_warn(c, &at, "encrypted",
                     "the quotes around %.100s are part of its value, as in SOPS", key);
-        const char *name = key + (str_starts(key, "\xEF\xBB\xBF") ? 3 : 0);
+        const char *name = key + (str_starts(key, BOM) ? strlen(BOM) : 0);
         if (str_starts(name, "export ")) name += strlen("export ");
+        if (strpbrk(name, " \t"))
+            cf_issue(c, &at, "encrypted", "the name '%.100s' has a space; write NAME=value", name);
         cf_put(c, vars, name, cf_new_str(c, value, &at));
     }
     return n == 0;

@@ -160,7 +160,7 @@ static bool search(struct compose_project *c, const char *dir, struct cf_node *p
         if (str_eq(d, "/") || c->options->stay_in_directory) break;
     }
     if (c->options->stay_in_directory)
-        cf_issue(c, NULL, "io", "no compose.yaml in %s; name one with --file", dir);
+        cf_issue(c, NULL, "io", "no compose.yaml there; add the source with --path or --file");
     else if (c->sent)
         cf_issue(c, NULL, "io", "no compose.yaml among the uploaded files");
     else

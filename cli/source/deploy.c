@@ -54,6 +54,17 @@ static int check_builds(const Orlop__SourceSettings *m, struct compose_project *
     return 0;
 }
 
+/* Nobody reads the warning in time, and a .env that Git ignores would leave the passwords of a running app empty. */
+static int check_variables(const struct compose_project *p) {
+    const struct compose_issue *issues;
+    for (size_t i = 0, n = compose_issues(p, &issues); i < n; i++)
+        if (str_eq(issues[i].kind, "unset"))
+            return cli_fail(EXIT_MANIFEST,
+                            "%.150s; set it in the repository's .env, or write ${NAME:-}",
+                            issues[i].text);
+    return 0;
+}
+
 static int deploy_project(struct cli *cli, const struct pipeline_run *run,
                           struct compose_project *p) {
     static const struct strv all = {0};
@@ -65,6 +76,7 @@ static int deploy_project(struct cli *cli, const struct pipeline_run *run,
     int r = compose_to_manifest(p, &a, &app) < 0 ? EXIT_MANIFEST : 0;
     compose_print_issues(p, stderr);
     ensure(compose_inactive(p, &keep) == 0);
+    if (!r) r = check_variables(p);
     if (!r) r = check_builds(run->job->settings, p, app);
     if (!r) r = client_open(cli, &c);
     struct up up = {.remove_orphans = true,
@@ -73,7 +85,8 @@ static int deploy_project(struct cli *cli, const struct pipeline_run *run,
                                .project = p,
                                .only = &all,
                                .build = builds,
-                               .no_build = !builds}};
+                               .no_build = !builds,
+                               .pull_built = !builds}};
     if (!r) r = app_images_provide(&up.images, app, &a);
     if (r) {
         run->outcome->temporary = r == EXIT_NOT_RUNNING;

@@ -162,7 +162,8 @@ int git_poll(struct source_worker *w, Orlop__SourceResult *ret, struct err *err)
     const char *found = commit ? branch : tag;
     if (!commit) commit = find_ref(w, list, tag, "^{}");
     if (!commit) commit = find_ref(w, list, tag, "");
-    if (!commit && !*ref) return err_say(err, -ENOENT, "the repository has no default branch");
+    if (!commit && !*ref)
+        return err_say(err, -ENOENT, "the repository is empty, or has no default branch");
     if (!commit) return err_say(err, -ENOENT, "the repository has no branch or tag '%s'", ref);
     ret->commit = commit;
     ret->full_ref = need(arena_strdup(&w->arena, found));

@@ -102,14 +102,14 @@ static int deploy(struct source_worker *w, Orlop__SourceResult *result, struct e
     int r = git_check_out(w, run->commit, err);
     const bool unusable = r == -EFBIG || r == -ENOTSUP;
     if (r == 0) r = deploy_checkout(w, run, err);
-    if (r < 0 && !unusable) return r;
-    if (unusable) run->error = need(arena_strdup(&w->arena, err->text));
+    if (r == -ESTALE) return r;
+    if (r < 0) str_make_printable(run->error = need(arena_strdup(&w->arena, err->text)), "");
     auto_free char *log = need(
         mem_printf("%s%s", w->log_cut ? "[earlier output was dropped]\n" : "", buf_str(&w->log)));
     str_make_printable(log, "\n\t");
     run->log = need(arena_strdup(&w->arena, log));
     result->run = run;
-    return 0;
+    return unusable ? 0 : r;
 }
 
 static int run_job(struct source_worker *w, Orlop__SourceResult *result, struct err *err) {

@@ -9,6 +9,7 @@
 #include "source.pb-c.h"
 
 #define SOURCE_HOOK_PATH "/hooks/" /* of the HTTP API, before the name of an app */
+#define SOURCE_NEEDS_APPROVAL "only an administrator" /* in the error of a rejected commit */
 
 enum {
     SOURCE_EVERY_DEFAULT_S = 60,

@@ -56,27 +56,38 @@ static int narrow_why(const struct deployer *d, void *req) {
 
 /* The project's directory selects the bind mounts that snapshots include. It is a path on the node that the deployer's
  * own directory must not replace. */
-static void keep_project_directory(const struct deployer *d, const Orlop__App *app) {
+static int keep_project_directory(const struct deployer *d, const Orlop__App *app) {
     static char none[] = "";
     for (size_t i = 0; i < app->n_services; i++) {
         const struct spec_service *old =
             d->app ? spec_find(d->app->spec, app->services[i]->name) : NULL;
         const Orlop__SnapshotPolicy *had = old ? old->def->snapshot : NULL;
-        if (app->services[i]->snapshot)
-            app->services[i]->snapshot->project_directory = had ? had->project_directory : none;
+        Orlop__SnapshotPolicy **policy = &app->services[i]->snapshot;
+        if (!*policy && had && *had->project_directory) {
+            if (!(*policy = arena_alloc(d->arena, sizeof **policy)))
+                return err_say(d->why, -ENOMEM, "out of memory");
+            orlop__snapshot_policy__init(*policy);
+        }
+        if (*policy) (*policy)->project_directory = had ? had->project_directory : none;
     }
+    return 0;
 }
 
-static int check_images(const struct deployer *d, const Orlop__App *app) {
+static int check_images(const struct deployer *d, const Orlop__App *app, const struct strv *only) {
     int r = 0;
     /* A build runs as root, so it could read any image. */
     if (d->rights & DEPLOYER_BUILDS) return 0;
-    feature_each (f, admit_deployer_images)
-        r = r ? r : f->admit_deployer_images(d->state, app, d->why);
+    for (size_t i = 0; i < app->n_services; i++) {
+        Orlop__App one = *app;
+        one.services = &app->services[i];
+        one.n_services = !only->n || strv_has(only, app->services[i]->name);
+        feature_each (f, admit_deployer_images)
+            r = r ? r : f->admit_deployer_images(d->state, &one, d->why);
+    }
     return r;
 }
 
-static int narrow_manifest(const struct deployer *d, Orlop__App *app) {
+static int narrow_manifest(const struct deployer *d, Orlop__App *app, const struct strv *only) {
     if (!app) return err_say(d->why, -EINVAL, "the request has no app");
     int r = restrict_app(d, &app->name);
     if (r < 0) return r;
@@ -86,10 +97,13 @@ static int narrow_manifest(const struct deployer *d, Orlop__App *app) {
     /* Each of these would let the app be removed, or lose its ports. */
     if (app->verification || app->remove_ended || app->ports_at_run)
         return err_say(d->why, -EPERM, "a deploy token can only deploy Compose files");
-    keep_project_directory(d, app);
-    if (d->rights & DEPLOYER_APPROVED) return 0;
-    r = app_access_check(d->state, d->app, app, d->why);
-    return r < 0 ? r : check_images(d, app);
+    r = keep_project_directory(d, app);
+    if (r < 0 || d->rights & DEPLOYER_APPROVED) return r;
+    r = app_access_check(d->state, d->app, app, only, d->why);
+    if (r != -EPERM) return r < 0 ? r : check_images(d, app, only);
+    const struct err refusal = *d->why;
+    const bool images = check_images(d, app, only) < 0;
+    return err_say(d->why, r, "%.210s%s", refusal.text, images ? "; an imported image" : "");
 }
 
 static int narrow_apply(const struct deployer *d, void *req) {
@@ -97,11 +111,11 @@ static int narrow_apply(const struct deployer *d, void *req) {
     Orlop__AppApplyRequest *r = req;
     r->files = unchanged;
     r->restricted = !(d->rights & DEPLOYER_APPROVED);
-    return narrow_manifest(d, r->app);
+    return narrow_manifest(d, r->app, &(struct strv){.v = r->only, .n = r->n_only});
 }
 
 static int narrow_run(const struct deployer *d, void *req) {
-    return narrow_manifest(d, ((Orlop__AppRunRequest *) req)->app);
+    return narrow_manifest(d, ((Orlop__AppRunRequest *) req)->app, &(struct strv){0});
 }
 
 static int narrow_dry_run(const struct deployer *d, void *req) {
@@ -208,8 +222,7 @@ int deployer_check_method(uint32_t method, unsigned rights, struct err *why) {
                    is_build(method)
                        ? "a deploy token cannot build, because builds run as root on a node; push "
                          "the image to a registry"
-                       : "a deploy token can only deploy and operate its own app; this needs an "
-                         "administrator");
+                       : "a deploy token cannot do this; `orlop help team` says what it can");
 }
 
 int deployer_narrow(const struct state *s, const struct scope *q, ProtobufCMessage *req,

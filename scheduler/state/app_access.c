@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* One walk lists the access of a manifest as texts. It first fills a set from the app's revisions, and then looks up the
+/* One walk lists the access of a manifest as texts. It first fills a set from the administrator's revision, and then looks up the
  * texts of the new manifest. */
 #include "app_access.h"
 
@@ -17,7 +17,7 @@
 #include "rows.h"
 #include "volname.h"
 
-enum { ITEM_MAX = 1 << 20 };
+enum { ITEM_MAX = 1 << 20, REFUSED_MAX = 160, SHOWN_MAX = 90 };
 
 struct walk {
     const struct state *state;
@@ -27,21 +27,29 @@ struct walk {
     struct map given;
     bool recording;
     int result;
-    struct err *why;
+    char refused[REFUSED_MAX]; /* a list for the message */
+    unsigned unlisted;
 };
 
-const struct spec *app_access_revision(const struct app *a, size_t index) {
-    const struct spec *later = a && index ? app_history_at(a, index - 1) : NULL;
-    return !a || (later && !later->restricted) ? NULL : app_history_at(a, index);
+/* A staged revision still has what its release removes. */
+static const Orlop__App *granted_manifest(const struct app *a) {
+    const struct spec *p;
+    size_t i = 0;
+    while ((p = app_history_at(a, i++)) && p->restricted) continue;
+    if (!p) p = a->spec;
+    return p->requested ? p->requested->app : p->app;
 }
 
+/* Whoever approves a deployment must learn that it asks for more than one thing. */
 static void refuse(struct walk *w, const char *item) {
-    const int shown = (int) strcspn(item, "\n");
-    if (w->result) return;
-    w->result =
-        err_say(w->why, -EPERM, "%s%.64s%s%.*s: only an administrator can give this to app %s",
-                w->service ? "service " : "", w->service ? w->service->name : "",
-                w->service ? ": " : "", shown < 200 ? shown : 200, item, w->manifest->name);
+    const size_t len = strlen(w->refused), shown = strcspn(item, "\n");
+    char one[REFUSED_MAX];
+    snprintf(one, sizeof one, "%.*s%s%.40s", (int) (shown < SHOWN_MAX ? shown : SHOWN_MAX), item,
+             w->service ? " in " : "", w->service ? w->service->name : "");
+    if (len + strlen(one) + 2 < sizeof w->refused)
+        (void) stpcpy(stpcpy(w->refused + len, len ? "; " : ""), one);
+    else
+        w->unlisted++;
 }
 
 /* Records ITEM, or returns whether it was recorded. Messages omit what follows a newline. */
@@ -96,6 +104,10 @@ static bool require_host_access(void *ctx, const char *what, const char *detail)
         found = has(w, item);
     }
     if (text && !found) refuse(w, text);
+    if (text && w->recording && str_ends(detail, ":rw")) {
+        text[strlen(text) - 1] = 'o';
+        (void) require_host_access(w, what, text + strlen(what) + 1);
+    }
     return !w->result;
 }
 
@@ -178,6 +190,8 @@ static void walk_addresses(struct walk *w, const Orlop__Service *s) {
         const char *ip = *p->host_ip ? p->host_ip : "every address";
         if (p->first) require(w, "ports %u-%u/%s on %s", p->first, p->last, protocol, ip);
         if (p->published) require(w, "port %u/%s on %s", p->published, protocol, ip);
+        if (w->recording || (!p->first && !p->published))
+            require(w, "a port for %u/%s on %s", p->target, protocol, ip);
     }
 }
 
@@ -201,8 +215,12 @@ static bool is_taken(const struct walk *w, const char *volume) {
     return locality_node(w->state, volume) && !is_recorded_as_own(w, volume);
 }
 
+static bool is_own_volume(const struct walk *w, const Orlop__Volume *v) {
+    return !v->external && !v->n_options && has_default_name(w, v->name, v->key);
+}
+
 static void walk_volume(struct walk *w, const Orlop__Volume *v) {
-    const bool own = !v->external && !v->n_options && has_default_name(w, v->name, v->key);
+    const bool own = is_own_volume(w, v);
     if (!w->recording && own && !is_taken(w, v->name)) return;
     struct buf b;
     buf_init(&b, ITEM_MAX);
@@ -223,6 +241,13 @@ static void walk_network(struct walk *w, const Orlop__Network *n) {
     if (n->ipv6 && *n->ipv6->subnet) require(w, "the subnet %s", n->ipv6->subnet);
 }
 
+/* `run` gives its container an alias that ends with a random ID. */
+static bool is_name_of_run(const struct walk *w, const Orlop__Service *s, const char *name) {
+    auto_free char *start =
+        s->oneoff ? mem_printf("%s-%s-run-", w->manifest->name, s->oneoff->service) : NULL;
+    return start && str_starts(name, start);
+}
+
 /* On a shared network, a name or address could pose as another app's service. */
 static void walk_attachment(struct walk *w, const Orlop__Service *s, const Orlop__ServiceNetwork *m,
                             const char *network) {
@@ -234,7 +259,8 @@ static void walk_attachment(struct walk *w, const Orlop__Service *s, const Orlop
                                  m->mac_address};
     for (size_t i = 0; i < array_len(names) + m->n_aliases; i++) {
         const char *name = i < array_len(names) ? names[i] : m->aliases[i - array_len(names)];
-        if (*name) require(w, "the name or address %s on network %s", name, network);
+        if (*name && !is_name_of_run(w, s, name))
+            require(w, "the name or address %s on network %s", name, network);
     }
 }
 
@@ -247,7 +273,36 @@ static void walk_attachments(struct walk *w, const Orlop__Service *s) {
         }
 }
 
-static void walk_app(struct walk *w, const Orlop__App *app) {
+static bool is_replaced(const Orlop__App *next, const struct strv *only, const char *name) {
+    for (size_t i = 0; i < next->n_services; i++)
+        if (str_eq(next->services[i]->name, name)) return !only->n || strv_has(only, name);
+    return false;
+}
+
+/* The services that stay join whatever network their key names afterwards. */
+static void walk_kept_services(struct walk *w, const struct strv *only) {
+    const Orlop__App *now = w->app->spec->app;
+    for (size_t i = 0; i < now->n_services; i++) {
+        w->service = now->services[i];
+        for (size_t k = 0;
+             !is_replaced(w->manifest, only, w->service->name) && k < w->manifest->n_networks;
+             k++) {
+            const Orlop__Network *n = w->manifest->networks[k],
+                                 *was = spec_network(w->app->spec, n->key);
+            if (was && !str_eq(was->name, n->name)) walk_attachments(w, w->service);
+        }
+    }
+}
+
+/* A volume that a deployer has created may be missing from the inventory. */
+static void record_own_volumes(struct walk *w) {
+    const struct spec *p;
+    for (size_t i = 0; (p = app_history_at(w->app, i)); i++)
+        for (size_t k = 0; k < p->app->n_volumes; k++)
+            if (is_own_volume(w, p->app->volumes[k])) walk_volume(w, p->app->volumes[k]);
+}
+
+static void walk_app(struct walk *w, const Orlop__App *app, const struct strv *only) {
     w->manifest = app;
     w->service = NULL;
     for (size_t i = 0; i < app->n_volumes && !w->result; i++) walk_volume(w, app->volumes[i]);
@@ -258,6 +313,7 @@ static void walk_app(struct walk *w, const Orlop__App *app) {
         if (*app->configs[i]->external) require(w, "the config %s", app->configs[i]->external);
     for (size_t i = 0; i < app->n_services && !w->result; i++) {
         w->service = app->services[i];
+        if (only->n && !strv_has(only, w->service->name)) continue;
         walk_privileges(w, w->service);
         if (w->app) walk_confinement(w, w->service);
         walk_addresses(w, w->service);
@@ -266,12 +322,18 @@ static void walk_app(struct walk *w, const Orlop__App *app) {
 }
 
 int app_access_check(const struct state *s, const struct app *a, const Orlop__App *next,
-                     struct err *why) {
-    struct walk w = {.state = s, .app = a, .recording = true, .why = why};
-    const struct spec *p;
-    for (size_t i = 0; (p = app_access_revision(a, i)); i++) walk_app(&w, p->app);
+                     const struct strv *only, struct err *why) {
+    struct walk w = {.state = s, .app = a, .recording = true};
+    if (a) walk_app(&w, granted_manifest(a), &(struct strv){0});
+    if (a) record_own_volumes(&w);
     w.recording = false;
-    walk_app(&w, next);
+    walk_app(&w, next, only);
+    if (a) walk_kept_services(&w, only);
     map_fini(&w.given);
-    return w.result == -ENOMEM ? err_say(why, -ENOMEM, "out of memory") : w.result;
+    char more[32] = "";
+    if (w.unlisted) snprintf(more, sizeof more, "; and %u more", w.unlisted);
+    if (w.result) return err_say(why, w.result, "out of memory");
+    return *w.refused
+               ? err_say(why, -EPERM, "only an administrator can allow: %s%s", w.refused, more)
+               : 0;
 }

@@ -5,14 +5,12 @@
 #ifndef ORLOP_SCHEDULER_STATE_APP_ACCESS_H
 #define ORLOP_SCHEDULER_STATE_APP_ACCESS_H
 
+#include "proto/base/str.h"
 #include "state.h"
 
-/* The revision at INDEX, from the newest, among those that show what A has been given: the last one that was not
- * restricted, and all later ones. NULL: there are no more, or A is NULL. */
-const struct spec *app_access_revision(const struct app *a, size_t index);
-
-/* -EPERM names the first setting of NEXT that A lacks. A new app (A is NULL) may take free ports and host names. */
+/* -EPERM names the settings of NEXT that A's newest unrestricted revision lacks. ONLY, unless it is empty, lists the
+ * services that NEXT replaces. A new app (A is NULL) may take free ports and host names. */
 must_use int app_access_check(const struct state *s, const struct app *a, const Orlop__App *next,
-                              struct err *why);
+                              const struct strv *only, struct err *why);
 
 #endif

@@ -119,11 +119,16 @@ int state__push_history(struct app *a, struct spec *old) {
     return 0;
 }
 
-/* Revisions that a task or a possible rollback still references are kept beyond STATE_HISTORY. */
+/* Revisions that a task or a possible rollback still references are kept beyond STATE_HISTORY. So is the newest unrestricted
+ * one (app_access.h). */
 void state__trim_history(struct app *a) {
     size_t kept = a->n_history < STATE_HISTORY ? a->n_history : STATE_HISTORY;
+    bool found = !a->spec || !a->spec->restricted;
+    for (size_t i = 0; i < kept; i++) found |= !a->history[i]->restricted;
     for (size_t i = kept; i < a->n_history; i++) {
-        if (a->history[i]->refs == 1)
+        const bool grants = !found && !a->history[i]->restricted;
+        found |= grants;
+        if (a->history[i]->refs == 1 && !grants)
             spec_unref(a->history[i]);
         else
             a->history[kept++] = a->history[i];

@@ -72,6 +72,12 @@ push() {
     commit=$(git rev-parse HEAD)
 }
 
+# add_approved APP: adds the current repository, whose app uses an imported image
+add_approved() {
+    expect_output 3 "--approve $commit" orlop source add "$1" "$url" --token "$test_dir/token" --every 1h
+    expect_code 0 orlop source sync "$1" --approve "$commit"
+}
+
 # gitea_webhook REPOSITORY URL SECRET
 gitea_webhook() {
     gitea_api POST "repos/team/$1/hooks" "$(jq -n --arg url "$2" --arg secret "$3" \

@@ -20,7 +20,7 @@ async function findTheErrors() {
   const hoursAgo = (all) => [
     ...new Set(all.flatMap((n, i) => (n ? [Math.round((Date.now() - first_unix_ms - i * step_ms) / HOUR_MS)] : []))),
   ];
-  assert.deepEqual(hoursAgo(stats[0].step_errors.map((n) => n >= 100)), [9]);
+  assert.deepEqual(hoursAgo(stats.find(({ service }) => service === "web").step_errors.map((n) => n >= 100)), [9]);
   assert.deepEqual(hoursAgo(step_measured), [14, 9, 4, 0], "the hours in which the node was off are gaps");
   await routes.getByRole("img", { name: /^5xx responses in the last 24 hours: peak (?!0\/s)/ }).waitFor();
   await page.getByRole("img", { name: /^Memory in the last 24 hours/ }).waitFor();

@@ -75,6 +75,8 @@ async def status_complaints(world: World, tolerated: tuple[str, ...]) -> Complai
         tolerated += ("route.",)
     if {"cordoned", "drained"} & set(world.circumstances()):
         tolerated += ("standby.missing", "standby.no_room")  # that node may be the standby
+    if world.has_source:
+        tolerated += ("source.",)
     if world.history.divergences:
         tolerated += (diverged.PROBLEM,)  # the checkpoint resolves it
     for node in set(app.NODES) - silent:

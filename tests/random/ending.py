@@ -5,7 +5,7 @@ from pathlib import Path
 
 import app
 from checkpoint import Complaints, checkpoint, eventually
-from steps import data, failures, nodes, releases, services
+from steps import data, failures, nodes, releases, services, sources
 from world import World
 
 
@@ -17,6 +17,7 @@ async def recover(world: World) -> bool:
             return False
     world.span("recover")
     await nodes.activate(world)
+    await sources.remove_source(world)
     if world.circumstances() & {"stopped", "paused"}:
         await services.start(world)
     # After a failure, the first attempt may meet an operation that is still finishing.

@@ -638,6 +638,22 @@ void sim_bus_role_died(enum sim_role who) {
     }
 }
 
+/* Only Git sources listen by themselves, and no simulation has one. */
+int bus_listen(struct bus *b, const char *url, const struct bus_conn_ops *ops, void *ctx,
+               struct bus_listener **ret, struct err *err) {
+    (void) b, (void) ops, (void) ctx, (void) ret;
+    return err_say(err, -ENOTSUP, "the simulator cannot listen on %s", url);
+}
+
+void bus_listener_close(struct bus_listener *l) {
+    ensure(!l);
+}
+
+void bus_listener_set_peer(struct bus_listener *l, const struct bus_peer *as) {
+    (void) as;
+    ensure(!l);
+}
+
 /* --- golden traces --------------------------------------------------------------------------- */
 
 void sim_link_hold(enum sim_hold which) {

@@ -144,13 +144,15 @@ int app_images_provide(const struct app_images *how, Orlop__App *app, struct are
     struct err err = {0};
     int r = 0;
     if (registry_auths_open(&p.auths, &err) < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
-    struct pipeline line = {
-        .project = how->project,
-        .app = app,
-        .arena = a,
-        .only = how->only,
-        .flags = {.pull = how->pull, .build = how->build, .no_build = how->no_build},
-        .dry_run = how->dry_run};
+    struct pipeline line = {.project = how->project,
+                            .app = app,
+                            .arena = a,
+                            .only = how->only,
+                            .flags = {.pull = how->pull,
+                                      .build = how->build,
+                                      .no_build = how->no_build,
+                                      .pull_built = how->pull_built},
+                            .dry_run = how->dry_run};
     for (enum pipeline_step step; !r && (step = pipeline_next(&line)) != PIPELINE_DONE;)
         r = perform(&p, &line, step);
     if (how->uncertain) pipeline_list_uncertain(&line, how->uncertain);

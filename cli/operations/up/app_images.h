@@ -13,6 +13,7 @@ struct app_images {
     struct compose_project *project;
     const struct strv *only; /* services; empty: all */
     bool build, no_build;    /* --build, --no-build */
+    bool pull_built;         /* as in pull_flags */
     bool dry_run;            /* only say what would be built and pulled */
     bool quiet;
     const char *origin; /* in errors, instead of the file and key that name an image; may be NULL */

@@ -6,6 +6,7 @@
 static enum compose_pull_when apply_flags(const struct compose_pull *policy,
                                           const struct pull_flags *flags) {
     if (flags->build && policy->built) return COMPOSE_PULL_BUILD;
+    if (flags->pull_built && policy->built) return COMPOSE_PULL_ALWAYS;
     if (!flags->pull) return policy->when;
     if (str_eq(flags->pull, "always")) return COMPOSE_PULL_ALWAYS;
     return str_eq(flags->pull, "never") ? COMPOSE_PULL_NEVER : COMPOSE_PULL_MISSING;

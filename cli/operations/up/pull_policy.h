@@ -8,6 +8,7 @@
 struct pull_flags {
     const char *pull; /* --pull; NULL: the file's policy */
     bool build, no_build;
+    bool pull_built; /* always pull the images of services with `build` */
 };
 
 /* The sources of an image, in the order in which they are tried. */

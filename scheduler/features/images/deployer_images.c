@@ -7,7 +7,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/bind_image.h"
-#include "scheduler/state/app_access.h"
+#include "scheduler/state/app_history.h"
 #include "state/images.h"
 
 static bool app_uses(const Orlop__App *app, const char *digest) {
@@ -22,7 +22,7 @@ static bool app_uses(const Orlop__App *app, const char *digest) {
 
 static bool has_used(const struct app *a, const char *digest) {
     const struct spec *p;
-    for (size_t i = 0; (p = app_access_revision(a, i)); i++)
+    for (size_t i = 0; a && (p = app_history_at(a, i)); i++)
         if (app_uses(p->app, digest)) return true;
     return false;
 }
@@ -38,7 +38,7 @@ static bool is_used_by_others(const struct state *s, const char *app, const char
 
 static bool may_run(const struct state *s, const char *app, const char *digest) {
     const Orlop__ImageName *m;
-    bool local = false, private = false;
+    bool local = false;
     if (has_used(state_app(s, app), digest)) return true;
     for (size_t i = 0; (m = images_next(s, &i));) {
         if (!str_eq(m->digest, digest) || m->origin != ORLOP__IMAGE_ORIGIN__IMAGE_FILE) continue;
@@ -46,9 +46,8 @@ static bool may_run(const struct state *s, const char *app, const char *digest) 
         const bool is_bind = str_starts(m->name, BIND_IMAGE_PREFIX);
         if (is_bind && tag && str_eq(tag + 1, app)) return true;
         local = true;
-        private |= is_bind || image_name_is_of_tenant(m->name);
     }
-    return !private && !(local && is_used_by_others(s, app, digest));
+    return !local;
 }
 
 static int check_image(const struct state *s, const char *app, const Orlop__Service *d,
@@ -62,7 +61,7 @@ static int check_image(const struct state *s, const char *app, const Orlop__Serv
     if (named) digest = named->digest;
     if (!*digest || may_run(s, app, digest)) return 0;
     return err_say(why, -EPERM,
-                   "service %.64s: the image %.100s was built or imported for others: only an "
+                   "service %.64s: the image %.100s was built or imported, not pulled: only an "
                    "administrator can give this to app %s",
                    d->name, image, app);
 }

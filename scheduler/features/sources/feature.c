@@ -182,7 +182,7 @@ static void report_source(struct sched *s, const struct problem_sink *to,
     Orlop__SourceRun last;
     struct finding f = {.app = m->settings->app};
     poller_describe(s, m, &last, &info);
-    if (str_eq(info.state, "failed")) {
+    if (str_eq(info.state, "failed") || (str_eq(info.state, "deploying") && *info.detail)) {
         f.kind = PROBLEM_SOURCE_FAILED;
         problem_report(to, f, "app %s gets no new commits: %s", f.app, info.detail);
     } else if (str_eq(info.state, "stale")) {
@@ -192,6 +192,11 @@ static void report_source(struct sched *s, const struct problem_sink *to,
     }
     /* It lasts while a later commit is being deployed, and while the repository is unreachable. */
     if (m->paused || !m->n_runs || !source_run_is_rejected(m->runs[0])) return;
+    char remedy[ERR_TEXT_MAX];
+    snprintf(remedy, sizeof remedy,
+             "review the commit, then run `orlop source sync APP --approve %.64s`",
+             m->runs[0]->commit->id);
+    if (strstr(m->runs[0]->error, SOURCE_NEEDS_APPROVAL)) f.remedy = remedy;
     f.kind = PROBLEM_SOURCE_REJECTED;
     f.since_ms = m->runs[0]->time_unix_ms;
     problem_report(to, f, "commit %.7s was not deployed: %s", m->runs[0]->commit->id,

@@ -21,6 +21,7 @@ enum {
     SYNCS_MAX = 16,         /* waiting clients of one source */
     TRIGGER_PAUSE_MS = 250, /* between the polls of a source, however many webhooks arrive */
     STALE_MIN_MS = 5 * 60 * 1000,
+    RETRY_MS = 15 * 60 * 1000, /* then a commit that keeps failing is rejected */
     ID_MAX = 65,
     REF_MAX = 256,
 };
@@ -49,6 +50,7 @@ struct watch {
     struct list clients;
     bool triggered, orphaned; /* ORPHANED: only the callback of a proposal still refers to it */
     int64_t due_ms, started_ms, ended_ms, checked_ms;
+    int64_t failing_ms; /* since when deployments of HEAD have failed; 0: none has */
     char head[ID_MAX], full_ref[REF_MAX], error[ERR_TEXT_MAX];
     char app[];
 };
@@ -76,7 +78,10 @@ static const char *state_of(const struct watch *w, const Orlop__StoredSource *m,
     const bool rejected = m->n_runs && source_run_is_rejected(m->runs[0]) &&
                           str_eq(m->runs[0]->commit->id, m->handled);
     if (m->paused) return "paused";
-    if (w && w->phase == DEPLOYING) return "deploying";
+    if (w && w->phase == DEPLOYING) {
+        *ret_detail = w->error;
+        return "deploying";
+    }
     if (w && clock_mono_ms() - w->ended_ms > stale_ms) return "stale";
     *ret_detail = w && *w->error ? w->error : rejected ? m->runs[0]->error : "";
     if (w && *w->error) return "failed";
@@ -107,6 +112,8 @@ void poller_describe(struct sched *s, const Orlop__StoredSource *m, Orlop__Sourc
     if (w) out->head = w->head;
     out->credential = credentials[*m->credentials->ssh_key ? 1 : *m->credentials->token ? 2 : 0];
     out->user = m->user;
+    const struct app *a = state_app(&s->state, out->app);
+    out->app_revision = a ? a->spec->revision : 0;
     out->created_unix_ms = m->created_unix_ms;
     for (size_t i = m->n_runs; i-- > 0;)
         if (!source_run_is_rejected(m->runs[i])) out->deployed = m->runs[i]->commit;
@@ -134,7 +141,7 @@ static struct bus_stream *release_client(struct sync_client *k) {
     return stream;
 }
 
-static void end_cycle(struct watch *w) {
+static void end_cycle(struct watch *w, bool attempted) {
     const Orlop__StoredSource *m = sources_find(&w->sched->state, w->app);
     Orlop__SourceInfo info;
     Orlop__SourceRun last;
@@ -146,6 +153,8 @@ static void end_cycle(struct watch *w) {
     w->due_ms = w->ended_ms + interval_ms(m) -
                 (int64_t) (os_random_nonblocking() % (uint64_t) (interval_ms(m) / 10));
     poller_describe(w->sched, m, &last, &info);
+    info.attempted = attempted && m->n_runs;
+    if (info.attempted) info.last = m->runs[0];
     list_each_safe (it, &w->clients) {
         struct sync_client *k = list_entry(it, struct sync_client, link);
         if (k->served) bus_respond_pb(release_client(k), &info.base);
@@ -156,7 +165,7 @@ static void fail_cycle(struct watch *w, const char *text) {
     if (!str_eq(w->error, text)) log_warn("source.failed", "app=%s error=\"%s\"", w->app, text);
     snprintf(w->error, sizeof w->error, "%s", text);
     str_make_printable(w->error, "");
-    end_cycle(w);
+    end_cycle(w, false);
 }
 
 static void after_poll(struct watch *w) {
@@ -176,7 +185,7 @@ static void after_poll(struct watch *w) {
         return;
     }
     *w->error = '\0';
-    end_cycle(w);
+    end_cycle(w, false);
 }
 
 /* False: the cycle is over. */
@@ -197,7 +206,7 @@ static void on_host_key_logged(void *ctx, int status, uint64_t idx) {
 
 static void on_run_logged(void *ctx, int status, uint64_t idx) {
     (void) idx;
-    if (is_logged(ctx, status)) end_cycle(ctx);
+    if (is_logged(ctx, status)) end_cycle(ctx, true);
 }
 
 static void log_progress(struct watch *w, const Orlop__SourceResult *result, sched_cb then) {
@@ -219,6 +228,7 @@ static void on_polled(void *ctx, Orlop__SourceResult *result) {
         return;
     }
     w->checked_ms = sched_now_ms(w->sched);
+    if (!str_eq(w->head, result->commit)) w->failing_ms = 0;
     snprintf(w->head, sizeof w->head, "%s", result->commit);
     snprintf(w->full_ref, sizeof w->full_ref, "%s", result->full_ref);
     if (*result->known_hosts)
@@ -230,10 +240,13 @@ static void on_polled(void *ctx, Orlop__SourceResult *result) {
 static void on_deployed(void *ctx, Orlop__SourceResult *result) {
     struct watch *w = ctx;
     w->job = NULL;
-    if (!result->run || !result->run->commit) {
+    if (!w->failing_ms) w->failing_ms = clock_mono_ms();
+    if (!result->run || !result->run->commit ||
+        (*result->error && clock_mono_ms() - w->failing_ms < RETRY_MS)) {
         fail_cycle(w, result->error);
         return;
     }
+    w->failing_ms = 0;
     /* A download that exceeds the size limit does not tell which commit it was. */
     if (!*result->run->commit->id) result->run->commit->id = w->head;
     memmove(w->head, result->run->commit->id, strnlen(result->run->commit->id, ID_MAX - 1) + 1);
@@ -295,7 +308,10 @@ static void sync_watches(struct sched *s) {
     const Orlop__StoredSource *m;
     const char *app;
     void *value;
-    if (p->started_idx != s->started_idx) drop_all(p);
+    if (p->started_idx != s->started_idx) {
+        drop_all(p);
+        p->may_deploy = false;
+    }
     p->started_idx = s->started_idx;
     for (size_t i = 0; map_next(&p->watches, &i, &app, &value);) {
         m = sources_find(&s->state, app);
@@ -341,7 +357,7 @@ static void run_due(void *ctx) {
         return;
     }
     sync_watches(s);
-    while ((w = first_in(p, QUEUED, DEPLOYING, &busy)) && busy < DEPLOYMENTS_MAX)
+    while (p->may_deploy && (w = first_in(p, QUEUED, DEPLOYING, &busy)) && busy < DEPLOYMENTS_MAX)
         start_job(w, DEPLOYING);
     while ((w = first_in(p, IDLE, POLLING, &busy)) && busy < POLLS_MAX) {
         const int64_t wait_ms = next_poll_ms(w) - clock_mono_ms();
@@ -355,8 +371,9 @@ static void run_due(void *ctx) {
 
 /* Builds and pulls need the nodes, which reconnect after an election. */
 void poller_tick(struct sched *s, bool may_plan) {
-    if ((may_plan || !s->ready) && (map_len(&s->state.sources) || map_len(&poller_of(s)->watches)))
-        run_due(s);
+    struct poller *p = poller_of(s);
+    p->may_deploy = may_plan;
+    if (map_len(&s->state.sources) || map_len(&p->watches)) run_due(s);
 }
 
 void poller_stop(struct sched *s) {

@@ -9,6 +9,7 @@
 struct poller {
     struct map watches;   /* by app */
     uint64_t started_idx; /* of the leadership that they belong to */
+    bool may_deploy;
     struct timer soon;
 };
 

@@ -72,7 +72,10 @@ static void on_node_stats(struct gather *g, const char *node, const void *messag
     if (!list) call->missing[call->n_missing++] = arena_strdup(&g->arena, node);
     for (size_t i = 0; list && i < list->n_routes && !g->arena.exhausted; i++) {
         const Orlop__RouteStats *m = list->routes[i];
-        if (!names_app(call->request.app, m->app) || !traffic_route_of(&g->sched->state, m))
+        /* The history includes routes that no longer exist. */
+        const bool is_past = call->request.hours && map_len(&call->sums) < ROUTES_MAX;
+        if (!names_app(call->request.app, m->app) ||
+            (!is_past && !traffic_route_of(&g->sched->state, m)))
             continue;
         struct route_sum *sum = sum_for(g, m);
         if (sum)

@@ -8,6 +8,7 @@
 #include "proto/base/buf.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "scheduler/state/added.h"
 #include "scheduler/state/app_history.h"
 #include "scheduler/state/update.h"
 
@@ -37,35 +38,10 @@ static void describe_release(const struct service *svc, char *to, size_t size) {
                  def ? def->def->image : "unknown", *p->author ? ", deployed by " : "", p->author);
 }
 
-int digests_add(struct digests *d, const struct state *s, const Orlop__Event *e) {
-    const struct service *svc = state_service(s, e->app, e->service);
-    struct digest *g = map_get(&d->apps, e->app);
-    if (svc && svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING)
-        return 0; /* no result yet */
-    if (!g && (!(g = mem_zalloc(sizeof *g)) || map_set(&d->apps, e->app, g) < 0)) {
-        mem_free(g);
-        return -ENOMEM;
-    }
-    if (!g->events++) {
-        snprintf(g->service, sizeof g->service, "%s", e->service);
-        if (svc) describe_release(svc, g->head, sizeof g->head);
-    }
-    if (!str_eq(g->service, e->service)) *g->service = '\0';
-    g->idx = e->idx;
-    g->time_ms = e->time_unix_ms;
-    snprintf(g->outcome, sizeof g->outcome, "%s", e->text);
-    if (str_eq(e->text, "done")) return strv_add(&g->done, e->service);
-    /* "rolled back" follows "rolling back". */
-    if (!*g->failure ||
-        (str_starts(g->failure, e->service) && g->failure[strlen(e->service)] == ' '))
-        snprintf(g->failure, sizeof g->failure, "%s %s", e->service, e->text);
-    return 0;
-}
-
 static bool is_under_way(const struct app *a) {
     void *svc;
     for (size_t i = 0; a && !a->removing && map_next(&a->services, &i, NULL, &svc);)
-        if (update_is_under_way(svc)) return true;
+        if (update_is_under_way(svc) || added_is_on_trial(svc)) return true;
     return false;
 }
 
@@ -87,28 +63,60 @@ static void free_digest(struct digest *g) {
     mem_free(g);
 }
 
-void digests_flush(struct digests *d, const struct state *s,
-                   void (*send)(void *ctx, const Orlop__Event *e), void *ctx) {
+static void send_digest(struct digests *d, const char *app, digest_send *send, void *ctx) {
     static char kind[] = "service.update";
-    const char *app;
-    void *value;
-    for (size_t i = 0; map_next(&d->apps, &i, &app, &value);) {
-        struct digest *g = value;
-        Orlop__Event e = ORLOP__EVENT__INIT;
-        struct buf text;
-        if (is_under_way(state_app(s, app))) continue;
-        buf_init(&text, (size_t) 2 * TEXT_MAX);
-        describe(g, &text);
-        e.kind = kind;
-        e.app = (char *) (uintptr_t) app;
-        e.service = g->service;
-        e.text = (char *) (uintptr_t) buf_str(&text);
-        e.idx = g->idx;
-        e.time_unix_ms = g->time_ms;
-        send(ctx, &e);
-        buf_fini(&text);
-        free_digest(map_del(&d->apps, app));
+    struct digest *g = map_get(&d->apps, app);
+    Orlop__Event e = ORLOP__EVENT__INIT;
+    struct buf text;
+    buf_init(&text, (size_t) 2 * TEXT_MAX);
+    describe(g, &text);
+    e.kind = kind;
+    e.app = (char *) (uintptr_t) app;
+    e.service = g->service;
+    e.text = (char *) (uintptr_t) buf_str(&text);
+    e.idx = g->idx;
+    e.time_unix_ms = g->time_ms;
+    send(ctx, &e);
+    buf_fini(&text);
+    free_digest(map_del(&d->apps, app));
+}
+
+int digests_add(struct digests *d, const struct state *s, const Orlop__Event *e, digest_send *send,
+                void *ctx) {
+    const struct service *svc = state_service(s, e->app, e->service);
+    struct digest *g = map_get(&d->apps, e->app);
+    if (svc && svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING)
+        return 0; /* no result yet */
+    char head[sizeof g->head] = "";
+    if (svc) describe_release(svc, head, sizeof head);
+    if (g && svc && !str_eq(g->head, head)) { /* a later release has replaced its own */
+        send_digest(d, e->app, send, ctx);
+        g = NULL;
     }
+    if (!g && (!(g = mem_zalloc(sizeof *g)) || map_set(&d->apps, e->app, g) < 0)) {
+        mem_free(g);
+        return -ENOMEM;
+    }
+    if (!g->events++) {
+        snprintf(g->service, sizeof g->service, "%s", e->service);
+        memcpy(g->head, head, sizeof head);
+    }
+    if (!str_eq(g->service, e->service)) *g->service = '\0';
+    g->idx = e->idx;
+    g->time_ms = e->time_unix_ms;
+    snprintf(g->outcome, sizeof g->outcome, "%s", e->text);
+    if (str_eq(e->text, "done")) return strv_add(&g->done, e->service);
+    /* "rolled back" follows "rolling back". */
+    if (!*g->failure ||
+        (str_starts(g->failure, e->service) && g->failure[strlen(e->service)] == ' '))
+        snprintf(g->failure, sizeof g->failure, "%s %s", e->service, e->text);
+    return 0;
+}
+
+void digests_flush(struct digests *d, const struct state *s, digest_send *send, void *ctx) {
+    const char *app;
+    for (size_t i = 0; map_next(&d->apps, &i, &app, NULL);)
+        if (!is_under_way(state_app(s, app))) send_digest(d, app, send, ctx);
 }
 
 void digests_fini(struct digests *d) {

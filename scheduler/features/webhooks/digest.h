@@ -10,7 +10,9 @@ struct digests {
 };
 
 /* -ENOMEM. */
-must_use int digests_add(struct digests *d, const struct state *s, const Orlop__Event *e);
+typedef void digest_send(void *ctx, const Orlop__Event *e);
+must_use int digests_add(struct digests *d, const struct state *s, const Orlop__Event *e,
+                         digest_send *send, void *ctx);
 /* Calls SEND with one borrowed event for each deployment that has ended. */
 void digests_flush(struct digests *d, const struct state *s,
                    void (*send)(void *ctx, const Orlop__Event *e), void *ctx);

@@ -15,7 +15,7 @@ static void close_all(struct notifier *c) {
     void *one;
     for (size_t i = 0; map_next(&c->all, &i, NULL, &one);) delivery_close(one);
     map_fini(&c->all);
-    map_fini(&c->withheld);
+    map_fini(&c->announced);
     digests_fini(&c->digests);
 }
 
@@ -62,29 +62,34 @@ static void enqueue_digest(void *ctx, const Orlop__Event *e) {
     }
 }
 
-/* The end of a problem is withheld only if its start was, so that a pager can close what it has opened. */
+/* The end of a problem is silenced only if its start was. An earlier leader may have sent the start, so only chats omit the
+ * end; a pager needs it to close its incident. */
 static bool is_silenced(struct notifier *c, const Orlop__Event *e) {
+    static char withheld, sent;
     if (!*e->code) return false;
     auto_free char *key = mem_printf("%s/%s/%s/%s", e->code, e->app, e->service, e->name);
-    const bool withheld = key && map_del(&c->withheld, key);
-    if (!str_eq(e->kind, "problem.opened")) return withheld;
+    const void *before = key ? map_del(&c->announced, key) : NULL;
+    if (!str_eq(e->kind, "problem.opened")) return before == &withheld;
+    const bool silenced =
+        silences_until_ms(&c->sched->state, (struct silence_subject){e->code, e->app, e->name},
+                          sched_now_ms(c->sched));
     return key &&
-           silences_until_ms(&c->sched->state, (struct silence_subject){e->code, e->app, e->name},
-                             sched_now_ms(c->sched)) &&
-           map_set(&c->withheld, key, c) == 0;
+           map_set(&c->announced, key, silenced && before != &sent ? &withheld : &sent) == 0 &&
+           silenced;
 }
 
 /* With GAP, E reports lost events of unknown kinds, so it bypasses the webhooks' filters. */
 static void enqueue_event(struct notifier *c, const Orlop__Event *e, uint64_t number, bool gap) {
     char id[64];
     void *one;
-    if (is_silenced(c, e)) return;
-    const bool in_digest =
-        str_eq(e->kind, "service.update") && digests_add(&c->digests, &c->sched->state, e) == 0;
+    const bool silenced = is_silenced(c, e);
+    if (silenced && str_eq(e->kind, "problem.opened")) return;
+    const bool in_digest = str_eq(e->kind, "service.update") &&
+                           digests_add(&c->digests, &c->sched->state, e, enqueue_digest, c) == 0;
     snprintf(id, sizeof id, "msg_%016" PRIx64 "_%" PRIu64, c->chance, number);
     for (size_t i = 0; map_next(&c->all, &i, NULL, &one);) {
         const Orlop__StoredWebhook *to = delivery_webhook(one);
-        if ((gap || is_wanted(to, e)) && !(in_digest && *to->format))
+        if ((gap || is_wanted(to, e)) && !((in_digest || silenced) && *to->format))
             delivery_add(one, payload_new(e, id, to->format));
     }
 }

@@ -17,7 +17,7 @@ struct notifier {
     uint64_t chance;      /* random part of message IDs, per leadership */
     uint64_t n_digests;   /* for their message IDs */
     struct digests digests;
-    struct map withheld; /* the keys of open problems that a silence has kept from webhooks */
+    struct map announced; /* for the keys of open problems, whether a silence has withheld them */
 };
 
 void notifier_start(struct notifier *c, struct sched *s);

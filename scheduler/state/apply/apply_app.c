@@ -399,6 +399,7 @@ int apply__take_app(struct state *s, const Orlop__AppApplyRequest *r, struct buf
     }
     bool same = is_same(a, p);
     if (same && !r->n_force_recreate) {
+        a->spec->restricted &= r->restricted;
         spec_unref(p);
         return answer_apply(s, a, r, false, &logins, answer);
     }

@@ -46,6 +46,7 @@ int apply__accept_release(struct service *svc, struct err *why) {
     if (!staged_is_due(a))
         return err_say(why, -ECANCELED, "the release of %s is not complete", a->name);
     struct spec *requested = steal_ptr(&a->spec->requested);
+    const bool restricted = a->spec->restricted;
     struct err refusal = {0};
     int r = deploy_manifest(a, requested->app, true, &refusal);
     if (r < 0 && r != -ENOMEM) {
@@ -58,6 +59,7 @@ int apply__accept_release(struct service *svc, struct err *why) {
     }
     spec_unref(requested);
     if (r > 0) a->spec->cause = SPEC_ACCEPT;
+    if (r > 0) a->spec->restricted = restricted;
     if (r == 0) a->spec->staged = false;
     return r < 0 ? r : 0;
 }

@@ -354,8 +354,9 @@ int apply__take_spec(struct state *s, struct app *a, struct spec *p,
     struct spec *old = a->spec == p ? NULL : a->spec;
     void *value;
     p->cause = app_history_cause(a, asked);
+    const bool restricted = old && !a->owner.set && (!asked || asked->restricted);
     if (s->rules >= RULES_SOURCES &&
-        app_history_set_origin(p, !asked || asked->restricted, asked ? asked->commit : NULL) < 0)
+        app_history_set_origin(p, restricted, asked ? asked->commit : NULL) < 0)
         return -ENOMEM;
     leftovers_reset(a);
     for (size_t i = 0; old && map_next(&a->services, &i, NULL, &value);) net_unreserve(s, value);

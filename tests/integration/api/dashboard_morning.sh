@@ -19,7 +19,7 @@ repository shop
 start_hours_ago() {
     LD_PRELOAD=$faketime FAKETIME=-$1h FAKETIME_DONT_FAKE_MONOTONIC=1 NO_FAKE_STAT=1 node_start >/dev/null
 }
-# release STATUS SUBJECT
+# release STATUS SUBJECT [SERVICE]
 release() {
     echo "server { return $1 page; }" >site.conf
     cat >compose.yaml <<'YAML'
@@ -28,9 +28,11 @@ services:
     image: nginx
     restart: always
     volumes: ["./site.conf:/etc/nginx/conf.d/default.conf:ro"]
+    stop_signal: SIGKILL
     deploy: {update_config: {monitor: 1ms}}
     x-orlop: {route: "http://shop.test"}
 YAML
+    [ -z "${3-}" ] || sed -i "s/^  web:/  $3:/" compose.yaml
     push "$2"
 }
 get() { curl -s -o /dev/null -w '%{http_code}\n' -H 'Host: shop.test' "http://127.0.0.1/$1"; }
@@ -49,7 +51,7 @@ start_hours_ago 14
 import nginx
 expect_code 0 orlop route set --node "$(orlop node ls -q)"
 release 200 "Open the shop"
-expect_code 0 orlop source add shop "$url" --token "$test_dir/token" --every 1h
+add_approved shop
 serve 200
 
 GIT_AUTHOR_NAME='Night & Co' release 500 'Speed up <img src=x onerror=alert(1)> `checkout`'
@@ -57,7 +59,7 @@ export BAD_COMMIT=$commit
 start_hours_ago 9
 serve 500
 
-release 200 "Revert the checkout"
+release 200 "Revert the checkout" site # the errors of a service that is gone must stay
 start_hours_ago 4
 serve 200
 

@@ -97,7 +97,7 @@ case_deploy_token() {
     compose shop 9 'privileged: true' && expect_output 22 "only an administrator" by_http "$script"
 
     for keys in 'privileged: true' 'volumes: ["/etc/hostname:/host"]' 'volumes: ["/etc:/host:ro"]' 'network_mode: host' 'pid: host' \
-        'cap_add: [SYS_ADMIN]' 'devices: [/dev/null:/dev/x]' 'security_opt: [seccomp=unconfined]' 'ports: ["8081:80"]' \
+        'cap_add: [SYS_ADMIN]' 'devices: [/dev/null:/dev/x]' 'security_opt: [seccomp=unconfined]' 'ports: ["8081:80"]' 'ports: ["81"]' \
         'volumes: [/var/run/docker.sock:/var/run/docker.sock]' 'x-orlop: {route: "http://bank.test"}'; do
         compose shop 4 "$keys" && expect_output 7 "only an administrator" ci up -d
     done
@@ -122,6 +122,30 @@ case_deploy_token() {
     expect_code 0 orlop -p shop down
     compose shop 7 && expect_code 7 ci up
     expect_code 0 orlop -p other down -v
+}
+
+case_access_is_that_of_the_administrators_last_deployment() {
+    local i given='volumes: ["/tmp:/host"]' database='  db: {image: busybox, command: [sleep, 1d], stop_signal: SIGKILL, volumes: ["./compose.yaml:/x:ro"]}'
+    ci() { orlop --context old "$@"; }
+    expect_code 0 orlop network create proxy
+    compose old 1 "$given, networks: [proxy]" "${database/\"*\"/}"$'\nnetworks: {proxy: {external: true}}' && expect_code 0 orlop up
+    context old --app old --user old
+    expect_code 0 ci run --rm -T web true </dev/null
+    compose old 2 'volumes: ["/tmp:/host:ro"]' "$database" && expect_code 0 ci up --no-deps web
+    for i in {2..13}; do expect_code 0 ci scale -d web=$((i % 2)); done
+    compose old 3 "$given" && expect_code 0 ci up # after its revision has left the history
+
+    compose old 4 && expect_code 0 ci up
+    expect_output 0 "nothing changed" orlop up
+    compose old 5 "$given" && expect_output 7 "only an administrator" ci up
+    for i in {2..13}; do expect_code 0 ci scale -d web=$((i % 2)); done
+    expect_output 7 "only an administrator" ci up # db still runs the first revision
+
+    compose old 6 '' "${database/volumes*\}/privileged: true\}}" && expect_code 0 orlop up
+    cp compose.yaml privileged.yaml
+    compose old 7 && expect_code 0 orlop up --remove-orphans # the removal waits for the update
+    expect_output 7 "only an administrator" ci -f privileged.yaml up
+    expect_code 0 orlop down
 }
 
 # It changes the cluster in every way that an empty request can, so it comes last.

@@ -32,7 +32,7 @@ services:
 secrets: {key: {file: key.pem}}
 YAML
     printf 'PASSWORD=%s\nVERSION=%s\n' "$password" "$2" >secrets.env
-    echo 'TOKEN=hush$x' >.env
+    printf '\xef\xbb\xbfTOKEN=hush$x\r\n' >.env
     printf 'line\n\n' >key.pem
     local file
     for file in secrets.env .env key.pem; do sops encrypt --age "$1" --in-place $file || fail "sops encrypt"; done
@@ -48,7 +48,7 @@ case_source_decrypts_with_the_cluster_key() {
     local recipient web
     recipient=$(orlop source key shop) || fail "source key"
     repository shop && project "$recipient" 1 && push first
-    expect_code 0 orlop source add shop "$url" --token "$test_dir/token" --every 1h
+    add_approved shop
     has_values shop 1
     expect_absent "values in the log" 'hush|a\$bc' orlop source logs shop
     web=$(orlop -p shop inspect shop-web-1 --format '{{.Id}}')
@@ -59,7 +59,7 @@ case_source_decrypts_with_the_cluster_key() {
     project "$recipient" 2 && echo 'EXTRA=added' >>secrets.env && push "edited without sops"
     expect_output 3 'secrets.env' orlop source sync shop
     expect "the container" "$web" "$(orlop -p shop inspect shop-web-1 --format '{{.Id}}')"
-    project "$recipient" 2 && sed -i 's/$/\r/' secrets.env && push "rotate, and save on Windows"
+    project "$recipient" 2 && sed -i 's/$/\r/; 1s/^/\xef\xbb\xbf/' secrets.env && push "rotate, and save on Windows"
     expect_code 0 orlop source sync shop
     has_values shop 2
     expect_code 0 orlop source rm shop
@@ -87,6 +87,9 @@ case_ciphertext_is_never_a_value() {
     expect_output 3 "encrypted" orlop up
     echo "services: {web: {image: busybox, environment: {PASSWORD: '$value'}}}" >compose.yaml
     expect_output 3 "ciphertext" orlop up
+    echo 'services: {web: {build: {secrets: [key], dockerfile_inline: FROM busybox}}}
+secrets: {key: {file: key.pem}}' >compose.yaml
+    expect_output 3 "build secret is not decrypted" orlop build
     expect_absent "apps" pasted orlop app ls -q
 }
 

@@ -57,9 +57,12 @@ case_only_changed_services_restart() {
 case_broken_commit_and_force_push() {
     start broken
     orlop exec broken-db-1 sh -c 'echo kept >/data/file' || fail "write"
+    push "nothing changes" && expect_code 0 orlop source sync broken
+    local deployed=$commit
     echo 'services: [' >compose.yaml && push broken
     expect_output 3 "commit ${commit:0:7} of broken was rejected: .*compose.yaml" orlop source sync broken
     eventually "^source.rejected commit ${commit:0:7}" problems broken
+    expect "the deployed commit" "$deployed" "$(field broken .deployed.id)"
     local attempt
     attempt=$(field broken .last.time_unix_ms)
     expect_code 3 orlop source sync broken
@@ -69,6 +72,8 @@ case_broken_commit_and_force_push() {
     expect_code 0 orlop source sync broken
     serves broken 2
     wait_until 60 no_problems broken || fail "$(problems broken)"
+    compose "\${PASSWORD}" && push "a variable of a .env that Git ignores"
+    expect_output 3 "rejected: .*PASSWORD.*not set" orlop source sync broken
     compose 3 'image: "127.0.0.1:1/missing"' && push "an image that cannot be pulled"
     expect_output 3 "missing" orlop source sync broken
     serves broken 2
@@ -80,7 +85,7 @@ case_polls_do_not_undo_the_operator() {
     start hands
     compose 2 && push second && expect_code 0 orlop source sync hands && serves hands 2
     expect_code 0 orlop app rollback hands
-    expect_code 0 orlop source sync hands
+    expect_output 0 "no new commit" orlop source sync hands
     serves hands 1
     expect_code 0 orlop -p hands stop db
     compose 3 && push third && expect_code 0 orlop source sync hands
@@ -89,6 +94,7 @@ case_polls_do_not_undo_the_operator() {
     expect_code 0 orlop -p hands down
     expect "after down" paused "$(field hands .state)"
     expect_output 1 "orlop source resume hands" orlop source sync hands
+    expect_output 0 "settings are saved" add hands --replace
     expect_code 0 orlop source resume hands
     serves hands 3
     finish hands
@@ -156,16 +162,18 @@ case_rights_of_a_deploy_token() {
         compose 2 "$keys" && push "$keys"
         expect_output 3 "only an administrator" orlop source sync limited
     done
+    compose 2 'cap_add: [SYS_NICE], pid: host' && push "two at once"
+    expect_output 3 "PID namespace in web; .*SYS_NICE in web" orlop source sync limited
+    compose 2 'cap_add: [SYS_NICE]' && push "one of them" && expect_code 3 orlop source sync limited
     expect_match "the remedy" "orlop source sync limited --approve $commit" "$out"
+    eventually "orlop source sync limited --approve $commit" orlop status
     expect_output 1 "not at the approved one" orlop source sync limited --approve "$(git rev-parse HEAD~)"
     expect_code 0 orlop source sync limited --approve "$commit"
     serves limited 2
     compose 3 'cap_add: [SYS_NICE]' && push "the capability stays" && expect_code 0 orlop source sync limited
     echo private >file && tar -cf "$test_dir/private.tar" file && expect_code 0 orlop image import "$test_dir/private.tar" private
-    expect_code 0 orlop -p other -f - up -d <<<'services: {a: {image: private, command: [x], deploy: {replicas: 0}}}'
-    compose 4 'image: private' && push "another app's image"
-    expect_output 3 "built or imported for others" orlop source sync limited
-    expect_code 0 orlop -p other down
+    compose 4 'image: private' && push "an imported image"
+    expect_output 3 "built or imported" orlop source sync limited
     echo 'FROM busybox' >Dockerfile && compose 4 'image: built, build: .' && push build
     expect_output 3 "runs as root.*--allow-build" orlop source sync limited
     serves limited 3
@@ -185,6 +193,17 @@ case_nothing_leaves_the_checkout() {
     compose 2 && echo '*.bin filter=lfs' >.gitattributes && touch large.bin && rejected lfs "LFS"
     serves paths 1
     finish paths
+}
+
+case_without_builds_the_image_is_pulled() {
+    local image=localhost:5000/moving:main before
+    registry_put registry 5000 "oci-archive:$images/busybox.tar" moving:main
+    repository pulled && echo 'FROM scratch' >Dockerfile && compose 1 "image: '$image', build: ." && push first
+    expect_code 0 add pulled
+    before=$(revision pulled)
+    registry_put registry 5000 "oci-archive:$images/nginx.tar" moving:main
+    push "new code" && expect_output 0 "written as revision $((before + 1))" orlop source sync pulled
+    finish pulled
 }
 
 case_oversized_repository() {

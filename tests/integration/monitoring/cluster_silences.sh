@@ -21,13 +21,13 @@ for version in 1 2; do
     cat >compose.yaml <<YAML
 name: shop
 x-idle: &idle {image: busybox, command: [sleep, ${version}d], stop_signal: SIGKILL, deploy: {update_config: {monitor: 1ms}}}
-services: {a: *idle, b: *idle, c: {<<: *idle, depends_on: [b]}}
+services: {a: *idle, b: *idle, added$version: {<<: *idle, deploy: {update_config: {monitor: 2s}}}, c: {<<: *idle, depends_on: [b]}}
 YAML
     expect_code 0 ask up
 done
 flush deployed
 expect "messages of the deployment" 1 "$(chat | grep -c '^service.update')"
-expect_match "its text" '^service.update shop.*revision [0-9]+ .*deployed by .*done, 3 services' "$(chat)"
+expect_match "its text" '^service.update shop.*revision [0-9]+ .*deployed by .*done, 4 services' "$(chat)"
 expect_code 0 ask down
 
 expect_output 1 "unknown problem code" ask silence add node.dwon
@@ -44,8 +44,10 @@ flush silenced
 expect_absent "messages during the silence" node.down\|'is down' chat
 expect_code 0 ask silence rm "$silence"
 eventually '^\[critical\] problem.opened.*m2 is down' chat
+silence=$(ask silence add --node m2) || fail "silence add" # the alert that was sent still gets its end
 machine_on 2 && machine_boot 2
 eventually '^\[ok\] problem.resolved' chat
+expect_code 0 ask silence rm "$silence"
 
 expect_code 0 ask node drain m2
 : >team.chat

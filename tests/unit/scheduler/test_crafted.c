@@ -455,8 +455,8 @@ static int enter(const struct task *own, const struct task *t) {
     struct arena a;
     arena_init(&a, 1 << 20);
     r.task = t->id;
-    int e = socket__app_narrow(own->service->app->state, own, ORLOP__METHOD__EXEC, &r.base, &a,
-                               &(struct err){0});
+    int e = socket__app_narrow(own->service->app->state, own->service->app->name, own,
+                               ORLOP__METHOD__EXEC, &r.base, &a, &(struct err){0});
     arena_fini(&a);
     return e;
 }

@@ -126,10 +126,14 @@ static int record_progress(struct state *s, const Orlop__SourceProgress *e, stru
         m.n_runs = 1;
         m.handled = run.commit->id;
         /* Commits that change nothing must not displace the build logs of the retained revisions. */
-        for (size_t i = 0; i < old->n_runs && m.n_runs < SOURCE_RUNS_MAX; i++)
-            if (!str_eq(old->runs[i]->result, "unchanged") &&
-                (i < SOURCE_RUNS_MAX / 4 || !source_run_is_rejected(old->runs[i])))
+        bool has_deployed = !source_run_is_rejected(&run);
+        for (size_t i = 0; i < old->n_runs && m.n_runs < SOURCE_RUNS_MAX; i++) {
+            const bool rejected = source_run_is_rejected(old->runs[i]);
+            if (rejected ? i < SOURCE_RUNS_MAX / 4
+                         : !has_deployed || !str_eq(old->runs[i]->result, "unchanged"))
                 runs[m.n_runs++] = old->runs[i];
+            has_deployed |= !rejected;
+        }
     }
     return put_source(s, &m, why);
 }
