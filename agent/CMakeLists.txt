@@ -52,9 +52,9 @@ target_link_libraries(orlop_agent PUBLIC orlop_agent_core orlop_agent_cdi orlop_
   orlop_agent_images orlop_agent_threads orlop_agent_streams orlop_attach orlop_bus orlop_cgroup orlop_identity orlop_image orlop_keeper_client orlop_lane orlop_lease orlop_mount orlop_net
   orlop_prepare orlop_renewal orlop_pb_guest orlop_vm_host)
 target_sources(orlop_agent PRIVATE exec/port_forward.c images/builds.c network/egress.c usage/billing.c usage/counters.c usage/history.c
-  usage/metric_store.c traffic/route_history.c)
+  metrics/metric_store.c traffic/route_history.c)
 target_sources(orlop_agent PRIVATE host/daemon_probes.c network/avoid.c network/probes.c)
-target_sources(orlop_agent_core PRIVATE network/probe_table.c usage/ledger.c usage/metric_files.c usage/ring.c)
+target_sources(orlop_agent_core PRIVATE network/probe_table.c usage/ledger.c metrics/metric_files.c usage/ring.c)
 target_sources(orlop_agent PRIVATE prepare/stopped_fs.c task/stopped_root.c)
 target_link_libraries(orlop_agent PRIVATE orlop_container orlop_tunnel)
 target_sources(orlop_agent PRIVATE prepare/anonymous_scan.c usage/data_sizes.c volumes/anonymous_watch.c)

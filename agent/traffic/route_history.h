@@ -3,8 +3,8 @@
 #ifndef ORLOP_AGENT_TRAFFIC_ROUTE_HISTORY_H
 #define ORLOP_AGENT_TRAFFIC_ROUTE_HISTORY_H
 
+#include "agent/metrics/metric_store.h"
 #include "agent/traffic/meters.h"
-#include "agent/usage/metric_store.h"
 
 /* Starts zeroed. */
 struct route_history {

@@ -4,8 +4,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "agent/metrics/metric_store.h"
 #include "agent/usage/counters.h"
-#include "agent/usage/metric_store.h"
 #include "agent/usage/ring.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"

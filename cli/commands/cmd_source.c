@@ -108,11 +108,13 @@ int source_sync_and_report(struct client *c, const Orlop__SourceSyncRequest *q) 
 static int source_sync(struct cli *cli, int argc, char **argv) {
     Orlop__SourceSyncRequest q = ORLOP__SOURCE_SYNC_REQUEST__INIT;
     bool redeploy = false;
-    const struct opt opts[] = {{0, "redeploy", NULL, OPT_FLAG, &redeploy,
-                                "even if the commit was deployed or rejected before"},
-                               {0, "approve", "COMMIT", OPT_TEXT, &q.approve,
-                                "give the app all the access that this commit asks for"},
-                               {0}};
+    const struct opt opts[] = {
+        {0, "redeploy", NULL, OPT_FLAG, &redeploy,
+         "even if the commit was deployed or rejected before"},
+        {0, "approve", "COMMIT", OPT_TEXT, &q.approve,
+         "give the app all the access that this commit asks for"},
+        {0, "wait-timeout", "TIME", OPT_SECONDS, &q.timeout_seconds, "maximum time to wait"},
+        {0}};
     auto_args struct args args = {0};
     auto_client struct client *c = NULL;
     int r = args_parse(cli, &sync_usage, opts, false, argc, argv, &args);

@@ -66,7 +66,8 @@ static bool is_paused(struct client *c, char *app) {
     return r == 0 && m->n_sources && str_eq(m->sources[0]->state, "paused");
 }
 
-static int send_source(struct cli *cli, Orlop__SourceAddRequest *q, bool waits) {
+static int send_source(struct cli *cli, Orlop__SourceAddRequest *q, bool waits,
+                       uint32_t timeout_s) {
     Orlop__SourceSyncRequest sync = ORLOP__SOURCE_SYNC_REQUEST__INIT;
     auto_client struct client *c = NULL;
     struct err why = {0};
@@ -77,6 +78,7 @@ static int send_source(struct cli *cli, Orlop__SourceAddRequest *q, bool waits) 
     if (r) return r;
     warn_of_risks(q->settings, q->credentials);
     sync.app = q->settings->app;
+    sync.timeout_seconds = timeout_s;
     if (q->replace && is_paused(c, sync.app)) {
         render_message("The settings are saved. 'orlop source resume %s' ends the pause.",
                        sync.app);
@@ -90,6 +92,7 @@ int source_add(struct cli *cli, int argc, char **argv) {
     Orlop__SourceSettings m = ORLOP__SOURCE_SETTINGS__INIT;
     Orlop__SourceCredentials secrets = ORLOP__SOURCE_CREDENTIALS__INIT;
     const char *key = NULL, *token = NULL, *hosts = NULL, *ca = NULL, *size = NULL;
+    uint32_t timeout_s = 0;
     bool allow_build = false, replace = false, detach = false;
     auto_strv struct strv files = {0}, profiles = {0};
     auto_args struct args args = {0};
@@ -114,6 +117,7 @@ int source_add(struct cli *cli, int argc, char **argv) {
          "memory for the download and checkout (default 512m)"},
         {0, "replace", NULL, OPT_FLAG, &replace, "replace all settings of the app's source"},
         {'d', "detach", NULL, OPT_FLAG, &detach, "do not wait for the first deployment"},
+        {0, "wait-timeout", "TIME", OPT_SECONDS, &timeout_s, "maximum time to wait"},
         {0}};
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
@@ -132,5 +136,5 @@ int source_add(struct cli *cli, int argc, char **argv) {
     if (!r) r = read_credential(token, true, &a, &secrets.token);
     if (!r) r = read_credential(hosts, false, &a, &secrets.known_hosts);
     if (!r) r = read_credential(ca, false, &a, &secrets.ca);
-    return r ? r : send_source(cli, &q, !detach);
+    return r ? r : send_source(cli, &q, !detach, timeout_s);
 }

@@ -21,10 +21,6 @@ must_use int check_app_at(const Orlop__App *app, size_t *ret_service, struct err
 must_use int check_app_kept(const Orlop__App *a, struct err *err);
 /* Likewise for an app in a Raft snapshot written by any release. */
 must_use int check_app_stored(const Orlop__App *a, struct err *err);
-/* Part of check_app: calls FOUND for each setting of S that A's tenant must not have. False if FOUND returned false. */
-typedef bool check_problem(void *ctx, const char *text);
-bool check_tenant_restrictions(const Orlop__App *a, const Orlop__Service *s, check_problem *found,
-                               void *ctx);
 /* Validates registry credentials. */
 must_use int check_logins(Orlop__RegistryLogin *const *v, size_t n, struct err *err);
 

@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "check.h"
 #include "check_canary.h"
 #include "host_access.h"
 #include "proto/base/image_name.h"

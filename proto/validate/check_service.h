@@ -56,4 +56,9 @@ must_use int check__image(const char *image, const char *digest, struct err *err
 must_use int check__unless_empty(const char *s, int (*value)(const char *s, struct err *err),
                                  struct err *err);
 
+/* Part of check_app: calls FOUND for each setting of S that A's tenant must not have. False if FOUND returned false. */
+typedef bool check_problem(void *ctx, const char *text);
+bool check_tenant_restrictions(const Orlop__App *a, const Orlop__Service *s, check_problem *found,
+                               void *ctx);
+
 #endif

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "agent/usage/metric_files.h"
+#include "agent/metrics/metric_files.h"
 
 int main(int argc, char **argv) {
     const struct metric_sums sums = {.samples = 20, .known = 15, .values = {1, 2, 3, 4}};

@@ -8,7 +8,7 @@
 #include "cli/output/render.h"
 #include "client_binds.h"
 #include "proto/base/mem.h"
-#include "proto/validate/check.h"
+#include "proto/validate/check_service.h"
 
 struct problem_list {
     const struct app_images *how;

@@ -37,6 +37,7 @@ struct sync_client {
     struct list link;
     struct bus_stream *stream;
     struct sync_wish wish;
+    struct timer timeout;
     bool served; /* by the current cycle */
 };
 
@@ -128,6 +129,7 @@ void poller_describe(struct sched *s, const Orlop__StoredSource *m, Orlop__Sourc
 static void on_client_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
     struct sync_client *k = ctx;
     (void) stream, (void) err;
+    timer_stop(&k->timeout);
     list_del(&k->link);
     mem_free(k);
 }
@@ -139,6 +141,11 @@ static struct bus_stream *release_client(struct sync_client *k) {
     bus_stream_accept(stream, &nobody, NULL);
     on_client_closed(k, NULL, NULL);
     return stream;
+}
+
+static void on_client_timeout(void *ctx) {
+    bus_fail(release_client(ctx), -ETIME,
+             "timed out; the source continues, as `orlop source ls` shows");
 }
 
 static void end_cycle(struct watch *w, bool attempted) {
@@ -404,5 +411,8 @@ void poller_sync(struct sched *s, const Orlop__SourceSyncRequest *r, struct bus_
     snprintf(k->wish.approved, sizeof k->wish.approved, "%s", r->approve);
     list_add_tail(&w->clients, &k->link);
     bus_stream_accept(stream, &ops, k);
+    if (r->timeout_seconds)
+        timer_start(&k->timeout, s->loop, (int64_t) r->timeout_seconds * 1000, on_client_timeout,
+                    k);
     run_soon(s, 0);
 }

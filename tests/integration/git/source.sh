@@ -244,6 +244,16 @@ case_texts_stay_text() {
     finish texts
 }
 
+case_server_that_does_not_respond() {
+    repository silent
+    kill -STOP "$gitea_pid"
+    out=$(add silent --wait-timeout 1s 2>&1)
+    local code=$?
+    kill -CONT "$gitea_pid"
+    expect_match "the timeout" "^1 .*timed out" "$code ${out//$'\n'/ }"
+    expect_code 0 orlop source rm silent
+}
+
 case_bad_settings() {
     local bad
     for bad in "$test_dir" "file://$test_dir" "ext::sh" "-oProxyCommand=x:y" "ssh://-x/y" "https://user:secret@127.0.0.1/x"; do

@@ -52,7 +52,7 @@ expect_output 0 "nothing changed" orlop up
 expect_code 0 orlop image pull $host/app:moving
 expect "after a pull has moved the local tag" "moving=outdated" "$(states shop)"
 expect_code 0 orlop up --pull always moving
-expect "after the update" "" "$(states)"
+expect_empty "after the update" states
 expect_code 5 orlop image outdated none
 
 registry_stop registry

@@ -38,11 +38,11 @@ once "$ann.tenant.acme.app-apply.applied.app=shop"
 once "$ann.tenant.acme.exec.started.app=shop .*web.*"
 once "local root@m$old.admin.acme.app-scale.applied.app=shop service=web replicas=0"
 once ".*app-scale.*"
-once ".*acme.token-create.applied.role=tenant kind=join"
+once ".*acme.token-create.applied.role=tenant kind=join id=[0-9a-f]+"
 once "local root@m$at.admin..image-prune.started.cluster"
 once ".*image-prune.*" # not the agent's garbage collection after the import
 expect_empty "empty targets" has '.*[|]'
-once "token [0-9a-z]+.admin..node-label.applied.node=m1 key=zone"
+once "root.admin..node-label.applied.node=m1 key=zone"
 expect "the users in the app's history" "local root@m$old,$ann" "$(ask --tenant acme app history shop --format '{{.User}}' | paste -sd ,)"
 expect_empty "secrets" has '.*hunter2.*'
 expect "one tenant's" acme "$(records --tenant acme | cut -d '|' -f 3 | uniq)"

@@ -52,7 +52,7 @@ echo "CPU time: $(total cpu_ms) ms, of which 4000 in the loops; sent: $(total se
 expect_between reserved_cpu_ms $((stopping - started - 3000)) $((ended - began + 3000))
 expect_between memory_mib_seconds $((stopping - started - 3000)) $((ended - began + 3000))
 
-expect_output 0 '^acme,20[0-9-]{8}(,[0-9]+){6}$' orlop tenant usage --format csv
+expect_output 0 '^acme,20[0-9-]{8}(,[0-9]+){7}$' orlop tenant usage --format csv
 expect_output 0 acme acme tenant usage
 expect_absent "another tenant's view" acme orlop --tenant other tenant usage
 expect_output 7 'for tenant other only' orlop --tenant other tenant usage acme

@@ -12,7 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/usage/metric_files.h"
+#include "agent/metrics/metric_files.h"
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"

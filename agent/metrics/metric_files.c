@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* A file is named APP~HASH. It has a header with the rest of its key, then SERIES_LONG_STEPS records in the byte order of
  * the node. */
-#include "agent/usage/metric_files.h"
+#include "agent/metrics/metric_files.h"
 
 #include <errno.h>
 #include <fcntl.h>

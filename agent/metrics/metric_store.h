@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Collects samples on the event loop, and adds them to metric files (metric_files.h) in the pool: once a minute, before a
  * query, and when the agent stops. A crash loses the samples of up to a minute. */
-#ifndef ORLOP_AGENT_USAGE_METRIC_STORE_H
-#define ORLOP_AGENT_USAGE_METRIC_STORE_H
+#ifndef ORLOP_AGENT_METRICS_METRIC_STORE_H
+#define ORLOP_AGENT_METRICS_METRIC_STORE_H
 
 #include "agent/core/core.h"
-#include "agent/usage/metric_files.h"
+#include "agent/metrics/metric_files.h"
 #include "proto/bus/bus.h"
 
 struct metric_store;

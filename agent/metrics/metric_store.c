@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "agent/usage/metric_store.h"
+#include "agent/metrics/metric_store.h"
 
 #include <errno.h>
 #include <fcntl.h>

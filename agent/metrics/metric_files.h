@@ -2,8 +2,8 @@
 /* Thirty days of metrics in a directory, with one file for each series. A file is a sparse ring of five-minute sums, of at
  * most 204 KiB. Each record names its step, so a step that was never written is a gap, and a restart needs no repair.
  * Blocking; the caller serializes access to a directory. */
-#ifndef ORLOP_AGENT_USAGE_METRIC_FILES_H
-#define ORLOP_AGENT_USAGE_METRIC_FILES_H
+#ifndef ORLOP_AGENT_METRICS_METRIC_FILES_H
+#define ORLOP_AGENT_METRICS_METRIC_FILES_H
 
 #include "proto/base/err.h"
 #include "proto/model/series.h"
