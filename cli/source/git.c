@@ -55,6 +55,8 @@ int git_prepare(struct source_worker *w, struct err *err) {
                "[gc]\nauto = 0\n[maintenance]\nauto = false\n"
                "[http]\nlowSpeedLimit = 1\nlowSpeedTime = 60\n%s",
                *m->known_hosts ? "yes" : "accept-new", *m->ca ? "sslCAInfo = /home/ca.pem\n" : "");
+    /* Otherwise git looks up the node's name for its reflog, which can take a DNS timeout. */
+    buf_puts(&config, "[user]\nname = orlop\nemail = orlop@localhost\n");
     if (*m->token) add_token(&config, w->job->settings->url, m);
     int r = jail_make_directory("home", err);
     if (r == 0) r = jail_make_directory(WORKER_CHECKOUT, err);

@@ -1,5 +1,6 @@
 """sandbox_client.py ROUNDS PAUSED: the measurements of tests/bench/sandbox, as one line. Runs in the node's PID namespace."""
 
+import contextlib
 import fcntl
 import http.client
 import json
@@ -64,7 +65,12 @@ def create_until_output():
 
 
 def qemu_pids():
-    return subprocess.run(["pgrep", "^qemu"], stdout=subprocess.PIPE, text=True).stdout.split()
+    """Those of the benchmark's node."""
+    found = []
+    for pid in subprocess.run(["pgrep", "^qemu"], stdout=subprocess.PIPE, text=True).stdout.split():
+        with contextlib.suppress(OSError):  # it has exited
+            found += [pid] * (os.environ["NODE_CGROUP"] in Path(f"/proc/{pid}/cgroup").read_text())
+    return found
 
 
 def await_no_qemu():
@@ -91,7 +97,7 @@ class BareQemu:
                 if f"id=disk{index},driver=raw,read-only=off" in arguments:
                     self.writable.add(f"disk{index}")
             self.files.update({self.argv[self.argv.index(o) + 1].split("/")[-1]: o[1:] for o in ("-kernel", "-initrd")})
-            self.sources = {name: os.open(f"/proc/{pid}/fd/{fd}", os.O_RDONLY) for fd, name in self.files.items()}
+            self.sources = {name: os.open(f"/proc/{jail}/fd/{fd}", os.O_RDONLY) for fd, name in self.files.items()}
             for name, source in self.sources.items():
                 subprocess.run(["cp", "--sparse=always", f"/proc/self/fd/{source}", name], pass_fds=[source], check=True)
 

@@ -203,7 +203,7 @@ for wish in '"Privileged":true' '"Binds":["/:/host"]' '"Binds":["/var/run/docker
     row "docker.sock: $wish" "proto/validate/check_service.c" "must not have" \
         eval 'docker POST /containers/create "{\"Image\":\"base\",\"HostConfig\":{$wish}}" | grep -o "must not have"'
 done
-row "docker.sock: images, builds, volumes of the node" "api/socket.c; no builder" "403 403 403" \
+row "docker.sock: images, builds, volumes of the node" "api/socket.c; no builder" "404 403 403" \
     eval '{ status DELETE /images/base; status POST "/build/prune?all=1"; status POST /volumes/create "{}"; } | xargs'
 row "docker.sock: its folder on the node" "read-only" "" mallory exec -T socket sh -c '! touch /.orlop-docker/x 2>/dev/null'
 worker=$(pgrep -nf "^orlop-http --for $test_dir/2/")

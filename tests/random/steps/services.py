@@ -28,7 +28,7 @@ async def stop(world: World, how: str, service: str) -> None:
     await world.orlop(f"{how} {service}")
 
 
-@step("start, unpause", needs="stopped !failure", sets="!stopped", weight=3, share=1, overlap="never")
+@step("start, unpause", needs="stopped !failure !cordoned", sets="!stopped", weight=3, share=1, overlap="never")
 async def start(world: World) -> None:
     await world.orlop(world.start_command)
     world.happened("start")
