@@ -113,7 +113,6 @@ class BareQemu:
             (r"socket,id=(\w+),fd=\d+", lambda m: f"socket,id={m[1]},fd={ends[m[1]].fileno()}"),
             (r"^fd=(\d+),set=", lambda m: f"fd={reopen(m[1])},set="),
             (r"^/proc/self/fd/(\d+)$", lambda m: self.files[m[1]]),
-            (r"mem-path=.*", "mem-path=memory,share=off"),
             (r"(tap,id=net0,fd=)\d+", rf"\g<1>{tap}"),
         ]
         argv = self.argv

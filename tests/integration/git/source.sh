@@ -6,7 +6,11 @@
 . "$test_root/tests/lib/gitea.sh"
 # shellcheck source=tests/lib/registry.sh
 . "$test_root/tests/lib/registry.sh"
-test_cleanup() { gitea_stop; registry_stop_all; }
+test_cleanup() {
+    gitea_stop
+    registry_stop_all
+    [ ! -e "$test_dir/receiver.pid" ] || kill "$(<"$test_dir/receiver.pid")"
+}
 registry_start registry 5000
 registry_put registry 5000 "oci-archive:$images/busybox.tar" busybox:1
 gitea_start 127.0.0.1
@@ -241,6 +245,14 @@ case_texts_stay_text() {
     expect "the branch" "$branch" "$(field texts .deployed.ref)"
     expect_match "the subject" '^\$\(touch /tmp/x\) .*<b>%s%n' "$(field texts .deployed.subject)"
     expect_absent "control characters" $'[\e\a]' eval 'orlop source ls; orlop source logs texts; orlop app history texts'
+    "$test_root/tests/integration/monitoring/webhooks.py" 127.0.0.1 8000 "$test_dir" >"$test_dir/receiver" &
+    echo $! >"$test_dir/receiver.pid"
+    expect_code 0 orlop webhook add team http://127.0.0.1:8000/team --payload slack --kind service.update
+    serves texts 1
+    compose 2 && GIT_AUTHOR_NAME='@everyone & co' push $'<!channel> \e[31m*now*'
+    expect_code 0 orlop source sync texts
+    eventually "commit ${commit:0:7} by @everyone &amp; co: &lt;!channel&gt; .\[31m\*now\*\): done false$" jq -r '"\(.text) \(.mrkdwn)"' "$test_dir/team.chat"
+    expect_code 0 orlop webhook rm team
     finish texts
 }
 
