@@ -14,6 +14,7 @@
 #include "cli/client/open.h"
 #include "cli/compose/pre_start.h"
 #include "cli/core/project.h"
+#include "cli/operations/up/app_changes.h"
 #include "cli/operations/up/up.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
@@ -60,9 +61,31 @@ static int check_variables(const struct compose_project *p) {
     for (size_t i = 0, n = compose_issues(p, &issues); i < n; i++)
         if (str_eq(issues[i].kind, "unset"))
             return cli_fail(EXIT_MANIFEST,
-                            "%.150s; set it in the repository's .env, or write ${NAME:-}",
-                            issues[i].text);
+                            "%.*s; set it in the repository's .env, or write ${NAME:-}",
+                            (int) strcspn(issues[i].text, ":"), issues[i].text);
     return 0;
+}
+
+/* The same for `environment: [NAME]`, which is optional unless the running service has it. */
+static int check_passed_variables(const Orlop__Service *before, const Orlop__Service *s) {
+    const struct strv unset = {.v = s->unset_environment, .n = s->n_unset_environment};
+    for (size_t i = 0; str_eq(before->name, s->name) && i < before->n_environment; i++)
+        if (strv_has(&unset, before->environment[i]->key))
+            return cli_fail(
+                EXIT_MANIFEST,
+                "service %s would lose its variable %.100s; set it in the repository's .env",
+                s->name, before->environment[i]->key);
+    return 0;
+}
+
+static int check_lost_variables(struct client *c, const Orlop__App *app) {
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    const Orlop__App *before = app_changes_fetch_accepted(c, app->name, &a);
+    int r = 0;
+    for (size_t i = 0; before && i < before->n_services; i++)
+        for (size_t k = 0; !r && k < app->n_services; k++)
+            r = check_passed_variables(before->services[i], app->services[k]);
+    return r;
 }
 
 static int deploy_project(struct cli *cli, const struct pipeline_run *run,
@@ -79,6 +102,7 @@ static int deploy_project(struct cli *cli, const struct pipeline_run *run,
     if (!r) r = check_variables(p);
     if (!r) r = check_builds(run->job->settings, p, app);
     if (!r) r = client_open(cli, &c);
+    if (!r) r = check_lost_variables(c, app);
     struct up up = {.remove_orphans = true,
                     .images = {.cli = cli,
                                .client = c,

@@ -87,7 +87,8 @@ static int check_images(const struct deployer *d, const Orlop__App *app, const s
     return r;
 }
 
-static int narrow_manifest(const struct deployer *d, Orlop__App *app, const struct strv *only) {
+static int narrow_manifest(const struct deployer *d, Orlop__App *app, const struct strv *only,
+                           bool is_run) {
     if (!app) return err_say(d->why, -EINVAL, "the request has no app");
     int r = restrict_app(d, &app->name);
     if (r < 0) return r;
@@ -99,6 +100,10 @@ static int narrow_manifest(const struct deployer *d, Orlop__App *app, const stru
         return err_say(d->why, -EPERM, "a deploy token can only deploy Compose files");
     r = keep_project_directory(d, app);
     if (r < 0 || d->rights & DEPLOYER_APPROVED) return r;
+    /* Replacing that revision would lose the record of the access that it takes away. */
+    if (d->app && d->app->spec->requested && !d->app->spec->restricted && !is_run)
+        return err_say(d->why, -EBUSY,
+                       "an administrator's release of %s is still rolling out; retry", d->name);
     r = app_access_check(d->state, d->app, app, only, d->why);
     if (r != -EPERM) return r < 0 ? r : check_images(d, app, only);
     const struct err refusal = *d->why;
@@ -111,11 +116,11 @@ static int narrow_apply(const struct deployer *d, void *req) {
     Orlop__AppApplyRequest *r = req;
     r->files = unchanged;
     r->restricted = !(d->rights & DEPLOYER_APPROVED);
-    return narrow_manifest(d, r->app, &(struct strv){.v = r->only, .n = r->n_only});
+    return narrow_manifest(d, r->app, &(struct strv){.v = r->only, .n = r->n_only}, false);
 }
 
 static int narrow_run(const struct deployer *d, void *req) {
-    return narrow_manifest(d, ((Orlop__AppRunRequest *) req)->app, &(struct strv){0});
+    return narrow_manifest(d, ((Orlop__AppRunRequest *) req)->app, &(struct strv){0}, true);
 }
 
 static int narrow_dry_run(const struct deployer *d, void *req) {

@@ -189,8 +189,10 @@ static void walk_addresses(struct walk *w, const Orlop__Service *s) {
         const char *protocol = p->protocol == ORLOP__PORT__PROTOCOL__UDP ? "udp" : "tcp";
         const char *ip = *p->host_ip ? p->host_ip : "every address";
         if (p->first) require(w, "ports %u-%u/%s on %s", p->first, p->last, protocol, ip);
-        if (p->published) require(w, "port %u/%s on %s", p->published, protocol, ip);
-        if (w->recording || (!p->first && !p->published))
+        /* The scheduler chooses a replica's own port again. */
+        const bool fixed = p->published && (w->recording || !p->slot);
+        if (fixed) require(w, "port %u/%s on %s", p->published, protocol, ip);
+        if (w->recording || (!p->first && !fixed))
             require(w, "a port for %u/%s on %s", p->target, protocol, ip);
     }
 }

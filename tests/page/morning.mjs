@@ -38,7 +38,7 @@ async function sources() {
   await follow(page, "shop");
   await page.getByRole("article").filter({ hasText: CULPRIT }).getByText("Log", { exact: true }).click();
   await press(page, "Sync shop");
-  await see(page, "shop: up to date");
+  await see(page, "shop: no new commit");
   await examine(page, "source");
   await press(page, "Pause shop");
   await see(page, /^paused$/);

@@ -16,7 +16,7 @@ unsigned pull_policy_sources(const struct compose_pull *policy, bool named,
                              const struct pull_flags *flags) {
     enum compose_pull_when when = apply_flags(policy, flags);
     unsigned build = policy->built && !flags->no_build ? SOURCE_BUILD : 0;
-    unsigned pull = SOURCE_PULL | (policy->built ? SOURCE_FALLBACK : 0);
+    unsigned pull = SOURCE_PULL | (policy->built && !flags->pull_built ? SOURCE_FALLBACK : 0);
     if (when == COMPOSE_PULL_BUILD) return build ? build : SOURCE_PRESENT;
     if (when == COMPOSE_PULL_NEVER || !named) return SOURCE_PRESENT | build;
     if (when == COMPOSE_PULL_ALWAYS) return pull | build;

@@ -22,8 +22,10 @@ static bool app_uses(const Orlop__App *app, const char *digest) {
 
 static bool has_used(const struct app *a, const char *digest) {
     const struct spec *p;
-    for (size_t i = 0; a && (p = app_history_at(a, i)); i++)
+    for (size_t i = 0; a && (p = app_history_at(a, i)); i++) {
         if (app_uses(p->app, digest)) return true;
+        if (!p->restricted) break;
+    }
     return false;
 }
 

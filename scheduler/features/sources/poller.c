@@ -192,6 +192,7 @@ static void after_poll(struct watch *w) {
         return;
     }
     *w->error = '\0';
+    w->failing_ms = 0;
     end_cycle(w, false);
 }
 
@@ -236,6 +237,7 @@ static void on_polled(void *ctx, Orlop__SourceResult *result) {
     }
     w->checked_ms = sched_now_ms(w->sched);
     if (!str_eq(w->head, result->commit)) w->failing_ms = 0;
+    if (!w->failing_ms) *w->error = '\0';
     snprintf(w->head, sizeof w->head, "%s", result->commit);
     snprintf(w->full_ref, sizeof w->full_ref, "%s", result->full_ref);
     if (*result->known_hosts)

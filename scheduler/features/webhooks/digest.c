@@ -15,7 +15,7 @@
 enum { TEXT_MAX = 600, SERVICE_NAME_MAX = 64 };
 
 struct digest {
-    uint64_t idx;
+    uint64_t idx, revision;
     int64_t time_ms;
     unsigned events;
     char service[SERVICE_NAME_MAX]; /* "" if the events are of several */
@@ -26,9 +26,13 @@ struct digest {
 };
 
 /* The acceptance or revert of a release is a revision of its own, without an author. */
+static const struct spec *release_of(const struct app *a) {
+    const struct spec *before = app_history_at(a, 1);
+    return a->spec->cause >= SPEC_REVERT && before ? before : a->spec;
+}
+
 static void describe_release(const struct service *svc, char *to, size_t size) {
-    const struct spec *p = svc->app->spec, *before = app_history_at(svc->app, 1);
-    if (p->cause >= SPEC_REVERT && before) p = before;
+    const struct spec *p = release_of(svc->app);
     const struct spec_service *def = spec_find(p, svc->name);
     if (p->commit)
         snprintf(to, size, "revision %" PRIu64 " (commit %.7s by %.60s: %.100s)", p->revision,
@@ -87,9 +91,8 @@ int digests_add(struct digests *d, const struct state *s, const Orlop__Event *e,
     struct digest *g = map_get(&d->apps, e->app);
     if (svc && svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING)
         return 0; /* no result yet */
-    char head[sizeof g->head] = "";
-    if (svc) describe_release(svc, head, sizeof head);
-    if (g && svc && !str_eq(g->head, head)) { /* a later release has replaced its own */
+    if (g && svc &&
+        g->revision != release_of(svc->app)->revision) { /* a later release has replaced its own */
         send_digest(d, e->app, send, ctx);
         g = NULL;
     }
@@ -99,7 +102,8 @@ int digests_add(struct digests *d, const struct state *s, const Orlop__Event *e,
     }
     if (!g->events++) {
         snprintf(g->service, sizeof g->service, "%s", e->service);
-        memcpy(g->head, head, sizeof head);
+        if (svc) describe_release(svc, g->head, sizeof g->head);
+        if (svc) g->revision = release_of(svc->app)->revision;
     }
     if (!str_eq(g->service, e->service)) *g->service = '\0';
     g->idx = e->idx;

@@ -354,7 +354,9 @@ int apply__take_spec(struct state *s, struct app *a, struct spec *p,
     struct spec *old = a->spec == p ? NULL : a->spec;
     void *value;
     p->cause = app_history_cause(a, asked);
-    const bool restricted = old && !a->owner.set && (!asked || asked->restricted);
+    /* A scaled release that is still staged takes over its removals, and so its authority. */
+    const bool restricted =
+        old && !a->owner.set && (asked ? asked->restricted : old->restricted || !p->requested);
     if (s->rules >= RULES_SOURCES &&
         app_history_set_origin(p, restricted, asked ? asked->commit : NULL) < 0)
         return -ENOMEM;

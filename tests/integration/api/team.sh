@@ -145,6 +145,21 @@ case_access_is_that_of_the_administrators_last_deployment() {
     cp compose.yaml privileged.yaml
     compose old 7 && expect_code 0 orlop up --remove-orphans # the removal waits for the update
     expect_output 7 "only an administrator" ci -f privileged.yaml up
+
+    expect_code 0 orlop -f privileged.yaml up
+    compose old 8 && sed -i 's/monitor: 1ms/monitor: 5s/' compose.yaml && expect_code 0 orlop up -d --remove-orphans
+    expect_code 0 ci scale -d web=2
+    eventually "only an administrator" ci -f privileged.yaml up -d
+    eventually '^1$' eval 'orlop -p old ps --services | wc -l'
+    expect_output 7 "only an administrator" ci -f privileged.yaml up -d
+
+    compose old 9 'ports: ["8000-8010:80"]' && expect_code 0 orlop up -d
+    expect_code 0 ci scale -d web=3
+    eventually '^3$' eval 'orlop -p old ps | grep -c ":800"'
+    local scaled
+    scaled=$(ci app history old --format json | jq '.[0].revision')
+    compose old 10 'ports: ["8000-8010:80"]' && expect_code 0 ci up -d
+    expect_code 0 ci app rollback old -d --to "$scaled"
     expect_code 0 orlop down
 }
 

@@ -78,6 +78,8 @@ case_broken_commit_and_force_push() {
     wait_until 60 no_problems broken || fail "$(problems broken)"
     compose "\${PASSWORD}" && push "a variable of a .env that Git ignores"
     expect_output 3 "rejected: .*PASSWORD.*not set" orlop source sync broken
+    compose 3 && sed -i 's/{VERSION: "3"}/[VERSION]/' compose.yaml && push "the same, passed through"
+    expect_output 3 "would lose its variable VERSION" orlop source sync broken
     compose 3 'image: "127.0.0.1:1/missing"' && push "an image that cannot be pulled"
     expect_output 3 "missing" orlop source sync broken
     serves broken 2
@@ -207,6 +209,12 @@ case_without_builds_the_image_is_pulled() {
     before=$(revision pulled)
     registry_put registry 5000 "oci-archive:$images/nginx.tar" moving:main
     push "new code" && expect_output 0 "written as revision $((before + 1))" orlop source sync pulled
+    registry_stop registry
+    push "the registry is down"
+    out=$(orlop source sync pulled 2>&1)
+    local code=$?
+    : >"$test_dir/registry/log" && registry_start registry 5000
+    expect "a failed pull: $out" 3 $code
     finish pulled
 }
 

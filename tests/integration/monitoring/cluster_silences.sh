@@ -15,13 +15,14 @@ problem() { ask status --format json | jq -r --arg code "$1" ".problems[] | sele
 flush() { ask network create "$1" >/dev/null && eventually "network.created.* $1" chat; }
 wait_until 30 grep -q listens receiver || fail "no receiver"
 expect_code 0 ask image import "$images/busybox.tar" busybox
+expect_code 0 ask image tag busybox busybox:other
 expect_code 0 ask webhook add team "http://$(address 254):8000/team" --payload slack --kind 'problem.*' --kind service.update --kind network.created
 
 for version in 1 2; do
     cat >compose.yaml <<YAML
 name: shop
 x-idle: &idle {image: busybox, command: [sleep, ${version}d], stop_signal: SIGKILL, deploy: {update_config: {monitor: 1ms}}}
-services: {a: *idle, b: *idle, added$version: {<<: *idle, deploy: {update_config: {monitor: 2s}}}, c: {<<: *idle, depends_on: [b]}}
+services: {a: *idle, b: {<<: *idle, image: "busybox:other"}, added$version: {<<: *idle, deploy: {update_config: {monitor: 2s}}}, c: {<<: *idle, depends_on: [b]}}
 YAML
     expect_code 0 ask up
 done

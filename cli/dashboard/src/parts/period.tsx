@@ -24,6 +24,8 @@ export interface Period {
   name: string;
   /** Newest first. */
   deployments: RevisionInfo[];
+  /** Older revisions of the period may have left the history. */
+  truncated: boolean;
 }
 
 /** Replicas have no metrics beyond the last hour: that is FIXED. */
@@ -35,7 +37,11 @@ export function usePeriod(app = "", fixed = false): Period {
   const { answer } = useRepeated(app, history, 60_000, String(revision));
   return useMemo(() => {
     const start = Date.now() - (Number(hours) || 1) * 3_600_000;
-    return { hours: Number(hours), name, deployments: answer?.filter((one) => one.time_unix_ms > start) ?? [] };
+    const deployments = answer?.filter((one) => one.time_unix_ms > start) ?? [];
+    // Beyond the last eleven, the history has only the revisions that something still uses.
+    const oldest = deployments[Math.min(deployments.length, 11) - 1]?.revision ?? 1;
+    const truncated = oldest > 1 && !answer?.some(({ revision }) => revision === oldest - 1);
+    return { hours: Number(hours), name, deployments, truncated };
   }, [hours, answer]);
 }
 
@@ -52,12 +58,13 @@ export function Deployments({ app, period }: { app: string; period: Period }) {
   if (!period.deployments.length) return null;
   return (
     <ul class="deployments muted" aria-label="Deployments in this period">
-      {period.deployments.map(({ revision, time_unix_ms, user, commit }) => (
+      {period.deployments.map(({ revision, time_unix_ms, user, commit, changes }) => (
         <li key={revision}>
           <a href={href(["apps", app, "logs"], { period: "all", revision: String(revision) })}>Revision {revision}</a>
-          {`, ${moment(time_unix_ms)}: ${commitText(commit) || (user ? `by ${user}` : "deployed")}`}
+          {`, ${moment(time_unix_ms)}: ${commitText(commit) || `${changes}${user && ` (${user})`}`}`}
         </li>
       ))}
+      {period.truncated && <li>Earlier revisions are no longer in the history.</li>}
     </ul>
   );
 }

@@ -30,9 +30,10 @@ const sync = (app: string): Action => ({
   verb: "Sync",
   subject: app,
   async run() {
-    const { state, detail } = await call("source-sync", { app });
+    const { state, detail, last, app_revision, attempted } = await call("source-sync", { app });
     if (state !== "current") throw new Refused(`${app}: ${detail || state}`, 0);
-    return `${app}: up to date`;
+    if (attempted) return `${app}: the commit is revision ${last?.revision}`;
+    return `${app}: no new commit${app_revision === last?.revision ? "" : `; the app has changed since, to revision ${app_revision}`}`;
   },
 });
 
