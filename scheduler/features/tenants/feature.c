@@ -103,7 +103,7 @@ static void list_tenants(struct sched *s, struct bus_stream *stream, const Proto
         return;
     }
     arena_init(&a, API_BUDGET_BYTES);
-    m.own = *r->tenant;
+    m.own = *r->tenant != 0;
     m.tenants = arena_alloc(&a, (map_len(&s->state.tenants) + 1) * sizeof *m.tenants);
     bool ok = m.tenants && tenants_put(&a, &s->state, &all) == 0;
     for (size_t i = 0; ok && i < all.n_tenants; i++) {
