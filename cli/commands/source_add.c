@@ -14,9 +14,10 @@
 
 static const struct usage usage = {
     .line = "source add [OPTIONS] APP URL",
-    .summary = "Deploy APP from a Git repository, now and after every push. Whoever can push gets\n"
-               "the rights of a deploy token. Waits for the first commit to be written; if that\n"
-               "fails, the source stays and reports the problem.",
+    .summary =
+        "Deploy APP from a Git repository, now and after every push. Anyone who can push gets\n"
+        "the rights of a deploy token. Waits for the first commit to be written; if that\n"
+        "fails, the source stays and reports the problem.",
     .examples =
         "orlop source add shop git@github.com:acme/shop.git --ssh-key deploy_key\n"
         "orlop source add shop https://git.example.org/acme/shop.git --token - --allow-build",
@@ -49,7 +50,7 @@ static int read_credential(const char *path, bool one_line, struct arena *a, cha
 static void warn_of_risks(const Orlop__SourceSettings *m, const Orlop__SourceCredentials *secrets) {
     if (m->allow_build)
         render_message(
-            "orlop: warning: builds run as root on a scheduler's node, so whoever can push "
+            "orlop: warning: builds run as root on a scheduler's node, so anyone who can push "
             "to this repository can take over the cluster");
     if (*secrets->token && str_starts(m->url, "http://"))
         render_message("orlop: warning: the token is sent without encryption; prefer https://");

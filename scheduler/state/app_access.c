@@ -40,7 +40,7 @@ static const Orlop__App *granted_manifest(const struct app *a) {
     return p->requested ? p->requested->app : p->app;
 }
 
-/* Whoever approves a deployment must learn that it asks for more than one thing. */
+/* Lists every refusal, because approving a deployment grants all of them. */
 static void refuse(struct walk *w, const char *item) {
     const size_t len = strlen(w->refused), shown = strcspn(item, "\n");
     char one[REFUSED_MAX];

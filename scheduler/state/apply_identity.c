@@ -555,7 +555,7 @@ int apply__principal_remove(struct state *s, const Orlop__PrincipalRemoveRequest
     const Orlop__StoredPrincipal *p = identities_find(s, r->name);
     if (!p) return err_say(why, -ENOENT, "%.64s has no certificate of this cluster", r->name);
     forget_removed(s);
-    /* Whoever had the certificate could have created them. */
+    /* The certificate's holder could have created them. */
     if (s->rules >= RULES_USERS) forget_tokens_of(s, users_of_principal(p));
     return revoke_principal(s, p);
 }

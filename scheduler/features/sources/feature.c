@@ -156,7 +156,7 @@ static void source_key(struct sched *s, struct bus_stream *stream, const Protobu
         create_seed(s, app, stream);
 }
 
-/* The body is only hashed. An unknown app gets the response of a wrong secret, so that strangers learn no names. */
+/* The body is only hashed. An unknown app gets the response of a wrong secret, so that unauthenticated clients cannot discover app names. */
 static void source_hook(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     static const Orlop__Empty accepted = ORLOP__EMPTY__INIT;
     const Orlop__SourceHookRequest *r = (const void *) req;
