@@ -8,7 +8,7 @@
 #include "help.h"
 #include "proto/base/nearest.h"
 
-enum { WIDTH_LEAST = 50, WIDTH_MOST = 100, NAMES_MAX = 128 };
+enum { WIDTH_LEAST = 50, WIDTH_MOST = 100, NAMES_MAX = 256 };
 
 static const struct usage usage = {
     .line = "help [TOPIC|COMMAND...]",
@@ -28,11 +28,14 @@ static size_t width(void) {
 }
 
 static int list_topics(void) {
-    puts("usage: orlop help TOPIC\n\nmanual (start with 'install' and 'apps'):");
+    puts("usage: orlop help TOPIC\n\nStart with 'install' and 'apps'.");
     for (const struct help_topic *t = help_topics; t->name; t++) {
         const char *title = t->markdown + strspn(t->markdown, "# ");
-        if (t->reference && (t == help_topics || !t[-1].reference)) puts("\nreference:");
-        printf("  %-12s %.*s\n", t->name, (int) strcspn(title, "\n"), title);
+        if (t == help_topics || !str_eq(t->section, t[-1].section))
+            printf("\n%s:\n", t->section);
+        else if (t->reference && !t[-1].reference)
+            printf("\n%s (reference):\n", t->section);
+        printf("  %-19s %.*s\n", t->name, (int) strcspn(title, "\n"), title);
     }
     puts("\n'orlop --help' lists the commands.");
     return EXIT_OK;

@@ -3,6 +3,7 @@
 
 #include "cli/core/args.h"
 #include "cli/output/markdown.h"
+#include "proto/base/mem.h"
 
 enum { WIDTH = 100, CODE_COLUMN = 7 };
 
@@ -22,7 +23,23 @@ const char help_compose[] =
     "'orlop --help' for commands and options, and 'orlop help scripts' for the\n"
     "differences.";
 
+/* Pages that were merged or renamed. A topic name of any release must keep working. */
+static const struct {
+    const char *former, *current;
+} topic_aliases[] = {
+    {"backups", "backup"},
+    {"criu", "snapshot-memory"},
+    {"http", "api"},
+    {"metric-names", "metrics"},
+    {"micro-vms", "microvms"},
+    {"moving", "migration"},
+    {"snapshot-copies", "snapshots"},
+    {"state-backups", "backup"},
+};
+
 const struct help_topic *help_topic(const char *name) {
+    for (size_t i = 0; i < array_len(topic_aliases); i++)
+        if (str_eq(topic_aliases[i].former, name)) name = topic_aliases[i].current;
     for (const struct help_topic *t = help_topics; t->name; t++)
         if (str_eq(t->name, name)) return t;
     return NULL;

@@ -12,13 +12,15 @@
 
 struct help_topic {
     const char *name, *markdown;
-    bool reference; /* reference pages are listed last */
+    const char *section; /* its heading in the manual's index.md */
+    bool reference;      /* listed after the guides of its section */
 };
 
 extern const struct help_topic help_topics[]; /* ends with a NULL name */
 extern const char help_about[], help_examples[], help_compose[];
 
-const struct help_topic *help_topic(const char *name); /* NULL if not found */
+/* Also accepts the former name of a page. NULL if not found. */
+const struct help_topic *help_topic(const char *name);
 /* The heading of the command group that starts at V, an element of cli_commands; NULL if none starts there. */
 const char *help_heading(const struct cli_command *v);
 

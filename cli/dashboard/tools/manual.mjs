@@ -41,8 +41,9 @@ function treeOf(token, page) {
 }
 
 export function manualOf(folder, lexer) {
-  const namesIn = (sub) => fs.readdirSync(path.join(folder, sub)).map((file) => path.join(sub, file));
-  const files = [...namesIn(""), ...namesIn("reference")].filter((file) => file.endsWith(".md"));
+  // The index lists every page (tests/check/pages), in the order of the navigation.
+  const index = fs.readFileSync(path.join(folder, "index.md"), "utf8");
+  const files = ["index.md", ...index.match(/[a-z/-]+\.md/g)];
   return files.map((file) => {
     const name = file.replace(/\.md$/, "");
     const tokens = lexer(fs.readFileSync(path.join(folder, file), "utf8")).filter((token) => token.type !== "space");
