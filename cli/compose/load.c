@@ -169,6 +169,7 @@ struct compose_project *cf_project_new(void) {
     struct compose_project *c = mem_zalloc(sizeof *c);
     if (!c) return NULL;
     arena_init(&c->arena, CF_ARENA_BYTES);
+    c->decrypt = sops_decrypt;
     if (cf_guard(c, set_up, NULL) == 0) return c;
     compose_project_free(c);
     return NULL;
@@ -181,7 +182,7 @@ int compose_load(const struct compose_options *o, struct compose_project **ret) 
     c->options = o;
     c->held = o->held;
     c->sent = o->sent;
-    c->decrypt = o->decrypt ? o->decrypt : sops_decrypt;
+    if (o->decrypt) c->decrypt = o->decrypt;
     c->n_sent = o->n_sent;
     if (o->time_ms)
         c->until_ns = clock__ns(CLOCK_THREAD_CPUTIME_ID) + (int64_t) o->time_ms * 1000000;

@@ -16,6 +16,17 @@ struct input {
     size_t size;
 };
 
+/* Stands in for sops: the plaintext is the last line, which is also the ciphertext's. */
+static int decrypt(const char *data, size_t len, const char *input_type, const char *output_type,
+                   char **ret, size_t *ret_len, struct err *err) {
+    const char *line = memrchr(data, '\n', len);
+    (void) input_type, (void) output_type;
+    *ret = line ? mem_strdup(line + 1) : NULL;
+    if (!*ret) return err_say(err, -EBADMSG, "no plaintext");
+    *ret_len = strlen(*ret);
+    return 0;
+}
+
 static void dotenv(struct compose_project *c, const struct input *in, const struct cf_env *env) {
     int64_t file = cf_file_of_text(c, "fuzz", ".", (const char *) in->data + 1, in->size - 1);
     struct cf_node *vars = cf_new(c, CF_MAP, NULL);
@@ -99,6 +110,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct input in = {data, size};
     if (!size) return 0;
     struct compose_project *c = cf_project_new();
+    c->decrypt = decrypt;
     (void) cf_guard(c, run, &in); /* no memory is an answer */
     compose_project_free(c);
     return 0;
