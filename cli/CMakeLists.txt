@@ -1,7 +1,7 @@
 # see README.md
 add_subdirectory(compose)
 
-file(GLOB sources CONFIGURE_DEPENDS client/*.c commands/*.c core/*.c docker/*.c images/*.c operations/*/*.c output/*.c sim/*.c)
+file(GLOB sources CONFIGURE_DEPENDS client/*.c commands/*.c commands/*/*.c core/*.c docker/*.c images/*.c operations/*/*.c output/*.c sim/*.c)
 # The manual is built in, for `orlop help`.
 set(manual ${PROJECT_SOURCE_DIR}/deploy/manual)
 file(GLOB_RECURSE pages CONFIGURE_DEPENDS ${manual}/*.md)

@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "methods.h"
 
-#include "scheduler/api/audit.h"
 #include "scheduler/api/bearer.h"
 #include "scheduler/api/handlers.h"
-#include "scheduler/api/history.h"
 #include "scheduler/api/problem_list.h"
 #include "scheduler/cluster/ca.h"
 #include "scheduler/cluster/cluster.h"
@@ -45,9 +43,6 @@ const struct method_binding sched_core_methods[] = {
     {ORLOP__METHOD__APP_STATUS, .handler = api__app_status},
     {ORLOP__METHOD__APP_SPEC, .handler = api__app_spec},
     {ORLOP__METHOD__APP_OUTLINE, .handler = api__app_outline},
-    {ORLOP__HISTORY_METHOD__APP_HISTORY, .handler = api__app_history},
-    {ORLOP__HISTORY_METHOD__APP_DIFF, .handler = api__app_diff},
-    {ORLOP__HISTORY_METHOD__REMOVED_APPS, .handler = api__removed_apps},
     {ORLOP__METHOD__APP_SCALE, .entry = ORLOP__ENTRY__WHAT_APP_SCALE},
     {ORLOP__METHOD__APP_RESTART, .entry = ORLOP__ENTRY__WHAT_APP_RESTART},
     {ORLOP__METHOD__APP_LIFE, .entry = ORLOP__ENTRY__WHAT_APP_LIFE},
@@ -57,7 +52,6 @@ const struct method_binding sched_core_methods[] = {
     {ORLOP__METHOD__TASK_INSPECT, .handler = api__task_inspect},
     {ORLOP__METHOD__WHY, .handler = api__why},
     {ORLOP__PROBLEMS_METHOD__CLUSTER_STATUS, .handler = api__cluster_status},
-    {ORLOP__PROBLEMS_METHOD__AUDIT_LIST, .handler = api__audit_list},
     {ORLOP__METHOD__EVENTS, .handler = api__events},
     {ORLOP__METHOD__LOGS, .handler = api__logs},
     {ORLOP__METHOD__EXEC, .handler = api__exec},

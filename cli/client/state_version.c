@@ -13,31 +13,17 @@ int client_state_version(struct client *c, uint32_t *ret) {
     return r;
 }
 
-int client_require_state_version(struct client *c, uint32_t version, const char *setting) {
-    uint32_t current = 0;
-    int r = client_state_version(c, &current);
-    if (r || current >= version) return r;
-    return cli_fail(EXIT_FAILED, "not every scheduler supports %s yet: upgrade them all first",
-                    setting);
+/* Release 0.3.0 reports no version, so only the leader can check what that release already had. */
+int client_require(struct client *c, enum gated_setting setting) {
+    uint32_t version = 0;
+    struct err why;
+    if (gated_scheduler_version(setting) < RULES_LEADER_ADMITS) return 0;
+    int r = client_state_version(c, &version);
+    if (r || gated_check_schedulers(setting, version, &why) == 0) return r;
+    return cli_fail(EXIT_FAILED, "%s", why.text);
 }
 
 int client_check_app_supported(struct client *c, const Orlop__App *app) {
-    _Static_assert(RULES_STANDBY >= RULES_EGRESS && RULES_EGRESS >= RULES_CANARY &&
-                       RULES_CANARY >= RULES_MACVLAN && RULES_MACVLAN >= RULES_IPV6,
-                   "only the first match is checked, so the newest feature must come first");
-    for (size_t i = 0; i < app->n_services; i++)
-        if (app->services[i]->standby)
-            return client_require_state_version(c, RULES_STANDBY, "`x-orlop.standby`");
-    for (size_t i = 0; i < app->n_services; i++)
-        if (*app->services[i]->egress)
-            return client_require_state_version(c, RULES_EGRESS, "`x-orlop.egress`");
-    for (size_t i = 0; i < app->n_services; i++)
-        if (app->services[i]->canary)
-            return client_require_state_version(c, RULES_CANARY, "`x-orlop.canary`");
-    for (size_t i = 0; i < app->n_networks; i++)
-        if (app->networks[i]->macvlan)
-            return client_require_state_version(c, RULES_MACVLAN, "macvlan");
-    for (size_t i = 0; i < app->n_networks; i++)
-        if (app->networks[i]->ipv6) return client_require_state_version(c, RULES_IPV6, "IPv6");
-    return 0;
+    const enum gated_setting newest = gated_newest_in(app);
+    return newest == GATED__COUNT ? 0 : client_require(c, newest);
 }

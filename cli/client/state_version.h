@@ -5,11 +5,11 @@
 #define ORLOP_CLI_CLIENT_STATE_VERSION_H
 
 #include "client.h"
+#include "proto/model/setting_versions.h"
 
 /* *RET is 0 before release 0.4.0. */
 must_use int client_state_version(struct client *c, uint32_t *ret);
-/* VERSION is 8 or more (proto/model/state_version.h). SETTING names the option or key in the message. */
-must_use int client_require_state_version(struct client *c, uint32_t version, const char *setting);
+must_use int client_require(struct client *c, enum gated_setting setting);
 must_use int client_check_app_supported(struct client *c, const Orlop__App *app);
 
 #endif

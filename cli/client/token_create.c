@@ -3,7 +3,6 @@
 
 #include <string.h>
 
-#include "proto/model/state_version.h"
 #include "state_version.h"
 
 int client_create_token(struct client *c, const Orlop__Cluster *cluster,
@@ -25,9 +24,7 @@ int client_create_token(struct client *c, const Orlop__Cluster *cluster,
     if (wish->user) q.user = (char *) (uintptr_t) wish->user;
     if (wish->app) q.deploy_app = (char *) (uintptr_t) wish->app;
     /* An older scheduler would ignore the owner. */
-    int r = wish->user || wish->app
-                ? client_require_state_version(c, RULES_USERS, "--user and --app")
-                : 0;
+    int r = wish->user || wish->app ? client_require(c, GATED_USERS) : 0;
     if (!r) r = client_write(c, ORLOP__METHOD__TOKEN_CREATE, &q.base);
     if (!r && wish->kind) token_api_print(t.secret, ret);
     if (!r && !wish->kind) token_print(&t, ret);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Computes autoscaling targets from Service.autoscale.
  * `replicas` of an autoscaled service holds its maximum, so limits and quotas are checked once and no scaling step
- * can exceed them. The scheduler tracks the current count (scheduler/state/scale.h). */
+ * can exceed them. The scheduler tracks the current count (scheduler/state/release/scale.h). */
 #ifndef ORLOP_PROTO_MODEL_AUTOSCALE_H
 #define ORLOP_PROTO_MODEL_AUTOSCALE_H
 

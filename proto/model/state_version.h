@@ -3,12 +3,17 @@
  * Every scheduler must derive the same state from the same entries, including an older release in a mixed cluster
  * and a newer one replaying an old log. Behaviour therefore changes only at an EntryRules entry, which is written
  * once all schedulers support the new version.
- * The gates of versions 2 to 7 are in scheduler/state/compat.h. */
+ * Most gates of versions 2 to 7 are in scheduler/state/compat.h. */
 #ifndef ORLOP_PROTO_MODEL_STATE_VERSION_H
 #define ORLOP_PROTO_MODEL_STATE_VERSION_H
 
 enum {
     RULES_FIRST = 1,
+    RULES_VOLUME_TEMPLATES = 2,
+    RULES_SHARES = 3,
+    RULES_JOINS_ANY = 7,
+    RULES_ROUTES = 7,
+    RULES_TENANT_CPUSET = 7,
 
     /* Release 0.4.0. What apply does under this version must never change. */
     RULES_LAST_GOOD = 8,       /* replacements use the last revision that passed its gates */

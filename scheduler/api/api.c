@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "audit.h"
 #include "bearer.h"
 #include "caller.h"
 #include "deployer.h"
@@ -143,16 +142,16 @@ static void answer_request(struct sched *s, struct bus_stream *stream, const str
     if (r == 0) caller_fill(&s->state, q, req);
     if (r == 0 && q->role == ROLE_DEPLOYER && m->need != NEED_NOTHING)
         r = deployer_narrow(&s->state, q, req, &arena, &why);
-    Orlop__AuditRecord *record = NULL;
-    if (r == 0 && audit_begin(s, stream, m, q, req, &arena, &record) < 0)
-        r = err_say(&why, -ENOMEM, "out of memory");
+    feature_each (f, before_request)
+        if (r == 0 && f->before_request(s, stream, m, q, req, &arena) < 0)
+            r = err_say(&why, -ENOMEM, "out of memory");
     s->for_another = !q->own;
     s->for_onlooker = is_onlooker(m, q);
     if (r == 0)
         dispatch(s, stream, m, req);
     else
         bus_fail(stream, r, "%s", why.code ? why.text : "malformed request");
-    audit_end(s, stream, record);
+    feature_each (f, after_request) f->after_request(s, stream);
     s->for_another = s->for_onlooker = false;
     arena_fini(&arena);
     cpu_budget_end(s, &work, CPU_BUDGET_REQUESTS);

@@ -3,8 +3,8 @@
 
 #include "blocker.h"
 #include "proto/base/str.h"
+#include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/update.h"
 
 static bool is_degraded(struct blockers *b, const struct service *svc,
                         const Orlop__ServiceStatus *st) {

@@ -9,16 +9,16 @@
 #include "scheduler/core/task_report.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/session/agents.h"
-#include "scheduler/state/data_inventory.h"
+#include "scheduler/state/data/data_inventory.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/members.h"
 #include "scheduler/state/reach.h"
+#include "scheduler/state/release/rules_update.h"
+#include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_move.h"
 #include "scheduler/state/rules_place.h"
-#include "scheduler/state/rules_update.h"
 #include "scheduler/state/state_feature.h"
-#include "scheduler/state/update.h"
 
 enum { DEPENDENCY_DEPTH_MAX = 32 };
 

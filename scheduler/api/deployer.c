@@ -12,7 +12,7 @@
 #include "proto/base/str.h"
 #include "proto/model/bind_image.h"
 #include "scheduler/core/feature.h"
-#include "scheduler/state/app_access.h"
+#include "scheduler/state/admission/app_access.h"
 #include "scheduler/state/names.h"
 #include "socket.h"
 #include "traffic.pb-c.h"

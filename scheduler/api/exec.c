@@ -9,7 +9,7 @@
 #include "proto/model/tenant.h"
 #include "scheduler/core/task_report.h"
 #include "scheduler/fanout/fanout.h"
-#include "scheduler/state/data_inventory.h"
+#include "scheduler/state/data/data_inventory.h"
 #include "scheduler/state/job_state.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/rules.h"

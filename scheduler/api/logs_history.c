@@ -10,7 +10,7 @@
 #include "proto/base/str.h"
 #include "proto/model/logging.h"
 #include "proto/model/state_version.h"
-#include "scheduler/state/app_history.h"
+#include "scheduler/state/release/app_history.h"
 #include "scheduler/state/rules.h"
 
 enum { TIME_TEXT_MAX = 32, NOTES_MAX = 3 };

@@ -14,8 +14,8 @@
 #include "scheduler/core/feature.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/leftovers.h"
+#include "scheduler/state/release/staged.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/staged.h"
 
 struct status_options {
     bool without_values, last_good;

@@ -9,12 +9,12 @@
 #include "redact.h"
 #include "scheduler/core/events.h"
 #include "scheduler/fanout/fanout.h"
-#include "scheduler/state/data_records.h"
-#include "scheduler/state/locality.h"
+#include "scheduler/state/data/data_records.h"
+#include "scheduler/state/data/locality.h"
+#include "scheduler/state/data/volname.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/state_feature.h"
 #include "scheduler/state/swap_locks.h"
-#include "scheduler/state/volname.h"
 
 /* Tasks that mount VOLUME are placed on NODE. Best effort: the first such task records the home
  * too. */

@@ -21,17 +21,17 @@
 #include "scheduler/plan/autoscaler.h"
 #include "scheduler/plan/gate.h"
 #include "scheduler/problems/network_faults.h"
+#include "scheduler/state/data/locality.h"
 #include "scheduler/state/job_state.h"
-#include "scheduler/state/locality.h"
 #include "scheduler/state/members.h"
 #include "scheduler/state/names.h"
-#include "scheduler/state/net.h"
+#include "scheduler/state/network/net.h"
 #include "scheduler/state/preemption.h"
+#include "scheduler/state/release/rules_update.h"
+#include "scheduler/state/release/scale.h"
+#include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/rules_update.h"
-#include "scheduler/state/scale.h"
 #include "scheduler/state/state_feature.h"
-#include "scheduler/state/update.h"
 
 enum { DEPTH_MAX = 32 };
 /* Of one service: replicas in a row that have the same trouble, and lines about replicas. */

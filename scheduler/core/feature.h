@@ -37,6 +37,12 @@ struct feature {
     /* NODE's disk is nearly full. Repeated at a limited rate while that lasts. */
     void (*disk_pressure)(struct sched *s, const char *node);
 
+    /* Around the handler of each decoded request. BEFORE_REQUEST returns 0 or -ENOMEM; memory from A lasts until
+     * AFTER_REQUEST, which also follows a request that was rejected before either. */
+    int (*before_request)(struct sched *s, struct bus_stream *stream, const struct method *m,
+                          const struct scope *q, const ProtobufCMessage *req, struct arena *a);
+    void (*after_request)(struct sched *s, const struct bus_stream *stream);
+
     /* Admission; a negative errno rejects the request. The first runs on followers too. */
     int (*admit_request)(struct sched *s, const struct scope *q, bool writes, struct err *why);
     /* Checks the images of the services ONLY (none: all). A dry run skips it. */

@@ -91,7 +91,7 @@ struct sched {
     size_t n_log_readers;
     bool for_another;          /* the current caller is not a tenant's user: sched_payer */
     bool for_onlooker;         /* it is a read by a viewer or non-tenant container */
-    ProtobufCBinaryData audit; /* record of the current request, until taken: api/audit.h */
+    ProtobufCBinaryData audit; /* record of the current request, until taken: features/audit */
     struct sched_dry_runs dry_runs;
     struct map tenants_times;      /* tenant -> CPU budget: cpu_budget.h */
     struct ratelimit tenants_time; /* budget of all tenants together */

@@ -8,8 +8,8 @@
 #include "proto/base/str.h"
 #include "proto/model/task_role.h"
 #include "scheduler/state/reach.h"
+#include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/update.h"
 
 enum { SPAN_MAX = 32 };
 

@@ -5,8 +5,8 @@
 #include "node_call.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "scheduler/state/release/scale.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/scale.h"
 
 enum { USAGE_POLL_TIMEOUT_MS = 15000 };
 

@@ -6,15 +6,16 @@
 
 #include "scheduler/core/feature.h"
 
+extern const struct feature audit_feature;
 extern const struct feature backups_feature;
 extern const struct feature canary_feature;
 extern const struct feature data_feature;
+extern const struct feature history_feature;
 extern const struct feature images_feature;
 extern const struct feature ingress_feature;
 extern const struct feature jobs_feature;
 extern const struct feature links_feature;
 extern const struct feature metrics_feature;
-extern const struct feature recovery_feature;
 extern const struct feature sandboxes_feature;
 extern const struct feature silences_feature;
 extern const struct feature snapshots_feature;
@@ -23,6 +24,7 @@ extern const struct feature standby_feature;
 extern const struct feature tenants_feature;
 extern const struct feature traffic_feature;
 extern const struct feature usage_feature;
+extern const struct feature verify_feature;
 extern const struct feature webhooks_feature;
 
 #endif

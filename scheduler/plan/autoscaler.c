@@ -5,8 +5,8 @@
 #include <stdio.h>
 
 #include "proto/model/autoscale.h"
+#include "scheduler/state/release/scale.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/scale.h"
 
 /* --- advice from the current metrics ---------------------------------------------------------- */
 

@@ -8,7 +8,7 @@
 #include "fit_misses.h"
 #include "fit_query.h"
 #include "proto/base/mem.h"
-#include "scheduler/state/data_inventory.h"
+#include "scheduler/state/data/data_inventory.h"
 #include "scheduler/state/swap_locks.h"
 
 enum { LEAVES_A_MARK = 32 }; /* one mark costs as much as scanning this many leaves */

@@ -10,13 +10,13 @@
 #include "scheduler/state/accepted.h"
 #include "scheduler/state/job_state.h"
 #include "scheduler/state/preemption.h"
+#include "scheduler/state/release/rules_update.h"
+#include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/rules_update.h"
 #include "scheduler/state/slots.h"
 #include "scheduler/state/state_feature.h"
 #include "scheduler/state/swap_locks.h"
 #include "scheduler/state/tables.h"
-#include "scheduler/state/update.h"
 
 const char *gate_state_name(Orlop__TaskState state) {
     static const char *const names[] = {"unknown",  "pending",   "assigned", "preparing",

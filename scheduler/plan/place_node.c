@@ -7,7 +7,7 @@
 #include "proto/base/str.h"
 #include "proto/model/constraint.h"
 #include "proto/model/microvm.h"
-#include "scheduler/state/locality.h"
+#include "scheduler/state/data/locality.h"
 #include "scheduler/state/place_policy.h"
 #include "scheduler/state/preemption.h"
 #include "scheduler/state/reach.h"

@@ -7,10 +7,10 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "scheduler/state/apply.h"
-#include "scheduler/state/canary.h"
+#include "scheduler/state/release/canary.h"
+#include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/state_codec.h"
-#include "scheduler/state/update.h"
 
 enum { REPORTS_MAX = 1024 };
 

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "proto/base/mem.h"
-#include "scheduler/state/data_inventory.h"
+#include "scheduler/state/data/data_inventory.h"
 #include "scheduler/state/preemption.h"
 
 enum { PRIORITY, LASTING, SERVING, VICTIMS, MISSES, MATES, SIZE, COSTS };

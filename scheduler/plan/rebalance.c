@@ -5,7 +5,7 @@
 
 #include "place.h"
 #include "proto/model/shared_ns.h"
-#include "scheduler/state/data_inventory.h"
+#include "scheduler/state/data/data_inventory.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_move.h"
 

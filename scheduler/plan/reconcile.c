@@ -16,16 +16,16 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "rollout.h"
-#include "scheduler/state/canary.h"
-#include "scheduler/state/data_inventory.h"
+#include "scheduler/state/data/data_inventory.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/prefetch.h"
+#include "scheduler/state/release/canary.h"
+#include "scheduler/state/release/rules_update.h"
+#include "scheduler/state/release/staged.h"
+#include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_move.h"
-#include "scheduler/state/rules_update.h"
-#include "scheduler/state/staged.h"
 #include "scheduler/state/swap_locks.h"
-#include "scheduler/state/update.h"
 
 static bool on_down_node(const struct task *t) {
     return t->node && !t->node->up;

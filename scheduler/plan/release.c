@@ -3,8 +3,8 @@
 
 #include <errno.h>
 
+#include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/update.h"
 
 static uint64_t newest_release(const struct app *a) {
     uint64_t idx = 0;

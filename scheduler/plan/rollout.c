@@ -17,18 +17,18 @@
 
 #include "assign.h"
 #include "preempt.h"
-#include "scheduler/state/accepted_spec.h"
-#include "scheduler/state/added.h"
-#include "scheduler/state/canary.h"
-#include "scheduler/state/data_inventory.h"
-#include "scheduler/state/network_change.h"
-#include "scheduler/state/release_settings.h"
+#include "scheduler/state/data/data_inventory.h"
+#include "scheduler/state/release/accepted_spec.h"
+#include "scheduler/state/release/added.h"
+#include "scheduler/state/release/canary.h"
+#include "scheduler/state/release/network_change.h"
+#include "scheduler/state/release/release_settings.h"
+#include "scheduler/state/release/rules_update.h"
+#include "scheduler/state/release/staged.h"
+#include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_move.h"
-#include "scheduler/state/rules_update.h"
-#include "scheduler/state/staged.h"
 #include "scheduler/state/swap_locks.h"
-#include "scheduler/state/update.h"
 
 /* A wanted slot needs a new task, and not because of the update. */
 static bool needs_replacement(const struct work *w) {

@@ -6,8 +6,8 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "scheduler/state/release/scale.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/scale.h"
 
 enum { FORGET_MS = 2 * SAMPLES_FRESH * SAMPLES_EVERY_MS };
 

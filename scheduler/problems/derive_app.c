@@ -9,14 +9,14 @@
 #include "scheduler/core/feature.h"
 #include "scheduler/core/task_report.h"
 #include "scheduler/plan/gate.h"
-#include "scheduler/state/app_history.h"
 #include "scheduler/state/job_state.h"
 #include "scheduler/state/reach.h"
+#include "scheduler/state/release/app_history.h"
+#include "scheduler/state/release/staged.h"
+#include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_move.h"
-#include "scheduler/state/staged.h"
 #include "scheduler/state/state_feature.h"
-#include "scheduler/state/update.h"
 
 struct subject {
     const struct problem_sink *to;

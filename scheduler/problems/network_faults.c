@@ -7,7 +7,7 @@
 #include "proto/base/mem.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/names.h"
-#include "scheduler/state/net.h"
+#include "scheduler/state/network/net.h"
 #include "scheduler/state/rules.h"
 
 /* Every node forwards published ports, and counts those connections too. */

@@ -2,8 +2,8 @@
 #include "serving.h"
 
 #include "proto/model/microvm.h"
-#include "scheduler/state/canary.h"
 #include "scheduler/state/reach.h"
+#include "scheduler/state/release/canary.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_place.h"
 

@@ -12,15 +12,15 @@
 #include "proto/model/state_version.h"
 #include "proto/model/template.h"
 #include "scheduler/core/feature.h"
+#include "scheduler/state/data/volname.h"
 #include "scheduler/state/devices.h"
-#include "scheduler/state/net_ipv6.h"
 #include "scheduler/state/net_standalone.h"
+#include "scheduler/state/network/net_ipv6.h"
 #include "scheduler/state/policy.h"
+#include "scheduler/state/release/staged.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_place.h"
-#include "scheduler/state/staged.h"
 #include "scheduler/state/tables.h"
-#include "scheduler/state/volname.h"
 #include "serving.h"
 
 enum { PART_BUDGET = 64 << 20, PART_ITEMS = 4096, LEFT_OVER_BYTES = 512 };

@@ -6,7 +6,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/model/endpoints.h"
-#include "scheduler/state/blocks.h"
+#include "scheduler/state/network/blocks.h"
 #include "serving.h"
 
 enum { BYTES_MAX = 64 << 20, LOG_SLACK_BYTES = 256, ENDPOINT_BYTES = 20, PLACE_BITS = 27 };

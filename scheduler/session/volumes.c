@@ -7,7 +7,7 @@
 #include "proto/base/log.h"
 #include "proto/base/str.h"
 #include "scheduler/state/apply.h"
-#include "scheduler/state/locality.h"
+#include "scheduler/state/data/locality.h"
 
 enum { VOLUMES_BUDGET_BYTES = 32 << 20 };
 _Static_assert((int) STATE_HOMES_MAX <= (int) APPLY_ENTRIES_MAX,

@@ -3,11 +3,11 @@
 
 #include <errno.h>
 
-#include "added.h"
-#include "app_history.h"
 #include "proto/base/str.h"
+#include "release/added.h"
+#include "release/app_history.h"
+#include "release/staged.h"
 #include "rules.h"
-#include "staged.h"
 #include "tables.h"
 
 const struct spec_service *accepted_job(const struct service *job) {

@@ -13,7 +13,7 @@
 #ifndef ORLOP_SCHEDULER_STATE_ACCEPTED_H
 #define ORLOP_SCHEDULER_STATE_ACCEPTED_H
 
-#include "accepted_spec.h"
+#include "release/accepted_spec.h"
 
 /* The accepted definition of a scheduled job; NULL if it has none yet. */
 const struct spec_service *accepted_job(const struct service *job);

@@ -3,9 +3,9 @@
 #include <errno.h>
 
 #include "accepted.h"
-#include "app_history.h"
 #include "proto/validate/check.h"
-#include "release_settings.h"
+#include "release/app_history.h"
+#include "release/release_settings.h"
 #include "rules.h"
 
 static void put_attachments(struct draft *x, const struct spec *p, const Orlop__Service *def) {

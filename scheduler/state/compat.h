@@ -53,9 +53,7 @@ enum {
     RULES_TASK_PLACE = 2, /* capability only: all schedulers know this entry type and the next */
     RULES_POOLS_SET = 2,
     RULES_LOGINS_APART = 2,
-    RULES_VOLUME_TEMPLATES = 2,
     RULES_LABELS_ANY_CASE = 2,
-    RULES_SHARES = 3,
     RULES_OWN_PORTS = 3,
     RULES_KEYS_KNOWN = 4,
     RULES_FIRST_IS_TRIED = 5,
@@ -69,7 +67,6 @@ enum {
     RULES_VOLUMES_LEFT = 6,
     RULES_PORTS_AT_RUN = 7,
     RULES_IN_PLACE = 7,
-    RULES_JOINS_ANY = 7,
     RULES_PERIODIC = 7,
     RULES_RENAME = 7,
     RULES_STOP_SIGNAL = 7,
@@ -86,7 +83,6 @@ enum {
     RULES_KEPT_GOES_ON = 7,
     RULES_ONE_KEY = 7,
     RULES_MANAGERS = 7,
-    RULES_TENANT_CPUSET = 7,
     RULES_MANY_TASKS = 7,
     RULES_MOVE_CALLED_OFF = 7,
     RULES_ONEOFFS_STAY_GONE = 7,
@@ -101,7 +97,6 @@ enum {
     RULES_RETURNING_TELLS = 7,
     RULES_SNAPSHOTS = 7,
     RULES_ENDPOINT_CHANGES = 7, /* capability only: the agent knows proto/model/endpoints.h */
-    RULES_ROUTES = 7,
     RULES_LOST_VOLUMES = 7,
     RULES_STOP_IS_NO_TRY = 7,
     RULES_ENDED_COUNT = 7,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leftovers.h"
 
-#include "locality.h"
+#include "data/locality.h"
 #include "rules.h"
 
 /* If the only node is down, its agent is restarting and the containers still serve. */

@@ -3,8 +3,8 @@
 
 #include <errno.h>
 
-#include "net.h"
 #include "net_standalone.h"
+#include "network/net.h"
 #include "proto/model/microvm.h"
 #include "proto/model/state_version.h"
 

@@ -3,9 +3,9 @@
 
 #include <errno.h>
 
-#include "net.h"
-#include "net_ipv6_check.h"
-#include "net_macvlan.h"
+#include "network/net.h"
+#include "network/net_ipv6_check.h"
+#include "network/net_macvlan.h"
 #include "policy.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"

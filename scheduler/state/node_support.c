@@ -47,20 +47,21 @@ static bool has_guest_kernel(const Orlop__Inventory *has, const char *name) {
 
 int node_support_check(const struct node *n, const struct spec_service *def, struct err *why) {
     const Orlop__Inventory *has = n->inventory; /* read last: it is rarely in the CPU cache */
-    if (node_support_needs_egress(n->state, def) && has->rules < RULES_EGRESS)
+    if (node_support_needs_egress(n->state, def) && !gated_node_supports(GATED_EGRESS, has->rules))
         return err_say(why, -ENOSPC,
                        "%s has an egress policy, which node %s cannot enforce: upgrade the node",
                        def->def->name, n->name);
     if (node_support_needs_ipv6(n->state, def) && !has->ipv6)
         return err_say(why, -ENOSPC, "%s is in a network with IPv6, but node %s %s", def->def->name,
                        n->name,
-                       has->rules < RULES_IPV6 ? "runs an older release" : "has IPv6 disabled");
+                       gated_node_supports(GATED_IPV6, has->rules) ? "has IPv6 disabled"
+                                                                   : "runs an older release");
     if (def->def->start_needs_lease && !has->standby)
         return err_say(why, -ENOSPC,
                        "%s has a standby, which node %s does not support: upgrade the node, and "
                        "end the exec and attach sessions from before its upgrade",
                        def->def->name, n->name);
-    if (*def->def->sandbox && has->rules < RULES_SANDBOXES)
+    if (*def->def->sandbox && !gated_node_supports(GATED_SANDBOXES, has->rules))
         return err_say(why, -ENOSPC, "node %s does not support sandboxes: upgrade it", n->name);
     if (*def->def->kernel && !has_guest_kernel(has, def->def->kernel))
         return err_say(why, -ENOSPC, "%s needs the guest kernel %.64s, which node %s does not have",
@@ -70,5 +71,13 @@ int node_support_check(const struct node *n, const struct spec_service *def, str
         return err_say(why, -ENOSPC,
                        "%s belongs to an untrusted tenant and requires KVM; node %s uses emulation",
                        def->def->name, n->name);
+    return 0;
+}
+
+int node_support_check_all(const struct state *s, enum gated_setting setting, struct err *why) {
+    list_each (it, &s->nodes_changed) {
+        const struct node *n = list_entry(it, struct node, changed);
+        if (gated_check_node(setting, n->name, n->inventory->rules, why) < 0) return -ENOTSUP;
+    }
     return 0;
 }

@@ -8,8 +8,8 @@
 #include "place_policy.h"
 #include "proto/base/mem.h"
 #include "proto/model/shared_ns.h"
+#include "release/update.h"
 #include "rules_move.h"
-#include "update.h"
 
 /* --- eligibility ------------------------------------------------------------------------------ */
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "rules_move.h"
 
-#include "data_inventory.h"
+#include "data/data_inventory.h"
 
 bool rule_displaced(const struct task *t) {
     return t->node && t->node->up && rule_lives(t) && !spec_is_global(t->def) &&

@@ -4,10 +4,10 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "data_inventory.h"
+#include "data/data_inventory.h"
 #include "devices.h"
-#include "net.h"
-#include "net_ipv6.h"
+#include "network/net.h"
+#include "network/net_ipv6.h"
 #include "place_policy.h"
 #include "preemption.h"
 #include "proto/base/host.h"
@@ -15,9 +15,9 @@
 #include "proto/model/microvm.h"
 #include "proto/model/state_version.h"
 #include "proto/model/tenant.h"
+#include "release/update.h"
 #include "rules_move.h"
 #include "swap_locks.h"
-#include "update.h"
 
 static int fits(uint64_t want, uint64_t reserved, uint64_t capacity) {
     return want == 0 || (reserved <= capacity && want <= capacity - reserved);

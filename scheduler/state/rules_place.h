@@ -4,7 +4,7 @@
 #ifndef ORLOP_SCHEDULER_STATE_RULES_PLACE_H
 #define ORLOP_SCHEDULER_STATE_RULES_PLACE_H
 
-#include "locality.h"
+#include "data/locality.h"
 #include "rules.h"
 
 /* Whether A and B conflict on the host. CROSS_TENANT: they have different owners (tenants or administrators). */

@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "accepted_spec.h"
 #include "policy.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
@@ -12,6 +11,7 @@
 #include "proto/model/tenant.h"
 #include "proto/model/value.h"
 #include "proto/validate/check.h"
+#include "release/accepted_spec.h"
 
 enum {
     KEY_MAX = TENANT_FULL_MAX + 16,

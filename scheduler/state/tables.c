@@ -5,16 +5,16 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "app_history.h"
 #include "devices.h"
-#include "net.h"
+#include "network/net.h"
 #include "preemption.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "release/app_history.h"
+#include "release/update.h"
 #include "rules_place.h"
 #include "secret_store.h"
 #include "state_feature.h"
-#include "update.h"
 
 static void free_task(struct task *t);
 

@@ -7,18 +7,18 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "scheduler/plan/gate.h"
-#include "scheduler/state/blocks.h"
-#include "scheduler/state/net.h"
+#include "scheduler/state/admission/quota_bytes.h"
+#include "scheduler/state/network/blocks.h"
+#include "scheduler/state/network/net.h"
 #include "scheduler/state/place_policy.h"
-#include "scheduler/state/quota_bytes.h"
 #include "scheduler/state/quota_nodes.h"
+#include "scheduler/state/release/rules_update.h"
+#include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_place.h"
-#include "scheduler/state/rules_update.h"
 #include "scheduler/state/slots.h"
 #include "scheduler/state/state_codec.h"
 #include "scheduler/state/swap_locks.h"
-#include "scheduler/state/update.h"
 
 /* An address has one holder, and it is a task's of that network. */
 static void addresses_have_one_holder(const struct state *s) {

@@ -9,7 +9,7 @@
 #include "check.h"
 #include "proto/base/mem.h"
 #include "scheduler/state/apply.h"
-#include "scheduler/state/locality.h"
+#include "scheduler/state/data/locality.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/state_codec.h"
 

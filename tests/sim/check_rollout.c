@@ -4,8 +4,8 @@
 #include "scheduler/core/sched.h" /* before check.h */
 
 #include "check.h"
+#include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/update.h"
 
 enum { WATCH_MS = 10000 };
 

@@ -11,12 +11,12 @@
 #include "scheduler/plan/plan.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/preemption.h"
+#include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_move.h"
 #include "scheduler/state/rules_place.h"
 #include "scheduler/state/slots.h"
 #include "scheduler/state/state_codec.h"
-#include "scheduler/state/update.h"
 #include "sim.h"
 #include "tests/lib/invariants.h"
 

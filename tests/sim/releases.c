@@ -7,9 +7,9 @@
 
 #include "check.h"
 #include "scheduler/plan/plan.h"
-#include "scheduler/state/canary.h"
+#include "scheduler/state/release/canary.h"
+#include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/update.h"
 
 static unsigned release_of(const struct spec *p, const struct service *svc) {
     uint32_t number;

@@ -12,7 +12,7 @@
 #include "proto/base/clock.h"
 #include "scheduler/features/snapshots/tree_transfer.h"
 #include "scheduler/features/standby/state/group.h"
-#include "scheduler/state/locality.h"
+#include "scheduler/state/data/locality.h"
 #include "snapshot_api.pb-c.h"
 
 enum { STAGED_MAX = 64, REQUEST_BYTES = 1 << 20 };

@@ -27,7 +27,7 @@ static void tick_backups(struct sched *s, bool may_plan) {
     if (!s->ready) leader->restore_error = (struct err){0};
     if (clock_mono_ms() >= leader->planned.until_ms) backups_forget_catalog(s);
     if (!may_plan || !m) return;
-    backup_recovery_tick(s);
+    cluster_restore_tick(s);
     if (m->settings->paused || clock_mono_ms() < leader->not_before_ms ||
         sched_now_ms(s) < backups_next_ms(m))
         return;

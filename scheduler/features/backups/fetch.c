@@ -7,8 +7,8 @@
 #include "api.h"
 #include "proto/base/mem.h"
 #include "scheduler/features/snapshots/state/snaps_quota.h"
-#include "scheduler/state/data_records.h"
-#include "scheduler/state/locality.h"
+#include "scheduler/state/data/data_records.h"
+#include "scheduler/state/data/locality.h"
 #include "scheduler/state/rules.h"
 #include "state/fetch_scope.h"
 #include "state/restore_plan.h"
@@ -21,7 +21,7 @@ static const struct node *node_if_up(const struct state *s, const char *name) {
 }
 
 /* The restore whose node names apply to the catalog, or NULL. */
-static const Orlop__BackupRecovery *recovery_for(const struct fetch_op *x) {
+static const Orlop__BackupRecovery *pending_restore(const struct fetch_op *x) {
     const Orlop__BackupState *state = backups_get(&x->op.base.sched->state);
     const Orlop__BackupRecovery *m = state ? state->recovery : NULL;
     return m && x->app->backup <= m->backup ? m : NULL;
@@ -63,7 +63,7 @@ static const struct node *replacement_for(const struct fetch_op *x, const Orlop_
 /* A constraint that names an unavailable node follows the data, or the service could not start. */
 static const struct node *destination_of(struct fetch_op *x, const Orlop__BackupUpload *u) {
     const struct state *s = &x->op.base.sched->state;
-    const Orlop__BackupRecovery *m = recovery_for(x);
+    const Orlop__BackupRecovery *m = pending_restore(x);
     char *mapped = m ? restore_plan_lookup(m->nodes, m->n_nodes, u->node) : NULL;
     Orlop__KeyValue move = {.key = mapped ? mapped : u->node}, *moves[] = {&move};
     const struct node *original = node_if_up(s, move.key);
@@ -211,7 +211,7 @@ int fetch_app(struct fetch_op *x, char *name, op_step *next) {
     if (!x->app || !x->app->n_uploads)
         return err_say(&x->op.base.err, -ENOENT, "backup %" PRIu64 " has no data of this app",
                        x->op.info.number);
-    const Orlop__BackupRecovery *m = recovery_for(x);
+    const Orlop__BackupRecovery *m = pending_restore(x);
     if (m) restore_plan_rename(&x->op.base.arena, m->nodes, m->n_nodes, x->app->manifest);
     x->snap = *x->app->snap;
     x->snap.name = name;

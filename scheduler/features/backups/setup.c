@@ -86,13 +86,13 @@ static int check_takeover(struct operation *op, const Orlop__BackupState *old) {
                        "--cluster', or use "
                        "--force to take it over");
     if (owned && restored) return 0;
-    const Orlop__BackupRecovery *recovery = restored ? old->recovery : NULL;
+    const Orlop__BackupRecovery *restore = restored ? old->recovery : NULL;
     bool original = restored && (str_eq(m->owner, old->record->cluster_id) ||
-                                 (recovery && str_eq(m->owner, recovery->owner)));
+                                 (restore && str_eq(m->owner, restore->owner)));
     if (*m->owner && !owned && !original)
         return err_say(&op->err, -EEXIST, "the repository belongs to cluster %s" USE_FORCE,
                        m->owner);
-    if (!old || m->newest <= MAX(old->record->attempt, recovery ? recovery->newest : 0)) return 0;
+    if (!old || m->newest <= MAX(old->record->attempt, restore ? restore->newest : 0)) return 0;
     return err_say(&op->err, -EEXIST,
                    "backup %" PRIu64 " is newer than this cluster's state, so another cluster may "
                    "be using the repository" USE_FORCE,

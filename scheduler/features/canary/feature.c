@@ -7,11 +7,11 @@
 #include "scheduler/features/ingress/route_status.h"
 #include "scheduler/features/ingress/state/ingress_config.h"
 #include "scheduler/session/serving.h"
-#include "scheduler/state/canary.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/reach.h"
+#include "scheduler/state/release/canary.h"
+#include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/update.h"
 #include "verdict.h"
 
 /* Without old replicas, requests may fail until the canary has warmed up, or until a network change has moved the other

@@ -4,7 +4,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/str.h"
 #include "scheduler/features/ingress/state/ingress_config.h"
-#include "scheduler/state/canary.h"
+#include "scheduler/state/release/canary.h"
 
 enum { REPORT_FRESH_MS = 5000 };
 

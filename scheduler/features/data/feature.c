@@ -5,8 +5,8 @@
 #include "list.h"
 #include "scheduler/features/descriptors.h"
 #include "scheduler/problems/derive.h"
-#include "scheduler/state/data_inventory.h"
-#include "scheduler/state/data_list.h"
+#include "scheduler/state/data/data_inventory.h"
+#include "scheduler/state/data/data_list.h"
 #include "scheduler/state/rows.h"
 
 /* A restarted agent reports anonymous volumes as changed until it has scanned them. */

@@ -7,7 +7,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/bind_image.h"
-#include "scheduler/state/app_history.h"
+#include "scheduler/state/release/app_history.h"
 #include "state/images.h"
 
 static bool app_uses(const Orlop__App *app, const char *digest) {

@@ -12,8 +12,8 @@
 #include "node_gc.h"
 #include "scheduler/api/describe.h"
 #include "scheduler/state/policy.h"
+#include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/update.h"
 #include "state/images.h"
 
 /* Whether a replica is still fetching its image, or may have failed to. */

@@ -12,8 +12,8 @@
 #include "proto/base/str.h"
 #include "scheduler/fanout/node_call.h"
 #include "scheduler/state/policy.h"
+#include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/update.h"
 #include "state/images.h"
 
 enum {

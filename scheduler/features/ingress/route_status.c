@@ -9,6 +9,7 @@
 #include "proto/base/mem.h"
 #include "proto/identity/cert.h"
 #include "proto/identity/route_cert.h"
+#include "proto/model/setting_versions.h"
 #include "proto/model/state_version.h"
 #include "proto/validate/route_options.h"
 #include "scheduler/api/write.h"
@@ -27,11 +28,13 @@ const char *describe_proxy_trouble(struct describe *d, const char *node) {
     const struct agents_proxy *p = d->agents ? agents_proxy_of(d->agents, node) : NULL;
     if (!n) return "the node was removed";
     if (!n->up) return "the node is down";
-    if (n->inventory->rules < RULES_ROUTES) return "its Orlop version is too old for routes";
+    if (!gated_node_supports(GATED_ROUTES, n->inventory->rules))
+        return "its Orlop version is too old for routes";
     if (p && *p->fault) return p->fault;
     if (!p || !p->idx) return "it has not started yet";
     const Orlop__Routing *r = ingress_settings(d->s)->routing;
-    if (n->inventory->rules < RULES_ROUTE_OPTIONS && (r->n_trusted_proxies || r->n_proxy_protocol))
+    if (!gated_node_supports(GATED_UPSTREAM_PROXIES, n->inventory->rules) &&
+        (r->n_trusted_proxies || r->n_proxy_protocol))
         return "its Orlop version is too old for trusted proxies and the PROXY protocol";
     const char *closed = describe_closed_port(d, node, r->http_port);
     return closed ? closed : describe_closed_port(d, node, r->https_port);

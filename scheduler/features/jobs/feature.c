@@ -10,7 +10,7 @@
 #include "scheduler/features/descriptors.h"
 #include "scheduler/problems/derive.h"
 #include "scheduler/state/accepted.h"
-#include "scheduler/state/quota_bytes.h"
+#include "scheduler/state/admission/quota_bytes.h"
 #include "scheduler/state/rules.h"
 #include "state/cron.h"
 #include "state/jobs.h"

@@ -2,6 +2,7 @@
 #include "request.h"
 
 #include "proto/base/clock.h"
+#include "proto/model/setting_versions.h"
 #include "proto/model/state_version.h"
 
 enum {
@@ -31,8 +32,8 @@ static int decide_next(struct operation *op) {
     struct sandbox_request *r = container_of(op, struct sandbox_request, op);
     struct sandbox_plan plan;
     SCOPED_ARENA(a, SANDBOX_PLAN_BYTES);
-    if (op->sched->state.rules < RULES_SANDBOXES)
-        return err_say(&op->err, -ENOTSUP, "sandboxes need all schedulers to be upgraded");
+    if (gated_check_schedulers(GATED_SANDBOXES, op->sched->state.rules, &op->err) < 0)
+        return -ENOTSUP;
     if (op->sched->restoring)
         return err_say(&op->err, -EAGAIN, "a backup is being restored; retry");
     plan_init_sandbox(&plan, &op->sched->state, &a, sched_now_ms(op->sched));

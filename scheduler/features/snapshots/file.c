@@ -11,9 +11,9 @@
 #include "scheduler/features/snapshots/state/info.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/state/accepted.h"
-#include "scheduler/state/locality.h"
+#include "scheduler/state/data/locality.h"
+#include "scheduler/state/data/volname.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/volname.h"
 
 enum { FILE_NOTES_MAX = 32 };
 

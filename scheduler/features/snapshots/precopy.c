@@ -9,9 +9,9 @@
 #include "scheduler/features/images/image_prefetch.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/snapshots/state/swaps.h"
+#include "scheduler/state/data/volname.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/volname.h"
 #include "snap_capture.h"
 #include "snap_gc.h"
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Saves the data of removed containers (state/data_unsaved.h) as snapshots, one at a time for each app. A failure is
+/* Saves the data of removed containers (state/data/data_unsaved.h) as snapshots, one at a time for each app. A failure is
  * retried without limit, and the data stays on its node meanwhile. Loop thread only. */
 #ifndef ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_REMOVED_H
 #define ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_REMOVED_H

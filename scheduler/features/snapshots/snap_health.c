@@ -7,7 +7,7 @@
 #include "replication.h"
 #include "scheduler/api/why.h"
 #include "scheduler/problems/problems.h"
-#include "scheduler/state/locality.h"
+#include "scheduler/state/data/locality.h"
 #include "scheduler/state/rules.h"
 #include "snap_schedule.h"
 #include "state/info.h"

@@ -9,8 +9,8 @@
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/snapshots/state/swaps.h"
 #include "scheduler/state/accepted.h"
-#include "scheduler/state/data_records.h"
-#include "scheduler/state/locality.h"
+#include "scheduler/state/data/data_records.h"
+#include "scheduler/state/data/locality.h"
 #include "scheduler/state/rows.h"
 
 enum { SALVAGES_AT_ONCE = 64, SALVAGE_KEY_MAX = 17 };

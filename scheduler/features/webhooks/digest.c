@@ -8,9 +8,9 @@
 #include "proto/base/buf.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "scheduler/state/added.h"
-#include "scheduler/state/app_history.h"
-#include "scheduler/state/update.h"
+#include "scheduler/state/release/added.h"
+#include "scheduler/state/release/app_history.h"
+#include "scheduler/state/release/update.h"
 
 enum { TEXT_MAX = 600, SERVICE_NAME_MAX = 64 };
 

@@ -4,9 +4,9 @@
 #include "apply_internal.h"
 #include "proto/model/state_version.h"
 #include "proto/validate/check.h"
+#include "scheduler/state/admission/quota_bytes.h"
 #include "scheduler/state/compat.h"
 #include "scheduler/state/policy.h"
-#include "scheduler/state/quota_bytes.h"
 
 static int check_shares_and_quota(const struct state *s, const struct quota_nodes *q,
                                   struct err *why) {

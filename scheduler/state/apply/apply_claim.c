@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "apply_internal.h"
-#include "scheduler/state/canary.h"
 #include "scheduler/state/place_policy.h"
 #include "scheduler/state/preemption.h"
+#include "scheduler/state/release/canary.h"
 
 static bool is_named(const Orlop__EntryTaskClaim *e, const struct task *t) {
     for (size_t i = 0; i < e->n_victims; i++)

@@ -9,13 +9,13 @@
 #include "proto/base/str.h"
 #include "proto/model/microvm.h"
 #include "proto/model/state_version.h"
-#include "scheduler/state/blocks.h"
-#include "scheduler/state/net.h"
-#include "scheduler/state/net_ipv6.h"
 #include "scheduler/state/net_standalone.h"
+#include "scheduler/state/network/blocks.h"
+#include "scheduler/state/network/net.h"
+#include "scheduler/state/network/net_ipv6.h"
+#include "scheduler/state/release/staged.h"
+#include "scheduler/state/release/update.h"
 #include "scheduler/state/slots.h"
-#include "scheduler/state/staged.h"
-#include "scheduler/state/update.h"
 
 /* Omits the settings that are applied at each start. The rest determine the container's files, and
  * cannot change in place. */

@@ -10,13 +10,13 @@
 #include "proto/base/str.h"
 #include "proto/identity/role.h"
 #include "proto/model/state_version.h"
-#include "scheduler/state/data_inventory.h"
-#include "scheduler/state/data_records.h"
+#include "scheduler/state/data/data_inventory.h"
+#include "scheduler/state/data/data_records.h"
+#include "scheduler/state/data/locality.h"
+#include "scheduler/state/data/volname.h"
 #include "scheduler/state/identities.h"
-#include "scheduler/state/locality.h"
 #include "scheduler/state/state_feature.h"
 #include "scheduler/state/swap_locks.h"
-#include "scheduler/state/volname.h"
 
 static int by_id(const void *a, const void *b) {
     return strcmp((*(struct task *const *) a)->id, (*(struct task *const *) b)->id);

@@ -7,11 +7,11 @@
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
 #include "proto/validate/check.h"
-#include "scheduler/state/data_inventory.h"
+#include "scheduler/state/admission/only_copy.h"
+#include "scheduler/state/data/data_inventory.h"
+#include "scheduler/state/data/locality.h"
 #include "scheduler/state/identities.h"
-#include "scheduler/state/locality.h"
 #include "scheduler/state/members.h"
-#include "scheduler/state/only_copy.h"
 #include "scheduler/state/state_feature.h"
 
 /* The number of labels that N would have after R, or -ENOMEM. */

@@ -10,9 +10,9 @@
 #include "proto/model/tenant.h"
 #include "proto/model/value.h"
 #include "proto/validate/check.h"
-#include "scheduler/state/app_history.h"
-#include "scheduler/state/quota_bytes.h"
-#include "scheduler/state/staged.h"
+#include "scheduler/state/admission/quota_bytes.h"
+#include "scheduler/state/release/app_history.h"
+#include "scheduler/state/release/staged.h"
 
 static struct task *container(const struct state *s, const struct app *a, const char *name) {
     char full[TENANT_FULL_MAX];

@@ -10,14 +10,14 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "scheduler/state/accepted.h"
-#include "scheduler/state/added.h"
-#include "scheduler/state/app_history.h"
-#include "scheduler/state/network_change.h"
-#include "scheduler/state/release_settings.h"
+#include "scheduler/state/release/added.h"
+#include "scheduler/state/release/app_history.h"
+#include "scheduler/state/release/network_change.h"
+#include "scheduler/state/release/release_settings.h"
+#include "scheduler/state/release/staged.h"
+#include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/staged.h"
 #include "scheduler/state/swap_locks.h"
-#include "scheduler/state/update.h"
 
 enum { RESPONSE_BYTES = 1024 };
 

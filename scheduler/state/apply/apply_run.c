@@ -10,13 +10,13 @@
 #include "proto/model/standby.h"
 #include "proto/model/value.h"
 #include "proto/validate/check.h"
+#include "scheduler/state/admission/quota_bytes.h"
 #include "scheduler/state/apply.h"
-#include "scheduler/state/net.h"
+#include "scheduler/state/network/net.h"
 #include "scheduler/state/policy.h"
-#include "scheduler/state/quota_bytes.h"
 #include "scheduler/state/quota_nodes.h"
+#include "scheduler/state/release/standby_owner.h"
 #include "scheduler/state/secret_store.h"
-#include "scheduler/state/standby_owner.h"
 
 static Orlop__Service *oneoff_of(const Orlop__AppRunRequest *r) {
     char full[TENANT_FULL_MAX];

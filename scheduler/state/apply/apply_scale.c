@@ -5,7 +5,7 @@
 #include "apply_internal.h"
 #include "proto/base/mem.h"
 #include "proto/model/autoscale.h"
-#include "scheduler/state/scale.h"
+#include "scheduler/state/release/scale.h"
 
 int apply__autoscale(struct state *s, const Orlop__EntryAutoscale *e, struct err *why) {
     struct service *svc = state_service(s, e->app, e->service);

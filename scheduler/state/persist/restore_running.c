@@ -7,12 +7,12 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "scheduler/state/blocks.h"
+#include "scheduler/state/network/blocks.h"
 #include "scheduler/state/policy.h"
+#include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/state_codec.h"
 #include "scheduler/state/tables.h"
-#include "scheduler/state/update.h"
 
 /* The spec of a running task. spec->revision is 0 until it is added to the restored app's
  * history. */

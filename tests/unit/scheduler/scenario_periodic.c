@@ -9,7 +9,7 @@
 #include "scheduler/features/jobs/state/cron.h"
 #include "scheduler/plan/autoscaler.h"
 #include "scheduler/state/accepted.h"
-#include "scheduler/state/app_history.h"
+#include "scheduler/state/release/app_history.h"
 #include "scheduler/state/rules.h"
 
 static void set_clock(struct scenario *sc, char **w) {

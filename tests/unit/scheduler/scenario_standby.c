@@ -5,7 +5,7 @@
 #include "scenario_int.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/standby/state/failover.h"
-#include "scheduler/state/only_copy.h"
+#include "scheduler/state/admission/only_copy.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/state_codec.h"
 

@@ -13,7 +13,7 @@
 #include "scheduler/features/canary/reports.h"
 #include "scheduler/features/canary/verdict.h"
 #include "scheduler/features/descriptors.h"
-#include "scheduler/state/canary.h"
+#include "scheduler/state/release/canary.h"
 
 static struct scenario sc;
 static struct buf trace;

@@ -12,7 +12,7 @@
 #include "scheduler/plan/plan.h"
 #include "scheduler/plan/predict.h"
 #include "scheduler/session/view.h"
-#include "scheduler/state/net.h"
+#include "scheduler/state/network/net.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/state_codec.h"
 #include "scheduler/state/tables.h"

@@ -11,9 +11,9 @@
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
 #include "scenario_int.h"
-#include "scheduler/api/audit_target.h"
 #include "scheduler/api/problem_list.h"
 #include "scheduler/core/tenant_hint.h"
+#include "scheduler/features/audit/audit_target.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/tables.h"
 

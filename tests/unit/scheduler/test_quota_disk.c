@@ -13,7 +13,7 @@
 #include "scheduler/features/tenants/state/quota.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/state/apply/apply_internal.h"
-#include "scheduler/state/locality.h"
+#include "scheduler/state/data/locality.h"
 #include "scheduler/state/rules_place.h"
 #include "scheduler/state/state_codec.h"
 #include "scheduler/state/tables.h"

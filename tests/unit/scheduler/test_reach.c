@@ -14,9 +14,9 @@
 #include "scheduler/features/links/isolation.h"
 #include "scheduler/session/serving.h"
 #include "scheduler/state/reach.h"
+#include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/state_codec.h"
-#include "scheduler/state/update.h"
 
 static struct scenario sc;
 static struct buf trace, text;

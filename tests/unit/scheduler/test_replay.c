@@ -15,7 +15,7 @@
 #include "proto/base/str.h"
 #include "replay/record.h"
 #include "scheduler/state/apply.h"
-#include "scheduler/state/canary.h"
+#include "scheduler/state/release/canary.h"
 #include "scheduler/state/state_codec.h"
 
 struct release {

@@ -17,7 +17,7 @@
 #include "scheduler/core/fairness.h"
 #include "scheduler/fanout/gather.h"
 #include "scheduler/plan/plan.h"
-#include "scheduler/state/order.h"
+#include "scheduler/state/release/order.h"
 #include "scheduler/state/tables.h"
 #include "tests/lib/heap.h"
 #include "turns_rig.h"

@@ -11,7 +11,7 @@
 #include "scheduler/session/hello.h"
 #include "scheduler/session/session.h"
 #include "scheduler/session/volumes.h"
-#include "scheduler/state/locality.h"
+#include "scheduler/state/data/locality.h"
 #include "scheduler/state/tables.h"
 #include "session_rig.h"
 

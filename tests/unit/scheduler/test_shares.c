@@ -19,11 +19,11 @@
 #include "scheduler/features/tenants/state/tenants.h"
 #include "scheduler/plan/predict.h"
 #include "scheduler/session/view.h"
-#include "scheduler/state/locality.h"
+#include "scheduler/state/data/locality.h"
+#include "scheduler/state/data/volname.h"
 #include "scheduler/state/quota_nodes.h"
 #include "scheduler/state/shares.h"
 #include "scheduler/state/tables.h"
-#include "scheduler/state/volname.h"
 #include "tenancy.h"
 
 static struct err make_secret(struct fixture *f, char *tenant_name, int number, size_t len) {

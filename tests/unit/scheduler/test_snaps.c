@@ -20,7 +20,7 @@
 #include "scheduler/features/snapshots/state/snaps_quota.h"
 #include "scheduler/features/tenants/state/quota.h"
 #include "scheduler/features/tenants/state/tenants.h"
-#include "scheduler/state/locality.h"
+#include "scheduler/state/data/locality.h"
 #include "scheduler/state/tables.h"
 #include "tenancy.h"
 

@@ -15,10 +15,10 @@
 #include "proto/validate/check.h"
 #include "scheduler/features/images/state/images.h"
 #include "scheduler/features/images/state/tenant_tags.h"
+#include "scheduler/state/admission/credentials_extract.h"
 #include "scheduler/state/apply.h"
-#include "scheduler/state/credentials_extract.h"
 #include "scheduler/state/index.h"
-#include "scheduler/state/order.h"
+#include "scheduler/state/release/order.h"
 #include "scheduler/state/secret_store.h"
 #include "scheduler/state/state_codec.h"
 

@@ -18,7 +18,7 @@
 #include "scheduler/features/tenants/state/tenants.h"
 #include "scheduler/periodic.h"
 #include "scheduler/plan/plan.h"
-#include "scheduler/state/quota_bytes.h"
+#include "scheduler/state/admission/quota_bytes.h"
 #include "tests/lib/made.h"
 #include "turns_rig.h"
 

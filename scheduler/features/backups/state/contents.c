@@ -10,7 +10,7 @@
 #include "proto/model/state_version.h"
 #include "proto/model/zone.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
-#include "scheduler/state/data_records.h"
+#include "scheduler/state/data/data_records.h"
 
 enum { CONTENTS_ENTRIES_MAX = 4096, CONTENTS_NOTES_MAX = 500 }; /* both go into one log entry */
 enum { CONTENTS_REASON_MAX = 40 }; /* leaves room for the remedy in an error */

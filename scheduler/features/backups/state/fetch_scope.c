@@ -6,8 +6,8 @@
 #include "scheduler/features/snapshots/state/binds.h"
 #include "scheduler/features/snapshots/state/subset.h"
 #include "scheduler/features/snapshots/state/swaps.h"
-#include "scheduler/state/data_records.h"
-#include "scheduler/state/locality.h"
+#include "scheduler/state/data/data_records.h"
+#include "scheduler/state/data/locality.h"
 
 static char *path_in_place(struct arena *a, const struct spec *spec, const struct spec_service *def,
                            const char *path, const Orlop__SnapPlace *place) {

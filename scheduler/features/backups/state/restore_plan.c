@@ -10,9 +10,9 @@
 #include "proto/base/subpath.h"
 #include "proto/model/constraint.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
-#include "scheduler/state/data_list.h"
-#include "scheduler/state/locality.h"
-#include "scheduler/state/only_copy.h"
+#include "scheduler/state/admission/only_copy.h"
+#include "scheduler/state/data/data_list.h"
+#include "scheduler/state/data/locality.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_place.h"
 #include "scheduler/state/state_codec.h"
@@ -378,7 +378,7 @@ static void rewrite_locations(struct restore_plan *p) {
 
 static int rewrite_backup_state(struct restore_plan *p, struct err *why) {
     const Orlop__BackupCatalog *c = p->catalog;
-    Orlop__BackupRecovery recovery = ORLOP__BACKUP_RECOVERY__INIT;
+    Orlop__BackupRecovery restore = ORLOP__BACKUP_RECOVERY__INIT;
     Orlop__BackupState *m = arena_unpack(p->arena, &orlop__backup_state__descriptor,
                                          p->state->backups.data, p->state->backups.len);
     if (!m || !m->record || !m->settings || !m->settings->repository)
@@ -404,15 +404,15 @@ static int rewrite_backup_state(struct restore_plan *p, struct err *why) {
         Orlop__BackupAppStatus *status = arena_copy(p->arena, &c->apps[i]->status->base);
         if (status) status->error = NULL; /* it concerns the old nodes */
         PB_LIST_ADD(p->arena, m->record, apps, status);
-        PB_LIST_ADD(p->arena, &recovery, apps, c->apps[i]->status->app);
+        PB_LIST_ADD(p->arena, &restore, apps, c->apps[i]->status->app);
     }
-    recovery.backup = c->info->number;
-    if (p->source) recovery.newest = p->source->newest;
-    if (p->source) recovery.owner = p->source->backups[0]->owner;
-    recovery.nodes = p->plan.nodes;
-    recovery.n_nodes = p->plan.n_nodes;
-    recovery.overwrite = p->request->force;
-    m->recovery = &recovery;
+    restore.backup = c->info->number;
+    if (p->source) restore.newest = p->source->newest;
+    if (p->source) restore.owner = p->source->backups[0]->owner;
+    restore.nodes = p->plan.nodes;
+    restore.n_nodes = p->plan.n_nodes;
+    restore.overwrite = p->request->force;
+    m->recovery = &restore;
     p->state->backups = pack_in(p->arena, &m->base);
     m->recovery = NULL;
     return 0;

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 /* The log entries that end a canary stage: the leader's verdict, and a user's decision. */
 #include "scheduler/state/apply/apply_internal.h"
-#include "scheduler/state/canary.h"
-#include "scheduler/state/network_change.h"
+#include "scheduler/state/release/canary.h"
+#include "scheduler/state/release/network_change.h"
+#include "scheduler/state/release/update.h"
 #include "scheduler/state/state_feature.h"
-#include "scheduler/state/update.h"
 
 static int end_canary_stage(struct state *s, struct service *svc, bool promote,
                             const char *reason) {
@@ -82,18 +82,8 @@ static void canary_entry_owner(const Orlop__Entry *e, const char **tenant, const
     if (e->what_case == ORLOP__ENTRY__WHAT_CANARY_DECIDE) *app = e->canary_decide->app;
 }
 
-static int admit_canary_app(const struct state *s, const Orlop__App *app, struct err *why) {
-    for (size_t i = 0; s->rules < RULES_CANARY && i < app->n_services; i++)
-        if (app->services[i]->canary)
-            return err_say(
-                why, -ENOTSUP,
-                "not every scheduler supports canary releases yet: upgrade them all first");
-    return 0;
-}
-
 const struct state_feature canary_state = {
     .apply = apply_canary_entry,
     .admit = admit_canary_write,
     .entry_owner = canary_entry_owner,
-    .admit_app = admit_canary_app,
 };

@@ -5,9 +5,9 @@
 #include "proto/validate/check.h"
 #include "scheduler/features/backups/state/contents.h"
 #include "scheduler/state/apply/apply_internal.h"
-#include "scheduler/state/data_apps.h"
-#include "scheduler/state/data_records.h"
-#include "scheduler/state/data_unsaved.h"
+#include "scheduler/state/data/data_apps.h"
+#include "scheduler/state/data/data_records.h"
+#include "scheduler/state/data/data_unsaved.h"
 #include "scheduler/state/rows.h"
 #include "scheduler/state/state_feature.h"
 

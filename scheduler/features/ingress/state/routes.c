@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "proto/model/setting_versions.h"
 #include "proto/model/state_version.h"
 #include "proto/validate/route.h"
 #include "proto/validate/route_options.h"
@@ -96,8 +97,7 @@ int routes_admit(const struct state *s, const Orlop__App *app, struct err *why) 
     for (size_t i = 0; s->rules < RULES_ROUTES && i < app->n_services; i++) {
         Orlop__Service *d = app->services[i];
         if (d->n_routes && !d->routes[0]->of_labels)
-            return err_say(why, -ENOTSUP,
-                           "some schedulers do not support routes: upgrade them all first");
+            return gated_check_schedulers(GATED_ROUTES, s->rules, why);
         d->n_routes = 0;
         d->unread_labels = nothing;
     }

@@ -7,7 +7,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "scheduler/state/accepted.h"
-#include "scheduler/state/network_change.h"
+#include "scheduler/state/release/network_change.h"
 
 enum { LAST_STEP = 1 << 14 };
 

@@ -6,7 +6,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "scheduler/state/locality.h"
+#include "scheduler/state/data/locality.h"
 #include "scheduler/state/rules.h"
 
 /* These strings are part of the format of Raft logs and snapshots: do not reword them. */

@@ -4,7 +4,7 @@
 #include "proto/model/state_version.h"
 #include "scheduler/features/snapshots/state/apply_snap.h"
 #include "scheduler/state/apply/apply_internal.h"
-#include "scheduler/state/data_inventory.h"
+#include "scheduler/state/data/data_inventory.h"
 #include "scheduler/state/net_standalone.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/rows.h"

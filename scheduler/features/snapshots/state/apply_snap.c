@@ -8,7 +8,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/validate/check.h"
-#include "scheduler/state/data_unsaved.h"
+#include "scheduler/state/data/data_unsaved.h"
 #include "snaps_quota.h"
 #include "standbys.h"
 

@@ -5,7 +5,7 @@
 
 #include "pb_list.h"
 #include "proto/model/state_version.h"
-#include "scheduler/state/locality.h"
+#include "scheduler/state/data/locality.h"
 
 bool binds_uses(const Orlop__Service *def, const char *path) {
     for (size_t i = 0; i < def->n_mounts; i++)

@@ -5,7 +5,7 @@
 
 #include "proto/base/str.h"
 #include "proto/base/subpath.h"
-#include "scheduler/state/bind_mounts.h"
+#include "scheduler/state/data/bind_mounts.h"
 
 static inline bool snap_is_bind(const Orlop__SnapPlace *p) {
     return p->kind == ORLOP__SNAP_PLACE__KIND__BIND;

@@ -12,10 +12,10 @@
 #include "scheduler/features/tenants/state/quota_disk.h"
 #include "scheduler/features/tenants/state/tenants.h"
 #include "scheduler/state/apply.h"
+#include "scheduler/state/data/locality.h"
+#include "scheduler/state/data/volname.h"
 #include "scheduler/state/leftovers.h"
-#include "scheduler/state/locality.h"
 #include "scheduler/state/rules_place.h"
-#include "scheduler/state/volname.h"
 #include "selection.h"
 #include "target_fit.h"
 

@@ -13,7 +13,7 @@
 #include "proto/model/microvm.h"
 #include "proto/model/shared_ns.h"
 #include "proto/model/standby.h"
-#include "scheduler/state/locality.h"
+#include "scheduler/state/data/locality.h"
 
 enum { CLONE_PORT_FIRST = 32768, CLONE_PORT_LAST = 60999 };
 

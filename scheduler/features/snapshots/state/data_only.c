@@ -8,9 +8,9 @@
 #include "pb_list.h"
 #include "proto/model/state_version.h"
 #include "rollback_internal.h"
-#include "scheduler/state/data_apps.h"
-#include "scheduler/state/data_inventory.h"
-#include "scheduler/state/data_list.h"
+#include "scheduler/state/data/data_apps.h"
+#include "scheduler/state/data/data_inventory.h"
+#include "scheduler/state/data/data_list.h"
 
 Orlop__App *data_only_manifest(struct arena *a, const struct state *s, const char *app) {
     const Orlop__App *last = data_apps_find(s, app);

@@ -3,7 +3,7 @@
 #include "apply_snap.h"
 #include "binds.h"
 #include "removed_keep.h"
-#include "scheduler/state/only_copy.h"
+#include "scheduler/state/admission/only_copy.h"
 #include "scheduler/state/state_feature.h"
 #include "snaps.h"
 

@@ -6,9 +6,9 @@
 
 #include "pb_list.h"
 #include "scheduler/state/accepted.h"
-#include "scheduler/state/data_unsaved.h"
+#include "scheduler/state/data/data_unsaved.h"
+#include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/update.h"
 #include "snaps.h"
 
 bool removed_awaits_more(const struct app *a) {

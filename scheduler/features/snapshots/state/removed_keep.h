@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Decides what goes into the snapshot of removed containers' data (state/data_unsaved.h), and which older ones expire.
+/* Decides what goes into the snapshot of removed containers' data (state/data/data_unsaved.h), and which older ones expire.
  * No I/O. */
 #ifndef ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_STATE_REMOVED_KEEP_H
 #define ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_STATE_REMOVED_KEEP_H

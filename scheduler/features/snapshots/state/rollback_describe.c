@@ -5,7 +5,7 @@
 #include "info.h"
 #include "pb_list.h"
 #include "rollback.h"
-#include "scheduler/state/data_inventory.h"
+#include "scheduler/state/data/data_inventory.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/rules.h"
 #include "swaps.h"

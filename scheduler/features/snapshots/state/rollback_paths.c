@@ -8,8 +8,8 @@
 #include "proto/base/mem.h"
 #include "proto/model/state_version.h"
 #include "rollback_internal.h"
-#include "scheduler/state/data_records.h"
-#include "scheduler/state/locality.h"
+#include "scheduler/state/data/data_records.h"
+#include "scheduler/state/data/locality.h"
 #include "subset.h"
 #include "swaps.h"
 

@@ -12,12 +12,12 @@
 #include "proto/model/state_version.h"
 #include "scheduler/features/snapshots/state/swaps.h"
 #include "scheduler/state/accepted.h"
-#include "scheduler/state/data_inventory.h"
-#include "scheduler/state/data_mounts.h"
+#include "scheduler/state/data/data_inventory.h"
+#include "scheduler/state/data/data_mounts.h"
+#include "scheduler/state/data/volname.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/volname.h"
 
 void selection_note(struct choice *c, const char *fmt, ...) {
     char text[ERR_TEXT_MAX] = "and more";

@@ -5,7 +5,7 @@
 #define ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_STATE_SELECTION_H
 
 #include "proto/base/str.h"
-#include "scheduler/state/data_list.h"
+#include "scheduler/state/data/data_list.h"
 #include "snapshot_api.pb-c.h"
 
 enum {

@@ -6,9 +6,9 @@
 #include <time.h>
 
 #include "scheduler/state/apply/apply_internal.h"
-#include "scheduler/state/data_records.h"
-#include "scheduler/state/locality.h"
-#include "scheduler/state/volname.h"
+#include "scheduler/state/data/data_records.h"
+#include "scheduler/state/data/locality.h"
+#include "scheduler/state/data/volname.h"
 
 enum standby_source standbys_source(const struct state *s, const Orlop__Standby *m) {
     const struct node *n = state_node(s, m->primary);

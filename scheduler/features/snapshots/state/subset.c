@@ -6,7 +6,7 @@
 #include "binds.h"
 #include "info.h"
 #include "pb_list.h"
-#include "scheduler/state/volname.h"
+#include "scheduler/state/data/volname.h"
 
 enum { SUBSET_SERVICES_MAX = 32 }; /* each is compared with all parts */
 

@@ -6,8 +6,8 @@
 #include "binds.h"
 #include "data_only.h"
 #include "proto/base/str.h"
+#include "scheduler/state/data/volname.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/volname.h"
 
 static const char *mounted_name(const struct spec *p, const Orlop__Service *def, uint32_t slot,
                                 size_t i, char buf[static TEMPLATE_VOLUME_MAX]) {

@@ -4,7 +4,7 @@
 #ifndef ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_STATE_SWAPS_H
 #define ORLOP_SCHEDULER_FEATURES_SNAPSHOTS_STATE_SWAPS_H
 
-#include "scheduler/state/data_mounts.h"
+#include "scheduler/state/data/data_mounts.h"
 #include "snaps.h"
 
 enum { SWAPS_PROVEN_MS = 5000 }; /* how long the app must run before the old data is deleted */

@@ -6,7 +6,7 @@
 #include "scheduler/features/snapshots/state/apply_snap.h"
 #include "scheduler/features/snapshots/state/move.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
-#include "scheduler/state/locality.h"
+#include "scheduler/state/data/locality.h"
 #include "scheduler/state/rules.h"
 
 static bool may_still_run(const struct task *t) {

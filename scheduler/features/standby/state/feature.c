@@ -3,12 +3,12 @@
 #include <stdio.h>
 
 #include "failover.h"
-#include "scheduler/state/locality.h"
-#include "scheduler/state/only_copy.h"
+#include "scheduler/state/admission/only_copy.h"
+#include "scheduler/state/data/locality.h"
+#include "scheduler/state/data/volname.h"
+#include "scheduler/state/release/standby_owner.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/standby_owner.h"
 #include "scheduler/state/state_feature.h"
-#include "scheduler/state/volname.h"
 
 /* --- records --------------------------------------------------------------------------------- */
 
@@ -111,13 +111,6 @@ static int admit_last_copy_user(const Orlop__App *app, const Orlop__Standby *m, 
 static int admit_revision(const struct state *s, const struct app *a, const Orlop__App *app,
                           struct err *why) {
     const Orlop__Standby *m;
-    for (size_t i = 0; i < app->n_services; i++) {
-        const Orlop__Service *def = app->services[i];
-        if (s->rules < RULES_STANDBY &&
-            (def->standby || def->start_needs_lease || def->lease_extra_ms))
-            return err_say(why, -ENOTSUP,
-                           "x-orlop `standby` requires all schedulers to be upgraded");
-    }
     for (size_t i = 0; (m = snaps_next_standby(s, &i));) {
         const struct app *user = state_app(s, m->app);
         if (standbys_is_last_copy(s, m) && admit_last_copy_user(app, m, why) < 0) return -EBUSY;

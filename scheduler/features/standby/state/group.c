@@ -5,12 +5,12 @@
 
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/snapshots/state/target_fit.h"
-#include "scheduler/state/data_inventory.h"
-#include "scheduler/state/data_records.h"
+#include "scheduler/state/data/data_inventory.h"
+#include "scheduler/state/data/data_records.h"
+#include "scheduler/state/data/volname.h"
+#include "scheduler/state/release/standby_owner.h"
 #include "scheduler/state/rules_place.h"
 #include "scheduler/state/shares.h"
-#include "scheduler/state/standby_owner.h"
-#include "scheduler/state/volname.h"
 
 bool standby_of(const struct service *svc, struct standby *ret) {
     const struct spec_service *def = svc ? standby_owner_def(svc) : NULL;

@@ -8,9 +8,9 @@
 #include "proto/model/microvm.h"
 #include "proto/model/tenant.h"
 #include "quota_math.h"
-#include "scheduler/state/locality.h"
+#include "scheduler/state/data/locality.h"
+#include "scheduler/state/data/volname.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/volname.h"
 #include "tenants.h"
 
 uint64_t quota_disk_default(const struct state *s, const char *tenant) {

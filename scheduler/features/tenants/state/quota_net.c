@@ -4,7 +4,7 @@
 #include <errno.h>
 
 #include "proto/base/str.h"
-#include "scheduler/state/net.h"
+#include "scheduler/state/network/net.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/shares.h"
 

@@ -2,10 +2,10 @@
 #include "quota_stopped.h"
 
 #include "proto/base/str.h"
-#include "scheduler/state/draft.h"
+#include "scheduler/state/release/draft.h"
+#include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/swap_locks.h"
-#include "scheduler/state/update.h"
 
 /* `orlop stop` returns once the process has exited, so the quota must not wait for the node's cleanup. */
 static bool may_still_run(const struct task *t) {

@@ -5,10 +5,10 @@
 
 #include "proto/base/str.h"
 #include "quota_math.h"
-#include "scheduler/state/locality.h"
+#include "scheduler/state/data/locality.h"
+#include "scheduler/state/data/volname.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/swap_locks.h"
-#include "scheduler/state/volname.h"
 
 /* One volume, by its expanded name. */
 struct row {

@@ -8,6 +8,7 @@
 #include "proto/model/egress.h"
 #include "proto/model/microvm.h"
 #include "proto/model/state_version.h"
+#include "scheduler/state/node_support.h"
 #include "scheduler/state/policy.h"
 
 int untrusted_check(const Orlop__Tenant *t, const Orlop__Tenant *old, struct err *why) {
@@ -53,17 +54,8 @@ static int check_kvm(const struct state *s, struct err *why) {
 
 /* An older agent would ignore the policy for the containers that it already runs. */
 static int check_versions(const struct state *s, struct err *why) {
-    if (s->rules < RULES_EGRESS)
-        return err_say(why, -ENOTSUP,
-                       "not every scheduler supports egress policies yet: upgrade them all first");
-    list_each (it, &s->nodes_changed) {
-        const struct node *n = list_entry(it, struct node, changed);
-        if (n->inventory->rules < RULES_EGRESS)
-            return err_say(why, -ENOTSUP,
-                           "node %s does not support egress policies yet: upgrade or remove it",
-                           n->name);
-    }
-    return 0;
+    int r = gated_check_schedulers(GATED_EGRESS, s->rules, why);
+    return r < 0 ? r : node_support_check_all(s, GATED_EGRESS, why);
 }
 
 int untrusted_admit_tenant(const struct state *s, const Orlop__Tenant *t, struct err *why) {

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "proto/model/setting_versions.h"
 #include "proto/model/state_version.h"
 #include "proto/model/userns_mode.h"
 #include "scheduler/state/policy.h"
@@ -28,11 +29,7 @@ int tenant_userns_admit(const struct state *s, const Orlop__TenantSetRequest *r,
     const Orlop__Tenant *old = state_tenant(s, t->name);
     bool enables = str_eq(t->userns, "auto") && !(old && str_eq(old->userns, "auto"));
     if (s->rules < RULES_USERNS)
-        return enables
-                   ? err_say(
-                         why, -ENOTSUP,
-                         "some schedulers do not support user namespaces: upgrade them all first")
-                   : 0;
+        return enables ? gated_check_schedulers(GATED_USERNS, s->rules, why) : 0;
     size_t n = supporting_nodes(s);
     if (enables && !n)
         return err_say(why, -ENOTSUP,

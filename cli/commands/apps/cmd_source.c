@@ -1,0 +1,280 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "cli/client/dashboard.h"
+#include "cli/client/open.h"
+#include "cli/client/state_version.h"
+#include "cli/commands/subcommand.h"
+#include "cli/core/duration.h"
+#include "cli/core/local_node.h"
+#include "cli/output/render.h"
+#include "proto/validate/source_settings.h"
+#include "source_commands.h"
+
+static const struct usage ls_usage = {
+    .line = "source ls [OPTIONS]",
+    .summary = "List the Git sources, their last successful poll, and the commit that each has\n"
+               "deployed last. 'orlop status' tells whether that release runs."};
+static const struct usage sync_usage = {
+    .line = "source sync [OPTIONS] APP",
+    .summary = "Poll now, and wait until a new commit is written or rejected, as 'up -d' does.",
+    .examples = "orlop source sync shop\n"
+                "orlop source sync shop --approve \"$(git rev-parse HEAD)\"",
+    .min = 1,
+    .max = 1};
+static const struct usage logs_usage = {
+    .line = "source logs [OPTIONS] APP",
+    .summary = "Show the end of the output of Git, the builds and the deployment of a commit.",
+    .min = 1,
+    .max = 1};
+static const struct usage key_usage = {
+    .line = "source key APP",
+    .summary = "Print the age recipient for which SOPS files of this app must be encrypted. The\n"
+               "app and its source need not exist yet.",
+    .examples = "sops encrypt --age \"$(orlop source key shop)\" --in-place secrets.env",
+    .min = 1,
+    .max = 1};
+static const struct usage webhook_usage = {
+    .line = "source webhook APP",
+    .summary = "Print the URL and secret for a push webhook of GitHub, GitLab or Gitea.",
+    .min = 1,
+    .max = 1};
+static const struct usage pause_usage = {.line = "source pause APP...",
+                                         .summary = "Stop polling, and cancel a build in progress.",
+                                         .min = 1,
+                                         .max = -1};
+static const struct usage resume_usage = {
+    .line = "source resume APP...",
+    .summary = "Poll again, after 'source pause', 'down' or a restore of the cluster.",
+    .min = 1,
+    .max = -1};
+static const struct usage rm_usage = {
+    .line = "source rm APP...",
+    .summary =
+        "Remove sources and their credentials. The apps keep running, and their age keys stay.",
+    .min = 1,
+    .max = -1};
+
+int source_open(struct cli *cli, struct client **ret) {
+    const int r = client_open(cli, ret);
+    return r ? r : client_require(*ret, GATED_SOURCES);
+}
+
+/* --- sync, logs ------------------------------------------------------------------------------ */
+
+static int report_sync(Orlop__SourceInfo *m) {
+    const char *app = render_printable(m->app);
+    const Orlop__SourceRun *last = m->last;
+    if (str_eq(m->state, "failed") || !last || !last->commit)
+        return cli_fail(EXIT_FAILED, "the source of %s has failed: %s", app,
+                        render_printable(m->detail));
+    const char *id = render_printable(last->commit->id);
+    const bool rejected = str_eq(m->state, "rejected");
+    str_make_printable(last->log, "\n\t");
+    if (!rejected) fputs(last->log, stderr);
+    if (!rejected && !m->attempted) {
+        printf("%s: no new commit; %.7s was revision %" PRIu64 "\n", app, id, last->revision);
+        if (m->app_revision != last->revision)
+            render_message("The app is at revision %" PRIu64
+                           " now; --redeploy deploys the commit again.",
+                           m->app_revision);
+        return EXIT_OK;
+    }
+    if (!rejected) {
+        printf("%s: commit %.7s is %s revision %" PRIu64 "\n", app, id,
+               str_eq(last->result, "unchanged") ? "the same as" : "written as", last->revision);
+        return EXIT_OK;
+    }
+    (void) cli_fail(EXIT_MANIFEST, "commit %.7s of %s was rejected: %s", id, app,
+                    render_printable(m->detail));
+    if (strstr(m->detail, SOURCE_NEEDS_APPROVAL))
+        render_message("Review it, then run: orlop source sync %s --approve %s", app, id);
+    else
+        render_message("'orlop source logs %s' shows the output", app);
+    return EXIT_MANIFEST;
+}
+
+int source_sync_and_report(struct client *c, const Orlop__SourceSyncRequest *q) {
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    void *response;
+    const int r = client_call(c, ORLOP__SOURCE_METHOD__SOURCE_SYNC, &q->base,
+                              &orlop__source_info__descriptor, &a, &response);
+    return r ? r : report_sync(response);
+}
+
+static int source_sync(struct cli *cli, int argc, char **argv) {
+    Orlop__SourceSyncRequest q = ORLOP__SOURCE_SYNC_REQUEST__INIT;
+    bool redeploy = false;
+    const struct opt opts[] = {
+        {0, "redeploy", NULL, OPT_FLAG, &redeploy,
+         "even if the commit was deployed or rejected before"},
+        {0, "approve", "COMMIT", OPT_TEXT, &q.approve,
+         "give the app all the access that this commit asks for"},
+        {0, "wait-timeout", "TIME", OPT_SECONDS, &q.timeout_seconds, "maximum time to wait"},
+        {0}};
+    auto_args struct args args = {0};
+    auto_client struct client *c = NULL;
+    int r = args_parse(cli, &sync_usage, opts, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    q.app = args.operands[0];
+    q.redeploy = redeploy;
+    r = source_open(cli, &c);
+    return r ? r : source_sync_and_report(c, &q);
+}
+
+static void print_run(Orlop__SourceRun *m) {
+    char stamp[DURATION_STAMP_MAX];
+    printf("Commit:  %s\nAuthor:  %s\nSubject: %s\n", render_printable(m->commit->id),
+           render_printable(m->commit->author), render_printable(m->commit->subject));
+    printf("Result:  %s at %.19sZ", render_printable(m->result),
+           duration_stamp(m->time_unix_ms * 1000000, stamp));
+    if (m->revision) printf(", revision %" PRIu64, m->revision);
+    str_make_printable(m->log, "\n\t");
+    printf("%s%s\n\n%s", *m->error ? ": " : "", render_printable(m->error), m->log);
+}
+
+static int source_logs(struct cli *cli, int argc, char **argv) {
+    Orlop__SourceListRequest q = ORLOP__SOURCE_LIST_REQUEST__INIT;
+    uint32_t revision = 0;
+    const struct opt opts[] = {
+        {0, "revision", "N", OPT_NUMBER, &revision, "of this revision (default: the last commit)"},
+        {0}};
+    auto_args struct args args = {0};
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    void *response;
+    int r = args_parse(cli, &logs_usage, opts, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    q.app = args.operands[0];
+    r = source_open(cli, &c);
+    if (!r)
+        r = client_call(c, ORLOP__SOURCE_METHOD__SOURCE_LOGS, &q.base,
+                        &orlop__source_runs__descriptor, &a, &response);
+    if (r) return r;
+    const Orlop__SourceRuns *all = response;
+    for (size_t i = 0; i < all->n_runs; i++) {
+        Orlop__SourceRun *m = all->runs[i];
+        if (!m->commit || (revision && (m->revision != revision || !str_eq(m->result, "deployed"))))
+            continue;
+        print_run(m);
+        return EXIT_OK;
+    }
+    return cli_fail(EXIT_NOT_FOUND, "the source of %s has no log%s", q.app,
+                    revision ? " of that revision" : " yet");
+}
+
+/* --- keys ------------------------------------------------------------------------------------ */
+
+static int print_webhook(struct cli *cli, struct client *c, const char *app, Orlop__SourceKey *m) {
+    struct dashboard d;
+    if (!*m->webhook_secret) return cli_fail(EXIT_NOT_FOUND, "app %s has no source", app);
+    const int r = dashboard_find_url(cli, c, true, &d);
+    if (r) return r;
+    printf("URL:    %s" SOURCE_HOOK_PATH "%s\nSecret: %s\n", d.url, app,
+           render_printable(m->webhook_secret));
+    if (str_starts(d.url, "http://127.") || strstr(d.url, "//127.0.0.1:"))
+        render_message("This address is local to the scheduler. For a Git server elsewhere, set "
+                       "ORLOP_HTTPS there, with a host name.");
+    return EXIT_OK;
+}
+
+static int show_key(struct cli *cli, const struct usage *usage, int argc, char **argv) {
+    Orlop__SourceKeyRequest q = ORLOP__SOURCE_KEY_REQUEST__INIT;
+    auto_args struct args args = {0};
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    void *response;
+    int r = args_parse(cli, usage, NULL, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    q.app = args.operands[0];
+    r = source_open(cli, &c);
+    if (!r)
+        r = client_call(c, ORLOP__SOURCE_METHOD__SOURCE_KEY, &q.base,
+                        &orlop__source_key__descriptor, &a, &response);
+    if (r) return r;
+    if (usage == &webhook_usage) return print_webhook(cli, c, q.app, response);
+    Orlop__SourceKey *m = response;
+    if (!*m->webhook_secret) render_message("orlop: note: app %s has no source yet", q.app);
+    puts(render_printable(m->age_recipient));
+    return EXIT_OK;
+}
+
+static int source_key(struct cli *cli, int argc, char **argv) {
+    return show_key(cli, &key_usage, argc, argv);
+}
+
+static int source_webhook(struct cli *cli, int argc, char **argv) {
+    return show_key(cli, &webhook_usage, argc, argv);
+}
+
+/* --- ls, pause, resume, rm ------------------------------------------------------------------- */
+
+static json_t *show_commit(json_t *value, const struct field_of *of) {
+    (void) of;
+    return need(json_string_length(value) ? json_sprintf("%.7s", json_string_value(value))
+                                          : json_string("-"));
+}
+
+static json_t *show_checked(json_t *value, const struct field_of *of) {
+    return json_integer_value(value) ? rows_age(value, of) : need(json_string("-"));
+}
+
+static const struct field fields[] = {{"Name", "app", NULL, COLUMN, "APP"},
+                                      {"URL", "settings.url", NULL, COLUMN, NULL},
+                                      {"Ref", "settings.ref", NULL, COLUMN, NULL},
+                                      {"State", "state", NULL, COLUMN, NULL},
+                                      {"Checked", "checked_unix_ms", show_checked, COLUMN, NULL},
+                                      {"Head", "head", show_commit, COLUMN, NULL},
+                                      {"Deployed", "deployed.id", show_commit, COLUMN, NULL},
+                                      {"Detail", "detail", NULL, COLUMN, NULL},
+                                      {0}};
+
+static int source_ls(struct cli *cli, int argc, char **argv) {
+    Orlop__SourceListRequest q = ORLOP__SOURCE_LIST_REQUEST__INIT;
+    const struct list_command verb = {.usage = &ls_usage,
+                                      .method = ORLOP__SOURCE_METHOD__SOURCE_LIST,
+                                      .request = &q.base,
+                                      .answer = &orlop__source_list__descriptor,
+                                      .fields = fields,
+                                      .app = &q.app};
+    return list_run(cli, &verb, argc, argv);
+}
+
+static int change(struct cli *cli, const struct usage *usage, const char *action, int argc,
+                  char **argv) {
+    Orlop__SourceChangeRequest q = ORLOP__SOURCE_CHANGE_REQUEST__INIT;
+    struct remove_command each = {ORLOP__SOURCE_METHOD__SOURCE_CHANGE, &q.base, &q.app};
+    q.action = (char *) (uintptr_t) action;
+    return remove_run(cli, usage, &each, argc, argv);
+}
+
+static int source_pause(struct cli *cli, int argc, char **argv) {
+    return change(cli, &pause_usage, "pause", argc, argv);
+}
+
+static int source_resume(struct cli *cli, int argc, char **argv) {
+    return change(cli, &resume_usage, "resume", argc, argv);
+}
+
+static int source_rm(struct cli *cli, int argc, char **argv) {
+    return change(cli, &rm_usage, "remove", argc, argv);
+}
+
+static const struct cli_command verbs[] = {
+    {"add", "deploy an app from a Git repository", source_add},
+    {"ls", "list sources and their state", source_ls},
+    {"sync", "poll a source now", source_sync},
+    {"logs", "show the build log of a commit", source_logs},
+    {"key", "print an app's public key for SOPS", source_key},
+    {"webhook", "print the URL and secret of a source's webhook", source_webhook},
+    {"pause", "stop deploying new commits", source_pause},
+    {"resume", "deploy new commits again", source_resume},
+    {"rm", "remove sources", source_rm},
+    {0}};
+
+int cmd_source(struct cli *cli, int argc, char **argv) {
+    if (argc == 2 && str_eq(argv[1], "--as-worker")) return local_node_run_source_job();
+    return cli_group(cli, argc, argv, verbs);
+}

@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Shared by the subcommands of `orlop source`. The functions print their errors, and return exit codes. */
+#ifndef ORLOP_CLI_COMMANDS_APPS_SOURCE_COMMANDS_H
+#define ORLOP_CLI_COMMANDS_APPS_SOURCE_COMMANDS_H
+
+#include "cli/client/client.h"
+#include "source.pb-c.h"
+
+int source_add(struct cli *cli, int argc, char **argv);
+
+/* Also checks that the cluster supports sources. */
+must_use int source_open(struct cli *cli, struct client **ret);
+/* Has the source polled, and prints the result. */
+must_use int source_sync_and_report(struct client *c, const Orlop__SourceSyncRequest *q);
+
+#endif

@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <stdio.h>
+
+#include "cli/client/open.h"
+#include "cli/client/state_version.h"
+#include "cli/commands/subcommand.h"
+#include "cli/output/render.h"
+#include "team.pb-c.h"
+
+static const struct usage ls_usage = {
+    .line = "user ls [OPTIONS]",
+    .summary = "List the valid certificates, tokens and dashboard sessions of each user."};
+static const struct usage revoke_usage = {
+    .line = "user revoke [OPTIONS] NAME",
+    .summary = "Revoke all certificates, tokens and dashboard sessions of a user, and close their\n"
+               "connections. Then list the access that Orlop cannot revoke.",
+    .min = 1,
+    .max = 1};
+
+static json_t *one_row_each(json_t *users) {
+    json_t *rows = need(json_array()), *user;
+    size_t i;
+    json_array_foreach(users, i, user)
+        ensure(json_array_extend(rows, json_object_get(user, "credentials")) == 0);
+    json_decref(users);
+    return rows;
+}
+
+static json_t *show_user(json_t *value, const struct field_of *of) {
+    (void) of;
+    return json_string_length(value) ? json_incref(value) : need(json_string("(no owner)"));
+}
+
+static const struct field fields[] = {{"Name", "user", show_user, COLUMN, "USER"},
+                                      {"Kind", "kind", NULL, COLUMN, "CREDENTIAL"},
+                                      {"ID", "id", NULL, COLUMN, NULL},
+                                      {"Role", "role", NULL, COLUMN, NULL},
+                                      {"Tenant", "tenant", NULL, COLUMN, NULL},
+                                      {"App", "deploy_app", NULL, COLUMN, NULL},
+                                      {0}};
+
+static int user_ls(struct cli *cli, int argc, char **argv) {
+    const Orlop__Empty q = ORLOP__EMPTY__INIT;
+    const struct list_command verb = {.usage = &ls_usage,
+                                      .method = ORLOP__TEAM_METHOD__USER_LIST,
+                                      .request = &q.base,
+                                      .answer = &orlop__user_list__descriptor,
+                                      .fields = fields,
+                                      .sorted = true,
+                                      .spread = one_row_each};
+    return list_run(cli, &verb, argc, argv);
+}
+
+static void print_given(Orlop__UserCredential *m) {
+    const bool is_certificate = str_eq(m->kind, "certificate");
+    const char *command = !is_certificate ? "token rm" : *m->user ? "ca revoke" : "node rm";
+    printf("  %s %s (%s%s%s): orlop %s %s\n", render_printable(m->kind), render_printable(m->id),
+           render_printable(m->role), *m->user ? ", of " : "", render_printable(m->user), command,
+           m->id);
+}
+
+static void print_revocation(const char *user, const Orlop__UserRevocation *m) {
+    for (size_t i = 0; i < m->n_revoked; i++)
+        printf("revoked %s %s\n", render_printable(m->revoked[i]->kind),
+               render_printable(m->revoked[i]->id));
+    if (m->revoked_count > m->n_revoked)
+        printf("revoked %zu more\n", m->revoked_count - m->n_revoked);
+    if (m->n_given) printf("\nStill valid, but created by %s, who may have a copy:\n", user);
+    for (size_t i = 0; i < m->n_given; i++) print_given(m->given[i]);
+    if (m->given_count > m->n_given)
+        printf("  and %zu more; run this command again to see them\n", m->given_count - m->n_given);
+    if (m->unowned_tokens)
+        printf("\nTokens without an owner: %u; see 'orlop user ls'.\n", m->unowned_tokens);
+    printf("\nOrlop cannot revoke these; check whether %s has any:\n"
+           "  SSH keys and accounts on the nodes, which SSH contexts use\n"
+           "  push access to the repositories in 'orlop source ls'\n"
+           "  known secrets: the apps' passwords, registry logins, the backup passphrase\n"
+           "  after root access to a scheduler, the cluster's CA: 'orlop ca rotate' replaces it\n",
+           user);
+}
+
+static int user_revoke(struct cli *cli, int argc, char **argv) {
+    Orlop__UserRevokeRequest q = ORLOP__USER_REVOKE_REQUEST__INIT;
+    const char *format = NULL;
+    const struct opt opts[] = {{0, "format", "table|json", OPT_TEXT, &format, "output format"},
+                               {0}};
+    auto_args struct args args = {0};
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    void *response;
+    bool json;
+    int r = args_parse(cli, &revoke_usage, opts, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    q.name = args.operands[0];
+    r = args_format(&revoke_usage, format, &json);
+    if (!r) r = client_open(cli, &c);
+    if (!r) r = client_require(c, GATED_USERS);
+    if (!r)
+        r = client_call_write(c, ORLOP__TEAM_METHOD__USER_REVOKE, &q.base,
+                              &orlop__user_revocation__descriptor, &a, &response);
+    if (r) return r;
+    if (json) return render_json(render_json_of(response));
+    print_revocation(q.name, response);
+    return 0;
+}
+
+static const struct cli_command verbs[] = {{"ls", "list users and their credentials", user_ls},
+                                           {"revoke", "revoke all access of a user", user_revoke},
+                                           {0}};
+
+int cmd_user(struct cli *cli, int argc, char **argv) {
+    return cli_group(cli, argc, argv, verbs);
+}

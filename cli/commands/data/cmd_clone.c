@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <stdio.h>
+
+#include "cli/client/open.h"
+#include "cli/client/state_version.h"
+#include "cli/commands/subcommand.h"
+#include "cli/core/args.h"
+#include "cli/operations/up/swap_follow.h"
+#include "cli/output/render.h"
+#include "proto/model/snapshot_names.h"
+#include "restore.h"
+#include "snapshot_api.pb-c.h"
+
+static const struct usage clone_usage = {
+    .line = "clone [OPTIONS] APP NEW-APP [SERVICE...]",
+    .summary = "Run a copy of an app, with copies of its volumes and files. The clone has its\n"
+               "own networks and ports, and no routes or schedules. With SERVICEs, it has only\n"
+               "those.",
+    .examples = "orlop clone shop shop-test\n"
+                "orlop clone shop monday --snapshot before-upgrade --node m3\n"
+                "orlop clone shop yesterday db --backup latest",
+    .min = 2,
+    .max = -1};
+
+static int ask_for_clone(struct client *c, struct arena *a, Orlop__AppCloneRequest q) {
+    void *answer;
+    return client_call_write(c, ORLOP__SNAPSHOT_METHOD__APP_CLONE, &q.base,
+                             &orlop__write_answer__descriptor, a, &answer);
+}
+
+static int take_snapshot_for(struct client *c, struct arena *a, Orlop__AppCloneRequest *clone) {
+    Orlop__SnapCreateRequest q = ORLOP__SNAP_CREATE_REQUEST__INIT;
+    void *answer;
+    char name[SNAP_TEMPORARY_NAME_MAX];
+    q.name = snap_temporary_name(name);
+    q.app = clone->app;
+    q.binds = clone->binds;
+    int r = client_call_write(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_CREATE, &q.base,
+                              &orlop__snap_info__descriptor, a, &answer);
+    if (!r) clone->snapshot = ((Orlop__SnapInfo *) answer)->name;
+    return r;
+}
+
+static int begin_clone(struct client *c, Orlop__AppCloneRequest q, char *backup) {
+    const struct restore_app source = {
+        .backup = backup, .services = q.services, .n_services = q.n_services};
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    if (*q.snapshot) return ask_for_clone(c, &a, q);
+    /* Without a snapshot the request only validates, so that the app is not paused in vain. */
+    int r = backup ? restore_fetch(c, q.app, &source, &a, &q.snapshot) : ask_for_clone(c, &a, q);
+    if (!r && !backup) r = take_snapshot_for(c, &a, &q);
+    if (r) return r;
+    r = ask_for_clone(c, &a, q);
+    restore_drop_temporary(c, q.snapshot);
+    return r;
+}
+
+int cmd_clone(struct cli *cli, int argc, char **argv) {
+    Orlop__AppCloneRequest q = ORLOP__APP_CLONE_REQUEST__INIT;
+    char *snapshot = NULL, *backup = NULL, *node = NULL;
+    uint32_t timeout_s = 0;
+    bool binds = false, detach = false;
+    auto_args struct args args = {0};
+    const struct opt opts[] = {
+        {0, "snapshot", "SNAPSHOT", OPT_TEXT, &snapshot,
+         "clone this snapshot instead of the current state"},
+        {0, "backup", "NUMBER", OPT_TEXT, &backup,
+         "clone the app in this cluster backup, or in the 'latest'"},
+        {0, "binds", NULL, OPT_FLAG, &binds,
+         "copy the project's writable bind mounts into volumes"},
+        {0, "node", "NODE", OPT_TEXT, &node,
+         "run the clone on this node (default: the original's nodes)"},
+        {'d', "detach", NULL, OPT_FLAG, &detach, "return once the operation has started"},
+        {0, "wait-timeout", "TIME", OPT_SECONDS, &timeout_s, "maximum time to wait"},
+        {0}};
+    int r = args_parse(cli, &clone_usage, opts, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    q.app = args.operands[0];
+    q.name = args.operands[1];
+    if (!*q.app || !*q.name || (snapshot && !*snapshot) || (node && !*node))
+        return args_error(&clone_usage, "a name must not be empty");
+    if (snapshot && backup)
+        return args_error(&clone_usage, "--snapshot and --backup are mutually exclusive");
+    q.services = args.operands + 2;
+    q.n_services = (size_t) args.n - 2;
+    q.binds = binds;
+    if (snapshot) q.snapshot = snapshot;
+    if (node) q.node = node;
+    auto_client struct client *c = NULL;
+    r = client_open(cli, &c);
+    if (!r && q.n_services) r = client_require(c, GATED_CLONE_SERVICES);
+    if (r) return r;
+    r = begin_clone(c, q, backup);
+    if (!r && !detach) r = swap_follow(c, q.name, false, timeout_s);
+    return r;
+}

@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cli/client/open.h"
+#include "cli/client/state_version.h"
+#include "cli/core/args.h"
+#include "cli/core/duration.h"
+#include "cli/core/project.h"
+#include "cli/operations/up/swap_follow.h"
+#include "cli/output/prompt.h"
+#include "cli/output/render.h"
+#include "proto/base/mem.h"
+#include "snapshot_api.pb-c.h"
+
+enum { LEASE_POLL_MS = 500 };
+
+static const struct usage failover_usage = {
+    .dry_run = true,
+    .line = "failover [OPTIONS] SERVICE",
+    .summary = "Start a service from its standby copy (x-orlop.standby). If its node is up, the\n"
+               "remaining changes are copied first and nothing is lost. Otherwise the writes\n"
+               "since the last copy are lost. Services that share a volume with it move too.",
+    .examples = "orlop failover db\n"
+                "orlop failover --dry-run db",
+    .min = 1,
+    .max = 1};
+
+struct failover {
+    struct client *client;
+    Orlop__FailoverRequest request;
+    const Orlop__FailoverPlan *plan;
+    uint64_t earlier_swap; /* the app's latest one before the plan was made */
+};
+
+static int read_failover_plan(struct failover *f, struct arena *a) {
+    void *response = NULL;
+    const Orlop__Swap *swap = NULL;
+    int r = swap_latest(f->client, f->request.app, a, &swap);
+    if (!r)
+        r = client_call(f->client, ORLOP__SNAPSHOT_METHOD__SERVICE_FAILOVER_PLAN, &f->request.base,
+                        &orlop__failover_plan__descriptor, a, &response);
+    f->earlier_swap = swap ? swap->id : 0;
+    f->plan = response;
+    return r;
+}
+
+static void print_failover_plan(const char *service, const Orlop__FailoverPlan *plan) {
+    const Orlop__StandbyStatus *copy = plan->standby;
+    char age[DURATION_TEXT_MAX];
+    if (copy && copy->lag_known)
+        render_message("The standby copy of %s on %s is %s old.", service, copy->node,
+                       duration_exact(copy->lag_ms, age));
+    else if (copy)
+        render_message("The age of the standby copy of %s on %s is unknown.", service, copy->node);
+    if (copy && *copy->reason) render_message("Warning: %s.", copy->reason);
+    for (size_t i = 0; i < plan->n_services; i++)
+        if (!str_eq(plan->services[i], service))
+            render_message("%s shares its volumes, and moves too.", plan->services[i]);
+    if (plan->lossless)
+        render_message("%s is up: the remaining changes are copied first, and nothing is lost.",
+                       plan->from);
+    else if (!*plan->from)
+        render_message(
+            "Its node was removed or has lost its disk: the writes since that copy are lost.");
+    else
+        render_message("%s is down: the writes since that copy will be lost. If it returns, its "
+                       "named volumes are saved as a snapshot.",
+                       plan->from);
+}
+
+/* An automatic failover can begin during the prompt, or at the end of the lease. The command then waits for it. */
+static bool failover_has_begun(const struct failover *f, struct arena *a) {
+    const Orlop__Swap *swap = NULL;
+    if (f->plan->lossless || swap_latest(f->client, f->request.app, a, &swap) != 0) return false;
+    if (!swap || swap->id == f->earlier_swap || !swap->failover) return false;
+    for (size_t i = 0; i < f->plan->n_services; i++)
+        if (str_eq(f->plan->services[i], swap->failover->service)) return true;
+    return false;
+}
+
+/* Waits until the old container has certainly stopped. Fails if its node returns, even during the prompt, because
+ * the failover would then stop a service that has recovered. */
+static int await_lease_end(const struct failover *f, struct err *err) {
+    char text[DURATION_TEXT_MAX];
+    for (bool first = true;; first = false) {
+        SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+        void *response;
+        int r = client_try(f->client, ORLOP__SNAPSHOT_METHOD__SERVICE_FAILOVER_PLAN,
+                           &f->request.base, &orlop__failover_plan__descriptor, &a, &response, err);
+        if (r < 0) return r;
+        const Orlop__FailoverPlan *now = response;
+        if (now->lossless)
+            return err_say(err, -ESTALE, "%s is up again, so nothing was changed", now->from);
+        if (f->request.force || !now->wait_ms) return 0;
+        if (first)
+            render_message("Waiting %s, until %s has certainly stopped on %s.",
+                           duration_exact(now->wait_ms, text), f->request.service, now->from);
+        r = client_wait(f->client, LEASE_POLL_MS);
+        if (r < 0) return err_say(err, r, "interrupted");
+    }
+}
+
+static int begin_failover(const struct failover *f, struct arena *a) {
+    Orlop__FailoverRequest q = f->request;
+    Orlop__RequestId id;
+    struct err err = {0};
+    void *response;
+    client_request_id(f->client, &id);
+    q.request = &id;
+    q.accept_loss = !f->plan->lossless;
+    int r = f->plan->lossless ? 0 : await_lease_end(f, &err);
+    if (!r)
+        r = client_try(f->client, ORLOP__SNAPSHOT_METHOD__SERVICE_FAILOVER, &q.base,
+                       &orlop__write_answer__descriptor, a, &response, &err);
+    return r == 0 || failover_has_begun(f, a) ? 0 : cli_fail(cli_exit_of(r), "%s", err.text);
+}
+
+static int confirm_failover(const struct failover *f, bool yes) {
+    if (f->plan->needs_force && !f->request.force)
+        return cli_fail(EXIT_FAILED,
+                        "%s may still be running on %s: make sure that the machine is off, then "
+                        "use --force",
+                        f->request.service, *f->plan->from ? f->plan->from : "the removed node");
+    return f->plan->lossless || yes ? 0 : prompt_confirm(NULL, NULL, 0);
+}
+
+int cmd_failover(struct cli *cli, int argc, char **argv) {
+    uint32_t timeout_s = 0;
+    bool yes = false, force = false, detach = false;
+    auto_args struct args args = {0};
+    const struct opt opts[] = {
+        {'y', "yes", NULL, OPT_FLAG, &yes, "accept the loss of writes without a prompt"},
+        {0, "force", NULL, OPT_FLAG, &force, "assert that the unreachable node is switched off"},
+        {'d', "detach", NULL, OPT_FLAG, &detach, "return once the operation has started"},
+        {0, "wait-timeout", "TIME", OPT_SECONDS, &timeout_s,
+         "maximum time to wait once it has started"},
+        {0}};
+    int r = args_parse(cli, &failover_usage, opts, true, argc, argv, &args);
+    if (r) return args_exit(r);
+    if (!*args.operands[0]) return args_error(&failover_usage, "a name must not be empty");
+    auto_free char *app = NULL;
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    r = project_app(cli, false, &app);
+    if (!r) r = client_open(cli, &c);
+    if (!r) r = client_require(c, GATED_STANDBY);
+    if (r) return r;
+    struct failover f = {.client = c, .request = ORLOP__FAILOVER_REQUEST__INIT};
+    f.request.app = app;
+    f.request.service = args.operands[0];
+    f.request.force = force;
+    r = read_failover_plan(&f, &a);
+    if (r) return r;
+    print_failover_plan(f.request.service, f.plan);
+    if (cli->dry_run) return 0;
+    r = confirm_failover(&f, yes);
+    if (!r) r = begin_failover(&f, &a);
+    if (!r && !detach) r = swap_follow(c, app, false, timeout_s);
+    return r;
+}

@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: Apache-2.0
+/* `orlop restore --cluster` and `orlop backup restore`: shows the plan, asks for confirmation, and follows the restore. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "backup_commands.h"
+#include "cli/client/open.h"
+#include "cli/commands/subcommand.h"
+#include "cli/operations/up/data_loss.h"
+#include "cli/output/prompt.h"
+#include "cli/output/render.h"
+#include "proto/model/zone.h"
+#include "restore.h"
+
+static const struct usage backup_restore_usage = {
+    .line = "backup restore [OPTIONS] [REPOSITORY]",
+    .summary = "Restore a whole cluster onto this cluster's nodes: its state, images, volumes\n"
+               "and bind mounts. The plan is shown first. Each app starts once its data is in\n"
+               "place. After an interruption, run the same command again. This is the older form\n"
+               "of 'orlop restore --cluster'.",
+    .examples = "orlop backup restore --dry-run /mnt/backups\n"
+                "orlop backup restore --from 41 --node db1=new2 /mnt/backups",
+    .max = 1,
+    .dry_run = true};
+
+static void print_plan(const Orlop__BackupPlan *m) {
+    char time[ZONE_TEXT_MAX], age[RENDER_AGE_MAX];
+    if (m->resumes)
+        printf("The restore of backup %" PRIu64 " has already %s\n", m->backup,
+               m->n_steps ? "started. Remaining steps:" : "finished.");
+    else
+        printf("Plan for backup %" PRIu64 " of %s (%s):\n", m->backup,
+               zone_format(&(struct zone){0}, m->time_unix_ms / 1000, time),
+               render_age(m->time_unix_ms, age));
+    for (size_t i = 0; i < m->n_nodes; i++)
+        printf("  node %s -> %s\n", render_printable(m->nodes[i]->key),
+               render_printable(m->nodes[i]->value));
+    for (size_t i = 0; i < m->n_steps; i++) printf("  %s\n", render_printable(m->steps[i]));
+    for (size_t i = 0; i < m->n_warnings; i++)
+        printf("warning: %s\n", render_printable(m->warnings[i]));
+    fflush(stdout);
+}
+
+/* A restore finishes without its client. Repeating an interrupted command must not overwrite the newer data. */
+static int check_not_finished(struct client *c, Orlop__BackupRestoreRequest q, struct arena *a) {
+    struct err err = {0};
+    void *answer;
+    q.force = false;
+    int r = client_try(c, ORLOP__BACKUP_METHOD__BACKUP_PLAN, &q.base,
+                       &orlop__backup_plan__descriptor, a, &answer, &err);
+    if (r == -EEXIST || r == -EBUSY) return 0; /* a new restore, which needs --force */
+    if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
+    const Orlop__BackupPlan *plan = answer;
+    if (!plan->resumes || plan->n_steps) return 0;
+    return cli_fail(EXIT_FAILED,
+                    "the restore of backup %" PRIu64
+                    " has already finished, so nothing was changed; "
+                    "--again repeats it, and discards all writes since",
+                    plan->backup);
+}
+
+static int plan_and_restore(struct cli *cli, Orlop__BackupRestoreRequest *q,
+                            const struct restore_cluster *how, struct arena *a) {
+    auto_client struct client *c = NULL;
+    void *answer;
+    int r = client_open(cli, &c);
+    if (!r && how->force && !how->again) r = check_not_finished(c, *q, a);
+    if (!r)
+        r = client_call(c, ORLOP__BACKUP_METHOD__BACKUP_PLAN, &q->base,
+                        &orlop__backup_plan__descriptor, a, &answer);
+    if (r) return r;
+    const Orlop__BackupPlan *plan = answer;
+    print_plan(plan);
+    if (!plan->resumes)
+        (void) data_loss_of_snapshots(c, NULL, NULL, ", unless the backup lists it");
+    if (cli->dry_run || (plan->resumes && !plan->n_steps)) return 0;
+    /* A resumed plan warns if --force is new. Scripts resume `backup restore`, which implies --again, without --yes. */
+    const bool needs_consent = !plan->resumes || (plan->n_warnings && !how->again);
+    if (!how->yes && needs_consent && (r = prompt_confirm(NULL, NULL, 0))) return r;
+    q->backup = plan->backup;
+    q->resume = plan->resumes;
+    r = backup_request(c, ORLOP__BACKUP_METHOD__BACKUP_RESTORE, &q->base, NULL);
+    if (!r)
+        puts("The data is restored; 'orlop app ls' shows the apps as they start.\n"
+             "Backups are paused. Once the old cluster is gone, resume with 'orlop backup setup'.");
+    return r;
+}
+
+int restore_cluster(struct cli *cli, const struct usage *u, char *url,
+                    struct restore_cluster *how) {
+    Orlop__BackupRestoreRequest q = ORLOP__BACKUP_RESTORE_REQUEST__INIT;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    q.backup = how->backup;
+    q.force = how->force;
+    q.nodes = subcommand_pairs(&how->nodes, &a);
+    q.n_nodes = how->nodes.n;
+    for (size_t i = 0; i < q.n_nodes; i++)
+        if (!*q.nodes[i]->key || !*q.nodes[i]->value) return args_error(u, "--node needs OLD=NEW");
+    int r = backup_read_repository(u, &how->repository, url, &a, &q.repository);
+    return r ? r : plan_and_restore(cli, &q, how, &a);
+}
+
+int backup_restore(struct cli *cli, int argc, char **argv) {
+    struct restore_cluster how = {.again = true};
+    uint32_t number = 0;
+    const struct opt opts[] = {
+        REPOSITORY_OPTIONS(&how.repository),
+        {0, "from", "NUMBER", OPT_NUMBER, &number, "the backup to restore (default: the newest)"},
+        {0, "backup", "NUMBER", OPT_NUMBER, &number, NULL},
+        {0, "node", "OLD=NEW", OPT_LIST, &how.nodes,
+         "put the data of node OLD on node NEW (repeatable)"},
+        {0, "force", NULL, OPT_FLAG, &how.force,
+         "replace existing apps, volumes and bind-mounted host paths"},
+        {'y', "yes", NULL, OPT_FLAG, &how.yes, "do not ask for confirmation"},
+        {0}};
+    auto_args struct args args = {0};
+    int r = args_parse(cli, &backup_restore_usage, opts, false, argc, argv, &args);
+    how.backup = number;
+    r = r ? args_exit(r) : restore_cluster(cli, &backup_restore_usage, args.operands[0], &how);
+    strv_fini(&how.nodes);
+    return r;
+}

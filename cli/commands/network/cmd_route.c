@@ -1,0 +1,278 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <time.h>
+
+#include "cli/client/node_programs.h"
+#include "cli/client/open.h"
+#include "cli/client/state_version.h"
+#include "cli/commands/subcommand.h"
+#include "cli/core/args.h"
+#include "cli/output/render.h"
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "proto/ipc/acme.h"
+#include "proto/validate/route_options.h"
+#include "route_acme.h"
+#include "route_traffic.h"
+
+#define LETS_ENCRYPT "https://acme-v02.api.letsencrypt.org/directory"
+
+static const struct usage route_ls_usage = {
+    .line = "route ls [OPTIONS]",
+    .summary = "List the routes of all apps, with their certificates and any errors."};
+static const struct usage route_set_usage = {
+    .line = "route set [OPTIONS]",
+    .summary = "Set the proxy nodes and the ACME server. Omitted settings are unchanged; with no\n"
+               "options, show the current settings. Setting an ACME server accepts its terms of\n"
+               "service. See 'orlop help routes'.",
+    .examples =
+        "orlop route set --node web1 --node web2 --acme letsencrypt --email me@example.org"};
+static const struct usage route_retry_usage = {
+    .line = "route retry",
+    .summary = "Retry failed ACME orders now, and ask the server which certificates to renew."};
+
+/* --- ls -------------------------------------------------------------------------------------- */
+
+static json_t *show_expires(json_t *value, const struct field_of *of) {
+    const time_t t = (time_t) json_integer_value(value);
+    char day[16] = "";
+    struct tm tm;
+    (void) of;
+    if (t && gmtime_r(&t, &tm)) (void) strftime(day, sizeof day, "%Y-%m-%d", &tm);
+    return need(json_string(day));
+}
+
+static json_t *show_route_state(json_t *value, const struct field_of *of) {
+    (void) of;
+    return json_string_length(value) ? json_incref(value) : need(json_string("served"));
+}
+
+static const struct field route_fields[] = {
+    {"URL", "url", NULL, COLUMN, "URL"},
+    {"App", "app", NULL, COLUMN, NULL},
+    {"Service", "service", NULL, COLUMN, NULL},
+    {"Port", "route.port", NULL, COLUMN, NULL},
+    {"Serving", "serving", NULL, COLUMN, NULL},
+    {"Certificate", "certificate", NULL, COLUMN, NULL},
+    {"Expires", "expires_unix_s", show_expires, COLUMN, NULL},
+    {"State", "trouble", show_route_state, COLUMN, NULL},
+    {0}};
+
+static void say_proxies(FILE *out, const Orlop__RouteListAnswer *m, bool all) {
+    for (size_t i = 0; i < m->n_proxies; i++) {
+        const Orlop__ProxyInfo *p = m->proxies[i];
+        str_make_printable(p->node, "");
+        str_make_printable(p->trouble, "");
+        if (all || *p->trouble)
+            fprintf(out, "the proxy on node %s: %s\n", p->node,
+                    *p->trouble ? p->trouble : "serving");
+    }
+}
+
+static void say_troubled_proxies(const void *answer) {
+    fflush(stdout);
+    say_proxies(stderr, answer, false);
+}
+
+static int route_ls(struct cli *cli, int argc, char **argv) {
+    Orlop__RouteListRequest q = ORLOP__ROUTE_LIST_REQUEST__INIT;
+    const struct list_command verb = {.usage = &route_ls_usage,
+                                      .method = ORLOP__METHOD__ROUTE_LIST,
+                                      .of_tenants = true,
+                                      .request = &q.base,
+                                      .app = &q.app,
+                                      .answer = &orlop__route_list_answer__descriptor,
+                                      .fields = route_fields,
+                                      .key = "URL",
+                                      .after = say_troubled_proxies};
+    return list_run(cli, &verb, argc, argv);
+}
+
+/* --- set, retry ------------------------------------------------------------------------------ */
+
+struct routing_wish {
+    struct route_acme_options acme;
+    struct strv nodes, trusted_proxies, proxy_protocol;
+    const char *server, *root, *email, *http, *https; /* NULL: as it is */
+};
+
+static char *unless_none(struct arena *a, const char *text) {
+    return need(arena_strdup(a, str_eq(text, "none") ? "" : text));
+}
+
+static int take_root(const char *file, struct arena *a, Orlop__Routing *to) {
+    auto_free char *text = NULL;
+    size_t n = 0;
+    int r = str_eq(file, "none") ? 0 : fd_read_file(AT_FDCWD, file, ACME_ROOT_MAX - 1, &text, &n);
+    if (r < 0) return cli_fail(EXIT_FAILED, "cannot read %s: %s", file, err_text(r));
+    if (text && (!n || !str_is_utf8(text, n)))
+        return cli_fail(EXIT_FAILED, "%s is not a PEM file", file);
+    to->acme_root = need(arena_strdup(a, text ? text : ""));
+    return 0;
+}
+
+static int take_port(const char *option, const char *text, uint32_t *to) {
+    if (!text || (str_to_u32(text, UINT16_MAX, to) == 0 && *to)) return 0;
+    return args_error(&route_set_usage, "--%s: invalid port '%s'", option, text);
+}
+
+static size_t list_length(const struct strv *list) {
+    return list->n == 1 && str_eq(list->v[0], "none") ? 0 : list->n;
+}
+
+static void take_list(const struct strv *list, char ***to, size_t *n) {
+    if (!list->n) return;
+    *to = list->v;
+    *n = list_length(list);
+}
+
+static int check_ranges(const char *option, const struct strv *list) {
+    struct err err;
+    if (route_check_ranges(list->v, list_length(list), &err) == 0) return 0;
+    return args_error(&route_set_usage, "--%s: %s", option, err.text);
+}
+
+static int take_wish(const struct routing_wish *w, struct arena *a, Orlop__Routing *to) {
+    take_list(&w->nodes, &to->nodes, &to->n_nodes);
+    take_list(&w->trusted_proxies, &to->trusted_proxies, &to->n_trusted_proxies);
+    take_list(&w->proxy_protocol, &to->proxy_protocol, &to->n_proxy_protocol);
+    if (w->server) {
+        char *server = unless_none(a, str_eq(w->server, "letsencrypt") ? LETS_ENCRYPT : w->server);
+        if (!str_eq(server, to->acme_server))
+            to->acme_root = unless_none(a, ""); /* it was the other's */
+        to->acme_server = server;
+    }
+    if (w->email) to->acme_email = unless_none(a, w->email);
+    int r = take_port("http-port", w->http, &to->http_port);
+    if (!r) r = take_port("https-port", w->https, &to->https_port);
+    return !r && w->root ? take_root(w->root, a, to) : r;
+}
+
+static void print_ranges(const char *label, char **ranges, size_t n) {
+    for (size_t i = 0; i < n; i++) {
+        str_make_printable(ranges[i], "");
+        printf("%s %s%s", i ? "" : label, ranges[i], i + 1 < n ? "" : "\n");
+    }
+}
+
+static void say_routing(const Orlop__RouteListAnswer *m) {
+    Orlop__Routing *r = m->routing;
+    str_make_printable(r->acme_server, "");
+    str_make_printable(r->acme_email, "");
+    if (!r->n_nodes) puts("no node serves routes");
+    say_proxies(stdout, m, true);
+    printf("ports: %u for HTTP, %u for HTTPS\n", r->http_port, r->https_port);
+    printf("ACME server: %s%s%s%s\n", *r->acme_server ? r->acme_server : "none",
+           *r->acme_root ? ", with a custom CA" : "", *r->acme_email ? "; e-mail: " : "",
+           r->acme_email);
+    route_acme_print(r);
+    print_ranges("trusted proxies:", r->trusted_proxies, r->n_trusted_proxies);
+    print_ranges("PROXY protocol from:", r->proxy_protocol, r->n_proxy_protocol);
+}
+
+/* What a change has ended without being told to in so many words. */
+static void say_routing_losses(const struct routing_wish *w, const Orlop__Routing *was,
+                               const Orlop__Routing *is) {
+    for (size_t i = 0; is->n_nodes && i < was->n_nodes; i++) {
+        bool stays = false;
+        for (size_t k = 0; k < is->n_nodes; k++) stays |= str_eq(is->nodes[k], was->nodes[i]);
+        if (stays) continue;
+        str_make_printable(was->nodes[i], "");
+        fprintf(stderr, "orlop: %s no longer serves routes: --node replaces the list\n",
+                was->nodes[i]);
+    }
+    if (*was->acme_root && !*is->acme_root && !w->root && *is->acme_server)
+        fputs("orlop: cleared the previous ACME server's CA; set one with --acme-root\n", stderr);
+}
+
+/* W: NULL, they are shown. */
+static int change_routing(struct client *c, const struct routing_wish *w, struct arena *a) {
+    Orlop__RouteListRequest list = ORLOP__ROUTE_LIST_REQUEST__INIT;
+    Orlop__RouteSetRequest q = ORLOP__ROUTE_SET_REQUEST__INIT;
+    void *answer;
+    int r = client_call(c, ORLOP__METHOD__ROUTE_LIST, &list.base,
+                        &orlop__route_list_answer__descriptor, a, &answer);
+    if (r) return r;
+    const Orlop__RouteListAnswer *now = answer;
+    if (!now->routing)
+        return cli_fail(EXIT_FAILED, "tenants cannot access the cluster's route settings");
+    if (!w) say_routing(now);
+    const Orlop__Routing was = *now->routing;
+    if (!w || (r = take_wish(w, a, now->routing))) return r;
+    q.wanted = now->routing;
+    if ((r = route_acme_apply(&w->acme, &was, a, &q))) return r;
+    r = client_call_write(c, ORLOP__METHOD__ROUTE_SET, &q.base, &orlop__write_answer__descriptor, a,
+                          &answer);
+    if (!r) r = route_acme_confirm(c, q.wanted, a);
+    if (!r) say_routing_losses(w, &was, q.wanted);
+    if (!r) node_programs_warn_routes(c, q.wanted);
+    return r;
+}
+
+static int run_routing(struct cli *cli, const struct routing_wish *w) {
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    int r = client_open(cli, &c);
+    if (!r && w && list_length(&w->trusted_proxies) + list_length(&w->proxy_protocol) > 0)
+        r = client_require(c, GATED_UPSTREAM_PROXIES);
+    if (!r) r = change_routing(c, w, &a);
+    return r;
+}
+
+static int route_set(struct cli *cli, int argc, char **argv) {
+    struct routing_wish w = {0};
+    struct args args;
+    uint32_t port;
+    const struct opt opts[] = {
+        {0, "node", "NAME", OPT_LIST, &w.nodes, "node that runs a proxy (repeatable), or 'none'"},
+        {0, "acme", "URL", OPT_TEXT, &w.server, "ACME directory URL, 'letsencrypt' or 'none'"},
+        {0, "acme-root", "FILE", OPT_TEXT, &w.root,
+         "CA certificate for verifying the ACME server, or 'none'"},
+        {0, "email", "ADDRESS", OPT_TEXT, &w.email,
+         "contact address for the ACME account, or 'none'"},
+        ROUTE_ACME_OPTS(w.acme),
+        {0, "http-port", "PORT", OPT_TEXT, &w.http, "HTTP port of the proxies (default 80)"},
+        {0, "https-port", "PORT", OPT_TEXT, &w.https, "HTTPS port of the proxies (default 443)"},
+        {0, "trusted-proxy", "CIDR", OPT_LIST, &w.trusted_proxies,
+         "accept X-Forwarded-For and -Proto from it (repeatable), or 'none'"},
+        {0, "proxy-protocol", "CIDR", OPT_LIST, &w.proxy_protocol,
+         "require the PROXY protocol from it (repeatable), or 'none'"},
+        {0}};
+    int r = args_parse(cli, &route_set_usage, opts, false, argc, argv, &args);
+    if (!r) mem_free(args.operands);
+    if (!r) r = take_port("http-port", w.http, &port); /* wrong usage needs no connection */
+    if (!r) r = take_port("https-port", w.https, &port);
+    if (!r) r = check_ranges("trusted-proxy", &w.trusted_proxies);
+    if (!r) r = check_ranges("proxy-protocol", &w.proxy_protocol);
+    bool any = w.trusted_proxies.n || w.proxy_protocol.n || route_acme_given(&w.acme) ||
+               w.nodes.n || w.server || w.root || w.email || w.http || w.https;
+    if (!r) r = run_routing(cli, any ? &w : NULL);
+    strv_fini(&w.nodes);
+    strv_fini(&w.trusted_proxies);
+    strv_fini(&w.proxy_protocol);
+    strv_fini(&w.acme.domains);
+    return args_exit(r);
+}
+
+/* Each change of the settings ends the pauses, also one that changes nothing. */
+static int route_retry(struct cli *cli, int argc, char **argv) {
+    auto_args struct args args = {0};
+    int r =
+        args_parse(cli, &route_retry_usage, (const struct opt[]){{0}}, false, argc, argv, &args);
+    if (r) return args_exit(r);
+    return run_routing(cli, &(struct routing_wish){0});
+}
+
+static const struct cli_command route_verbs[] = {
+    {"ls", "list routes and their certificates", route_ls},
+    {"logs", "show the request log of an app", cmd_route_logs},
+    {"stats", "show requests, errors and latency by revision", cmd_route_stats},
+    {"set", "set the proxy nodes and the ACME server", route_set},
+    {"retry", "retry failed certificate requests", route_retry},
+    {0}};
+
+int cmd_route(struct cli *cli, int argc, char **argv) {
+    return cli_group(cli, argc, argv, route_verbs);
+}

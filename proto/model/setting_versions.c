@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "setting_versions.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "shared_ns.h"
+#include "state_version.h"
+
+static bool has_canary(const Orlop__Service *s) {
+    return s->canary != NULL;
+}
+
+static bool has_egress(const Orlop__Service *s) {
+    return *s->egress != 0;
+}
+
+static bool has_kernel(const Orlop__Service *s) {
+    return *s->kernel != 0;
+}
+
+static bool has_standby(const Orlop__Service *s) {
+    return s->standby || s->start_needs_lease || s->lease_extra_ms;
+}
+
+static bool has_suspend(const Orlop__Service *s) {
+    return s->suspend_after_ms != 0;
+}
+
+static bool joins_container(const Orlop__Service *s) {
+    return shared_ns_any_container(s) != NULL;
+}
+
+static bool has_ipv6(const Orlop__Network *n) {
+    return n->ipv6 != NULL;
+}
+
+static bool has_macvlan(const Orlop__Network *n) {
+    return n->macvlan != NULL;
+}
+
+static bool has_placeholders(const Orlop__Volume *v) {
+    return strstr(v->key, "{{") || strstr(v->name, "{{");
+}
+
+/* Routes have no test for an app here, because those from Traefik's labels are dropped instead (route_downgrade). */
+static const struct gate {
+    const char *name;
+    uint32_t schedulers, nodes; /* nodes 0: any release */
+    bool (*in_service)(const Orlop__Service *s);
+    bool (*in_network)(const Orlop__Network *n);
+    bool (*in_volume)(const Orlop__Volume *v);
+} gates[GATED__COUNT] = {
+    [GATED_VOLUME_TEMPLATES] = {"placeholders in volume names", RULES_VOLUME_TEMPLATES,
+                                .in_volume = has_placeholders},
+    [GATED_TENANT_RATES] = {"disk quotas and rate limits", RULES_SHARES},
+    [GATED_SHARED_NAMESPACES] = {"sharing namespaces between apps", RULES_JOINS_ANY,
+                                 .in_service = joins_container},
+    [GATED_ROUTES] = {"routes", RULES_ROUTES, RULES_ROUTES},
+    [GATED_TENANT_CPUSET] = {"a tenant's cpuset", RULES_TENANT_CPUSET, RULES_TENANT_CPUSET},
+    [GATED_CANARY] = {"`x-orlop.canary`", RULES_CANARY, .in_service = has_canary},
+    [GATED_CHAT_WEBHOOKS] = {"Slack and Discord webhooks", RULES_CHAT_WEBHOOKS},
+    [GATED_CLONE_SERVICES] = {"cloning single services", RULES_PARTIAL_RESTORE},
+    [GATED_EGRESS] = {"egress policies", RULES_EGRESS, RULES_EGRESS, .in_service = has_egress},
+    [GATED_IPV6] = {"IPv6", RULES_IPV6, RULES_IPV6, .in_network = has_ipv6},
+    [GATED_MACVLAN] = {"macvlan", RULES_MACVLAN, RULES_MACVLAN, .in_network = has_macvlan},
+    [GATED_SUSPEND] = {"`suspend_after`", RULES_SUSPEND, .in_service = has_suspend},
+    [GATED_TENANT_APP] = {"--app", RULES_LEADER_ADMITS},
+    [GATED_UPSTREAM_PROXIES] = {"upstream proxies", RULES_ROUTE_OPTIONS, RULES_ROUTE_OPTIONS},
+    [GATED_USERNS] = {"user namespaces", RULES_USERNS},
+    [GATED_IMAGE_OUTDATED] = {"'orlop image outdated'", RULES_SOURCES},
+    [GATED_KERNEL] = {"`kernel`", RULES_SANDBOXES, .in_service = has_kernel},
+    [GATED_SANDBOXES] = {"sandboxes", RULES_SANDBOXES, RULES_SANDBOXES},
+    [GATED_SILENCES] = {"'orlop silence'", RULES_SILENCES},
+    [GATED_SOURCES] = {"'orlop source'", RULES_SOURCES},
+    [GATED_STANDBY] = {"`x-orlop.standby`", RULES_STANDBY, .in_service = has_standby},
+    [GATED_TENANT_DEFAULTS] = {"default limits", RULES_TENANT_DEFAULTS},
+    [GATED_TENANT_LOCK] = {"locking tenants", RULES_TENANT_LOCK},
+    [GATED_USERS] = {"users and deploy tokens", RULES_USERS},
+};
+
+uint32_t gated_scheduler_version(enum gated_setting setting) {
+    return gates[setting].schedulers;
+}
+
+int gated_check_schedulers(enum gated_setting setting, uint32_t version, struct err *why) {
+    if (version >= gates[setting].schedulers) return 0;
+    return err_say(why, -ENOTSUP, "not every scheduler supports %s yet: upgrade them all first",
+                   gates[setting].name);
+}
+
+bool gated_node_supports(enum gated_setting setting, uint32_t version) {
+    return version >= gates[setting].nodes;
+}
+
+int gated_check_node(enum gated_setting setting, const char *node, uint32_t version,
+                     struct err *why) {
+    if (gated_node_supports(setting, version)) return 0;
+    return err_say(why, -ENOTSUP, "node %s does not support %s yet: upgrade or remove it", node,
+                   gates[setting].name);
+}
+
+static bool is_used(const struct gate *g, const Orlop__App *app) {
+    for (size_t i = 0; g->in_service && i < app->n_services; i++)
+        if (g->in_service(app->services[i])) return true;
+    for (size_t i = 0; g->in_network && i < app->n_networks; i++)
+        if (g->in_network(app->networks[i])) return true;
+    for (size_t i = 0; g->in_volume && i < app->n_volumes; i++)
+        if (g->in_volume(app->volumes[i])) return true;
+    return false;
+}
+
+enum gated_setting gated_newest_in(const Orlop__App *app) {
+    enum gated_setting newest = GATED__COUNT;
+    for (enum gated_setting s = 0; s < GATED__COUNT; s++)
+        if ((newest == GATED__COUNT || gates[s].schedulers > gates[newest].schedulers) &&
+            is_used(&gates[s], app))
+            newest = s;
+    return newest;
+}

@@ -1,0 +1,542 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Restores a whole cluster:
+ *
+ *   read the catalog -> plan -> test the data -> load the images -> replace the state
+ *     -> for each app: fetch a snapshot -> roll back to it -> delete it -> let the app start
+ *
+ * From the second line on, the replicated state decides each step, so any leader can continue. An app
+ * that fails keeps waiting, and does not hold up the others. */
+#include <inttypes.h>
+#include <sys/random.h>
+
+#include "api.h"
+#include "fetch.h"
+#include "proto/base/clock.h"
+#include "proto/base/log.h"
+#include "proto/base/mem.h"
+#include "scheduler/cluster/cluster.h"
+#include "scheduler/features/snapshots/replaced.h"
+#include "scheduler/features/snapshots/state/apply_snap.h"
+#include "scheduler/features/snapshots/state/rollback.h"
+#include "scheduler/session/agents.h"
+#include "scheduler/state/rules.h"
+#include "state/restore_plan.h"
+
+enum { RESTORE_POLL_MS = 100, RESTORE_RELEASE_MS = 5000, RESTORE_RETRY_MS = 600000 };
+enum { RESTORE_DOUBLINGS_MAX = 5 }; /* of the delay, since a retry may download the data again */
+enum { RESTORE_LIST_MS = 60000, RESTORE_LIST_BYTES = 32 << 20 }; /* for a node's volumes */
+
+struct cluster_restore {
+    struct fetch_op fetch;
+    struct restore_plan plan;
+    uint64_t incarnation;         /* the lowest that the restored state can have */
+    size_t n_visited;             /* of the catalog's apps */
+    size_t test_app, test_upload; /* the next one to test */
+    char *snapshot;               /* of the current app */
+    uint64_t swap_id;             /* of its rollback; 0: none was proposed */
+    bool fetched;                 /* by this operation, so no earlier rollback has used it */
+    struct err swap_error;
+    Orlop__Snap *listed; /* a copy of that snapshot, for the search for existing volumes */
+    bool *exists;        /* for each of its parts */
+    size_t next_part;
+    bool got_list;    /* a valid response to the current request */
+    op_step *proceed; /* after check_repeated */
+    Orlop__RequestId request_id;
+    uint8_t client_id[16];
+    struct err failure; /* the first failure */
+};
+
+static op_step restore_next_app, restore_app;
+
+static struct cluster_restore *restore_of(struct operation *op) {
+    return container_of(op, struct cluster_restore, fetch.op.base);
+}
+
+/* --- apps ------------------------------------------------------------------------------------ */
+
+/* A user's rollback counts too: it is the way out if this backup of the app is damaged. */
+static bool has_data_in_place(const struct state *s, const char *app) {
+    const Orlop__Swap *w = snaps_swap(s, app);
+    return w && w->kind == ORLOP__SWAP__KIND__ROLLBACK && !w->back && !w->n_only &&
+           (w->phase == ORLOP__SWAP__PHASE__STARTING || w->phase == ORLOP__SWAP__PHASE__DONE);
+}
+
+/* A rollback leaves host paths alone by default, and here they would be empty. */
+static bool omits_bind_mounts(const Orlop__Swap *w, const Orlop__BackupApp *app) {
+    if (!w || snaps_swap_is_over(w)) return false;
+    for (size_t i = 0; i < w->n_fills; i++)
+        if (*w->fills[i]->place->path) return false;
+    for (size_t i = 0; i < app->n_uploads; i++)
+        for (size_t k = 0; k < app->uploads[i]->n_parts; k++)
+            if (*app->uploads[i]->parts[k]->place->path) return true;
+    return false;
+}
+
+static Orlop__RequestId *next_request_id(struct cluster_restore *x) {
+    x->request_id.number++;
+    return &x->request_id;
+}
+
+/* A swap starts its services. Anonymous volumes reach a container only when it starts. */
+static void leave_stopped(const struct state *s, Orlop__Swap *w) {
+    size_t kept = 0;
+    for (size_t i = 0; i < w->n_services; i++) {
+        const struct service *svc = state_service(s, w->app, w->services[i]);
+        bool stopped =
+            svc && (svc->job.stopped || (svc->n_resting && svc->n_resting >= rule_replicas(svc)));
+        for (size_t k = 0; stopped && k < w->n_fills; k++)
+            stopped = !str_eq(w->fills[k]->place->service, svc->name);
+        if (!stopped) w->services[kept++] = w->services[i];
+    }
+    w->n_services = kept;
+}
+
+static bool may_overwrite(struct operation *op) {
+    const Orlop__BackupRestoreRequest *q = backup_of(op)->input;
+    const Orlop__BackupState *state = backups_get(&op->sched->state);
+    return q->force || (state && state->recovery->overwrite);
+}
+
+static void on_existing_volumes(void *ctx, struct node_call *call, const void *message) {
+    struct cluster_restore *x = restore_of(ctx);
+    const Orlop__VolumeListAnswer *m = message;
+    x->got_list = m != NULL;
+    for (size_t i = 0; m && i < x->listed->n_parts; i++) {
+        const Orlop__SnapPart *p = x->listed->parts[i];
+        if (!*p->place->volume || !str_eq(p->node, call->node)) continue;
+        for (size_t k = 0; k < m->n_volumes; k++)
+            x->exists[i] |= str_eq(m->volumes[k]->name, p->place->volume);
+    }
+}
+
+static void on_volumes_listed(void *ctx, const struct node_call *call, const struct err *err) {
+    struct err result = *err;
+    if (!result.code && !restore_of(ctx)->got_list) err_say(&result, -EBADMSG, "invalid response");
+    if (result.code) err_wrap(&result, -EIO, "cannot list the volumes of node %s", call->node);
+    op_resume(ctx, &result);
+}
+
+static int list_next_node(struct operation *op) {
+    static const Orlop__VolumeListRequest all = ORLOP__VOLUME_LIST_REQUEST__INIT;
+    static const struct node_call_ops ops = {.type = &orlop__volume_list_answer__descriptor,
+                                             .decode_bytes = RESTORE_LIST_BYTES,
+                                             .response = on_existing_volumes,
+                                             .done = on_volumes_listed};
+    struct cluster_restore *x = restore_of(op);
+    const Orlop__Snap *snap = x->listed;
+    if (x->next_part == snap->n_parts) return restore_app(op);
+    const char *node = snap->parts[x->next_part]->node;
+    const struct node *n = state_node(&op->sched->state, node);
+    /* Agents reconnect after an election. */
+    if (n && n->up && !agents_conn(op->sched->agents, node))
+        return op_delay(op, RESTORE_POLL_MS, list_next_node);
+    while (x->next_part < snap->n_parts && str_eq(snap->parts[x->next_part]->node, node))
+        x->next_part++;
+    x->got_list = false;
+    int r = node_call_start(op->sched, node, ORLOP__METHOD__VOLUME_LIST, &all.base, &ops, op,
+                            &op->call);
+    if (r < 0) return err_set(&op->err, r, "cannot list the volumes of node %s", node);
+    node_call_set_timeout(op->sched, op->call, RESTORE_LIST_MS);
+    return op_await(op, list_next_node);
+}
+
+/* A node can have volumes that the state does not record, for example after the scheduler's state was lost. They may be newer than the backup. */
+static int find_existing_volumes(struct operation *op, const Orlop__Snap *snap) {
+    struct cluster_restore *x = restore_of(op);
+    x->listed = arena_copy(&op->arena, &snap->base);
+    x->exists = arena_alloc(&op->arena, (snap->n_parts + 1) * sizeof *x->exists);
+    if (!x->listed || !x->exists) return err_say(&op->err, -ENOMEM, "out of memory");
+    memset(x->exists, 0, snap->n_parts * sizeof *x->exists);
+    x->next_part = 0;
+    return list_next_node(op);
+}
+
+static bool has_existing_volume(const struct cluster_restore *x, const Orlop__SwapFill *f) {
+    for (size_t i = 0; i < x->listed->n_parts; i++)
+        if (x->exists[i] && str_eq(x->listed->parts[i]->node, f->node) &&
+            str_eq(x->listed->parts[i]->place->volume, f->place->volume))
+            return true;
+    return false;
+}
+
+/* Makes W save the existing volumes as a snapshot. If that fails, W fails and replaces nothing. */
+static int keep_existing_volumes(struct operation *op, struct arena *a, Orlop__Swap *w) {
+    Orlop__SnapRollbackPlan plan = ORLOP__SNAP_ROLLBACK_PLAN__INIT;
+    for (size_t i = 0; i < w->n_fills; i++) {
+        Orlop__SwapFill *f = w->fills[i];
+        if (!has_existing_volume(restore_of(op), f)) continue;
+        f->overwrite = true;
+        if (str_empty(plan.keep_as)) replaced_plan(op->sched, a, w, &plan);
+        if (str_empty(plan.keep_as))
+            return err_say(&op->err, -EEXIST,
+                           "node %s already has volume %.100s: upgrade all schedulers to keep it, "
+                           "or overwrite it with --force",
+                           f->node, f->place->volume);
+        w->keep_as = plan.keep_as;
+        op_progress(op, "%s: the existing volume %s on %s will be kept as snapshot %s", w->app,
+                    f->place->volume, f->node, w->keep_as);
+    }
+    return 0;
+}
+
+static int begin_rollback(struct operation *op, const Orlop__Snap *snap) {
+    struct cluster_restore *x = restore_of(op);
+    const struct state *s = &op->sched->state;
+    Orlop__SwapBeginRequest begin = ORLOP__SWAP_BEGIN_REQUEST__INIT;
+    const bool overwrite = may_overwrite(op);
+    if (!overwrite && (!x->listed || x->listed->id != snap->id))
+        return find_existing_volumes(op, snap);
+    const struct rollback_options options = {.binds = overwrite ? ROLLBACK_BINDS_OVERWRITE
+                                                                : ROLLBACK_BINDS_CREATE};
+    SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
+    int r = rollback_plan_with(&a, s, snap, &options, &begin, &op->err);
+    if (r >= 0 && !overwrite) r = keep_existing_volumes(op, &a, begin.swap);
+    if (r < 0) return r;
+    begin.request = next_request_id(x);
+    begin.manifest = NULL; /* the restored state has the app, in the same or a newer revision */
+    begin.swap->id = x->swap_id =
+        str_hash(x->client_id, sizeof x->client_id) + begin.request->number;
+    leave_stopped(s, begin.swap);
+    r = apply__may_swap(s, &begin, &op->err);
+    if (r < 0) return r;
+    op_progress(op, "%s: writing its files", snap->app);
+    return op_propose(op, ORLOP__ENTRY__WHAT_SWAP_BEGIN, &begin, restore_app);
+}
+
+static int release_app(struct operation *op) {
+    Orlop__BackupChange change = ORLOP__BACKUP_CHANGE__INIT;
+    change.restored_app = restore_of(op)->fetch.app->status->app;
+    op_progress(op, "%s: restored", change.restored_app);
+    return op_change(op, &change, restore_next_app);
+}
+
+static int remove_fetched(struct operation *op, const Orlop__Snap *snap, op_step *next) {
+    Orlop__SnapRemoveRequest remove = ORLOP__SNAP_REMOVE_REQUEST__INIT;
+    struct tenant_id owner = tenant_of(snap->app);
+    remove.request = next_request_id(restore_of(op));
+    remove.tenant = owner.name;
+    remove.name = snap->name;
+    return op_propose(op, ORLOP__ENTRY__WHAT_SNAP_REMOVE, &remove, next);
+}
+
+static int fetch_current_app(struct operation *op) {
+    struct cluster_restore *x = restore_of(op);
+    x->fetched = x->fetch.single_use = true;
+    x->swap_id = 0;
+    return fetch_app(&x->fetch, x->snapshot, restore_app);
+}
+
+static int rollback_failed(struct operation *op) {
+    if (!restore_of(op)->fetched) return fetch_current_app(op);
+    op->err = restore_of(op)->swap_error;
+    return op->err.code;
+}
+
+static int restore_app(struct operation *op) {
+    struct cluster_restore *x = restore_of(op);
+    const struct state *s = &op->sched->state;
+    const char *app = x->fetch.app->status->app;
+    char key[TENANT_FULL_MAX];
+    const Orlop__Snap *snap = snaps_find(s, tenant_beside(app, x->snapshot, key));
+    const Orlop__Swap *w = snaps_swap(s, app);
+    if (!backups_is_restoring(s, app)) return restore_next_app(op);
+    if (omits_bind_mounts(w, x->fetch.app))
+        return err_say(&op->err, -ENODATA,
+                       "its restore omits its bind mounts: undo it, and repeat it with them");
+    if (has_data_in_place(s, app))
+        return snap ? remove_fetched(op, snap, release_app) : release_app(op);
+    if (w && w->phase < ORLOP__SWAP__PHASE__STARTING)
+        return op_delay(op, RESTORE_POLL_MS, restore_app);
+    if (!x->swap_id) return snap ? begin_rollback(op, snap) : fetch_current_app(op);
+    err_say(&x->swap_error, -EIO, "%s",
+            w && w->id == x->swap_id ? w->text : "its rollback did not start");
+    if (w && w->id == x->swap_id && *w->keep_as)
+        err_say(&x->swap_error, -EIO, "%.160s; --force overwrites existing data without a snapshot",
+                w->text);
+    /* The rollback may have taken some of the snapshot's files. */
+    return snap ? remove_fetched(op, snap, rollback_failed) : rollback_failed(op);
+}
+
+static int app_not_restored(struct operation *op) {
+    struct cluster_restore *x = restore_of(op);
+    const char *app = x->fetch.app->status->app;
+    op_release(op);
+    op_progress(op, "%s: failed: %s", app, op->err.text);
+    if (!x->failure.code) err_say(&x->failure, -EIO, "%s is not restored: %s", app, op->err.text);
+    return restore_next_app(op);
+}
+
+static int restore_next_app(struct operation *op) {
+    struct backup_op *b = backup_of(op);
+    struct cluster_restore *x = restore_of(op);
+    sched_plan_all(op->sched); /* starts the app that was just released */
+    if (x->n_visited == b->catalog->n_apps) {
+        op->on_error = NULL;
+        op->err = x->failure;
+        return op->err.code ? op->err.code : OP_DONE;
+    }
+    x->fetch.app = b->catalog->apps[x->n_visited++];
+    x->snapshot = backup_text(&op->arena, "%s-restore-%" PRIu64,
+                              tenant_bare(x->fetch.app->status->app), b->info.number);
+    x->swap_id = 0;
+    x->fetched = false;
+    x->listed = NULL;
+    op->on_error = app_not_restored;
+    return op_delay(op, 0, restore_app);
+}
+
+static int restore_apps(struct operation *op) {
+    struct cluster_restore *x = restore_of(op);
+    const Orlop__BackupState *state = backups_get(&op->sched->state);
+    if (!state || op->sched->state.inc < x->incarnation)
+        return err_say(&op->err, -EBADMSG,
+                       "the backup's state cannot be used; nothing was changed");
+    backup_of(op)->repository->node_password =
+        arena_strdup(&op->arena, state->settings->repository->node_password);
+    backup_of(op)->repository->node_key_id =
+        arena_strdup(&op->arena, state->settings->repository->node_key_id);
+    orlop__request_id__init(&x->request_id);
+    x->request_id.client = (ProtobufCBinaryData){sizeof x->client_id, x->client_id};
+    if (getrandom(x->client_id, sizeof x->client_id, 0) < 0)
+        return err_set(&op->err, -errno, "cannot generate an ID");
+    return restore_next_app(op);
+}
+
+/* --- the state ------------------------------------------------------------------------------- */
+
+static int make_plan(struct operation *op) {
+    struct backup_op *b = backup_of(op);
+    struct restore_plan *p = &restore_of(op)->plan;
+    Orlop__BackupRestoreRequest *q = b->input;
+    ProtobufCBinaryData saved;
+    q->repository = b->repository;
+    *p = (struct restore_plan){.arena = &op->arena,
+                               .present = &op->sched->state,
+                               .request = q,
+                               .catalog = b->catalog,
+                               .source = b->catalog_response,
+                               .image_node = agents_own_node(op->sched->agents)};
+    if (!p->image_node)
+        return err_say(&op->err, -EHOSTDOWN, "the agent on the leader is not connected");
+    int r = cluster_backup_open(b->catalog->state.data, b->catalog->state.len, &saved, &op->err);
+    return r < 0 ? r : restore_plan_make(p, saved, &op->err);
+}
+
+/* Plans again, because the cluster may have changed while the images were loading. */
+static int replace_state(struct operation *op) {
+    struct cluster_restore *x = restore_of(op);
+    Orlop__EntryRestore e = ORLOP__ENTRY_RESTORE__INIT;
+    int r = make_plan(op);
+    if (r < 0) return r;
+    e.snapshot = x->plan.packed;
+    x->incarnation = op->sched->state.inc + 1;
+    op->detached = true;
+    op_progress(op, "restoring the cluster state");
+    return op_propose(op, ORLOP__ENTRY__WHAT_RESTORE, &e, restore_apps);
+}
+
+static int load_images(struct operation *op) {
+    struct backup_op *b = backup_of(op);
+    const Orlop__BackupCatalog *c = b->catalog;
+    int r = make_plan(op);
+    if (r < 0) return r;
+    const Orlop__Snapshot *state = restore_of(op)->plan.state;
+    for (size_t i = 0; i < state->n_images; i++) {
+        Orlop__KeyValue *name = pb_list_new(&op->arena, &orlop__key_value__descriptor);
+        if (!name || !pb_list_has(c->images, c->n_images, state->images[i]->digest)) continue;
+        name->key = state->images[i]->name;
+        name->value = state->images[i]->digest;
+        PB_LIST_ADD(&op->arena, &b->request, image_names, name);
+    }
+    b->request.images = c->images;
+    b->request.n_images = c->n_images;
+    if (c->n_images) op_progress(op, "loading images");
+    return op_call(op, NULL, NODE_STEP(LOAD_IMAGES), replace_state);
+}
+
+static int test_failed(struct operation *op) {
+    op->on_error = NULL;
+    return err_wrap(&op->err, op->err.code, "nothing was changed, because %s cannot be restored",
+                    backup_of(op)->catalog->apps[restore_of(op)->test_app]->status->app);
+}
+
+static int test_next_upload(struct operation *op) {
+    struct backup_op *b = backup_of(op);
+    struct cluster_restore *x = restore_of(op);
+    const Orlop__BackupCatalog *c = b->catalog;
+    op_release(op);
+    op->on_error = NULL;
+    for (; x->test_app < c->n_apps && x->test_upload == c->apps[x->test_app]->n_uploads;
+         x->test_app++)
+        x->test_upload = 0;
+    if (x->test_app == c->n_apps) return load_images(op);
+    op->on_error = test_failed;
+    char *app = b->request.app = c->apps[x->test_app]->status->app;
+    Orlop__BackupUpload *u = b->request.upload = c->apps[x->test_app]->uploads[x->test_upload++];
+    const char *node = restore_plan_lookup(x->plan.plan.nodes, x->plan.plan.n_nodes, u->node);
+    node = arena_strdup(&op->arena, node ? node : u->node);
+    int r = node ? op_hold(op, node, app) : err_say(&op->err, -ENOMEM, "out of memory");
+    if (r < 0) return r;
+    op_progress(op, "%s: testing its data on %s", app, node);
+    b->request.test_only = true;
+    return op_call(op, node, NODE_STEP(DOWNLOAD), test_next_upload);
+}
+
+/* Existing apps must not be given up for a backup that cannot be read. An empty cluster has nothing to
+ * lose, and there one damaged app must not hold up the others. */
+static int test_data(struct operation *op) {
+    int r = make_plan(op);
+    if (r < 0) return r;
+    backup_of(op)->repository->node_password = restore_of(op)->plan.repository->node_password;
+    backup_of(op)->repository->node_key_id = restore_of(op)->plan.repository->node_key_id;
+    return map_len(&op->sched->state.apps) ? test_next_upload(op) : load_images(op);
+}
+
+/* --- requests -------------------------------------------------------------------------------- */
+
+/* The restore that Q repeats, or NULL. It may have finished after its client was interrupted. */
+static const Orlop__BackupRecovery *repeated_restore(const struct sched *s,
+                                                     const Orlop__BackupRestoreRequest *q) {
+    const Orlop__BackupState *state = backups_get(&s->state);
+    const Orlop__BackupRecovery *m = state ? state->recovery : NULL;
+    if (!m || (q->backup && q->backup != m->backup) ||
+        (q->repository && !str_eq(q->repository->url, state->settings->repository->url)))
+        return NULL;
+    /* After its apps were removed, there is something to restore again. */
+    return m->n_apps || (state->settings->paused && !q->force && map_len(&s->state.apps)) ? m
+                                                                                          : NULL;
+}
+
+/* Without a number, the user means the latest backup, which may be newer than that of the repeated restore. */
+static int check_repeated(struct operation *op) {
+    const Orlop__BackupRestoreRequest *q = backup_of(op)->input;
+    const Orlop__BackupRecovery *m = repeated_restore(op->sched, q);
+    uint64_t newest = backup_of(op)->response->newest;
+    if (!m || newest <= m->backup || (m->n_apps && newest <= m->newest))
+        return restore_of(op)->proceed(op);
+    return err_say(&op->err, -EEXIST,
+                   "this cluster %s from backup %" PRIu64 ", but backup %" PRIu64
+                   " is newer; restore that with --from %" PRIu64
+                   " --force, or keep this one with --from %" PRIu64,
+                   m->n_apps ? "is being restored" : "was restored", m->backup, newest, newest,
+                   m->backup);
+}
+
+static int check_request_then(struct operation *op, op_step *next) {
+    const Orlop__BackupRestoreRequest *q = backup_of(op)->input;
+    int r = op_use_repository(op, q->repository);
+    if (r < 0) return r;
+    if (q->backup || q->resume || !repeated_restore(op->sched, q)) return next(op);
+    restore_of(op)->proceed = next;
+    return op_call(op, NULL, NODE_STEP(LIST), check_repeated);
+}
+
+static int restore_or_resume(struct operation *op) {
+    const Orlop__BackupRestoreRequest *q = backup_of(op)->input;
+    const Orlop__BackupRecovery *m = repeated_restore(op->sched, q);
+    if (m ? !m->n_apps : q->resume) return OP_DONE;
+    op->detached = m != NULL;
+    return m ? op_read_catalog(op, m->backup, restore_apps)
+             : op_reread_catalog(op, q->backup, test_data);
+}
+
+static int start_restore(struct operation *op) {
+    return check_request_then(op, restore_or_resume);
+}
+
+static void finish_restore(struct operation *op) {
+    struct backups_leader *leader = backups_leader(op->sched);
+    if (!op->detached) return;
+    if (!leader->restore_error.code || op->client)
+        leader->restore_doublings = 0;
+    else if (leader->restore_doublings < RESTORE_DOUBLINGS_MAX)
+        leader->restore_doublings++;
+    leader->restore_error = op->err;
+    leader->restored_ms = clock_mono_ms();
+    if (op->err.code) log_warn("backup.restore", "error=\"%s\"", op->err.text);
+}
+
+void api__backup_restore(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    static const struct backup_kind kind = {BACKUP_OP_KIND(struct cluster_restore), OP_RESTORES,
+                                            start_restore, finish_restore};
+    const Orlop__BackupRestoreRequest *q = (const void *) req;
+    struct operation *op = op_find(s, OP_RESTORES);
+    if (stream && op && op->detached && repeated_restore(s, q)) {
+        ((Orlop__BackupRestoreRequest *) backup_of(op)->input)->force |= q->force;
+        op_attach(op, stream);
+    } else {
+        op_start(s, &kind, stream, req, NULL);
+    }
+}
+
+void cluster_restore_tick(struct sched *s) {
+    Orlop__BackupRestoreRequest again = ORLOP__BACKUP_RESTORE_REQUEST__INIT;
+    again.resume = true;
+    const Orlop__BackupRecovery *m = repeated_restore(s, &again);
+    const struct backups_leader *leader = backups_leader(s);
+    for (size_t i = 0; m && i < m->n_apps; i++) {
+        int64_t delay_ms = has_data_in_place(&s->state, m->apps[i])
+                               ? RESTORE_RELEASE_MS
+                               : (int64_t) RESTORE_RETRY_MS << leader->restore_doublings;
+        if (leader->restore_error.code && clock_mono_ms() - leader->restored_ms < delay_ms)
+            continue;
+        api__backup_restore(s, NULL, &again.base);
+        return;
+    }
+}
+
+static int send_restore_plan(struct operation *op) {
+    bus_respond_pb(op->client, &restore_of(op)->plan.plan.base);
+    return OP_DONE;
+}
+
+static int report_plan(struct operation *op) {
+    op_keep_catalog(op);
+    int r = make_plan(op);
+    return r < 0 ? r : send_restore_plan(op);
+}
+
+static void warn_of_overwrites(struct operation *op, const Orlop__BackupApp *app) {
+    for (size_t i = 0; i < app->n_uploads; i++)
+        for (size_t k = 0; k < app->uploads[i]->n_parts; k++) {
+            const Orlop__SnapPlace *p = app->uploads[i]->parts[k]->place;
+            if (*p->path || *p->volume)
+                PB_LIST_ADD(&op->arena, &restore_of(op)->plan.plan, warnings,
+                            backup_text(&op->arena, "any current data will be lost: %s %s",
+                                        *p->path ? "host path" : "volume",
+                                        *p->path ? p->path : p->volume));
+        }
+}
+
+static int report_forced_resume(struct operation *op) {
+    const Orlop__BackupCatalog *c = backup_of(op)->catalog;
+    for (size_t i = 0; i < c->n_apps; i++)
+        if (backups_is_restoring(&op->sched->state, c->apps[i]->status->app))
+            warn_of_overwrites(op, c->apps[i]);
+    return send_restore_plan(op);
+}
+
+static int plan_or_resume(struct operation *op) {
+    const Orlop__BackupRestoreRequest *q = backup_of(op)->input;
+    const Orlop__BackupRecovery *m = repeated_restore(op->sched, q);
+    Orlop__BackupPlan *plan = &restore_of(op)->plan.plan;
+    if (!m) return op_read_catalog(op, q->backup, report_plan);
+    orlop__backup_plan__init(plan);
+    plan->backup = m->backup;
+    plan->resumes = true;
+    for (size_t i = 0; i < m->n_apps; i++)
+        PB_LIST_ADD(&op->arena, plan, steps,
+                    backup_text(&op->arena, "%s: restore its data", m->apps[i]));
+    return q->force && !m->overwrite ? op_read_catalog(op, m->backup, report_forced_resume)
+                                     : send_restore_plan(op);
+}
+
+static int start_plan(struct operation *op) {
+    return check_request_then(op, plan_or_resume);
+}
+
+void api__backup_plan(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    static const struct backup_kind kind = {BACKUP_OP_KIND(struct cluster_restore), OP_READS,
+                                            start_plan, NULL};
+    op_start(s, &kind, stream, req, NULL);
+}

@@ -1,0 +1,341 @@
+// SPDX-License-Identifier: Apache-2.0
+/* One walk lists the access of a manifest as texts. It first fills a set from the administrator's revision, and then looks up the
+ * texts of the new manifest. */
+#include "app_access.h"
+
+#include <errno.h>
+#include <stdarg.h>
+
+#include "proto/base/buf.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/model/docker_socket.h"
+#include "proto/model/microvm.h"
+#include "proto/validate/host_access.h"
+#include "scheduler/state/data/locality.h"
+#include "scheduler/state/data/volname.h"
+#include "scheduler/state/release/app_history.h"
+#include "scheduler/state/rows.h"
+
+enum { ITEM_MAX = 1 << 20, REFUSED_MAX = 160, SHOWN_MAX = 90 };
+
+struct walk {
+    const struct state *state;
+    const struct app *app; /* NULL: a new one */
+    const Orlop__App *manifest;
+    const Orlop__Service *service; /* NULL: none */
+    struct map given;
+    bool recording;
+    int result;
+    char refused[REFUSED_MAX]; /* a list for the message */
+    unsigned unlisted;
+};
+
+/* A staged revision still has what its release removes. */
+static const Orlop__App *granted_manifest(const struct app *a) {
+    const struct spec *p;
+    size_t i = 0;
+    while ((p = app_history_at(a, i++)) && p->restricted) continue;
+    if (!p) p = a->spec;
+    return p->requested ? p->requested->app : p->app;
+}
+
+/* Lists every refusal, because approving a deployment grants all of them. */
+static void refuse(struct walk *w, const char *item) {
+    const size_t len = strlen(w->refused), shown = strcspn(item, "\n");
+    char one[REFUSED_MAX];
+    snprintf(one, sizeof one, "%.*s%s%.40s", (int) (shown < SHOWN_MAX ? shown : SHOWN_MAX), item,
+             w->service ? " in " : "", w->service ? w->service->name : "");
+    if (len + strlen(one) + 2 < sizeof w->refused)
+        (void) stpcpy(stpcpy(w->refused + len, len ? "; " : ""), one);
+    else
+        w->unlisted++;
+}
+
+/* Records ITEM, or returns whether it was recorded. Messages omit what follows a newline. */
+static bool has(struct walk *w, const char *item) {
+    if (!item || (w->recording && map_set(&w->given, item, w) < 0)) w->result = -ENOMEM;
+    return !item || w->recording || map_get(&w->given, item);
+}
+
+static printf_like(2, 3) void require(struct walk *w, const char *fmt, ...) {
+    char item[PATH_MAX + 256]; /* only an invalid setting is truncated */
+    va_list args;
+    va_start(args, fmt);
+    vsnprintf(item, sizeof item, fmt, args);
+    va_end(args);
+    if (!has(w, item)) refuse(w, item);
+}
+
+static void add_packed(struct buf *b, const ProtobufCMessage *m) {
+    size_t len;
+    auto_free uint8_t *packed = pb_pack(m, &len);
+    if (!packed) b->error = -ENOMEM;
+    for (size_t i = 0; packed && i < len; i++) buf_printf(b, "%02x", packed[i]);
+}
+
+/* --- the node -------------------------------------------------------------------------------- */
+
+static bool is_confined(const Orlop__Service *s) {
+    return microvm_wanted(s) || *s->userns_mode;
+}
+
+static char *host_item(const Orlop__Service *s, const char *text, bool confined, bool placed) {
+    struct buf b;
+    buf_init(&b, ITEM_MAX);
+    buf_printf(&b, "%s\n%d", text, confined);
+    for (size_t i = 0; placed && s->placement && i < s->placement->n_constraints; i++)
+        buf_printf(&b, "\n%s", s->placement->constraints[i]);
+    if (s->seccomp_profile && strstr(text, "seccomp")) add_packed(&b, &s->seccomp_profile->base);
+    char *item = buf_take(&b);
+    buf_fini(&b);
+    return item;
+}
+
+/* Access that was given inside a user namespace, or on certain nodes, holds only there. */
+static bool require_host_access(void *ctx, const char *what, const char *detail) {
+    struct walk *w = ctx;
+    const Orlop__Service *s = w->service;
+    auto_free char *text = mem_printf("%s%s%s", what, *detail ? " " : "", detail);
+    bool found = false;
+    if (!text) w->result = -ENOMEM;
+    for (int i = 0; text && i < (w->recording ? 1 : 4) && !found; i++) {
+        auto_free char *item = host_item(s, text, is_confined(s) && !(i & 1), !(i & 2));
+        found = has(w, item);
+    }
+    if (text && !found) refuse(w, text);
+    if (text && w->recording && str_ends(detail, ":rw")) {
+        text[strlen(text) - 1] = 'o';
+        (void) require_host_access(w, what, text + strlen(what) + 1);
+    }
+    return !w->result;
+}
+
+static void walk_privileges(struct walk *w, const Orlop__Service *s) {
+    const Orlop__SnapshotPolicy *snapshot = s->snapshot;
+    char level[16];
+    (void) host_access_each(s, require_host_access, w);
+    snprintf(level, sizeof level, "(level %u)", (unsigned) s->docker_api);
+    if (docker_socket_wanted(s)) (void) require_host_access(w, "docker.sock", level);
+    if (s->apparmor_unconfined) (void) require_host_access(w, "apparmor=unconfined", "");
+    if (snapshot && ((snapshot->before && snapshot->before->privileged) ||
+                     (snapshot->after && snapshot->after->privileged)))
+        (void) require_host_access(w, "a privileged hook", "");
+    for (size_t i = 0; snapshot && i < snapshot->n_copies; i++)
+        require(w, "snapshot copies to %s", snapshot->copies[i]);
+    for (size_t i = 0; snapshot && i < snapshot->n_binds; i++)
+        require(w, "snapshots of %s", snapshot->binds[i]);
+    const bool on_host = str_eq(s->network_mode, "host") || *s->ipc_mode;
+    for (size_t i = 0; on_host && i < s->n_sysctls; i++)
+        require(w, "the sysctl %s=%s", s->sysctls[i]->key, s->sysctls[i]->value);
+    if (s->choice && s->choice->priority) require(w, "the priority %u", s->choice->priority);
+    if (*s->cloned_from) require(w, "the DNS names of app %s", s->cloned_from);
+    if (*s->sandbox) require(w, "the sandbox %s", s->sandbox);
+}
+
+/* An administrator may have confined all of the app's services. */
+static void walk_confinement(struct walk *w, const Orlop__Service *s) {
+    static const char any_egress[] = "unrestricted egress";
+    if (!microvm_wanted(s)) require(w, "a container instead of a micro-VM");
+    if (!is_confined(s)) require(w, "the host's user namespace");
+    if (!*s->egress)
+        require(w, "%s", any_egress);
+    else if (!str_eq(s->egress, "none") && (w->recording || !has(w, any_egress)))
+        require(w, "egress to %s", s->egress);
+}
+
+/* --- ports and host names -------------------------------------------------------------------- */
+
+static bool is_host_shared(const struct walk *w, const char *host) {
+    void *value;
+    for (size_t i = 0; map_next(&w->state->apps, &i, NULL, &value);) {
+        const struct spec *p = ((const struct app *) value)->spec;
+        for (size_t k = 0; value != w->app && p->has_routes && k < p->app->n_services; k++)
+            for (size_t n = 0; n < p->app->services[k]->n_routes; n++) {
+                const char *other = p->app->services[k]->routes[n]->host, *dot = strchr(host, '.');
+                if (str_eq(other, host) || (*other == '*' && dot && str_eq(other + 1, dot)))
+                    return true;
+            }
+    }
+    return false;
+}
+
+/* On a host that another app uses too, a new path would take requests away from it. */
+static void walk_route(struct walk *w, const Orlop__Route *r) {
+    auto_free char *host = mem_printf("the host name %s", r->host);
+    if (!w->app && !is_host_shared(w, r->host)) return;
+    if (!has(w, host))
+        refuse(w, host);
+    else if (w->recording || is_host_shared(w, r->host))
+        require(w, "the route %s%s, on a host of another app\n%u", r->host, r->path,
+                (unsigned) r->match);
+}
+
+/* A Traefik that runs as an app reads these labels, whether or not Orlop makes routes of them. */
+static void walk_labels(struct walk *w, Orlop__KeyValue *const *labels, size_t n) {
+    for (size_t i = 0; i < n; i++)
+        if (strncasecmp(labels[i]->key, "traefik.", strlen("traefik.")) == 0 &&
+            strcasestr(labels[i]->key, ".rule"))
+            require(w, "the Traefik rule %s", labels[i]->value);
+}
+
+static void walk_addresses(struct walk *w, const Orlop__Service *s) {
+    for (size_t i = 0; i < s->n_routes; i++) walk_route(w, s->routes[i]);
+    if (!w->app) return;
+    walk_labels(w, s->labels, s->n_labels);
+    walk_labels(w, s->service_labels, s->n_service_labels);
+    for (size_t i = 0; i < s->n_ports; i++) {
+        const Orlop__Port *p = s->ports[i];
+        const char *protocol = p->protocol == ORLOP__PORT__PROTOCOL__UDP ? "udp" : "tcp";
+        const char *ip = *p->host_ip ? p->host_ip : "every address";
+        if (p->first) require(w, "ports %u-%u/%s on %s", p->first, p->last, protocol, ip);
+        /* The scheduler chooses a replica's own port again. */
+        const bool fixed = p->published && (w->recording || !p->slot);
+        if (fixed) require(w, "port %u/%s on %s", p->published, protocol, ip);
+        if (w->recording || (!p->first && !fixed))
+            require(w, "a port for %u/%s on %s", p->target, protocol, ip);
+    }
+}
+
+/* --- what belongs to others ------------------------------------------------------------------ */
+
+static bool has_default_name(const struct walk *w, const char *name, const char *key) {
+    const size_t n = strlen(w->manifest->name);
+    return str_starts(name, w->manifest->name) && name[n] == '_' && str_eq(name + n + 1, key);
+}
+
+static bool is_recorded_as_own(const struct walk *w, const char *volume) {
+    const Orlop__DataEntry *e;
+    for (size_t i = 0; (e = rows_next(&w->state->data_records, &i));)
+        if (str_eq(e->name, volume)) return str_eq(e->app, w->manifest->name);
+    return false;
+}
+
+/* "a_b_c" is the default name of volume b_c in app a, and of volume c in app a_b. */
+static bool is_taken(const struct walk *w, const char *volume) {
+    if (volname_user(w->state, volume, w->app)) return true;
+    return locality_node(w->state, volume) && !is_recorded_as_own(w, volume);
+}
+
+static bool is_own_volume(const struct walk *w, const Orlop__Volume *v) {
+    return !v->external && !v->n_options && has_default_name(w, v->name, v->key);
+}
+
+static void walk_volume(struct walk *w, const Orlop__Volume *v) {
+    const bool own = is_own_volume(w, v);
+    if (!w->recording && own && !is_taken(w, v->name)) return;
+    struct buf b;
+    buf_init(&b, ITEM_MAX);
+    buf_printf(&b, "the %svolume %s\n", own ? "existing " : "", v->name);
+    for (size_t i = 0; i < v->n_options; i++) add_packed(&b, &v->options[i]->base);
+    if (!has(w, buf_error(&b) ? NULL : buf_str(&b))) refuse(w, buf_str(&b));
+    buf_fini(&b);
+}
+
+static bool is_foreign_network(const struct walk *w, const Orlop__Network *n) {
+    return n->external || n->macvlan || !has_default_name(w, n->name, n->key);
+}
+
+static void walk_network(struct walk *w, const Orlop__Network *n) {
+    if (is_foreign_network(w, n)) require(w, "the network %s", n->name);
+    if (n->macvlan) require(w, "a macvlan on %s\n%s", n->macvlan->parent, n->macvlan->mode);
+    if (*n->subnet) require(w, "the subnet %s", n->subnet);
+    if (n->ipv6 && *n->ipv6->subnet) require(w, "the subnet %s", n->ipv6->subnet);
+}
+
+/* `run` gives its container an alias that ends with a random ID. */
+static bool is_name_of_run(const struct walk *w, const Orlop__Service *s, const char *name) {
+    auto_free char *start =
+        s->oneoff ? mem_printf("%s-%s-run-", w->manifest->name, s->oneoff->service) : NULL;
+    return start && str_starts(name, start);
+}
+
+/* On a shared network, a name or address could pose as another app's service. */
+static void walk_attachment(struct walk *w, const Orlop__Service *s, const Orlop__ServiceNetwork *m,
+                            const char *network) {
+    const char *const names[] = {s->oneoff ? s->oneoff->service : s->name,
+                                 s->oneoff ? "" : s->container_name,
+                                 s->hostname,
+                                 m->ipv4_address,
+                                 m->ipv6_address,
+                                 m->mac_address};
+    for (size_t i = 0; i < array_len(names) + m->n_aliases; i++) {
+        const char *name = i < array_len(names) ? names[i] : m->aliases[i - array_len(names)];
+        if (*name && !is_name_of_run(w, s, name))
+            require(w, "the name or address %s on network %s", name, network);
+    }
+}
+
+static void walk_attachments(struct walk *w, const Orlop__Service *s) {
+    for (size_t i = 0; i < s->n_networks; i++)
+        for (size_t k = 0; k < w->manifest->n_networks; k++) {
+            const Orlop__Network *n = w->manifest->networks[k];
+            if (str_eq(n->key, s->networks[i]->network) && is_foreign_network(w, n))
+                walk_attachment(w, s, s->networks[i], n->name);
+        }
+}
+
+static bool is_replaced(const Orlop__App *next, const struct strv *only, const char *name) {
+    for (size_t i = 0; i < next->n_services; i++)
+        if (str_eq(next->services[i]->name, name)) return !only->n || strv_has(only, name);
+    return false;
+}
+
+/* The services that stay join whatever network their key names afterwards. */
+static void walk_kept_services(struct walk *w, const struct strv *only) {
+    const Orlop__App *now = w->app->spec->app;
+    for (size_t i = 0; i < now->n_services; i++) {
+        w->service = now->services[i];
+        for (size_t k = 0;
+             !is_replaced(w->manifest, only, w->service->name) && k < w->manifest->n_networks;
+             k++) {
+            const Orlop__Network *n = w->manifest->networks[k],
+                                 *was = spec_network(w->app->spec, n->key);
+            if (was && !str_eq(was->name, n->name)) walk_attachments(w, w->service);
+        }
+    }
+}
+
+/* A volume that a deployer has created may be missing from the inventory. */
+static void record_own_volumes(struct walk *w) {
+    const struct spec *p;
+    for (size_t i = 0; (p = app_history_at(w->app, i)); i++)
+        for (size_t k = 0; k < p->app->n_volumes; k++)
+            if (is_own_volume(w, p->app->volumes[k])) walk_volume(w, p->app->volumes[k]);
+}
+
+static void walk_app(struct walk *w, const Orlop__App *app, const struct strv *only) {
+    w->manifest = app;
+    w->service = NULL;
+    for (size_t i = 0; i < app->n_volumes && !w->result; i++) walk_volume(w, app->volumes[i]);
+    for (size_t i = 0; i < app->n_networks; i++) walk_network(w, app->networks[i]);
+    for (size_t i = 0; i < app->n_secrets; i++)
+        if (*app->secrets[i]->external) require(w, "the secret %s", app->secrets[i]->external);
+    for (size_t i = 0; i < app->n_configs; i++)
+        if (*app->configs[i]->external) require(w, "the config %s", app->configs[i]->external);
+    for (size_t i = 0; i < app->n_services && !w->result; i++) {
+        w->service = app->services[i];
+        if (only->n && !strv_has(only, w->service->name)) continue;
+        walk_privileges(w, w->service);
+        if (w->app) walk_confinement(w, w->service);
+        walk_addresses(w, w->service);
+        walk_attachments(w, w->service);
+    }
+}
+
+int app_access_check(const struct state *s, const struct app *a, const Orlop__App *next,
+                     const struct strv *only, struct err *why) {
+    struct walk w = {.state = s, .app = a, .recording = true};
+    if (a) walk_app(&w, granted_manifest(a), &(struct strv){0});
+    if (a) record_own_volumes(&w);
+    w.recording = false;
+    walk_app(&w, next, only);
+    if (a) walk_kept_services(&w, only);
+    map_fini(&w.given);
+    char more[32] = "";
+    if (w.unlisted) snprintf(more, sizeof more, "; and %u more", w.unlisted);
+    if (w.result) return err_say(why, w.result, "out of memory");
+    return *w.refused
+               ? err_say(why, -EPERM, "only an administrator can allow: %s%s", w.refused, more)
+               : 0;
+}

@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Classifies bind mounts as data, project files or neither. Pure. */
+#ifndef ORLOP_SCHEDULER_STATE_DATA_BIND_MOUNTS_H
+#define ORLOP_SCHEDULER_STATE_DATA_BIND_MOUNTS_H
+
+#include "scheduler/state/state.h"
+
+/* M mounts a host path other than a container engine's socket. */
+bool binds_is_host_path(const Orlop__Service *def, const Orlop__Mount *m);
+/* x-orlop.snapshot.binds includes M. */
+bool binds_is_listed(const Orlop__Service *def, const Orlop__Mount *m);
+/* M is at or below A's project directory. */
+bool binds_is_in_project(const struct app *a, const Orlop__Service *def, const Orlop__Mount *m);
+/* M is writable or listed. Other host paths are project files, which a restore never overwrites. */
+bool binds_is_data(const Orlop__Service *def, const Orlop__Mount *m);
+/* APP has such a mount at or below PATH. */
+bool binds_contain_data(const Orlop__App *app, const char *path);
+/* A backup of A saves M, as data or as a project file. */
+bool binds_is_backed_up(const struct app *a, const Orlop__Service *def, const Orlop__Mount *m);
+/* The length of the project directory, which starts at *RET and is not terminated; 0: unknown. */
+size_t binds_project_directory(const struct app *a, const Orlop__Service *def, const char **ret);
+
+#endif

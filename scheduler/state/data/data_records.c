@@ -1,0 +1,305 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "data_records.h"
+
+#include <errno.h>
+
+#include "data_apps.h"
+#include "proto/base/subpath.h"
+#include "proto/model/state_version.h"
+#include "scheduler/state/rows.h"
+
+enum { DATA_RECORDS_MAX = STATE_HOMES_MAX, DATA_ROW_BYTES = 1 << 20 };
+
+static Orlop__DataEntry volume_entry(const char *volume, const char *node) {
+    Orlop__DataEntry e = ORLOP__DATA_ENTRY__INIT;
+    e.kind = DATA_KIND(VOLUME);
+    e.name = (char *) (uintptr_t) volume;
+    e.node = (char *) (uintptr_t) node;
+    return e;
+}
+
+bool data_records_has_volume(const struct state *s, const char *volume, const char *node) {
+    char key[DATA_KEY_MAX];
+    const Orlop__DataEntry e = volume_entry(volume, node);
+    return map_get(&s->data_records, data_key(&e, key)) || map_get(&s->data_diverged, key);
+}
+
+const Orlop__DataEntry *data_records_diverged_volume(const struct state *s, const char *volume,
+                                                     const char *node) {
+    char key[DATA_KEY_MAX];
+    const Orlop__DataEntry e = volume_entry(volume, node);
+    return map_get(&s->data_diverged, data_key(&e, key));
+}
+
+const struct node *data_records_bind_node(const struct state *s, const char *app,
+                                          const char *path) {
+    const Orlop__DataEntry *e;
+    for (size_t i = 0; (e = rows_next(&s->data_records, &i));)
+        if (e->kind != DATA_KIND(VOLUME) && str_eq(e->app, app) && subpath_of(e->name, path))
+            return state_node(s, e->node);
+    return NULL;
+}
+
+/* --- adding and removing --- */
+
+int data_records_put(struct state *s, const Orlop__DataEntry *e) {
+    char key[DATA_KEY_MAX];
+    void *row;
+    if (row_new(&e->base, DATA_ROW_BYTES, "a data record", &row, NULL) < 0) return -ENOMEM;
+    struct map *table = e->diverged ? &s->data_diverged : &s->data_records;
+    row_free(map_del(&s->data_records, data_key(row, key)));
+    row_free(map_del(&s->data_diverged, key));
+    if (map_set(table, key, row) == 0) return 0;
+    row_free(row);
+    return -ENOMEM;
+}
+
+static int add_record(struct state *s, const Orlop__DataEntry *e) {
+    size_t limit = tenant_of(e->app).set ? DATA_RECORDS_MAX / 2 : DATA_RECORDS_MAX;
+    return map_len(e->diverged ? &s->data_diverged : &s->data_records) < limit
+               ? data_records_put(s, e)
+               : 0;
+}
+
+int data_records_add_global(struct state *s, const char *volume, const struct node *n) {
+    Orlop__DataEntry e = volume_entry(volume, n->name);
+    e.per_node = true;
+    if (s->rules < RULES_DATA_RECORDS || data_records_has_volume(s, volume, n->name)) return 0;
+    return add_record(s, &e);
+}
+
+static void remove_unneeded_project_files(struct state *s, const char *app) {
+    char key[DATA_KEY_MAX];
+    const Orlop__DataEntry *e;
+    for (size_t i = 0; (e = rows_next(&s->data_records, &i));)
+        if (e->kind != DATA_KIND(PROJECT_FILE) && str_eq(e->app, app)) return;
+    for (size_t i = 0; (e = rows_next(&s->data_records, &i));)
+        if (str_eq(e->app, app)) row_free(map_del(&s->data_records, data_key(e, key)));
+}
+
+static void remove_record(struct state *s, const Orlop__DataEntry *e) {
+    char key[DATA_KEY_MAX];
+    Orlop__DataEntry *row = map_del(&s->data_records, data_key(e, key));
+    if (row && *row->app && !tenant_of(row->app).set) remove_unneeded_project_files(s, row->app);
+    row_free(row);
+    row_free(map_del(&s->data_diverged, key));
+}
+
+void data_records_remove(struct state *s,
+                         bool (*matches)(const Orlop__DataEntry *e, const void *ctx),
+                         const void *ctx) {
+    const Orlop__DataEntry *e;
+    for (size_t i = 0; (e = rows_next(&s->data_records, &i));)
+        if (matches(e, ctx)) remove_record(s, e);
+    for (size_t i = 0; (e = rows_next(&s->data_diverged, &i));)
+        if (matches(e, ctx)) remove_record(s, e);
+    data_apps_prune(s);
+}
+
+static bool is_volume_named(const Orlop__DataEntry *e, const void *name) {
+    return e->kind == DATA_KIND(VOLUME) && str_eq(e->name, name);
+}
+
+void data_records_forget_volume(struct state *s, const char *volume, const char *node) {
+    const Orlop__DataEntry e = volume_entry(volume, node);
+    if (node) {
+        remove_record(s, &e);
+        data_apps_prune(s);
+    } else {
+        data_records_remove(s, is_volume_named, volume);
+    }
+}
+
+/* --- losses --- */
+
+const Orlop__DataEntry *data_records_find_loss(const struct state *s) {
+    const Orlop__DataEntry *e;
+    for (size_t i = 0; (e = rows_next(&s->data_diverged, &i));)
+        if (data_is_loss(e)) return e;
+    return NULL;
+}
+
+/* A service waits for any other volume (locality.h). The scheduler cannot tell whether a host path has survived. */
+static bool restarts_empty(const Orlop__DataEntry *e) {
+    return !e->diverged && !e->lost && !*e->excluded &&
+           (*e->task || e->kind == DATA_KIND(BIND) ||
+            (e->kind == DATA_KIND(VOLUME) && e->per_node));
+}
+
+/* An unresolved earlier loss keeps its time. */
+static int record_loss(struct state *s, Orlop__DataEntry e) {
+    char key[DATA_KEY_MAX];
+    e.lost = e.diverged = true;
+    e.since_unix_ms = s->now_ms;
+    return map_get(&s->data_diverged, data_key(&e, key)) ? 0 : add_record(s, &e);
+}
+
+int data_records_node_reset(struct state *s, const struct data_list *before) {
+    static char no_task[] = "";
+    int r = 0;
+    for (size_t i = 0; !r && s->rules >= RULES_DATA_RECORDS && i < before->n; i++) {
+        Orlop__DataEntry e = *before->v[i];
+        const bool on_host = e.kind == DATA_KIND(BIND) || e.kind == DATA_KIND(PROJECT_FILE);
+        const bool is_new_loss = restarts_empty(&e);
+        e.task = no_task;
+        e.node_away = false;
+        if (data_is_loss(&e)) e.swap = 0; /* a running restore has lost its files too */
+        /* Host paths are outside the state directory, so they stay in the inventory. */
+        if (data_is_loss(&e) || (on_host && (e.diverged || !data_deployed_app(s, e.app))))
+            r = add_record(s, &e);
+        if (!r && is_new_loss) r = record_loss(s, e);
+    }
+    return r;
+}
+
+/* --- removed apps --- */
+
+static bool is_container_loss_of(const Orlop__DataEntry *e, const void *app) {
+    return data_is_loss(e) && str_eq(e->app, app) &&
+           (e->kind == DATA_KIND(ANONYMOUS) || e->kind == DATA_KIND(VM_DISK));
+}
+
+static bool is_host_path_loss_of(const Orlop__DataEntry *e, const void *app) {
+    return data_is_loss(e) && e->kind == DATA_KIND(BIND) && str_eq(e->app, app);
+}
+
+static bool is_host_path_of(const Orlop__DataEntry *e, const void *app) {
+    return e->kind != DATA_KIND(VOLUME) && !e->diverged && str_eq(e->app, app);
+}
+
+/* What a lone container has mounted from the host belongs to no project. */
+static bool outlives_app(const Orlop__DataEntry *e, const struct app *a) {
+    return !*e->task && !e->diverged && (e->kind == DATA_KIND(VOLUME) || a->files || !*e->excluded);
+}
+
+int data_records_app_removing(struct state *s, const struct app *a, bool volumes) {
+    auto_data_list struct data_list list = {0};
+    if (s->rules < RULES_DATA_RECORDS || (a->removing && !volumes)) return 0;
+    data_records_remove(s, is_host_path_of, a->name);
+    data_records_remove(s, is_container_loss_of, a->name);
+    if (volumes) {
+        data_records_remove(s, is_host_path_loss_of, a->name);
+        return 0;
+    }
+    int r = data_list(s, (struct data_filter){.app = a->name, .project_files = true}, &list);
+    for (size_t i = 0; !r && i < list.n; i++)
+        if (outlives_app(list.v[i], a)) r = add_record(s, list.v[i]);
+    remove_unneeded_project_files(s, a->name);
+    return r;
+}
+
+/* --- swaps --- */
+
+static bool fill_replaces(const Orlop__SwapFill *f, const Orlop__DataEntry *e) {
+    if (e->kind == DATA_KIND(VOLUME)) return str_eq(f->place->volume, e->name);
+    const char *rest = e->kind == DATA_KIND(BIND) ? subpath_of(e->name, f->place->path) : NULL;
+    return rest && (!*f->subpath || subpath_of(rest, f->subpath));
+}
+
+int data_records_check_swap(const struct state *s, const Orlop__Swap *w, struct err *why) {
+    const Orlop__DataEntry *e;
+    for (size_t i = 0; (e = rows_next(&s->data_diverged, &i));)
+        for (size_t k = 0; k < w->n_fills; k++)
+            if (!e->lost && str_eq(w->fills[k]->node, e->node) && fill_replaces(w->fills[k], e))
+                return err_say(why, -EBUSY,
+                               "this would overwrite the diverged copy of %.100s on node %.64s; "
+                               "see `orlop status`",
+                               e->kind == DATA_KIND(VOLUME) ? tenant_bare(e->name) : e->name,
+                               e->node);
+    return 0;
+}
+
+/* Records the copy of E that the fill F has left behind on a node that is down. */
+static int record_diverged(struct state *s, const Orlop__Swap *w, const Orlop__SwapFill *f,
+                           Orlop__DataEntry e) {
+    if (e.diverged || e.per_node || f->was_lost || !fill_replaces(f, &e)) return 0;
+    if (e.kind == DATA_KIND(VOLUME)) e.node = w->failover ? w->failover->from : f->awaited;
+    const struct node *n = state_node(s, e.node);
+    if (!n || str_eq(e.node, f->node) || (e.kind == DATA_KIND(BIND) && n->up)) return 0;
+    if (w->kind == ORLOP__SWAP__KIND__MOVE && n->up) return 0; /* it has removed its copy */
+    e.salvage = w->failover != NULL;
+    e.diverged = true;
+    e.lost = false;
+    e.swap = w->id;
+    e.since_unix_ms = s->now_ms;
+    return add_record(s, &e);
+}
+
+/* Records what F has restored for an app that is down. */
+static int record_restored(struct state *s, const Orlop__Swap *w, const Orlop__SwapFill *f) {
+    char key[DATA_KEY_MAX];
+    Orlop__DataEntry e = volume_entry(f->place->volume, f->node);
+    if (*f->place->path) {
+        e.kind = f->place->project_file ? DATA_KIND(PROJECT_FILE) : DATA_KIND(BIND);
+        e.name = f->place->path;
+    }
+    if (!str_eq(tenant_bare(w->app), DATA_NO_APP)) e.app = w->app;
+    e.per_node = e.kind == DATA_KIND(VOLUME) && !locality_node(s, e.name);
+    return !*e.name || map_get(&s->data_records, data_key(&e, key)) ? 0 : add_record(s, &e);
+}
+
+static bool diverged_in_swap(const Orlop__DataEntry *e, const void *swap) {
+    const Orlop__Swap *w = swap;
+    return e->diverged && !e->lost && e->swap == w->id && str_eq(e->app, w->app);
+}
+
+static bool swap_replaces_loss(const Orlop__Swap *w, const Orlop__DataEntry *e) {
+    const Orlop__SnapPlace__Kind kind = e->kind == DATA_KIND(VM_DISK)
+                                            ? ORLOP__SNAP_PLACE__KIND__ROOT
+                                            : ORLOP__SNAP_PLACE__KIND__ANONYMOUS;
+    for (size_t i = 0; data_is_loss(e) && i < w->n_fills; i++) {
+        const Orlop__SwapFill *f = w->fills[i];
+        const Orlop__SnapPlace *p = f->place;
+        if (!*f->tree || f->if_missing) continue;
+        if (e->kind == DATA_KIND(BIND)) {
+            if (fill_replaces(f, e) &&
+                (str_eq(f->node, e->node) || (!e->per_node && str_eq(w->app, e->app))))
+                return true;
+            continue;
+        }
+        if (!f->bytes || *f->subpath) continue;
+        if (e->kind == DATA_KIND(VOLUME)
+                ? fill_replaces(f, e) && str_eq(f->node, e->node)
+                : p->kind == kind && p->slot == e->slot && str_eq(p->service, e->service) &&
+                      str_eq(w->app, e->app))
+            return true;
+    }
+    return false;
+}
+
+static bool is_saved_before(const Orlop__Snap *snap, int64_t time_ms) {
+    for (size_t i = 0; i < snap->n_left_out; i++)
+        if (str_eq(snap->left_out[i], DATA_MIXED_AGE_NOTE)) return false;
+    return snap->moment_unix_ms < time_ms;
+}
+
+void data_records_swap_begun(struct state *s, const Orlop__Swap *w, const Orlop__Snap *source) {
+    Orlop__DataEntry *e;
+    if (!source || w->kind != ORLOP__SWAP__KIND__ROLLBACK) return;
+    for (size_t i = 0; (e = rows_next(&s->data_diverged, &i));)
+        if (swap_replaces_loss(w, e))
+            e->swap = is_saved_before(source, e->since_unix_ms) ? w->id : 0;
+}
+
+static bool is_restored_loss(const Orlop__DataEntry *e, const void *swap) {
+    const Orlop__Swap *w = swap;
+    return e->swap && e->swap == w->id && swap_replaces_loss(w, e);
+}
+
+void data_records_swap_done(struct state *s, const Orlop__Swap *w) {
+    if (data_records_find_loss(s)) data_records_remove(s, is_restored_loss, w);
+}
+
+int data_records_swapped(struct state *s, const Orlop__Swap *w) {
+    auto_data_list struct data_list list = {0};
+    int r = 0;
+    if (w->back) data_records_remove(s, diverged_in_swap, w);
+    if (w->back || (w->kind != ORLOP__SWAP__KIND__ROLLBACK && !w->failover)) return 0;
+    for (size_t i = 0; !r && !data_deployed_app(s, w->app) && i < w->n_fills; i++)
+        r = record_restored(s, w, w->fills[i]);
+    if (!r) r = data_list(s, (struct data_filter){.app = w->app}, &list);
+    for (size_t i = 0; i < list.n; i++)
+        for (size_t k = 0; !r && k < w->n_fills; k++)
+            r = record_diverged(s, w, w->fills[k], *list.v[i]);
+    return r;
+}

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+/* The stored part of the inventory (data_inventory.h): entries that no task or volume location implies. Event loop only.
+ *
+ *   state.data_records    the volumes and host paths of removed apps, and each node's volumes of global services
+ *   state.data_diverged   volumes and host paths that a restore has replaced while their node was down, and losses (data_is_loss)
+ *
+ * Rows are DataEntry messages, by data_key(). A full table takes no more; tenants can fill half of it. */
+#ifndef ORLOP_SCHEDULER_STATE_DATA_DATA_RECORDS_H
+#define ORLOP_SCHEDULER_STATE_DATA_DATA_RECORDS_H
+
+#include "data_list.h"
+
+/* In Snap.left_out: some parts may be newer than the snapshot's time, so restoring it resolves no loss. */
+#define DATA_MIXED_AGE_NOTE "recent changes to some data: the backup is incomplete"
+
+bool data_records_has_volume(const struct state *s, const char *volume, const char *node);
+const Orlop__DataEntry *data_records_diverged_volume(const struct state *s, const char *volume,
+                                                     const char *node); /* or NULL */
+/* The node on which the removed APP has a host path at or below PATH, or NULL. */
+const struct node *data_records_bind_node(const struct state *s, const char *app, const char *path);
+/* -EBUSY if the planned swap W would overwrite a diverged volume or host path. */
+must_use int data_records_check_swap(const struct state *s, const Orlop__Swap *w, struct err *why);
+/* A loss that the user has neither restored nor given up, or NULL. */
+const Orlop__DataEntry *data_records_find_loss(const struct state *s);
+
+/* For apply. Only -ENOMEM is returned. */
+
+must_use int data_records_put(struct state *s, const Orlop__DataEntry *e);
+must_use int data_records_add_global(struct state *s, const char *volume, const struct node *n);
+/* Call before A loses its tasks. VOLUMES: the user gives up its data. */
+must_use int data_records_app_removing(struct state *s, const struct app *a, bool volumes);
+must_use int data_records_swapped(struct state *s, const Orlop__Swap *w);
+/* A restore resolves a loss if SOURCE (may be NULL) is older, and only when it can no longer be undone. SOURCE may have
+ * been deleted by then, so the first call stores W's ID in the loss's `swap`. */
+void data_records_swap_begun(struct state *s, const Orlop__Swap *w, const Orlop__Snap *source);
+void data_records_swap_done(struct state *s, const Orlop__Swap *w);
+/* A node has returned with an empty state directory. BEFORE lists what it had, with project files and losses. */
+must_use int data_records_node_reset(struct state *s, const struct data_list *before);
+
+/* Removes the rows of both tables for which MATCHES is true, and project files that no data needs any more. */
+void data_records_remove(struct state *s,
+                         bool (*matches)(const Orlop__DataEntry *e, const void *ctx),
+                         const void *ctx);
+void data_records_forget_volume(struct state *s, const char *volume,
+                                const char *node); /* NULL: all nodes */
+
+#endif

@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "data_unsaved.h"
+
+#include "data_inventory.h"
+#include "data_mounts.h"
+#include "proto/base/str.h"
+#include "scheduler/state/rules.h"
+
+/* An older agent cannot tell T's files from those of its successor. */
+static bool can_be_saved(const struct task *t) {
+    return state_version_at_least(t->service, RULES_TASK_DATA) &&
+           t->node->inventory->rules >= RULES_TASK_DATA && !t->service->oneoff;
+}
+
+/* A job's runs are only kept as its history. */
+static bool is_disposable(const struct task *t) {
+    const Orlop__App *app = t->spec->app;
+    const Orlop__OneOff *oneoff = t->def->def->oneoff;
+    return (oneoff && oneoff->run) || !t->node || rule_forgotten(t) || app->verification ||
+           app->remove_ended || data_has_backups_off(t->def->def);
+}
+
+/* Autoscaling declares the replicas to be disposable. A user who lowers `max` may not know that. */
+static bool is_scaled_in(const struct task *t) {
+    const struct spec_service *wanted = rule_wanted(t->service);
+    return wanted && wanted->def->autoscale && !t->forget && t->slot > rule_replicas(t->service) &&
+           t->slot <= wanted->def->autoscale->max;
+}
+
+/* A restart passes the disk to the next task. If a swap has taken it, the capture finds nothing. */
+static bool has_own_disk(const struct task *t) {
+    if (!t->def->def->suspend_after_ms || t->disk_released || (!rule_started(t) && !*t->more->root))
+        return false;
+    for (const struct task *next = t->newer; next; next = next->newer)
+        if (next->node && str_eq(task_root(next), task_root(t))) return false;
+    return true;
+}
+
+static bool is_disk_replaced(const struct task *t) {
+    return t->newer && !str_eq(task_root(t->newer), task_root(t)) && !data_in_vm_disk(t);
+}
+
+static unsigned parts_to_keep(const struct task *t, bool removed) {
+    unsigned parts = 0;
+    removed |= t->forget;
+    if (removed && t->status.anonymous && !t->status.anonymous_unchanged &&
+        !t->anonymous_released && !t->more->orders.renew_volumes)
+        parts |= UNSAVED_ANONYMOUS;
+    if (has_own_disk(t) && (removed || is_disk_replaced(t))) parts |= UNSAVED_DISK;
+    return parts && !is_disposable(t) && !is_scaled_in(t) ? parts : 0;
+}
+
+unsigned unsaved_parts(const struct task *t, bool removed) {
+    const unsigned parts = parts_to_keep(t, removed);
+    return parts && can_be_saved(t) ? parts : 0;
+}
+
+/* A task that has passed its anonymous volumes on is marked as such only from RULES_TASK_DATA on. */
+bool unsaved_would_be_lost(const struct task *t) {
+    return parts_to_keep(t, true) && !can_be_saved(t) && (!t->newer || !t->newer->node);
+}
+
+int unsaved__update(struct state *s, struct task *t, bool removed) {
+    const bool unsaved = unsaved_parts(t, removed) != 0;
+    /* If its replica is wanted again, it gets a new container, just as after T's deletion. */
+    if (unsaved && removed) t->forget = t->renew = true;
+    return unsaved__set(s, t, unsaved);
+}
+
+void unsaved__release(struct task *t, unsigned parts) {
+    if (!state_version_at_least(t->service, RULES_TASK_DATA)) return;
+    if (parts & UNSAVED_ANONYMOUS) t->anonymous_released = true;
+    if (parts & UNSAVED_DISK) t->disk_released = true;
+}
+
+void unsaved__keep_running(struct service *svc) {
+    list_each (it, &svc->tasks) {
+        struct task *t = list_entry(it, struct task, service_link);
+        if (rule_lives(t)) t->anonymous_released = t->disk_released = false;
+    }
+}
+
+int unsaved__set(struct state *s, struct task *t, bool unsaved) {
+    if (t->unsaved == unsaved) return 0;
+    t->unsaved = unsaved;
+    if (unsaved) return map_set(&s->unsaved_tasks, t->id, t);
+    map_del(&s->unsaved_tasks, t->id);
+    return 0;
+}

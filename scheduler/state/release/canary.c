@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "canary.h"
+
+#include "network_change.h"
+#include "scheduler/state/rules.h"
+#include "scheduler/state/rules_move.h"
+
+const Orlop__Canary *canary_config(const struct service *svc) {
+    if (!svc->app->spec->has_routes || !state_version_at_least(svc, RULES_CANARY)) return NULL;
+    const struct spec_service *newest = state_def_in(state_newest_spec(svc), svc);
+    return newest && newest->def->n_routes ? newest->def->canary : NULL;
+}
+
+static bool awaits_promotion(const struct service *svc) {
+    return svc->update.good && !svc->update.promoted && canary_config(svc);
+}
+
+bool canary_is_undecided(const struct service *svc) {
+    return awaits_promotion(svc) && svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING &&
+           state_spec_of(svc) == state_newest_spec(svc);
+}
+
+bool canary_is_active(const struct service *svc) {
+    return canary_is_undecided(svc) && !network_change_reverts(svc);
+}
+
+bool canary_is_unproven(const struct task *t) {
+    const struct service *svc = t->service;
+    return awaits_promotion(svc) && !spec_is_alike(state_def_in(svc->update.good, svc), t->def) &&
+           !network_change_reverts(svc);
+}
+
+bool canary_is_superseded(const struct task *t) {
+    const struct service *svc = t->service;
+    if (!t->def->def->canary || !svc->update.good) return false;
+    const struct spec_service *good = state_def_in(svc->update.good, svc),
+                              *wanted = rule_wanted(svc);
+    return good && wanted && !spec_is_alike(good, t->def) && !spec_is_alike(wanted, t->def) &&
+           !network_change_reverts(svc);
+}
+
+bool canary_is_stopped(const struct service *svc) {
+    return canary_is_undecided(svc) && !rule_active(svc) && !rule_is_deployed_empty(svc);
+}
+
+void canary_skip(struct app *a) {
+    void *value;
+    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
+        struct service *svc = value;
+        if (svc->restarted_idx == a->state->applied_idx && awaits_promotion(svc))
+            svc->update.promoted = true;
+    }
+}
+
+uint32_t canary_replicas(const struct service *svc) {
+    return (uint32_t) (((uint64_t) rule_active(svc) * canary_config(svc)->percent + 99) / 100);
+}
+
+uint32_t canary_count(const struct service *svc) {
+    const struct wish wish = rule_desired(svc);
+    uint32_t n = 0;
+    for (uint32_t slot = 1; slot < svc->n_slots; slot++) {
+        const struct task *t = svc->newest[slot];
+        n += t && rule_lives(t) && (!t->node || t->node->up) && rule_is_as(t, wish.def) &&
+             rule_desires(&wish, slot);
+    }
+    return n;
+}
+
+bool canary_keeps(const struct task *t) {
+    const struct service *svc = t->service;
+    return canary_is_active(svc) && state_version_at_least(svc, RULES_ACCEPTED) && !t->renew &&
+           t->generation >= svc->update.good_from && !canary_is_unproven(t) && !rule_current(t);
+}
+
+/* The accepted replica that runs, or ran, beside the canary T. NULL: T started alone in its slot. */
+static const struct task *partner_of(const struct task *t) {
+    const struct task *old = t->older;
+    while (old && canary_is_unproven(old)) old = old->older;
+    return old && (!rule_final(old) || old->ended_ms > t->created_ms) ? old : NULL;
+}
+
+bool canary_lost_partner(const struct task *t) {
+    const struct task *old = partner_of(t);
+    return old && old->want == ORLOP__WANT__WANT_RUN &&
+           state_version_at_least(t->service, RULES_ACCEPTED) &&
+           (rule_replaceable(old) || rule_abandoned(old));
+}
+
+bool canary_must_restart(const struct task *t) {
+    return rule_lives(t) && t->node && t->node->up && canary_is_active(t->service) &&
+           canary_is_unproven(t) && canary_lost_partner(t);
+}
+
+bool canary_can_be_spared(const struct task *t) {
+    const struct wish wish = rule_desired(t->service);
+    struct slots seen = {0};
+    uint32_t ready = 0;
+    list_each (it, &t->service->tasks) {
+        const struct task *o = list_entry(it, struct task, service_link);
+        ready +=
+            o != t && rule_ready(o) && rule_desires(&wish, o->slot) && slots_add(&seen, o->slot);
+    }
+    return !rule_ready(t) || ready + canary_replicas(t->service) >= rule_active(t->service);
+}
+
+bool canary_withholds(const struct service *svc, uint32_t slot) {
+    if (!canary_is_active(svc) || !state_version_at_least(svc, RULES_ACCEPTED)) return false;
+    const struct spec_service *accepted = state_def_in(svc->update.good, svc);
+    if (accepted->def->mode != rule_wanted(svc)->def->mode ||
+        (slot > 1 && rule_allows_one_replica(accepted->def)))
+        return false;
+    const struct task *last = state_newest(svc, slot), *live = rule_beside(svc, slot, NULL);
+    if (live) return rule_abandoned(live) || rule_displaced(live);
+    if (last && last->want == ORLOP__WANT__WANT_STOP && canary_is_unproven(last) &&
+        partner_of(last))
+        return true;
+    /* The canary takes the place of a replica that was stopped for it, or that has failed. */
+    return !last || rule_went_with_node(last) || canary_count(svc) >= canary_replicas(svc);
+}
