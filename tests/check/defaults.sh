@@ -5,7 +5,7 @@ bad=0
 # value NAME [SHIFT]: of the enum in one of these files, with commas between thousands.
 value() {
     local text
-    text=$(sed -n "s/.*[ {]$1 = \([^,}]*\).*/\1/p" proto/model/{defaults,limits,check_bounds,node_path}.h scheduler/state/{state,slots,update}.h scheduler/cluster/backup.c \
+    text=$(sed -n "s/.*[ {]$1 = \([^,}]*\).*/\1/p" proto/model/{defaults,limits,check_bounds,node_path}.h scheduler/state/{state,slots,release/update}.h scheduler/cluster/backup.c \
         runtime/keeper/{keeper,anchor_int}.h cli/compose/cf.h)
     [ -n "$text" ] || { echo "(there is no $1)"; return; }
     sed -E ':a; s/([0-9])([0-9]{3})(,|$)/\1,\2\3/; ta' <<<$(((text) / ${2:-1}))
@@ -38,7 +38,7 @@ says reference/limits "$(value NODE_PATH_NODES_MAX) nodes, $(value STATE_MEMBERS
 says reference/limits "a backup | $(mib BACKUP_MAX)"
 says reference/limits "a Compose file | $(mib CF_FILE_BYTES)"
 says reference/limits "more than $(mib STREAM_RATE) a second"
-says reference/micro-vms "$(value DEFAULT_MICROVM_MIB) MiB without one"
+says microvms "$(value DEFAULT_MICROVM_MIB) MiB without one"
 says reference/placement "0 to $(value LIMIT_PRIORITY)"
 says reference/placement "up to $(value LIMIT_AFFINITIES) each"
 says reference/quotas "$(value DEFAULT_TENANT_REQUESTS) requests a second"

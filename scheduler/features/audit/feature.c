@@ -6,13 +6,15 @@
 #include <stdio.h>
 
 #include "audit_target.h"
-#include "build.pb-c.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/model/method.h"
 #include "proto/model/state_version.h"
+#include "scheduler/api/scope.h"
 #include "scheduler/fanout/fanout.h"
+#include "scheduler/features/descriptors.h"
 #include "scheduler/problems/problems.h"
 #include "scheduler/raft/store.h"
 #include "scheduler/state/members.h"
@@ -33,8 +35,6 @@ static const char *action_of(uint32_t method) {
 #define PUBLIC(number, name, ...) {number, name},
 #define INTERNAL(...)
 #include "proto/model/methods.def"
-#include "scheduler/api/scope.h"
-#include "scheduler/features/descriptors.h"
         {ORLOP__BUILD_METHOD__BUILD_RUN, "image-build"}, /* has no HTTP endpoint */
     };
     for (size_t i = 0; i < array_len(names); i++)
