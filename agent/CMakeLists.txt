@@ -74,7 +74,7 @@ target_sources(orlop_agent_core PRIVATE traffic/meters.c traffic/request_line.c 
 target_sources(orlop_agent PRIVATE snapshot/capture.c snapshot/restore.c snapshot/dirs.c snapshot/snapshots.c snapshot/quiesce.c snapshot/swap.c
   snapshot/gc.c)
 target_sources(orlop_agent PRIVATE prepare/memory.c prepare/memory_container.c snapshot/memory.c snapshot/memory_container.c
-  snapshot/memory_vm.c)
+  snapshot/memory_cache.c snapshot/memory_vm.c)
 target_sources(orlop_agent PRIVATE snapshot/stream_pipe.c snapshot/transfer.c snapshot/upload.c
   snapshot/bind_check.c snapshot/disk_check.c snapshot/live.c snapshot/mounted_tree.c snapshot/restore_path.c snapshot/sources.c)
 target_link_libraries(orlop_agent PUBLIC orlop_snapshot)

@@ -9,6 +9,7 @@
 
 #include "agent/core/pending_call.h"
 #include "agent/snapshot/dirs.h"
+#include "agent/snapshot/memory_cache.h"
 #include "agent/snapshot/restore_path.h"
 #include "agent/snapshot/swap.h"
 #include "agent/snapshot/transfer.h"
@@ -55,7 +56,9 @@ static int sweep_store(struct trees_sweep *j, const char *tenant) {
     const struct snapstore_sweep what = {roots, of->n_trees, j->since_unix_ms};
     struct snapstore_swept swept = {0};
     struct err err = {0};
-    int r = snapstore_sweep(&store, &what, &swept, &err);
+    int r = memory_cache_sweep(&store, roots, of->n_trees);
+    if (r < 0) return err_set(&j->err, r, "cannot remove cached memory from %s", path);
+    r = snapstore_sweep(&store, &what, &swept, &err);
     if (r == -ENOSPC) {
         reserve_draw(RESERVE_FOR_REMOVAL);
         r = snapstore_sweep(&store, &what, &swept, &err);

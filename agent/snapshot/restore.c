@@ -21,6 +21,7 @@
 #include "agent/prepare/orphans.h"
 #include "agent/prepare/quota.h"
 #include "agent/prepare/volumes.h"
+#include "agent/snapshot/memory_cache.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/model/tenant.h"
@@ -239,10 +240,14 @@ static int renew_machine_id(const struct restore_dir *f, int tree, struct err *e
                  : machine_id_replace(tree, id, err);
 }
 
-static int restore_part(const struct restore_dir *f, int dir, const struct snapstore *store,
-                        const struct snapstore_restore *how, struct err *err) {
-    auto_fd int part = openat(dir, "part", O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    if (part < 0) return err_set(err, -errno, "cannot open a directory in %s", f->dir);
+/* Only sandboxes are cloned with their memory, and usually many times. */
+static bool is_cached_kind(const struct restore_dir *f) {
+    const Orlop__SnapPlace *p = f->what->place;
+    return f->of_clone && p->machine && p->kind == ORLOP__SNAP_PLACE__KIND__MEMORY;
+}
+
+static int write_and_check(const struct restore_dir *f, int part, const struct snapstore *store,
+                           const struct snapstore_restore *how, struct err *err) {
     int r = snapstore_restore(store, how, part, err);
     if (r == 0) r = renew_machine_id(f, part, err);
     if (r < 0) return r;
@@ -255,7 +260,18 @@ static int restore_part(const struct restore_dir *f, int dir, const struct snaps
                        "a disk of the snapshot is larger than its `size` of %llu MiB, or was made "
                        "without a quota",
                        (unsigned long long) (f->what->limit_bytes >> 20));
-    if ((r = check_beside_disks(f, part, err)) < 0) return r;
+    r = check_beside_disks(f, part, err);
+    if (r == 0 && is_cached_kind(f)) memory_cache_add(store, &how->tree, part);
+    return r;
+}
+
+static int restore_part(const struct restore_dir *f, int dir, const struct snapstore *store,
+                        const struct snapstore_restore *how, struct err *err) {
+    auto_fd int part = openat(dir, "part", O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (part < 0) return err_set(err, -errno, "cannot open a directory in %s", f->dir);
+    bool is_linked = is_cached_kind(f) && memory_cache_link(store, &how->tree, part);
+    int r = is_linked ? 0 : write_and_check(f, part, store, how, err);
+    if (r < 0) return r;
     r = fd_replace_file(dir, "tree", f->what->tree, strlen(f->what->tree), 0600);
     if (r == 0) r = move_durably(dir, "part", "new");
     if (r == 0) r = sync_directory(dir, "..");
@@ -289,7 +305,8 @@ int restore_dir_stage(const struct restore_dir *f, const struct snapstore *store
     if (r == 0) r = check_file_count(f, store, &how.tree, err);
     if (r < 0) return r;
     r = fd_remove_tree(dir, "part");
-    if (r == 0 && is_staged && snapstore_id_parse(staged, &has) == 0 &&
+    /* An update in place would also change the files of the memory cache. */
+    if (r == 0 && is_staged && !is_cached_kind(f) && snapstore_id_parse(staged, &has) == 0 &&
         snapstore_stat(store, &has, &known, NULL) == 0)
         how.from = &has;
     if (how.from) r = move_durably(dir, "new", "part");

@@ -6,6 +6,7 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -17,6 +18,7 @@
 #include "agent/prepare/criu.h"
 #include "agent/prepare/memory.h"
 #include "agent/prepare/microvm.h"
+#include "agent/snapshot/memory_cache.h"
 #include "agent/snapshot/restore.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
@@ -464,6 +466,65 @@ static void test_a_machines_memory_has_nothing_for_criu(void **state) {
     assert_int_equal(restore_dir_stage(&fill, &store, NULL), -EBADMSG);
 }
 
+static void capture_memory(const char *text) {
+    static const char *const names[] = VM_SAVED_FILES;
+    for (size_t i = 0; i < array_len(names); i++) put("source", names[i], text);
+    capture_source();
+}
+
+/* Returns the number of links to the staged file. */
+static nlink_t stage_memory_of_clone(const char *dir, const char *expected) {
+    char path[40];
+    struct stat st;
+    fill.of_clone = true;
+    fill.dir = dir;
+    assert_int_equal(restore_dir_stage(&fill, &store, NULL), 0);
+    snprintf(path, sizeof path, "%s/new/state", dir);
+    assert_string_equal(text_of(path), expected);
+    assert_int_equal(stat(path, &st), 0);
+    return st.st_nlink;
+}
+
+static void test_clones_share_their_memory_files(void **state) {
+    char first[SNAPSTORE_HEX_MAX], path[128];
+    struct snapstore_id id;
+    (void) state;
+    capture_memory("one");
+    memcpy(first, tree, sizeof first);
+    begin(ORLOP__SNAP_PLACE__KIND__MEMORY, true);
+    assert_int_equal(stage_memory_of_clone("swaps/1/m", "one"), 2);
+    assert_int_equal(stage_memory_of_clone("swaps/2/m", "one"), 3);
+
+    /* An entry that a crash has left incomplete. */
+    snprintf(path, sizeof path, "store/memory/%s/state", first);
+    assert_int_equal(unlink(path), 0);
+    assert_int_equal(stage_memory_of_clone("swaps/3/m", "one"), 2);
+
+    /* Staging another tree in the same place must not change the shared files. */
+    capture_memory("two");
+    assert_int_equal(stage_memory_of_clone("swaps/3/m", "two"), 2);
+    assert_string_equal(text_of(path), "one");
+
+    assert_int_equal(snapstore_id_parse(tree, &id), 0);
+    assert_int_equal(memory_cache_sweep(&store, &id, 1), 0);
+    assert_string_equal(text_of(path), "none");
+    assert_int_equal(stage_memory_of_clone("swaps/4/m", "two"), 3);
+}
+
+static void test_the_memory_cache_is_bounded(void **state) {
+    (void) state;
+    for (char text[] = "a"; *text < 'a' + 2 * MEMORY_CACHE_MAX; ++*text) {
+        capture_memory(text);
+        begin(ORLOP__SNAP_PLACE__KIND__MEMORY, true);
+        (void) stage_memory_of_clone("swaps/1/m", text);
+    }
+    size_t entries = 0;
+    DIR *d = opendir("store/memory");
+    for (const struct dirent *e; (e = readdir(d)) != NULL;) entries += *e->d_name != '.';
+    closedir(d);
+    assert_int_equal(entries, MEMORY_CACHE_MAX);
+}
+
 static void test_a_guest_does_not_speak_as_criu(void **state) {
     static char phase[] = CRIU_PHASE;
     const struct paths paths = {.state = "."};
@@ -536,6 +597,8 @@ int main(void) {
         TEST(test_a_clone_has_a_machine_id_of_its_own),
         TEST(test_a_guest_gets_no_disk_that_is_no_file),
         TEST(test_a_machines_memory_has_nothing_for_criu),
+        TEST(test_clones_share_their_memory_files),
+        TEST(test_the_memory_cache_is_bounded),
         TEST(test_a_guest_does_not_speak_as_criu),
         TEST(test_memory_is_for_one_attempt),
         TEST(test_staged_again_it_is_the_newer_tree),
