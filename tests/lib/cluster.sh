@@ -90,9 +90,10 @@ machine_kill() {
     machine_off "$1"
     rm -rf "${test_dir:?}/$1/run"
 }
+boot_options=()
 machine_boot() {
     has_power "$1" || machine_on "$1"
-    on "$1" orlop dev --detach >/dev/null || fail "orlop dev --detach on machine $1"
+    on "$1" orlop dev --detach "${boot_options[@]}" >/dev/null || fail "orlop dev --detach on machine $1"
 }
 
 # each COMMAND...: `COMMAND... N` for all machines at once.

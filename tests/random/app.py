@@ -24,6 +24,7 @@ FEATURES = {
     "replicas": 0.6,  # web starts with three replicas instead of one
     "static-ipv6": 0.15,  # db has an ipv6_address, which web uses
     "standby": 0.3,  # db has a standby, which rules out its ipv6_address
+    "sandbox": 0.15,  # an emulated sandbox runs beside the app
 }
 
 

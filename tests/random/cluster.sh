@@ -50,7 +50,13 @@ expect_code 0 cc -D_GNU_SOURCE -Wall -Wextra -Werror -static -s -pthread -o "$te
 tar -C "$test_dir/image" -cf "$test_dir/image.tar" . || fail "cannot pack the image"
 # Without an address of its own, the bridge would change it when a machine is unplugged.
 lan_make && ip link set lan address 02:00:00:00:00:fe || fail "cannot create the LAN"
+if grep -q '^app.* sandbox' "$results/plan"; then
+    [ -x /usr/bin/qemu-system-x86_64 ] && ORLOP_MICROVM_KERNEL=$("$test_root/tests/vm/kernel") || fail "a sandbox needs QEMU and a guest kernel"
+    export ORLOP_MICROVM_KERNEL
+    boot_options=(--microvm-emulation)
+fi
 cluster_new 3
+[ ${#boot_options[@]} = 0 ] || expect_code 0 on 1 orlop image import "$images/base.tar" base
 each mount_project || fail "cannot mount the project directories"
 expect_code 0 on 1 orlop image import "$test_dir/image.tar" server
 

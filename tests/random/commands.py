@@ -28,9 +28,8 @@ NOT_STEPS = {
     "data rm": "it only gives up copies that no service uses",
     "node label": "the app has no placement constraints",
     "tenant create, tenant update, tenant lock, tenant unlock, tenant rm": "the app has a bind mount, so it cannot belong to a tenant",
-    "sandbox template, sandbox env, sandbox create, sandbox exec, sandbox pause, sandbox resume, sandbox rm": (
-        "they need micro-VMs; tests/full/sandbox_churn.sh kills daemons while it creates and removes sandboxes"
-    ),
+    "sandbox template": "the setup of a run with a sandbox uses it",
+    "sandbox env": "it only creates a token",
     "token rm, ca revoke, user revoke, dashboard": "they change users' access, and the operator uses the nodes' local sockets",
     "context create, context use, context rm, context export, context import": "they configure remote clients",
     "source key": "it only creates the seed of keys, as `source add` does",

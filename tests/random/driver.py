@@ -10,7 +10,7 @@ import known
 from checkpoint import checkpoint
 from oracle import judge
 from plan import Plan, Step, parse
-from steps import KINDS, nodes, releases
+from steps import KINDS, nodes, releases, sandboxes
 from watch import WATCHERS
 from world import World
 
@@ -20,6 +20,8 @@ async def install(world: World) -> bool:
     world.history.statuses.append(await world.status(world.witness()))
     await world.clients.start()
     await nodes.proxies(world, "m1,m2")
+    if "sandbox" in world.features and not await sandboxes.install(world):
+        return False
     return await world.require_success(lambda: releases.roll_out(world)) and await checkpoint(world, healthy=True)
 
 

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import app
 from checkpoint import Complaints, checkpoint, eventually
-from steps import data, failures, nodes, releases, services, sources
+from steps import data, failures, nodes, releases, sandboxes, services, sources
 from world import World
 
 
@@ -74,4 +74,4 @@ async def restore_from_nothing(world: World) -> bool:
     return restored and await checkpoint(world) and await remove(world)
 
 
-PHASES = (recover, remove, restore_from_nothing)
+PHASES = (recover, sandboxes.remove, remove, restore_from_nothing)

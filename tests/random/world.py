@@ -65,6 +65,8 @@ class World:
         self.replaced: tuple[Copy, str] | None = None  # what the last restore has kept, and its scope
         self.repository = ""  # the arguments that name it
         self.has_source = False  # a failure may have kept the step from removing it
+        self.sandbox = ""  # its ID
+        self.sandbox_rows: set[str] = set()  # that it has acknowledged
         self.start_command = ""  # undoes the last `stop` step
 
     def span(self, name: str, until: Event = "step", downtime: Iterable[str] = (), victims: Iterable[int] = ()) -> Span:
