@@ -169,10 +169,9 @@ static unsigned read_version(struct build *b) {
 /* ---- base images ---- */
 
 static int list_images(struct build *b) {
-    Orlop__Empty q = ORLOP__EMPTY__INIT;
-    void *answer;
-    int r = client_call(b->client, ORLOP__METHOD__IMAGE_LIST, &q.base,
-                        &orlop__image_list_answer__descriptor, &b->arena, &answer);
+    Orlop__ImageListRequest q = ORLOP__IMAGE_LIST_REQUEST__INIT;
+    Orlop__ImageListAnswer *answer;
+    int r = client_call(b->client, ORLOP__METHOD__IMAGE_LIST, &q, &b->arena, &answer);
     if (r) return r;
     build_base_sanitize(&b->base, answer, &b->arena);
     b->images = answer;
@@ -184,11 +183,11 @@ static int list_images(struct build *b) {
 static int find_image(struct build *b, char *full, const char *hex, const Orlop__ImageInfo **ret) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     struct err err = {0};
-    void *answer = NULL;
+    Orlop__ImageInfo *answer = NULL;
     q.name = image_name_is_digest(full) ? strrchr(full, '/') + 1 : full;
-    int r = *hex ? 0
-                 : client_try(b->client, ORLOP__METHOD__IMAGE_RESOLVE, &q.base,
-                              &orlop__image_info__descriptor, &b->arena, &answer, &err);
+    int r = *hex
+                ? 0
+                : client_try(b->client, ORLOP__METHOD__IMAGE_RESOLVE, &q, &b->arena, &answer, &err);
     *ret = answer;
     if (r < 0) return r == -ENOENT ? 0 : cli_fail(cli_exit_of(r), "image '%s': %s", full, err.text);
     auto_free char *digest = need(*ret ? mem_strdup((*ret)->digest) : mem_printf("sha256:%s", hex));

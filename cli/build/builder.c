@@ -139,17 +139,15 @@ static int lock_mirrors(struct builder *b, const struct paths *p, struct err *er
 /* ---- base images ---- */
 
 static int await_image(struct builder *b, const char *name, char *digest, struct arena *a,
-                       void **ret, struct err *err) {
+                       Orlop__ImageInfo **ret, struct err *err) {
     Orlop__ImageRef local = ORLOP__IMAGE_REF__INIT, wanted = ORLOP__IMAGE_REF__INIT;
     local.name = digest;
     wanted.name = move_to_arena(b, mem_printf("%.*s@%s", (int) strcspn(name, "@"), name, digest));
     for (;;) {
-        void *none;
-        int r = client_try(b->agent, ORLOP__METHOD__IMAGE_RESOLVE, &local.base,
-                           &orlop__image_info__descriptor, a, ret, err);
+        Orlop__Empty *none;
+        int r = client_try(b->agent, ORLOP__METHOD__IMAGE_RESOLVE, &local, a, ret, err);
         if (r != -ENOENT) return r;
-        r = client_try(b->agent, ORLOP__IMAGES_METHOD__IMAGE_KEEP, &wanted.base,
-                       &orlop__empty__descriptor, a, &none, err);
+        r = client_try(b->agent, ORLOP__IMAGES_METHOD__IMAGE_KEEP, &wanted, a, &none, err);
         if (r < 0 && r != -EINPROGRESS) return r;
         (void) client_wait(b->agent, POLL_INTERVAL_MS);
     }
@@ -159,7 +157,7 @@ static int fetch_image(void *ctx, const char *name, struct arena *a, const Orlop
     Orlop__BuildBase base = ORLOP__BUILD_BASE__INIT;
     Orlop__BuildFrame request = ORLOP__BUILD_FRAME__INIT;
     struct err err = {0};
-    void *image = NULL;
+    Orlop__ImageInfo *image = NULL;
     base.name = (char *) (uintptr_t) name;
     request.what_case = ORLOP__BUILD_FRAME__WHAT_BASE_IMAGE;
     request.base_image = &base;

@@ -400,9 +400,9 @@ static const ProtobufCFieldDescriptor *request_id_field(const ProtobufCMessage *
     return f && f->descriptor == &orlop__request_id__descriptor ? f : NULL;
 }
 
-int client_try(struct client *c, uint32_t method, const ProtobufCMessage *request,
-               const ProtobufCMessageDescriptor *desc, struct arena *a, void **ret,
-               struct err *err) {
+int client_try_decode(struct client *c, uint32_t method, const ProtobufCMessage *request,
+                      const ProtobufCMessageDescriptor *desc, struct arena *a, void **ret,
+                      struct err *err) {
     int64_t deadline = 0; /* from the first failure: an answer may be held for long before */
     for (bool unsure = false;;) {
         int r = ask_once(c, method, request, desc, a, ret, err);
@@ -423,6 +423,13 @@ int client_try(struct client *c, uint32_t method, const ProtobufCMessage *reques
     }
 }
 
+int client_try_untyped(struct client *c, uint32_t method, const ProtobufCMessage *request,
+                       struct arena *a, void **ret, struct err *err) {
+    const ProtobufCMessageDescriptor *desc = method_response_type(method);
+    ensure(desc);
+    return client_try_decode(c, method, request, desc, a, ret, err);
+}
+
 /* Lists of all nodes say when a part is missing. */
 static void tell_left_out(const ProtobufCMessage *m) {
     const ProtobufCFieldDescriptor *f =
@@ -434,10 +441,10 @@ static void tell_left_out(const ProtobufCMessage *m) {
     fprintf(stderr, "orlop: incomplete result: %s\n", text);
 }
 
-int client_call(struct client *c, uint32_t method, const ProtobufCMessage *request,
-                const ProtobufCMessageDescriptor *desc, struct arena *a, void **ret) {
+int client_call_untyped(struct client *c, uint32_t method, const ProtobufCMessage *request,
+                        struct arena *a, void **ret) {
     struct err err = {0};
-    int r = client_try(c, method, request, desc, a, ret, &err);
+    int r = client_try_untyped(c, method, request, a, ret, &err);
     if (r == 0 && *ret) tell_left_out(*ret);
     return r < 0 ? cli_fail(cli_exit_of(r), "%s", err.text) : 0;
 }
@@ -448,20 +455,20 @@ void client_request_id(struct client *c, Orlop__RequestId *id) {
     id->number = ++c->requests;
 }
 
-int client_call_write(struct client *c, uint32_t method, ProtobufCMessage *request,
-                      const ProtobufCMessageDescriptor *desc, struct arena *a, void **ret) {
+int client_call_write_untyped(struct client *c, uint32_t method, ProtobufCMessage *request,
+                              struct arena *a, void **ret) {
     const ProtobufCFieldDescriptor *f = request_id_field(request);
     ensure(f);
     Orlop__RequestId id, **field = (void *) ((char *) request + f->offset);
     client_request_id(c, &id);
     *field = &id;
-    int r = client_call(c, method, request, desc, a, ret);
+    int r = client_call_untyped(c, method, request, a, ret);
     *field = NULL;
     return r;
 }
 
-int client_write(struct client *c, uint32_t method, ProtobufCMessage *request) {
+int client_write_untyped(struct client *c, uint32_t method, ProtobufCMessage *request) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     void *response = NULL;
-    return client_call_write(c, method, request, &orlop__write_answer__descriptor, &a, &response);
+    return client_call_write_untyped(c, method, request, &a, &response);
 }

@@ -10,6 +10,7 @@
 #include "api.pb-c.h"
 #include "bus.pb-c.h"
 #include "cli/core/cli.h"
+#include "method_types.h"
 #include "proto/bus/bus.h"
 #include "proto/codec/arena.h"
 
@@ -62,19 +63,34 @@ bool client_interrupted(const struct client *c);
 /* Whether any client of this process, even a closed one, was interrupted. */
 bool client_ever_interrupted(void);
 
-/* Sends a request, and decodes all DATA messages as one response of type DESC in A. On failure, returns a negative
- * errno and the scheduler's message in ERR. */
-must_use int client_try(struct client *c, uint32_t method, const ProtobufCMessage *request,
-                        const ProtobufCMessageDescriptor *desc, struct arena *a, void **ret,
-                        struct err *err);
+/* Sends REQUEST, and decodes all DATA messages as one response *RET in A. METHOD determines both types (method_types.h).
+ * On failure, returns a negative errno and the scheduler's message in ERR. */
+#define client_try(c, method, request, a, ret, err)                                                \
+    client_try_untyped(c, method, METHOD_REQUEST(method, request), a,                              \
+                       METHOD_RESPONSE(method, ret), err)
 /* Like client_try, but prints errors and returns an exit code. */
-must_use int client_call(struct client *c, uint32_t method, const ProtobufCMessage *request,
-                         const ProtobufCMessageDescriptor *desc, struct arena *a, void **ret);
+#define client_call(c, method, request, a, ret)                                                    \
+    client_call_untyped(c, method, METHOD_REQUEST(method, request), a, METHOD_RESPONSE(method, ret))
 /* Like client_call, for a request with a RequestId field, which holds a new ID during the call. */
-must_use int client_call_write(struct client *c, uint32_t method, ProtobufCMessage *request,
-                               const ProtobufCMessageDescriptor *desc, struct arena *a, void **ret);
-/* The same, where the response is a WriteAnswer that the caller does not need. */
-must_use int client_write(struct client *c, uint32_t method, ProtobufCMessage *request);
+#define client_call_write(c, method, request, a, ret)                                              \
+    client_call_write_untyped(c, method, METHOD_REQUEST(method, request), a,                       \
+                              METHOD_RESPONSE(method, ret))
+/* The same, where the caller does not need the response. */
+#define client_write(c, method, request)                                                           \
+    client_write_untyped(c, method, METHOD_REQUEST(method, request))
+
+/* The same four without type checks, for a METHOD that is a variable. */
+must_use int client_try_untyped(struct client *c, uint32_t method, const ProtobufCMessage *request,
+                                struct arena *a, void **ret, struct err *err);
+must_use int client_call_untyped(struct client *c, uint32_t method, const ProtobufCMessage *request,
+                                 struct arena *a, void **ret);
+must_use int client_call_write_untyped(struct client *c, uint32_t method, ProtobufCMessage *request,
+                                       struct arena *a, void **ret);
+must_use int client_write_untyped(struct client *c, uint32_t method, ProtobufCMessage *request);
+/* Like client_try_untyped, for a response of type DESC that methods.def does not declare. */
+must_use int client_try_decode(struct client *c, uint32_t method, const ProtobufCMessage *request,
+                               const ProtobufCMessageDescriptor *desc, struct arena *a, void **ret,
+                               struct err *err);
 
 /* A stream whose every DATA message goes to ON_DATA until it is over; returns 0 or negative errno.
  * ON_DATA < 0 cancels the stream; that code is returned. */

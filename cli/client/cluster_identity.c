@@ -22,11 +22,9 @@ static int wrong_cluster(struct err *err) {
 
 /* A scheduler lists the members even without a leader. The command itself retries transient errors. */
 static int check_is_scheduler(struct client *c, struct arena *a, struct err *err) {
-    void *response;
-    int r = client_try(c, ORLOP__METHOD__MEMBER_LIST, &no_arguments.base,
-                       &orlop__member_list_answer__descriptor, a, &response, err);
+    const Orlop__MemberListAnswer *list;
+    int r = client_try(c, ORLOP__METHOD__MEMBER_LIST, &no_arguments, a, &list, err);
     if (r < 0) return r == -EAGAIN || !bus_conn_is_up(client_conn(c)) ? 0 : r;
-    const Orlop__MemberListAnswer *list = response;
     const Orlop__Member *first = list->n_members ? list->members[0]->member : NULL;
     return first && *first->address ? 0 : wrong_cluster(err); /* a standalone node has none */
 }
@@ -35,11 +33,9 @@ int cluster_identity_check(struct client *c, const struct strv *known, struct st
                            struct err *err) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     auto_strv struct strv marks = {0};
-    void *response;
-    if (client_try(c, ORLOP__METHOD__CLUSTER_SHOW, &no_arguments.base, &orlop__cluster__descriptor,
-                   &a, &response, err) < 0)
+    const Orlop__Cluster *m;
+    if (client_try(c, ORLOP__METHOD__CLUSTER_SHOW, &no_arguments, &a, &m, err) < 0)
         return known->n ? check_is_scheduler(c, &a, err) : 0;
-    const Orlop__Cluster *m = response;
     for (size_t i = 0; i < m->n_cas; i++)
         add_mark(&marks, m->cas[i]->name, m->cas[i]->created_unix_ms);
     for (size_t i = 0; i < m->n_principals; i++)

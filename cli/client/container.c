@@ -20,9 +20,8 @@ static int inspect_task(struct client *c, const char *name, uint64_t seen, uint3
     q.task = need(arena_strdup(a, name));
     q.hold_ms = seen == CONTAINER_ABSENT ? APPEAR_TIMEOUT_MS : hold_ms;
     q.seen_mark = seen;
-    void *answer = NULL;
-    int r = client_try(c, ORLOP__METHOD__TASK_INSPECT, &q.base,
-                       &orlop__task_inspect_answer__descriptor, a, &answer, err);
+    Orlop__TaskInspectAnswer *answer = NULL;
+    int r = client_try(c, ORLOP__METHOD__TASK_INSPECT, &q, a, &answer, err);
     *ret = answer;
     return r;
 }

@@ -183,10 +183,9 @@ static bool renewal_is_due(struct client *c, const struct cert_info *own, int64_
 /* The cluster trusts the old CA until every member has confirmed the new one. */
 static void confirm_renewal(struct client *c, char *ca, struct arena *a) {
     Orlop__RenewRequest q = ORLOP__RENEW_REQUEST__INIT;
-    void *answer;
+    Orlop__RenewAnswer *answer;
     q.ca = ca;
-    (void) !client_try(c, ORLOP__METHOD__RENEW, &q.base, &orlop__renew_answer__descriptor, a,
-                       &answer, NULL);
+    (void) !client_try(c, ORLOP__METHOD__RENEW, &q, a, &answer, NULL);
 }
 
 /* Renews as a side effect of any command. After a failure, the next command tries again. */
@@ -197,7 +196,7 @@ static bool renew_if_due(struct client *c, const char *dir, const struct identit
     char *key = NULL;
     auto_free char *request = NULL;
     struct arena a;
-    void *answer;
+    Orlop__RenewAnswer *answer;
     int64_t now_s = clock_unix_ms() / 1000;
     if (!renewal_is_due(c, own, now_s)) return false;
     if (identity_key(id, &key, NULL) < 0) return false;
@@ -210,9 +209,7 @@ static bool renew_if_due(struct client *c, const char *dir, const struct identit
         /* Retry only if the certificate has expired. */
         unsigned saved_retry_ms = client_set_retry_ms(c, 0);
         if (now_s >= own->until_s) (void) client_set_retry_ms(c, saved_retry_ms);
-        if (client_try(c, ORLOP__METHOD__RENEW, &q.base, &orlop__renew_answer__descriptor, &a,
-                       &answer, NULL) == 0)
-            m = answer;
+        if (client_try(c, ORLOP__METHOD__RENEW, &q, &a, &answer, NULL) == 0) m = answer;
         if (m && *m->cert) renewed = identity_save(dir, m->cas, m->cert, key, NULL) == 0;
         if (renewed && !str_eq(m->ca, own->issuer)) confirm_renewal(c, m->ca, &a);
         (void) client_set_retry_ms(c, saved_retry_ms);

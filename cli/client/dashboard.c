@@ -43,10 +43,9 @@ int dashboard_find_url(struct cli *cli, struct client *c, bool for_others, struc
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     char context[CONTEXT_NAME_MAX];
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *answer;
+    Orlop__HttpOpenAnswer *answer;
     *ret = (struct dashboard){0};
-    const int r = client_call(c, ORLOP__METHOD__HTTP_OPEN, &q.base,
-                              &orlop__http_open_answer__descriptor, &a, &answer);
+    const int r = client_call(c, ORLOP__METHOD__HTTP_OPEN, &q, &a, &answer);
     return r ? r : choose_url(c, context_current(cli, context), for_others, answer, ret);
 }
 

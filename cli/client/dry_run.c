@@ -51,9 +51,8 @@ int dry_run_preview_uncertain(struct client *c, const Orlop__DryRunRequest *q,
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__DryRunRequest checked = *q;
     checked.preflight = true;
-    void *answer;
-    int r = client_call(c, ORLOP__METHOD__DRY_RUN, &checked.base,
-                        &orlop__dry_run_answer__descriptor, &a, &answer);
+    Orlop__DryRunAnswer *answer;
+    int r = client_call(c, ORLOP__METHOD__DRY_RUN, &checked, &a, &answer);
     const Orlop__DryRunAnswer *m = r ? NULL : answer;
     for (size_t i = 0; m && i < m->n_changes; i++) {
         const Orlop__DryRunChange *e = m->changes[i];

@@ -190,15 +190,14 @@ static int request_join(struct client *c, const struct token *t, const char *nam
     Orlop__JoinRequest q = ORLOP__JOIN_REQUEST__INIT;
     struct err err = {0};
     char *request = NULL;
-    void *answer;
+    Orlop__JoinAnswer *answer;
     int r = cert_request(a->key, &request, &err);
     if (r < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
     q.secret = (ProtobufCBinaryData){sizeof t->secret, (uint8_t *) (uintptr_t) t->secret};
     q.request = request;
     q.keeps_key = true;
     q.name = (char *) (uintptr_t) name;
-    r = client_try(c, ORLOP__METHOD__JOIN, &q.base, &orlop__join_answer__descriptor, &a->arena,
-                   &answer, &err);
+    r = client_try(c, ORLOP__METHOD__JOIN, &q, &a->arena, &answer, &err);
     mem_free(request);
     if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
     a->answer = answer;

@@ -35,16 +35,14 @@ static const char *missing_step(const Orlop__MemberListAnswer *list, const char 
 
 static int query_scheduler(struct client *c, const char *name, struct arena *a, struct err *err) {
     const Orlop__Empty q = ORLOP__EMPTY__INIT;
-    void *response;
-    int r = client_try(c, ORLOP__METHOD__MEMBER_LIST, &q.base,
-                       &orlop__member_list_answer__descriptor, a, &response, err);
+    const Orlop__MemberListAnswer *members;
+    const Orlop__NodeListAnswer *list;
+    int r = client_try(c, ORLOP__METHOD__MEMBER_LIST, &q, a, &members, err);
     if (r < 0) return r;
-    const char *missing = missing_step(response, name);
+    const char *missing = missing_step(members, name);
     if (missing) return err_say(err, -EAGAIN, "%s", missing);
-    r = client_try(c, ORLOP__METHOD__NODE_LIST, &q.base, &orlop__node_list_answer__descriptor, a,
-                   &response, err);
+    r = client_try(c, ORLOP__METHOD__NODE_LIST, &q, a, &list, err);
     if (r < 0) return r;
-    const Orlop__NodeListAnswer *list = response;
     for (size_t i = 0; i < list->n_nodes; i++)
         if (str_eq(list->nodes[i]->name, name) && list->nodes[i]->connected) return 0;
     return err_say(err, -EAGAIN, "its agent is not connected to the leader");

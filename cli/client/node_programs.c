@@ -83,11 +83,8 @@ static void ask_nodes(struct client *c, char *const *nodes, size_t n, const char
 static void list_connected_nodes(struct client *c, bool only_schedulers, struct strv *ret) {
     static const Orlop__Empty request = ORLOP__EMPTY__INIT;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *response;
-    if (client_try(c, ORLOP__METHOD__NODE_LIST, &request.base, &orlop__node_list_answer__descriptor,
-                   &a, &response, NULL) < 0)
-        return;
-    const Orlop__NodeListAnswer *list = response;
+    const Orlop__NodeListAnswer *list;
+    if (client_try(c, ORLOP__METHOD__NODE_LIST, &request, &a, &list, NULL) < 0) return;
     for (size_t i = 0; i < list->n_nodes; i++) {
         const Orlop__NodeInfo *n = list->nodes[i];
         if (n->connected && (!only_schedulers || *n->scheduler || list->n_nodes == 1))

@@ -25,7 +25,7 @@ int pools_set(struct client *c, const struct pools_options *w) {
     Orlop__PoolsRequest q = ORLOP__POOLS_REQUEST__INIT;
     q.networks = (char *) (uintptr_t) text(w->networks);
     q.vips = (char *) (uintptr_t) text(w->vips);
-    return client_write(c, ORLOP__METHOD__POOLS, &q.base);
+    return client_write(c, ORLOP__METHOD__POOLS, &q);
 }
 
 int pools_set_here(struct cli *cli, const struct pools_options *w) {

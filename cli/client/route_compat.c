@@ -9,11 +9,9 @@
 static int check_options(struct client *c, const Orlop__App *app, struct arena *a) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     struct err err;
-    void *answer;
-    int r = client_call(c, ORLOP__METHOD__VERSION, &q.base, &orlop__version_answer__descriptor, a,
-                        &answer);
+    const Orlop__VersionAnswer *version;
+    int r = client_call(c, ORLOP__METHOD__VERSION, &q, a, &version);
     if (r) return r;
-    const Orlop__VersionAnswer *version = answer;
     for (size_t i = 0; i < app->n_services; i++)
         if (route_downgrade(app->services[i], version->state_version, &err) < 0)
             return cli_fail(EXIT_FAILED, "%s", err.text);
@@ -25,13 +23,12 @@ int route_compat_check(struct client *c, const Orlop__App *app, struct arena *a)
     Orlop__RouteListRequest q = ORLOP__ROUTE_LIST_REQUEST__INIT;
     struct err err = {0};
     bool any = false;
-    void *answer;
+    Orlop__RouteListAnswer *answer;
     for (size_t i = 0; i < app->n_services; i++)
         any |= app->services[i]->n_routes || *app->services[i]->unread_labels;
     if (!any) return 0;
     q.app = app->name;
-    int r = client_try(c, ORLOP__METHOD__ROUTE_LIST, &q.base, &orlop__route_list_answer__descriptor,
-                       a, &answer, &err);
+    int r = client_try(c, ORLOP__METHOD__ROUTE_LIST, &q, a, &answer, &err);
     if (r == 0) return check_options(c, app, a);
     /* An older scheduler returns EPERM to a tenant for an unknown method. */
     if (r != -ENOSYS && r != -EPERM) return cli_fail(cli_exit_of(r), "%s", err.text);

@@ -6,10 +6,9 @@
 int client_state_version(struct client *c, uint32_t *ret) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *answer;
-    int r = client_call(c, ORLOP__METHOD__VERSION, &q.base, &orlop__version_answer__descriptor, &a,
-                        &answer);
-    if (!r) *ret = ((const Orlop__VersionAnswer *) answer)->state_version;
+    Orlop__VersionAnswer *answer;
+    int r = client_call(c, ORLOP__METHOD__VERSION, &q, &a, &answer);
+    if (!r) *ret = answer->state_version;
     return r;
 }
 

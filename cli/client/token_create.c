@@ -25,7 +25,7 @@ int client_create_token(struct client *c, const Orlop__Cluster *cluster,
     if (wish->app) q.deploy_app = (char *) (uintptr_t) wish->app;
     /* An older scheduler would ignore the owner. */
     int r = wish->user || wish->app ? client_require(c, GATED_USERS) : 0;
-    if (!r) r = client_write(c, ORLOP__METHOD__TOKEN_CREATE, &q.base);
+    if (!r) r = client_write(c, ORLOP__METHOD__TOKEN_CREATE, &q);
     if (!r && wish->kind) token_api_print(t.secret, ret);
     if (!r && !wish->kind) token_print(&t, ret);
     return r;

@@ -43,12 +43,11 @@ int cmd_version(struct cli *cli, int argc, char **argv) {
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__Empty q = ORLOP__EMPTY__INIT;
-    void *answer;
+    Orlop__VersionAnswer *answer;
     const char *server = NULL;
     if (client_try_open(cli, 0, &c, NULL) == 0 &&
-        client_try(c, ORLOP__METHOD__VERSION, &q.base, &orlop__version_answer__descriptor, &a,
-                   &answer, NULL) == 0)
-        server = ((const Orlop__VersionAnswer *) answer)->version;
+        client_try(c, ORLOP__METHOD__VERSION, &q, &a, &answer, NULL) == 0)
+        server = answer->version;
     if (json) {
         r = render_json(
             need(json_pack("{s:s, s:s?}", "client", ORLOP_VERSION, "scheduler", server)));

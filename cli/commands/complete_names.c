@@ -34,7 +34,6 @@ static void add_profiles(struct cli *cli, struct strv *ret) {
 /* --- from the scheduler ----------------------------------------------------------------------- */
 
 static void request_names(struct cli *cli, uint32_t method, const ProtobufCMessage *request,
-                          const ProtobufCMessageDescriptor *desc,
                           void (*take)(const void *answer, struct strv *ret), struct strv *ret) {
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
@@ -42,7 +41,7 @@ static void request_names(struct cli *cli, uint32_t method, const ProtobufCMessa
     void *answer;
     if (client_open(cli, &c) == 0) {
         client_set_retry_ms(c, PATIENCE_MS);
-        if (client_try(c, method, request, desc, &a, &answer, &err) == 0) take(answer, ret);
+        if (client_try_untyped(c, method, request, &a, &answer, &err) == 0) take(answer, ret);
     }
 }
 
@@ -71,8 +70,7 @@ static void add_from_tasks(struct cli *cli, void (*take)(const void *, struct st
     char *app = NULL;
     if (project_app(cli, true, &app) == 0 && app) q.app = app;
     q.all = true;
-    request_names(cli, ORLOP__METHOD__TASK_LIST, &q.base, &orlop__task_list_answer__descriptor,
-                  take, ret);
+    request_names(cli, ORLOP__METHOD__TASK_LIST, &q.base, take, ret);
     mem_free(app);
 }
 
@@ -90,38 +88,32 @@ static void add_services(struct cli *cli, struct strv *ret) {
 
 static void add_apps(struct cli *cli, struct strv *ret) {
     Orlop__AppListRequest q = ORLOP__APP_LIST_REQUEST__INIT;
-    request_names(cli, ORLOP__METHOD__APP_LIST, &q.base, &orlop__app_list_answer__descriptor,
-                  list_names, ret);
+    request_names(cli, ORLOP__METHOD__APP_LIST, &q.base, list_names, ret);
 }
 
 static void add_networks(struct cli *cli, struct strv *ret) {
     Orlop__NetworkListRequest q = ORLOP__NETWORK_LIST_REQUEST__INIT;
-    request_names(cli, ORLOP__METHOD__NETWORK_LIST, &q.base,
-                  &orlop__network_list_answer__descriptor, list_names, ret);
+    request_names(cli, ORLOP__METHOD__NETWORK_LIST, &q.base, list_names, ret);
 }
 
 static void add_nodes(struct cli *cli, struct strv *ret) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
-    request_names(cli, ORLOP__METHOD__NODE_LIST, &q.base, &orlop__node_list_answer__descriptor,
-                  list_names, ret);
+    request_names(cli, ORLOP__METHOD__NODE_LIST, &q.base, list_names, ret);
 }
 
 static void add_snapshots(struct cli *cli, struct strv *ret) {
     Orlop__SnapListRequest q = ORLOP__SNAP_LIST_REQUEST__INIT;
-    request_names(cli, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, &q.base,
-                  &orlop__snap_list_answer__descriptor, list_names, ret);
+    request_names(cli, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, &q.base, list_names, ret);
 }
 
 static void add_volumes(struct cli *cli, struct strv *ret) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
-    request_names(cli, ORLOP__METHOD__VOLUME_LIST, &q.base, &orlop__volume_list_answer__descriptor,
-                  list_names, ret);
+    request_names(cli, ORLOP__METHOD__VOLUME_LIST, &q.base, list_names, ret);
 }
 
 static void add_images(struct cli *cli, struct strv *ret) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
-    request_names(cli, ORLOP__METHOD__IMAGE_LIST, &q.base, &orlop__image_list_answer__descriptor,
-                  take_images, ret);
+    request_names(cli, ORLOP__METHOD__IMAGE_LIST, &q.base, take_images, ret);
 }
 
 /* ---------------------------------------------------------------------------------------------- */

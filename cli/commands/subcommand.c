@@ -152,11 +152,8 @@ static int print_list(const struct list_command *verb, const struct list_options
 static const Orlop__TenantListAnswer *list_tenants(struct client *c, struct arena *a,
                                                    struct err *err) {
     const Orlop__TenantListRequest q = ORLOP__TENANT_LIST_REQUEST__INIT;
-    void *response;
-    return client_try(c, ORLOP__METHOD__TENANT_LIST, &q.base,
-                      &orlop__tenant_list_answer__descriptor, a, &response, err) < 0
-               ? NULL
-               : response;
+    Orlop__TenantListAnswer *response;
+    return client_try(c, ORLOP__METHOD__TENANT_LIST, &q, a, &response, err) < 0 ? NULL : response;
 }
 
 void subcommand_mention_tenants(struct client *c, const char *how) {
@@ -171,7 +168,7 @@ void subcommand_mention_tenants(struct client *c, const char *how) {
 
 static int request_list(struct client *c, const struct list_command *verb,
                         const struct list_options *o, struct arena *a, void **ret) {
-    const int r = client_call(c, verb->method, verb->request, verb->answer, a, ret);
+    const int r = client_call_untyped(c, verb->method, verb->request, a, ret);
     return !r && verb->filter ? verb->filter(verb->usage, &o->filter_texts, *ret) : r;
 }
 
@@ -207,11 +204,8 @@ static int add_rows_of_tenants(struct client *c, const struct list_command *verb
 void subcommand_warn_down(struct client *c, struct arena *a) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     struct err err = {0};
-    void *answer;
-    if (client_try(c, ORLOP__METHOD__NODE_LIST, &q.base, &orlop__node_list_answer__descriptor, a,
-                   &answer, &err) < 0)
-        return;
-    const Orlop__NodeListAnswer *list = answer;
+    const Orlop__NodeListAnswer *list;
+    if (client_try(c, ORLOP__METHOD__NODE_LIST, &q, a, &list, &err) < 0) return;
     fflush(stdout);
     for (size_t i = 0; i < list->n_nodes; i++) {
         if (!str_eq(list->nodes[i]->state, "down")) continue;
@@ -273,7 +267,7 @@ static int remove_one(void *ctx, struct client *c, char *name, struct arena *a) 
     const struct remove_command *rm = ctx;
     (void) a;
     *rm->name = name;
-    int r = client_write(c, rm->method, rm->request);
+    int r = client_write_untyped(c, rm->method, rm->request);
     if (!r) puts(name);
     return r;
 }

@@ -12,11 +12,10 @@
 
 struct list_command {
     const struct usage *usage;
-    uint32_t method;
+    uint32_t method; /* the first field of its response is the list */
     const ProtobufCMessage *request;
-    const ProtobufCMessageDescriptor *answer; /* its first field is the list */
-    const struct field *fields;               /* rows.h; a row is an item as JSON */
-    const char *key;                          /* the field that -q prints; NULL: Name */
+    const struct field *fields;          /* rows.h; a row is an item as JSON */
+    const char *key;                     /* the field that -q prints; NULL: Name */
     char **app;                          /* the field of REQUEST that -p sets; NULL: no -p option */
     bool sorted;                         /* by `name`; otherwise in response order */
     bool of_nodes;                       /* collected from the nodes; see subcommand_warn_down */

@@ -242,11 +242,10 @@ static int await_node(struct client *c) {
     char name[] = "none"; /* no matter which: it is the answer that counts */
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     struct err err = {0};
-    void *answer;
+    Orlop__ImageInfo *answer;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     q.name = name;
-    int r = client_try(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &orlop__image_info__descriptor, &a,
-                       &answer, &err);
+    int r = client_try(c, ORLOP__METHOD__IMAGE_RESOLVE, &q, &a, &answer, &err);
     return r == -EINTR ? cli_fail(cli_exit_of(r), "%s", err.text) : 0;
 }
 
@@ -289,12 +288,11 @@ int image_await_name(struct client *c, char *name, const char *digest) {
     for (int64_t deadline = clock_mono_ms() + TIMEOUT_MS; clock_mono_ms() < deadline;) {
         SCOPED_ARENA(a, CLIENT_ARENA_MAX);
         struct err err = {0};
-        void *response;
-        int r = client_try(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &orlop__image_info__descriptor,
-                           &a, &response, &err);
+        Orlop__ImageInfo *response;
+        int r = client_try(c, ORLOP__METHOD__IMAGE_RESOLVE, &q, &a, &response, &err);
         if (r < 0 && r != -ENOENT)
             return cli_fail(cli_exit_of(r), "image '%s': %s", name, err.text);
-        if (r == 0 && str_eq(((const Orlop__ImageInfo *) response)->digest, digest)) return 0;
+        if (r == 0 && str_eq(response->digest, digest)) return 0;
         if (client_wait(c, POLL_INTERVAL_MS) < 0) return EXIT_INTERRUPTED;
     }
     return cli_fail(EXIT_FAILED,

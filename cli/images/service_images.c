@@ -19,10 +19,9 @@ struct transfer_options {
 
 static bool is_present(struct client *c, char *image, struct arena *a) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
-    void *answer;
+    Orlop__ImageInfo *answer;
     q.name = image;
-    return client_try(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &orlop__image_info__descriptor, a,
-                      &answer, NULL) == 0;
+    return client_try(c, ORLOP__METHOD__IMAGE_RESOLVE, &q, a, &answer, NULL) == 0;
 }
 
 /* Only images with a `build` section are pushed. Failing to pull such an image is not an error. */

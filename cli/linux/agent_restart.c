@@ -23,11 +23,8 @@ static bool any_node_is_connected(struct client *c) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     const Orlop__Empty request = ORLOP__EMPTY__INIT;
     struct err err = {0};
-    void *response;
-    if (client_try(c, ORLOP__METHOD__NODE_LIST, &request.base, &orlop__node_list_answer__descriptor,
-                   &a, &response, &err) < 0)
-        return false;
-    const Orlop__NodeListAnswer *list = response;
+    const Orlop__NodeListAnswer *list;
+    if (client_try(c, ORLOP__METHOD__NODE_LIST, &request, &a, &list, &err) < 0) return false;
     for (size_t i = 0; i < list->n_nodes; i++)
         if (list->nodes[i]->connected) return true;
     return false;

@@ -50,11 +50,9 @@ static bool node_is_connected(const struct cli *cli, struct client *c) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     struct err err = {0};
     Orlop__Empty q = ORLOP__EMPTY__INIT;
-    void *answer;
+    const Orlop__NodeListAnswer *list;
     bool connected = false;
-    if (client_try(c, ORLOP__METHOD__NODE_LIST, &q.base, &orlop__node_list_answer__descriptor, &a,
-                   &answer, &err) == 0) {
-        const Orlop__NodeListAnswer *list = answer;
+    if (client_try(c, ORLOP__METHOD__NODE_LIST, &q, &a, &list, &err) == 0) {
         for (size_t i = 0; i < list->n_nodes; i++) connected |= list->nodes[i]->connected;
     } else if (err.code == -ENOTCONN && bus_conn_is_up(client_conn(c))) {
         connected = anchor_holder(&cli->paths, "agent") > 0;
@@ -68,10 +66,8 @@ static bool waits_for_others(const struct cli *cli, struct client *c) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     unsigned votes = 0, heard = 0, leaders = 0;
     Orlop__Empty q = ORLOP__EMPTY__INIT;
-    void *answer;
-    if (client_try(c, ORLOP__METHOD__MEMBER_LIST, &q.base, &orlop__member_list_answer__descriptor,
-                   &a, &answer, NULL) == 0) {
-        const Orlop__MemberListAnswer *list = answer;
+    const Orlop__MemberListAnswer *list;
+    if (client_try(c, ORLOP__METHOD__MEMBER_LIST, &q, &a, &list, NULL) == 0) {
         for (size_t i = 0; i < list->n_members; i++) {
             votes += list->members[i]->voter ? 1 : 0;
             heard += list->members[i]->voter && list->members[i]->heard;

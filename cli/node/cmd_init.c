@@ -144,15 +144,12 @@ static int init(struct cli *cli, struct client *c, const char *address, bool giv
                 const struct pools_options *pools) {
     Orlop__ClusterInitRequest q = ORLOP__CLUSTER_INIT_REQUEST__INIT;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *answer = NULL;
+    const Orlop__Cluster *cluster = NULL;
     q.address = (char *) (uintptr_t) address;
     q.given = given;
     const pid_t agent = agent_restart_prepare(cli);
     int r = pools_set(c, pools);
-    if (!r)
-        r = client_call(c, ORLOP__METHOD__CLUSTER_INIT, &q.base, &orlop__cluster__descriptor, &a,
-                        &answer);
-    const Orlop__Cluster *cluster = answer;
+    if (!r) r = client_call(c, ORLOP__METHOD__CLUSTER_INIT, &q, &a, &cluster);
     if (!r && cluster->was_there && given && !has_address(cluster, address))
         fprintf(stderr, "orlop: --address is ignored: with several schedulers, address changes are "
                         "announced automatically\n");

@@ -75,10 +75,9 @@ static int fail_has_apps(const Orlop__AppListAnswer *list) {
 static bool has_other_nodes(struct client *c, struct arena *a) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     struct err err = {0};
-    void *answer;
-    int r = client_try(c, ORLOP__METHOD__NODE_LIST, &q.base, &orlop__node_list_answer__descriptor,
-                       a, &answer, &err);
-    return r < 0 || ((const Orlop__NodeListAnswer *) answer)->n_nodes > 1;
+    Orlop__NodeListAnswer *answer;
+    int r = client_try(c, ORLOP__METHOD__NODE_LIST, &q, a, &answer, &err);
+    return r < 0 || answer->n_nodes > 1;
 }
 
 /* Returns 0 if this machine is not in a cluster. */
@@ -97,14 +96,12 @@ static int fail_if_member(const struct join *j, bool schedules) {
 /* The cluster has no record of a standalone machine's snapshots, so the node would delete them. */
 static int check_snapshots(struct client *c, struct arena *a, const struct join *j) {
     Orlop__SnapListRequest q = ORLOP__SNAP_LIST_REQUEST__INIT;
-    void *response;
+    const Orlop__SnapListAnswer *list;
     bool any = false, of_tenants = false;
     if (has_other_nodes(c, a)) return 0; /* `node rm` checks the members of a cluster */
     q.everybody = true;
-    int r = client_call(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, &q.base,
-                        &orlop__snap_list_answer__descriptor, a, &response);
+    int r = client_call(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, &q, a, &list);
     if (r) return r;
-    const Orlop__SnapListAnswer *list = response;
     for (size_t i = 0; i < list->n_snapshots; i++) {
         const Orlop__SnapInfo *m = list->snapshots[i];
         const struct tenant_id owner = tenant_of(m->app);
@@ -129,14 +126,12 @@ static int check_apps(struct cli *cli, const struct join *j) {
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     struct err err = {0};
-    void *answer;
+    const Orlop__AppListAnswer *list;
     Orlop__AppListRequest q = ORLOP__APP_LIST_REQUEST__INIT;
     q.everybody = true;
     int r = client_try_open(cli, RESPONSE_TIMEOUT_MS, &c, &err);
     if (r < 0) return cli_fail(EXIT_FAILED, "cannot reach the local Orlop: %s", err.text);
-    r = client_try(c, ORLOP__METHOD__APP_LIST, &q.base, &orlop__app_list_answer__descriptor, &a,
-                   &answer, &err);
-    const Orlop__AppListAnswer *list = answer;
+    r = client_try(c, ORLOP__METHOD__APP_LIST, &q, &a, &list, &err);
     bool demoted = r == -EPERM || r == -EACCES;
     bool shared = r == 0 && list->n_apps && has_other_nodes(c, &a);
     int member = demoted || shared ? fail_if_member(j, shared) : 0;

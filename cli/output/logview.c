@@ -279,10 +279,8 @@ static void measure(struct view *l, struct client *c, const Orlop__LogsRequest *
     q.services = of->services;
     q.n_services = of->n_services;
     q.all = true;
-    void *answer;
-    if (client_try(c, ORLOP__METHOD__TASK_LIST, &q.base, &orlop__task_list_answer__descriptor, &a,
-                   &answer, NULL) == 0) {
-        const Orlop__TaskListAnswer *list = answer;
+    const Orlop__TaskListAnswer *list;
+    if (client_try(c, ORLOP__METHOD__TASK_LIST, &q, &a, &list, NULL) == 0) {
         for (size_t i = 0; i < list->n_tasks; i++) {
             size_t n = strlen(shown_name(l, list->tasks[i]->name));
             if (n > l->width) l->width = n;

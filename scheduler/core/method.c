@@ -2,7 +2,8 @@
 #include "method.h"
 
 #define PUBLIC(number, name, ...) {number, __VA_ARGS__, NULL},
-#define INTERNAL(...) {__VA_ARGS__, FLOW_INTERNAL, NULL, NULL},
+#define INTERNAL(number, need, effect, tenants, by, node, request, response)                       \
+    {number, need, effect, tenants, by, node, request, FLOW_INTERNAL, NULL, NULL},
 
 const struct method method_table[] = {
 #include "proto/model/methods.def"

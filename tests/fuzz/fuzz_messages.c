@@ -82,7 +82,7 @@ enum { METHOD_PREFIX = 0xfe };
 static const ProtobufCMessageDescriptor *const of_methods[][2] = {
 #define PUBLIC(number, name, need, effect, tenants, by, node, request, flow, response)             \
     {request, response},
-#define INTERNAL(number, need, effect, tenants, by, node, request) {request, NULL},
+#define INTERNAL(number, need, effect, tenants, by, node, request, response) {request, response},
 #include "proto/model/methods.def"
 };
 

@@ -231,7 +231,7 @@ static int ask(uint32_t method, const ProtobufCMessage *request,
     struct arena a;
     void *got;
     arena_init(&a, CLIENT_ARENA_MAX);
-    int r = client_try(client, method, request, answer, &a, &got, err);
+    int r = client_try_decode(client, method, request, answer, &a, &got, err);
     arena_fini(&a);
     return r;
 }

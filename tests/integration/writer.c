@@ -17,7 +17,7 @@ static int write_one(struct client *c, uint32_t method, const ProtobufCMessage *
     struct err err = {0};
     void *answer;
     arena_init(&a, 1 << 20);
-    int r = client_try(c, method, request, &orlop__write_answer__descriptor, &a, &answer, &err);
+    int r = client_try_untyped(c, method, request, &a, &answer, &err);
     arena_fini(&a);
     if (r == 0)
         printf("%lld %c %s\n", (long long) clock_unix_ms(), sign, name);

@@ -35,11 +35,10 @@ static const struct usage diff_usage = {
 static int get_revision(struct client *c, char *app, uint64_t revision, struct arena *a,
                         const Orlop__AppSpecAnswer **ret) {
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
-    void *response;
+    Orlop__AppSpecAnswer *response;
     q.app = app;
     q.revision = revision;
-    int r = client_call(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor, a,
-                        &response);
+    int r = client_call(c, ORLOP__METHOD__APP_SPEC, &q, a, &response);
     if (!r) *ret = response;
     return r;
 }
@@ -64,13 +63,12 @@ static int history_from_revisions(struct client *c, char *app, struct arena *a,
 static int get_history(struct client *c, char *app, struct arena *a, Orlop__AppHistory *ret) {
     Orlop__AppHistoryRequest q = ORLOP__APP_HISTORY_REQUEST__INIT;
     struct err err = {0};
-    void *response;
+    Orlop__AppHistory *response;
     q.app = app;
-    int r = client_try(c, ORLOP__HISTORY_METHOD__APP_HISTORY, &q.base,
-                       &orlop__app_history__descriptor, a, &response, &err);
+    int r = client_try(c, ORLOP__HISTORY_METHOD__APP_HISTORY, &q, a, &response, &err);
     if (r == -ENOSYS) return history_from_revisions(c, app, a, ret);
     if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
-    *ret = *(Orlop__AppHistory *) response;
+    *ret = *response;
     return 0;
 }
 
@@ -240,7 +238,7 @@ int app_diff(struct cli *cli, int argc, char **argv) {
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__AppDiffRequest q = ORLOP__APP_DIFF_REQUEST__INIT;
-    void *response;
+    Orlop__AppDiff *response;
     if (!app) r = project_app(cli, false, &app);
     if (!r) r = client_open(cli, &c);
     if (r) return r;
@@ -248,10 +246,9 @@ int app_diff(struct cli *cli, int argc, char **argv) {
     q.from = from;
     q.to = to;
     q.show_values = values;
-    r = client_call(c, ORLOP__HISTORY_METHOD__APP_DIFF, &q.base, &orlop__app_diff__descriptor, &a,
-                    &response);
+    r = client_call(c, ORLOP__HISTORY_METHOD__APP_DIFF, &q, &a, &response);
     if (r) return r;
-    if (json) return render_json(render_json_of(response));
+    if (json) return render_json(render_json_of(&response->base));
     print_diff(response);
     return 0;
 }

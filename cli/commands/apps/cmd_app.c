@@ -34,7 +34,6 @@ static int app_ls(struct cli *cli, int argc, char **argv) {
         .of_tenants = true,
         .sorted = true,
         .request = &q.base,
-        .answer = &orlop__app_list_answer__descriptor,
         .fields = fields,
     };
     return list_run(cli, &verb, argc, argv);

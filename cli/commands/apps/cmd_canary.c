@@ -69,7 +69,6 @@ static int canary_ls(struct cli *cli, int argc, char **argv) {
                                       .of_tenants = true,
                                       .request = &q.base,
                                       .app = &q.app,
-                                      .answer = &orlop__canary_list__descriptor,
                                       .fields = canary_fields,
                                       .key = "Service"};
     return list_run(cli, &verb, argc, argv);
@@ -88,7 +87,7 @@ static int decide(struct cli *cli, const struct usage *u, char *action, int argc
     q.app = app;
     q.action = action;
     if (args.n) q.service = args.operands[0];
-    return client_write(c, ORLOP__TRAFFIC_METHOD__CANARY_DECIDE, &q.base);
+    return client_write(c, ORLOP__TRAFFIC_METHOD__CANARY_DECIDE, &q);
 }
 
 static int canary_promote(struct cli *cli, int argc, char **argv) {

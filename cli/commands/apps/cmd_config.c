@@ -248,17 +248,15 @@ static int pin_images(struct cli *cli, const struct config *c, struct compose_pr
         const char *image = json_string_value(json_object_get(
             json_object_get(json_object_get(tree, "services"), services.v[i]), "image"));
         Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
-        void *answer;
+        Orlop__ImageInfo *answer;
         if (!image || strchr(image, '@')) continue;
         q.name = need(arena_strdup(&a, image));
-        if (client_try(client, ORLOP__METHOD__IMAGE_RESOLVE, &q.base,
-                       &orlop__image_info__descriptor, &a, &answer, NULL) < 0) {
+        if (client_try(client, ORLOP__METHOD__IMAGE_RESOLVE, &q, &a, &answer, NULL) < 0) {
             fprintf(stderr, "orlop: image %s not found, so it is not pinned; run 'orlop pull'\n",
                     image);
             continue;
         }
-        auto_free char *pinned =
-            need(mem_printf("%s@%s", image, ((const Orlop__ImageInfo *) answer)->digest));
+        auto_free char *pinned = need(mem_printf("%s@%s", image, answer->digest));
         if (compose_pin(p, services.v[i], pinned) < 0) r = cli_fail(EXIT_FAILED, "out of memory");
     }
     if (!r && c->lock && compose_keep_images(p) < 0) r = cli_fail(EXIT_FAILED, "out of memory");

@@ -41,10 +41,9 @@ static int remove_app(struct client *c, char *app, bool volumes, bool dry_run, s
         dry.remove = &q;
         return dry_run_preview(c, &dry);
     }
-    void *answer;
+    Orlop__WriteAnswer *answer;
     struct err err = {0};
-    int r = client_try(c, ORLOP__METHOD__APP_REMOVE, &q.base, &orlop__write_answer__descriptor, a,
-                       &answer, &err);
+    int r = client_try(c, ORLOP__METHOD__APP_REMOVE, &q, a, &answer, &err);
     return r == -ENOENT || r == 0 ? r : cli_fail(cli_exit_of(r), "%s", err.text);
 }
 
@@ -52,11 +51,8 @@ static int remove_app(struct client *c, char *app, bool volumes, bool dry_run, s
 static void say_kept(struct client *c, char *app, struct arena *a) {
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
     q.app = app;
-    void *answer;
-    if (client_try(c, ORLOP__METHOD__APP_STATUS, &q.base, &orlop__app_status_answer__descriptor, a,
-                   &answer, NULL) < 0)
-        return;
-    const Orlop__AppStatusAnswer *status = answer;
+    const Orlop__AppStatusAnswer *status;
+    if (client_try(c, ORLOP__METHOD__APP_STATUS, &q, a, &status, NULL) < 0) return;
     if (!str_empty(status->volumes_kept)) render_message("orlop: %s", status->volumes_kept);
 }
 
@@ -67,10 +63,9 @@ static int remove_volume(struct client *c, const Orlop__VolumeInfo *v, struct st
     q.name = v->name;
     q.node = v->node;
     q.unless_named = true;
-    void *answer;
+    Orlop__Empty *answer;
     struct err err = {0};
-    int r = client_try(c, ORLOP__METHOD__VOLUME_REMOVE, &q.base, &orlop__empty__descriptor, a,
-                       &answer, &err);
+    int r = client_try(c, ORLOP__METHOD__VOLUME_REMOVE, &q, a, &answer, &err);
     if (r == 0 && !strv_has(told, v->name)) {
         ensure(strv_add(told, v->name) == 0);
         render_message("%s: volume %s removed", v->app, v->name);
@@ -84,30 +79,26 @@ static int remove_volume(struct client *c, const Orlop__VolumeInfo *v, struct st
 static int forget_left_binds(struct client *c, const char *app, struct arena *a) {
     Orlop__DataListRequest q = ORLOP__DATA_LIST_REQUEST__INIT;
     struct err err = {0};
-    void *response;
+    const Orlop__DataList *list;
     q.app = need(arena_strdup(a, app));
-    int r = client_try(c, ORLOP__DATA_METHOD__DATA_LIST, &q.base, &orlop__data_list__descriptor, a,
-                       &response, &err);
+    int r = client_try(c, ORLOP__DATA_METHOD__DATA_LIST, &q, a, &list, &err);
     if (r < 0) return r == -ENOSYS || r == -EPERM ? 0 : cli_fail(cli_exit_of(r), "%s", err.text);
-    const Orlop__DataList *list = response;
     for (size_t i = 0; !r && i < list->n_entries; i++) {
         Orlop__DataRemoveRequest remove = ORLOP__DATA_REMOVE_REQUEST__INIT;
         remove.name = list->entries[i]->name;
         remove.node = list->entries[i]->node;
         if (str_eq(list->entries[i]->kind, "bind"))
-            r = client_write(c, ORLOP__DATA_METHOD__DATA_REMOVE, &remove.base);
+            r = client_write(c, ORLOP__DATA_METHOD__DATA_REMOVE, &remove);
     }
     return r;
 }
 
 /* There is no such app (any more): its volumes may be there, of a `down` without -v. */
 static int remove_left_volumes(struct client *c, const char *app, struct arena *a, size_t *ret_n) {
-    Orlop__Empty q = ORLOP__EMPTY__INIT;
-    void *answer;
-    int r = client_call(c, ORLOP__METHOD__VOLUME_LIST, &q.base,
-                        &orlop__volume_list_answer__descriptor, a, &answer);
+    Orlop__VolumeListRequest q = ORLOP__VOLUME_LIST_REQUEST__INIT;
+    const Orlop__VolumeListAnswer *list;
+    int r = client_call(c, ORLOP__METHOD__VOLUME_LIST, &q, a, &list);
     if (r) return r;
-    const Orlop__VolumeListAnswer *list = answer;
     auto_strv struct strv told = {0};
     for (size_t i = 0; i < list->n_volumes && !r; i++) {
         if (!str_eq(list->volumes[i]->app, app)) continue;
@@ -129,10 +120,9 @@ static void choose_of(const Orlop__App *spec, const char *app, bool local, struc
 
 static bool is_there(struct client *c, char *image, struct arena *a) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
-    void *answer;
+    Orlop__ImageInfo *answer;
     q.name = image;
-    return client_try(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor, a,
-                      &answer, NULL) == 0;
+    return client_try(c, ORLOP__METHOD__IMAGE_INSPECT, &q, a, &answer, NULL) == 0;
 }
 
 /* What the file names and nothing runs: it was built only, or the app has gone already. */
@@ -153,12 +143,11 @@ static int choose_images(struct cli *cli, struct client *c, char *app, bool loca
                          struct strv *ret) {
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *answer;
+    Orlop__AppSpecAnswer *answer;
     struct err err = {0};
     q.app = app;
-    int r = client_try(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor, &a,
-                       &answer, &err);
-    if (r == 0) choose_of(((const Orlop__AppSpecAnswer *) answer)->app, app, local, ret);
+    int r = client_try(c, ORLOP__METHOD__APP_SPEC, &q, &a, &answer, &err);
+    if (r == 0) choose_of(answer->app, app, local, ret);
     if (r == -ENOENT || (r == 0 && local)) choose_of_file(cli, c, app, local, &a, ret);
     return r < 0 && r != -ENOENT ? cli_fail(cli_exit_of(r), "%s", err.text) : 0;
 }
@@ -168,12 +157,11 @@ static void remove_images(struct client *c, const struct strv *images) {
     for (size_t i = 0; i < images->n; i++) {
         Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
         struct arena a;
-        void *answer;
+        Orlop__ImageRemoveAnswer *answer;
         struct err err = {0};
         q.name = images->v[i];
         arena_init(&a, CLIENT_ARENA_MAX);
-        int r = client_try(c, ORLOP__METHOD__IMAGE_REMOVE, &q.base,
-                           &orlop__image_remove_answer__descriptor, &a, &answer, &err);
+        int r = client_try(c, ORLOP__METHOD__IMAGE_REMOVE, &q, &a, &answer, &err);
         if (r == 0)
             fprintf(stderr, " Image %s  Removed\n", q.name);
         else if (r != -ENOENT)
@@ -238,15 +226,13 @@ static int leave_orphans(struct cli *cli, const struct down *d, const char *time
     struct arena a;
     auto_free char *app = NULL;
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
-    void *answer;
+    const Orlop__AppStatusAnswer *now;
     if (!mode_of(cli)->by_file || !project_services(cli, true, &file)) return 0;
     arena_init(&a, CLIENT_ARENA_MAX);
     int r = project_app(cli, false, &app);
     if (!r) r = client_open(cli, &c);
     q.app = app;
-    if (!r && client_try(c, ORLOP__METHOD__APP_STATUS, &q.base,
-                         &orlop__app_status_answer__descriptor, &a, &answer, NULL) == 0) {
-        const Orlop__AppStatusAnswer *now = answer;
+    if (!r && client_try(c, ORLOP__METHOD__APP_STATUS, &q, &a, &now, NULL) == 0) {
         orphans_find(now, &file, &orphans);
         for (size_t i = 0; orphans.n && i < now->n_services; i++)
             if (strv_has(&file, now->services[i]->service))

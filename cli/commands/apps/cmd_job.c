@@ -95,16 +95,14 @@ static int list(struct cli *cli, struct rows *rows, const char *name, int argc, 
     auto_free char *app = NULL;
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *answer;
+    Orlop__JobListAnswer *answer;
     r = rows_check(rows->usage, rows->format);
     if (!r && args.n && !*q.service)
         r = args_error(rows->usage, "the name of the service is empty");
     if (!r) r = project_app(cli, !args.n, &app);
     if (app) q.app = app;
     if (!r) r = client_open(cli, &c);
-    if (!r)
-        r = client_call(c, ORLOP__METHOD__JOB_LIST, &q.base, &orlop__job_list_answer__descriptor,
-                        &a, &answer);
+    if (!r) r = client_call(c, ORLOP__METHOD__JOB_LIST, &q, &a, &answer);
     if (!r) r = print(rows, &q, answer);
     return r;
 }
@@ -123,12 +121,10 @@ static int job_history(struct cli *cli, int argc, char **argv) {
 
 static void print_failure_reason(struct client *c, char *app, char *name, struct arena *a) {
     Orlop__WhyRequest q = ORLOP__WHY_REQUEST__INIT;
-    void *answer;
+    Orlop__WhyAnswer *answer;
     q.app = app;
     q.subject = name;
-    if (client_try(c, ORLOP__METHOD__WHY, &q.base, &orlop__why_answer__descriptor, a, &answer,
-                   NULL) < 0)
-        return;
+    if (client_try(c, ORLOP__METHOD__WHY, &q, a, &answer, NULL) < 0) return;
     exit_logs_add(c, answer, a);
     const Orlop__WhyAnswer *why = answer;
     for (size_t i = 0; i < why->n_lines; i++) render_message("%s", why->lines[i]);
@@ -184,12 +180,11 @@ static int job_run(struct cli *cli, int argc, char **argv) {
     if (!r) r = client_open(cli, &c);
     if (r) return r;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *answer;
+    Orlop__JobRunAnswer *answer;
     q.app = app;
-    r = client_call_write(c, ORLOP__METHOD__JOB_RUN, &q.base, &orlop__job_run_answer__descriptor,
-                          &a, &answer);
+    r = client_call_write(c, ORLOP__METHOD__JOB_RUN, &q, &a, &answer);
     if (!r) {
-        auto_free char *name = need(mem_strdup(((Orlop__JobRunAnswer *) answer)->name));
+        auto_free char *name = need(mem_strdup(answer->name));
         str_make_printable(name, "");
         puts(name);
         fflush(stdout);

@@ -65,14 +65,12 @@ static int print(const struct ls *q, const Orlop__AppListAnswer *apps,
 static int list_apps(struct cli *cli, const struct ls *q) {
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *apps;
+    Orlop__AppListAnswer *apps;
     Orlop__TaskListAnswer *tasks;
     const struct containers_query of = {.all = q->all};
     Orlop__AppListRequest m = ORLOP__APP_LIST_REQUEST__INIT;
     int r = client_open(cli, &c);
-    if (!r)
-        r = client_call(c, ORLOP__METHOD__APP_LIST, &m.base, &orlop__app_list_answer__descriptor,
-                        &a, &apps);
+    if (!r) r = client_call(c, ORLOP__METHOD__APP_LIST, &m, &a, &apps);
     if (!r) r = containers_list(c, &of, &a, &tasks);
     if (!r) r = print(q, apps, tasks);
     if (!r && !q->rows.format && !q->rows.only)

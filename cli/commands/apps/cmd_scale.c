@@ -45,21 +45,17 @@ static int scale(struct client *c, bool dry_run, char *app, Orlop__ScaleTo **tar
         dry.scale = &q;
         return dry_run_preview(c, &dry);
     }
-    void *answer;
-    return client_call(c, ORLOP__METHOD__APP_SCALE, &q.base, &orlop__write_answer__descriptor, a,
-                       &answer);
+    Orlop__WriteAnswer *answer;
+    return client_call(c, ORLOP__METHOD__APP_SCALE, &q, a, &answer);
 }
 
 /* As it is before: who has shared a volume already knows. NULL: it is not known. */
 static const Orlop__App *look_before(struct client *c, char *app, struct arena *a) {
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
-    void *answer;
+    Orlop__AppSpecAnswer *answer;
     q.app = app;
     q.as_accepted = true;
-    return client_try(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor, a,
-                      &answer, NULL) == 0
-               ? ((const Orlop__AppSpecAnswer *) answer)->app
-               : NULL;
+    return client_try(c, ORLOP__METHOD__APP_SPEC, &q, a, &answer, NULL) == 0 ? answer->app : NULL;
 }
 
 static void say_shared_volumes(const Orlop__App *app, Orlop__ScaleTo *const *to, size_t n) {

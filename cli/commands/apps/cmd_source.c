@@ -98,9 +98,8 @@ static int report_sync(Orlop__SourceInfo *m) {
 
 int source_sync_and_report(struct client *c, const Orlop__SourceSyncRequest *q) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *response;
-    const int r = client_call(c, ORLOP__SOURCE_METHOD__SOURCE_SYNC, &q->base,
-                              &orlop__source_info__descriptor, &a, &response);
+    Orlop__SourceInfo *response;
+    const int r = client_call(c, ORLOP__SOURCE_METHOD__SOURCE_SYNC, q, &a, &response);
     return r ? r : report_sync(response);
 }
 
@@ -144,16 +143,13 @@ static int source_logs(struct cli *cli, int argc, char **argv) {
     auto_args struct args args = {0};
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *response;
+    const Orlop__SourceRuns *all;
     int r = args_parse(cli, &logs_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     q.app = args.operands[0];
     r = source_open(cli, &c);
-    if (!r)
-        r = client_call(c, ORLOP__SOURCE_METHOD__SOURCE_LOGS, &q.base,
-                        &orlop__source_runs__descriptor, &a, &response);
+    if (!r) r = client_call(c, ORLOP__SOURCE_METHOD__SOURCE_LOGS, &q, &a, &all);
     if (r) return r;
-    const Orlop__SourceRuns *all = response;
     for (size_t i = 0; i < all->n_runs; i++) {
         Orlop__SourceRun *m = all->runs[i];
         if (!m->commit || (revision && (m->revision != revision || !str_eq(m->result, "deployed"))))
@@ -185,14 +181,12 @@ static int show_key(struct cli *cli, const struct usage *usage, int argc, char *
     auto_args struct args args = {0};
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *response;
+    Orlop__SourceKey *response;
     int r = args_parse(cli, usage, NULL, false, argc, argv, &args);
     if (r) return args_exit(r);
     q.app = args.operands[0];
     r = source_open(cli, &c);
-    if (!r)
-        r = client_call(c, ORLOP__SOURCE_METHOD__SOURCE_KEY, &q.base,
-                        &orlop__source_key__descriptor, &a, &response);
+    if (!r) r = client_call(c, ORLOP__SOURCE_METHOD__SOURCE_KEY, &q, &a, &response);
     if (r) return r;
     if (usage == &webhook_usage) return print_webhook(cli, c, q.app, response);
     Orlop__SourceKey *m = response;
@@ -236,7 +230,6 @@ static int source_ls(struct cli *cli, int argc, char **argv) {
     const struct list_command verb = {.usage = &ls_usage,
                                       .method = ORLOP__SOURCE_METHOD__SOURCE_LIST,
                                       .request = &q.base,
-                                      .answer = &orlop__source_list__descriptor,
                                       .fields = fields,
                                       .app = &q.app};
     return list_run(cli, &verb, argc, argv);

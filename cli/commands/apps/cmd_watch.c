@@ -310,13 +310,12 @@ static int64_t image_created_at(struct watch *w, const char *service) {
     Orlop__TaskListAnswer *list;
     Orlop__ImageRef m = ORLOP__IMAGE_REF__INIT;
     struct err err = {0};
-    void *answer;
+    Orlop__ImageInfo *answer;
     int64_t at = 0;
     if (client_open(w->cli, &c) == 0 && containers_list(c, &q, &a, &list) == 0 && list->n_tasks) {
         m.name = list->tasks[0]->image;
-        if (client_try(c, ORLOP__METHOD__IMAGE_INSPECT, &m.base, &orlop__image_info__descriptor, &a,
-                       &answer, &err) == 0)
-            at = ((const Orlop__ImageInfo *) answer)->created_unix_ms / 1000;
+        if (client_try(c, ORLOP__METHOD__IMAGE_INSPECT, &m, &a, &answer, &err) == 0)
+            at = answer->created_unix_ms / 1000;
     }
     return at;
 }

@@ -59,11 +59,9 @@ static void warn_of_risks(const Orlop__SourceSettings *m, const Orlop__SourceCre
 static bool is_paused(struct client *c, char *app) {
     Orlop__SourceListRequest q = ORLOP__SOURCE_LIST_REQUEST__INIT;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *response = NULL;
+    const Orlop__SourceList *m = NULL;
     q.app = app;
-    const int r = client_try(c, ORLOP__SOURCE_METHOD__SOURCE_LIST, &q.base,
-                             &orlop__source_list__descriptor, &a, &response, NULL);
-    const Orlop__SourceList *m = response;
+    const int r = client_try(c, ORLOP__SOURCE_METHOD__SOURCE_LIST, &q, &a, &m, NULL);
     return r == 0 && m->n_sources && str_eq(m->sources[0]->state, "paused");
 }
 
@@ -75,7 +73,7 @@ static int send_source(struct cli *cli, Orlop__SourceAddRequest *q, bool waits,
     if (source_settings_check(q->settings, q->credentials, &why) < 0)
         return args_error(&usage, "%s", why.text);
     int r = source_open(cli, &c);
-    if (!r) r = client_write(c, ORLOP__SOURCE_METHOD__SOURCE_ADD, &q->base);
+    if (!r) r = client_write(c, ORLOP__SOURCE_METHOD__SOURCE_ADD, q);
     if (r) return r;
     warn_of_risks(q->settings, q->credentials);
     sync.app = q->settings->app;

@@ -32,7 +32,7 @@ static int request_and_print(struct cli *cli, uint32_t method,
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     void *answer;
     int r = client_open(cli, &c);
-    if (!r) r = client_call(c, method, &q.base, &orlop__cluster__descriptor, &a, &answer);
+    if (!r) r = client_call_untyped(c, method, &q.base, &a, &answer);
     if (!r) print(answer);
     return r;
 }

@@ -139,7 +139,8 @@ static int create_ssh(const char *name, const char *url) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     struct ssh_target target;
     struct err err = {0};
-    void *response;
+    const Orlop__VersionAnswer *version;
+    const Orlop__MemberListAnswer *members;
     if (ssh_parse(url, &target, &err) < 0) return args_error(&create_usage, "%s", err.text);
     int r = find_new_dir(name, dir);
     if (r) return r;
@@ -147,8 +148,7 @@ static int create_ssh(const char *name, const char *url) {
     if (client_dial_ssh(&urls, NULL, name, &c, &err) < 0)
         return cli_fail(EXIT_NOT_RUNNING, "%s", err.text);
     unsigned retry_ms = client_set_retry_ms(c, 0);
-    r = client_try(c, ORLOP__METHOD__VERSION, &q.base, &orlop__version_answer__descriptor, &a,
-                   &response, &err);
+    r = client_try(c, ORLOP__METHOD__VERSION, &q, &a, &version, &err);
     if (r < 0 && !bus_conn_is_up(client_conn(c)))
         return cli_fail(
             EXIT_NOT_RUNNING,
@@ -156,8 +156,7 @@ static int create_ssh(const char *name, const char *url) {
             err.text);
     (void) client_set_retry_ms(c, retry_ms);
     /* A worker node refuses this. */
-    r = client_call(c, ORLOP__METHOD__MEMBER_LIST, &q.base, &orlop__member_list_answer__descriptor,
-                    &a, &response);
+    r = client_call(c, ORLOP__METHOD__MEMBER_LIST, &q, &a, &members);
     if (!r) r = context_list_add(name, CONTEXT_SSH, url);
     if (r) return r;
     (void) context_check_host(c, name, url, &err); /* only records the identity */

@@ -128,7 +128,6 @@ static int node_ls(struct cli *cli, int argc, char **argv) {
         .usage = &ls_usage,
         .method = ORLOP__METHOD__NODE_LIST,
         .request = &q.base,
-        .answer = &orlop__node_list_answer__descriptor,
         .fields = fields,
         .several = is_cluster,
         .spread = by_name,
@@ -141,11 +140,11 @@ static int inspect_one(void *ctx, struct client *c, char *name, struct arena *a)
     const char *const *format = ctx;
     Orlop__NodeInspectRequest q = ORLOP__NODE_INSPECT_REQUEST__INIT;
     q.node = name;
-    void *answer;
-    int r = client_call(c, ORLOP__METHOD__NODE_INSPECT, &q.base, &orlop__node_info__descriptor, a,
-                        &answer);
+    Orlop__NodeInfo *answer;
+    int r = client_call(c, ORLOP__METHOD__NODE_INSPECT, &q, a, &answer);
     return r ? r
-             : inspect_print(&inspect_usage, *format, render_json_of(answer), docker_node(answer));
+             : inspect_print(&inspect_usage, *format, render_json_of(&answer->base),
+                             docker_node(answer));
 }
 
 static int node_inspect(struct cli *cli, int argc, char **argv) {
@@ -182,13 +181,12 @@ static int node_label(struct cli *cli, int argc, char **argv) {
     q.set = need(arena_alloc(&a, (size_t) args.n * sizeof *q.set));
     q.remove = need(arena_alloc(&a, (size_t) args.n * sizeof *q.remove));
     for (int i = 1; i < args.n && !r; i++) r = parse_label(args.operands[i], &q, &a);
-    void *answer;
+    Orlop__WriteAnswer *answer;
     if (!r) r = client_open(cli, &c);
     if (!r) {
         client_request_id(c, &id);
         q.request = &id;
-        r = client_call(c, ORLOP__METHOD__NODE_LABEL, &q.base, &orlop__write_answer__descriptor, &a,
-                        &answer);
+        r = client_call(c, ORLOP__METHOD__NODE_LABEL, &q, &a, &answer);
     }
     return r;
 }

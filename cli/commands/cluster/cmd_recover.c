@@ -23,11 +23,10 @@ static const struct usage usage = {
 static int wait_until_it_leads(struct client *c) {
     Orlop__AppListRequest q = ORLOP__APP_LIST_REQUEST__INIT;
     struct arena a;
-    void *answer;
+    Orlop__AppListAnswer *answer;
     arena_init(&a, CLIENT_ARENA_MAX);
     client_set_retry_ms(c, PATIENCE_MS);
-    int r = client_call(c, ORLOP__METHOD__APP_LIST, &q.base, &orlop__app_list_answer__descriptor,
-                        &a, &answer);
+    int r = client_call(c, ORLOP__METHOD__APP_LIST, &q, &a, &answer);
     arena_fini(&a);
     if (!r)
         puts("this scheduler is now the only one, and the leader; add others with 'orlop token "
@@ -39,13 +38,11 @@ static int recover(struct cli *cli, struct strv *lost) {
     auto_client struct client *c = NULL;
     Orlop__MemberRecoverRequest q = ORLOP__MEMBER_RECOVER_REQUEST__INIT;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *answer;
+    Orlop__WriteAnswer *answer;
     q.lost = lost->v;
     q.n_lost = lost->n;
     int r = client_open(cli, &c);
-    if (!r)
-        r = client_call(c, ORLOP__METHOD__MEMBER_RECOVER, &q.base, &orlop__write_answer__descriptor,
-                        &a, &answer);
+    if (!r) r = client_call(c, ORLOP__METHOD__MEMBER_RECOVER, &q, &a, &answer);
     if (!r) r = wait_until_it_leads(c);
     return r;
 }

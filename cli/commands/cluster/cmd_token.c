@@ -69,11 +69,9 @@ static int create(struct cli *cli, const struct token_options *options) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     char text[TOKEN_TEXT_MAX];
     Orlop__Empty q = ORLOP__EMPTY__INIT;
-    void *cluster;
+    Orlop__Cluster *cluster;
     int r = client_open(cli, &c);
-    if (!r)
-        r = client_call(c, ORLOP__METHOD__CLUSTER_SHOW, &q.base, &orlop__cluster__descriptor, &a,
-                        &cluster);
+    if (!r) r = client_call(c, ORLOP__METHOD__CLUSTER_SHOW, &q, &a, &cluster);
     if (!r) r = client_create_token(c, cluster, options, text);
     if (!r) {
         puts(text);
@@ -190,7 +188,6 @@ static int token_ls(struct cli *cli, int argc, char **argv) {
         .usage = &ls_usage,
         .method = ORLOP__METHOD__TOKEN_LIST,
         .request = &q.base,
-        .answer = &orlop__token_list_answer__descriptor,
         .fields = fields,
         .key = "ID",
     };

@@ -44,7 +44,6 @@ static int user_ls(struct cli *cli, int argc, char **argv) {
     const struct list_command verb = {.usage = &ls_usage,
                                       .method = ORLOP__TEAM_METHOD__USER_LIST,
                                       .request = &q.base,
-                                      .answer = &orlop__user_list__descriptor,
                                       .fields = fields,
                                       .sorted = true,
                                       .spread = one_row_each};
@@ -87,7 +86,7 @@ static int user_revoke(struct cli *cli, int argc, char **argv) {
     auto_args struct args args = {0};
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *response;
+    Orlop__UserRevocation *response;
     bool json;
     int r = args_parse(cli, &revoke_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
@@ -95,11 +94,9 @@ static int user_revoke(struct cli *cli, int argc, char **argv) {
     r = args_format(&revoke_usage, format, &json);
     if (!r) r = client_open(cli, &c);
     if (!r) r = client_require(c, GATED_USERS);
-    if (!r)
-        r = client_call_write(c, ORLOP__TEAM_METHOD__USER_REVOKE, &q.base,
-                              &orlop__user_revocation__descriptor, &a, &response);
+    if (!r) r = client_call_write(c, ORLOP__TEAM_METHOD__USER_REVOKE, &q, &a, &response);
     if (r) return r;
-    if (json) return render_json(render_json_of(response));
+    if (json) return render_json(render_json_of(&response->base));
     print_revocation(q.name, response);
     return 0;
 }

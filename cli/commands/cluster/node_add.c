@@ -40,13 +40,10 @@ static const Orlop__Empty empty = ORLOP__EMPTY__INIT;
 static bool has_local_cluster(struct cli *cli) {
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *response;
+    const Orlop__MemberListAnswer *list;
     int r = client_try_open(cli, 0, &c, NULL);
     if (r < 0) return r != -ENOENT && r != -ECONNREFUSED; /* client_open reports other errors */
-    if (client_try(c, ORLOP__METHOD__MEMBER_LIST, &empty.base,
-                   &orlop__member_list_answer__descriptor, &a, &response, NULL) < 0)
-        return true;
-    const Orlop__MemberListAnswer *list = response;
+    if (client_try(c, ORLOP__METHOD__MEMBER_LIST, &empty, &a, &list, NULL) < 0) return true;
     return list->n_members && list->members[0]->member && *list->members[0]->member->address;
 }
 
@@ -163,11 +160,9 @@ static int join(struct client *c, struct add *add, const Orlop__Cluster *cluster
     struct token_options options = {.role = add->role, .ttl_ms = TOKEN_TTL_MS, .uses = 1};
     char token[TOKEN_TEXT_MAX];
     const char *leader = NULL;
-    void *response;
-    int r = client_call(c, ORLOP__METHOD__MEMBER_LIST, &empty.base,
-                        &orlop__member_list_answer__descriptor, a, &response);
+    const Orlop__MemberListAnswer *list;
+    int r = client_call(c, ORLOP__METHOD__MEMBER_LIST, &empty, a, &list);
     if (r) return r;
-    const Orlop__MemberListAnswer *list = response;
     for (size_t i = 0; i < list->n_members; i++)
         if (list->members[i]->leads && list->members[i]->member)
             leader = list->members[i]->member->address;

@@ -59,11 +59,10 @@ static const struct usage rebalance_usage = {
 
 static int set_mode(struct client *c, char *name, Orlop__NodeMode mode, struct arena *a) {
     Orlop__NodeModeRequest q = ORLOP__NODE_MODE_REQUEST__INIT;
-    void *answer;
+    Orlop__WriteAnswer *answer;
     q.node = name;
     q.mode = mode;
-    return client_call_write(c, ORLOP__METHOD__NODE_MODE, &q.base, &orlop__write_answer__descriptor,
-                             a, &answer);
+    return client_call_write(c, ORLOP__METHOD__NODE_MODE, &q, a, &answer);
 }
 
 static int activate_one(void *ctx, struct client *c, char *name, struct arena *a) {
@@ -120,11 +119,9 @@ static int poll_drain(struct drain *d, struct client *c, char *name) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__NodeInspectRequest q = ORLOP__NODE_INSPECT_REQUEST__INIT;
     q.node = name;
-    void *answer;
-    int r = client_call(c, ORLOP__METHOD__NODE_INSPECT, &q.base, &orlop__node_info__descriptor, &a,
-                        &answer);
+    const Orlop__NodeInfo *n;
+    int r = client_call(c, ORLOP__METHOD__NODE_INSPECT, &q, &a, &n);
     if (!r) {
-        const Orlop__NodeInfo *n = answer;
         print_new_blockers(d, name, n);
         bool blocked = note_progress(d, n);
         bool stuck = wait_check(&d->wait, blocked, clock_mono_ms()) != WAIT_CONTINUE && blocked;
@@ -191,10 +188,9 @@ int node_drain(struct cli *cli, int argc, char **argv) {
 static int demote_one(void *ctx, struct client *c, char *name, struct arena *a) {
     (void) ctx;
     Orlop__MemberRemoveRequest q = ORLOP__MEMBER_REMOVE_REQUEST__INIT;
-    void *answer;
+    Orlop__WriteAnswer *answer;
     q.node = name;
-    int r = client_call(c, ORLOP__METHOD__MEMBER_REMOVE, &q.base, &orlop__write_answer__descriptor,
-                        a, &answer);
+    int r = client_call(c, ORLOP__METHOD__MEMBER_REMOVE, &q, a, &answer);
     if (!r) printf("%s is no longer a scheduler\n", name);
     return r;
 }
@@ -219,7 +215,7 @@ static int rm_one(void *ctx, struct client *c, char *name, struct arena *a) {
     if (r) return r;
     q.node = name;
     q.force = rm->force;
-    r = client_write(c, ORLOP__METHOD__NODE_REMOVE, &q.base);
+    r = client_write(c, ORLOP__METHOD__NODE_REMOVE, &q);
     if (!r && loses_data)
         render_message("removed node %s; the cluster no longer has that data", name);
     if (!r && context_current(rm->cli, context)) context_forget_node(context, name);
@@ -264,12 +260,11 @@ int node_rebalance(struct cli *cli, int argc, char **argv) {
     if (r) return args_exit(r);
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *answer;
+    Orlop__NodeRebalanceAnswer *answer;
     r = client_open(cli, &c);
     if (!r) {
         q.dry_run = dry_run;
-        r = client_call_write(c, ORLOP__METHOD__NODE_REBALANCE, &q.base,
-                              &orlop__node_rebalance_answer__descriptor, &a, &answer);
+        r = client_call_write(c, ORLOP__METHOD__NODE_REBALANCE, &q, &a, &answer);
     }
     if (!r) print_moves(answer);
     return r;

@@ -9,10 +9,9 @@
 static const Orlop__DataList *list_data(struct client *c, char *node, struct arena *a) {
     Orlop__DataListRequest q = ORLOP__DATA_LIST_REQUEST__INIT;
     struct err err = {0};
-    void *response;
+    Orlop__DataList *response;
     q.node = node;
-    int r = client_try(c, ORLOP__DATA_METHOD__DATA_LIST, &q.base, &orlop__data_list__descriptor, a,
-                       &response, &err);
+    int r = client_try(c, ORLOP__DATA_METHOD__DATA_LIST, &q, a, &response, &err);
     return r < 0 ? NULL : response;
 }
 
@@ -54,11 +53,9 @@ static bool report_backed_up(const Orlop__DataList *list, const char *node) {
 int node_data_report(struct client *c, char *node, bool advise, bool *ret_any) {
     Orlop__NodeInspectRequest q = ORLOP__NODE_INSPECT_REQUEST__INIT;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *response = NULL;
+    const Orlop__NodeInfo *info = NULL;
     q.node = node;
-    int r = client_call(c, ORLOP__METHOD__NODE_INSPECT, &q.base, &orlop__node_info__descriptor, &a,
-                        &response);
-    const Orlop__NodeInfo *info = response;
+    int r = client_call(c, ORLOP__METHOD__NODE_INSPECT, &q, &a, &info);
     const Orlop__DataList *list = r ? NULL : list_data(c, node, &a);
     /* A forced removal, which gets no advice, keeps the standby copies. */
     bool copied = report_standbys(list, node) && advise;

@@ -10,14 +10,12 @@ int node_failovers_list(struct client *c, const char *node, struct arena *a,
                         struct node_failovers *ret) {
     Orlop__ClusterStatusRequest q = ORLOP__CLUSTER_STATUS_REQUEST__INIT;
     struct err err = {0};
-    void *response;
+    const Orlop__ClusterStatus *st;
     *ret = (struct node_failovers){0};
-    int r = client_try(c, ORLOP__PROBLEMS_METHOD__CLUSTER_STATUS, &q.base,
-                       &orlop__cluster_status__descriptor, a, &response, &err);
+    int r = client_try(c, ORLOP__PROBLEMS_METHOD__CLUSTER_STATUS, &q, a, &st, &err);
     /* A scheduler that lacks the method has no standbys. */
     if (r == -ENOSYS || r == -EPERM) return 0;
     if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
-    const Orlop__ClusterStatus *st = response;
     ret->standbys = st->standbys;
     for (size_t i = 0; i < st->n_standbys; i++)
         if (str_eq(st->standbys[i]->primary, node)) ret->standbys[ret->n++] = st->standbys[i];

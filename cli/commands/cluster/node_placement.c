@@ -38,20 +38,18 @@ static int strategy_of(const char *text, Orlop__Placing *ret) {
 
 static int set(struct client *c, Orlop__Placing *p, struct arena *a) {
     Orlop__NodePlacementRequest q = ORLOP__NODE_PLACEMENT_REQUEST__INIT;
-    void *answer;
+    Orlop__WriteAnswer *answer;
     q.placing = p;
-    return client_call_write(c, ORLOP__METHOD__NODE_PLACEMENT, &q.base,
-                             &orlop__write_answer__descriptor, a, &answer);
+    return client_call_write(c, ORLOP__METHOD__NODE_PLACEMENT, &q, a, &answer);
 }
 
 static int show(struct client *c, bool json, struct arena *a) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
-    void *answer;
-    int r = client_call(c, ORLOP__METHOD__NODE_LIST, &q.base, &orlop__node_list_answer__descriptor,
-                        a, &answer);
+    Orlop__NodeListAnswer *answer;
+    int r = client_call(c, ORLOP__METHOD__NODE_LIST, &q, a, &answer);
     if (r) return r;
     /* Older schedulers omit this, and always spread. */
-    const Orlop__Placing *p = ((const Orlop__NodeListAnswer *) answer)->placing;
+    const Orlop__Placing *p = answer->placing;
     const char *strategy = p && p->strategy == ORLOP__PLACING__STRATEGY__PACK ? "pack" : "spread";
     int cpu = p ? (int) p->cpu_percent : 100, memory = p ? (int) p->memory_percent : 100;
     if (json)

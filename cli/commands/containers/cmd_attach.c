@@ -31,11 +31,9 @@ static int select_container(struct attach *x, char *app, char *name, const Orlop
     if (app) q.app = app;
     q.services = &name;
     q.n_services = 1;
-    void *answer;
-    int r = client_call(x->client, ORLOP__METHOD__TASK_LIST, &q.base,
-                        &orlop__task_list_answer__descriptor, &x->arena, &answer);
+    const Orlop__TaskListAnswer *list;
+    int r = client_call(x->client, ORLOP__METHOD__TASK_LIST, &q, &x->arena, &list);
     if (r) return r;
-    const Orlop__TaskListAnswer *list = answer;
     *ret = NULL;
     for (size_t i = 0; i < list->n_tasks; i++) {
         const Orlop__TaskInfo *t = list->tasks[i];

@@ -29,11 +29,10 @@ struct inspect {
 };
 
 /* Returns NULL on failure. Errors other than ENOENT and EPERM are kept in x->err. */
-static void *try_request(struct inspect *x, uint32_t method, const ProtobufCMessage *q,
-                         const ProtobufCMessageDescriptor *d) {
+static void *try_request(struct inspect *x, uint32_t method, const ProtobufCMessage *q) {
     struct err err = {0};
     void *answer;
-    int r = client_try(x->client, method, q, d, x->arena, &answer, &err);
+    int r = client_try_untyped(x->client, method, q, x->arena, &answer, &err);
     if (r < 0 && r != -ENOENT && r != -EPERM && !x->err.code) x->err = err;
     return r < 0 ? NULL : answer;
 }
@@ -41,30 +40,26 @@ static void *try_request(struct inspect *x, uint32_t method, const ProtobufCMess
 static Orlop__NetworkListAnswer *fetch_networks(struct inspect *x, char *name) {
     Orlop__NetworkListRequest q = ORLOP__NETWORK_LIST_REQUEST__INIT;
     q.name = name;
-    return try_request(x, ORLOP__METHOD__NETWORK_LIST, &q.base,
-                       &orlop__network_list_answer__descriptor);
+    return try_request(x, ORLOP__METHOD__NETWORK_LIST, &q.base);
 }
 
 static const Orlop__App *fetch_spec(struct inspect *x, char *app) {
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
     q.app = app;
     q.as_accepted = true;
-    const Orlop__AppSpecAnswer *a =
-        try_request(x, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor);
+    const Orlop__AppSpecAnswer *a = try_request(x, ORLOP__METHOD__APP_SPEC, &q.base);
     return a ? a->app : NULL;
 }
 
 static const Orlop__VolumeListAnswer *fetch_volumes(struct inspect *x) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
-    return try_request(x, ORLOP__METHOD__VOLUME_LIST, &q.base,
-                       &orlop__volume_list_answer__descriptor);
+    return try_request(x, ORLOP__METHOD__VOLUME_LIST, &q.base);
 }
 
 static json_t *inspect_container(struct inspect *x, char *name) {
     Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
     q.task = name;
-    const Orlop__TaskInspectAnswer *t = try_request(x, ORLOP__METHOD__TASK_INSPECT, &q.base,
-                                                    &orlop__task_inspect_answer__descriptor);
+    const Orlop__TaskInspectAnswer *t = try_request(x, ORLOP__METHOD__TASK_INSPECT, &q.base);
     if (!t || !t->info) return NULL;
     struct docker_related around = {.app = fetch_spec(x, t->info->app),
                                     .volumes = fetch_volumes(x)};
@@ -72,8 +67,7 @@ static json_t *inspect_container(struct inspect *x, char *name) {
     if (all) around.networks = all->networks, around.n_networks = all->n_networks;
     Orlop__TaskUsageRequest log;
     if (docker_health_request(t->info, &log))
-        around.health = try_request(x, ORLOP__METHOD__TASK_USAGE, &log.base,
-                                    &orlop__task_usage_answer__descriptor);
+        around.health = try_request(x, ORLOP__METHOD__TASK_USAGE, &log.base);
     return docker_container(t, &around);
 }
 
@@ -99,8 +93,7 @@ static json_t *inspect_network(struct inspect *x, char *name) {
 static json_t *inspect_node(struct inspect *x, char *name) {
     Orlop__NodeInspectRequest q = ORLOP__NODE_INSPECT_REQUEST__INIT;
     q.node = name;
-    const Orlop__NodeInfo *n =
-        try_request(x, ORLOP__METHOD__NODE_INSPECT, &q.base, &orlop__node_info__descriptor);
+    const Orlop__NodeInfo *n = try_request(x, ORLOP__METHOD__NODE_INSPECT, &q.base);
     return n ? docker_node(n) : NULL;
 }
 

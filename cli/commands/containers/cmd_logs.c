@@ -55,7 +55,7 @@ static int choose_replica(struct cli *cli, uint32_t index, char *app, const stru
     Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *answer;
+    Orlop__TaskListAnswer *answer;
     if (args->n != 1) return args_error(&usage, "--index requires exactly one service");
     int r = client_open(cli, &c);
     if (r) return r;
@@ -63,8 +63,7 @@ static int choose_replica(struct cli *cli, uint32_t index, char *app, const stru
     q.services = args->operands;
     q.n_services = 1;
     q.all = true;
-    r = client_call(c, ORLOP__METHOD__TASK_LIST, &q.base, &orlop__task_list_answer__descriptor, &a,
-                    &answer);
+    r = client_call(c, ORLOP__METHOD__TASK_LIST, &q, &a, &answer);
     const Orlop__TaskListAnswer *list = r ? NULL : answer;
     for (size_t i = 0; list && !*ret && i < list->n_tasks; i++)
         if (list->tasks[i]->newest && list->tasks[i]->slot == index)

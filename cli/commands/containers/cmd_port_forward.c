@@ -69,16 +69,15 @@ static void print_forwarding(int listener, const char *address, const char *cont
 static int probe_target(struct client *c, Orlop__PortForwardRequest q, int listener,
                         const char *address) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *answer;
+    struct err err = {0};
+    Orlop__PortForwardData *target;
     q.probe = true;
-    int r = client_call(c, ORLOP__METHOD__PORT_FORWARD, &q.base,
-                        &orlop__port_forward_data__descriptor, &a, &answer);
-    if (!r) {
-        char *container = ((Orlop__PortForwardData *) answer)->container;
-        if (*container) str_make_printable(container, "");
-        print_forwarding(listener, address, container, q.port);
-    }
-    return r;
+    int r = client_try_decode(c, ORLOP__METHOD__PORT_FORWARD, &q.base,
+                              &orlop__port_forward_data__descriptor, &a, (void **) &target, &err);
+    if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
+    if (*target->container) str_make_printable(target->container, "");
+    print_forwarding(listener, address, target->container, q.port);
+    return 0;
 }
 
 /* New connections wait in the listen backlog meanwhile. */

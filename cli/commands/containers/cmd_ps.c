@@ -67,23 +67,21 @@ static int print(const struct ps *ps, Orlop__TaskListAnswer *a) {
 /* For the names of networks and volumes. Without it they are not shown: the app may be gone. */
 static void ask_spec(struct client *c, struct ps *ps, struct arena *a) {
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
-    void *answer;
+    Orlop__AppSpecAnswer *answer;
     q.app = ps->app;
     q.as_accepted = true;
-    if (ps->app && client_try(c, ORLOP__METHOD__APP_SPEC, &q.base,
-                              &orlop__app_spec_answer__descriptor, a, &answer, NULL) == 0)
-        ps->spec = ((const Orlop__AppSpecAnswer *) answer)->app;
+    if (ps->app && client_try(c, ORLOP__METHOD__APP_SPEC, &q, a, &answer, NULL) == 0)
+        ps->spec = answer->app;
 }
 
 /* An empty table and 0 are what scripts know of Docker Compose, also before the first `up`. Who has named an app
  * hears that there is none by that name. */
 static void note_unknown(struct cli *cli, struct client *c, const struct ps *ps, struct arena *a) {
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
-    void *answer;
+    Orlop__AppSpecAnswer *answer;
     if (!cli->project.name || !ps->app || mode_of(cli)->docker_codes) return;
     q.app = ps->app;
-    if (client_try(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor, a,
-                   &answer, NULL) == -ENOENT)
+    if (client_try(c, ORLOP__METHOD__APP_SPEC, &q, a, &answer, NULL) == -ENOENT)
         fprintf(stderr, "orlop: no such app %s; see 'orlop ls'\n", ps->app);
 }
 
@@ -95,13 +93,11 @@ static int list(struct cli *cli, struct ps *ps) {
     q.services = ps->only;
     q.n_services = (size_t) ps->n_only;
     q.all = ps->all || ps->status.n;
-    void *answer;
+    Orlop__TaskListAnswer *answer;
     int r = client_open(cli, &c);
-    if (!r)
-        r = client_call(c, ORLOP__METHOD__TASK_LIST, &q.base, &orlop__task_list_answer__descriptor,
-                        &a, &answer);
+    if (!r) r = client_call(c, ORLOP__METHOD__TASK_LIST, &q, &a, &answer);
     if (!r && ps->rows.format) ask_spec(c, ps, &a);
-    if (!r && !((const Orlop__TaskListAnswer *) answer)->n_tasks) note_unknown(cli, c, ps, &a);
+    if (!r && !answer->n_tasks) note_unknown(cli, c, ps, &a);
     if (!r) r = print(ps, answer);
     if (!r && !ps->app && !ps->rows.format)
         subcommand_mention_tenants(c, "'orlop --tenant NAME ps'");

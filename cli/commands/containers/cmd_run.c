@@ -121,10 +121,8 @@ static Orlop__Service *service_of(const Orlop__App *app, const char *name) {
 static int is_deployed(struct run *x, bool *ret) {
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
     q.app = x->app->name;
-    void *answer;
-    int r = client_call(x->client, ORLOP__METHOD__APP_STATUS, &q.base,
-                        &orlop__app_status_answer__descriptor, &x->arena, &answer);
-    const Orlop__AppStatusAnswer *a = answer;
+    const Orlop__AppStatusAnswer *a;
+    int r = client_call(x->client, ORLOP__METHOD__APP_STATUS, &q, &x->arena, &a);
     *ret = false;
     for (size_t i = 0; !r && !a->removing && i < a->n_services; i++)
         *ret |= str_eq(a->services[i]->service, x->what.service);
@@ -145,12 +143,10 @@ static int apply(struct run *x, const struct strv *only) {
     q.keep = keep.v;
     q.n_keep = keep.n;
     q.start = true;
-    void *answer;
+    Orlop__AppApplyAnswer *answer;
     int r = route_compat_check(x->client, x->app, &x->arena);
     if (!r) r = client_check_app_supported(x->client, x->app);
-    if (!r)
-        r = client_call_write(x->client, ORLOP__METHOD__APP_APPLY, &q.base,
-                              &orlop__app_apply_answer__descriptor, &x->arena, &answer);
+    if (!r) r = client_call_write(x->client, ORLOP__METHOD__APP_APPLY, &q, &x->arena, &answer);
     return r;
 }
 
@@ -210,18 +206,17 @@ static int create(struct run *x, char **ret_name) {
     q.app = x->own;
     q.service = x->created = oneoff_make(&x->what, x->own, &x->arena, ret_name);
     int r = client_check_app_supported(x->client, x->own);
-    return r ? r : client_write(x->client, ORLOP__METHOD__APP_RUN, &q.base);
+    return r ? r : client_write(x->client, ORLOP__METHOD__APP_RUN, &q);
 }
 
 /* Whether the one-off service still exists, so that its container may yet appear. */
 static bool oneoff_exists(struct run *x) {
     Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
-    void *answer;
+    Orlop__TaskListAnswer *answer;
     q.app = x->own->name;
     q.services = &x->created;
     q.n_services = 1;
-    return client_try(x->client, ORLOP__METHOD__TASK_LIST, &q.base,
-                      &orlop__task_list_answer__descriptor, &x->arena, &answer, NULL) != -ENOENT;
+    return client_try(x->client, ORLOP__METHOD__TASK_LIST, &q, &x->arena, &answer, NULL) != -ENOENT;
 }
 
 static int send_verb(struct run *x, const char *name, Orlop__LifeVerb verb, struct err *err) {
@@ -234,9 +229,8 @@ static int send_verb(struct run *x, const char *name, Orlop__LifeVerb verb, stru
     q.names = names;
     q.n_names = 1;
     q.verb = verb;
-    void *answer;
-    return client_try(x->client, ORLOP__METHOD__APP_LIFE, &q.base,
-                      &orlop__app_life_answer__descriptor, &x->arena, &answer, err);
+    Orlop__AppLifeAnswer *answer;
+    return client_try(x->client, ORLOP__METHOD__APP_LIFE, &q, &x->arena, &answer, err);
 }
 
 static void remove_container(struct run *x, const char *name) {

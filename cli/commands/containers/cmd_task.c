@@ -52,11 +52,9 @@ static int task_ls(struct cli *cli, int argc, char **argv) {
     Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
     if (app) q.app = app;
     q.all = all;
-    void *answer;
+    Orlop__TaskListAnswer *answer;
     r = client_open(cli, &c);
-    if (!r)
-        r = client_call(c, ORLOP__METHOD__TASK_LIST, &q.base, &orlop__task_list_answer__descriptor,
-                        &a, &answer);
+    if (!r) r = client_call(c, ORLOP__METHOD__TASK_LIST, &q, &a, &answer);
     if (!r) r = print(&rows, answer);
     return r;
 }
@@ -65,11 +63,10 @@ static int inspect_one(void *ctx, struct client *c, char *name, struct arena *a)
     const char *const *format = ctx;
     Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
     q.task = name;
-    void *answer;
-    int r = client_call(c, ORLOP__METHOD__TASK_INSPECT, &q.base,
-                        &orlop__task_inspect_answer__descriptor, a, &answer);
+    Orlop__TaskInspectAnswer *answer;
+    int r = client_call(c, ORLOP__METHOD__TASK_INSPECT, &q, a, &answer);
     return r ? r
-             : inspect_print(&inspect_usage, *format, render_json_of(answer),
+             : inspect_print(&inspect_usage, *format, render_json_of(&answer->base),
                              docker_container(answer, &(struct docker_related){0}));
 }
 

@@ -47,9 +47,8 @@ static int wait_for(struct client *c, const char *id, const char *name, int *ret
 
 static int list(struct client *c, const Orlop__TaskListRequest *q, struct arena *a,
                 const Orlop__TaskListAnswer **ret) {
-    void *answer = NULL;
-    int r = client_call(c, ORLOP__METHOD__TASK_LIST, &q->base, &orlop__task_list_answer__descriptor,
-                        a, &answer);
+    Orlop__TaskListAnswer *answer = NULL;
+    int r = client_call(c, ORLOP__METHOD__TASK_LIST, q, a, &answer);
     *ret = answer;
     return r;
 }
@@ -85,9 +84,8 @@ static int remove_app(struct client *c, char *app, struct arena *a) {
     Orlop__AppRemoveRequest q = ORLOP__APP_REMOVE_REQUEST__INIT;
     q.app = app;
     q.leave_networks = true;
-    void *answer;
-    int r = client_call_write(c, ORLOP__METHOD__APP_REMOVE, &q.base,
-                              &orlop__write_answer__descriptor, a, &answer);
+    Orlop__WriteAnswer *answer;
+    int r = client_call_write(c, ORLOP__METHOD__APP_REMOVE, &q, a, &answer);
     return r ? r : deploy_follow_removal(c, app, 0);
 }
 

@@ -38,9 +38,8 @@ static int get(struct client *c, char *app, uint64_t revision, struct arena *a,
     q.app = app;
     q.revision = revision;
     q.as_accepted = revision != 0;
-    void *answer;
-    int r = client_call(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor, a,
-                        &answer);
+    Orlop__AppSpecAnswer *answer;
+    int r = client_call(c, ORLOP__METHOD__APP_SPEC, &q, a, &answer);
     if (!r) *ret = answer;
     return r;
 }
@@ -48,10 +47,9 @@ static int get(struct client *c, char *app, uint64_t revision, struct arena *a,
 static uint64_t good_revision(struct client *c, char *app, const Orlop__AppSpecAnswer *newest,
                               const struct args *names, struct arena *a) {
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
-    void *answer;
+    Orlop__AppStatusAnswer *answer;
     q.app = app;
-    int r = client_try(c, ORLOP__METHOD__APP_STATUS, &q.base, &orlop__app_status_answer__descriptor,
-                       a, &answer, NULL);
+    int r = client_try(c, ORLOP__METHOD__APP_STATUS, &q, a, &answer, NULL);
     return r < 0 ? 0 : revisions_good(answer, newest, names);
 }
 
@@ -112,12 +110,9 @@ static int preview(struct client *c, Orlop__AppApplyRequest q, uint64_t target) 
 
 static bool was_superseded(struct client *c, const Orlop__AppSpecAnswer *old, struct arena *a) {
     Orlop__AppHistoryRequest q = ORLOP__APP_HISTORY_REQUEST__INIT;
-    void *response;
+    const Orlop__AppHistory *h;
     q.app = old->app->name;
-    if (client_try(c, ORLOP__HISTORY_METHOD__APP_HISTORY, &q.base, &orlop__app_history__descriptor,
-                   a, &response, NULL) < 0)
-        return false;
-    const Orlop__AppHistory *h = response;
+    if (client_try(c, ORLOP__HISTORY_METHOD__APP_HISTORY, &q, a, &h, NULL) < 0) return false;
     for (size_t i = 0; i < h->n_revisions; i++)
         if (h->revisions[i]->revision == old->revision) return h->revisions[i]->n_superseded > 0;
     return false;
@@ -147,11 +142,9 @@ static int apply(struct client *c, const Orlop__AppSpecAnswer *old, const struct
     q.n_only = (size_t) names->n;
     warn_unaccepted(c, old, names, a);
     if (dry_run) return preview(c, q, old->revision);
-    void *answer;
-    int r = client_call_write(c, ORLOP__METHOD__APP_APPLY, &q.base,
-                              &orlop__app_apply_answer__descriptor, a, &answer);
+    const Orlop__AppApplyAnswer *done;
+    int r = client_call_write(c, ORLOP__METHOD__APP_APPLY, &q, a, &done);
     if (r) return r;
-    const Orlop__AppApplyAnswer *done = answer;
     *ret_revision = done->revision;
     fprintf(stderr, "%s: revision %llu %s revision %llu\n", old->app->name,
             (unsigned long long) done->revision, done->changed ? "restores" : "already matches",

@@ -63,9 +63,8 @@ static const Orlop__Empty no_request = ORLOP__EMPTY__INIT;
 /* --- status ---------------------------------------------------------------------------------- */
 
 static int get_status(struct client *c, struct arena *a, const Orlop__BackupStatus **ret) {
-    void *answer = NULL;
-    int r = client_call(c, ORLOP__BACKUP_METHOD__BACKUP_STATUS, &no_request.base,
-                        &orlop__backup_status__descriptor, a, &answer);
+    Orlop__BackupStatus *answer = NULL;
+    int r = client_call(c, ORLOP__BACKUP_METHOD__BACKUP_STATUS, &no_request, a, &answer);
     *ret = answer;
     return r;
 }
@@ -295,7 +294,7 @@ static int backup_ls(struct cli *cli, int argc, char **argv) {
                                {0}};
     auto_args struct args args = {0};
     auto_client struct client *c = NULL;
-    void *answer;
+    Orlop__BackupList *answer;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     int r = args_parse(cli, &ls_usage, opts, false, argc, argv, &args);
     if (!r) r = rows_check(&ls_usage, rows.format);
@@ -304,9 +303,7 @@ static int backup_ls(struct cli *cli, int argc, char **argv) {
     if (!r) r = backup_read_repository(&ls_usage, &repository, url, &a, &q.repository);
     if (!r) r = client_open(cli, &c);
     if (!r && app) client_act_for(c, ""); /* the list is of the whole cluster */
-    if (!r)
-        r = client_call(c, ORLOP__BACKUP_METHOD__BACKUP_LIST, &q.base,
-                        &orlop__backup_list__descriptor, &a, &answer);
+    if (!r) r = client_call(c, ORLOP__BACKUP_METHOD__BACKUP_LIST, &q, &a, &answer);
     if (r) return args_exit(r);
     if (app) keep_backups_of(cli, app, answer);
     const Orlop__BackupList *list = answer;

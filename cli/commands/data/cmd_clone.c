@@ -23,21 +23,19 @@ static const struct usage clone_usage = {
     .max = -1};
 
 static int ask_for_clone(struct client *c, struct arena *a, Orlop__AppCloneRequest q) {
-    void *answer;
-    return client_call_write(c, ORLOP__SNAPSHOT_METHOD__APP_CLONE, &q.base,
-                             &orlop__write_answer__descriptor, a, &answer);
+    Orlop__WriteAnswer *answer;
+    return client_call_write(c, ORLOP__SNAPSHOT_METHOD__APP_CLONE, &q, a, &answer);
 }
 
 static int take_snapshot_for(struct client *c, struct arena *a, Orlop__AppCloneRequest *clone) {
     Orlop__SnapCreateRequest q = ORLOP__SNAP_CREATE_REQUEST__INIT;
-    void *answer;
+    Orlop__SnapInfo *answer;
     char name[SNAP_TEMPORARY_NAME_MAX];
     q.name = snap_temporary_name(name);
     q.app = clone->app;
     q.binds = clone->binds;
-    int r = client_call_write(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_CREATE, &q.base,
-                              &orlop__snap_info__descriptor, a, &answer);
-    if (!r) clone->snapshot = ((Orlop__SnapInfo *) answer)->name;
+    int r = client_call_write(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_CREATE, &q, a, &answer);
+    if (!r) clone->snapshot = answer->name;
     return r;
 }
 

@@ -69,7 +69,7 @@ static int data_ls(struct cli *cli, int argc, char **argv) {
         {0}};
     auto_args struct args args = {0};
     auto_client struct client *c = NULL;
-    void *response;
+    const Orlop__DataList *list;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     int r = args_parse(cli, &ls_usage, opts, false, argc, argv, &args);
     if (!r) r = rows_check(&ls_usage, rows.format);
@@ -79,10 +79,8 @@ static int data_ls(struct cli *cli, int argc, char **argv) {
     if (app) q.app = need(arena_strdup(&a, app));
     q.node = need(arena_strdup(&a, node));
     q.sizes = true;
-    r = client_call(c, ORLOP__DATA_METHOD__DATA_LIST, &q.base, &orlop__data_list__descriptor, &a,
-                    &response);
+    r = client_call(c, ORLOP__DATA_METHOD__DATA_LIST, &q, &a, &list);
     if (r) return r;
-    const Orlop__DataList *list = response;
     if (app && !list->n_entries) render_message("found no data of app %s", q.app);
     rows.only = quiet ? "Name" : NULL;
     r = rows_print(&rows,
@@ -108,7 +106,7 @@ static int remove_one(void *ctx, struct client *c, char *name, struct arena *a) 
     auto_free char *full = entry_name(name);
     q.name = full;
     q.node = need(arena_strdup(a, *(const char **) ctx));
-    int r = client_write(c, ORLOP__DATA_METHOD__DATA_REMOVE, &q.base);
+    int r = client_write(c, ORLOP__DATA_METHOD__DATA_REMOVE, &q);
     if (!r) puts(name);
     return r;
 }

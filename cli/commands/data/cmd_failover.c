@@ -31,12 +31,12 @@ struct failover {
 };
 
 static int read_failover_plan(struct failover *f, struct arena *a) {
-    void *response = NULL;
+    Orlop__FailoverPlan *response = NULL;
     const Orlop__Swap *swap = NULL;
     int r = swap_latest(f->client, f->request.app, a, &swap);
     if (!r)
-        r = client_call(f->client, ORLOP__SNAPSHOT_METHOD__SERVICE_FAILOVER_PLAN, &f->request.base,
-                        &orlop__failover_plan__descriptor, a, &response);
+        r = client_call(f->client, ORLOP__SNAPSHOT_METHOD__SERVICE_FAILOVER_PLAN, &f->request, a,
+                        &response);
     f->earlier_swap = swap ? swap->id : 0;
     f->plan = response;
     return r;
@@ -82,11 +82,10 @@ static int await_lease_end(const struct failover *f, struct err *err) {
     char text[DURATION_TEXT_MAX];
     for (bool first = true;; first = false) {
         SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-        void *response;
-        int r = client_try(f->client, ORLOP__SNAPSHOT_METHOD__SERVICE_FAILOVER_PLAN,
-                           &f->request.base, &orlop__failover_plan__descriptor, &a, &response, err);
+        const Orlop__FailoverPlan *now;
+        int r = client_try(f->client, ORLOP__SNAPSHOT_METHOD__SERVICE_FAILOVER_PLAN, &f->request,
+                           &a, &now, err);
         if (r < 0) return r;
-        const Orlop__FailoverPlan *now = response;
         if (now->lossless)
             return err_say(err, -ESTALE, "%s is up again, so nothing was changed", now->from);
         if (f->request.force || !now->wait_ms) return 0;
@@ -102,14 +101,13 @@ static int begin_failover(const struct failover *f, struct arena *a) {
     Orlop__FailoverRequest q = f->request;
     Orlop__RequestId id;
     struct err err = {0};
-    void *response;
+    Orlop__WriteAnswer *response;
     client_request_id(f->client, &id);
     q.request = &id;
     q.accept_loss = !f->plan->lossless;
     int r = f->plan->lossless ? 0 : await_lease_end(f, &err);
     if (!r)
-        r = client_try(f->client, ORLOP__SNAPSHOT_METHOD__SERVICE_FAILOVER, &q.base,
-                       &orlop__write_answer__descriptor, a, &response, &err);
+        r = client_try(f->client, ORLOP__SNAPSHOT_METHOD__SERVICE_FAILOVER, &q, a, &response, &err);
     return r == 0 || failover_has_begun(f, a) ? 0 : cli_fail(cli_exit_of(r), "%s", err.text);
 }
 

@@ -38,7 +38,7 @@ int cmd_move(struct cli *cli, int argc, char **argv) {
     if (r) return r;
     q.app = app;
     q.binds = binds;
-    r = client_write(c, ORLOP__SNAPSHOT_METHOD__SERVICE_MOVE, &q.base);
+    r = client_write(c, ORLOP__SNAPSHOT_METHOD__SERVICE_MOVE, &q);
     if (!r && !detach) r = swap_follow(c, app, false, timeout_s);
     return r;
 }

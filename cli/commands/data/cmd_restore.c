@@ -86,10 +86,9 @@ static int find_snapshot(struct client *c, char *name, bool *ret_exists) {
     Orlop__SnapListRequest q = ORLOP__SNAP_LIST_REQUEST__INIT;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     struct err err = {0};
-    void *answer;
+    Orlop__SnapListAnswer *answer;
     q.name = name;
-    int r = client_try(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, &q.base,
-                       &orlop__snap_list_answer__descriptor, &a, &answer, &err);
+    int r = client_try(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, &q, &a, &answer, &err);
     *ret_exists = r == 0;
     return r == 0 || r == -ENOENT ? 0 : cli_fail(cli_exit_of(r), "%s", err.text);
 }

@@ -50,7 +50,7 @@ static int create(struct cli *cli, Orlop__StoredContent *content) {
     if (!r) {
         Orlop__ContentCreateRequest q = ORLOP__CONTENT_CREATE_REQUEST__INIT;
         q.content = content;
-        r = client_write(c, ORLOP__METHOD__CONTENT_CREATE, &q.base);
+        r = client_write(c, ORLOP__METHOD__CONTENT_CREATE, &q);
     }
     if (!r) puts(content->name);
     return r;
@@ -102,7 +102,6 @@ static int secret_ls(struct cli *cli, int argc, char **argv) {
         .method = ORLOP__METHOD__CONTENT_LIST,
         .of_tenants = true,
         .request = &q.base,
-        .answer = &orlop__content_list_answer__descriptor,
         .fields = fields,
     };
     return list_run(cli, &verb, argc, argv);
@@ -112,10 +111,8 @@ static int secret_ls(struct cli *cli, int argc, char **argv) {
 static int inspect_one(void *format, struct client *c, char *name, struct arena *a) {
     Orlop__ContentListRequest q = ORLOP__CONTENT_LIST_REQUEST__INIT;
     q.name = name;
-    void *answer;
-    int r = client_call(c, ORLOP__METHOD__CONTENT_LIST, &q.base,
-                        &orlop__content_list_answer__descriptor, a, &answer);
-    const Orlop__ContentListAnswer *m = answer;
+    const Orlop__ContentListAnswer *m;
+    int r = client_call(c, ORLOP__METHOD__CONTENT_LIST, &q, a, &m);
     for (size_t i = 0; !r && i < m->n_contents; i++)
         r = inspect_print(&inspect_usage, *(const char **) format,
                           render_json_of(&m->contents[i]->base),
@@ -129,7 +126,7 @@ static int remove_one(void *ctx, struct client *c, char *name, struct arena *a) 
     (void) a;
     q.name = name;
     q.config = *config;
-    int r = client_write(c, ORLOP__METHOD__CONTENT_REMOVE, &q.base);
+    int r = client_write(c, ORLOP__METHOD__CONTENT_REMOVE, &q);
     if (!r) puts(name);
     return r;
 }

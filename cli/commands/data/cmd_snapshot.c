@@ -68,13 +68,12 @@ static int snapshot_create(struct cli *cli, int argc, char **argv) {
     if (!r) r = client_open(cli, &c);
     if (r) return r;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *answer;
+    Orlop__SnapInfo *answer;
     q.memory = memory;
     q.binds = binds;
     if (app) q.app = app;
     if (name) q.name = need(arena_strdup(&a, name));
-    r = client_call_write(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_CREATE, &q.base,
-                          &orlop__snap_info__descriptor, &a, &answer);
+    r = client_call_write(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_CREATE, &q, &a, &answer);
     if (!r) print_created(answer);
     return r;
 }
@@ -125,7 +124,6 @@ static int snapshot_ls(struct cli *cli, int argc, char **argv) {
                                       .of_tenants = true,
                                       .request = &q.base,
                                       .app = &q.app,
-                                      .answer = &orlop__snap_list_answer__descriptor,
                                       .fields = snapshot_fields};
     return list_run(cli, &verb, argc, argv);
 }
@@ -133,11 +131,10 @@ static int snapshot_ls(struct cli *cli, int argc, char **argv) {
 static int inspect_snapshot(void *ctx, struct client *c, char *name, struct arena *a) {
     const char *const *format = ctx;
     Orlop__SnapListRequest q = ORLOP__SNAP_LIST_REQUEST__INIT;
-    void *answer;
+    Orlop__SnapListAnswer *answer;
     if (!*name) return args_error(&inspect_usage, "a name must not be empty");
     q.name = name;
-    int r = client_call(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, &q.base,
-                        &orlop__snap_list_answer__descriptor, a, &answer);
+    int r = client_call(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, &q, a, &answer);
     const Orlop__SnapListAnswer *m = r ? NULL : answer;
     for (size_t i = 0; !r && i < m->n_snapshots; i++) {
         json_t *own = render_json_of(&m->snapshots[i]->base);

@@ -66,7 +66,6 @@ static int volume_ls(struct cli *cli, int argc, char **argv) {
         .sorted = true,
         .of_nodes = true,
         .request = &q.base,
-        .answer = &orlop__volume_list_answer__descriptor,
         .fields = fields,
         .several = has_nodes,
     };
@@ -74,10 +73,9 @@ static int volume_ls(struct cli *cli, int argc, char **argv) {
 }
 
 static int list(struct client *c, struct arena *a, Orlop__VolumeListAnswer **ret) {
-    Orlop__Empty q = ORLOP__EMPTY__INIT;
-    void *answer;
-    int r = client_call(c, ORLOP__METHOD__VOLUME_LIST, &q.base,
-                        &orlop__volume_list_answer__descriptor, a, &answer);
+    Orlop__VolumeListRequest q = ORLOP__VOLUME_LIST_REQUEST__INIT;
+    Orlop__VolumeListAnswer *answer;
+    int r = client_call(c, ORLOP__METHOD__VOLUME_LIST, &q, a, &answer);
     if (!r) *ret = answer;
     return r;
 }
@@ -121,11 +119,9 @@ static int create(struct cli *cli, const char *name, const struct strv *labels,
     q.n_labels = labels->n;
     q.options = subcommand_pairs(options, &a);
     q.n_options = options->n;
-    void *answer;
+    Orlop__Empty *answer;
     int r = client_open(cli, &c);
-    if (!r)
-        r = client_call(c, ORLOP__METHOD__VOLUME_CREATE, &q.base, &orlop__empty__descriptor, &a,
-                        &answer);
+    if (!r) r = client_call(c, ORLOP__METHOD__VOLUME_CREATE, &q, &a, &answer);
     if (!r) puts(q.name);
     return r;
 }
@@ -156,9 +152,8 @@ static int volume_create(struct cli *cli, int argc, char **argv) {
 
 static int try_remove(struct client *c, const Orlop__VolumeRef *q, struct arena *a,
                       struct err *err) {
-    void *answer;
-    return client_try(c, ORLOP__METHOD__VOLUME_REMOVE, &q->base, &orlop__empty__descriptor, a,
-                      &answer, err);
+    Orlop__Empty *answer;
+    return client_try(c, ORLOP__METHOD__VOLUME_REMOVE, q, a, &answer, err);
 }
 
 struct volume_removal {

@@ -56,15 +56,14 @@ static int add_volumes_of(struct volumes *q, const Orlop__App *app, const char *
 
 static int find_services(struct client *c, struct volumes *q, const struct args *services,
                          struct arena *a) {
-    void *answer;
+    Orlop__AppSpecAnswer *answer;
     Orlop__AppSpecRequest m = ORLOP__APP_SPEC_REQUEST__INIT;
     if (!services->n) return 0;
     if (!q->app) return args_error(&usage, "no app selected; specify one with -p");
     m.app = q->app;
-    int r = client_call(c, ORLOP__METHOD__APP_SPEC, &m.base, &orlop__app_spec_answer__descriptor, a,
-                        &answer);
+    int r = client_call(c, ORLOP__METHOD__APP_SPEC, &m, a, &answer);
     for (int i = 0; i < services->n && !r; i++)
-        r = add_volumes_of(q, ((const Orlop__AppSpecAnswer *) answer)->app, services->operands[i]);
+        r = add_volumes_of(q, answer->app, services->operands[i]);
     return r;
 }
 
@@ -111,13 +110,11 @@ static int print(const struct volumes *q, bool some, const Orlop__VolumeListAnsw
 static int list_volumes(struct cli *cli, struct volumes *q, const struct args *services) {
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *answer;
-    Orlop__Empty m = ORLOP__EMPTY__INIT;
+    Orlop__VolumeListAnswer *answer;
+    Orlop__VolumeListRequest m = ORLOP__VOLUME_LIST_REQUEST__INIT;
     int r = client_open(cli, &c);
     if (!r) r = find_services(c, q, services, &a);
-    if (!r)
-        r = client_call(c, ORLOP__METHOD__VOLUME_LIST, &m.base,
-                        &orlop__volume_list_answer__descriptor, &a, &answer);
+    if (!r) r = client_call(c, ORLOP__METHOD__VOLUME_LIST, &m, &a, &answer);
     if (!r) r = print(q, services->n > 0, answer);
     if (!r) subcommand_warn_down(c, &a);
     return r;

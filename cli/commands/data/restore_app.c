@@ -29,10 +29,9 @@ struct app_restore {
 
 static int find_app_of(struct client *c, struct arena *a, Orlop__SnapRollbackRequest *of) {
     Orlop__SnapListRequest q = ORLOP__SNAP_LIST_REQUEST__INIT;
-    void *answer;
+    Orlop__SnapListAnswer *answer;
     q.name = of->snapshot;
-    int r = client_call(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, &q.base,
-                        &orlop__snap_list_answer__descriptor, a, &answer);
+    int r = client_call(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, &q, a, &answer);
     const Orlop__SnapListAnswer *m = r ? NULL : answer;
     if (m && m->n_snapshots) of->app = m->snapshots[0]->app;
     return r;
@@ -59,13 +58,12 @@ void restore_drop_temporary(struct client *c, char *name) {
     Orlop__SnapRemoveRequest q = ORLOP__SNAP_REMOVE_REQUEST__INIT;
     Orlop__RequestId id;
     struct err err = {0};
-    void *answer;
+    Orlop__WriteAnswer *answer;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     client_request_id(c, &id);
     q.request = &id;
     q.name = name;
-    if (client_try(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_REMOVE, &q.base,
-                   &orlop__write_answer__descriptor, &a, &answer, &err) < 0)
+    if (client_try(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_REMOVE, &q, &a, &answer, &err) < 0)
         render_message("temporary snapshot %s may not have been removed: %s", name, err.text);
 }
 
@@ -160,9 +158,9 @@ static void print_plan(const struct app_restore *x, const Orlop__SnapRollbackPla
 
 static int request_plan(const struct app_restore *x, struct arena *a,
                         const Orlop__SnapRollbackPlan **ret, struct err *err) {
-    void *plan = NULL;
-    int r = client_try(x->client, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_ROLLBACK_PLAN, &x->request.base,
-                       &orlop__snap_rollback_plan__descriptor, a, &plan, err);
+    Orlop__SnapRollbackPlan *plan = NULL;
+    int r = client_try(x->client, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_ROLLBACK_PLAN, &x->request, a,
+                       &plan, err);
     *ret = plan;
     return r;
 }
@@ -203,10 +201,10 @@ static void report_kept(const struct app_restore *x, bool restored) {
     const Orlop__SnapRollbackRequest *q = &x->request;
     Orlop__SnapListRequest list = ORLOP__SNAP_LIST_REQUEST__INIT;
     struct err err = {0};
-    void *answer;
+    Orlop__SnapListAnswer *answer;
     list.name = q->keep_as;
-    int r = client_try(x->client, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, &list.base,
-                       &orlop__snap_list_answer__descriptor, x->arena, &answer, &err);
+    int r = client_try(x->client, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, &list, x->arena, &answer,
+                       &err);
     if (r == 0)
         render_message("%s: to get the replaced data back, run '%s restore %s%s%s --from %s%s%s'%s",
                        q->app, hint_command(), q->app, *q->path ? " " : "",
@@ -225,7 +223,7 @@ static int restore_from_source(struct app_restore *x) {
     if (!r) r = agree_on_plan(x);
     const bool begins = !r && !x->how->dry_run;
     const Orlop__App *before = begins ? app_changes_fetch(c, q->app, 0, x->arena) : NULL;
-    if (begins) r = client_write(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_ROLLBACK, &q->base);
+    if (begins) r = client_write(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_ROLLBACK, q);
     if (x->temporary) restore_drop_temporary(c, q->snapshot);
     if (r || !begins || x->how->detach) return r;
     r = swap_follow(c, q->app, false, x->how->timeout_s);
@@ -265,7 +263,7 @@ int restore_app(struct cli *cli, struct client *c, const struct usage *u, const 
     q->undo = how->undo;
     q->accept = how->accept;
     if (!how->undo && !how->accept) return restore_from_source(&x);
-    r = client_write(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_ROLLBACK, &q->base);
+    r = client_write(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_ROLLBACK, q);
     if (!r && how->accept && how->confirm)
         render_message("%s: accepted; it can no longer be undone", q->app);
     return r || how->detach || how->accept ? r : swap_follow(c, q->app, true, how->timeout_s);

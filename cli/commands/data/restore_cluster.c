@@ -45,13 +45,11 @@ static void print_plan(const Orlop__BackupPlan *m) {
 /* A restore finishes without its client. Repeating an interrupted command must not overwrite the newer data. */
 static int check_not_finished(struct client *c, Orlop__BackupRestoreRequest q, struct arena *a) {
     struct err err = {0};
-    void *answer;
+    const Orlop__BackupPlan *plan;
     q.force = false;
-    int r = client_try(c, ORLOP__BACKUP_METHOD__BACKUP_PLAN, &q.base,
-                       &orlop__backup_plan__descriptor, a, &answer, &err);
+    int r = client_try(c, ORLOP__BACKUP_METHOD__BACKUP_PLAN, &q, a, &plan, &err);
     if (r == -EEXIST || r == -EBUSY) return 0; /* a new restore, which needs --force */
     if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
-    const Orlop__BackupPlan *plan = answer;
     if (!plan->resumes || plan->n_steps) return 0;
     return cli_fail(EXIT_FAILED,
                     "the restore of backup %" PRIu64
@@ -63,14 +61,11 @@ static int check_not_finished(struct client *c, Orlop__BackupRestoreRequest q, s
 static int plan_and_restore(struct cli *cli, Orlop__BackupRestoreRequest *q,
                             const struct restore_cluster *how, struct arena *a) {
     auto_client struct client *c = NULL;
-    void *answer;
+    const Orlop__BackupPlan *plan;
     int r = client_open(cli, &c);
     if (!r && how->force && !how->again) r = check_not_finished(c, *q, a);
-    if (!r)
-        r = client_call(c, ORLOP__BACKUP_METHOD__BACKUP_PLAN, &q->base,
-                        &orlop__backup_plan__descriptor, a, &answer);
+    if (!r) r = client_call(c, ORLOP__BACKUP_METHOD__BACKUP_PLAN, q, a, &plan);
     if (r) return r;
-    const Orlop__BackupPlan *plan = answer;
     print_plan(plan);
     if (!plan->resumes)
         (void) data_loss_of_snapshots(c, NULL, NULL, ", unless the backup lists it");

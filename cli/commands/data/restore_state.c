@@ -51,11 +51,9 @@ static const struct bus_stream_ops ops = {.writable = pump, .closed = on_closed}
 static size_t count_disconnected(struct client *c) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *answer;
+    const Orlop__NodeListAnswer *list;
     size_t n = 0;
-    if (client_try(c, ORLOP__METHOD__NODE_LIST, &q.base, &orlop__node_list_answer__descriptor, &a,
-                   &answer, NULL) == 0) {
-        const Orlop__NodeListAnswer *list = answer;
+    if (client_try(c, ORLOP__METHOD__NODE_LIST, &q, &a, &list, NULL) == 0) {
         for (size_t i = 0; i < list->n_nodes; i++)
             n += str_eq(list->nodes[i]->state, "up") && !list->nodes[i]->connected;
     }

@@ -61,13 +61,11 @@ static int write_pack(void *ctx, const uint8_t *body, size_t len) {
 static int write_snapshot(struct client *c, char *name, int fd, struct arena *a, struct err *err) {
     Orlop__SnapHeadRequest q = ORLOP__SNAP_HEAD_REQUEST__INIT;
     Orlop__SnapReadRequest part = ORLOP__SNAP_READ_REQUEST__INIT;
-    void *answer;
+    const Orlop__SnapFileHead *head;
     size_t len;
     q.name = part.name = name;
-    int r = client_try(c, ORLOP__PACK_METHOD__SNAPSHOT_HEAD, &q.base,
-                       &orlop__snap_file_head__descriptor, a, &answer, err);
+    int r = client_try(c, ORLOP__PACK_METHOD__SNAPSHOT_HEAD, &q, a, &head, err);
     if (r < 0) return r;
-    const Orlop__SnapFileHead *head = answer;
     const uint8_t *first = snap_file_begin(a, head, &len);
     if (!first || !head->content || !head->content->snap)
         return err_say(err, -EBADMSG, "malformed response from the scheduler");
@@ -265,16 +263,14 @@ int snapshot_copy(struct cli *cli, int argc, char **argv) {
     auto_args struct args args = {0};
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     auto_client struct client *c = NULL;
-    void *answer;
+    Orlop__SnapInfo *answer;
     int r = args_parse(cli, &copy_usage, (struct opt[]){{0}}, false, argc, argv, &args);
     if (r) return args_exit(r);
     q.name = args.operands[0];
     q.to = args.operands[1];
     r = client_open(cli, &c);
-    if (!r)
-        r = client_call(c, ORLOP__PACK_METHOD__SNAPSHOT_COPY, &q.base,
-                        &orlop__snap_info__descriptor, &a, &answer);
-    if (!r && str_starts(q.to, "s3:") && ((const Orlop__SnapInfo *) answer)->memory)
+    if (!r) r = client_call(c, ORLOP__PACK_METHOD__SNAPSHOT_COPY, &q, &a, &answer);
+    if (!r && str_starts(q.to, "s3:") && answer->memory)
         fputs("not included: " SNAP_FILE_NO_MEMORY "\n", stderr);
     if (!r) printf("%s: copied to %s\n", q.name, q.to);
     return r;

@@ -31,7 +31,7 @@ static int run_verify(struct cli *cli, const struct usage *usage, int argc, char
     auto_free char *app = NULL;
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *answer;
+    const Orlop__SnapVerifyAnswer *m;
     const struct opt opts[] = {{0, "wait-timeout", "TIME", OPT_SECONDS, &q.timeout_s,
                                 "maximum time for the health checks (default 600)"},
                                {0}};
@@ -46,11 +46,8 @@ static int run_verify(struct cli *cli, const struct usage *usage, int argc, char
     if (!r) r = client_open(cli, &c);
     if (!r && q.backup)
         render_message("%s: downloading its backup, and testing it in a clone", q.app);
-    if (!r)
-        r = client_call(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_VERIFY, &q.base,
-                        &orlop__snap_verify_answer__descriptor, &a, &answer);
+    if (!r) r = client_call(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_VERIFY, &q, &a, &m);
     if (r) return r;
-    const Orlop__SnapVerifyAnswer *m = answer;
     print_services(m->healthy, m->n_healthy, "healthy");
     print_services(m->unchecked, m->n_unchecked, "started; it has no health check");
     print_services(m->skipped, m->n_skipped, "not tested");

@@ -51,10 +51,8 @@ static int find_container(struct commit *x, char *app, char *name) {
     q.services = &name;
     q.n_services = 1;
     q.all = true;
-    void *answer;
-    int r = client_call(x->client, ORLOP__METHOD__TASK_LIST, &q.base,
-                        &orlop__task_list_answer__descriptor, &x->arena, &answer);
-    const Orlop__TaskListAnswer *list = answer;
+    const Orlop__TaskListAnswer *list;
+    int r = client_call(x->client, ORLOP__METHOD__TASK_LIST, &q, &x->arena, &list);
     const Orlop__TaskInfo *t = NULL;
     for (size_t i = 0; !r && i < list->n_tasks; i++) {
         const Orlop__TaskInfo *one = list->tasks[i];
@@ -78,9 +76,8 @@ static int send_lifecycle_verb(struct cli *cli, struct commit *x, Orlop__LifeVer
     q.names = &x->from->info->name;
     q.n_names = 1;
     q.verb = verb;
-    void *answer;
-    return client_call_write(c, ORLOP__METHOD__APP_LIFE, &q.base,
-                             &orlop__app_life_answer__descriptor, &x->arena, &answer);
+    Orlop__AppLifeAnswer *answer;
+    return client_call_write(c, ORLOP__METHOD__APP_LIFE, &q, &x->arena, &answer);
 }
 
 static int write_layer(struct commit *x, const char *path) {

@@ -125,7 +125,6 @@ static int image_ls(struct cli *cli, int argc, char **argv) {
         .usage = &ls_usage,
         .method = ORLOP__METHOD__IMAGE_LIST,
         .request = &q.base,
-        .answer = &orlop__image_list_answer__descriptor,
         .fields = fields,
         .key = "Digest",
         .spread = spread,
@@ -168,13 +167,12 @@ static int inspect_one(void *ctx, struct client *c, char *name, struct arena *a)
     const char *const *format = ctx;
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     q.name = name;
-    void *answer;
-    int r = client_call(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor, a,
-                        &answer);
+    Orlop__ImageInfo *answer;
+    int r = client_call(c, ORLOP__METHOD__IMAGE_INSPECT, &q, a, &answer);
     if (r) return r;
     if (*format && !rows_is_json(*format)) return print_template(*format, answer);
-    json_t *j = render_json_of(answer);
-    json_t *config = json_loads(((const Orlop__ImageInfo *) answer)->config_json, 0, NULL);
+    json_t *j = render_json_of(&answer->base);
+    json_t *config = json_loads(answer->config_json, 0, NULL);
     if (config) ensure(json_object_set_new(j, "config", config) == 0);
     (void) json_object_del(j, "config_json"); /* -1: it was not there */
     (void) json_object_del(j, "manifest");    /* empty: the scheduler keeps it */
@@ -194,12 +192,10 @@ static int remove_one(void *ctx, struct client *c, char *name, struct arena *a) 
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     q.name = name;
     q.force = *force;
-    void *answer;
+    const Orlop__ImageRemoveAnswer *done;
     char freed[RENDER_BYTES_MAX];
-    int r = client_call(c, ORLOP__METHOD__IMAGE_REMOVE, &q.base,
-                        &orlop__image_remove_answer__descriptor, a, &answer);
+    int r = client_call(c, ORLOP__METHOD__IMAGE_REMOVE, &q, a, &done);
     if (r) return r;
-    const Orlop__ImageRemoveAnswer *done = answer;
     for (size_t i = 0; i < done->n_untagged; i++)
         printf("untagged %s\n", render_printable(done->untagged[i]));
     for (size_t i = 0; i < done->n_deleted; i++)

@@ -93,15 +93,13 @@ static int list_images(struct cli *cli, const struct images *q) {
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     static Orlop__ImageListAnswer none = ORLOP__IMAGE_LIST_ANSWER__INIT;
-    void *all = &none;
+    Orlop__ImageListAnswer *all = &none;
     struct err err = {0};
     Orlop__TaskListAnswer *tasks;
-    Orlop__Empty nothing = ORLOP__EMPTY__INIT;
+    Orlop__ImageListRequest request = ORLOP__IMAGE_LIST_REQUEST__INIT;
     int r = client_open(cli, &c);
     if (!r) r = containers_list(c, &q->of, &a, &tasks);
-    int e = r ? 0
-              : client_try(c, ORLOP__METHOD__IMAGE_LIST, &nothing.base,
-                           &orlop__image_list_answer__descriptor, &a, &all, &err);
+    int e = r ? 0 : client_try(c, ORLOP__METHOD__IMAGE_LIST, &request, &a, &all, &err);
     if (e == -EPERM) all = &none; /* tenants cannot list the nodes' images */
     if (e < 0 && e != -EPERM) r = cli_fail(cli_exit_of(e), "%s", err.text);
     if (!r) r = print(q, tasks, all);

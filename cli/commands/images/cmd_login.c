@@ -55,9 +55,8 @@ static int test_credentials(struct client *c, const char *key, const struct regi
     else
         q.password = l->secret;
     if (!l->refresh) q.user = l->user;
-    void *answer;
-    return client_try(c, ORLOP__METHOD__REGISTRY_LOGIN, &q.base, &orlop__empty__descriptor, &a,
-                      &answer, err);
+    Orlop__Empty *answer;
+    return client_try(c, ORLOP__METHOD__REGISTRY_LOGIN, &q, &a, &answer, err);
 }
 
 static int ask_for(const char *key, const char *user, bool from_stdin, struct registry_login *l) {

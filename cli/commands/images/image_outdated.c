@@ -36,8 +36,7 @@ struct lookup {
 static struct lookup request_image(struct check *k, uint32_t method, const Orlop__ImageRef *q) {
     struct lookup l = {0};
     void *response;
-    if (client_try(k->client, method, &q->base, &orlop__image_info__descriptor, &k->arena,
-                   &response, &l.error) == 0)
+    if (client_try_untyped(k->client, method, &q->base, &k->arena, &response, &l.error) == 0)
         l.image = response;
     return l;
 }
@@ -101,22 +100,20 @@ static void check_service(struct check *k, const char *app, const Orlop__Service
 
 static int check_app(struct check *k, char *app) {
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
-    void *response;
+    Orlop__AppSpecAnswer *response;
     q.app = app;
     q.as_accepted = true;
-    const int r = client_call(k->client, ORLOP__METHOD__APP_OUTLINE, &q.base,
-                              &orlop__app_spec_answer__descriptor, &k->arena, &response);
-    const Orlop__App *m = r ? NULL : ((const Orlop__AppSpecAnswer *) response)->app;
+    const int r = client_call(k->client, ORLOP__METHOD__APP_OUTLINE, &q, &k->arena, &response);
+    const Orlop__App *m = r ? NULL : response->app;
     for (size_t i = 0; m && i < m->n_services; i++) check_service(k, app, m->services[i]);
     return r;
 }
 
 static int check_apps(struct check *k, const struct args *named) {
     const Orlop__AppListRequest q = ORLOP__APP_LIST_REQUEST__INIT;
-    void *response = NULL;
-    int r = named->n ? 0
-                     : client_call(k->client, ORLOP__METHOD__APP_LIST, &q.base,
-                                   &orlop__app_list_answer__descriptor, &k->arena, &response);
+    Orlop__AppListAnswer *response = NULL;
+    int r =
+        named->n ? 0 : client_call(k->client, ORLOP__METHOD__APP_LIST, &q, &k->arena, &response);
     const Orlop__AppListAnswer *list = r ? NULL : response;
     for (size_t i = 0; list && !r && i < list->n_apps; i++) r = check_app(k, list->apps[i]->name);
     for (int i = 0; !r && i < named->n; i++) r = check_app(k, named->operands[i]);

@@ -61,10 +61,9 @@ static void warn_platforms(struct client *c, const Orlop__ImageSaveRequest *save
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     for (size_t i = 0; i < saved->n_names; i++) {
         Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
-        void *answer;
+        Orlop__ImageInfo *answer;
         q.name = saved->names[i];
-        if (client_try(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor, &a,
-                       &answer, NULL) == 0)
+        if (client_try(c, ORLOP__METHOD__IMAGE_INSPECT, &q, &a, &answer, NULL) == 0)
             image_warn_platforms(q.name, answer, "saved");
     }
 }
@@ -116,11 +115,9 @@ int cmd_image_tag(struct cli *cli, int argc, char **argv) {
     q.to = args.operands[1];
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *answer;
+    Orlop__ImageTagAnswer *answer;
     r = client_open(cli, &c);
-    if (!r)
-        r = client_call(c, ORLOP__METHOD__IMAGE_TAG, &q.base, &orlop__empty__descriptor, &a,
-                        &answer);
+    if (!r) r = client_call(c, ORLOP__METHOD__IMAGE_TAG, &q, &a, &answer);
     return r;
 }
 
@@ -180,11 +177,9 @@ static int print_history(const struct rows *rows, const Orlop__ImageInfo *m) {
 static int history_one(void *ctx, struct client *c, char *name, struct arena *a) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     q.name = name;
-    void *answer;
+    Orlop__ImageInfo *answer;
     int r = rows_check(&history_usage, ((const struct rows *) ctx)->format);
-    if (!r)
-        r = client_call(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor, a,
-                        &answer);
+    if (!r) r = client_call(c, ORLOP__METHOD__IMAGE_INSPECT, &q, a, &answer);
     return r ? r : print_history(ctx, answer);
 }
 
@@ -219,11 +214,10 @@ static int prune_builds(struct cli *cli, uint64_t *freed) {
  * counts as recently used. */
 static int keep_others(struct client *c, const struct strv *filters, struct arena *a,
                        Orlop__ImagePruneRequest *q) {
-    Orlop__Empty nothing = ORLOP__EMPTY__INIT;
-    void *answer;
+    Orlop__ImageListRequest request = ORLOP__IMAGE_LIST_REQUEST__INIT;
+    Orlop__ImageListAnswer *answer;
     int64_t began_ms = clock_mono_ms();
-    int r = client_call(c, ORLOP__METHOD__IMAGE_LIST, &nothing.base,
-                        &orlop__image_list_answer__descriptor, a, &answer);
+    int r = client_call(c, ORLOP__METHOD__IMAGE_LIST, &request, a, &answer);
     if (r) return r;
     Orlop__ImageListAnswer *list = answer, meant = *list;
     meant.images = need(arena_alloc(a, (list->n_images + 1) * sizeof *meant.images));
@@ -242,14 +236,11 @@ static int prune_images(struct cli *cli, const struct prune *p, uint64_t unused_
     q.unused_ms = unused_ms;
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *answer;
+    const Orlop__ImageRemoveAnswer *done;
     int r = client_open(cli, &c);
     if (!r && p->filters.n) r = keep_others(c, &p->filters, &a, &q);
-    if (!r)
-        r = client_call(c, ORLOP__METHOD__IMAGE_PRUNE, &q.base,
-                        &orlop__image_remove_answer__descriptor, &a, &answer);
+    if (!r) r = client_call(c, ORLOP__METHOD__IMAGE_PRUNE, &q, &a, &done);
     if (!r) {
-        const Orlop__ImageRemoveAnswer *done = answer;
         for (size_t i = 0; i < done->n_untagged && !p->quiet; i++)
             printf("untagged %s\n", render_printable(done->untagged[i]));
         for (size_t i = 0; i < done->n_deleted && !p->quiet; i++)

@@ -52,14 +52,11 @@ int cmd_audit(struct cli *cli, int argc, char **argv) {
     Orlop__AuditListRequest q = ORLOP__AUDIT_LIST_REQUEST__INIT;
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *response;
+    const Orlop__AuditList *list;
     q.since_unix_ms = since_ns / 1000000;
     r = client_open(cli, &c);
-    if (!r)
-        r = client_call(c, ORLOP__PROBLEMS_METHOD__AUDIT_LIST, &q.base,
-                        &orlop__audit_list__descriptor, &a, &response);
+    if (!r) r = client_call(c, ORLOP__PROBLEMS_METHOD__AUDIT_LIST, &q, &a, &list);
     if (r) return r;
-    const Orlop__AuditList *list = response;
     if (json)
         return render_json(
             render_json_list(list->n_records, (ProtobufCMessage *const *) list->records));

@@ -32,7 +32,7 @@ static int silence_add(struct cli *cli, int argc, char **argv) {
     auto_args struct args args = {0};
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *response;
+    Orlop__Silence *response;
     int r = args_parse(cli, &add_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     if (args.n) m.code = args.operands[0];
@@ -40,10 +40,8 @@ static int silence_add(struct cli *cli, int argc, char **argv) {
     q.duration_ms = (int64_t) seconds * 1000;
     r = client_open(cli, &c);
     if (!r) r = client_require(c, GATED_SILENCES);
-    if (!r)
-        r = client_call_write(c, ORLOP__TEAM_METHOD__SILENCE_ADD, &q.base,
-                              &orlop__silence__descriptor, &a, &response);
-    if (!r) puts(render_printable(((Orlop__Silence *) response)->id));
+    if (!r) r = client_call_write(c, ORLOP__TEAM_METHOD__SILENCE_ADD, &q, &a, &response);
+    if (!r) puts(render_printable(response->id));
     return r;
 }
 
@@ -61,7 +59,6 @@ static int silence_ls(struct cli *cli, int argc, char **argv) {
     const struct list_command verb = {.usage = &ls_usage,
                                       .method = ORLOP__TEAM_METHOD__SILENCE_LIST,
                                       .request = &q.base,
-                                      .answer = &orlop__silence_list__descriptor,
                                       .fields = fields,
                                       .key = "ID"};
     return list_run(cli, &verb, argc, argv);

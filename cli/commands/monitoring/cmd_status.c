@@ -108,11 +108,9 @@ int cmd_status(struct cli *cli, int argc, char **argv) {
     Orlop__ClusterStatusRequest q = ORLOP__CLUSTER_STATUS_REQUEST__INIT;
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *response;
+    Orlop__ClusterStatus *response;
     r = client_open(cli, &c);
-    if (!r)
-        r = client_call(c, ORLOP__PROBLEMS_METHOD__CLUSTER_STATUS, &q.base,
-                        &orlop__cluster_status__descriptor, &a, &response);
+    if (!r) r = client_call(c, ORLOP__PROBLEMS_METHOD__CLUSTER_STATUS, &q, &a, &response);
     if (!r) r = print_status(response, json);
     return r;
 }

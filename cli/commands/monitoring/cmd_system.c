@@ -177,13 +177,11 @@ static int system_df(struct cli *cli, int argc, char **argv) {
     q.state = true;
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *answer;
+    Orlop__ImageUsageAnswer *answer;
     r = args_format(&df_usage, format, &json);
     if (!r) r = cli_paths(cli);
     if (!r) r = client_open(cli, &c);
-    if (!r)
-        r = client_call(c, ORLOP__METHOD__IMAGE_USAGE, &q.base,
-                        &orlop__image_usage_answer__descriptor, &a, &answer);
+    if (!r) r = client_call(c, ORLOP__METHOD__IMAGE_USAGE, &q, &a, &answer);
     uint64_t builds = r ? 0 : local_node_build_cache_bytes(&cli->paths);
     if (!r && json)
         r = print_json(answer, builds);

@@ -98,7 +98,7 @@ static int add_webhook(struct cli *cli, Orlop__StoredWebhook *w) {
     if (!r && *w->format) r = client_require(c, GATED_CHAT_WEBHOOKS);
     if (r) return r;
     q.webhook = w;
-    return client_write(c, ORLOP__METHOD__WEBHOOK_ADD, &q.base);
+    return client_write(c, ORLOP__METHOD__WEBHOOK_ADD, &q);
 }
 
 static int webhook_add(struct cli *cli, int argc, char **argv) {
@@ -161,7 +161,6 @@ static int webhook_ls(struct cli *cli, int argc, char **argv) {
     const struct list_command verb = {.usage = &ls_usage,
                                       .method = ORLOP__METHOD__WEBHOOK_LIST,
                                       .request = &q.base,
-                                      .answer = &orlop__webhook_list_answer__descriptor,
                                       .fields = fields,
                                       .sorted = true};
     return list_run(cli, &verb, argc, argv);

@@ -23,11 +23,12 @@ static const struct usage usage = {
     .max = 1,
 };
 
-static int explain(struct client *c, char *app, char *subject, struct arena *a, void **ret) {
+static int explain(struct client *c, char *app, char *subject, struct arena *a,
+                   Orlop__WhyAnswer **ret) {
     Orlop__WhyRequest q = ORLOP__WHY_REQUEST__INIT;
     if (app) q.app = app;
     if (subject) q.subject = subject;
-    return client_call(c, ORLOP__METHOD__WHY, &q.base, &orlop__why_answer__descriptor, a, ret);
+    return client_call(c, ORLOP__METHOD__WHY, &q, a, ret);
 }
 
 /* `orlop migrate` makes the containers stopped, and only its journal on this machine knows that. The scheduler's
@@ -72,18 +73,17 @@ int cmd_why(struct cli *cli, int argc, char **argv) {
     if (r) return r;
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *answer;
+    Orlop__WhyAnswer *answer;
     r = client_open(cli, &c);
     if (!r) r = explain(c, app, subject, &a, &answer);
     if (!r) correct_for_moves(cli, app, answer, &a);
     if (!r) exit_logs_add(c, answer, &a);
     if (!r && json) {
-        r = render_json(render_json_of(answer));
+        r = render_json(render_json_of(&answer->base));
     } else if (!r) {
-        const Orlop__WhyAnswer *why = answer;
-        for (size_t i = 0; i < why->n_lines; i++) {
-            str_make_printable(why->lines[i], "");
-            puts(why->lines[i]);
+        for (size_t i = 0; i < answer->n_lines; i++) {
+            str_make_printable(answer->lines[i], "");
+            puts(answer->lines[i]);
         }
     }
     return r;

@@ -142,7 +142,7 @@ static int create(struct cli *cli, const struct creation *k, char *name, struct 
     if (!r) {
         Orlop__NetworkCreateRequest q = ORLOP__NETWORK_CREATE_REQUEST__INIT;
         q.network = &n;
-        r = client_write(c, ORLOP__METHOD__NETWORK_CREATE, &q.base);
+        r = client_write(c, ORLOP__METHOD__NETWORK_CREATE, &q);
     }
     if (!r) puts(name);
     return r;
@@ -219,7 +219,6 @@ static int network_ls(struct cli *cli, int argc, char **argv) {
         .of_tenants = true,
         .sorted = true,
         .request = &q.base,
-        .answer = &orlop__network_list_answer__descriptor,
         .fields = fields,
     };
     return list_run(cli, &verb, argc, argv);
@@ -228,9 +227,8 @@ static int network_ls(struct cli *cli, int argc, char **argv) {
 static int list(struct client *c, char *name, struct arena *a, Orlop__NetworkListAnswer **ret) {
     Orlop__NetworkListRequest q = ORLOP__NETWORK_LIST_REQUEST__INIT;
     if (name) q.name = name;
-    void *answer;
-    int r = client_call(c, ORLOP__METHOD__NETWORK_LIST, &q.base,
-                        &orlop__network_list_answer__descriptor, a, &answer);
+    Orlop__NetworkListAnswer *answer;
+    int r = client_call(c, ORLOP__METHOD__NETWORK_LIST, &q, a, &answer);
     if (!r) *ret = answer;
     return r;
 }
@@ -257,9 +255,8 @@ static int try_remove(struct client *c, char *name, struct arena *a, struct err 
     client_request_id(c, &id);
     q.request = &id;
     q.name = name;
-    void *answer;
-    int r = client_try(c, ORLOP__METHOD__NETWORK_REMOVE, &q.base, &orlop__write_answer__descriptor,
-                       a, &answer, err);
+    Orlop__WriteAnswer *answer;
+    int r = client_try(c, ORLOP__METHOD__NETWORK_REMOVE, &q, a, &answer, err);
     if (!r) puts(name);
     return r;
 }

@@ -83,7 +83,6 @@ static int route_ls(struct cli *cli, int argc, char **argv) {
                                       .of_tenants = true,
                                       .request = &q.base,
                                       .app = &q.app,
-                                      .answer = &orlop__route_list_answer__descriptor,
                                       .fields = route_fields,
                                       .key = "URL",
                                       .after = say_troubled_proxies};
@@ -191,11 +190,9 @@ static void say_routing_losses(const struct routing_wish *w, const Orlop__Routin
 static int change_routing(struct client *c, const struct routing_wish *w, struct arena *a) {
     Orlop__RouteListRequest list = ORLOP__ROUTE_LIST_REQUEST__INIT;
     Orlop__RouteSetRequest q = ORLOP__ROUTE_SET_REQUEST__INIT;
-    void *answer;
-    int r = client_call(c, ORLOP__METHOD__ROUTE_LIST, &list.base,
-                        &orlop__route_list_answer__descriptor, a, &answer);
+    const Orlop__RouteListAnswer *now;
+    int r = client_call(c, ORLOP__METHOD__ROUTE_LIST, &list, a, &now);
     if (r) return r;
-    const Orlop__RouteListAnswer *now = answer;
     if (!now->routing)
         return cli_fail(EXIT_FAILED, "tenants cannot access the cluster's route settings");
     if (!w) say_routing(now);
@@ -203,8 +200,7 @@ static int change_routing(struct client *c, const struct routing_wish *w, struct
     if (!w || (r = take_wish(w, a, now->routing))) return r;
     q.wanted = now->routing;
     if ((r = route_acme_apply(&w->acme, &was, a, &q))) return r;
-    r = client_call_write(c, ORLOP__METHOD__ROUTE_SET, &q.base, &orlop__write_answer__descriptor, a,
-                          &answer);
+    r = client_write(c, ORLOP__METHOD__ROUTE_SET, &q);
     if (!r) r = route_acme_confirm(c, q.wanted, a);
     if (!r) say_routing_losses(w, &was, q.wanted);
     if (!r) node_programs_warn_routes(c, q.wanted);

@@ -106,12 +106,11 @@ int route_acme_apply(const struct route_acme_options *o, const Orlop__Routing *o
 
 int route_acme_confirm(struct client *c, const Orlop__Routing *wanted, struct arena *a) {
     Orlop__RouteListRequest q = ORLOP__ROUTE_LIST_REQUEST__INIT;
-    void *answer;
+    Orlop__RouteListAnswer *answer;
     if (!wanted->acme_dns && !*wanted->acme_eab_id) return 0;
-    int r = client_call(c, ORLOP__METHOD__ROUTE_LIST, &q.base,
-                        &orlop__route_list_answer__descriptor, a, &answer);
+    int r = client_call(c, ORLOP__METHOD__ROUTE_LIST, &q, a, &answer);
     if (r) return r;
-    const Orlop__Routing *stored = ((const Orlop__RouteListAnswer *) answer)->routing;
+    const Orlop__Routing *stored = answer->routing;
     if (stored && (stored->acme_dns || *stored->acme_eab_id)) return 0;
     return cli_fail(EXIT_FAILED, "the scheduler is too old for --dns and --eab-id: upgrade it");
 }

@@ -91,15 +91,12 @@ static int show_requests(struct cli *cli, Orlop__RouteLogsRequest q, bool json) 
     auto_free char *app = NULL;
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *response;
+    const Orlop__RouteLogs *logs;
     int r = project_app(cli, false, &app);
     if (!r) r = client_open(cli, &c);
     q.app = app;
-    if (!r)
-        r = client_call(c, ORLOP__TRAFFIC_METHOD__ROUTE_LOGS, &q.base,
-                        &orlop__route_logs__descriptor, &a, &response);
+    if (!r) r = client_call(c, ORLOP__TRAFFIC_METHOD__ROUTE_LOGS, &q, &a, &logs);
     if (r) return r;
-    const Orlop__RouteLogs *logs = response;
     if (logs->more)
         render_message("orlop: older requests also match; use --tail or --until to see them");
     if (json)
@@ -183,7 +180,7 @@ int cmd_route_stats(struct cli *cli, int argc, char **argv) {
     auto_free char *app = NULL;
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *response;
+    const Orlop__RouteStatsList *list;
     const struct opt opts[] = {{0, "format", "table|json", OPT_TEXT, &format, "output format"},
                                {0}};
     int r = args_parse(cli, &route_stats_usage, opts, true, argc, argv, &args);
@@ -192,11 +189,8 @@ int cmd_route_stats(struct cli *cli, int argc, char **argv) {
     if (!r) r = project_app(cli, true, &app);
     if (!r) r = client_open(cli, &c);
     if (app) q.app = app;
-    if (!r)
-        r = client_call(c, ORLOP__TRAFFIC_METHOD__ROUTE_STATS, &q.base,
-                        &orlop__route_stats_list__descriptor, &a, &response);
+    if (!r) r = client_call(c, ORLOP__TRAFFIC_METHOD__ROUTE_STATS, &q, &a, &list);
     if (r) return r;
-    const Orlop__RouteStatsList *list = response;
     if (json)
         r = render_json(render_json_list(list->n_routes, (ProtobufCMessage *const *) list->routes));
     else

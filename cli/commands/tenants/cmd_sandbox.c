@@ -53,9 +53,7 @@ int sandbox_call(struct client *c, uint32_t method, Orlop__SandboxRequest q, cha
                  struct arena *a, const Orlop__SandboxInfo **ret) {
     void *response = NULL;
     q.id = id;
-    int r = client_call(c, method, &q.base,
-                        ret ? &orlop__sandbox_info__descriptor : &orlop__empty__descriptor, a,
-                        &response);
+    int r = client_call_untyped(c, method, &q.base, a, &response);
     if (ret) *ret = response;
     return r;
 }
@@ -64,12 +62,10 @@ int sandbox_call(struct client *c, uint32_t method, Orlop__SandboxRequest q, cha
 
 static int create_and_print(struct cli *cli, Orlop__SandboxCreateRequest *q, struct arena *a) {
     auto_client struct client *c = NULL;
-    void *made;
+    Orlop__SandboxInfo *made;
     int r = client_open(cli, &c);
-    if (!r)
-        r = client_call_write(c, ORLOP__SANDBOX_METHOD__SANDBOX_CREATE, &q->base,
-                              &orlop__sandbox_info__descriptor, a, &made);
-    if (!r) puts(((const Orlop__SandboxInfo *) made)->id);
+    if (!r) r = client_call_write(c, ORLOP__SANDBOX_METHOD__SANDBOX_CREATE, q, a, &made);
+    if (!r) puts(made->id);
     return r;
 }
 
@@ -252,7 +248,6 @@ static int sandbox_ls(struct cli *cli, int argc, char **argv) {
                                       .method = ORLOP__SANDBOX_METHOD__SANDBOX_LIST,
                                       .of_tenants = true,
                                       .request = &q.base,
-                                      .answer = &orlop__sandbox_info_list__descriptor,
                                       .fields = fields,
                                       .key = "ID"};
     return list_run(cli, &list, argc, argv);

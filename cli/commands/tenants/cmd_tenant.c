@@ -167,13 +167,11 @@ static int apply_options(const struct usage *u, const struct tenant_options *w, 
 
 static int find_tenant(struct client *c, char *name, struct arena *a, Orlop__TenantInfo **ret) {
     Orlop__TenantListRequest q = ORLOP__TENANT_LIST_REQUEST__INIT;
-    void *answer;
+    const Orlop__TenantListAnswer *m;
     /* An empty name would list all tenants. */
     if (!*name) return cli_fail(EXIT_USAGE, "a name must not be empty");
     q.name = name;
-    int r = client_call(c, ORLOP__METHOD__TENANT_LIST, &q.base,
-                        &orlop__tenant_list_answer__descriptor, a, &answer);
-    const Orlop__TenantListAnswer *m = answer;
+    int r = client_call(c, ORLOP__METHOD__TENANT_LIST, &q, a, &m);
     if (!r && !m->n_tenants) r = cli_fail(EXIT_NOT_FOUND, "no such tenant %s", name);
     if (!r) *ret = m->tenants[0];
     return r;
@@ -236,7 +234,7 @@ static int write_tenant(struct cli *cli, const struct usage *u, const struct ten
     if (!r && w->untrusted) r = drop_unsupported_defaults(c, &fresh);
     if (create && !w->isolation && offers.microvms) fresh.isolation = microvm;
     if (!r) {
-        r = client_write(c, ORLOP__METHOD__TENANT_SET, &q.base);
+        r = client_write(c, ORLOP__METHOD__TENANT_SET, &q);
     }
     if (!r) puts(name);
     if (!r && create) tenant_support_report(&offers, &fresh, w->isolation != NULL);
@@ -319,7 +317,7 @@ static int set_access(void *ctx, struct client *c, char *name, struct arena *a) 
     if (r) return r;
     q.wanted = old->wanted;
     q.access = *(const Orlop__TenantSetRequest__Access *) ctx;
-    r = client_write(c, ORLOP__METHOD__TENANT_SET, &q.base);
+    r = client_write(c, ORLOP__METHOD__TENANT_SET, &q);
     if (!r) puts(name);
     return r;
 }
@@ -432,7 +430,6 @@ static int tenant_ls(struct cli *cli, int argc, char **argv) {
         .usage = &ls_usage,
         .method = ORLOP__METHOD__TENANT_LIST,
         .request = &q.base,
-        .answer = &orlop__tenant_list_answer__descriptor,
         .fields = fields,
     };
     return list_run(cli, &verb, argc, argv);
@@ -454,14 +451,13 @@ static int remove_tenant(void *ctx, struct client *c, char *name, struct arena *
     Orlop__TenantRemoveRequest q = ORLOP__TENANT_REMOVE_REQUEST__INIT;
     Orlop__RequestId id;
     struct err err = {0};
-    void *response;
+    Orlop__WriteAnswer *response;
     (void) ctx;
     q.name = name;
     int r = *name && data_loss_of_snapshots(c, name, NULL, "") ? data_loss_pause(c) : 0;
     if (r) return r;
     client_request_id(c, q.request = &id);
-    r = client_try(c, ORLOP__METHOD__TENANT_REMOVE, &q.base, &orlop__write_answer__descriptor, a,
-                   &response, &err);
+    r = client_try(c, ORLOP__METHOD__TENANT_REMOVE, &q, a, &response, &err);
     if (r >= 0) {
         puts(name);
         return 0;

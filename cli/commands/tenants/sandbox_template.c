@@ -80,22 +80,20 @@ static int snapshot_when_ready(struct cli *cli, struct client *c, char *template
     Orlop__SandboxSnapshotRequest snapshot = ORLOP__SANDBOX_SNAPSHOT_REQUEST__INIT;
     Orlop__SandboxRequest extension = ORLOP__SANDBOX_REQUEST__INIT;
     const Orlop__SandboxInfo *extended;
-    void *made, *saved;
+    Orlop__SandboxTemplateInfo *saved;
+    Orlop__SandboxInfo *made;
     create.template_ = template;
     create.timeout_ms = (uint64_t) o->timeout_s * 1000 + MARGIN_MS;
-    int r = client_call_write(c, ORLOP__SANDBOX_METHOD__SANDBOX_CREATE, &create.base,
-                              &orlop__sandbox_info__descriptor, a, &made);
+    int r = client_call_write(c, ORLOP__SANDBOX_METHOD__SANDBOX_CREATE, &create, a, &made);
     if (r) return r;
-    snapshot.id = ((const Orlop__SandboxInfo *) made)->id;
+    snapshot.id = made->id;
     snapshot.name = name;
     r = await_ready(cli, made, o);
     extension.timeout_ms = SNAPSHOT_MS;
     if (!r)
         r = sandbox_call(c, ORLOP__SANDBOX_METHOD__SANDBOX_TIMEOUT, extension, snapshot.id, a,
                          &extended);
-    if (!r)
-        r = client_call_write(c, ORLOP__SANDBOX_METHOD__SANDBOX_SNAPSHOT, &snapshot.base,
-                              &orlop__sandbox_template_info__descriptor, a, &saved);
+    if (!r) r = client_call_write(c, ORLOP__SANDBOX_METHOD__SANDBOX_SNAPSHOT, &snapshot, a, &saved);
     int removed =
         sandbox_call(c, ORLOP__SANDBOX_METHOD__SANDBOX_REMOVE,
                      (Orlop__SandboxRequest) ORLOP__SANDBOX_REQUEST__INIT, snapshot.id, a, NULL);
@@ -104,26 +102,23 @@ static int snapshot_when_ready(struct cli *cli, struct client *c, char *template
 
 static int remove_template(struct client *c, char *name, struct arena *a) {
     Orlop__SandboxTemplateRequest q = ORLOP__SANDBOX_TEMPLATE_REQUEST__INIT;
-    void *nothing;
+    Orlop__Empty *nothing;
     q.name = name;
-    return client_call(c, ORLOP__SANDBOX_METHOD__SANDBOX_TEMPLATE_REMOVE, &q.base,
-                       &orlop__empty__descriptor, a, &nothing);
+    return client_call(c, ORLOP__SANDBOX_METHOD__SANDBOX_TEMPLATE_REMOVE, &q, a, &nothing);
 }
 
 static int create_template(struct cli *cli, Orlop__SandboxTemplateRequest *q, char *name,
                            const struct template_options *o) {
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *made;
+    Orlop__SandboxTemplateInfo *made;
     q->temporary = *q->start != 0;
     if (!q->temporary) q->name = name;
     int r = client_open(cli, &c);
     if (!r) r = pin_image(cli, c, q, &a);
-    if (!r)
-        r = client_call_write(c, ORLOP__SANDBOX_METHOD__SANDBOX_TEMPLATE_CREATE, &q->base,
-                              &orlop__sandbox_template_info__descriptor, &a, &made);
+    if (!r) r = client_call_write(c, ORLOP__SANDBOX_METHOD__SANDBOX_TEMPLATE_CREATE, q, &a, &made);
     if (r || !q->temporary) return r;
-    char *id = ((const Orlop__SandboxTemplateInfo *) made)->id;
+    char *id = made->id;
     r = snapshot_when_ready(cli, c, id, name, o, &a);
     int removed = remove_template(c, id, &a);
     return r ? r : removed;
@@ -198,7 +193,6 @@ static int template_ls(struct cli *cli, int argc, char **argv) {
     const struct list_command list = {.usage = &ls_usage,
                                       .method = ORLOP__SANDBOX_METHOD__SANDBOX_TEMPLATE_LIST,
                                       .request = &q.base,
-                                      .answer = &orlop__sandbox_template_list__descriptor,
                                       .fields = fields};
     return list_run(cli, &list, argc, argv);
 }

@@ -11,25 +11,18 @@
 enum { NAMES_SHOWN = 20 };
 
 static const struct leftover_kind {
-    uint32_t method;
-    const ProtobufCMessageDescriptor *response; /* its first field is the list */
+    uint32_t method; /* the first field of its response is the list */
     const char *key, *plural, *command;
 } kinds[] = {
-    {ORLOP__METHOD__APP_LIST, &orlop__app_list_answer__descriptor, "name", "apps", "down -p"},
-    {ORLOP__SANDBOX_METHOD__SANDBOX_LIST, &orlop__sandbox_info_list__descriptor, "id", "sandboxes",
-     "sandbox rm"},
-    {ORLOP__SANDBOX_METHOD__SANDBOX_TEMPLATE_LIST, &orlop__sandbox_template_list__descriptor, "id",
-     "sandbox templates", "sandbox template rm"},
-    {ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, &orlop__snap_list_answer__descriptor, "name",
-     "snapshots", "snapshot rm"},
-    {ORLOP__METHOD__VOLUME_LIST, &orlop__volume_list_answer__descriptor, "name", "volumes",
-     "volume rm"},
-    {ORLOP__METHOD__CONTENT_LIST, &orlop__content_list_answer__descriptor, "name",
-     "secrets and configs", "secret rm [--config]"},
-    {ORLOP__METHOD__NETWORK_LIST, &orlop__network_list_answer__descriptor, "name", "networks",
-     "network rm"},
-    {ORLOP__METHOD__IMAGE_LIST, &orlop__image_list_answer__descriptor, "names", "images",
-     "image rm"},
+    {ORLOP__METHOD__APP_LIST, "name", "apps", "down -p"},
+    {ORLOP__SANDBOX_METHOD__SANDBOX_LIST, "id", "sandboxes", "sandbox rm"},
+    {ORLOP__SANDBOX_METHOD__SANDBOX_TEMPLATE_LIST, "id", "sandbox templates",
+     "sandbox template rm"},
+    {ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, "name", "snapshots", "snapshot rm"},
+    {ORLOP__METHOD__VOLUME_LIST, "name", "volumes", "volume rm"},
+    {ORLOP__METHOD__CONTENT_LIST, "name", "secrets and configs", "secret rm [--config]"},
+    {ORLOP__METHOD__NETWORK_LIST, "name", "networks", "network rm"},
+    {ORLOP__METHOD__IMAGE_LIST, "names", "images", "image rm"},
 };
 
 static void add_name(struct strv *names, const json_t *name) {
@@ -44,9 +37,10 @@ static void print_kind(struct client *c, const char *tenant, const struct leftov
     const json_t *item, *name;
     void *response;
     size_t i, n;
-    if (client_try(c, k->method, &all.base, k->response, &a, &response, NULL) < 0) return;
+    if (client_try_untyped(c, k->method, &all.base, &a, &response, NULL) < 0) return;
     json_auto_t *list = render_json_of(response);
-    json_array_foreach(json_object_get(list, k->response->fields[0].name), i, item) {
+    json_array_foreach(json_object_get(list, method_response_type(k->method)->fields[0].name), i,
+                       item) {
         add_name(&names, json_object_get(item, k->key));
         json_array_foreach(json_object_get(item, k->key), n, name) add_name(&names, name);
     }

@@ -34,11 +34,9 @@ void tenant_support_query(struct client *c, const Orlop__Tenant *t, struct tenan
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     struct err err = {0};
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *answer;
+    const Orlop__NodeListAnswer *list;
     *ret = (struct tenant_support){0};
-    if (client_try(c, ORLOP__METHOD__NODE_LIST, &q.base, &orlop__node_list_answer__descriptor, &a,
-                   &answer, &err) == 0) {
-        const Orlop__NodeListAnswer *list = answer;
+    if (client_try(c, ORLOP__METHOD__NODE_LIST, &q, &a, &list, &err) == 0) {
         for (size_t i = 0; i < list->n_nodes; i++) add_node(ret, t, list->nodes[i]);
     }
 }

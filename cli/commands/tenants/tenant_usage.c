@@ -69,7 +69,7 @@ int cmd_tenant_usage(struct cli *cli, int argc, char **argv) {
     auto_args struct args args = {0};
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *response;
+    Orlop__TenantUsageList *response;
     const struct opt opts[] = {
         {0, "since", "DATE", OPT_TEXT, &q.since,
          "the first day (default: 30 days before the last)"},
@@ -87,18 +87,16 @@ int cmd_tenant_usage(struct cli *cli, int argc, char **argv) {
                           rows.format);
     if (!csv) r = rows_check(&usage, rows.format);
     if (!r) r = client_open(cli, &c);
-    if (!r)
-        r = client_call(c, ORLOP__USAGE_METHOD__TENANT_USAGE, &q.base,
-                        &orlop__tenant_usage_list__descriptor, &a, &response);
+    if (!r) r = client_call(c, ORLOP__USAGE_METHOD__TENANT_USAGE, &q, &a, &response);
     if (r) return r;
     warn_of_silent_nodes(response);
     warn_of_outages(response);
-    if (!rows.format && !((const Orlop__TenantUsageList *) response)->n_days)
+    if (!rows.format && !response->n_days)
         fputs("orlop: no usage on these days; only tenants are counted\n", stderr);
     if (csv) {
         print_csv(response);
         return EXIT_OK;
     }
-    json_auto_t *all = render_json_of(response);
+    json_auto_t *all = render_json_of(&response->base);
     return rows_print(&rows, json_incref(json_object_get(all, "days")));
 }

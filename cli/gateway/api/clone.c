@@ -24,7 +24,7 @@ static void request_clone(struct call *c, void (*next)(struct call *c)) {
     Orlop__AppCloneRequest q = *x->request;
     if (!q.request) q.request = call_request_id(c);
     if (x->snapshot) q.snapshot = x->snapshot->name;
-    call_try(c, ORLOP__SNAPSHOT_METHOD__APP_CLONE, &q.base, &x->answer, &x->error);
+    call_try(c, ORLOP__SNAPSHOT_METHOD__APP_CLONE, &q, &x->answer, &x->error);
     call_then(c, next);
 }
 
@@ -42,7 +42,7 @@ static void remove_clone_snapshot(struct call *c) {
     Orlop__SnapRemoveRequest q = ORLOP__SNAP_REMOVE_REQUEST__INIT;
     q.request = call_request_id(c);
     q.name = x->snapshot->name;
-    call_try(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_REMOVE, &q.base, &x->removed, &x->remove_error);
+    call_try(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_REMOVE, &q, &x->removed, &x->remove_error);
     call_then(c, reply_cloned);
 }
 
@@ -61,7 +61,7 @@ static void take_clone_snapshot(struct call *c) {
     q.name = snap_temporary_name(x->name);
     q.app = x->request->app;
     q.binds = x->request->binds;
-    call_request(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_CREATE, &q.base, &x->snapshot);
+    call_request(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_CREATE, &q, &x->snapshot);
     call_then(c, clone_from_snapshot);
 }
 

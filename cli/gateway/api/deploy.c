@@ -161,9 +161,9 @@ static void send_write(struct call *c, Orlop__AppApplyRequest *q) {
     dry.apply = q;
     dry.preflight = true;
     if (d->wish->dry_run)
-        call_try(c, ORLOP__METHOD__DRY_RUN, &dry.base, &d->foreseen, &d->why);
+        call_try(c, ORLOP__METHOD__DRY_RUN, &dry, &d->foreseen, &d->why);
     else
-        call_try(c, ORLOP__METHOD__APP_APPLY, &q->base, &d->applied, &d->why);
+        call_try(c, ORLOP__METHOD__APP_APPLY, q, &d->applied, &d->why);
     call_then(c, reply_deployed);
 }
 
@@ -200,7 +200,7 @@ static void request_app_status(struct call *c) {
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
     if (reject_if_errors(c)) return;
     q.app = d->app->name;
-    call_request(c, ORLOP__METHOD__APP_STATUS, &q.base, &d->before);
+    call_request(c, ORLOP__METHOD__APP_STATUS, &q, &d->before);
     call_then(c, write_app);
 }
 
@@ -271,7 +271,7 @@ static void query_registry(struct call *c) {
     q.ask = ORLOP__IMAGE_REF__ASK__ALWAYS;
     q.platform = unconst(d->pipeline.policy.platform);
     q.login = login_for(d);
-    call_try(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &d->pipeline.response, &d->why);
+    call_try_untyped(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &d->pipeline.response, &d->why);
     call_then(c, on_registry_response);
 }
 
@@ -287,7 +287,7 @@ static void pin_images(struct call *c) {
             return;
         case PIPELINE_REQUEST:
             if (p->ref.ask) p->ref.login = login_for(d);
-            call_try(c, p->method, p->request, &p->response, &p->error);
+            call_try_untyped(c, p->method, p->request, &p->response, &p->error);
             call_then(c, pin_images);
             return;
         case PIPELINE_PULL:

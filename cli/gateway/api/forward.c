@@ -34,7 +34,7 @@ static void send_response(struct call *c) {
 
 void api_forward_unary(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
     fill_request_id(c, request);
-    call_request(c, what->method, request, &begin_relay(c, what)->answer);
+    call_request_untyped(c, what->method, request, &begin_relay(c, what)->answer);
     call_then(c, send_response);
 }
 

@@ -31,7 +31,7 @@ static void request_revision(struct call *c, uint64_t revision, const Orlop__App
     q.app = ((struct rollback *) c->data)->params->app;
     q.revision = revision;
     q.as_accepted = revision != 0;
-    call_request(c, ORLOP__METHOD__APP_SPEC, &q.base, ret);
+    call_request(c, ORLOP__METHOD__APP_SPEC, &q, ret);
     call_then(c, next);
 }
 
@@ -76,7 +76,7 @@ static void request_result(struct call *c) {
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
     q.app = r->params->app;
     q.revision = r->applied->revision;
-    call_try(c, ORLOP__METHOD__APP_SPEC, &q.base, &r->result, &r->result_error);
+    call_try(c, ORLOP__METHOD__APP_SPEC, &q, &r->result, &r->result_error);
     call_then(c, reply_rolled_back);
 }
 
@@ -100,9 +100,9 @@ static void apply_old(struct call *c) {
     dry.apply = &q;
     dry.preflight = true;
     if (r->params->dry_run)
-        call_request(c, ORLOP__METHOD__DRY_RUN, &dry.base, &r->foreseen);
+        call_request(c, ORLOP__METHOD__DRY_RUN, &dry, &r->foreseen);
     else
-        call_request(c, ORLOP__METHOD__APP_APPLY, &q.base, &r->applied);
+        call_request(c, ORLOP__METHOD__APP_APPLY, &q, &r->applied);
     call_then(c, r->params->dry_run || !r->names.n ? reply_rolled_back : request_result);
 }
 
@@ -140,6 +140,6 @@ void rollback_begin(struct call *c, const struct api_call *what, ProtobufCMessag
     r->params = need(arena_copy(&c->arena, request));
     r->names = (struct args){.operands = r->params->services, .n = (int) r->params->n_services};
     q.app = r->params->app;
-    call_request(c, ORLOP__METHOD__APP_STATUS, &q.base, &r->status);
+    call_request(c, ORLOP__METHOD__APP_STATUS, &q, &r->status);
     request_revision(c, 0, &r->newest, choose_revision);
 }

@@ -27,7 +27,7 @@ static Orlop__OwnTokenRequest own_token_request(struct call *c) {
 
 void session_ask(struct call *c, const Orlop__TokenInfo **ret) {
     Orlop__OwnTokenRequest q = own_token_request(c);
-    call_request(c, ORLOP__METHOD__TOKEN_SHOW, &q.base, ret);
+    call_request(c, ORLOP__METHOD__TOKEN_SHOW, &q, ret);
 }
 
 static void reply_token_info(struct call *c) {
@@ -71,7 +71,7 @@ void session_login(struct call *c, const struct api_call *what, ProtobufCMessage
     struct session *s = begin_session(c);
     q.request = call_request_id(c);
     q.hash = make_secret(s);
-    call_request(c, ORLOP__METHOD__TOKEN_EXCHANGE, &q.base, &s->written);
+    call_request(c, ORLOP__METHOD__TOKEN_EXCHANGE, &q, &s->written);
     call_then(c, reply_token);
 }
 
@@ -84,7 +84,7 @@ void session_logout(struct call *c, const struct api_call *what, ProtobufCMessag
     Orlop__OwnTokenRequest q = own_token_request(c);
     (void) what, (void) request;
     q.request = call_request_id(c);
-    call_request(c, ORLOP__METHOD__TOKEN_END, &q.base, &begin_session(c)->written);
+    call_request(c, ORLOP__METHOD__TOKEN_END, &q, &begin_session(c)->written);
     call_then(c, reply_logged_out);
 }
 
@@ -100,6 +100,6 @@ void session_make_token(struct call *c, const struct api_call *what, ProtobufCMe
     q.deploy_app = params->deploy_app;
     q.ttl_ms = params->ttl_ms;
     q.hash = make_secret(s);
-    call_request(c, ORLOP__METHOD__TOKEN_CREATE, &q.base, &s->written);
+    call_request(c, ORLOP__METHOD__TOKEN_CREATE, &q, &s->written);
     call_then(c, reply_token);
 }

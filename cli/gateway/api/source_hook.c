@@ -32,8 +32,8 @@ void source_hook_forward(struct call *c) {
     } else if (!*q.signature && !*q.token) {
         reply_status(c, 401, -ENOKEY, "the webhook is not signed; set its secret");
     } else {
-        call_request(c, ORLOP__SOURCE_METHOD__SOURCE_HOOK, &q.base,
-                     need(arena_alloc(&c->arena, sizeof(void *))));
+        Orlop__Empty **unused = need(arena_alloc(&c->arena, sizeof *unused));
+        call_request(c, ORLOP__SOURCE_METHOD__SOURCE_HOOK, &q, unused);
         call_then(c, accept_hook);
     }
 }

@@ -157,7 +157,7 @@ static void finish_build(struct building *b) {
     } else {
         send_output(c, buf_str(&b->last));
         q.name = call_text(c, json_string_value(json_array_get(json_object_get(b->wish, "t"), 0)));
-        call_request(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &b->image);
+        call_request(c, ORLOP__METHOD__IMAGE_INSPECT, &q, &b->image);
         call_then(c, b->unnamed ? remove_temporary_tag : send_success);
     }
 }

@@ -57,7 +57,7 @@ static void request_lifecycle(struct call *c, Orlop__LifeVerb verb, void (*next)
     struct commit *x = c->data;
     Orlop__AppLifeRequest q =
         docker_life_request(c, verb, x->found->info->app, &x->found->info->name);
-    call_request(c, ORLOP__METHOD__APP_LIFE, &q.base, &x->told);
+    call_request(c, ORLOP__METHOD__APP_LIFE, &q, &x->told);
     call_then(c, next);
 }
 
@@ -282,7 +282,7 @@ static void await_pause(struct call *c) {
     q.task = x->found->info->task;
     q.hold_ms = PAUSE_HOLD_MS;
     q.seen_mark = x->now ? x->now->mark : 0;
-    call_request(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &x->now);
+    call_request(c, ORLOP__METHOD__TASK_INSPECT, &q, &x->now);
     call_then(c, await_pause);
 }
 
@@ -389,7 +389,7 @@ static void check_image(struct call *c) {
     }
     q.name = x->found->info->image_digest;
     q.known = true;
-    call_request(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &x->image);
+    call_request(c, ORLOP__METHOD__IMAGE_RESOLVE, &q, &x->image);
     call_then(c, refuse_tenant);
 }
 
@@ -398,7 +398,7 @@ static void request_image(struct call *c) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     c->kind = NULL;
     q.name = x->found->info->image_digest;
-    call_request_optional(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &x->image);
+    call_request_optional(c, ORLOP__METHOD__IMAGE_INSPECT, &q, &x->image);
     call_then(c, check_image);
 }
 

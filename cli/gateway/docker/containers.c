@@ -59,22 +59,22 @@ static struct look *init_query(struct call *c) {
 }
 
 static void request_networks_and_volumes(struct call *c, struct look *l) {
-    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    Orlop__VolumeListRequest q = ORLOP__VOLUME_LIST_REQUEST__INIT;
     docker_fetch_networks(c, &l->networks);
-    call_request(c, ORLOP__METHOD__VOLUME_LIST, &q.base, &l->volumes);
+    call_request(c, ORLOP__METHOD__VOLUME_LIST, &q, &l->volumes);
 }
 
 /* --- sizes ------------------------------------------------------------------------------------- */
 
 static void request_sizes(struct call *c, struct look *l, Orlop__TaskInfo *const *tasks, size_t n) {
     Orlop__TaskUsageRequest q = ORLOP__TASK_USAGE_REQUEST__INIT;
-    Orlop__Empty all = ORLOP__EMPTY__INIT;
+    Orlop__ImageListRequest all = ORLOP__IMAGE_LIST_REQUEST__INIT;
     q.tasks = need(arena_alloc(&c->arena, (n + 1) * sizeof *q.tasks));
     for (; q.n_tasks < n; q.n_tasks++) q.tasks[q.n_tasks] = tasks[q.n_tasks]->task;
     q.sizes = true;
     if (!q.n_tasks) return;
-    call_request(c, ORLOP__METHOD__TASK_USAGE, &q.base, &l->usage);
-    call_request(c, ORLOP__METHOD__IMAGE_LIST, &all.base, &l->images);
+    call_request(c, ORLOP__METHOD__TASK_USAGE, &q, &l->usage);
+    call_request(c, ORLOP__METHOD__IMAGE_LIST, &all, &l->images);
 }
 
 enum { SIZE_UNKNOWN = -1 }; /* clients read an omitted size as 0 */
@@ -218,7 +218,7 @@ static void request_tasks(struct call *c) {
         call_feed(c, ORLOP__METHOD__TASK_LIST, &q.base, on_task_batch, end_list);
         return;
     }
-    call_request(c, ORLOP__METHOD__TASK_LIST, &q.base, &l->tasks);
+    call_request(c, ORLOP__METHOD__TASK_LIST, &q, &l->tasks);
     call_then(c, request_list_sizes);
 }
 
@@ -238,13 +238,13 @@ static void request_container(struct call *c, const char *name,
     Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
     q.task = call_text(c, name + (*name == '/'));
     q.any_beginning = true;
-    call_request(c, ORLOP__METHOD__TASK_INSPECT, &q.base, ret);
+    call_request(c, ORLOP__METHOD__TASK_INSPECT, &q, ret);
 }
 
 static void request_image(struct call *c, const char *name, const Orlop__ImageInfo **ret) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     q.name = call_text(c, name);
-    call_try(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, ret, &((struct look *) c->data)->no_image);
+    call_try(c, ORLOP__METHOD__IMAGE_INSPECT, &q, ret, &((struct look *) c->data)->no_image);
 }
 
 /* Older clients have `before` and `since` in the query. */
@@ -336,13 +336,13 @@ static void request_details(struct call *c) {
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
     q.app = t->app;
     q.as_accepted = true;
-    call_request_optional(c, ORLOP__METHOD__APP_SPEC, &q.base, &l->spec);
+    call_request_optional(c, ORLOP__METHOD__APP_SPEC, &q, &l->spec);
     if (!json_object_get(c->orlop->images, t->image_digest))
         request_image(c, t->image_digest, &l->image);
     if (endpoint_flag(http_query(c->http, "size"), false)) request_sizes(c, l, &t, 1);
     Orlop__TaskUsageRequest log;
     if (docker_health_request(t, &log))
-        call_try(c, ORLOP__METHOD__TASK_USAGE, &log.base, &l->health, &l->no_health);
+        call_try(c, ORLOP__METHOD__TASK_USAGE, &log, &l->health, &l->no_health);
     call_then(c, respond_container);
 }
 
@@ -359,7 +359,7 @@ void docker_inspect_container(struct call *c) {
     Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
     q.task = c->name;
     if (buildx)
-        call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &l->one);
+        call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q, &l->one);
     else
         docker_find_container(c, &l->one);
     request_networks_and_volumes(c, l);

@@ -32,7 +32,8 @@ struct other {
 
 /* The result of creating a network or volume that may already exist. */
 struct thing {
-    const void *answer;
+    const Orlop__Empty *volume_created;
+    const Orlop__WriteAnswer *bridge_created;
     struct err why;
 };
 
@@ -89,7 +90,7 @@ static void inspect_created(struct call *c) {
         return;
     }
     q.task = n->name;
-    call_request(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &n->made);
+    call_request(c, ORLOP__METHOD__TASK_INSPECT, &q, &n->made);
     call_then(c, respond_created);
 }
 
@@ -104,7 +105,7 @@ static void apply_app(struct call *c) {
     q.request = call_request_id(c);
     q.app = n->wanted;
     q.create = true;
-    call_try(c, ORLOP__METHOD__APP_APPLY, &q.base, &n->applied, &n->refused);
+    call_try(c, ORLOP__METHOD__APP_APPLY, &q, &n->applied, &n->refused);
     call_then(c, inspect_created);
 }
 
@@ -123,12 +124,12 @@ static void create_volumes_and_bridge(struct call *c) {
         q.n_labels = v->n_labels;
         q.options = v->options;
         q.n_options = v->n_options;
-        call_try(c, ORLOP__METHOD__VOLUME_CREATE, &q.base, &t->answer, &t->why);
+        call_try(c, ORLOP__METHOD__VOLUME_CREATE, &q, &t->volume_created, &t->why);
         v->external = true;
         v->n_labels = v->n_options = 0;
     }
     struct thing *t = &n->things[n->n_things++];
-    docker_make_bridge(c, app, &t->answer, &t->why);
+    docker_make_bridge(c, app, &t->bridge_created, &t->why);
     call_then(c, apply_app);
 }
 
@@ -230,8 +231,8 @@ static void request_referenced_specs(struct call *c) {
         q.app = o->found->info->app;
         q.as_accepted = true;
         image.name = o->found->info->image_digest;
-        call_try(c, ORLOP__METHOD__IMAGE_INSPECT, &image.base, &o->image, &o->no_image);
-        call_request_optional(c, ORLOP__METHOD__APP_SPEC, &q.base, &o->spec);
+        call_try(c, ORLOP__METHOD__IMAGE_INSPECT, &image, &o->image, &o->no_image);
+        call_request_optional(c, ORLOP__METHOD__APP_SPEC, &q, &o->spec);
     }
     call_then(c, build_app);
 }
@@ -248,7 +249,7 @@ static bool request_referenced(struct call *c) {
         o->word = q.task = call_text(c, word);
         q.task += *word == '/';
         q.any_beginning = true;
-        call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &o->found);
+        call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q, &o->found);
     }
     json_decref(words);
     if (!within_limit)
@@ -284,8 +285,8 @@ void docker_create_container(struct call *c) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     inspect.task = n->name;
     q.name = need(arena_strdup(&c->arena, image));
-    call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &inspect.base, &n->taken);
-    call_request_optional(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &n->image);
-    call_request_optional(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &n->inspected);
+    call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &inspect, &n->taken);
+    call_request_optional(c, ORLOP__METHOD__IMAGE_RESOLVE, &q, &n->image);
+    call_request_optional(c, ORLOP__METHOD__IMAGE_INSPECT, &q, &n->inspected);
     call_then(c, request_referenced_specs);
 }

@@ -70,15 +70,16 @@ static void respond_usage(struct call *c) {
 static void request_sizes(struct call *c, json_t *containers,
                           const Orlop__VolumeListAnswer *volumes) {
     struct room *r = c->data = need(arena_alloc(&c->arena, sizeof *r));
-    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    Orlop__ImageListRequest q = ORLOP__IMAGE_LIST_REQUEST__INIT;
+    Orlop__ImageUsageRequest usage = ORLOP__IMAGE_USAGE_REQUEST__INIT;
     Orlop__VolumeListRequest measured = ORLOP__VOLUME_LIST_REQUEST__INIT;
     *r = (struct room){
         .containers = containers, .users = docker_count_users(containers), .volumes = volumes};
     c->fini = fini;
     measured.sizes = true;
-    call_request(c, ORLOP__METHOD__VOLUME_LIST, &measured.base, &r->volumes);
-    call_request(c, ORLOP__METHOD__IMAGE_LIST, &q.base, &r->images);
-    call_request(c, ORLOP__METHOD__IMAGE_USAGE, &q.base, &r->usage);
+    call_request(c, ORLOP__METHOD__VOLUME_LIST, &measured, &r->volumes);
+    call_request(c, ORLOP__METHOD__IMAGE_LIST, &q, &r->images);
+    call_request(c, ORLOP__METHOD__IMAGE_USAGE, &usage, &r->usage);
     call_then(c, respond_usage);
 }
 

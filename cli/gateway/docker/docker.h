@@ -161,7 +161,8 @@ void docker_export(struct call *c);
 /* FROM is an object of strings, or NULL. The result lives as long as C's responses. */
 Orlop__KeyValue **docker_read_pairs(struct call *c, json_t *from, size_t *ret_n);
 /* Creates the default network if APP uses it. *WHY is -EEXIST if it already exists. */
-void docker_make_bridge(struct call *c, const Orlop__App *app, void *ret, struct err *why);
+void docker_make_bridge(struct call *c, const Orlop__App *app, const Orlop__WriteAnswer **ret,
+                        struct err *why);
 void docker_create_network(struct call *c);
 void docker_remove_network(struct call *c);
 void docker_create_volume(struct call *c);

@@ -162,7 +162,7 @@ static void go_live(struct call *c) {
 static void await_replay(struct call *c) {
     Orlop__EventsRequest q = ORLOP__EVENTS_REQUEST__INIT;
     q.since_unix_ms = INT64_MAX;
-    call_request(c, ORLOP__METHOD__EVENTS, &q.base, &((struct events *) c->data)->nothing);
+    call_request(c, ORLOP__METHOD__EVENTS, &q, &((struct events *) c->data)->nothing);
     call_then(c, go_live);
 }
 

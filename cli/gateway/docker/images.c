@@ -10,7 +10,7 @@
 #include "proto/base/mem.h"
 
 struct images {
-    const void *answer;
+    const Orlop__ImageTagAnswer *tagged;
     const Orlop__ImageInfo *image;
     const Orlop__TaskListAnswer *containers;
     const Orlop__ImageRemoveAnswer *removed;
@@ -39,8 +39,8 @@ void docker_drop_name(struct call *c, char *name, void (*next)(struct call *c)) 
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     q.name = name;
     q.name_alone = true;
-    call_request_optional(c, ORLOP__METHOD__IMAGE_REMOVE, &q.base,
-                          need(arena_alloc(&c->arena, sizeof(void *))));
+    Orlop__ImageRemoveAnswer **unused = need(arena_alloc(&c->arena, sizeof *unused));
+    call_request_optional(c, ORLOP__METHOD__IMAGE_REMOVE, &q, unused);
     call_then(c, next);
 }
 
@@ -61,7 +61,7 @@ void docker_tag_image(struct call *c) {
     }
     q.name = c->name;
     q.to = docker_image_name(c, to, http_query(c->http, "tag"));
-    call_request(c, ORLOP__METHOD__IMAGE_TAG, &q.base, &x->answer);
+    call_request(c, ORLOP__METHOD__IMAGE_TAG, &q, &x->tagged);
     call_then(c, respond_tagged);
 }
 
@@ -109,7 +109,7 @@ static void remove_image(struct call *c) {
     if (x->image && !check_unused(c)) return;
     q.name = c->name;
     q.force = endpoint_flag(http_query(c->http, "force"), false);
-    call_request(c, ORLOP__METHOD__IMAGE_REMOVE, &q.base, &x->removed);
+    call_request(c, ORLOP__METHOD__IMAGE_REMOVE, &q, &x->removed);
     call_then(c, respond_removed);
 }
 
@@ -121,8 +121,8 @@ void docker_remove_image(struct call *c) {
     q.name = c->name;
     all.all = all.containers = true;
     if (!endpoint_flag(http_query(c->http, "force"), false)) {
-        call_request_optional(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &x->image);
-        call_request(c, ORLOP__METHOD__TASK_LIST, &all.base, &x->containers);
+        call_request_optional(c, ORLOP__METHOD__IMAGE_INSPECT, &q, &x->image);
+        call_request(c, ORLOP__METHOD__TASK_LIST, &all, &x->containers);
     }
     call_then(c, remove_image);
 }

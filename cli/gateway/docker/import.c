@@ -118,7 +118,7 @@ static void remove_intermediate(struct call *c) {
     struct import *x = c->data;
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     q.name = x->first;
-    call_try(c, ORLOP__METHOD__IMAGE_REMOVE, &q.base, &x->removed, &x->not_removed);
+    call_try(c, ORLOP__METHOD__IMAGE_REMOVE, &q, &x->removed, &x->not_removed);
     call_then(c, finish_import);
 }
 
@@ -191,7 +191,7 @@ static void request_config(struct call *c) {
     struct import *x = c->data;
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     q.name = x->first;
-    call_request(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &x->plain);
+    call_request(c, ORLOP__METHOD__IMAGE_INSPECT, &q, &x->plain);
     call_then(c, import_changed);
 }
 

@@ -96,7 +96,7 @@ void docker_remove_app(struct call *c, char *app, bool volumes, const Orlop__Wri
     q.app = app;
     q.volumes = volumes;
     q.leave_networks = true;
-    call_request_optional(c, ORLOP__METHOD__APP_REMOVE, &q.base, ret);
+    call_request_optional(c, ORLOP__METHOD__APP_REMOVE, &q, ret);
 }
 
 static void send_response(struct call *c) {
@@ -150,7 +150,7 @@ static void remove_ownerless_volumes(struct call *c) {
     while (o->next_anonymous < o->anonymous.n) {
         q.name = o->anonymous.v[o->next_anonymous++];
         if (!is_ownerless(o->left, q.name)) continue;
-        call_try(c, ORLOP__METHOD__VOLUME_REMOVE, &q.base, &o->removed, &o->kept);
+        call_try(c, ORLOP__METHOD__VOLUME_REMOVE, &q, &o->removed, &o->kept);
         call_then(c, remove_ownerless_volumes);
         return;
     }
@@ -174,7 +174,7 @@ static void check_volumes_removed(struct call *c) {
 
 static void request_volumes(struct call *c) {
     Orlop__VolumeListRequest q = ORLOP__VOLUME_LIST_REQUEST__INIT;
-    call_request(c, ORLOP__METHOD__VOLUME_LIST, &q.base, &((struct order *) c->data)->left);
+    call_request(c, ORLOP__METHOD__VOLUME_LIST, &q, &((struct order *) c->data)->left);
     call_then(c, check_volumes_removed);
 }
 
@@ -204,13 +204,13 @@ static void remove_stopped(struct call *c) {
     if (o->by_itself) {
         Orlop__AppSpecRequest spec = ORLOP__APP_SPEC_REQUEST__INIT;
         spec.app = o->app;
-        if (o->volumes) call_request_optional(c, ORLOP__METHOD__APP_SPEC, &spec.base, &o->spec);
+        if (o->volumes) call_request_optional(c, ORLOP__METHOD__APP_SPEC, &spec, &o->spec);
         call_then(c, remove_standalone);
         return;
     }
     Orlop__AppLifeRequest q = docker_life_request(c, o->verb, o->app, &o->name);
     q.volumes = o->volumes;
-    call_request_optional(c, ORLOP__METHOD__APP_LIFE, &q.base, &o->answer);
+    call_request_optional(c, ORLOP__METHOD__APP_LIFE, &q, &o->answer);
     call_then(c, wait_for_removal);
 }
 
@@ -242,7 +242,7 @@ static void send_operation(struct call *c, Orlop__Client client) {
     q.client = client;
     q.has_timeout = o->has_timeout;
     q.timeout_ms = (uint64_t) o->timeout_s * 1000;
-    call_request(c, ORLOP__METHOD__APP_LIFE, &q.base, &o->answer);
+    call_request(c, ORLOP__METHOD__APP_LIFE, &q, &o->answer);
     call_then(c, start_polling);
 }
 
@@ -382,7 +382,7 @@ static void request_namespace_owner(struct call *c) {
         return;
     }
     q.task = call_text(c, id);
-    call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &o->joined);
+    call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q, &o->joined);
     call_then(c, check_namespace_owner);
 }
 
@@ -434,7 +434,7 @@ static void rename_container(struct call *c) {
     Orlop__AppLifeRequest q =
         docker_life_request(c, ORLOP__LIFE_VERB__LIFE_RENAME, o->app, &o->name);
     q.to = o->to;
-    call_request(c, ORLOP__METHOD__APP_LIFE, &q.base, &o->answer);
+    call_request(c, ORLOP__METHOD__APP_LIFE, &q, &o->answer);
     call_then(c, send_response);
 }
 

@@ -132,7 +132,7 @@ static void on_message(struct call *c, const uint8_t *body, size_t len) {
     if (refreshing) return;
     q.app = l->app;
     q.all = true;
-    call_request_optional(c, ORLOP__METHOD__TASK_LIST, &q.base, &l->tasks);
+    call_request_optional(c, ORLOP__METHOD__TASK_LIST, &q, &l->tasks);
     call_then(c, flush_deferred_batches);
 }
 

@@ -34,7 +34,7 @@ static struct nodes *init_call_data(struct call *c) {
 static void request_nodes(struct call *c, void (*next)(struct call *c)) {
     struct nodes *x = c->data;
     Orlop__Empty q = ORLOP__EMPTY__INIT;
-    call_request(c, ORLOP__METHOD__NODE_LIST, &q.base, &x->all);
+    call_request(c, ORLOP__METHOD__NODE_LIST, &q, &x->all);
     call_then(c, next);
 }
 
@@ -90,7 +90,7 @@ static void respond_swarm(struct call *c) {
 void docker_inspect_swarm(struct call *c) {
     struct nodes *x = init_call_data(c);
     Orlop__Empty q = ORLOP__EMPTY__INIT;
-    call_try(c, ORLOP__METHOD__CLUSTER_SHOW, &q.base, &x->cluster, &x->why);
+    call_try(c, ORLOP__METHOD__CLUSTER_SHOW, &q, &x->cluster, &x->why);
     request_nodes(c, respond_swarm);
 }
 
@@ -235,7 +235,7 @@ static void set_mode(struct call *c) {
     q.request = call_request_id(c);
     q.node = c->name;
     q.mode = x->mode;
-    call_request(c, ORLOP__METHOD__NODE_MODE, &q.base, &x->written);
+    call_request(c, ORLOP__METHOD__NODE_MODE, &q, &x->written);
     call_then(c, respond_ok);
 }
 
@@ -250,7 +250,7 @@ static void set_labels(struct call *c, const Orlop__NodeInfo *n) {
     q.remove = need(arena_alloc(&c->arena, (n->n_labels + 1) * sizeof *q.remove));
     for (; q.n_remove < n->n_labels; q.n_remove++)
         q.remove[q.n_remove] = n->labels[q.n_remove]->key;
-    call_request(c, ORLOP__METHOD__NODE_LABEL, &q.base, &x->written);
+    call_request(c, ORLOP__METHOD__NODE_LABEL, &q, &x->written);
     call_then(c, set_mode);
 }
 
@@ -304,7 +304,7 @@ static void remove_node(struct call *c) {
     q.request = call_request_id(c);
     q.node = c->name;
     q.force = endpoint_flag(http_query(c->http, "force"), false);
-    call_request(c, ORLOP__METHOD__NODE_REMOVE, &q.base, &x->written);
+    call_request(c, ORLOP__METHOD__NODE_REMOVE, &q, &x->written);
     call_then(c, respond_ok);
 }
 

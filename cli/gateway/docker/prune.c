@@ -24,7 +24,14 @@ struct pruning {
     json_t *filters, *deleted;
     int64_t until_ms, began_ms;
     bool all; /* include tagged images and named volumes */
-    const void *list, *answer;
+    const Orlop__TaskListAnswer *tasks;
+    const Orlop__NetworkListAnswer *networks;
+    const Orlop__VolumeListAnswer *volumes;
+    const Orlop__ImageListAnswer *images;
+    const Orlop__AppLifeAnswer *container_removal;
+    const Orlop__WriteAnswer *network_removal;
+    const Orlop__Empty *volume_removal;
+    const Orlop__ImageRemoveAnswer *image_removal;
     const Orlop__WriteAnswer *written;
     const Orlop__TaskUsageAnswer *usage;
     uint64_t bytes; /* reclaimed so far */
@@ -104,7 +111,7 @@ static void respond_pruned(struct call *c, const char *key) {
 static void next_container(struct call *c);
 
 static Orlop__TaskInfo *task_at(const struct pruning *p) {
-    return ((const Orlop__TaskListAnswer *) p->list)->tasks[p->at];
+    return p->tasks->tasks[p->at];
 }
 
 static void container_removed(struct call *c) {
@@ -118,7 +125,7 @@ static void container_removed(struct call *c) {
 static void remove_standalone_app(struct call *c) {
     struct pruning *p = c->data;
     const Orlop__TaskInfo *t = task_at(p);
-    const Orlop__AppLifeAnswer *done = p->answer;
+    const Orlop__AppLifeAnswer *done = p->container_removal;
     if (done && !done->n_containers) p->why.code = -EBUSY; /* it runs again */
     if (p->why.code || !docker_made(t->service_labels, t->n_service_labels, NULL)) {
         call_then(c, container_removed);
@@ -131,7 +138,7 @@ static void remove_standalone_app(struct call *c) {
 
 static void next_container(struct call *c) {
     struct pruning *p = c->data;
-    for (; p->at < ((const Orlop__TaskListAnswer *) p->list)->n_tasks; p->at++) {
+    for (; p->at < p->tasks->n_tasks; p->at++) {
         Orlop__TaskInfo *t = task_at(p);
         /* One that is no longer current, and was not stopped, is being restarted or replaced. */
         if (!t->newest || !container_has_ended(t) || !(t->current || t->stopped) ||
@@ -139,7 +146,7 @@ static void next_container(struct call *c) {
             continue;
         Orlop__AppLifeRequest q =
             docker_life_request(c, ORLOP__LIFE_VERB__LIFE_REMOVE, t->app, &t->name);
-        call_try(c, ORLOP__METHOD__APP_LIFE, &q.base, &p->answer, &p->why);
+        call_try(c, ORLOP__METHOD__APP_LIFE, &q, &p->container_removal, &p->why);
         call_then(c, remove_standalone_app);
         return;
     }
@@ -148,14 +155,14 @@ static void next_container(struct call *c) {
 
 static void measure_containers(struct call *c) {
     struct pruning *p = c->data;
-    const Orlop__TaskListAnswer *all = p->list;
+    const Orlop__TaskListAnswer *all = p->tasks;
     Orlop__TaskUsageRequest q = ORLOP__TASK_USAGE_REQUEST__INIT;
     q.sizes = true;
     q.tasks = need(arena_alloc(&c->arena, (all->n_tasks + 1) * sizeof *q.tasks));
     for (size_t i = 0; i < all->n_tasks; i++)
         if (all->tasks[i]->newest && container_has_ended(all->tasks[i]))
             q.tasks[q.n_tasks++] = all->tasks[i]->task;
-    if (q.n_tasks) call_try(c, ORLOP__METHOD__TASK_USAGE, &q.base, &p->usage, &p->why);
+    if (q.n_tasks) call_try(c, ORLOP__METHOD__TASK_USAGE, &q, &p->usage, &p->why);
     call_then(c, next_container);
 }
 
@@ -164,7 +171,7 @@ void docker_prune_containers(struct call *c) {
     struct pruning *p = init_prune(c, ",label,label!,until,");
     if (!p) return;
     q.all = true;
-    call_request(c, ORLOP__METHOD__TASK_LIST, &q.base, &p->list);
+    call_request(c, ORLOP__METHOD__TASK_LIST, &q, &p->tasks);
     call_then(c, measure_containers);
 }
 
@@ -174,13 +181,13 @@ static void next_network(struct call *c);
 
 static void network_removed(struct call *c) {
     const struct pruning *p = c->data;
-    const Orlop__NetworkListAnswer *all = p->list;
+    const Orlop__NetworkListAnswer *all = p->networks;
     if (record_removal(c, all->networks[p->at]->name)) next_network(c);
 }
 
 static void next_network(struct call *c) {
     struct pruning *p = c->data;
-    const Orlop__NetworkListAnswer *all = p->list;
+    const Orlop__NetworkListAnswer *all = p->networks;
     Orlop__NetworkRemoveRequest q = ORLOP__NETWORK_REMOVE_REQUEST__INIT;
     for (; p->at < all->n_networks; p->at++) {
         const Orlop__NetworkInfo *n = all->networks[p->at];
@@ -189,7 +196,7 @@ static void next_network(struct call *c) {
             continue;
         q.request = call_request_id(c);
         q.name = n->name;
-        call_try(c, ORLOP__METHOD__NETWORK_REMOVE, &q.base, &p->answer, &p->why);
+        call_try(c, ORLOP__METHOD__NETWORK_REMOVE, &q, &p->network_removal, &p->why);
         call_then(c, network_removed);
         return;
     }
@@ -200,7 +207,7 @@ void docker_prune_networks(struct call *c) {
     Orlop__NetworkListRequest q = ORLOP__NETWORK_LIST_REQUEST__INIT;
     struct pruning *p = init_prune(c, ",label,label!,until,");
     if (!p) return;
-    call_request(c, ORLOP__METHOD__NETWORK_LIST, &q.base, &p->list);
+    call_request(c, ORLOP__METHOD__NETWORK_LIST, &q, &p->networks);
     call_then(c, next_network);
 }
 
@@ -210,7 +217,7 @@ static void next_volume(struct call *c);
 
 static void volume_removed(struct call *c) {
     struct pruning *p = c->data;
-    const Orlop__VolumeListAnswer *all = p->list;
+    const Orlop__VolumeListAnswer *all = p->volumes;
     if (!p->why.code) p->bytes += all->volumes[p->at]->size_bytes;
     if (record_removal(c, all->volumes[p->at]->name)) next_volume(c);
 }
@@ -223,7 +230,7 @@ static bool is_anonymous(const Orlop__VolumeInfo *v) {
 
 static void next_volume(struct call *c) {
     struct pruning *p = c->data;
-    const Orlop__VolumeListAnswer *all = p->list;
+    const Orlop__VolumeListAnswer *all = p->volumes;
     Orlop__VolumeRef q = ORLOP__VOLUME_REF__INIT;
     for (; p->at < all->n_volumes; p->at++) {
         const Orlop__VolumeInfo *v = all->volumes[p->at];
@@ -233,7 +240,7 @@ static void next_volume(struct call *c) {
         q.name = v->name;
         q.node = v->node; /* a volume of this name on another node may have other labels */
         q.unless_named = true;
-        call_try(c, ORLOP__METHOD__VOLUME_REMOVE, &q.base, &p->answer, &p->why);
+        call_try(c, ORLOP__METHOD__VOLUME_REMOVE, &q, &p->volume_removal, &p->why);
         call_then(c, volume_removed);
         return;
     }
@@ -246,14 +253,14 @@ void docker_prune_volumes(struct call *c) {
     if (!p || !parse_all_filter(c, "all", true)) return;
     p->all |= endpoint_is_before(http_path(c->http), 42);
     q.sizes = true;
-    call_request(c, ORLOP__METHOD__VOLUME_LIST, &q.base, &p->list);
+    call_request(c, ORLOP__METHOD__VOLUME_LIST, &q, &p->volumes);
     call_then(c, next_volume);
 }
 
 /* --- images ------------------------------------------------------------------------------------ */
 
 static void images_removed(struct call *c) {
-    const Orlop__ImageRemoveAnswer *a = ((struct pruning *) c->data)->answer;
+    const Orlop__ImageRemoveAnswer *a = ((struct pruning *) c->data)->image_removal;
     call_respond(c, 200,
                  json_pack("{s:o, s:I}", "ImagesDeleted", docker_removed_images(a),
                            "SpaceReclaimed", (json_int_t) a->freed_bytes));
@@ -263,7 +270,7 @@ static void images_removed(struct call *c) {
  * the listing. */
 static void remove_images(struct call *c) {
     struct pruning *p = c->data;
-    const Orlop__ImageListAnswer *all = p->list;
+    const Orlop__ImageListAnswer *all = p->images;
     Orlop__ImagePruneRequest q = ORLOP__IMAGE_PRUNE_REQUEST__INIT;
     q.all = p->all;
     q.unused_ms = (uint64_t) (clock_mono_ms() - p->began_ms);
@@ -275,14 +282,14 @@ static void remove_images(struct call *c) {
             matching.images[matching.n_images++] = all->images[i];
     (void) json_object_del(p->filters, "dangling"); /* each node evaluates this filter */
     if (json_object_size(p->filters)) image_filter_prune(all, &matching, &c->arena, &q);
-    call_request(c, ORLOP__METHOD__IMAGE_PRUNE, &q.base, &p->answer);
+    call_request(c, ORLOP__METHOD__IMAGE_PRUNE, &q, &p->image_removal);
     call_then(c, images_removed);
 }
 
 void docker_prune_images(struct call *c) {
-    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    Orlop__ImageListRequest q = ORLOP__IMAGE_LIST_REQUEST__INIT;
     struct pruning *p = init_prune(c, ",dangling,label,label!,until,");
     if (!p || !parse_all_filter(c, "dangling", false)) return;
-    call_request(c, ORLOP__METHOD__IMAGE_LIST, &q.base, &p->list);
+    call_request(c, ORLOP__METHOD__IMAGE_LIST, &q, &p->images);
     call_then(c, remove_images);
 }

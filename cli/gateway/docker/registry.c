@@ -18,7 +18,9 @@ struct transfer {
     size_t pushed;     /* how many of them were started */
     const Orlop__ImageInfo *local;
     bool pushes;
-    const void *answer;
+    const Orlop__Empty *logged_in;
+    const Orlop__ImageInfo *resolved;
+    const Orlop__ImageListAnswer *images;
     struct err why;
 };
 
@@ -103,7 +105,7 @@ void docker_login(struct call *c) {
         return;
     }
     q->registry = registry_of(c, schema_text(c->body, "serveraddress"));
-    call_try(c, ORLOP__METHOD__REGISTRY_LOGIN, &q->base, &x->answer, &x->why);
+    call_try(c, ORLOP__METHOD__REGISTRY_LOGIN, q, &x->logged_in, &x->why);
     call_then(c, respond_login);
 }
 
@@ -112,7 +114,7 @@ void docker_login(struct call *c) {
 /* `Platforms` stays empty: a client would turn it into placement constraints, and the node has
  * resolved only its own platform. */
 static void respond_digest(struct call *c) {
-    const Orlop__ImageInfo *m = ((struct transfer *) c->data)->answer;
+    const Orlop__ImageInfo *m = ((struct transfer *) c->data)->resolved;
     call_respond(c, 200,
                  json_pack("{s:{s:s}, s:[]}", "Descriptor", "digest", m->digest, "Platforms"));
 }
@@ -123,7 +125,7 @@ void docker_query_registry(struct call *c) {
     q.name = c->name;
     q.ask = ORLOP__IMAGE_REF__ASK__ALWAYS;
     if (!docker_read_login(c, q.name, &q.login)) return;
-    call_request(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &x->answer);
+    call_request(c, ORLOP__METHOD__IMAGE_RESOLVE, &q, &x->resolved);
     call_then(c, respond_digest);
 }
 
@@ -267,13 +269,13 @@ static void push_next(struct call *c) {
     q.name = x->name = x->names.v[x->pushed++];
     q.with_manifest = true;
     x->local = NULL;
-    call_try(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &x->local, &x->why); /* for its size only */
+    call_try(c, ORLOP__METHOD__IMAGE_INSPECT, &q, &x->local, &x->why); /* for its size only */
     call_then(c, push_one);
 }
 
 static void push_all_tags(struct call *c) {
     struct transfer *x = c->data;
-    const Orlop__ImageListAnswer *all = x->answer;
+    const Orlop__ImageListAnswer *all = x->images;
     const char *repository = image_name_short(c->name);
     for (size_t i = 0; i < all->n_images; i++)
         for (size_t k = 0; k < all->images[i]->n_names; k++) {
@@ -294,14 +296,14 @@ static void push_fini(struct call *c) {
 void docker_push_image(struct call *c) {
     struct transfer *x = init_transfer(c);
     const char *name = docker_image_name(c, c->name, http_query(c->http, "tag"));
-    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    Orlop__ImageListRequest q = ORLOP__IMAGE_LIST_REQUEST__INIT;
     c->fini = push_fini;
     x->pushes = true;
     if (name[tag_offset(name)]) {
         ensure(strv_add(&x->names, name) == 0);
         push_next(c);
     } else {
-        call_request(c, ORLOP__METHOD__IMAGE_LIST, &q.base, &x->answer);
+        call_request(c, ORLOP__METHOD__IMAGE_LIST, &q, &x->images);
         call_then(c, push_all_tags);
     }
 }

@@ -18,7 +18,10 @@
 #include "proto/base/mem.h"
 
 struct things {
-    void *answer;
+    const Orlop__ImageListAnswer *images;
+    Orlop__ImageInfo *image;
+    const Orlop__NetworkListAnswer *network; /* the inspected one, with its containers */
+    const Orlop__VolumeListAnswer *volumes;
     json_t *filters; /* NULL for inspect */
     const Orlop__NetworkListAnswer *networks;
     const Orlop__ImageInfo *before, *since;
@@ -88,7 +91,7 @@ static int newest_first(const void *a, const void *b) {
 
 static void respond_images(struct call *c) {
     const struct things *t = c->data;
-    const Orlop__ImageListAnswer *a = t->answer;
+    const Orlop__ImageListAnswer *a = t->images;
     json_t *list = need(json_array());
     if (a->n_images) qsort(a->images, a->n_images, sizeof *a->images, newest_first);
     for (size_t i = 0; i < a->n_images; i++) {
@@ -109,11 +112,11 @@ static void request_filter_image(struct call *c, const char *filter, const Orlop
     const char *name = endpoint_first(((struct things *) c->data)->filters, filter);
     if (!name) return;
     q.name = call_text(c, name);
-    call_request(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, ret);
+    call_request(c, ORLOP__METHOD__IMAGE_INSPECT, &q, ret);
 }
 
 void docker_list_images(struct call *c) {
-    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    Orlop__ImageListRequest q = ORLOP__IMAGE_LIST_REQUEST__INIT;
     struct things *t = init_list(c, ",before,dangling,label,reference,since,until,");
     if (!t) return;
     const char *until = endpoint_first(t->filters, "until"), *old = http_query(c->http, "filter");
@@ -126,17 +129,17 @@ void docker_list_images(struct call *c) {
         create_set(t->filters, "reference", json_pack("[s]", old));
     request_filter_image(c, "before", &t->before);
     request_filter_image(c, "since", &t->since);
-    call_request(c, ORLOP__METHOD__IMAGE_LIST, &q.base, &t->answer);
+    call_request(c, ORLOP__METHOD__IMAGE_LIST, &q, &t->images);
     call_then(c, respond_images);
 }
 
 static void respond_image(struct call *c) {
-    call_respond(c, 200, docker_image_full(((struct things *) c->data)->answer));
+    call_respond(c, 200, docker_image_full(((struct things *) c->data)->image));
 }
 
 static void respond_resolved_image(struct call *c) {
     struct things *t = c->data;
-    Orlop__ImageInfo *m = t->answer;
+    Orlop__ImageInfo *m = t->image;
     struct err why = {0};
     m->names = t->resolved->names;
     m->n_names = str_eq(c->name, m->digest) ? 0 : t->resolved->n_names;
@@ -157,7 +160,7 @@ static void request_resolved_config(struct call *c) {
     }
     q.name = t->resolved->digest;
     q.known = true;
-    call_request(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &t->answer);
+    call_request(c, ORLOP__METHOD__IMAGE_RESOLVE, &q, &t->image);
     call_then(c, respond_resolved_image);
 }
 
@@ -166,13 +169,13 @@ static void request_resolved_config(struct call *c) {
 static void resolve_if_missing(struct call *c) {
     struct things *t = c->data;
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
-    if (t->answer) {
+    if (t->image) {
         respond_image(c);
         return;
     }
     q.name = c->name;
     q.known = true;
-    call_try(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &t->resolved, &t->unresolved);
+    call_try(c, ORLOP__METHOD__IMAGE_RESOLVE, &q, &t->resolved, &t->unresolved);
     call_then(c, request_resolved_config);
 }
 
@@ -181,12 +184,12 @@ void docker_inspect_image(struct call *c) {
     struct things *t = init_call_data(c);
     c->kind = "image";
     q.name = c->name;
-    call_request_optional(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &t->answer);
+    call_request_optional(c, ORLOP__METHOD__IMAGE_INSPECT, &q, &t->image);
     call_then(c, resolve_if_missing);
 }
 
 static void respond_history(struct call *c) {
-    call_respond(c, 200, docker_image_history(((struct things *) c->data)->answer));
+    call_respond(c, 200, docker_image_history(((struct things *) c->data)->image));
 }
 
 void docker_show_history(struct call *c) {
@@ -195,7 +198,7 @@ void docker_show_history(struct call *c) {
     c->kind = "image";
     q.name = c->name;
     q.with_manifest = true;
-    call_request(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &t->answer);
+    call_request(c, ORLOP__METHOD__IMAGE_INSPECT, &q, &t->image);
     call_then(c, respond_history);
 }
 
@@ -227,7 +230,7 @@ static void respond_networks(struct call *c) {
 
 void docker_fetch_networks(struct call *c, const Orlop__NetworkListAnswer **ret) {
     Orlop__NetworkListRequest q = ORLOP__NETWORK_LIST_REQUEST__INIT;
-    call_request(c, ORLOP__METHOD__NETWORK_LIST, &q.base, ret);
+    call_request(c, ORLOP__METHOD__NETWORK_LIST, &q, ret);
 }
 
 void docker_list_networks(struct call *c) {
@@ -239,7 +242,7 @@ void docker_list_networks(struct call *c) {
 
 static void respond_network(struct call *c) {
     const struct things *t = c->data;
-    const Orlop__NetworkListAnswer *a = t->answer;
+    const Orlop__NetworkListAnswer *a = t->network;
     const char *name = docker_network_named(t->networks, c->name),
                *scope = http_query(c->http, "scope");
     json_auto_t *j = a && a->n_networks           ? docker_shown_network(a->networks[0])
@@ -256,7 +259,7 @@ static void request_network(struct call *c) {
     struct things *t = c->data;
     Orlop__NetworkListRequest q = ORLOP__NETWORK_LIST_REQUEST__INIT;
     q.name = call_text(c, docker_network_named(t->networks, c->name));
-    call_request_optional(c, ORLOP__METHOD__NETWORK_LIST, &q.base, &t->answer);
+    call_request_optional(c, ORLOP__METHOD__NETWORK_LIST, &q, &t->network);
     call_then(c, respond_network);
 }
 
@@ -285,7 +288,7 @@ static void list_volumes(struct call *c, const json_t *f, const Orlop__VolumeLis
 
 static void respond_volumes(struct call *c) {
     const struct things *t = c->data;
-    list_volumes(c, t->filters, t->answer, NULL);
+    list_volumes(c, t->filters, t->volumes, NULL);
 }
 
 static const char volume_filters[] = ",dangling,driver,label,name,";
@@ -299,7 +302,7 @@ static void respond_with_users(struct call *c, json_t *containers,
 
 static void request_volumes(struct call *c, struct things *t, void (*next)(struct call *)) {
     Orlop__VolumeListRequest q = ORLOP__VOLUME_LIST_REQUEST__INIT;
-    call_request(c, ORLOP__METHOD__VOLUME_LIST, &q.base, &t->answer);
+    call_request(c, ORLOP__METHOD__VOLUME_LIST, &q, &t->volumes);
     call_then(c, next);
 }
 
@@ -314,7 +317,7 @@ void docker_list_volumes(struct call *c) {
 }
 
 static void respond_volume(struct call *c) {
-    const Orlop__VolumeListAnswer *a = ((struct things *) c->data)->answer;
+    const Orlop__VolumeListAnswer *a = ((struct things *) c->data)->volumes;
     for (size_t i = 0; i < a->n_volumes; i++)
         if (str_eq(a->volumes[i]->name, c->name)) {
             call_respond(c, 200, docker_volume(a->volumes[i]));

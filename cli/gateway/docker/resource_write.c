@@ -135,7 +135,8 @@ static bool refuse_predefined(struct call *c, const char *name) {
     return true;
 }
 
-void docker_make_bridge(struct call *c, const Orlop__App *app, void *ret, struct err *why) {
+void docker_make_bridge(struct call *c, const Orlop__App *app, const Orlop__WriteAnswer **ret,
+                        struct err *why) {
     Orlop__NetworkCreateRequest q = ORLOP__NETWORK_CREATE_REQUEST__INIT;
     Orlop__Network n = ORLOP__NETWORK__INIT;
     for (size_t i = 0; i < app->n_networks; i++)
@@ -143,7 +144,7 @@ void docker_make_bridge(struct call *c, const Orlop__App *app, void *ret, struct
     if (!*n.name) return;
     q.request = call_request_id(c);
     q.network = &n;
-    call_try(c, ORLOP__METHOD__NETWORK_CREATE, &q.base, ret, why);
+    call_try(c, ORLOP__METHOD__NETWORK_CREATE, &q, ret, why);
 }
 
 static const char *read_subnet(struct call *c, const json_t *entry, Orlop__Network *n) {
@@ -203,7 +204,7 @@ void docker_create_network(struct call *c) {
     n.internal = json_is_true(json_object_get(c->body, "Internal"));
     q.request = call_request_id(c);
     q.network = &n;
-    call_request(c, ORLOP__METHOD__NETWORK_CREATE, &q.base, &m->written);
+    call_request(c, ORLOP__METHOD__NETWORK_CREATE, &q, &m->written);
     call_then(c, respond_network);
 }
 
@@ -226,7 +227,7 @@ static void remove_network(struct call *c) {
     Orlop__NetworkRemoveRequest q = ORLOP__NETWORK_REMOVE_REQUEST__INIT;
     q.name = m->name;
     q.request = call_request_id(c);
-    call_try(c, ORLOP__METHOD__NETWORK_REMOVE, &q.base, &m->written, &m->why);
+    call_try(c, ORLOP__METHOD__NETWORK_REMOVE, &q, &m->written, &m->why);
     call_then(c, respond_network_removed);
 }
 
@@ -244,7 +245,7 @@ static void await_release(struct call *c) {
     q.task = t->task;
     q.seen_mark = m->member->mark;
     q.hold_ms = RELEASE_POLL_MS;
-    call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &m->member);
+    call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q, &m->member);
     call_then(c, request_members);
 }
 
@@ -256,7 +257,7 @@ static void inspect_member(struct call *c) {
         return;
     }
     q.task = m->networks->networks[0]->containers[0]->task;
-    call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &m->member);
+    call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q, &m->member);
     call_then(c, await_release);
 }
 
@@ -264,7 +265,7 @@ static void request_members(struct call *c) {
     struct making *m = c->data;
     Orlop__NetworkListRequest q = ORLOP__NETWORK_LIST_REQUEST__INIT;
     q.name = m->name;
-    call_request_optional(c, ORLOP__METHOD__NETWORK_LIST, &q.base, &m->networks);
+    call_request_optional(c, ORLOP__METHOD__NETWORK_LIST, &q, &m->networks);
     call_then(c, inspect_member);
 }
 
@@ -304,7 +305,7 @@ static void find_volume(struct call *c) {
         call_fail(c, &m->why);
         return;
     }
-    call_request(c, ORLOP__METHOD__VOLUME_LIST, &q.base, &m->volumes);
+    call_request(c, ORLOP__METHOD__VOLUME_LIST, &q, &m->volumes);
     call_then(c, respond_volume);
 }
 
@@ -331,7 +332,7 @@ void docker_create_volume(struct call *c) {
     q.unnamed = !*m->name;
     if (q.unnamed) m->name = random_volume_name(c);
     q.name = m->name;
-    call_try(c, ORLOP__METHOD__VOLUME_CREATE, &q.base, &m->empty, &m->why);
+    call_try(c, ORLOP__METHOD__VOLUME_CREATE, &q, &m->empty, &m->why);
     call_then(c, find_volume);
 }
 
@@ -352,6 +353,6 @@ void docker_remove_volume(struct call *c) {
     c->kind = "volume";
     q.name = c->name;
     q.unless_named = true; /* stopped containers also count as users */
-    call_try(c, ORLOP__METHOD__VOLUME_REMOVE, &q.base, &m->empty, &m->why);
+    call_try(c, ORLOP__METHOD__VOLUME_REMOVE, &q, &m->empty, &m->why);
     call_then(c, respond_volume_removed);
 }

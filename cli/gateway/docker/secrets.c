@@ -40,7 +40,7 @@ static struct contents *init_call_data(struct call *c) {
 static void request_contents(struct call *c, void (*next)(struct call *c)) {
     struct contents *x = c->data;
     Orlop__ContentListRequest q = ORLOP__CONTENT_LIST_REQUEST__INIT;
-    call_request(c, ORLOP__METHOD__CONTENT_LIST, &q.base, &x->all);
+    call_request(c, ORLOP__METHOD__CONTENT_LIST, &q, &x->all);
     call_then(c, next);
 }
 
@@ -126,7 +126,7 @@ static void send_content(struct call *c, bool compare, void (*next)(struct call 
     q.request = call_request_id(c);
     q.content = &x->sent;
     q.compare = compare;
-    call_request(c, ORLOP__METHOD__CONTENT_CREATE, &q.base, &x->written);
+    call_request(c, ORLOP__METHOD__CONTENT_CREATE, &q, &x->written);
     call_then(c, next);
 }
 
@@ -174,6 +174,6 @@ void docker_remove_content(struct call *c) {
     q.request = call_request_id(c);
     q.name = c->name;
     q.config = x->sent.config;
-    call_request(c, ORLOP__METHOD__CONTENT_REMOVE, &q.base, &x->written);
+    call_request(c, ORLOP__METHOD__CONTENT_REMOVE, &q, &x->written);
     call_then(c, respond_removed);
 }

@@ -67,7 +67,7 @@ static void apply_app(struct call *c) {
     q.app = d->app;
     q.remove_orphans = q.has_revision = true;
     q.revision = d->before ? d->before->of->revision : 0;
-    call_request(c, ORLOP__METHOD__APP_APPLY, &q.base, &d->applied);
+    call_request(c, ORLOP__METHOD__APP_APPLY, &q, &d->applied);
     call_then(c, respond_applied);
 }
 
@@ -79,7 +79,7 @@ static void resolve_in_registry(struct call *c) {
         q.name = d->app->services[0]->image;
         q.ask = ORLOP__IMAGE_REF__ASK__MISSING;
         q.login = d->login;
-        call_request(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &d->image);
+        call_request(c, ORLOP__METHOD__IMAGE_RESOLVE, &q, &d->image);
     }
     call_then(c, apply_app);
 }
@@ -97,7 +97,7 @@ static void find_image(struct call *c) {
         return;
     }
     q.name = s->image;
-    call_request_optional(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &d->image);
+    call_request_optional(c, ORLOP__METHOD__IMAGE_RESOLVE, &q, &d->image);
     call_then(c, resolve_in_registry);
 }
 
@@ -195,7 +195,7 @@ static void scale(struct call *c) {
     q.app = d->before->of->app->name;
     q.services = &list;
     q.n_services = 1;
-    call_request(c, ORLOP__METHOD__APP_SCALE, &q.base, &d->written);
+    call_request(c, ORLOP__METHOD__APP_SCALE, &q, &d->written);
     call_then(c, respond_applied);
 }
 

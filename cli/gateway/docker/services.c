@@ -105,7 +105,7 @@ static void request_rollback_specs(struct call *c) {
             continue;
         q.app = one->of->app->name;
         q.revision = one->now->good_revision;
-        call_request_optional(c, ORLOP__METHOD__APP_SPEC, &q.base, &one->back);
+        call_request_optional(c, ORLOP__METHOD__APP_SPEC, &q, &one->back);
     }
     call_then(c, render_services);
 }
@@ -125,8 +125,8 @@ static void request_apps(struct call *c) {
         Orlop__AppStatusRequest status = ORLOP__APP_STATUS_REQUEST__INIT;
         spec.app = status.app = s->app_list->apps[i]->name;
         if (map_get(&standalone, spec.app)) continue;
-        call_request_optional(c, ORLOP__METHOD__APP_SPEC, &spec.base, &s->apps[i].spec);
-        call_request(c, ORLOP__METHOD__APP_STATUS, &status.base, &s->apps[i].status);
+        call_request_optional(c, ORLOP__METHOD__APP_SPEC, &spec, &s->apps[i].spec);
+        call_request(c, ORLOP__METHOD__APP_STATUS, &status, &s->apps[i].status);
     }
     map_fini(&standalone);
     call_then(c, request_rollback_specs);
@@ -138,8 +138,8 @@ void services_gather(struct call *c, void (*then)(struct call *c)) {
     Orlop__TaskListRequest tasks = ORLOP__TASK_LIST_REQUEST__INIT;
     s->then = then;
     tasks.all = true;
-    call_request(c, ORLOP__METHOD__APP_LIST, &apps.base, &s->app_list);
-    call_request(c, ORLOP__METHOD__TASK_LIST, &tasks.base, &s->tasks);
+    call_request(c, ORLOP__METHOD__APP_LIST, &apps, &s->app_list);
+    call_request(c, ORLOP__METHOD__TASK_LIST, &tasks, &s->tasks);
     call_then(c, request_apps);
 }
 
@@ -160,7 +160,7 @@ static void try_older_revision(struct call *c) {
     }
     q.app = one->of->app->name;
     q.revision = one->of->kept[s->previous_index];
-    call_request_optional(c, ORLOP__METHOD__APP_SPEC, &q.base, &s->previous);
+    call_request_optional(c, ORLOP__METHOD__APP_SPEC, &q, &s->previous);
     call_then(c, try_older_revision);
 }
 
@@ -291,7 +291,7 @@ static json_t *list_tasks(const struct services *s, const char *only) {
     static const Orlop__VolumeListAnswer none = ORLOP__VOLUME_LIST_ANSWER__INIT;
     json_t *list = need(json_array());
     struct docker_index networks;
-    docker_index_init(&networks, s->data, &none);
+    docker_index_init(&networks, s->task_networks, &none);
     for (const struct swarm_service *one = s->all; one < s->all + s->n; one++) {
         if (!one->now || !task_service_matches(s->filters, one)) continue;
         for (size_t i = 0; i < one->now->n_tasks; i++) {
@@ -318,7 +318,7 @@ static void respond_tasks(struct call *c) {
 static void request_networks(struct call *c) {
     struct services *s = c->data;
     Orlop__NetworkListRequest q = ORLOP__NETWORK_LIST_REQUEST__INIT;
-    call_request(c, ORLOP__METHOD__NETWORK_LIST, &q.base, &s->data);
+    call_request(c, ORLOP__METHOD__NETWORK_LIST, &q, &s->task_networks);
     call_then(c, respond_tasks);
 }
 

@@ -22,6 +22,7 @@ struct services {
     struct app_asked *apps;
     const Orlop__AppListAnswer *app_list;
     const Orlop__TaskListAnswer *tasks;
+    const Orlop__NetworkListAnswer *task_networks;
     const Orlop__AppSpecAnswer *previous; /* set by services_fetch_previous() */
     const struct swarm_service *previous_of;
     size_t previous_index; /* in previous_of->of->kept */

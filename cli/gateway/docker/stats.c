@@ -54,7 +54,7 @@ static void request_usage(struct call *c, bool processes, void (*next)(struct ca
     q.n_tasks = 1;
     q.processes = processes;
     q.counters = !processes;
-    call_request(c, ORLOP__METHOD__TASK_USAGE, &q.base, &l->answer);
+    call_request(c, ORLOP__METHOD__TASK_USAGE, &q, &l->answer);
     call_then(c, next);
 }
 
@@ -124,7 +124,7 @@ static void request_changes(struct call *c) {
     q.tasks = &l->found->info->task;
     q.n_tasks = 1;
     q.changes = true;
-    call_request(c, ORLOP__METHOD__TASK_USAGE, &q.base, &l->answer);
+    call_request(c, ORLOP__METHOD__TASK_USAGE, &q, &l->answer);
     call_then(c, respond_changes);
 }
 
@@ -252,7 +252,7 @@ static void request_node(struct call *c) {
     }
     l->name = need(mem_strdup(l->found->info->name));
     q.node = l->found->info->node;
-    call_request_optional(c, ORLOP__METHOD__NODE_INSPECT, &q.base, &l->node);
+    call_request_optional(c, ORLOP__METHOD__NODE_INSPECT, &q, &l->node);
     call_then(c, begin_stats);
 }
 

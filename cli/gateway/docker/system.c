@@ -27,7 +27,7 @@ static const char *go_architecture(const char *machine) {
 }
 
 static void respond_version(struct call *c) {
-    const Orlop__VersionAnswer *v = c->data;
+    const Orlop__VersionAnswer *v = *(const Orlop__VersionAnswer **) c->data;
     struct utsname u;
     ensure(uname(&u) == 0);
     const char *arch = go_architecture(u.machine);
@@ -49,7 +49,8 @@ static void respond_version(struct call *c) {
 
 void docker_version(struct call *c) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
-    call_request(c, ORLOP__METHOD__VERSION, &q.base, &c->data);
+    const Orlop__VersionAnswer **version = c->data = need(arena_alloc(&c->arena, sizeof *version));
+    call_request(c, ORLOP__METHOD__VERSION, &q, version);
     call_then(c, respond_version);
 }
 
@@ -67,7 +68,7 @@ void docker_fetch_cpus(struct call *c, const json_t *host, const Orlop__NodeList
                        struct err *why) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     if (schema_integer(host, "NanoCpus") > 0) /* optional: tenants cannot list nodes */
-        call_try(c, ORLOP__METHOD__NODE_LIST, &q.base, ret, why);
+        call_try(c, ORLOP__METHOD__NODE_LIST, &q, ret, why);
 }
 
 bool docker_check_cpus(struct call *c, const json_t *host, const Orlop__NodeListAnswer *all,
@@ -182,11 +183,12 @@ static void respond_info(struct call *c) {
 
 void docker_info(struct call *c) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
+    Orlop__ImageListRequest images = ORLOP__IMAGE_LIST_REQUEST__INIT;
     Orlop__TaskListRequest all = ORLOP__TASK_LIST_REQUEST__INIT;
     struct info *i = c->data = need(arena_alloc(&c->arena, sizeof *i));
     all.all = true;
-    call_request(c, ORLOP__METHOD__NODE_LIST, &q.base, &i->nodes);
-    call_request(c, ORLOP__METHOD__TASK_LIST, &all.base, &i->tasks);
-    call_request(c, ORLOP__METHOD__IMAGE_LIST, &q.base, &i->images);
+    call_request(c, ORLOP__METHOD__NODE_LIST, &q, &i->nodes);
+    call_request(c, ORLOP__METHOD__TASK_LIST, &all, &i->tasks);
+    call_request(c, ORLOP__METHOD__IMAGE_LIST, &images, &i->images);
     call_then(c, respond_info);
 }

@@ -25,7 +25,7 @@ struct amending {
     const Orlop__TaskUsageAnswer *usage;
     Orlop__App *before;  /* the app before an update, for reverting */
     const char *refused; /* the node's error, set while reverting */
-    const void *bridge;
+    const Orlop__WriteAnswer *bridge;
     struct err no_bridge;
     int64_t deadline_ms;
     const Orlop__NodeListAnswer *nodes;
@@ -50,7 +50,7 @@ static void poll_container(struct call *c, uint32_t hold_ms, void (*next)(struct
     q.task = x->found->info->name;
     q.hold_ms = hold_ms;
     q.seen_mark = x->found->mark;
-    call_request(c, ORLOP__METHOD__TASK_INSPECT, &q.base, &x->found);
+    call_request(c, ORLOP__METHOD__TASK_INSPECT, &q, &x->found);
     call_then(c, next);
 }
 
@@ -85,7 +85,7 @@ static void request_node_result(struct call *c) {
     }
     q.tasks = &x->found->info->task;
     q.n_tasks = 1;
-    call_request(c, ORLOP__METHOD__TASK_USAGE, &q.base, &x->usage);
+    call_request(c, ORLOP__METHOD__TASK_USAGE, &q, &x->usage);
     call_then(c, check_node_result);
 }
 
@@ -98,7 +98,7 @@ static void write_app(struct call *c, Orlop__App *app, uint64_t revision) {
     q.create = q.in_place = q.has_revision = true;
     q.revision = revision;
     x->deadline_ms = clock_mono_ms() + HOLD_MS;
-    call_request(c, ORLOP__METHOD__APP_APPLY, &q.base, &x->applied);
+    call_request(c, ORLOP__METHOD__APP_APPLY, &q, &x->applied);
     call_then(c, request_node_result);
 }
 
@@ -155,7 +155,7 @@ static void request_spec_when_settled(struct call *c) {
     } else {
         c->kind = NULL;
         q.app = t->app;
-        call_request(c, ORLOP__METHOD__APP_SPEC, &q.base, &x->spec);
+        call_request(c, ORLOP__METHOD__APP_SPEC, &q, &x->spec);
         call_then(c, change_app);
     }
 }

@@ -74,7 +74,7 @@ static bool query_missed_exit(struct call *c, const Orlop__TaskInfo *t) {
     q.services = &lived;
     q.n_services = 1;
     q.all = true;
-    call_request_optional(c, ORLOP__METHOD__TASK_LIST, &q.base, &w->replaced);
+    call_request_optional(c, ORLOP__METHOD__TASK_LIST, &q, &w->replaced);
     call_then(c, check_replaced_task);
     return true;
 }
@@ -125,7 +125,7 @@ void docker_poll_container(struct call *c, char *name, uint64_t seen, uint32_t h
     q.task = name;
     q.hold_ms = hold_ms;
     q.seen_mark = seen;
-    call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q.base, ret);
+    call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q, ret);
 }
 
 void docker_wait(struct call *c) {

@@ -17,7 +17,6 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/base/timer.h"
-#include "proto/model/method.h"
 #include "proto/model/write_outcome.h"
 
 enum {
@@ -192,30 +191,14 @@ static void send_request(struct ask *a) {
         timer_start(&a->timer, a->orlop->loop, 0, on_not_sent, a);
 }
 
-static const ProtobufCMessageDescriptor *response_type(uint32_t method) {
-    switch (method) {
-#define PUBLIC(number, name, need, effect, tenants, by, node, request, flow, response)             \
-    case number:                                                                                   \
-        return response;
-#define INTERNAL(...)
-#include "proto/model/methods.def"
-    case ORLOP__METHOD__TOKEN_SHOW: /* internal methods declare no response */
-        return &orlop__token_info__descriptor;
-    case ORLOP__SOURCE_METHOD__SOURCE_HOOK:
-        return &orlop__empty__descriptor;
-    default:
-        ensure(method == ORLOP__METHOD__TOKEN_EXCHANGE || method == ORLOP__METHOD__TOKEN_END);
-        return &orlop__write_answer__descriptor;
-    }
-}
-
 /* The response never arrives before this returns. */
 static struct ask *start_request(struct call *c, uint32_t method, const ProtobufCMessage *request,
                                  void *ret) {
     struct ask *a = need(mem_zalloc(sizeof *a));
     a->call = c;
     a->orlop = c->orlop;
-    a->desc = response_type(method);
+    a->desc = method_response_type(method);
+    ensure(a->desc);
     ProtobufCBinaryData sent = pack_with_credentials(c, &method, request);
     a->method = method;
     a->request = sent.data;
@@ -228,17 +211,18 @@ static struct ask *start_request(struct call *c, uint32_t method, const Protobuf
     return a;
 }
 
-void call_request(struct call *c, uint32_t method, const ProtobufCMessage *request, void *ret) {
+void call_request_untyped(struct call *c, uint32_t method, const ProtobufCMessage *request,
+                          void *ret) {
     (void) start_request(c, method, request, ret);
 }
 
-void call_request_optional(struct call *c, uint32_t method, const ProtobufCMessage *request,
-                           void *ret) {
+void call_request_optional_untyped(struct call *c, uint32_t method, const ProtobufCMessage *request,
+                                   void *ret) {
     start_request(c, method, request, ret)->may_miss = true;
 }
 
-void call_try(struct call *c, uint32_t method, const ProtobufCMessage *request, void *ret,
-              struct err *why) {
+void call_try_untyped(struct call *c, uint32_t method, const ProtobufCMessage *request, void *ret,
+                      struct err *why) {
     start_request(c, method, request, ret)->why = why;
 }
 
@@ -266,7 +250,7 @@ static void poll_removal(struct call *c) {
     q.hold_ms = r->status ? (uint32_t) left_ms : 0;
     q.seen_mark = r->status ? r->status->mark : 0;
     q.seen_idx = r->status && r->status->version ? r->status->version->idx : 0;
-    call_request(c, ORLOP__METHOD__APP_STATUS, &q.base, &r->status);
+    call_request(c, ORLOP__METHOD__APP_STATUS, &q, &r->status);
     call_then(c, poll_removal);
 }
 

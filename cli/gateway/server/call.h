@@ -11,6 +11,7 @@
 #include <uv.h>
 
 #include "api.pb-c.h"
+#include "cli/client/method_types.h"
 #include "cli/docker/schema.h"
 #include "endpoint.h"
 #include "proto/base/list.h"
@@ -88,14 +89,23 @@ struct call {
 void call_begin(struct orlop *o, struct http_request *http, const char *name,
                 void (*handler)(struct call *c));
 
-/* Sends a request. *RET receives the response, which has the type given in methods.def and lives as long as C. */
-void call_request(struct call *c, uint32_t method, const ProtobufCMessage *request, void *ret);
+/* Sends REQUEST. *RET receives the response, which lives as long as C. METHOD determines both types (method_types.h). */
+#define call_request(c, method, request, ret)                                                      \
+    call_request_untyped(c, method, METHOD_REQUEST(method, request), METHOD_RESPONSE(method, ret))
 /* The same, but "not found" sets *RET to NULL and continues. */
-void call_request_optional(struct call *c, uint32_t method, const ProtobufCMessage *request,
-                           void *ret);
+#define call_request_optional(c, method, request, ret)                                             \
+    call_request_optional_untyped(c, method, METHOD_REQUEST(method, request),                      \
+                                  METHOD_RESPONSE(method, ret))
 /* The same, but any error sets *WHY, sets *RET to NULL and continues. */
-void call_try(struct call *c, uint32_t method, const ProtobufCMessage *request, void *ret,
-              struct err *why);
+#define call_try(c, method, request, ret, why)                                                     \
+    call_try_untyped(c, method, METHOD_REQUEST(method, request), METHOD_RESPONSE(method, ret), why)
+/* The same three without type checks, for a METHOD that is a variable. */
+void call_request_untyped(struct call *c, uint32_t method, const ProtobufCMessage *request,
+                          void *ret);
+void call_request_optional_untyped(struct call *c, uint32_t method, const ProtobufCMessage *request,
+                                   void *ret);
+void call_try_untyped(struct call *c, uint32_t method, const ProtobufCMessage *request, void *ret,
+                      struct err *why);
 void call_then(struct call *c, void (*next)(struct call *c));
 
 /* Runs NEXT once the removed APP has released its networks, volumes and secrets, or after PATIENCE_MS, since an

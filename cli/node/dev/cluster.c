@@ -120,14 +120,12 @@ static int init_cluster(struct cli *cli, void *ctx) {
     char address[ADDRESS_MAX];
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *answer;
+    Orlop__Cluster *answer;
     q.address = (char *) (uintptr_t) address_full(t->first, address);
     const pid_t agent = agent_restart_prepare(cli);
     int r = client_open(cli, &c);
     if (!r) r = pools_set(c, &t->pools);
-    if (!r)
-        r = client_call(c, ORLOP__METHOD__CLUSTER_INIT, &q.base, &orlop__cluster__descriptor, &a,
-                        &answer);
+    if (!r) r = client_call(c, ORLOP__METHOD__CLUSTER_INIT, &q, &a, &answer);
     if (!r) r = client_create_token(c, answer, &scheduler, t->scheduler);
     if (!r) r = client_create_token(c, answer, &node, t->node);
     return r ? r : agent_restart_wait(cli, c, agent);
@@ -164,11 +162,9 @@ static int add_machine(const struct paths *p, unsigned number, struct tokens *t)
 static bool is_cluster_ready(struct client *c, unsigned n) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__Empty q = ORLOP__EMPTY__INIT;
-    void *answer;
+    const Orlop__NodeListAnswer *list;
     unsigned connected = 0, voters = 0;
-    if (client_try(c, ORLOP__METHOD__NODE_LIST, &q.base, &orlop__node_list_answer__descriptor, &a,
-                   &answer, NULL) == 0) {
-        const Orlop__NodeListAnswer *list = answer;
+    if (client_try(c, ORLOP__METHOD__NODE_LIST, &q, &a, &list, NULL) == 0) {
         for (size_t i = 0; i < list->n_nodes; i++) {
             connected += list->nodes[i]->connected ? 1 : 0;
             voters += str_eq(list->nodes[i]->scheduler, "leader") ||

@@ -36,21 +36,20 @@ static char *copy_string(struct step_ctx *k, const char *text) {
 
 /* For a write, ID points to Q's request ID; otherwise it is NULL. RET may be NULL. */
 static int call_orlop(struct step_ctx *k, uint32_t method, const ProtobufCMessage *q,
-                      Orlop__RequestId *id, const ProtobufCMessageDescriptor *desc, void **ret) {
+                      Orlop__RequestId *id, void **ret) {
     struct client *c = NULL;
     void *answer = NULL;
     int r = client_open(k->cli, &c);
     if (!r && id) client_request_id(c, id);
-    if (!r) r = client_call(c, method, q, desc, &k->arena, &answer);
+    if (!r) r = client_call_untyped(c, method, q, &k->arena, &answer);
     client_close(c);
     if (ret) *ret = answer;
     return r;
 }
 
-static int list_of(struct step_ctx *k, uint32_t method, const ProtobufCMessageDescriptor *desc,
-                   void **ret) {
+static int list_of(struct step_ctx *k, uint32_t method, void **ret) {
     const Orlop__Empty q = ORLOP__EMPTY__INIT;
-    return call_orlop(k, method, &q.base, NULL, desc, ret);
+    return call_orlop(k, method, &q.base, NULL, ret);
 }
 
 /* --- CLI commands ------------------------------------------------------------------------------ */
@@ -101,13 +100,11 @@ static int run_up(const struct step_ctx *k, const char *option, const char *whic
 
 static int read_names(struct step_ctx *k, json_t *to) {
     void *a = NULL, *v = NULL, *n = NULL, *c = NULL, *m = NULL;
-    int r = list_of(k, ORLOP__METHOD__APP_LIST, &orlop__app_list_answer__descriptor, &a);
-    if (!r) r = list_of(k, ORLOP__METHOD__VOLUME_LIST, &orlop__volume_list_answer__descriptor, &v);
-    if (!r)
-        r = list_of(k, ORLOP__METHOD__NETWORK_LIST, &orlop__network_list_answer__descriptor, &n);
-    if (!r)
-        r = list_of(k, ORLOP__METHOD__CONTENT_LIST, &orlop__content_list_answer__descriptor, &c);
-    if (!r) r = list_of(k, ORLOP__METHOD__NODE_LIST, &orlop__node_list_answer__descriptor, &m);
+    int r = list_of(k, ORLOP__METHOD__APP_LIST, &a);
+    if (!r) r = list_of(k, ORLOP__METHOD__VOLUME_LIST, &v);
+    if (!r) r = list_of(k, ORLOP__METHOD__NETWORK_LIST, &n);
+    if (!r) r = list_of(k, ORLOP__METHOD__CONTENT_LIST, &c);
+    if (!r) r = list_of(k, ORLOP__METHOD__NODE_LIST, &m);
     if (r) return r;
     const Orlop__AppListAnswer *apps = a;
     const Orlop__VolumeListAnswer *volumes = v;
@@ -146,12 +143,10 @@ static void note_replaced_images(struct step_ctx *k, struct client *c, const jso
         const json_t *inspected =
             json_object_get(json_object_get(found, "Images"), json_string_value(id));
         Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
-        void *answer;
+        Orlop__ImageInfo *answer;
         q.name = copy_string(k, name);
-        if (client_try(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor,
-                       &k->arena, &answer, NULL) < 0)
-            continue;
-        json_t *ours = json_loads(((const Orlop__ImageInfo *) answer)->config_json, 0, NULL);
+        if (client_try(c, ORLOP__METHOD__IMAGE_INSPECT, &q, &k->arena, &answer, NULL) < 0) continue;
+        json_t *ours = json_loads(answer->config_json, 0, NULL);
         if (!json_equal(swarm_get(ours, "rootfs.diff_ids"), swarm_get(inspected, "RootFS.Layers")))
             inventory_note(
                 &p->notes,
@@ -176,7 +171,7 @@ int orlop_side_dry_run(struct cli *cli, Orlop__App *app, struct migration *p) {
     Orlop__RequestId id;
     struct client *c = NULL;
     struct err err = {0};
-    void *answer;
+    Orlop__DryRunAnswer *answer;
     int r = client_open(cli, &c);
     if (r) return r;
     client_request_id(c, &id);
@@ -184,8 +179,7 @@ int orlop_side_dry_run(struct cli *cli, Orlop__App *app, struct migration *p) {
     apply.app = app;
     apply.start = true;
     q.apply = &apply;
-    r = client_try(c, ORLOP__METHOD__DRY_RUN, &q.base, &orlop__dry_run_answer__descriptor, &k.arena,
-                   &answer, &err);
+    r = client_try(c, ORLOP__METHOD__DRY_RUN, &q, &k.arena, &answer, &err);
     client_close(c);
     if (r < 0) inventory_note(&p->obstacles, "%s", err.text);
     const Orlop__DryRunAnswer *m = r < 0 ? NULL : answer;
@@ -230,8 +224,7 @@ static int pull_as(struct step_ctx *k, const char *reference, const char *name) 
     if (r) return r;
     q.name = pulled->digest;
     q.to = copy_string(k, name);
-    return call_orlop(k, ORLOP__METHOD__IMAGE_TAG, &q.base, NULL,
-                      &orlop__image_tag_answer__descriptor, NULL);
+    return call_orlop(k, ORLOP__METHOD__IMAGE_TAG, &q.base, NULL, NULL);
 }
 
 /* With the containerd store, `docker save` can omit layers that another image has unpacked. */
@@ -252,14 +245,13 @@ static int provide_image(struct step_ctx *k, const struct engine *e, const json_
 static int pull_missing(struct step_ctx *k, const char *image) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     struct client *c = NULL;
-    void *answer;
+    Orlop__ImageInfo *answer;
     q.name = copy_string(k, image);
     int r = client_open(k->cli, &c);
     if (r) return r;
-    r = client_try(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &orlop__image_info__descriptor,
-                   &k->arena, &answer, NULL);
+    r = client_try(c, ORLOP__METHOD__IMAGE_RESOLVE, &q, &k->arena, &answer, NULL);
     client_close(c);
-    if (r == 0 && !((const Orlop__ImageInfo *) answer)->remote) return 0;
+    if (r == 0 && !answer->remote) return 0;
     return run_command(k, cmd_pull, json_pack("[s, s, s]", "pull", "--", image));
 }
 
@@ -271,8 +263,7 @@ static int make_network(struct step_ctx *k, const char *name, const json_t *how)
     network.internal = schema_flag(how, "Internal");
     q.request = &id;
     q.network = &network;
-    return call_orlop(k, ORLOP__METHOD__NETWORK_CREATE, &q.base, &id,
-                      &orlop__write_answer__descriptor, NULL);
+    return call_orlop(k, ORLOP__METHOD__NETWORK_CREATE, &q.base, &id, NULL);
 }
 
 static int make_config(struct step_ctx *k, const char *name, const char *base64) {
@@ -289,8 +280,7 @@ static int make_config(struct step_ctx *k, const char *name, const char *base64)
     content.config = true;
     q.request = &id;
     q.content = &content;
-    return call_orlop(k, ORLOP__METHOD__CONTENT_CREATE, &q.base, &id,
-                      &orlop__write_answer__descriptor, NULL);
+    return call_orlop(k, ORLOP__METHOD__CONTENT_CREATE, &q.base, &id, NULL);
 }
 
 int orlop_side_provide(struct cli *cli, const struct engine *e, const json_t *found,
@@ -334,7 +324,7 @@ const char *orlop_side_volume_dir(const struct paths *p, const Orlop__VolumeList
 
 static int find_volume_dir(struct step_ctx *k, const char *volume, const char **ret) {
     void *answer;
-    int r = list_of(k, ORLOP__METHOD__VOLUME_LIST, &orlop__volume_list_answer__descriptor, &answer);
+    int r = list_of(k, ORLOP__METHOD__VOLUME_LIST, &answer);
     *ret = r ? NULL : orlop_side_volume_dir(&k->cli->paths, answer, volume);
     return r;
 }
@@ -347,8 +337,7 @@ static int create_volume(struct step_ctx *k, const char *volume, json_t *options
     json_object_foreach(options, key, each) {
         create_add_pair(&q.options, &q.n_options, key, schema_text(options, key), &k->arena);
     }
-    return call_orlop(k, ORLOP__METHOD__VOLUME_CREATE, &q.base, NULL, &orlop__empty__descriptor,
-                      NULL);
+    return call_orlop(k, ORLOP__METHOD__VOLUME_CREATE, &q.base, NULL, NULL);
 }
 
 static int discard(void *ctx, const uint8_t *body, size_t len) {
@@ -386,8 +375,7 @@ static int list_tasks(struct step_ctx *k, void **ret) {
     Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
     q.app = copy_string(k, schema_text(k->steps, "Name"));
     q.all = true;
-    return call_orlop(k, ORLOP__METHOD__TASK_LIST, &q.base, NULL,
-                      &orlop__task_list_answer__descriptor, ret);
+    return call_orlop(k, ORLOP__METHOD__TASK_LIST, &q.base, NULL, ret);
 }
 
 /* Sets *RET to the current or future data directory of the anonymous VOLUME, or to NULL if its
@@ -442,7 +430,7 @@ int orlop_side_has_run(struct cli *cli, const json_t *steps, bool *ret) {
     STEP_CTX(k, cli, steps);
     void *answer = NULL;
     bool exists = false;
-    int r = list_of(&k, ORLOP__METHOD__APP_LIST, &orlop__app_list_answer__descriptor, &answer);
+    int r = list_of(&k, ORLOP__METHOD__APP_LIST, &answer);
     const Orlop__AppListAnswer *apps = answer;
     for (size_t i = 0; !r && i < apps->n_apps; i++)
         exists |= str_eq(apps->apps[i]->name, schema_text(steps, "Name"));
@@ -513,8 +501,7 @@ static int remove_app_here(struct step_ctx *k, json_t *kept) {
 static int remove_copy(struct step_ctx *k, const char *volume) {
     Orlop__VolumeRef q = ORLOP__VOLUME_REF__INIT;
     q.name = copy_string(k, volume);
-    return call_orlop(k, ORLOP__METHOD__VOLUME_REMOVE, &q.base, NULL, &orlop__empty__descriptor,
-                      NULL);
+    return call_orlop(k, ORLOP__METHOD__VOLUME_REMOVE, &q.base, NULL, NULL);
 }
 
 int orlop_side_remove(struct cli *cli, const json_t *steps, json_t *kept) {

@@ -169,17 +169,15 @@ static int label_name(struct client *c, const char *name, struct name_labels *l)
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     auto_free char *local = shadow_label(name, false), *shadows = shadow_label(name, true);
     struct err err = {0};
-    void *response = NULL;
+    const Orlop__ImageInfo *m = NULL;
     l->in_registry |= strchr(name, '/') != NULL;
     if (!local) return 0;
     q.name = need(arena_strdup(&a, name));
     q.known = q.tenant_pulls = true;
-    int r = client_try(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &orlop__image_info__descriptor, &a,
-                       &response, &err);
+    int r = client_try(c, ORLOP__METHOD__IMAGE_RESOLVE, &q, &a, &m, &err);
     if (r == -EPERM) return 0; /* the build is refused too, with a remedy */
     if (r < 0 && r != -ENOENT)
         return cli_fail(cli_exit_of(r), "cannot build %s: %s", name, err.text);
-    const Orlop__ImageInfo *m = response;
     const bool pulled =
         r == 0 && (m->origin == ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY || build_shadows_hub(m, name));
     l->in_registry |= pulled;

@@ -81,17 +81,15 @@ static int send_base(struct remote *r, char *name, struct arena *a) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     Orlop__BuildFrame f = ORLOP__BUILD_FRAME__INIT;
     struct err err = {0};
-    void *found = NULL;
+    const Orlop__ImageInfo *m = NULL;
     str_make_printable(name, "");
     q.name = name;
     bool by_digest = image_name_is_digest(name); /* names no registry */
     int e = r->what->pull && !by_digest
                 ? 0
-                : client_try(r->client, ORLOP__METHOD__IMAGE_RESOLVE, &q.base,
-                             &orlop__image_info__descriptor, a, &found, &err);
+                : client_try(r->client, ORLOP__METHOD__IMAGE_RESOLVE, &q, a, &m, &err);
     if (e < 0 && (e != -ENOENT || by_digest))
         return cli_fail(cli_exit_of(e), "image '%s': %s", name, err.text);
-    const Orlop__ImageInfo *m = found;
     if (!m || (!by_digest && !is_usable(r, m))) {
         const struct image_pull pull = {.name = name, .node = r->node->name, .quiet = r->quiet};
         bool fresh;
@@ -140,15 +138,15 @@ static int choose_node(struct remote *r) {
     Orlop__BuildNodeRequest q = ORLOP__BUILD_NODE_REQUEST__INIT;
     auto_strv struct strv constraints = {0};
     struct err err = {0};
-    void *node = NULL;
+    Orlop__BuildNode *node = NULL;
     for (char **c = r->what->constraints; c && *c; c++) ensure(strv_add(&constraints, *c) == 0);
     if (r->what->arch)
         ensure(strv_take(&constraints,
                          need(mem_printf("node.platform.arch == %s", r->what->arch))) == 0);
     q.constraints = constraints.v;
     q.n_constraints = constraints.n;
-    int e = client_try(r->client, ORLOP__BUILD_METHOD__BUILD_NODE, &q.base,
-                       &orlop__build_node__descriptor, &r->files.arena, &node, &err);
+    int e =
+        client_try(r->client, ORLOP__BUILD_METHOD__BUILD_NODE, &q, &r->files.arena, &node, &err);
     r->node = node;
     if (e == -ENOSYS) return BUILD_REMOTE_UNSUPPORTED;
     if (e == -EPERM)
@@ -162,11 +160,10 @@ static int choose_node(struct remote *r) {
 /* The builder names the image only in its node's store; this records the name in the cluster. */
 static int record_name(struct remote *r, char *name) {
     Orlop__ImageTagRequest q = ORLOP__IMAGE_TAG_REQUEST__INIT;
-    void *response;
+    Orlop__ImageTagAnswer *response;
     q.name = r->digest;
     q.to = name;
-    int code = client_call(r->client, ORLOP__METHOD__IMAGE_TAG, &q.base,
-                           &orlop__image_tag_answer__descriptor, &r->files.arena, &response);
+    int code = client_call(r->client, ORLOP__METHOD__IMAGE_TAG, &q, &r->files.arena, &response);
     return code ? code : image_await_name(r->client, name, r->digest);
 }
 

@@ -176,9 +176,8 @@ int commit_config(struct client *c, const Orlop__TaskInspectAnswer *from,
                   struct arena *a, json_t **ret) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     q.name = from->info->image_digest;
-    void *answer;
-    int r = client_call(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor, a,
-                        &answer);
+    Orlop__ImageInfo *answer;
+    int r = client_call(c, ORLOP__METHOD__IMAGE_INSPECT, &q, a, &answer);
     if (r) return r;
     const char *wrong = "";
     *ret = commit_config_of(answer, from->spec, changes, author, message, &wrong);

@@ -19,9 +19,8 @@ int containers_list(struct client *c, const struct containers_query *q, struct a
         m.n_services = (size_t) q->names->n;
     }
     m.all = q->all;
-    void *answer;
-    int r = client_call(c, ORLOP__METHOD__TASK_LIST, &m.base, &orlop__task_list_answer__descriptor,
-                        a, &answer);
+    Orlop__TaskListAnswer *answer;
+    int r = client_call(c, ORLOP__METHOD__TASK_LIST, &m, a, &answer);
     if (r) return r;
     Orlop__TaskListAnswer *list = *ret = answer;
     size_t n = 0;

@@ -25,10 +25,8 @@ static int take_sample(struct client *c, const struct live *l, struct arena *a,
     q.tasks = tasks;
     q.n_tasks = list->n_tasks;
     q.processes = l->processes;
-    void *answer = NULL;
-    if (list->n_tasks)
-        r = client_call(c, ORLOP__METHOD__TASK_USAGE, &q.base,
-                        &orlop__task_usage_answer__descriptor, a, &answer);
+    Orlop__TaskUsageAnswer *answer = NULL;
+    if (list->n_tasks) r = client_call(c, ORLOP__METHOD__TASK_USAGE, &q, a, &answer);
     ret->containers = list;
     ret->before = ret->now;
     ret->now = answer;

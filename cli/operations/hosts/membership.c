@@ -26,17 +26,15 @@ int membership_check(const Orlop__Cluster *cluster, const struct host *h) {
 }
 
 int membership_cluster(struct client *c, struct arena *a, const Orlop__Cluster **ret) {
-    void *response = NULL;
-    int r = client_call(c, ORLOP__METHOD__CLUSTER_SHOW, &empty.base, &orlop__cluster__descriptor, a,
-                        &response);
+    Orlop__Cluster *response = NULL;
+    int r = client_call(c, ORLOP__METHOD__CLUSTER_SHOW, &empty, a, &response);
     *ret = response;
     return r;
 }
 
 int membership_nodes(struct client *c, struct arena *a, const Orlop__NodeListAnswer **ret) {
-    void *response = NULL;
-    int r = client_call(c, ORLOP__METHOD__NODE_LIST, &empty.base,
-                        &orlop__node_list_answer__descriptor, a, &response);
+    Orlop__NodeListAnswer *response = NULL;
+    int r = client_call(c, ORLOP__METHOD__NODE_LIST, &empty, a, &response);
     *ret = response;
     return r;
 }
@@ -57,10 +55,8 @@ int membership_await(struct client *c, const char *node, const char *version, ui
     struct err why = {0};
     do {
         SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-        void *nodes;
-        if (client_try(c, ORLOP__METHOD__NODE_LIST, &empty.base,
-                       &orlop__node_list_answer__descriptor, &a, &nodes, &why) < 0)
-            continue;
+        Orlop__NodeListAnswer *nodes;
+        if (client_try(c, ORLOP__METHOD__NODE_LIST, &empty, &a, &nodes, &why) < 0) continue;
         const Orlop__NodeInfo *n = membership_find(nodes, node);
         if (!membership_is_ready(n))
             (void) err_say(

@@ -50,10 +50,9 @@ void app_changes_warn(const Orlop__App *before, const Orlop__App *after,
 }
 
 static const Orlop__App *fetch(struct client *c, const Orlop__AppSpecRequest *q, struct arena *a) {
-    void *response;
-    int r = client_try(c, ORLOP__METHOD__APP_SPEC, &q->base, &orlop__app_spec_answer__descriptor, a,
-                       &response, NULL);
-    return r < 0 ? NULL : ((const Orlop__AppSpecAnswer *) response)->app;
+    Orlop__AppSpecAnswer *response;
+    int r = client_try(c, ORLOP__METHOD__APP_SPEC, q, a, &response, NULL);
+    return r < 0 ? NULL : response->app;
 }
 
 const Orlop__App *app_changes_fetch(struct client *c, char *app, uint64_t revision,

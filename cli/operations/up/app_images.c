@@ -80,8 +80,8 @@ static void add_login(struct provider *p, const char *image) {
 static void send_request(struct provider *p, struct pipeline *line) {
     void *response;
     if (line->ref.ask) line->ref.login = image_login(&p->auths, line->image, p->arena);
-    line->error.code = client_try(p->how->client, line->method, line->request, line->response_type,
-                                  p->arena, &response, &line->error);
+    line->error.code = client_try_untyped(p->how->client, line->method, line->request, p->arena,
+                                          &response, &line->error);
     if (line->error.code >= 0) line->response = response;
 }
 

@@ -200,10 +200,8 @@ static void print_final_exits(struct logview_hooks *b, struct sink *s) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
     q.app = (char *) (uintptr_t) x->a->app;
-    void *answer;
-    if (client_try(s->client, ORLOP__METHOD__APP_STATUS, &q.base,
-                   &orlop__app_status_answer__descriptor, &a, &answer, NULL) == 0) {
-        const Orlop__AppStatusAnswer *now = answer;
+    const Orlop__AppStatusAnswer *now;
+    if (client_try(s->client, ORLOP__METHOD__APP_STATUS, &q, &a, &now, NULL) == 0) {
         print_exits(x, s, now);
         for (size_t i = 0; x->a->code_from && i < now->n_services; i++)
             for (size_t k = 0; k < now->services[i]->n_tasks; k++) {

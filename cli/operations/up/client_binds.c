@@ -66,13 +66,12 @@ static int is_deployed(struct client *c, char *app, const char *source, bool *re
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
     struct err err = {0};
-    void *response;
+    Orlop__AppSpecAnswer *response;
     q.app = app;
     q.as_accepted = true;
-    int r = client_try(c, ORLOP__METHOD__APP_SPEC, &q.base, &orlop__app_spec_answer__descriptor, &a,
-                       &response, &err);
+    int r = client_try(c, ORLOP__METHOD__APP_SPEC, &q, &a, &response, &err);
     if (r < 0) return r == -ENOENT ? 0 : cli_fail(cli_exit_of(r), "%s", err.text);
-    const Orlop__App *now = ((const Orlop__AppSpecAnswer *) response)->app;
+    const Orlop__App *now = response->app;
     for (size_t i = 0; now && i < now->n_services; i++)
         for (size_t k = 0; k < now->services[i]->n_mounts; k++) {
             const Orlop__Mount *m = now->services[i]->mounts[k];
@@ -146,15 +145,12 @@ static int pack(const char *path, struct bind_digests *ret, struct err *err) {
 static int find_uploaded(struct client *c, Orlop__Mount *m, const struct bind_digests *digests,
                          struct arena *a, struct err *err) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
-    void *response;
+    const Orlop__ImageInfo *image;
     q.name = m->source;
-    int r = client_try(c, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &orlop__image_info__descriptor, a,
-                       &response, err);
+    int r = client_try(c, ORLOP__METHOD__IMAGE_INSPECT, &q, a, &image, err);
     if (r == -EPERM) /* a tenant */
-        r = client_try(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &orlop__image_info__descriptor, a,
-                       &response, err);
+        r = client_try(c, ORLOP__METHOD__IMAGE_RESOLVE, &q, a, &image, err);
     if (r < 0) return r == -ENOENT ? 0 : r;
-    const Orlop__ImageInfo *image = response;
     bool same = strstr(image->config_json, digests->layer);
     for (size_t i = 0; i < image->n_labels; i++) same |= !!strstr(image->labels[i], digests->files);
     if (same) m->image_digest = image->digest;

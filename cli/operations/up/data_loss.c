@@ -41,14 +41,11 @@ static bool is_surplus(const Orlop__TaskInfo *t, Orlop__ScaleTo *const *counts, 
 bool data_loss_of_app(struct client *c, char *app, Orlop__ScaleTo *const *counts, size_t n_counts) {
     Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *response;
+    const Orlop__TaskListAnswer *list;
     bool any = false;
     q.app = app;
     q.all = true;
-    if (client_try(c, ORLOP__METHOD__TASK_LIST, &q.base, &orlop__task_list_answer__descriptor, &a,
-                   &response, NULL) < 0)
-        return false;
-    const Orlop__TaskListAnswer *list = response;
+    if (client_try(c, ORLOP__METHOD__TASK_LIST, &q, &a, &list, NULL) < 0) return false;
     for (size_t i = 0; i < list->n_tasks; i++)
         if (!n_counts || is_surplus(list->tasks[i], counts, n_counts))
             any |= data_loss_of_container(list->tasks[i]);
@@ -66,13 +63,10 @@ bool data_loss_of_snapshots(struct client *c, const char *tenant, const char *no
                             const char *unless) {
     Orlop__SnapListRequest q = ORLOP__SNAP_LIST_REQUEST__INIT;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *response;
+    const Orlop__SnapListAnswer *list;
     bool any = false;
     q.everybody = true;
-    if (client_try(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, &q.base,
-                   &orlop__snap_list_answer__descriptor, &a, &response, NULL) < 0)
-        return false;
-    const Orlop__SnapListAnswer *list = response;
+    if (client_try(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, &q, &a, &list, NULL) < 0) return false;
     for (size_t i = 0; i < list->n_snapshots; i++) {
         const Orlop__SnapInfo *m = list->snapshots[i];
         const struct tenant_id owner = tenant_of(m->app);
@@ -90,12 +84,9 @@ bool data_loss_of_snapshots(struct client *c, const char *tenant, const char *no
 bool data_loss_of_state_restore(struct client *c) {
     Orlop__DataListRequest q = ORLOP__DATA_LIST_REQUEST__INIT;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *response;
+    const Orlop__DataList *list;
     bool any = data_loss_of_snapshots(c, NULL, NULL, ", unless the backup lists it");
-    if (client_try(c, ORLOP__DATA_METHOD__DATA_LIST, &q.base, &orlop__data_list__descriptor, &a,
-                   &response, NULL) < 0)
-        return any;
-    const Orlop__DataList *list = response;
+    if (client_try(c, ORLOP__DATA_METHOD__DATA_LIST, &q, &a, &list, NULL) < 0) return any;
     for (size_t i = 0; i < list->n_entries; i++) {
         const Orlop__DataInfo *e = list->entries[i];
         if (!*e->task) continue;

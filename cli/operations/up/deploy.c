@@ -30,9 +30,8 @@ int deploy_next_status(struct client *c, const char *app, struct deploy_seen *se
     q.hold_ms = hold_ms;
     if (seen->any && !seen->mark) (void) client_wait(c, POLL_MS);
     if (client_interrupted(c)) return err_say(err, -EINTR, "interrupted");
-    void *answer;
-    int r = client_try(c, ORLOP__METHOD__APP_STATUS, &q.base, &orlop__app_status_answer__descriptor,
-                       a, &answer, err);
+    Orlop__AppStatusAnswer *answer;
+    int r = client_try(c, ORLOP__METHOD__APP_STATUS, &q, a, &answer, err);
     if (r < 0) return r;
     *ret = answer;
     seen->any = true;
@@ -216,10 +215,8 @@ void deploy_print_why(struct client *c, const char *app, const char *service) {
     Orlop__WhyRequest q = ORLOP__WHY_REQUEST__INIT;
     q.app = need(arena_strdup(&a, app));
     q.subject = need(arena_strdup(&a, service));
-    void *answer;
-    if (client_try(c, ORLOP__METHOD__WHY, &q.base, &orlop__why_answer__descriptor, &a, &answer,
-                   NULL) == 0) {
-        const Orlop__WhyAnswer *why = answer;
+    const Orlop__WhyAnswer *why;
+    if (client_try(c, ORLOP__METHOD__WHY, &q, &a, &why, NULL) == 0) {
         for (size_t i = 0; i < why->n_lines; i++) render_message("  %s", why->lines[i]);
     }
 }

@@ -176,12 +176,9 @@ static void print_next_step(const struct failed_up *up, const Orlop__AppStatusAn
 void failure_print_summary(struct cli *cli, struct client *c, const struct failed_up *up) {
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    void *response;
+    const Orlop__AppStatusAnswer *now;
     q.app = up->app;
-    if (client_try(c, ORLOP__METHOD__APP_STATUS, &q.base, &orlop__app_status_answer__descriptor, &a,
-                   &response, NULL) < 0)
-        return;
-    const Orlop__AppStatusAnswer *now = response;
+    if (client_try(c, ORLOP__METHOD__APP_STATUS, &q, &a, &now, NULL) < 0) return;
     if (!now->exists || now->removing) return;
     print_logs(cli, up, now);
     if (may_revert(now))

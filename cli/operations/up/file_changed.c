@@ -61,13 +61,12 @@ static void compare(struct client *c, const struct compose_project *p, Orlop__Ap
     Orlop__DryRunRequest dry = ORLOP__DRY_RUN_REQUEST__INIT;
     Orlop__RequestId id;
     auto_strv struct strv keep = {0}, ranked = {0};
-    void *answer;
+    const Orlop__AppSpecAnswer *deployed;
+    Orlop__DryRunAnswer *plan;
     spec.app = app->name;
     spec.as_accepted = true;
-    if (client_try(c, ORLOP__METHOD__APP_SPEC, &spec.base, &orlop__app_spec_answer__descriptor, a,
-                   &answer, NULL) < 0)
-        return;
-    take_images(app, ((const Orlop__AppSpecAnswer *) answer)->app, a);
+    if (client_try(c, ORLOP__METHOD__APP_SPEC, &spec, a, &deployed, NULL) < 0) return;
+    take_images(app, deployed->app, a);
     client_request_id(c, &id);
     ensure(compose_inactive(p, &keep) == 0);
     ensure(compose_ranked(p, &ranked) == 0);
@@ -79,9 +78,7 @@ static void compare(struct client *c, const struct compose_project *p, Orlop__Ap
     q.keep = keep.v;
     q.n_keep = keep.n;
     dry.apply = &q;
-    if (client_try(c, ORLOP__METHOD__DRY_RUN, &dry.base, &orlop__dry_run_answer__descriptor, a,
-                   &answer, NULL) == 0)
-        warn_changed(answer, names);
+    if (client_try(c, ORLOP__METHOD__DRY_RUN, &dry, a, &plan, NULL) == 0) warn_changed(plan, names);
 }
 
 void file_changed_warn(struct cli *cli, const struct args *names) {

@@ -106,13 +106,10 @@ static bool is_in_current_app(const struct run *x, const Orlop__TaskInfo *t) {
 /* A job can be stopped and started without having a container. Older schedulers have no jobs. */
 static void find_jobs(struct run *x) {
     Orlop__JobListRequest q = ORLOP__JOB_LIST_REQUEST__INIT;
-    void *answer;
+    const Orlop__JobListAnswer *a;
     if (!x->app || x->life->verb == ORLOP__LIFE_VERB__LIFE_REMOVE) return;
     q.app = x->app;
-    if (client_try(x->client, ORLOP__METHOD__JOB_LIST, &q.base, &orlop__job_list_answer__descriptor,
-                   &x->arena, &answer, NULL) < 0)
-        return;
-    const Orlop__JobListAnswer *a = answer;
+    if (client_try(x->client, ORLOP__METHOD__JOB_LIST, &q, &x->arena, &a, NULL) < 0) return;
     for (size_t i = 0; i < a->n_jobs; i++) ensure(strv_add(&x->jobs, a->jobs[i]->service) == 0);
 }
 
@@ -248,9 +245,8 @@ static int select_containers(struct run *x) {
     q.services = x->names->operands;
     q.n_services = (size_t) x->names->n;
     q.all = true;
-    void *answer;
-    int r = client_call(x->client, ORLOP__METHOD__TASK_LIST, &q.base,
-                        &orlop__task_list_answer__descriptor, &x->arena, &answer);
+    Orlop__TaskListAnswer *answer;
+    int r = client_call(x->client, ORLOP__METHOD__TASK_LIST, &q, &x->arena, &answer);
     if (!r) find_jobs(x);
     if (!r) r = choose_parts(x, answer);
     const Orlop__TaskListAnswer *a = answer;
@@ -303,10 +299,9 @@ static int write_names(struct run *x, const struct part *p, Orlop__LifeVerb verb
         dry.life = &q;
         return dry_run_preview(x->client, &dry);
     }
-    void *answer;
+    Orlop__AppLifeAnswer *answer;
     struct err err = {0};
-    int r = client_try(x->client, ORLOP__METHOD__APP_LIFE, &q.base,
-                       &orlop__app_life_answer__descriptor, &x->arena, &answer, &err);
+    int r = client_try(x->client, ORLOP__METHOD__APP_LIFE, &q, &x->arena, &answer, &err);
     if (r == -ENOENT && may_be_gone) return 0;
     if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
     add_more(x, p, answer);
@@ -359,10 +354,9 @@ static void update_from_status(struct run *x, const Orlop__AppStatusAnswer *a) {
 static void update_by_id(struct run *x, struct container *c, struct arena *arena) {
     Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
     q.task = (char *) (uintptr_t) c->before;
-    void *answer;
-    if (client_try(x->client, ORLOP__METHOD__TASK_INSPECT, &q.base,
-                   &orlop__task_inspect_answer__descriptor, arena, &answer, NULL) == 0)
-        c->now = ((const Orlop__TaskInspectAnswer *) answer)->info;
+    Orlop__TaskInspectAnswer *answer;
+    if (client_try(x->client, ORLOP__METHOD__TASK_INSPECT, &q, arena, &answer, NULL) == 0)
+        c->now = answer->info;
 }
 
 /* C waits for a condition that can no longer be met. */
@@ -489,10 +483,9 @@ static int poll_status(struct run *x, struct progress *p, Orlop__LifeVerb verb,
         Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
         q.app = (char *) (uintptr_t) x->parts[i].app;
         q.last_good = true;
-        void *answer;
+        Orlop__AppStatusAnswer *answer;
         struct err err = {0};
-        int r = client_try(x->client, ORLOP__METHOD__APP_STATUS, &q.base,
-                           &orlop__app_status_answer__descriptor, arena, &answer, &err);
+        int r = client_try(x->client, ORLOP__METHOD__APP_STATUS, &q, arena, &answer, &err);
         if (r == -EINTR) return -1;
         if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
         update_from_status(x, answer);
@@ -568,9 +561,8 @@ int lifecycle_parse_timeout(const struct usage *u, const char *text, uint64_t *r
 static int ask_status(struct run *x, const Orlop__AppStatusAnswer **ret) {
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
     q.app = x->app;
-    void *answer;
-    int r = client_call(x->client, ORLOP__METHOD__APP_STATUS, &q.base,
-                        &orlop__app_status_answer__descriptor, &x->arena, &answer);
+    Orlop__AppStatusAnswer *answer;
+    int r = client_call(x->client, ORLOP__METHOD__APP_STATUS, &q, &x->arena, &answer);
     *ret = r ? NULL : answer;
     return r;
 }

@@ -64,9 +64,8 @@ static void keep_service(Orlop__App *app, size_t index, const Orlop__App *old, s
 /* Sends Q. Returns an exit code. */
 static int fetch(struct client *c, const Orlop__AppSpecRequest *q, struct arena *a,
                  const Orlop__AppSpecAnswer **ret) {
-    void *response;
-    int r = client_call(c, ORLOP__METHOD__APP_SPEC, &q->base, &orlop__app_spec_answer__descriptor,
-                        a, &response);
+    Orlop__AppSpecAnswer *response;
+    int r = client_call(c, ORLOP__METHOD__APP_SPEC, q, a, &response);
     if (!r) *ret = response;
     return r;
 }

@@ -52,10 +52,9 @@ void rejected_warn(struct client *c, const Orlop__App *file, const char *service
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__AppHistoryRequest q = ORLOP__APP_HISTORY_REQUEST__INIT;
     const Orlop__Service *def = revisions_service(file, service);
-    void *history;
+    Orlop__AppHistory *history;
     q.app = file->name;
-    if (!def || client_try(c, ORLOP__HISTORY_METHOD__APP_HISTORY, &q.base,
-                           &orlop__app_history__descriptor, &a, &history, NULL) < 0)
+    if (!def || client_try(c, ORLOP__HISTORY_METHOD__APP_HISTORY, &q, &a, &history, NULL) < 0)
         return;
     const uint64_t revision = find_with_result(c, file->name, history, def, true);
     if (revision && !find_with_result(c, file->name, history, def, false))

@@ -50,17 +50,15 @@ static void print_swap_progress(struct swap_watch *w, const Orlop__SwapStatusAns
 static int await_files(struct swap_watch *w, struct arena *a, const Orlop__Swap **ret) {
     Orlop__SwapStatusRequest q = ORLOP__SWAP_STATUS_REQUEST__INIT;
     struct err err = {0};
-    void *answer;
+    const Orlop__SwapStatusAnswer *now;
     int r = 0;
     q.app = w->app;
     for (unsigned ms = SWAP_ASK_FIRST_MS; r == 0;
          ms += ms < SWAP_ASK_MS ? SWAP_ASK_FIRST_MS / 2 : 0) {
         arena_fini(a);
         arena_init(a, CLIENT_ARENA_MAX);
-        r = client_try(w->client, ORLOP__SNAPSHOT_METHOD__SWAP_STATUS, &q.base,
-                       &orlop__swap_status_answer__descriptor, a, &answer, &err);
+        r = client_try(w->client, ORLOP__SNAPSHOT_METHOD__SWAP_STATUS, &q, a, &now, &err);
         if (r < 0) break;
-        const Orlop__SwapStatusAnswer *now = answer;
         if (!now->swap || (w->id && now->swap->id != w->id))
             return cli_fail(EXIT_DEPLOYMENT, "another operation on app %s has replaced this one",
                             w->app);
@@ -105,15 +103,13 @@ static int await_services(const struct swap_watch *w, const Orlop__Swap *m) {
 static void report_memory_resume(const struct swap_watch *w, struct arena *a) {
     Orlop__SwapStatusRequest q = ORLOP__SWAP_STATUS_REQUEST__INIT;
     struct err err = {0};
-    void *answer;
+    const Orlop__SwapStatusAnswer *now;
     q.app = w->app;
-    if (client_try(w->client, ORLOP__SNAPSHOT_METHOD__SWAP_STATUS, &q.base,
-                   &orlop__swap_status_answer__descriptor, a, &answer, &err) < 0) {
+    if (client_try(w->client, ORLOP__SNAPSHOT_METHOD__SWAP_STATUS, &q, a, &now, &err) < 0) {
         render_message("%s: cannot tell whether containers resumed from saved memory: %s", w->app,
                        err.text);
         return;
     }
-    const Orlop__SwapStatusAnswer *now = answer;
     for (size_t i = 0; now->swap && now->swap->id == w->id && i < now->n_memories; i++)
         print_swap_message(w, now->memories[i]);
 }
@@ -133,11 +129,10 @@ static void report_failover(const Orlop__Swap *m) {
 
 int swap_latest(struct client *c, char *app, struct arena *a, const Orlop__Swap **ret) {
     Orlop__SwapStatusRequest q = ORLOP__SWAP_STATUS_REQUEST__INIT;
-    void *response;
+    Orlop__SwapStatusAnswer *response;
     q.app = app;
-    int r = client_call(c, ORLOP__SNAPSHOT_METHOD__SWAP_STATUS, &q.base,
-                        &orlop__swap_status_answer__descriptor, a, &response);
-    if (!r) *ret = ((const Orlop__SwapStatusAnswer *) response)->swap;
+    int r = client_call(c, ORLOP__SNAPSHOT_METHOD__SWAP_STATUS, &q, a, &response);
+    if (!r) *ret = response->swap;
     return r;
 }
 

@@ -32,22 +32,18 @@ static bool add_problem(void *ctx, const char *text) {
 
 static const Orlop__Tenant *fetch_own_tenant(struct client *c, struct arena *a) {
     Orlop__TenantListRequest q = ORLOP__TENANT_LIST_REQUEST__INIT;
-    void *response;
-    if (client_try(c, ORLOP__METHOD__TENANT_LIST, &q.base, &orlop__tenant_list_answer__descriptor,
-                   a, &response, NULL) < 0)
-        return NULL;
-    const Orlop__TenantListAnswer *m = response;
+    const Orlop__TenantListAnswer *m;
+    if (client_try(c, ORLOP__METHOD__TENANT_LIST, &q, a, &m, NULL) < 0) return NULL;
     return m->own && m->n_tenants == 1 ? m->tenants[0]->wanted : NULL;
 }
 
 static void check_build(struct problem_list *l, const Orlop__Service *s, struct arena *a) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
-    void *response;
+    Orlop__ImageInfo *response;
     q.name = s->image;
     if (!compose_pull_of(l->how->project, s->name).built || l->how->no_build ||
-        (!l->how->build &&
-         client_try(l->how->client, ORLOP__METHOD__IMAGE_RESOLVE, &q.base,
-                    &orlop__image_info__descriptor, a, &response, NULL) != -ENOENT))
+        (!l->how->build && client_try(l->how->client, ORLOP__METHOD__IMAGE_RESOLVE, &q, a,
+                                      &response, NULL) != -ENOENT))
         return;
     auto_free char *text =
         need(mem_printf("a tenant cannot build; build elsewhere, and use a registry or `%s image "

@@ -32,10 +32,8 @@ static int fetch_previous_status(struct client *c, const struct up *up, char *ap
                                  const Orlop__AppStatusAnswer **ret) {
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
     q.app = app;
-    void *answer;
-    if (client_try(c, ORLOP__METHOD__APP_STATUS, &q.base, &orlop__app_status_answer__descriptor, a,
-                   &answer, NULL) < 0)
-        return 0;
+    Orlop__AppStatusAnswer *answer;
+    if (client_try(c, ORLOP__METHOD__APP_STATUS, &q, a, &answer, NULL) < 0) return 0;
     const Orlop__AppStatusAnswer *status = answer;
     if (!status->removing_volumes || up->images.dry_run) {
         *ret = status;
@@ -138,17 +136,15 @@ static int submit(struct client *c, struct up *up, Orlop__AppApplyRequest *q, st
         dry.apply = q;
         return dry_run_preview_uncertain(c, &dry, up->no_recreate ? NULL : up->images.uncertain);
     }
-    void *answer;
+    const Orlop__AppApplyAnswer *done;
     struct err err = {0};
     SCOPED_ARENA(previous, CLIENT_ARENA_MAX);
     const Orlop__App *accepted =
         may_be_rejected(up->before) ? app_changes_fetch_accepted(c, app->name, &previous) : NULL;
-    int r = client_try(c, ORLOP__METHOD__APP_APPLY, &q->base, &orlop__app_apply_answer__descriptor,
-                       a, &answer, &err);
+    int r = client_try(c, ORLOP__METHOD__APP_APPLY, q, a, &done, &err);
     up->busy = r == -EBUSY || r == -EAGAIN || r == -ENOSPC;
     if (r == -EINVAL) return report_rejection(up, err.text);
     if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
-    const Orlop__AppApplyAnswer *done = answer;
     for (size_t i = 0; i < done->n_warnings; i++)
         render_message("orlop: warning: %s", done->warnings[i]);
     print_written(app->name, done);

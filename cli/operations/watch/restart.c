@@ -35,16 +35,14 @@ struct follow {
 
 static int send_verb(struct follow *f, Orlop__LifeVerb verb, char *app, char *name) {
     Orlop__AppLifeRequest q = ORLOP__APP_LIFE_REQUEST__INIT;
-    void *answer;
+    const Orlop__AppLifeAnswer *a;
     q.app = app;
     q.names = &name;
     q.n_names = 1;
     q.verb = verb;
     q.no_deps = true;
-    int r = client_call_write(f->client, ORLOP__METHOD__APP_LIFE, &q.base,
-                              &orlop__app_life_answer__descriptor, &f->arena, &answer);
+    int r = client_call_write(f->client, ORLOP__METHOD__APP_LIFE, &q, &f->arena, &a);
     if (r) return r;
-    const Orlop__AppLifeAnswer *a = answer;
     f->n = a->n_containers;
     f->list = need(arena_alloc(&f->arena, (f->n + 1) * sizeof *f->list));
     for (size_t i = 0; i < f->n; i++) f->list[i] = (struct restarted){.was = a->containers[i]};
@@ -57,13 +55,11 @@ static int poll_container(struct follow *f, struct restarted *c, int64_t hold_ms
     q.task = c->was->name;
     q.hold_ms = hold_ms > 0 ? (uint32_t) hold_ms : 0;
     q.seen_mark = c->mark;
-    void *answer;
+    const Orlop__TaskInspectAnswer *a;
     struct err err = {0};
-    int r = client_try(f->client, ORLOP__METHOD__TASK_INSPECT, &q.base,
-                       &orlop__task_inspect_answer__descriptor, &f->arena, &answer, &err);
+    int r = client_try(f->client, ORLOP__METHOD__TASK_INSPECT, &q, &f->arena, &a, &err);
     if (r == -EINTR) return EXIT_INTERRUPTED;
     if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
-    const Orlop__TaskInspectAnswer *a = answer;
     c->now = a->info;
     c->mark = a->mark;
     return 0;

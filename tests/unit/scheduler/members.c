@@ -38,7 +38,7 @@ int members_ask(struct members *w, struct client *c, uint32_t method, const Prot
                 const ProtobufCMessageDescriptor *d, void *ret, struct err *err) {
     void *answer = NULL;
     *err = (struct err){0};
-    int r = client_try(c, method, q, d, &w->arena, &answer, err);
+    int r = client_try_decode(c, method, q, d, &w->arena, &answer, err);
     if (r == 0) memcpy(ret, &answer, sizeof answer);
     return r;
 }

@@ -161,7 +161,7 @@ static void give_identity(struct world *w, int i) {
 static int write_one(struct world *w, int asked, int n, struct err *err) {
     struct client *c = client_of(w, asked);
     struct arena a;
-    void *answer;
+    Orlop__WriteAnswer *answer;
     char name[32];
     Orlop__ContentCreateRequest r = ORLOP__CONTENT_CREATE_REQUEST__INIT;
     Orlop__StoredContent content = ORLOP__STORED_CONTENT__INIT;
@@ -174,8 +174,7 @@ static int write_one(struct world *w, int asked, int n, struct err *err) {
     r.request = &id;
     r.content = &content;
     arena_init(&a, 1 << 20);
-    int e = client_try(c, ORLOP__METHOD__CONTENT_CREATE, &r.base, &orlop__write_answer__descriptor,
-                       &a, &answer, err);
+    int e = client_try(c, ORLOP__METHOD__CONTENT_CREATE, &r, &a, &answer, err);
     arena_fini(&a);
     return e;
 }
@@ -191,8 +190,7 @@ static size_t count(struct world *w, int asked) {
     Orlop__ContentListAnswer *answer;
     Orlop__ContentListRequest r = ORLOP__CONTENT_LIST_REQUEST__INIT;
     arena_init(&a, 1 << 20);
-    int e = client_try(client_of(w, asked), ORLOP__METHOD__CONTENT_LIST, &r.base,
-                       &orlop__content_list_answer__descriptor, &a, (void **) &answer, &err);
+    int e = client_try(client_of(w, asked), ORLOP__METHOD__CONTENT_LIST, &r, &a, &answer, &err);
     if (e < 0) fail_msg("list of m%d: %s", asked, err.text);
     size_t n = answer->n_contents;
     arena_fini(&a);
@@ -207,8 +205,7 @@ static size_t voters(struct world *w, int i, int *ret_leader) {
     Orlop__Empty r = ORLOP__EMPTY__INIT;
     size_t n = 0;
     arena_init(&a, 1 << 20);
-    int e = client_try(client_of(w, i), ORLOP__METHOD__MEMBER_LIST, &r.base,
-                       &orlop__member_list_answer__descriptor, &a, (void **) &answer, &err);
+    int e = client_try(client_of(w, i), ORLOP__METHOD__MEMBER_LIST, &r, &a, &answer, &err);
     if (e < 0) fail_msg("members of m%d: %s", i, err.text);
     *ret_leader = 0;
     for (size_t k = 0; k < answer->n_members; k++) {
@@ -251,8 +248,7 @@ static bool hears_all(struct world *w, int i) {
     struct err err = {0};
     size_t n = 0;
     arena_init(&a, 1 << 20);
-    int e = client_try(client_of(w, i), ORLOP__METHOD__MEMBER_LIST, &r.base,
-                       &orlop__member_list_answer__descriptor, &a, (void **) &answer, &err);
+    int e = client_try(client_of(w, i), ORLOP__METHOD__MEMBER_LIST, &r, &a, &answer, &err);
     for (size_t k = 0; e == 0 && k < answer->n_members; k++) n += answer->members[k]->heard != 0;
     arena_fini(&a);
     return n == SCHEDULERS;
@@ -312,13 +308,12 @@ static void test_cluster_goes_on_without_its_leader(void **state) {
 static int ask_logs(struct world *w, int i) {
     struct arena a;
     struct err err = {0};
-    void *answer;
+    Orlop__LogBatch *answer;
     char app[] = "shop";
     Orlop__LogsRequest r = ORLOP__LOGS_REQUEST__INIT;
     r.app = app;
     arena_init(&a, 1 << 20);
-    int e = client_try(client_of(w, i), ORLOP__METHOD__LOGS, &r.base, &orlop__empty__descriptor, &a,
-                       &answer, &err);
+    int e = client_try(client_of(w, i), ORLOP__METHOD__LOGS, &r, &a, &answer, &err);
     arena_fini(&a);
     return e;
 }
@@ -343,13 +338,12 @@ static void test_cluster_without_a_majority_says_so(void **state) {
 
 static int recover(struct world *w, int i, char **lost, size_t n, struct err *err) {
     struct arena a;
-    void *answer;
+    Orlop__WriteAnswer *answer;
     Orlop__MemberRecoverRequest r = ORLOP__MEMBER_RECOVER_REQUEST__INIT;
     r.lost = lost;
     r.n_lost = n;
     arena_init(&a, 1 << 20);
-    int e = client_try(client_of(w, i), ORLOP__METHOD__MEMBER_RECOVER, &r.base,
-                       &orlop__write_answer__descriptor, &a, &answer, err);
+    int e = client_try(client_of(w, i), ORLOP__METHOD__MEMBER_RECOVER, &r, &a, &answer, err);
     arena_fini(&a);
     return e;
 }
@@ -392,12 +386,11 @@ static void test_cluster_recovers_from_a_lost_majority(void **state) {
 
 static int remove_member(struct world *w, int asked, int which, struct err *err) {
     struct arena a;
-    void *answer;
+    Orlop__WriteAnswer *answer;
     Orlop__MemberRemoveRequest r = ORLOP__MEMBER_REMOVE_REQUEST__INIT;
     r.node = w->s[which].name;
     arena_init(&a, 1 << 20);
-    int e = client_try(client_of(w, asked), ORLOP__METHOD__MEMBER_REMOVE, &r.base,
-                       &orlop__write_answer__descriptor, &a, &answer, err);
+    int e = client_try(client_of(w, asked), ORLOP__METHOD__MEMBER_REMOVE, &r, &a, &answer, err);
     arena_fini(&a);
     return e;
 }

@@ -51,7 +51,7 @@ static void find_domain(const char *host, char ret[static DOMAIN_MAX]) {
 
 static void send_method(struct call *c, Orlop__SandboxMethod method,
                         const ProtobufCMessage *request, void (*next)(struct call *c)) {
-    call_request(c, method, request, &((struct control *) c->data)->response);
+    call_request_untyped(c, method, request, &((struct control *) c->data)->response);
     call_then(c, next);
 }
 
@@ -237,14 +237,14 @@ static void create_forks(struct call *c) {
     q.timeout_ms = x->request.timeout_ms;
     q.fork = true;
     if (f->begun == f->wanted) {
-        call_try(c, ORLOP__SANDBOX_METHOD__SANDBOX_TEMPLATE_REMOVE, &removal.base, &f->removed,
+        call_try(c, ORLOP__SANDBOX_METHOD__SANDBOX_TEMPLATE_REMOVE, &removal, &f->removed,
                  &f->removal_error);
         call_then(c, respond_forks);
         return;
     }
     for (int i = 0; i < FORKS_AT_ONCE && f->begun < f->wanted; i++, f->begun++) {
         q.request = call_request_id(c);
-        call_try(c, ORLOP__SANDBOX_METHOD__SANDBOX_CREATE, &q.base, &f->made[f->begun],
+        call_try(c, ORLOP__SANDBOX_METHOD__SANDBOX_CREATE, &q, &f->made[f->begun],
                  &f->errors[f->begun]);
     }
     call_then(c, create_forks);

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "method_types.h"
+
+#include "proto/base/mem.h"
+
+const ProtobufCMessageDescriptor *method_response_type(uint32_t method) {
+    static const struct {
+        uint32_t method;
+        const ProtobufCMessageDescriptor *response;
+    } rows[] = {
+#define PUBLIC(number, name, need, effect, tenants, by, node, request, flow, response)             \
+    {number, response},
+#define INTERNAL(number, need, effect, tenants, by, node, request, response) {number, response},
+#include "proto/model/methods.def"
+    };
+    for (size_t i = 0; i < array_len(rows); i++)
+        if (rows[i].method == method) return rows[i].response;
+    return NULL;
+}
