@@ -58,18 +58,28 @@ static void print_json(const Orlop__Cluster *m) {
     (void) render_json(render_json_of(&m->base)); /* stdout errors are checked at exit */
 }
 
+static void print_names(const Orlop__Cluster *m) {
+    for (size_t i = 0; i < m->n_principals; i++) {
+        str_make_printable(m->principals[i]->name, "");
+        puts(m->principals[i]->name);
+    }
+}
+
 static int ca_ls(struct cli *cli, int argc, char **argv) {
     const char *format = NULL;
-    bool json;
+    bool json, quiet = false;
     auto_args struct args args = {0};
     const struct opt opts[] = {{0, "format", "table|json", OPT_TEXT, &format, "output format"},
+                               {'q', "quiet", NULL, OPT_FLAG, &quiet, "print only names"},
                                {0}};
     int r = args_parse(cli, &ls_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     r = args_format(&ls_usage, format, &json);
     return r ? r
              : request_and_print(cli, ORLOP__METHOD__CLUSTER_SHOW,
-                                 json ? print_json : print_principals);
+                                 quiet  ? print_names
+                                 : json ? print_json
+                                        : print_principals);
 }
 
 static void print_rotation(const Orlop__Cluster *m) {

@@ -64,6 +64,7 @@ int cmd_clone(struct cli *cli, int argc, char **argv) {
          "clone this snapshot instead of the current state"},
         {0, "backup", "NUMBER", OPT_TEXT, &backup,
          "clone the app in this cluster backup, or in the 'latest'"},
+        {0, "from", "NUMBER", OPT_TEXT, &backup, NULL},
         {0, "binds", NULL, OPT_FLAG, &binds,
          "copy the project's writable bind mounts into volumes"},
         {0, "node", "NODE", OPT_TEXT, &node,

@@ -30,6 +30,7 @@ static const struct usage restore_usage = {
 
 struct restore_options {
     char *from;
+    char *backup; /* like FROM, but never a snapshot or a file */
     bool whole_cluster, yes;
     struct restore_app app;
     struct restore_cluster cluster;
@@ -54,7 +55,7 @@ static int check_options(const struct cli *cli, const struct restore_options *o,
         bool given;
         unsigned forms;
     } options[] = {
-        {"from", o->from != NULL, FORMS_APP | FORMS_CLUSTER},
+        {o->backup ? "backup" : "from", o->from != NULL, FORMS_APP | FORMS_CLUSTER},
         {"dry-run", cli->dry_run, FORMS_APP | FORMS_CLUSTER},
         {"cluster", o->whole_cluster, FORMS_CLUSTER},
         {"project-name", o->whole_cluster && cli->project.name, FORMS_APP},
@@ -130,8 +131,9 @@ static int run_for_app(struct cli *cli, const struct args *args, struct restore_
     auto_client struct client *c = NULL;
     if (nodes->n > 1 || (nodes->n && strchr(nodes->v[0], '=')))
         return args_error(&restore_usage, "without --cluster, --node takes one node name");
+    how->backup = o->backup;
     int r = client_open(cli, &c);
-    if (!r) r = resolve_source(c, o->from, how);
+    if (!r && !o->backup) r = resolve_source(c, o->from, how);
     if (r) return r;
     r = how->backup ? check_options(cli, o, FORM_BACKUP, "an app's backup")
         : how->file ? check_options(cli, o, FORM_EXPORT, "an exported snapshot")
@@ -192,6 +194,12 @@ static int run_restore(struct cli *cli, const struct args *args, struct restore_
     if ((o->from && !*o->from) || (o->app.path && !*o->app.path) ||
         (args->n && !*args->operands[0]))
         return args_error(&restore_usage, "a name must not be empty");
+    if (o->backup && o->from)
+        return args_error(&restore_usage, "--from and --backup are mutually exclusive");
+    if (o->backup && (!*o->backup || !names_backup(o->backup)))
+        return args_error(&restore_usage,
+                          "--backup needs a number from 'orlop backup ls', or 'latest'");
+    if (o->backup) o->from = o->backup;
     if (o->app.undo || o->app.accept) return run_undo_or_accept(cli, args, o);
     if (o->whole_cluster) return run_for_cluster(cli, args, o);
     return o->from ? run_for_app(cli, args, o) : run_for_file_operand(cli, args, o);
@@ -201,6 +209,7 @@ int cmd_restore(struct cli *cli, int argc, char **argv) {
     struct restore_options o = {.app = {.binds = true, .keep = true, .confirm = true}};
     const struct opt opts[] = {
         {0, "from", "SOURCE", OPT_TEXT, &o.from, "a snapshot, a backup number, 'latest' or a file"},
+        {0, "backup", "NUMBER", OPT_TEXT, &o.backup, NULL},
         {0, "path", "PATH", OPT_TEXT, &o.app.path,
          "restore only this file or directory of SERVICE"},
         {0, "no-binds", NULL, OPT_CLEAR, &o.app.binds,

@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include <strings.h>
+#include <sys/stat.h>
 
 #include "cli/client/open.h"
 #include "cli/core/args.h"
@@ -107,6 +108,23 @@ static int show_requests(struct cli *cli, Orlop__RouteLogsRequest q, bool json) 
     return r ? r : report_missing(logs->missing_nodes, logs->n_missing_nodes);
 }
 
+/* -f is --follow in `orlop logs`, but names a Compose file here, so "-f web" consumes the service. */
+static int reject_follow_letter(const struct strv *files) {
+    for (size_t i = 0; i < files->n; i++) {
+        const char *name = files->v[i];
+        struct stat st;
+        /* A service is often built from a directory of the same name. */
+        if (str_eq(name, "-") || strpbrk(name, "./") ||
+            (stat(name, &st) == 0 && !S_ISDIR(st.st_mode)))
+            continue;
+        return args_error(
+            &route_logs_usage,
+            "there is no Compose file '%s': -f means --file here, and --follow is not supported",
+            name);
+    }
+    return 0;
+}
+
 int cmd_route_logs(struct cli *cli, int argc, char **argv) {
     Orlop__RouteLogsRequest q = ORLOP__ROUTE_LOGS_REQUEST__INIT;
     const char *format = NULL, *since = NULL, *until = NULL, *status = NULL;
@@ -119,6 +137,7 @@ int cmd_route_logs(struct cli *cli, int argc, char **argv) {
         {0, "status", "STATUS", OPT_TEXT, &status, "only this status (404) or class (5xx)"},
         {0, "revision", "N", OPT_NUMBER, &revision, "only requests to containers of this revision"},
         {'n', "tail", "N", OPT_NUMBER, &q.tail, "number of requests, up to 10000 (default 100)"},
+        {0, "follow", NULL, OPT_REFUSED, NULL, "run the command again with --since"},
         {0, "format", "table|json", OPT_TEXT, &format, "output format"},
         {0}};
     q.tail = REQUEST_TAIL_DEFAULT;
@@ -126,7 +145,8 @@ int cmd_route_logs(struct cli *cli, int argc, char **argv) {
     if (r) return args_exit(r);
     if (!q.tail || q.tail > REQUEST_TAIL_MAX)
         return args_error(&route_logs_usage, "--tail must be from 1 to %d", REQUEST_TAIL_MAX);
-    r = args_format(&route_logs_usage, format, &json);
+    r = reject_follow_letter(&cli->project.files);
+    if (!r) r = args_format(&route_logs_usage, format, &json);
     if (!r) r = parse_time_option("since", since, &q.since_unix_ms);
     if (!r) r = parse_time_option("until", until, &q.until_unix_ms);
     if (!r) r = parse_status_option(status, &q);

@@ -39,6 +39,7 @@ export HOME=$test_dir
 token=$(on 1 orlop token create --role viewer 2>/dev/null) || fail "token create"
 on 2 orlop context create ada --host "$(address 1)" --token "$token" >/dev/null || fail "context create"
 ada=$(on 1 orlop ca ls | sed -n 's/^\([^ ]*\) *viewer .*/\1/p')
+expect "ca ls -q" "$(on 1 orlop ca ls | awk 'NR > 1 {print $1}')" "$(on 1 orlop ca ls -q)"
 old=$(on 1 orlop ca ls | awk 'NR == 2 {print $NF}')
 log_key() { sha256sum <"$test_dir/$1/state/cluster/key"; }
 sealed=$(log_key 1)

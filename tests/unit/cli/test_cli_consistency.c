@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/commands/network/route_traffic.h"
 #include "cli/core/args.h"
 #include "cli/core/duration.h"
 #include "proto/base/mem.h"
@@ -147,6 +148,37 @@ static void test_lists_and_inspections_have_a_format(void **state) {
     assert_no_violations();
 }
 
+static void test_lists_can_print_only_names(void **state) {
+    (void) state;
+    each_command(c) {
+        if (str_eq(c->path, "ls") || str_ends(c->path, " ls"))
+            require(find_option(c, "quiet"), c, "missing", "quiet");
+    }
+    assert_no_violations();
+}
+
+static void test_backups_are_selected_by_both_spellings(void **state) {
+    /* Next to --to REVISION, --from would be read as a revision. */
+    static const char *const ambiguous = "app rollback";
+    (void) state;
+    each_command(c) {
+        const struct opt *from = find_option(c, "from"), *backup = find_option(c, "backup");
+        if (from && from->help && strstr(from->help, "backup"))
+            require(backup, c, "missing", "backup");
+        if (backup && args_takes_value(backup) && !is_listed(ambiguous, c->path))
+            require(from, c, "missing", "from");
+    }
+    assert_no_violations();
+}
+
+static void test_route_logs_does_not_mistake_follow_for_a_file(void **state) {
+    char *argv[] = {(char[]){"logs"}, (char[]){"-f"}, (char[]){"no-such-service"}, NULL};
+    struct cli invocation = {0};
+    (void) state;
+    assert_int_equal(cmd_route_logs(&invocation, 3, argv), EXIT_USAGE);
+    strv_fini(&invocation.project.files);
+}
+
 static void test_lists_with_several_apps_can_select_one(void **state) {
     (void) state;
     each_command(c) {
@@ -178,6 +210,9 @@ int main(void) {
         cmocka_unit_test(test_timeouts_take_units),
         cmocka_unit_test(test_commands_that_wait_have_a_limit),
         cmocka_unit_test(test_lists_and_inspections_have_a_format),
+        cmocka_unit_test(test_lists_can_print_only_names),
+        cmocka_unit_test(test_backups_are_selected_by_both_spellings),
+        cmocka_unit_test(test_route_logs_does_not_mistake_follow_for_a_file),
         cmocka_unit_test(test_lists_with_several_apps_can_select_one),
         cmocka_unit_test(test_seconds_are_rounded_up),
     };
