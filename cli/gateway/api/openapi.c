@@ -3,6 +3,8 @@
 
 #include <ctype.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "cli/core/cli.h"
 #include "cli/output/render.h"
@@ -67,7 +69,7 @@ static json_t *schema_of_value(json_t *schemas, const ProtobufCFieldDescriptor *
     return json_pack("{s:s}", "type", "number");
 }
 
-static json_t *schema_of_field(json_t *schemas, const ProtobufCFieldDescriptor *f) {
+static json_t *type_of_field(json_t *schemas, const ProtobufCFieldDescriptor *f) {
     const ProtobufCMessageDescriptor *pair = f->descriptor;
     if (message_is_map(f))
         return json_pack("{s:s, s:o}", "type", "object", "additionalProperties",
@@ -78,15 +80,41 @@ static json_t *schema_of_field(json_t *schemas, const ProtobufCFieldDescriptor *
                : one;
 }
 
+/* The comments in proto/schema, sorted by field (field_descriptions.cmake). */
+static const struct description {
+    const char *field; /* "Message.field" */
+    const char *text;
+} descriptions[] = {
+#include "field_descriptions.h"
+};
+
+static int compare_description(const void *field, const void *row) {
+    return strcmp(field, ((const struct description *) row)->field);
+}
+
+static const char *name_without_package(const ProtobufCMessageDescriptor *d) {
+    return strchr(d->name, '.') + 1;
+}
+
+static json_t *schema_of_field(json_t *schemas, const ProtobufCMessageDescriptor *d,
+                               const ProtobufCFieldDescriptor *f) {
+    json_t *schema = need(type_of_field(schemas, f));
+    auto_free char *field = need(mem_printf("%s.%s", name_without_package(d), f->name));
+    const struct description *row = bsearch(field, descriptions, array_len(descriptions),
+                                            sizeof *descriptions, compare_description);
+    if (row) put(schema, "description", json_string(row->text));
+    return schema;
+}
+
 /* Adds D to SCHEMAS if it is missing, and returns a $ref to it. Additional properties stay allowed,
  * because later versions add fields. */
 static json_t *schema_of_message(json_t *schemas, const ProtobufCMessageDescriptor *d) {
-    const char *name = strchr(d->name, '.') + 1;
+    const char *name = name_without_package(d);
     if (!json_object_get(schemas, name)) {
         json_t *properties = need(json_object());
         put(schemas, name, json_pack("{s:s, s:o}", "type", "object", "properties", properties));
         for (unsigned i = 0; i < d->n_fields; i++)
-            put(properties, d->fields[i].name, schema_of_field(schemas, &d->fields[i]));
+            put(properties, d->fields[i].name, schema_of_field(schemas, d, &d->fields[i]));
     }
     return json_pack("{s:o}", "$ref", json_sprintf("#/components/schemas/%s", name));
 }
@@ -102,9 +130,9 @@ static json_t *parameters(json_t *schemas, const struct api_call *call, bool que
     for (unsigned i = 0; query && i < call->request->n_fields; i++) {
         const ProtobufCFieldDescriptor *f = &call->request->fields[i];
         if (f->type == PROTOBUF_C_TYPE_MESSAGE) continue;
-        ensure(
-            json_array_append_new(all, json_pack("{s:s, s:s, s:o}", "name", f->name, "in", "query",
-                                                 "schema", schema_of_field(schemas, f))) == 0);
+        ensure(json_array_append_new(
+                   all, json_pack("{s:s, s:s, s:o}", "name", f->name, "in", "query", "schema",
+                                  schema_of_field(schemas, call->request, f))) == 0);
     }
     return all;
 }
