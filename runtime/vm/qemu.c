@@ -69,11 +69,12 @@ static int add_sockets(struct strv *to, const struct vmm_ends *e) {
 #define KERNEL_OPTIONS "quiet panic=-1 console=ttyS0 cryptomgr.notests"
 
 /* rtc: without one, Linux polls for it for over a second at each boot. A VM that uses or creates a template has its
- * memory in a file, aligned so that KVM can map huge pages. */
+ * memory in a file, aligned so that KVM can map huge pages.
+ * mem-merge: on a host with KSM, the time of a write would tell a guest whether another tenant has the same page. */
 static int add_machine(struct strv *to, const Orlop__VmOrder *o, int memory) {
-    const char *machine = o->emulated
-                              ? "q35,sata=off,smbus=off,usb=off,vmport=off,hpet=off,i8042=off"
-                              : "microvm,isa-serial=on,rtc=on";
+    const char *machine =
+        o->emulated ? "q35,sata=off,smbus=off,usb=off,vmport=off,hpet=off,i8042=off,mem-merge=off"
+                    : "microvm,isa-serial=on,rtc=on,mem-merge=off";
     if (memory < 0) return add_option(to, "-M", mem_strdup(machine));
     int r = add_option(to, "-object",
                        mem_printf("memory-backend-file,id=memory,size=%juM,align=2M,"
