@@ -49,7 +49,7 @@ services:
     secrets: [page]
     ports: ["8080:80"]
     deploy: {replicas: 3}
-    x-orlop: {routes: [{host: shop.test, port: 80, tls: false}]}
+    x-orlop: {route: "http://shop.test"}
   db: {image: busybox, command: [sleep, 1d], stop_signal: SIGKILL, volumes: ["data:/data"]}
 volumes: {data: {}}
 secrets: {page: {file: page}}
@@ -94,6 +94,6 @@ echo "== the old backup, on a new host"
 for m in 1 2 3; do expect_code 0 on $m /usr/local/bin/orlop dev --stop; done
 o() { laptop orlop --context new "$@"; }
 expect_code 0 o node add "ann@$(address 4)"
-expect_code 0 o restore --cluster --from "${repository[@]}" --yes
+expect_code 0 o restore --cluster "${repository[@]}" --yes
 eventually '^saved$' word
 eventually '^hello$' on 9 curl -sS "http://$(address 4):8080/"

@@ -44,6 +44,6 @@ static void reply_targets(struct call *c) {
 
 void scrape_targets(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
     (void) what;
-    call_request(c, ORLOP__METHOD__NODE_LIST, request, &c->data);
+    call_request_untyped(c, ORLOP__METHOD__NODE_LIST, request, &c->data);
     call_then(c, reply_targets);
 }
