@@ -81,7 +81,7 @@ touch "$test_dir/stop"
 wait "${clients[@]}"
 clients=()
 echo "$(wc -l <"$test_dir/responses") requests"
-expect "failed requests" "" "$(grep -v '^200 ' "$test_dir/responses" | sort | uniq -c)"
+expect_empty "failed requests" sed '/^200 /d' "$test_dir/responses"
 expect "containers" "$containers" "$(containers)"
 expect "the data" later "$(word)"
 expect_code 0 o status
