@@ -4,7 +4,7 @@
 # restores the old backup, first one app and then the whole cluster on a new host.
 previous=dcd10785
 git -C "$(dirname "$0")" cat-file -e $previous || { echo "SKIP: this checkout has no Git history"; exit 77; }
-older=$("$(dirname "$0")/../lib/release_build" $previous all) || exit 1
+older=$("$(dirname "$0")/../lib/release_build" $previous --whole) || exit 1
 # shellcheck source=tests/lib/cluster.sh
 . "$(dirname "$0")/../lib/cluster.sh"
 # shellcheck source=tests/lib/hosts.sh
