@@ -152,8 +152,8 @@ static void change_limits(const struct agent *a, void (*change)(int proc_sys, co
 static bool remove_all(struct process *p) {
     struct agent *a = &p->agent;
     struct err err = {0};
-    if (!p->network_removed) aroutes_halt(a->routes);
-    if (!p->network_removed) afirewall_remove(a->firewall);
+    if (!p->network_removed) aroutes_kill_haproxy(a->routes);
+    if (!p->network_removed) afirewall_remove_own_rules(a->firewall);
     if (!p->network_removed && net_teardown(a->net, &err) < 0)
         log_warn("halt.network", "err=\"%s\" next=\"left as it is\"", err.text);
     p->network_removed = true;
@@ -161,7 +161,7 @@ static bool remove_all(struct process *p) {
         if (++p->removals < HALT_REMOVALS_MAX) return false;
         log_warn("halt.cgroup", "err=\"%s\" next=\"left as it is\"", err.text);
     }
-    prepare_unmount_private(&a->core.paths);
+    prepare_unmount_private_tmpfs(&a->core.paths);
     change_limits(a, kernel_limits_restore);
     log_info("agent.halted", "next=\"exit\"");
     return true;
@@ -194,7 +194,7 @@ static void check_soon(struct process *p) {
 static void settled(void *ctx) {
     struct agent *a = ctx;
     actions_remove_volumes(a);
-    asession_poll(a->session);
+    asession_open_due_streams(a->session);
     check_soon(container_of(a, struct process, agent));
 }
 
@@ -213,7 +213,7 @@ static void stop(struct process *p, enum core_stop how) {
     backup_jobs_cancel(&a->backup_jobs);
     timer_stop(&p->hurry);
     if (how == CORE_EXITS) hurry(p);
-    if (how == CORE_HALTS) disk_rates_halt(a->disk_rates);
+    if (how == CORE_HALTS) disk_rates_lift_for_shutdown(a->disk_rates);
     core_event(&a->core,
                &(struct rec_event){.kind = how == CORE_HALTS ? REC_EV_HALT : REC_EV_TICK});
 }
@@ -297,23 +297,23 @@ static void on_net_repair(void *ctx, const char *text) {
 
 /* These three: [net] */
 static void on_net_links(void *ctx) {
-    net_thread_notify(((struct agent *) ctx)->kernel, NET_THREAD_LINKS);
+    net_thread_add_pending_event(((struct agent *) ctx)->kernel, NET_THREAD_LINKS);
 }
 
 static void on_net_others(void *ctx) {
-    net_thread_notify(((struct agent *) ctx)->kernel, NET_THREAD_OTHERS);
+    net_thread_add_pending_event(((struct agent *) ctx)->kernel, NET_THREAD_OTHERS);
 }
 
 static void on_net_routes(void *ctx) {
-    net_thread_notify(((struct agent *) ctx)->kernel, NET_THREAD_ROUTES);
+    net_thread_add_pending_event(((struct agent *) ctx)->kernel, NET_THREAD_ROUTES);
 }
 
 static void heard_of_kernel(void *ctx, unsigned news) {
     struct agent *a = ctx;
     if (container_of(a, struct process, agent)->ending) return;
     if (news & NET_THREAD_LINKS) relink_check(&a->core, a->view);
-    if (news & NET_THREAD_OTHERS) afirewall_changed(a->firewall);
-    if (news & NET_THREAD_ROUTES) asession_rescan(a->session);
+    if (news & NET_THREAD_OTHERS) afirewall_schedule_rescan(a->firewall);
+    if (news & NET_THREAD_ROUTES) asession_rescan_host_network(a->session);
 }
 
 static bool net_forwards(void *ctx, const Orlop__Port *port) {
@@ -363,7 +363,7 @@ static int open_runtime(struct agent *a, bool in_cluster, struct err *err) {
     char dir[PATHS_FULL_MAX], ipv6_record[PATHS_FULL_MAX], record[PATHS_FULL_MAX],
         key[PATHS_FULL_MAX];
     int r = image_store_open(paths_state(&a->core.paths, "images", dir), &a->images, err);
-    if (r == 0) r = prepare_mount_private(&a->core.paths, err);
+    if (r == 0) r = prepare_mount_private_tmpfs(&a->core.paths, err);
     if (r < 0) return r;
     cleanup_stale_mounts(&a->core.paths);
     change_limits(a, kernel_limits_raise);
@@ -413,7 +413,7 @@ static void heard_of_tenants(void *ctx) {
 
 static Orlop__ImageUse *images_taken(void *ctx, uint64_t *ret_serial) {
     struct agent *a = ctx;
-    return a->image_requests ? agent_images_use(a->image_requests, ret_serial) : NULL;
+    return a->image_requests ? agent_images_tenant_usage(a->image_requests, ret_serial) : NULL;
 }
 
 static Orlop__ProxyStatus *proxy_status(void *ctx) {
@@ -421,15 +421,15 @@ static Orlop__ProxyStatus *proxy_status(void *ctx) {
 }
 
 static void report_anonymous(void *ctx, const struct task *t, Orlop__TaskStatus *status) {
-    anonymous_watch_report(((struct agent *) ctx)->anonymous, t, status);
+    anonymous_watch_update_task_status(((struct agent *) ctx)->anonymous, t, status);
 }
 
 static void report_daemons(void *ctx, const struct task *t, Orlop__TaskStatus *status) {
-    daemon_probes_report(((struct agent *) ctx)->daemons, t, status);
+    daemon_probes_add_to_status(((struct agent *) ctx)->daemons, t, status);
 }
 
 static void report_task(void *ctx, struct task *t) {
-    asession_status(((struct agent *) ctx)->session, t);
+    asession_queue_task_status(((struct agent *) ctx)->session, t);
 }
 
 static const struct asession_ops session_ops = {.proxy = proxy_status,
@@ -443,7 +443,7 @@ static const struct asession_ops session_ops = {.proxy = proxy_status,
 
 static struct bus_conn *leader(void *ctx) {
     const struct agent *a = ctx;
-    return a->session ? asession_conn(a->session) : NULL;
+    return a->session ? asession_leader_conn(a->session) : NULL;
 }
 
 static int make_parts(struct agent *a, struct err *err) {
@@ -459,7 +459,7 @@ static int make_parts(struct agent *a, struct err *err) {
     r = ports_new(c, path, ports_answered, a, &a->ports);
     if (r == 0) r = afirewall_new(c, firewall_news, a, &a->firewall);
     if (r == 0) r = net_thread_new(c, a->net, heard_of_kernel, a, &a->kernel);
-    if (r == 0) r = wiring_new(a, &session_ops);
+    if (r == 0) r = wiring_create_components(a, &session_ops);
     if (r == 0) r = health_new(c, a->klink, &a->health);
     if (r == 0) r = asnapshots_new(c, a->klink, &a->volumes_going, &a->snapshots);
     if (r == 0) r = oom_new(c, &a->oom);
@@ -502,7 +502,7 @@ static int start(struct process *p, const char *node, struct err *err) {
     int r = take_lock(p, err);
     if (r == 0) r = paths_check_state(&a->core.paths, err);
     reserve_init(&a->core.paths);
-    if (r == 0) reserve_draw(RESERVE_FOR_START);
+    if (r == 0) reserve_release_space_if_full(RESERVE_FOR_START);
     if (r == 0) r = check_last_run(p, err);
     if (r == 0) r = state_reset_apply(&a->core.paths, "agent", err);
     if (r == 0) r = load_identity(p, err);
@@ -572,7 +572,7 @@ int agent_main(int argc, char **argv) {
     struct options o = {0};
     struct err err = {0};
     mem_tune_daemon();
-    workq_make();
+    workq_set_threadpool_size();
     log_init("agent");
     struct process *p = mem_zalloc(sizeof *p);
     if (!p || parse(argc, argv, &o) < 0) {
@@ -591,7 +591,7 @@ int agent_main(int argc, char **argv) {
     int r = uv_loop_init(&p->loop);
     if (r == 0) r = paths_init(&p->agent.core.paths, o.state, o.run, &err);
     if (r == 0) microvm_node_init(&p->agent.microvm, &p->agent.core.paths, o.emulate);
-    p->agent.core.microvms = microvm_node_class(&p->agent.microvm);
+    p->agent.core.microvms = microvm_node_accelerator_name(&p->agent.microvm);
     p->agent.core.no_microvms = p->agent.microvm.why;
     p->agent.core.limits_disk = quota_is_offered(p->agent.core.paths.state);
     if (r == 0) r = start(p, o.node, &err);

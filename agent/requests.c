@@ -133,7 +133,7 @@ static void answer_list(struct volumes_request *q, struct bus_stream *s) {
 static void done(void *ctx) {
     struct volumes_request *q = ctx;
     static const Orlop__Empty empty = ORLOP__EMPTY__INIT;
-    struct bus_stream *s = pending_call_finish(&q->call);
+    struct bus_stream *s = pending_call_detach_stream(&q->call);
     if (q->remove) actions_release_volume(q->agent, q->remove->name);
     if (s && q->status < 0)
         bus_fail(s, -q->status, "%s", q->err.text);
@@ -159,7 +159,7 @@ static bool wanted_by_a_task(const struct agent *a, const char *name) {
 
 static int claim_to_remove(struct agent *a, const Orlop__VolumeRef *m, struct err *err) {
     if (!m || !volumes_name_ok(m->name)) return err_say(err, -EINVAL, "invalid volume name");
-    int r = *m->tenant ? workq_admit(&a->core.threads[CORE_REMOVALS], m->name, err) : 0;
+    int r = *m->tenant ? workq_check_queue_limit(&a->core.threads[CORE_REMOVALS], m->name, err) : 0;
     if (r < 0) return r;
     if (wanted_by_a_task(a, m->name))
         return err_say(err, -EBUSY, "volume %s is in use by a container on this node", m->name);
@@ -199,10 +199,10 @@ static int read_request(struct volumes_request *q, struct agent *a, uint32_t met
             arena_unpack(&q->arena, &orlop__volume_list_request__descriptor, body, len);
         q->sizes = m && m->sizes && !*m->tenant; /* it would have all others' walked, too */
         tenant_full(m ? m->tenant : "", "", q->asker);
-        if (q->sizes && !usage_has_room(&a->core, "", true))
+        if (q->sizes && !usage_queue_has_capacity(&a->core, "", true))
             return err_say(err, -EAGAIN,
                            "too many concurrent disk usage requests on this node; retry");
-        return workq_admit(&a->core.threads[CORE_QUERIES], q->asker, err);
+        return workq_check_queue_limit(&a->core.threads[CORE_QUERIES], q->asker, err);
     }
     q->create = arena_unpack(&q->arena, &orlop__volume_create_request__descriptor, body, len);
     return check_create(a, q->create, err);
@@ -228,7 +228,7 @@ static void volumes_begin(struct agent *a, struct bus_stream *s, uint32_t method
     pending_call_accept(&q->call, s);
     const char *name = q->remove ? q->remove->name : q->create ? q->create->name : q->asker;
     enum core_work kind = q->remove ? CORE_REMOVALS : q->sizes ? CORE_WALKS : CORE_QUERIES;
-    core_queue(&a->core, kind, name, run, done, q);
+    core_queue_job(&a->core, kind, name, run, done, q);
 }
 
 /* ---- logs, exec ---- */
@@ -251,7 +251,7 @@ static uint64_t container(void *ctx, const char *id) {
 
 static const char *app(void *ctx, const char *id) {
     struct agent *a = ctx;
-    return core_app_of(&a->core, id);
+    return core_app_of_task(&a->core, id);
 }
 
 static int select_retained(void *ctx, const Orlop__LogsRequest *q, struct log_selection *ret) {
@@ -260,7 +260,7 @@ static int select_retained(void *ctx, const Orlop__LogsRequest *q, struct log_se
 
 static struct bus_conn *leader_conn(void *ctx) {
     const struct agent *a = ctx;
-    return a->session ? asession_conn(a->session) : NULL;
+    return a->session ? asession_leader_conn(a->session) : NULL;
 }
 
 static const struct logs_ops logs_ops = {.task_state = task_state,
@@ -286,7 +286,7 @@ static const struct log_forward_ops forward_ops = {
 /* CRIU thaws the cgroup while it saves: what began now would write files that the memory does not know of. */
 static int check_not_saved(const struct agent *a, const struct task *t, struct err *err) {
     char name[SPEC_NAME_MAX];
-    if (!memory_container_is_held(&a->core.paths, t)) return 0;
+    if (!memory_container_is_locked_by_criu(&a->core.paths, t)) return 0;
     return err_say(err, -EBUSY, "the memory of %s is being saved: try again",
                    spec_known_name(t->st->spec, name));
 }
@@ -317,7 +317,7 @@ static int resolve(void *ctx, const Orlop__ExecRequest *req, struct arena *arena
 }
 
 static const char *app_of(void *ctx, const char *id) {
-    return core_app_of(&((const struct agent *) ctx)->core, id);
+    return core_app_of_task(&((const struct agent *) ctx)->core, id);
 }
 
 static int look(void *ctx, const char *id, bool *ret_awaits, struct err *err) {
@@ -370,14 +370,14 @@ static int files(void *ctx, const char *id, struct copy_files *ret, struct err *
 }
 
 static int open_live_root(const struct copy_files *f, struct err *err) {
-    int fd = process_open_link(f->pid, f->start_ticks, "root", O_PATH | O_DIRECTORY);
+    int fd = process_open_proc_link(f->pid, f->start_ticks, "root", O_PATH | O_DIRECTORY);
     if (fd == -ESRCH) return err_say(err, -EAGAIN, "the container is exiting; retry");
     return fd < 0 ? err_set(err, fd, "cannot open the container's files") : fd;
 }
 
 static void mount_root(void *ctx, const Orlop__CopyRequest *req, copy_root_cb cb, void *cb_ctx) {
     struct agent *a = ctx;
-    stopped_root_open(a, rec_task(&a->core.rec, req->task), req, cb, cb_ctx);
+    stopped_root_mount_for_copy(a, rec_task(&a->core.rec, req->task), req, cb, cb_ctx);
 }
 
 static const struct execs_ops execs_ops = {.app = app_of,
@@ -444,7 +444,8 @@ static int recall_images(struct agent *a) {
         tenant_beside(spec->app, "", tenant);
         r = add_pinned(&digests, &seen, spec->spec);
         for (size_t k = 0; r == 0 && k < digests.n; k++)
-            r = image_quota_restore(a->images, tenant, digests.v[k], microvm_wanted(spec->spec));
+            r = image_quota_restore_tenant_use(a->images, tenant, digests.v[k],
+                                               microvm_wanted(spec->spec));
         map_fini(&seen);
         strv_fini(&digests);
     }
@@ -501,50 +502,52 @@ void requests_open(struct agent *a, struct bus_stream *s, uint32_t method, const
         logs_open(a->logs, s, body, len);
         return;
     case ORLOP__METHOD__TASK_USAGE:
-        usage_serve(&a->core, a->images, s, body, len);
+        usage_handle_request(&a->core, a->images, s, body, len);
         return;
     case ORLOP__METHOD__USAGE_HISTORY:
-        history_answer(a->history, s, body, len);
+        history_handle_request(a->history, s, body, len);
         return;
     case ORLOP__USAGE_METHOD__NODE_USAGE_REPORT:
-        billing_serve(&a->billing, s, body, len);
+        billing_handle_report_request(&a->billing, s, body, len);
         return;
     case ORLOP__METHOD__NODE_COUNTERS:
         counters_serve(&a->core, traffic_meters(a->traffic), s, body, len);
         return;
     case ORLOP__METHOD__NODE_PREFLIGHT:
-        preflight_serve(&a->core, a->ports, a->places, s, body, len);
+        preflight_handle_request(&a->core, a->ports, a->places, s, body, len);
         return;
     case ORLOP__PROGRAMS_METHOD__NODE_PROGRAMS:
-        programs_serve(&a->core, s, body, len);
+        programs_handle_missing_query(&a->core, s, body, len);
         return;
     case ORLOP__METHOD__PORT_FORWARD:
-        port_forward_open(&a->core, &a->port_forwards, s, body, len);
+        port_forward_handle_request(&a->core, &a->port_forwards, s, body, len);
         return;
     case ORLOP__BUILD_METHOD__BUILD_RUN:
-        agent_builds_open(&a->builds, s);
+        agent_builds_start_builder(&a->builds, s);
         return;
     case ORLOP__METHOD__EXEC:
-        execs_open(a->execs, s, body, len);
+        execs_handle_request(a->execs, s, body, len);
         return;
     case ORLOP__METHOD__ATTACH:
-        attach_open(a->execs, s, body, len);
+        attach_handle_request(a->execs, s, body, len);
         return;
     case ORLOP__BACKUP_METHOD__NODE_BACKUP:
-        backup_jobs_open(&a->backup_jobs, &a->core, a->images, s, body, len);
+        backup_jobs_handle_request(&a->backup_jobs, &a->core, a->images, s, body, len);
         return;
     case ORLOP__DATA_METHOD__NODE_DATA_SIZES:
         data_sizes_serve(&a->core, s, body, len);
         return;
     case ORLOP__METHOD__COPY:
-        copy_open(a->execs, s, body, len);
+        copy_handle_request(a->execs, s, body, len);
         return;
     default:
-        if (asnapshots_request(a->snapshots, a->session ? asession_conn(a->session) : NULL, s,
-                               method, body, len))
+        if (asnapshots_dispatch_request(a->snapshots,
+                                        a->session ? asession_leader_conn(a->session) : NULL, s,
+                                        method, body, len))
             return;
-        if (snap_transfer_request(a->snapshots, a->image_requests, s, method, body, len)) return;
-        if (traffic_request(a->traffic, s, method, body, len)) return;
+        if (snap_transfer_handle_request(a->snapshots, a->image_requests, s, method, body, len))
+            return;
+        if (traffic_dispatch_request(a->traffic, s, method, body, len)) return;
         if (agent_images_request(a->image_requests, s, method, body, len)) return;
         bus_fail(s, ENOSYS, "this node does not support method %u", method);
     }

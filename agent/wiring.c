@@ -32,7 +32,7 @@ static bool killed_by_oom(const struct agent *a, const Orlop__SandboxEntry *e) {
     char sandbox[TASK_SANDBOX_MAX], name[CGROUP_NAME_MAX];
     struct cgroup_usage usage;
     task_sandbox_name(e->task, e->boot, e->attempt, sandbox);
-    cgroup_name_of(&a->core.paths, sandbox, t && t->st ? t->st->spec : NULL, name);
+    cgroup_name_find_existing(&a->core.paths, sandbox, t && t->st ? t->st->spec : NULL, name);
     return cgroup_read_usage(a->core.paths.cgroup, name, &usage) == 0 && usage.oom_kills > 0;
 }
 
@@ -51,28 +51,30 @@ static void add_vm_exit_details(const struct agent *a, const char *task, struct 
 }
 
 /* QEMU limits a micro-VM's disk rate, unless release 0.3 started it. */
-static bool has_cgroup_rate(const struct agent *a, const char *task) {
+static bool uses_cgroup_disk_limit(const struct agent *a, const char *task) {
     struct microvm_state s;
     if (!find_vm_task(a, task)) return true;
     microvm_read_state(&a->core.paths, task, &s);
     return s.runs && !s.limits_disk_rate;
 }
 
-static void note_disk_rate(const struct agent *a, const Orlop__SandboxEntry *e) {
+static void track_disk_rate_limit(const struct agent *a, const Orlop__SandboxEntry *e) {
     const struct task *t = rec_task(&a->core.rec, e->task);
     char sandbox[TASK_SANDBOX_MAX], name[CGROUP_NAME_MAX];
     task_sandbox_name(e->task, e->boot, e->attempt, sandbox);
-    if (e->ended) disk_rates_drop(a->disk_rates, sandbox);
-    if (e->ended || !t || !t->st || !t->st->spec->device_bytes || !has_cgroup_rate(a, e->task))
+    if (e->ended) disk_rates_remove_write_limit(a->disk_rates, sandbox);
+    if (e->ended || !t || !t->st || !t->st->spec->device_bytes ||
+        !uses_cgroup_disk_limit(a, e->task))
         return;
-    cgroup_name_of(&a->core.paths, sandbox, t->st->spec, name);
-    int r = disk_rates_add(a->disk_rates, sandbox, name, t->st->spec->device_bytes);
+    cgroup_name_find_existing(&a->core.paths, sandbox, t->st->spec, name);
+    int r = disk_rates_add_write_limit(a->disk_rates, sandbox, name, t->st->spec->device_bytes);
     if (r < 0)
         log_warn("disk.rate", "task=%s err=\"%s\" next=\"its rate limit may block syncs\"", t->id,
                  err_text(r));
 }
 
-static struct rec_entry to_entry(const struct agent *a, const Orlop__SandboxEntry *e) {
+static struct rec_entry keeper_entry_to_rec_entry(const struct agent *a,
+                                                  const Orlop__SandboxEntry *e) {
     struct rec_entry r = {.task = e->task,
                           .boot = e->boot,
                           .attempt = e->attempt,
@@ -85,7 +87,7 @@ static struct rec_entry to_entry(const struct agent *a, const Orlop__SandboxEntr
                           .wait_status = e->wait_status,
                           .started_unix_ms = e->started_unix_ns / 1000000,
                           .ended_unix_ms = e->ended_unix_ns / 1000000};
-    if (e->resumed) prepare_memory_record(&a->core.paths, e->task, NULL);
+    if (e->resumed) prepare_memory_save_resume_result(&a->core.paths, e->task, NULL);
     /* A successful exit is not an OOM kill, even if child processes were killed. */
     r.oom = e->ended && e->exit_known && e->wait_status != 0 && killed_by_oom(a, e);
     if (e->ended && find_vm_task(a, e->task)) add_vm_exit_details(a, e->task, &r);
@@ -101,18 +103,18 @@ static void forward_logs(struct agent *a) {
     for (size_t i = 0; map_next(&a->core.rec.tasks, &i, NULL, &t);) actions_forward_log(a, t);
 }
 
-static void on_listed(void *ctx, Orlop__SandboxEntry *const *entries, size_t n) {
+static void on_keeper_container_list(void *ctx, Orlop__SandboxEntry *const *entries, size_t n) {
     struct agent *a = ctx;
     struct rec_entry *list = mem_array(n + 1, sizeof *list);
     if (!list) core_fatal("cannot copy the container list", -ENOMEM);
     size_t k = 0;
     for (size_t i = 0; i < n; i++) {
         if (strlen(entries[i]->task) >= TASK_ID_MAX) continue;
-        note_disk_rate(a, entries[i]);
-        list[k++] = to_entry(a, entries[i]);
+        track_disk_rate_limit(a, entries[i]);
+        list[k++] = keeper_entry_to_rec_entry(a, entries[i]);
     }
     log_info("keeper.listed", "sandboxes=%zu", k);
-    asession_set_keeper(a->session, klink_extends_leases(a->klink));
+    asession_set_keeper_lease_support(a->session, klink_extends_leases(a->klink));
     core_event(&a->core, &(struct rec_event){.kind = REC_EV_LISTED, .list = list, .n_list = k});
     mem_free(list);
     forward_logs(a);
@@ -120,7 +122,7 @@ static void on_listed(void *ctx, Orlop__SandboxEntry *const *entries, size_t n) 
     relink_check(&a->core, a->view); /* interfaces deleted while no agent ran */
 }
 
-static void on_lost(void *ctx, const struct err *why) {
+static void on_keeper_lost(void *ctx, const struct err *why) {
     log_warn("keeper.lost", "err=\"%s\" next=\"reconnecting\"", why->text);
     struct agent *a = ctx;
     core_event(&a->core, &(struct rec_event){.kind = REC_EV_KEEPER_LOST});
@@ -128,8 +130,8 @@ static void on_lost(void *ctx, const struct err *why) {
 
 static void on_started(void *ctx, const Orlop__SandboxEntry *m) {
     struct agent *a = ctx;
-    note_disk_rate(a, m);
-    struct rec_entry e = to_entry(a, m);
+    track_disk_rate_limit(a, m);
+    struct rec_entry e = keeper_entry_to_rec_entry(a, m);
     struct task *t = find_vm_task(a, e.task);
     if (!e.ended && t && vm_startup_watch(&a->core, t, &e)) return;
     core_entry_event(&a->core, REC_EV_STARTED, &e);
@@ -140,7 +142,8 @@ static void on_started(void *ctx, const Orlop__SandboxEntry *m) {
 static void on_start_failed(void *ctx, const char *task, uint32_t attempt,
                             const Orlop__KeeperFailure *f) {
     struct agent *a = ctx;
-    if (str_eq(f->phase, CRIU_PHASE)) prepare_memory_record(&a->core.paths, task, f->text);
+    if (str_eq(f->phase, CRIU_PHASE))
+        prepare_memory_save_resume_result(&a->core.paths, task, f->text);
     core_event(&a->core, &(struct rec_event){.kind = REC_EV_START_FAILED,
                                              .task = task,
                                              .attempt = attempt,
@@ -151,10 +154,11 @@ static void on_start_failed(void *ctx, const char *task, uint32_t attempt,
 
 static void on_exited(void *ctx, const Orlop__SandboxEntry *m) {
     struct agent *a = ctx;
-    note_disk_rate(a, m);
-    struct rec_entry e = to_entry(a, m);
+    track_disk_rate_limit(a, m);
+    struct rec_entry e = keeper_entry_to_rec_entry(a, m);
     struct task *t = find_vm_task(a, e.task);
-    if (!t || !vm_startup_ended(&a->core, t, &e)) core_entry_event(&a->core, REC_EV_EXITED, &e);
+    if (!t || !vm_startup_report_failed_boot(&a->core, t, &e))
+        core_entry_event(&a->core, REC_EV_EXITED, &e);
 }
 
 static void on_closed(void *ctx, const char *task) {
@@ -163,7 +167,7 @@ static void on_closed(void *ctx, const char *task) {
 }
 
 static char *app_of(void *ctx, const char *id) {
-    return core_app_of(&((const struct agent *) ctx)->core, id);
+    return core_app_of_task(&((const struct agent *) ctx)->core, id);
 }
 
 static int route_vm_exec(void *ctx, const Orlop__KeeperExec *e, size_t n_fds,
@@ -173,8 +177,8 @@ static int route_vm_exec(void *ctx, const Orlop__KeeperExec *e, size_t n_fds,
     const struct task *t = find_vm_task(a, e->task);
     if (!t) return 0;
     task_sandbox_name(t->id, t->boot, t->attempt, sandbox);
-    int r = microvm_enter(prepare_private_dir(&a->core.paths, sandbox, dir), e, &ret->exec,
-                          ret->user, sizeof ret->user);
+    int r = microvm_wrap_exec_request(prepare_private_dir(&a->core.paths, sandbox, dir), e,
+                                      &ret->exec, ret->user, sizeof ret->user);
     if (r < 0) return r;
     ret->fd = r;
     ret->at = (int32_t) n_fds;
@@ -184,8 +188,8 @@ static int route_vm_exec(void *ctx, const Orlop__KeeperExec *e, size_t n_fds,
 }
 
 static const struct klink_ops klink_ops = {
-    .listed = on_listed,
-    .lost = on_lost,
+    .listed = on_keeper_container_list,
+    .lost = on_keeper_lost,
     .started = on_started,
     .start_failed = on_start_failed,
     .exited = on_exited,
@@ -196,38 +200,39 @@ static const struct klink_ops klink_ops = {
 
 /* --- callbacks of the other components -------------------------------------------------------- */
 
-static void view_applied(void *ctx, uint64_t idx) {
+static void on_network_view_applied(void *ctx, uint64_t idx) {
     struct agent *a = ctx;
-    afirewall_view(a->firewall);
+    afirewall_rescan_if_mode_changed(a->firewall);
     live_update_all(a);
-    if (a->port_forwards.billing) port_forwards_end_pausing(&a->port_forwards);
+    if (a->port_forwards.billing) port_forwards_close_if_pausing(&a->port_forwards);
     relink_widen_all(&a->core, a->view);
     if (aview_has_rechecked(a->view))
         core_event(&a->core, &(struct rec_event){.kind = REC_EV_RESUME});
-    if (a->traffic) traffic_view(a->traffic);
-    aroutes_view(a->routes, idx);
+    if (a->traffic) traffic_update_routes_from_view(a->traffic);
+    aroutes_apply_view(a->routes, idx);
 }
 
 /* Acknowledges the view only once HAProxy has it too, because a draining task is stopped when all
  * nodes have acknowledged. */
-static void routes_applied(void *ctx, uint64_t idx) {
+static void on_ingress_routes_applied(void *ctx, uint64_t idx) {
     struct agent *a = ctx;
     if (a->session) asession_applied(a->session, idx);
 }
 
-static void routes_news(void *ctx) {
+static void on_ingress_status_changed(void *ctx) {
     asession_heartbeat(((struct agent *) ctx)->session);
 }
 
-static const struct aroutes_ops routes_ops = {.applied = routes_applied, .news = routes_news};
+static const struct aroutes_ops routes_ops = {.applied = on_ingress_routes_applied,
+                                              .news = on_ingress_status_changed};
 
-int wiring_new(struct agent *a, const struct asession_ops *ops) {
+int wiring_create_components(struct agent *a, const struct asession_ops *ops) {
     char path[PATHS_FULL_MAX];
     struct core *c = &a->core;
     int r = klink_new(c->loop, paths_run(&c->paths, "keeper.sock", path), &klink_ops, a, &a->klink);
     if (r == 0) r = traffic_new(c, &a->traffic);
     if (r == 0) r = aroutes_new(c, &routes_ops, a, &a->routes);
-    if (r == 0) r = aview_new(c, a->kernel, a->ports, view_applied, a, &a->view);
+    if (r == 0) r = aview_new(c, a->kernel, a->ports, on_network_view_applied, a, &a->view);
     if (r == 0) r = asession_new(c, a->view, a->firewall, ops, a, &a->session);
     return r;
 }

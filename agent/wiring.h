@@ -9,6 +9,6 @@ struct asession_ops;
 /* Creates A's container monitor client (klink), ingress proxy manager (routes), network configuration (view) and
  * session with the leader. A's core, kernel, ports and firewall must already be set up. OPS has the session's
  * callbacks, such as for acknowledged heartbeats; they get A as their context. */
-must_use int wiring_new(struct agent *a, const struct asession_ops *ops);
+must_use int wiring_create_components(struct agent *a, const struct asession_ops *ops);
 
 #endif

@@ -8,7 +8,7 @@
 #define UNAVAILABLE "not available in this client-only build of Orlop"
 #define USE_NODE "run the command on a Linux host with the full installation"
 
-static int refuse(struct cli *cli, const char *command, int argc, char **argv) {
+static int fail_node_only_command(struct cli *cli, const char *command, int argc, char **argv) {
     const struct usage usage = {.line = command, .summary = "This command is " UNAVAILABLE "."};
     struct args args;
     /* Completions and man pages only read the usage. */
@@ -18,7 +18,7 @@ static int refuse(struct cli *cli, const char *command, int argc, char **argv) {
 
 #define NODE_COMMAND(name)                                                                         \
     int cmd_##name(struct cli *cli, int argc, char **argv) {                                       \
-        return refuse(cli, #name, argc, argv);                                                     \
+        return fail_node_only_command(cli, #name, argc, argv);                                     \
     }
 
 NODE_COMMAND(dev)

@@ -78,7 +78,7 @@ static void plan_all_later(struct sched *s) {
     int64_t at = sched_now_ms(s) + PLAN_RETRY_MS;
     const char *name;
     for (size_t i = 0; map_next(&s->state.apps, &i, &name, NULL);) {
-        struct app_work *w = sched__work_of(s, name);
+        struct app_work *w = sched__app_planning_state(s, name);
         if (w->wake_ms > at) w->wake_ms = at;
     }
 }
@@ -89,7 +89,7 @@ static void planned(void *ctx, int status, uint64_t idx) {
     s->planning = false;
     plan_refused_again(s);
     if (status < 0) plan_all_later(s);
-    sched__soon(s);
+    sched__wake_loop(s);
 }
 
 static int64_t earliest_wake(const struct sched *s) {
@@ -110,7 +110,7 @@ static void on_plan_timer(void *ctx) {
         struct app_work *w = value;
         if (w->wake_ms <= now) w->dirty = true;
     }
-    sched__soon(s);
+    sched__wake_loop(s);
 }
 
 static void set_timer(struct sched *s, int64_t now) {
@@ -139,12 +139,12 @@ static void plan(struct sched *s) {
     if (!s->ready || s->planning || s->closing) return;
     struct plan *p = mem_alloc(sizeof *p);
     if (!p) sched_die("out of memory for a plan");
-    int64_t now = sched_now_ms(s), began_ns = cpu_budget_now_ns();
+    int64_t now = sched_now_ms(s), began_ns = cpu_budget_thread_cpu_ns();
     plan_init(p, &s->state, now, s->acked_idx);
     p->check_images = check_images;
     p->ctx = s;
     plan_state_version(p);
-    fairness_plan(s, p);
+    fairness_plan_dirty_apps(s, p);
     if (p->n) {
         int r = sched_propose(s, p->entries, p->n, planned, s);
         s->planning = r == 0;
@@ -153,10 +153,10 @@ static void plan(struct sched *s) {
             plan_all_later(s);
         }
     }
-    if (!p->n && plan_is_over(p)) sched__soon(s); /* for the other apps */
+    if (!p->n && plan_is_over(p)) sched__wake_loop(s); /* for the other apps */
     plan_fini(p);
     mem_free(p);
-    int64_t us = (cpu_budget_now_ns() - began_ns) / 1000;
+    int64_t us = (cpu_budget_thread_cpu_ns() - began_ns) / 1000;
     count_plan(&s->plans, us);
     if (us >= PLAN_LONG_US) log_info("plan.long", "cpu_us=%lld", (long long) us);
     set_timer(s, now);
@@ -213,25 +213,25 @@ static void hang_up_removed(struct sched *s) {
 static void count_time(struct sched *s, const struct change *c) {
     int64_t before = s->applying_ns;
     if (!before) return;
-    s->applying_ns = cpu_budget_now_ns();
+    s->applying_ns = cpu_budget_thread_cpu_ns();
     if (c->app) cpu_budget_charge(s, c->app->name, CPU_BUDGET_REQUESTS, s->applying_ns - before);
 }
 
 static void observe(void *ctx, const struct change *c) {
     struct sched *s = ctx;
     count_time(s, c);
-    if (c->app) sched__work_of(s, c->app->name)->dirty = true;
+    if (c->app) sched__app_planning_state(s, c->app->name)->dirty = true;
     if (c->kind == CHANGE_NODE_UP || c->kind == CHANGE_NODE_DOWN || c->kind == CHANGE_NODE_LABELS ||
         c->kind == CHANGE_NODE_MODE || c->kind == CHANGE_NODE_REMOVED ||
         c->kind == CHANGE_PLACING || c->kind == CHANGE_MEMBERS)
-        sched_plan_all(s);
+        sched_replan_all_apps(s);
     /* After an upgrade without downtime, it may support global services that it could not run before. */
-    if (c->kind == CHANGE_NODE_REGISTERED && c->node->up) sched_plan_all(s);
+    if (c->kind == CHANGE_NODE_REGISTERED && c->node->up) sched_replan_all_apps(s);
     if (c->kind == CHANGE_RESTORED) { /* nodes say Hello to the new incarnation, in time */
         s->restores++;
         agents_follow(s->agents);
         agents_lead(s->agents);
-        sched_plan_all(s);
+        sched_replan_all_apps(s);
         hang_up_removed(s);
     }
     if (c->kind == CHANGE_PRINCIPAL_REMOVED && s->bus) bus_disconnect(s->bus, c->text);
@@ -248,13 +248,13 @@ static void apply(void *ctx, uint64_t idx, const uint8_t *data, size_t len) {
         log_error("log.open", "idx=%lu error=\"%s\"", (unsigned long) idx, err.text);
         sched_die("cannot read a Raft log entry");
     }
-    s->applying_ns = s->ready && map_len(&s->state.tenants) ? cpu_budget_now_ns() : 0;
+    s->applying_ns = s->ready && map_len(&s->state.tenants) ? cpu_budget_thread_cpu_ns() : 0;
     uint32_t rules = s->state.rules;
     if (apply_bytes(&s->state, idx, data, len) < 0) sched_die("out of memory applying an entry");
-    if (rules != s->state.rules) sched_plan_all(s); /* they say where things may run, too */
-    s->applied_ns = s->applying_ns ? cpu_budget_now_ns() - s->applying_ns : 0;
+    if (rules != s->state.rules) sched_replan_all_apps(s); /* they say where things may run, too */
+    s->applied_ns = s->applying_ns ? cpu_budget_thread_cpu_ns() - s->applying_ns : 0;
     s->applying_ns = 0;
-    sched__soon(s);
+    sched__wake_loop(s);
 }
 
 static int snapshot(void *ctx, uint8_t **ret, size_t *ret_len) {
@@ -263,7 +263,7 @@ static int snapshot(void *ctx, uint8_t **ret, size_t *ret_len) {
     int r = journal_pack_snapshot(&s->problems->journal, &journal);
     if (!r) r = state_encode_with_journal(&s->state, journal, ret, ret_len);
     mem_free(journal.data);
-    if (r < 0 || (r = sched__seal(s, ret, ret_len)) == 0) return r;
+    if (r < 0 || (r = sched__encrypt_log_data(s, ret, ret_len)) == 0) return r;
     mem_free(*ret);
     return r;
 }
@@ -283,7 +283,7 @@ static int restore(void *ctx, uint64_t idx, const uint8_t *data, size_t len) {
     state_observe(&s->state, observe, s);
     if (r < 0) return r;
     hang_up_removed(s);
-    sched__soon(s); /* no entry need follow the snapshot */
+    sched__wake_loop(s); /* no entry need follow the snapshot */
     return 0;
 }
 
@@ -304,14 +304,14 @@ static void started(void *ctx, int status, uint64_t idx) {
         if (!s->closing) timer_start(&s->plan_timer, s->loop, START_RETRY_MS, on_start_again, s);
         return;
     }
-    if (store_is_recovering(s->store)) store_recovered(s->store);
+    if (store_is_recovering(s->store)) store_finish_recovery(s->store);
     s->ready = true;
     s->started_idx = idx;
     log_info("leader.ready", "term=%lu inc=%lu apps=%zu tasks=%zu", (unsigned long) s->term,
              (unsigned long) s->state.inc, map_len(&s->state.apps), map_len(&s->state.tasks));
     hang_up_removed(s); /* a follower lets schedulers in that it does not know */
     agents_lead(s->agents);
-    sched_plan_all(s);
+    sched_replan_all_apps(s);
 }
 
 /* The others are lost: nobody waits for them any more, and what they may have known is void. */
@@ -340,12 +340,12 @@ static void choose_pools(Orlop__Pools *ret) {
     struct err err = {0};
     char networks[POOLS_CIDR_MAX], vips[POOLS_CIDR_MAX];
     if (host_subnets_scan(&r, &err) < 0) log_warn("pools.look", "error=\"%s\"", err.text);
-    if (!pools_choose(&r, &p))
+    if (!pools_choose_free_ranges(&r, &p))
         log_warn("pools.choose", "what=\"this node has IP routes to all private address ranges\"");
     log_info("pools.choose", "networks=%s vips=%s",
-             pools_cidr(p.networks, p.networks_len, networks),
-             pools_cidr(p.vips, p.vips_len, vips));
-    pools_put(&p, ret);
+             pools_format_cidr(p.networks, p.networks_len, networks),
+             pools_format_cidr(p.vips, p.vips_len, vips));
+    pools_to_pb(&p, ret);
 }
 
 static void propose_start(struct sched *s) {
@@ -390,7 +390,7 @@ static void leading(void *ctx, bool now, uint64_t term) {
     if (s->closing) return;
     if (!now) {
         agents_follow(s->agents);
-        sched__soon(s); /* who waits here asks the next one */
+        sched__wake_loop(s); /* who waits here asks the next one */
         return;
     }
     s->term = term;

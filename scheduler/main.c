@@ -84,7 +84,7 @@ static int open_or_join(struct program *p, struct err *err) {
     int r = bus_new(&p->loop, &p->sched.bus);
     if (r < 0) return err_set(err, r, "cannot start the RPC transport");
     r = cluster_new(&p->sched, &api_conn_ops, &p->sched.cluster, err);
-    if (r < 0 || cluster_joins(p->sched.cluster, path, on_joined, p)) return r;
+    if (r < 0 || cluster_start_join_if_needed(p->sched.cluster, path, on_joined, p)) return r;
     return open_log(p, err);
 }
 
@@ -92,7 +92,7 @@ static int listen_api(struct program *p, struct err *err) {
     char path[PATHS_FULL_MAX], url[PATHS_FULL_MAX + 8];
     snprintf(url, sizeof url, "ipc://%s", paths_run(&p->sched.paths, "api.sock", path));
     int r = bus_listen(p->sched.bus, url, &api_conn_ops, &p->sched, &p->sched.listener, err);
-    if (r == 0) group_grant_access(&p->sched.paths);
+    if (r == 0) group_grant_api_socket_access(&p->sched.paths);
     return r;
 }
 
@@ -128,7 +128,7 @@ static void handed_over(void *ctx) {
 static void end(struct program *p) {
     if (p->ending) return;
     p->ending = true;
-    cluster_hand_over(p->sched.cluster, handed_over, p);
+    cluster_transfer_leadership(p->sched.cluster, handed_over, p);
 }
 
 static void on_signal(uv_signal_t *h, int signum) {

@@ -24,13 +24,14 @@ static void answer_version(struct sched *s, struct bus_stream *stream,
     bus_respond_pb(stream, &a.base);
 }
 
-static void forward_programs(struct sched *s, struct bus_stream *stream,
-                             const ProtobufCMessage *req) {
+static void forward_node_programs_request(struct sched *s, struct bus_stream *stream,
+                                          const ProtobufCMessage *req) {
     const Orlop__ProgramsRequest *q = (const void *) req;
     forward_to_node(s, stream, q->node, ORLOP__PROGRAMS_METHOD__NODE_PROGRAMS, req);
 }
 
-static void open_session(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+static void open_agent_session(struct sched *s, struct bus_stream *stream,
+                               const ProtobufCMessage *req) {
     (void) req;
     agents_accept(s->agents, stream);
 }
@@ -56,7 +57,7 @@ const struct method_binding sched_core_methods[] = {
     {ORLOP__METHOD__LOGS, .handler = api__logs},
     {ORLOP__METHOD__EXEC, .handler = api__exec},
     {ORLOP__METHOD__ATTACH, .handler = api__attach},
-    {ORLOP__METHOD__COPY, .handler = api__copy},
+    {ORLOP__METHOD__COPY, .handler = api__copy_container_files},
     {ORLOP__METHOD__PORT_FORWARD, .handler = api__port_forward},
     {ORLOP__METHOD__CONTENT_CREATE, .handler = api__content_create},
     {ORLOP__METHOD__CONTENT_REMOVE, .entry = ORLOP__ENTRY__WHAT_CONTENT_REMOVE},
@@ -68,7 +69,7 @@ const struct method_binding sched_core_methods[] = {
     {ORLOP__METHOD__VOLUME_CREATE, .handler = api__volume_create},
     {ORLOP__METHOD__VOLUME_LIST, .handler = api__volume_list},
     {ORLOP__METHOD__VOLUME_REMOVE, .handler = api__volume_remove},
-    {ORLOP__METHOD__POOLS, .handler = api__pools},
+    {ORLOP__METHOD__POOLS, .handler = api__set_address_pools},
     {ORLOP__METHOD__NODE_LABEL, .entry = ORLOP__ENTRY__WHAT_NODE_LABEL},
     {ORLOP__METHOD__NODE_REMOVE, .entry = ORLOP__ENTRY__WHAT_NODE_REMOVE},
     {ORLOP__METHOD__NODE_REBALANCE, .handler = api__node_rebalance},
@@ -76,11 +77,11 @@ const struct method_binding sched_core_methods[] = {
     {ORLOP__METHOD__NODE_MODE, .entry = ORLOP__ENTRY__WHAT_NODE_MODE},
     {ORLOP__METHOD__NODE_LIST, .handler = api__node_list},
     {ORLOP__METHOD__NODE_INSPECT, .handler = api__node_inspect},
-    {ORLOP__PROGRAMS_METHOD__NODE_PROGRAMS, .handler = forward_programs},
-    {ORLOP__METHOD__MEMBER_LIST, .handler = cluster_list},
-    {ORLOP__METHOD__MEMBER_REMOVE, .handler = cluster_remove},
-    {ORLOP__METHOD__CLUSTER_INIT, .handler = ca_init},
-    {ORLOP__METHOD__CLUSTER_SHOW, .handler = ca_show},
+    {ORLOP__PROGRAMS_METHOD__NODE_PROGRAMS, .handler = forward_node_programs_request},
+    {ORLOP__METHOD__MEMBER_LIST, .handler = cluster_list_schedulers},
+    {ORLOP__METHOD__MEMBER_REMOVE, .handler = cluster_remove_scheduler},
+    {ORLOP__METHOD__CLUSTER_INIT, .handler = ca_handle_cluster_init},
+    {ORLOP__METHOD__CLUSTER_SHOW, .handler = ca_handle_cluster_show},
     {ORLOP__METHOD__CA_ROTATE, .handler = ca_rotate},
     {ORLOP__METHOD__TOKEN_CREATE, .entry = ORLOP__ENTRY__WHAT_TOKEN_CREATE},
     {ORLOP__METHOD__TOKEN_REMOVE, .entry = ORLOP__ENTRY__WHAT_TOKEN_REMOVE},
@@ -89,18 +90,18 @@ const struct method_binding sched_core_methods[] = {
     {ORLOP__TEAM_METHOD__USER_REVOKE, .entry = ORLOP__ENTRY__WHAT_USER_REVOKE},
     {ORLOP__METHOD__PRINCIPAL_REMOVE, .handler = api__principal_remove},
     {ORLOP__METHOD__MEMBER_RECOVER, .handler = cluster_recover},
-    {ORLOP__METHOD__BACKUP, .handler = cluster_backup},
+    {ORLOP__METHOD__BACKUP, .handler = cluster_backup_stream},
     {ORLOP__METHOD__RESTORE, .handler = cluster_restore},
     {ORLOP__METHOD__OVERVIEW, .handler = api__overview},
-    {ORLOP__METHOD__HTTP_OPEN, .handler = http_port_answer},
-    {ORLOP__METHOD__TOKEN_SHOW, .handler = bearer_show},
-    {ORLOP__METHOD__TOKEN_EXCHANGE, .handler = bearer_exchange},
-    {ORLOP__METHOD__TOKEN_END, .handler = bearer_end},
-    {ORLOP__METHOD__JOIN, .handler = join_request},
-    {ORLOP__METHOD__RENEW, .handler = renew_request},
-    {ORLOP__METHOD__LOG_KEY, .handler = rekey_request},
-    {ORLOP__METHOD__SESSION, .handler = open_session},
-    {ORLOP__METHOD__RAFT, .handler = cluster_raft},
-    {ORLOP__METHOD__MEMBER_HELLO, .handler = members_hello},
+    {ORLOP__METHOD__HTTP_OPEN, .handler = http_port_handle_open},
+    {ORLOP__METHOD__TOKEN_SHOW, .handler = bearer_handle_token_show},
+    {ORLOP__METHOD__TOKEN_EXCHANGE, .handler = bearer_exchange_login_link},
+    {ORLOP__METHOD__TOKEN_END, .handler = bearer_revoke_session},
+    {ORLOP__METHOD__JOIN, .handler = join_handle_request},
+    {ORLOP__METHOD__RENEW, .handler = renew_handle_request},
+    {ORLOP__METHOD__LOG_KEY, .handler = rekey_handle_new_key},
+    {ORLOP__METHOD__SESSION, .handler = open_agent_session},
+    {ORLOP__METHOD__RAFT, .handler = cluster_accept_raft_stream},
+    {ORLOP__METHOD__MEMBER_HELLO, .handler = members_handle_hello},
     {0},
 };

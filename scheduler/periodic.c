@@ -12,7 +12,8 @@
 
 enum { SECOND_MS = 1000, BEHIND_MS = 5 }; /* the loop's timers may be a little early */
 
-static void plan_one(struct periodic *x, struct plan *p, const struct app *a, int64_t wall_ms) {
+static void plan_jobs_and_autoscaling(struct periodic *x, struct plan *p, const struct app *a,
+                                      int64_t wall_ms) {
     struct sched *s = x->measure.sched;
     struct cpu_budget_work work;
     if ((!a->spec->has_jobs && !a->spec->scales) ||
@@ -27,11 +28,11 @@ static void plan_one(struct periodic *x, struct plan *p, const struct app *a, in
 }
 
 /* Plans the apps at map positions after FROM, up to TO. */
-static void plan_between(struct periodic *x, struct plan *p, size_t from, size_t to) {
+static void plan_app_range(struct periodic *x, struct plan *p, size_t from, size_t to) {
     int64_t wall_ms = clock_unix_ms();
     void *a;
     for (size_t i = from; !p->full && map_next(&p->s->apps, &i, NULL, &a) && i <= to;) {
-        plan_one(x, p, a, wall_ms);
+        plan_jobs_and_autoscaling(x, p, a, wall_ms);
         if (p->full) x->from = i;
     }
 }
@@ -39,8 +40,8 @@ static void plan_between(struct periodic *x, struct plan *p, size_t from, size_t
 void periodic_plan(struct periodic *x, struct plan *p) {
     size_t from = x->from;
     x->from = 0;
-    plan_between(x, p, from, SIZE_MAX);
-    plan_between(x, p, 0, from);
+    plan_app_range(x, p, from, SIZE_MAX);
+    plan_app_range(x, p, 0, from);
 }
 
 static void on_plan_applied(void *ctx, int status, uint64_t idx) {
@@ -63,7 +64,7 @@ static void plan_and_propose(struct periodic *x) {
 
 /* A new leader waits until each node has connected or is marked down. Otherwise a job could be
  * placed on the failed leader's node, or be skipped because an earlier run still appears active. */
-static bool knows_nodes(struct periodic *x) {
+static bool are_node_states_known(struct periodic *x) {
     const struct sched *s = x->measure.sched;
     void *value;
     if (x->started_idx != s->started_idx)
@@ -78,7 +79,7 @@ static bool knows_nodes(struct periodic *x) {
     return true;
 }
 
-static void follow_clock(struct periodic *x) {
+static void sync_cluster_clock(struct periodic *x) {
     struct sched *s = x->measure.sched;
     if (s->ready) clock_sync_tick(s);
     /* The time was set back: samples and trends have timestamps in the future. */
@@ -90,8 +91,8 @@ static void on_second(void *ctx) {
     enum { MANY_TASKS = 4000 }; /* plans and views then allocate large arrays */
     struct periodic *x = ctx;
     mem_keep_large(map_len(&x->measure.sched->state.tasks) >= MANY_TASKS);
-    follow_clock(x);
-    bool may_plan = x->measure.sched->ready && knows_nodes(x);
+    sync_cluster_clock(x);
+    bool may_plan = x->measure.sched->ready && are_node_states_known(x);
     feature_each (f, tick) f->tick(x->measure.sched, may_plan);
     if (x->measure.sched->ready) {
         if (!x->proposing && may_plan) plan_and_propose(x);

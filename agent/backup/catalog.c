@@ -20,10 +20,12 @@
 enum { CATALOG_PATH_MAX = 512, IMAGE_COPY_BYTES = 1 << 20 };
 
 /* The unencrypted catalog, which the scheduler on this node creates and deletes. */
-static int shared_catalog_path(struct backup_step *s, char ret[static CATALOG_PATH_MAX]) {
+static int plaintext_catalog_path(struct backup_step *s, char ret[static CATALOG_PATH_MAX]) {
     const char *name = s->request->catalog_file;
     snprintf(ret, CATALOG_PATH_MAX, "%s/" BACKUP_DIR "/%s", s->paths->run, name);
-    return listing_is_name(name) ? 0 : err_say(&s->err, -EINVAL, "invalid catalog file name");
+    return listing_is_valid_file_name(name)
+               ? 0
+               : err_say(&s->err, -EINVAL, "invalid catalog file name");
 }
 
 static int image_archive_path(struct backup_step *s, const char *digest,
@@ -73,8 +75,8 @@ static void *test_decryption(void *ctx) {
     return NULL;
 }
 
-static int run_in_parallel(int (*step)(struct backup_step *s), struct backup_step *s,
-                           void *(*crypto)(void *ctx), struct catalog_crypto *c) {
+static int run_step_with_crypto_thread(int (*step)(struct backup_step *s), struct backup_step *s,
+                                       void *(*crypto)(void *ctx), struct catalog_crypto *c) {
     pthread_t thread;
     int r = -pthread_create(&thread, NULL, crypto, c);
     if (r < 0) return err_set(&s->err, r, "cannot start a thread");
@@ -83,7 +85,7 @@ static int run_in_parallel(int (*step)(struct backup_step *s), struct backup_ste
     return r < 0 || c->result == 0 ? r : err_say(&s->err, c->result, "%s", c->step.err.text);
 }
 
-static int check_catalog_owner(struct backup_step *s) {
+static int check_repository_owner(struct backup_step *s) {
     return backup_require_owner(s, s->request->info->number - 1);
 }
 
@@ -95,14 +97,14 @@ static int upload_catalog(struct backup_step *s) {
         .args = RESTIC_ARGS("backup", "--quiet", "--json", "--ignore-inode", "--host", "cluster",
                             "--tag", tags, CATALOG_FILE, CATALOG_IMAGES),
         .directory = s->path};
-    int r = backup_restic_save(s, command);
+    int r = backup_create_restic_snapshot(s, command);
     if (r < 0) return r;
     r = backup_restic_dump(s, s->response.restic_id, CATALOG_FILE);
     return r < 0 ? err_wrap(&s->err, -EBADMSG, "cannot read the catalog back") : 0;
 }
 
-/* Saves the leader an EXPIRE, which would list the repository again. */
-static bool nothing_expires(const struct backup_step *s) {
+/* If true, the leader skips the EXPIRE step, which would list the repository again. */
+static bool retention_keeps_all_backups(const struct backup_step *s) {
     const Orlop__NodeBackupRequest *q = s->request;
     struct backup_index after = s->index;
     auto_strv struct strv expired = {0};
@@ -116,7 +118,8 @@ static bool nothing_expires(const struct backup_step *s) {
            !expired.n;
 }
 
-static int write_image(struct backup_step *s, struct image_export *from, const char *path) {
+static int export_image_archive(struct backup_step *s, struct image_export *from,
+                                const char *path) {
     /* The name is a digest, so a constant time safely lets restic skip a file that it already has. */
     static const struct timespec epoch[2];
     auto_free void *data = mem_alloc(IMAGE_COPY_BYTES);
@@ -130,28 +133,29 @@ static int write_image(struct backup_step *s, struct image_export *from, const c
     return r < 0 ? err_set(&s->err, r, "cannot export an image") : 0;
 }
 
-int backup_step_commit(struct backup_step *s) {
+int backup_step_commit_catalog(struct backup_step *s) {
     const Orlop__NodeBackupRequest *q = s->request;
     char path[CATALOG_PATH_MAX];
     struct catalog_crypto crypto = {.step = {.request = q, .dir = s->dir}};
     int r = fd_mkdirs(s->dir, CATALOG_IMAGES, 0700);
     if (r < 0) return err_set(&s->err, r, "cannot write the backup's catalog");
-    r = shared_catalog_path(s, crypto.path);
+    r = plaintext_catalog_path(s, crypto.path);
     for (size_t i = 0; r == 0 && i < q->n_images; i++) {
         struct image_export *image = NULL;
         r = image_archive_path(s, q->images[i], path);
         if (r == 0) r = image_export_open(s->images, q->images[i], 0, &image, &s->err);
-        if (r == 0) r = write_image(s, image, path);
+        if (r == 0) r = export_image_archive(s, image, path);
         image_export_close(image);
     }
     buf_init(&crypto.encrypted, BACKUP_CATALOG_MAX);
-    if (r == 0) r = run_in_parallel(check_catalog_owner, s, encrypt_catalog, &crypto);
-    if (r == 0) r = run_in_parallel(upload_catalog, s, test_decryption, &crypto);
+    if (r == 0)
+        r = run_step_with_crypto_thread(check_repository_owner, s, encrypt_catalog, &crypto);
+    if (r == 0) r = run_step_with_crypto_thread(upload_catalog, s, test_decryption, &crypto);
     if (r == 0 && (s->output.len != crypto.encrypted.len ||
                    memcmp(buf_str(&s->output), buf_str(&crypto.encrypted), s->output.len) != 0))
         r = err_say(&s->err, -EBADMSG, "cannot read the catalog back: its contents differ");
     buf_fini(&crypto.encrypted);
-    s->response.nothing_expires = r == 0 && nothing_expires(s);
+    s->response.nothing_expires = r == 0 && retention_keeps_all_backups(s);
     return r;
 }
 
@@ -197,8 +201,8 @@ static int decrypt_with_keyring(struct backup_step *s, uint8_t **ret, size_t *re
     for (size_t i = 0; r == -EACCES && i < earlier.n; i++)
         r = backup_decrypt(s, earlier.v[i], &encrypted, ret, ret_len);
     buf_fini(&encrypted);
-    /* The nodes' key in this catalog's state was removed with its passphrase. */
-    return r < 0 ? r : backup_find_node_key(s);
+    /* The catalog names a node key that was removed with the old passphrase, so derive the current one. */
+    return r < 0 ? r : backup_derive_node_password(s);
 }
 
 static int download_catalog(struct backup_step *s, uint8_t **ret, size_t *ret_len) {
@@ -222,8 +226,8 @@ static void *prefetch_catalog(void *ctx) {
         snprintf(tags, sizeof tags, BACKUP_TAG ",catalog,backup=%" PRIu64,
                  s->request->info->number);
     buf_init(&s->output, BACKUP_CATALOG_MAX);
-    int r = backup_restic(s, RESTIC_ARGS("dump", "--quiet", "--no-lock", "--no-cache", "--tag",
-                                         tags, "latest", CATALOG_FILE));
+    int r = backup_run_restic(s, RESTIC_ARGS("dump", "--quiet", "--no-lock", "--no-cache", "--tag",
+                                             tags, "latest", CATALOG_FILE));
     if (r == 0)
         r = backup_decrypt(s, s->request->repository->passphrase, &s->output, &c->decrypted,
                            &c->decrypted_len);
@@ -243,11 +247,11 @@ static bool is_selected_catalog(const struct backup_step *s, const uint8_t *data
     return c && c->info && c->info->number == number;
 }
 
-int backup_step_read(struct backup_step *s) {
+int backup_step_read_catalog(struct backup_step *s) {
     char path[CATALOG_PATH_MAX];
     struct catalog_crypto prefetch = {.step = {.request = s->request, .restic = s->restic}};
-    int r = shared_catalog_path(s, path);
-    if (r == 0) r = run_in_parallel(backup_step_list, s, prefetch_catalog, &prefetch);
+    int r = plaintext_catalog_path(s, path);
+    if (r == 0) r = run_step_with_crypto_thread(backup_step_list, s, prefetch_catalog, &prefetch);
     auto_free uint8_t *data = prefetch.decrypted;
     size_t len = prefetch.decrypted_len;
     if (r == 0) r = select_backup(s);
@@ -261,7 +265,7 @@ int backup_step_read(struct backup_step *s) {
     return r < 0 ? err_set(&s->err, r, "cannot write %s", path) : 0;
 }
 
-static int load_image(struct backup_step *s, const char *digest) {
+static int import_downloaded_image(struct backup_step *s, const char *digest) {
     char path[CATALOG_PATH_MAX];
     struct image_info info = {0};
     struct stat st;
@@ -289,7 +293,7 @@ static int download_images(struct backup_step *s, const struct strv *digests) {
         if (r == 0) r = strv_add(&args, path);
     }
     if (r < 0) return err_set(&s->err, r, "cannot list the images to download");
-    return backup_restic(s, (const char *const *) args.v);
+    return backup_run_restic(s, (const char *const *) args.v);
 }
 
 int backup_step_load_images(struct backup_step *s) {
@@ -301,7 +305,7 @@ int backup_step_load_images(struct backup_step *s) {
             strv_add(&missing, q->images[i]) < 0)
             return err_set(&s->err, -ENOMEM, "cannot list the images to download");
     int r = missing.n ? download_images(s, &missing) : 0;
-    for (size_t i = 0; r == 0 && i < missing.n; i++) r = load_image(s, missing.v[i]);
+    for (size_t i = 0; r == 0 && i < missing.n; i++) r = import_downloaded_image(s, missing.v[i]);
     for (size_t i = 0; r == 0 && i < q->n_image_names; i++)
         r = image_tag(s->images, q->image_names[i]->value, q->image_names[i]->key, false, &s->err);
     return r;

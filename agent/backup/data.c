@@ -15,7 +15,7 @@
 #include "runtime/backup/layout.h"
 #include "runtime/snapshot/loose.h"
 
-/* NULL: see `err`. */
+/* Returns NULL and sets s->err if the request's parts are invalid. */
 static struct tree_view_part *parse_parts(struct backup_step *s) {
     const Orlop__BackupUpload *u = s->request->upload;
     bool ok = u && u->n_names == u->n_parts && volumes_name_ok(s->request->app);
@@ -23,7 +23,7 @@ static struct tree_view_part *parse_parts(struct backup_step *s) {
         ok ? arena_alloc(&s->arena, (u->n_parts + 1) * sizeof *parts) : NULL;
     for (size_t i = 0; parts && i < u->n_parts; i++) {
         parts[i].name = u->names[i];
-        if (!listing_is_name(u->names[i]) ||
+        if (!listing_is_valid_file_name(u->names[i]) ||
             snapstore_id_parse(u->parts[i]->tree, &parts[i].tree) < 0)
             parts = NULL;
     }
@@ -33,12 +33,12 @@ static struct tree_view_part *parse_parts(struct backup_step *s) {
 
 /* Each mount of the view can get another device number. If restic stores that with every file, it uploads all directory
  * listings again. */
-static const char *device_id_feature(const struct restic *restic) {
+static const char *restic_device_id_feature(const struct restic *restic) {
     static const char name[] = "device-id-for-hardlinks";
     return restic_has_feature(restic, name) ? name : NULL;
 }
 
-static int upload_view(struct backup_step *s, struct tree_view *view) {
+static int upload_snapshot_view(struct backup_step *s, struct tree_view *view) {
     const Orlop__NodeBackupRequest *q = s->request;
     struct view_mount mount;
     auto_free char *tags = backup_tags_format(q->info, q->app);
@@ -47,9 +47,9 @@ static int upload_view(struct backup_step *s, struct tree_view *view) {
                                                                "--host", q->upload->node, "--tag",
                                                                tags, "--", q->app),
                                            .mount = &mount,
-                                           .feature = device_id_feature(&s->restic)};
+                                           .feature = restic_device_id_feature(&s->restic)};
     int r = view_mount_init(&mount, view, &s->err);
-    if (r == 0) r = backup_restic_save(s, command);
+    if (r == 0) r = backup_create_restic_snapshot(s, command);
     view_mount_fini(&mount);
     return r;
 }
@@ -60,12 +60,12 @@ int backup_step_upload(struct backup_step *s) {
     struct tree_view *view = NULL;
     const struct tree_view_part *parts = parse_parts(s);
     if (!parts) return s->err.code;
-    struct snapstore store = snapdir_store(s->paths, q->app, s->restic.cancel, path);
+    struct snapstore store = snapdir_tenant_store(s->paths, q->app, s->restic.cancel, path);
     store.references = q->app;
     int r = tree_view_new(&store, q->app, parts, q->upload->n_parts, &view, &s->err);
     store.references = NULL; /* a leader of release 0.4.0 requests an ordinary capture */
     if (r == -ENOENT) r = tree_view_new(&store, q->app, parts, q->upload->n_parts, &view, &s->err);
-    if (r == 0) r = upload_view(s, view);
+    if (r == 0) r = upload_snapshot_view(s, view);
     tree_view_free(view);
     return r;
 }
@@ -76,13 +76,13 @@ struct download {
     struct backup_step *step;
     struct snapdir store;
     char target[SNAPDIR_PATH_MAX + 2 * SNAPDIR_NAME_MAX]; /* in the store, so that files can move */
-    int dir;                                              /* the same */
+    int dir;                                              /* descriptor of `target` */
     struct backup_import *parts;
     size_t n;
     struct strv includes; /* arguments for the next `restic restore` */
 };
 
-static int describe_imports(struct download *d, const struct tree_view_part *parts) {
+static int prepare_part_imports(struct download *d, const struct tree_view_part *parts) {
     struct backup_step *s = d->step;
     const Orlop__NodeBackupRequest *q = s->request;
     const enum import_mode mode = q->test_only    ? IMPORT_TEST
@@ -103,8 +103,8 @@ static int describe_imports(struct download *d, const struct tree_view_part *par
 }
 
 /* restic takes a glob pattern. */
-static int include_path(struct download *d, const struct backup_import *part, const char *item,
-                        const char *path) {
+static int add_restic_include(struct download *d, const struct backup_import *part,
+                              const char *item, const char *path) {
     const char *const components[] = {part->name, item, path};
     struct buf b;
     buf_init(&b, (size_t) 4 * PATH_MAX);
@@ -121,7 +121,7 @@ static int include_path(struct download *d, const struct backup_import *part, co
     return r < 0 ? err_set(&d->step->err, r, "cannot start the download") : 0;
 }
 
-static int restore_included(struct download *d) {
+static int restic_restore_included_paths(struct download *d) {
     struct backup_step *s = d->step;
     const char *const head[] = {"restore",    "--quiet",  "--no-lock",
                                 "--no-cache", "--target", d->target};
@@ -141,18 +141,18 @@ static int restore_included(struct download *d) {
 }
 
 /* Selects the data of part I, and adds its size to *BYTES. */
-static int include_data(struct download *d, size_t i, uint64_t *bytes) {
+static int include_part_data(struct download *d, size_t i, uint64_t *bytes) {
     const Orlop__SnapPart *whole = d->step->request->upload->parts[i];
     const struct backup_import *part = &d->parts[i];
     uint64_t size = whole->bytes + whole->listing_bytes;
     bool sparse = false;
-    /* A failed restore may have left them. */
+    /* A failed restore may have left this tree's loose files. */
     int r = part->mode == IMPORT_LOOSE ? loose_remove(&d->store, &part->tree) : 0;
     if (r < 0) return err_set(&d->step->err, r, "cannot remove an earlier download");
     if (*part->path) r = backup_import_measure(part, &size, &sparse, &d->step->err);
-    if (r == 0 && sparse) r = include_path(d, part, LAYOUT_SPARSE, "");
+    if (r == 0 && sparse) r = add_restic_include(d, part, LAYOUT_SPARSE, "");
     *bytes += size;
-    return r < 0 ? r : include_path(d, part, *part->path ? LAYOUT_DATA : "", part->path);
+    return r < 0 ? r : add_restic_include(d, part, *part->path ? LAYOUT_DATA : "", part->path);
 }
 
 static int download_parts(struct download *d) {
@@ -160,11 +160,11 @@ static int download_parts(struct download *d) {
     uint64_t bytes = 0;
     int r = 0;
     for (size_t i = 0; r == 0 && i < d->n; i++)
-        if (*d->parts[i].path) r = include_path(d, &d->parts[i], LAYOUT_LISTING, "");
-    if (r == 0) r = restore_included(d);
-    for (size_t i = 0; r == 0 && i < d->n; i++) r = include_data(d, i, &bytes);
-    if (r == 0) r = snapdir_fits(&d->store, d->dir, bytes, err);
-    if (r == 0) r = restore_included(d);
+        if (*d->parts[i].path) r = add_restic_include(d, &d->parts[i], LAYOUT_LISTING, "");
+    if (r == 0) r = restic_restore_included_paths(d);
+    for (size_t i = 0; r == 0 && i < d->n; i++) r = include_part_data(d, i, &bytes);
+    if (r == 0) r = snapdir_check_free_space(&d->store, d->dir, bytes, err);
+    if (r == 0) r = restic_restore_included_paths(d);
     for (size_t i = 0; r == 0 && i < d->n; i++)
         r = backup_import_tree(&d->store, &d->parts[i], err);
     return r;
@@ -175,16 +175,17 @@ int backup_step_download(struct backup_step *s) {
     char path[SNAPDIR_PATH_MAX], name[SNAPDIR_NAME_MAX];
     const struct tree_view_part *parts = parse_parts(s);
     if (!parts) return s->err.code;
-    const struct snapstore store = snapdir_store(s->paths, s->request->app, s->restic.cancel, path);
+    const struct snapstore store =
+        snapdir_tenant_store(s->paths, s->request->app, s->restic.cancel, path);
     struct download d = {
         .step = s, .store = SNAPDIR_CLOSED, .dir = -1, .n = s->request->upload->n_parts};
     int r = snapdir_open(&d.store, &store, SNAPDIR_WRITE, &s->err);
     if (r == 0) r = d.dir = snapdir_make_work_dir(&d.store, name, &s->err);
     if (r >= 0) {
         snprintf(d.target, sizeof d.target, "%s/work/%s", path, name);
-        r = describe_imports(&d, parts);
+        r = prepare_part_imports(&d, parts);
         if (r == 0) r = download_parts(&d);
-        (void) !fd_remove_tree(d.store.work, name); /* else a sweep does */
+        (void) !fd_remove_tree(d.store.work, name); /* on failure, garbage collection removes it */
     }
     strv_fini(&d.includes);
     fd_close(&d.dir);

@@ -18,17 +18,17 @@
 enum { BACKUP_JOB_ARENA_BYTES = 256 << 20 };
 
 static int (*const backup_steps[])(struct backup_step *s) = {
-    [ORLOP__NODE_BACKUP_REQUEST__STEP__CHECK] = backup_step_check,
+    [ORLOP__NODE_BACKUP_REQUEST__STEP__CHECK] = backup_step_check_and_unlock,
     [ORLOP__NODE_BACKUP_REQUEST__STEP__UPLOAD] = backup_step_upload,
     [ORLOP__NODE_BACKUP_REQUEST__STEP__DOWNLOAD] = backup_step_download,
     [ORLOP__NODE_BACKUP_REQUEST__STEP__INIT] = backup_step_init,
     [ORLOP__NODE_BACKUP_REQUEST__STEP__LIST] = backup_step_list,
-    [ORLOP__NODE_BACKUP_REQUEST__STEP__COMMIT] = backup_step_commit,
+    [ORLOP__NODE_BACKUP_REQUEST__STEP__COMMIT] = backup_step_commit_catalog,
     [ORLOP__NODE_BACKUP_REQUEST__STEP__EXPIRE] = backup_step_expire,
-    [ORLOP__NODE_BACKUP_REQUEST__STEP__READ] = backup_step_read,
+    [ORLOP__NODE_BACKUP_REQUEST__STEP__READ] = backup_step_read_catalog,
     [ORLOP__NODE_BACKUP_REQUEST__STEP__LOAD_IMAGES] = backup_step_load_images,
-    [ORLOP__NODE_BACKUP_REQUEST__STEP__OPEN] = backup_step_open,
-    [ORLOP__NODE_BACKUP_REQUEST__STEP__CLAIM] = backup_step_claim,
+    [ORLOP__NODE_BACKUP_REQUEST__STEP__OPEN] = backup_step_open_as_owner,
+    [ORLOP__NODE_BACKUP_REQUEST__STEP__CLAIM] = backup_step_claim_ownership,
     [ORLOP__NODE_BACKUP_REQUEST__STEP__VERIFY] = backup_step_verify,
     [ORLOP__NODE_BACKUP_REQUEST__STEP__ADD_KEYS] = backup_step_add_keys,
     [ORLOP__NODE_BACKUP_REQUEST__STEP__REMOVE_KEYS] = backup_step_remove_keys,
@@ -48,7 +48,7 @@ struct backup_job {
     int result;
 };
 
-static void remove_temporary(const char *path) {
+static void remove_temp_dir(const char *path) {
     int r = fd_remove_tree(AT_FDCWD, path);
     if (r < 0) log_warn("backup.cleanup", "path=\"%s\" err=\"%s\"", path, err_text(r));
 }
@@ -62,7 +62,7 @@ static void note_backup_progress(void *ctx, uint64_t bytes, const char *error) {
     job_thread_notify(j->thread);
 }
 
-static int open_temporary(struct backup_job *j) {
+static int create_job_temp_dir(struct backup_job *j) {
     int r = fd_mkdirs(AT_FDCWD, paths_state(j->step.paths, BACKUP_TEMP, j->temp), 0700);
     if (r < 0) return r;
     paths_state(j->step.paths, BACKUP_TEMP "/XXXXXX", j->temp);
@@ -74,7 +74,7 @@ static void run_backup_job(void *ctx) {
     struct backup_job *j = ctx;
     struct backup_step *s = &j->step;
     const Orlop__BackupRepository *repository = s->request->repository;
-    auto_fd int dir = s->dir = open_temporary(j);
+    auto_fd int dir = s->dir = create_job_temp_dir(j);
     if (dir < 0) {
         j->result = err_set(&s->err, dir, "cannot create %s", j->temp);
         return;
@@ -92,12 +92,12 @@ static void run_backup_job(void *ctx) {
     buf_init(&s->output, BACKUP_CATALOG_MAX);
     j->result = backup_steps[s->request->step](s);
     buf_fini(&s->output);
-    remove_temporary(j->temp);
+    remove_temp_dir(j->temp);
 }
 
 /* ---- on the loop ---- */
 
-static void release_backup_job(struct backup_job *j) {
+static void free_backup_job_if_unused(struct backup_job *j) {
     if (j->stream || j->thread) return;
     list_del(&j->link);
     arena_fini(&j->step.arena);
@@ -122,7 +122,7 @@ static void on_backup_job_done(void *ctx) {
     j->step.response.done = true;
     if (j->stream && j->result < 0) bus_fail(j->stream, j->result, "%s", j->step.err.text);
     if (j->stream && j->result >= 0) bus_respond_pb(j->stream, &j->step.response.base);
-    release_backup_job(j);
+    free_backup_job_if_unused(j);
 }
 
 static void on_backup_stream_closed(void *ctx, struct bus_stream *s, const struct err *err) {
@@ -130,7 +130,7 @@ static void on_backup_stream_closed(void *ctx, struct bus_stream *s, const struc
     (void) s, (void) err;
     j->stream = NULL;
     j->cancel = true;
-    release_backup_job(j);
+    free_backup_job_if_unused(j);
 }
 
 static int start_backup_job(struct backup_job *j, struct err *err) {
@@ -150,11 +150,11 @@ static int start_backup_job(struct backup_job *j, struct err *err) {
     return 0;
 }
 
-void backup_jobs_open(struct list *jobs, struct core *core, struct image_store *images,
-                      struct bus_stream *s, const uint8_t *body, size_t len) {
+void backup_jobs_handle_request(struct list *jobs, struct core *core, struct image_store *images,
+                                struct bus_stream *s, const uint8_t *body, size_t len) {
     static const struct bus_stream_ops ops = {.closed = on_backup_stream_closed};
     struct err err = {0};
-    struct backup_job *j = core_must(mem_zalloc(sizeof *j));
+    struct backup_job *j = core_require_alloc(mem_zalloc(sizeof *j));
     j->core = core;
     j->stream = s;
     j->step = (struct backup_step){
@@ -170,7 +170,7 @@ void backup_jobs_open(struct list *jobs, struct core *core, struct image_store *
 void backup_jobs_init(struct list *jobs, const struct paths *paths) {
     char path[PATHS_FULL_MAX];
     list_init(jobs);
-    remove_temporary(paths_state(paths, BACKUP_TEMP, path));
+    remove_temp_dir(paths_state(paths, BACKUP_TEMP, path));
 }
 
 void backup_jobs_cancel(struct list *jobs) {

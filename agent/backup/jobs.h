@@ -11,8 +11,8 @@
 
 /* Initializes JOBS, and deletes the temporary files of a previous agent. */
 void backup_jobs_init(struct list *jobs, const struct paths *paths);
-void backup_jobs_open(struct list *jobs, struct core *core, struct image_store *images,
-                      struct bus_stream *s, const uint8_t *body, size_t len);
+void backup_jobs_handle_request(struct list *jobs, struct core *core, struct image_store *images,
+                                struct bus_stream *s, const uint8_t *body, size_t len);
 void backup_jobs_cancel(struct list *jobs);
 
 #endif

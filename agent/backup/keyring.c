@@ -25,9 +25,9 @@ int backup_encrypt(struct backup_step *s, const char *file, const char *passphra
     const struct age_keys keys = {.passphrase = parsed.defect ? passphrase : parsed.text};
     struct age *age = NULL;
     auto_fd int fd = openat(s->dir, file, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    int r = fd < 0 ? -errno : age_begin(&keys, write_ciphertext, &fd, &age, NULL);
-    if (r == 0) r = age_add(age, (const uint8_t *) data, len);
-    if (r == 0) r = age_end(age);
+    int r = fd < 0 ? -errno : age_encrypt_begin(&keys, write_ciphertext, &fd, &age, NULL);
+    if (r == 0) r = age_encrypt_update(age, (const uint8_t *) data, len);
+    if (r == 0) r = age_encrypt_finish(age);
     age_free(age);
     return r < 0 ? err_set(&s->err, r, "cannot write %s", file) : 0;
 }
@@ -79,5 +79,5 @@ int backup_keyring_write(struct backup_step *s) {
         .args = RESTIC_ARGS("backup", "--quiet", "--json", "--force", "--host", "cluster", "--tag",
                             BACKUP_TAG, "--tag", BACKUP_KEYRING_TAG, KEYRING_FILE),
         .directory = s->path};
-    return r < 0 ? r : backup_restic_save(s, command);
+    return r < 0 ? r : backup_create_restic_snapshot(s, command);
 }

@@ -15,10 +15,10 @@ void backup_use_password(struct backup_step *s, const char *password) {
 }
 
 static int read_repository_id(struct backup_step *s, char **ret) {
-    int r = backup_restic(s, RESTIC_ARGS("cat", "config", "--no-lock", "--quiet"));
+    int r = backup_run_restic(s, RESTIC_ARGS("cat", "config", "--no-lock", "--quiet"));
     if (r < 0) return r;
     json_auto_t *config = json_loads(buf_str(&s->output), 0, NULL);
-    return backup_copy_field(s, config, "id", ret);
+    return backup_copy_json_string(s, config, "id", ret);
 }
 
 /* Derived instead of random, so that a repeated setup adds no key: restic tries only 20. Guessing the
@@ -40,7 +40,7 @@ static int derive_node_password(struct backup_step *s, const char *passphrase,
 static int find_restic_key(struct backup_step *s, const char *password, char **ret_id) {
     const struct restic saved = s->restic;
     backup_use_password(s, password);
-    int r = backup_restic(s, RESTIC_ARGS("key", "list", "--json"));
+    int r = backup_run_restic(s, RESTIC_ARGS("key", "list", "--json"));
     s->restic = saved;
     if (r < 0) return r;
     json_auto_t *keys = json_loads(buf_str(&s->output), 0, NULL);
@@ -48,7 +48,7 @@ static int find_restic_key(struct backup_step *s, const char *password, char **r
     for (size_t i = 0; i < json_array_size(keys); i++)
         if (json_is_true(json_object_get(json_array_get(keys, i), "current")))
             current = json_array_get(keys, i);
-    return backup_copy_field(s, current, "id", ret_id);
+    return backup_copy_json_string(s, current, "id", ret_id);
 }
 
 static int ensure_restic_key(struct backup_step *s, const char *password, const char *user,
@@ -58,7 +58,8 @@ static int ensure_restic_key(struct backup_step *s, const char *password, const 
         .input = password};
     int r = find_restic_key(s, password, ret_id);
     /* A cluster that was lost while it deleted backups has left its lock. */
-    if (r == -ENOLCK && backup_step_check(s) == 0) r = find_restic_key(s, password, ret_id);
+    if (r == -ENOLCK && backup_step_check_and_unlock(s) == 0)
+        r = find_restic_key(s, password, ret_id);
     if (r != -EKEYREJECTED) return r;
     r = restic_run(&s->restic, &add, &s->err);
     return r < 0 ? r : find_restic_key(s, password, ret_id);
@@ -78,7 +79,7 @@ int backup_step_init(struct backup_step *s) {
     backup_use_password(s, passphrase);
     int r = read_repository_id(s, &id);
     /* `init` refuses to overwrite a repository. */
-    if (r == -ENOMEDIUM && (r = backup_restic(s, RESTIC_ARGS("init"))) == 0)
+    if (r == -ENOMEDIUM && (r = backup_run_restic(s, RESTIC_ARGS("init"))) == 0)
         r = read_repository_id(s, &id);
     if (r == 0) r = backup_step_list(s);
     if (r < 0) return r;
@@ -88,7 +89,7 @@ int backup_step_init(struct backup_step *s) {
     return ensure_node_key(s, passphrase, id);
 }
 
-int backup_find_node_key(struct backup_step *s) {
+int backup_derive_node_password(struct backup_step *s) {
     const char *given = s->request->repository->passphrase;
     auto_passphrase struct passphrase parsed = {0};
     char *id = NULL;
@@ -102,7 +103,7 @@ int backup_step_add_keys(struct backup_step *s) {
     const Orlop__NodeBackupRequest *q = s->request;
     char *id = NULL, *key = NULL;
     int r = backup_require_owner(s, q->last_attempt);
-    if (r == 0) r = backup_step_check(s);
+    if (r == 0) r = backup_step_check_and_unlock(s);
     if (r == 0 && !str_eq(q->new_passphrase, q->repository->passphrase))
         r = backup_keyring_write(s);
     if (r == 0) r = read_repository_id(s, &id);
@@ -115,7 +116,7 @@ static int remove_restic_keys(struct backup_step *s, const char *password) {
     for (int i = 0; i < RESTIC_KEYS_TRIED; i++) {
         int r = find_restic_key(s, password, &key);
         if (r < 0) return r == -EKEYREJECTED ? 0 : r;
-        r = backup_restic(s, RESTIC_ARGS("key", "remove", "--", key));
+        r = backup_run_restic(s, RESTIC_ARGS("key", "remove", "--", key));
         if (r < 0) return err_wrap(&s->err, r, "restic key remove %.8s", key);
     }
     return err_say(&s->err, -EIO, "the repository still has the deleted key %.8s", key);

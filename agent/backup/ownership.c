@@ -7,7 +7,7 @@
 #define TAKE_OVER                                                                                  \
     "; use another repository, or take this one over with 'orlop backup setup --force'"
 
-uint64_t backup_index_newest(const struct backup_index *index) {
+uint64_t backup_index_newest_number(const struct backup_index *index) {
     return index->n_catalogs ? index->catalogs[index->n_catalogs - 1]->number : 0;
 }
 
@@ -23,17 +23,17 @@ int backup_check_owner(const struct backup_index *index, const Orlop__NodeBackup
     const char *owner = index->n_claims ? index->claims[index->n_claims - 1].owner : q->cluster_id;
     if (!str_eq(owner, q->cluster_id))
         return err_say(err, -ESTALE, "the repository belongs to cluster %s" TAKE_OVER, owner);
-    if (backup_index_newest(index) <= newest) return 0;
+    if (backup_index_newest_number(index) <= newest) return 0;
     return err_say(err, -ESTALE, "another cluster has written backup %" PRIu64 TAKE_OVER,
-                   backup_index_newest(index));
+                   backup_index_newest_number(index));
 }
 
-bool backup_next_claim(const struct backup_index *index, const Orlop__NodeBackupRequest *q,
-                       struct backup_claim *ret) {
+bool backup_next_ownership_claim(const struct backup_index *index,
+                                 const Orlop__NodeBackupRequest *q, struct backup_claim *ret) {
     const struct backup_claim *last = index->n_claims ? &index->claims[index->n_claims - 1] : NULL;
     *ret = (struct backup_claim){.generation = last ? last->generation + 1 : 1,
                                  .owner = q->cluster_id,
-                                 .adopts = q->adopt_backups ? backup_index_newest(index) : 0,
+                                 .adopts = q->adopt_backups ? backup_index_newest_number(index) : 0,
                                  .adopts_untagged = q->adopt_untagged};
     /* A cluster's first claim settles whether the untagged backups are its own. */
     for (size_t i = 0; i < index->n_claims; i++)

@@ -14,31 +14,32 @@
 
 enum { FORGET_IDS_PER_COMMAND = 1000 };
 
-int backup_restic(struct backup_step *s, const char *const *args) {
+int backup_run_restic(struct backup_step *s, const char *const *args) {
     const struct restic_command command = {.args = args, .output = &s->output};
     return restic_run(&s->restic, &command, &s->err);
 }
 
 int backup_restic_dump(struct backup_step *s, const char *id, const char *file) {
-    return backup_restic(s,
-                         RESTIC_ARGS("dump", "--quiet", "--no-lock", "--no-cache", "--", id, file));
+    return backup_run_restic(
+        s, RESTIC_ARGS("dump", "--quiet", "--no-lock", "--no-cache", "--", id, file));
 }
 
-int backup_copy_field(struct backup_step *s, const json_t *object, const char *key, char **ret) {
+int backup_copy_json_string(struct backup_step *s, const json_t *object, const char *key,
+                            char **ret) {
     const char *text = json_string_value(json_object_get(object, key));
     if (str_empty(text)) return err_say(&s->err, -EBADMSG, "restic's output has no \"%s\"", key);
     *ret = arena_strdup(&s->arena, text);
     return *ret ? 0 : err_set(&s->err, -ENOMEM, "cannot read restic's output");
 }
 
-int backup_restic_save(struct backup_step *s, struct restic_command command) {
+int backup_create_restic_snapshot(struct backup_step *s, struct restic_command command) {
     command.output = &s->output;
     int r = restic_run(&s->restic, &command, &s->err);
     if (r < 0) return r;
     const char *line = strstr(buf_str(&s->output), "{\"message_type\":\"summary\"");
     json_auto_t *summary = line ? json_loads(line, JSON_DISABLE_EOF_CHECK, NULL) : NULL;
     s->response.bytes = (uint64_t) json_integer_value(json_object_get(summary, "data_added"));
-    return backup_copy_field(s, summary, "snapshot_id", &s->response.restic_id);
+    return backup_copy_json_string(s, summary, "snapshot_id", &s->response.restic_id);
 }
 
 int backup_check_space(struct backup_step *s, uint64_t bytes) {
@@ -54,11 +55,11 @@ int backup_check_space(struct backup_step *s, uint64_t bytes) {
 }
 
 /* restic removes the locks of this host's dead processes, and those not refreshed for 30 minutes. */
-int backup_step_check(struct backup_step *s) {
+int backup_step_check_and_unlock(struct backup_step *s) {
     struct view_mount mount;
     int r = view_mount_init(&mount, NULL, &s->err);
     view_mount_fini(&mount);
-    return r < 0 ? r : backup_restic(s, RESTIC_ARGS("unlock"));
+    return r < 0 ? r : backup_run_restic(s, RESTIC_ARGS("unlock"));
 }
 
 /* Uses the passphrase and no cache, as a restore onto a new machine does. An exclusive lock would fail
@@ -69,8 +70,8 @@ int backup_step_verify(struct backup_step *s) {
              s->request->checks_passed % BACKUP_VERIFY_SHARES + 1, BACKUP_VERIFY_SHARES);
     backup_use_password(s, s->request->repository->passphrase);
     s->restic.cache_dir = s->path;
-    int r =
-        backup_restic(s, RESTIC_ARGS("check", "--quiet", "--no-lock", "--read-data-subset", share));
+    int r = backup_run_restic(
+        s, RESTIC_ARGS("check", "--quiet", "--no-lock", "--read-data-subset", share));
     if (r != -EKEYREJECTED) return r;
     return err_say(
         &s->err, r,
@@ -92,7 +93,7 @@ int backup_step_list(struct backup_step *s) {
     if (r < 0) return r;
     m->backups = index->catalogs;
     m->n_backups = index->n_catalogs;
-    m->newest = backup_index_newest(index);
+    m->newest = backup_index_newest_number(index);
     if (index->n_claims) m->owner = index->claims[index->n_claims - 1].owner;
     m->foreign_backups = 0;
     for (size_t i = 0; i < m->n_backups; i++)
@@ -106,29 +107,29 @@ int backup_require_owner(struct backup_step *s, uint64_t newest) {
 }
 
 /* Lists again afterwards, because a simultaneous claim may have won. */
-static int write_claim(struct backup_step *s) {
+static int write_ownership_claim(struct backup_step *s) {
     struct backup_claim claim;
     if (!backup_is_cluster_id(s->request->cluster_id))
         return err_say(&s->err, -EINVAL, "invalid cluster ID");
-    if (!backup_next_claim(&s->index, s->request, &claim)) return 0;
-    auto_free char *tags = backup_claim_format(&claim);
+    if (!backup_next_ownership_claim(&s->index, s->request, &claim)) return 0;
+    auto_free char *tags = backup_format_claim_tags(&claim);
     if (!tags) return err_set(&s->err, -ENOMEM, "cannot start restic");
     const struct restic_command command = {
         .args = RESTIC_ARGS("backup", "--quiet", "--json", "--host", "cluster", "--tag", tags,
                             "--stdin", "--stdin-filename", "owner"),
         .input = claim.owner};
-    int r = backup_restic_save(s, command);
+    int r = backup_create_restic_snapshot(s, command);
     return r < 0 ? r : backup_require_owner(s, UINT64_MAX);
 }
 
-int backup_step_claim(struct backup_step *s) {
+int backup_step_claim_ownership(struct backup_step *s) {
     int r = backup_step_list(s);
-    return r < 0 ? r : write_claim(s);
+    return r < 0 ? r : write_ownership_claim(s);
 }
 
-int backup_step_open(struct backup_step *s) {
+int backup_step_open_as_owner(struct backup_step *s) {
     int r = backup_require_owner(s, s->request->info->number - 1);
-    return r < 0 ? r : write_claim(s);
+    return r < 0 ? r : write_ownership_claim(s);
 }
 
 /* ---- retention ---- */
@@ -139,7 +140,7 @@ static int forget_snapshots(struct backup_step *s, const struct strv *ids) {
         const char *args[FORGET_IDS_PER_COMMAND + 3] = {"forget", "--quiet"};
         size_t n = 2;
         while (done < ids->n && n < FORGET_IDS_PER_COMMAND + 2) args[n++] = ids->v[done++];
-        r = backup_restic(s, args);
+        r = backup_run_restic(s, args);
     }
     return r;
 }
@@ -156,10 +157,11 @@ int backup_step_expire(struct backup_step *s) {
     if (!str_eq(index->catalogs[index->n_catalogs - 1]->owner, q->cluster_id))
         return err_say(&s->err, -ESTALE,
                        "the newest backup is another cluster's; run 'orlop backup run' first");
-    r = backup_index_expired(index, q->retention, backup_index_newest(index), &catalogs, &data,
-                             &s->err);
+    r = backup_index_expired(index, q->retention, backup_index_newest_number(index), &catalogs,
+                             &data, &s->err);
     if (r == 0) r = forget_snapshots(s, &catalogs);
     if (r == 0) r = forget_snapshots(s, &data);
-    return r < 0 || catalogs.n + data.n == 0 ? r
-                                             : backup_restic(s, RESTIC_ARGS("prune", "--quiet"));
+    return r < 0 || catalogs.n + data.n == 0
+               ? r
+               : backup_run_restic(s, RESTIC_ARGS("prune", "--quiet"));
 }

@@ -27,23 +27,23 @@ struct backup_step {
 };
 
 /* repository.c */
-must_use int backup_step_check(struct backup_step *s);
+must_use int backup_step_check_and_unlock(struct backup_step *s);
 must_use int backup_step_list(struct backup_step *s);
 must_use int backup_step_expire(struct backup_step *s);
-must_use int backup_step_open(struct backup_step *s);
-must_use int backup_step_claim(struct backup_step *s);
+must_use int backup_step_open_as_owner(struct backup_step *s);
+must_use int backup_step_claim_ownership(struct backup_step *s);
 must_use int backup_step_verify(struct backup_step *s);
 /* Lists the repository, and applies backup_check_owner. */
 must_use int backup_require_owner(struct backup_step *s, uint64_t newest);
 /* Downloads FILE of the restic snapshot ID into `output`. */
 must_use int backup_restic_dump(struct backup_step *s, const char *id, const char *file);
 /* Copies a string from restic's JSON into `arena`. */
-must_use int backup_copy_field(struct backup_step *s, const struct json_t *object, const char *key,
-                               char **ret);
+must_use int backup_copy_json_string(struct backup_step *s, const struct json_t *object,
+                                     const char *key, char **ret);
 /* Runs restic with its standard output in `output`. */
-must_use int backup_restic(struct backup_step *s, const char *const *args);
+must_use int backup_run_restic(struct backup_step *s, const char *const *args);
 /* Runs `restic backup --json`, and puts the new snapshot into the response. */
-must_use int backup_restic_save(struct backup_step *s, struct restic_command command);
+must_use int backup_create_restic_snapshot(struct backup_step *s, struct restic_command command);
 /* -ENOSPC unless BYTES more fit into `dir`. */
 must_use int backup_check_space(struct backup_step *s, uint64_t bytes);
 
@@ -52,7 +52,7 @@ must_use int backup_step_init(struct backup_step *s);
 must_use int backup_step_add_keys(struct backup_step *s);
 must_use int backup_step_remove_keys(struct backup_step *s);
 /* Puts the nodes' key that belongs to the request's passphrase into the response. */
-must_use int backup_find_node_key(struct backup_step *s);
+must_use int backup_derive_node_password(struct backup_step *s);
 /* Makes the following commands open the repository with PASSWORD. */
 void backup_use_password(struct backup_step *s, const char *password);
 
@@ -73,8 +73,8 @@ must_use int backup_step_upload(struct backup_step *s);
 must_use int backup_step_download(struct backup_step *s);
 
 /* catalog.c */
-must_use int backup_step_commit(struct backup_step *s);
-must_use int backup_step_read(struct backup_step *s);
+must_use int backup_step_commit_catalog(struct backup_step *s);
+must_use int backup_step_read_catalog(struct backup_step *s);
 must_use int backup_step_load_images(struct backup_step *s);
 
 #endif

@@ -28,7 +28,7 @@ char *backup_tags_format(const Orlop__BackupInfo *info, const char *app) {
     return text;
 }
 
-char *backup_claim_format(const struct backup_claim *claim) {
+char *backup_format_claim_tags(const struct backup_claim *claim) {
     return mem_printf(BACKUP_TAG ",claim=%" PRIu64 ",owner=%s,adopts=%" PRIu64 "%s",
                       claim->generation, claim->owner, claim->adopts,
                       claim->adopts_untagged ? ",adopts-untagged" : "");
@@ -89,7 +89,7 @@ static int by_generation(const void *a, const void *b) {
     return x->generation > y->generation ? 1 : -1;
 }
 
-static void apply_adoptions(struct backup_index *index) {
+static void assign_adopted_backup_owners(struct backup_index *index) {
     for (size_t i = 0; i < index->n_catalogs; i++) {
         Orlop__BackupInfo *m = index->catalogs[i];
         for (size_t k = 0; k < index->n_claims; k++) {
@@ -130,7 +130,7 @@ int backup_index_parse(struct arena *a, const char *json, struct backup_index *r
     qsort(ret->catalogs, ret->n_catalogs, sizeof(Orlop__BackupInfo *), by_backup_number);
     qsort(ret->data, ret->n_data, sizeof(Orlop__BackupInfo *), by_backup_number);
     qsort(ret->claims, ret->n_claims, sizeof *ret->claims, by_generation);
-    apply_adoptions(ret);
+    assign_adopted_backup_owners(ret);
     return 0;
 }
 
@@ -144,8 +144,9 @@ static bool is_data_used(const struct backup_index *index, const bool *keep, uin
     return false;
 }
 
-static int select_kept(const struct backup_index *index, const Orlop__BackupRetention *policy,
-                       const char *owner, bool *keep) {
+static int select_retained_backups(const struct backup_index *index,
+                                   const Orlop__BackupRetention *policy, const char *owner,
+                                   bool *keep) {
     size_t n = index->n_catalogs, n_owned = 0;
     auto_free Orlop__BackupInfo **owned = mem_array(n, sizeof(Orlop__BackupInfo *));
     auto_free bool *keep_owned = mem_array(n, sizeof *keep_owned);
@@ -166,7 +167,8 @@ int backup_index_expired(const struct backup_index *index, const Orlop__BackupRe
         (n > 1 && index->catalogs[n - 2]->number == newest))
         return err_say(err, -ESTALE, "another cluster seems to write to the same repository");
     auto_free bool *keep = mem_array(n, sizeof *keep);
-    int r = keep ? select_kept(index, policy, index->catalogs[n - 1]->owner, keep) : -ENOMEM;
+    int r = keep ? select_retained_backups(index, policy, index->catalogs[n - 1]->owner, keep)
+                 : -ENOMEM;
     for (size_t i = 0; r == 0 && i < n; i++)
         if (!keep[i]) r = strv_add(catalogs, index->catalogs[i]->restic_id);
     for (size_t i = 0; r == 0 && i < index->n_data && index->data[i]->number < newest; i++)

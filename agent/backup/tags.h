@@ -36,7 +36,7 @@ struct backup_index {
 
 /* Returns a comma-separated list for mem_free, or NULL. APP is NULL for a catalog. */
 must_use char *backup_tags_format(const Orlop__BackupInfo *info, const char *app);
-must_use char *backup_claim_format(const struct backup_claim *claim);
+must_use char *backup_format_claim_tags(const struct backup_claim *claim);
 /* Parses the output of `restic snapshots --json` into A. Ignores snapshots that are not Orlop's. */
 must_use int backup_index_parse(struct arena *a, const char *json, struct backup_index *ret,
                                 struct err *err);

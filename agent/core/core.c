@@ -26,7 +26,7 @@ _Noreturn void core_fatal(const char *what, int code) {
     _Exit(EXIT_FAILURE);
 }
 
-void *core_must(void *p) {
+void *core_require_alloc(void *p) {
     if (!p) core_fatal("cannot allocate a job", -ENOMEM);
     return p;
 }
@@ -70,7 +70,7 @@ static void on_tick(void *ctx) {
     core_event(ctx, &(struct rec_event){.kind = REC_EV_TICK});
 }
 
-static void set_tick(struct core *c) {
+static void arm_reconciler_timer(struct core *c) {
     int64_t next = rec_next_ms(&c->rec), now = clock_mono_ms();
     if (next == INT64_MAX) {
         timer_stop(&c->tick);
@@ -102,7 +102,7 @@ void core_event(struct core *c, const struct rec_event *ev) {
         event_free(e);
     }
     c->stepping = false;
-    set_tick(c);
+    arm_reconciler_timer(c);
     c->ops->settled(c->ctx);
 }
 
@@ -116,7 +116,7 @@ void core_entry_event(struct core *c, enum rec_event_kind kind, const struct rec
                    .kind = kind, .task = e->task, .attempt = e->attempt, .list = e, .n_list = 1});
 }
 
-char *core_app_of(const struct core *c, const char *id) {
+char *core_app_of_task(const struct core *c, const char *id) {
     static char none[] = "";
     const struct task *t = rec_task(&c->rec, id);
     return t && t->st ? t->st->spec->app : none;
@@ -140,15 +140,15 @@ static void queued_after(void *ctx) {
     if (q->after) q->after(q->ctx);
 }
 
-void core_queue(struct core *c, enum core_work kind, const char *of, workq_fn *run, workq_fn *after,
-                void *ctx) {
-    struct queued *q = core_must(mem_alloc(sizeof *q));
+void core_queue_job(struct core *c, enum core_work kind, const char *of, workq_fn *run,
+                    workq_fn *after, void *ctx) {
+    struct queued *q = core_require_alloc(mem_alloc(sizeof *q));
     *q = (struct queued){.core = c, .run = run, .after = after, .ctx = ctx};
     c->jobs++;
     workq_queue(&c->threads[kind], &q->job, of, queued_run, queued_after, q);
 }
 
-void core_init_threads(struct core *c) {
+void core_init_work_queues(struct core *c) {
     static const size_t places[] = {
         [CORE_TASKS] = WORKQ_TASKS,         [CORE_REMOVALS] = WORKQ_REMOVALS,
         [CORE_QUERIES] = WORKQ_QUERIES,     [CORE_WALKS] = WORKQ_WALKS,
@@ -173,7 +173,7 @@ void core_init(struct core *c, const struct core_ops *ops, void *ctx) {
     c->ctx = ctx;
     if (!*c->node) snprintf(c->node, sizeof c->node, "%s", astore_info(c->store)->node);
     list_init(&c->events);
-    core_init_threads(c);
+    core_init_work_queues(c);
     struct rec_input in = {.tasks = astore_tasks(c->store),
                            .services = astore_services(c->store),
                            .facts = astore_facts(c->store),

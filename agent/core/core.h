@@ -78,17 +78,17 @@ void core_task_event(struct core *c, enum rec_event_kind kind, const char *task)
 void core_entry_event(struct core *c, enum rec_event_kind kind, const struct rec_entry *e);
 
 /* Returns task ID's app as "<tenant>@<app>", or "" if unknown. Valid until control returns to the loop. */
-char *core_app_of(const struct core *c, const char *id);
+char *core_app_of_task(const struct core *c, const char *id);
 
 /* Calls RUN(CTX) in the pool, then AFTER(CTX) on the loop. The job counts in `jobs` until AFTER is called. OF is the
  * full name of the app or volume to charge, or "". AFTER may be NULL. */
-void core_queue(struct core *c, enum core_work kind, const char *of, workq_fn *run, workq_fn *after,
-                void *ctx);
-void core_init_threads(struct core *c);
+void core_queue_job(struct core *c, enum core_work kind, const char *of, workq_fn *run,
+                    workq_fn *after, void *ctx);
+void core_init_work_queues(struct core *c);
 
 /* Logs the error and exits. All durable state is outside the process. */
 _Noreturn void core_fatal(const char *what, int code);
 /* Returns the allocation P, or exits if it is NULL. */
-void *core_must(void *p);
+void *core_require_alloc(void *p);
 
 #endif

@@ -15,7 +15,7 @@ void pending_call_accept(struct pending_call *c, struct bus_stream *s) {
     bus_stream_accept(s, &ops, c);
 }
 
-struct bus_stream *pending_call_finish(struct pending_call *c) {
+struct bus_stream *pending_call_detach_stream(struct pending_call *c) {
     static const struct bus_stream_ops detached = {0};
     if (c->stream) bus_stream_accept(c->stream, &detached, NULL);
     return c->stream;

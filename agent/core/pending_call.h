@@ -15,6 +15,6 @@ struct pending_call {
 
 void pending_call_accept(struct pending_call *c, struct bus_stream *s);
 /* Returns the stream to respond on, or NULL if it has closed. C may be freed afterwards. */
-struct bus_stream *pending_call_finish(struct pending_call *c);
+struct bus_stream *pending_call_detach_stream(struct pending_call *c);
 
 #endif

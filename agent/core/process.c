@@ -13,14 +13,14 @@
 
 enum { TEXT_MAX = 64 * 1024, START_TICKS_FIELD = 22 /* proc(5) */ };
 
-static int open_any(pid_t pid) {
+static int open_proc_dir(pid_t pid) {
     char path[32];
     snprintf(path, sizeof path, "/proc/%d", (int) pid);
     return open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 }
 
-int process_open_first(pid_t pid, uint64_t start_ticks) {
-    auto_fd int proc = open_any(pid);
+int process_open_by_start_time(pid_t pid, uint64_t start_ticks) {
+    auto_fd int proc = open_proc_dir(pid);
     auto_free char *stat = NULL;
     if (proc < 0 || fd_read_file(proc, "stat", TEXT_MAX, &stat, NULL) < 0) return -ESRCH;
     const char *p = strrchr(stat, ')'); /* end of comm, which may contain any character */
@@ -28,15 +28,15 @@ int process_open_first(pid_t pid, uint64_t start_ticks) {
     return p && strtoull(p, NULL, 10) == start_ticks ? steal_fd(&proc) : -ESRCH;
 }
 
-int process_open_link(pid_t pid, uint64_t start_ticks, const char *link, int flags) {
-    auto_fd int proc = process_open_first(pid, start_ticks);
+int process_open_proc_link(pid_t pid, uint64_t start_ticks, const char *link, int flags) {
+    auto_fd int proc = process_open_by_start_time(pid, start_ticks);
     if (proc < 0) return proc;
     int fd = openat(proc, link, flags | O_CLOEXEC);
     return fd >= 0 ? fd : errno == ENOENT ? -ESRCH : -errno;
 }
 
 int process_open(pid_t pid, const char *sandbox) {
-    auto_fd int proc = open_any(pid);
+    auto_fd int proc = open_proc_dir(pid);
     auto_free char *cgroup = NULL;
     size_t n;
     if (proc < 0 || fd_read_file(proc, "cgroup", TEXT_MAX, &cgroup, &n) < 0) return -ESRCH;

@@ -8,7 +8,7 @@
 
 #include "proto/base/mem.h"
 
-void workq_make(void) {
+void workq_set_threadpool_size(void) {
     char text[16];
     snprintf(text, sizeof text, "%d", WORKQ_ALL);
     ensure(setenv("UV_THREADPOOL_SIZE", text, 1) == 0); /* fails only without memory */
@@ -62,9 +62,9 @@ static void dispatch(struct workq *t) {
     }
 }
 
-int workq_admit(const struct workq *t, const char *of, struct err *why) {
+int workq_check_queue_limit(const struct workq *t, const char *of, struct err *why) {
     const struct tenant_id owner = tenant_of(of);
-    size_t n = workq_waiting(t, of);
+    size_t n = workq_count_tenant_waiting(t, of);
     if (n < (owner.set ? WORKQ_WAITING_MAX : WORKQ_OTHERS_WAITING_MAX)) return 0;
     if (!owner.set)
         return err_say(why, -EAGAIN, "%zu requests are already queued on this node; retry", n);
@@ -79,6 +79,6 @@ void workq_queue(struct workq *t, struct workq_job *j, const char *of, workq_fn 
     dispatch(t);
 }
 
-size_t workq_waiting(const struct workq *t, const char *of) {
+size_t workq_count_tenant_waiting(const struct workq *t, const char *of) {
     return fair_share_count(&t->waiting, of).tenant;
 }

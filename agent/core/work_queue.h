@@ -29,7 +29,7 @@ enum {
                 WORKQ_IMAGE_WALKS
 };
 
-/* Queue limits per class, for workq_admit: per tenant, and for all non-tenants together. */
+/* Queue limits per class, for workq_check_queue_limit: per tenant, and for all non-tenants together. */
 enum { WORKQ_WAITING_MAX = 128, WORKQ_OTHERS_WAITING_MAX = 2048 };
 
 /* The queue of one class. */
@@ -50,17 +50,17 @@ struct workq_job {
 };
 
 /* Sets the size of libuv's pool. Call before the first job. */
-void workq_make(void);
+void workq_set_threadpool_size(void);
 
 void workq_init(struct workq *t, uv_loop_t *loop, size_t most);
 
 /* Admission check for a request's job. -EAGAIN: the queue limit for OF's tenant (or non-tenants) is reached. */
-must_use int workq_admit(const struct workq *t, const char *of, struct err *why);
+must_use int workq_check_queue_limit(const struct workq *t, const char *of, struct err *why);
 
 /* OF is the full name (proto/model/tenant.h) of the object to charge, or "". */
 void workq_queue(struct workq *t, struct workq_job *j, const char *of, workq_fn *run,
                  workq_fn *after, void *ctx);
 /* Counts the queued jobs of OF's tenant. Non-tenants count as one group. */
-size_t workq_waiting(const struct workq *t, const char *of);
+size_t workq_count_tenant_waiting(const struct workq *t, const char *of);
 
 #endif

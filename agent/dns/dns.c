@@ -32,7 +32,7 @@ static int bound_socket(int type, uint32_t address, int *ret) {
     auto_fd int fd = socket(AF_INET, type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     int on = 1;
     if (fd < 0) return -errno;
-    dns_port_share(fd);
+    dns_port_enable_reuseport(fd);
     if (setsockopt(fd, IPPROTO_IP, IP_FREEBIND, &on, sizeof on) < 0) return -errno;
     /* For TCP: connections of an earlier agent may still be in TIME_WAIT. For UDP it would let any
      * program share the port. */
@@ -106,8 +106,8 @@ static void take_pair(void *arg, int *udp, int *tcp) {
     struct dns_listener *l;
     if (getsockname(*udp, (struct sockaddr *) &a, &len) < 0 || a.sin_family != AF_INET) return;
     uint32_t gateway = ntohl(a.sin_addr.s_addr);
-    dns_port_share(*udp); /* an older release may have bound them */
-    dns_port_share(*tcp);
+    dns_port_enable_reuseport(*udp); /* an older release may have bound them */
+    dns_port_enable_reuseport(*tcp);
     if (!listener_at(d, gateway))
         (void) dns_listener_new(d, gateway, udp, tcp, &l); /* or bound anew */
 }
@@ -123,7 +123,7 @@ static void leave_listeners(struct agent_dns *d) {
         ensure(uv_fileno((const uv_handle_t *) &l->udp, &fds[n++]) == 0);
         ensure(uv_fileno((const uv_handle_t *) &l->tcp, &fds[n++]) == 0);
     }
-    dns_handover_save(&d->kept, fds, n);
+    dns_handover_store_sockets(&d->kept, fds, n);
 }
 
 /* --- interface --- */
@@ -147,7 +147,7 @@ int agent_dns_new(uv_loop_t *loop, const char *resolv_conf, const char *keeper,
         mem_free(d);
         return err_set(err, r, "cannot start the DNS server");
     }
-    if (dns_handover_take(&d->kept, take_pair, d)) leave_listeners(d);
+    if (dns_handover_receive_sockets(&d->kept, take_pair, d)) leave_listeners(d);
     *ret = d;
     return 0;
 }

@@ -43,8 +43,8 @@ static void receive_sockets(int from, void (*each)(void *arg, int *udp, int *tcp
     }
 }
 
-static int take_over(struct dns_handover *k, void (*each)(void *arg, int *udp, int *tcp),
-                     void *arg) {
+static int fetch_sockets_from_keeper(struct dns_handover *k,
+                                     void (*each)(void *arg, int *udp, int *tcp), void *arg) {
     struct fdstore_record r;
     int fds[LIMIT_PACKET_FDS];
     size_t n_fds;
@@ -63,11 +63,12 @@ static int take_over(struct dns_handover *k, void (*each)(void *arg, int *udp, i
 
 /* Retries, because an address cannot be bound again while the keeper holds its socket. ENOENT means
  * an older keeper without a descriptor store. */
-bool dns_handover_take(struct dns_handover *k, void (*each)(void *arg, int *udp, int *tcp),
-                       void *arg) {
+bool dns_handover_receive_sockets(struct dns_handover *k,
+                                  void (*each)(void *arg, int *udp, int *tcp), void *arg) {
     int64_t end = clock_mono_ms() + KEEPER_TIMEOUT_MS;
     int r;
-    while ((r = take_over(k, each, arg)) < 0 && r != -ENOENT && clock_mono_ms() < end)
+    while ((r = fetch_sockets_from_keeper(k, each, arg)) < 0 && r != -ENOENT &&
+           clock_mono_ms() < end)
         (void) poll(NULL, 0, KEEPER_RETRY_MS);
     return r == 0;
 }
@@ -79,7 +80,7 @@ static bool is_connected(const struct dns_handover *k) {
     return k->connection >= 0 && packet_receive(k->connection, &byte, 1, fds, &n) == -EAGAIN;
 }
 
-static int send_all(const struct dns_handover *k, const int *fds, size_t n) {
+static int send_sockets_to_keeper(const struct dns_handover *k, const int *fds, size_t n) {
     int r = 0;
     for (size_t i = 0, some; r == 0 && i < n; i += some) {
         some = n - i < PACKET_FDS ? n - i : PACKET_FDS;
@@ -88,7 +89,7 @@ static int send_all(const struct dns_handover *k, const int *fds, size_t n) {
     return r;
 }
 
-void dns_handover_save(struct dns_handover *k, const int *fds, size_t n) {
+void dns_handover_store_sockets(struct dns_handover *k, const int *fds, size_t n) {
     if (!k->empty) {
         if (!k->changed && is_connected(k)) return;
         int fd = send_keeper_request(k, FDSTORE_HOLD);
@@ -96,5 +97,5 @@ void dns_handover_save(struct dns_handover *k, const int *fds, size_t n) {
         k->connection = fd < 0 ? -1 : fd;
     }
     k->empty = false;
-    k->changed = k->connection < 0 || send_all(k, fds, n) < 0;
+    k->changed = k->connection < 0 || send_sockets_to_keeper(k, fds, n) < 0;
 }

@@ -20,10 +20,10 @@ must_use int dns_handover_open(struct dns_handover *k, const char *keeper);
 void dns_handover_close(struct dns_handover *k);
 
 /* Passes the previous agent's sockets to EACH, which takes one by setting it to -1. Blocks up to 2 s if the keeper
- * is being replaced. If it returns true, call dns_handover_save() immediately. */
-bool dns_handover_take(struct dns_handover *k, void (*each)(void *arg, int *udp, int *tcp),
-                       void *arg);
+ * is being replaced. If it returns true, call dns_handover_store_sockets() immediately. */
+bool dns_handover_receive_sockets(struct dns_handover *k,
+                                  void (*each)(void *arg, int *udp, int *tcp), void *arg);
 /* Saves FDS (UDP and TCP pairs) for the next agent. If the keeper is unreachable, the next call retries. */
-void dns_handover_save(struct dns_handover *k, const int *fds, size_t n);
+void dns_handover_store_sockets(struct dns_handover *k, const int *fds, size_t n);
 
 #endif

@@ -24,7 +24,7 @@ struct client {
     struct list node;
     struct dns_listener *listener;
     uint32_t address;
-    uint64_t party; /* see party_of */
+    uint64_t party; /* key for the global connection limit */
     uv_tcp_t tcp;
     struct timer idle;
     bool closing;
@@ -43,9 +43,9 @@ struct job {
     struct sockaddr_in from;
     struct dns_query query;
     struct dns_lookup *ask;
-    struct dns_filter *filter; /* holds the response; NULL: it is sent immediately */
+    struct dns_filter *filter; /* delays the response; NULL: the response is sent immediately */
     struct dns_hold hold;
-    uint8_t *response; /* while it is held */
+    uint8_t *response; /* set while the filter delays the response */
     size_t response_len;
 };
 
@@ -79,7 +79,7 @@ static void send_udp(struct dns_listener *l, const struct sockaddr_in *to, uint8
     (void) uv_udp_try_send(&l->udp, &b, 1, (const struct sockaddr *) to);
 }
 
-static void client_answer(struct client *c, const uint8_t *message, size_t n);
+static void client_send_response(struct client *c, const uint8_t *message, size_t n);
 static void client_close(struct client *c);
 
 static void job_free(struct job *j) {
@@ -96,13 +96,14 @@ static void job_free(struct job *j) {
 static void reply_to(struct dns_listener *l, struct client *c, const struct sockaddr_in *from,
                      uint8_t *message, size_t n) {
     if (c)
-        client_answer(c, message, n);
+        client_send_response(c, message, n);
     else
         send_udp(l, from, message, n);
 }
 
-static void reply_code(struct dns_listener *l, struct client *c, const struct sockaddr_in *from,
-                       const struct dns_query *q, enum dns_rcode code) {
+static void reply_with_rcode(struct dns_listener *l, struct client *c,
+                             const struct sockaddr_in *from, const struct dns_query *q,
+                             enum dns_rcode code) {
     uint8_t buf[DNS_UDP_MIN];
     struct dns_reply reply;
     dns_reply_begin(&reply, q, code, buf, sizeof buf);
@@ -117,21 +118,21 @@ static void job_finish(struct job *j, uint8_t *message, size_t n) {
     struct sockaddr_in from = j->from;
     job_free(j);
     if (!message) {
-        reply_code(l, c, &from, &query, DNS_SERVFAIL);
+        reply_with_rcode(l, c, &from, &query, DNS_SERVFAIL);
         return;
     }
     if (!c) n = dns_truncate(message, n, &query, query.udp_size);
     reply_to(l, c, &from, message, n);
 }
 
-static void on_released(struct dns_hold *h, bool ok) {
+static void on_held_response_released(struct dns_hold *h, bool ok) {
     struct job *j = container_of(h, struct job, hold);
     auto_free uint8_t *response = steal_ptr(&j->response);
     list_del(&h->node);
     job_finish(j, ok ? response : NULL, j->response_len);
 }
 
-static void on_upstream(void *arg, uint8_t *message, size_t n) {
+static void on_upstream_response(void *arg, uint8_t *message, size_t n) {
     struct job *j = arg;
     struct dns_addresses addresses = {.n = 0};
     j->ask = NULL;
@@ -142,7 +143,7 @@ static void on_upstream(void *arg, uint8_t *message, size_t n) {
     }
     auto_free uint8_t *copy = mem_dup(message, n);
     uint32_t client = ntohl(j->from.sin_addr.s_addr);
-    j->hold.release = on_released;
+    j->hold.release = on_held_response_released;
     if (!copy || j->filter->hold(j->filter, client, j->query.name, &addresses, &j->hold) < 0) {
         job_finish(j, NULL, 0);
         return;
@@ -174,7 +175,7 @@ static int forward(struct dns_listener *l, struct client *c, const struct sockad
                                             .by_tcp = c != NULL,
                                             .servers = t.servers,
                                             .n_servers = t.n_servers};
-    int r = dns_upstream_query(d->upstream, q, &requester, on_upstream, j, &j->ask);
+    int r = dns_upstream_query(d->upstream, q, &requester, on_upstream_response, j, &j->ask);
     if (r < 0) {
         mem_free(j);
         return r;
@@ -191,7 +192,7 @@ static int forward(struct dns_listener *l, struct client *c, const struct sockad
 static void forward_or_reply_error(struct dns_listener *l, struct client *c,
                                    const struct sockaddr_in *from, const struct dns_query *q) {
     int r = forward(l, c, from, q);
-    if (r < 0) reply_code(l, c, from, q, r == -ENOENT ? DNS_NXDOMAIN : DNS_SERVFAIL);
+    if (r < 0) reply_with_rcode(l, c, from, q, r == -ENOENT ? DNS_NXDOMAIN : DNS_SERVFAIL);
 }
 
 /* BUF has CAP bytes for the response. Returns false if the query is dropped. */
@@ -202,7 +203,7 @@ static bool handle_query(struct dns_listener *l, struct client *c, const struct 
     int r = dns_parse_query(data, n, &q);
     if (r < 0 || !l->dns->table) return false;
     if (r > 0) {
-        reply_code(l, c, from, &q, (enum dns_rcode) r);
+        reply_with_rcode(l, c, from, &q, (enum dns_rcode) r);
         return true;
     }
     if (!c && q.udp_size < cap) cap = q.udp_size;
@@ -249,7 +250,8 @@ static void on_udp(uv_udp_t *udp, ssize_t n, const uv_buf_t *buf, const struct s
 
 static void resume_udp(void *ctx) {
     struct dns_listener *l = ctx;
-    ensure(uv_udp_recv_start(&l->udp, on_udp_alloc, on_udp) == 0); /* it succeeded before */
+    ensure(uv_udp_recv_start(&l->udp, on_udp_alloc, on_udp) ==
+           0); /* the same call succeeded before */
 }
 
 /* --- TCP --- */
@@ -286,7 +288,7 @@ static void on_idle(void *ctx) {
     client_close(ctx);
 }
 
-static void client_next(struct client *c);
+static void client_handle_next_query(struct client *c);
 
 static void restart_idle_timeout(struct client *c) {
     timer_start(&c->idle, c->tcp.loop, IDLE_MS, on_idle, c);
@@ -294,7 +296,7 @@ static void restart_idle_timeout(struct client *c) {
 
 static void resume_client(void *ctx) {
     restart_idle_timeout(ctx);
-    client_next(ctx);
+    client_handle_next_query(ctx);
 }
 
 static void on_written(uv_write_t *w, int status) {
@@ -307,10 +309,10 @@ static void on_written(uv_write_t *w, int status) {
     else if (throttle_ms(c->listener))
         timer_start(&c->idle, c->tcp.loop, throttle_ms(c->listener), resume_client, c);
     else
-        client_next(c);
+        client_handle_next_query(c);
 }
 
-static void client_answer(struct client *c, const uint8_t *message, size_t n) {
+static void client_send_response(struct client *c, const uint8_t *message, size_t n) {
     c->out = mem_alloc(2 + n);
     if (!c->out) {
         client_close(c);
@@ -337,11 +339,11 @@ static void on_client_read(uv_stream_t *s, ssize_t n, const uv_buf_t *buf) {
         return;
     }
     c->in_len += (size_t) n;
-    client_next(c);
+    client_handle_next_query(c);
 }
 
 /* Handles C's next query, or reads until it is complete. Queries are handled one at a time. */
-static void client_next(struct client *c) {
+static void client_handle_next_query(struct client *c) {
     size_t size = c->in_len < 2 ? 0 : dns_get16(c->in);
     if (c->in_len >= 2 && (size < DNS_HEADER || size > DNS_QUERY_MAX)) {
         client_close(c);
@@ -409,7 +411,7 @@ static void collect_clients(const struct agent_dns *d, const struct dns_listener
 
 /* The key for the global connection limit. A tenant can have many addresses, so all its tasks share
  * one key. */
-static uint64_t party_of(const struct agent_dns *d, uint32_t address) {
+static uint64_t connection_limit_key(const struct agent_dns *d, uint32_t address) {
     struct agent_dns_task t = {.app = ""};
     if (d->task_at) d->task_at(d->tasks_arg, address, &t);
     const struct tenant_id owner = tenant_of(t.app);
@@ -418,7 +420,7 @@ static uint64_t party_of(const struct agent_dns *d, uint32_t address) {
 
 /* Picks the least recently used connection of the requester that has the most, so that one
  * requester cannot lock out the others. */
-static struct client *choose_victim(const struct client_set *all, bool by_party) {
+static struct client *choose_client_to_evict(const struct client_set *all, bool by_party) {
     struct client *victim = NULL;
     size_t most = 0;
     for (size_t i = 0; i < all->n; i++) {
@@ -437,7 +439,7 @@ static void enforce_client_limit(const struct agent_dns *d, const struct dns_lis
                                  size_t most) {
     struct client_set all = {.n = 0};
     collect_clients(d, only, &all);
-    if (all.n > most) client_close(choose_victim(&all, !only));
+    if (all.n > most) client_close(choose_client_to_evict(&all, !only));
 }
 
 static void accept_client(uv_timer_t *timer) {
@@ -458,11 +460,11 @@ static void accept_client(uv_timer_t *timer) {
     restart_idle_timeout(c);
     if (l->cpu_limit) (void) uv_send_buffer_size((uv_handle_t *) &c->tcp, &(int){DNS_MESSAGE_MAX});
     c->asked = ++l->dns->asked;
-    c->party = party_of(l->dns, requester_address(l, c->address));
+    c->party = connection_limit_key(l->dns, requester_address(l, c->address));
     enforce_client_limit(l->dns, l, DNS_CLIENTS_PER_NETWORK_MAX);
     enforce_client_limit(l->dns, NULL, DNS_CLIENTS_MAX);
     cpu_charge_end(l, began_ns);
-    if (!c->closing) client_next(c);
+    if (!c->closing) client_handle_next_query(c);
 }
 
 /* Accepts from a timer, one connection per loop iteration: libuv stops accepting until uv_accept is

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Attaches a client to a container's main process. The keeper copies output into pipes; input goes to the terminal
  * or stdin pipe. The stream ends when both pipes close, and the exit code comes from the task's status.
- * An `orlop run` container starts only once its client is attached (attach_take); the pipes are sent with START. */
+ * An `orlop run` container starts only once its client is attached (attach_create_stdio_for_start); the pipes are sent with START. */
 #include <errno.h>
 #include <unistd.h>
 
@@ -34,10 +34,10 @@ static void on_attached(void *ctx, int32_t pid, int input) {
             return;
         }
     }
-    if (x->state != EXEC_OVER) session__started(x);
+    if (x->state != EXEC_OVER) session__report_started(x);
 }
 
-static void on_refused(void *ctx, int status, int32_t wait_status, const struct err *err) {
+static void on_attach_failed(void *ctx, int status, int32_t wait_status, const struct err *err) {
     struct session *x = ctx;
     (void) wait_status;
     x->id = 0;
@@ -45,7 +45,7 @@ static void on_refused(void *ctx, int status, int32_t wait_status, const struct 
         session__fail(x, status, err && err->text[0] ? err->text : err_text(status));
 }
 
-static const struct klink_exec_ops klink_ops = {.started = on_attached, .closed = on_refused};
+static const struct klink_exec_ops klink_ops = {.started = on_attached, .closed = on_attach_failed};
 
 static int send_keeper_attach(struct session *x, const struct pipes *p,
                               const struct klink_exec_ops *ops) {
@@ -68,13 +68,14 @@ static void finish_attach(struct session *x, bool output_complete) {
     session__over(x);
 }
 
-static void on_still_runs(void *ctx, int32_t pid, int input) {
+static void on_exit_check_running(void *ctx, int32_t pid, int input) {
     (void) pid;
     fd_close(&input);
     finish_attach(ctx, true);
 }
 
-static void on_not_running(void *ctx, int status, int32_t wait_status, const struct err *err) {
+static void on_exit_check_stopped(void *ctx, int status, int32_t wait_status,
+                                  const struct err *err) {
     (void) wait_status;
     (void) err;
     finish_attach(ctx, status != -ECONNRESET);
@@ -82,8 +83,9 @@ static void on_not_running(void *ctx, int status, int32_t wait_status, const str
 
 /* The pipes also reach EOF when the keeper dies, possibly before its socket closes. Any response
  * from the keeper proves that the output is complete. */
-void attach__end(struct session *x) {
-    static const struct klink_exec_ops ops = {.started = on_still_runs, .closed = on_not_running};
+void attach__confirm_and_end(struct session *x) {
+    static const struct klink_exec_ops ops = {.started = on_exit_check_running,
+                                              .closed = on_exit_check_stopped};
     if (x->id) return;
     int r =
         x->losses == klink_losses(x->execs->klink) ? send_keeper_attach(x, NULL, &ops) : -ENOTCONN;
@@ -100,11 +102,12 @@ static struct session *find_waiting_session(struct execs *e, const char *task) {
     return NULL;
 }
 
-int attach_take(struct execs *e, const char *task, bool with_stdin, int ret[static 3]) {
+int attach_create_stdio_for_start(struct execs *e, const char *task, bool with_stdin,
+                                  int ret[static 3]) {
     struct session *x = e ? find_waiting_session(e, task) : NULL;
     struct pipes p = {{-1, -1, -1}};
     if (!x) return -EAGAIN;
-    if (x->handles) { /* its pipes were sent with a START that failed */
+    if (x->handles) { /* the session's pipes were sent with a START that failed */
         session__fail(x, -ECHILD, "the container did not start");
         return -EAGAIN;
     }
@@ -119,7 +122,7 @@ int attach_take(struct execs *e, const char *task, bool with_stdin, int ret[stat
     return 0;
 }
 
-void attach_started(struct execs *e, const char *task, bool tty) {
+void attach_on_container_started(struct execs *e, const char *task, bool tty) {
     struct session *x = find_waiting_session(e, task);
     if (!x) return;
     x->losses = klink_losses(x->execs->klink);
@@ -127,7 +130,7 @@ void attach_started(struct execs *e, const char *task, bool tty) {
     if (r < 0)
         session__fail(x, r, "cannot attach to the container's terminal");
     else if (!tty)
-        session__started(x);
+        session__report_started(x);
 }
 
 /* ---- opening ---- */
@@ -152,7 +155,7 @@ static int start_attach(struct session *x, const Orlop__AttachRequest *req, stru
     return r < 0 ? err_set(err, r, "cannot attach to %s", req->task) : 0;
 }
 
-void attach_open(struct execs *e, struct bus_stream *s, const uint8_t *body, size_t len) {
+void attach_handle_request(struct execs *e, struct bus_stream *s, const uint8_t *body, size_t len) {
     struct arena arena;
     arena_init(&arena, ATTACH_BUDGET);
     const Orlop__AttachRequest *req =

@@ -54,7 +54,7 @@ static int copy_files(struct copy *c) {
     return done;
 }
 
-static void close_files(struct copy *c) {
+static void close_copy_fds(struct copy *c) {
     fd_close(&c->root);
     fd_close(&c->tar);
     fd_close(&c->notes);
@@ -66,7 +66,7 @@ static void run_copy_thread(void *arg) {
     c->status = c->root;
     if (c->status >= 0) c->status = copy_files(c);
     if (c->status >= 0) tree_warn_skipped(c->left_out, c->notes);
-    close_files(c);
+    close_copy_fds(c);
 }
 
 /* ---- completion ---- */
@@ -90,7 +90,7 @@ static void on_done(void *ctx) {
 /* ---- opening ---- */
 
 /* For a micro-VM, a process inside the guest does the copy. */
-static int start_guest_copy(struct session *x, const Orlop__CopyRequest *r, struct err *err) {
+static int start_copy_inside_vm(struct session *x, const Orlop__CopyRequest *r, struct err *err) {
     struct pipes p = {{-1, -1, -1}};
     Orlop__KeeperExec e = ORLOP__KEEPER_EXEC__INIT;
     Orlop__KeeperCopy c = ORLOP__KEEPER_COPY__INIT;
@@ -104,7 +104,7 @@ static int start_guest_copy(struct session *x, const Orlop__CopyRequest *r, stru
     e.task = r->task;
     e.copy = &c;
     int code = pipes__make(x, true, &p);
-    if (code == 0) code = exec__ask_keeper(x, &e, &p, -1);
+    if (code == 0) code = exec__send_keeper_request(x, &e, &p, -1);
     pipes__close(&p);
     return code < 0 ? err_set(err, code, "cannot start the copy") : 0;
 }
@@ -122,7 +122,7 @@ static void on_root_mounted(void *ctx, int root, const struct err *err) {
     int r = root < 0 ? root : start_thread(c);
     if (r == 0) return;
     c->status = r;
-    close_files(c);
+    close_copy_fds(c);
     on_done(c);
 }
 
@@ -131,7 +131,7 @@ static int start_copy(struct session *x, struct copy *c) {
     struct execs *e = x->execs;
     int r = e->ops->files(e->ctx, c->request->task, &c->files, &c->err);
     if (r < 0) return r;
-    if (c->files.machine) return start_guest_copy(x, c->request, &c->err);
+    if (c->files.machine) return start_copy_inside_vm(x, c->request, &c->err);
     r = pipes__make(x, true, &p);
     c->tar = steal_fd(&p.fds[c->request->write ? IN : OUT]);
     c->notes = steal_fd(&p.fds[ERR]);
@@ -147,11 +147,11 @@ static int start_copy(struct session *x, struct copy *c) {
         return r;
     }
     x->handles++; /* until on_done */
-    session__started(x);
+    session__report_started(x);
     return 0;
 }
 
-void copy_open(struct execs *e, struct bus_stream *s, const uint8_t *body, size_t len) {
+void copy_handle_request(struct execs *e, struct bus_stream *s, const uint8_t *body, size_t len) {
     struct copy *c = mem_zalloc(sizeof *c);
     struct session *x = NULL;
     if (c) arena_init(&c->arena, COPY_BUDGET);
@@ -170,9 +170,9 @@ void copy_open(struct execs *e, struct bus_stream *s, const uint8_t *body, size_
         c->ops = e->ops;
         c->tar = c->notes = c->root = -1;
         int r = start_copy(x, c);
-        if (r == 0 && !c->files.machine) return; /* on_done frees it */
+        if (r == 0 && !c->files.machine) return; /* on_done frees C */
         if (r < 0) session__fail(x, c->err.code, c->err.text);
-        close_files(c);
+        close_copy_fds(c);
     }
     if (c) arena_fini(&c->arena);
     mem_free(c);

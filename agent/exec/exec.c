@@ -41,7 +41,7 @@ static void on_started(void *ctx, int32_t pid, int master) {
             return;
         }
     }
-    session__started(x);
+    session__report_started(x);
     if (!x->detached || x->state == EXEC_OVER) return;
     klink_exec_leave(x->execs->klink, x->id);
     x->id = 0;
@@ -49,7 +49,7 @@ static void on_started(void *ctx, int32_t pid, int master) {
     session__over(x);
 }
 
-void session__started(struct session *x) {
+void session__report_started(struct session *x) {
     x->state = EXEC_RUNNING;
     session__apply_window(x);
     Orlop__ExecOutput m = ORLOP__EXEC_OUTPUT__INIT;
@@ -80,7 +80,7 @@ static void on_exec_closed(void *ctx, int status, int32_t wait_status, const str
 }
 
 /* Reports a program that cannot be executed as a shell does: a line on stderr and an exit code. */
-static void on_no_program(void *ctx, int status, const struct err *err) {
+static void on_program_not_executable(void *ctx, int status, const struct err *err) {
     struct session *x = ctx;
     x->id = 0;
     if (x->state == EXEC_OVER) return;
@@ -100,11 +100,11 @@ static void on_no_program(void *ctx, int status, const struct err *err) {
 }
 
 static const struct klink_exec_ops klink_ops = {
-    .started = on_started, .closed = on_exec_closed, .no_program = on_no_program};
+    .started = on_started, .closed = on_exec_closed, .no_program = on_program_not_executable};
 
 /* ---- opening ---- */
 
-/* The task's environment with the request's added over it. */
+/* Adds the request's environment variables to the task's, overriding duplicates. */
 static int merge_env(struct arena *a, Orlop__KeeperExec *e, const Orlop__ExecRequest *req) {
     char **all = arena_alloc(a, (e->n_env + req->n_env + 1) * sizeof *all);
     if (!all) return -ENOMEM;
@@ -143,7 +143,8 @@ static int open_null_streams(struct pipes *p) {
     return 0;
 }
 
-int exec__ask_keeper(struct session *x, Orlop__KeeperExec *e, const struct pipes *p, int seccomp) {
+int exec__send_keeper_request(struct session *x, Orlop__KeeperExec *e, const struct pipes *p,
+                              int seccomp) {
     int fds[4];
     size_t n = 0;
     e->fd_seccomp = -1;
@@ -184,7 +185,7 @@ static int start_exec(struct session *x, const Orlop__ExecRequest *req, struct a
     e.cols = req->cols <= WINDOW_SIDE_MAX ? req->cols : 0;
     struct pipes p = {{-1, -1, -1}};
     r = x->tty ? 0 : req->detach ? open_null_streams(&p) : pipes__make(x, req->stdin_open, &p);
-    if (r == 0) r = exec__ask_keeper(x, &e, &p, seccomp);
+    if (r == 0) r = exec__send_keeper_request(x, &e, &p, seccomp);
     pipes__close(&p);
     return r < 0 ? err_set(err, r, "cannot start the process") : 0;
 }
@@ -214,7 +215,7 @@ struct session *session__new(struct execs *e, struct bus_stream *s, const char *
     return x;
 }
 
-void execs_open(struct execs *e, struct bus_stream *s, const uint8_t *body, size_t len) {
+void execs_handle_request(struct execs *e, struct bus_stream *s, const uint8_t *body, size_t len) {
     struct arena arena;
     arena_init(&arena, REQUEST_BUDGET);
     const Orlop__ExecRequest *req =

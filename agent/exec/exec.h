@@ -51,18 +51,19 @@ must_use int execs_new(uv_loop_t *loop, struct klink *klink, const struct execs_
                        struct execs **ret);
 
 /* Serve an opened stream of the method EXEC. */
-void execs_open(struct execs *x, struct bus_stream *s, const uint8_t *body, size_t len);
+void execs_handle_request(struct execs *x, struct bus_stream *s, const uint8_t *body, size_t len);
 
 /* Serves ATTACH. The container's process keeps running when the client leaves. */
-void attach_open(struct execs *x, struct bus_stream *s, const uint8_t *body, size_t len);
+void attach_handle_request(struct execs *x, struct bus_stream *s, const uint8_t *body, size_t len);
 /* Returns stdio pipe ends for starting TASK, owned by the caller; stdin is -1 without WITH_STDIN. -EAGAIN: no client
  * is attached yet. */
-must_use int attach_take(struct execs *x, const char *task, bool with_stdin, int ret[static 3]);
+must_use int attach_create_stdio_for_start(struct execs *x, const char *task, bool with_stdin,
+                                           int ret[static 3]);
 /* Call after sending that START to the keeper. */
-void attach_started(struct execs *x, const char *task, bool tty);
+void attach_on_container_started(struct execs *x, const char *task, bool tty);
 
 /* Serves COPY: reads or writes container files as a tar stream. */
-void copy_open(struct execs *x, struct bus_stream *s, const uint8_t *body, size_t len);
+void copy_handle_request(struct execs *x, struct bus_stream *s, const uint8_t *body, size_t len);
 
 /* Kill all (the clients get ESHUTDOWN); X frees itself in the loop turns that follow. Before
  * klink_close and bus_close. */

@@ -85,11 +85,11 @@ void session__released(struct session *x);
 /* Fails S and returns NULL when out of memory or at the session limit. */
 struct session *session__new(struct execs *e, struct bus_stream *s, const char *task, bool tty);
 /* Reports the start to the client and writes any buffered input. */
-void session__started(struct session *x);
+void session__report_started(struct session *x);
 /* attach.c */
 void attach__signal(struct session *x, int signal);
 /* Call once all output is sent. */
-void attach__end(struct session *x);
+void attach__confirm_and_end(struct session *x);
 
 struct pipes { /* the process's ends */
     int fds[3];
@@ -97,7 +97,7 @@ struct pipes { /* the process's ends */
 void pipes__close(struct pipes *p);
 must_use int pipes__make(struct session *x, bool stdin_open, struct pipes *p);
 /* Starts the process E for session X. SECCOMP is borrowed, or -1. */
-must_use int exec__ask_keeper(struct session *x, Orlop__KeeperExec *e, const struct pipes *p,
-                              int seccomp);
+must_use int exec__send_keeper_request(struct session *x, Orlop__KeeperExec *e,
+                                       const struct pipes *p, int seccomp);
 
 #endif

@@ -158,7 +158,7 @@ void session__drain(struct session *x) {
     if (x->state != EXEC_DRAINING || x->packed) return;
     for (size_t i = 0; i < CHANNELS; i++) channel_close(&x->channels[i]);
     if (x->attached)
-        attach__end(x);
+        attach__confirm_and_end(x);
     else
         send_exit(x);
 }

@@ -27,7 +27,7 @@ enum { FORWARD_REQUEST_BYTES = 64 << 10, FORWARD_POLL_MAX_MS = 100 };
 struct port_forward {
     struct fair_share share;
     struct core *core;
-    uint64_t *sent_bytes;      /* its tenant's counter, or NULL */
+    uint64_t *sent_bytes;      /* the tenant's traffic counter, or NULL */
     struct bus_stream *stream; /* NULL once closed or handed to the tunnel */
     struct tunnel *tunnel;
     char name[SPEC_NAME_MAX], task[TASK_ID_MAX];
@@ -53,7 +53,7 @@ static void stop_polling(struct port_forward *f) {
 }
 
 /* Whether closing FD would leave undelivered data in the kernel. */
-static bool is_delivering(int fd) {
+static bool has_undelivered_data(int fd) {
     struct linger linger;
     struct tcp_info info;
     if (getsockopt(fd, SOL_SOCKET, SO_LINGER, &linger, &(socklen_t){sizeof linger}) < 0 ||
@@ -66,7 +66,7 @@ static bool is_delivering(int fd) {
  * megabytes of unread data in the kernel, outside any limit. */
 static void end_when_delivered(void *ctx) {
     struct port_forward *f = ctx;
-    if (f->fd >= 0 && f->core->stop == CORE_RUNS && is_delivering(f->fd)) {
+    if (f->fd >= 0 && f->core->stop == CORE_RUNS && has_undelivered_data(f->fd)) {
         timer_start(&f->timer, f->core->loop, FORWARD_POLL_MAX_MS, end_when_delivered, f);
         return;
     }
@@ -95,7 +95,7 @@ static int socket_in_netns(int netns, int family) {
 }
 
 /* Connects to the next address. Usually returns -EINPROGRESS. */
-static int connect_next(struct port_forward *f) {
+static int connect_next_address(struct port_forward *f) {
     uint32_t address = f->addresses[f->next++];
     const struct sockaddr_in in = {
         .sin_family = AF_INET, .sin_port = htons(f->port), .sin_addr.s_addr = htonl(address)};
@@ -137,7 +137,7 @@ static void start_tunnel(struct port_forward *f) {
         bus_fail(f->stream, r < 0 ? r : -ENOMEM, "the node cannot forward the connection; retry");
         return;
     }
-    tunnel_count(t, f->sent_bytes);
+    tunnel_set_byte_counter(t, f->sent_bytes);
     f->tunnel = t;
     f->stream = NULL;
     f->fd = steal_fd(&kept);
@@ -148,7 +148,7 @@ static void poll_connect(void *ctx) {
     int64_t waited_ms = clock_mono_ms() - f->began_ms;
     int r = f->next ? connect_result(f->fd) : -ECONNREFUSED;
     while (r == -ECONNREFUSED && f->next < f->n)
-        if ((r = connect_next(f)) == -EINPROGRESS) r = connect_result(f->fd);
+        if ((r = connect_next_address(f)) == -EINPROGRESS) r = connect_result(f->fd);
     if (r == 0)
         start_tunnel(f);
     else if (r == -ECONNREFUSED)
@@ -163,7 +163,8 @@ static void poll_connect(void *ctx) {
                     poll_connect, f);
 }
 
-static void on_early_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+static void on_data_before_connect(void *ctx, struct bus_stream *s, const uint8_t *body,
+                                   size_t len) {
     (void) body;
     (void) len;
     timer_stop(&((struct port_forward *) ctx)->timer);
@@ -171,18 +172,19 @@ static void on_early_data(void *ctx, struct bus_stream *s, const uint8_t *body, 
     bus_fail(s, EPROTO, "received data before the connection was established");
 }
 
-static void on_early_end(void *ctx, struct bus_stream *s) {
-    on_early_data(ctx, s, NULL, 0);
+static void on_end_before_connect(void *ctx, struct bus_stream *s) {
+    on_data_before_connect(ctx, s, NULL, 0);
 }
 
-static void on_early_close(void *ctx, struct bus_stream *s, const struct err *err) {
+static void on_close_before_connect(void *ctx, struct bus_stream *s, const struct err *err) {
     struct port_forward *f = ctx;
     (void) s;
     f->stream = NULL;
     if (!f->opening) end_forward(f, err);
 }
 
-static int check_sandbox_share(const struct list *places, const char *app, struct err *why) {
+static int check_sandbox_connection_limit(const struct list *places, const char *app,
+                                          struct err *why) {
     size_t own = 0;
     list_each (it, places) own += str_eq(list_entry(it, struct fair_share, node)->app, app);
     if (own < FORWARDS_SANDBOX_MAX &&
@@ -194,12 +196,12 @@ static int check_sandbox_share(const struct list *places, const char *app, struc
                    FORWARDS_SANDBOX_MAX, FORWARDS_SANDBOXES_TENANT_MAX);
 }
 
-static bool is_pausing(const struct task *t) {
+static bool is_sandbox_pausing(const struct task *t) {
     return t->st->spec->sandbox && t->st->spec->sandbox->pausing;
 }
 
-static int check_forward(const struct task *t, const Orlop__PortForwardRequest *q,
-                         const struct list *places, struct err *why) {
+static int validate_forward_request(const struct task *t, const Orlop__PortForwardRequest *q,
+                                    const struct list *places, struct err *why) {
     char name[SPEC_NAME_MAX];
     if (!t || !t->st) return err_say(why, -ENOENT, "task %s is not on this node", q->task);
     const char *app = t->st->spec->app;
@@ -207,8 +209,8 @@ static int check_forward(const struct task *t, const Orlop__PortForwardRequest *
     if (!q->port || q->port > UINT16_MAX) return err_say(why, -EINVAL, "invalid port %u", q->port);
     if (t->state < TASK_RUNNING || t->state > TASK_STOPPING || t->run.pid <= 0)
         return err_say(why, -ESRCH, "%s is not running", name);
-    if (is_pausing(t)) return err_say(why, -EINPROGRESS, "the sandbox is pausing");
-    if (*t->st->spec->spec->sandbox) return check_sandbox_share(places, app, why);
+    if (is_sandbox_pausing(t)) return err_say(why, -EINPROGRESS, "the sandbox is pausing");
+    if (*t->st->spec->spec->sandbox) return check_sandbox_connection_limit(places, app, why);
     int all = t->st->owner.set ? FORWARDS_TENANTS_MAX : FORWARDS_MAX;
     if (q->probe || fair_share_is_free(places, app, (size_t) all, FORWARDS_TENANT_MAX)) return 0;
     if (!t->st->owner.set)
@@ -221,7 +223,7 @@ static int check_forward(const struct task *t, const Orlop__PortForwardRequest *
 
 static void open_netns(void *ctx) {
     struct port_forward *f = ctx;
-    f->netns = process_open_link(f->pid, f->start_ticks, "ns/net", O_RDONLY);
+    f->netns = process_open_proc_link(f->pid, f->start_ticks, "ns/net", O_RDONLY);
 }
 
 static void begin_connect(struct port_forward *f) {
@@ -242,7 +244,7 @@ static void on_netns_opened(void *ctx) {
 
 /* --- micro-VMs: the guest connects, and its control channel carries the data --- */
 
-static void on_guest_result(uv_poll_t *h, int status, int events) {
+static void on_guest_connect_result(uv_poll_t *h, int status, int events) {
     struct port_forward *f = h->data;
     struct exec_packet p;
     (void) events;
@@ -269,7 +271,7 @@ static void on_guest_timeout(void *ctx) {
 }
 
 static int connect_in_guest(struct port_forward *f, const struct task *t, struct err *why) {
-    int r = vm_socket_open_port(&f->core->paths, t, f->port, &f->exec, &f->fd, why);
+    int r = vm_socket_connect_guest_port(&f->core->paths, t, f->port, &f->exec, &f->fd, why);
     if (r < 0) return r;
     auto_free uv_poll_t *poll = mem_alloc(sizeof *poll);
     r = poll ? uv_poll_init(f->core->loop, poll, f->exec) : -ENOMEM;
@@ -277,7 +279,7 @@ static int connect_in_guest(struct port_forward *f, const struct task *t, struct
     f->poll = steal_ptr(&poll);
     f->poll->data = f;
     timer_start(&f->timer, f->core->loop, FORWARD_GUEST_MS, on_guest_timeout, f);
-    r = uv_poll_start(f->poll, UV_READABLE, on_guest_result);
+    r = uv_poll_start(f->poll, UV_READABLE, on_guest_connect_result);
     return r < 0 ? err_set(why, r, "cannot wait for the micro-VM") : 0;
 }
 
@@ -285,7 +287,8 @@ static int connect_in_guest(struct port_forward *f, const struct task *t, struct
 
 static int begin_forward(struct billing *b, struct list *places, struct bus_stream *s,
                          const struct task *t, uint16_t port, struct err *why) {
-    static const struct bus_stream_ops ops = {on_early_data, on_early_end, NULL, on_early_close};
+    static const struct bus_stream_ops ops = {on_data_before_connect, on_end_before_connect, NULL,
+                                              on_close_before_connect};
     const Orlop__TaskSpec *spec = t->st->spec;
     struct core *c = b->core;
     struct port_forward *f = mem_zalloc(sizeof *f);
@@ -300,7 +303,7 @@ static int begin_forward(struct billing *b, struct list *places, struct bus_stre
                                .n = 2};
     spec_known_name(spec, f->name);
     snprintf(f->task, sizeof f->task, "%s", t->id);
-    if (t->st->owner.set) f->sent_bytes = billing_relayed(b, t->st->owner.name);
+    if (t->st->owner.set) f->sent_bytes = billing_relayed_bytes_counter(b, t->st->owner.name);
     f->pid = t->run.pid;
     f->start_ticks = t->run.start_ticks;
     for (size_t i = 0; i < spec->n_addresses && f->n < array_len(f->addresses); i++)
@@ -310,7 +313,7 @@ static int begin_forward(struct billing *b, struct list *places, struct bus_stre
     if (microvm_wanted(spec->spec)) return connect_in_guest(f, t, why);
     f->opening = t->st->owner.set; /* a tenant's process could make the open block */
     if (f->opening) {
-        core_queue(c, CORE_QUERIES, spec->app, open_netns, on_netns_opened, f);
+        core_queue_job(c, CORE_QUERIES, spec->app, open_netns, on_netns_opened, f);
     } else {
         open_netns(f);
         begin_connect(f);
@@ -318,7 +321,7 @@ static int begin_forward(struct billing *b, struct list *places, struct bus_stre
     return 0;
 }
 
-static void answer_probe(struct bus_stream *s, const struct task *t) {
+static void respond_with_container_name(struct bus_stream *s, const struct task *t) {
     char name[SPEC_NAME_MAX];
     Orlop__PortForwardData m = ORLOP__PORT_FORWARD_DATA__INIT;
     spec_known_name(t->st->spec, name);
@@ -326,8 +329,8 @@ static void answer_probe(struct bus_stream *s, const struct task *t) {
     bus_respond_pb(s, &m.base);
 }
 
-void port_forward_open(struct core *c, struct port_forwards *all, struct bus_stream *s,
-                       const uint8_t *body, size_t len) {
+void port_forward_handle_request(struct core *c, struct port_forwards *all, struct bus_stream *s,
+                                 const uint8_t *body, size_t len) {
     struct arena a;
     struct err why = {.code = -EBADMSG, .text = "malformed request"};
     arena_init(&a, FORWARD_REQUEST_BYTES);
@@ -337,20 +340,20 @@ void port_forward_open(struct core *c, struct port_forwards *all, struct bus_str
     struct list *places = !t || !t->st || !*t->st->spec->spec->sandbox ? &all->others
                           : q->port == SANDBOX_DAEMON_PORT             ? &all->of_daemons
                                                                        : &all->of_sandbox_ports;
-    int r = q ? check_forward(t, q, places, &why) : why.code;
+    int r = q ? validate_forward_request(t, q, places, &why) : why.code;
     if (r == 0 && q->probe)
-        answer_probe(s, t);
+        respond_with_container_name(s, t);
     else if (r == 0)
         r = begin_forward(all->billing, places, s, t, (uint16_t) q->port, &why);
     if (r < 0) bus_fail(s, r, "%s", why.text);
     arena_fini(&a);
 }
 
-static void end_pausing(const struct list *places) {
+static void close_pausing_sandbox_forwards(const struct list *places) {
     list_each_safe (it, places) {
         struct port_forward *f = list_entry(it, struct port_forward, share.node);
         const struct task *t = rec_task(&f->core->rec, f->task);
-        if (!t || !t->st || !is_pausing(t)) continue;
+        if (!t || !t->st || !is_sandbox_pausing(t)) continue;
         if (f->tunnel) {
             tunnel_abort(steal_ptr(&f->tunnel));
         } else if (f->poll) {
@@ -361,7 +364,7 @@ static void end_pausing(const struct list *places) {
     }
 }
 
-void port_forwards_end_pausing(const struct port_forwards *all) {
-    end_pausing(&all->of_daemons);
-    end_pausing(&all->of_sandbox_ports);
+void port_forwards_close_if_pausing(const struct port_forwards *all) {
+    close_pausing_sandbox_forwards(&all->of_daemons);
+    close_pausing_sandbox_forwards(&all->of_sandbox_ports);
 }

@@ -27,9 +27,9 @@ struct port_forwards { /* the open connections, as struct fair_share */
     struct billing *billing;
 };
 
-void port_forward_open(struct core *c, struct port_forwards *all, struct bus_stream *s,
-                       const uint8_t *body, size_t len);
+void port_forward_handle_request(struct core *c, struct port_forwards *all, struct bus_stream *s,
+                                 const uint8_t *body, size_t len);
 /* Ends the connections of pausing sandboxes, which must not acknowledge writes that their snapshot lacks. */
-void port_forwards_end_pausing(const struct port_forwards *all);
+void port_forwards_close_if_pausing(const struct port_forwards *all);
 
 #endif

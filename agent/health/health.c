@@ -197,12 +197,12 @@ static void on_timer(void *ctx) {
 void health_watch(struct health *h, struct task *t) {
     const struct prepared *p = t->parts.prepared;
     if (!p || !p->merged.health.enabled || t->parts.health) return;
-    struct health_watch *w = t->parts.health = core_must(mem_zalloc(sizeof *w));
+    struct health_watch *w = t->parts.health = core_require_alloc(mem_zalloc(sizeof *w));
     *w = (struct health_watch){.task = t, .health = h, .exec.ops = &exec_ops};
     Orlop__Health known_health = t->run.health == ORLOP__HEALTH__HEALTH_NONE
                                      ? ORLOP__HEALTH__HEALTH_STARTING
                                      : t->run.health;
-    if (!t->parts.probes) t->parts.probes = core_must(mem_zalloc(sizeof *t->parts.probes));
+    if (!t->parts.probes) t->parts.probes = core_require_alloc(mem_zalloc(sizeof *t->parts.probes));
     if (t->run.health == ORLOP__HEALTH__HEALTH_NONE) t->parts.probes->failing_streak = 0;
     health_state_init(&w->state, &p->merged.health, known_health, t->was_healthy, clock_mono_ms());
     schedule(w);

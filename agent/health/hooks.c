@@ -190,7 +190,7 @@ void hooks_run(struct core *core, struct klink *k, struct task *t, enum hooks_ki
                            .attempt = t->attempt,
                            .stops = kind == HOOKS_PRE_STOP};
     if (!hook_at_hand(&new)) return;
-    struct hook_run *r = t->parts.hooks = core_must(mem_dup(&new, sizeof new));
+    struct hook_run *r = t->parts.hooks = core_require_alloc(mem_dup(&new, sizeof new));
     int c = tail_new(core->loop, &r->exec.output);
     if (c < 0) core_fatal("cannot create a hook's output pipe", c);
     advance(r);

@@ -35,7 +35,7 @@ struct daemon {
     const struct daemon_def *def;
     struct probe *pending;
     unsigned unanswered;
-    pid_t responder; /* of the last response */
+    pid_t responder; /* the process that sent the last response */
     bool failed;
 };
 
@@ -52,7 +52,7 @@ struct daemon_probes {
     struct daemon daemons[array_len(daemon_defs)];
 };
 
-static bool needs_daemon(const struct task *t, const struct daemon *d) {
+static bool task_needs_daemon(const struct task *t, const struct daemon *d) {
     return t->st && t->state == TASK_RUNNING &&
            (!d->def->only_for_ports || t->st->spec->spec->n_ports);
 }
@@ -64,7 +64,7 @@ static void set_failed(struct daemon *d, bool failed) {
     d->failed = failed;
     log_warn("daemon.probe", "socket=%s responds=%s", d->def->socket, failed ? "no" : "again");
     for (size_t i = 0; map_next(&p->core->rec.tasks, &i, NULL, &t);)
-        if (needs_daemon(t, d)) p->changed(p->ctx, t);
+        if (task_needs_daemon(t, d)) p->changed(p->ctx, t);
 }
 
 static void free_probe(uv_handle_t *handle) {
@@ -83,7 +83,7 @@ static pid_t current_pid(const struct daemon *d) {
     return fd_lock_holder(paths_run(&d->owner->core->paths, d->def->lock, path));
 }
 
-/* The supervisor starts a new process. One that has never responded is spared: it may still be recovering its containers. */
+/* The supervisor restarts the daemon. One that never responded is spared: it may still be recovering containers. */
 static void kill_hung_process(struct daemon *d) {
     const pid_t pid = d->responder;
     d->responder = 0;
@@ -111,7 +111,7 @@ static void start_probe(struct daemon *d) {
     d->unanswered++;
     if (keeper_client_open(paths_run(&core->paths, d->def->socket, path), &client, NULL) < 0)
         return;
-    struct probe *probe = core_must(mem_zalloc(sizeof *probe));
+    struct probe *probe = core_require_alloc(mem_zalloc(sizeof *probe));
     const int fd = keeper_client_fd(client);
     probe->client = client;
     if (shutdown(fd, SHUT_WR) < 0 || uv_poll_init(core->loop, &probe->poll, fd) < 0) {
@@ -134,10 +134,10 @@ static void on_timer(void *ctx) {
     }
 }
 
-void daemon_probes_report(const struct daemon_probes *p, const struct task *t,
-                          Orlop__TaskStatus *status) {
+void daemon_probes_add_to_status(const struct daemon_probes *p, const struct task *t,
+                                 Orlop__TaskStatus *status) {
     for (size_t i = 0; i < array_len(p->daemons); i++) {
-        if (!p->daemons[i].failed || !needs_daemon(t, &p->daemons[i])) continue;
+        if (!p->daemons[i].failed || !task_needs_daemon(t, &p->daemons[i])) continue;
         if (!*status->reason) status->reason = (char *) (uintptr_t) daemon_defs[i].fault;
         if (!daemon_defs[i].only_for_ports) status->unmonitored = true;
     }
@@ -145,7 +145,7 @@ void daemon_probes_report(const struct daemon_probes *p, const struct task *t,
 
 struct daemon_probes *daemon_probes_new(struct core *core,
                                         void (*changed)(void *ctx, struct task *t), void *ctx) {
-    struct daemon_probes *p = core_must(mem_zalloc(sizeof *p));
+    struct daemon_probes *p = core_require_alloc(mem_zalloc(sizeof *p));
     *p = (struct daemon_probes){.core = core, .changed = changed, .ctx = ctx};
     for (size_t i = 0; i < array_len(p->daemons); i++)
         p->daemons[i] = (struct daemon){.owner = p, .def = &daemon_defs[i]};

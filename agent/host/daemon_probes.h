@@ -8,13 +8,13 @@
 
 struct daemon_probes;
 
-/* CHANGED is called for each task whose daemon_probes_report() may have changed. */
+/* CHANGED is called for each task whose daemon_probes_add_to_status() may have changed. */
 struct daemon_probes *daemon_probes_new(struct core *core,
                                         void (*changed)(void *ctx, struct task *t), void *ctx);
 void daemon_probes_close(struct daemon_probes *p); /* P may be NULL */
 
 /* Adds to STATUS that a daemon which T needs does not respond. */
-void daemon_probes_report(const struct daemon_probes *p, const struct task *t,
-                          Orlop__TaskStatus *status);
+void daemon_probes_add_to_status(const struct daemon_probes *p, const struct task *t,
+                                 Orlop__TaskStatus *status);
 
 #endif

@@ -4,9 +4,9 @@
 #include "proto/base/log.h"
 #include "runtime/linux/reserve.h"
 
-static void refill(void *ctx) {
+static void refill_disk_reserve(void *ctx) {
     (void) ctx;
-    int r = reserve_fill();
+    int r = reserve_preallocate_files();
     if (r < 0) log_warn("disk.reserve", "err=\"%s\"", err_text(r));
 }
 
@@ -17,7 +17,8 @@ int disk_check(struct core *c, struct disk_space *ret) {
     struct disk_space half = *ret;
     half.free_bytes /= 2;
     half.free_inodes /= 2;
-    if (c->stop != CORE_RUNS || disk_level(&half) == DISK_FULL || !reserve_claim_fill()) return 0;
-    core_queue(c, CORE_REMOVALS, "", refill, NULL, NULL);
+    if (c->stop != CORE_RUNS || disk_level(&half) == DISK_FULL || !reserve_take_refill_flag())
+        return 0;
+    core_queue_job(c, CORE_REMOVALS, "", refill_disk_reserve, NULL, NULL);
     return 0;
 }

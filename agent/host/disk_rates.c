@@ -67,7 +67,7 @@ static bool has_writeback(void) {
 
 /* /proc/PID/syscall shows the system call in which a thread is blocked. close() also syncs when it
  * drops the last reference to a container's root mount. */
-static bool is_in_sync(int dir, const char *thread) {
+static bool is_blocked_in_sync(int dir, const char *thread) {
     char path[NAME_MAX + sizeof "/syscall"];
     auto_free char *text = NULL;
     uint32_t call;
@@ -82,7 +82,7 @@ static bool agent_blocked_in_sync(void) {
     bool waits = false;
     if (!threads) return false;
     for (struct dirent *e; !waits && (e = readdir(threads));)
-        waits = *e->d_name != '.' && is_in_sync(dirfd(threads), e->d_name);
+        waits = *e->d_name != '.' && is_blocked_in_sync(dirfd(threads), e->d_name);
     (void) closedir(threads);
     return waits;
 }
@@ -93,26 +93,26 @@ static bool keeper_blocked_in_sync(const struct paths *p) {
     char path[PATHS_FULL_MAX];
     pid_t pid = fd_lock_holder(paths_run(p, "keeper.lock", path));
     snprintf(path, sizeof path, "/proc/%d", pid);
-    return pid > 0 && is_in_sync(AT_FDCWD, path);
+    return pid > 0 && is_blocked_in_sync(AT_FDCWD, path);
 }
 
-static void add_waiter(const char *group, void *arg) {
+static void record_sync_waiter(const char *group, void *arg) {
     struct waiters *w = arg;
     snprintf(w->group, sizeof w->group, "%s", !w->any || str_eq(w->group, group) ? group : "");
     w->any = true;
 }
 
-static void find_waiters(const struct paths *p, struct waiters *ret) {
+static void find_sync_waiters(const struct paths *p, struct waiters *ret) {
     if (!has_writeback()) return;
     if (agent_blocked_in_sync() || keeper_blocked_in_sync(p))
-        add_waiter("", ret);
+        record_sync_waiter("", ret);
     else
-        cgroup_each_exiting(p->cgroup, add_waiter, ret);
+        cgroup_each_exiting(p->cgroup, record_sync_waiter, ret);
 }
 
 /* A limit is not lifted for waiters of the same tenant, which could otherwise bypass it by stopping
  * a container. */
-static bool delays_waiters(const struct rated *r, const struct waiters *w) {
+static bool limit_delays_sync_waiters(const struct rated *r, const struct waiters *w) {
     return w->any && !(*w->group && str_ends(r->cgroup, w->group));
 }
 
@@ -120,7 +120,8 @@ static bool delays_waiters(const struct rated *r, const struct waiters *w) {
 
 /* Lifting removes the limit instead of raising it, because the kernel would carry over the unused
  * budget of a high limit. */
-static void set_rate_state(const struct disk_rates *d, struct rated *r, enum rate_state to) {
+static void enforce_or_lift_write_limit(const struct disk_rates *d, struct rated *r,
+                                        enum rate_state to) {
     struct cgroup_rate rate = {.kind = CGROUP_WRITE_BPS,
                                .rate = to == RATE_ENFORCED ? r->bytes : 0};
     struct err err = {0};
@@ -130,23 +131,24 @@ static void set_rate_state(const struct disk_rates *d, struct rated *r, enum rat
     r->state = e < 0 ? RATE_UNKNOWN : to;
 }
 
-static void update_rates(struct disk_rates *d, const struct waiters *w) {
+static void update_write_limits(struct disk_rates *d, const struct waiters *w) {
     void *value;
     pthread_mutex_lock(&d->mutex);
     for (size_t i = 0; map_next(&d->rated, &i, NULL, &value);) {
         struct rated *r = value;
-        r->blocked_polls =
-            delays_waiters(r, w) ? r->blocked_polls + (r->blocked_polls < POLLS_BEFORE_LIFT) : 0;
+        r->blocked_polls = limit_delays_sync_waiters(r, w)
+                               ? r->blocked_polls + (r->blocked_polls < POLLS_BEFORE_LIFT)
+                               : 0;
         if (r->blocked_polls == POLLS_BEFORE_LIFT)
-            set_rate_state(
+            enforce_or_lift_write_limit(
                 d, r, RATE_LIFTED); /* on every poll, because live_update.c may have set it again */
         else if (r->state != RATE_ENFORCED)
-            set_rate_state(d, r, RATE_ENFORCED);
+            enforce_or_lift_write_limit(d, r, RATE_ENFORCED);
     }
     pthread_mutex_unlock(&d->mutex);
 }
 
-static bool has_rated(struct disk_rates *d) {
+static bool has_write_limited_cgroups(struct disk_rates *d) {
     pthread_mutex_lock(&d->mutex);
     bool has = map_len(&d->rated) > 0;
     pthread_mutex_unlock(&d->mutex);
@@ -160,15 +162,15 @@ static void *poll_thread(void *arg) {
          poll(&end, 1, pause > POLL_INTERVAL_MS ? (int) pause : POLL_INTERVAL_MS) != 1;) {
         struct waiters w = {.any = d->halts};
         int64_t before = clock__ns(CLOCK_THREAD_CPUTIME_ID);
-        if (!w.any && has_rated(d)) find_waiters(d->paths, &w);
-        update_rates(d, &w);
+        if (!w.any && has_write_limited_cgroups(d)) find_sync_waiters(d->paths, &w);
+        update_write_limits(d, &w);
         pause = (clock__ns(CLOCK_THREAD_CPUTIME_ID) - before) * POLL_CPU_DIVISOR / 1000000;
     }
-    update_rates(d, &(struct waiters){0});
+    update_write_limits(d, &(struct waiters){0});
     return NULL;
 }
 
-/* ---- [loop] ---- */
+/* ---- on the event loop ---- */
 
 static int start_thread(struct disk_rates *d) {
     sigset_t all, before; /* signals are for other threads */
@@ -181,7 +183,8 @@ static int start_thread(struct disk_rates *d) {
     return r;
 }
 
-int disk_rates_add(struct disk_rates *d, const char *sandbox, const char *cgroup, uint64_t bytes) {
+int disk_rates_add_write_limit(struct disk_rates *d, const char *sandbox, const char *cgroup,
+                               uint64_t bytes) {
     if (!map_get(&d->rated, sandbox)) { /* no lock: only this thread modifies the map */
         struct rated *r = mem_zalloc(sizeof *r);
         if (!r) return -ENOMEM;
@@ -199,14 +202,14 @@ int disk_rates_add(struct disk_rates *d, const char *sandbox, const char *cgroup
 }
 
 /* Dirty pages can outlive a container, and the limit of a removed cgroup cannot be lifted. */
-void disk_rates_drop(struct disk_rates *d, const char *sandbox) {
+void disk_rates_remove_write_limit(struct disk_rates *d, const char *sandbox) {
     pthread_mutex_lock(&d->mutex);
     auto_free struct rated *r = map_del(&d->rated, sandbox);
     pthread_mutex_unlock(&d->mutex);
-    if (r) set_rate_state(d, r, RATE_LIFTED);
+    if (r) enforce_or_lift_write_limit(d, r, RATE_LIFTED);
 }
 
-void disk_rates_halt(struct disk_rates *d) {
+void disk_rates_lift_for_shutdown(struct disk_rates *d) {
     d->halts = true;
 }
 

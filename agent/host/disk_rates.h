@@ -19,11 +19,11 @@ must_use int disk_rates_new(const struct paths *paths, struct disk_rates **ret);
 void disk_rates_free(struct disk_rates *d); /* restores all limits */
 
 /* Registers SANDBOX, whose CGROUP is limited to BYTES per second. Idempotent. */
-must_use int disk_rates_add(struct disk_rates *d, const char *sandbox, const char *cgroup,
-                            uint64_t bytes);
+must_use int disk_rates_add_write_limit(struct disk_rates *d, const char *sandbox,
+                                        const char *cgroup, uint64_t bytes);
 /* Call when any sandbox exits, limited or not. */
-void disk_rates_drop(struct disk_rates *d, const char *sandbox);
+void disk_rates_remove_write_limit(struct disk_rates *d, const char *sandbox);
 /* Lifts all limits for a node shutdown. */
-void disk_rates_halt(struct disk_rates *d);
+void disk_rates_lift_for_shutdown(struct disk_rates *d);
 
 #endif

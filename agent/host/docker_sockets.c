@@ -66,7 +66,7 @@ int docker_socket_open(struct docker_sockets *all, struct task *t, struct err *e
     static const struct bus_conn_ops ops = {.request = on_request};
     char sandbox[TASK_SANDBOX_MAX], cgroup[CGROUP_NAME_MAX], dir[PREPARE_PATH_MAX];
     if (t->parts.docker || !docker_socket_wanted(t->st->spec->spec)) return 0;
-    auto_free struct docker_socket *d = core_must(mem_zalloc(sizeof *d));
+    auto_free struct docker_socket *d = core_require_alloc(mem_zalloc(sizeof *d));
     *d = (struct docker_socket){.all = all, .owner = t->st->owner};
     snprintf(d->task, sizeof d->task, "%s", t->id);
     task_sandbox_name(t->id, t->boot, t->attempt, sandbox);

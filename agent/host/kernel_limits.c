@@ -63,7 +63,7 @@ static void log_limit_error(size_t i, int r) {
         log_warn("kernel.limit", "name=%s err=\"%s\"", limits[i].name, err_text(r));
 }
 
-static void read_record(const char *path, struct raised all[static array_len(limits)]) {
+static void read_original_limits(const char *path, struct raised all[static array_len(limits)]) {
     auto_free char *text = NULL;
     char name[64];
     unsigned long long found, raised;
@@ -77,7 +77,8 @@ static void read_record(const char *path, struct raised all[static array_len(lim
     }
 }
 
-static int write_record(const char *path, const struct raised all[static array_len(limits)]) {
+static int save_original_limits(const char *path,
+                                const struct raised all[static array_len(limits)]) {
     char text[RECORD_MAX];
     size_t n = 0;
     for (size_t i = 0; i < array_len(limits); i++)
@@ -104,10 +105,10 @@ void kernel_limits_raise(int proc_sys, const char *record) {
     struct raised all[array_len(limits)] = {0};
     bool due[array_len(limits)];
     if (faccessat(proc_sys, ARP_TABLE, F_OK, 0) < 0) return;
-    read_record(record, all);
+    read_original_limits(record, all);
     for (size_t i = 0; i < array_len(limits); i++) due[i] = plan_raise(proc_sys, i, &all[i]);
     /* Record first, so that a crash cannot lose the original values. */
-    int r = write_record(record, all);
+    int r = save_original_limits(record, all);
     if (r < 0) log_warn("kernel.limits", "err=\"%s\" next=\"the limits stay raised\"", err_text(r));
     for (size_t i = 0; i < array_len(limits); i++)
         if (due[i]) log_limit_error(i, write_limit(proc_sys, i, limits[i].value));
@@ -116,7 +117,7 @@ void kernel_limits_raise(int proc_sys, const char *record) {
 void kernel_limits_restore(int proc_sys, const char *record) {
     struct raised all[array_len(limits)] = {0};
     uint64_t current;
-    read_record(record, all);
+    read_original_limits(record, all);
     for (size_t i = 0; i < array_len(limits); i++)
         if (all[i].raised && read_limit(proc_sys, i, &current) == 0 && current == all[i].raised)
             log_limit_error(i, write_limit(proc_sys, i, all[i].found));

@@ -27,7 +27,7 @@ struct programs_query {
 
 static const struct program_search this_host = {.root = "", .uses_path = true};
 
-static bool has_provider_code(int lego, const char *package) {
+static bool lego_binary_has_provider(int lego, const char *package) {
     char symbol[SYMBOL_MAX], block[SCAN_BYTES + SYMBOL_MAX];
     (void) snprintf(symbol, sizeof symbol, "/providers/dns/%.64s.NewDNSProvider", package);
     ssize_t n;
@@ -46,18 +46,19 @@ static bool lego_lacks_provider(const char *provider) {
     char path[PROGRAM_PATH_MAX];
     if (!host_program_find(&this_host, host_program_named("lego"), path)) return false;
     auto_fd int lego = open(path, O_RDONLY | O_CLOEXEC);
-    if (lego < 0 || has_provider_code(lego, provider)) return false;
+    if (lego < 0 || lego_binary_has_provider(lego, provider)) return false;
     for (size_t i = 0; i < array_len(aliases); i++)
-        if (str_eq(provider, aliases[i][0]) && has_provider_code(lego, aliases[i][1])) return false;
-    return has_provider_code(lego, "exec");
+        if (str_eq(provider, aliases[i][0]) && lego_binary_has_provider(lego, aliases[i][1]))
+            return false;
+    return lego_binary_has_provider(lego, "exec");
 }
 
-static bool is_requested(const struct host_program *p, const char *feature) {
+static bool is_needed_for_feature(const struct host_program *p, const char *feature) {
     return *feature ? str_eq(p->feature, feature) : !host_program_is_optional(p);
 }
 
-/* [pool] */
-static void check_programs(void *ctx) {
+/* Runs in the thread pool. */
+static void find_missing_programs(void *ctx) {
     struct programs_query *q = ctx;
     Orlop__ProgramsResponse *r = &q->response;
     orlop__programs_response__init(r);
@@ -65,7 +66,7 @@ static void check_programs(void *ctx) {
     r->package_manager = (char *) (uintptr_t) package_manager_name(package_manager_find(""));
     for (size_t i = 0; host_programs[i].name && !q->call.cancelled; i++) {
         const struct host_program *p = &host_programs[i];
-        if (!is_requested(p, q->request->feature) ||
+        if (!is_needed_for_feature(p, q->request->feature) ||
             !host_program_is_missing(&this_host, p, q->versions[i]))
             continue;
         orlop__missing_program__init(&q->missing[i]);
@@ -82,19 +83,20 @@ static void programs_query_free(struct programs_query *q) {
     mem_free(q);
 }
 
-static void respond_with_programs(void *ctx) {
+static void respond_with_missing_programs(void *ctx) {
     struct programs_query *q = ctx;
-    struct bus_stream *stream = pending_call_finish(&q->call);
+    struct bus_stream *stream = pending_call_detach_stream(&q->call);
     if (stream) bus_respond_pb(stream, &q->response.base);
     programs_query_free(q);
 }
 
-void programs_serve(struct core *core, struct bus_stream *stream, const uint8_t *body, size_t len) {
+void programs_handle_missing_query(struct core *core, struct bus_stream *stream,
+                                   const uint8_t *body, size_t len) {
     struct err err = {0};
-    struct programs_query *q = core_must(mem_zalloc(sizeof *q));
+    struct programs_query *q = core_require_alloc(mem_zalloc(sizeof *q));
     arena_init(&q->arena, PROGRAMS_REQUEST_BYTES);
     q->request = arena_unpack(&q->arena, &orlop__programs_request__descriptor, body, len);
-    int r = q->request ? workq_admit(&core->threads[CORE_QUERIES], "", &err)
+    int r = q->request ? workq_check_queue_limit(&core->threads[CORE_QUERIES], "", &err)
                        : err_say(&err, -EINVAL, "invalid request for programs");
     if (r < 0) {
         bus_fail(stream, -r, "%s", err.text);
@@ -102,5 +104,5 @@ void programs_serve(struct core *core, struct bus_stream *stream, const uint8_t 
         return;
     }
     pending_call_accept(&q->call, stream);
-    core_queue(core, CORE_QUERIES, "", check_programs, respond_with_programs, q);
+    core_queue_job(core, CORE_QUERIES, "", find_missing_programs, respond_with_missing_programs, q);
 }

@@ -6,6 +6,7 @@
 #include "agent/core/core.h"
 #include "proto/bus/bus.h"
 
-void programs_serve(struct core *core, struct bus_stream *stream, const uint8_t *body, size_t len);
+void programs_handle_missing_query(struct core *core, struct bus_stream *stream,
+                                   const uint8_t *body, size_t len);
 
 #endif

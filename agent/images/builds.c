@@ -25,21 +25,21 @@ struct agent_build {
     struct agent_build **slot;
     pid_t pid;
     struct helper_watch *process;
-    struct bus_conn *scheduler; /* of the stream */
+    struct bus_conn *scheduler; /* the stream's connection */
     bool has_tunnel;
 };
 
 /* ---- requests from builders ---- */
 
-static struct bus_conn *scheduler_of(const struct agent_builds *all, pid_t builder) {
+static struct bus_conn *scheduler_conn_of_builder(const struct agent_builds *all, pid_t builder) {
     for (size_t i = 0; i < AGENT_BUILDS_MAX; i++)
         if (all->running[i] && all->running[i]->pid == builder) return all->running[i]->scheduler;
     return NULL;
 }
 
 /* Starts or polls the fetch of NAME@DIGEST. -EINPROGRESS until the builder finds the image in the store. */
-static void fetch_base(struct agent_builds *all, struct bus_stream *s, const uint8_t *body,
-                       size_t len) {
+static void fetch_base_image(struct agent_builds *all, struct bus_stream *s, const uint8_t *body,
+                             size_t len) {
     SCOPED_ARENA(a, REQUEST_BYTES);
     struct err why = {0};
     const Orlop__ImageRef *q = arena_unpack(&a, &orlop__image_ref__descriptor, body, len);
@@ -53,8 +53,9 @@ static void fetch_base(struct agent_builds *all, struct bus_stream *s, const uin
                                           .app = "",
                                           .name = q->name,
                                           .machines = host_is_known(&all->core->address)};
-    struct bus_conn *scheduler = scheduler_of(all, bus_conn_peer(bus_stream_conn(s)).pid);
-    bool retry = agent_images_want(all->images, scheduler, &w, &why);
+    struct bus_conn *scheduler =
+        scheduler_conn_of_builder(all, bus_conn_peer(bus_stream_conn(s)).pid);
+    bool retry = agent_images_start_or_poll_fetch(all->images, scheduler, &w, &why);
     bus_fail(s, retry && why.code == -EAGAIN ? -EINPROGRESS : -EIO, "%s", why.text);
 }
 
@@ -65,7 +66,7 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint
                    method == ORLOP__METHOD__IMAGE_IMPORT;
     (void) c;
     if (method == ORLOP__IMAGES_METHOD__IMAGE_KEEP)
-        fetch_base(all, s, body, len);
+        fetch_base_image(all, s, body, len);
     else if (!allowed || !agent_images_request(all->images, s, method, body, len))
         bus_fail(s, -ENOSYS, "builders cannot call method %u", method);
 }
@@ -136,7 +137,7 @@ static int start_build(struct agent_builds *all, struct agent_build *b, struct b
     return 0;
 }
 
-void agent_builds_open(struct agent_builds *all, struct bus_stream *s) {
+void agent_builds_start_builder(struct agent_builds *all, struct bus_stream *s) {
     struct err err = {0};
     size_t i = 0;
     while (i < AGENT_BUILDS_MAX && all->running[i]) i++;

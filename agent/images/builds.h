@@ -19,7 +19,7 @@ struct agent_builds {
     struct agent_build *running[AGENT_BUILDS_MAX];
 };
 
-void agent_builds_open(struct agent_builds *all, struct bus_stream *s);
+void agent_builds_start_builder(struct agent_builds *all, struct bus_stream *s);
 /* Kills the builders. */
 void agent_builds_close(struct agent_builds *all);
 

@@ -8,7 +8,8 @@
 #include "agent/images/internal.h"
 #include "proto/base/mem.h"
 
-void agent_images__no_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+void agent_images__reject_stream_data(void *ctx, struct bus_stream *s, const uint8_t *body,
+                                      size_t len) {
     (void) ctx;
     (void) body;
     (void) len;
@@ -36,7 +37,7 @@ static void run_call(void *ctx) {
     c->result = c->needless ? -ECANCELED : c->ops->run(c);
 }
 
-void agent_images__called(struct images_call *c) {
+void agent_images__finish_call(struct images_call *c) {
     c->working = false;
     if (!c->stream)
         free_call(c);
@@ -47,10 +48,10 @@ void agent_images__called(struct images_call *c) {
 }
 
 static void on_done(void *ctx) {
-    agent_images__called(ctx);
+    agent_images__finish_call(ctx);
 }
 
-void agent_images__note_use(struct images_call *c, const struct agent_images *a) {
+void agent_images__collect_in_use(struct images_call *c, const struct agent_images *a) {
     if (a->in_use) a->in_use(a->ctx, NULL, &c->in_use);
     c->takes = image_takes(a->store);
 }
@@ -59,14 +60,14 @@ static int compare_digest(const void *digest, const void *item) {
     return strcmp(digest, *(char *const *) item);
 }
 
-bool agent_images__is_among(const struct strv *sorted, const char *digest) {
+bool agent_images__has_digest(const struct strv *sorted, const char *digest) {
     return sorted->n && bsearch(digest, sorted->v, sorted->n, sizeof *sorted->v, compare_digest);
 }
 
-void agent_images__query(struct images_call *c, const struct images_call_ops *ops,
-                         struct agent_images *a, struct bus_stream *s, struct workq *t,
-                         const char *of) {
-    static const struct bus_stream_ops stream_ops = {.data = agent_images__no_data,
+void agent_images__start_call_on(struct images_call *c, const struct images_call_ops *ops,
+                                 struct agent_images *a, struct bus_stream *s, struct workq *t,
+                                 const char *of) {
+    static const struct bus_stream_ops stream_ops = {.data = agent_images__reject_stream_data,
                                                      .closed = on_closed};
     c->ops = ops;
     c->owner = a;
@@ -77,12 +78,12 @@ void agent_images__query(struct images_call *c, const struct images_call_ops *op
     workq_queue(t, &c->job, of, run_call, on_done, c);
 }
 
-void agent_images__call(struct images_call *c, const struct images_call_ops *ops,
-                        struct agent_images *a, struct bus_stream *s) {
-    agent_images__query(c, ops, a, s, &a->threads, "");
+void agent_images__start_call(struct images_call *c, const struct images_call_ops *ops,
+                              struct agent_images *a, struct bus_stream *s) {
+    agent_images__start_call_on(c, ops, a, s, &a->threads, "");
 }
 
-void agent_images__answer_removed(struct bus_stream *s, const struct image_removed *removed) {
+void agent_images__respond_removed(struct bus_stream *s, const struct image_removed *removed) {
     Orlop__ImageRemoveAnswer m = ORLOP__IMAGE_REMOVE_ANSWER__INIT;
     m.untagged = removed->untagged.v;
     m.n_untagged = removed->untagged.n;

@@ -21,7 +21,7 @@ struct eviction {
     struct err err;
 };
 
-void agent_images__share_init(struct images_share *s, const struct agent_images *a, const char *app,
+void agent_images__quota_init(struct images_share *s, const struct agent_images *a, const char *app,
                               uint64_t bytes) {
     *s = (struct images_share){.of = {.bytes = bytes, .in_use = &s->in_use}};
     if (!*tenant_beside(app, "", s->tenant)) return;
@@ -36,7 +36,7 @@ static void finish_eviction(void *ctx) {
         log_info("image.shed", "tenant=%s image=%s", h->share.tenant, h->removed.deleted.v[i]);
     list_del(&h->link);
     h->share.of.bytes = h->again_bytes;
-    if (h->again) agent_images__evict(h->owner, &h->share.of);
+    if (h->again) agent_images__evict_over_quota(h->owner, &h->share.of);
     image_removed_fini(&h->removed);
     strv_fini(&h->excess);
     strv_fini(&h->started);
@@ -45,7 +45,7 @@ static void finish_eviction(void *ctx) {
     mem_free(h);
 }
 
-static void remove_excess(void *ctx) {
+static void remove_images_over_quota(void *ctx) {
     struct eviction *h = ctx;
     struct image_store *s = h->owner->store;
     struct strv left = {0};
@@ -67,16 +67,17 @@ static void on_measured(void *ctx) {
     a->in_use(a->ctx, h->share.tenant, &h->share.in_use);
     a->in_use(a->ctx, AGENT_IMAGES_STARTED, &h->started);
     h->takes = image_takes(a->store);
-    workq_queue(&a->threads, &h->job, h->share.tenant, remove_excess, finish_eviction, ctx);
+    workq_queue(&a->threads, &h->job, h->share.tenant, remove_images_over_quota, finish_eviction,
+                ctx);
 }
 
-static void measure_excess(void *ctx) {
+static void find_images_over_quota(void *ctx) {
     struct eviction *h = ctx;
-    int r = image_quota_excess(h->owner->store, &h->share.of, &h->excess);
+    int r = image_quota_list_over_quota(h->owner->store, &h->share.of, &h->excess);
     if (r < 0) (void) err_set(&h->err, r, "cannot measure the tenant's images");
 }
 
-void agent_images__evict(struct agent_images *a, const struct image_quota *share) {
+void agent_images__evict_over_quota(struct agent_images *a, const struct image_quota *share) {
     if (!share->tenant) return;
     list_each (it, &a->sheds) {
         struct eviction *before = list_entry(it, struct eviction, link);
@@ -90,12 +91,13 @@ void agent_images__evict(struct agent_images *a, const struct image_quota *share
     list_add_tail(&a->sheds, &h->link);
     h->owner = a;
     a->refs++;
-    agent_images__share_init(&h->share, a, share->tenant, share->bytes);
-    workq_queue(&a->threads, &h->job, h->share.tenant, measure_excess, on_measured, h);
+    agent_images__quota_init(&h->share, a, share->tenant, share->bytes);
+    workq_queue(&a->threads, &h->job, h->share.tenant, find_images_over_quota, on_measured, h);
 }
 
-void agent_images_make_room(struct agent_images *a, const char *app, uint64_t image_bytes) {
+void agent_images_enforce_quota(struct agent_images *a, const char *app, uint64_t image_bytes) {
     char tenant[TENANT_FULL_MAX];
     if (!a || !image_bytes || !*tenant_beside(app, "", tenant)) return;
-    agent_images__evict(a, &(struct image_quota){.tenant = tenant, .bytes = image_bytes});
+    agent_images__evict_over_quota(a,
+                                   &(struct image_quota){.tenant = tenant, .bytes = image_bytes});
 }

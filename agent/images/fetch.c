@@ -58,7 +58,7 @@ static void on_pulled(void *ctx, int result, const struct err *err, const struct
     on_fetch_done(f, result, err);
 }
 
-static const Orlop__RegistryLogin *login_of(const struct agent_images_wanted *w) {
+static const Orlop__RegistryLogin *find_registry_login(const struct agent_images_wanted *w) {
     auto_free char *full = NULL;
     char hex[IMAGE_HEX_MAX];
     if (image_name_parse(w->name, &full, hex, NULL) < 0) return NULL;
@@ -71,10 +71,10 @@ static const Orlop__RegistryLogin *login_of(const struct agent_images_wanted *w)
 
 /* The key includes the tenant, registry and user, because one requester's registry errors or stalls
  * must not affect another. Returns NULL if out of memory. */
-static char *key_of(const struct agent_images_wanted *w) {
+static char *fetch_dedup_key(const struct agent_images_wanted *w) {
     auto_free char *full = NULL;
     char hex[IMAGE_HEX_MAX];
-    const Orlop__RegistryLogin *l = login_of(w);
+    const Orlop__RegistryLogin *l = find_registry_login(w);
     const char *app = w->app ? w->app : "";
     int registry = image_name_parse(w->name, &full, hex, NULL) < 0 ? 0 : (int) strcspn(full, "/");
     return mem_printf("%s %.*s %s %s", tenant_of(app).name, registry, full ? full : "",
@@ -85,7 +85,7 @@ static int begin_pull(struct fetch *f, const struct agent_images_wanted *w, stru
     static const struct pull_ops ops = {.over = on_pulled};
     const struct pull_order o = {.name = w->name,
                                  .digest = w->digest,
-                                 .login = login_of(w),
+                                 .login = find_registry_login(w),
                                  .owner = w->app,
                                  .image_bytes = w->image_bytes};
     f->from_registry = true;
@@ -123,7 +123,8 @@ static void describe_progress(const struct fetch *f, struct err *why) {
 }
 
 /* Returns true if a retry or another source may still provide the image. */
-static bool handle_failure(struct fetch *f, const struct agent_images_wanted *w, struct err *why) {
+static bool fall_back_or_report_failure(struct fetch *f, const struct agent_images_wanted *w,
+                                        struct err *why) {
     if (!f->from_registry && f->result == -ENOENT) { /* no node has it */
         if (begin_pull(f, w, why) == 0)
             describe_progress(f, why);
@@ -147,16 +148,16 @@ static void forget_old_failures(struct agent_images *a) {
     }
 }
 
-bool agent_images_want(struct agent_images *a, struct bus_conn *c,
-                       const struct agent_images_wanted *w, struct err *why) {
-    auto_free char *key = key_of(w);
+bool agent_images_start_or_poll_fetch(struct agent_images *a, struct bus_conn *c,
+                                      const struct agent_images_wanted *w, struct err *why) {
+    auto_free char *key = fetch_dedup_key(w);
     if (!key) {
         err_set(why, -ENOMEM, "cannot fetch image %s", w->digest);
         return true;
     }
     forget_old_failures(a);
     struct fetch *f = map_get(&a->fetches, key);
-    if (f && f->over) return handle_failure(f, w, why);
+    if (f && f->over) return fall_back_or_report_failure(f, w, why);
     if (!f && w->machines && !c) {
         err_say(why, -EAGAIN, "waiting for a scheduler to locate the image on another node");
         return true;
@@ -172,7 +173,7 @@ void agent_images__stop_fetches(struct agent_images *a) {
         if (((struct fetch *) f)->pull) pull_stop(((struct fetch *) f)->pull);
 }
 
-void agent_images__forget_fetches(struct agent_images *a) {
+void agent_images__free_fetches(struct agent_images *a) {
     void *f;
     for (size_t i = 0; map_next(&a->fetches, &i, NULL, &f);) fetch_free(f);
     map_fini(&a->fetches);

@@ -56,8 +56,8 @@ void agent_images_enable_peers(struct agent_images *a, const struct agent_images
 void agent_images__unref(struct agent_images *a) {
     ensure(a->refs > 0);
     if (--a->refs) return;
-    agent_images__forget_fetches(a);
-    agent_images__forget_use(a);
+    agent_images__free_fetches(a);
+    agent_images__free_tenant_usage(a);
     map_fini(&a->guests_of);
     mem_free(a);
 }
@@ -130,7 +130,7 @@ static void answer_list(struct job *j) {
     strv_sort(&j->call.in_use);
     for (size_t i = 0; i < j->n; i++) {
         agent_images__fill_info(&infos[i], &j->list[i],
-                                agent_images__is_among(&j->call.in_use, j->list[i].digest));
+                                agent_images__has_digest(&j->call.in_use, j->list[i].digest));
         each[i] = &infos[i];
     }
     m.images = each;
@@ -150,11 +150,11 @@ static void answer_one(struct job *j) {
 static void answer(struct images_call *call) {
     struct job *j = container_of(call, struct job, call);
     if (j->method != ORLOP__METHOD__IMAGE_REMOVE && !j->foreign)
-        agent_images__note_use(call, call->owner);
+        agent_images__collect_in_use(call, call->owner);
     if (j->method == ORLOP__METHOD__IMAGE_LIST)
         answer_list(j);
     else if (j->method == ORLOP__METHOD__IMAGE_REMOVE)
-        agent_images__answer_removed(call->stream, &j->removed);
+        agent_images__respond_removed(call->stream, &j->removed);
     else
         answer_one(j);
 }
@@ -216,14 +216,14 @@ static void start(struct agent_images *a, struct bus_stream *s, uint32_t method,
     j->without_values = ref && ref->without_values;
     j->with_manifest = ref && ref->with_manifest;
     j->foreign = ref && *ref->tenant;
-    if (method == ORLOP__METHOD__IMAGE_REMOVE) agent_images__note_use(&j->call, a);
+    if (method == ORLOP__METHOD__IMAGE_REMOVE) agent_images__collect_in_use(&j->call, a);
     char of[TENANT_FULL_MAX];
     if (method == ORLOP__METHOD__IMAGE_REMOVE ||
         (method == ORLOP__METHOD__IMAGE_RESOLVE && !j->foreign))
-        agent_images__call(&j->call, &ops, a, s);
+        agent_images__start_call(&j->call, &ops, a, s);
     else /* lists take turns with the rest */
-        agent_images__query(&j->call, &ops, a, s, &a->looks,
-                            ref ? tenant_full(ref->tenant, "", of) : "list");
+        agent_images__start_call_on(&j->call, &ops, a, s, &a->looks,
+                                    ref ? tenant_full(ref->tenant, "", of) : "list");
 }
 
 static bool is_simple(uint32_t method) {
@@ -245,7 +245,7 @@ static const ProtobufCMessageDescriptor *request_of(uint32_t method) {
 static void serve(struct agent_images *a, struct bus_stream *s, uint32_t method, const void *m) {
     const Orlop__ImageRef *ref = m;
     if (method == ORLOP__METHOD__IMAGE_IMPORT || method == ORLOP__METHOD__IMAGE_PULL)
-        agent_images__collect(a, bus_stream_conn(s));
+        agent_images__request_prune(a, bus_stream_conn(s));
     if (method == ORLOP__METHOD__IMAGE_IMPORT)
         agent_images__import(a, s, m);
     else if (method == ORLOP__METHOD__IMAGE_PULL)
@@ -253,11 +253,11 @@ static void serve(struct agent_images *a, struct bus_stream *s, uint32_t method,
     else if (method == ORLOP__METHOD__IMAGE_PUSH)
         agent_images__push(a, s, m);
     else if (method == ORLOP__METHOD__REGISTRY_LOGIN)
-        agent_images__try_login(a, s, m);
+        agent_images__test_registry_login(a, s, m);
     else if (method == ORLOP__METHOD__IMAGE_FETCH)
         agent_images__send(a, s, AGENT_IMAGES_BY_SCHEDULER, ref->name, 0);
     else if (method == ORLOP__IMAGES_METHOD__IMAGE_OFFER)
-        agent_images__offer(a, s, m);
+        agent_images__offer_to_peer(a, s, m);
     else if (method == ORLOP__IMAGES_METHOD__IMAGE_KEEP && strchr(ref->name, '@'))
         agent_images__prefetch(a, s, ref);
     else if (method == ORLOP__IMAGES_METHOD__IMAGE_KEEP)
@@ -270,7 +270,7 @@ static void serve(struct agent_images *a, struct bus_stream *s, uint32_t method,
 
 bool agent_images_request(struct agent_images *a, struct bus_stream *s, uint32_t method,
                           const uint8_t *body, size_t len) {
-    if (agent_images__manage(a, s, method, body, len)) return true;
+    if (agent_images__handle_management(a, s, method, body, len)) return true;
     const ProtobufCMessageDescriptor *request = request_of(method);
     if (!request) return false;
     if (method == ORLOP__METHOD__IMAGE_LIST) {

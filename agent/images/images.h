@@ -66,10 +66,10 @@ struct agent_images_peer {
     void (*takes)(struct agent_images_peer *g, struct bus_stream *s, uint64_t from);
 };
 /* G must have `takes` set and be unlinked. -EOPNOTSUPP: this node cannot listen. */
-must_use int agent_images_expect(struct agent_images *a, struct agent_images_peer *g,
-                                 const char *node, const ProtobufCBinaryData *ticket,
-                                 uint32_t *ret_port, struct err *err);
-void agent_images_cancel_expect(struct agent_images_peer *g); /* safe if G was never registered */
+must_use int agent_images_authorize_peer(struct agent_images *a, struct agent_images_peer *g,
+                                         const char *node, const ProtobufCBinaryData *ticket,
+                                         uint32_t *ret_port, struct err *err);
+void agent_images_revoke_peer(struct agent_images_peer *g); /* safe if G was never registered */
 
 /* Serves a new stream. Returns false if METHOD is not an image method. */
 bool agent_images_request(struct agent_images *a, struct bus_stream *s, uint32_t method,
@@ -87,15 +87,15 @@ struct agent_images_wanted {
 
 /* Starts or polls the fetch of a missing image, from a node (through scheduler connection C, which may be NULL) or
  * its registry. Returns true to retry later, false on failure. Always sets WHY. */
-bool agent_images_want(struct agent_images *a, struct bus_conn *c,
-                       const struct agent_images_wanted *w, struct err *why);
+bool agent_images_start_or_poll_fetch(struct agent_images *a, struct bus_conn *c,
+                                      const struct agent_images_wanted *w, struct err *why);
 
 /* Schedules eviction of the tenant's unused images after a task of APP hit its quota, IMAGE_BYTES. */
-void agent_images_make_room(struct agent_images *a, const char *app, uint64_t image_bytes);
+void agent_images_enforce_quota(struct agent_images *a, const char *app, uint64_t image_bytes);
 
 /* Returns the cached per-tenant image usage, or NULL; valid until control returns to the loop. Starts a refresh if
  * the store changed. *RET_SERIAL counts results from 1. */
-Orlop__ImageUse *agent_images_use(struct agent_images *a, uint64_t *ret_serial);
+Orlop__ImageUse *agent_images_tenant_usage(struct agent_images *a, uint64_t *ret_serial);
 
 /* Requests in progress keep the loop alive (an import until its stream closes), so free the store only after the
  * loop exits. A may be NULL. */

@@ -74,7 +74,7 @@ static bool is_whole(void *ctx) {
 }
 
 static void on_staged(void *ctx, int stage) {
-    incoming_staged(((struct import *) ctx)->arrival, stage);
+    incoming_set_staging_dir(((struct import *) ctx)->arrival, stage);
 }
 
 static void run(void *ctx) {
@@ -101,7 +101,7 @@ static void end_input(struct import *m) {
 static void give_credit(struct import *m, size_t n) {
     size_t old = n < m->owed ? n : m->owed;
     m->owed -= old;
-    source_moved(m->source);
+    source_record_progress(m->source);
     if (m->stream && n > old) bus_consumed(m->stream, n - old);
 }
 
@@ -187,7 +187,8 @@ static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
     (void) s;
     m->stream = NULL;
     m->owed = m->pending.len - m->taken;
-    if (!m->ended && m->source && source_again(m->source, m->arrival->bytes)) return;
+    if (!m->ended && m->source && source_resume_from_other_node(m->source, m->arrival->bytes))
+        return;
     if (!m->ended) m->refused = *err;
     /* After END the import goes on without its sender; what is still pending is sent. */
     if (!m->ended) end_input(m);
@@ -202,17 +203,19 @@ static void tell_over(struct import *m) {
     bool broken = m->result < 0 && m->refused.code;
     int code = m->refused.code < 0 ? m->refused.code : -m->refused.code;
     source_end(m->source, m->result >= 0);
-    incoming_over(m->arrival);
+    incoming_end_download(m->arrival);
     m->source = NULL;
     m->arrival = NULL;
-    if (m->result >= 0 || m->result == -EAGAIN) agent_images__evict(m->owner, &m->share.of);
+    if (m->result >= 0 || m->result == -EAGAIN)
+        agent_images__evict_over_quota(m->owner, &m->share.of);
     m->over(m->ctx, broken ? code : m->result, broken ? &m->refused : &m->err);
     if (m->stream) bus_cancel(m->stream);
 }
 
 static void answer(struct import *m) {
     struct strv in_use = {0};
-    if (m->result >= 0 || m->result == -EAGAIN) agent_images__evict(m->owner, &m->share.of);
+    if (m->result >= 0 || m->result == -EAGAIN)
+        agent_images__evict_over_quota(m->owner, &m->share.of);
     if (m->owner->in_use && !m->share.of.tenant) m->owner->in_use(m->owner->ctx, NULL, &in_use);
     agent_images__answer_info(m->stream, m->result, &m->err, &m->info, &in_use);
     strv_fini(&in_use);
@@ -285,7 +288,7 @@ void agent_images__import(struct agent_images *a, struct bus_stream *s,
         bus_fail(s, ENOMEM, "out of memory");
         return;
     }
-    agent_images__share_init(&m->share, a, owner, q->image_bytes);
+    agent_images__quota_init(&m->share, a, owner, q->image_bytes);
     int r = start(m);
     if (r < 0) {
         bus_fail(s, -r, "import: %s", err_text(r));
@@ -322,7 +325,7 @@ static struct import *fetched_new(struct agent_images *a, const char *digest, co
     m->arrival = incoming_new(&a->arrivals, digest);
     m->source = m->arrival ? source_new(a, digest, &source_ops, m) : NULL;
     if (m->source) return m;
-    if (m->arrival) incoming_over(m->arrival);
+    if (m->arrival) incoming_end_download(m->arrival);
     free_if_over(m);
     return NULL;
 }
@@ -335,16 +338,16 @@ int agent_images__fetch(struct agent_images *a, struct bus_conn *c, const char *
         return err_say(err, -EAGAIN, "waiting for other image transfers to finish");
     struct import *m = fetched_new(a, digest, app);
     if (!m) return err_set(err, -ENOMEM, "cannot fetch an image");
-    if (w->image_bytes) agent_images__share_init(&m->share, a, w->app, w->image_bytes);
+    if (w->image_bytes) agent_images__quota_init(&m->share, a, w->app, w->image_bytes);
     int r = start(m);
     if (r < 0) {
         source_end(m->source, false);
-        incoming_over(m->arrival);
+        incoming_end_download(m->arrival);
         give_up(m);
         return err_set(err, r, "cannot fetch an image");
     }
     m->over = over;
     m->ctx = ctx;
-    source_begin(m->source, c);
+    source_start_download(m->source, c);
     return 0;
 }

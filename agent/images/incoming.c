@@ -18,7 +18,7 @@ struct arrival *incoming_new(struct list *all, const char *digest) {
     return v;
 }
 
-void incoming_staged(struct arrival *v, int stage) {
+void incoming_set_staging_dir(struct arrival *v, int stage) {
     atomic_store(&v->stage, fcntl(stage, F_DUPFD_CLOEXEC, 0)); /* on failure, no peer can read it */
 }
 
@@ -30,7 +30,7 @@ struct arrival *incoming_find(struct list *all, const char *digest) {
     return NULL;
 }
 
-void incoming_over(struct arrival *v) {
+void incoming_end_download(struct arrival *v) {
     v->over = true;
     list_del(&v->link);
     incoming_unref(v);
@@ -43,13 +43,13 @@ void incoming_unref(struct arrival *v) {
     mem_free(v);
 }
 
-int incoming_open(struct arrival *v) {
+int incoming_open_spool_file(struct arrival *v) {
     int stage = atomic_load(&v->stage);
     int fd = stage < 0 ? -ENOENT : image_spool_open(stage);
     return fd == -ENOENT && !v->over ? -EAGAIN : fd;
 }
 
-int incoming_reached(const struct arrival *v, uint64_t at) {
+int incoming_is_complete_at(const struct arrival *v, uint64_t at) {
     if (v->whole && at >= v->bytes) return 1;
     return v->over ? -EPIPE : 0;
 }

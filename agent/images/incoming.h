@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Tracks an incoming image so that other nodes can read its spool file while it downloads, which pipelines
  * distribution through the cluster.
- * Event loop only, except incoming_staged. Holds a descriptor of the staging area until the last reader is done. */
+ * Event loop only, except incoming_set_staging_dir. Holds a descriptor of the staging area until the last reader is done. */
 #ifndef ORLOP_AGENT_IMAGES_INCOMING_H
 #define ORLOP_AGENT_IMAGES_INCOMING_H
 
@@ -20,16 +20,16 @@ struct arrival {
     unsigned refs;
 };
 
-/* The import releases it with incoming_over. Returns NULL when out of memory. */
+/* The import releases it with incoming_end_download. Returns NULL when out of memory. */
 must_use struct arrival *incoming_new(struct list *all, const char *digest);
-void incoming_staged(struct arrival *v, int stage); /* [import thread] */
-void incoming_over(struct arrival *v);
+void incoming_set_staging_dir(struct arrival *v, int stage); /* [import thread] */
+void incoming_end_download(struct arrival *v);
 
 struct arrival *incoming_find(struct list *all, const char *digest); /* NULL if not downloading */
 void incoming_unref(struct arrival *v);                              /* NULL allowed */
 /* Returns a descriptor of the spool file. -EAGAIN: no data yet. */
-must_use int incoming_open(struct arrival *v);
+must_use int incoming_open_spool_file(struct arrival *v);
 /* Explains an EOF at offset AT. 1: complete; 0: more data will follow; -EPIPE: the download failed. */
-must_use int incoming_reached(const struct arrival *v, uint64_t at);
+must_use int incoming_is_complete_at(const struct arrival *v, uint64_t at);
 
 #endif

@@ -55,12 +55,12 @@ struct images_share {
     struct strv in_use;
 };
 /* APP: a full name (proto/model/tenant.h), or "". */
-void agent_images__share_init(struct images_share *s, const struct agent_images *a, const char *app,
+void agent_images__quota_init(struct images_share *s, const struct agent_images *a, const char *app,
                               uint64_t bytes);
 /* Schedules eviction of the images that exceed SHARE. */
-void agent_images__evict(struct agent_images *a, const struct image_quota *share);
+void agent_images__evict_over_quota(struct agent_images *a, const struct image_quota *share);
 
-void agent_images__forget_use(struct agent_images *a);
+void agent_images__free_tenant_usage(struct agent_images *a);
 
 /* A unary request that runs in the pool. Embed it as the first member of the request's struct. */
 struct images_call;
@@ -83,21 +83,22 @@ struct images_call {
 };
 /* Sets IN_USE and TAKES, once. The list can be long, so only removals hold it while queued; other requests build it
  * when they respond. */
-void agent_images__note_use(struct images_call *c, const struct agent_images *a);
+void agent_images__collect_in_use(struct images_call *c, const struct agent_images *a);
 /* Looks up DIGEST in a sorted IN_USE list. */
-bool agent_images__is_among(const struct strv *sorted, const char *digest);
+bool agent_images__has_digest(const struct strv *sorted, const char *digest);
 /* Takes ownership of C. */
-void agent_images__call(struct images_call *c, const struct images_call_ops *ops,
-                        struct agent_images *a, struct bus_stream *s);
+void agent_images__start_call(struct images_call *c, const struct images_call_ops *ops,
+                              struct agent_images *a, struct bus_stream *s);
 /* The same for a read-only call, queued on T for OF (workq_queue). Skipped if the client has disconnected. */
-void agent_images__query(struct images_call *c, const struct images_call_ops *ops,
-                         struct agent_images *a, struct bus_stream *s, struct workq *t,
-                         const char *of);
+void agent_images__start_call_on(struct images_call *c, const struct images_call_ops *ops,
+                                 struct agent_images *a, struct bus_stream *s, struct workq *t,
+                                 const char *of);
 /* Completes C. An `answer` callback that sets WORKING must call this again later. */
-void agent_images__called(struct images_call *c);
+void agent_images__finish_call(struct images_call *c);
 /* Data callback that fails streams which accept no data. */
-void agent_images__no_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len);
-void agent_images__answer_removed(struct bus_stream *s, const struct image_removed *removed);
+void agent_images__reject_stream_data(void *ctx, struct bus_stream *s, const uint8_t *body,
+                                      size_t len);
+void agent_images__respond_removed(struct bus_stream *s, const struct image_removed *removed);
 
 /* Responds with INFO, or with error R and ERR. S is NULL if the client has disconnected. */
 void agent_images__answer_info(struct bus_stream *s, int r, const struct err *err,
@@ -118,10 +119,11 @@ void agent_images__replicate(struct agent_images *a, struct bus_stream *s,
 void agent_images__prefetch(struct agent_images *a, struct bus_stream *s, const Orlop__ImageRef *m);
 
 /* offer.c: IMAGE_OFFER. */
-void agent_images__offer(struct agent_images *a, struct bus_stream *s, const Orlop__ImageOffer *m);
+void agent_images__offer_to_peer(struct agent_images *a, struct bus_stream *s,
+                                 const Orlop__ImageOffer *m);
 
 /* True if the limits allow another transfer to node TO. */
-bool agent_images__may_send(const struct agent_images *a, const char *to);
+bool agent_images__has_send_slot(const struct agent_images *a, const char *to);
 /* Sends DIGEST from byte offset FROM. TO is a node name or AGENT_IMAGES_BY_SCHEDULER. */
 #define AGENT_IMAGES_BY_SCHEDULER "(scheduler)"
 void agent_images__send(struct agent_images *a, struct bus_stream *s, const char *to,
@@ -130,15 +132,15 @@ void agent_images__save(struct agent_images *a, struct bus_stream *s, char *cons
 
 void agent_images__push(struct agent_images *a, struct bus_stream *s,
                         const Orlop__ImagePushRequest *m);
-void agent_images__try_login(struct agent_images *a, struct bus_stream *s,
-                             const Orlop__RegistryLogin *m);
+void agent_images__test_registry_login(struct agent_images *a, struct bus_stream *s,
+                                       const Orlop__RegistryLogin *m);
 
 /* Call when an image arrives over C: runs garbage collection if it is due. */
-void agent_images__collect(struct agent_images *a, struct bus_conn *c);
+void agent_images__request_prune(struct agent_images *a, struct bus_conn *c);
 
 /* IMAGE_TAG, _PRUNE, _USAGE, _SAVE. False: METHOD is none of these. */
-bool agent_images__manage(struct agent_images *a, struct bus_stream *s, uint32_t method,
-                          const uint8_t *body, size_t len);
+bool agent_images__handle_management(struct agent_images *a, struct bus_stream *s, uint32_t method,
+                                     const uint8_t *body, size_t len);
 
 /* Fetches DIGEST through scheduler connection C. If this returns 0, OVER is called once, asynchronously. Uses only
  * W's app and image_bytes. */
@@ -146,8 +148,8 @@ typedef void (*agent_images_over)(void *ctx, int result, const struct err *err);
 must_use int agent_images__fetch(struct agent_images *a, struct bus_conn *c, const char *digest,
                                  const struct agent_images_wanted *w, agent_images_over over,
                                  void *ctx, struct err *err);
-void agent_images__stop_fetches(struct agent_images *a);   /* asynchronous */
-void agent_images__forget_fetches(struct agent_images *a); /* none may be in progress */
+void agent_images__stop_fetches(struct agent_images *a); /* asynchronous */
+void agent_images__free_fetches(struct agent_images *a); /* none may be in progress */
 
 /* Fails S when out of memory. */
 void agent_images__import(struct agent_images *a, struct bus_stream *s,

@@ -43,7 +43,7 @@ void agent_images_set_paths(struct agent_images *a, const struct paths *p) {
     a->paths = p;
 }
 
-static void collect_build_cache(const struct paths *p) {
+static void remove_build_cache(const struct paths *p) {
     struct err err = {0};
     uint64_t freed;
     int r = build_cache_remove(p, &freed, &err);
@@ -62,7 +62,8 @@ static int measure_usage(struct manage_call *c) {
 static int prune_images(struct manage_call *c) {
     const Orlop__ImagePruneRequest *q = c->request;
     const struct agent_images *a = c->call.owner;
-    if (q->until_roomy && a->paths && image_disk_is_low(a->store)) collect_build_cache(a->paths);
+    if (q->until_roomy && a->paths && image_store_is_low_on_space(a->store))
+        remove_build_cache(a->paths);
     const struct strv only = {.v = q->only, .n = q->n_only};
     const struct image_prune p = {.in_use = &c->call.in_use,
                                   .takes = c->call.takes,
@@ -72,7 +73,8 @@ static int prune_images(struct manage_call *c) {
                                   .all = q->all,
                                   .while_low = q->until_roomy,
                                   .unused_ms = q->unused_ms,
-                                  .excess_bytes = q->until_roomy ? image_disk_excess(a->store) : 0};
+                                  .excess_bytes =
+                                      q->until_roomy ? image_store_bytes_to_free(a->store) : 0};
     return image_prune(a->store, &p, &c->removed, &c->call.err);
 }
 
@@ -84,7 +86,7 @@ static int tag_image(struct manage_call *c) {
 }
 
 /* Gives the image a name that it has on another node. */
-static int assign_name(struct manage_call *c) {
+static int tag_with_peer_name(struct manage_call *c) {
     const Orlop__ImageName *q = c->request;
     bool pulled = q->origin != ORLOP__IMAGE_ORIGIN__IMAGE_FILE;
     return image_tag(c->call.owner->store, q->digest, q->name, pulled, &c->call.err);
@@ -93,14 +95,14 @@ static int assign_name(struct manage_call *c) {
 static int run_method(struct images_call *call) {
     struct manage_call *c = container_of(call, struct manage_call, call);
     if (c->method == ORLOP__METHOD__IMAGE_TAG) return tag_image(c);
-    if (c->method == ORLOP__METHOD__IMAGE_NAME) return assign_name(c);
+    if (c->method == ORLOP__METHOD__IMAGE_NAME) return tag_with_peer_name(c);
     if (c->method == ORLOP__METHOD__IMAGE_PRUNE) return prune_images(c);
     return measure_usage(c);
 }
 
 /* ---- responses ---- */
 
-static void answer_usage(struct manage_call *c) {
+static void respond_with_usage(struct manage_call *c) {
     Orlop__ImageUsageAnswer m = ORLOP__IMAGE_USAGE_ANSWER__INIT;
     auto_free Orlop__ImageUsage *infos = mem_array(c->n + 1, sizeof *infos);
     auto_free Orlop__ImageUsage **each = mem_array(c->n + 1, sizeof(Orlop__ImageUsage *));
@@ -108,7 +110,7 @@ static void answer_usage(struct manage_call *c) {
         bus_fail(c->call.stream, ENOMEM, "out of memory");
         return;
     }
-    agent_images__note_use(&c->call, c->call.owner);
+    agent_images__collect_in_use(&c->call, c->call.owner);
     strv_sort(&c->call.in_use);
     for (size_t i = 0; i < c->n; i++) {
         struct image_usage *u = &c->usage[i];
@@ -118,7 +120,7 @@ static void answer_usage(struct manage_call *c) {
         infos[i].n_names = u->names.n;
         infos[i].shared_bytes = u->shared_bytes;
         infos[i].own_bytes = u->own_bytes;
-        infos[i].in_use = agent_images__is_among(&c->call.in_use, u->digest);
+        infos[i].in_use = agent_images__has_digest(&c->call.in_use, u->digest);
         each[i] = &infos[i];
     }
     m.images = each;
@@ -136,12 +138,12 @@ static void send_response(struct images_call *call) {
     if (c->method == ORLOP__METHOD__IMAGE_TAG || c->method == ORLOP__METHOD__IMAGE_NAME)
         bus_respond_pb(call->stream, &tagged.base);
     else if (c->method == ORLOP__METHOD__IMAGE_PRUNE)
-        agent_images__answer_removed(call->stream, &c->removed);
+        agent_images__respond_removed(call->stream, &c->removed);
     else
-        answer_usage(c);
+        respond_with_usage(c);
 }
 
-static const ProtobufCMessageDescriptor *request_of(uint32_t method) {
+static const ProtobufCMessageDescriptor *request_descriptor(uint32_t method) {
     switch (method) {
     case ORLOP__METHOD__IMAGE_TAG:
         return &orlop__image_tag_request__descriptor;
@@ -158,10 +160,10 @@ static const ProtobufCMessageDescriptor *request_of(uint32_t method) {
     }
 }
 
-bool agent_images__manage(struct agent_images *a, struct bus_stream *s, uint32_t method,
-                          const uint8_t *body, size_t len) {
+bool agent_images__handle_management(struct agent_images *a, struct bus_stream *s, uint32_t method,
+                                     const uint8_t *body, size_t len) {
     static const struct images_call_ops ops = {run_method, send_response, manage_call_free};
-    const ProtobufCMessageDescriptor *desc = request_of(method);
+    const ProtobufCMessageDescriptor *desc = request_descriptor(method);
     if (!desc) return false;
     struct manage_call *c = mem_zalloc(sizeof *c);
     if (!c) {
@@ -173,12 +175,12 @@ bool agent_images__manage(struct agent_images *a, struct bus_stream *s, uint32_t
     c->request = arena_unpack(&c->arena, desc, body, len);
     const Orlop__ImageSaveRequest *save = c->request;
     if (c->request && method == ORLOP__METHOD__IMAGE_USAGE) {
-        agent_images__query(&c->call, &ops, a, s, &a->walks, "");
+        agent_images__start_call_on(&c->call, &ops, a, s, &a->walks, "");
         return true;
     }
     if (c->request && method != ORLOP__METHOD__IMAGE_SAVE) {
-        if (method == ORLOP__METHOD__IMAGE_PRUNE) agent_images__note_use(&c->call, a);
-        agent_images__call(&c->call, &ops, a, s);
+        if (method == ORLOP__METHOD__IMAGE_PRUNE) agent_images__collect_in_use(&c->call, a);
+        agent_images__start_call(&c->call, &ops, a, s);
         return true;
     }
     if (c->request)
@@ -194,14 +196,14 @@ bool agent_images__manage(struct agent_images *a, struct bus_stream *s, uint32_t
 /* Asks the scheduler to prune, since only it knows which images stored revisions need. Garbage
  * grows only when images arrive, so there is no timer. The leader prunes a nearly full disk by
  * itself (scheduler/features/images/node_gc.h). */
-void agent_images__collect(struct agent_images *a, struct bus_conn *c) {
+void agent_images__request_prune(struct agent_images *a, struct bus_conn *c) {
     static const struct bus_stream_ops no_callbacks = {0};
     Orlop__ImagePruneRequest q = ORLOP__IMAGE_PRUNE_REQUEST__INIT;
     struct bus_stream *s;
     int64_t now = clock_mono_ms();
     if (a->collected_ms && now - a->collected_ms < COLLECT_MS) return;
     a->collected_ms = now;
-    q.unused_ms = image_garbage_ms(image_disk_excess(a->store));
+    q.unused_ms = image_gc_min_idle_ms(image_store_bytes_to_free(a->store));
     q.until_roomy = true;
     if (bus_request_pb(c, ORLOP__METHOD__IMAGE_PRUNE, &q.base, &no_callbacks, NULL, &s) == 0)
         bus_end(s);

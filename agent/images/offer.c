@@ -33,8 +33,9 @@ static bool ticket_matches(const struct agent_images_peer *o, const ProtobufCBin
 }
 
 /* With a NULL TICKET, any offer to C's node matches. */
-static struct agent_images_peer *offer_for(const struct agent_images *a, const struct bus_conn *c,
-                                           const ProtobufCBinaryData *ticket) {
+static struct agent_images_peer *find_offer_for_peer(const struct agent_images *a,
+                                                     const struct bus_conn *c,
+                                                     const ProtobufCBinaryData *ticket) {
     struct bus_peer peer = bus_conn_peer(c);
     if (peer.role != ROLE_NODE && peer.role != ROLE_SCHEDULER) return NULL;
     list_each (it, &a->offers) {
@@ -59,7 +60,7 @@ static void on_up(void *ctx, struct bus_conn *c) {
     a->refs++; /* the connection may outlive its owner */
     uintptr_t own = count_peer_connection(a, c, true);
     if (++a->guests > PEER_CONNECTIONS_MAX || !own || own > PEER_CONNECTIONS_MAX / 2 ||
-        !offer_for(a, c, NULL))
+        !find_offer_for_peer(a, c, NULL))
         bus_conn_close(c);
 }
 
@@ -80,7 +81,7 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint
         method == ORLOP__IMAGES_METHOD__IMAGE_TAKE
             ? arena_unpack(&arena, &orlop__image_take__descriptor, body, len)
             : NULL;
-    struct agent_images_peer *o = m ? offer_for(a, c, &m->ticket) : NULL;
+    struct agent_images_peer *o = m ? find_offer_for_peer(a, c, &m->ticket) : NULL;
     if (o)
         o->takes(o, s, m->from);
     else
@@ -88,7 +89,7 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint
     arena_fini(&arena);
 }
 
-static int open_port(struct agent_images *a, struct err *err) {
+static int listen_for_peers(struct agent_images *a, struct err *err) {
     static const struct bus_conn_ops ops = {.up = on_up, .down = on_down, .request = on_request};
     char url[32];
     if (!a->self.bus) return err_say(err, -EOPNOTSUPP, "this node is not in a cluster");
@@ -116,9 +117,10 @@ struct bus *agent_images_bus(const struct agent_images *a) {
     return a->self.bus;
 }
 
-int agent_images_expect(struct agent_images *a, struct agent_images_peer *g, const char *node,
-                        const ProtobufCBinaryData *ticket, uint32_t *ret_port, struct err *err) {
-    int r = open_port(a, err);
+int agent_images_authorize_peer(struct agent_images *a, struct agent_images_peer *g,
+                                const char *node, const ProtobufCBinaryData *ticket,
+                                uint32_t *ret_port, struct err *err) {
+    int r = listen_for_peers(a, err);
     if (r == 0) r = init_peer(g, node, ticket, err);
     if (r < 0) return r;
     list_add_tail(&a->offers, &g->link);
@@ -126,11 +128,12 @@ int agent_images_expect(struct agent_images *a, struct agent_images_peer *g, con
     return 0;
 }
 
-void agent_images_cancel_expect(struct agent_images_peer *g) {
+void agent_images_revoke_peer(struct agent_images_peer *g) {
     list_del(&g->link);
 }
 
-static void on_image_taken(struct agent_images_peer *g, struct bus_stream *s, uint64_t from) {
+static void on_peer_requests_image(struct agent_images_peer *g, struct bus_stream *s,
+                                   uint64_t from) {
     const struct offer *o = container_of(g, struct offer, guest);
     agent_images__send(o->call.owner, s, g->node, o->digest, from);
 }
@@ -150,7 +153,7 @@ static void register_offer(struct images_call *call) {
     m.port = (uint32_t) bus_listener_port(a->listener);
     if (o->missing && !incoming_find(&a->arrivals, o->digest)) {
         bus_fail(call->stream, ENOENT, "no such image: %s", o->digest);
-    } else if (!agent_images__may_send(a, o->guest.node)) {
+    } else if (!agent_images__has_send_slot(a, o->guest.node)) {
         bus_fail(call->stream, EBUSY, "this node is already sending %d images",
                  AGENT_IMAGES_SENDINGS_MAX);
     } else {
@@ -165,11 +168,12 @@ static void offer_free(struct images_call *call) {
     mem_free(o);
 }
 
-void agent_images__offer(struct agent_images *a, struct bus_stream *s, const Orlop__ImageOffer *m) {
+void agent_images__offer_to_peer(struct agent_images *a, struct bus_stream *s,
+                                 const Orlop__ImageOffer *m) {
     static const struct images_call_ops ops = {look_up_image, register_offer, offer_free};
-    struct agent_images_peer guest = {.takes = on_image_taken};
+    struct agent_images_peer guest = {.takes = on_peer_requests_image};
     struct err err = {0};
-    int r = open_port(a, &err);
+    int r = listen_for_peers(a, &err);
     if (r == 0) r = init_peer(&guest, m->node, &m->ticket, &err);
     if (r == 0 && strlen(m->digest) >= IMAGE_DIGEST_MAX)
         r = err_say(&err, -EBADMSG,
@@ -181,5 +185,5 @@ void agent_images__offer(struct agent_images *a, struct bus_stream *s, const Orl
     }
     snprintf(o->digest, sizeof o->digest, "%s", m->digest);
     o->guest = guest;
-    agent_images__call(&o->call, &ops, a, s);
+    agent_images__start_call(&o->call, &ops, a, s);
 }

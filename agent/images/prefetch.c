@@ -25,7 +25,7 @@ static int resolve_image(struct images_call *call) {
     return r == 0 || p->missing ? 0 : -EIO;
 }
 
-static void respond(struct images_call *call) {
+static void respond_or_start_fetch(struct images_call *call) {
     static const Orlop__Empty empty = ORLOP__EMPTY__INIT;
     const struct prefetch *p = container_of(call, struct prefetch, call);
     const struct host_ip *address = call->owner->self.address;
@@ -42,7 +42,8 @@ static void respond(struct images_call *call) {
                                           .n_logins = p->request->login != NULL,
                                           .image_bytes = p->request->image_bytes,
                                           .machines = address && host_is_known(address)};
-    bool retry = agent_images_want(call->owner, bus_stream_conn(call->stream), &w, &why);
+    bool retry =
+        agent_images_start_or_poll_fetch(call->owner, bus_stream_conn(call->stream), &w, &why);
     bus_fail(call->stream, retry ? -EINPROGRESS : -EIO, "%s", why.text);
 }
 
@@ -65,7 +66,8 @@ static int parse_request(struct prefetch *p, const Orlop__ImageRef *m, struct er
 
 void agent_images__prefetch(struct agent_images *a, struct bus_stream *s,
                             const Orlop__ImageRef *m) {
-    static const struct images_call_ops ops = {resolve_image, respond, prefetch_free};
+    static const struct images_call_ops ops = {resolve_image, respond_or_start_fetch,
+                                               prefetch_free};
     char owner[TENANT_FULL_MAX];
     struct err err = {0};
     struct prefetch *p = mem_zalloc(sizeof *p);
@@ -75,6 +77,7 @@ void agent_images__prefetch(struct agent_images *a, struct bus_stream *s,
         bus_fail(s, err.code, "%s", err.text);
         prefetch_free(&p->call);
     } else {
-        agent_images__query(&p->call, &ops, a, s, &a->looks, tenant_full(m->tenant, "", owner));
+        agent_images__start_call_on(&p->call, &ops, a, s, &a->looks,
+                                    tenant_full(m->tenant, "", owner));
     }
 }

@@ -44,14 +44,14 @@ struct pull {
     uv_mutex_t mutex; /* guards the rest */
     struct layer layers[IMAGE_LAYERS_MAX];
     size_t n;
-    bool downloaded; /* a layer was downloaded, even if LAYERS had no room for it */
+    bool downloaded; /* a layer was downloaded, even if LAYERS was full */
     char digest[IMAGE_DIGEST_MAX], waiting[ERR_TEXT_MAX];
     bool digest_fresh, waiting_fresh;
 };
 
 /* --- the thread ------------------------------------------------------------------------------ */
 
-static struct layer *layer_of(struct pull *p, const char *id) {
+static struct layer *find_or_add_layer(struct pull *p, const char *id) {
     for (size_t i = 0; i < p->n; i++)
         if (str_eq(p->layers[i].id, id)) return &p->layers[i];
     if (p->n == IMAGE_LAYERS_MAX) return NULL;
@@ -63,7 +63,7 @@ static struct layer *layer_of(struct pull *p, const char *id) {
 static void on_pull_event(void *ctx, const struct image_pull_event *n) {
     struct pull *p = ctx;
     uv_mutex_lock(&p->mutex);
-    struct layer *l = *n->layer.id ? layer_of(p, n->layer.id) : NULL;
+    struct layer *l = *n->layer.id ? find_or_add_layer(p, n->layer.id) : NULL;
     p->downloaded |= *n->layer.id && n->layer.state == IMAGE_LAYER_DONE;
     if (l) {
         l->state = n->layer.state;
@@ -79,7 +79,7 @@ static void on_pull_event(void *ctx, const struct image_pull_event *n) {
     job_thread_notify(p->thread);
 }
 
-static bool on_stopped(void *ctx) {
+static bool is_pull_cancelled(void *ctx) {
     return atomic_load(&((struct pull *) ctx)->stopped);
 }
 
@@ -115,7 +115,7 @@ static int ask(struct pull *p) {
 }
 
 /* A tenant must not learn the names that others gave the image. */
-static int keep_own_name(struct pull *p) {
+static int keep_only_requested_name(struct pull *p) {
     strv_fini(&p->info.names);
     return strv_add(&p->info.names, p->request.name);
 }
@@ -138,7 +138,8 @@ static void run_pull_thread(void *ctx) {
                 : p->push    ? image_push(s, &p->request, &p->info, &p->err)
                 : p->ask     ? ask(p)
                              : pull_image(p);
-    if (p->request.share.tenant && !p->try_login && p->result >= 0) p->result = keep_own_name(p);
+    if (p->request.share.tenant && !p->try_login && p->result >= 0)
+        p->result = keep_only_requested_name(p);
 }
 
 /* --- the loop -------------------------------------------------------------------------------- */
@@ -176,7 +177,7 @@ static void on_done(void *ctx) {
             &p->err, -EAGAIN,
             "the pull took too long while other tenants were waiting; pull again to resume it");
     if ((p->result >= 0 || p->result == -EAGAIN) && !p->ask && !p->try_login)
-        agent_images__evict(p->owner, &p->share.of);
+        agent_images__evict_over_quota(p->owner, &p->share.of);
     p->ops->over(p->ctx, p->result, &p->err, &p->info, p->remote);
     pull_free(p);
 }
@@ -242,7 +243,7 @@ int pull_start(struct agent_images *a, const struct pull_order *o, const struct 
     p->owner = a;
     p->began_ms = clock_mono_ms();
     p->request.unnamed = tenant_of(owner).set; /* local image names are shared by all users */
-    agent_images__share_init(&p->share, a, owner, o->image_bytes);
+    agent_images__quota_init(&p->share, a, owner, o->image_bytes);
     p->request.share = p->share.of;
     p->ops = ops;
     p->ctx = ctx;
@@ -250,7 +251,7 @@ int pull_start(struct agent_images *a, const struct pull_order *o, const struct 
     p->try_login = o->try_login;
     p->request.all_platforms = o->all_platforms;
     p->request.say = on_pull_event;
-    p->request.stopped = on_stopped;
+    p->request.stopped = is_pull_cancelled;
     p->request.ctx = p;
     arena_init(&p->arena, AGENT_IMAGES_REQUEST_MAX * 2);
     uv_mutex_init(&p->mutex); /* cannot fail with default attributes */
@@ -271,7 +272,8 @@ void pull_stop(struct pull *p) {
 
 /* --- progress --------------------------------------------------------------------------------- */
 
-static void fill_layer(const struct layer *l, struct pull_text *buf, Orlop__ImagePullAnswer *m) {
+static void encode_layer_progress(const struct layer *l, struct pull_text *buf,
+                                  Orlop__ImagePullAnswer *m) {
     static const Orlop__ImagePullLayer__State states[] = {
         [IMAGE_LAYER_WAITING] = ORLOP__IMAGE_PULL_LAYER__STATE__WAITING,
         [IMAGE_LAYER_LOADING] = ORLOP__IMAGE_PULL_LAYER__STATE__LOADING,
@@ -290,7 +292,8 @@ static void fill_layer(const struct layer *l, struct pull_text *buf, Orlop__Imag
     m->layer = &buf->layer;
 }
 
-static bool fill_text(struct pull *p, struct pull_text *buf, Orlop__ImagePullAnswer *m) {
+static bool encode_digest_or_wait_message(struct pull *p, struct pull_text *buf,
+                                          Orlop__ImagePullAnswer *m) {
     bool digest = p->digest_fresh;
     if (!digest && !p->waiting_fresh) return false;
     (void) snprintf(buf->text, sizeof buf->text, "%s", digest ? p->digest : p->waiting);
@@ -307,31 +310,32 @@ static bool fill_text(struct pull *p, struct pull_text *buf, Orlop__ImagePullAns
     return true;
 }
 
-bool pull_next(struct pull *p, Orlop__ImagePullAnswer *m, struct pull_text *buf) {
+bool pull_next_progress_message(struct pull *p, Orlop__ImagePullAnswer *m, struct pull_text *buf) {
     orlop__image_pull_answer__init(m);
     uv_mutex_lock(&p->mutex);
-    bool found = fill_text(p, buf, m);
+    bool found = encode_digest_or_wait_message(p, buf, m);
     for (size_t i = 0; !found && i < p->n; i++) {
         if (!p->layers[i].fresh) continue;
         p->layers[i].fresh = false;
-        fill_layer(&p->layers[i], buf, m);
+        encode_layer_progress(&p->layers[i], buf, m);
         found = true;
     }
     uv_mutex_unlock(&p->mutex);
     return found;
 }
 
-void pull_again(struct pull *p, const Orlop__ImagePullAnswer *m) {
+void pull_requeue_progress_message(struct pull *p, const Orlop__ImagePullAnswer *m) {
     uv_mutex_lock(&p->mutex);
     p->digest_fresh |= m->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_DIGEST;
     p->waiting_fresh |= m->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_WAITING;
-    struct layer *l =
-        m->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_LAYER ? layer_of(p, m->layer->id) : NULL;
+    struct layer *l = m->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_LAYER
+                          ? find_or_add_layer(p, m->layer->id)
+                          : NULL;
     if (l) l->fresh = true;
     uv_mutex_unlock(&p->mutex);
 }
 
-bool pull_was_here(struct pull *p) {
+bool pull_was_up_to_date(struct pull *p) {
     uv_mutex_lock(&p->mutex);
     bool here = !p->downloaded && !p->name_moved;
     uv_mutex_unlock(&p->mutex);

@@ -19,7 +19,9 @@ struct pull_order { /* borrowed; copied before pull_start returns */
 
 struct pull;
 struct pull_ops {
-    void (*news)(void *ctx, struct pull *p); /* read progress with pull_next or pull_progress */
+    void (*news)(
+        void *ctx,
+        struct pull *p); /* read progress with pull_next_progress_message or pull_progress */
     /* The final callback, never synchronous. INFO is valid only on success. */
     void (*over)(void *ctx, int result, const struct err *err, const struct image_info *info,
                  bool remote);
@@ -29,15 +31,17 @@ must_use int pull_start(struct agent_images *a, const struct pull_order *o,
                         const struct pull_ops *ops, void *ctx, struct pull **ret, struct err *err);
 void pull_stop(struct pull *p); /* asynchronous; `over` is still called */
 
-/* pull_next puts the next progress update in M, which borrows from BUF. Returns false if there is none. */
+/* pull_next_progress_message puts the next progress update in M, which borrows from BUF. Returns false if there is none. */
 struct pull_text {
     char text[ERR_TEXT_MAX];
     Orlop__ImagePullLayer layer;
 };
-bool pull_next(struct pull *p, Orlop__ImagePullAnswer *m, struct pull_text *buf);
-void pull_again(struct pull *p, const Orlop__ImagePullAnswer *m); /* requeues an unsent update */
+bool pull_next_progress_message(struct pull *p, Orlop__ImagePullAnswer *m, struct pull_text *buf);
+void pull_requeue_progress_message(struct pull *p,
+                                   const Orlop__ImagePullAnswer *m); /* requeues an unsent update */
 
-bool pull_was_here(struct pull *p); /* after its end: nothing was loaded, and no name changed */
+bool pull_was_up_to_date(
+    struct pull *p); /* after its end: nothing was loaded, and no name changed */
 /* Totals over all layers. */
 void pull_progress(struct pull *p, uint64_t *ret_bytes, uint64_t *ret_total);
 

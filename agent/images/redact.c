@@ -5,14 +5,14 @@
 
 #include "runtime/image/json.h"
 
-static bool blank_words(json_t *words, size_t from) {
+static bool redact_arguments(json_t *words, size_t from) {
     bool ok = true;
     for (size_t i = from; ok && i < json_array_size(words); i++)
         ok = json_array_set_new(words, i, json_string("")) == 0;
     return ok;
 }
 
-static bool blank_variables(json_t *env) {
+static bool redact_env_values(json_t *env) {
     bool ok = true;
     for (size_t i = 0; ok && i < json_array_size(env); i++) {
         const char *text = json_string_value(json_array_get(env, i));
@@ -33,9 +33,9 @@ char *redact_image_config(const char *config_json) {
     (void) json_object_del(config, "OnBuild");
     for (size_t i = 0; i < json_array_size(history); i++)
         (void) json_object_del(json_array_get(history, i), "created_by");
-    bool ok = blank_variables(json_object_get(config, "Env")) &&
-              blank_words(json_object_get(config, "Entrypoint"), 1) &&
-              blank_words(json_object_get(config, "Cmd"), 0) &&
-              blank_words(json_object_get(json_object_get(config, "Healthcheck"), "Test"), 1);
+    bool ok = redact_env_values(json_object_get(config, "Env")) &&
+              redact_arguments(json_object_get(config, "Entrypoint"), 1) &&
+              redact_arguments(json_object_get(config, "Cmd"), 0) &&
+              redact_arguments(json_object_get(json_object_get(config, "Healthcheck"), "Test"), 1);
     return ok ? image__json_text(doc) : NULL;
 }

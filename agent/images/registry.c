@@ -21,18 +21,18 @@ static void send_progress(void *ctx, struct pull *p) {
     const struct call *c = ctx;
     Orlop__ImagePullAnswer m;
     struct pull_text buf;
-    while (c->stream && pull_next(p, &m, &buf)) {
+    while (c->stream && pull_next_progress_message(p, &m, &buf)) {
         if (bus_send_pb(c->stream, &m.base) == 0) continue;
-        pull_again(p, &m); /* on_writable retries, unless the stream closes */
+        pull_requeue_progress_message(p, &m); /* on_writable retries, unless the stream closes */
         return;
     }
 }
 
-static void answer_pull(const struct call *c, Orlop__ImageInfo *image) {
+static void respond_with_pulled_image(const struct call *c, Orlop__ImageInfo *image) {
     Orlop__ImagePullAnswer m = ORLOP__IMAGE_PULL_ANSWER__INIT;
     m.what_case = ORLOP__IMAGE_PULL_ANSWER__WHAT_IMAGE;
     m.image = image;
-    m.was_here = pull_was_here(c->pull);
+    m.was_here = pull_was_up_to_date(c->pull);
     bus_respond_pb(c->stream, &m.base);
 }
 
@@ -46,7 +46,7 @@ static void finish_call(void *ctx, int result, const struct err *err, const stru
         agent_images__fill_info(&m, info, NULL);
         m.remote = remote;
         if (pulls)
-            answer_pull(c, &m);
+            respond_with_pulled_image(c, &m);
         else
             bus_respond_pb(c->stream, &m.base);
     }
@@ -82,7 +82,7 @@ static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
 static void start_registry_call(struct agent_images *a, struct bus_stream *s,
                                 const struct pull_order *o) {
     static const struct bus_stream_ops stream_ops = {
-        .data = agent_images__no_data, .writable = on_writable, .closed = on_closed};
+        .data = agent_images__reject_stream_data, .writable = on_writable, .closed = on_closed};
     static const struct pull_ops pulls = {.news = send_progress, .over = on_pulled},
                                  asks = {.over = on_resolved};
     struct err err = {0};
@@ -127,8 +127,8 @@ void agent_images__push(struct agent_images *a, struct bus_stream *s,
 }
 
 /* The pull code takes the registry from an image name, so this passes a dummy name. */
-void agent_images__try_login(struct agent_images *a, struct bus_stream *s,
-                             const Orlop__RegistryLogin *m) {
+void agent_images__test_registry_login(struct agent_images *a, struct bus_stream *s,
+                                       const Orlop__RegistryLogin *m) {
     char owner[TENANT_FULL_MAX];
     auto_free char *name = mem_printf("%s/any", m->registry);
     if (name)

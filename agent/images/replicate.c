@@ -26,7 +26,7 @@ static int check_local_copy(struct images_call *call) {
     if (r == 0) image_use(s, found);
     if (!k->missing) return r;
     call->err = (struct err){0};
-    return image_disk_excess(s)
+    return image_store_bytes_to_free(s)
                ? err_say(&call->err, -ENOSPC, "the node's disk is too full for a copy of the image")
                : 0;
 }
@@ -35,7 +35,7 @@ static void on_fetched(void *ctx, int result, const struct err *err) {
     struct keep *k = ctx;
     k->call.result = result;
     k->call.err = *err;
-    agent_images__called(&k->call);
+    agent_images__finish_call(&k->call);
 }
 
 static void respond_or_fetch(struct images_call *call) {
@@ -57,13 +57,14 @@ static void respond_or_fetch(struct images_call *call) {
     if (r < 0) bus_fail(call->stream, r, "%s", err.text);
 }
 
-static void keep_free(struct images_call *call) {
+static void replicate_call_free(struct images_call *call) {
     mem_free(container_of(call, struct keep, call));
 }
 
 void agent_images__replicate(struct agent_images *a, struct bus_stream *s,
                              const Orlop__ImageRef *m) {
-    static const struct images_call_ops ops = {check_local_copy, respond_or_fetch, keep_free};
+    static const struct images_call_ops ops = {check_local_copy, respond_or_fetch,
+                                               replicate_call_free};
     char hex[IMAGE_HEX_MAX];
     struct err err = {0};
     int r = image_digest_parse(m->name, hex, &err);
@@ -75,6 +76,6 @@ void agent_images__replicate(struct agent_images *a, struct bus_stream *s,
     snprintf(k->digest, sizeof k->digest, "%s", m->name);
     (void) tenant_full(m->tenant, "", k->owner);
     k->image_bytes = m->image_bytes;
-    agent_images__collect(a, bus_stream_conn(s));
-    agent_images__call(&k->call, &ops, a, s);
+    agent_images__request_prune(a, bus_stream_conn(s));
+    agent_images__start_call(&k->call, &ops, a, s);
 }

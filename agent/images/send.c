@@ -35,7 +35,7 @@ struct sending {
     uint8_t chunk[CHUNK_BYTES];
 };
 
-static void close_done(void *ctx) {
+static void free_sending(void *ctx) {
     struct sending *s = ctx;
     list_del(&s->link);
     agent_images__unref(s->owner);
@@ -46,36 +46,36 @@ static void close_done(void *ctx) {
 }
 
 /* Runs in the pool, because it may block on the store's lock. */
-static void close_run(void *ctx) {
+static void close_export_in_pool(void *ctx) {
     image_export_close(((struct sending *) ctx)->image);
 }
 
 static void close_sending(struct sending *s) {
     s->working = true;
     timer_stop(&s->timer);
-    workq_queue(&s->owner->threads, &s->job, "", close_run, close_done, s);
+    workq_queue(&s->owner->threads, &s->job, "", close_export_in_pool, free_sending, s);
 }
 
-static int open_images(struct sending *s) {
+static int open_image_export(struct sending *s) {
     struct image_store *store = s->owner->store;
     if (s->image) return 0;
     return *s->digest ? image_export_open(store, s->digest, s->at, &s->image, &s->err)
-                      : image_export_save(store, s->names.v, s->names.n, &s->image, &s->err);
+                      : image_export_open_named(store, s->names.v, s->names.n, &s->image, &s->err);
 }
 
-static ssize_t read_image(struct sending *s) {
-    int r = open_images(s);
+static ssize_t read_export_chunk(struct sending *s) {
+    int r = open_image_export(s);
     return r < 0 ? r : image_export_read(s->image, s->chunk, CHUNK_BYTES, &s->err);
 }
 
-static ssize_t read_spool(struct sending *s) {
+static ssize_t read_partial_download(struct sending *s) {
     ssize_t n = pread(s->spool, s->chunk, CHUNK_BYTES, (off_t) s->at);
     return n < 0 ? err_set(&s->err, -errno, "cannot read the partially received image") : n;
 }
 
 static void read_chunk(void *ctx) {
     struct sending *s = ctx;
-    s->n = s->arrival ? read_spool(s) : read_image(s);
+    s->n = s->arrival ? read_partial_download(s) : read_export_chunk(s);
 }
 
 static void queue_read(struct sending *s);
@@ -105,7 +105,7 @@ static void send_chunk(struct sending *s) {
         queue_read(s);
 }
 
-static void wait_for_spool(struct sending *s) {
+static void wait_for_download_progress(struct sending *s) {
     int64_t now = clock_mono_ms();
     if (!s->starved_ms) s->starved_ms = now;
     if (now - s->starved_ms > STALL_MS)
@@ -115,11 +115,11 @@ static void wait_for_spool(struct sending *s) {
 }
 
 static void on_end_of_data(struct sending *s) {
-    int r = s->arrival ? incoming_reached(s->arrival, s->at) : 1;
+    int r = s->arrival ? incoming_is_complete_at(s->arrival, s->at) : 1;
     if (r < 0)
         bus_fail(s->stream, r, "the source node's own download of the image failed");
     else if (r == 0)
-        wait_for_spool(s);
+        wait_for_download_progress(s);
     else
         bus_end(s->stream);
 }
@@ -138,9 +138,9 @@ static void on_chunk_read(void *ctx) {
 }
 
 static void queue_read(struct sending *s) {
-    int fd = s->arrival && s->spool < 0 ? incoming_open(s->arrival) : s->spool;
+    int fd = s->arrival && s->spool < 0 ? incoming_open_spool_file(s->arrival) : s->spool;
     if (fd == -EAGAIN) {
-        wait_for_spool(s);
+        wait_for_download_progress(s);
     } else if (s->arrival && fd < 0) {
         bus_fail(s->stream, fd, "the source node's own download of the image failed");
     } else {
@@ -165,11 +165,11 @@ static void on_closed(void *ctx, struct bus_stream *stream, const struct err *er
 }
 
 static const struct bus_stream_ops ops = {
-    .data = agent_images__no_data, .writable = on_writable, .closed = on_closed};
+    .data = agent_images__reject_stream_data, .writable = on_writable, .closed = on_closed};
 
 /* A node's first transfer may use extra slots, so that slow receivers do not lock out other
  * nodes. */
-bool agent_images__may_send(const struct agent_images *a, const char *to) {
+bool agent_images__has_send_slot(const struct agent_images *a, const char *to) {
     size_t all = 0, own = 0;
     list_each (it, &a->sendings) {
         all++;
@@ -181,7 +181,7 @@ bool agent_images__may_send(const struct agent_images *a, const char *to) {
 /* At the transfer limit, fails STREAM and returns NULL. */
 static struct sending *sending_new(struct agent_images *a, struct bus_stream *stream,
                                    const char *to) {
-    struct sending *s = agent_images__may_send(a, to) ? mem_zalloc(sizeof *s) : NULL;
+    struct sending *s = agent_images__has_send_slot(a, to) ? mem_zalloc(sizeof *s) : NULL;
     if (!s) {
         bus_fail(stream, EBUSY, "this node is already sending %d images",
                  AGENT_IMAGES_SENDINGS_MAX);

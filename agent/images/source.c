@@ -18,13 +18,13 @@ enum { DIAL_MS = 3000, TRIES = 8, ANSWER_BUDGET = 4096, TICKET_MAX = 64 };
 
 struct source {
     struct agent_images *owner;
-    const struct source_ops *ops; /* NULL: it has ended */
+    const struct source_ops *ops; /* NULL after source_end */
     void *ctx;
     char digest[IMAGE_DIGEST_MAX];
-    struct bus_conn *scheduler;        /* NULL: it is lost */
+    struct bus_conn *scheduler;        /* NULL: disconnected */
     struct bus_stream *source_request; /* the open IMAGE_SOURCE stream, or NULL */
     bool answered;
-    struct bus_conn *node; /* NULL: none is dialed */
+    struct bus_conn *node; /* NULL: no source node is connected */
     char name[CERT_NAME_MAX + 1];
     uint8_t ticket[TICKET_MAX];
     size_t n_ticket;
@@ -71,7 +71,7 @@ static void check_stall(void *ctx) {
     if (!progressed) s->ops->stalled(s->ctx);
 }
 
-static void watch_stream(struct source *s, struct bus_stream *stream) {
+static void start_stall_detection(struct source *s, struct bus_stream *stream) {
     bus_end(stream);
     s->progressed = true;
     timer_repeat(&s->timer, s->owner->loop, SOURCE_STALL_MS, SOURCE_STALL_MS, check_stall, s);
@@ -94,7 +94,7 @@ static void fetch_via_scheduler(struct source *s) {
         fail_source(s, r, "no reachable node has the rest of the image");
         return;
     }
-    watch_stream(s, stream);
+    start_stall_detection(s, stream);
 }
 
 /* ---- from a node ---- */
@@ -111,7 +111,7 @@ static void fetch_from_node(struct source *s) {
         fetch_via_scheduler(s);
         return;
     }
-    watch_stream(s, stream);
+    start_stall_detection(s, stream);
 }
 
 static bool request_other_source(struct source *s);
@@ -236,7 +236,7 @@ static void close_source_request(struct source *s, bool whole) {
 
 /* ---- interface ---- */
 
-void source_begin(struct source *s, struct bus_conn *scheduler) {
+void source_start_download(struct source *s, struct bus_conn *scheduler) {
     s->scheduler = scheduler;
     if (s->owner->self.bus)
         request_source(s);
@@ -252,11 +252,11 @@ static bool request_other_source(struct source *s) {
     return true;
 }
 
-void source_moved(struct source *s) {
+void source_record_progress(struct source *s) {
     if (s) s->progressed = true;
 }
 
-bool source_again(struct source *s, uint64_t from) {
+bool source_resume_from_other_node(struct source *s, uint64_t from) {
     if (!s->node && !from) return false; /* the relay has delivered nothing */
     log_info("image.source", "image=%s node=%s bytes=%llu next=\"try another node\"", s->digest,
              s->name, (unsigned long long) from);

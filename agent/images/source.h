@@ -21,10 +21,10 @@ struct source_ops {
 
 must_use struct source *source_new(struct agent_images *a, const char *digest,
                                    const struct source_ops *ops, void *ctx);
-void source_begin(struct source *s, struct bus_conn *scheduler);
-void source_moved(struct source *s); /* records progress; S may be NULL */
+void source_start_download(struct source *s, struct bus_conn *scheduler);
+void source_record_progress(struct source *s); /* records progress; S may be NULL */
 /* Resumes a broken transfer at offset FROM. If it returns true, `opened` or `failed` follows. */
-bool source_again(struct source *s, uint64_t from);
+bool source_resume_from_other_node(struct source *s, uint64_t from);
 void source_end(struct source *s, bool whole); /* no more callbacks; NULL allowed */
 
 #endif

@@ -46,7 +46,7 @@ static void visit_entries(struct survey *s, int parent, const char *name, visit_
     closedir(d);
 }
 
-static double share_of_disk(const struct disk_space *d, const struct disk_usage *u) {
+static double fraction_of_disk_used(const struct disk_space *d, const struct disk_usage *u) {
     double bytes = (double) u->bytes / (double) (d->bytes + 1);
     double inodes = d->inodes ? (double) u->inodes / (double) d->inodes : 0;
     return bytes > inodes ? bytes : inodes;
@@ -60,24 +60,24 @@ static void visit_volume(struct survey *s, int dir, const char *name) {
     s->of[VOLUMES].inodes += v.usage.inodes;
     s->of[VOLUMES].partial |= v.usage.partial;
     if (*name == '.') return; /* being created or removed */
-    double share = share_of_disk(&s->disk, &v.usage);
+    double share = fraction_of_disk_used(&s->disk, &v.usage);
     size_t i = s->n_largest;
-    for (; i && share_of_disk(&s->disk, &s->largest[i - 1].usage) < share; i--)
+    for (; i && fraction_of_disk_used(&s->disk, &s->largest[i - 1].usage) < share; i--)
         s->largest[i] = s->largest[i - 1];
     s->largest[i] = v;
     if (s->n_largest < LARGEST_MAX) s->n_largest++;
 }
 
-static void visit_task_part(struct survey *s, int dir, const char *name) {
+static void visit_task_dir_entry(struct survey *s, int dir, const char *name) {
     enum type t = str_eq(name, "log") ? LOGS : str_eq(name, ANONYMOUS_DIR) ? VOLUMES : CONTAINERS;
     disk_usage_add(dir, name, &s->of[t]);
 }
 
 static void visit_task(struct survey *s, int dir, const char *name) {
-    visit_entries(s, dir, name, visit_task_part);
+    visit_entries(s, dir, name, visit_task_dir_entry);
 }
 
-static enum type type_of(const char *name) {
+static enum type usage_type_of_dir(const char *name) {
     static const struct {
         const char *name;
         enum type type;
@@ -90,13 +90,13 @@ static enum type type_of(const char *name) {
     return OTHER;
 }
 
-static void visit_top(struct survey *s, int dir, const char *name) {
+static void visit_state_dir_entry(struct survey *s, int dir, const char *name) {
     if (str_eq(name, "volumes"))
         visit_entries(s, dir, name, visit_volume);
     else if (str_eq(name, "tasks"))
         visit_entries(s, dir, name, visit_task);
     else
-        disk_usage_add(dir, name, &s->of[type_of(name)]);
+        disk_usage_add(dir, name, &s->of[usage_type_of_dir(name)]);
 }
 
 struct response {
@@ -106,7 +106,8 @@ struct response {
     Orlop__StateUsage__Part parts[TYPES + LARGEST_MAX], *list[TYPES + LARGEST_MAX];
 };
 
-static void set_part(struct response *x, size_t i, enum type t, const struct disk_usage *u) {
+static void add_usage_to_response(struct response *x, size_t i, enum type t,
+                                  const struct disk_usage *u) {
     orlop__state_usage__part__init(&x->parts[i]);
     x->parts[i].type = (char *) (uintptr_t) type_names[t];
     x->parts[i].bytes = u->bytes;
@@ -123,10 +124,10 @@ int state_usage_measure(const char *state, struct arena *a, Orlop__StateUsage **
     struct survey *s = &x->survey;
     int r = disk_space_read(state, &s->disk);
     if (r < 0) return err_set(err, r, "cannot measure %s", state);
-    visit_entries(s, AT_FDCWD, state, visit_top);
-    for (enum type t = IMAGES; t < TYPES; t++) set_part(x, t, t, &s->of[t]);
+    visit_entries(s, AT_FDCWD, state, visit_state_dir_entry);
+    for (enum type t = IMAGES; t < TYPES; t++) add_usage_to_response(x, t, t, &s->of[t]);
     for (size_t i = 0; i < s->n_largest; i++) {
-        set_part(x, TYPES + i, VOLUMES, &s->largest[i].usage);
+        add_usage_to_response(x, TYPES + i, VOLUMES, &s->largest[i].usage);
         x->parts[TYPES + i].name = s->largest[i].name;
     }
     x->message.disk = disk_space_to_pb(&s->disk, &x->disk);

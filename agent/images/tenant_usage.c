@@ -35,7 +35,7 @@ static Orlop__ImageUse *build_report(const struct map *tenants, struct arena *a)
 
 static void measure_tenants(void *ctx) {
     struct images_use *u = ctx;
-    u->result = image_taken_measure(u->owner->store, &u->measured);
+    u->result = image_tenant_usage_measure(u->owner->store, &u->measured);
 }
 
 static void on_measured(void *ctx) {
@@ -49,11 +49,11 @@ static void on_measured(void *ctx) {
     agent_images__unref(u->owner);
 }
 
-Orlop__ImageUse *agent_images_use(struct agent_images *a, uint64_t *ret_serial) {
+Orlop__ImageUse *agent_images_tenant_usage(struct agent_images *a, uint64_t *ret_serial) {
     if (!a->use && (a->use = mem_zalloc(sizeof *a->use))) arena_init(&a->use->arena, 0);
     struct images_use *u = a->use;
     if (!u) return NULL;
-    uint64_t changes = image_taken_changes(a->store);
+    uint64_t changes = image_tenant_usage_generation(a->store);
     if (!u->measuring && (!u->report || u->changes != changes)) {
         u->owner = a;
         u->changes = changes;
@@ -65,9 +65,9 @@ Orlop__ImageUse *agent_images_use(struct agent_images *a, uint64_t *ret_serial) 
     return u->report;
 }
 
-void agent_images__forget_use(struct agent_images *a) {
+void agent_images__free_tenant_usage(struct agent_images *a) {
     if (!a->use) return;
-    image_taken_fini(&a->use->measured);
+    image_tenant_usage_fini(&a->use->measured);
     arena_fini(&a->use->arena);
     mem_free(a->use);
 }

@@ -150,7 +150,7 @@ static const char forwarding_headers[] =
     "  http-request set-var(txn.port) req.fhdr(host),word(2,:) if { req.fhdr(host) -m reg :. }\n"
     "  http-request add-header x-forwarded-port %[var(txn.port,80)]\n";
 
-/* See options.lua. Routes without options do not run it. */
+/* Runs options.lua, but only for routes that have options. */
 static const char apply_options[] =
     "  acl sticky var(txn.cookie) -m found\n"
     "  http-request allow unless { var(txn.route) -m sub :@ }\n"
@@ -177,8 +177,8 @@ static void write_binds(struct buf *out, const int fds[static 2], const char *op
 
 /* One address must not take all connections. Addresses are only counted when three quarters are in use, because all
  * clients may be behind one NAT. */
-static void write_connection_rules(const struct config *c, const char *other_frontend,
-                                   struct buf *out) {
+static void write_connection_limit_rules(const struct config *c, const char *other_frontend,
+                                         struct buf *out) {
     buf_printf(out,
                "  acl sends_header src,map_ip(proxy_protocol) -m found\n"
                "  tcp-request connection set-var(sess.other) fe_conn(%s)\n"
@@ -219,7 +219,7 @@ static void write_frontend(const struct config *c, bool tls, struct buf *out) {
                REQUEST_LINE_MAX);
     buf_puts(out, "  log-format '%[var(txn.route),field(3,:)] " REQUEST_LINE_FORMAT(
                       "%[var(txn.host)]") "'\n");
-    write_connection_rules(c, tls ? "http" : "https", out);
+    write_connection_limit_rules(c, tls ? "http" : "https", out);
     buf_printf(out, "  http-request set-var(txn.scheme) str(%s)\n", scheme);
     buf_puts(out, find_client);
     buf_puts(out, challenge);
@@ -262,7 +262,7 @@ static int parse_version(const char **text) {
     return 0;
 }
 
-int config_parse_head(const char *text, uint32_t *ret_http, uint32_t *ret_https) {
+int config_parse_version_and_ports(const char *text, uint32_t *ret_http, uint32_t *ret_https) {
     char line[32], *second = line;
     int version = parse_version(&text);
     if (!version) return 0;

@@ -34,6 +34,6 @@ struct config {
 
 void config_write(const struct config *c, struct buf *out);
 /* Returns the version of configuration TEXT, and its ports. Returns 0, without ports, if it is incompatible. */
-int config_parse_head(const char *text, uint32_t *ret_http, uint32_t *ret_https);
+int config_parse_version_and_ports(const char *text, uint32_t *ret_http, uint32_t *ret_https);
 
 #endif

@@ -48,7 +48,7 @@ struct planner {
 /* --- responses -------------------------------------------------------------------------------- */
 
 /* Splits the next non-comment line. Returns the number of words, or -1 at the end. */
-static int next_words(char **text, char *ret[static STEPS_WORDS]) {
+static int split_next_line(char **text, char *ret[static STEPS_WORDS]) {
     char *line;
     int n = 0;
     do line = strsep(text, "\n");
@@ -59,7 +59,7 @@ static int next_words(char **text, char *ret[static STEPS_WORDS]) {
 }
 
 /* Parses the number in "b7", "b7:tls" or "b7/<server>". ROUTE_DIFF_BACKENDS if invalid. */
-static uint32_t backend_of(const char *text) {
+static uint32_t parse_backend_number(const char *text) {
     char digits[VALUE_MAX];
     uint32_t n = ROUTE_DIFF_BACKENDS;
     if (!text || *text != 'b') return n;
@@ -67,44 +67,44 @@ static uint32_t backend_of(const char *text) {
     return str_to_u32(digits, ROUTE_DIFF_BACKENDS - 1, &n) == 0 ? n : ROUTE_DIFF_BACKENDS;
 }
 
-static void note_busy(struct planner *p, const char *backend) {
-    uint32_t n = backend_of(backend);
+static void set_backend_in_use(struct planner *p, const char *backend) {
+    uint32_t n = parse_backend_number(backend);
     if (n < ROUTE_DIFF_BACKENDS) p->busy[n] = true;
 }
 
-static void keep_word(struct planner *p, struct map *m, const char *key, char *value) {
+static void store_parsed_value(struct planner *p, struct map *m, const char *key, char *value) {
     if (map_set(m, key, value) < 0) p->error = -ENOMEM;
 }
 
-static void read_map(struct planner *p, char *text, struct map *ret) {
+static void parse_map_listing(struct planner *p, char *text, struct map *ret) {
     char *w[STEPS_WORDS];
-    for (int n; (n = next_words(&text, w)) >= 0;)
-        if (n == 3) keep_word(p, ret, w[1], w[2]);
+    for (int n; (n = split_next_line(&text, w)) >= 0;)
+        if (n == 3) store_parsed_value(p, ret, w[1], w[2]);
 }
 
 static void parse_responses(struct planner *p, char *const answers[static ROUTE_DIFF_QUERIES]) {
     char *w[STEPS_WORDS], key[SERVER_KEY_MAX], *at = answers[ROUTE_DIFF_MAP];
-    for (int n; (n = next_words(&at, w)) >= 0;) {
+    for (int n; (n = split_next_line(&at, w)) >= 0;) {
         if (n != 3) continue;
-        keep_word(p, &p->entries, w[1], w[2]);
-        if (*w[1] != '?') note_busy(p, w[2]);
+        store_parsed_value(p, &p->entries, w[1], w[2]);
+        if (*w[1] != '?') set_backend_in_use(p, w[2]);
         char *options = strrchr(w[2], ':');
-        if (options) keep_word(p, &p->used_options, options + 1, options);
+        if (options) store_parsed_value(p, &p->used_options, options + 1, options);
     }
     at = answers[ROUTE_DIFF_SERVERS];
-    for (int n; (n = next_words(&at, w)) >= 0;) {
+    for (int n; (n = split_next_line(&at, w)) >= 0;) {
         if (n < STEPS_WORDS) continue;
         snprintf(key, sizeof key, "%s/%s", w[1], w[3]);
-        keep_word(p, &p->servers, key, w[6]);
-        keep_word(p, &p->weights, key, w[7]);
-        note_busy(p, w[1]);
+        store_parsed_value(p, &p->servers, key, w[6]);
+        store_parsed_value(p, &p->weights, key, w[7]);
+        set_backend_in_use(p, w[1]);
     }
     at = answers[ROUTE_DIFF_STORED];
-    for (int n; (n = next_words(&at, w)) >= 0;)
-        if (n == 1) keep_word(p, &p->stored, w[0], w[0]);
+    for (int n; (n = split_next_line(&at, w)) >= 0;)
+        if (n == 1) store_parsed_value(p, &p->stored, w[0], w[0]);
     at = answers[ROUTE_DIFF_LISTED];
-    for (int n; (n = next_words(&at, w)) >= 0;)
-        if (n >= 2) keep_word(p, &p->listed, w[0], w[n - 1]);
+    for (int n; (n = split_next_line(&at, w)) >= 0;)
+        if (n >= 2) store_parsed_value(p, &p->listed, w[0], w[n - 1]);
 }
 
 /* --- commands -------------------------------------------------------------------------------- */
@@ -113,14 +113,14 @@ static void parse_responses(struct planner *p, char *const answers[static ROUTE_
     (buf_printf(&(p)->out->commands, __VA_ARGS__), buf_putc(&(p)->out->commands, 0))
 #define NEED(p, ...) ((p)->out->needed++, TIDY(p, __VA_ARGS__))
 
-static void put_entry(struct planner *p, const char *key, const char *value) {
+static void plan_route_map_entry(struct planner *p, const char *key, const char *value) {
     const char *now = map_get(&p->entries, key);
     if (!now || !str_eq(now, value))
         NEED(p, "%s map routes %s %s", now ? "set" : "add", key, value);
 }
 
 /* Values go in the payload, which error messages do not quote: options contain password hashes. */
-static void put_map(struct planner *p, size_t map) {
+static void plan_map_updates(struct planner *p, size_t map) {
     const char *key, *name = table_map_names[map];
     void *value;
     for (size_t i = 0; map_next(&p->t->maps[map], &i, &key, &value);) {
@@ -132,7 +132,7 @@ static void put_map(struct planner *p, size_t map) {
 }
 
 /* Without pool-max-conn, HAProxy 2.6 does not reuse connections to a dynamic server. */
-static void put_server(struct planner *p, uint32_t backend, const struct table_server *v) {
+static void plan_server_update(struct planner *p, uint32_t backend, const struct table_server *v) {
     char key[SERVER_KEY_MAX], ip[STR_IPV4_MAX], weight[VALUE_MAX];
     snprintf(weight, sizeof weight, "%u", v->weight);
     snprintf(key, sizeof key, "b%u/%s", backend, v->name);
@@ -148,7 +148,7 @@ static void put_server(struct planner *p, uint32_t backend, const struct table_s
     if (!state || !str_eq(state, "0")) NEED(p, "enable server %s", key);
 }
 
-static uint32_t take_backend(struct planner *p, unsigned kind) {
+static uint32_t allocate_free_backend(struct planner *p, unsigned kind) {
     uint32_t *next = &p->next_free[kind], end = pool_start[kind + 1];
     while (*next < end && p->busy[*next]) ++*next;
     return *next < end ? (*next)++ : ROUTE_DIFF_BACKENDS;
@@ -157,40 +157,42 @@ static uint32_t take_backend(struct planner *p, unsigned kind) {
 /* A backend of the wrong kind is better than none. */
 static uint32_t choose_backend(struct planner *p, uint32_t current, unsigned kind) {
     if (route_diff_backend_kind(current) == kind) return current;
-    uint32_t chosen = take_backend(p, kind);
+    uint32_t chosen = allocate_free_backend(p, kind);
     if (chosen == ROUTE_DIFF_BACKENDS) chosen = current;
     for (unsigned other = 0; chosen == ROUTE_DIFF_BACKENDS && other < TABLE_BACKEND_KINDS; other++)
-        chosen = take_backend(p, other);
+        chosen = allocate_free_backend(p, other);
     return chosen;
 }
 
-static void put_route(struct planner *p, const char *key, const struct table_route *r) {
+static void plan_route_update(struct planner *p, const char *key, const struct table_route *r) {
     char value[2 * VALUE_MAX + ROUTE_KEY_MAX + TABLE_ID_MAX];
-    uint32_t backend = choose_backend(p, backend_of(map_get(&p->entries, key)), r->backend_kind);
+    uint32_t backend =
+        choose_backend(p, parse_backend_number(map_get(&p->entries, key)), r->backend_kind);
     if (backend == ROUTE_DIFF_BACKENDS) {
         p->full = true;
         (void) err_say(&p->out->fault, -ENOSPC,
                        "no free backend for %.100s: removed routes still have open connections",
                        key);
-        put_entry(p, key, "none:plain:-:@"); /* 503, instead of a route with a shorter path */
+        plan_route_map_entry(p, key,
+                             "none:plain:-:@"); /* 503, instead of a route with a shorter path */
         return;
     }
     p->wanted[backend] = true;
-    for (size_t i = 0; i < r->n; i++) put_server(p, backend, &r->servers[i]);
+    for (size_t i = 0; i < r->n; i++) plan_server_update(p, backend, &r->servers[i]);
     snprintf(value, sizeof value, "b%u:%s:%s:%s", backend, r->http, key, r->options);
-    put_entry(p, key, value);
+    plan_route_map_entry(p, key, value);
 }
 
 /* Sends the PEM as re-encoded by OpenSSL. An empty line in user input would end the payload, and
  * HAProxy would run the rest as commands. */
-static void put_certificate(struct planner *p, const char *host,
-                            const struct table_certificate *c) {
+static void plan_certificate_install(struct planner *p, const char *host,
+                                     const struct table_certificate *c) {
     struct site_times times;
     struct err why = {0};
     struct buf pem;
     if (map_get(&p->listed, c->name)) return;
     buf_init(&pem, ROUTE_PEM_MAX + (ROUTE_PEM_MAX >> 3));
-    int r = route_cert_read(c->pem.data, c->pem.len, host, &times, &pem, &why);
+    int r = route_cert_validate_and_normalize(c->pem.data, c->pem.len, host, &times, &pem, &why);
     if (r < 0) {
         (void) err_say(&p->out->fault, r, "the certificate of %.100s: %s", host, why.text);
     } else {
@@ -206,7 +208,7 @@ static void put_certificate(struct planner *p, const char *host,
 /* --- removal ---------------------------------------------------------------------------------- */
 
 /* Replaced options wait for a later round, because a request may just have matched the route that referred to them. */
-static void prune_map(struct planner *p, size_t map) {
+static void plan_stale_entry_removal(struct planner *p, size_t map) {
     const char *key;
     for (size_t i = 0; map_next(&p->maps[map], &i, &key, NULL);) {
         if (map_get(&p->t->maps[map], key)) continue;
@@ -233,20 +235,20 @@ static bool is_on_lost_node(const struct route_table *t, const char *key) {
 
 /* When backends run out, connections to removed routes are closed. Otherwise a tenant could hold
  * all backends by changing its routes and keeping a connection to each. */
-static bool holds_needed_backend(const struct planner *p, const char *key) {
-    uint32_t backend = backend_of(key);
+static bool blocks_backend_reuse(const struct planner *p, const char *key) {
+    uint32_t backend = parse_backend_number(key);
     return p->full && backend < ROUTE_DIFF_BACKENDS && !p->wanted[backend];
 }
 
 /* HAProxy does not delete a server that has connections, so later rounds retry. Connections to a
  * lost node are closed, because they take 15 minutes to time out. A tenant can pin tens of
  * thousands of servers and views wait for the round, so each round tries only a subset. */
-static void drop_servers(struct planner *p) {
+static void plan_server_removal(struct planner *p) {
     size_t parts = (map_len(&p->servers) + ROUTE_DIFF_DELETIONS - 1) / ROUTE_DIFF_DELETIONS;
     const char *key;
     void *state;
     for (size_t i = 0, n = 0; map_next(&p->servers, &i, &key, &state); n++) {
-        bool cut = is_on_lost_node(p->t, key) || holds_needed_backend(p, key);
+        bool cut = is_on_lost_node(p->t, key) || blocks_backend_reuse(p, key);
         bool due = n % parts == p->t->turn % parts;
         if (str_eq(state, "0")) NEED(p, "disable server %s", key);
         if (cut) TIDY(p, "shutdown sessions server %s", key);
@@ -256,7 +258,7 @@ static void drop_servers(struct planner *p) {
 }
 
 /* An old certificate stays in use until its replacement appears in the crt-list. */
-static void drop_certificates(struct planner *p) {
+static void plan_certificate_removal(struct planner *p) {
     char host[TABLE_CERTIFICATE_MAX];
     const char *name;
     for (size_t i = 0; map_next(&p->stored, &i, &name, NULL);) {
@@ -295,7 +297,7 @@ static void plan_routes(struct planner *p) {
         return;
     }
     for (size_t i = 0; i < map_len(&p->t->routes); i++)
-        put_route(p, wanted[i], map_get(&p->t->routes, wanted[i]));
+        plan_route_update(p, wanted[i], map_get(&p->t->routes, wanted[i]));
     for (size_t i = map_len(&p->entries); i-- > 0;)
         if (!str_eq(present[i], ROUTE_DIFF_READY) && !map_get(&p->t->routes, present[i]))
             NEED(p, "del map routes %s", present[i]);
@@ -307,14 +309,14 @@ static void plan_all(struct planner *p) {
     /* HAProxy allows one certificate transaction at a time. */
     for (size_t i = 0; map_next(&p->stored, &i, &key, NULL);)
         if (*key == '*') TIDY(p, "abort ssl cert %s", key + 1);
-    for (size_t i = 0; i < TABLE_MAPS; i++) put_map(p, i);
+    for (size_t i = 0; i < TABLE_MAPS; i++) plan_map_updates(p, i);
     plan_routes(p);
-    drop_servers(p);
+    plan_server_removal(p);
     for (size_t i = 0; map_next(&p->t->certificates, &i, &key, &value);)
-        put_certificate(p, key, value);
-    drop_certificates(p);
-    for (size_t i = 0; i < TABLE_MAPS; i++) prune_map(p, i);
-    put_entry(p, ROUTE_DIFF_READY, "yes");
+        plan_certificate_install(p, key, value);
+    plan_certificate_removal(p);
+    for (size_t i = 0; i < TABLE_MAPS; i++) plan_stale_entry_removal(p, i);
+    plan_route_map_entry(p, ROUTE_DIFF_READY, "yes");
 }
 
 int route_diff_plan(const struct route_table *t, char *const answers[static ROUTE_DIFF_QUERIES],
@@ -325,7 +327,7 @@ int route_diff_plan(const struct route_table *t, char *const answers[static ROUT
     buf_init(&ret->commands, STEPS_BYTES);
     parse_responses(&p, answers);
     for (size_t i = 0; i < TABLE_MAPS; i++)
-        read_map(&p, answers[ROUTE_DIFF_OTHER_MAPS + i], &p.maps[i]);
+        parse_map_listing(&p, answers[ROUTE_DIFF_OTHER_MAPS + i], &p.maps[i]);
     if (!p.error) plan_all(&p);
     for (size_t i = 0; i < TABLE_MAPS; i++) map_fini(&p.maps[i]);
     map_fini(&p.used_options);

@@ -48,24 +48,24 @@ void haproxy_fini(struct haproxy *h) {
     fd_close(&h->leaving);
 }
 
-bool haproxy_may_be_there(const struct haproxy *h) {
+bool haproxy_run_dir_exists(const struct haproxy *h) {
     return access(h->dir, F_OK) == 0;
 }
 
-static bool ends_within(int pidfd, int ms) {
+static bool process_exits_within(int pidfd, int ms) {
     return poll(&(struct pollfd){.fd = pidfd, .events = POLLIN}, 1, ms) > 0;
 }
 
-bool haproxy_lives(const struct haproxy *h) {
-    return h->pidfd >= 0 && !ends_within(h->pidfd, 0);
+bool haproxy_is_running(const struct haproxy *h) {
+    return h->pidfd >= 0 && !process_exits_within(h->pidfd, 0);
 }
 
 /* waitid fails harmlessly if a previous agent started the process. */
-static void end_process(int *pidfd) {
+static void kill_and_reap(int *pidfd) {
     siginfo_t info;
     if (*pidfd < 0) return;
     (void) !sys_pidfd_send_signal(*pidfd, SIGKILL);
-    (void) ends_within(*pidfd, HAPROXY_END_MS);
+    (void) process_exits_within(*pidfd, HAPROXY_END_MS);
     (void) waitid(P_PIDFD, (id_t) *pidfd, &info, WEXITED | WNOHANG);
     fd_close(pidfd);
 }
@@ -77,7 +77,7 @@ static int open_dir(const struct haproxy *h) {
     return fd < 0 ? -errno : fd;
 }
 
-static int dial_proxy(const struct haproxy *h) {
+static int connect_admin_socket(const struct haproxy *h) {
     const struct timeval patience = {.tv_sec = HAPROXY_ANSWER_S};
     struct sockaddr_un a = {.sun_family = AF_UNIX};
     if (snprintf(a.sun_path, sizeof a.sun_path, "%s/" CONFIG_SOCKET, h->dir) >=
@@ -94,7 +94,7 @@ static int dial_proxy(const struct haproxy *h) {
 int haproxy_command(const struct haproxy *h, const char *command, struct buf *answer,
                     struct err *err) {
     char piece[8192];
-    auto_fd int fd = dial_proxy(h);
+    auto_fd int fd = connect_admin_socket(h);
     int r = fd < 0 ? fd : fd_write_all(fd, command, strlen(command));
     if (!r) r = fd_write_all(fd, "\n", 1);
     buf_reset(answer);
@@ -108,25 +108,26 @@ int haproxy_command(const struct haproxy *h, const char *command, struct buf *an
 /* --- adopting a running HAProxy --------------------------------------------------------------- */
 
 /* Takes the PID from SO_PEERCRED: a compromised HAProxy must not choose whom we signal. */
-static void adopt_proxy(struct haproxy *h) {
+static void adopt_running_haproxy(struct haproxy *h) {
     struct ucred who;
     socklen_t len = sizeof who;
     auto_free char *text = NULL;
-    if (haproxy_lives(h)) return;
+    if (haproxy_is_running(h)) return;
     if (h->pidfd >= 0) log_warn("routes.ended", "what=\"HAProxy exited\"");
-    end_process(&h->pidfd);
-    auto_fd int dir = open_dir(h), fd = dial_proxy(h);
+    kill_and_reap(&h->pidfd);
+    auto_fd int dir = open_dir(h), fd = connect_admin_socket(h);
     if (fd < 0 || getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &who, &len) < 0) return;
     int pidfd = sys_pidfd_open(who.pid, 0);
     h->pidfd = pidfd < 0 ? -1 : pidfd;
     h->http_port = h->https_port = 0;
     if (fd_read_file(dir, CONFIG_FILE, HAPROXY_FILE_MAX, &text, NULL) == 0)
-        h->version = config_parse_head(text, &h->http_port, &h->https_port);
+        h->version = config_parse_version_and_ports(text, &h->http_port, &h->https_port);
 }
 
-void haproxy_retire(struct haproxy *h) {
-    adopt_proxy(h);
-    if (h->leaving >= 0 && (h->pidfd >= 0 || ends_within(h->leaving, 0))) end_process(&h->leaving);
+void haproxy_stop_gracefully(struct haproxy *h) {
+    adopt_running_haproxy(h);
+    if (h->leaving >= 0 && (h->pidfd >= 0 || process_exits_within(h->leaving, 0)))
+        kill_and_reap(&h->leaving);
     if (h->pidfd >= 0) {
         log_info("routes.retire", "http=%u https=%u", h->http_port, h->https_port);
         (void) !sys_pidfd_send_signal(h->pidfd, SIGUSR1);
@@ -136,9 +137,9 @@ void haproxy_retire(struct haproxy *h) {
 }
 
 void haproxy_kill(struct haproxy *h) {
-    adopt_proxy(h);
-    end_process(&h->pidfd);
-    end_process(&h->leaving);
+    adopt_running_haproxy(h);
+    kill_and_reap(&h->pidfd);
+    kill_and_reap(&h->leaving);
     (void) !fd_remove_tree(AT_FDCWD, h->dir);
 }
 
@@ -181,7 +182,7 @@ static int listen_on(int family, uint32_t port, int *ret, struct err *err) {
                                : err_set(err, -errno, "cannot listen on port %u", port);
 }
 
-static int write_files(const struct haproxy *h, const struct config *c, struct err *err) {
+static int write_config_files(const struct haproxy *h, const struct config *c, struct err *err) {
     struct buf text;
     buf_init(&text, HAPROXY_FILE_MAX);
     config_write(c, &text);
@@ -208,7 +209,7 @@ static int write_files(const struct haproxy *h, const struct config *c, struct e
 }
 
 /* A file of fixed size, because a client can make HAProxy print an alert by disconnecting during authentication. */
-static int open_output(void) {
+static int create_output_memfd(void) {
     auto_fd int fd = sys_memfd_create("haproxy-output", MFD_CLOEXEC | MFD_ALLOW_SEALING);
     if (fd >= 0 &&
         (ftruncate(fd, HAPROXY_OUTPUT_MAX) < 0 || fcntl(fd, F_ADD_SEALS, F_SEAL_GROW) < 0))
@@ -249,16 +250,16 @@ static int startup_error(int output, struct err *err) {
                    (int) strcspn(alert, "\n"), alert);
 }
 
-static int await_proxy(struct haproxy *h, int output, struct err *err) {
+static int wait_until_responsive(struct haproxy *h, int output, struct err *err) {
     struct buf answer;
     bool answers = false;
     buf_init(&answer, HAPROXY_FILE_MAX);
     for (int64_t until = clock_mono_ms() + HAPROXY_START_MS;
-         !answers && clock_mono_ms() < until && !ends_within(h->pidfd, HAPROXY_LOOK_MS);)
+         !answers && clock_mono_ms() < until && !process_exits_within(h->pidfd, HAPROXY_LOOK_MS);)
         answers = haproxy_command(h, "show version", &answer, NULL) == 0 && answer.len;
     buf_fini(&answer);
     if (answers) return 0;
-    end_process(&h->pidfd);
+    kill_and_reap(&h->pidfd);
     return startup_error(output, err);
 }
 
@@ -266,7 +267,7 @@ static int start_proxy(struct haproxy *h, struct err *err) {
     char path[PROGRAM_PATH_MAX];
     auto_fd int log = request_pipe_open(h->request_pipe);
     if (log < 0) return err_set(err, log, "cannot open %s", h->request_pipe);
-    auto_fd int output = open_output();
+    auto_fd int output = create_output_memfd();
     if (output < 0) return err_set(err, output, "cannot create a file for HAProxy's output");
     struct config c = {h->http_port, h->https_port, {-1, -1, -1, -1}, CONFIG_FILES_MAX, log};
     struct rlimit files;
@@ -276,25 +277,25 @@ static int start_proxy(struct haproxy *h, struct err *err) {
     for (size_t i = 0; !r && i < CONFIG_LISTENERS; i++)
         r = listen_on(i % 2 ? AF_INET6 : AF_INET, i < 2 ? c.http_port : c.https_port, &c.fds[i],
                       err);
-    if (!r) r = write_files(h, &c, err);
+    if (!r) r = write_config_files(h, &c, err);
     if (!r) r = spawn_proxy(h, path, &c, output, err);
     for (size_t i = 0; i < CONFIG_LISTENERS; i++) fd_close(&c.fds[i]);
-    if (!r) r = await_proxy(h, output, err);
+    if (!r) r = wait_until_responsive(h, output, err);
     if (!r) log_info("routes.start", "http=%u https=%u", c.http_port, c.https_port);
     return r;
 }
 
-int haproxy_run(struct haproxy *h, uint32_t http_port, uint32_t https_port, int min_version,
-                struct err *err) {
-    if (h->leaving >= 0 && ends_within(h->leaving, 0)) end_process(&h->leaving);
-    adopt_proxy(h);
+int haproxy_ensure_running(struct haproxy *h, uint32_t http_port, uint32_t https_port,
+                           int min_version, struct err *err) {
+    if (h->leaving >= 0 && process_exits_within(h->leaving, 0)) kill_and_reap(&h->leaving);
+    adopt_running_haproxy(h);
     if (h->pidfd >= 0 && h->http_port == http_port && h->https_port == https_port &&
         h->version >= min_version)
         return 0;
     if (h->pidfd >= 0) {
-        haproxy_retire(h);
+        haproxy_stop_gracefully(h);
         /* Wait for it to release its ports. */
-        (void) ends_within(h->leaving, 10 * HAPROXY_LOOK_MS);
+        (void) process_exits_within(h->leaving, 10 * HAPROXY_LOOK_MS);
     }
     h->version = CONFIG_VERSION;
     h->http_port = http_port;

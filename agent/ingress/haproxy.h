@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Starts, adopts, commands and stops the node's HAProxy, which outlives the agent. It reads its configuration once
  * as root, then runs as `nobody` in an empty chroot.
- * RUN/routes holds the configuration and the admin socket. No locking; all calls except haproxy_lives can
+ * RUN/routes holds the configuration and the admin socket. No locking; all calls except haproxy_is_running can
  * block for seconds. */
 #ifndef ORLOP_AGENT_INGRESS_HAPROXY_H
 #define ORLOP_AGENT_INGRESS_HAPROXY_H
@@ -23,14 +23,14 @@ struct haproxy {
 void haproxy_init(struct haproxy *h, const struct paths *paths);
 void haproxy_fini(struct haproxy *h); /* leaves HAProxy running */
 /* True if an earlier agent may have left an HAProxy running. */
-bool haproxy_may_be_there(const struct haproxy *h);
-bool haproxy_lives(const struct haproxy *h);
+bool haproxy_run_dir_exists(const struct haproxy *h);
+bool haproxy_is_running(const struct haproxy *h);
 
 /* Ensures that HAProxy runs on these ports. ERR includes advice for the user. */
-must_use int haproxy_run(struct haproxy *h, uint32_t http_port, uint32_t https_port,
-                         int min_version, struct err *err);
+must_use int haproxy_ensure_running(struct haproxy *h, uint32_t http_port, uint32_t https_port,
+                                    int min_version, struct err *err);
 /* Graceful stop: HAProxy stops listening, and exits after its last connection or 30 s. */
-void haproxy_retire(struct haproxy *h);
+void haproxy_stop_gracefully(struct haproxy *h);
 /* Kills all HAProxy processes and removes RUN/routes. */
 void haproxy_kill(struct haproxy *h);
 

@@ -24,7 +24,7 @@ static void put_list(struct buf *out, const char *name, char *const *values, siz
     for (size_t i = 0; i < n; i++) PUT(out, name, "%s", values[i]);
 }
 
-static void put_range_end(struct buf *out, const struct cidr *range, bool last) {
+static void put_cidr_bound(struct buf *out, const struct cidr *range, bool last) {
     for (int i = 0; i < (range->v6 ? 16 : 4); i++) {
         int bits = range->prefix_len - 8 * i;
         unsigned host = bits >= 8 ? 0 : 0xffU >> (bits > 0 ? bits : 0);
@@ -32,13 +32,13 @@ static void put_range_end(struct buf *out, const struct cidr *range, bool last) 
     }
 }
 
-static void put_ranges(struct buf *out, const char *name, char *const *ranges, size_t n) {
+static void put_cidr_ranges(struct buf *out, const char *name, char *const *ranges, size_t n) {
     for (size_t i = 0; i < n; i++) {
         struct cidr range;
         buf_add(out, name, strlen(name) + 1);
         if (cidr_parse(ranges[i], &range)) {
-            put_range_end(out, &range, false);
-            put_range_end(out, &range, true);
+            put_cidr_bound(out, &range, false);
+            put_cidr_bound(out, &range, true);
         }
         buf_putc(out, 0);
     }
@@ -60,7 +60,7 @@ static void put_basic_auth(struct buf *out, const Orlop__RouteBasicAuth *a,
                            ProtobufCBinaryData users) {
     PUT(out, "realm", "%s", *a->realm ? a->realm : "Restricted");
     put_list(out, "user", a->users, a->n_users);
-    if (*a->secret && route_read_users(users, put_user, out, NULL) < 0) PUT(out, "closed", "1");
+    if (*a->secret && route_parse_htpasswd(users, put_user, out, NULL) < 0) PUT(out, "closed", "1");
     if (a->remove_header) PUT(out, "remove_authorization", "1");
     put_if_set(out, "user_header", a->user_header);
 }
@@ -78,7 +78,7 @@ static void put_forward_auth(struct buf *out, const Orlop__RouteForwardAuth *a,
     }
 }
 
-static void put_sticky(struct buf *out, const Orlop__RouteSticky *s) {
+static void put_sticky_cookie(struct buf *out, const Orlop__RouteSticky *s) {
     PUT(out, "cookie", "%s", s->cookie);
     PUT(out, "cookie", "; Path=/%s%s%s%s", s->http_only ? "; HttpOnly" : "",
         s->secure ? "; Secure" : "", *s->same_site ? "; SameSite=" : "", s->same_site);
@@ -110,7 +110,7 @@ static void put_regex_options(struct buf *out, const Orlop__RouteOptions *o) {
                   o->rewrite_rules[i]->replacement);
 }
 
-static void put_joined(struct buf *out, const char *name, char *const *values, size_t n) {
+static void put_comma_separated(struct buf *out, const char *name, char *const *values, size_t n) {
     if (n) buf_add(out, name, strlen(name) + 1);
     for (size_t i = 0; i < n; i++) {
         buf_puts(out, values[i]);
@@ -123,19 +123,19 @@ static void put_cors(struct buf *out, const Orlop__RouteCors *c) {
     put_list(out, "origin", c->origins, c->n_origins);
     for (size_t i = 0; i < c->n_origin_regexes; i++)
         put_regex(out, "origin_regex", c->origin_regexes[i], NULL);
-    put_joined(out, "cors_methods", c->methods, c->n_methods);
-    put_joined(out, "cors_headers", c->headers, c->n_headers);
-    put_joined(out, "cors_expose", c->expose_headers, c->n_expose_headers);
+    put_comma_separated(out, "cors_methods", c->methods, c->n_methods);
+    put_comma_separated(out, "cors_headers", c->headers, c->n_headers);
+    put_comma_separated(out, "cors_expose", c->expose_headers, c->n_expose_headers);
     if (c->credentials) PUT(out, "cors_credentials", "true");
     PUT(out, "cors_max_age", "%u", c->max_age_s);
 }
 
 static void put_options(struct buf *out, const Orlop__RouteOptions *o) {
-    if (route_options_closed(o)) PUT(out, "closed", "1");
-    put_ranges(out, "allow", o->allow, o->n_allow);
+    if (route_options_disabled_reason(o)) PUT(out, "closed", "1");
+    put_cidr_ranges(out, "allow", o->allow, o->n_allow);
     if (o->maintenance) {
         PUT(out, "maintenance", "%s", o->maintenance->page);
-        put_ranges(out, "maintenance_allow", o->maintenance->allow, o->maintenance->n_allow);
+        put_cidr_ranges(out, "maintenance_allow", o->maintenance->allow, o->maintenance->n_allow);
     }
     if (o->rate_limit) {
         PUT(out, "rate_limit", "%u", o->rate_limit->requests);
@@ -153,7 +153,7 @@ static void put_options(struct buf *out, const Orlop__RouteOptions *o) {
     put_if_set(out, "add_prefix", o->add_prefix);
     put_headers(out, "request_header", o->request_headers, o->n_request_headers);
     put_headers(out, "response_header", o->response_headers, o->n_response_headers);
-    if (o->sticky) put_sticky(out, o->sticky);
+    if (o->sticky) put_sticky_cookie(out, o->sticky);
 }
 
 char *route_options_encode(const Orlop__Route *r, const Orlop__ViewService *s,
@@ -176,7 +176,7 @@ char *route_options_encode(const Orlop__Route *r, const Orlop__ViewService *s,
 
 /* --- the authentication service -------------------------------------------------------------- */
 
-static bool has_name(const Orlop__ViewService *s, const char *name) {
+static bool has_name_or_alias(const Orlop__ViewService *s, const char *name) {
     for (size_t i = 0; i < s->n_aliases; i++)
         if (strcasecmp(s->aliases[i], name) == 0) return true;
     return !s->no_service_name && strcasecmp(s->service, name) == 0;
@@ -194,24 +194,25 @@ static bool is_on_network(const Orlop__ViewService *s, uint32_t network,
     return false;
 }
 
-static const Orlop__ViewService *entry_with_port(const Orlop__ViewService *s, uint32_t port,
-                                                 Orlop__ViewService *const *all, size_t n) {
+static const Orlop__ViewService *service_entry_with_port(const Orlop__ViewService *s, uint32_t port,
+                                                         Orlop__ViewService *const *all, size_t n) {
     for (size_t i = 0; i < n; i++)
         for (size_t k = 0; k < all[i]->n_route_ports; k++)
             if (all[i]->route_ports[k] == port && is_same_service(all[i], s)) return all[i];
     return NULL;
 }
 
-const Orlop__ViewService *route_options_find_auth(const Orlop__RouteForwardAuth *auth,
-                                                  const Orlop__ViewService *from,
-                                                  Orlop__ViewService *const *all, size_t n) {
+const Orlop__ViewService *route_options_find_auth_service(const Orlop__RouteForwardAuth *auth,
+                                                          const Orlop__ViewService *from,
+                                                          Orlop__ViewService *const *all,
+                                                          size_t n) {
     const Orlop__ViewService *found = NULL;
     bool ambiguous = false;
     for (size_t i = 0; i < n; i++) {
-        if (!tenant_same(from->app, all[i]->app) || !has_name(all[i], auth->service) ||
+        if (!tenant_same(from->app, all[i]->app) || !has_name_or_alias(all[i], auth->service) ||
             !is_on_network(from, all[i]->network, all, n))
             continue;
-        const Orlop__ViewService *entry = entry_with_port(all[i], auth->port, all, n);
+        const Orlop__ViewService *entry = service_entry_with_port(all[i], auth->port, all, n);
         if (!entry) continue;
         if (str_eq(entry->app, from->app)) return entry;
         ambiguous |= found && found != entry;

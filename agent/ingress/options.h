@@ -15,8 +15,8 @@ char *route_options_encode(const Orlop__Route *r, const Orlop__ViewService *s,
 
 /* Finds the service that AUTH names among ALL. It must belong to the tenant of FROM, share a network with FROM, and
  * accept proxies on the port. FROM's own app takes precedence. NULL: there is none, or the name is ambiguous. */
-const Orlop__ViewService *route_options_find_auth(const Orlop__RouteForwardAuth *auth,
-                                                  const Orlop__ViewService *from,
-                                                  Orlop__ViewService *const *all, size_t n);
+const Orlop__ViewService *route_options_find_auth_service(const Orlop__RouteForwardAuth *auth,
+                                                          const Orlop__ViewService *from,
+                                                          Orlop__ViewService *const *all, size_t n);
 
 #endif

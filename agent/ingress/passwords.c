@@ -24,7 +24,7 @@ enum { REQUEST_MAX = 512, REQUEST_TIMEOUT_MS = 1000, BACKLOG = 1024 };
 /* --- in the agent ---------------------------------------------------------------------------- */
 
 /* The socket is in HAProxy's chroot, below a directory that only root can enter. */
-static int open_socket(const struct haproxy *h, struct sockaddr_un *ret) {
+static int new_verifier_socket(const struct haproxy *h, struct sockaddr_un *ret) {
     *ret = (struct sockaddr_un){.sun_family = AF_UNIX};
     if (snprintf(ret->sun_path, sizeof ret->sun_path, "%s/root/passwords", h->dir) >=
         (int) sizeof ret->sun_path)
@@ -33,19 +33,19 @@ static int open_socket(const struct haproxy *h, struct sockaddr_un *ret) {
     return fd < 0 ? -errno : fd;
 }
 
-bool passwords_is_running(const struct haproxy *h) {
+bool passwords_verifier_is_running(const struct haproxy *h) {
     struct sockaddr_un a;
-    auto_fd int fd = open_socket(h, &a);
+    auto_fd int fd = new_verifier_socket(h, &a);
     return fd >= 0 && (connect(fd, (const struct sockaddr *) &a, sizeof a) == 0 || errno == EAGAIN);
 }
 
-int passwords_run(const struct haproxy *h, struct err *err) {
+int passwords_ensure_verifier(const struct haproxy *h, struct err *err) {
     static char role[] = "passwords";
     char path[PROGRAM_PATH_MAX];
     struct sockaddr_un a;
     pid_t pid;
-    if (passwords_is_running(h)) return 0;
-    auto_fd int fd = open_socket(h, &a);
+    if (passwords_verifier_is_running(h)) return 0;
+    auto_fd int fd = new_verifier_socket(h, &a);
     if (fd < 0 || (unlink(a.sun_path) < 0 && errno != ENOENT) ||
         bind(fd, (const struct sockaddr *) &a, sizeof a) < 0 || chmod(a.sun_path, 0666) < 0 ||
         listen(fd, BACKLOG) < 0)
@@ -62,7 +62,7 @@ int passwords_run(const struct haproxy *h, struct err *err) {
 
 /* --- in the verifier process ------------------------------------------------------------------ */
 
-static void serve_connection(int fd) {
+static void verify_password_request(int fd) {
     char request[REQUEST_MAX] = "", *password = request, *end = NULL;
     for (size_t len = 0;
          !end && poll(&(struct pollfd){fd, POLLIN, 0}, 1, REQUEST_TIMEOUT_MS) > 0;) {
@@ -80,7 +80,7 @@ static void serve_connection(int fd) {
     explicit_bzero(request, sizeof request);
 }
 
-static int serve(int ready) {
+static int run_sandboxed_verifier(int ready) {
     static const char *const calls[] = {
         "accept4", "brk",   "close", "exit_group",      "futex",  "mmap",  "munmap",
         "poll",    "ppoll", "read",  "restart_syscall", "sendto", "write", NULL};
@@ -94,18 +94,18 @@ static int serve(int ready) {
     (void) !write(ready, "", 1);
     while ((poll(fds, 2, -1) >= 0 || errno == EINTR) && !fds[1].revents) {
         auto_fd int fd = accept4(LISTENER_FD, NULL, NULL, SOCK_CLOEXEC);
-        if (fd >= 0) serve_connection(fd);
+        if (fd >= 0) verify_password_request(fd);
     }
     return EXIT_SUCCESS;
 }
 
 /* Detaches, and returns once the sandbox is set up, so that the agent learns the result and has nothing to reap. */
-int passwords_main(void) {
+int passwords_verifier_main(void) {
     char failure[ERR_TEXT_MAX] = "";
     int ready[2];
     if (fcntl(HAPROXY_PIDFD, F_GETFD) < 0 || pipe2(ready, O_CLOEXEC) < 0) return EXIT_FAILURE;
     (void) prctl(PR_SET_NAME, "orlop-passwords");
-    if (fork() == 0) _exit(serve(ready[1]));
+    if (fork() == 0) _exit(run_sandboxed_verifier(ready[1]));
     fd_close(&ready[1]);
     if (read(ready[0], failure, sizeof failure - 1) > 0 && !*failure) return EXIT_SUCCESS;
     (void) fprintf(stderr, "the password verifier failed to start: %s\n", failure);

@@ -9,10 +9,10 @@
 #include "agent/ingress/haproxy.h"
 
 /* Whether the process accepts connections. Does not block. */
-bool passwords_is_running(const struct haproxy *h);
+bool passwords_verifier_is_running(const struct haproxy *h);
 /* Starts the process for the running H, unless it exists. Blocks. */
-must_use int passwords_run(const struct haproxy *h, struct err *err);
+must_use int passwords_ensure_verifier(const struct haproxy *h, struct err *err);
 
-int passwords_main(void);
+int passwords_verifier_main(void);
 
 #endif

@@ -35,7 +35,7 @@ struct desired_routes {
     Orlop__ViewService **services;
     Orlop__ViewRoute **lost;
     size_t n_held, n_services, n_lost, lost_cap;
-    struct arena avoided; /* storage for avoid_unreachable */
+    struct arena avoided; /* storage for avoid_unreachable_endpoints */
     bool avoids;
     const char *health; /* from route_health_state */
 };
@@ -84,14 +84,14 @@ static int run_commands(struct aroutes *r, const struct route_diff *s, struct bu
     return e;
 }
 
-static int plan_steps(struct aroutes *r, const struct route_table *t, struct buf *answer,
-                      struct route_diff *ret) {
+static int plan_haproxy_commands(struct aroutes *r, const struct route_table *t, struct buf *answer,
+                                 struct route_diff *ret) {
     char *answers[ROUTE_DIFF_QUERIES] = {0};
     int e = 0;
     *ret = (struct route_diff){0};
     for (size_t i = 0; !e && i < ROUTE_DIFF_QUERIES; i++) {
         e = haproxy_command(&r->haproxy, route_diff_queries[i], answer, &r->outcome);
-        if (!e) answers[i] = core_must(mem_strdup(buf_str(answer)));
+        if (!e) answers[i] = core_require_alloc(mem_strdup(buf_str(answer)));
     }
     if (!e && (e = route_diff_plan(t, answers, ret)) < 0)
         (void) err_set(&r->outcome, e, "cannot compute the ingress route changes");
@@ -101,7 +101,7 @@ static int plan_steps(struct aroutes *r, const struct route_table *t, struct buf
 
 /* Success is judged by reading HAProxy's state back, not by its responses. Remaining cleanup
  * commands wait for a later round. */
-static void apply_table(struct aroutes *r, const struct route_table *t) {
+static void apply_route_table(struct aroutes *r, const struct route_table *t) {
     struct err refusal = {0};
     struct buf answer;
     bool done = false;
@@ -109,7 +109,7 @@ static void apply_table(struct aroutes *r, const struct route_table *t) {
     buf_init(&answer, ROUTES_ANSWER_MAX);
     for (int pass = 0; !e && !done && pass < ROUTES_PASSES; pass++) {
         struct route_diff s;
-        e = plan_steps(r, t, &answer, &s);
+        e = plan_haproxy_commands(r, t, &answer, &s);
         done = !s.needed;
         r->untidy = s.commands.len > 0;
         if (!e && (!pass || !done)) e = run_commands(r, &s, &answer, &refusal);
@@ -151,20 +151,21 @@ static void sync_routes(struct aroutes *r) {
     r->outcome = (struct err){0};
     r->serves = r->untidy = r->verifies_passwords = false;
     if (!w->proxy.http_port) {
-        haproxy_retire(&r->haproxy);
+        haproxy_stop_gracefully(&r->haproxy);
         r->untidy = r->haproxy.leaving >= 0;
         return;
     }
-    if (haproxy_run(&r->haproxy, w->proxy.http_port, w->proxy.https_port,
-                    required_config_version(w), &r->outcome) < 0)
+    if (haproxy_ensure_running(&r->haproxy, w->proxy.http_port, w->proxy.https_port,
+                               required_config_version(w), &r->outcome) < 0)
         return;
     if (table_make(&t, w->services, w->n_services, astore_proxy_to_pb(&w->proxy, &proxy)) < 0)
         core_fatal("cannot build the route table", -ENOMEM);
     t.lost = w->lost;
     t.n_lost = w->n_lost;
     t.turn = r->turns++;
-    r->verifies_passwords = t.has_passwords && passwords_run(&r->haproxy, &verifier) == 0;
-    apply_table(r, &t);
+    r->verifies_passwords =
+        t.has_passwords && passwords_ensure_verifier(&r->haproxy, &verifier) == 0;
+    apply_route_table(r, &t);
     if (!r->outcome.code) r->outcome = verifier;
     r->untidy |= r->haproxy.leaving >= 0;
     table_fini(&t);
@@ -188,8 +189,8 @@ static void desired_fini(struct desired_routes *w) {
     *w = (struct desired_routes){0};
 }
 
-static void collect_lost_routes(struct desired_routes *w, const struct astore *s,
-                                struct astore_object *o) {
+static void collect_down_node_subnets(struct desired_routes *w, const struct astore *s,
+                                      struct astore_object *o) {
     const Orlop__ViewNetwork *n = o->message;
     size_t before = w->n_lost;
     for (size_t i = 0; i < n->n_routes; i++) {
@@ -208,7 +209,7 @@ static const char *service_key(const Orlop__ViewService *v, char buf[static SERV
 }
 
 /* Forward authentication resolves names on every network of a service, and only one entry has the route ports. */
-static void collect_services(struct desired_routes *w, const struct astore *s) {
+static void collect_routed_services(struct desired_routes *w, const struct astore *s) {
     struct map routed = {0};
     char key[SERVICE_KEY_MAX];
     void *value;
@@ -231,15 +232,15 @@ static struct desired_routes collect_desired(const struct astore *s) {
     size_t most = map_len(astore_services(s)) + 1;
     void *value;
     if (!w.proxy.http_port) return w;
-    w.services = core_must(mem_array(most, sizeof *w.services));
-    w.held = core_must(mem_array(most + map_len(astore_networks(s)), sizeof *w.held));
-    collect_services(&w, s);
+    w.services = core_require_alloc(mem_array(most, sizeof *w.services));
+    w.held = core_require_alloc(mem_array(most + map_len(astore_networks(s)), sizeof *w.held));
+    collect_routed_services(&w, s);
     for (size_t i = 0; w.n_services && map_next(astore_networks(s), &i, NULL, &value);)
-        collect_lost_routes(&w, s, value);
+        collect_down_node_subnets(&w, s, value);
     return w;
 }
 
-static const char *assess_health(const struct core *c, const struct desired_routes *w) {
+static const char *compute_ingress_health(const struct core *c, const struct desired_routes *w) {
     struct route_health h = {
         .draining = w->proxy.draining, .nodes = 1, .unreachable_nodes = map_len(&c->unreachable)};
     void *value;
@@ -250,7 +251,7 @@ static const char *assess_health(const struct core *c, const struct desired_rout
     }
     for (size_t i = 0; i < w->n_services; i++) {
         if (!w->services[i]->n_routes) continue;
-        enum avoid_reach reach = avoid_service_reach(c, w->services[i]);
+        enum avoid_reach reach = avoid_service_reachability(c, w->services[i]);
         h.services += reach != AVOID_NO_REPLICAS;
         h.cut_off_services += reach == AVOID_CUT_OFF;
     }
@@ -264,7 +265,7 @@ static bool desired_equal(const struct desired_routes *a, const struct desired_r
     return !a->n_held || memcmp(a->held, b->held, a->n_held * sizeof *a->held) == 0;
 }
 
-static void report_applied(struct aroutes *r, uint64_t idx) {
+static void report_view_applied(struct aroutes *r, uint64_t idx) {
     r->owed = false;
     r->ops->applied(r->ctx, idx);
 }
@@ -286,9 +287,9 @@ static void start_sync(struct aroutes *r, enum sync_scope scope) {
 
 /* The store, and thus HAProxy, may be ahead of the kernel's network state. A connection that is
  * attempted too early is retried. */
-static void follow_view(struct aroutes *r) {
+static void sync_if_desired_changed(struct aroutes *r) {
     struct desired_routes w = collect_desired(r->core->store);
-    w.health = assess_health(r->core, &w);
+    w.health = compute_ingress_health(r->core, &w);
     w.avoids = avoid_unreachable_backends(r->core, w.services, w.n_services, &w.avoided);
     bool same = !w.avoids && !r->wish.avoids && desired_equal(&w, &r->wish);
     desired_fini(&r->wish);
@@ -297,7 +298,7 @@ static void follow_view(struct aroutes *r) {
     r->owed = true;
     if (!same) start_sync(r, SYNC_ALL);
     if (same && r->status.idx) r->status.idx = r->view_idx;
-    if (same || is_proxy_down(r)) report_applied(r, r->view_idx);
+    if (same || is_proxy_down(r)) report_view_applied(r, r->view_idx);
 }
 
 static void on_proxy_synced(void *ctx) {
@@ -311,8 +312,8 @@ static void on_proxy_synced(void *ctx) {
     r->status.idx = r->serves ? r->wish_idx : 0;
     r->again_ms = r->fault.code || r->untidy ? clock_mono_ms() + ROUTES_AGAIN_MS : 0;
     if (news) r->ops->news(r->ctx);
-    if (r->owed) report_applied(r, r->wish_idx);
-    if (r->behind) follow_view(r);
+    if (r->owed) report_view_applied(r, r->wish_idx);
+    if (r->behind) sync_if_desired_changed(r);
     if (!r->wish.proxy.http_port && !r->again_ms && !r->busy) timer_stop(&r->timer);
 }
 
@@ -320,19 +321,19 @@ static void on_routes_timer(void *ctx) {
     struct aroutes *r = ctx;
     if (r->busy || r->halted || r->core->stop != CORE_RUNS) return;
     if ((r->again_ms && clock_mono_ms() >= r->again_ms) ||
-        (r->status.idx && !haproxy_lives(&r->haproxy)) ||
-        (r->verifies_passwords && !passwords_is_running(&r->haproxy)))
+        (r->status.idx && !haproxy_is_running(&r->haproxy)) ||
+        (r->verifies_passwords && !passwords_verifier_is_running(&r->haproxy)))
         start_sync(r, SYNC_ALL);
     else if (r->status.idx && clock_mono_ms() >= r->renew_health_ms)
         start_sync(r, SYNC_HEALTH);
 }
 
-void aroutes_view(struct aroutes *r, uint64_t idx) {
+void aroutes_apply_view(struct aroutes *r, uint64_t idx) {
     bool first = !r->view_idx && !r->lane, wanted = astore_info(r->core->store)->proxy.http_port;
-    bool left = first && !wanted && haproxy_may_be_there(&r->haproxy);
+    bool left = first && !wanted && haproxy_run_dir_exists(&r->haproxy);
     r->view_idx = idx;
     if (r->halted || (!r->lane && !wanted && !left)) {
-        report_applied(r, idx);
+        report_view_applied(r, idx);
         return;
     }
     if (!r->lane && work_thread_new(r->core->loop, sync_proxy, on_proxy_synced, r, &r->lane) < 0)
@@ -342,9 +343,9 @@ void aroutes_view(struct aroutes *r, uint64_t idx) {
     if (left) start_sync(r, SYNC_ALL);
     r->behind = true;
     if (!r->busy)
-        follow_view(r);
+        sync_if_desired_changed(r);
     else if (is_proxy_down(r))
-        report_applied(r, idx);
+        report_view_applied(r, idx);
 }
 
 Orlop__ProxyStatus *aroutes_status(struct aroutes *r) {
@@ -362,7 +363,7 @@ int aroutes_new(struct core *core, const struct aroutes_ops *ops, void *ctx, str
     return 0;
 }
 
-void aroutes_halt(struct aroutes *r) {
+void aroutes_kill_haproxy(struct aroutes *r) {
     ensure(!r->busy);
     r->halted = true;
     haproxy_kill(&r->haproxy);

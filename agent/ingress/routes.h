@@ -10,7 +10,7 @@
 struct aroutes;
 
 struct aroutes_ops {
-    void (*applied)(void *ctx, uint64_t idx); /* also from within aroutes_view */
+    void (*applied)(void *ctx, uint64_t idx); /* also from within aroutes_apply_view */
     void (*news)(void *ctx);                  /* the status changed */
 };
 
@@ -18,11 +18,11 @@ struct aroutes_ops {
 must_use int aroutes_new(struct core *core, const struct aroutes_ops *ops, void *ctx,
                          struct aroutes **ret);
 /* Call once view IDX is applied to the kernel. */
-void aroutes_view(struct aroutes *r, uint64_t idx);
+void aroutes_apply_view(struct aroutes *r, uint64_t idx);
 /* Valid until control returns to the loop. NULL if this is not an ingress node. */
 Orlop__ProxyStatus *aroutes_status(struct aroutes *r);
 /* Call these with no jobs running. The first stops HAProxy; the second leaves it running. */
-void aroutes_halt(struct aroutes *r);
+void aroutes_kill_haproxy(struct aroutes *r);
 void aroutes_close(struct aroutes *r);
 
 #endif

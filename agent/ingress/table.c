@@ -17,13 +17,14 @@ enum { TABLE_BUDGET = 256 << 20 };
 const char *const table_map_names[TABLE_MAPS] = {"data", "challenges", "trusted_proxies",
                                                  "proxy_protocol"};
 
-static const Orlop__Route *route_for(const Orlop__ViewRouteName *m, uint32_t address) {
+static const Orlop__Route *route_version_for_endpoint(const Orlop__ViewRouteName *m,
+                                                      uint32_t address) {
     for (size_t i = 0; m->older && i < m->n_olders; i++)
         if (m->olders[i] == address) return m->older;
     return view_route(m);
 }
 
-static const char *http_mode(const Orlop__Route *r) {
+static const char *plain_http_policy(const Orlop__Route *r) {
     if (r->plain || r->http == ORLOP__ROUTE__HTTP__SERVE) return "plain";
     if (r->http == ORLOP__ROUTE__HTTP__REDIRECT_FOUND) return "found";
     return r->http == ORLOP__ROUTE__HTTP__REDIRECT_MOVED ? "moved" : "tls";
@@ -31,13 +32,13 @@ static const char *http_mode(const Orlop__Route *r) {
 
 static void list_servers(struct table_route *r, const Orlop__ViewService *s,
                          const Orlop__ViewRouteName *m) {
-    const struct weights weights = weights_for(s);
+    const struct weights weights = weights_compute_canary_split(s);
     char ip[STR_IPV4_MAX];
     for (size_t i = 0; i < s->n_endpoints; i++) {
         const Orlop__Endpoint *e = s->endpoints[i];
-        uint32_t weight = weights_of(&weights, e);
+        uint32_t weight = weights_of_endpoint(&weights, e);
         if (!weight) continue;
-        const Orlop__Route *how = route_for(m, e->address);
+        const Orlop__Route *how = route_version_for_endpoint(m, e->address);
         struct table_server *v = &r->servers[r->n++];
         *v = (struct table_server){.address = e->address,
                                    .port = how->port,
@@ -53,7 +54,7 @@ static void list_servers(struct table_route *r, const Orlop__ViewService *s,
 }
 
 /* The cookie depends only on the server, so all proxies agree on it. */
-static int table_add_cookie(struct route_table *t, struct table_server *v) {
+static int table_add_sticky_cookie(struct route_table *t, struct table_server *v) {
     char key[32];
     snprintf(key, sizeof key, "cookie:%016" PRIx64, str_hash(v->name, strlen(v->name)));
     char *cookie = arena_strdup(&t->arena, key + strlen("cookie:"));
@@ -75,7 +76,7 @@ static int table_add_options(struct route_table *t, struct table_route *r,
     t->has_passwords |= route->options->basic_auth != NULL;
     int e = map_set(&t->maps[TABLE_DATA], r->options, text);
     for (size_t i = 0; !e && route->options->sticky && i < r->n; i++)
-        e = table_add_cookie(t, &r->servers[i]);
+        e = table_add_sticky_cookie(t, &r->servers[i]);
     return e;
 }
 
@@ -86,7 +87,7 @@ static int table_add_route(struct route_table *t, const Orlop__ViewService *s,
     struct table_route *r = arena_alloc(&t->arena, sizeof *r);
     if (r) r->servers = arena_alloc(&t->arena, (s->n_endpoints + 1) * sizeof *r->servers);
     if (!r || !r->servers) return -ENOMEM;
-    r->http = http_mode(route);
+    r->http = plain_http_policy(route);
     if (m->suspends) r->backend_kind |= TABLE_SUSPENDS;
     if (s->traffic && s->traffic->canary_percent) r->backend_kind |= TABLE_WEIGHTED;
     list_servers(r, s, m);
@@ -111,10 +112,10 @@ static int table_add_certificate(struct route_table *t, const Orlop__ViewRouteNa
     return map_set(&t->certificates, route->host, c);
 }
 
-static int table_add_ranges(struct map *map, char *const *ranges, size_t n) {
+static int table_add_cidr_ranges(struct map *map, char *const *ranges, size_t n) {
     static char yes[] = "1";
     int e = 0;
-    if (route_check_ranges(ranges, n, NULL) < 0) return 0;
+    if (route_check_ip_ranges(ranges, n, NULL) < 0) return 0;
     for (size_t i = 0; !e && i < n; i++) e = map_set(map, ranges[i], yes);
     return e;
 }
@@ -122,11 +123,11 @@ static int table_add_ranges(struct map *map, char *const *ranges, size_t n) {
 static int table_add_settings(struct route_table *t, const Orlop__ViewProxy *p) {
     const char *token = p->challenge_token;
     char path[256];
-    int e =
-        table_add_ranges(&t->maps[TABLE_TRUSTED_PROXIES], p->trusted_proxies, p->n_trusted_proxies);
+    int e = table_add_cidr_ranges(&t->maps[TABLE_TRUSTED_PROXIES], p->trusted_proxies,
+                                  p->n_trusted_proxies);
     if (!e)
-        e = table_add_ranges(&t->maps[TABLE_PROXY_PROTOCOL], p->proxy_protocol,
-                             p->n_proxy_protocol);
+        e = table_add_cidr_ranges(&t->maps[TABLE_PROXY_PROTOCOL], p->proxy_protocol,
+                                  p->n_proxy_protocol);
     if (e || !acme_is_token(p->thumbprint) || (*token && !acme_is_token(token))) return e;
     snprintf(path, sizeof path, TABLE_CHALLENGE_PATH "%s%s", token, *token ? "/" : "");
     return map_set(&t->maps[TABLE_CHALLENGES], path, p->thumbprint);
@@ -143,7 +144,8 @@ static int table_add_service(struct route_table *t, const Orlop__ViewService *s,
     for (size_t i = 0; !e && i < s->n_routes; i++) {
         const Orlop__RouteOptions *o = view_route(s->routes[i])->options;
         const Orlop__ViewService *auth =
-            o && o->forward_auth ? route_options_find_auth(o->forward_auth, s, all, n) : NULL;
+            o && o->forward_auth ? route_options_find_auth_service(o->forward_auth, s, all, n)
+                                 : NULL;
         e = table_add_route(t, s, s->routes[i], auth);
         if (!e) e = table_add_certificate(t, s->routes[i]);
     }

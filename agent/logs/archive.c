@@ -37,14 +37,14 @@ struct log_archive {
     struct buf response;
 };
 
-static void sweep(void *ctx);
+static void run_retention_sweep(void *ctx);
 
-static void sweep_within(struct log_archive *a, int64_t ms) {
+static void schedule_sweep_within(struct log_archive *a, int64_t ms) {
     if (ms < SWEEP_SOON_MS) ms = SWEEP_SOON_MS;
     int64_t due_ms = clock_mono_ms() + ms;
     if (!map_len(&a->logs) || (timer_active(&a->timer) && a->due_ms <= due_ms)) return;
     a->due_ms = due_ms;
-    timer_start(&a->timer, a->core->loop, ms, sweep, a);
+    timer_start(&a->timer, a->core->loop, ms, run_retention_sweep, a);
 }
 
 /* ---- deleting files ---- */
@@ -63,21 +63,21 @@ static void remove_files(void *ctx) {
                  err_text(r));
 }
 
-static void apply_states(struct log_archive *a) {
+static void queue_expired_log_removals(struct log_archive *a) {
     size_t queued = 0;
     void *value;
     for (size_t i = 0; map_next(&a->logs, &i, NULL, &value);) {
         struct retained_log *log = value;
         if (log->state == log->on_disk) continue;
         if (queued++ == REMOVALS_MAX) {
-            sweep_within(a, SWEEP_SOON_MS);
+            schedule_sweep_within(a, SWEEP_SOON_MS);
             return;
         }
-        struct removal *j = core_must(mem_zalloc(sizeof *j));
+        struct removal *j = core_require_alloc(mem_zalloc(sizeof *j));
         j->state = a->core->paths.state;
         memcpy(j->task, log->task, sizeof j->task);
         j->keep_marker = log->state == RETENTION_EXPIRED;
-        core_queue(a->core, CORE_REMOVALS, log->info->app, remove_files, mem_free, j);
+        core_queue_job(a->core, CORE_REMOVALS, log->info->app, remove_files, mem_free, j);
         log->on_disk = log->state;
         if (log->state == RETENTION_DELETED) retained_log_free(map_del(&a->logs, log->task));
     }
@@ -85,12 +85,12 @@ static void apply_states(struct log_archive *a) {
 
 /* ---- removed apps ---- */
 
-static const char *key_of(const char *app, uint64_t instance, char buf[static KEY_MAX]) {
+static const char *app_instance_key(const char *app, uint64_t instance, char buf[static KEY_MAX]) {
     snprintf(buf, KEY_MAX, "%" PRIx64 "/%s", instance, app);
     return buf;
 }
 
-static void delete_logs_of(struct log_archive *a, const Orlop__AppInstance *removed) {
+static void delete_logs_of_removed_app(struct log_archive *a, const Orlop__AppInstance *removed) {
     void *value;
     for (size_t i = 0; map_next(&a->logs, &i, NULL, &value);) {
         struct retained_log *log = value;
@@ -114,26 +114,27 @@ static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
         m = arena_unpack(&arena, &orlop__app_instances__descriptor, buf_str(&a->response),
                          a->response.len);
     buf_fini(&a->response);
-    for (size_t i = 0; m && i < m->n_apps; i++) delete_logs_of(a, m->apps[i]);
-    if (m) apply_states(a);
-    if (!m && err->code != -ENOSYS) sweep_within(a, RETRY_MS);
+    for (size_t i = 0; m && i < m->n_apps; i++) delete_logs_of_removed_app(a, m->apps[i]);
+    if (m) queue_expired_log_removals(a);
+    if (!m && err->code != -ENOSYS) schedule_sweep_within(a, RETRY_MS);
 }
 
-static int ask_for_removed_apps(struct log_archive *a) {
+static int query_leader_for_removed_apps(struct log_archive *a) {
     static const struct bus_stream_ops ops = {.data = on_response, .closed = on_closed};
     struct bus_conn *leader = a->leader(a->ctx);
     if (!leader || a->request) return -EAGAIN;
     Orlop__AppInstances m = ORLOP__APP_INSTANCES__INIT;
-    auto_free Orlop__AppInstance *apps = core_must(mem_array(map_len(&a->logs) + 1, sizeof *apps));
+    auto_free Orlop__AppInstance *apps =
+        core_require_alloc(mem_array(map_len(&a->logs) + 1, sizeof *apps));
     auto_free Orlop__AppInstance **list =
-        core_must(mem_array(map_len(&a->logs) + 1, sizeof(void *)));
+        core_require_alloc(mem_array(map_len(&a->logs) + 1, sizeof(void *)));
     struct map seen = {0};
     char key[KEY_MAX];
     void *value;
     m.apps = list;
     for (size_t i = 0; map_next(&a->logs, &i, NULL, &value);) {
         const Orlop__RetainedLog *info = ((struct retained_log *) value)->info;
-        if (map_get(&seen, key_of(info->app, info->app_instance, key))) continue;
+        if (map_get(&seen, app_instance_key(info->app, info->app_instance, key))) continue;
         (void) !map_set(&seen, key, a); /* a duplicate is harmless */
         Orlop__AppInstance *one = &apps[m.n_apps];
         orlop__app_instance__init(one);
@@ -154,10 +155,11 @@ static uint64_t size_limit(const struct log_archive *a, const struct disk_space 
     return disk->bytes ? disk->bytes / DISK_DIVISOR : UNKNOWN_DISK_LIMIT;
 }
 
-static void sweep(void *ctx) {
+static void run_retention_sweep(void *ctx) {
     struct log_archive *a = ctx;
     if (a->core->stop != CORE_RUNS) return;
-    auto_free struct retained_log **v = core_must(mem_array(map_len(&a->logs) + 1, sizeof(void *)));
+    auto_free struct retained_log **v =
+        core_require_alloc(mem_array(map_len(&a->logs) + 1, sizeof(void *)));
     int64_t now_ms = clock_unix_ms(), next_ms = now_ms + SWEEP_INTERVAL_MS;
     struct disk_space disk;
     size_t n = 0;
@@ -165,19 +167,19 @@ static void sweep(void *ctx) {
     for (size_t i = 0; map_next(&a->logs, &i, NULL, &value);) v[n++] = value;
     if (disk_space_read(a->core->paths.state, &disk) < 0 ||
         retention_plan(v, n, now_ms, size_limit(a, &disk), disk) < 0)
-        sweep_within(a, RETRY_MS);
+        schedule_sweep_within(a, RETRY_MS);
     for (size_t i = 0; i < n; i++)
         if (v[i]->state == RETENTION_KEPT && v[i]->info->expires_unix_ms < next_ms)
             next_ms = v[i]->info->expires_unix_ms;
-    apply_states(a);
-    if (ask_for_removed_apps(a) < 0) sweep_within(a, RETRY_MS);
-    sweep_within(a, next_ms - now_ms);
+    queue_expired_log_removals(a);
+    if (query_leader_for_removed_apps(a) < 0) schedule_sweep_within(a, RETRY_MS);
+    schedule_sweep_within(a, next_ms - now_ms);
 }
 
 /* ---- the index ---- */
 
 /* One-off containers and job runs keep their logs until they are removed, and no longer. */
-struct retained_log *log_archive_entry(const Orlop__TaskSpec *spec) {
+struct retained_log *log_archive_entry_for_task(const Orlop__TaskSpec *spec) {
     Orlop__RetainedLog m = ORLOP__RETAINED_LOG__INIT;
     const Orlop__Logging *l = spec->spec->logging;
     char name[SPEC_NAME_MAX];
@@ -193,10 +195,10 @@ struct retained_log *log_archive_entry(const Orlop__TaskSpec *spec) {
                                                ? (int64_t) l->retention_ms
                                                : (int64_t) LOGGING_RETENTION_DAYS * LOGGING_DAY_MS);
     m.tenant_disk_bytes = spec->disk_bytes;
-    return core_must(retained_log_new(spec->task, &m));
+    return core_require_alloc(retained_log_new(spec->task, &m));
 }
 
-void log_archive_task_deleted(struct log_archive *a, struct retained_log *stored) {
+void log_archive_index_deleted_task(struct log_archive *a, struct retained_log *stored) {
     if (!a) {
         retained_log_free(stored);
         return;
@@ -204,7 +206,7 @@ void log_archive_task_deleted(struct log_archive *a, struct retained_log *stored
     if (stored) retained_log_free(map_del(&a->logs, stored->task));
     if (stored && map_set(&a->logs, stored->task, stored) < 0)
         core_fatal("cannot index a log", -ENOMEM);
-    sweep_within(a, SWEEP_SOON_MS);
+    schedule_sweep_within(a, SWEEP_SOON_MS);
 }
 
 int log_archive_select(const struct log_archive *a, const Orlop__LogsRequest *q,
@@ -213,12 +215,12 @@ int log_archive_select(const struct log_archive *a, const Orlop__LogsRequest *q,
     void *value;
     int r = 0;
     for (size_t i = 0; !r && map_next(&a->logs, &i, NULL, &value);)
-        r = retention_select(q, value, ret);
+        r = retention_select_if_matching(q, value, ret);
     /* The scheduler deletes a task before this node does. */
     for (size_t i = 0; !r && map_next(astore_tasks(a->core->store), &i, &task, &value);) {
         if (map_get(&a->logs, task)) continue;
-        struct retained_log *log = log_archive_entry(((struct astore_task *) value)->spec);
-        if (log) r = retention_select(q, log, ret);
+        struct retained_log *log = log_archive_entry_for_task(((struct astore_task *) value)->spec);
+        if (log) r = retention_select_if_matching(q, log, ret);
         retained_log_free(log);
     }
     return r;
@@ -235,7 +237,7 @@ int log_archive_new(struct core *c, log_archive_leader_fn *leader, void *ctx,
                  "err=\"ORLOP_RETAINED_LOGS_MIB is not a number\" next=\"using the default\"");
     int r = archive_files_load(c->paths.state, &a->logs);
     if (r < 0) log_warn("log.retain", "err=\"%s\" next=\"ignoring older logs\"", err_text(r));
-    sweep_within(a, SWEEP_SOON_MS);
+    schedule_sweep_within(a, SWEEP_SOON_MS);
     *ret = a;
     return 0;
 }

@@ -19,9 +19,9 @@ must_use int log_archive_new(struct core *c, log_archive_leader_fn *leader, void
 void log_archive_free(struct log_archive *a); /* NULL allowed */
 
 /* Returns the entry to pass to archive_files_store() before deleting a task. NULL: its log is not retained. */
-struct retained_log *log_archive_entry(const Orlop__TaskSpec *spec);
+struct retained_log *log_archive_entry_for_task(const Orlop__TaskSpec *spec);
 /* Call after each deletion. TAKES the STORED log. Either argument may be NULL. */
-void log_archive_task_deleted(struct log_archive *a, struct retained_log *stored);
+void log_archive_index_deleted_task(struct log_archive *a, struct retained_log *stored);
 
 must_use int log_archive_select(const struct log_archive *a, const Orlop__LogsRequest *q,
                                 struct log_selection *ret);

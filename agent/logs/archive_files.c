@@ -49,12 +49,13 @@ static int open_directory(int parent, const char *path) {
     return fd < 0 ? -errno : fd;
 }
 
-static const char *path_of(const char *state, const char *task, char buf[static PATHS_FULL_MAX]) {
+static const char *archived_log_path(const char *state, const char *task,
+                                     char buf[static PATHS_FULL_MAX]) {
     snprintf(buf, PATHS_FULL_MAX, "%s/logs/%s", state, task);
     return buf;
 }
 
-static int measure(int dir, struct disk_usage *ret) {
+static int measure_log_dir(int dir, struct disk_usage *ret) {
     auto_dir DIR *d = fd_entries(dir);
     struct stat st;
     if (!d) return -errno;
@@ -67,8 +68,8 @@ static int measure(int dir, struct disk_usage *ret) {
     return 0;
 }
 
-/* The number of the oldest file; 0 if that is the only one. */
-static uint32_t oldest_rotated(int dir) {
+/* The number of the oldest log file; 0 if there is only one file. */
+static uint32_t oldest_rotated_log_number(int dir) {
     auto_dir DIR *d = fd_entries(dir);
     uint32_t oldest = UINT32_MAX, files = 0, number;
     for (struct dirent *e; (e = fd_next_entry(d));) {
@@ -81,7 +82,7 @@ static uint32_t oldest_rotated(int dir) {
     return files > 1 ? oldest : 0;
 }
 
-static int delete_numbered(int dir, uint32_t number) {
+static int delete_rotated_log(int dir, uint32_t number) {
     char name[32];
     snprintf(name, sizeof name, "%u.log", number);
     if (unlinkat(dir, name, 0) < 0) return -errno;
@@ -89,21 +90,21 @@ static int delete_numbered(int dir, uint32_t number) {
     return unlinkat(dir, name, 0) < 0 && errno != ENOENT ? -errno : 0;
 }
 
-/* A log above its tenant's limit would expire whole. It loses its oldest files instead, as in a rotation. */
+/* Deletes a log's oldest files until it fits its tenant's limit. Otherwise the whole log would expire. */
 static int trim_and_measure(int dir, struct retained_log *log) {
     uint64_t limit = log->info->tenant_disk_bytes / RETENTION_TENANT_DIVISOR;
-    int r = measure(dir, &log->usage);
+    int r = measure_log_dir(dir, &log->usage);
     for (uint32_t oldest;
-         !r && limit && log->usage.bytes > limit && (oldest = oldest_rotated(dir));) {
+         !r && limit && log->usage.bytes > limit && (oldest = oldest_rotated_log_number(dir));) {
         log->usage = (struct disk_usage){0};
-        r = delete_numbered(dir, oldest);
-        if (!r) r = measure(dir, &log->usage);
+        r = delete_rotated_log(dir, oldest);
+        if (!r) r = measure_log_dir(dir, &log->usage);
     }
     return r;
 }
 
-/* The time of the first or LAST line. The first is 0 after a rotation, so that earlier searches report the gap. */
-static int line_time(const char *dir, bool last, int64_t *ret) {
+/* The time of the first or LAST line. The first is 0 after a rotation, so a search for older lines reports the gap. */
+static int read_first_or_last_line_time(const char *dir, bool last, int64_t *ret) {
     struct log_reader *reader;
     struct log_line line;
     struct err err = {0};
@@ -116,7 +117,7 @@ static int line_time(const char *dir, bool last, int64_t *ret) {
     return r < 0 ? r : 0;
 }
 
-static int write_info(int dir, const Orlop__RetainedLog *info) {
+static int write_log_metadata(int dir, const Orlop__RetainedLog *info) {
     size_t len;
     auto_free uint8_t *data = pb_pack(&info->base, &len);
     if (!data) return -ENOMEM;
@@ -130,13 +131,13 @@ static int move_to_archive(const char *state, struct retained_log *log) {
     snprintf(from, sizeof from, "%s/tasks/%s/log", state, log->task);
     auto_fd int dir = open_directory(AT_FDCWD, from);
     int r = dir < 0 ? dir : trim_and_measure(dir, log);
-    if (!r) r = line_time(from, false, &log->info->first_unix_ns);
-    if (!r) r = line_time(from, true, &log->info->last_unix_ns);
-    if (!r) r = write_info(dir, log->info);
+    if (!r) r = read_first_or_last_line_time(from, false, &log->info->first_unix_ns);
+    if (!r) r = read_first_or_last_line_time(from, true, &log->info->last_unix_ns);
+    if (!r) r = write_log_metadata(dir, log->info);
     if (r < 0) return r;
-    if (mkdir(path_of(state, "", to), 0700) < 0 && errno != EEXIST) return -errno;
+    if (mkdir(archived_log_path(state, "", to), 0700) < 0 && errno != EEXIST) return -errno;
     /* Task IDs repeat if the node has joined another cluster. */
-    r = fd_remove_tree(AT_FDCWD, path_of(state, log->task, to));
+    r = fd_remove_tree(AT_FDCWD, archived_log_path(state, log->task, to));
     return !r && rename(from, to) < 0 ? -errno : r;
 }
 
@@ -146,7 +147,7 @@ int archive_files_store(const char *state, struct retained_log *log) {
     return r;
 }
 
-static int load_one(int parent, const char *task, struct map *ret) {
+static int load_archived_log(int parent, const char *task, struct map *ret) {
     auto_fd int dir = open_directory(parent, task);
     auto_free char *data = NULL;
     size_t len = 0;
@@ -158,7 +159,7 @@ static int load_one(int parent, const char *task, struct map *ret) {
         return a.exhausted ? -ENOMEM : -EBADMSG;
     struct retained_log *log = retained_log_new(task, info);
     if (!log) return -ENOMEM;
-    r = measure(dir, &log->usage);
+    r = measure_log_dir(dir, &log->usage);
     if (!log->usage.inodes) log->state = log->on_disk = RETENTION_EXPIRED;
     if (!r) r = map_set(ret, task, log);
     if (r < 0) retained_log_free(log);
@@ -167,10 +168,10 @@ static int load_one(int parent, const char *task, struct map *ret) {
 
 int archive_files_load(const char *state, struct map *ret) {
     char path[PATHS_FULL_MAX];
-    auto_dir DIR *d = opendir(path_of(state, "", path));
+    auto_dir DIR *d = opendir(archived_log_path(state, "", path));
     if (!d) return errno == ENOENT ? 0 : -errno;
     for (struct dirent *e; (e = fd_next_entry(d));) {
-        int r = load_one(dirfd(d), e->d_name, ret);
+        int r = load_archived_log(dirfd(d), e->d_name, ret);
         if (r == 0) continue;
         bool deleted = (r == -EBADMSG || r == -ENOENT) && fd_remove_tree(dirfd(d), e->d_name) == 0;
         log_warn("log.retain", "task=%s err=\"%s\" next=%s", e->d_name, err_text(r),
@@ -181,7 +182,7 @@ int archive_files_load(const char *state, struct map *ret) {
 
 int archive_files_remove(const char *state, const char *task, bool keep_marker) {
     char path[PATHS_FULL_MAX];
-    path_of(state, task, path);
+    archived_log_path(state, task, path);
     if (!keep_marker) return fd_remove_tree(AT_FDCWD, path);
     auto_dir DIR *d = opendir(path);
     if (!d) return errno == ENOENT ? 0 : -errno;

@@ -216,7 +216,7 @@ static int64_t lines_behind(const struct request *q, const struct source *s) {
     for (size_t i = 0; i < q->n_sources; i++) {
         const struct source *o = &q->sources[i];
         if (o->container == s->container && o->reader && strverscmp(o->task, s->task) > 0)
-            n += log_reader_tail(o->reader);
+            n += log_reader_tail_line_count(o->reader);
     }
     return n;
 }
@@ -226,8 +226,8 @@ static void share_tails(const struct request *q) {
     for (size_t i = 0; i < q->n_sources; i++) {
         const struct source *s = &q->sources[i];
         if (!s->reader) continue;
-        int64_t has = log_reader_tail(s->reader), room = q->tail - lines_behind(q, s);
-        if (has > room) log_reader_skip(s->reader, has - (room > 0 ? room : 0));
+        int64_t has = log_reader_tail_line_count(s->reader), room = q->tail - lines_behind(q, s);
+        if (has > room) log_reader_skip_lines(s->reader, has - (room > 0 ? room : 0));
     }
 }
 

@@ -41,7 +41,7 @@ static int by_owner_and_age(const void *x, const void *y) {
 }
 
 /* With a minimum charge, the size limit also bounds the number of logs. */
-static uint64_t charge_of(const struct plan *p, const struct retained_log *log) {
+static uint64_t accounted_log_bytes(const struct plan *p, const struct retained_log *log) {
     return log->usage.bytes > p->min_charge ? log->usage.bytes : p->min_charge;
 }
 
@@ -53,19 +53,19 @@ static void count_as_free(struct plan *p, const struct retained_log *log) {
 static void expire(struct plan *p, struct group *g, struct retained_log *log) {
     if (log->state != RETENTION_KEPT) return;
     log->state = RETENTION_EXPIRED;
-    g->charged -= charge_of(p, log);
-    p->charged -= charge_of(p, log);
+    g->charged -= accounted_log_bytes(p, log);
+    p->charged -= accounted_log_bytes(p, log);
     count_as_free(p, log);
 }
 
-static void apply_age_and_quota(struct plan *p, struct group *g, int64_t now_ms) {
+static void expire_by_age_and_quota(struct plan *p, struct group *g, int64_t now_ms) {
     uint64_t quota = g->v[0]->info->tenant_disk_bytes, bytes = 0;
     for (size_t i = 0; i < g->n; i++) {
         struct retained_log *log = g->v[i];
         if (log->state != RETENTION_KEPT && log->on_disk == RETENTION_KEPT) count_as_free(p, log);
         if (log->state != RETENTION_KEPT) continue;
-        g->charged += charge_of(p, log);
-        p->charged += charge_of(p, log);
+        g->charged += accounted_log_bytes(p, log);
+        p->charged += accounted_log_bytes(p, log);
         if (log->info->expires_unix_ms <= now_ms ||
             (quota && bytes + log->usage.bytes > quota / RETENTION_TENANT_DIVISOR))
             expire(p, g, log);
@@ -75,7 +75,8 @@ static void apply_age_and_quota(struct plan *p, struct group *g, int64_t now_ms)
 }
 
 /* The largest group loses its oldest log, so a verbose app cannot evict the logs of quiet ones. */
-static void apply_size(struct plan *p, struct group *groups, size_t n, uint64_t max_bytes) {
+static void expire_to_fit_size_limit(struct plan *p, struct group *groups, size_t n,
+                                     uint64_t max_bytes) {
     while (p->charged > max_bytes || (p->charged && disk_level(&p->disk) != DISK_OK)) {
         struct group *largest = groups;
         for (size_t i = 1; i < n; i++)
@@ -86,7 +87,7 @@ static void apply_size(struct plan *p, struct group *groups, size_t n, uint64_t 
 }
 
 /* Keeps the newest marker of each container. */
-static int trim_markers(struct retained_log **v, size_t n) {
+static int prune_expiry_markers(struct retained_log **v, size_t n) {
     char key[TENANT_FULL_MAX + RETENTION_NAME_MAX + 24];
     struct map seen = {0};
     int r = 0;
@@ -115,14 +116,14 @@ int retention_plan(struct retained_log **v, size_t n, int64_t now_ms, uint64_t m
         if (!i || compare_owners(v[i - 1], v[i])) groups[n_groups++].v = &v[i];
         groups[n_groups - 1].n++;
     }
-    for (size_t i = 0; i < n_groups; i++) apply_age_and_quota(&p, &groups[i], now_ms);
-    apply_size(&p, groups, n_groups, max_bytes);
-    return trim_markers(v, n);
+    for (size_t i = 0; i < n_groups; i++) expire_by_age_and_quota(&p, &groups[i], now_ms);
+    expire_to_fit_size_limit(&p, groups, n_groups, max_bytes);
+    return prune_expiry_markers(v, n);
 }
 
 /* ---- selection ---- */
 
-static bool is_selected(const Orlop__LogsRequest *q, const struct retained_log *log) {
+static bool log_matches_request(const Orlop__LogsRequest *q, const struct retained_log *log) {
     const Orlop__RetainedLog *m = log->info;
     bool selected = false;
     for (size_t i = 0; i < q->n_retained && !selected; i++) {
@@ -135,7 +136,7 @@ static bool is_selected(const Orlop__LogsRequest *q, const struct retained_log *
     return selected;
 }
 
-static void skip_oldest(struct log_selection *s) {
+static void drop_oldest_from_selection(struct log_selection *s) {
     struct selected_log *oldest = s->v;
     for (size_t i = 1; i < s->n; i++)
         if (s->v[i].last_ns < oldest->last_ns) oldest = &s->v[i];
@@ -143,10 +144,11 @@ static void skip_oldest(struct log_selection *s) {
     memmove(oldest, &s->v[--s->n], sizeof *oldest);
 }
 
-int retention_select(const Orlop__LogsRequest *q, const struct retained_log *log,
-                     struct log_selection *s) {
+int retention_select_if_matching(const Orlop__LogsRequest *q, const struct retained_log *log,
+                                 struct log_selection *s) {
     const Orlop__RetainedLog *m = log->info;
-    if (m->last_unix_ns < q->since_unix_ns || m->revision < q->revision || !is_selected(q, log))
+    if (m->last_unix_ns < q->since_unix_ns || m->revision < q->revision ||
+        !log_matches_request(q, log))
         return 0;
     if (log->state != RETENTION_KEPT) { /* a marker also stands for earlier logs and revisions */
         if (m->last_unix_ns > s->expired_ns) s->expired_ns = m->last_unix_ns;
@@ -161,6 +163,6 @@ int retention_select(const Orlop__LogsRequest *q, const struct retained_log *log
     *added = (struct selected_log){.revision = m->revision, .last_ns = m->last_unix_ns};
     memcpy(added->task, log->task, sizeof added->task);
     snprintf(added->name, sizeof added->name, "%s", m->name);
-    if (s->n > LOGGING_SEARCH_MAX) skip_oldest(s);
+    if (s->n > LOGGING_SEARCH_MAX) drop_oldest_from_selection(s);
     return 0;
 }

@@ -43,7 +43,7 @@ struct log_selection {
 };
 
 /* Adds LOG if Q's selectors match it and Q does not list its task. -ENOMEM. */
-must_use int retention_select(const Orlop__LogsRequest *q, const struct retained_log *log,
-                              struct log_selection *s);
+must_use int retention_select_if_matching(const Orlop__LogsRequest *q,
+                                          const struct retained_log *log, struct log_selection *s);
 
 #endif

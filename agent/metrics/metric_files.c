@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A file is named APP~HASH. It has a header with the rest of its key, then SERIES_LONG_STEPS records in the byte order of
+/* A file is named APP~HASH. It has a header with service and route, then SERIES_LONG_STEPS records in the byte order of
  * the node. */
 #include "agent/metrics/metric_files.h"
 
@@ -36,15 +36,16 @@ void metric_sums_add(struct metric_sums *to, const struct metric_sums *more) {
     for (size_t i = 0; i < METRIC_VALUES; i++) to->values[i] += more->values[i];
 }
 
-/* The comparison also drops a value that damage has turned into NaN. */
-static struct metric_sums sums_of(const struct record *r) {
+/* The range check also drops a NaN from a corrupted file. */
+static struct metric_sums record_to_sums(const struct record *r) {
     struct metric_sums s = {.samples = r->samples, .known = r->known};
     for (size_t i = 0; i < METRIC_VALUES; i++)
         s.values[i] = r->values[i] >= 0 && r->values[i] < 1e17F ? (double) r->values[i] : 0;
     return s;
 }
 
-static void describe(struct metric_key key, struct header *h, char name[static NAME_MAX + 1]) {
+static void make_header_and_file_name(struct metric_key key, struct header *h,
+                                      char name[static NAME_MAX + 1]) {
     *h = (struct header){0};
     memcpy(h->magic, magic, sizeof magic);
     snprintf(h->service, sizeof h->service, "%s", key.service);
@@ -58,7 +59,7 @@ int metric_files_add(int directory, struct metric_key key, int64_t step,
     struct record r = {0};
     char name[NAME_MAX + 1];
     if (step <= 0 || step > UINT32_MAX || strchr(key.app, '/')) return -EINVAL;
-    describe(key, &h, name);
+    make_header_and_file_name(key, &h, name);
     auto_fd int fd = openat(directory, name, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (fd < 0) return -errno;
     const bool is_new =
@@ -67,7 +68,7 @@ int metric_files_add(int directory, struct metric_key key, int64_t step,
     const uint64_t offset = sizeof h + (uint64_t) (step % SERIES_LONG_STEPS) * sizeof r;
     if (pread(fd, &r, sizeof r, (off_t) offset) != sizeof r || r.step != step)
         r = (struct record){0};
-    struct metric_sums all = sums_of(&r);
+    struct metric_sums all = record_to_sums(&r);
     metric_sums_add(&all, sums);
     r.step = (uint32_t) step;
     r.samples = (uint16_t) (all.samples < UINT16_MAX ? all.samples : UINT16_MAX);
@@ -102,7 +103,7 @@ static void read_series(struct reader *r, const char *name, const char *app) {
     for (size_t i = 0; i < ((size_t) len - sizeof *h) / sizeof(struct record); i++) {
         const struct record *one = &r->file.records[i];
         if (!one->samples || one->step < w->since || one->step > w->until) continue;
-        const struct metric_sums sums = sums_of(one);
+        const struct metric_sums sums = record_to_sums(one);
         metric_sums_add(&r->points[(one->step - w->first) / w->factor], &sums);
         any = true;
     }
@@ -121,7 +122,7 @@ int metric_files_read(int directory, const char *app, const struct series_window
     r->window = w;
     r->visit = visit;
     r->ctx = ctx;
-    describe((struct metric_key){"", "", ""}, &r->file.header, name);
+    make_header_and_file_name((struct metric_key){"", "", ""}, &r->file.header, name);
     read_series(r, name, "");
     auto_dir DIR *d = app ? fd_entries(directory) : NULL;
     if (app && !d) return -errno;
@@ -148,16 +149,16 @@ static int by_owner_and_age(const void *left, const void *right) {
     return order ? order : (a->written_s < b->written_s) - (a->written_s > b->written_s);
 }
 
-static int by_rank(const void *left, const void *right) {
+static int by_age_rank_within_owner(const void *left, const void *right) {
     const struct file_age *a = left, *b = right;
     return (a->rank > b->rank) - (a->rank < b->rank);
 }
 
-static void evict(int directory, struct file_age *files, size_t n) {
+static void evict_excess_files(int directory, struct file_age *files, size_t n) {
     qsort(files, n, sizeof *files, by_owner_and_age);
     for (size_t i = 1; i < n; i++)
         if (tenant_same(files[i - 1].name, files[i].name)) files[i].rank = files[i - 1].rank + 1;
-    qsort(files, n, sizeof *files, by_rank);
+    qsort(files, n, sizeof *files, by_age_rank_within_owner);
     for (size_t i = METRIC_FILES_MAX; i < n; i++) (void) unlinkat(directory, files[i].name, 0);
 }
 
@@ -178,7 +179,7 @@ int metric_files_prune(int directory, int64_t now_ms) {
         else if (*e->d_name != '~')
             r = vec_push(&files, one);
     }
-    if (files.n > METRIC_FILES_MAX) evict(directory, files.v, files.n);
+    if (files.n > METRIC_FILES_MAX) evict_excess_files(directory, files.v, files.n);
     mem_free(files.v);
     return r;
 }

@@ -35,7 +35,7 @@ struct metric_store {
     pthread_mutex_t samples_lock;
     struct map unsaved;
 
-    pthread_mutex_t files_lock; /* taken first */
+    pthread_mutex_t files_lock; /* lock before samples_lock */
     int64_t pruned_ms;
     int last_error;
 };
@@ -43,11 +43,11 @@ struct metric_store {
 struct job {
     struct pending_call call;
     struct metric_store *store;
-    struct metric_query *query; /* NULL: it only writes */
+    struct metric_query *query; /* NULL: the job only writes samples */
     int result;
 };
 
-static struct unsaved *new_unsaved(struct metric_key key, int64_t step) {
+static struct unsaved *new_unsaved_sample(struct metric_key key, int64_t step) {
     struct unsaved *u =
         mem_zalloc(sizeof *u + strlen(key.app) + strlen(key.service) + strlen(key.route) + 3);
     if (!u) return NULL;
@@ -71,7 +71,7 @@ void metric_store_add(struct metric_store *m, struct metric_key key, int64_t tim
     }
     pthread_mutex_lock(&m->samples_lock);
     struct unsaved *u = map_get(&m->unsaved, id);
-    if (!u && (u = new_unsaved(key, step)) && map_set(&m->unsaved, id, u) < 0)
+    if (!u && (u = new_unsaved_sample(key, step)) && map_set(&m->unsaved, id, u) < 0)
         mem_free(steal_ptr(&u));
     if (u) metric_sums_add(&u->sums, &sample);
     pthread_mutex_unlock(&m->samples_lock);
@@ -86,7 +86,7 @@ static int open_directory(const struct metric_store *m) {
 }
 
 /* Samples that cannot be written are dropped, so a full disk costs no memory. */
-static void write_unsaved(struct metric_store *m, int directory) {
+static void flush_unsaved_samples(struct metric_store *m, int directory) {
     bool prunes = clock_mono_ms() > m->pruned_ms + PRUNE_EVERY_MS || !m->pruned_ms;
     int error = directory < 0 ? directory : 0;
     void *value;
@@ -109,12 +109,12 @@ static void write_unsaved(struct metric_store *m, int directory) {
     m->last_error = error;
 }
 
-static void run_job(void *ctx) {
+static void flush_and_run_query(void *ctx) {
     struct job *j = ctx;
     struct metric_query *q = j->query;
     pthread_mutex_lock(&j->store->files_lock);
     auto_fd int directory = j->result = open_directory(j->store);
-    write_unsaved(j->store, directory);
+    flush_unsaved_samples(j->store, directory);
     pthread_mutex_unlock(&j->store->files_lock);
     if (q && directory >= 0 && !j->call.cancelled)
         j->result = metric_files_read(directory, q->app, &q->window, q->visit, q);
@@ -135,7 +135,7 @@ static void free_if_unused(struct metric_store *m) {
 
 static void end_job(void *ctx) {
     auto_free struct job *j = ctx;
-    struct bus_stream *s = j->query ? pending_call_finish(&j->call) : NULL;
+    struct bus_stream *s = j->query ? pending_call_detach_stream(&j->call) : NULL;
     if (s && j->query->arena.exhausted) j->result = -ENOMEM;
     if (s && j->result < 0)
         bus_fail(s, j->result, "cannot read the metrics: %s", err_text(j->result));
@@ -147,7 +147,7 @@ static void end_job(void *ctx) {
 }
 
 static struct job *new_job(struct metric_store *m) {
-    struct job *j = core_must(mem_zalloc(sizeof *j));
+    struct job *j = core_require_alloc(mem_zalloc(sizeof *j));
     if (m->collect) m->collect(m->ctx);
     j->store = m;
     m->jobs++;
@@ -157,7 +157,7 @@ static struct job *new_job(struct metric_store *m) {
 void metric_store_query(struct metric_store *m, struct metric_query *q, struct bus_stream *s) {
     const char *of = q->app ? q->app : "";
     struct err why = {0};
-    if (workq_admit(&m->core->threads[CORE_WALKS], of, &why) < 0) {
+    if (workq_check_queue_limit(&m->core->threads[CORE_WALKS], of, &why) < 0) {
         bus_fail(s, why.code, "%s", why.text);
         free_query(q);
         return;
@@ -165,13 +165,13 @@ void metric_store_query(struct metric_store *m, struct metric_query *q, struct b
     struct job *j = new_job(m);
     j->query = q;
     pending_call_accept(&j->call, s);
-    core_queue(m->core, CORE_WALKS, of, run_job, end_job, j);
+    core_queue_job(m->core, CORE_WALKS, of, flush_and_run_query, end_job, j);
 }
 
 static void on_minute(void *ctx);
 
-/* Writes follow the full minutes, so that what COLLECT adds lies within one step. */
-static void await_minute(struct metric_store *m) {
+/* Writes just after each full minute, so that the samples from COLLECT lie within one time step. */
+static void schedule_next_minute_flush(struct metric_store *m) {
     uv_update_time(m->core->loop);
     timer_start(&m->timer, m->core->loop,
                 WRITE_EVERY_MS - clock_unix_ms() % WRITE_EVERY_MS + TIMER_SLACK_MS, on_minute, m);
@@ -180,8 +180,8 @@ static void await_minute(struct metric_store *m) {
 static void on_minute(void *ctx) {
     struct metric_store *m = ctx;
     if (m->core->stop != CORE_RUNS) return; /* a new job would delay the agent's exit */
-    core_queue(m->core, CORE_QUERIES, "", run_job, end_job, new_job(m));
-    await_minute(m);
+    core_queue_job(m->core, CORE_QUERIES, "", flush_and_run_query, end_job, new_job(m));
+    schedule_next_minute_flush(m);
 }
 
 struct metric_store *metric_store_new(struct core *core, const char *name,
@@ -194,7 +194,7 @@ struct metric_store *metric_store_new(struct core *core, const char *name,
                                .ctx = ctx,
                                .samples_lock = PTHREAD_MUTEX_INITIALIZER,
                                .files_lock = PTHREAD_MUTEX_INITIALIZER};
-    await_minute(m);
+    schedule_next_minute_flush(m);
     return m;
 }
 
@@ -202,7 +202,7 @@ void metric_store_close(struct metric_store *m) {
     if (!m) return;
     timer_stop(&m->timer);
     if (m->collect) m->collect(m->ctx);
-    run_job(&(struct job){.store = m});
+    flush_and_run_query(&(struct job){.store = m});
     m->closed = true;
     free_if_unused(m);
 }

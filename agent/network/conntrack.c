@@ -167,7 +167,7 @@ static void on_timer(void *ctx) {
         for (size_t i = 0; i < c->patient.n; i++) put(&c->asked, &c->patient.v[i]);
         c->patient.n = 0;
     }
-    c->found = core_must(mem_array(c->asked.n, sizeof *c->found));
+    c->found = core_require_alloc(mem_array(c->asked.n, sizeof *c->found));
     c->n_found = unite(c->found, &c->asked);
     net_thread_queue(c->kernel, &c->job);
 }

@@ -11,21 +11,21 @@
 #include "proto/model/ipv6.h"
 #include "proto/model/microvm.h"
 
-static void *hold(struct wanted *w, struct astore_object *o) {
+static void *retain_store_object(struct wanted *w, struct astore_object *o) {
     astore_hold(o);
     w->held[w->n_held++] = o;
     return o->message;
 }
 
-static size_t hold_all(struct wanted *w, const struct map *m, void **v) {
+static size_t retain_all_store_objects(struct wanted *w, const struct map *m, void **v) {
     const char *key;
     void *value;
     size_t n = 0;
-    for (size_t i = 0; map_next(m, &i, &key, &value);) v[n++] = hold(w, value);
+    for (size_t i = 0; map_next(m, &i, &key, &value);) v[n++] = retain_store_object(w, value);
     return n;
 }
 
-const Orlop__ViewNetwork *desired_net_network(const struct astore *s, uint32_t id) {
+const Orlop__ViewNetwork *desired_net_find_network(const struct astore *s, uint32_t id) {
     char key[16];
     snprintf(key, sizeof key, "%" PRIu32, id);
     const struct astore_object *o = map_get(astore_networks(s), key);
@@ -49,8 +49,9 @@ static const char *copy_policy(struct wanted *w, const char *text) {
 }
 
 /* A container's own interface limits what it sends (runtime/net/attach.c). A guest could remove such a limit. */
-static int add_egress(struct wanted *w, const struct net_local *l, const Orlop__ViewNetwork *n,
-                      const Orlop__TaskSpec *task, const char *address6) {
+static int add_egress_policy(struct wanted *w, const struct net_local *l,
+                             const Orlop__ViewNetwork *n, const Orlop__TaskSpec *task,
+                             const char *address6) {
     const Orlop__Service *s = task->spec;
     const char *policy = task->sandbox ? task->sandbox->egress : s ? s->egress : "";
     struct net_egress e = {.task = l->task,
@@ -63,12 +64,13 @@ static int add_egress(struct wanted *w, const struct net_local *l, const Orlop__
     return *e.tenant || *e.service || e.send_bytes ? vec_push(&w->egress, e) : 0;
 }
 
-static int add_local(struct wanted *w, const struct astore *s, const struct astore_task *t) {
+static int add_local_task_addresses(struct wanted *w, const struct astore *s,
+                                    const struct astore_task *t) {
     if ((t->end && t->end->gone) || astore_task_has_no_room(t)) return 0;
     /* DNS queries use the default route; see prepare_task_links. */
     size_t first = w->n_local, asks = SIZE_MAX;
     for (size_t i = 0; i < t->spec->n_addresses; i++) {
-        const Orlop__ViewNetwork *n = desired_net_network(s, t->spec->addresses[i]->network);
+        const Orlop__ViewNetwork *n = desired_net_find_network(s, t->spec->addresses[i]->network);
         if (!n) continue; /* the network was removed, and the task will follow */
         if (n->macvlan) continue;
         if (!n->internal && asks == SIZE_MAX) asks = w->n_local;
@@ -76,8 +78,8 @@ static int add_local(struct wanted *w, const struct astore *s, const struct asto
         snprintf(id, TASK_ID_MAX, "%s", t->spec->task);
         w->local[w->n_local++] =
             (struct net_local){id, t->spec->addresses[i]->address, n->id, n->gateway, false};
-        if (add_egress(w, &w->local[w->n_local - 1], n, t->spec, t->spec->addresses[i]->address6) <
-            0)
+        if (add_egress_policy(w, &w->local[w->n_local - 1], n, t->spec,
+                              t->spec->addresses[i]->address6) < 0)
             return -ENOMEM;
     }
     if (w->n_local > first) w->local[asks == SIZE_MAX ? first : asks].asks = true;
@@ -91,7 +93,7 @@ static int by_pointer(const void *a, const void *b) {
     return ((uintptr_t) *x > (uintptr_t) *y) - ((uintptr_t) *x < (uintptr_t) *y);
 }
 
-static int collect_forwarded(struct wanted *w, const struct ports *p) {
+static int collect_forwarded_ports(struct wanted *w, const struct ports *p) {
     size_t n = 0;
     for (size_t i = 0; i < w->n_services; i++) n += w->services[i]->n_ports;
     if (!n) return 0;
@@ -105,14 +107,14 @@ static int collect_forwarded(struct wanted *w, const struct ports *p) {
     return 0;
 }
 
-bool desired_net_forwards(const struct wanted *w, const Orlop__Port *port) {
+bool desired_net_is_port_forwarded(const struct wanted *w, const Orlop__Port *port) {
     return w->n_forwarded &&
            bsearch(&port, w->forwarded, w->n_forwarded, sizeof port, by_pointer) != NULL;
 }
 
 /* ---- the desired state ---- */
 
-static void put_routed_first(struct wanted *w, const struct astore *s) {
+static void sort_macvlan_last(struct wanted *w, const struct astore *s) {
     for (size_t i = 0; i < w->n_networks; i++) {
         Orlop__ViewNetwork *n = w->networks[i];
         if (n->macvlan) continue;
@@ -121,14 +123,14 @@ static void put_routed_first(struct wanted *w, const struct astore *s) {
     }
     for (size_t i = 0; i < w->n_services; i++) {
         Orlop__ViewService *v = w->services[i];
-        const Orlop__ViewNetwork *n = v->vip ? NULL : desired_net_network(s, v->network);
+        const Orlop__ViewNetwork *n = v->vip ? NULL : desired_net_find_network(s, v->network);
         if (n && n->macvlan) continue;
         w->services[i] = w->services[w->n_routed_services];
         w->services[w->n_routed_services++] = v;
     }
 }
 
-static struct wanted wanted_from_store(const struct astore *s, bool whole) {
+static struct wanted init_desired_state(const struct astore *s, bool whole) {
     const struct astore_info *i = astore_info(s);
     return (struct wanted){.idx = i->idx,
                            .whole = whole,
@@ -137,13 +139,13 @@ static struct wanted wanted_from_store(const struct astore *s, bool whole) {
                            .nat = i->nat};
 }
 
-int desired_net_all(struct wanted *ret, const struct astore *s, const struct ports *p) {
+int desired_net_build_full(struct wanted *ret, const struct astore *s, const struct ports *p) {
     const struct map *networks = astore_networks(s), *services = astore_services(s);
     const struct map *peers = astore_peers(s);
     size_t addresses = count_addresses(astore_tasks(s));
     const char *key;
     void *value;
-    *ret = wanted_from_store(s, true);
+    *ret = init_desired_state(s, true);
     ret->ports = true;
     ret->networks = mem_array(map_len(networks), sizeof *ret->networks);
     ret->services = mem_array(map_len(services), sizeof *ret->services);
@@ -154,13 +156,13 @@ int desired_net_all(struct wanted *ret, const struct astore *s, const struct por
         mem_array(map_len(networks) + map_len(services) + map_len(peers), sizeof *ret->held);
     if (!ret->networks || !ret->services || !ret->peers || !ret->local || !ret->ids || !ret->held)
         return -ENOMEM;
-    ret->n_networks = hold_all(ret, networks, (void **) ret->networks);
-    ret->n_services = hold_all(ret, services, (void **) ret->services);
-    ret->n_peers = hold_all(ret, peers, (void **) ret->peers);
-    put_routed_first(ret, s);
+    ret->n_networks = retain_all_store_objects(ret, networks, (void **) ret->networks);
+    ret->n_services = retain_all_store_objects(ret, services, (void **) ret->services);
+    ret->n_peers = retain_all_store_objects(ret, peers, (void **) ret->peers);
+    sort_macvlan_last(ret, s);
     for (size_t i = 0; map_next(astore_tasks(s), &i, &key, &value);)
-        if (add_local(ret, s, value) < 0) return -ENOMEM;
-    return collect_forwarded(ret, p);
+        if (add_local_task_addresses(ret, s, value) < 0) return -ENOMEM;
+    return collect_forwarded_ports(ret, p);
 }
 
 /* Adds the changed services that still exist, and the IDs of the deleted ones. */
@@ -170,15 +172,15 @@ static void add_services(struct wanted *w, const struct astore *s, const struct 
         snprintf(key, sizeof key, "%" PRIu64, c->services[i]);
         struct astore_object *o = map_get(astore_services(s), key);
         if (o)
-            w->services[w->n_services++] = hold(w, o);
+            w->services[w->n_services++] = retain_store_object(w, o);
         else
             w->services_gone[w->n_services_gone++] = c->services[i];
     }
 }
 
-int desired_net_changes(struct wanted *ret, const struct astore *s, const struct ports *p,
-                        const struct store_changes *c) {
-    *ret = wanted_from_store(s, false);
+int desired_net_build_incremental(struct wanted *ret, const struct astore *s, const struct ports *p,
+                                  const struct store_changes *c) {
+    *ret = init_desired_state(s, false);
     ret->ports = c->ports;
     ret->services = mem_array(c->n_services, sizeof *ret->services);
     ret->services_gone = mem_array(c->n_services, sizeof *ret->services_gone);
@@ -191,12 +193,12 @@ int desired_net_changes(struct wanted *ret, const struct astore *s, const struct
         !ret->ids)
         return -ENOMEM;
     add_services(ret, s, c);
-    put_routed_first(ret, s);
+    sort_macvlan_last(ret, s);
     for (size_t i = 0; i < c->tasks.n; i++) {
         const struct astore_task *t = astore_task(s, c->tasks.v[i]);
-        if (t && add_local(ret, s, t) < 0) return -ENOMEM;
+        if (t && add_local_task_addresses(ret, s, t) < 0) return -ENOMEM;
     }
-    return collect_forwarded(ret, p);
+    return collect_forwarded_ports(ret, p);
 }
 
 void desired_net_fini(struct wanted *w) {

@@ -34,18 +34,19 @@ struct wanted {
     size_t n_forwarded;
     struct astore_object **held; /* references that keep the messages above valid */
     size_t n_held;
-    struct arena avoided;     /* storage for avoid_unreachable */
+    struct arena avoided;     /* storage for avoid_unreachable_endpoints */
     char (*ids)[TASK_ID_MAX]; /* storage for the task IDs in LOCAL */
 };
 
 /* Call desired_net_fini on RET even after -ENOMEM. */
-must_use int desired_net_all(struct wanted *ret, const struct astore *s, const struct ports *p);
-must_use int desired_net_changes(struct wanted *ret, const struct astore *s, const struct ports *p,
-                                 const struct store_changes *c);
+must_use int desired_net_build_full(struct wanted *ret, const struct astore *s,
+                                    const struct ports *p);
+must_use int desired_net_build_incremental(struct wanted *ret, const struct astore *s,
+                                           const struct ports *p, const struct store_changes *c);
 void desired_net_fini(struct wanted *w);
 /* True if this node forwards PORT to tasks. */
-bool desired_net_forwards(const struct wanted *w, const Orlop__Port *port);
+bool desired_net_is_port_forwarded(const struct wanted *w, const Orlop__Port *port);
 
-const Orlop__ViewNetwork *desired_net_network(const struct astore *s, uint32_t id);
+const Orlop__ViewNetwork *desired_net_find_network(const struct astore *s, uint32_t id);
 
 #endif

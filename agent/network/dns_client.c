@@ -26,8 +26,8 @@ static bool has_address(const struct astore_task *t, uint32_t address) {
 
 /* Runs for every query, at a rate that tenants control, so PLACES caches each task's position in
  * the map. */
-const Orlop__TaskSpec *dns_client_find(const struct map *tasks, struct map *places,
-                                       uint32_t address) {
+const Orlop__TaskSpec *dns_client_find_task_by_address(const struct map *tasks, struct map *places,
+                                                       uint32_t address) {
     char key[STR_IPV4_MAX];
     void *t;
     size_t at = (uintptr_t) map_get(places, str_from_ipv4(address, key));
@@ -52,8 +52,8 @@ static bool is_on_network(const Orlop__TaskSpec *task, uint32_t network) {
     return false;
 }
 
-static bool reaches_by_ipv4(const Orlop__TaskSpec *task, const struct map *networks,
-                            const struct pools *p, uint32_t server) {
+static bool may_use_ipv4_server(const Orlop__TaskSpec *task, const struct map *networks,
+                                const struct pools *p, uint32_t server) {
     void *value;
     for (size_t i = 0; map_next(networks, &i, NULL, &value);) {
         const Orlop__ViewNetwork *n = ((const struct astore_object *) value)->message;
@@ -74,7 +74,7 @@ static bool ipv4_of(const char *server, uint32_t *ret) {
 }
 
 /* True for the task itself, and for global addresses outside container networks. */
-static bool reaches_by_ipv6(const struct map *networks, const char *server) {
+static bool may_use_ipv6_server(const struct map *networks, const char *server) {
     static const struct cidr loopback = {{[15] = 1}, 128, true}, global = {{0x20}, 3, true};
     struct ipv6_network v6;
     struct cidr address;
@@ -104,7 +104,7 @@ static const Orlop__ViewNetwork *network_at(const Orlop__TaskSpec *task, size_t 
 }
 
 /* All networks of a task belong to its tenant, and carry the same policy. */
-static const char *tenant_policy(const Orlop__TaskSpec *task, const struct map *networks) {
+static const char *tenant_egress_policy(const Orlop__TaskSpec *task, const struct map *networks) {
     for (size_t i = 0; i < task->n_addresses; i++) {
         const Orlop__ViewNetwork *n = network_at(task, i, networks);
         if (n) return n->egress;
@@ -112,13 +112,15 @@ static const char *tenant_policy(const Orlop__TaskSpec *task, const struct map *
     return EGRESS_NONE;
 }
 
-static const char *service_policy(const Orlop__TaskSpec *task) {
+static const char *service_egress_policy(const Orlop__TaskSpec *task) {
     return task->sandbox ? task->sandbox->egress : task->spec->egress;
 }
 
-enum dns_access dns_client_access(const Orlop__TaskSpec *task, const struct map *networks,
-                                  const struct dns_query *q) {
-    const char *tenant = tenant_policy(task, networks), *service = service_policy(task);
+enum dns_access dns_client_check_egress_policy(const Orlop__TaskSpec *task,
+                                               const struct map *networks,
+                                               const struct dns_query *q) {
+    const char *tenant = tenant_egress_policy(task, networks),
+               *service = service_egress_policy(task);
     const char *name = q->plain ? q->name : ""; /* a dot within a label would fake a subdomain */
     if (!egress_allows_query(tenant, name) || !egress_allows_query(service, name))
         return DNS_ACCESS_DENY;
@@ -128,7 +130,8 @@ enum dns_access dns_client_access(const Orlop__TaskSpec *task, const struct map 
 }
 
 /* True for the task itself, and for other containers on its networks. */
-static bool is_local(const Orlop__TaskSpec *task, const struct map *networks, uint32_t server) {
+static bool is_server_on_task_network(const Orlop__TaskSpec *task, const struct map *networks,
+                                      uint32_t server) {
     for (size_t i = 0; i < task->n_addresses; i++) {
         const Orlop__ViewNetwork *n = network_at(task, i, networks);
         if (n && in_subnet(server, n->subnet, n->prefix_len)) return true;
@@ -136,16 +139,17 @@ static bool is_local(const Orlop__TaskSpec *task, const struct map *networks, ui
     return server >> 24 == IN_LOOPBACKNET;
 }
 
-static bool policies_allow(const Orlop__TaskSpec *task, const struct map *networks,
-                           const char *server) {
-    const char *tenant = tenant_policy(task, networks), *service = service_policy(task);
+static bool egress_allows_dns_server(const Orlop__TaskSpec *task, const struct map *networks,
+                                     const char *server) {
+    const char *tenant = tenant_egress_policy(task, networks),
+               *service = service_egress_policy(task);
     struct cidr address;
     uint32_t v4;
     if (!*tenant && !*service) return true;
     /* The task's own server could return any address for an allowed name. */
-    if (egress_has_names(tenant) || egress_has_names(service)) return false;
+    if (egress_has_dns_name_rules(tenant) || egress_has_dns_name_rules(service)) return false;
     if (ipv4_of(server, &v4)) {
-        if (is_local(task, networks, v4)) return true;
+        if (is_server_on_task_network(task, networks, v4)) return true;
         address = cidr_of_ipv4(v4);
     } else if (!cidr_parse(server, &address)) {
         return false;
@@ -154,16 +158,17 @@ static bool policies_allow(const Orlop__TaskSpec *task, const struct map *networ
            egress_allows_address(service, &address, DNS_PORT);
 }
 
-size_t dns_client_servers(const Orlop__TaskSpec *task, const struct map *networks,
-                          const struct pools *pools, char *ret[static CHECK_NAMESERVERS_MAX]) {
+size_t dns_client_allowed_servers(const Orlop__TaskSpec *task, const struct map *networks,
+                                  const struct pools *pools,
+                                  char *ret[static CHECK_NAMESERVERS_MAX]) {
     const Orlop__Service *s = task->spec;
     uint32_t address;
     size_t n = 0;
     for (size_t i = 0; i < s->n_dns && n < CHECK_NAMESERVERS_MAX; i++) {
-        if (!policies_allow(task, networks, s->dns[i])) continue;
+        if (!egress_allows_dns_server(task, networks, s->dns[i])) continue;
         if (!tenant_of(task->app).set ||
-            (ipv4_of(s->dns[i], &address) ? reaches_by_ipv4(task, networks, pools, address)
-                                          : reaches_by_ipv6(networks, s->dns[i])))
+            (ipv4_of(s->dns[i], &address) ? may_use_ipv4_server(task, networks, pools, address)
+                                          : may_use_ipv6_server(networks, s->dns[i])))
             ret[n++] = s->dns[i];
     }
     return n;

@@ -12,16 +12,18 @@
 
 /* Returns the task in TASKS (struct astore_task) with ADDRESS, or NULL. PLACES is a zero-initialized cache; free it
  * with map_fini. */
-const Orlop__TaskSpec *dns_client_find(const struct map *tasks, struct map *places,
-                                       uint32_t address);
+const Orlop__TaskSpec *dns_client_find_task_by_address(const struct map *tasks, struct map *places,
+                                                       uint32_t address);
 
 /* Returns the number of servers, or 0 to use the host's. NETWORKS holds struct astore_object. *RET borrows from
  * TASK. */
-size_t dns_client_servers(const Orlop__TaskSpec *task, const struct map *networks,
-                          const struct pools *pools, char *ret[static CHECK_NAMESERVERS_MAX]);
+size_t dns_client_allowed_servers(const Orlop__TaskSpec *task, const struct map *networks,
+                                  const struct pools *pools,
+                                  char *ret[static CHECK_NAMESERVERS_MAX]);
 
 /* Applies TASK's egress policies to a query for an external name. */
-enum dns_access dns_client_access(const Orlop__TaskSpec *task, const struct map *networks,
-                                  const struct dns_query *q);
+enum dns_access dns_client_check_egress_policy(const Orlop__TaskSpec *task,
+                                               const struct map *networks,
+                                               const struct dns_query *q);
 
 #endif

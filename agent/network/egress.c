@@ -47,7 +47,7 @@ struct aegress {
     struct core *core;
     struct net_thread *kernel;
     struct dns_filter filter;
-    struct map clients; /* dns_client_find's cache */
+    struct map clients; /* dns_client_find_task_by_address's cache */
     struct map denials; /* by task */
     size_t report_at;
     Orlop__EgressDenials *reports[REPORTS_MAX];
@@ -66,7 +66,7 @@ struct aegress {
 /* --- denials --- */
 
 /* Returns NULL without memory; the denial is then not counted. */
-static struct denials *denials_of(struct aegress *e, const char *task) {
+static struct denials *find_or_add_denials(struct aegress *e, const char *task) {
     struct denials *d = map_get(&e->denials, task);
     if (d) return d;
     d = mem_zalloc(sizeof *d);
@@ -82,22 +82,22 @@ static struct denials *denials_of(struct aegress *e, const char *task) {
     return d;
 }
 
-static void count_packets(struct aegress *e, const struct denied_packets *p) {
-    struct denials *d = denials_of(e, p->task);
+static void count_denied_packets(struct aegress *e, const struct denied_packets *p) {
+    struct denials *d = find_or_add_denials(e, p->task);
     if (!d) return;
     d->m.packets += p->packets;
     if (*p->destination) memcpy(d->destination, p->destination, sizeof d->destination);
 }
 
-static void count_query(struct aegress *e, const char *task, const char *name) {
-    struct denials *d = denials_of(e, task);
+static void count_denied_query(struct aegress *e, const char *task, const char *name) {
+    struct denials *d = find_or_add_denials(e, task);
     if (!d) return;
     d->m.queries++;
     if (*name) snprintf(d->name, sizeof d->name, "%s", name);
 }
 
 /* Totals are repeated, so that neither a lost heartbeat nor a new leader loses any. */
-void aegress_report(struct aegress *e, Orlop__Heartbeat *h) {
+void aegress_add_denials_to_heartbeat(struct aegress *e, Orlop__Heartbeat *h) {
     void *value;
     h->egress_denials = e->reports;
     while (map_next(&e->denials, &e->report_at, NULL, &value)) {
@@ -111,7 +111,7 @@ void aegress_report(struct aegress *e, Orlop__Heartbeat *h) {
     e->report_at = 0;
 }
 
-/* --- [net] --- */
+/* --- on the network thread --- */
 
 static void collect_denied(void *arg, const char *task, uint64_t packets, const char *destination) {
     struct aegress *e = arg;
@@ -121,22 +121,22 @@ static void collect_denied(void *arg, const char *task, uint64_t packets, const 
     (void) vec_push(&e->denied, p); /* without memory they are not counted */
 }
 
-static void run_job(struct net_thread_job *j, struct net *n) {
+static void commit_resolved_addresses(struct net_thread_job *j, struct net *n) {
     struct aegress *e = container_of(j, struct aegress, job);
     struct egress_filter *f = net_egress_filter(n);
     int64_t began_ms = clock_mono_ms();
     struct err err = {0};
     if (e->polls) {
-        int r = egress_filter_denials(f, collect_denied, e);
+        int r = egress_filter_report_denials(f, collect_denied, e);
         if (r < 0) log_debug("egress.counters", "err=\"%s\"", err_text(r));
-        egress_filter_expire(f, began_ms);
+        egress_filter_expire_dns_results(f, began_ms);
     }
     e->ok = true;
     for (size_t i = 0; i < e->running->responses.n; i++) {
         const struct response *r = &e->running->responses.v[i];
         const struct dns_addresses *a = &r->addresses;
         for (size_t k = 0; k < a->n; k++)
-            e->ok &= egress_filter_resolved(f, r->client, r->name, &a->v[k], a->ttl_s) == 0;
+            e->ok &= egress_filter_allow_dns_result(f, r->client, r->name, &a->v[k], a->ttl_s) == 0;
     }
     if (net_commit_egress(n, &err) < 0) {
         log_warn("egress.commit", "err=\"%s\" next=\"reload the rules\"", err.text);
@@ -146,7 +146,7 @@ static void run_job(struct net_thread_job *j, struct net *n) {
     e->took_ms = clock_mono_ms() - began_ms;
 }
 
-/* --- [loop] --- */
+/* --- on the event loop --- */
 
 static void start_job(void *ctx) {
     struct aegress *e = ctx;
@@ -157,7 +157,7 @@ static void start_job(void *ctx) {
     net_thread_queue(e->kernel, &e->job);
 }
 
-static void schedule(struct aegress *e) {
+static void schedule_next_job(struct aegress *e) {
     if (e->running || (!e->waiting->responses.n && !e->poll_mono_ms)) return;
     int64_t now = clock_mono_ms();
     int64_t delay = ratelimit_delay(&e->time_limit, (int64_t) TIME_SHARE * BURST_MS, now);
@@ -168,7 +168,7 @@ static void schedule(struct aegress *e) {
 
 static void finish_job(struct net_thread_job *j) {
     struct aegress *e = container_of(j, struct aegress, job);
-    for (size_t i = 0; i < e->denied.n; i++) count_packets(e, &e->denied.v[i]);
+    for (size_t i = 0; i < e->denied.n; i++) count_denied_packets(e, &e->denied.v[i]);
     while (!list_empty(&e->running->holds)) {
         struct dns_hold *h = list_entry(e->running->holds.next, struct dns_hold, node);
         h->release(h, e->ok);
@@ -177,13 +177,13 @@ static void finish_job(struct net_thread_job *j) {
     e->running = NULL;
     if (e->is_empty) e->poll_mono_ms = 0;
     ratelimit_charge(&e->time_limit, TIME_SHARE * e->took_ms, clock_mono_ms());
-    schedule(e);
+    schedule_next_job(e);
 }
 
-void aegress_watch(struct aegress *e) {
+void aegress_start_polling_counters(struct aegress *e) {
     if (e->poll_mono_ms) return;
     e->poll_mono_ms = clock_mono_ms() + POLL_MS;
-    schedule(e);
+    schedule_next_job(e);
 }
 
 /* --- the DNS filter --- */
@@ -192,15 +192,16 @@ static enum dns_access check_query(struct dns_filter *f, uint32_t client,
                                    const struct dns_query *q) {
     struct aegress *e = container_of(f, struct aegress, filter);
     const struct astore *s = e->core->store;
-    const Orlop__TaskSpec *t = dns_client_find(astore_tasks(s), &e->clients, client);
+    const Orlop__TaskSpec *t =
+        dns_client_find_task_by_address(astore_tasks(s), &e->clients, client);
     if (!t) return DNS_ACCESS_DENY; /* a query that outlived its task and policy */
-    enum dns_access access = dns_client_access(t, astore_networks(s), q);
-    if (access == DNS_ACCESS_DENY) count_query(e, t->task, q->plain ? q->name : "");
+    enum dns_access access = dns_client_check_egress_policy(t, astore_networks(s), q);
+    if (access == DNS_ACCESS_DENY) count_denied_query(e, t->task, q->plain ? q->name : "");
     return access;
 }
 
-static int hold_response(struct dns_filter *f, uint32_t client, const char *name,
-                         const struct dns_addresses *addresses, struct dns_hold *h) {
+static int delay_response_until_allowed(struct dns_filter *f, uint32_t client, const char *name,
+                                        const struct dns_addresses *addresses, struct dns_hold *h) {
     struct aegress *e = container_of(f, struct aegress, filter);
     struct batch *b = e->waiting;
     struct response r = {.client = client, .addresses = *addresses};
@@ -210,7 +211,7 @@ static int hold_response(struct dns_filter *f, uint32_t client, const char *name
     snprintf(r.name, sizeof r.name, "%s", name);
     if (vec_push(&b->responses, r) < 0) return -ENOMEM;
     list_add_tail(&b->holds, &h->node);
-    if (b->responses.n == 1) schedule(e);
+    if (b->responses.n == 1) schedule_next_job(e);
     return 0;
 }
 
@@ -223,9 +224,9 @@ int aegress_new(struct core *core, struct net_thread *kernel, struct aegress **r
     if (!e) return -ENOMEM;
     *e = (struct aegress){.core = core,
                           .kernel = kernel,
-                          .filter = {.check = check_query, .hold = hold_response},
+                          .filter = {.check = check_query, .hold = delay_response_until_allowed},
                           .waiting = &e->batches[0],
-                          .job = {.run = run_job, .after = finish_job}};
+                          .job = {.run = commit_resolved_addresses, .after = finish_job}};
     for (size_t i = 0; i < array_len(e->batches); i++) list_init(&e->batches[i].holds);
     *ret = e;
     return 0;

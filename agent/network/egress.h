@@ -15,8 +15,8 @@ void aegress_free(struct aegress *e);
 
 struct dns_filter *aegress_dns_filter(struct aegress *e);
 /* Call when a restricted task has been applied. Polls the kernel's counters until there is none left. */
-void aegress_watch(struct aegress *e);
+void aegress_start_polling_counters(struct aegress *e);
 /* Sets H->egress_denials, which is valid until the next event. */
-void aegress_report(struct aegress *e, Orlop__Heartbeat *h);
+void aegress_add_denials_to_heartbeat(struct aegress *e, Orlop__Heartbeat *h);
 
 #endif

@@ -16,7 +16,7 @@ static int add_fault(struct faults *f, enum fault_kind kind, uint64_t id, const 
     return 0;
 }
 
-int faults_find(struct faults *ret, struct net *n, const struct wanted *w) {
+int faults_collect_unapplied(struct faults *ret, struct net *n, const struct wanted *w) {
     int r = 0;
     for (size_t i = 0; r == 0 && i < w->n_networks; i++) {
         struct err err = {0};
@@ -36,7 +36,7 @@ int faults_find(struct faults *ret, struct net *n, const struct wanted *w) {
     return r;
 }
 
-static bool is_covered_by(const struct wanted *w, const struct fault *f) {
+static bool is_rechecked_by_update(const struct wanted *w, const struct fault *f) {
     if (w->whole) return true;
     for (size_t i = 0; f->kind == FAULT_SERVICE && i < w->n_services; i++)
         if (w->services[i]->id == f->id) return true;
@@ -47,10 +47,10 @@ static bool is_covered_by(const struct wanted *w, const struct fault *f) {
     return false;
 }
 
-int faults_take(struct faults *f, struct faults *found, const struct wanted *w) {
+int faults_merge_update(struct faults *f, struct faults *found, const struct wanted *w) {
     size_t n = 0;
     for (size_t i = 0; i < f->n; i++)
-        if (!is_covered_by(w, &f->v[i])) f->v[n++] = f->v[i];
+        if (!is_rechecked_by_update(w, &f->v[i])) f->v[n++] = f->v[i];
     f->n = n;
     int r = 0;
     for (size_t i = 0; r == 0 && i < found->n; i++)

@@ -20,9 +20,9 @@ struct faults {
 };
 
 /* Collects the faults of W, which N has just applied. Network thread only. Fails with -ENOMEM. */
-must_use int faults_find(struct faults *ret, struct net *n, const struct wanted *w);
+must_use int faults_collect_unapplied(struct faults *ret, struct net *n, const struct wanted *w);
 /* Replaces F's entries for the objects in W with FOUND, which is emptied. */
-must_use int faults_take(struct faults *f, struct faults *found, const struct wanted *w);
+must_use int faults_merge_update(struct faults *f, struct faults *found, const struct wanted *w);
 /* Returns NULL if the object has no fault. */
 const struct fault *faults_get(const struct faults *f, enum fault_kind kind, uint64_t id);
 void faults_fini(struct faults *f);

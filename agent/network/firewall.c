@@ -72,8 +72,8 @@ static int find_program(const char *const names[2], char ret[static 64]) {
     return -ENOENT;
 }
 
-/* [pool] */
-static void run_tool(struct command *c, enum firewall_tool tool, const char *text) {
+/* Runs in the thread pool. */
+static void run_firewall_tool(struct command *c, enum firewall_tool tool, const char *text) {
     static const struct {
         const char *names[2];
         const char *arguments[3];
@@ -108,13 +108,13 @@ static void run_tool(struct command *c, enum firewall_tool tool, const char *tex
 static void run_commands(struct afirewall *f) {
     for (size_t i = 0; i < f->n; i++) {
         struct command *c = &f->commands[i];
-        run_tool(c, c->tool, c->text);
-        if (c->err.code && *c->nft_text) run_tool(c, FIREWALL_NFT, c->nft_text);
+        run_firewall_tool(c, c->tool, c->text);
+        if (c->err.code && *c->nft_text) run_firewall_tool(c, FIREWALL_NFT, c->nft_text);
     }
 }
 
 /* Records which firewall blocks ports, for `orlop up` and `orlop why`. */
-static void note_closer(struct afirewall *f, const struct firewall *seen) {
+static void record_blocking_firewall(struct afirewall *f, const struct firewall *seen) {
     f->closer = (struct firewall_closer){0};
     f->n_open = 0;
     if (!firewall_closer(seen, &f->closer)) return;
@@ -130,11 +130,11 @@ void afirewall_status(struct afirewall *f, Orlop__Firewall *ret) {
     ret->n_open = f->n_open;
 }
 
-static void plan_chain(const struct firewall_chain *c, enum firewall_mode desired_mode,
-                       char ret[static FIREWALL_TEXT_MAX]) {
+static void plan_chain_commands(const struct firewall_chain *c, enum firewall_mode desired_mode,
+                                char ret[static FIREWALL_TEXT_MAX]) {
     struct buf text;
     buf_init(&text, FIREWALL_TEXT_MAX - 1);
-    firewall_plan(c, desired_mode, &text);
+    firewall_write_update_commands(c, desired_mode, &text);
     snprintf(ret, FIREWALL_TEXT_MAX, "%s", buf_str(&text));
     buf_fini(&text);
 }
@@ -152,13 +152,13 @@ static void warn_overlay_blocked(struct afirewall *f, bool closed) {
 
 /* Fills F->commands with the changes that bring each chain to the desired mode. */
 static void scan_and_plan(struct afirewall *f, enum firewall_mode desired_mode) {
-    static struct firewall seen; /* [loop] */
+    static struct firewall seen; /* used only on the event loop */
     struct err err = {0};
     f->n = 0;
     f->cut_off = false;
     int r = firewall_scan(&seen, &err);
     if (r < 0) log_warn("firewall.look", "err=\"%s\" next=\"retry on the next change\"", err.text);
-    if (r == 0) note_closer(f, &seen);
+    if (r == 0) record_blocking_firewall(f, &seen);
     for (size_t i = 0; r == 0 && i < seen.n; i++) {
         struct firewall_chain *chain = &seen.chains[i];
         enum firewall_mode mode =
@@ -166,15 +166,15 @@ static void scan_and_plan(struct afirewall *f, enum firewall_mode desired_mode) 
         struct command *c = &f->commands[f->n];
         *c = (struct command){.tool = chain->tool};
         snprintf(c->chain, sizeof c->chain, "%s %s", chain->table, chain->name);
-        f->cut_off = f->cut_off || !firewall_lets_through(chain, mode);
-        plan_chain(chain, mode, c->text);
+        f->cut_off = f->cut_off || !firewall_allows_orlop_traffic(chain, mode);
+        plan_chain_commands(chain, mode, c->text);
         f->n += *c->text != 0;
         if (chain->tool != FIREWALL_IPTABLES && chain->tool != FIREWALL_IP6TABLES) continue;
         chain->tool = FIREWALL_NFT;
-        plan_chain(chain, mode, c->nft_text);
+        plan_chain_commands(chain, mode, c->nft_text);
     }
     warn_overlay_blocked(f, r == 0 && desired_mode == FIREWALL_CLUSTER &&
-                                firewall_stops_frames(&seen));
+                                firewall_blocks_overlay_port(&seen));
 }
 
 static void log_results(struct afirewall *f) {
@@ -223,7 +223,7 @@ static void on_repair_done(void *ctx) {
     f->busy = false;
     log_results(f);
     schedule_retry(f);
-    if (f->due) afirewall_changed(f);
+    if (f->due) afirewall_schedule_rescan(f);
 }
 
 /* Returns the delay before the next repair, or 0. Rules that were only reordered wait SETTLE_MS,
@@ -255,37 +255,37 @@ static void check_firewall(struct afirewall *f) {
         return;
     }
     f->busy = true;
-    core_queue(f->core, CORE_TASKS, "", run_repair, on_repair_done, f);
+    core_queue_job(f->core, CORE_TASKS, "", run_repair, on_repair_done, f);
 }
 
-void afirewall_changed(struct afirewall *f) {
+void afirewall_schedule_rescan(struct afirewall *f) {
     if (!f || f->closing || f->core->stop != CORE_RUNS) return;
     f->due = true;
     bool soon = timer_active(&f->timer) && uv_timer_get_due_in(f->timer.handle) <= SCAN_DELAY_MS;
     if (!f->busy && !soon) timer_start(&f->timer, f->core->loop, SCAN_DELAY_MS, on_timer, f);
 }
 
-void afirewall_view(struct afirewall *f) {
+void afirewall_rescan_if_mode_changed(struct afirewall *f) {
     if (f && (f->clustered != (astore_info(f->core->store)->number != 0) ||
               f->ipv6 != dual_stack_in_use(f->core->store)))
-        afirewall_changed(f);
+        afirewall_schedule_rescan(f);
 }
 
 /* ---- iptables-legacy ---- */
 
-static void on_legacy(uv_poll_t *h, int status, int events) {
+static void on_xtables_lock_event(uv_poll_t *h, int status, int events) {
     struct afirewall *f = container_of(h, struct afirewall, legacy);
     char buf[4096];
     (void) status;
     (void) events;
     while (read(f->legacy_fd, buf, sizeof buf) > 0) {
     }
-    afirewall_changed(f);
+    afirewall_schedule_rescan(f);
 }
 
 /* iptables-legacy creates its lock file on first use. It is created here so that it can be
  * watched. */
-static int watch_legacy(struct afirewall *f) {
+static int watch_xtables_lock(struct afirewall *f) {
     char program[64];
     if (find_program((const char *const[2]){"iptables-legacy-restore", NULL}, program) < 0)
         return 0;
@@ -296,7 +296,7 @@ static int watch_legacy(struct afirewall *f) {
     int r = uv_poll_init(f->core->loop, &f->legacy, fd);
     if (r < 0) return r;
     f->legacy_fd = steal_fd(&fd);
-    return uv_poll_start(&f->legacy, UV_READABLE, on_legacy);
+    return uv_poll_start(&f->legacy, UV_READABLE, on_xtables_lock_event);
 }
 
 /* ---- interface ---- */
@@ -308,7 +308,7 @@ int afirewall_new(struct core *core, void (*news)(void *ctx), void *ctx, struct 
     f->news = news;
     f->ctx = ctx;
     f->legacy_fd = -1;
-    int r = watch_legacy(f);
+    int r = watch_xtables_lock(f);
     if (r < 0)
         log_warn("firewall.watch", "err=\"%s\" next=\"changes by iptables-legacy are not seen\"",
                  err_text(r));
@@ -320,7 +320,7 @@ int afirewall_new(struct core *core, void (*news)(void *ctx), void *ctx, struct 
     return 0;
 }
 
-void afirewall_remove(struct afirewall *f) {
+void afirewall_remove_own_rules(struct afirewall *f) {
     scan_and_plan(f, FIREWALL_NOTHING);
     run_commands(f);
     for (size_t i = 0; i < f->n; i++)

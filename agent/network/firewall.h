@@ -18,12 +18,12 @@ enum { AFIREWALL_REPAIRS = 8, AFIREWALL_PAUSE_MS = 10000 };
 must_use int afirewall_new(struct core *core, void (*news)(void *ctx), void *ctx,
                            struct afirewall **ret);
 /* Another program has changed its rules. */
-void afirewall_changed(struct afirewall *f);
+void afirewall_schedule_rescan(struct afirewall *f);
 /* Call after applying a view, since nodes may have joined or left. */
-void afirewall_view(struct afirewall *f);
+void afirewall_rescan_if_mode_changed(struct afirewall *f);
 /* Reports which firewall blocks published ports. RET borrows from F. */
 void afirewall_status(struct afirewall *f, Orlop__Firewall *ret);
-void afirewall_remove(struct afirewall *f); /* removes Orlop's rules; blocks */
+void afirewall_remove_own_rules(struct afirewall *f); /* removes Orlop's rules; blocks */
 void afirewall_close(struct afirewall *f);
 
 #endif

@@ -18,7 +18,7 @@ struct listen_check {
     struct core *core;
     struct task *task; /* NULL: not watched any more */
     struct task_ports ports;
-    struct task_ports published; /* in `silent`; constant */
+    struct task_ports published; /* constant; its `silent` array lists the published ports */
     bool dual_stack;
     Orlop__Ipv4OnlyPort ipv4_only; /* port 0: none */
     int64_t waited_ms;             /* the sum of the intervals so far */
@@ -46,7 +46,7 @@ static void add_listening_port(struct task_ports *p, uint32_t port) {
 }
 
 /* A loopback listener is reported only if it is on an expected port. */
-void listen_check__found(struct task_ports *p, uint32_t port, bool loopback) {
+void listen_check__record_listener(struct task_ports *p, uint32_t port, bool loopback) {
     size_t at = port_index(p->silent, p->n_silent, port);
     bool silent = at < p->n_silent;
     if (!loopback || silent) add_listening_port(p, port);
@@ -63,7 +63,7 @@ struct scan {
 /* IPv4 sockets are listed first. */
 static void on_listener(const struct listener *l, void *arg) {
     struct scan *s = arg;
-    listen_check__found(&s->ports, l->port, l->loopback);
+    listen_check__record_listener(&s->ports, l->port, l->loopback);
     if (l->loopback) return;
     size_t at = port_index(s->ipv4_only, s->n_ipv4_only, l->port);
     if (l->ipv6 && at < s->n_ipv4_only)
@@ -147,7 +147,7 @@ static void on_timer(void *ctx) {
     w->err = (struct err){0};
     w->had_closed_ports = w->ports.n_silent > 0;
     w->looking = true;
-    core_queue(w->core, CORE_QUERIES, w->task->st->spec->app, scan_listeners, on_scan_done, w);
+    core_queue_job(w->core, CORE_QUERIES, w->task->st->spec->app, scan_listeners, on_scan_done, w);
 }
 
 /* The sockets of a micro-VM are not visible from the host. */
@@ -158,8 +158,8 @@ static bool is_dual_stack(const struct task *t) {
     return false;
 }
 
-void listen_check_report(const struct core *core, struct listen_report *storage,
-                         Orlop__Heartbeat *h) {
+void listen_check_report_ipv4_only(const struct core *core, struct listen_report *storage,
+                                   Orlop__Heartbeat *h) {
     void *value;
     h->ipv4_only = storage->ports;
     for (size_t i = 0; h->n_ipv4_only < array_len(storage->ports) &&
@@ -173,7 +173,7 @@ void listen_check_watch(struct core *core, struct task *t) {
     struct task_ports ports;
     task_published_ports(t, &ports);
     if (!ports.n_silent && !is_dual_stack(t)) return;
-    struct listen_check *w = t->parts.silent = core_must(mem_zalloc(sizeof *w));
+    struct listen_check *w = t->parts.silent = core_require_alloc(mem_zalloc(sizeof *w));
     *w = (struct listen_check){.core = core,
                                .task = t,
                                .ports = ports,

@@ -24,11 +24,11 @@ struct listen_report {
     Orlop__Ipv4OnlyPort *ports[64];
 };
 /* Sets H->ipv4_only, which is valid until the next event. */
-void listen_check_report(const struct core *core, struct listen_report *storage,
-                         Orlop__Heartbeat *h);
+void listen_check_report_ipv4_only(const struct core *core, struct listen_report *storage,
+                                   Orlop__Heartbeat *h);
 
 int64_t listen_check__interval_ms(int64_t waited_ms, bool has_closed_port);
 /* Records a listener on PORT. */
-void listen_check__found(struct task_ports *p, uint32_t port, bool loopback);
+void listen_check__record_listener(struct task_ports *p, uint32_t port, bool loopback);
 
 #endif

@@ -45,7 +45,7 @@ static void dispatch(struct net_thread_job *j, struct net *n) {
     net_dispatch(n);
 }
 
-static void begin_dispatch(struct net_thread *k) {
+static void queue_event_dispatch(struct net_thread *k) {
     if (k->dispatching || k->closing) return;
     k->dispatching = true;
     for (int i = 0; i < k->n_polls; i++)
@@ -56,40 +56,40 @@ static void begin_dispatch(struct net_thread *k) {
 static void on_readable(uv_poll_t *h, int status, int events) {
     (void) status;
     (void) events;
-    begin_dispatch(h->data);
+    queue_event_dispatch(h->data);
 }
 
 static void resume_polling(struct net_thread *k) {
     for (int i = 0; i < k->n_polls; i++) uv_poll_start(&k->polls[i], UV_READABLE, on_readable);
 }
 
-static void dispatched(struct net_thread_job *j) {
+static void on_dispatch_done(struct net_thread_job *j) {
     struct net_thread *k = container_of(j, struct net_thread, dispatch);
     k->dispatching = false;
     if (!k->closing) resume_polling(k);
 }
 
-static void on_step(void *ctx) {
-    begin_dispatch(ctx);
+static void on_dispatch_timer(void *ctx) {
+    queue_event_dispatch(ctx);
 }
 
-static void arm_step(struct net_thread *k) {
+static void arm_dispatch_timer(struct net_thread *k) {
     if (k->wait_ms < 0)
         timer_stop(&k->step);
     else
-        timer_start(&k->step, k->core->loop, k->wait_ms, on_step, k);
+        timer_start(&k->step, k->core->loop, k->wait_ms, on_dispatch_timer, k);
 }
 
 /* ---- jobs ---- */
 
-static void after(void *ctx) {
+static void on_job_finished(void *ctx) {
     struct net_thread *k = ctx;
     struct net_thread_job *j = k->running;
     unsigned news = k->news;
     k->running = NULL;
     k->news = 0;
     k->core->jobs--;
-    if (!k->closing) arm_step(k);
+    if (!k->closing) arm_dispatch_timer(k);
     start_next_job(k);
     j->after(j);
     if (news && k->heard) k->heard(k->ctx, news);
@@ -101,7 +101,7 @@ void net_thread_queue(struct net_thread *k, struct net_thread_job *j) {
     start_next_job(k);
 }
 
-void net_thread_notify(struct net_thread *k, enum net_thread_event what) {
+void net_thread_add_pending_event(struct net_thread *k, enum net_thread_event what) {
     k->news |= what;
 }
 
@@ -112,11 +112,11 @@ int net_thread_new(struct core *core, struct net *net, void (*heard)(void *ctx, 
     *k = (struct net_thread){.core = core,
                              .net = net,
                              .wait_ms = -1,
-                             .dispatch = {.run = dispatch, .after = dispatched},
+                             .dispatch = {.run = dispatch, .after = on_dispatch_done},
                              .heard = heard,
                              .ctx = ctx};
     list_init(&k->waiting);
-    int r = work_thread_new(core->loop, run_current_job, after, k, &k->thread);
+    int r = work_thread_new(core->loop, run_current_job, on_job_finished, k, &k->thread);
     if (r < 0) {
         mem_free(k);
         return r;

@@ -28,7 +28,7 @@ must_use int net_thread_new(struct core *core, struct net *net,
                             struct net_thread **ret);
 /* Counts in core.jobs. While that is 0, the loop may use NET directly. */
 void net_thread_queue(struct net_thread *k, struct net_thread_job *j);
-void net_thread_notify(struct net_thread *k, enum net_thread_event what); /* [net] */
+void net_thread_add_pending_event(struct net_thread *k, enum net_thread_event what); /* [net] */
 void net_thread_close(struct net_thread *k); /* K must be idle, or NULL */
 
 #endif

@@ -116,14 +116,14 @@ static void load_kept(struct ports *p) {
     auto_free char *text = NULL;
     paths_state(&p->core->paths, "ports", p->file);
     if (fd_read_file(AT_FDCWD, p->file, RESERVED_PORTS_TEXT_MAX, &text, NULL) < 0) return;
-    reserved_ports_read(&p->kept, text, clock_mono_ms());
-    reserved_ports_write(&p->kept, p->saved);
+    reserved_ports_parse(&p->kept, text, clock_mono_ms());
+    reserved_ports_serialize(&p->kept, p->saved);
 }
 
 /* The next search writes them down. */
 static void note_kept(struct ports *p) {
     static char text[RESERVED_PORTS_TEXT_MAX]; /* [loop] */
-    reserved_ports_write(&p->kept, text);
+    reserved_ports_serialize(&p->kept, text);
     if (str_eq(text, p->saved)) return;
     memcpy(p->saved, text, strlen(text) + 1);
     p->unsaved = true;
@@ -148,7 +148,8 @@ static void leave_out(struct ports *p) {
         for (size_t k = 0; tenant_of(s->app).set && k < s->n_ports; k++) {
             struct port *x = find_port(p, s->ports[k]);
             if (x && leads_somewhere(p, s, s->ports[k]))
-                x->left_out = reserved_ports_has(&p->kept, x->protocol, x->number, x->host_ip, now);
+                x->left_out =
+                    reserved_ports_recently_used(&p->kept, x->protocol, x->number, x->host_ip, now);
         }
     }
 }
@@ -177,10 +178,10 @@ static void saved(void *ctx) {
 static void survey_done(void *ctx) {
     struct ports *p = ctx;
     drop_wanted(p, p->list, p->n); /* those that have come meanwhile */
-    reserved_ports_note_all(&p->kept, &p->seen, clock_mono_ms());
+    reserved_ports_record_host_sockets(&p->kept, &p->seen, clock_mono_ms());
     port_owners_fini(&p->seen);
     note_kept(p);
-    core_queue(p->core, CORE_QUERIES, "(ports)", save, saved, ctx);
+    core_queue_job(p->core, CORE_QUERIES, "(ports)", save, saved, ctx);
 }
 
 void ports_survey(struct ports *p, int64_t now_mono_ms) {
@@ -190,7 +191,7 @@ void ports_survey(struct ports *p, int64_t now_mono_ms) {
     p->n_found = p->n;
     memcpy(p->found, p->list, p->n * sizeof *p->list);
     p->searching = true;
-    core_queue(p->core, CORE_QUERIES, "(ports)", survey, survey_done, p);
+    core_queue_job(p->core, CORE_QUERIES, "(ports)", survey, survey_done, p);
 }
 
 /* ---- the answer ---- */
@@ -260,7 +261,7 @@ static void take_answer(struct ports *p) {
         if (refusal_of(p, x)) continue;
         x->answer = PORTS_HELD;
         changed |= settle(x, true);
-        reserved_ports_taken(&p->kept, x->protocol, x->number, x->host_ip, now);
+        reserved_ports_drop_expired(&p->kept, x->protocol, x->number, x->host_ip, now);
     }
     note_kept(p);
     if (changed) note_changed(p);
@@ -288,7 +289,7 @@ static void search_done(void *ctx) {
     p->searching = false;
     for (size_t i = 0; i < p->n_found; i++) {
         const struct port *x = &p->found[i];
-        if (x->listens) reserved_ports_note(&p->kept, x->protocol, x->number, x->at, now);
+        if (x->listens) reserved_ports_record_use(&p->kept, x->protocol, x->number, x->at, now);
     }
     note_kept(p);
     leave_out(p);
@@ -308,7 +309,7 @@ static void on_reply(struct ports *p, const Orlop__ProxyReply *r) {
     if (p->n_found || p->unsaved) {
         p->searching = true;
         /* Starts wait for it: by a name of its own it is not behind what viewers ask. */
-        core_queue(p->core, CORE_QUERIES, "(ports)", search, search_done, p);
+        core_queue_job(p->core, CORE_QUERIES, "(ports)", search, search_done, p);
         again_in(p, PORTS_RETRY_MS);
     }
     p->answered(p->ctx);

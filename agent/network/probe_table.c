@@ -31,11 +31,11 @@ struct probe_peer *probe_table_find(const struct probe_table *t, uint32_t number
     return t->n ? bsearch(&key, t->peers, t->n, sizeof key, by_number) : NULL;
 }
 
-static struct probe_peer *peer_at(struct list *entry) {
+static struct probe_peer *peer_of_list_entry(struct list *entry) {
     return list_entry(entry, struct probe_peer, queue);
 }
 
-static void move_to(struct list *queue, struct probe_peer *p) {
+static void move_peer_to_queue(struct list *queue, struct probe_peer *p) {
     list_del(&p->queue);
     list_add_tail(queue, &p->queue);
 }
@@ -63,16 +63,16 @@ static void send_probe(struct probe_table *t, struct probe_peer *p) {
 static void start_probes(struct probe_table *t, size_t n) {
     size_t room = PROBE_PENDING_MAX - count_up_to(&t->pending, PROBE_PENDING_MAX);
     for (size_t i = 0; i < n && i < room && !list_empty(&t->idle); i++) {
-        struct probe_peer *p = peer_at(t->idle.next);
-        move_to(&t->pending, p);
+        struct probe_peer *p = peer_of_list_entry(t->idle.next);
+        move_peer_to_queue(&t->pending, p);
         send_probe(t, p);
     }
 }
 
 /* Replaces the entries of QUEUE by their successors in T's new array. */
-static void carry_over(struct probe_table *t, struct list *queue) {
+static void migrate_queue_to_new_peers(struct probe_table *t, struct list *queue) {
     list_each_safe (it, queue) {
-        const struct probe_peer *old = peer_at(it);
+        const struct probe_peer *old = peer_of_list_entry(it);
         struct probe_peer *p = probe_table_find(t, old->number);
         if (p && !p->queue.next && str_eq(p->name, old->name) && p->encrypted == old->encrypted) {
             *p = *old;
@@ -93,9 +93,9 @@ void probe_table_set_peers(struct probe_table *t, uint32_t own_number, struct pr
     t->n = n;
     t->n_confirmed = 0;
     t->changed = true;
-    carry_over(t, &t->idle);
-    carry_over(t, &t->pending);
-    carry_over(t, &t->failed);
+    migrate_queue_to_new_peers(t, &t->idle);
+    migrate_queue_to_new_peers(t, &t->pending);
+    migrate_queue_to_new_peers(t, &t->failed);
     mem_free(old);
     for (size_t i = 0; i < n; i++) { /* each node starts at another peer, to spread the load */
         struct probe_peer *p = &peers[(own_number + i) % n];
@@ -122,25 +122,25 @@ static void retry_probe(struct probe_table *t, struct probe_peer *p) {
                   p->missed_any < PROBE_LIMIT ? ORLOP__PATH_FAULT__KIND__MTU
                   : p->notice_rounds          ? ORLOP__PATH_FAULT__KIND__ONE_WAY
                                               : ORLOP__PATH_FAULT__KIND__NO_RESPONSE);
-        move_to(&t->failed, p);
+        move_peer_to_queue(&t->failed, p);
     }
     reconnect_if_due(t, p);
     send_probe(t, p);
 }
 
-bool probe_table_round(struct probe_table *t) {
+bool probe_table_run_round(struct probe_table *t) {
     bool overdue = !list_empty(&t->pending) || !list_empty(&t->failed);
     for (size_t n = count_up_to(&t->failed, PROBE_BATCH); n > 0; n--)
-        retry_probe(t, peer_at(t->failed.next));
-    list_each_safe (it, &t->pending) retry_probe(t, peer_at(it));
+        retry_probe(t, peer_of_list_entry(t->failed.next));
+    list_each_safe (it, &t->pending) retry_probe(t, peer_of_list_entry(it));
     start_probes(t, PROBE_BATCH);
     return overdue;
 }
 
-void probe_table_response(struct probe_table *t, struct probe_peer *p, bool full_size) {
+void probe_table_handle_response(struct probe_table *t, struct probe_peer *p, bool full_size) {
     bool was_silent = p->missed_any >= PROBE_LIMIT && p->fault != ORLOP__PATH_FAULT__KIND__MTU;
     p->missed_any = p->notice_rounds = 0;
-    /* Full-size probes that were lost together with the small ones say nothing about the MTU. */
+    /* Full-size probes that were lost together with the small ones do not indicate an MTU fault. */
     if (!p->missed_full || (!full_size && !was_silent)) return;
     p->missed_full = 0;
     set_fault(t, p, ORLOP__PATH_FAULT__KIND__NONE);
@@ -154,7 +154,7 @@ void probe_table_response(struct probe_table *t, struct probe_peer *p, bool full
     t->n_confirmed++;
 }
 
-void probe_table_notice(struct probe_table *t, struct probe_peer *p) {
+void probe_table_handle_fault_notice(struct probe_table *t, struct probe_peer *p) {
     p->notice_rounds = PROBE_LIMIT / 2;
     if (p->prompted) return;
     p->prompted = true;

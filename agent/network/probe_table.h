@@ -58,8 +58,8 @@ void probe_table_set_peers(struct probe_table *t, uint32_t own_number, struct pr
 struct probe_peer *probe_table_find(const struct probe_table *t, uint32_t number);
 
 /* Returns true if a response is overdue, so that the next round should come sooner. */
-bool probe_table_round(struct probe_table *t);
-void probe_table_response(struct probe_table *t, struct probe_peer *p, bool full_size);
-void probe_table_notice(struct probe_table *t, struct probe_peer *p);
+bool probe_table_run_round(struct probe_table *t);
+void probe_table_handle_response(struct probe_table *t, struct probe_peer *p, bool full_size);
+void probe_table_handle_fault_notice(struct probe_table *t, struct probe_peer *p);
 
 #endif

@@ -45,19 +45,20 @@ static bool has_wireguard(const struct core *c) {
 
 /* ---- results ---- */
 
-static Orlop__PathFault fault_of(const struct aprobes *p, const struct probe_peer *peer) {
+static Orlop__PathFault path_fault_of_peer(const struct aprobes *p, const struct probe_peer *peer) {
     Orlop__PathFault f = ORLOP__PATH_FAULT__INIT;
     f.number = peer->number;
     f.kind = peer->fault;
-    f.bytes = probe_socket_wire_bytes(&p->socket, peer->encrypted, host_is_v6(&p->core->address));
+    f.bytes =
+        probe_socket_max_wire_bytes(&p->socket, peer->encrypted, host_is_v6(&p->core->address));
     return f;
 }
 
-void aprobes_report(struct aprobes *p, Orlop__Heartbeat *h) {
+void aprobes_add_faults_to_heartbeat(struct aprobes *p, Orlop__Heartbeat *h) {
     size_t n = 0;
     list_each (it, &p->table.failed) {
         if (n == NODE_PATH_FAULTS_MAX) break;
-        p->faults[n] = fault_of(p, list_entry(it, struct probe_peer, queue));
+        p->faults[n] = path_fault_of_peer(p, list_entry(it, struct probe_peer, queue));
         p->fault_list[n] = &p->faults[n];
         n++;
     }
@@ -69,12 +70,13 @@ static void describe_failure(const struct aprobes *p, const struct probe_peer *p
                              struct probe_result *ret) {
     const struct astore_info *info = astore_info(p->core->store);
     const struct astore_object *o = map_get(astore_peers(p->core->store), peer->name);
-    if (!o || ((const Orlop__ViewPeer *) o->message)->down) return; /* in the next view */
+    if (!o || ((const Orlop__ViewPeer *) o->message)->down)
+        return; /* the next view drops this peer */
     const struct path_end from = {p->core->node, info->address, info->nat, has_wireguard(p->core)};
     const struct path_end to = path_end_of_peer(o->message);
-    const Orlop__PathFault fault = fault_of(p, peer);
+    const Orlop__PathFault fault = path_fault_of_peer(p, peer);
     ret->state = PROBES_FAILED;
-    node_path_describe(&from, &to, &fault, ret->text);
+    node_path_describe_fault(&from, &to, &fault, ret->text);
     snprintf(ret->remedy, sizeof ret->remedy, "%s", node_path_remedy(&from, &to, &fault));
 }
 
@@ -94,7 +96,7 @@ static void save_result(struct aprobes *p) {
         p->saved = now;
 }
 
-static void on_publish(void *ctx) {
+static void update_unreachable_peers(void *ctx) {
     struct aprobes *p = ctx;
     struct map now = {0}, *before = &p->core->unreachable;
     bool same = true;
@@ -111,8 +113,8 @@ static void on_publish(void *ctx) {
     if (!same) p->changed(p->ctx);
 }
 
-static void publish_changes(struct aprobes *p) {
-    if (p->table.changed) timer_start(&p->publish, p->core->loop, 0, on_publish, p);
+static void schedule_unreachable_update(struct aprobes *p) {
+    if (p->table.changed) timer_start(&p->publish, p->core->loop, 0, update_unreachable_peers, p);
     p->table.changed = false;
 }
 
@@ -120,23 +122,23 @@ static void publish_changes(struct aprobes *p) {
 
 static void send_probes(void *ctx, const struct probe_peer *peer, bool diagnose) {
     const struct probe_socket *s = &((struct aprobes *) ctx)->socket;
-    uint32_t full = probe_socket_full_bytes(s, peer->encrypted);
+    uint32_t full = probe_socket_max_payload_bytes(s, peer->encrypted);
     probe_socket_send(s, (struct probe_packet){peer->number, PROBE_REQUEST, full});
     if (!diagnose) return;
     probe_socket_send(s, (struct probe_packet){peer->number, PROBE_REQUEST, PROBE_SMALL_BYTES});
     probe_socket_send(s, (struct probe_packet){peer->number, PROBE_NOTICE, PROBE_SMALL_BYTES});
 }
 
-static void receive(struct aprobes *p) {
+static void receive_probe_packets(struct aprobes *p) {
     struct probe_packet in;
     for (; p->reads < READS_PER_ROUND && probe_socket_receive(&p->socket, &in); p->reads++) {
         struct probe_peer *peer = probe_table_find(&p->table, in.node);
         if (in.node && in.type == PROBE_REQUEST)
             probe_socket_send(&p->socket, (struct probe_packet){in.node, PROBE_RESPONSE, in.bytes});
         else if (peer && in.type == PROBE_RESPONSE)
-            probe_table_response(&p->table, peer, in.bytes > PROBE_SMALL_BYTES);
+            probe_table_handle_response(&p->table, peer, in.bytes > PROBE_SMALL_BYTES);
         else if (peer && in.type == PROBE_NOTICE)
-            probe_table_notice(&p->table, peer);
+            probe_table_handle_fault_notice(&p->table, peer);
     }
 }
 
@@ -144,26 +146,26 @@ static void receive(struct aprobes *p) {
 static void on_readable(uv_poll_t *h, int status, int events) {
     struct aprobes *p = h->data;
     (void) status, (void) events;
-    receive(p);
+    receive_probe_packets(p);
     if (p->reads == READS_PER_ROUND) uv_poll_stop(h);
-    publish_changes(p);
+    schedule_unreachable_update(p);
 }
 
 static void listen_for_probes(struct aprobes *p) {
-    probe_socket_refresh(&p->socket);
+    probe_socket_refresh_device(&p->socket);
     if (!uv_is_active((uv_handle_t *) &p->poll)) uv_poll_start(&p->poll, UV_READABLE, on_readable);
 }
 
 /* ---- reconnecting ---- */
 
-static void add_reconnect(void *ctx, const struct probe_peer *peer) {
+static void queue_peer_reconnect(void *ctx, const struct probe_peer *peer) {
     struct aprobes *p = ctx;
     if (p->reconnecting || p->n_reconnects == array_len(p->reconnects)) return; /* retried later */
     p->reconnects[p->n_reconnects].number = peer->number;
     p->reconnects[p->n_reconnects++].alternate = peer->alternate;
 }
 
-/* [net] */
+/* Runs on the network thread. */
 static void reconnect(struct net_thread_job *j, struct net *n) {
     const struct aprobes *p = container_of(j, struct aprobes, job);
     for (size_t i = 0; i < p->n_reconnects; i++)
@@ -171,7 +173,7 @@ static void reconnect(struct net_thread_job *j, struct net *n) {
 }
 
 /* Probes at once, so that the peer sees a working path before it reconnects too. */
-static void reconnected(struct net_thread_job *j) {
+static void on_peers_reconnected(struct net_thread_job *j) {
     struct aprobes *p = container_of(j, struct aprobes, job);
     for (size_t i = 0; i < p->n_reconnects; i++) {
         const struct probe_peer *peer = probe_table_find(&p->table, p->reconnects[i].number);
@@ -188,10 +190,11 @@ static void on_round(void *ctx) {
     if (p->core->stop != CORE_RUNS || !p->table.n) return;
     p->reads = 0;
     listen_for_probes(p);
-    if (!list_empty(&p->table.pending)) receive(p); /* after a stall, timers run before I/O */
-    bool overdue = probe_table_round(&p->table);
+    if (!list_empty(&p->table.pending))
+        receive_probe_packets(p); /* after a stall, timers run before I/O */
+    bool overdue = probe_table_run_round(&p->table);
     timer_start(&p->round, p->core->loop, overdue ? RETRY_MS : ROUND_MS, on_round, p);
-    publish_changes(p);
+    schedule_unreachable_update(p);
     if (!p->n_reconnects || p->reconnecting) return;
     p->reconnecting = true;
     net_thread_queue(p->kernel, &p->job);
@@ -212,7 +215,7 @@ static bool open_socket(struct aprobes *p) {
 void aprobes_set_peers(struct aprobes *p, uint32_t own_number, Orlop__ViewPeer *const *peers,
                        size_t n) {
     if (own_number && !open_socket(p)) return;
-    struct probe_peer *v = core_must(mem_array(n + 1, sizeof *v));
+    struct probe_peer *v = core_require_alloc(mem_array(n + 1, sizeof *v));
     size_t count = 0;
     for (size_t i = 0; own_number && i < n; i++) {
         const Orlop__ViewPeer *m = peers[i];
@@ -226,19 +229,19 @@ void aprobes_set_peers(struct aprobes *p, uint32_t own_number, Orlop__ViewPeer *
     probe_table_set_peers(&p->table, own_number, v, count);
     if (count && !timer_active(&p->round))
         timer_start(&p->round, p->core->loop, RETRY_MS, on_round, p);
-    publish_changes(p);
+    schedule_unreachable_update(p);
 }
 
 struct aprobes *aprobes_new(struct core *core, struct net_thread *kernel,
                             void (*changed)(void *ctx), void *ctx) {
-    static const struct probe_ops ops = {send_probes, add_reconnect};
-    struct aprobes *p = core_must(mem_alloc(sizeof *p));
+    static const struct probe_ops ops = {send_probes, queue_peer_reconnect};
+    struct aprobes *p = core_require_alloc(mem_alloc(sizeof *p));
     *p = (struct aprobes){.core = core,
                           .kernel = kernel,
                           .changed = changed,
                           .ctx = ctx,
                           .socket = {.fd = -1},
-                          .job = {.run = reconnect, .after = reconnected}};
+                          .job = {.run = reconnect, .after = on_peers_reconnected}};
     probe_table_init(&p->table, &ops, p);
     (void) !probe_result_save(&core->paths, &p->saved); /* discards the previous agent's result */
     return p;

@@ -16,7 +16,7 @@ struct aprobes *aprobes_new(struct core *core, struct net_thread *kernel,
 void aprobes_set_peers(struct aprobes *p, uint32_t own_number, Orlop__ViewPeer *const *peers,
                        size_t n);
 /* Sets H->path_faults, which is valid until the next event. */
-void aprobes_report(struct aprobes *p, Orlop__Heartbeat *h);
+void aprobes_add_faults_to_heartbeat(struct aprobes *p, Orlop__Heartbeat *h);
 void aprobes_close(struct aprobes *p); /* the network thread must be idle */
 
 #endif

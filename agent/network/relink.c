@@ -88,13 +88,13 @@ int relink_make(int proc, const char *sandbox, const struct prepare_network *net
 
 static void run_widen(void *ctx) {
     struct relink_job *j = ctx;
-    auto_fd int proc = process_open_first(j->pid, j->start_ticks);
+    auto_fd int proc = process_open_by_start_time(j->pid, j->start_ticks);
     j->status = make(proc, j->sandbox, j->networks, j->n_networks, true, &j->err);
 }
 
 static void run(void *ctx) {
     struct relink_job *j = ctx;
-    auto_fd int proc = process_open_first(j->pid, j->start_ticks);
+    auto_fd int proc = process_open_by_start_time(j->pid, j->start_ticks);
     j->status = relink_make(proc, j->sandbox, j->networks, j->n_networks, &j->err);
 }
 
@@ -123,7 +123,7 @@ static bool has_links(const struct task *t) {
 
 static struct relink_job *new_job(struct core *core, const struct aview *view,
                                   const struct task *t) {
-    struct relink_job *j = core_must(mem_zalloc(sizeof *j));
+    struct relink_job *j = core_require_alloc(mem_zalloc(sizeof *j));
     j->core = core;
     j->pid = t->run.pid;
     j->start_ticks = t->run.start_ticks;
@@ -141,7 +141,7 @@ static void look(struct core *core, const struct aview *view, struct task *t) {
     if (t->parts.relinking || aview_all_links_exist(t->st->spec, sandbox)) return;
     struct relink_job *j = new_job(core, view, t);
     t->parts.relinking = true;
-    core_queue(core, CORE_TASKS, t->st->spec->app, run, done, j);
+    core_queue_job(core, CORE_TASKS, t->st->spec->app, run, done, j);
 }
 
 void relink_check(struct core *core, const struct aview *view) {
@@ -165,7 +165,8 @@ static uint64_t count_large(const struct core *core, const struct task *t) {
     const Orlop__TaskSpec *spec = t->st->spec;
     uint64_t sum = 0;
     for (size_t i = 0; i < spec->n_addresses; i++) {
-        const Orlop__ViewNetwork *n = desired_net_network(core->store, spec->addresses[i]->network);
+        const Orlop__ViewNetwork *n =
+            desired_net_find_network(core->store, spec->addresses[i]->network);
         if (n && n->prefix_len < POOLS_SUBNET_PREFIX && (n->internal || spec->n_addresses > 1) &&
             value_subnets_overlap(n->subnet, n->prefix_len, p->networks, p->networks_len))
             sum += UINT64_C(1) << (32 - n->prefix_len);
@@ -180,7 +181,7 @@ void relink_widen(struct core *core, const struct aview *view, struct task *t) {
     t->parts.widened = count_large(core, t);
     if (!t->parts.widened || t->parts.widened == before) return;
     struct relink_job *j = new_job(core, view, t);
-    core_queue(core, CORE_TASKS, t->st->spec->app, run_widen, widened, j);
+    core_queue_job(core, CORE_TASKS, t->st->spec->app, run_widen, widened, j);
 }
 
 void relink_widen_all(struct core *core, const struct aview *view) {

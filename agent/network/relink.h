@@ -16,7 +16,7 @@ void relink_check(struct core *core, const struct aview *view);
 void relink_widen(struct core *core, const struct aview *view, struct task *t);
 void relink_widen_all(struct core *core, const struct aview *view);
 
-/* [pool] Creates SANDBOX's missing interfaces for N NETWORKS. PROC comes from process_open_first. Returns their
+/* [pool] Creates SANDBOX's missing interfaces for N NETWORKS. PROC comes from process_open_by_start_time. Returns their
  * count, or -ESRCH if the container has exited. */
 struct prepare_network;
 must_use int relink_make(int proc, const char *sandbox, const struct prepare_network *networks,

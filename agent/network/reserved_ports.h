@@ -30,20 +30,21 @@ struct reserved_ports {
 };
 
 /* Records a host listener. */
-void reserved_ports_note(struct reserved_ports *k, uint32_t protocol, uint32_t number,
-                         const char *at, int64_t now_mono_ms);
+void reserved_ports_record_use(struct reserved_ports *k, uint32_t protocol, uint32_t number,
+                               const char *at, int64_t now_mono_ms);
 /* Records all listeners in SEEN, and drops expired entries so that a reload cannot revive them. */
-void reserved_ports_note_all(struct reserved_ports *k, const struct port_owners *seen,
-                             int64_t now_mono_ms);
+void reserved_ports_record_host_sockets(struct reserved_ports *k, const struct port_owners *seen,
+                                        int64_t now_mono_ms);
 /* True if an unexpired reservation conflicts with binding HOST_IP ("" = any). */
-bool reserved_ports_has(const struct reserved_ports *k, uint32_t protocol, uint32_t number,
-                        const char *host_ip, int64_t now_mono_ms);
+bool reserved_ports_recently_used(const struct reserved_ports *k, uint32_t protocol,
+                                  uint32_t number, const char *host_ip, int64_t now_mono_ms);
 /* Drops expired reservations of a port that has a new owner. */
-void reserved_ports_taken(struct reserved_ports *k, uint32_t protocol, uint32_t number,
-                          const char *host_ip, int64_t now_mono_ms);
+void reserved_ports_drop_expired(struct reserved_ports *k, uint32_t protocol, uint32_t number,
+                                 const char *host_ip, int64_t now_mono_ms);
 
-void reserved_ports_write(const struct reserved_ports *k, char ret[static RESERVED_PORTS_TEXT_MAX]);
+void reserved_ports_serialize(const struct reserved_ports *k,
+                              char ret[static RESERVED_PORTS_TEXT_MAX]);
 /* Loads TEXT, treating each port as just seen. Skips invalid lines. */
-void reserved_ports_read(struct reserved_ports *k, char *text, int64_t now_mono_ms);
+void reserved_ports_parse(struct reserved_ports *k, char *text, int64_t now_mono_ms);
 
 #endif

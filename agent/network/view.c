@@ -48,7 +48,7 @@ struct aview {
     bool pools_noted;
     char plain[256];                      /* machines to which nothing is encrypted */
     char *servers[CHECK_NAMESERVERS_MAX]; /* of the task that asks */
-    struct map askers;                    /* dns_client_find's */
+    struct map askers;                    /* dns_client_find_task_by_address's */
 
     /* On its way to the kernel: the network's thread has these until `applied`. */
     struct net_thread_job job;
@@ -98,9 +98,9 @@ static void on_names(void *ctx) {
     struct aview *v = ctx;
     struct wanted w;
     if (v->failing) return; /* they come with the whole view */
-    if (desired_net_all(&w, v->core->store, v->ports) < 0)
+    if (desired_net_build_full(&w, v->core->store, v->ports) < 0)
         core_fatal("cannot build the DNS table", -ENOMEM);
-    avoid_unreachable(v->core, w.services, w.n_services, &w.avoided);
+    avoid_unreachable_endpoints(v->core, w.services, w.n_services, &w.avoided);
     apply_names(v, &w);
     desired_net_fini(&w);
 }
@@ -128,8 +128,9 @@ static void tell_plain(struct aview *v, const struct wanted *l) {
 static void note_pools(struct aview *v, const struct pools *p) {
     char path[PATHS_FULL_MAX], text[2 * POOLS_CIDR_MAX + 2], a[POOLS_CIDR_MAX], b[POOLS_CIDR_MAX];
     if (v->pools_noted && pools_same(&v->pools, p)) return;
-    int n = snprintf(text, sizeof text, "%s %s\n", pools_cidr(p->networks, p->networks_len, a),
-                     pools_cidr(p->vips, p->vips_len, b));
+    int n =
+        snprintf(text, sizeof text, "%s %s\n", pools_format_cidr(p->networks, p->networks_len, a),
+                 pools_format_cidr(p->vips, p->vips_len, b));
     int r = fd_replace_file(AT_FDCWD, paths_run(&v->core->paths, "pools", path), text, (size_t) n,
                             0644);
     if (r < 0) log_warn("view.pools", "err=\"%s\"", err_text(r));
@@ -177,11 +178,11 @@ static void run(struct net_thread_job *j, struct net *n) {
     const struct wanted *w = &v->wanted;
     v->err = (struct err){0};
     v->status = w->whole ? apply_all(n, w, &v->err) : apply_changes(n, w, &v->err);
-    if (v->status == 0) v->status = faults_find(&v->found, n, w);
+    if (v->status == 0) v->status = faults_collect_unapplied(&v->found, n, w);
 }
 
 bool aview_forwards(const struct aview *v, const Orlop__Port *port) {
-    return desired_net_forwards(&v->wanted, port);
+    return desired_net_is_port_forwarded(&v->wanted, port);
 }
 
 /* ---- [loop] ---- */
@@ -210,12 +211,12 @@ static void failed(struct aview *v) {
 static void succeeded(struct aview *v) {
     struct wanted w = v->wanted; /* whoever hears of it may have the next one applied */
     v->wanted = (struct wanted){0};
-    if (faults_take(&v->faults, &v->found, &w) < 0)
+    if (faults_merge_update(&v->faults, &v->found, &w) < 0)
         core_fatal("cannot build the network view", -ENOMEM);
     if (w.whole && v->look == LOOK_ASKED) v->look = LOOK_NEW;
     take_names(v, &w);
     if (w.whole) aprobes_set_peers(v->probes, w.own.number, w.peers, w.n_peers);
-    if (w.egress.n) aegress_watch(v->egress);
+    if (w.egress.n) aegress_start_polling_counters(v->egress);
     uint64_t idx = w.idx;
     bool ports = w.ports;
     desired_net_fini(&w);
@@ -257,10 +258,11 @@ static void applied(struct net_thread_job *j) {
 static void take(struct aview *v) {
     struct store_changes *c = astore_changes(v->core->store);
     bool whole = c->whole || v->failing;
-    int r = whole ? desired_net_all(&v->wanted, v->core->store, v->ports)
-                  : desired_net_changes(&v->wanted, v->core->store, v->ports, c);
+    int r = whole ? desired_net_build_full(&v->wanted, v->core->store, v->ports)
+                  : desired_net_build_incremental(&v->wanted, v->core->store, v->ports, c);
     if (r < 0) core_fatal("cannot build the network view", r);
-    avoid_unreachable(v->core, v->wanted.services, v->wanted.n_services, &v->wanted.avoided);
+    avoid_unreachable_endpoints(v->core, v->wanted.services, v->wanted.n_services,
+                                &v->wanted.avoided);
     if (whole) note_pools(v, &v->wanted.pools);
     store_changes_reset(c);
 }
@@ -313,7 +315,7 @@ static char *tenant_name_of(const struct aview *v, uint32_t owner) {
     void *value;
     for (size_t i = 0; map_next(astore_networks(v->core->store), &i, &key, &value);) {
         const Orlop__ViewNetwork *n = ((const struct astore_object *) value)->message;
-        if (n->connections && net_owner(n) == owner) return n->tenant;
+        if (n->connections && net_tenant_conn_limit_key(n) == owner) return n->tenant;
     }
     return NULL;
 }
@@ -342,9 +344,9 @@ size_t aview_crowded(struct aview *v, char *ret[static NET_CROWDED_MAX]) {
 }
 
 void aview_report(struct aview *v, Orlop__Heartbeat *h) {
-    aegress_report(v->egress, h);
-    aprobes_report(v->probes, h);
-    listen_check_report(v->core, &v->listeners, h);
+    aegress_add_denials_to_heartbeat(v->egress, h);
+    aprobes_add_faults_to_heartbeat(v->probes, h);
+    listen_check_report_ipv4_only(v->core, &v->listeners, h);
 }
 
 uint64_t aview_applied_idx(const struct aview *v) {
@@ -373,7 +375,7 @@ size_t aview_task_networks(const struct aview *v, const Orlop__TaskSpec *task,
     size_t n = 0;
     for (size_t i = 0; i < task->n_addresses && i < LIMIT_NETWORKS; i++) {
         const Orlop__ViewNetwork *network =
-            desired_net_network(v->core->store, task->addresses[i]->network);
+            desired_net_find_network(v->core->store, task->addresses[i]->network);
         if (!network) continue;
         ret[n] = (struct prepare_network){.id = network->id,
                                           .address = task->addresses[i]->address,
@@ -432,7 +434,7 @@ int aview_check_networks(struct aview *v, const Orlop__TaskSpec *task, struct er
                        ASTORE_TENANT_ADDRESSES, ASTORE_TENANTS_ADDRESSES);
     for (size_t i = 0; r == 0 && i < task->n_addresses; i++) {
         const Orlop__ViewNetwork *n =
-            desired_net_network(v->core->store, task->addresses[i]->network);
+            desired_net_find_network(v->core->store, task->addresses[i]->network);
         if (!n) continue;
         if (faults_get(&v->faults, FAULT_ADDRESS, task->addresses[i]->address))
             return err_say(err, -EADDRINUSE,
@@ -477,12 +479,14 @@ bool aview_all_links_exist(const Orlop__TaskSpec *task, const char *sandbox) {
 static void describe(void *arg, uint32_t address, struct agent_dns_task *ret) {
     struct aview *v = arg;
     const struct astore *s = v->core->store;
-    const Orlop__TaskSpec *t = dns_client_find(astore_tasks(s), &v->askers, address);
+    const Orlop__TaskSpec *t =
+        dns_client_find_task_by_address(astore_tasks(s), &v->askers, address);
     if (address) ret->filter = aegress_dns_filter(v->egress); /* 0 is the host */
     if (!t) return;
     ret->app = t->app;
     ret->servers = v->servers;
-    ret->n_servers = dns_client_servers(t, astore_networks(s), &astore_info(s)->pools, v->servers);
+    ret->n_servers =
+        dns_client_allowed_servers(t, astore_networks(s), &astore_info(s)->pools, v->servers);
 }
 
 int aview_new(struct core *core, struct net_thread *kernel, struct ports *ports,

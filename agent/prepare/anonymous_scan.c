@@ -37,8 +37,8 @@ static uint64_t hash_pair(uint64_t a, uint64_t b) {
     return str_hash(pair, sizeof pair);
 }
 
-static bool add_tree(int parent, const char *name, uint64_t path_hash, unsigned depth,
-                     struct anonymous_scan *scan, struct fingerprint *f) {
+static bool fingerprint_tree(int parent, const char *name, uint64_t path_hash, unsigned depth,
+                             struct anonymous_scan *scan, struct fingerprint *f) {
     auto_dir DIR *d = depth < ANONYMOUS_DEPTH_MAX ? open_directory(parent, name, scan) : NULL;
     if (!d) return false;
     for (const struct dirent *e; (e = fd_next_entry(d));) {
@@ -47,7 +47,7 @@ static bool add_tree(int parent, const char *name, uint64_t path_hash, unsigned 
             fstatat(dirfd(d), e->d_name, &st, AT_SYMLINK_NOFOLLOW) < 0)
             return false;
         uint64_t hash = hash_pair(path_hash, str_hash(e->d_name, strlen(e->d_name)));
-        if (S_ISDIR(st.st_mode) && !add_tree(dirfd(d), e->d_name, hash, depth + 1, scan, f))
+        if (S_ISDIR(st.st_mode) && !fingerprint_tree(dirfd(d), e->d_name, hash, depth + 1, scan, f))
             return false;
         if (!S_ISREG(st.st_mode) && !S_ISLNK(st.st_mode)) continue;
         if (++f->files > f->files_max) return false;
@@ -63,11 +63,12 @@ static const char *format_fingerprint(const struct fingerprint *f,
     return buf;
 }
 
-void anonymous_record_initial(const char *dir) {
+void anonymous_save_initial_fingerprint(const char *dir) {
     char text[FINGERPRINT_MAX];
     struct fingerprint f = {.files_max = ANONYMOUS_ENTRIES_MAX};
     auto_fd int volume = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    if (volume >= 0 && add_tree(volume, "_data", 0, 0, &(struct anonymous_scan){0}, &f) && f.files)
+    if (volume >= 0 && fingerprint_tree(volume, "_data", 0, 0, &(struct anonymous_scan){0}, &f) &&
+        f.files)
         (void) !symlinkat(format_fingerprint(&f, text), volume, INITIAL);
 }
 
@@ -77,11 +78,11 @@ static bool volume_is_unchanged(int parent, const char *name, struct anonymous_s
     if (!d || faccessat(dirfd(d), "disk", F_OK, AT_SYMLINK_NOFOLLOW) == 0) return false;
     (void) !readlinkat(dirfd(d), INITIAL, initial, sizeof initial - 1);
     struct fingerprint f = {.files_max = strtoull(initial, NULL, 10)};
-    return add_tree(dirfd(d), "_data", 0, 0, scan, &f) &&
+    return fingerprint_tree(dirfd(d), "_data", 0, 0, scan, &f) &&
            (!f.files || str_eq(format_fingerprint(&f, text), initial));
 }
 
-bool anonymous_are_unchanged(const char *parent, struct anonymous_scan *scan) {
+bool anonymous_volumes_are_unchanged(const char *parent, struct anonymous_scan *scan) {
     auto_fd int fd = open(parent, O_PATH | O_DIRECTORY | O_CLOEXEC);
     auto_dir DIR *d = fd < 0 ? NULL : open_directory(fd, ".", scan);
     if (!d) return false;

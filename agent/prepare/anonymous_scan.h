@@ -17,9 +17,9 @@ struct anonymous_scan {
 };
 
 /* Records the initial files of the new volume DIR. After a failure they count as data. */
-void anonymous_record_initial(const char *dir);
+void anonymous_save_initial_fingerprint(const char *dir);
 /* Whether every volume in PARENT is empty or has its initial files. False if that is unknown: after an error,
  * beyond the limits above, and for a micro-VM's disk image. */
-bool anonymous_are_unchanged(const char *parent, struct anonymous_scan *scan);
+bool anonymous_volumes_are_unchanged(const char *parent, struct anonymous_scan *scan);
 
 #endif

@@ -53,7 +53,7 @@ static enum profile_state profile_state(const char *name) {
     return MISSING;
 }
 
-static bool run_parser(void) {
+static bool load_profile_with_parser(void) {
     static char replace[] = "--replace", no_cache[] = "--skip-cache";
     char path[PROGRAM_PATH_MAX], output[256] = "";
     char *const argv[] = {path, replace, no_cache, NULL};
@@ -71,7 +71,7 @@ void apparmor_load_default(void) {
     static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
     static bool failed;
     pthread_mutex_lock(&lock);
-    if (!failed && profile_state(PROFILE) == MISSING) failed = !run_parser();
+    if (!failed && profile_state(PROFILE) == MISSING) failed = !load_profile_with_parser();
     pthread_mutex_unlock(&lock);
 }
 
@@ -86,26 +86,26 @@ char *apparmor_profile_of(const char *app, const Orlop__Service *s) {
     return *s->apparmor || exempt || profile_state(PROFILE) != LOADED ? s->apparmor : name;
 }
 
-static bool read_start(const char *path, char ret[static PROC_TEXT_MAX]) {
+static bool read_file_prefix(const char *path, char ret[static PROC_TEXT_MAX]) {
     auto_fd int fd = open(path, O_RDONLY | O_CLOEXEC);
     const ssize_t n = fd < 0 ? -1 : fd_read_full(fd, ret, PROC_TEXT_MAX - 1);
     ret[n > 0 ? n : 0] = 0;
     return n > 0;
 }
 
-bool apparmor_is_default(int pid, bool is_init) {
+bool apparmor_pid_has_default_profile(int pid, bool is_init) {
     char path[2 * PROC_TEXT_MAX], text[PROC_TEXT_MAX];
     snprintf(path, sizeof path, "/proc/%d/task/%d/children", pid, pid);
     if (!is_init)
         snprintf(text, sizeof text, "%d", pid);
-    else if (!read_start(path, text))
+    else if (!read_file_prefix(path, text))
         return false;
     text[strcspn(text, " ")] = 0;
     snprintf(path, sizeof path, "/proc/%s/attr/apparmor/current", text);
-    return read_start(path, text) && str_starts(text, PROFILE " (");
+    return read_file_prefix(path, text) && str_starts(text, PROFILE " (");
 }
 
-int apparmor_check(const char *name, struct err *err) {
+int apparmor_check_profile_loaded(const char *name, struct err *err) {
     if (!*name || str_eq(name, DOCKER_PROFILE)) return 0;
     enum profile_state state = profile_state(name);
     if (state == NO_APPARMOR) return err_say(err, -EOPNOTSUPP, "this node has no AppArmor");

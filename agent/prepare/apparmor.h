@@ -15,8 +15,8 @@ void apparmor_load_default(void);
 /* The profile for the processes of APP's service S; "": none. Borrowed from S, or static. */
 char *apparmor_profile_of(const char *app, const Orlop__Service *s);
 /* Fails if a container that asks for the profile NAME would not start. */
-must_use int apparmor_check(const char *name, struct err *err);
+must_use int apparmor_check_profile_loaded(const char *name, struct err *err);
 /* Whether a container's program runs under the default profile. IS_INIT: PID is Orlop's init, which has none. */
-bool apparmor_is_default(int pid, bool is_init);
+bool apparmor_pid_has_default_profile(int pid, bool is_init);
 
 #endif

@@ -26,8 +26,8 @@ static void find_by_sandbox(const struct paths *p, const char *sandbox,
 
 /* The full container ID fits the keeper's record if the numbers in the sandbox name have at most 26
  * digits in total, or 13 in a tenant's group. */
-void cgroup_name_new(const char *sandbox, const Orlop__TaskSpec *task, bool groups,
-                     char buf[static CGROUP_NAME_MAX]) {
+void cgroup_name_format(const char *sandbox, const Orlop__TaskSpec *task, bool groups,
+                        char buf[static CGROUP_NAME_MAX]) {
     char id[CONTAINER_ID_MAX], hash[CONTAINER_ID_MAX], tenant[TENANT_FULL_MAX];
     int room = RECORD_CGROUP_MAX - (int) sizeof "-" - (int) strlen(sandbox);
     container_id_of(*task->root ? task->root : task->task, id);
@@ -43,17 +43,18 @@ void cgroup_name_new(const char *sandbox, const Orlop__TaskSpec *task, bool grou
     }
 }
 
-const char *cgroup_name_of(const struct paths *p, const char *sandbox, const Orlop__TaskSpec *task,
-                           char buf[static CGROUP_NAME_MAX]) {
+const char *cgroup_name_find_existing(const struct paths *p, const char *sandbox,
+                                      const Orlop__TaskSpec *task,
+                                      char buf[static CGROUP_NAME_MAX]) {
     snprintf(buf, CGROUP_NAME_MAX, "%s", sandbox);
     if (cgroup_exists(p->cgroup, sandbox)) return buf;
     if (!task) {
         find_by_sandbox(p, sandbox, buf);
         return buf;
     }
-    cgroup_name_new(sandbox, task, false, buf);
+    cgroup_name_format(sandbox, task, false, buf);
     if (tenant_of(task->app).set && !cgroup_exists(p->cgroup, buf))
-        cgroup_name_new(sandbox, task, true, buf);
+        cgroup_name_format(sandbox, task, true, buf);
     return buf;
 }
 
@@ -61,5 +62,5 @@ const char *cgroup_name_of_task(const struct paths *p, const struct task *t,
                                 char buf[static CGROUP_NAME_MAX]) {
     char sandbox[TASK_SANDBOX_MAX];
     task_sandbox_name(t->id, t->boot, t->attempt, sandbox);
-    return cgroup_name_of(p, sandbox, t->st ? t->st->spec : NULL, buf);
+    return cgroup_name_find_existing(p, sandbox, t->st ? t->st->spec : NULL, buf);
 }

@@ -12,11 +12,12 @@
 enum { CGROUP_NAME_MAX = TASK_SANDBOX_MAX };
 
 /* Builds the name of a new cgroup. GROUPS: the keeper supports tenant groups. */
-void cgroup_name_new(const char *sandbox, const Orlop__TaskSpec *task, bool groups,
-                     char buf[static CGROUP_NAME_MAX]);
+void cgroup_name_format(const char *sandbox, const Orlop__TaskSpec *task, bool groups,
+                        char buf[static CGROUP_NAME_MAX]);
 /* Returns BUF with the existing cgroup's name, or else a new name. If TASK is NULL, searches all cgroups. */
-const char *cgroup_name_of(const struct paths *p, const char *sandbox, const Orlop__TaskSpec *task,
-                           char buf[static CGROUP_NAME_MAX]);
+const char *cgroup_name_find_existing(const struct paths *p, const char *sandbox,
+                                      const Orlop__TaskSpec *task,
+                                      char buf[static CGROUP_NAME_MAX]);
 /* The same for T's current attempt. */
 const char *cgroup_name_of_task(const struct paths *p, const struct task *t,
                                 char buf[static CGROUP_NAME_MAX]);

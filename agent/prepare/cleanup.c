@@ -32,7 +32,7 @@ static int remove_cgroup(const struct paths *p, const char *sandbox, struct err 
 int cleanup_attempt(const struct paths *p, const char *sandbox, const char *cgroup,
                     struct err *err) {
     char dir[PREPARE_PATH_MAX];
-    tmpfs_quota_release(AT_FDCWD, prepare_private_dir(p, sandbox, dir));
+    tmpfs_quota_truncate_files(AT_FDCWD, prepare_private_dir(p, sandbox, dir));
     int r = fd_remove_tree(AT_FDCWD, dir);
     if (r < 0) return err_set(err, r, "cannot remove %s", dir);
     r = remove_cgroup(p, cgroup, err);
@@ -75,7 +75,7 @@ static int sweep_dir(const char *dir, const struct strv *known, struct err *err)
     while ((e = readdir(d)) != NULL) {
         if (*e->d_name == '.' || is_known(known, e->d_name)) continue;
         struct err mine = {0};
-        tmpfs_quota_release(dirfd(d), e->d_name);
+        tmpfs_quota_truncate_files(dirfd(d), e->d_name);
         int r = fd_remove_tree(dirfd(d), e->d_name);
         if (r < 0) err_set(&mine, r, "cannot remove %s/%s", dir, e->d_name);
         note(r, &first, err, &mine);

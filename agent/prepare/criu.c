@@ -39,7 +39,8 @@ static const char *unsupported_setting(const Orlop__TaskSpec *task) {
     return NULL;
 }
 
-int criu_admit(const Orlop__TaskSpec *task, struct criu_programs *ret, struct err *err) {
+int criu_check_task_supported(const Orlop__TaskSpec *task, struct criu_programs *ret,
+                              struct err *err) {
     const char *obstacle = unsupported_setting(task);
     if (tenant_of(task->app).set)
         return err_say(err, -EPERM,
@@ -60,7 +61,8 @@ static const char *volume_name_of(const Orlop__TaskSpec *task, const Orlop__Moun
     return NULL;
 }
 
-const char *criu_left_out(const Orlop__TaskSpec *task, const Orlop__CaptureRequest *q) {
+const char *criu_find_uncaptured_volume(const Orlop__TaskSpec *task,
+                                        const Orlop__CaptureRequest *q) {
     for (size_t i = 0; i < task->spec->n_mounts; i++) {
         const char *volume = volume_name_of(task, task->spec->mounts[i]);
         bool kept = !volume;
@@ -71,7 +73,8 @@ const char *criu_left_out(const Orlop__TaskSpec *task, const Orlop__CaptureReque
     return NULL;
 }
 
-const char *criu_written_by(const Orlop__TaskSpec *task, const Orlop__TaskSpec *other) {
+const char *criu_find_shared_written_mount(const Orlop__TaskSpec *task,
+                                           const Orlop__TaskSpec *other) {
     for (size_t i = 0; i < other->spec->n_mounts; i++) {
         const Orlop__Mount *m = other->spec->mounts[i];
         const char *volume = volume_name_of(other, m);
@@ -111,7 +114,7 @@ static uint8_t *pack_privileges(const Orlop__Service *s, size_t *ret_len) {
     return pb_pack(&r.base, ret_len);
 }
 
-int criu_note_rights(const Orlop__Service *s, int folder, struct err *err) {
+int criu_save_privileges(const Orlop__Service *s, int folder, struct err *err) {
     size_t len;
     auto_free uint8_t *rights = pack_privileges(s, &len);
     auto_fd int fd = openat(folder, RIGHTS_FILE, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
@@ -119,7 +122,7 @@ int criu_note_rights(const Orlop__Service *s, int folder, struct err *err) {
     return r < 0 ? err_set(err, r, "cannot record the container's privileges") : 0;
 }
 
-int criu_check_rights(const Orlop__Service *s, int folder, struct err *err) {
+int criu_check_privileges_unchanged(const Orlop__Service *s, int folder, struct err *err) {
     size_t len, saved_len = 0;
     auto_free uint8_t *rights = pack_privileges(s, &len);
     auto_free char *saved = NULL;

@@ -15,14 +15,17 @@ struct criu_programs {
 };
 
 /* Checks that TASK may be checkpointed or restored, and locates the programs. */
-must_use int criu_admit(const Orlop__TaskSpec *task, struct criu_programs *ret, struct err *err);
+must_use int criu_check_task_supported(const Orlop__TaskSpec *task, struct criu_programs *ret,
+                                       struct err *err);
 
 /* Return the target of a volume of TASK that Q excludes, or that OTHER can write; otherwise NULL. */
-const char *criu_left_out(const Orlop__TaskSpec *task, const Orlop__CaptureRequest *q);
-const char *criu_written_by(const Orlop__TaskSpec *task, const Orlop__TaskSpec *other);
+const char *criu_find_uncaptured_volume(const Orlop__TaskSpec *task,
+                                        const Orlop__CaptureRequest *q);
+const char *criu_find_shared_written_mount(const Orlop__TaskSpec *task,
+                                           const Orlop__TaskSpec *other);
 
 /* Save and compare S's privileges in the checkpoint directory FOLDER. */
-must_use int criu_note_rights(const Orlop__Service *s, int folder, struct err *err);
-must_use int criu_check_rights(const Orlop__Service *s, int folder, struct err *err);
+must_use int criu_save_privileges(const Orlop__Service *s, int folder, struct err *err);
+must_use int criu_check_privileges_unchanged(const Orlop__Service *s, int folder, struct err *err);
 
 #endif

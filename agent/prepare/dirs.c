@@ -20,8 +20,8 @@ const char *prepare_task_dir(const struct paths *p, const char *id,
     return buf;
 }
 
-const char *prepare_etc_file(const struct paths *p, const char *task, const char *target,
-                             char buf[static PREPARE_PATH_MAX + 16]) {
+const char *prepare_etc_file_path(const struct paths *p, const char *task, const char *target,
+                                  char buf[static PREPARE_PATH_MAX + 16]) {
     char dir[PREPARE_PATH_MAX];
     snprintf(buf, PREPARE_PATH_MAX + 16, "%s%s", prepare_task_dir(p, task, dir),
              target + strlen("/etc"));
@@ -34,14 +34,15 @@ const char *prepare_private_dir(const struct paths *p, const char *sandbox,
     return buf;
 }
 
-bool prepare_has_anonymous(const struct paths *p, const char *task) {
+bool prepare_has_anonymous_volumes(const struct paths *p, const char *task) {
     char dir[PREPARE_PATH_MAX], anonymous[PREPARE_PATH_MAX + 16];
     snprintf(anonymous, sizeof anonymous, "%s/%s", prepare_task_dir(p, task, dir),
              PREPARE_ANONYMOUS);
     return access(anonymous, F_OK) == 0;
 }
 
-int prepare_inherit(const struct paths *p, const char *part, const char *from, const char *to) {
+int prepare_move_task_subdir(const struct paths *p, const char *part, const char *from,
+                             const char *to) {
     char dir[PREPARE_PATH_MAX], old[PREPARE_PATH_MAX + 16], new[sizeof old];
     snprintf(old, sizeof old, "%s/%s", prepare_task_dir(p, from, dir), part);
     snprintf(new, sizeof new, "%s/%s", prepare_task_dir(p, to, dir), part);
@@ -51,7 +52,7 @@ int prepare_inherit(const struct paths *p, const char *part, const char *from, c
     return r < 0 ? r : rename(old, new) == 0 ? 1 : -errno;
 }
 
-int prepare_mount_private(const struct paths *p, struct err *err) {
+int prepare_mount_private_tmpfs(const struct paths *p, struct err *err) {
     char dir[PATHS_FULL_MAX];
     struct statfs fs;
     struct stat here, above;
@@ -68,7 +69,7 @@ int prepare_mount_private(const struct paths *p, struct err *err) {
     return r < 0 ? err_set(err, r, "cannot mount a tmpfs on %s", dir) : 0;
 }
 
-void prepare_unmount_private(const struct paths *p) {
+void prepare_unmount_private_tmpfs(const struct paths *p) {
     char dir[PATHS_FULL_MAX];
     paths_run(p, "private", dir);
     if (sys_umount2(dir, MNT_DETACH) == 0) rmdir(dir);

@@ -18,22 +18,22 @@ enum { PREPARE_PATH_MAX = PATHS_FULL_MAX + 128 };
 #define PREPARE_SOCKET_DIR "docker"
 #define PREPARE_SOCKET "docker.sock"
 #define PREPARE_SOCKET_TARGET "/.orlop-docker"
-bool prepare_has_anonymous(const struct paths *p, const char *task);
+bool prepare_has_anonymous_volumes(const struct paths *p, const char *task);
 /* Atomically moves PART from the finished task FROM to TO, unless TO has it. Returns 1 if TO has it now, 0 if
  * neither does. */
-must_use int prepare_inherit(const struct paths *p, const char *part, const char *from,
-                             const char *to);
+must_use int prepare_move_task_subdir(const struct paths *p, const char *part, const char *from,
+                                      const char *to);
 
 const char *prepare_task_dir(const struct paths *p, const char *id,
                              char buf[static PREPARE_PATH_MAX]);
 /* Returns the host path of a writable file such as "/etc/hosts". */
-const char *prepare_etc_file(const struct paths *p, const char *task, const char *target,
-                             char buf[static PREPARE_PATH_MAX + 16]);
+const char *prepare_etc_file_path(const struct paths *p, const char *task, const char *target,
+                                  char buf[static PREPARE_PATH_MAX + 16]);
 const char *prepare_private_dir(const struct paths *p, const char *sandbox,
                                 char buf[static PREPARE_PATH_MAX]);
 
 /* Mounts the tmpfs RUN/private. Idempotent. */
-must_use int prepare_mount_private(const struct paths *p, struct err *err);
-void prepare_unmount_private(const struct paths *p);
+must_use int prepare_mount_private_tmpfs(const struct paths *p, struct err *err);
+void prepare_unmount_private_tmpfs(const struct paths *p);
 
 #endif

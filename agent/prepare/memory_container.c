@@ -20,12 +20,12 @@ static int make_bundle_dir(const struct prepare_input *in, char ret[static PREPA
     return r < 0 ? err_set(err, r, "cannot create %s", root) : 0;
 }
 
-int memory_container_prepare(const struct prepare_input *in, struct prepared *out, int folder,
-                             struct err *why) {
+int memory_container_prepare_restore(const struct prepare_input *in, struct prepared *out,
+                                     int folder, struct err *why) {
     struct criu_programs programs;
     char bundle_dir[PREPARE_PATH_MAX];
-    int r = criu_admit(in->task, &programs, why);
-    if (r == 0) r = criu_check_rights(in->task->spec, folder, why);
+    int r = criu_check_task_supported(in->task, &programs, why);
+    if (r == 0) r = criu_check_privileges_unchanged(in->task->spec, folder, why);
     if (r == 0) r = make_bundle_dir(in, bundle_dir, why);
     if (r < 0) return r;
     struct arena *a = &out->arena;

@@ -27,11 +27,11 @@ enum {
     FILTER_BYTES = 64 << 10,
 };
 
-static int no_memory(struct err *err) {
+static int out_of_memory_error(struct err *err) {
     return err_set(err, -ENOMEM, "micro-VM");
 }
 
-/* --- the machine --- */
+/* --- CPUs and memory --- */
 
 /* The CPU limit rounded up, at least 1 and at most the host's CPU count. */
 static uint32_t count_cpus(const Orlop__Resources *r) {
@@ -41,7 +41,7 @@ static uint32_t count_cpus(const Orlop__Resources *r) {
     return (uint32_t) (n == 0 ? 1 : n < most ? n : most);
 }
 
-int microvm_begin(struct microvm *vm, struct err *err) {
+int microvm_init_config(struct microvm *vm, struct err *err) {
     const Orlop__Resources *r = vm->in->task->spec->resources;
     struct arena *a = &vm->out->arena;
     uint64_t bytes = r ? r->memory_limit_bytes : 0;
@@ -63,14 +63,14 @@ int microvm_begin(struct microvm *vm, struct err *err) {
     vm->keep = arena_alloc(a, LIMIT_KEEP_FDS * sizeof *vm->keep);
     if (!vm->order.disks || !vm->order.taps || !vm->start.disks || !vm->start.files ||
         !vm->start.renew || !vm->keep)
-        return no_memory(err);
+        return out_of_memory_error(err);
     orlop__guest_renew__init(vm->start.renew); /* orlop-vm fills it in */
     vm->n_keep = 1;                            /* slot 0 is for the VmOrder file */
-    int e = microvm_user(vm->private_dir, &vm->user);
+    int e = microvm_jail_uid(vm->private_dir, &vm->user);
     return e < 0 ? err_set(err, e, "cannot stat %s", vm->private_dir) : 0;
 }
 
-int microvm__keep(struct microvm *vm, int fd, struct err *err) {
+int microvm__add_inherited_fd(struct microvm *vm, int fd, struct err *err) {
     if (vm->n_keep == LIMIT_KEEP_FDS || vm->out->n_fds == LIMIT_MOUNTS) {
         fd_close(&fd);
         return err_say(err, -E2BIG, "a micro-VM can have at most %d file descriptors",
@@ -81,7 +81,7 @@ int microvm__keep(struct microvm *vm, int fd, struct err *err) {
     return VM_SPEC_FD + (int) vm->n_keep++;
 }
 
-static int add_template(struct microvm *vm, struct err *err) {
+static int add_boot_template(struct microvm *vm, struct err *err) {
     struct vm_kind kind = {.memory_bytes = vm->order.memory_bytes,
                            .cpus = vm->order.cpus,
                            .disks = (uint32_t) vm->order.n_disks,
@@ -89,12 +89,13 @@ static int add_template(struct microvm *vm, struct err *err) {
                            .emulated = vm->order.emulated};
     int fds[2];
     enum vm_template_use use =
-        microvm_node_template(vm->in->microvm, vm->in->task->spec->kernel, &kind, fds);
+        microvm_node_choose_template(vm->in->microvm, vm->in->task->spec->kernel, &kind, fds);
     if (use == VM_TEMPLATE_NONE) return 0;
     Orlop__VmTemplate *t = arena_alloc(&vm->out->arena, sizeof *t);
-    int memory = microvm__keep(vm, fds[0], err), state = microvm__keep(vm, fds[1], err);
+    int memory = microvm__add_inherited_fd(vm, fds[0], err),
+        state = microvm__add_inherited_fd(vm, fds[1], err);
     if (memory < 0 || state < 0) return memory < 0 ? memory : state;
-    if (!t) return no_memory(err);
+    if (!t) return out_of_memory_error(err);
     orlop__vm_template__init(t);
     t->fd_memory = memory;
     t->fd_state = state;
@@ -105,7 +106,7 @@ static int add_template(struct microvm *vm, struct err *err) {
 
 /* The files may come from another node and are untrusted. Only regular files are opened, and they
  * are parsed only in the jail. */
-static bool is_saved_machine(int folder, const char *const names[static VM_SAVED__COUNT]) {
+static bool has_saved_vm_files(int folder, const char *const names[static VM_SAVED__COUNT]) {
     struct stat st;
     for (size_t i = 0; i < VM_SAVED__COUNT; i++)
         if (fstatat(folder, names[i], &st, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISREG(st.st_mode))
@@ -113,29 +114,29 @@ static bool is_saved_machine(int folder, const char *const names[static VM_SAVED
     return true;
 }
 
-static int add_saved(struct microvm *vm, struct err *err) {
+static int add_saved_vm_state(struct microvm *vm, struct err *err) {
     static const char *const names[] = VM_SAVED_FILES;
-    if (!is_saved_machine(vm->memory, names)) {
-        prepare_memory_record(vm->in->paths, vm->in->task->task,
-                              "the saved memory is not from a micro-VM");
+    if (!has_saved_vm_files(vm->memory, names)) {
+        prepare_memory_save_resume_result(vm->in->paths, vm->in->task->task,
+                                          "the saved memory is not from a micro-VM");
         return 0;
     }
     Orlop__VmSaved *s = vm->order.saved = arena_alloc(&vm->out->arena, sizeof *s);
-    if (!s) return no_memory(err);
+    if (!s) return out_of_memory_error(err);
     orlop__vm_saved__init(s);
     int32_t *const at[] = {&s->fd_facts, &s->fd_state, &s->fd_memory};
     for (size_t i = 0; i < VM_SAVED__COUNT; i++) {
         int fd = openat(vm->memory, names[i], O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
         *at[i] = fd < 0 ? err_set(err, -errno, "cannot open the saved memory")
-                        : microvm__keep(vm, fd, err);
+                        : microvm__add_inherited_fd(vm, fd, err);
         if (*at[i] < 0) return *at[i];
     }
     return 0;
 }
 
-int microvm_limit(struct microvm *vm, struct cgroup_limits *l, struct err *err) {
+int microvm_add_memory_and_limits(struct microvm *vm, struct cgroup_limits *l, struct err *err) {
     static const struct cgroup_device kvm = {'c', MICROVM_KVM_MAJOR, MICROVM_KVM_MINOR, "rw"};
-    int r = vm->memory < 0 ? add_template(vm, err) : add_saved(vm, err);
+    int r = vm->memory < 0 ? add_boot_template(vm, err) : add_saved_vm_state(vm, err);
     if (r < 0) return r;
     l->memory_bytes = vm->order.memory_bytes + microvm_page_table_bytes(vm->order.memory_bytes) +
                       vm_overhead_bytes(vm->order.cpus, vm->order.emulated);
@@ -149,7 +150,7 @@ int microvm_limit(struct microvm *vm, struct cgroup_limits *l, struct err *err) 
 
 /* --- files --- */
 
-bool microvm_has_target(const struct microvm *vm, const char *target) {
+bool microvm_has_mount_target(const struct microvm *vm, const char *target) {
     for (size_t i = 0; i < vm->start.n_disks; i++)
         if (str_eq(vm->start.disks[i]->target, target)) return true;
     for (size_t i = 0; i < vm->start.n_files; i++)
@@ -163,12 +164,12 @@ int microvm_add_file(struct microvm *vm, const Orlop__GuestFile *f, struct err *
                        "a micro-VM cannot have more than %d files for secrets, configs and /etc",
                        LIMIT_MOUNTS);
     Orlop__GuestFile *own = arena_copy(&vm->out->arena, &f->base);
-    if (!own) return no_memory(err);
+    if (!own) return out_of_memory_error(err);
     vm->start.files[vm->start.n_files++] = own;
     return 0;
 }
 
-/* --- links --- */
+/* --- network interfaces --- */
 
 /* The tap device is deleted when its last descriptor is closed. Addresses and routes are added at
  * the start, as for a container. */
@@ -185,7 +186,7 @@ static int open_tap(const char *name, struct err *err) {
 
 /* Packets that a guest does not read queue in host memory that no cgroup accounts for. For a
  * tenant's VM, all its queues together are limited to a quarter of the guest's memory. */
-static int limit_queue(const struct microvm *vm, const char *name, struct err *err) {
+static int limit_tap_queue_length(const struct microvm *vm, const char *name, struct err *err) {
     enum { PACKET_BYTES = 64 << 10, DEFAULT_PACKETS = 1000 };
     uint64_t packets = vm->order.memory_bytes / 4 / PACKET_BYTES / vm->out->spec.n_links;
     if (!vm->in->owner.set || packets >= DEFAULT_PACKETS) return 0;
@@ -198,18 +199,18 @@ static int limit_queue(const struct microvm *vm, const char *name, struct err *e
 
 static int add_tap(struct microvm *vm, Orlop__SandboxLink *l, struct err *err) {
     Orlop__VmTap *t = arena_alloc(&vm->out->arena, sizeof *t);
-    if (!t) return no_memory(err);
+    if (!t) return out_of_memory_error(err);
     int fd = open_tap(l->host_name, err);
-    if (fd >= 0) fd = microvm__keep(vm, fd, err);
+    if (fd >= 0) fd = microvm__add_inherited_fd(vm, fd, err);
     if (fd < 0) return fd;
     orlop__vm_tap__init(t);
     t->fd = fd;
     vm->order.taps[vm->order.n_taps++] = t;
     l->mac = attach_mac(l);
-    return limit_queue(vm, l->host_name, err);
+    return limit_tap_queue_length(vm, l->host_name, err);
 }
 
-static int add_links(struct microvm *vm, struct err *err) {
+static int add_tap_devices(struct microvm *vm, struct err *err) {
     const Orlop__SandboxSpec *s = &vm->out->spec;
     int r = 0;
     if (vm->order.n_disks + s->n_links > VM_DEVICES_MAX)
@@ -225,7 +226,7 @@ static int read_seccomp_filter(struct microvm *vm, struct err *err) {
     const Orlop__SandboxSpec *s = &vm->out->spec;
     if (s->fd_seccomp < 0) return 0;
     uint8_t *bytes = arena_alloc(&vm->out->arena, FILTER_BYTES);
-    if (!bytes) return no_memory(err);
+    if (!bytes) return out_of_memory_error(err);
     ssize_t n = pread(vm->out->fds[s->fd_seccomp], bytes, FILTER_BYTES, 0);
     if (n <= 0) return err_set(err, n < 0 ? -errno : -EIO, "seccomp profile");
     vm->start.seccomp = (ProtobufCBinaryData){(size_t) n, bytes};
@@ -233,27 +234,27 @@ static int read_seccomp_filter(struct microvm *vm, struct err *err) {
 }
 
 /* orlop-vm reports the start and exit in this file, which survives an agent restart. */
-static int add_report(struct microvm *vm, struct err *err) {
+static int add_status_report_file(struct microvm *vm, struct err *err) {
     char path[MICROVM_REPORT_MAX];
     microvm_report_path(vm->in->paths, vm->in->task->task, path);
     int fd = open(path, O_RDWR | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (fd < 0) return err_set(err, -errno, "cannot create %s", path);
-    return vm->order.fd_report = microvm__keep(vm, fd, err);
+    return vm->order.fd_report = microvm__add_inherited_fd(vm, fd, err);
 }
 
 /* The file has no name, so the guest's memory is deleted however the VM ends. */
 static int add_suspend_file(struct microvm *vm, struct err *err) {
     int fd = open(vm->task_dir, O_RDWR | O_TMPFILE | O_CLOEXEC, 0600);
     return fd < 0 ? err_set(err, -errno, "cannot create a file in %s", vm->task_dir)
-                  : microvm__keep(vm, fd, err);
+                  : microvm__add_inherited_fd(vm, fd, err);
 }
 
-/* Nothing would resume an `orlop run` that sleeps. */
-static int add_suspend(struct microvm *vm, struct err *err) {
+/* An `orlop run` VM is never suspended, because nothing would resume it. */
+static int add_idle_suspend_config(struct microvm *vm, struct err *err) {
     const Orlop__Service *service = vm->in->task->spec;
     if (!service->suspend_after_ms || service->oneoff) return 0;
     Orlop__VmSuspend *s = vm->order.suspend = arena_alloc(&vm->out->arena, sizeof *s);
-    if (!s) return no_memory(err);
+    if (!s) return out_of_memory_error(err);
     orlop__vm_suspend__init(s);
     s->after_ms = service->suspend_after_ms;
     s->stop_signal = vm->out->merged.stop_signal;
@@ -265,20 +266,22 @@ static int add_suspend(struct microvm *vm, struct err *err) {
 /* Adds the kernel and initrd, and lists the jail's files in FILES. */
 static int add_boot_files(struct microvm *vm, struct strv *files, struct err *err) {
     struct vm_boot boot;
-    int r = microvm_node_base(vm->in->microvm, vm->in->task->spec->kernel, &boot, files, err);
+    int r = microvm_node_open_boot_files(vm->in->microvm, vm->in->task->spec->kernel, &boot, files,
+                                         err);
     if (r < 0) return r;
-    vm->order.fd_kernel = microvm__keep(vm, boot.kernel, err);
-    vm->order.fd_initrd = microvm__keep(vm, boot.initrd, err);
-    if (!(vm->order.boot_key = arena_strdup(&vm->out->arena, boot.key))) return no_memory(err);
+    vm->order.fd_kernel = microvm__add_inherited_fd(vm, boot.kernel, err);
+    vm->order.fd_initrd = microvm__add_inherited_fd(vm, boot.initrd, err);
+    if (!(vm->order.boot_key = arena_strdup(&vm->out->arena, boot.key)))
+        return out_of_memory_error(err);
     return vm->order.fd_kernel < 0 ? vm->order.fd_kernel : vm->order.fd_initrd;
 }
 
 /* Copies the sandbox spec for the guest, without the host-only fields. */
-static int add_workload(struct microvm *vm, struct err *err) {
+static int add_guest_container_spec(struct microvm *vm, struct err *err) {
     static char nothing[] = "";
     const Orlop__OneOff *of = vm->in->task->spec->oneoff;
     Orlop__SandboxSpec *w = arena_alloc(&vm->out->arena, sizeof *w);
-    if (!w) return no_memory(err);
+    if (!w) return out_of_memory_error(err);
     *w = vm->out->spec;
     w->fd_root = w->fd_seccomp = -1;
     w->cgroup = nothing;
@@ -290,7 +293,7 @@ static int add_workload(struct microvm *vm, struct err *err) {
     return 0;
 }
 
-static int write_order(struct microvm *vm, struct err *err) {
+static int write_vm_config_memfd(struct microvm *vm, struct err *err) {
     size_t n;
     auto_free uint8_t *bytes = pb_pack(&vm->order.base, &n);
     auto_fd int fd = sys_memfd_create("order", 0);
@@ -301,16 +304,16 @@ static int write_order(struct microvm *vm, struct err *err) {
     return 0;
 }
 
-int microvm_finish(struct microvm *vm, struct err *err) {
+int microvm_finish_config(struct microvm *vm, struct err *err) {
     struct strv files = {0};
     int r = read_seccomp_filter(vm, err);
-    if (r == 0) r = add_links(vm, err);
-    if (r == 0) r = add_suspend(vm, err);
-    if (r == 0) r = add_report(vm, err);
+    if (r == 0) r = add_tap_devices(vm, err);
+    if (r == 0) r = add_idle_suspend_config(vm, err);
+    if (r == 0) r = add_status_report_file(vm, err);
     if (r >= 0) r = add_boot_files(vm, &files, err);
-    if (r >= 0) r = add_workload(vm, err);
-    if (r == 0) r = write_order(vm, err);
-    if (r == 0) r = microvm__jail(vm, &files, err);
+    if (r >= 0) r = add_guest_container_spec(vm, err);
+    if (r == 0) r = write_vm_config_memfd(vm, err);
+    if (r == 0) r = microvm__build_jail_spec(vm, &files, err);
     strv_fini(&files);
     return r;
 }

@@ -22,7 +22,7 @@ struct microvm {
     const struct prepare_input *in;
     struct prepared *out;
     const char *sandbox, *task_dir, *private_dir;
-    int memory;    /* from prepare_memory_open; borrowed */
+    int memory;    /* from prepare_memory_claim_snapshot; borrowed */
     uint32_t user; /* the jail's unique uid and gid */
     Orlop__VmOrder order;
     Orlop__GuestStart start;
@@ -33,27 +33,27 @@ struct microvm {
 };
 
 /* Sets memory, CPUs and user. PRIVATE_DIR must exist. */
-must_use int microvm_begin(struct microvm *vm, struct err *err);
+must_use int microvm_init_config(struct microvm *vm, struct err *err);
 /* Adds a disk for the image merged at ROOT, and a writable disk. */
-must_use int microvm_add_root(struct microvm *vm, int root, struct err *err);
+must_use int microvm_add_root_disks(struct microvm *vm, int root, struct err *err);
 /* Adds the volume in DIR for M. Fails if containers have written to it, or another micro-VM uses it. */
 must_use int microvm_add_volume(struct microvm *vm, const char *dir, const Orlop__Mount *m,
                                 struct err *err);
 /* Checks the anonymous volume DIR in PARENT against the quota. -EFBIG: a tenant's VM has inherited too many. */
-must_use int microvm_admit_anonymous(struct microvm *vm, const char *parent, const char *dir,
-                                     struct err *err);
+must_use int microvm_check_anonymous_quota(struct microvm *vm, const char *parent, const char *dir,
+                                           struct err *err);
 /* Checks that TASK may use the restored DIR as its PART (dirs.h). -EFBIG: a disk or saved memory exceeds what the
  * tenant's quota counts, or a micro-VM would get a container's root. [any] */
-must_use int microvm_admit_swapped(const Orlop__TaskSpec *task, const char *part, const char *dir,
-                                   struct err *err);
+must_use int microvm_check_restored_size(const Orlop__TaskSpec *task, const char *part,
+                                         const char *dir, struct err *err);
 struct microvm_disks {
     size_t n;
     uint64_t bytes; /* virtual size */
     uint64_t taken; /* allocated size, excluding disks created without a quota */
 };
-struct microvm_disks microvm_measure_anonymous(const char *parent);
+struct microvm_disks microvm_measure_anonymous_disks(const char *parent);
 /* The total size allowed for anonymous volumes, as a multiple of the root's size. */
-uint64_t microvm_anonymous_roots(const Orlop__Service *s);
+uint64_t microvm_anonymous_quota_factor(const Orlop__Service *s);
 /* Adds the image DIGEST, merged at ROOT, for mount M. */
 must_use int microvm_add_image(struct microvm *vm, const char *digest, int root,
                                const Orlop__Mount *m, struct err *err);
@@ -61,20 +61,22 @@ must_use int microvm_add_image(struct microvm *vm, const char *digest, int root,
 must_use int microvm_add_bind(struct microvm *vm, const Orlop__Mount *m, struct err *err);
 /* F's content is copied. */
 must_use int microvm_add_file(struct microvm *vm, const Orlop__GuestFile *f, struct err *err);
-bool microvm_has_target(const struct microvm *vm, const char *target);
+bool microvm_has_mount_target(const struct microvm *vm, const char *target);
 
 /* Converts the workload's limits L to the jail's. Call after adding all disks: this also decides whether the VM
  * boots, creates a template, clones one or resumes. */
-must_use int microvm_limit(struct microvm *vm, struct cgroup_limits *l, struct err *err);
+must_use int microvm_add_memory_and_limits(struct microvm *vm, struct cgroup_limits *l,
+                                           struct err *err);
 
 /* Moves the finished workload spec in OUT into the VmOrder, and replaces it with the jail's spec. */
-must_use int microvm_finish(struct microvm *vm, struct err *err);
+must_use int microvm_finish_config(struct microvm *vm, struct err *err);
 
 /* --- internal --- */
 
 /* Takes ownership of FD and returns its number in the jail. */
-must_use int microvm__keep(struct microvm *vm, int fd, struct err *err);
+must_use int microvm__add_inherited_fd(struct microvm *vm, int fd, struct err *err);
 /* Builds the jail, with the host's FILES mounted at the same paths. */
-must_use int microvm__jail(struct microvm *vm, const struct strv *files, struct err *err);
+must_use int microvm__build_jail_spec(struct microvm *vm, const struct strv *files,
+                                      struct err *err);
 
 #endif

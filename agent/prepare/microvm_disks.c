@@ -52,7 +52,7 @@ static int add_disk(struct microvm *vm, int fd, bool read_only, struct err *err)
                            VM_DEVICES_MAX)
                  : err_set(err, -ENOMEM, "cannot add a micro-VM disk");
     }
-    int n = microvm__keep(vm, fd, err);
+    int n = microvm__add_inherited_fd(vm, fd, err);
     if (n < 0) return n;
     orlop__vm_disk__init(v);
     v->fd = n;
@@ -172,7 +172,7 @@ static bool disk_fits(uint64_t bytes, uint64_t root_bytes) {
 }
 
 /* Allows for the overhead of saved state: eight bytes per page, plus the device state. */
-static bool memory_fits(const char *dir, uint64_t limit) {
+static bool saved_memory_fits_limit(const char *dir, uint64_t limit) {
     static const char *const names[] = VM_SAVED_FILES;
     uint64_t bytes = limit ? limit : (uint64_t) DEFAULT_MICROVM_MIB << 20;
     uint64_t left = bytes + bytes / 256 + VMM_STATE_MAX;
@@ -183,19 +183,19 @@ static bool memory_fits(const char *dir, uint64_t limit) {
 
 /* Only a plain container's root has a quota project. A file named "disk" there is ordinary
  * container data. */
-static bool root_fits(const Orlop__Service *s, const char *dir) {
+static bool restored_root_fits_quota(const Orlop__Service *s, const char *dir) {
     uint32_t project = 0;
     if (quota_project_at(dir, &project) == 0 && project) return !microvm_wanted(s);
     return disk_fits(file_size(dir, "disk"), s->resources->root_bytes);
 }
 
-int microvm_admit_swapped(const Orlop__TaskSpec *task, const char *part, const char *dir,
-                          struct err *err) {
+int microvm_check_restored_size(const Orlop__TaskSpec *task, const char *part, const char *dir,
+                                struct err *err) {
     const Orlop__Resources *r = task->spec->resources;
     if (!tenant_of(task->app).set || !task->disk_bytes || !r || !r->root_bytes) return 0;
     bool fits = str_eq(part, PREPARE_MEMORY)
-                    ? memory_fits(dir, r->memory_limit_bytes)
-                    : !str_eq(part, PREPARE_ROOT) || root_fits(task->spec, dir);
+                    ? saved_memory_fits_limit(dir, r->memory_limit_bytes)
+                    : !str_eq(part, PREPARE_ROOT) || restored_root_fits_quota(task->spec, dir);
     return fits ? 0
                 : err_say(err, -EFBIG,
                           "the restored files need a different isolation, a larger `size` or more "
@@ -204,7 +204,7 @@ int microvm_admit_swapped(const Orlop__TaskSpec *task, const char *part, const c
 
 /* The quota counts the disk in DIR at the configured root size, but one from an earlier revision or
  * a restore may be larger. */
-static int admit_size(const struct microvm *vm, const char *dir, struct err *err) {
+static int check_disk_within_root_size(const struct microvm *vm, const char *dir, struct err *err) {
     const Orlop__Resources *r = vm->in->task->spec->resources;
     if (!has_quota(vm) || !r || !r->root_bytes) return 0;
     uint64_t bytes = file_size(dir, "disk");
@@ -245,8 +245,8 @@ static int add_writable_disk(struct microvm *vm, const char *path, uint64_t byte
 
 /* --- the root --- */
 
-static int add_image(struct microvm *vm, const char *digest, int root, Orlop__GuestDisk *d,
-                     struct err *err) {
+static int add_image_disk(struct microvm *vm, const char *digest, int root, Orlop__GuestDisk *d,
+                          struct err *err) {
     static char erofs[] = "erofs";
     struct stat st;
     d->file_system = erofs;
@@ -255,7 +255,8 @@ static int add_image(struct microvm *vm, const char *digest, int root, Orlop__Gu
     char tenant[TENANT_FULL_MAX];
     tenant_beside(task->app, "", tenant);
     const struct image_quota share = {.tenant = tenant, .bytes = task->image_bytes};
-    auto_fd int fd = image_disk(vm->in->images, digest, root, *tenant ? &share : NULL, err);
+    auto_fd int fd =
+        image_open_vm_root_disk(vm->in->images, digest, root, *tenant ? &share : NULL, err);
     if (fd < 0) return fd;
     if (fstat(fd, &st) < 0) return err_set(err, -errno, "the image's disk");
     uint32_t known = find_disk(vm, &st);
@@ -264,7 +265,7 @@ static int add_image(struct microvm *vm, const char *digest, int root, Orlop__Gu
         err);
 }
 
-int microvm_add_root(struct microvm *vm, int root, struct err *err) {
+int microvm_add_root_disks(struct microvm *vm, int root, struct err *err) {
     static char ext4[] = "ext4";
     const Orlop__Resources *r = vm->in->task->spec->resources;
     uint64_t bytes = r && r->root_bytes ? r->root_bytes : MICROVM_UNLIMITED_BYTES;
@@ -273,10 +274,10 @@ int microvm_add_root(struct microvm *vm, int root, struct err *err) {
     image.use = ORLOP__GUEST_DISK__USE__ROOT;
     own.use = ORLOP__GUEST_DISK__USE__ROOT_WRITES;
     own.file_system = ext4;
-    int e = add_image(vm, vm->out->images.v[0], root, &image, err);
+    int e = add_image_disk(vm, vm->out->images.v[0], root, &image, err);
     if (e < 0) return e;
     snprintf(path, sizeof path, "%s/" PREPARE_ROOT, vm->task_dir);
-    int i = admit_size(vm, path, err);
+    int i = check_disk_within_root_size(vm, path, err);
     snprintf(path, sizeof path, "%s/" PREPARE_ROOT "/disk", vm->task_dir);
     if (i == 0) i = add_writable_disk(vm, path, bytes, false, err);
     return i < 0 ? err_wrap(err, i, "root file system") : add_guest_mount(vm, i, &own, err);
@@ -297,7 +298,7 @@ int microvm_add_image(struct microvm *vm, const char *digest, int root, const Or
                       struct err *err) {
     Orlop__GuestDisk d;
     init_guest_disk(&d, m);
-    return add_image(vm, digest, root, &d, err);
+    return add_image_disk(vm, digest, root, &d, err);
 }
 
 int microvm_add_bind(struct microvm *vm, const Orlop__Mount *m, struct err *err) {
@@ -331,8 +332,8 @@ int microvm_add_bind(struct microvm *vm, const Orlop__Mount *m, struct err *err)
     return add_guest_mount(vm, index, &d, err);
 }
 
-/* The `size` of the named volume at M; 0: none. The quota does not count that of an external volume. */
-static uint64_t requested_bytes(const Orlop__TaskSpec *task, const Orlop__Mount *m) {
+/* The `size` of the named volume at M; 0: none. The quota does not count an external volume's size. */
+static uint64_t declared_volume_bytes(const Orlop__TaskSpec *task, const Orlop__Mount *m) {
     for (size_t i = 0; *m->source && i < task->n_volumes; i++)
         if (str_eq(task->volumes[i]->key, m->source) && !task->volumes[i]->external)
             return task->volumes[i]->size_bytes;
@@ -348,11 +349,11 @@ static uint64_t volume_disk_bytes(const struct microvm *vm, const Orlop__Mount *
     if (bytes && vm->image_volumes)
         bytes =
             bytes / vm->image_volumes > MIN_DISK_BYTES ? bytes / vm->image_volumes : MIN_DISK_BYTES;
-    if (*m->source) bytes = requested_bytes(task, m);
+    if (*m->source) bytes = declared_volume_bytes(task, m);
     return bytes ? bytes : MICROVM_UNLIMITED_BYTES;
 }
 
-struct microvm_disks microvm_measure_anonymous(const char *parent) {
+struct microvm_disks microvm_measure_anonymous_disks(const char *parent) {
     char disk[NAME_MAX + sizeof "/disk"];
     struct microvm_disks all = {0};
     struct stat st;
@@ -373,7 +374,7 @@ struct microvm_disks microvm_measure_anonymous(const char *parent) {
 
 /* The allowance for anonymous volumes, in multiples of the root size: one per volume in the
  * service, one for the image's volumes, and one for unused volumes that are kept for a rollback. */
-uint64_t microvm_anonymous_roots(const Orlop__Service *s) {
+uint64_t microvm_anonymous_quota_factor(const Orlop__Service *s) {
     uint64_t roots = 2;
     for (size_t i = 0; i < s->n_mounts; i++)
         roots += s->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME && !*s->mounts[i]->source;
@@ -383,19 +384,19 @@ uint64_t microvm_anonymous_roots(const Orlop__Service *s) {
 /* A new disk must fit the allowance together with all existing disks. Reused disks must fit it too:
  * they may date from a revision with a larger allowance, and are sparse until the guest fills
  * them. */
-int microvm_admit_anonymous(struct microvm *vm, const char *parent, const char *dir,
-                            struct err *err) {
+int microvm_check_anonymous_quota(struct microvm *vm, const char *parent, const char *dir,
+                                  struct err *err) {
     static const Orlop__Mount anonymous = ORLOP__MOUNT__INIT;
     const Orlop__Service *s = vm->in->task->spec;
     uint64_t root = vm->in->owner.set && s->resources ? s->resources->root_bytes : 0;
-    int r = admit_size(vm, dir, err);
+    int r = check_disk_within_root_size(vm, dir, err);
     if (r < 0 || !root) return r;
     uint64_t has = file_size(dir, "disk");
     if (has_quota(vm) && has != MICROVM_UNLIMITED_BYTES) vm->inherited_bytes += has;
     uint64_t bytes =
         has ? vm->inherited_bytes
-            : microvm_measure_anonymous(parent).bytes + volume_disk_bytes(vm, &anonymous);
-    if (bytes / microvm_anonymous_roots(s) <= root) return 0;
+            : microvm_measure_anonymous_disks(parent).bytes + volume_disk_bytes(vm, &anonymous);
+    if (bytes / microvm_anonymous_quota_factor(s) <= root) return 0;
     return err_say(err, -EFBIG,
                    "the micro-VM has anonymous volumes of earlier revisions that its quota does "
                    "not cover: replace them with `up -V`");
@@ -403,7 +404,8 @@ int microvm_admit_anonymous(struct microvm *vm, const char *parent, const char *
 
 /* A tenant's quota counts an external volume at the size set by the app that owns it, which is
  * unknown here. */
-static bool is_of_another_app(const Orlop__TaskSpec *task, const Orlop__Mount *m, const char *dir) {
+static bool is_volume_of_another_app(const Orlop__TaskSpec *task, const Orlop__Mount *m,
+                                     const char *dir) {
     const Orlop__Resources *r = task->spec->resources;
     bool external = false;
     for (size_t i = 0; i < task->n_volumes; i++)
@@ -420,12 +422,12 @@ int microvm_add_volume(struct microvm *vm, const char *dir, const Orlop__Mount *
     d.file_system = ext4;
     int r = volumes_make_disk(dir, *m->source ? vm->in->task->app : "", path, err);
     if (r < 0) return r;
-    if (is_of_another_app(vm->in->task, m, dir) && is_missing(path))
+    if (is_volume_of_another_app(vm->in->task, m, dir) && is_missing(path))
         return err_say(err, -EINVAL,
                        "external volume %s has no disk yet: first mount it in a micro-VM of the "
                        "app that owns it",
                        m->source);
-    d.size_bytes = requested_bytes(vm->in->task, m);
+    d.size_bytes = declared_volume_bytes(vm->in->task, m);
     int i = add_writable_disk(vm, path, volume_disk_bytes(vm, m), d.size_bytes != 0, err);
     return i < 0 ? err_wrap(err, i, "volume %s", *m->source ? m->source : m->target)
                  : add_guest_mount(vm, i, &d, err);

@@ -27,8 +27,8 @@ static Orlop__SandboxMount *add_mount(struct microvm *vm, Orlop__SandboxSpec *s,
 }
 
 /* Takes ownership of FD, a detached mount. */
-static int add_detached(struct microvm *vm, Orlop__SandboxSpec *s, int fd, bool file,
-                        const char *target, struct err *err) {
+static int add_detached_mount(struct microvm *vm, Orlop__SandboxSpec *s, int fd, bool file,
+                              const char *target, struct err *err) {
     if (s->n_mounts == LIMIT_MOUNTS || vm->out->n_fds == LIMIT_MOUNTS) {
         fd_close(&fd);
         return err_say(err, -E2BIG, "QEMU needs more than %zu files", s->n_mounts);
@@ -43,28 +43,28 @@ static int add_detached(struct microvm *vm, Orlop__SandboxSpec *s, int fd, bool 
     return 0;
 }
 
-static int add_file(struct microvm *vm, Orlop__SandboxSpec *s, const char *source,
-                    const char *target, struct err *err) {
+static int bind_host_file_read_only(struct microvm *vm, Orlop__SandboxSpec *s, const char *source,
+                                    const char *target, struct err *err) {
     const struct prepare_bind how = {
         .source = source, .read_only = true, .attributes = MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV};
     bool file;
     int fd = prepare_bind_as(&how, &file, err);
-    return fd < 0 ? fd : add_detached(vm, s, fd, file, target, err);
+    return fd < 0 ? fd : add_detached_mount(vm, s, fd, file, target, err);
 }
 
 /* A guest's memory is a file if it uses a template, and Linux gives a memfd no huge pages by default. The cgroup limits
  * this tmpfs, and QEMU's sandbox cannot create files in it. */
-static int add_memory_dir(struct microvm *vm, Orlop__SandboxSpec *s, struct err *err) {
+static int mount_guest_memory_tmpfs(struct microvm *vm, Orlop__SandboxSpec *s, struct err *err) {
     char options[80];
     if (vm->order.emulated || access("/sys/kernel/mm/transparent_hugepage", F_OK) < 0) return 0;
     snprintf(options, sizeof options, "huge=advise,size=0,nr_inodes=8,noexec,mode=700,uid=%u",
              vm->user);
     int fd = prepare_filesystem("tmpfs", "", options, false, err);
-    return fd < 0 ? fd : add_detached(vm, s, fd, false, VM_MEMORY_DIR, err);
+    return fd < 0 ? fd : add_detached_mount(vm, s, fd, false, VM_MEMORY_DIR, err);
 }
 
-static int add_files(struct microvm *vm, Orlop__SandboxSpec *s, const struct strv *files,
-                     struct err *err) {
+static int mount_qemu_files(struct microvm *vm, Orlop__SandboxSpec *s, const struct strv *files,
+                            struct err *err) {
     char program[PROGRAM_PATH_MAX];
     s->mounts = arena_alloc(&vm->out->arena, LIMIT_MOUNTS * sizeof(void *));
     if (!s->mounts) return err_set(err, -ENOMEM, "micro-VM");
@@ -75,14 +75,14 @@ static int add_files(struct microvm *vm, Orlop__SandboxSpec *s, const struct str
     run->mode = RUN_MODE;
     run->uid = run->gid = vm->user;
     int r = program_find(&VM_PROGRAM[1], "../runtime/vm", program, err);
-    if (r == 0) r = add_file(vm, s, program, VM_PROGRAM, err);
+    if (r == 0) r = bind_host_file_read_only(vm, s, program, VM_PROGRAM, err);
     for (size_t i = 0; r == 0 && i < files->n; i++)
-        r = add_file(vm, s, files->v[i], files->v[i], err);
+        r = bind_host_file_read_only(vm, s, files->v[i], files->v[i], err);
     return r;
 }
 
 /* Replaces the image's root, which the guest gets as a disk, with an empty tmpfs. */
-static int set_root(struct microvm *vm, Orlop__SandboxSpec *s, struct err *err) {
+static int set_empty_tmpfs_root(struct microvm *vm, Orlop__SandboxSpec *s, struct err *err) {
     int fd = prepare_filesystem("tmpfs", "", "size=256k,mode=755", false, err);
     if (fd < 0) return fd;
     s->fd_root = vm->out->spec.fd_root;
@@ -99,7 +99,8 @@ static int set_seccomp_filter(struct microvm *vm, Orlop__SandboxSpec *s, struct 
     return 0;
 }
 
-static int set_identity(const struct microvm *vm, Orlop__SandboxSpec *s, struct err *err) {
+static int set_jail_command_and_user(const struct microvm *vm, Orlop__SandboxSpec *s,
+                                     struct err *err) {
     static char program[] = VM_PROGRAM, name[] = "microvm", *argv[] = {program, NULL};
     const Orlop__SandboxSpec *w = vm->start.spec;
     char user[USER_LEN];
@@ -117,7 +118,7 @@ static int set_identity(const struct microvm *vm, Orlop__SandboxSpec *s, struct 
 }
 
 /* The host side of each link is configured when the jail starts. */
-static int set_links(const struct microvm *vm, Orlop__SandboxSpec *s, struct err *err) {
+static int copy_links_as_taps(const struct microvm *vm, Orlop__SandboxSpec *s, struct err *err) {
     const Orlop__SandboxSpec *w = vm->start.spec;
     s->links = arena_alloc(&vm->out->arena, (w->n_links + 1) * sizeof *s->links);
     if (!s->links) return err_set(err, -ENOMEM, "cannot set up network interfaces");
@@ -147,7 +148,7 @@ static int add_kvm(const struct microvm *vm, Orlop__SandboxSpec *s, struct err *
     return 0;
 }
 
-int microvm__jail(struct microvm *vm, const struct strv *files, struct err *err) {
+int microvm__build_jail_spec(struct microvm *vm, const struct strv *files, struct err *err) {
     const Orlop__SandboxSpec *outer = &vm->out->spec; /* source of the host-side settings */
     Orlop__SandboxSpec s = ORLOP__SANDBOX_SPEC__INIT;
     s.cgroup = outer->cgroup;
@@ -158,13 +159,13 @@ int microvm__jail(struct microvm *vm, const struct strv *files, struct err *err)
     settings_copy_to_monitor(outer, &s);
     s.keep_fds = vm->keep;
     s.n_keep_fds = vm->n_keep;
-    int r = set_identity(vm, &s, err);
-    if (r == 0) r = set_links(vm, &s, err);
-    if (r == 0) r = add_files(vm, &s, files, err);
-    if (r == 0) r = add_memory_dir(vm, &s, err);
+    int r = set_jail_command_and_user(vm, &s, err);
+    if (r == 0) r = copy_links_as_taps(vm, &s, err);
+    if (r == 0) r = mount_qemu_files(vm, &s, files, err);
+    if (r == 0) r = mount_guest_memory_tmpfs(vm, &s, err);
     if (r == 0) r = add_kvm(vm, &s, err);
     if (r == 0) r = set_seccomp_filter(vm, &s, err);
-    if (r == 0) r = set_root(vm, &s, err);
+    if (r == 0) r = set_empty_tmpfs_root(vm, &s, err);
     if (r == 0) vm->out->spec = s;
     return r;
 }

@@ -27,7 +27,7 @@ void microvm_node_init(struct microvm_node *n, const struct paths *p, bool emula
     pthread_mutex_init(&n->mutex, NULL); /* cannot fail with default attributes */
     paths_state(p, "vm", n->folder);
     paths_state(p, MICROVM_KERNELS, n->kernels);
-    bool kvm = vm_kvm_runs(&err) == 0;
+    bool kvm = vm_check_kvm_works(&err) == 0;
     n->emulated = !kvm && emulate;
     n->offered = kvm || emulate;
     if (n->offered && access(VM_QEMU, X_OK) < 0) {
@@ -37,7 +37,7 @@ void microvm_node_init(struct microvm_node *n, const struct paths *p, bool emula
     if (!n->offered) snprintf(n->why, sizeof n->why, "%s", err.text);
 }
 
-const char *microvm_node_class(const struct microvm_node *n) {
+const char *microvm_node_accelerator_name(const struct microvm_node *n) {
     return !n->offered ? "" : n->emulated ? "emulated" : "kvm";
 }
 
@@ -74,7 +74,7 @@ static int find_boot_files(struct microvm_node *n, const char *kernel, const str
     const int64_t now = clock_mono_ms();
     if (!n->seen_ms || now - n->seen_ms >= REFRESH_MS) {
         drop_boot_files(n);
-        int r = vm_jail_files(&n->files, err);
+        int r = vm_list_qemu_jail_files(&n->files, err);
         if (r < 0) return r;
         n->seen_ms = now;
     }
@@ -100,8 +100,8 @@ static int dup_boot_files(const struct microvm_node *n, const struct vm_boot *bo
     return r;
 }
 
-int microvm_node_base(struct microvm_node *n, const char *kernel, struct vm_boot *ret,
-                      struct strv *files, struct err *err) {
+int microvm_node_open_boot_files(struct microvm_node *n, const char *kernel, struct vm_boot *ret,
+                                 struct strv *files, struct err *err) {
     const struct vm_boot *boot;
     if (!n->offered) return err_say(err, -EOPNOTSUPP, "this node cannot run micro-VMs: %s", n->why);
     pthread_mutex_lock(&n->mutex);
@@ -119,8 +119,8 @@ static bool can_use_template(const struct vm_kind *k) {
            k->memory_bytes >> 20 <= TEMPLATES_GUEST_MIB;
 }
 
-enum vm_template_use microvm_node_template(struct microvm_node *n, const char *kernel,
-                                           struct vm_kind *k, int ret_fds[static 2]) {
+enum vm_template_use microvm_node_choose_template(struct microvm_node *n, const char *kernel,
+                                                  struct vm_kind *k, int ret_fds[static 2]) {
     enum vm_template_use use = VM_TEMPLATE_NONE;
     const struct vm_boot *boot;
     int fds[2];

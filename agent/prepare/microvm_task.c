@@ -19,7 +19,7 @@ enum { REPORT_BYTES = 4096 };
 
 /* Derives the user ID from the directory's inode number, which is unique in that tmpfs while the
  * directory exists. */
-int microvm_user(const char *private_dir, uint32_t *ret) {
+int microvm_jail_uid(const char *private_dir, uint32_t *ret) {
     struct stat st;
     if (stat(private_dir, &st) < 0) return -errno;
     *ret = USER_JAILS_FIRST + (uint32_t) (st.st_ino % USER_JAILS);
@@ -28,12 +28,12 @@ int microvm_user(const char *private_dir, uint32_t *ret) {
 
 /* --- exec --- */
 
-int microvm_enter(const char *private_dir, const Orlop__KeeperExec *e, Orlop__KeeperExec *ret,
-                  char *user, size_t size) {
+int microvm_wrap_exec_request(const char *private_dir, const Orlop__KeeperExec *e,
+                              Orlop__KeeperExec *ret, char *user, size_t size) {
     static char program[] = VM_PROGRAM, verb[] = "exec", *argv[] = {program, verb, NULL};
     uint32_t id;
     size_t n;
-    int r = microvm_user(private_dir, &id);
+    int r = microvm_jail_uid(private_dir, &id);
     if (r < 0) return r;
     auto_free uint8_t *bytes = pb_pack(&e->base, &n);
     auto_fd int fd = sys_memfd_create("exec", 0);

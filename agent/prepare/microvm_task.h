@@ -11,12 +11,12 @@
 #include "keeper.pb-c.h"
 
 /* Returns the uid of the jail with this private directory, even if an earlier agent started it. */
-must_use int microvm_user(const char *private_dir, uint32_t *ret);
+must_use int microvm_jail_uid(const char *private_dir, uint32_t *ret);
 
 /* Builds RET, an exec in the jail that relays E to the guest. Returns the descriptor to pass as fd 3, owned by the
  * caller. USER is storage for RET. */
-must_use int microvm_enter(const char *private_dir, const Orlop__KeeperExec *e,
-                           Orlop__KeeperExec *ret, char *user, size_t size);
+must_use int microvm_wrap_exec_request(const char *private_dir, const Orlop__KeeperExec *e,
+                                       Orlop__KeeperExec *ret, char *user, size_t size);
 
 /* The file where orlop-vm writes its VmReport. */
 enum { MICROVM_REPORT_MAX = PREPARE_PATH_MAX + 4 };

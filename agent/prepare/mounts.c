@@ -36,7 +36,7 @@ static bool has_target(const struct mounts *m, const char *target) {
     const Orlop__SandboxSpec *s = &m->out->spec;
     for (size_t i = 0; i < s->n_mounts; i++)
         if (str_eq(s->mounts[i]->target, target)) return true;
-    return m->vm && microvm_has_target(m->vm, target);
+    return m->vm && microvm_has_mount_target(m->vm, target);
 }
 
 static Orlop__SandboxMount *add(struct prepared *out, const char *target, struct err *err) {
@@ -147,7 +147,8 @@ static int anonymous_dir(struct mounts *m, const char *target, char dir[static V
     int r = fd_mkdirs(AT_FDCWD, parent, 0700);
     if (r < 0) return err_set(err, r, "cannot create %s", parent);
     anonymous_path(m->in->paths, m->in->task->task, target, dir);
-    return m->vm ? microvm_admit_anonymous(m->vm, parent, dir, err) : share_root(m, parent, err);
+    return m->vm ? microvm_check_anonymous_quota(m->vm, parent, dir, err)
+                 : share_root(m, parent, err);
 }
 
 static int named_dir(struct mounts *m, const Orlop__Mount *mount, char dir[static VOLUMES_PATH_MAX],
@@ -238,7 +239,9 @@ static int add_made(struct mounts *m, const Orlop__Mount *mount, const Orlop__Vo
 static int add_data(struct mounts *m, const Orlop__Mount *mount, const char *dir, struct err *err) {
     char source[VOLUMES_PATH_MAX + 8];
     snprintf(source, sizeof source, "%s/_data", dir);
-    int r = str_empty(mount->source) ? 0 : orphans_note(m->in->paths, m->in->task, source, err);
+    int r = str_empty(mount->source)
+                ? 0
+                : orphans_record_project_owner(m->in->paths, m->in->task, source, err);
     if (r < 0) return r;
     const struct prepare_bind how = {
         .source = source, .subpath = mount->subpath, .read_only = mount->read_only};
@@ -349,7 +352,8 @@ static bool has_twin(const struct mounts *m, const char *target) {
     struct stat st;
     bool same = run >= 0 && fstat(run, &st) == 0 && S_ISLNK(st.st_mode);
     for (size_t i = 0; same && i < s->n_mounts; i++)
-        if (str_eq(docker_socket_in_run(s->mounts[i]->target), docker_socket_in_run(target)))
+        if (str_eq(docker_socket_normalize_var_run(s->mounts[i]->target),
+                   docker_socket_normalize_var_run(target)))
             return true;
     return false;
 }
@@ -488,7 +492,7 @@ static int add_guest_file(struct mounts *m, const char *target, const struct fil
 static int add_file(struct mounts *m, const char *target, const struct file *f, struct err *err) {
     if (has_target(m, target)) return 0;
     if (m->vm) return add_guest_file(m, target, f, err);
-    int r = tmpfs_quota_take(&m->room, f->len, err);
+    int r = tmpfs_quota_reserve(&m->room, f->len, err);
     if (r < 0) return r;
     char path[PREPARE_PATH_MAX + 16];
     snprintf(path, sizeof path, "%s/%u", m->private_dir, m->next_file++);
@@ -511,7 +515,7 @@ static int add_content(struct mounts *m, const char *target, const struct file *
                        struct err *err) {
     const char *app = m->in->task->app;
     m->content_bytes += f->len;
-    int r = check_task_contents(m->in->owner.set ? app : "", m->content_bytes, err);
+    int r = check_task_secrets_configs_size(m->in->owner.set ? app : "", m->content_bytes, err);
     return r < 0 ? r : add_file(m, target, f, err);
 }
 
@@ -588,7 +592,7 @@ static int write_on_disk(const char *path, const struct buf *b) {
 static int add_text(struct mounts *m, const char *target, const struct buf *b, struct err *err) {
     char path[PREPARE_PATH_MAX + 16];
     const struct prepare_bind writable = {
-        .source = prepare_etc_file(m->in->paths, m->in->task->task, target, path),
+        .source = prepare_etc_file_path(m->in->paths, m->in->task->task, target, path),
         .attributes = MOUNT_ATTR_NOSUID | MOUNT_ATTR_NOEXEC};
     if (buf_error(b) < 0) return err_set(err, buf_error(b), "cannot generate %s", target);
     if (may_write_etc(m) && !has_target(m, target) &&
@@ -625,7 +629,7 @@ static int add_etc(struct mounts *m, struct err *err) {
 
 int mounts_add_files(struct mounts *m, struct err *err) {
     const Orlop__Service *s = m->in->task->spec;
-    int r = m->vm ? 0 : tmpfs_quota_open(&m->room, m->private_dir, m->in->task->app, err);
+    int r = m->vm ? 0 : tmpfs_quota_load_usage(&m->room, m->private_dir, m->in->task->app, err);
     if (r == 0) r = add_contents(m, s->secrets, s->n_secrets, 0, err);
     if (r == 0) r = add_contents(m, s->configs, s->n_configs, s->n_secrets, err);
     return r < 0 ? r : add_etc(m, err);

@@ -34,23 +34,24 @@ static bool has_quota(const Orlop__TaskSpec *task) {
 
 /* --- notes: symlinks that record the tenant and directory of a quota project --- */
 
-static const char *read_note(int dir, const char *name, char buf[static NOTE_MAX]) {
+static const char *read_owner_symlink(int dir, const char *name, char buf[static NOTE_MAX]) {
     ssize_t n = readlinkat(dir, name, buf, NOTE_MAX - 1);
     buf[n < 0 ? 0 : n] = 0;
     return buf;
 }
 
-static int write_note(const struct paths *p, uint32_t project, const char *text) {
+static int write_project_owner_link(const struct paths *p, uint32_t project, const char *text) {
     char all[PATHS_FULL_MAX], path[PATHS_FULL_MAX], had[NOTE_MAX];
-    if (str_eq(read_note(AT_FDCWD, quota_note_path(p, project, path), had), text)) return 0;
+    if (str_eq(read_owner_symlink(AT_FDCWD, quota_note_path(p, project, path), had), text))
+        return 0;
     int r = fd_mkdirs(AT_FDCWD, paths_state(p, QUOTA_NOTES, all), 0700);
     if (r < 0) return r;
     (void) unlink(path); /* another task may have inherited the root */
     return symlink(text, path) < 0 ? -errno : 0;
 }
 
-int orphans_note(const struct paths *p, const Orlop__TaskSpec *task, const char *dir,
-                 struct err *err) {
+int orphans_record_project_owner(const struct paths *p, const Orlop__TaskSpec *task,
+                                 const char *dir, struct err *err) {
     char text[NOTE_MAX], prefix[TENANT_FULL_MAX];
     uint32_t project = 0;
     int r = has_quota(task) ? quota_project_at(dir, &project) : 0;
@@ -58,21 +59,22 @@ int orphans_note(const struct paths *p, const Orlop__TaskSpec *task, const char 
              dir + strlen(p->state) + 1);
     if (r == 0 && project) {
         pthread_mutex_lock(&mutex);
-        r = write_note(p, project, text);
+        r = write_project_owner_link(p, project, text);
         pthread_mutex_unlock(&mutex);
     }
     return r < 0 ? err_set(err, r, "cannot record the tenant of %s", dir) : 0;
 }
 
-int orphans_note_inherited(const struct paths *p, const Orlop__TaskSpec *task, struct err *err) {
+int orphans_record_volume_allowance(const struct paths *p, const Orlop__TaskSpec *task,
+                                    struct err *err) {
     const Orlop__Service *s = task->spec;
     char dir[PREPARE_PATH_MAX], path[sizeof dir + sizeof ALLOWANCE_LINK], text[NOTE_MAX],
         prefix[TENANT_FULL_MAX];
     uint64_t root = s->resources ? s->resources->root_bytes : 0;
-    if (!has_quota(task) || !root || !prepare_has_anonymous(p, task->task)) return 0;
+    if (!has_quota(task) || !root || !prepare_has_anonymous_volumes(p, task->task)) return 0;
     snprintf(path, sizeof path, "%s/" ALLOWANCE_LINK, prepare_task_dir(p, task->task, dir));
     snprintf(text, sizeof text, "%s%ju", tenant_beside(task->app, "", prefix),
-             (uintmax_t) (microvm_wanted(s) ? root * microvm_anonymous_roots(s) : 0));
+             (uintmax_t) (microvm_wanted(s) ? root * microvm_anonymous_quota_factor(s) : 0));
     if (symlink(text, path) == 0 || errno == EEXIST) return 0; /* a task's size never changes */
     return err_set(err, -errno, "cannot create %s", path);
 }
@@ -100,11 +102,11 @@ static int add_orphan(struct count *c, const struct orphan *o) {
     return 0;
 }
 
-/* Only roots count for usage above their limit. A volume is already charged at the largest limit
+/* Usage above the limit is counted only for container roots. A volume is already charged at the largest limit
  * that it ever had. */
-static int count_note(struct count *c, int notes, const char *name) {
+static int count_project_leftovers(struct count *c, int notes, const char *name) {
     char text[NOTE_MAX], dir[PATHS_MAX + NOTE_MAX];
-    const char *relative_path = tenant_bare(read_note(notes, name, text));
+    const char *relative_path = tenant_bare(read_owner_symlink(notes, name, text));
     bool is_root = str_starts(relative_path, "tasks/");
     struct orphan o = {.home = is_root ? c->tasks : c->volumes};
     if (str_to_u32(name, UINT32_MAX, &o.project) < 0) return 0;
@@ -122,20 +124,20 @@ static int count_note(struct count *c, int notes, const char *name) {
     return 0;
 }
 
-static int count_notes(struct count *c) {
+static int count_all_project_leftovers(struct count *c) {
     char path[PATHS_FULL_MAX];
     DIR *d = opendir(paths_state(c->paths, QUOTA_NOTES, path));
     if (!d) return errno == ENOENT ? 0 : -errno;
     int r = 0;
     for (struct dirent *e; r == 0 && (e = readdir(d)) != NULL;)
-        r = count_note(c, dirfd(d), e->d_name);
+        r = count_project_leftovers(c, dirfd(d), e->d_name);
     closedir(d);
     return r;
 }
 
 /* Measures restored files that are neither micro-VM disks nor in a quota project, such as container
  * volumes or the contents of an imported snapshot. */
-static struct quota_use measure_outside_projects(const char *anonymous) {
+static struct quota_use measure_files_without_quota(const char *anonymous) {
     char path[PREPARE_PATH_MAX + NAME_MAX + 32];
     struct quota_use all = {0};
     DIR *d = opendir(anonymous);
@@ -156,16 +158,16 @@ static struct quota_use measure_outside_projects(const char *anonymous) {
     return all;
 }
 
-static void count_disks_of(struct count *c, const char *task) {
+static void count_task_disk_excess(struct count *c, const char *task) {
     char dir[PREPARE_PATH_MAX], path[PREPARE_PATH_MAX + 16], text[NOTE_MAX];
     uint64_t allowance;
     snprintf(path, sizeof path, "%s/" ALLOWANCE_LINK, prepare_task_dir(c->paths, task, dir));
-    if (!tenant_same(read_note(AT_FDCWD, path, text), c->app) ||
+    if (!tenant_same(read_owner_symlink(AT_FDCWD, path, text), c->app) ||
         str_to_u64(tenant_bare(text), UINT64_MAX, &allowance) < 0)
         return;
     snprintf(path, sizeof path, "%s/" PREPARE_ANONYMOUS, dir);
-    struct microvm_disks usage = microvm_measure_anonymous(path);
-    struct quota_use beside = measure_outside_projects(path);
+    struct microvm_disks usage = microvm_measure_anonymous_disks(path);
+    struct quota_use beside = measure_files_without_quota(path);
     if (beside.files > quota_files(allowance)) c->files += beside.files - quota_files(allowance);
     usage.taken += beside.bytes;
     if (usage.taken <= allowance) return;
@@ -173,18 +175,18 @@ static void count_disks_of(struct count *c, const char *task) {
     c->files += usage.n;
 }
 
-static int count_disks(struct count *c) {
+static int count_all_disk_excess(struct count *c) {
     char path[PATHS_FULL_MAX];
     DIR *d = opendir(paths_state(c->paths, "tasks", path));
     if (!d) return errno == ENOENT ? 0 : -errno;
-    for (struct dirent *e; (e = readdir(d)) != NULL;) count_disks_of(c, e->d_name);
+    for (struct dirent *e; (e = readdir(d)) != NULL;) count_task_disk_excess(c, e->d_name);
     closedir(d);
     return 0;
 }
 
 /* Divides the remaining quota among the orphans. They may still grow: an anonymous volume that is
  * passing to the next task can be written to. */
-static int limit_orphans(const struct count *c, uint64_t bytes, uint64_t files) {
+static int set_orphan_project_quotas(const struct count *c, uint64_t bytes, uint64_t files) {
     int r = 0;
     for (size_t i = 0; r == 0 && i < c->orphans.n; i++) {
         const struct orphan *o = &c->orphans.v[i];
@@ -201,15 +203,16 @@ static int open_state_subdir(const struct paths *p, const char *name) {
     return fd >= 0 ? fd : open(p->state, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 }
 
-int orphans_admit(const struct paths *p, const Orlop__TaskSpec *task, struct err *err) {
+int orphans_check_within_quota(const struct paths *p, const Orlop__TaskSpec *task,
+                               struct err *err) {
     if (!has_quota(task)) return 0;
     const uint64_t bytes = task->disk_bytes, files = quota_files(bytes);
     auto_fd int tasks = open_state_subdir(p, "tasks"), volumes = open_state_subdir(p, "volumes");
     struct count c = {.paths = p, .app = task->app, .tasks = tasks, .volumes = volumes};
-    int r = count_disks(&c);
+    int r = count_all_disk_excess(&c);
     pthread_mutex_lock(&mutex);
-    if (r == 0) r = count_notes(&c);
-    if (r == 0) r = limit_orphans(&c, bytes, files);
+    if (r == 0) r = count_all_project_leftovers(&c);
+    if (r == 0) r = set_orphan_project_quotas(&c, bytes, files);
     pthread_mutex_unlock(&mutex);
     mem_free(c.orphans.v);
     if (r < 0) return err_set(err, r, "cannot measure the tenant's leftover files");

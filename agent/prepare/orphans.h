@@ -12,15 +12,16 @@
 #include "proto/base/paths.h"
 
 /* Records DIR, a root or volume of TASK. A no-op without a disk quota. [any] */
-must_use int orphans_note(const struct paths *p, const Orlop__TaskSpec *task, const char *dir,
-                          struct err *err);
+must_use int orphans_record_project_owner(const struct paths *p, const Orlop__TaskSpec *task,
+                                          const char *dir, struct err *err);
 
 /* Records that TASK may hold inherited anonymous volumes, even if it never starts. [loop] */
-must_use int orphans_note_inherited(const struct paths *p, const Orlop__TaskSpec *task,
-                                    struct err *err);
+must_use int orphans_record_volume_allowance(const struct paths *p, const Orlop__TaskSpec *task,
+                                             struct err *err);
 
 /* Call after recording TASK's directories and joining its anonymous volumes to its root. Caps the tenant's orphaned
  * data at its quota; -EDQUOT if that is already exceeded. */
-must_use int orphans_admit(const struct paths *p, const Orlop__TaskSpec *task, struct err *err);
+must_use int orphans_check_within_quota(const struct paths *p, const Orlop__TaskSpec *task,
+                                        struct err *err);
 
 #endif

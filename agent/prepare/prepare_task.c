@@ -145,7 +145,7 @@ static int make_machine_root(struct prepare *p, const char *scratch, struct err 
         prepare_image((const char *const *) p->layers.v, p->layers.n, scratch, NULL, &file, err);
     if (fd < 0) return err_wrap(err, fd, "root file system");
     set_root(p, fd);
-    return microvm_add_root(p->vm, fd, err);
+    return microvm_add_root_disks(p->vm, fd, err);
 }
 
 static int mount_root(struct prepare *p, const struct writable *w, struct err *err) {
@@ -171,7 +171,7 @@ static int mount_limited(struct prepare *p, const struct writable *w, uint64_t b
                                 files + MORE_FILES, err)
                   : quota_limit(p->in->paths, w->upper, w->work, 0, 0, err);
     if (r < 0) return r;
-    r = orphans_note(p->in->paths, p->in->task, w->upper, err);
+    r = orphans_record_project_owner(p->in->paths, p->in->task, w->upper, err);
     if (r == 0) r = mount_root(p, w, err);
     int limited = quota_limit(p->in->paths, w->upper, w->work, bytes, files, r < 0 ? NULL : err);
     return r < 0 ? r : limited;
@@ -182,7 +182,7 @@ static int make_root(struct prepare *p, struct err *err) {
     uint64_t bytes = limits ? limits->root_bytes : 0;
     struct writable w;
     if (p->in->task->spec->oneoff)
-        reserve_draw(RESERVE_FOR_START); /* it may be there to delete files */
+        reserve_release_space_if_full(RESERVE_FOR_START); /* it may be there to delete files */
     name_writable(p->task_dir, &w);
     int r = make_writable(p->task_dir, &w, err);
     if (r == 0) r = image_layers(p->in->images, p->out->images.v[0], &p->layers, err);
@@ -206,14 +206,14 @@ static int begin_machine(struct prepare *p, struct err *err) {
                               .task_dir = p->task_dir,
                               .private_dir = p->private_dir,
                               .memory = p->memory};
-    return microvm_begin(p->vm, err);
+    return microvm_init_config(p->vm, err);
 }
 
 static int add_mounts(struct prepare *p, struct err *err) {
     struct mounts m = {
         .in = p->in, .out = p->out, .image = &p->image, .private_dir = p->private_dir, .vm = p->vm};
     int r = mounts_add_service(&m, err);
-    if (r == 0) r = orphans_admit(p->in->paths, p->in->task, err);
+    if (r == 0) r = orphans_check_within_quota(p->in->paths, p->in->task, err);
     if (r == 0) r = mounts_add_cdi(&m, p->edits, err);
     if (r == 0) r = mounts_add_files(&m, err);
     if (r == 0) mounts_sort(p->out);
@@ -226,9 +226,9 @@ static int make_cgroup(struct prepare *p, struct err *err) {
     if (r < 0) return r;
     limits.devices = p->devices;
     limits.n_devices = p->n_devices;
-    if (p->vm && (r = microvm_limit(p->vm, &limits, err)) < 0) return r;
+    if (p->vm && (r = microvm_add_memory_and_limits(p->vm, &limits, err)) < 0) return r;
     char name[CGROUP_NAME_MAX];
-    cgroup_name_new(p->sandbox, p->in->task, p->in->keeper_knows_groups, name);
+    cgroup_name_format(p->sandbox, p->in->task, p->in->keeper_knows_groups, name);
     p->out->spec.cgroup = arena_strdup(&p->out->arena, name);
     if (!p->out->spec.cgroup) return err_set(err, -ENOMEM, "cannot name the container's cgroup");
     return cgroup_make(p->in->paths->cgroup, name, &limits, err);
@@ -443,8 +443,8 @@ static int set_identity(struct prepare *p, struct err *err) {
 
 static void add_memory(const struct prepare *p) {
     struct err why = {0};
-    if (memory_container_prepare(p->in, p->out, p->memory, &why) < 0)
-        prepare_memory_record(p->in->paths, p->in->task->task, why.text);
+    if (memory_container_prepare_restore(p->in, p->out, p->memory, &why) < 0)
+        prepare_memory_save_resume_result(p->in->paths, p->in->task->task, why.text);
 }
 
 static int run(struct prepare *p, struct err *err) {
@@ -452,9 +452,9 @@ static int run(struct prepare *p, struct err *err) {
     if (r == 0) r = find_devices(p, err);
     if (r == 0) r = set_identity(p, err);
     if (r == 0) r = make_private(p, err);
-    if (r == 0) r = prepare_memory_open(p->in, &p->memory, err);
+    if (r == 0) r = prepare_memory_claim_snapshot(p->in, &p->memory, err);
     if (r == 0) r = begin_machine(p, err);
-    if (r == 0) r = userns_begin(p->in, &p->namespaces, p->out, err);
+    if (r == 0) r = userns_create_with_helper(p->in, &p->namespaces, p->out, err);
     if (r == 0) r = make_root(p, err);
     if (r == 0) r = add_mounts(p, err);
     if (r == 0)
@@ -466,8 +466,8 @@ static int run(struct prepare *p, struct err *err) {
     if (r == 0) r = add_limits(p, err);
     if (r == 0) r = add_links(p, err);
     if (r == 0) r = set_log(p, err);
-    if (r == 0) r = userns_finish(&p->namespaces, p->out, err);
-    if (r == 0 && p->vm) r = microvm_finish(p->vm, err);
+    if (r == 0) r = userns_collect_namespace_fds(&p->namespaces, p->out, err);
+    if (r == 0 && p->vm) r = microvm_finish_config(p->vm, err);
     if (r == 0 && !p->vm && p->memory >= 0) add_memory(p);
     return r;
 }
@@ -510,7 +510,7 @@ int prepare_task_describe(const struct prepare_input *in, struct prepared **ret,
     begin(&p, in);
     int r = p.out ? read_images(&p, true, err)
                   : err_set(err, -ENOMEM, "cannot recover the container's configuration");
-    if (r == 0) prepared_trim(p.out);
+    if (r == 0) prepared_release_fds_and_spec(p.out);
     return end(&p, r, ret);
 }
 
@@ -528,7 +528,7 @@ int prepare_open_root(const struct prepare_input *in, struct err *err) {
     if (r == 0 && access(w.upper, F_OK) < 0)
         r = err_say(err, -ENOENT, "the container's files no longer exist");
     if (r == 0 && limits) r = quota_limit(in->paths, w.upper, w.work, bytes, files, err);
-    if (r == 0 && limits) r = orphans_note(in->paths, in->task, w.upper, err);
+    if (r == 0 && limits) r = orphans_record_project_owner(in->paths, in->task, w.upper, err);
     if (r == 0)
         r = prepare_overlay((const char *const *) layers.v, layers.n, w.upper, w.work, w.scratch,
                             err);

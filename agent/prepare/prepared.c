@@ -6,23 +6,23 @@
 
 enum { ARENA_BYTES = 16 << 20 };
 
-void prepared_trim(struct prepared *p) {
+void prepared_release_fds_and_spec(struct prepared *p) {
     for (size_t i = 0; i < p->n_fds; i++) fd_close(&p->fds[i]);
     p->n_fds = p->n_places = 0;
     orlop__sandbox_spec__init(&p->spec);
     arena_fini(&p->arena);
 }
 
-void prepared_end(struct prepared *p) {
+void prepared_release_after_exit(struct prepared *p) {
     if (!p) return;
-    prepared_trim(p);
+    prepared_release_fds_and_spec(p);
     p->merged = (struct spec_merged){.stop_signal = p->merged.stop_signal};
     arena_fini(&p->kept);
 }
 
 void prepared_free(struct prepared *p) {
     if (!p) return;
-    prepared_end(p);
+    prepared_release_after_exit(p);
     strv_fini(&p->images);
     mem_free(p);
 }

@@ -84,9 +84,9 @@ struct prepared {
 struct prepared *prepared_new(void); /* NULL: no memory */
 void prepared_free(struct prepared *p);
 /* Call after sending START: closes the descriptors, and keeps only what exec, health checks and hooks need. */
-void prepared_trim(struct prepared *p);
+void prepared_release_fds_and_spec(struct prepared *p);
 /* Call after the exit: frees all except `images`, since the image controls the size of the rest and no quota covers
  * it. P may be NULL. */
-void prepared_end(struct prepared *p);
+void prepared_release_after_exit(struct prepared *p);
 
 #endif

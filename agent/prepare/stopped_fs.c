@@ -19,7 +19,7 @@ static int make_private_dir(const struct paths *p, char ret[static PREPARE_PATH_
     char parent[PATHS_FULL_MAX];
     int r = sys_umount2(paths_run(p, "private", parent), MNT_DETACH);
     if (r < 0) return err_set(err, r, "cannot unmount %s", parent);
-    r = prepare_mount_private(p, err);
+    r = prepare_mount_private_tmpfs(p, err);
     if (r < 0) return r;
     r = fd_mkdirs(AT_FDCWD, prepare_private_dir(p, "copy", ret), 0700);
     return r < 0 ? err_set(err, r, "cannot create %s", ret) : 0;
@@ -46,7 +46,7 @@ static int add_mounts(struct stopped_fs *fs, const struct image_config *image, s
     if (r == 0) r = list_images(fs->in.task->spec, &out->images, err);
     if (r == 0) r = mounts_add_service(&m, err);
     if (r == 0 && fs->write && !fs->reuse_volumes)
-        r = orphans_admit(fs->in.paths, fs->in.task, err);
+        r = orphans_check_within_quota(fs->in.paths, fs->in.task, err);
     if (r == 0) r = spec_merge_identity(&out->kept, fs->in.task, image, &out->merged, err);
     if (r == 0) r = mounts_add_files(&m, err);
     if (r < 0) return r;
@@ -78,28 +78,30 @@ static bool is_tmpfs(const Orlop__SandboxMount *m) {
     return m->kind == ORLOP__SANDBOX_MOUNT__KIND__TMPFS;
 }
 
-/* Any other mount can be a file. */
-static bool is_whole_volume(const Orlop__Service *s, const char *target) {
+/* Such a mount is always a directory; any other mount can be a file. */
+static bool is_volume_without_subpath(const Orlop__Service *s, const char *target) {
     for (size_t i = 0; i < s->n_mounts; i++)
         if (str_eq(s->mounts[i]->target, target))
             return s->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME && !*s->mounts[i]->subpath;
     return false;
 }
 
-static int attach(struct stopped_fs *fs, int root, const Orlop__SandboxMount *m, struct err *err) {
+static int attach_or_protect_mount(struct stopped_fs *fs, int root, const Orlop__SandboxMount *m,
+                                   struct err *err) {
     if (is_tmpfs(m)) return 0;
     int *fd = &fs->out->fds[m->fd];
     if (*fd >= 0 && mount_tree_attach(root, *fd, m->target, m->file, &fs->unavailable[m->fd]) < 0)
         fd_close(fd);
     if (*fd >= 0 || !fs->write) return 0;
-    /* The next start would hide what an archive puts there. */
-    int r = mount_tree_protect(root, m->target, is_whole_volume(fs->in.task->spec, m->target), err);
+    /* Block writes below the unavailable mount, because the next start would hide those files. */
+    int r = mount_tree_make_read_only(root, m->target,
+                                      is_volume_without_subpath(fs->in.task->spec, m->target), err);
     fs->is_protected[m->fd] = r > 0;
     return r < 0 ? r : 0;
 }
 
 /* M is unavailable. A secret or config that the node does not have is not part of the container's data. */
-static bool blocks_parent(const struct stopped_fs *fs, const Orlop__SandboxMount *m) {
+static bool blocks_copy_of_parent_dir(const struct stopped_fs *fs, const Orlop__SandboxMount *m) {
     return !fs->is_protected[m->fd] && fs->unavailable[m->fd].code != -ENODATA;
 }
 
@@ -109,7 +111,7 @@ static bool contains(const char *dir, const char *path) {
 }
 
 /* Checks the mounts below the path, and the innermost one that contains it. */
-static int check_path(const struct stopped_fs *fs, int root, struct err *err) {
+static int check_path_mounts(const struct stopped_fs *fs, int root, struct err *err) {
     char path[PATH_MAX], target[PATH_MAX];
     bool inside = false;
     int r = mount_tree_resolve(root, fs->path, path, err);
@@ -121,20 +123,20 @@ static int check_path(const struct stopped_fs *fs, int root, struct err *err) {
         if (is_tmpfs(m) && inside && fs->write)
             r = err_say(err, -EBUSY, "%s is a tmpfs: start the container first", m->target);
         if (is_tmpfs(m) || fs->out->fds[m->fd] >= 0) continue;
-        if (inside || (contains(path, target) && blocks_parent(fs, m)))
+        if (inside || (contains(path, target) && blocks_copy_of_parent_dir(fs, m)))
             r = err_say(err, -EBUSY, "the mount at %s is unavailable: %s", m->target,
                         fs->unavailable[m->fd].text);
     }
     return r;
 }
 
-int stopped_fs_assemble(struct stopped_fs *fs, struct err *err) {
+int stopped_fs_attach_mounts(struct stopped_fs *fs, struct err *err) {
     char scratch[PATHS_FULL_MAX];
     const Orlop__SandboxSpec *spec = &fs->out->spec;
     int root = fs->out->fds[spec->fd_root];
     int r = mount_tree_begin(root, paths_run(fs->in.paths, "private", scratch), err);
     for (size_t i = 0; r == 0 && i < spec->n_mounts; i++)
-        r = attach(fs, root, spec->mounts[i], err);
-    if (r == 0) r = check_path(fs, root, err);
-    return r < 0 ? r : mount_tree_finish(root, err);
+        r = attach_or_protect_mount(fs, root, spec->mounts[i], err);
+    if (r == 0) r = check_path_mounts(fs, root, err);
+    return r < 0 ? r : mount_tree_clone_detached(root, err);
 }

@@ -22,6 +22,6 @@ struct stopped_fs {
 /* Fills FS->out with detached mounts. The caller then mounts its `places`. */
 must_use int stopped_fs_prepare(struct stopped_fs *fs, struct err *err);
 /* Returns the root directory, with the mounts attached. -EBUSY: the copy would be incomplete or lost. */
-must_use int stopped_fs_assemble(struct stopped_fs *fs, struct err *err);
+must_use int stopped_fs_attach_mounts(struct stopped_fs *fs, struct err *err);
 
 #endif

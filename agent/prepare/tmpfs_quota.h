@@ -18,11 +18,12 @@ struct room {
 };
 
 /* Charges DIR, a container's private directory, to the tenant of APP (a full name). */
-must_use int tmpfs_quota_open(struct room *room, const char *dir, const char *app, struct err *err);
+must_use int tmpfs_quota_load_usage(struct room *room, const char *dir, const char *app,
+                                    struct err *err);
 /* Reserves space for a file of BYTES, or returns -ENOSPC. */
-must_use int tmpfs_quota_take(struct room *room, size_t bytes, struct err *err);
+must_use int tmpfs_quota_reserve(struct room *room, size_t bytes, struct err *err);
 /* Call before removing DIR (relative to AT). Truncates a tenant's files, which another container could otherwise
  * keep open uncounted. */
-void tmpfs_quota_release(int at, const char *dir);
+void tmpfs_quota_truncate_files(int at, const char *dir);
 
 #endif

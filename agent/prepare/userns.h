@@ -12,10 +12,11 @@
 bool userns_is_supported(const struct paths *p);
 
 /* Adds the user namespace to OUT, if the service asks for one. H creates the other namespaces while the caller
- * prepares the rest, and userns_finish adds them. The caller stops H in any case. */
-must_use int userns_begin(const struct prepare_input *in, struct helper *h, struct prepared *out,
-                          struct err *err);
-must_use int userns_finish(const struct helper *h, struct prepared *out, struct err *err);
+ * prepares the rest, and userns_collect_namespace_fds adds them. The caller stops H in any case. */
+must_use int userns_create_with_helper(const struct prepare_input *in, struct helper *h,
+                                       struct prepared *out, struct err *err);
+must_use int userns_collect_namespace_fds(const struct helper *h, struct prepared *out,
+                                          struct err *err);
 /* prepare_layers(), id-mapped for OUT's user namespace if it has one. */
 must_use int userns_mount_layers(const struct prepared *out, struct prepare_layers how,
                                  bool *ret_file, struct err *err);

@@ -13,7 +13,7 @@
 #include "runtime/keeper/outq.h"
 #include "runtime/vm/vm.h"
 
-int vm_socket_find(const struct task *t, const char *path, struct err *err) {
+int vm_socket_open_path_in_jail(const struct task *t, const char *path, struct err *err) {
     char jail[32];
     snprintf(jail, sizeof jail, "/proc/%d/root", t->run.pid);
     auto_fd int root = open(jail, O_PATH | O_DIRECTORY | O_CLOEXEC);
@@ -28,13 +28,13 @@ int vm_socket_connect(const struct paths *p, const struct task *t, const char *p
     char link[32], sandbox[TASK_SANDBOX_MAX], dir[PREPARE_PATH_MAX];
     struct ucred peer;
     uint32_t user;
-    auto_fd int name = vm_socket_find(t, path, err);
+    auto_fd int name = vm_socket_open_path_in_jail(t, path, err);
     if (name < 0) return name;
     snprintf(link, sizeof link, "/proc/self/fd/%d", name);
     auto_fd int fd = packet_connect(link);
     if (fd < 0) return err_set(err, fd, "cannot connect to the micro-VM");
     task_sandbox_name(t->id, t->boot, t->attempt, sandbox);
-    if (microvm_user(prepare_private_dir(p, sandbox, dir), &user) < 0 ||
+    if (microvm_jail_uid(prepare_private_dir(p, sandbox, dir), &user) < 0 ||
         getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &(socklen_t){sizeof peer}) < 0 ||
         peer.uid != user)
         return err_say(err, -EBUSY, "the micro-VM has just exited: try again");
@@ -52,8 +52,8 @@ static int write_port_request(uint16_t port) {
     return r < 0 ? r : steal_fd(&fd);
 }
 
-int vm_socket_open_port(const struct paths *p, const struct task *t, uint16_t port, int *ret_exec,
-                        int *ret_data, struct err *err) {
+int vm_socket_connect_guest_port(const struct paths *p, const struct task *t, uint16_t port,
+                                 int *ret_exec, int *ret_data, struct err *err) {
     static const struct exec_packet first = {.kind = EXEC_UNSET};
     int pair[2];
     auto_fd int exec = vm_socket_connect(p, t, EXECS_SOCKET, err);

@@ -41,7 +41,7 @@ int volumes_make_home(const char *volumes_dir) {
 }
 
 static int fill(int data, int root, const char *target, struct err *err) {
-    return root < 0 ? 0 : copy_folder(root, target, data, err);
+    return root < 0 ? 0 : copy_image_directory(root, target, data, err);
 }
 
 /* What a new volume is made of. */
@@ -79,7 +79,7 @@ static int make_new(const char *tmp, const struct origin *o, struct err *err) {
         return err_set(err, -errno, "cannot set the permissions of %s", path);
     if ((r = limit(path, o, err)) < 0) return r;
     r = fill(data, o->root, o->target, err);
-    if (r == 0 && !*o->app) anonymous_record_initial(tmp);
+    if (r == 0 && !*o->app) anonymous_save_initial_fingerprint(tmp);
     if (r == 0 && syncfs(data) < 0) r = err_set(err, -errno, "cannot sync %s", path);
     return r;
 }
@@ -90,7 +90,7 @@ static int check_kind(const char *dir, const struct origin *o, struct err *err) 
     snprintf(folder, sizeof folder, "%s/_data", dir);
     snprintf(disk, sizeof disk, "%s/disk", dir);
     bool has_disk = access(disk, F_OK) == 0;
-    if (o->disk ? has_disk || copy_is_empty(folder) : !has_disk) return 0;
+    if (o->disk ? has_disk || copy_directory_is_empty(folder) : !has_disk) return 0;
     return err_say(err, -EINVAL, "volume %s is %s", strrchr(dir, '/') + 1,
                    o->disk ? "a directory that containers have written to: a micro-VM cannot use it"
                            : "the disk of a micro-VM: containers cannot use it");
@@ -102,7 +102,7 @@ static int make(const char *dir, const struct origin *o, struct err *err) {
     if (access(path, F_OK) == 0) {
         int r = check_kind(dir, o, err);
         if (r == 0) r = limit(path, o, err);
-        return r < 0 || o->disk ? r : copy_into_empty(o->root, o->target, path, err);
+        return r < 0 || o->disk ? r : copy_image_dir_if_volume_empty(o->root, o->target, path, err);
     }
     const char *base = strrchr(dir, '/');
     base = base ? base + 1 : dir;

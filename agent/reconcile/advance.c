@@ -96,7 +96,7 @@ static bool held_back(struct rec *r, struct task *t) {
         say_waiting(r, t, text);
         return true;
     }
-    const uint8_t *preparing = rec__preparing(r, t);
+    const uint8_t *preparing = rec__tenant_preparing_counter(r, t);
     if ((preparing && *preparing >= REC_PREPARES) || !has_turn(r, t)) return true;
     const struct task *holder = rec__blocker(r, t);
     if (holder) {
@@ -136,12 +136,12 @@ static bool advance_waiting(struct rec *r, struct task *t) {
             stop_between(t);
         else
             rec__set_reason(t, "stopped before it was started");
-        rec__move(r, t, TASK_CLOSING, "wanted=stop");
+        rec__set_task_state(r, t, TASK_CLOSING, "wanted=stop");
         return true;
     }
     if (!r->keeper_up || !clean(r, t)) return false;
     if (r->halting) {
-        rec__move(r, t, TASK_HALTED, "node stopping");
+        rec__set_task_state(r, t, TASK_HALTED, "node stopping");
         return true;
     }
     if (r->now_ms < t->run.not_before_ms || held_back(r, t)) return false;
@@ -149,62 +149,63 @@ static bool advance_waiting(struct rec *r, struct task *t) {
     if (!t->run.prepare_until_ms) t->run.prepare_until_ms = r->now_ms + REC_PREPARE_MS;
     t->dirty = t->attempt;
     prepare(r, t);
-    rec__move(r, t, TASK_PREPARING, "");
+    rec__set_task_state(r, t, TASK_PREPARING, "");
     return true;
 }
 
 /* While it was prepared: another machine may run it by now. */
 static bool lost_lease(struct rec *r, struct task *t) {
     if (!rec__awaits_lease(r, t)) return false;
-    rec__discard(r, t);
-    rec__move(r, t, TASK_WAITING, "fenced");
+    rec__discard_prepared(r, t);
+    rec__set_task_state(r, t, TASK_WAITING, "fenced");
     return true;
 }
 
 static bool advance_preparing(struct rec *r, struct task *t) {
     if (task_must_stop(t)) {
         if (t->restarts) stop_between(t);
-        rec__discard(r, t);
-        rec__move(r, t, TASK_CLOSING, "wanted=stop");
+        rec__discard_prepared(r, t);
+        rec__set_task_state(r, t, TASK_CLOSING, "wanted=stop");
         return true;
     }
     if (r->now_ms >= t->deadline_ms) {
-        rec__discard(r, t);
+        rec__discard_prepared(r, t);
         rec__set_reason(t, "container setup timed out after %d minutes", REC_PREPARE_MS / 60000);
-        rec__finish(r, t, t->ran ? ORLOP__TASK_STATE__FAILED : ORLOP__TASK_STATE__REJECTED,
-                    TASK_SAVING);
+        rec__set_final_result(
+            r, t, t->ran ? ORLOP__TASK_STATE__FAILED : ORLOP__TASK_STATE__REJECTED, TASK_SAVING);
         return true;
     }
     if (t->pending & TASK_PENDING_PREPARE) return false;
     if (r->halting) {
-        rec__discard(r, t);
-        rec__move(r, t, TASK_WAITING, "node stopping");
+        rec__discard_prepared(r, t);
+        rec__set_task_state(r, t, TASK_WAITING, "node stopping");
         return true;
     }
     if (t->run.made == MADE_NOTHING) prepare(r, t); /* it was put off */
     if (t->run.made != MADE_PREPARED) return false;
     if (lost_lease(r, t)) return true;
-    uint32_t starting = *rec__starting(r, t);
-    if (!r->keeper_up || (starting && starting + rec__links(t) > REC_STARTS)) return false;
+    uint32_t starting = *rec__starting_counter(r, t);
+    if (!r->keeper_up || (starting && starting + rec__network_interface_count(t) > REC_STARTS))
+        return false;
     t->signals = t->st->orders.signals;
-    rec__move(r, t, TASK_STARTING, "");
+    rec__set_task_state(r, t, TASK_STARTING, "");
     return true;
 }
 
 static bool advance_starting(struct rec *r, struct task *t) {
     if (task_must_stop(t)) {
         if (t->restarts) stop_between(t);
-        rec__discard(r, t);
-        rec__move(r, t, TASK_CLOSING, "wanted=stop");
+        rec__discard_prepared(r, t);
+        rec__set_task_state(r, t, TASK_CLOSING, "wanted=stop");
         return true;
     }
     if (r->now_ms >= t->deadline_ms) {
-        rec__discard(r, t);
+        rec__discard_prepared(r, t);
         rec__set_reason(t, "did not start within %lld s", (long long) rec__start_ms(t) / 1000);
         /* Of a machine that has too much to do, mostly: the scheduler lets it be tried again. */
-        rec__finish(r, t,
-                    rec__never_again(t) ? ORLOP__TASK_STATE__FAILED : ORLOP__TASK_STATE__REJECTED,
-                    TASK_CLOSING);
+        rec__set_final_result(
+            r, t, rec__never_again(t) ? ORLOP__TASK_STATE__FAILED : ORLOP__TASK_STATE__REJECTED,
+            TASK_CLOSING);
         return true;
     }
     if (!r->keeper_up || t->pending & (TASK_PENDING_START | TASK_PENDING_CLIENT)) return false;
@@ -227,11 +228,11 @@ static bool has_address(const struct task *t) {
 
 static bool stop_running(struct rec *r, struct task *t) {
     if (is_killed(t)) rec__set_reason(t, "killed by `orlop kill`");
-    rec__move(r, t,
-              is_killed(t)     ? TASK_CLOSING
-              : has_address(t) ? TASK_DRAINING
-                               : TASK_STOPPING,
-              "wanted=stop");
+    rec__set_task_state(r, t,
+                        is_killed(t)     ? TASK_CLOSING
+                        : has_address(t) ? TASK_DRAINING
+                                         : TASK_STOPPING,
+                        "wanted=stop");
     return true;
 }
 
@@ -287,7 +288,7 @@ static bool advance_running(struct rec *r, struct task *t) {
     if (is_hurried(r, t) || (r->halting && !rec__dependants_live(r, t))) {
         t->run.halted = true;
         rec__act(r, REC_NOTE, t, 0); /* before the signal: the next agent may see how it ends */
-        rec__move(r, t, TASK_STOPPING, "node stopping");
+        rec__set_task_state(r, t, TASK_STOPPING, "node stopping");
         return true;
     }
     if (t->run.hook_failed && r->keeper_up && !t->run.signalled) {
@@ -298,7 +299,7 @@ static bool advance_running(struct rec *r, struct task *t) {
         t->run.fenced = t->run.halted = true;
         rec__act(r, REC_NOTE, t, 0); /* as above: what it ends with is no verdict */
         rec__set_reason(t, "stopping: lost contact with the schedulers (`%s`)", lease_key(t));
-        rec__move(r, t, TASK_STOPPING, "fenced");
+        rec__set_task_state(r, t, TASK_STOPPING, "fenced");
         return true;
     }
     /* The other's links and addresses are free when nobody is in its network any more. */
@@ -306,24 +307,24 @@ static bool advance_running(struct rec *r, struct task *t) {
     const char *mate = rec__missing_ns_owner(r, t);
     if (!mate) return false;
     rec__set_reason(t, "restarting with service %s, whose namespace it shares", mate);
-    rec__move(r, t, TASK_STOPPING, "namespace owner exited");
+    rec__set_task_state(r, t, TASK_STOPPING, "namespace owner exited");
     return true;
 }
 
 static bool advance_draining(struct rec *r, struct task *t) {
     if (is_killed(t)) {
-        rec__move(r, t, TASK_STOPPING, "killed");
+        rec__set_task_state(r, t, TASK_STOPPING, "killed");
         return true;
     }
     leave(r, t);
     if (is_hurried(r, t)) {
-        rec__move(r, t, TASK_STOPPING, "node stopping");
+        rec__set_task_state(r, t, TASK_STOPPING, "node stopping");
         return true;
     }
     if (r->now_ms >= t->deadline_ms) {
         rec__set_reason(t, "forced: connections were still open after %lld ms of drain",
                         (long long) rec__drain_ms(t));
-        rec__move(r, t, TASK_STOPPING, "forced");
+        rec__set_task_state(r, t, TASK_STOPPING, "forced");
         return true;
     }
     if (r->now_ms < t->run.drain_check_ms) return false;
@@ -363,7 +364,7 @@ static bool advance_stopping(struct rec *r, struct task *t) {
         t->deadline_ms = r->now_ms + REC_KILL_MS;
     if (is_killed(t)) {
         rec__set_reason(t, "killed by `orlop kill`");
-        rec__move(r, t, TASK_CLOSING, "killed");
+        rec__set_task_state(r, t, TASK_CLOSING, "killed");
         return true;
     }
     if (r->keeper_up && !t->run.signalled && may_signal(r, t)) {
@@ -374,7 +375,7 @@ static bool advance_stopping(struct rec *r, struct task *t) {
     if (task_must_stop(t)) {
         rec__set_reason(t, "killed: still running %lld ms after its stop signal",
                         (long long) (t->deadline_ms - t->state_since_ms));
-        rec__move(r, t, TASK_CLOSING, "grace over");
+        rec__set_task_state(r, t, TASK_CLOSING, "grace over");
         return true;
     }
     kill_it(r, t);
@@ -400,7 +401,7 @@ static void ask_close(struct rec *r, struct task *t) {
 static bool advance_closing(struct rec *r, struct task *t) {
     if (t->closed && !(t->pending & TASK_PENDING_CLOSE)) {
         if (t->end == ORLOP__TASK_STATE__TASK_STATE_UNSET) t->end = ORLOP__TASK_STATE__SHUTDOWN;
-        rec__move(r, t, TASK_SAVING, "closed");
+        rec__set_task_state(r, t, TASK_SAVING, "closed");
         return true;
     }
     if (guest_writes(r, t)) return false;
@@ -425,7 +426,7 @@ static bool save(struct rec *r, struct task *t, int gone) {
 
 static bool advance_saving(struct rec *r, struct task *t) {
     if (!save(r, t, 0)) return false;
-    rec__move(r, t, TASK_FINAL, "stray");
+    rec__set_task_state(r, t, TASK_FINAL, "stray");
     return true;
 }
 
@@ -444,13 +445,13 @@ static bool advance_final(struct rec *r, struct task *t) {
     if (t->pending & TASK_PENDING_PREPARE) return false;
     if (!clean(r, t)) return false;
     forget_again(r, t);
-    rec__move(r, t, TASK_RELEASING, "");
+    rec__set_task_state(r, t, TASK_RELEASING, "");
     return true;
 }
 
 static bool advance_releasing(struct rec *r, struct task *t) {
     if (!save(r, t, 1)) return false;
-    rec__move(r, t, TASK_GONE, "stray");
+    rec__set_task_state(r, t, TASK_GONE, "stray");
     return true;
 }
 
@@ -460,7 +461,7 @@ static bool advance_gone(struct rec *r, struct task *t) {
     ensure(!task_holds(t)); /* I6, I17 */
     t->st = NULL;           /* the store drops it while this is under way */
     rec__act(r, REC_DELETE, t, 0);
-    rec__move(r, t, TASK_DELETING, "");
+    rec__set_task_state(r, t, TASK_DELETING, "");
     return true;
 }
 

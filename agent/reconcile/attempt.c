@@ -8,7 +8,7 @@
 #include "proto/base/str.h"
 #include "proto/model/tenant.h"
 
-static int64_t deadline_of(const struct rec *r, const struct task *t) {
+static int64_t current_state_deadline(const struct rec *r, const struct task *t) {
     switch ((enum task_state) t->state) {
     case TASK_PREPARING:
         return t->run.prepare_until_ms;
@@ -25,8 +25,8 @@ static int64_t deadline_of(const struct rec *r, const struct task *t) {
     case TASK_RUNNING: /* may run indefinitely */
     case TASK_SAVING:  /* the store repeats a failed write */
     case TASK_RELEASING:
-    case TASK_FINAL:    /* cleaning is repeated */
-    case TASK_GONE:     /* until the scheduler deletes it */
+    case TASK_FINAL:    /* a failed cleanup is retried */
+    case TASK_GONE:     /* lasts until the scheduler deletes the task */
     case TASK_DELETING: /* gets a deadline after a failure */
     case TASK_HALTED:
     case TASK__COUNT:
@@ -35,11 +35,11 @@ static int64_t deadline_of(const struct rec *r, const struct task *t) {
     return INT64_MAX;
 }
 
-uint32_t rec__links(const struct task *t) {
+uint32_t rec__network_interface_count(const struct task *t) {
     return t->st->spec->n_addresses ? (uint32_t) t->st->spec->n_addresses : 1;
 }
 
-uint32_t *rec__starting(struct rec *r, const struct task *t) {
+uint32_t *rec__starting_counter(struct rec *r, const struct task *t) {
     const char *app = t->st->spec->app;
     /* A tenant has its own bucket, because it could choose app names that hash to any other. */
     uint32_t tenant = tenant_index(t->st->spec->app);
@@ -47,24 +47,24 @@ uint32_t *rec__starting(struct rec *r, const struct task *t) {
                   : &r->starting[str_hash(app, strlen(app)) % REC_APP_BUCKETS];
 }
 
-uint8_t *rec__preparing(struct rec *r, const struct task *t) {
+uint8_t *rec__tenant_preparing_counter(struct rec *r, const struct task *t) {
     return t->st->owner.set ? &r->preparing[tenant_index(t->st->spec->app)] : NULL;
 }
 
-void rec__move(struct rec *r, struct task *t, enum task_state to, const char *why) {
+void rec__set_task_state(struct rec *r, struct task *t, enum task_state to, const char *why) {
     Orlop__TaskState wire = task_wire_state(t);
     bool was_running = t->state == TASK_RUNNING;
     int from = t->state;
     sm_move(task_states, &t->state, (int) to);
     if (r->trace) r->trace(r->trace_ctx, t, task_states[from].name, task_states[to].name, why);
-    if (from == TASK_STARTING) *rec__starting(r, t) -= t->links;
-    t->links = to == TASK_STARTING ? rec__links(t) : 0;
-    if (to == TASK_STARTING) *rec__starting(r, t) += t->links;
+    if (from == TASK_STARTING) *rec__starting_counter(r, t) -= t->links;
+    t->links = to == TASK_STARTING ? rec__network_interface_count(t) : 0;
+    if (to == TASK_STARTING) *rec__starting_counter(r, t) += t->links;
     uint8_t *preparing =
-        from == TASK_PREPARING || to == TASK_PREPARING ? rec__preparing(r, t) : NULL;
+        from == TASK_PREPARING || to == TASK_PREPARING ? rec__tenant_preparing_counter(r, t) : NULL;
     if (preparing) *preparing = (uint8_t) (*preparing + (to == TASK_PREPARING ? 1 : -1));
     t->state_since_ms = r->now_ms;
-    t->deadline_ms = deadline_of(r, t);
+    t->deadline_ms = current_state_deadline(r, t);
     bool bounded = to == TASK_PREPARING || to == TASK_STARTING || to == TASK_DRAINING ||
                    to == TASK_STOPPING || to == TASK_CLOSING;
     ensure(!bounded || t->deadline_ms != INT64_MAX); /* invariant I30 in tests/sim */
@@ -77,7 +77,7 @@ void rec__move(struct rec *r, struct task *t, enum task_state to, const char *wh
     if (tell && t->st) rec__act(r, REC_STATUS, t, 0);
 }
 
-void rec__discard(struct rec *r, struct task *t) {
+void rec__discard_prepared(struct rec *r, struct task *t) {
     if (t->run.made == MADE_PREPARED) rec__act(r, REC_DISCARD, t, 0);
     t->run.made = MADE_NOTHING;
 }
@@ -91,23 +91,24 @@ void rec__thaw(struct rec *r, struct task *t) {
     if (t->state == TASK_RUNNING) rec__act(r, REC_STATUS, t, 0);
 }
 
-void rec__finish(struct rec *r, struct task *t, Orlop__TaskState end, enum task_state to) {
+void rec__set_final_result(struct rec *r, struct task *t, Orlop__TaskState end,
+                           enum task_state to) {
     t->end = end;
-    rec__move(r, t, to, "");
+    rec__set_task_state(r, t, to, "");
 }
 
 void rec__next_attempt(struct rec *r, struct task *t, int64_t delay_ms) {
     t->attempt++;
     t->run = (struct attempt){.not_before_ms = r->now_ms + delay_ms};
-    rec__move(r, t, TASK_WAITING, "again");
+    rec__set_task_state(r, t, TASK_WAITING, "again");
 }
 
-void rec__again(struct rec *r, struct task *t, int64_t delay_ms) {
+void rec__schedule_restart(struct rec *r, struct task *t, int64_t delay_ms) {
     t->restarts++;
     rec__next_attempt(r, t, delay_ms);
 }
 
-void rec__attempt_over(struct rec *r, struct task *t, int64_t ran_ms) {
+void rec__apply_restart_policy(struct rec *r, struct task *t, int64_t ran_ms) {
     char how[ERR_TEXT_MAX];
     if (t->reason[0] && (t->state == TASK_STARTING || t->run.hook_failed || t->run.explained))
         snprintf(how, sizeof how, "%s", t->reason);
@@ -116,15 +117,15 @@ void rec__attempt_over(struct rec *r, struct task *t, int64_t ran_ms) {
     bool failed = !t->run.exit_known || t->run.exit_code != 0;
     if (t->st->want == ORLOP__WANT__WANT_DRAIN) {
         rec__set_reason(t, "%s while draining", how);
-        rec__move(r, t, TASK_CLOSING, "exited while draining");
+        rec__set_task_state(r, t, TASK_CLOSING, "exited while draining");
         return;
     }
     uint32_t failures;
     struct rec__verdict v = rec__policy(t, ran_ms, &failures);
     if (!v.again) {
         rec__set_reason(t, "%s", how);
-        rec__finish(r, t, failed ? ORLOP__TASK_STATE__FAILED : ORLOP__TASK_STATE__COMPLETE,
-                    TASK_SAVING);
+        rec__set_final_result(
+            r, t, failed ? ORLOP__TASK_STATE__FAILED : ORLOP__TASK_STATE__COMPLETE, TASK_SAVING);
         return;
     }
     struct task_last last = {.exit_known = t->run.exit_known,
@@ -134,13 +135,13 @@ void rec__attempt_over(struct rec *r, struct task *t, int64_t ran_ms) {
     rec__set_reason(t, "%s", how);
     snprintf(last.how, sizeof last.how, "%s", t->reason); /* the sanitized text */
     rec__set_reason(t, "%.180s; starts again in %lld ms", how, (long long) v.delay_ms);
-    rec__again(r, t, v.delay_ms);
+    rec__schedule_restart(r, t, v.delay_ms);
     t->run.last = last;
 }
 
 /* ---- exits ---- */
 
-void rec__note_exit(struct task *t, const struct rec_entry *e) {
+void rec__record_exit_status(struct task *t, const struct rec_entry *e) {
     t->run.exited = true;
     t->run.exit_known = e && e->exit_known;
     t->run.oom = e && e->oom;
@@ -160,66 +161,66 @@ void rec__note_exit(struct task *t, const struct rec_entry *e) {
 
 /* A task stopped with its node may not have finished its work, so even exit code 0 is not a
  * completion. The restart policy only decides whether it runs again. */
-void rec__halted_exit(struct rec *r, struct task *t) {
+void rec__handle_node_shutdown_exit(struct rec *r, struct task *t) {
     rec__set_reason(t, "the node was stopped");
     if (rec__never_again(t)) {
-        rec__finish(r, t, ORLOP__TASK_STATE__FAILED, TASK_SAVING);
+        rec__set_final_result(r, t, ORLOP__TASK_STATE__FAILED, TASK_SAVING);
     } else if (t->state == TASK_STOPPING) {
         t->run.halted = true;
-        rec__move(r, t, TASK_HALTED, "node stopping");
+        rec__set_task_state(r, t, TASK_HALTED, "node stopping");
         rec__act(r, REC_NOTE, t, 0);
     } else { /* stopped by a previous agent */
         rec__set_reason(t, "restarting after the node was stopped");
-        rec__again(r, t, 0);
+        rec__schedule_restart(r, t, 0);
     }
 }
 
 /* Treated like a node shutdown, because the task did not exit on its own. */
-void rec__fenced_exit(struct rec *r, struct task *t) {
+void rec__handle_lease_expiry_exit(struct rec *r, struct task *t) {
     rec__set_reason(
         t,
         "stopped: lost contact with the schedulers, and another node may be running this replica");
     if (rec__never_again(t))
-        rec__finish(r, t, ORLOP__TASK_STATE__FAILED, TASK_SAVING);
+        rec__set_final_result(r, t, ORLOP__TASK_STATE__FAILED, TASK_SAVING);
     else
-        rec__again(r, t, 0);
+        rec__schedule_restart(r, t, 0);
 }
 
-/* A running keeper reports a failed start as `failed`, so it was killed between recording the
+/* A live keeper reports a failed start as `failed`, so the keeper was killed between recording the
  * attempt and releasing the child. The command never ran: retry without consulting the restart
  * policy or counting a restart. */
-static void start_lost(struct rec *r, struct task *t) {
+static void retry_interrupted_start(struct rec *r, struct task *t) {
     rec__set_reason(t, "interrupted before its command ran; starts again");
     rec__next_attempt(r, t, 0);
 }
 
-void rec__take_exit(struct rec *r, struct task *t, const struct rec_entry *e) {
-    rec__note_exit(t, e);
+void rec__handle_container_exit(struct rec *r, struct task *t, const struct rec_entry *e) {
+    rec__record_exit_status(t, e);
     if (t->st) rec__act(r, REC_FORGET, t, 1);
     bool stop = task_must_stop(t);
     switch ((enum task_state) t->state) {
     case TASK_RUNNING:
         if (stop)
-            rec__move(r, t, TASK_CLOSING, "ended");
+            rec__set_task_state(r, t, TASK_CLOSING, "ended");
         else if (e && e->never_ran)
-            start_lost(r, t);
+            retry_interrupted_start(r, t);
         else if (t->run.halted)
-            rec__halted_exit(r, t);
+            rec__handle_node_shutdown_exit(r, t);
         else
-            rec__attempt_over(r, t, r->now_ms - t->run.running_since_ms);
+            rec__apply_restart_policy(r, t, r->now_ms - t->run.running_since_ms);
         return;
     case TASK_DRAINING:
-        rec__move(r, t, TASK_CLOSING, "ended");
+        rec__set_task_state(r, t, TASK_CLOSING, "ended");
         return;
     case TASK_STOPPING:
         if (stop)
-            rec__move(r, t, TASK_CLOSING, "ended");
+            rec__set_task_state(r, t, TASK_CLOSING, "ended");
         else if (r->halting)
-            rec__halted_exit(r, t);
+            rec__handle_node_shutdown_exit(r, t);
         else if (t->run.fenced)
-            rec__fenced_exit(r, t);
+            rec__handle_lease_expiry_exit(r, t);
         else /* the owner of its shared namespace has exited */
-            rec__again(r, t, 0);
+            rec__schedule_restart(r, t, 0);
         return;
     case TASK_CLOSING:
         return; /* CLOSED follows */
@@ -238,7 +239,7 @@ void rec__take_exit(struct rec *r, struct task *t, const struct rec_entry *e) {
     }
 }
 
-void rec__take_start(struct rec *r, struct task *t, const struct rec_entry *e) {
+void rec__handle_container_start(struct rec *r, struct task *t, const struct rec_entry *e) {
     t->run.pid = e->pid;
     t->run.start_ticks = e->start_ticks;
     t->run.started_unix_ms = e->started_unix_ms;
@@ -249,5 +250,5 @@ void rec__take_start(struct rec *r, struct task *t, const struct rec_entry *e) {
     /* Adopted tasks skip the listening port check, because its earlier results are lost. */
     if (t->state == TASK_STARTING) task_published_ports(t, &t->run.ports);
     t->pending &= ~(unsigned) TASK_PENDING_START;
-    rec__move(r, t, TASK_RUNNING, "");
+    rec__set_task_state(r, t, TASK_RUNNING, "");
 }

@@ -10,38 +10,40 @@ enum { REC__ACTIONS_PER_TASK = 32 };
 
 /* Never fails: rec_step reserved room. */
 void rec__act(struct rec *r, enum rec_action_kind kind, struct task *t, int arg);
-void rec__move(struct rec *r, struct task *t, enum task_state to, const char *why);
-uint32_t rec__links(const struct task *t); /* number of interfaces, at least 1 */
-uint32_t *rec__starting(struct rec *r,
-                        const struct task *t); /* the STARTING counter of T's app or tenant */
-uint8_t *rec__preparing(struct rec *r, const struct task *t); /* the tenant's counter, or NULL */
+void rec__set_task_state(struct rec *r, struct task *t, enum task_state to, const char *why);
+uint32_t rec__network_interface_count(const struct task *t); /* number of interfaces, at least 1 */
+uint32_t *
+rec__starting_counter(struct rec *r,
+                      const struct task *t); /* the STARTING counter of T's app or tenant */
+uint8_t *rec__tenant_preparing_counter(struct rec *r,
+                                       const struct task *t); /* the tenant's counter, or NULL */
 void rec__set_reason(struct task *t, const char *fmt, ...) printf_like(2, 3); /* sets T's reason */
 
 /* Sets the final state END. TO is SAVING, or CLOSING if processes may remain. */
-void rec__finish(struct rec *r, struct task *t, Orlop__TaskState end, enum task_state to);
+void rec__set_final_result(struct rec *r, struct task *t, Orlop__TaskState end, enum task_state to);
 
 /* Applies the restart policy to an attempt that ran for RAN_MS. Its exit fields must be set. */
-void rec__attempt_over(struct rec *r, struct task *t, int64_t ran_ms);
+void rec__apply_restart_policy(struct rec *r, struct task *t, int64_t ran_ms);
 /* Schedules a restart after DELAY_MS. */
-void rec__again(struct rec *r, struct task *t, int64_t delay_ms);
+void rec__schedule_restart(struct rec *r, struct task *t, int64_t delay_ms);
 /* The same, without counting a restart. */
 void rec__next_attempt(struct rec *r, struct task *t, int64_t delay_ms);
-void rec__take_start(struct rec *r, struct task *t, const struct rec_entry *e);
+void rec__handle_container_start(struct rec *r, struct task *t, const struct rec_entry *e);
 /* E is NULL if the exit status is unknown. */
-void rec__note_exit(struct task *t, const struct rec_entry *e);
+void rec__record_exit_status(struct task *t, const struct rec_entry *e);
 /* Handles an exit caused by lease expiry. */
-void rec__fenced_exit(struct rec *r, struct task *t);
+void rec__handle_lease_expiry_exit(struct rec *r, struct task *t);
 /* Handles an exit caused by a node shutdown. */
-void rec__halted_exit(struct rec *r, struct task *t);
+void rec__handle_node_shutdown_exit(struct rec *r, struct task *t);
 
 /* Makes all transitions that need no new event. Returns true if there were any. */
 bool rec__advance(struct rec *r, struct task *t);
 /* Moves T out of NEW, based on the keeper's entry E, which may be NULL. */
-void rec__admit(struct rec *r, struct task *t, const struct rec_entry *e);
-void rec__take_exit(struct rec *r, struct task *t, const struct rec_entry *e);
+void rec__derive_initial_state(struct rec *r, struct task *t, const struct rec_entry *e);
+void rec__handle_container_exit(struct rec *r, struct task *t, const struct rec_entry *e);
 
 /* Discards T's prepared start. */
-void rec__discard(struct rec *r, struct task *t);
+void rec__discard_prepared(struct rec *r, struct task *t);
 /* Thaws T if it may be frozen. */
 void rec__thaw(struct rec *r, struct task *t);
 

@@ -85,10 +85,10 @@ static void relisted(struct rec *r, struct task *t, const struct rec_entry *e) {
     const struct rec_entry *mine = e && e->boot == t->boot && e->attempt == t->attempt ? e : NULL;
     bool alive_states = t->state >= TASK_RUNNING && t->state <= TASK_STOPPING;
     if (t->state == TASK_STARTING && mine) {
-        rec__take_start(r, t, mine);
-        if (mine->ended) rec__take_exit(r, t, mine);
+        rec__handle_container_start(r, t, mine);
+        if (mine->ended) rec__handle_container_exit(r, t, mine);
     } else if (alive_states && (!mine || mine->ended)) {
-        rec__take_exit(r, t, mine);
+        rec__handle_container_exit(r, t, mine);
     }
     if (e && e->closed && t->state >= TASK_CLOSING && t->state <= TASK_FINAL &&
         (!mine || mine->ended))
@@ -99,7 +99,7 @@ static void on_listed(struct rec *r, struct task *t, const struct rec_entry *e) 
     if (t->state != TASK_NEW)
         relisted(r, t, e);
     else if (t->st || e)
-        rec__admit(r, t, e);
+        rec__derive_initial_state(r, t, e);
 }
 
 static void on_prepared(struct rec *r, struct task *t, const struct rec_event *ev) {
@@ -108,7 +108,7 @@ static void on_prepared(struct rec *r, struct task *t, const struct rec_event *e
     if (ev->text) snprintf(t->command, sizeof t->command, "%s", ev->text);
     make_tellable(t->command);
     if (t->state != TASK_PREPARING) {
-        rec__discard(r, t);
+        rec__discard_prepared(r, t);
         return;
     }
     t->run.health = ev->health;
@@ -124,11 +124,11 @@ static void on_prepare_failed(struct rec *r, struct task *t, const struct rec_ev
     if (ev->retry && r->now_ms < t->run.prepare_until_ms) {
         if (news) rec__act(r, REC_STATUS, t, 0);
         t->run.not_before_ms = r->now_ms + REC_RETRY_MS;
-        rec__move(r, t, TASK_WAITING, "retry");
+        rec__set_task_state(r, t, TASK_WAITING, "retry");
         return;
     }
-    rec__finish(r, t, t->ran ? ORLOP__TASK_STATE__FAILED : ORLOP__TASK_STATE__REJECTED,
-                TASK_SAVING);
+    rec__set_final_result(r, t, t->ran ? ORLOP__TASK_STATE__FAILED : ORLOP__TASK_STATE__REJECTED,
+                          TASK_SAVING);
 }
 
 static void on_start_failed(struct rec *r, struct task *t, const struct rec_event *ev) {
@@ -139,16 +139,17 @@ static void on_start_failed(struct rec *r, struct task *t, const struct rec_even
         return;
     }
     t->pending &= ~(unsigned) TASK_PENDING_START;
-    if (ev->error == -EBUSY) rec__discard(r, t); /* it may not have been sent, and has its mounts */
+    if (ev->error == -EBUSY)
+        rec__discard_prepared(r, t); /* it may not have been sent, and has its mounts */
     t->run.made = MADE_NOTHING;
     if (ev->error == -ESHUTDOWN) {
         rec__set_reason(t, "was stopped");
-        rec__move(r, t, TASK_CLOSING, "closed");
+        rec__set_task_state(r, t, TASK_CLOSING, "closed");
         return;
     }
     if (ev->error == -EBUSY) { /* what is left of the last attempt has not quite ended */
         t->run.not_before_ms = r->now_ms + REC_BACKOFF_MIN_MS;
-        rec__move(r, t, TASK_WAITING, "busy");
+        rec__set_task_state(r, t, TASK_WAITING, "busy");
         return;
     }
     rec__set_reason(t, "%s: %s", ev->phase, ev->text);
@@ -169,9 +170,9 @@ static void on_start_failed(struct rec *r, struct task *t, const struct rec_even
                                               : EXIT_NOT_EXECUTABLE;
     bool hopeless = !t->ran && (exec || str_eq(ev->phase, "user"));
     if (hopeless)
-        rec__finish(r, t, ORLOP__TASK_STATE__FAILED, TASK_SAVING);
+        rec__set_final_result(r, t, ORLOP__TASK_STATE__FAILED, TASK_SAVING);
     else
-        rec__attempt_over(r, t, 0);
+        rec__apply_restart_policy(r, t, 0);
 }
 
 /* Its health would not be known for as long as it runs: tried until it is over. */
@@ -249,9 +250,9 @@ static void on_hook_failed(struct task *t, const struct rec_event *ev) {
 static void on_saved(struct rec *r, struct task *t) {
     t->pending &= ~(unsigned) TASK_PENDING_SAVE;
     if (t->state == TASK_SAVING)
-        rec__move(r, t, TASK_FINAL, "saved");
+        rec__set_task_state(r, t, TASK_FINAL, "saved");
     else if (t->state == TASK_RELEASING)
-        rec__move(r, t, TASK_GONE, "saved");
+        rec__set_task_state(r, t, TASK_GONE, "saved");
 }
 
 static void on_clean_failed(struct rec *r, struct task *t, const struct rec_event *ev) {
@@ -289,14 +290,14 @@ static void on_task_event(struct rec *r, struct task *t, const struct rec_event 
         return;
     case REC_EV_STARTED:
         if (t->state == TASK_STARTING && ev->attempt == t->attempt)
-            rec__take_start(r, t, &ev->list[0]);
+            rec__handle_container_start(r, t, &ev->list[0]);
         return;
     case REC_EV_START_FAILED:
         on_start_failed(r, t, ev);
         return;
     case REC_EV_EXITED:
         if (ev->list[0].boot == t->boot && ev->list[0].attempt == t->attempt)
-            rec__take_exit(r, t, &ev->list[0]);
+            rec__handle_container_exit(r, t, &ev->list[0]);
         return;
     case REC_EV_CLOSED:
         t->pending &= ~(unsigned) TASK_PENDING_CLOSE;
@@ -314,7 +315,7 @@ static void on_task_event(struct rec *r, struct task *t, const struct rec_event 
         on_saved(r, t);
         return;
     case REC_EV_DRAINED:
-        if (t->state == TASK_DRAINING) rec__move(r, t, TASK_STOPPING, "drained");
+        if (t->state == TASK_DRAINING) rec__set_task_state(r, t, TASK_STOPPING, "drained");
         return;
     case REC_EV_HEALTH:
         on_health(r, t, ev);
@@ -362,7 +363,7 @@ static void on_task_event(struct rec *r, struct task *t, const struct rec_event 
 /* What an event of the whole node means for T. */
 static void on_node_event(struct rec *r, struct task *t, const struct rec_event *ev) {
     if (ev->kind == REC_EV_SET && t->state == TASK_NEW && t->st && r->keeper_up)
-        rec__admit(r, t, NULL);
+        rec__derive_initial_state(r, t, NULL);
     /* A drain waits for the network view, and then for the proxy. */
     if (ev->kind == REC_EV_VIEW || ev->kind == REC_EV_RESUME) t->run.drain_check_ms = 0;
     if (ev->kind == REC_EV_LISTED) on_listed(r, t, newest_entry(ev, t));

@@ -79,16 +79,16 @@ struct asession {
 };
 
 /* Sends pending messages in order until the streams are full. */
-void session__flush(struct asession *s);
+void session__send_pending_messages(struct asession *s);
 /* Handles D and takes ownership of it. */
 void session__receive(struct link *l, struct down *d);
-void session__lost(struct asession *s); /* the leader's stream has closed */
+void session__on_leader_lost(struct asession *s); /* the leader's stream has closed */
 void session__unref(struct asession *s);
-void session__drop(struct down *d);
+void session__free_received_message(struct down *d);
 
 void host_scan_initial(struct asession *s); /* blocks; for startup */
 /* Starts a new session if a CDI file or the endpoint file has changed. */
-void host_scan_files(struct asession *s);
+void host_scan_poll_cdi_and_endpoint(struct asession *s);
 
 /* These return false if the message cannot be sent yet. */
 bool session_send_hello(struct link *l);
@@ -99,12 +99,12 @@ bool session_send_resync(struct asession *s);
 void session_send_heartbeat(struct asession *s);
 
 /* links.c */
-void session__poll(struct asession *s);  /* opens the streams that are due */
-void session__again(struct asession *s); /* reopens superseded streams */
-void session__close_links(struct asession *s);
+void session__open_due_streams(struct asession *s);          /* opens the streams that are due */
+void session__reopen_superseded_streams(struct asession *s); /* reopens superseded streams */
+void session__cancel_scheduler_streams(struct asession *s);
 
 /* assignments.c */
 void assignments_receive(struct asession *s, struct down *d); /* takes ownership of D */
-void assignments_drop(struct asession *s);
+void assignments_clear_queue(struct asession *s);
 
 #endif

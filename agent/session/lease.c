@@ -40,7 +40,7 @@ static void check_expiry(void *ctx) {
 void alease_renew(struct alease *l, int64_t sent_ms, bool needed) {
     int64_t until = needed ? sent_ms + LEASE_MS : LEASE_NONE, now = atomic_load(&l->page->until_ms);
     bool late = needed && now != LEASE_NONE && until < now;
-    /* Even storing the same value dirties the page, which is written back if RUN is on a disk. */
+    /* Even storing the same value dirties the page, which is written back if the runtime directory is on disk. */
     if (!late && until != now) atomic_store(&l->page->until_ms, until);
     check_expiry(l);
 }

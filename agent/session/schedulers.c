@@ -50,7 +50,7 @@ static bool is_local_node(const struct schedulers *s, const char *node) {
 
 /* ---- connections ---- */
 
-static struct place *place_of(struct schedulers *s, const struct bus_conn *c) {
+static struct place *find_scheduler_by_conn(struct schedulers *s, const struct bus_conn *c) {
     for (size_t i = 0; i < SCHEDULERS_MAX; i++)
         if (s->places[i].conn == c) return &s->places[i];
     return NULL;
@@ -66,7 +66,7 @@ static void start_retry_timer(struct schedulers *s) {
 
 static void on_up(void *ctx, struct bus_conn *c) {
     struct schedulers *s = ctx;
-    struct place *p = place_of(s, c);
+    struct place *p = find_scheduler_by_conn(s, c);
     if (c != s->own && !p) return; /* already disconnected */
     if (p) {
         struct bus_peer who = bus_conn_peer(c);
@@ -77,14 +77,14 @@ static void on_up(void *ctx, struct bus_conn *c) {
         }
         p->up = true;
     }
-    if (s->renewal) renewal_up(s->renewal, c);
+    if (s->renewal) renewal_on_connected(s->renewal, c);
     log_info("scheduler.up", "node=\"%s\" next=\"hello\"", p ? p->node : "");
     s->ops->up(s->ctx, c);
 }
 
 static void on_down(void *ctx, struct bus_conn *c, const struct err *why) {
     struct schedulers *s = ctx;
-    struct place *p = place_of(s, c);
+    struct place *p = find_scheduler_by_conn(s, c);
     if (c == s->own || (p && p->up))
         log_warn("scheduler.down",
                  "node=\"%s\" err=\"%s\" next=\"tasks keep running; reconnecting\"",
@@ -94,16 +94,16 @@ static void on_down(void *ctx, struct bus_conn *c, const struct err *why) {
         p->since_ms = clock_mono_ms();
         start_retry_timer(s);
     }
-    if (s->renewal) renewal_down(s->renewal, c);
+    if (s->renewal) renewal_on_disconnected(s->renewal, c);
     s->ops->down(s->ctx, c);
 }
 
 static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *stream, uint32_t method,
                        const uint8_t *body, size_t len) {
     struct schedulers *s = ctx;
-    const struct place *p = place_of(s, c);
+    const struct place *p = find_scheduler_by_conn(s, c);
     if (s->renewal && (c == s->own || (p && p->up)) && method == ORLOP__METHOD__RENEW) {
-        renewal_up(s->renewal, c); /* the CA has changed */
+        renewal_on_connected(s->renewal, c); /* the CA has changed */
         const Orlop__Empty yes = ORLOP__EMPTY__INIT;
         bus_respond_pb(stream, &yes.base);
     } else if (c == s->own || (p && p->up)) {
@@ -113,7 +113,7 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *stream,
 }
 
 static void on_dial_failed(void *ctx, struct bus_conn *c, const struct err *why) {
-    struct place *p = place_of(ctx, c);
+    struct place *p = find_scheduler_by_conn(ctx, c);
     (void) why;
     if (p) p->since_ms = clock_mono_ms(); /* restart the timeout for the next attempt */
 }
@@ -132,12 +132,12 @@ static void dial(struct schedulers *s, struct place *p) {
     log_warn("scheduler.dial", "node=\"%s\" err=\"%s\" next=\"retry\"", p->node, err.text);
 }
 
-static void hang_up(struct schedulers *s, struct place *p) {
+static void disconnect_scheduler(struct schedulers *s, struct place *p) {
     struct bus_conn *c = p->conn;
     p->conn = NULL;
     p->up = false;
     if (!c) return;
-    if (s->renewal) renewal_down(s->renewal, c);
+    if (s->renewal) renewal_on_disconnected(s->renewal, c);
     s->ops->down(s->ctx, c);
     bus_conn_close(c);
 }
@@ -146,7 +146,7 @@ static void hang_up(struct schedulers *s, struct place *p) {
  * they may not have applied the demotion yet. */
 static void request_worker_certificate(struct schedulers *s) {
     for (size_t i = 0; i < SCHEDULERS_MAX && s->demoted && s->renewal; i++)
-        if (s->places[i].up) renewal_up(s->renewal, s->places[i].conn);
+        if (s->places[i].up) renewal_on_connected(s->renewal, s->places[i].conn);
 }
 
 static void on_retry_timer(void *ctx) {
@@ -159,7 +159,7 @@ static void on_retry_timer(void *ctx) {
         if (!*p->node || p->up) continue;
         missing = true;
         if (now - p->since_ms < SCHEDULERS_DIAL_MS) continue;
-        hang_up(s, p);
+        disconnect_scheduler(s, p);
         dial(s, p);
     }
     if (!missing) timer_stop(&s->again);
@@ -169,18 +169,18 @@ static void on_retry_timer(void *ctx) {
 
 /* A scheduler's own address is in the member list. A worker uses the source address of its route to
  * a scheduler. */
-static void find_address(struct schedulers *s, const Orlop__Members *m) {
+static void detect_own_cluster_address(struct schedulers *s, const Orlop__Members *m) {
     bool found = false;
     for (size_t i = 0; i < m->n_members; i++) {
         char host[HOST_MAX];
         struct host_ip ip;
-        if (!host_source_ip(host_of(m->members[i]->address, host, NULL), &ip)) continue;
+        if (!host_source_ip_toward(host_of(m->members[i]->address, host, NULL), &ip)) continue;
         if (!found || is_local_node(s, m->members[i]->node)) s->core->address = ip;
         found = true;
     }
 }
 
-static void keep_member(struct schedulers *s, const Orlop__Member *m) {
+static void ensure_member_connection(struct schedulers *s, const Orlop__Member *m) {
     struct place *place = NULL;
     if (!*m->address || is_local_node(s, m->node)) return;
     for (size_t i = 0; i < SCHEDULERS_MAX; i++) {
@@ -205,23 +205,23 @@ static void keep_member(struct schedulers *s, const Orlop__Member *m) {
 /* Connects to new addresses before closing old ones, so a moved scheduler stays reachable. */
 static void apply_members(struct schedulers *s, const Orlop__Members *m) {
     s->idx = m->idx;
-    find_address(s, m);
+    detect_own_cluster_address(s, m);
     for (size_t i = 0; i < SCHEDULERS_MAX; i++) s->places[i].wanted = false;
     s->demoted = identity_info(s->identity)->role == ROLE_SCHEDULER;
     for (size_t i = 0; i < m->n_members; i++) {
-        keep_member(s, m->members[i]);
+        ensure_member_connection(s, m->members[i]);
         if (is_local_node(s, m->members[i]->node)) s->demoted = false;
     }
     for (size_t i = 0; i < SCHEDULERS_MAX; i++) {
         struct place *p = &s->places[i];
         if (!*p->node || p->wanted) continue;
-        hang_up(s, p);
+        disconnect_scheduler(s, p);
         *p = (struct place){0};
     }
     start_retry_timer(s);
 }
 
-/* A scheduler writes the file itself. */
+/* On a scheduler node, the scheduler process writes the member file itself. */
 static void save_members(const struct schedulers *s, const Orlop__Members *m) {
     struct err err = {0};
     if (identity_info(s->identity)->role == ROLE_SCHEDULER) return;
@@ -230,7 +230,7 @@ static void save_members(const struct schedulers *s, const Orlop__Members *m) {
 }
 
 /* Reconnects if the old certificate had expired, because no scheduler accepted it. */
-static void on_renewed(void *ctx, bool expired, bool demoted) {
+static void on_certificate_renewed(void *ctx, bool expired, bool demoted) {
     struct schedulers *s = ctx;
     s->core->cert_until_s = renewal_expiry_s(s->renewal);
     if (demoted) { /* the local scheduler exits on its own */
@@ -241,13 +241,13 @@ static void on_renewed(void *ctx, bool expired, bool demoted) {
     for (size_t i = 0; expired && i < SCHEDULERS_MAX; i++) {
         struct place *p = &s->places[i];
         if (!p->conn) continue;
-        hang_up(s, p);
+        disconnect_scheduler(s, p);
         dial(s, p);
     }
 }
 
-static int use_identity(struct schedulers *s, struct err *err) {
-    static const struct renewal_ops ops = {.renewed = on_renewed};
+static int start_certificate_renewal(struct schedulers *s, struct err *err) {
+    static const struct renewal_ops ops = {.renewed = on_certificate_renewed};
     int r = renewal_new(s->core->loop, s->bus, s->dir, &ops, s, &s->renewal, err);
     if (r == 0) s->core->cert_until_s = renewal_expiry_s(s->renewal);
     return r;
@@ -273,7 +273,7 @@ void schedulers_set_members(struct schedulers *s, const Orlop__Members *m) {
 static int load_membership(struct schedulers *s, struct err *err) {
     struct arena a;
     const Orlop__Members *m;
-    int r = use_identity(s, err);
+    int r = start_certificate_renewal(s, err);
     if (r < 0) return r;
     arena_init(&a, MEMBERS_BUDGET);
     r = members_load(s->dir, &a, &m, err);
@@ -282,7 +282,7 @@ static int load_membership(struct schedulers *s, struct err *err) {
     return r == -ENOENT ? 0 : r;
 }
 
-static int dial_own(struct schedulers *s, struct err *err) {
+static int dial_local_scheduler(struct schedulers *s, struct err *err) {
     char url[PATHS_FULL_MAX + 8], path[PATHS_FULL_MAX];
     if (s->identity && identity_info(s->identity)->role != ROLE_SCHEDULER) return 0;
     snprintf(url, sizeof url, "ipc://%s", paths_run(&s->core->paths, "api.sock", path));
@@ -300,7 +300,7 @@ int schedulers_new(struct core *core, struct bus *bus, struct identity *id,
     *s = (struct schedulers){.core = core, .bus = bus, .identity = id, .ops = ops, .ctx = ctx};
     paths_state(&core->paths, "cluster", s->dir);
     *ret = s;
-    int r = dial_own(s, err);
+    int r = dial_local_scheduler(s, err);
     return r == 0 && id ? load_membership(s, err) : r;
 }
 

@@ -18,7 +18,7 @@
 #include "proto/model/microvm.h"
 #include "proto/model/tenant.h"
 
-static bool send_on(const struct link *l, Orlop__AgentUp *m) {
+static bool send_on_link(const struct link *l, Orlop__AgentUp *m) {
     m->inc = astore_info(l->session->core->store)->inc;
     int r = bus_send_pb(l->stream, &m->base);
     if (r < 0 && r != -EAGAIN) {
@@ -28,14 +28,14 @@ static bool send_on(const struct link *l, Orlop__AgentUp *m) {
     return r == 0;
 }
 
-static bool send_up(const struct asession *s, Orlop__AgentUp *m) {
+static bool send_to_leader(const struct asession *s, Orlop__AgentUp *m) {
     m->session = s->number;
-    return send_on(s->leader, m);
+    return send_on_link(s->leader, m);
 }
 
 /* A node with an IPv6 cluster address also reports an IPv4 one: peers must recognize it when it
  * connects to their published ports over IPv4. */
-static void fill_address(const struct core *core, Orlop__Inventory *inv) {
+static void set_inventory_address(const struct core *core, Orlop__Inventory *inv) {
     inv->address = core->address.v4;
     if (!host_is_v6(&core->address)) return;
     if (inv->n_addresses && str_to_ipv4(inv->addresses[0], &inv->address) < 0) inv->address = 0;
@@ -43,16 +43,18 @@ static void fill_address(const struct core *core, Orlop__Inventory *inv) {
         (ProtobufCBinaryData){sizeof core->address.v6, (uint8_t *) (uintptr_t) core->address.v6};
 }
 
-static void fill_guest_kernels(const struct core *core, struct arena *a, Orlop__Inventory *inv) {
+static void list_guest_kernels(const struct core *core, struct arena *a, Orlop__Inventory *inv) {
     char path[PATHS_FULL_MAX];
     paths_state(&core->paths, MICROVM_KERNELS, path);
     auto_fd int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     auto_dir DIR *dir = fd < 0 ? NULL : fd_entries(fd);
-    inv->guest_kernels = core_must(arena_alloc(a, LIMIT_LIST * sizeof *inv->guest_kernels));
+    inv->guest_kernels =
+        core_require_alloc(arena_alloc(a, LIMIT_LIST * sizeof *inv->guest_kernels));
     for (struct dirent *e; inv->n_guest_kernels < LIMIT_LIST && (e = fd_next_entry(dir));) {
         snprintf(path, sizeof path, "%.63s/boot", e->d_name);
         if (microvm_is_kernel_name(e->d_name) && faccessat(fd, path, X_OK, 0) == 0)
-            inv->guest_kernels[inv->n_guest_kernels++] = core_must(arena_strdup(a, e->d_name));
+            inv->guest_kernels[inv->n_guest_kernels++] =
+                core_require_alloc(arena_strdup(a, e->d_name));
     }
 }
 
@@ -78,8 +80,8 @@ bool session_send_hello(struct link *l) {
         inventory_fill(&a, &l->session->survey.known, &inv) < 0)
         core_fatal("cannot build the node's registration message", -ENOMEM);
     memcpy(h.store.data, i->id, ASTORE_ID_BYTES);
-    fill_address(core, &inv);
-    fill_guest_kernels(core, &a, &inv);
+    set_inventory_address(core, &inv);
+    list_guest_kernels(core, &a, &inv);
     Orlop__NodeNat nat;
     inv.nat = node_nat_to_pb(&l->session->survey.endpoint, &nat);
     inv.answers_probes = true;
@@ -94,8 +96,9 @@ bool session_send_hello(struct link *l) {
             (ProtobufCBinaryData){sizeof none, (uint8_t *) (uintptr_t) core->wireguard_key};
     up.what_case = ORLOP__AGENT_UP__WHAT_HELLO;
     up.hello = &h;
-    bool sent = send_on(l, &up);
-    if (sent) asession_rescan(l->session); /* netlink does not report resolv.conf changes */
+    bool sent = send_on_link(l, &up);
+    if (sent)
+        asession_rescan_host_network(l->session); /* netlink does not report resolv.conf changes */
     arena_fini(&a);
     return sent;
 }
@@ -106,7 +109,7 @@ bool session_send_hello(struct link *l) {
 enum { ALL_US = 2, ONE_US = 8, AHEAD_US = 4000000, STATUS_BYTES = 256 /* overhead */ };
 
 /* NULL if T has no tenant. */
-static struct ratelimit *status_limit(struct asession *s, const struct task *t) {
+static struct ratelimit *tenant_status_rate_limit(struct asession *s, const struct task *t) {
     return t->st && t->st->owner.set ? &s->tenant_limits[tenant_index(t->st->spec->app)] : NULL;
 }
 
@@ -120,7 +123,7 @@ static Orlop__TaskStatus **collect_statuses(struct asession *s, bool shared, str
     if (!v) return NULL;
     list_each (it, &s->untold) {
         const struct task *t = list_entry(it, struct task, parts.untold);
-        struct ratelimit *limit = shared ? status_limit(s, t) : NULL;
+        struct ratelimit *limit = shared ? tenant_status_rate_limit(s, t) : NULL;
         if (limit && (ratelimit_delay(limit, AHEAD_US, now_us) ||
                       ratelimit_delay(&s->total_limit, AHEAD_US, now_us)))
             continue;
@@ -128,11 +131,13 @@ static Orlop__TaskStatus **collect_statuses(struct asession *s, bool shared, str
         if (!v[n]) return NULL;
         task_status(t, v[n]);
         if (s->ops->report_daemons) s->ops->report_daemons(s->ctx, t, v[n]);
-        v[n]->default_apparmor = t->st && t->state == TASK_RUNNING &&
-                                 apparmor_is_default(v[n]->pid, t->st->spec->spec->init);
-        v[n]->resumed = prepare_memory_read(&s->core->paths, t, why_not) == PREPARE_MEMORY_RESUMED;
+        v[n]->default_apparmor =
+            t->st && t->state == TASK_RUNNING &&
+            apparmor_pid_has_default_profile(v[n]->pid, t->st->spec->spec->init);
+        v[n]->resumed = prepare_memory_read_resume_result(&s->core->paths, t, why_not) ==
+                        PREPARE_MEMORY_RESUMED;
         if (*why_not && !(v[n]->not_resumed = arena_strdup(a, why_not))) return NULL;
-        v[n]->anonymous = prepare_has_anonymous(&s->core->paths, t->id);
+        v[n]->anonymous = prepare_has_anonymous_volumes(&s->core->paths, t->id);
         if (v[n]->anonymous && s->ops->report_anonymous) s->ops->report_anonymous(s->ctx, t, v[n]);
         if (limit) {
             int64_t bytes = STATUS_BYTES + (int64_t) orlop__task_status__get_packed_size(v[n]);
@@ -145,14 +150,14 @@ static Orlop__TaskStatus **collect_statuses(struct asession *s, bool shared, str
     return v;
 }
 
-static void forget_changed(struct asession *s) {
+static void clear_unreported_tasks(struct asession *s) {
     while (!list_empty(&s->untold)) list_del(s->untold.next);
     s->status_due = false;
 }
 
 static void mark_all_unreported(struct asession *s) {
     void *value;
-    forget_changed(s);
+    clear_unreported_tasks(s);
     for (size_t i = 0; map_next(&s->core->rec.tasks, &i, NULL, &value);) {
         struct task *t = value;
         if (t->st) list_add_tail(&s->untold, &t->parts.untold);
@@ -173,10 +178,10 @@ bool session_send_report(struct asession *s) {
     if (!r.tasks) core_fatal("cannot build the task report", -ENOMEM);
     up.what_case = ORLOP__AGENT_UP__WHAT_REPORT;
     up.report = &r;
-    bool sent = send_up(s, &up);
+    bool sent = send_to_leader(s, &up);
     arena_fini(&a);
     if (sent) {
-        forget_changed(s);
+        clear_unreported_tasks(s);
         s->stage = S_REPORTED;
     }
     return sent;
@@ -191,7 +196,7 @@ bool session_send_statuses(struct asession *s) {
     if (!b.tasks) core_fatal("cannot build a status batch", -ENOMEM);
     up.what_case = ORLOP__AGENT_UP__WHAT_STATUS;
     up.status = &b;
-    bool sent = b.n_tasks == 0 || send_up(s, &up);
+    bool sent = b.n_tasks == 0 || send_to_leader(s, &up);
     for (size_t i = 0; sent && i < b.n_tasks; i++)
         list_del(&rec_task(&s->core->rec, b.tasks[i]->task)->parts.untold);
     arena_fini(&a);
@@ -204,7 +209,7 @@ bool session_send_applied(struct asession *s) {
     m.idx = s->applied_idx;
     up.what_case = ORLOP__AGENT_UP__WHAT_APPLIED;
     up.applied = &m;
-    return send_up(s, &up);
+    return send_to_leader(s, &up);
 }
 
 bool session_send_resync(struct asession *s) {
@@ -214,7 +219,7 @@ bool session_send_resync(struct asession *s) {
     have.idx = astore_info(s->core->store)->idx;
     up.what_case = ORLOP__AGENT_UP__WHAT_RESYNC;
     up.resync = &have;
-    return send_up(s, &up);
+    return send_to_leader(s, &up);
 }
 
 void session_send_heartbeat(struct asession *s) {
@@ -252,5 +257,5 @@ void session_send_heartbeat(struct asession *s) {
     h.images = s->ops->image_use ? s->ops->image_use(s->ctx, &serial) : NULL;
     if (s->images_told == serial) h.images = NULL;
     /* A heartbeat that cannot be sent now is dropped, not queued. */
-    if (send_up(s, &up) && h.images) s->images_told = serial;
+    if (send_to_leader(s, &up) && h.images) s->images_told = serial;
 }

@@ -27,7 +27,7 @@ static void send_hellos(struct asession *s) {
 static void on_status_timer(void *ctx) {
     struct asession *s = ctx;
     s->status_due = true;
-    session__flush(s);
+    session__send_pending_messages(s);
 }
 
 static void schedule_status(struct asession *s) {
@@ -35,7 +35,7 @@ static void schedule_status(struct asession *s) {
         timer_start(&s->status, s->core->loop, SESSION_BATCH_MS, on_status_timer, s);
 }
 
-void session__flush(struct asession *s) {
+void session__send_pending_messages(struct asession *s) {
     if (s->closing) return;
     send_hellos(s);
     if (s->stage < S_WELCOMED) return;
@@ -53,19 +53,19 @@ void session__flush(struct asession *s) {
 }
 
 /* Other states are soon superseded. An attached container starts only after its client has seen "starting". */
-static bool is_awaited(const struct task *t) {
+static bool is_status_urgent(const struct task *t) {
     if (t->state != TASK_STARTING) return t->state == TASK_RUNNING || t->state >= TASK_FINAL;
     const Orlop__OneOff *oneoff = t->st->spec->spec->oneoff;
     return (oneoff && oneoff->attached) || t->st->orders.client != ORLOP__CLIENT__CLIENT_NONE;
 }
 
-/* An awaited status is sent right after this loop iteration. The scheduler batches those that
+/* An urgent status is sent right after this loop iteration. The scheduler batches those that
  * arrive while it commits. */
-void asession_status(struct asession *s, struct task *t) {
+void asession_queue_task_status(struct asession *s, struct task *t) {
     if (!t->st) return; /* a stray container has no assignment */
     if (list_empty(&t->parts.untold)) list_add_tail(&s->untold, &t->parts.untold);
     if (s->closing) return;
-    if (is_awaited(t))
+    if (is_status_urgent(t))
         timer_start(&s->status, s->core->loop, 0, on_status_timer, s);
     else
         schedule_status(s);
@@ -74,8 +74,8 @@ void asession_status(struct asession *s, struct task *t) {
 void asession_applied(struct asession *s, uint64_t idx) {
     s->applied_idx = idx;
     s->applied_due = true;
-    session__flush(s);
-    session__poll(s);
+    session__send_pending_messages(s);
+    session__open_due_streams(s);
 }
 
 void asession_heartbeat(struct asession *s) {
@@ -84,16 +84,16 @@ void asession_heartbeat(struct asession *s) {
 
 static void on_heartbeat(void *ctx) {
     asession_heartbeat(ctx);
-    host_scan_files(ctx);
+    host_scan_poll_cdi_and_endpoint(ctx);
 }
 
-void asession_poll(struct asession *s) {
-    if (s) session__poll(s);
+void asession_open_due_streams(struct asession *s) {
+    if (s) session__open_due_streams(s);
 }
 
 /* ---- receiving ---- */
 
-void session__drop(struct down *d) {
+void session__free_received_message(struct down *d) {
     arena_fini(&d->arena);
     mem_free(d);
 }
@@ -103,23 +103,23 @@ static void reset_session(struct asession *s) {
     s->leader = NULL;
     s->inc = s->number = 0;
     s->report_due = s->resync_due = false;
-    assignments_drop(s);
+    assignments_clear_queue(s);
 }
 
-void session__lost(struct asession *s) {
+void session__on_leader_lost(struct asession *s) {
     reset_session(s);
-    if (!s->closing) session__again(s);
+    if (!s->closing) session__reopen_superseded_streams(s);
 }
 
-static void inc_stored(void *ctx) {
+static void on_incarnation_stored(void *ctx) {
     struct asession *s = ctx;
     bool newer = s->inc != astore_info(s->core->store)->inc; /* still being written */
     if (s->closing || s->stage != S_WELCOMED || newer) return;
     s->report_due = true;
-    session__flush(s);
+    session__send_pending_messages(s);
 }
 
-static bool is_newer(const struct asession *s, const Orlop__Welcome *w) {
+static bool is_newer_welcome(const struct asession *s, const Orlop__Welcome *w) {
     if (!s->leader) return true;
     return w->inc != s->inc ? w->inc > s->inc : w->session > s->number;
 }
@@ -148,15 +148,15 @@ static void on_welcome(struct link *l, const Orlop__Welcome *w) {
                  w->inc, i->inc);
         return;
     }
-    l->passed_over = !is_newer(s, w);
+    l->passed_over = !is_newer_welcome(s, w);
     if (l->passed_over) return;
     follow_leader(s, l, w);
     if (w->inc == i->inc) {
-        inc_stored(s);
+        on_incarnation_stored(s);
         return;
     }
     int r = astore_stage_inc(s->core->store, w->inc, &err); /* must be durable before the report */
-    if (r == 0) r = writer_kick(s->core->writer, inc_stored, s);
+    if (r == 0) r = writer_kick(s->core->writer, on_incarnation_stored, s);
     if (r < 0) core_fatal("cannot store the incarnation", r);
 }
 
@@ -174,10 +174,10 @@ static void on_heartbeat_response(struct asession *s, const Orlop__HeartbeatAnsw
     if (busy || h->n != s->n_heartbeat) return;
     if (h->last_idx <= idx) return; /* lower: an assignment overtook this response */
     s->resync_due = true;
-    session__flush(s);
+    session__send_pending_messages(s);
 }
 
-static void on_committed(struct asession *s, const Orlop__Committed *c) {
+static void on_statuses_committed(struct asession *s, const Orlop__Committed *c) {
     for (size_t i = 0; i < c->n_tasks; i++)
         core_event(s->core, &(struct rec_event){.kind = REC_EV_COMMITTED,
                                                 .task = c->tasks[i]->task,
@@ -208,7 +208,7 @@ void session__receive(struct link *l, struct down *d) {
         on_heartbeat_response(s, m->answer);
         break;
     case ORLOP__AGENT_DOWN__WHAT_COMMITTED:
-        on_committed(s, m->committed);
+        on_statuses_committed(s, m->committed);
         break;
     case ORLOP__AGENT_DOWN__WHAT_WANTED:
         assignments_receive(s, d);
@@ -220,10 +220,10 @@ void session__receive(struct link *l, struct down *d) {
     case _ORLOP__AGENT_DOWN__WHAT__CASE_IS_INT_SIZE:
         break; /* from another session or a newer release */
     }
-    session__drop(d);
+    session__free_received_message(d);
 }
 
-struct bus_conn *asession_conn(const struct asession *s) {
+struct bus_conn *asession_leader_conn(const struct asession *s) {
     return s && s->leader ? s->leader->conn : NULL;
 }
 
@@ -255,8 +255,8 @@ void session__unref(struct asession *s) {
 void asession_close(struct asession *s) {
     if (!s || s->closing) return;
     s->closing = true;
-    assignments_drop(s);
-    session__close_links(s);
+    assignments_clear_queue(s);
+    session__cancel_scheduler_streams(s);
     timer_stop(&s->heartbeat);
     timer_stop(&s->status);
     timer_stop(&s->reopen);

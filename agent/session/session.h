@@ -34,11 +34,11 @@ struct asession_ops {
     void (*answered)(void *ctx, int64_t sent_ms, bool lease);
     /* Optional. Called on each heartbeat response while the cluster has tenants. */
     void (*tenants)(void *ctx);
-    /* May be NULL. As agent_images_use. */
+    /* May be NULL. As agent_images_tenant_usage. */
     Orlop__ImageUse *(*image_use)(void *ctx, uint64_t *ret_serial);
-    /* May be NULL. As anonymous_watch_report. */
+    /* May be NULL. As anonymous_watch_update_task_status. */
     void (*report_anonymous)(void *ctx, const struct task *t, Orlop__TaskStatus *status);
-    /* May be NULL. As daemon_probes_report. */
+    /* May be NULL. As daemon_probes_add_to_status. */
     void (*report_daemons)(void *ctx, const struct task *t, Orlop__TaskStatus *status);
     /* May be NULL. As aroutes_status. */
     Orlop__ProxyStatus *(*proxy)(void *ctx);
@@ -50,17 +50,17 @@ must_use int asession_new(struct core *core, struct aview *view, struct afirewal
                           const struct asession_ops *ops, void *ctx, struct asession **ret);
 void asession_conn_up(struct asession *s, struct bus_conn *c);
 void asession_conn_down(struct asession *s, struct bus_conn *c); /* harmless when it was not up */
-void asession_status(struct asession *s, struct task *t);        /* queues T's changed status */
+void asession_queue_task_status(struct asession *s, struct task *t); /* queues T's changed status */
 void asession_applied(struct asession *s, uint64_t idx);
 /* Rescans the host's addresses and IP routes, and sends a new Hello if they changed. */
-void asession_rescan(struct asession *s);
+void asession_rescan_host_network(struct asession *s);
 /* Sends a new Hello if the keeper's support for standbys has changed. Until the first call it is assumed, so that an
  * ordinary start needs only one session. */
-void asession_set_keeper(struct asession *s, bool extends_leases);
-void asession_heartbeat(struct asession *s); /* sends one immediately */
-void asession_poll(struct asession *s);      /* retries a deferred Hello */
+void asession_set_keeper_lease_support(struct asession *s, bool extends_leases);
+void asession_heartbeat(struct asession *s);        /* sends one immediately */
+void asession_open_due_streams(struct asession *s); /* retries a deferred Hello */
 /* Returns the connection to the leader, or NULL. */
-struct bus_conn *asession_conn(const struct asession *s);
+struct bus_conn *asession_leader_conn(const struct asession *s);
 void asession_close(struct asession *s);
 
 /* inventory.c: the node's resources. */

@@ -25,8 +25,8 @@ struct bind_writer {
     int32_t pid;
 };
 
-const struct bind_writer *bind_list_writers(struct arena *a, const struct core *core,
-                                            const char *app) {
+const struct bind_writer *bind_list_writable_mounts(struct arena *a, const struct core *core,
+                                                    const char *app) {
     const struct bind_writer *list = NULL;
     void *value;
     for (size_t i = 0; map_next(&core->rec.tasks, &i, NULL, &value);) {
@@ -36,9 +36,10 @@ const struct bind_writer *bind_list_writers(struct arena *a, const struct core *
         for (size_t k = 0; !microvm_wanted(def) && k < def->n_mounts; k++) {
             const Orlop__Mount *m = def->mounts[k];
             if (m->kind != ORLOP__MOUNT__KIND__BIND || m->read_only) continue;
-            struct bind_writer *w = core_must(arena_alloc(a, sizeof *w));
-            *w = (struct bind_writer){list, core_must(arena_copy(a, &m->base)),
-                                      core_must(arena_strdup(a, t->st->spec->service)), t->run.pid};
+            struct bind_writer *w = core_require_alloc(arena_alloc(a, sizeof *w));
+            *w = (struct bind_writer){list, core_require_alloc(arena_copy(a, &m->base)),
+                                      core_require_alloc(arena_strdup(a, t->st->spec->service)),
+                                      t->run.pid};
             list = w;
         }
     }
@@ -46,7 +47,7 @@ const struct bind_writer *bind_list_writers(struct arena *a, const struct core *
 }
 
 /* False if the container has exited, or has changed its root directory. */
-static bool stat_mounted(const struct bind_writer *w, struct statx *ret) {
+static bool stat_mount_in_container(const struct bind_writer *w, struct statx *ret) {
     char path[32];
     snprintf(path, sizeof path, "/proc/%d/root", w->pid);
     auto_fd int root = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
@@ -56,10 +57,10 @@ static bool stat_mounted(const struct bind_writer *w, struct statx *ret) {
            ret->stx_attributes & STATX_ATTR_MOUNT_ROOT;
 }
 
-/* A deleted directory has no files to miss. A single file is replaced whenever an editor saves it. */
-static bool has_moved(const struct bind_writer *w) {
+/* Ignores a deleted directory, which has no data, and a single file, which editors replace on every save. */
+static bool has_bind_source_moved(const struct bind_writer *w) {
     struct statx mounted, host;
-    if (!stat_mounted(w, &mounted) || !mounted.stx_nlink) return false;
+    if (!stat_mount_in_container(w, &mounted) || !mounted.stx_nlink) return false;
     if (statx(AT_FDCWD, w->mount->source, 0, STATX_INO, &host) < 0) return errno == ENOENT;
     return S_ISDIR(mounted.stx_mode) &&
            (host.stx_ino != mounted.stx_ino || host.stx_dev_major != mounted.stx_dev_major ||
@@ -68,7 +69,7 @@ static bool has_moved(const struct bind_writer *w) {
 
 int bind_check_not_moved(const struct bind_writer *writers, const char *path, struct err *err) {
     for (const struct bind_writer *w = writers; w; w = w->next)
-        if (str_eq(w->mount->source, path) && has_moved(w))
+        if (str_eq(w->mount->source, path) && has_bind_source_moved(w))
             return err_say(
                 err, -EINVAL,
                 "host path %.100s was moved or replaced while %.32s uses it: move it back, or "
@@ -127,7 +128,7 @@ struct mounts_below {
     size_t unnamed;
 };
 
-static void note_mount(const struct mountinfo *m, void *ctx) {
+static void append_nested_mount_name(const struct mountinfo *m, void *ctx) {
     struct mounts_below *b = ctx;
     const char *name = subpath_of(m->point, b->dir);
     size_t len = strlen(b->names);
@@ -138,10 +139,11 @@ static void note_mount(const struct mountinfo *m, void *ctx) {
         snprintf(b->names + len, sizeof b->names - len, "%s%s", len ? ", " : "", name);
 }
 
-int bind_describe_mounts(const char *dir, char ret[static BIND_OMISSION_MAX], struct err *err) {
+int bind_describe_nested_mounts(const char *dir, char ret[static BIND_OMISSION_MAX],
+                                struct err *err) {
     struct mounts_below b = {.dir = dir};
     char more[32] = "";
-    int r = mountinfo_each("/proc/self/mountinfo", note_mount, &b);
+    int r = mountinfo_each("/proc/self/mountinfo", append_nested_mount_name, &b);
     if (r < 0) return err_set(err, r, "cannot list the mount points");
     if (b.unnamed) snprintf(more, sizeof more, " and %zu more", b.unnamed);
     str_make_printable(b.names, "");

@@ -10,8 +10,8 @@ enum { BIND_OMISSION_MAX = 140 };
 struct bind_writer;
 
 /* Lists, in A, the writable bind mounts of APP's running containers. [loop] */
-const struct bind_writer *bind_list_writers(struct arena *a, const struct core *core,
-                                            const char *app);
+const struct bind_writer *bind_list_writable_mounts(struct arena *a, const struct core *core,
+                                                    const char *app);
 /* -EINVAL if one of WRITERS mounted PATH, and PATH no longer leads to those files. [pool] */
 must_use int bind_check_not_moved(const struct bind_writer *writers, const char *path,
                                   struct err *err);
@@ -19,7 +19,7 @@ must_use int bind_check_not_moved(const struct bind_writer *writers, const char 
  * complete backup of the directory that it covered would let the last copy of the disk's data expire. [pool] */
 must_use int bind_check_still_mounted(const struct paths *p, const char *path, struct err *err);
 /* Describes the mounts below the canonical path DIR, or leaves RET alone if there are none. [pool] */
-must_use int bind_describe_mounts(const char *dir, char ret[static BIND_OMISSION_MAX],
-                                  struct err *err);
+must_use int bind_describe_nested_mounts(const char *dir, char ret[static BIND_OMISSION_MAX],
+                                         struct err *err);
 
 #endif

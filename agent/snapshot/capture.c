@@ -67,7 +67,7 @@ struct capture {
     bool working, may_go_on;
     struct quiesce **stills; /* one per requested task; NULL: not active */
     size_t n_stills;         /* 0 if the files were idle */
-    size_t awaited;          /* how many of them are pending */
+    size_t awaited;          /* how many of `stills` are pending */
     int64_t frozen_ns;
     struct timer timer;
     Orlop__CaptureNews sealed;
@@ -80,7 +80,7 @@ struct capture {
     atomic_bool cancel;
     struct snap_sources files;
     struct snapstore_capture *taking; /* the capture of `files` */
-    bool idle;                        /* it was settled without a freeze */
+    bool idle;                        /* the files were idle, so the capture needed no freeze */
     struct memory_sources memories;
     uint64_t room_bytes; /* store space for files and memory */
     struct err err;
@@ -92,14 +92,14 @@ static int begin_store_capture(struct capture *c, const struct snapstore_source 
                                struct snapstore_capture **ret) {
     char path[SNAPDIR_PATH_MAX];
     struct snapstore store =
-        snapdir_store(&c->part->core->paths, c->request->app, &c->cancel, path);
+        snapdir_tenant_store(&c->part->core->paths, c->request->app, &c->cancel, path);
     /* Doubled, because data that changes during the capture is stored again. */
     if (c->request->limited) store.most_written_bytes = 2 * c->request->room_bytes + 1;
     if (c->owner.set) store.most_memory_bytes = SNAP_TENANT_MEMORY;
     if (c->request->for_backup) store.references = c->request->app;
     store.memory_bytes = &c->spent->bytes;
     int r = snapstore_begin(&store, sources, n, ret, &c->err);
-    if (r == 0) c->room_bytes += snapstore_estimate(*ret);
+    if (r == 0) c->room_bytes += snapstore_estimated_bytes(*ret);
     if (r < 0 || !c->request->limited || c->room_bytes <= c->request->room_bytes) return r;
     return err_say(&c->err, -EDQUOT,
                    "the tenant's snapshots would be above its quota: %llu MiB are left, and this "
@@ -108,19 +108,19 @@ static int begin_store_capture(struct capture *c, const struct snapstore_source 
                    (unsigned long long) ((c->room_bytes + (1 << 20) - 1) >> 20));
 }
 
-static int take_memories(struct capture *c) {
+static int store_memory_dumps(struct capture *c) {
     struct snapstore_capture *taking = NULL;
     int r = begin_store_capture(c, c->memories.v, c->memories.n, &taking);
-    if (r == 0) r = snapstore_settle(taking, &c->err);
-    if (r == 0) r = snapstore_seal(taking, c->memories.trees, &c->err);
+    if (r == 0) r = snapstore_final_pass(taking, &c->err);
+    if (r == 0) r = snapstore_commit_capture(taking, c->memories.trees, &c->err);
     snapstore_capture_free(taking);
     return r;
 }
 
-static int warm_files(struct capture *c) {
-    int r = snapstore_warm(c->taking, &c->err);
+static int precopy_files(struct capture *c) {
+    int r = snapstore_precopy(c->taking, &c->err);
     if (r < 0 || c->job != CAPTURE_WARMS || !c->request->skip_unchanged || c->memories.n) return r;
-    r = snapstore_settle_if_idle(c->taking, &c->err);
+    r = snapstore_final_pass_if_idle(c->taking, &c->err);
     c->idle = r == 1;
     return r < 0 ? r : 0;
 }
@@ -134,10 +134,10 @@ static void run_capture_job(void *ctx) {
     if (c->job == CAPTURE_WARMS) r = begin_store_capture(c, s->v, s->n, &c->taking);
     if (r == 0 && !c->request->at_rest &&
         (c->job == CAPTURE_WARMS || c->job == CAPTURE_WARMS_AGAIN))
-        r = warm_files(c);
-    if (c->job == CAPTURE_SETTLES) r = snapstore_settle(c->taking, &c->err);
-    if (c->job == CAPTURE_SEALS) r = snapstore_seal(c->taking, s->trees, &c->err);
-    if (r == 0 && c->job == CAPTURE_SEALS && c->memories.n) r = take_memories(c);
+        r = precopy_files(c);
+    if (c->job == CAPTURE_SETTLES) r = snapstore_final_pass(c->taking, &c->err);
+    if (c->job == CAPTURE_SEALS) r = snapstore_commit_capture(c->taking, s->trees, &c->err);
+    if (r == 0 && c->job == CAPTURE_SEALS && c->memories.n) r = store_memory_dumps(c);
     c->err.code = r;
     if (c->job >= CAPTURE_SEALS) snapstore_capture_free(steal_ptr(&c->taking));
 }
@@ -147,19 +147,19 @@ static void capture_job_done(void *ctx);
 static void queue_capture_job(struct capture *c, enum capture_step step) {
     c->step = c->job = step;
     c->working = true;
-    core_queue(c->part->core, step == CAPTURE_SETTLES ? CORE_FROZEN : CORE_SNAPSHOTS,
-               c->request->app, run_capture_job, capture_job_done, c);
+    core_queue_job(c->part->core, step == CAPTURE_SETTLES ? CORE_FROZEN : CORE_SNAPSHOTS,
+                   c->request->app, run_capture_job, capture_job_done, c);
 }
 
 /* --- cleanup ---------------------------------------------------------------------------------- */
 
 /* Frees a finished capture once neither a job nor the stream refers to it. */
-static void release_capture(struct capture *c) {
+static void free_capture_if_unused(struct capture *c) {
     if (!c->working && c->taking) queue_capture_job(c, CAPTURE_OVER);
     if (c->working || c->stream) return;
     for (size_t i = 0; i < c->sealed.n_trees; i++)
         if (c->places[i].memory)
-            memory_remove_dir(c->part->core, c->request->app, c->places[i].memory);
+            memory_queue_dump_dir_removal(c->part->core, c->request->app, c->places[i].memory);
     list_del(&c->link);
     timer_stop(&c->timer);
     snap_sources_close(&c->files);
@@ -176,16 +176,16 @@ static void fail_capture(struct capture *c, const struct err *err) {
     c->cancel = true;
     timer_stop(&c->timer);
     for (size_t i = 0; i < c->n_stills; i++)
-        if (c->stills[i]) quiesce_end(steal_ptr(&c->stills[i]), NULL, NULL);
-    quiesce_forget(c->part, c);
+        if (c->stills[i]) quiesce_thaw_and_run_after_hook(steal_ptr(&c->stills[i]), NULL, NULL);
+    quiesce_cancel_callbacks(c->part, c);
     if (c->stream) bus_fail(c->stream, err->code, "%s", err->text);
 }
 
-static void fail_with(struct capture *c, int code, const char *text) {
+static void fail_and_release_capture(struct capture *c, int code, const char *text) {
     struct err err;
     err_say(&err, code, "%s", text);
     fail_capture(c, &err);
-    release_capture(c);
+    free_capture_if_unused(c);
 }
 
 /* ---- the steps ---- */
@@ -198,28 +198,30 @@ static void report_step(struct capture *c, Orlop__CaptureNews__Step step) {
     if (step == ORLOP__CAPTURE_NEWS__STEP__FROZEN)
         log_info("snapshot.frozen", "app=%s", c->request->app);
     if (bus_send_pb(c->stream, &m.base) < 0)
-        fail_with(c, -EIO, "cannot report progress to the leader");
+        fail_and_release_capture(c, -EIO, "cannot report progress to the leader");
 }
 
 static void on_capture_timeout(void *ctx) {
     struct capture *c = ctx;
-    fail_with(c, -ETIMEDOUT,
-              c->may_go_on
-                  ? (c->step == CAPTURE_SAVES
-                         ? "saving memory took more than 30 s; the containers were resumed"
-                         : "too much data changed to copy within 30 s; the containers were resumed")
-                  : "the leader did not respond; the containers were resumed");
+    fail_and_release_capture(
+        c, -ETIMEDOUT,
+        c->may_go_on
+            ? (c->step == CAPTURE_SAVES
+                   ? "saving memory took more than 30 s; the containers were resumed"
+                   : "too much data changed to copy within 30 s; the containers were resumed")
+            : "the leader did not respond; the containers were resumed");
 }
 
 static void add_capture_note(struct capture *c, const struct err *err) {
     if (*err->text && c->sealed.n_notes < CAPTURE_NOTES_MAX)
-        c->sealed.notes[c->sealed.n_notes++] = core_must(arena_strdup(&c->arena, err->text));
+        c->sealed.notes[c->sealed.n_notes++] =
+            core_require_alloc(arena_strdup(&c->arena, err->text));
 }
 
 static void on_quiesce_ready(void *ctx, const struct err *err) {
     struct capture *c = ctx;
     if (err->code) {
-        fail_with(c, err->code, err->text);
+        fail_and_release_capture(c, err->code, err->text);
         return;
     }
     add_capture_note(c, err);
@@ -229,13 +231,13 @@ static void on_quiesce_ready(void *ctx, const struct err *err) {
 }
 
 /* Fails if a container has started or stopped since the capture began. */
-static int keep_memories(struct capture *c, struct err *err) {
+static int assign_memory_dump_dirs(struct capture *c, struct err *err) {
     const Orlop__CaptureRequest *q = c->request;
     for (size_t i = 0; !c->idle && i < q->n_places; i++) {
         size_t k = 0;
         if (q->places[i]->place->kind != ORLOP__SNAP_PLACE__KIND__MEMORY) continue;
         while (k < q->n_tasks && !str_eq(q->tasks[k]->task, q->places[i]->task)) k++;
-        bool runs = k < q->n_tasks && quiesce_keep_memory(c->stills[k], c->places[i].folder);
+        bool runs = k < q->n_tasks && quiesce_enable_memory_dump(c->stills[k], c->places[i].folder);
         if (runs != (c->places[i].memory != NULL))
             return err_say(err, -EBUSY, "a container of %s is starting or stopping: try again",
                            q->places[i]->place->service);
@@ -271,23 +273,23 @@ static void run_before_hooks(void *ctx) {
         if (quiesce_begin(c->part, c->request->tasks[i], on_quiesce_ready, c, &c->stills[i],
                           &err) == 0)
             continue;
-        fail_with(c, err.code, err.text);
+        fail_and_release_capture(c, err.code, err.text);
         return;
     }
-    if (keep_memories(c, &err) < 0)
-        fail_with(c, err.code, err.text);
+    if (assign_memory_dump_dirs(c, &err) < 0)
+        fail_and_release_capture(c, err.code, err.text);
     else if (!c->awaited)
         queue_capture_job(c, CAPTURE_WARMS_AGAIN);
 }
 
-static void save_all(struct capture *c) {
+static void save_all_task_memory(struct capture *c) {
     struct err err = {0};
     c->step = CAPTURE_SAVES;
     for (size_t i = 0; i < c->n_stills; i++) {
-        int r = quiesce_save(c->stills[i], &err);
+        int r = quiesce_start_memory_dump(c->stills[i], &err);
         c->awaited += r == 1;
         if (r >= 0) continue;
-        fail_with(c, r, err.text);
+        fail_and_release_capture(c, r, err.text);
         return;
     }
     if (!c->awaited) queue_capture_job(c, CAPTURE_SETTLES);
@@ -302,30 +304,31 @@ static void freeze_all(void *ctx) {
     for (size_t i = 0; i < c->n_stills; i++) {
         int r = quiesce_freeze(c->stills[i], &err);
         all = all && r == 1;
-        only_guests = only_guests && (r == 1 || quiesce_asks_guest(c->stills[i]));
+        only_guests = only_guests && (r == 1 || quiesce_uses_vm_pause(c->stills[i]));
         if (r >= 0) continue;
-        fail_with(c, r, err.text);
+        fail_and_release_capture(c, r, err.text);
         return;
     }
     uv_update_time(c->part->core->loop);
     /* A VM must be scheduled before it can respond, so it gets longer than a cgroup freeze. */
     int64_t limit_ms = only_guests ? CAPTURE_FROZEN_MS : CAPTURE_SILENT_MS;
     if (all) {
-        save_all(c);
+        save_all_task_memory(c);
     } else if (clock_mono_ns() - c->frozen_ns < limit_ms * 1000000) {
         timer_start(&c->timer, c->part->core->loop, CAPTURE_LOOK_MS, freeze_all, c);
     } else {
-        fail_with(c, -ETIMEDOUT,
-                  only_guests ? "a micro-VM did not pause within 30 s"
-                              : "cannot pause a process: it is blocked on a disk or file server");
+        fail_and_release_capture(
+            c, -ETIMEDOUT,
+            only_guests ? "a micro-VM did not pause within 30 s"
+                        : "cannot pause a process: it is blocked on a disk or file server");
     }
 }
 
-static void answer_sealed(struct capture *c) {
+static void respond_with_stored_trees(struct capture *c) {
     if (c->working || c->awaited) return;
-    snap_sources_report(&c->files);
+    snap_sources_encode_results(&c->files);
     for (size_t i = 0; i < c->sealed.n_trees; i++)
-        if (c->places[i].tree) snap_sources_report_tree(c->places[i].tree, c->sealed.trees[i]);
+        if (c->places[i].tree) snap_sources_encode_tree(c->places[i].tree, c->sealed.trees[i]);
     log_info("snapshot.sealed", "app=%s trees=%zu still_us=%u", c->request->app,
              c->files.n + c->memories.n, c->sealed.still_us);
     c->step = CAPTURE_OVER;
@@ -336,21 +339,21 @@ static void on_quiesce_ended(void *ctx, const struct err *err) {
     struct capture *c = ctx;
     add_capture_note(c, err);
     c->awaited--;
-    answer_sealed(c);
+    respond_with_stored_trees(c);
 }
 
-static void thaw_all(struct capture *c) {
+static void thaw_and_seal_if_ready(struct capture *c) {
     struct err err = {0};
     if (c->step != CAPTURE_SETTLED || !c->may_go_on) return;
     for (size_t i = 0; i < c->n_stills; i++) {
-        if (quiesce_check(c->stills[i], &err) == 0) continue;
-        fail_with(c, err.code, err.text);
+        if (quiesce_check_not_restarted(c->stills[i], &err) == 0) continue;
+        fail_and_release_capture(c, err.code, err.text);
         return;
     }
     timer_stop(&c->timer);
     c->awaited = c->n_stills;
     for (size_t i = 0; i < c->n_stills; i++)
-        quiesce_end(steal_ptr(&c->stills[i]), on_quiesce_ended, c);
+        quiesce_thaw_and_run_after_hook(steal_ptr(&c->stills[i]), on_quiesce_ended, c);
     if (c->awaited) c->sealed.still_us = (uint32_t) ((clock_mono_ns() - c->frozen_ns) / 1000);
     queue_capture_job(c, CAPTURE_SEALS);
 }
@@ -360,11 +363,11 @@ static void capture_job_done(void *ctx) {
     c->working = false;
     if (c->err.code) fail_capture(c, &c->err);
     if (c->step == CAPTURE_OVER) {
-        release_capture(c);
+        free_capture_if_unused(c);
     } else if (c->step == CAPTURE_SEALS) {
-        answer_sealed(c);
+        respond_with_stored_trees(c);
     } else if (c->step++ == CAPTURE_SETTLES) {
-        thaw_all(c);
+        thaw_and_seal_if_ready(c);
     } else {
         report_step(c, c->step == CAPTURE_WARM ? ORLOP__CAPTURE_NEWS__STEP__WARM
                                                : ORLOP__CAPTURE_NEWS__STEP__READY);
@@ -373,7 +376,8 @@ static void capture_job_done(void *ctx) {
 
 /* ---- the stream ---- */
 
-static void on_capture_order(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+static void on_leader_step_request(void *ctx, struct bus_stream *s, const uint8_t *body,
+                                   size_t len) {
     struct capture *c = ctx;
     struct arena a;
     (void) s;
@@ -392,74 +396,77 @@ static void on_capture_order(void *ctx, struct bus_stream *s, const uint8_t *bod
         c->may_go_on = true;
         timer_start(&c->timer, c->part->core->loop, CAPTURE_FROZEN_MS, on_capture_timeout, c);
         if (!c->n_stills) timer_stop(&c->timer); /* nothing is frozen */
-        thaw_all(c);
+        thaw_and_seal_if_ready(c);
     } else {
-        fail_with(c, -EPROTO, "the leader sent a snapshot step out of order");
+        fail_and_release_capture(c, -EPROTO, "the leader sent a snapshot step out of order");
     }
 }
 
-static void on_capture_gone(void *ctx, struct bus_stream *s, const struct err *err) {
+static void on_capture_stream_closed(void *ctx, struct bus_stream *s, const struct err *err) {
     struct capture *c = ctx;
     (void) s;
     (void) err;
     c->stream = NULL;
-    fail_with(c, -ECANCELED, "the operation was cancelled");
+    fail_and_release_capture(c, -ECANCELED, "the operation was cancelled");
 }
 
 /* --- setup ------------------------------------------------------------------------------------ */
 
-static int open_memory(struct capture *c, size_t i, struct err *err) {
+static int prepare_memory_dump_dir(struct capture *c, size_t i, struct err *err) {
     const struct task *t = rec_task(&c->part->core->rec, c->request->places[i]->task);
     char path[SNAPDIR_PATH_MAX];
     if (t->state != TASK_RUNNING) return 0;
     if (!c->files.n)
         return err_say(err, -EPROTO, "cannot save a container's memory without its files");
-    int r = memory_check(c->part, t, c->request, &c->memory_bytes, err);
-    if (r == 0) r = memory_make_dir(&c->part->core->paths, path, err);
+    int r = memory_check_can_dump(c->part, t, c->request, &c->memory_bytes, err);
+    if (r == 0) r = memory_make_dump_dir(&c->part->core->paths, path, err);
     if (r < 0) return r;
-    c->places[i].memory = core_must(arena_strdup(&c->arena, path));
+    c->places[i].memory = core_require_alloc(arena_strdup(&c->arena, path));
     c->places[i].folder = r;
     c->places[i].tree = &c->memories.trees[c->memories.n];
     c->memories.v[c->memories.n++].folder = r;
     return 0;
 }
 
-static void *capture_array(struct capture *c, size_t n, size_t size) {
-    return core_must(arena_alloc(&c->arena, (n + 1) * size));
+static void *alloc_capture_array(struct capture *c, size_t n, size_t size) {
+    return core_require_alloc(arena_alloc(&c->arena, (n + 1) * size));
 }
 
-static int open_places(struct capture *c, struct err *err) {
+static int open_capture_sources(struct capture *c, struct err *err) {
     size_t n = c->request->n_places;
     c->arena.budget = SIZE_MAX / 2; /* further allocations are proportional to the request */
     orlop__capture_news__init(&c->sealed);
     c->sealed.step = ORLOP__CAPTURE_NEWS__STEP__SEALED;
-    c->sealed.notes = capture_array(c, CAPTURE_NOTES_MAX, sizeof *c->sealed.notes);
+    c->sealed.notes = alloc_capture_array(c, CAPTURE_NOTES_MAX, sizeof *c->sealed.notes);
     c->n_stills = c->request->n_tasks;
-    c->stills = capture_array(c, c->n_stills, sizeof *c->stills);
-    c->places = capture_array(c, n, sizeof *c->places);
-    c->memories.v = capture_array(c, n, sizeof *c->memories.v);
-    c->memories.trees = capture_array(c, n, sizeof *c->memories.trees);
+    c->stills = alloc_capture_array(c, c->n_stills, sizeof *c->stills);
+    c->places = alloc_capture_array(c, n, sizeof *c->places);
+    c->memories.v = alloc_capture_array(c, n, sizeof *c->memories.v);
+    c->memories.trees = alloc_capture_array(c, n, sizeof *c->memories.trees);
     int r = snap_sources_open(&c->files, &c->arena, c->part->core, c->request, err);
     c->sealed.trees = c->files.results;
     c->sealed.n_trees = n;
     for (size_t i = 0; r == 0 && i < n; i++)
         if (c->request->places[i]->place->kind == ORLOP__SNAP_PLACE__KIND__MEMORY)
-            r = open_memory(c, i, err);
+            r = prepare_memory_dump_dir(c, i, err);
     return r;
 }
 
-static struct capture_spent *spent_of(const struct asnapshots *p, const struct tenant_id *owner) {
+static struct capture_spent *tenant_memory_counter(const struct asnapshots *p,
+                                                   const struct tenant_id *owner) {
     list_each (it, &p->captures) {
         const struct capture *other = list_entry(it, struct capture, link);
         if (owner->set && tenant_eq(&other->owner, owner)) return other->spent;
     }
-    return core_must(mem_zalloc(sizeof(struct capture_spent)));
+    return core_require_alloc(mem_zalloc(sizeof(struct capture_spent)));
 }
 
-void capture_open(struct asnapshots *p, struct bus_stream *s, const uint8_t *body, size_t len) {
-    static const struct bus_stream_ops ops = {.data = on_capture_order, .closed = on_capture_gone};
+void capture_handle_request(struct asnapshots *p, struct bus_stream *s, const uint8_t *body,
+                            size_t len) {
+    static const struct bus_stream_ops ops = {.data = on_leader_step_request,
+                                              .closed = on_capture_stream_closed};
     struct err err = {0};
-    struct capture *c = core_must(mem_zalloc(sizeof *c));
+    struct capture *c = core_require_alloc(mem_zalloc(sizeof *c));
     arena_init(&c->arena, ASNAPSHOTS_REQUEST_BUDGET);
     c->request = arena_unpack(&c->arena, &orlop__capture_request__descriptor, body, len);
     if (!c->request) {
@@ -471,12 +478,12 @@ void capture_open(struct asnapshots *p, struct bus_stream *s, const uint8_t *bod
     c->part = p;
     c->stream = s;
     c->owner = tenant_of(c->request->app);
-    c->spent = spent_of(p, &c->owner);
+    c->spent = tenant_memory_counter(p, &c->owner);
     c->spent->users++;
     list_add_tail(&p->captures, &c->link);
     bus_stream_accept(s, &ops, c);
     bus_stream_urgent(s);
-    if (open_places(c, &err) < 0)
+    if (open_capture_sources(c, &err) < 0)
         fail_capture(c, &err);
     else
         queue_capture_job(c, CAPTURE_WARMS);
@@ -484,5 +491,6 @@ void capture_open(struct asnapshots *p, struct bus_stream *s, const uint8_t *bod
 
 void captures_cancel(struct asnapshots *p) {
     list_each_safe (it, &p->captures)
-        fail_with(list_entry(it, struct capture, link), -ESHUTDOWN, "the agent is shutting down");
+        fail_and_release_capture(list_entry(it, struct capture, link), -ESHUTDOWN,
+                                 "the agent is shutting down");
 }

@@ -11,7 +11,8 @@
 
 enum { CAPTURE_SILENT_MS = 5000, CAPTURE_FROZEN_MS = 30000, CAPTURE_READY_MS = 300000 };
 
-void capture_open(struct asnapshots *p, struct bus_stream *s, const uint8_t *body, size_t len);
+void capture_handle_request(struct asnapshots *p, struct bus_stream *s, const uint8_t *body,
+                            size_t len);
 void captures_cancel(struct asnapshots *p); /* at shutdown */
 
 #endif

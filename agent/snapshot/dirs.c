@@ -17,8 +17,9 @@
 #include "proto/model/tenant.h"
 #include "proto/validate/check.h"
 
-struct snapstore snapdir_store(const struct paths *p, const char *of, const atomic_bool *cancel,
-                               char buf[static SNAPDIR_PATH_MAX]) {
+struct snapstore snapdir_tenant_store(const struct paths *p, const char *of,
+                                      const atomic_bool *cancel,
+                                      char buf[static SNAPDIR_PATH_MAX]) {
     const struct tenant_id owner = tenant_of(of);
     snprintf(buf, SNAPDIR_PATH_MAX, "%s/" SNAPDIR_STORES "/%s", p->state,
              *owner.name ? owner.name : SNAPDIR_NO_TENANT);
@@ -28,7 +29,7 @@ struct snapstore snapdir_store(const struct paths *p, const char *of, const atom
                               .most_small_chunks = *owner.name ? SNAPDIR_TENANT_SMALL_CHUNKS : 0};
 }
 
-int snapdir_check(const Orlop__SnapPlace *place, const char *app, struct err *err) {
+int snapdir_validate_part(const Orlop__SnapPlace *place, const char *app, struct err *err) {
     bool ok = place && volumes_name_ok(app);
     if (ok && place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME)
         ok = volumes_name_ok(place->volume) && tenant_same(place->volume, app);
@@ -42,19 +43,20 @@ int snapdir_check(const Orlop__SnapPlace *place, const char *app, struct err *er
     return ok ? 0 : err_say(err, -EINVAL, "invalid or unsupported snapshot part");
 }
 
-const char *snapdir_volume(const struct paths *p, const char *volume,
-                           char buf[static SNAPDIR_PATH_MAX]) {
+const char *snapdir_volume_path(const struct paths *p, const char *volume,
+                                char buf[static SNAPDIR_PATH_MAX]) {
     snprintf(buf, SNAPDIR_PATH_MAX, "%s/volumes/%s", p->state, volume);
     return buf;
 }
 
-static const char *part_of_task(const Orlop__SnapPlace *place) {
+static const char *task_subdir_name(const Orlop__SnapPlace *place) {
     if (place->kind == ORLOP__SNAP_PLACE__KIND__MEMORY) return PREPARE_MEMORY;
     return place->kind == ORLOP__SNAP_PLACE__KIND__ROOT ? PREPARE_ROOT : PREPARE_ANONYMOUS;
 }
 
-const char *snapdir_swap(const struct paths *p, uint64_t id, const Orlop__SnapPlace *place,
-                         char buf[static SNAPDIR_PATH_MAX]) {
+const char *snapdir_swap_staging_path(const struct paths *p, uint64_t id,
+                                      const Orlop__SnapPlace *place,
+                                      char buf[static SNAPDIR_PATH_MAX]) {
     size_t n = (size_t) snprintf(buf, SNAPDIR_PATH_MAX, "%s/" SNAPDIR_SWAPS "/%016llx", p->state,
                                  (unsigned long long) id);
     if (place && place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME)
@@ -63,36 +65,41 @@ const char *snapdir_swap(const struct paths *p, uint64_t id, const Orlop__SnapPl
         snprintf(buf + n, SNAPDIR_PATH_MAX - n, "/bind-%016llx",
                  (unsigned long long) str_hash(place->path, strlen(place->path)));
     else if (place)
-        snprintf(buf + n, SNAPDIR_PATH_MAX - n, "/%s-%s-%u", part_of_task(place), place->service,
-                 place->slot);
+        snprintf(buf + n, SNAPDIR_PATH_MAX - n, "/%s-%s-%u", task_subdir_name(place),
+                 place->service, place->slot);
     return buf;
 }
 
 static const char *part_path(const struct paths *p, const struct task *t,
                              const Orlop__SnapPlace *place, char buf[static SNAPDIR_PATH_MAX]) {
     char dir[PREPARE_PATH_MAX];
-    snprintf(buf, SNAPDIR_PATH_MAX, "%s/%s", prepare_task_dir(p, t->id, dir), part_of_task(place));
+    snprintf(buf, SNAPDIR_PATH_MAX, "%s/%s", prepare_task_dir(p, t->id, dir),
+             task_subdir_name(place));
     return buf;
 }
 
-const char *snapdir_of_task(const struct paths *p, const struct task *t,
-                            const Orlop__SnapPlace *place, char buf[static SNAPDIR_PATH_MAX]) {
+const char *snapdir_existing_task_part_path(const struct paths *p, const struct task *t,
+                                            const Orlop__SnapPlace *place,
+                                            char buf[static SNAPDIR_PATH_MAX]) {
     return access(part_path(p, t, place, buf), F_OK) == 0 ? buf : NULL;
 }
 
-bool snapdir_is_of_slot(const struct task *t, const char *app, const Orlop__SnapPlace *place) {
+bool snapdir_task_matches_replica(const struct task *t, const char *app,
+                                  const Orlop__SnapPlace *place) {
     const Orlop__TaskSpec *s = t->st ? t->st->spec : NULL;
     return s && s->slot == place->slot && str_eq(s->service, place->service) && str_eq(s->app, app);
 }
 
-const char *snapdir_of_slot(const struct core *c, const char *app, const Orlop__SnapPlace *place,
-                            const char *root, char buf[static SNAPDIR_PATH_MAX]) {
+const char *snapdir_latest_replica_part_path(const struct core *c, const char *app,
+                                             const Orlop__SnapPlace *place, const char *root,
+                                             char buf[static SNAPDIR_PATH_MAX]) {
     const struct task *last = NULL;
     void *value;
     if (place->kind == ORLOP__SNAP_PLACE__KIND__MEMORY) return NULL;
     for (size_t i = 0; map_next(&c->rec.tasks, &i, NULL, &value);) {
         const struct task *t = value;
-        if (!snapdir_is_of_slot(t, app, place) || (root && !str_eq(t->st->spec->root, root)))
+        if (!snapdir_task_matches_replica(t, app, place) ||
+            (root && !str_eq(t->st->spec->root, root)))
             continue;
         bool later = !last || t->st->spec->assigned_idx > last->st->spec->assigned_idx;
         if (later && access(part_path(&c->paths, t, place, buf), F_OK) == 0) last = t;
@@ -100,7 +107,7 @@ const char *snapdir_of_slot(const struct core *c, const char *app, const Orlop__
     return last ? part_path(&c->paths, last, place, buf) : NULL;
 }
 
-bool snapdir_is_elsewhere(const char *dir) {
+bool snapdir_volume_has_driver_opts(const char *dir) {
     const Orlop__VolumeCreateRequest *made = NULL;
     struct arena a;
     arena_init(&a, VOLUMES_MADE_BUDGET);
@@ -109,7 +116,7 @@ bool snapdir_is_elsewhere(const char *dir) {
     return is;
 }
 
-bool snapdir_contains_state(const struct paths *p, const char *path) {
+bool snapdir_path_contains_state_dir(const struct paths *p, const char *path) {
     char state[PATH_MAX];
     return subpath_of(realpath(p->state, state) ? state : p->state, path) != NULL;
 }
@@ -120,26 +127,26 @@ struct swapped {
 };
 
 /* False if T already has this part, or none is staged. */
-static bool find_part(const struct paths *p, const struct task *t, Orlop__SnapPlace__Kind kind,
-                      struct swapped *ret) {
+static bool find_staged_part(const struct paths *p, const struct task *t,
+                             Orlop__SnapPlace__Kind kind, struct swapped *ret) {
     Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
     char swap[SNAPDIR_PATH_MAX];
     place.service = t->st->spec->service;
     place.slot = t->st->spec->slot;
     place.kind = kind;
-    ret->part = part_of_task(&place);
+    ret->part = task_subdir_name(&place);
     snprintf(ret->from, sizeof ret->from, "%s/%s",
-             snapdir_swap(p, t->st->orders.swap, &place, swap),
+             snapdir_swap_staging_path(p, t->st->orders.swap, &place, swap),
              t->st->orders.swap_back ? "old" : "new");
     return access(part_path(p, t, &place, ret->to), F_OK) < 0 && access(ret->from, F_OK) == 0;
 }
 
 /* The orphan record uses the staging path, so the files count as leftovers until the task
  * starts. */
-static int take_part(const struct paths *p, const struct task *t, const struct swapped *s,
-                     struct err *err) {
+static int move_staged_part_to_task(const struct paths *p, const struct task *t,
+                                    const struct swapped *s, struct err *err) {
     char dir[PREPARE_PATH_MAX];
-    int r = orphans_note(p, t->st->spec, s->from, err);
+    int r = orphans_record_project_owner(p, t->st->spec, s->from, err);
     if (r < 0) return r;
     r = fd_mkdirs(AT_FDCWD, prepare_task_dir(p, t->id, dir), 0700);
     if (r == 0 && rename(s->from, s->to) < 0) r = -errno;
@@ -147,7 +154,7 @@ static int take_part(const struct paths *p, const struct task *t, const struct s
 }
 
 /* Checks the quota against T's current spec: the app may have been updated since staging. */
-int snapdir_take_swapped(const struct paths *p, const struct task *t, struct err *err) {
+int snapdir_install_restored_parts(const struct paths *p, const struct task *t, struct err *err) {
     static const Orlop__SnapPlace__Kind kinds[] = {ORLOP__SNAP_PLACE__KIND__ANONYMOUS,
                                                    ORLOP__SNAP_PLACE__KIND__ROOT,
                                                    ORLOP__SNAP_PLACE__KIND__MEMORY};
@@ -155,9 +162,9 @@ int snapdir_take_swapped(const struct paths *p, const struct task *t, struct err
     size_t n = 0;
     int r = 0;
     for (size_t i = 0; t->st->orders.swap && i < array_len(kinds); i++)
-        n += find_part(p, t, kinds[i], &found[n]);
+        n += find_staged_part(p, t, kinds[i], &found[n]);
     for (size_t i = 0; r == 0 && i < n; i++)
-        r = microvm_admit_swapped(t->st->spec, found[i].part, found[i].from, err);
-    for (size_t i = 0; r == 0 && i < n; i++) r = take_part(p, t, &found[i], err);
+        r = microvm_check_restored_size(t->st->spec, found[i].part, found[i].from, err);
+    for (size_t i = 0; r == 0 && i < n; i++) r = move_staged_part_to_task(p, t, &found[i], err);
     return r;
 }

@@ -19,31 +19,36 @@ enum {
 #define SNAPDIR_MEMORY "memory" /* temporary memory dumps; removed at agent startup */
 
 /* Returns the store of OF's tenant ("<tenant>@<name>"). BUF holds its path. */
-struct snapstore snapdir_store(const struct paths *p, const char *of, const atomic_bool *cancel,
-                               char buf[static SNAPDIR_PATH_MAX]);
+struct snapstore snapdir_tenant_store(const struct paths *p, const char *of,
+                                      const atomic_bool *cancel, char buf[static SNAPDIR_PATH_MAX]);
 
 /* Validates an untrusted PLACE: its names must be safe in paths, and belong to APP's tenant. */
-must_use int snapdir_check(const Orlop__SnapPlace *place, const char *app, struct err *err);
-const char *snapdir_volume(const struct paths *p, const char *volume,
-                           char buf[static SNAPDIR_PATH_MAX]);
+must_use int snapdir_validate_part(const Orlop__SnapPlace *place, const char *app, struct err *err);
+const char *snapdir_volume_path(const struct paths *p, const char *volume,
+                                char buf[static SNAPDIR_PATH_MAX]);
 /* Returns PLACE's staging directory in swap ID, or the swap's directory if PLACE is NULL. */
-const char *snapdir_swap(const struct paths *p, uint64_t id, const Orlop__SnapPlace *place,
-                         char buf[static SNAPDIR_PATH_MAX]);
+const char *snapdir_swap_staging_path(const struct paths *p, uint64_t id,
+                                      const Orlop__SnapPlace *place,
+                                      char buf[static SNAPDIR_PATH_MAX]);
 /* Finds a container's files in the last prepared task of its slot; ROOT, if set, selects only tasks with that root.
  * Returns NULL if there are none, and always for memory. [loop] */
-const char *snapdir_of_slot(const struct core *c, const char *app, const Orlop__SnapPlace *place,
-                            const char *root, char buf[static SNAPDIR_PATH_MAX]);
+const char *snapdir_latest_replica_part_path(const struct core *c, const char *app,
+                                             const Orlop__SnapPlace *place, const char *root,
+                                             char buf[static SNAPDIR_PATH_MAX]);
 /* The same in T's own directory. */
-const char *snapdir_of_task(const struct paths *p, const struct task *t,
-                            const Orlop__SnapPlace *place, char buf[static SNAPDIR_PATH_MAX]);
-bool snapdir_is_of_slot(const struct task *t, const char *app, const Orlop__SnapPlace *place);
+const char *snapdir_existing_task_part_path(const struct paths *p, const struct task *t,
+                                            const Orlop__SnapPlace *place,
+                                            char buf[static SNAPDIR_PATH_MAX]);
+bool snapdir_task_matches_replica(const struct task *t, const char *app,
+                                  const Orlop__SnapPlace *place);
 /* True if the volume in DIR was created manually with driver options, so that its data is elsewhere. */
-bool snapdir_is_elsewhere(const char *dir);
+bool snapdir_volume_has_driver_opts(const char *dir);
 
 /* True if the resolved host PATH is the state directory, or above it. */
-bool snapdir_contains_state(const struct paths *p, const char *path);
+bool snapdir_path_contains_state_dir(const struct paths *p, const char *path);
 
 /* Moves the files restored for T's slot to T, unless it has its own. [loop] */
-must_use int snapdir_take_swapped(const struct paths *p, const struct task *t, struct err *err);
+must_use int snapdir_install_restored_parts(const struct paths *p, const struct task *t,
+                                            struct err *err);
 
 #endif

@@ -26,7 +26,7 @@
 enum { DISK_SAMPLE_FILES = 250, DISK_SAMPLE_DEPTH = 32, DISK_MISSING_PERCENT = 10 };
 enum { DISK_RECORD_MAX_BYTES = 1 << 30 };
 
-/* Stored as it is. The sample has the files with the lowest path hashes, in order, so two copies of a directory yield
+/* The file format. The sample has the files with the lowest path hashes, in order, so two copies of a directory yield
  * the same one. */
 struct disk_record {
     uint64_t filesystem, n_files;
@@ -84,34 +84,35 @@ static int identify_filesystem(int dir, uint64_t *ret) {
 
 /* ---- the sample ---- */
 
-static bool sample_covers(const struct disk_record *d, uint64_t path_hash) {
+static bool is_hash_in_sample_range(const struct disk_record *d, uint64_t path_hash) {
     return d->n_files < DISK_SAMPLE_FILES || path_hash <= d->files[DISK_SAMPLE_FILES - 1].path_hash;
 }
 
 static void sample_file(struct disk_record *d, int dir, const char *name, uint64_t path_hash) {
     struct stat st;
-    if (!sample_covers(d, path_hash) || fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) < 0 ||
-        !S_ISREG(st.st_mode))
+    if (!is_hash_in_sample_range(d, path_hash) ||
+        fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISREG(st.st_mode))
         return;
     size_t i = d->n_files < DISK_SAMPLE_FILES ? d->n_files++ : DISK_SAMPLE_FILES - 1;
     for (; i && d->files[i - 1].path_hash > path_hash; i--) d->files[i] = d->files[i - 1];
     d->files[i] = (struct sampled_file){path_hash, st.st_mtime};
 }
 
-static void check_mount_point(struct disk_scan *scan, const char *name, uint64_t path_hash) {
+static void detect_mount_over_saved_dir(struct disk_scan *scan, const char *name,
+                                        uint64_t path_hash) {
     for (size_t i = 0; i + sizeof path_hash <= scan->saved_len; i += sizeof path_hash)
         if (memcmp(scan->saved + i, &path_hash, sizeof path_hash) == 0)
             snprintf(scan->replaced, sizeof scan->replaced, "%s", name);
 }
 
-/* Returns whether it has files. The app is running, so entries can vanish. The capture that follows reports those that
- * cannot be read. */
+/* Returns whether the directory has files. The app is running, so entries can vanish. The capture that follows
+ * reports those that cannot be read. */
 static bool sample_directory(struct disk_scan *scan, int parent, const char *name,
                              uint64_t path_hash, int depth) {
     int fd = sys_openat2(parent, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC, 0,
                          RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_XDEV);
     bool has_files = false;
-    if (fd == -EXDEV) check_mount_point(scan, name, path_hash);
+    if (fd == -EXDEV) detect_mount_over_saved_dir(scan, name, path_hash);
     if (fd < 0) return fd == -ENOTDIR;
     DIR *dir = fdopendir(fd);
     if (!dir) {
@@ -134,9 +135,11 @@ static bool sample_directory(struct disk_scan *scan, int parent, const char *nam
 
 /* A reinitialized database has the same file names, but none of the modification times. An outdated copy has older
  * ones. Some files may be missing, because the app has run since the last backup. */
-static bool has_sampled_files(const struct disk_record *now, const struct disk_record *before) {
+static bool sample_matches_last_backup(const struct disk_record *now,
+                                       const struct disk_record *before) {
     size_t n = 0, unchanged = 0, missing = 0;
-    for (size_t k = 0; n < before->n_files && sample_covers(now, before->files[n].path_hash); n++) {
+    for (size_t k = 0;
+         n < before->n_files && is_hash_in_sample_range(now, before->files[n].path_hash); n++) {
         const struct sampled_file *f = &before->files[n];
         while (k < now->n_files && now->files[k].path_hash < f->path_hash) k++;
         const bool found = k < now->n_files && now->files[k].path_hash == f->path_hash;
@@ -164,9 +167,10 @@ static int scan_source(const struct snapstore_source *source, struct disk_scan *
 }
 
 /* PATH is the file of the record BEFORE. */
-static int check_scan(struct disk_scan *now, const struct disk_record *before, const char *name,
-                      const char *path, struct err *err) {
-    if (now->record.filesystem != before->filesystem && !has_sampled_files(&now->record, before))
+static int check_same_disk_as_last_backup(struct disk_scan *now, const struct disk_record *before,
+                                          const char *name, const char *path, struct err *err) {
+    if (now->record.filesystem != before->filesystem &&
+        !sample_matches_last_backup(&now->record, before))
         return err_say(err, -ENODATA,
                        "%.50s is on another disk with other files: restore it, or accept "
                        "this with `rm %s`",
@@ -180,8 +184,8 @@ static int check_scan(struct disk_scan *now, const struct disk_record *before, c
 }
 
 /* OLD is the file's content. */
-static int store_scan(const struct paths *p, const char *path, const struct disk_scan *scan,
-                      const char *old, size_t old_len, struct err *err) {
+static int save_disk_record(const struct paths *p, const char *path, const struct disk_scan *scan,
+                            const char *old, size_t old_len, struct err *err) {
     static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* writers share a temporary file */
     char dir[PATHS_FULL_MAX];
     const size_t len = sizeof scan->record + scan->directories.len;
@@ -206,8 +210,8 @@ static int parse_record(const char *data, size_t len, struct disk_record *ret,
     return ret->n_files <= DISK_SAMPLE_FILES ? 0 : -EBADMSG;
 }
 
-int disk_check_source(const struct paths *p, const char *name,
-                      const struct snapstore_source *source, struct err *err) {
+int disk_check_source_not_replaced(const struct paths *p, const char *name,
+                                   const struct snapstore_source *source, struct err *err) {
     char file[32], path[PATHS_FULL_MAX];
     struct disk_record before = {0};
     struct disk_scan now = {0};
@@ -223,8 +227,8 @@ int disk_check_source(const struct paths *p, const char *name,
     buf_init(&now.directories, DISK_RECORD_MAX_BYTES - sizeof before);
     r = scan_source(source, &now);
     if (r < 0) err_set(err, r, "cannot examine the file system of %.100s", name);
-    if (r == 0) r = check_scan(&now, &before, name, path, err);
-    if (r == 0) r = store_scan(p, path, &now, old, old_len, err);
+    if (r == 0) r = check_same_disk_as_last_backup(&now, &before, name, path, err);
+    if (r == 0) r = save_disk_record(p, path, &now, old, old_len, err);
     buf_fini(&now.directories);
     return r;
 }

@@ -13,7 +13,7 @@
 
 /* NAME is the volume or the absolute host path. Updates the record, unless it returns -ENODATA: the disk has changed,
  * and the files have not moved with it; or a mount has replaced saved files. */
-must_use int disk_check_source(const struct paths *p, const char *name,
-                               const struct snapstore_source *source, struct err *err);
+must_use int disk_check_source_not_replaced(const struct paths *p, const char *name,
+                                            const struct snapstore_source *source, struct err *err);
 
 #endif

@@ -52,7 +52,7 @@ static int sweep_store(struct trees_sweep *j, const char *tenant) {
         if (snapstore_id_parse(of->trees[i], &roots[i]) < 0)
             return err_say(&j->err, -EINVAL, "invalid snapshot tree ID");
     const struct snapstore store =
-        snapdir_store(&j->part->core->paths, tenant_full(tenant, "", full), NULL, path);
+        snapdir_tenant_store(&j->part->core->paths, tenant_full(tenant, "", full), NULL, path);
     const struct snapstore_sweep what = {roots, of->n_trees, j->since_unix_ms};
     struct snapstore_swept swept = {0};
     struct err err = {0};
@@ -60,7 +60,7 @@ static int sweep_store(struct trees_sweep *j, const char *tenant) {
     if (r < 0) return err_set(&j->err, r, "cannot remove cached memory from %s", path);
     r = snapstore_sweep(&store, &what, &swept, &err);
     if (r == -ENOSPC) {
-        reserve_draw(RESERVE_FOR_REMOVAL);
+        reserve_release_space_if_full(RESERVE_FOR_REMOVAL);
         r = snapstore_sweep(&store, &what, &swept, &err);
     }
     if (r < 0) j->err = err;
@@ -70,11 +70,11 @@ static int sweep_store(struct trees_sweep *j, const char *tenant) {
                : r;
 }
 
-static void run_trees_sweep(void *ctx) {
+static void remove_unused_snapshot_data(void *ctx) {
     struct trees_sweep *j = ctx;
     char path[SNAPDIR_PATH_MAX];
     for (size_t i = 0; i < j->swaps.n; i++) {
-        int r = restore_path_clean(j->swaps.v[i]);
+        int r = restore_path_remove_host_work_dirs(j->swaps.v[i]);
         if (r == 0) r = fd_remove_tree(AT_FDCWD, j->swaps.v[i]);
         if (r < 0) err_set(&j->err, r, "cannot remove %s", j->swaps.v[i]);
     }
@@ -89,10 +89,10 @@ static void run_trees_sweep(void *ctx) {
     closedir(d);
 }
 
-static void trees_sweep_done(void *ctx) {
+static void respond_with_gc_result(void *ctx) {
     Orlop__NodeSweepAnswer m = ORLOP__NODE_SWEEP_ANSWER__INIT;
     struct trees_sweep *j = ctx;
-    struct bus_stream *s = pending_call_finish(&j->call);
+    struct bus_stream *s = pending_call_detach_stream(&j->call);
     j->part->sweeping = false;
     if (j->freed_bytes || j->swaps.n || j->err.code)
         log_info("snapshot.sweep", "freed_bytes=%llu swaps=%zu err=\"%s\"",
@@ -100,7 +100,8 @@ static void trees_sweep_done(void *ctx) {
     m.unswept = j->unswept.v;
     m.n_unswept = j->unswept.n;
     if (s && j->err.code) {
-        (void) !bus_send_pb(s, &m.base); /* without it no store counts as swept */
+        (void) !bus_send_pb(
+            s, &m.base); /* without this response, the leader counts no store as swept */
         bus_fail(s, j->err.code, "%s", j->err.text);
     } else if (s) {
         bus_respond_pb(s, &m.base);
@@ -108,31 +109,32 @@ static void trees_sweep_done(void *ctx) {
     free_sweep(j);
 }
 
-static bool is_named_swap(const Orlop__NodeSweepRequest *q, uint64_t id) {
+static bool is_swap_kept_by_request(const Orlop__NodeSweepRequest *q, uint64_t id) {
     for (size_t i = 0; i < q->n_swaps; i++)
         if (q->swaps[i] == id) return true;
     return false;
 }
 
 /* Runs on the loop: a pool job could see, and remove, a swap that a later request creates. */
-static void choose_swaps(struct trees_sweep *j) {
+static void list_removable_swap_dirs(struct trees_sweep *j) {
     const struct paths *p = &j->part->core->paths;
     char path[SNAPDIR_PATH_MAX];
     DIR *d = opendir(paths_state(p, SNAPDIR_SWAPS, path));
     if (!d) return;
     for (struct dirent *e; (e = readdir(d)) != NULL;) {
         uint64_t id = strtoull(e->d_name, NULL, 16);
-        if (!id || is_named_swap(j->request, id)) continue;
-        if (swap_is_running(j->part, id) || snap_transfer_has_move(j->part, id))
+        if (!id || is_swap_kept_by_request(j->request, id)) continue;
+        if (swap_is_running(j->part, id) || snap_transfer_is_running_for_move(j->part, id))
             err_say(&j->err, -EBUSY, "a restore is still in progress");
-        else if (strv_add(&j->swaps, snapdir_swap(p, id, NULL, path)) < 0)
+        else if (strv_add(&j->swaps, snapdir_swap_staging_path(p, id, NULL, path)) < 0)
             core_fatal("cannot allocate a job", -ENOMEM);
     }
     closedir(d);
 }
 
-void snap_gc_open(struct asnapshots *p, struct bus_stream *s, const uint8_t *body, size_t len) {
-    struct trees_sweep *j = core_must(mem_zalloc(sizeof *j));
+void snap_gc_handle_request(struct asnapshots *p, struct bus_stream *s, const uint8_t *body,
+                            size_t len) {
+    struct trees_sweep *j = core_require_alloc(mem_zalloc(sizeof *j));
     arena_init(&j->arena, 4 * ASNAPSHOTS_REQUEST_BUDGET);
     j->request = arena_unpack(&j->arena, &orlop__node_sweep_request__descriptor, body, len);
     if (!j->request || p->sweeping) {
@@ -145,7 +147,8 @@ void snap_gc_open(struct asnapshots *p, struct bus_stream *s, const uint8_t *bod
     j->part = p;
     j->since_unix_ms = clock_unix_ms();
     p->sweeping = true;
-    choose_swaps(j);
+    list_removable_swap_dirs(j);
     pending_call_accept(&j->call, s);
-    core_queue(p->core, CORE_REMOVALS, "", run_trees_sweep, trees_sweep_done, j);
+    core_queue_job(p->core, CORE_REMOVALS, "", remove_unused_snapshot_data, respond_with_gc_result,
+                   j);
 }

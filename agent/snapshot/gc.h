@@ -7,6 +7,7 @@
 #include "agent/snapshot/internal.h"
 #include "proto/bus/bus.h"
 
-void snap_gc_open(struct asnapshots *p, struct bus_stream *s, const uint8_t *body, size_t len);
+void snap_gc_handle_request(struct asnapshots *p, struct bus_stream *s, const uint8_t *body,
+                            size_t len);
 
 #endif

@@ -9,10 +9,11 @@
 #include "runtime/snapshot/pack.h"
 
 /* Sends SOURCES for the swap MOVE, and saves the resulting trees. Blocks; runs in the transfer's thread. */
-must_use int snap_live_send(const struct paths *paths, uint64_t move, struct snap_sources *sources,
-                            struct snapstore_pipe pipe, const atomic_bool *cancel, struct err *err);
+must_use int snap_live_send_current_files(const struct paths *paths, uint64_t move,
+                                          struct snap_sources *sources, struct snapstore_pipe pipe,
+                                          const atomic_bool *cancel, struct err *err);
 /* Responds on S with those trees. [loop] */
-must_use int snap_live_report(const struct paths *paths, uint64_t move, struct bus_stream *s,
-                              struct err *err);
+must_use int snap_live_respond_with_result(const struct paths *paths, uint64_t move,
+                                           struct bus_stream *s, struct err *err);
 
 #endif

@@ -19,8 +19,8 @@ const struct memory_ops *memory_ops_of(const struct task *t) {
 }
 
 /* The dump needs twice its size: it is in a temporary directory and in the store at once. */
-static int check_room(const struct paths *p, const struct task *t, uint64_t *bytes,
-                      struct err *err) {
+static int check_disk_space_for_dump(const struct paths *p, const struct task *t, uint64_t *bytes,
+                                     struct err *err) {
     char cgroup[CGROUP_NAME_MAX];
     struct cgroup_usage usage;
     struct statvfs disk;
@@ -37,20 +37,21 @@ static int check_room(const struct paths *p, const struct task *t, uint64_t *byt
                    (unsigned long long) (needs >> 20), (unsigned long long) (has >> 20));
 }
 
-int memory_check(struct asnapshots *p, const struct task *t, const Orlop__CaptureRequest *q,
-                 uint64_t *bytes, struct err *err) {
+int memory_check_can_dump(struct asnapshots *p, const struct task *t,
+                          const Orlop__CaptureRequest *q, uint64_t *bytes, struct err *err) {
     char name[SPEC_NAME_MAX];
     int r =
         t->run.freezing
             ? err_say(err, -EBUSY, "cannot save the memory of a paused container; unpause it first")
             : memory_ops_of(t)->check(p, t, q, err);
-    if (r == 0) r = check_room(&p->core->paths, t, bytes, err);
+    if (r == 0) r = check_disk_space_for_dump(&p->core->paths, t, bytes, err);
     return r < 0 ? err_wrap(err, r, "%s", spec_task_name(t->st->spec, name)) : 0;
 }
 
 /* --- temporary directories -------------------------------------------------------------------- */
 
-int memory_make_dir(const struct paths *p, char ret[static SNAPDIR_PATH_MAX], struct err *err) {
+int memory_make_dump_dir(const struct paths *p, char ret[static SNAPDIR_PATH_MAX],
+                         struct err *err) {
     int n = snprintf(ret, SNAPDIR_PATH_MAX, "%s/" SNAPDIR_MEMORY, p->state);
     int r = fd_mkdirs(AT_FDCWD, ret, 0700);
     snprintf(ret + n, SNAPDIR_PATH_MAX - (size_t) n, "/XXXXXX");
@@ -59,18 +60,19 @@ int memory_make_dir(const struct paths *p, char ret[static SNAPDIR_PATH_MAX], st
     return r < 0 ? err_set(err, r, "cannot create a directory in %s/" SNAPDIR_MEMORY, p->state) : r;
 }
 
-static void remove_memory(void *ctx) {
+static void remove_dump_dir(void *ctx) {
     const char *path = ctx;
     int r = fd_remove_tree(AT_FDCWD, path);
     if (r < 0) log_warn("snapshot.memory", "path=%s err=\"%s\"", path, err_text(r));
 }
 
-void memory_remove_dir(struct core *c, const char *app, const char *path) {
-    core_queue(c, CORE_SNAPSHOTS, app, remove_memory, mem_free, core_must(mem_strdup(path)));
+void memory_queue_dump_dir_removal(struct core *c, const char *app, const char *path) {
+    core_queue_job(c, CORE_SNAPSHOTS, app, remove_dump_dir, mem_free,
+                   core_require_alloc(mem_strdup(path)));
 }
 
-void memory_remove_all(const struct paths *p) {
+void memory_remove_all_dump_dirs(const struct paths *p) {
     char path[SNAPDIR_PATH_MAX];
     snprintf(path, sizeof path, "%s/" SNAPDIR_MEMORY, p->state);
-    remove_memory(path);
+    remove_dump_dir(path);
 }

@@ -27,19 +27,20 @@ struct memory_ops {
 
 extern const struct memory_ops memory_of_containers, memory_of_vms;
 /* True while CRIU works on T, even for a cancelled snapshot. A freeze would block it. */
-bool memory_container_is_held(const struct paths *paths, const struct task *t);
+bool memory_container_is_locked_by_criu(const struct paths *paths, const struct task *t);
 /* Forces a cold start if another task can now write one of T's volumes. */
-void memory_container_before_start(const struct core *c, const struct task *t);
+void memory_container_deny_unsafe_resume(const struct core *c, const struct task *t);
 const struct memory_ops *memory_ops_of(const struct task *t);
 
 /* Checks that T's memory can be saved and fits on disk beside *BYTES, then adds its size to *BYTES. */
-must_use int memory_check(struct asnapshots *p, const struct task *t,
-                          const Orlop__CaptureRequest *q, uint64_t *bytes, struct err *err);
+must_use int memory_check_can_dump(struct asnapshots *p, const struct task *t,
+                                   const Orlop__CaptureRequest *q, uint64_t *bytes,
+                                   struct err *err);
 /* Creates a dump directory and returns its descriptor. */
-must_use int memory_make_dir(const struct paths *p, char ret[static SNAPDIR_PATH_MAX],
-                             struct err *err);
+must_use int memory_make_dump_dir(const struct paths *p, char ret[static SNAPDIR_PATH_MAX],
+                                  struct err *err);
 /* Removes PATH in the pool. The next agent removes any leftovers. */
-void memory_remove_dir(struct core *c, const char *app, const char *path);
-void memory_remove_all(const struct paths *p); /* at the agent's start */
+void memory_queue_dump_dir_removal(struct core *c, const char *app, const char *path);
+void memory_remove_all_dump_dirs(const struct paths *p); /* at the agent's start */
 
 #endif

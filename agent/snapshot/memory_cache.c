@@ -35,7 +35,8 @@ static bool link_files(int from, int to) {
     return true;
 }
 
-bool memory_cache_link(const struct snapstore *store, const struct snapstore_id *tree, int to) {
+bool memory_cache_link_if_cached(const struct snapstore *store, const struct snapstore_id *tree,
+                                 int to) {
     char hex[SNAPSTORE_HEX_MAX];
     auto_fd int cache = open_cache(store, false);
     auto_fd int entry = cache < 0 ? -1 : open_directory(cache, snapstore_id_hex(tree, hex), false);

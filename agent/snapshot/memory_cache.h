@@ -10,7 +10,8 @@
 enum { MEMORY_CACHE_MAX = 4 }; /* per store, and so per tenant */
 
 /* Fills the empty directory TO, durably. Returns false, with TO still empty, if TREE is not cached. */
-bool memory_cache_link(const struct snapstore *store, const struct snapstore_id *tree, int to);
+bool memory_cache_link_if_cached(const struct snapstore *store, const struct snapstore_id *tree,
+                                 int to);
 /* FROM holds the validated and synced files of TREE. */
 void memory_cache_add(const struct snapstore *store, const struct snapstore_id *tree, int from);
 /* Removes the memory of all trees except KEEP. */

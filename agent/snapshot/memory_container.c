@@ -27,14 +27,15 @@ struct criu_saving {
 };
 
 /* Fails if another task that is running or about to start can write T's volumes. */
-static int check_alone(const struct rec *rec, const struct task *t, struct err *err) {
+static int check_no_other_volume_writer(const struct rec *rec, const struct task *t,
+                                        struct err *err) {
     char name[SPEC_NAME_MAX];
     void *value;
     for (size_t i = 0; map_next(&rec->tasks, &i, NULL, &value);) {
         const struct task *o = value;
         if (o == t || !o->st || (!task_holds(o) && (task_must_stop(o) || o->state > TASK_CLOSING)))
             continue;
-        const char *target = criu_written_by(t->st->spec, o->st->spec);
+        const char *target = criu_find_shared_written_mount(t->st->spec, o->st->spec);
         if (target)
             return err_say(err, -EBUSY,
                            "%s can write its volume at %s, where criu would follow links as root",
@@ -43,30 +44,30 @@ static int check_alone(const struct rec *rec, const struct task *t, struct err *
     return 0;
 }
 
-static int check_container(struct asnapshots *p, const struct task *t,
-                           const Orlop__CaptureRequest *q, struct err *err) {
+static int check_can_checkpoint(struct asnapshots *p, const struct task *t,
+                                const Orlop__CaptureRequest *q, struct err *err) {
     struct criu_programs programs;
-    int r = criu_admit(t->st->spec, &programs, err);
+    int r = criu_check_task_supported(t->st->spec, &programs, err);
     if (r < 0) return r;
-    const char *target = criu_left_out(t->st->spec, q);
-    if (!target) return check_alone(&p->core->rec, t, err);
+    const char *target = criu_find_uncaptured_volume(t->st->spec, q);
+    if (!target) return check_no_other_volume_writer(&p->core->rec, t, err);
     return err_say(err, -EOPNOTSUPP,
                    "cannot save its memory: the snapshot excludes its volume at %s, which another "
                    "app also uses",
                    target);
 }
 
-void memory_container_before_start(const struct core *c, const struct task *t) {
+void memory_container_deny_unsafe_resume(const struct core *c, const struct task *t) {
     char dir[PREPARE_PATH_MAX], path[PREPARE_PATH_MAX + 16];
     struct err why = {0};
     if (!t->st->orders.swap || microvm_wanted(t->st->spec->spec)) return;
     snprintf(path, sizeof path, "%s/" PREPARE_MEMORY, prepare_task_dir(&c->paths, t->id, dir));
-    if (check_alone(&c->rec, t, &why) < 0 && access(path, F_OK) == 0)
-        prepare_memory_record(&c->paths, t->id, why.text);
+    if (check_no_other_volume_writer(&c->rec, t, &why) < 0 && access(path, F_OK) == 0)
+        prepare_memory_save_resume_result(&c->paths, t->id, why.text);
 }
 
 /* The lock is in the attempt's private directory. A container could take a lock on its cgroup. */
-static int open_lock(const struct paths *paths, const struct task *t, int flags) {
+static int open_criu_lock(const struct paths *paths, const struct task *t, int flags) {
     char sandbox[TASK_SANDBOX_MAX], dir[PREPARE_PATH_MAX], path[PREPARE_PATH_MAX + 16];
     task_sandbox_name(t->id, t->boot, t->attempt, sandbox);
     snprintf(path, sizeof path, "%s/criu.lock", prepare_private_dir(paths, sandbox, dir));
@@ -74,16 +75,16 @@ static int open_lock(const struct paths *paths, const struct task *t, int flags)
     return fd < 0 ? -errno : fd;
 }
 
-static int take_lock(const struct paths *paths, const struct task *t) {
-    auto_fd int fd = open_lock(paths, t, O_CREAT);
+static int take_criu_lock(const struct paths *paths, const struct task *t) {
+    auto_fd int fd = open_criu_lock(paths, t, O_CREAT);
     if (fd < 0) return fd;
     return fcntl(fd, F_OFD_SETLK, &(struct flock){.l_type = F_WRLCK}) < 0 ? -errno : steal_fd(&fd);
 }
 
 /* Ignores micro-VMs, whose sandbox can write to that directory and forge the lock. */
-bool memory_container_is_held(const struct paths *paths, const struct task *t) {
+bool memory_container_is_locked_by_criu(const struct paths *paths, const struct task *t) {
     struct flock lock = {.l_type = F_WRLCK};
-    auto_fd int fd = t->st && !microvm_wanted(t->st->spec->spec) ? open_lock(paths, t, 0) : -1;
+    auto_fd int fd = t->st && !microvm_wanted(t->st->spec->spec) ? open_criu_lock(paths, t, 0) : -1;
     return fd >= 0 && fcntl(fd, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
 }
 
@@ -92,17 +93,17 @@ static int start_helper(struct paths *paths, const struct task *t, int folder, i
     struct criu_programs programs;
     char verb[] = "save", pid[16], sandbox[TASK_SANDBOX_MAX], cgroup[CGROUP_NAME_MAX],
          streams[PATHS_FULL_MAX + TASK_SANDBOX_MAX];
-    int r = criu_admit(t->st->spec, &programs, err);
+    int r = criu_check_task_supported(t->st->spec, &programs, err);
     if (r < 0) return r;
     task_sandbox_name(t->id, t->boot, t->attempt, sandbox);
     cgroup_name_of_task(paths, t, cgroup);
     snprintf(pid, sizeof pid, "%d", (int) t->run.pid);
     snprintf(streams, sizeof streams, "%s/fifo/%s", paths->run, sandbox);
-    auto_fd int process = process_open_first(t->run.pid, t->run.start_ticks);
+    auto_fd int process = process_open_by_start_time(t->run.pid, t->run.start_ticks);
     if (process < 0) return err_say(err, -EBUSY, "the container has just exited");
     auto_fd int freezer = cgroup_open_freezer(paths->cgroup, cgroup);
     if (freezer < 0) return err_set(err, freezer, "cannot open its cgroup");
-    auto_fd int lock = take_lock(paths, t);
+    auto_fd int lock = take_criu_lock(paths, t);
     if (lock < 0) return err_set(err, lock, "cannot lock it for criu");
     char probes[] = {health_is_probing(t) ? '1' : '0', 0};
     char *argv[] = {programs.helper, verb,    programs.criu, pid, paths->cgroup,
@@ -119,7 +120,7 @@ static int start_helper(struct paths *paths, const struct task *t, int folder, i
     return 0;
 }
 
-static void on_criu_answer(uv_poll_t *h, int status, int events) {
+static void on_criu_response(uv_poll_t *h, int status, int events) {
     struct criu_saving *s = container_of(h, struct criu_saving, poll);
     struct criu_response a;
     (void) status;
@@ -132,18 +133,18 @@ static void on_criu_answer(uv_poll_t *h, int status, int events) {
     s->done(s->ctx, &a.err);
 }
 
-static int save_container(struct asnapshots *p, struct task *t, int folder, memory_done done,
-                          void *ctx, void **saving, struct err *err) {
+static int start_checkpoint(struct asnapshots *p, struct task *t, int folder, memory_done done,
+                            void *ctx, void **saving, struct err *err) {
     int ends[2];
     if (pipe2(ends, O_CLOEXEC) < 0) return err_set(err, -errno, "cannot create a pipe");
     auto_fd int from = ends[0], to = ends[1];
-    int r = criu_note_rights(t->st->spec->spec, folder, err);
+    int r = criu_save_privileges(t->st->spec->spec, folder, err);
     if (r == 0) r = start_helper(&p->core->paths, t, folder, to, err);
     if (r < 0) return r;
-    struct criu_saving *s = core_must(mem_zalloc(sizeof *s));
+    struct criu_saving *s = core_require_alloc(mem_zalloc(sizeof *s));
     *s = (struct criu_saving){.answer = steal_fd(&from), .done = done, .ctx = ctx};
     r = uv_poll_init(p->core->loop, &s->poll, s->answer);
-    if (r == 0) r = uv_poll_start(&s->poll, UV_READABLE, on_criu_answer);
+    if (r == 0) r = uv_poll_start(&s->poll, UV_READABLE, on_criu_response);
     if (r < 0) core_fatal("cannot poll the output of orlop-criu", r);
     *saving = s;
     return 0;
@@ -155,11 +156,11 @@ static void on_saving_closed(uv_handle_t *h) {
 
 /* Closes the pipe before the thaw, so that whichever of agent and helper acts last thaws the
  * cgroup. */
-static void end_saving(void *saving) {
+static void end_checkpoint(void *saving) {
     struct criu_saving *s = saving;
     uv_close((uv_handle_t *) &s->poll, on_saving_closed);
     fd_close(&s->answer);
 }
 
 const struct memory_ops memory_of_containers = {
-    .check = check_container, .save = save_container, .end = end_saving};
+    .check = check_can_checkpoint, .save = start_checkpoint, .end = end_checkpoint};

@@ -20,10 +20,10 @@ struct saving {
     void *ctx;
 };
 
-static int check_machine(struct asnapshots *p, const struct task *t, const Orlop__CaptureRequest *q,
-                         struct err *err) {
+static int check_vm_has_save_socket(struct asnapshots *p, const struct task *t,
+                                    const Orlop__CaptureRequest *q, struct err *err) {
     (void) q;
-    auto_fd int fd = vm_socket_find(t, VM_SAVE_SOCKET, err);
+    auto_fd int fd = vm_socket_open_path_in_jail(t, VM_SAVE_SOCKET, err);
     (void) p;
     if (fd != -ENOENT) return fd < 0 ? fd : 0;
     return err_say(
@@ -43,12 +43,12 @@ static int read_response(int socket, struct err *err) {
     return err_say(err, -EIO, "%s", a.why);
 }
 
-static int pause_machine(struct asnapshots *p, struct task *t, void **saving, struct err *err) {
+static int pause_vm(struct asnapshots *p, struct task *t, void **saving, struct err *err) {
     struct saving *s = *saving;
     if (!s) {
         auto_fd int fd = vm_socket_connect(&p->core->paths, t, VM_SAVE_SOCKET, err);
         if (fd < 0) return fd;
-        s = core_must(mem_zalloc(sizeof *s));
+        s = core_require_alloc(mem_zalloc(sizeof *s));
         int r = uv_poll_init(p->core->loop, &s->poll, fd);
         if (r < 0) {
             mem_free(s);
@@ -62,7 +62,7 @@ static int pause_machine(struct asnapshots *p, struct task *t, void **saving, st
     return r;
 }
 
-static void on_machine_response(uv_poll_t *h, int status, int events) {
+static void on_vm_response(uv_poll_t *h, int status, int events) {
     struct saving *s = h->data;
     struct err err = {0};
     (void) events;
@@ -73,8 +73,8 @@ static void on_machine_response(uv_poll_t *h, int status, int events) {
     s->done(s->ctx, &err);
 }
 
-static int save_machine(struct asnapshots *p, struct task *t, int folder, memory_done done,
-                        void *ctx, void **saving, struct err *err) {
+static int start_vm_memory_save(struct asnapshots *p, struct task *t, int folder, memory_done done,
+                                void *ctx, void **saving, struct err *err) {
     static const char *const names[] = VM_SAVED_FILES;
     struct saving *s = *saving;
     int files[] = {-1, -1, -1}, r = 0;
@@ -89,7 +89,7 @@ static int save_machine(struct asnapshots *p, struct task *t, int folder, memory
     for (size_t i = 0; i < VM_SAVED__COUNT; i++) fd_close(&files[i]);
     s->done = done;
     s->ctx = ctx;
-    if (r == 0) r = uv_poll_start(&s->poll, UV_READABLE, on_machine_response);
+    if (r == 0) r = uv_poll_start(&s->poll, UV_READABLE, on_vm_response);
     return r < 0 ? err_set(err, r, "cannot pass the memory files to the micro-VM") : 0;
 }
 
@@ -98,12 +98,14 @@ static void on_saving_closed(uv_handle_t *h) {
 }
 
 /* close alone is not enough: a child between fork and exec may hold the socket. */
-static void end_saving(void *saving) {
+static void close_socket_and_resume_vm(void *saving) {
     struct saving *s = saving;
     uv_close((uv_handle_t *) &s->poll, on_saving_closed);
     (void) shutdown(s->socket, SHUT_RDWR);
     fd_close(&s->socket);
 }
 
-const struct memory_ops memory_of_vms = {
-    .check = check_machine, .stand = pause_machine, .save = save_machine, .end = end_saving};
+const struct memory_ops memory_of_vms = {.check = check_vm_has_save_socket,
+                                         .stand = pause_vm,
+                                         .save = start_vm_memory_save,
+                                         .end = close_socket_and_resume_vm};

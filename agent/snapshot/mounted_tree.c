@@ -51,33 +51,33 @@ static void add_visible_mount(const struct mountinfo *m, void *ctx) {
     if (!hidden) v->error = strv_add(v->points, m->point);
 }
 
-int mounted_tree_list(const char *path, struct strv *ret) {
+int mounted_tree_list_mount_points(const char *path, struct strv *ret) {
     struct visible_mounts v = {path, ret, 0};
     int r = mountinfo_each("/proc/self/mountinfo", add_visible_mount, &v);
     return r < 0 ? r : v.error;
 }
 
-static bool leads_to_mount(const struct mounted_tree *t, const char *path) {
+static bool has_mount_at_or_below(const struct mounted_tree *t, const char *path) {
     for (size_t i = 0; i < t->mounts->n; i++)
         if (subpath_of(t->mounts->v[i], path)) return true;
     return false;
 }
 
 /* E is missing, an empty directory or an empty file, like a mount point while nothing is mounted. */
-static bool is_placeholder(struct tree_entry e) {
+static bool is_missing_or_empty(struct tree_entry e) {
     struct stat st;
     auto_fd int fd = open_tree_entry(e, O_PATH);
     if (fd < 0 || fstat(fd, &st) < 0) return fd == -ENOENT;
     return S_ISREG(st.st_mode) ? !st.st_size : fd_is_empty_dir(fd);
 }
 
-/* PATH is below the top. */
-static bool stays_in_place(const struct mounted_tree *t, const char *path) {
+/* PATH must be below t->path. */
+static bool is_excluded_from_move(const struct mounted_tree *t, const char *path) {
     const char *name = subpath_of(path, t->path);
     if (strv_has(t->mounts, path)) return true;
     if (!strv_has(t->mounts, t->path)) return false;
-    return snapstore_is_work_name(name) ||
-           (str_eq(name, "lost+found") && is_placeholder((struct tree_entry){AT_FDCWD, path}));
+    return snapstore_is_temp_name(name) ||
+           (str_eq(name, "lost+found") && is_missing_or_empty((struct tree_entry){AT_FDCWD, path}));
 }
 
 static bool has_nothing_to_move(const struct mounted_tree *t, const char *path) {
@@ -85,8 +85,8 @@ static bool has_nothing_to_move(const struct mounted_tree *t, const char *path) 
     for (const struct dirent *e; (e = fd_next_entry(d));) {
         auto_free char *below = mem_printf("%s/%s", path, e->d_name);
         if (!below) return false;
-        if (stays_in_place(t, below)) continue;
-        if (!leads_to_mount(t, below) || !has_nothing_to_move(t, below)) return false;
+        if (is_excluded_from_move(t, below)) continue;
+        if (!has_mount_at_or_below(t, below) || !has_nothing_to_move(t, below)) return false;
     }
     return errno == 0;
 }
@@ -95,15 +95,15 @@ bool mounted_tree_is_empty(const char *path) {
     char real[PATH_MAX];
     auto_strv struct strv mounts = {0};
     if (!realpath(path, real)) return errno == ENOENT;
-    return mounted_tree_list(real, &mounts) == 0 &&
+    return mounted_tree_list_mount_points(real, &mounts) == 0 &&
            has_nothing_to_move(&(struct mounted_tree){.path = real, .mounts = &mounts}, real);
 }
 
-const char *mounted_tree_conflict(const struct mounted_tree *t, const char *name) {
+const char *mounted_tree_find_mount_conflict(const struct mounted_tree *t, const char *name) {
     auto_fd int top = open_tree_directory((struct tree_entry){t->work, name});
     for (size_t i = 0; i < t->mounts->n; i++) {
         const char *below = subpath_of(t->mounts->v[i], t->path);
-        if (below && (top < 0 || (*below && !is_placeholder((struct tree_entry){top, below}))))
+        if (below && (top < 0 || (*below && !is_missing_or_empty((struct tree_entry){top, below}))))
             return t->mounts->v[i];
     }
     return NULL;
@@ -121,7 +121,7 @@ static int rename_tree_entry(struct tree_entry from, struct tree_entry to) {
 static int move_children(const struct mounted_tree *t, const char *path, int from, int to,
                          tree_move_fn *move) {
     auto_strv struct strv names = {0};
-    int r = snapdir_names(from, SIZE_MAX, &names);
+    int r = snapdir_list_sorted_names(from, SIZE_MAX, &names);
     for (size_t i = 0; r == 0 && i < names.n; i++) {
         const char *name = names.v[i];
         auto_free char *below = mem_printf("%s/%s", path, name);
@@ -132,23 +132,23 @@ static int move_children(const struct mounted_tree *t, const char *path, int fro
 }
 
 /* TO appears only with the attributes of ORIGINAL, because a move back copies them. Returns its descriptor. */
-static int make_directory_like(int work, int original, struct tree_entry to) {
+static int make_dir_with_same_attrs(int work, int original, struct tree_entry to) {
     const struct tree_entry unfinished = {work, UNFINISHED_DIRECTORY};
     if (mkdirat(work, unfinished.name, 0700) < 0 && errno != EEXIST) return -errno;
     auto_fd int fd = open_tree_directory(unfinished);
-    int r = fd < 0 ? fd : restore_attrs_from(original, fd);
+    int r = fd < 0 ? fd : restore_attrs_copy_from_fd(original, fd);
     if (r == 0) r = fsync(fd) < 0 ? -errno : rename_tree_entry(unfinished, to);
     return r < 0 ? r : steal_fd(&fd);
 }
 
 static int move_entry_out(const struct mounted_tree *t, const char *path, struct tree_entry from,
                           struct tree_entry to) {
-    if (!str_eq(path, t->path) && stays_in_place(t, path)) return 0;
+    if (!str_eq(path, t->path) && is_excluded_from_move(t, path)) return 0;
     auto_fd int destination = open_tree_directory(to);
-    if (destination < 0 && !leads_to_mount(t, path)) return rename_tree_entry(from, to);
+    if (destination < 0 && !has_mount_at_or_below(t, path)) return rename_tree_entry(from, to);
     auto_fd int source = open_tree_directory(from);
     if (source < 0) return source;
-    if (destination == -ENOENT) destination = make_directory_like(t->work, source, to);
+    if (destination == -ENOENT) destination = make_dir_with_same_attrs(t->work, source, to);
     if (destination < 0) return destination;
     return move_children(t, path, source, destination, move_entry_out);
 }
@@ -157,12 +157,12 @@ static int move_entry_in(const struct mounted_tree *t, const char *path, struct 
                          struct tree_entry to) {
     struct stat st;
     if (!str_eq(path, t->path) && strv_has(t->mounts, path))
-        return is_placeholder(from) ? fd_remove_tree(from.dir, from.name) : -EXDEV;
+        return is_missing_or_empty(from) ? fd_remove_tree(from.dir, from.name) : -EXDEV;
     auto_fd int destination = open_tree_directory(to);
     if (destination < 0) return rename_tree_entry(from, to);
     auto_fd int source = open_tree_directory(from);
     if (source < 0) return source;
-    int r = fstat(source, &st) < 0 ? -errno : restore_attrs_from(source, destination);
+    int r = fstat(source, &st) < 0 ? -errno : restore_attrs_copy_from_fd(source, destination);
     if (r == 0) r = move_children(t, path, source, destination, move_entry_in);
     if (r < 0) return r;
     if (futimens(destination, (struct timespec[]){st.st_atim, st.st_mtim}) < 0) return -errno;
@@ -173,16 +173,16 @@ static struct tree_entry top_entry(const struct mounted_tree *t) {
     return (struct tree_entry){t->parent, strrchr(t->path, '/') + 1};
 }
 
-static int sync_move(const struct mounted_tree *t) {
+static int fsync_moved_dirs(const struct mounted_tree *t) {
     return fsync(t->parent) < 0 || fsync(t->work) < 0 ? -errno : 0;
 }
 
 int mounted_tree_move_out(const struct mounted_tree *t, const char *name) {
     int r = move_entry_out(t, t->path, top_entry(t), (struct tree_entry){t->work, name});
-    return r < 0 ? r : sync_move(t);
+    return r < 0 ? r : fsync_moved_dirs(t);
 }
 
 int mounted_tree_move_in(const struct mounted_tree *t, const char *name) {
     int r = move_entry_in(t, t->path, (struct tree_entry){t->work, name}, top_entry(t));
-    return r < 0 ? r : sync_move(t);
+    return r < 0 ? r : fsync_moved_dirs(t);
 }

@@ -77,14 +77,14 @@ static const char *recovery_record_path(const struct quiesce *s, char buf[static
 
 static void on_quiesce_timer(void *ctx);
 
-static void end_command(struct quiesce *s) {
+static void abandon_exec(struct quiesce *s) {
     if (s->executing) klink_exec_abandon(s->part->klink, s->exec.id);
     s->executing = false;
     tail_free(steal_ptr(&s->exec.output));
 }
 
-static void drop_quiesce(struct quiesce *s) {
-    end_command(s);
+static void free_quiesce(struct quiesce *s) {
+    abandon_exec(s);
     list_del(&s->link);
     timer_stop(&s->timer);
     arena_fini(&s->arena);
@@ -92,7 +92,7 @@ static void drop_quiesce(struct quiesce *s) {
 }
 
 static void begin_step(struct quiesce *s, enum still_step step) {
-    end_command(s);
+    abandon_exec(s);
     s->step = step;
     s->until_ms = clock_mono_ms() + QUIESCE_HOOK_MS;
     timer_start(&s->timer, s->part->core->loop, 0, on_quiesce_timer, s);
@@ -114,9 +114,9 @@ static void end_step(struct quiesce *s, const char *failure) {
     if (s->step == STILL_AFTER) {
         if (failure) log_warn("snapshot.hook", "task=%s err=\"%s\"", s->what->task, s->result.text);
         if (*s->cgroup) (void) unlink(recovery_record_path(s, path));
-        drop_quiesce(s);
+        free_quiesce(s);
     } else {
-        end_command(s);
+        abandon_exec(s);
         timer_stop(&s->timer);
         s->step = STILL_READY;
     }
@@ -137,7 +137,7 @@ static void on_command_closed(void *ctx, int status, int32_t wait_status, const 
 static const struct klink_exec_ops command_ops = {.closed = on_command_closed};
 
 /* A guest of an older release ignores `sync` and harmlessly copies PATH instead. */
-static int ask_to_sync(struct quiesce *s, struct task *t, struct err *err) {
+static int request_guest_sync(struct quiesce *s, struct task *t, struct err *err) {
     static char path[] = "/etc/hostname";
     Orlop__KeeperCopy copy = ORLOP__KEEPER_COPY__INIT;
     Orlop__KeeperExec e = ORLOP__KEEPER_EXEC__INIT;
@@ -157,7 +157,7 @@ static int ask_to_sync(struct quiesce *s, struct task *t, struct err *err) {
 }
 
 /* Returns 1 if a command started, 0 if this step has none, or a negative errno. */
-static int start_command(struct quiesce *s, struct err *err) {
+static int start_hook_or_guest_sync(struct quiesce *s, struct err *err) {
     struct task *t = quiesced_task(s);
     const Orlop__Hook *hook = s->step == STILL_BEFORE ? s->what->before : s->what->after;
     if (!*s->cgroup || !t || (s->step == STILL_SYNC ? !microvm_wanted(t->st->spec->spec) : !hook))
@@ -166,7 +166,8 @@ static int start_command(struct quiesce *s, struct err *err) {
     if (!has_processes(t) || t->attempt != s->attempt) return 0;
     if (s->if_resumed) {
         char why_not[ERR_TEXT_MAX];
-        enum prepare_memory known = prepare_memory_read(&s->part->core->paths, t, why_not);
+        enum prepare_memory known =
+            prepare_memory_read_resume_result(&s->part->core->paths, t, why_not);
         if (known != PREPARE_MEMORY_RESUMED) return known == PREPARE_MEMORY_COLD ? 0 : -EAGAIN;
     }
     if (t->run.freezing && s->step == STILL_AFTER) return -EAGAIN;
@@ -179,10 +180,10 @@ static int start_command(struct quiesce *s, struct err *err) {
         return 0;
     }
     if (t->run.made != MADE_DESCRIBED) return -EAGAIN;
-    end_command(s);
+    abandon_exec(s);
     int r = tail_new(s->part->core->loop, &s->exec.output);
     if (r < 0) return err_set(err, r, "cannot create a pipe");
-    r = s->step == STILL_SYNC ? ask_to_sync(s, t, err)
+    r = s->step == STILL_SYNC ? request_guest_sync(s, t, err)
                               : hooks_exec(s->part->klink, t, hook, &s->exec, err);
     return r < 0 ? r : 1;
 }
@@ -195,7 +196,7 @@ static void on_quiesce_timer(void *ctx) {
         end_step(s, "timed out after a minute");
         return;
     }
-    int r = start_command(s, &err);
+    int r = start_hook_or_guest_sync(s, &err);
     s->executing = r == 1;
     if (r == 1 || r == -EAGAIN || r == -ENOTCONN)
         timer_start(&s->timer, s->part->core->loop, r == 1 ? left_ms : STILL_AGAIN_MS,
@@ -207,7 +208,7 @@ static void on_quiesce_timer(void *ctx) {
 /* ---- for the capture ---- */
 
 static struct quiesce *new_quiesce(struct asnapshots *p, const void *what, size_t len) {
-    struct quiesce *s = core_must(mem_zalloc(sizeof *s));
+    struct quiesce *s = core_require_alloc(mem_zalloc(sizeof *s));
     s->part = p;
     s->exec.ops = &command_ops;
     arena_init(&s->arena, ASNAPSHOTS_REQUEST_BUDGET);
@@ -234,19 +235,19 @@ static int write_recovery_record(const struct quiesce *s, const uint8_t *what, s
 int quiesce_begin(struct asnapshots *p, const Orlop__CaptureTask *what, quiesce_done done,
                   void *ctx, struct quiesce **ret, struct err *err) {
     size_t len;
-    auto_free uint8_t *packed = core_must(pb_pack(&what->base, &len));
+    auto_free uint8_t *packed = core_require_alloc(pb_pack(&what->base, &len));
     struct quiesce *s = new_quiesce(p, packed, len);
-    core_must(s->what);
+    core_require_alloc(s->what);
     const struct task *t = quiesced_task(s);
     snprintf(s->name, sizeof s->name, "task %.64s", what->task);
     if (t) spec_task_name(t->st->spec, s->name);
     s->attempt = t ? t->attempt : 0;
     s->had_ended = t && t->state > TASK_CLOSING;
     if (has_processes(t)) cgroup_name_of_task(&p->core->paths, t, s->cgroup);
-    int r = quiesce_check(s, err);
+    int r = quiesce_check_not_restarted(s, err);
     if (r == 0 && *s->cgroup) r = write_recovery_record(s, packed, len, err);
     if (r < 0) {
-        drop_quiesce(s);
+        free_quiesce(s);
         return r;
     }
     s->done = done;
@@ -256,7 +257,7 @@ int quiesce_begin(struct asnapshots *p, const Orlop__CaptureTask *what, quiesce_
     return 0;
 }
 
-int quiesce_check(const struct quiesce *s, struct err *err) {
+int quiesce_check_not_restarted(const struct quiesce *s, struct err *err) {
     const struct task *t = quiesced_task(s);
     bool ended = t && t->state > TASK_CLOSING;
     bool same = !t || (t->attempt == s->attempt && !is_starting(t) &&
@@ -264,32 +265,32 @@ int quiesce_check(const struct quiesce *s, struct err *err) {
     return same ? 0 : err_say(err, -EBUSY, "%s is starting: try again", s->name);
 }
 
-bool quiesce_keep_memory(struct quiesce *s, int folder) {
+bool quiesce_enable_memory_dump(struct quiesce *s, int folder) {
     s->memory = *s->cgroup ? memory_ops_of(quiesced_task(s)) : NULL;
     s->folder = folder;
     return s->memory != NULL;
 }
 
-static int check_has_memory(const struct quiesce *s, struct err *err) {
+static int check_still_running_for_dump(const struct quiesce *s, struct err *err) {
     const struct task *t = quiesced_task(s);
-    int r = quiesce_check(s, err);
+    int r = quiesce_check_not_restarted(s, err);
     if (r < 0 || !s->memory || (t && t->state == TASK_RUNNING && !t->run.freezing)) return r;
     return err_say(err, -EBUSY, "%s was stopped or paused meanwhile: try again", s->name);
 }
 
-bool quiesce_asks_guest(const struct quiesce *s) {
+bool quiesce_uses_vm_pause(const struct quiesce *s) {
     return s->memory && s->memory->stand;
 }
 
 int quiesce_freeze(struct quiesce *s, struct err *err) {
     struct task *t = quiesced_task(s);
-    int r = check_has_memory(s, err);
+    int r = check_still_running_for_dump(s, err);
     if (r < 0 || !has_processes(t)) return r < 0 ? r : 1;
-    if (memory_container_is_held(&s->part->core->paths, t)) return 0;
+    if (memory_container_is_locked_by_criu(&s->part->core->paths, t)) return 0;
     s->frozen = t->parts.stilled = true;
     health_ignore_failure(t);
-    r = quiesce_asks_guest(s) ? s->memory->stand(s->part, t, &s->saving, err)
-                              : cgroup_freeze(s->part->core->paths.cgroup, s->cgroup, true, err);
+    r = quiesce_uses_vm_pause(s) ? s->memory->stand(s->part, t, &s->saving, err)
+                                 : cgroup_freeze(s->part->core->paths.cgroup, s->cgroup, true, err);
     return r < 0 ? err_wrap(err, r, "%s", s->name) : r;
 }
 
@@ -300,8 +301,8 @@ static void on_memory_saved(void *ctx, const struct err *err) {
     s->done(s->ctx, &s->result);
 }
 
-int quiesce_save(struct quiesce *s, struct err *err) {
-    int r = check_has_memory(s, err);
+int quiesce_start_memory_dump(struct quiesce *s, struct err *err) {
+    int r = check_still_running_for_dump(s, err);
     if (r < 0 || !s->memory) return r;
     r = s->memory->save(s->part, quiesced_task(s), s->folder, on_memory_saved, s, &s->saving, err);
     return r < 0 ? err_wrap(err, r, "%s", s->name) : 1;
@@ -314,7 +315,7 @@ static void thaw_cgroup(const struct quiesce *s) {
         log_error("snapshot.thaw", "cgroup=%s err=\"%s\"", s->cgroup, err.text);
 }
 
-void quiesce_end(struct quiesce *s, quiesce_done done, void *ctx) {
+void quiesce_thaw_and_run_after_hook(struct quiesce *s, quiesce_done done, void *ctx) {
     struct task *t = rec_task(&s->part->core->rec, s->what->task);
     if (s->saving) s->memory->end(steal_ptr(&s->saving));
     if (t && s->frozen) t->parts.stilled = false;
@@ -325,14 +326,14 @@ void quiesce_end(struct quiesce *s, quiesce_done done, void *ctx) {
     begin_step(s, STILL_AFTER);
 }
 
-void quiesce_forget(struct asnapshots *p, const void *ctx) {
+void quiesce_cancel_callbacks(struct asnapshots *p, const void *ctx) {
     list_each (it, &p->stills) {
         struct quiesce *s = list_entry(it, struct quiesce, link);
         if (s->ctx == ctx) s->done = NULL;
     }
 }
 
-void quiesce_after_resume(struct asnapshots *p, struct task *t) {
+void quiesce_run_hook_if_resumed(struct asnapshots *p, struct task *t) {
     const Orlop__SnapshotPolicy *hooks = t->st->spec->spec->snapshot;
     Orlop__CaptureTask what = ORLOP__CAPTURE_TASK__INIT;
     struct quiesce *s = NULL;
@@ -369,11 +370,11 @@ static void recover_quiesce(struct asnapshots *p, int dir, const char *cgroup) {
         begin_step(s, STILL_AFTER);
     } else {
         (void) unlinkat(dir, cgroup, 0);
-        drop_quiesce(s);
+        free_quiesce(s);
     }
 }
 
-void quiesce_all_resume(struct asnapshots *p) {
+void quiesce_recover_after_restart(struct asnapshots *p) {
     char path[PATHS_FULL_MAX];
     DIR *d = opendir(paths_run(&p->core->paths, STILL_NOTES, path));
     if (!d) return;
@@ -382,6 +383,6 @@ void quiesce_all_resume(struct asnapshots *p) {
     closedir(d);
 }
 
-void quiesce_all_close(struct asnapshots *p) {
-    list_each_safe (it, &p->stills) drop_quiesce(list_entry(it, struct quiesce, link));
+void quiesce_free_all(struct asnapshots *p) {
+    list_each_safe (it, &p->stills) free_quiesce(list_entry(it, struct quiesce, link));
 }

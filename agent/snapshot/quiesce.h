@@ -19,26 +19,26 @@ typedef void (*quiesce_done)(void *ctx, const struct err *err);
  * is starting, or still in an earlier snapshot. */
 must_use int quiesce_begin(struct asnapshots *p, const Orlop__CaptureTask *what, quiesce_done done,
                            void *ctx, struct quiesce **ret, struct err *err);
-/* Requests a memory dump into FOLDER, borrowed until quiesce_end. Returns false if the task is not running. */
-bool quiesce_keep_memory(struct quiesce *s, int folder);
+/* Requests a memory dump into FOLDER, borrowed until quiesce_thaw_and_run_after_hook. Returns false if the task is not running. */
+bool quiesce_enable_memory_dump(struct quiesce *s, int folder);
 /* Returns 1 once frozen, or 0 to poll again. */
 must_use int quiesce_freeze(struct quiesce *s, struct err *err);
-bool quiesce_asks_guest(const struct quiesce *s); /* the guest does the freeze, not the cgroup */
+bool quiesce_uses_vm_pause(const struct quiesce *s); /* the guest does the freeze, not the cgroup */
 /* Call once all tasks are frozen. Returns 1 if DONE will be called again after the dump, 0 if there is no dump. */
-must_use int quiesce_save(struct quiesce *s, struct err *err);
+must_use int quiesce_start_memory_dump(struct quiesce *s, struct err *err);
 /* -EBUSY: another attempt has begun since quiesce_begin. */
-must_use int quiesce_check(const struct quiesce *s, struct err *err);
+must_use int quiesce_check_not_restarted(const struct quiesce *s, struct err *err);
 /* Valid at any step: thaws, runs `after`, calls DONE (optional) instead of any earlier callback, and frees S. */
-void quiesce_end(struct quiesce *s, quiesce_done done, void *ctx);
-/* Cancels the callbacks passed to quiesce_end with CTX. */
-void quiesce_forget(struct asnapshots *p, const void *ctx);
+void quiesce_thaw_and_run_after_hook(struct quiesce *s, quiesce_done done, void *ctx);
+/* Cancels the callbacks passed to quiesce_thaw_and_run_after_hook with CTX. */
+void quiesce_cancel_callbacks(struct asnapshots *p, const void *ctx);
 
 /* Runs `after` if T resumed from memory that was saved after `before`. */
-void quiesce_after_resume(struct asnapshots *p, struct task *t);
+void quiesce_run_hook_if_resumed(struct asnapshots *p, struct task *t);
 
 /* Finishes the sequences that an earlier agent left incomplete. */
-void quiesce_all_resume(struct asnapshots *p);
-/* Call after quiesce_end on all. Unfinished `after` hooks are left to the next agent, without callbacks. */
-void quiesce_all_close(struct asnapshots *p);
+void quiesce_recover_after_restart(struct asnapshots *p);
+/* Call after quiesce_thaw_and_run_after_hook on all. Unfinished `after` hooks are left to the next agent, without callbacks. */
+void quiesce_free_all(struct asnapshots *p);
 
 #endif

@@ -28,7 +28,7 @@
 #include "runtime/linux/machine_id.h"
 #include "runtime/vm/vm.h"
 
-static bool is_volume_fill(const struct restore_dir *f) {
+static bool is_volume_restore(const struct restore_dir *f) {
     return f->what->place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME;
 }
 
@@ -54,7 +54,7 @@ static int move_durably(int dir, const char *from, const char *to) {
     return r < 0 ? r : sync_parent(dir, from);
 }
 
-static int open_fill(const struct restore_dir *f) {
+static int open_staging_dir(const struct restore_dir *f) {
     int r = fd_mkdirs(AT_FDCWD, f->dir, 0700);
     if (r < 0) return r;
     r = open(f->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -64,50 +64,52 @@ static int open_fill(const struct restore_dir *f) {
 /* ---- stage ---- */
 
 /* Rejects hard links: through one in `_data`, a container could resize a disk image. */
-static bool is_of_kind(int dir, const char *name, mode_t kind) {
+static bool is_missing_or_file_type(int dir, const char *name, mode_t kind) {
     struct stat st;
     if (fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) < 0) return errno == ENOENT;
     return (st.st_mode & S_IFMT) == kind && (kind == S_IFDIR || st.st_nlink == 1);
 }
 
 /* The agent opens these names and the tree is untrusted, so they must not be links or devices. */
-static bool has_plain_names(int dir, const char *name) {
+static bool has_safe_volume_entries(int dir, const char *name) {
     auto_fd int fd = openat(dir, name, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    return fd >= 0 && is_of_kind(fd, "_data", S_IFDIR) && is_of_kind(fd, "disk", S_IFREG) &&
-           is_of_kind(fd, "disk.new", S_IFREG);
+    return fd >= 0 && is_missing_or_file_type(fd, "_data", S_IFDIR) &&
+           is_missing_or_file_type(fd, "disk", S_IFREG) &&
+           is_missing_or_file_type(fd, "disk.new", S_IFREG);
 }
 
 /* Allows only a micro-VM's files. The tree may come from another node, and an update may turn the
  * service into a container, so it must contain nothing that CRIU would restore. */
-static bool is_machines_memory(int tree) {
+static bool has_only_vm_memory_files(int tree) {
     static const char *const names[] = VM_SAVED_FILES;
     DIR *d = fd_entries(tree);
     bool ok = d != NULL;
     for (struct dirent *e; ok && (errno = 0, e = readdir(d)) != NULL;) {
         ok = str_eq(e->d_name, ".") || str_eq(e->d_name, "..");
         for (size_t i = 0; !ok && i < array_len(names); i++)
-            ok = str_eq(e->d_name, names[i]) && is_of_kind(tree, names[i], S_IFREG);
+            ok = str_eq(e->d_name, names[i]) && is_missing_or_file_type(tree, names[i], S_IFREG);
     }
     ok = ok && errno == 0;
     if (d) closedir(d);
     return ok;
 }
 
-static bool has_shape(const struct restore_dir *f, int tree) {
+static bool has_expected_layout(const struct restore_dir *f, int tree) {
     if (f->what->place->kind == ORLOP__SNAP_PLACE__KIND__MEMORY)
-        return !f->what->place->machine || is_machines_memory(tree);
+        return !f->what->place->machine || has_only_vm_memory_files(tree);
     if (f->what->place->kind != ORLOP__SNAP_PLACE__KIND__ANONYMOUS)
-        return !f->what->place->machine ||
-               (has_plain_names(tree, ".") && (!is_volume_fill(f) || entry_exists(tree, "disk")));
+        return !f->what->place->machine || (has_safe_volume_entries(tree, ".") &&
+                                            (!is_volume_restore(f) || entry_exists(tree, "disk")));
     DIR *d = fd_entries(tree);
     bool ok = d != NULL;
     for (struct dirent *e; ok && (e = readdir(d)) != NULL;)
-        ok = str_eq(e->d_name, ".") || str_eq(e->d_name, "..") || has_plain_names(tree, e->d_name);
+        ok = str_eq(e->d_name, ".") || str_eq(e->d_name, "..") ||
+             has_safe_volume_entries(tree, e->d_name);
     if (d) closedir(d);
     return ok;
 }
 
-static uint64_t size_of_disk(int dir, const char *folder) {
+static uint64_t vm_disk_size(int dir, const char *folder) {
     char path[SNAPDIR_PATH_MAX + 8];
     struct stat st;
     snprintf(path, sizeof path, "%s/disk", folder);
@@ -120,38 +122,38 @@ static bool has_quota(const struct restore_dir *f) {
 
 /* A root with a quota project belongs to a container, so its /disk is an untrusted ordinary
  * file. */
-static uint64_t size_of_present_disk(const struct restore_dir *f, const char *folder) {
+static uint64_t current_vm_disk_size(const struct restore_dir *f, const char *folder) {
     uint32_t project = 0;
     if (!f->present || quota_project_at(f->present, &project) < 0) return 0;
     if (project && f->what->place->kind == ORLOP__SNAP_PLACE__KIND__ROOT) return 0;
     auto_fd int present = open(f->present, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    return size_of_disk(present, folder);
+    return vm_disk_size(present, folder);
 }
 
 /* A guest can fill its disk, so the size must be within the limit, or that of the current disk,
  * which may predate the quota. An unlimited disk may only replace an unlimited one, because no
  * later `size` would shrink it. */
-static bool disk_fits(const struct restore_dir *f, int tree, const char *folder) {
-    uint64_t bytes = size_of_disk(tree, folder);
-    if (bytes == MICROVM_UNLIMITED_BYTES && !is_volume_fill(f))
-        return bytes == size_of_present_disk(f, folder);
+static bool disk_fits_size_limit(const struct restore_dir *f, int tree, const char *folder) {
+    uint64_t bytes = vm_disk_size(tree, folder);
+    if (bytes == MICROVM_UNLIMITED_BYTES && !is_volume_restore(f))
+        return bytes == current_vm_disk_size(f, folder);
     return !f->what->place->machine || bytes <= f->what->limit_bytes ||
-           bytes <= size_of_present_disk(f, folder);
+           bytes <= current_vm_disk_size(f, folder);
 }
 
-static bool disks_fit(const struct restore_dir *f, int tree) {
+static bool all_disks_fit_size_limit(const struct restore_dir *f, int tree) {
     if (!has_quota(f)) return true;
     if (f->what->place->kind != ORLOP__SNAP_PLACE__KIND__ANONYMOUS)
-        return !f->what->place->machine || disk_fits(f, tree, ".");
+        return !f->what->place->machine || disk_fits_size_limit(f, tree, ".");
     DIR *d = fd_entries(tree);
     bool ok = d != NULL;
     for (struct dirent *e; ok && (e = readdir(d)) != NULL;)
-        ok = str_eq(e->d_name, "..") || disk_fits(f, tree, e->d_name);
+        ok = str_eq(e->d_name, "..") || disk_fits_size_limit(f, tree, e->d_name);
     if (d) closedir(d);
     return ok;
 }
 
-static uint64_t taken_by_disk(int dir, const char *folder) {
+static uint64_t disk_allocated_bytes(int dir, const char *folder) {
     char path[SNAPDIR_PATH_MAX + 8];
     struct stat st;
     snprintf(path, sizeof path, "%s/disk", folder);
@@ -162,21 +164,21 @@ static uint64_t taken_by_disk(int dir, const char *folder) {
 
 /* No project quota covers a micro-VM's tree, so the files beside its disks are measured here. They
  * may be anonymous volumes of a container that it replaced. A root may contain only its disk. */
-static int check_beside_disks(const struct restore_dir *f, int tree, struct err *err) {
+static int check_non_disk_files_quota(const struct restore_dir *f, int tree, struct err *err) {
     enum { FOLDERS_BYTES = 2 << 20 };
     uint64_t free_bytes = FOLDERS_BYTES, bytes, files;
     if (!has_quota(f) || !f->what->place->machine) return 0;
     int r = quota_measure(tree, &bytes, &files);
     if (r < 0) return err_set(err, r, "cannot measure a directory in %s", f->dir);
     if (f->what->place->kind == ORLOP__SNAP_PLACE__KIND__ROOT)
-        return bytes <= free_bytes + taken_by_disk(tree, ".")
+        return bytes <= free_bytes + disk_allocated_bytes(tree, ".")
                    ? 0
                    : err_say(err, -EDQUOT,
                              "the snapshot has unexpected files beside a micro-VM's root disk");
     DIR *d = fd_entries(tree);
     if (!d) return err_set(err, -errno, "cannot measure a directory in %s", f->dir);
     for (struct dirent *e; (e = readdir(d)) != NULL;)
-        if (!str_eq(e->d_name, "..")) free_bytes += taken_by_disk(tree, e->d_name);
+        if (!str_eq(e->d_name, "..")) free_bytes += disk_allocated_bytes(tree, e->d_name);
     closedir(d);
     if (bytes <= free_bytes || bytes - free_bytes <= f->what->limit_bytes) return 0;
     return err_say(err, -EDQUOT,
@@ -212,14 +214,14 @@ static int check_file_count(const struct restore_dir *f, const struct snapstore 
  * still let repeated restores fill the disk. */
 static int check_orphan_quota(const struct restore_dir *f, struct err *err) {
     Orlop__TaskSpec task = ORLOP__TASK_SPEC__INIT;
-    if (is_volume_fill(f)) return 0;
+    if (is_volume_restore(f)) return 0;
     task.app = (char *) (uintptr_t) f->app;
     task.disk_bytes = f->disk_bytes;
-    return orphans_admit(f->paths, &task, err);
+    return orphans_check_within_quota(f->paths, &task, err);
 }
 
 /* Sets the quota while the directory is empty, so that all files count. */
-static int make_part(const struct restore_dir *f, int dir, struct err *err) {
+static int create_partial_dir_with_quota(const struct restore_dir *f, int dir, struct err *err) {
     char path[SNAPDIR_PATH_MAX + 8];
     uint64_t bytes = f->what->place->machine ? 0 : f->what->limit_bytes;
     int r = fd_remove_tree(dir, "new");
@@ -241,36 +243,38 @@ static int renew_machine_id(const struct restore_dir *f, int tree, struct err *e
 }
 
 /* Only sandboxes are cloned with their memory, and usually many times. */
-static bool is_cached_kind(const struct restore_dir *f) {
+static bool uses_memory_cache(const struct restore_dir *f) {
     const Orlop__SnapPlace *p = f->what->place;
     return f->of_clone && p->machine && p->kind == ORLOP__SNAP_PLACE__KIND__MEMORY;
 }
 
-static int write_and_check(const struct restore_dir *f, int part, const struct snapstore *store,
-                           const struct snapstore_restore *how, struct err *err) {
+static int extract_and_validate_tree(const struct restore_dir *f, int part,
+                                     const struct snapstore *store,
+                                     const struct snapstore_restore *how, struct err *err) {
     int r = snapstore_restore(store, how, part, err);
     if (r == 0) r = renew_machine_id(f, part, err);
     if (r < 0) return r;
-    if (!has_shape(f, part))
+    if (!has_expected_layout(f, part))
         return err_say(err, -EBADMSG,
                        "the snapshot has links, devices or other files where volumes, disks or "
                        "memory should be");
-    if (!disks_fit(f, part))
+    if (!all_disks_fit_size_limit(f, part))
         return err_say(err, -EDQUOT,
                        "a disk of the snapshot is larger than its `size` of %llu MiB, or was made "
                        "without a quota",
                        (unsigned long long) (f->what->limit_bytes >> 20));
-    r = check_beside_disks(f, part, err);
-    if (r == 0 && is_cached_kind(f)) memory_cache_add(store, &how->tree, part);
+    r = check_non_disk_files_quota(f, part, err);
+    if (r == 0 && uses_memory_cache(f)) memory_cache_add(store, &how->tree, part);
     return r;
 }
 
-static int restore_part(const struct restore_dir *f, int dir, const struct snapstore *store,
-                        const struct snapstore_restore *how, struct err *err) {
+static int restore_into_staging_dir(const struct restore_dir *f, int dir,
+                                    const struct snapstore *store,
+                                    const struct snapstore_restore *how, struct err *err) {
     auto_fd int part = openat(dir, "part", O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (part < 0) return err_set(err, -errno, "cannot open a directory in %s", f->dir);
-    bool is_linked = is_cached_kind(f) && memory_cache_link(store, &how->tree, part);
-    int r = is_linked ? 0 : write_and_check(f, part, store, how, err);
+    bool is_linked = uses_memory_cache(f) && memory_cache_link_if_cached(store, &how->tree, part);
+    int r = is_linked ? 0 : extract_and_validate_tree(f, part, store, how, err);
     if (r < 0) return r;
     r = fd_replace_file(dir, "tree", f->what->tree, strlen(f->what->tree), 0600);
     if (r == 0) r = move_durably(dir, "part", "new");
@@ -286,7 +290,7 @@ int restore_dir_stage(const struct restore_dir *f, const struct snapstore *store
     struct snapstore_id has;
     struct snapstore_tree known;
     auto_free char *staged = NULL;
-    if (is_volume_fill(f) && snapdir_is_elsewhere(f->present))
+    if (is_volume_restore(f) && snapdir_volume_has_driver_opts(f->present))
         return err_say(err, -EINVAL,
                        "cannot restore volume %s: it now has driver options, so Orlop does not "
                        "manage its files",
@@ -294,7 +298,7 @@ int restore_dir_stage(const struct restore_dir *f, const struct snapstore *store
     if (!*f->what->tree) return 0;
     if (snapstore_id_parse(f->what->tree, &how.tree) < 0)
         return err_say(err, -EINVAL, "invalid snapshot tree ID");
-    auto_fd int dir = open_fill(f);
+    auto_fd int dir = open_staging_dir(f);
     if (dir < 0) return err_set(err, dir, "cannot create %s", f->dir);
     bool is_staged = entry_exists(dir, "new") &&
                      fd_read_file(dir, "tree", SNAPSTORE_HEX_MAX, &staged, NULL) == 0;
@@ -306,25 +310,25 @@ int restore_dir_stage(const struct restore_dir *f, const struct snapstore *store
     if (r < 0) return r;
     r = fd_remove_tree(dir, "part");
     /* An update in place would also change the files of the memory cache. */
-    if (r == 0 && is_staged && !is_cached_kind(f) && snapstore_id_parse(staged, &has) == 0 &&
+    if (r == 0 && is_staged && !uses_memory_cache(f) && snapstore_id_parse(staged, &has) == 0 &&
         snapstore_stat(store, &has, &known, NULL) == 0)
         how.from = &has;
     if (how.from) r = move_durably(dir, "new", "part");
     if (r < 0) return err_set(err, r, "cannot clean up %s", f->dir);
-    if (!how.from) r = make_part(f, dir, err);
-    return r < 0 ? r : restore_part(f, dir, store, &how, err);
+    if (!how.from) r = create_partial_dir_with_quota(f, dir, err);
+    return r < 0 ? r : restore_into_staging_dir(f, dir, store, &how, err);
 }
 
 /* ---- swap ---- */
 
 /* A standby's staging directory is reused, so it may hold another tree than the leader has recorded. */
-static bool has_other_tree(const struct restore_dir *f, int dir) {
+static bool is_other_tree_staged(const struct restore_dir *f, int dir) {
     auto_free char *staged = NULL;
     return *f->what->tree && fd_read_file(dir, "tree", SNAPSTORE_HEX_MAX, &staged, NULL) == 0 &&
            !str_eq(staged, f->what->tree);
 }
 
-static int link_from_present(const struct restore_dir *f, int dir, const char *name) {
+static int link_from_current_volume(const struct restore_dir *f, int dir, const char *name) {
     char from[SNAPDIR_PATH_MAX + 8], to[16];
     snprintf(from, sizeof from, "%s/%s", f->present, name);
     snprintf(to, sizeof to, "whole/%s", name);
@@ -333,11 +337,11 @@ static int link_from_present(const struct restore_dir *f, int dir, const char *n
 }
 
 /* A volume has an owner (`app`) or a creation record (`made`). An existing volume keeps its own. */
-static int set_volume_origin(const struct restore_dir *f, int dir) {
+static int write_volume_owner_metadata(const struct restore_dir *f, int dir) {
     const ProtobufCBinaryData *made = &f->what->made;
     if (entry_exists(dir, f->present)) {
-        int r = link_from_present(f, dir, "made");
-        return r < 0 ? r : link_from_present(f, dir, "app");
+        int r = link_from_current_volume(f, dir, "made");
+        return r < 0 ? r : link_from_current_volume(f, dir, "app");
     }
     return made->len ? fd_replace_file(dir, "whole/made", made->data, made->len, 0600)
                      : fd_replace_file(dir, "whole/app", f->app, strlen(f->app), 0600);
@@ -349,11 +353,11 @@ static int assemble_volume(const struct restore_dir *f, int dir) {
     if (!entry_exists(dir, from) && !entry_exists(dir, to)) return -ENODATA;
     int r = fd_mkdirs(dir, "whole", 0711);
     if (r == 0 && machine) r = fd_mkdirs(dir, "whole/_data", 0755);
-    if (r == 0) r = set_volume_origin(f, dir);
+    if (r == 0) r = write_volume_owner_metadata(f, dir);
     return r < 0 || entry_exists(dir, to) ? r : move_durably(dir, from, to);
 }
 
-static int make_volumes_folder(const struct restore_dir *f) {
+static int make_volumes_dir(const struct restore_dir *f) {
     char all[SNAPDIR_PATH_MAX];
     snprintf(all, sizeof all, "%.*s", (int) (strrchr(f->present, '/') - f->present), f->present);
     int r = volumes_make_home(all);
@@ -365,7 +369,7 @@ static int swap_volume(const struct restore_dir *f, int dir) {
     int r = 0;
     if (!entry_exists(dir, "begun")) {
         if (has_tree) r = assemble_volume(f, dir);
-        if (r == 0) r = make_volumes_folder(f);
+        if (r == 0) r = make_volumes_dir(f);
         if (r == 0) r = fd_replace_file(dir, "begun", "", 0, 0600);
     }
     if (r < 0 || (has_tree && !entry_exists(dir, "whole"))) return r;
@@ -374,8 +378,8 @@ static int swap_volume(const struct restore_dir *f, int dir) {
     return r < 0 || !has_tree ? r : move_durably(dir, "whole", f->present);
 }
 
-/* `new` stays staged until the next task takes it. */
-static int swap_container(const struct restore_dir *f, int dir) {
+/* `new` stays staged until the next task moves it into its own directory. */
+static int move_container_files_aside(const struct restore_dir *f, int dir) {
     if (entry_exists(dir, "begun")) return 0;
     if (*f->what->tree && !entry_exists(dir, "new")) return -ENODATA;
     int r = f->present && !entry_exists(dir, "old") ? move_durably(dir, f->present, "old") : 0;
@@ -383,10 +387,10 @@ static int swap_container(const struct restore_dir *f, int dir) {
 }
 
 int restore_dir_swap(const struct restore_dir *f, struct err *err) {
-    auto_fd int dir = open_fill(f);
+    auto_fd int dir = open_staging_dir(f);
     int r = dir < 0 ? dir : sync_directory(dir, "..");
-    if (r == 0 && has_other_tree(f, dir)) r = -ENODATA;
-    if (r == 0) r = is_volume_fill(f) ? swap_volume(f, dir) : swap_container(f, dir);
+    if (r == 0 && is_other_tree_staged(f, dir)) r = -ENODATA;
+    if (r == 0) r = is_volume_restore(f) ? swap_volume(f, dir) : move_container_files_aside(f, dir);
     if (r == -ENODATA) return err_say(err, r, "the files staged for the restore no longer exist");
     return r < 0 ? err_set(err, r, "cannot swap in the restored files in %s", f->dir) : 0;
 }
@@ -397,14 +401,14 @@ int restore_dir_undo(const struct restore_dir *f, struct err *err) {
     auto_fd int dir = open(f->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (dir < 0) return errno == ENOENT ? 0 : err_set(err, -errno, "cannot open %s", f->dir);
     if (!entry_exists(dir, "begun")) return 0;
-    bool replaced = !is_volume_fill(f) ||
+    bool replaced = !is_volume_restore(f) ||
                     (*f->what->tree ? !entry_exists(dir, "whole") : entry_exists(dir, "old"));
     int r = 0;
     if (!entry_exists(dir, "undone"))
         r = replaced && f->present && entry_exists(dir, f->present)
                 ? move_durably(dir, f->present, "undone")
                 : fd_replace_file(dir, "undone", "", 0, 0600);
-    if (r == 0 && is_volume_fill(f) && entry_exists(dir, "old"))
+    if (r == 0 && is_volume_restore(f) && entry_exists(dir, "old"))
         r = move_durably(dir, "old", f->present);
     return r < 0 ? err_set(err, r, "cannot restore the previous files in %s", f->dir) : 0;
 }

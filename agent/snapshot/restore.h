@@ -11,9 +11,9 @@ struct restore_dir {
     const Orlop__SwapFill *what; /* with a validated `place` */
     const struct paths *paths;
     const char *app;
-    const char *dir; /* the staging directory (snapdir_swap) */
+    const char *dir; /* the staging directory (snapdir_swap_staging_path) */
     const char *
-        present; /* the files to replace: a volume's directory (may not exist), or snapdir_of_slot */
+        present; /* the files to replace: a volume's directory (may not exist), or snapdir_latest_replica_part_path */
     uint64_t disk_bytes; /* the tenant's quota according to local tasks; 0: unknown */
     bool of_clone;       /* a container's root gets a new machine-id */
     bool last_of_tree;   /* no later target needs the same tree */

@@ -21,6 +21,6 @@ must_use int restore_path_swap(const struct restore_dir *f, const struct snapsto
                                struct err *err);
 must_use int restore_path_undo(const struct restore_dir *f, struct err *err);
 /* Deletes the work directories that the swap in SWAP_DIR has beside or in bind mounts. */
-must_use int restore_path_clean(const char *swap_dir);
+must_use int restore_path_remove_host_work_dirs(const char *swap_dir);
 
 #endif

@@ -26,15 +26,15 @@ int asnapshots_new(struct core *core, struct klink *k, const struct map *volumes
     list_init(&p->captures);
     list_init(&p->swaps);
     list_init(&p->packs);
-    quiesce_all_resume(p);
-    memory_remove_all(&core->paths);
+    quiesce_recover_after_restart(p);
+    memory_remove_all_dump_dirs(&core->paths);
     *ret = p;
     return 0;
 }
 
 /* The leader measures the age of standby copies with this clock, which no election or time change affects. */
-static void report_clock(struct asnapshots *p, struct bus_stream *s, const uint8_t *body,
-                         size_t len) {
+static void respond_with_boot_clock(struct asnapshots *p, struct bus_stream *s, const uint8_t *body,
+                                    size_t len) {
     Orlop__NodeClock m = ORLOP__NODE_CLOCK__INIT;
     (void) body, (void) len;
     m.boot_id = (char *) (uintptr_t) astore_info(p->core->store)->boot_id;
@@ -44,13 +44,14 @@ static void report_clock(struct asnapshots *p, struct bus_stream *s, const uint8
 
 /* Accepts requests only from the current leader. A deposed one would garbage-collect snapshots that
  * were created after it lost contact. */
-bool asnapshots_request(struct asnapshots *p, const struct bus_conn *leader, struct bus_stream *s,
-                        uint32_t method, const uint8_t *body, size_t len) {
+bool asnapshots_dispatch_request(struct asnapshots *p, const struct bus_conn *leader,
+                                 struct bus_stream *s, uint32_t method, const uint8_t *body,
+                                 size_t len) {
     void (*handler)(struct asnapshots *, struct bus_stream *, const uint8_t *, size_t) =
-        method == ORLOP__SNAPSHOT_METHOD__NODE_CAPTURE ? capture_open
-        : method == ORLOP__SNAPSHOT_METHOD__NODE_SWAP  ? swap_open
-        : method == ORLOP__SNAPSHOT_METHOD__NODE_SWEEP ? snap_gc_open
-        : method == ORLOP__SNAPSHOT_METHOD__NODE_CLOCK ? report_clock
+        method == ORLOP__SNAPSHOT_METHOD__NODE_CAPTURE ? capture_handle_request
+        : method == ORLOP__SNAPSHOT_METHOD__NODE_SWAP  ? swap_handle_request
+        : method == ORLOP__SNAPSHOT_METHOD__NODE_SWEEP ? snap_gc_handle_request
+        : method == ORLOP__SNAPSHOT_METHOD__NODE_CLOCK ? respond_with_boot_clock
                                                        : NULL;
     if (!handler) return false;
     if (p->core->stop != CORE_RUNS)
@@ -62,22 +63,22 @@ bool asnapshots_request(struct asnapshots *p, const struct bus_conn *leader, str
     return true;
 }
 
-bool asnapshots_has_resumed(struct asnapshots *p, struct task *t) {
+bool asnapshots_finish_memory_resume(struct asnapshots *p, struct task *t) {
     char dir[PREPARE_PATH_MAX], own[SNAPDIR_PATH_MAX], spent[SNAPDIR_PATH_MAX],
         why_not[ERR_TEXT_MAX];
     const struct paths *paths = &p->core->paths;
-    enum prepare_memory known = prepare_memory_read(paths, t, why_not);
+    enum prepare_memory known = prepare_memory_read_resume_result(paths, t, why_not);
     snprintf(own, sizeof own, "%s/" PREPARE_MEMORY, prepare_task_dir(paths, t->id, dir));
     if (access(own, F_OK) < 0) return known == PREPARE_MEMORY_RESUMED;
     if (known == PREPARE_MEMORY_COLD)
         log_warn("task.memory", "task=%s err=\"%s\" next=\"started without its memory\"", t->id,
                  why_not);
     else
-        quiesce_after_resume(p, t);
-    auto_fd int folder = memory_make_dir(paths, spent, NULL);
+        quiesce_run_hook_if_resumed(p, t);
+    auto_fd int folder = memory_make_dump_dir(paths, spent, NULL);
     if (folder >= 0) {
         (void) rename(own, spent); /* on failure it is removed with the task */
-        memory_remove_dir(p->core, t->st->spec->app, spent);
+        memory_queue_dump_dir_removal(p->core, t->st->spec->app, spent);
     }
     return known == PREPARE_MEMORY_RESUMED;
 }
@@ -90,7 +91,7 @@ void asnapshots_cancel(struct asnapshots *p) {
 }
 
 void asnapshots_close(struct asnapshots *p) {
-    if (p) quiesce_all_close(p);
+    if (p) quiesce_free_all(p);
 }
 
 void asnapshots_free(struct asnapshots *p) {

@@ -13,10 +13,11 @@ struct klink;
 must_use int asnapshots_new(struct core *core, struct klink *k, const struct map *volumes_going,
                             struct asnapshots **ret);
 /* LEADER is the session's connection, or NULL. Returns false if METHOD is not a snapshot method. */
-bool asnapshots_request(struct asnapshots *p, const struct bus_conn *leader, struct bus_stream *s,
-                        uint32_t method, const uint8_t *body, size_t len);
+bool asnapshots_dispatch_request(struct asnapshots *p, const struct bus_conn *leader,
+                                 struct bus_stream *s, uint32_t method, const uint8_t *body,
+                                 size_t len);
 /* Call when a restored task starts running: removes its memory dump, and returns true if it resumed from it. */
-bool asnapshots_has_resumed(struct asnapshots *p, struct task *t);
+bool asnapshots_finish_memory_resume(struct asnapshots *p, struct task *t);
 
 /* Call in order: at shutdown, before closing the keeper client, after the loop exits. P may be NULL. */
 void asnapshots_cancel(struct asnapshots *p);

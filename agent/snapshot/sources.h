@@ -28,9 +28,9 @@ must_use int snap_sources_open(struct snap_sources *s, struct arena *a, const st
 must_use int snap_sources_open_binds(struct snap_sources *s, const struct paths *paths,
                                      struct err *err);
 /* Copies the sealed `trees` to `results`. */
-void snap_sources_report(const struct snap_sources *s);
+void snap_sources_encode_results(const struct snap_sources *s);
 /* The same for one of the `results`. */
-void snap_sources_report_tree(const struct snapstore_tree *tree, Orlop__CapturedTree *ret);
+void snap_sources_encode_tree(const struct snapstore_tree *tree, Orlop__CapturedTree *ret);
 void snap_sources_close(struct snap_sources *s);
 
 #endif

@@ -80,7 +80,7 @@ static int wait_until(struct stream_pipe *c, bool (*condition)(const struct stre
     return c->broken.code ? err_say(err, c->broken.code, "%s", c->broken.text) : 0;
 }
 
-static int hand_over(struct stream_pipe *c, struct err *err) {
+static int pass_output_to_loop(struct stream_pipe *c, struct err *err) {
     if (!c->writing.len) return 0;
     pthread_mutex_lock(&c->lock);
     int r = wait_until(c, is_output_sent, err);
@@ -90,7 +90,7 @@ static int hand_over(struct stream_pipe *c, struct err *err) {
     return r;
 }
 
-static int take_over(struct stream_pipe *c, struct err *err) {
+static int wait_for_input_from_loop(struct stream_pipe *c, struct err *err) {
     buf_reset(&c->reading);
     c->read_at = 0;
     pthread_mutex_lock(&c->lock);
@@ -102,21 +102,21 @@ static int take_over(struct stream_pipe *c, struct err *err) {
     return r < 0 || c->reading.len ? r : err_say(err, -ENODATA, "the snapshot is truncated");
 }
 
-static int conduit_read(void *ctx, void *data, size_t n, struct err *err) {
+static int read_from_stream(void *ctx, void *data, size_t n, struct err *err) {
     struct stream_pipe *c = ctx;
-    int r = hand_over(c, err);
+    int r = pass_output_to_loop(c, err);
     for (size_t done = 0; r == 0 && done < n;) {
         size_t len = c->reading.len - c->read_at;
         if (len > n - done) len = n - done;
         if (len) memcpy((char *) data + done, c->reading.data + c->read_at, len);
         done += len;
         c->read_at += len;
-        if (done < n) r = take_over(c, err);
+        if (done < n) r = wait_for_input_from_loop(c, err);
     }
     return r;
 }
 
-static int conduit_write(void *ctx, const void *data, size_t n, struct err *err) {
+static int write_to_stream(void *ctx, const void *data, size_t n, struct err *err) {
     struct stream_pipe *c = ctx;
     int r = 0;
     for (size_t done = 0, len; r == 0 && done < n; done += len) {
@@ -124,16 +124,17 @@ static int conduit_write(void *ctx, const void *data, size_t n, struct err *err)
         if (len > n - done) len = n - done;
         if (buf_add(&c->writing, (const char *) data + done, len) < 0)
             return err_set(err, -ENOMEM, "cannot send the snapshot");
-        if (c->writing.len == CONDUIT_PIECE) r = hand_over(c, err);
+        if (c->writing.len == CONDUIT_PIECE) r = pass_output_to_loop(c, err);
     }
     return r;
 }
 
 static void run_pipe(void *arg) {
     struct stream_pipe *c = arg;
-    const struct snapstore_pipe pipe = {.read = conduit_read, .write = conduit_write, .ctx = c};
+    const struct snapstore_pipe pipe = {
+        .read = read_from_stream, .write = write_to_stream, .ctx = c};
     int r = c->ops->run(c->ctx, pipe, &c->cancel, &c->result);
-    if (r == 0) r = hand_over(c, &c->result);
+    if (r == 0) r = pass_output_to_loop(c, &c->result);
     pthread_mutex_lock(&c->lock);
     if (r == 0 && c->going.len) r = wait_until(c, is_output_sent, &c->result);
     c->result.code = r;
@@ -144,7 +145,7 @@ static void run_pipe(void *arg) {
 /* ---- the loop ---- */
 
 /* The caller holds the lock. */
-static void set_broken(struct stream_pipe *c, int code, const char *text) {
+static void set_error_and_cancel(struct stream_pipe *c, int code, const char *text) {
     if (!c->broken.code) err_say(&c->broken, code, "%s", text);
     c->cancel = true;
 }
@@ -156,7 +157,7 @@ static void unlock_and_signal(struct stream_pipe *c) {
 
 void stream_pipe_cancel(struct stream_pipe *c, int code, const char *text) {
     pthread_mutex_lock(&c->lock);
-    set_broken(c, code, text);
+    set_error_and_cancel(c, code, text);
     unlock_and_signal(c);
 }
 
@@ -183,7 +184,7 @@ static void on_done(void *ctx) {
     free_pipe(c);
 }
 
-static void flush(void *ctx) {
+static void send_output_and_credit(void *ctx) {
     struct stream_pipe *c = ctx;
     int r = -EAGAIN;
     pthread_mutex_lock(&c->lock);
@@ -191,7 +192,7 @@ static void flush(void *ctx) {
     c->credit = 0;
     if (c->going.len) r = c->stream ? bus_send(c->stream, c->going.data, c->going.len) : -EPIPE;
     if (r == 0) buf_reset(&c->going);
-    if (r < 0 && r != -EAGAIN) set_broken(c, r, "the snapshot cannot be sent");
+    if (r < 0 && r != -EAGAIN) set_error_and_cancel(c, r, "the snapshot cannot be sent");
     unlock_and_signal(c);
 }
 
@@ -200,7 +201,7 @@ static void on_stream_data(void *ctx, struct bus_stream *s, const uint8_t *body,
     if (!len) return;
     bus_stream_hold(s);
     pthread_mutex_lock(&c->lock);
-    if (buf_add(&c->come, body, len) < 0) set_broken(c, -ENOMEM, "out of memory");
+    if (buf_add(&c->come, body, len) < 0) set_error_and_cancel(c, -ENOMEM, "out of memory");
     unlock_and_signal(c);
 }
 
@@ -214,7 +215,7 @@ static void on_stream_end(void *ctx, struct bus_stream *s) {
 
 static void on_stream_writable(void *ctx, struct bus_stream *s) {
     (void) s;
-    flush(ctx);
+    send_output_and_credit(ctx);
 }
 
 static void on_stream_closed(void *ctx, struct bus_stream *s, const struct err *err) {
@@ -227,7 +228,7 @@ static void on_stream_closed(void *ctx, struct bus_stream *s, const struct err *
 int stream_pipe_start(uv_loop_t *loop, struct bus_stream *s, size_t n_trees,
                       const struct stream_pipe_ops *ops, void *ctx, struct stream_pipe **ret) {
     static const struct job_thread_ops thread_ops = {
-        .run = run_pipe, .progress = flush, .done = on_done};
+        .run = run_pipe, .progress = send_output_and_credit, .done = on_done};
     static const struct bus_stream_ops stream_ops = {on_stream_data, on_stream_end,
                                                      on_stream_writable, on_stream_closed};
     struct stream_pipe *c = mem_alloc(sizeof *c);

@@ -15,7 +15,7 @@
 
 struct swap_job {
     struct asnapshots *part;
-    struct list link; /* while it works */
+    struct list link; /* in asnapshots.swaps while the job runs */
     struct pending_call call;
     struct arena arena;
     const Orlop__NodeSwapRequest *request;
@@ -28,7 +28,7 @@ static void free_swap_job(struct swap_job *j) {
     mem_free(j);
 }
 
-static bool changes_targets(const Orlop__NodeSwapRequest *q) {
+static bool step_modifies_live_data(const Orlop__NodeSwapRequest *q) {
     return q->step == ORLOP__NODE_SWAP_REQUEST__STEP__SWAP ||
            q->step == ORLOP__NODE_SWAP_REQUEST__STEP__BACK;
 }
@@ -37,7 +37,7 @@ static int check_subpath(const Orlop__SwapFill *f, const struct snapstore *store
     struct snapstore_id id;
     if (snapstore_id_parse(f->tree, &id) < 0)
         return err_say(err, -EINVAL, "invalid snapshot tree ID");
-    return snapstore_check_path(store, &id, f->subpath, err);
+    return snapstore_check_path_exists(store, &id, f->subpath, err);
 }
 
 static int run_swap_step(Orlop__NodeSwapRequest__Step step, const struct restore_dir *f,
@@ -51,7 +51,7 @@ static int run_swap_step(Orlop__NodeSwapRequest__Step step, const struct restore
     return is_path ? restore_path_undo(f, err) : restore_dir_undo(f, err);
 }
 
-static bool is_last_of_tree(const struct swap_job *j, size_t fill) {
+static bool is_last_use_of_tree(const struct swap_job *j, size_t fill) {
     const Orlop__NodeSwapRequest *q = j->request;
     for (size_t i = 0; i < fill; i++)
         if (str_eq(q->fills[i]->tree, q->fills[fill]->tree) &&
@@ -68,12 +68,12 @@ static void run_swap_job(void *ctx) {
     struct swap_job *j = ctx;
     char path[SNAPDIR_PATH_MAX];
     const struct snapstore store =
-        snapdir_store(&j->part->core->paths, j->request->app, &j->call.cancelled, path);
+        snapdir_tenant_store(&j->part->core->paths, j->request->app, &j->call.cancelled, path);
     int r = 0;
     for (size_t i = 0; r == 0 && i < j->request->n_fills; i++) {
         if (j->request->step == ORLOP__NODE_SWAP_REQUEST__STEP__STAGE) {
             if (!restore_path_is_needed(j->fills[i].what, j->request)) continue;
-            j->fills[i].last_of_tree = is_last_of_tree(j, i);
+            j->fills[i].last_of_tree = is_last_use_of_tree(j, i);
         }
         r = run_swap_step(j->request->step, &j->fills[i], &store, &j->err);
     }
@@ -83,7 +83,7 @@ static void run_swap_job(void *ctx) {
 static void swap_job_done(void *ctx) {
     static const Orlop__Empty empty = ORLOP__EMPTY__INIT;
     struct swap_job *j = ctx;
-    struct bus_stream *s = pending_call_finish(&j->call);
+    struct bus_stream *s = pending_call_detach_stream(&j->call);
     list_del(&j->link);
     log_info("snapshot.swap", "app=%s id=%016llx step=%d err=\"%s\"", j->request->app,
              (unsigned long long) j->request->id, (int) j->request->step,
@@ -95,7 +95,8 @@ static void swap_job_done(void *ctx) {
     free_swap_job(j);
 }
 
-static int check_volume_is_free(const struct asnapshots *p, const char *volume, struct err *err) {
+static int check_volume_not_in_use(const struct asnapshots *p, const char *volume,
+                                   struct err *err) {
     struct map holders = {0};
     if (rec_volume_holders(&p->core->rec, &holders) < 0)
         core_fatal("cannot allocate a job", -ENOMEM);
@@ -120,20 +121,21 @@ static int check_volume_is_new(const struct asnapshots *p, const char *volume, c
                    tenant_bare(volume), p->core->node, tenant_bare(volume));
 }
 
-static int check_is_free(const struct swap_job *j, const Orlop__SnapPlace *place, struct err *err) {
+static int check_target_not_in_use(const struct swap_job *j, const Orlop__SnapPlace *place,
+                                   struct err *err) {
     const struct rec *rec = &j->part->core->rec;
     void *value;
     if (!rec->keeper_up) return err_say(err, -EBUSY, "the agent has not listed its containers yet");
     if (place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME)
-        return check_volume_is_free(j->part, place->volume, err);
+        return check_volume_not_in_use(j->part, place->volume, err);
     for (size_t i = 0; map_next(&rec->tasks, &i, NULL, &value);)
-        if (snapdir_is_of_slot(value, j->request->app, place) &&
+        if (snapdir_task_matches_replica(value, j->request->app, place) &&
             ((const struct task *) value)->state != TASK_GONE)
             return err_say(err, -EBUSY, "a container of %s has not stopped yet", place->service);
     return 0;
 }
 
-/* As the newest task of APP's tenant says it. */
+/* Returns the quota in the spec of the newest task of APP's tenant. */
 static uint64_t find_disk_quota(const struct rec *rec, const char *app) {
     const struct tenant_id owner = tenant_of(app);
     const Orlop__TaskSpec *newest = NULL;
@@ -155,30 +157,31 @@ static const char *find_container_files(const struct swap_job *j, const Orlop__S
     const Orlop__NodeSwapRequest *q = j->request;
     const char *chosen = NULL;
     if (*what->root && q->step == ORLOP__NODE_SWAP_REQUEST__STEP__SWAP)
-        chosen = snapdir_of_slot(c, q->app, what->place, what->root, buf);
-    return chosen ? chosen : snapdir_of_slot(c, q->app, what->place, NULL, buf);
+        chosen = snapdir_latest_replica_part_path(c, q->app, what->place, what->root, buf);
+    return chosen ? chosen : snapdir_latest_replica_part_path(c, q->app, what->place, NULL, buf);
 }
 
-static int find_fill(struct swap_job *j, const Orlop__SwapFill *what, struct restore_dir *ret,
-                     struct err *err) {
+static int resolve_restore_target(struct swap_job *j, const Orlop__SwapFill *what,
+                                  struct restore_dir *ret, struct err *err) {
     const struct core *c = j->part->core;
     const Orlop__NodeSwapRequest *q = j->request;
     char buf[SNAPDIR_PATH_MAX];
-    int r = snapdir_check(what->place, q->app, err);
+    int r = snapdir_validate_part(what->place, q->app, err);
     if (r == 0 && *what->subpath && (*what->place->service || !subpath_is_clean(what->subpath)))
         r = err_say(err, -EINVAL, "invalid path to restore");
     if (r == 0 && *what->root &&
         (what->place->kind != ORLOP__SNAP_PLACE__KIND__ROOT || !check_is_task_id(what->root)))
         r = err_say(err, -EINVAL, "invalid writable layer to replace");
-    if (r == 0 && changes_targets(q)) r = check_is_free(j, what->place, err);
+    if (r == 0 && step_modifies_live_data(q)) r = check_target_not_in_use(j, what->place, err);
     if (r < 0) return r;
     *ret = (struct restore_dir){
         .what = what, .paths = &c->paths, .app = q->app, .of_clone = q->of_clone};
-    ret->dir = core_must(arena_strdup(&j->arena, snapdir_swap(&c->paths, q->id, what->place, buf)));
+    ret->dir = core_require_alloc(
+        arena_strdup(&j->arena, snapdir_swap_staging_path(&c->paths, q->id, what->place, buf)));
     const char *present = what->place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME
-                              ? snapdir_volume(&c->paths, what->place->volume, buf)
+                              ? snapdir_volume_path(&c->paths, what->place->volume, buf)
                               : find_container_files(j, what, buf);
-    if (present) ret->present = core_must(arena_strdup(&j->arena, present));
+    if (present) ret->present = core_require_alloc(arena_strdup(&j->arena, present));
     if (q->only_new && !what->was_here && what->place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME)
         return check_volume_is_new(j->part, what->place->volume, present, err);
     return 0;
@@ -192,27 +195,28 @@ static int read_swap_request(struct swap_job *j, const uint8_t *body, size_t len
         return err_say(err, -EBADMSG, "malformed request");
     if (swap_is_running(j->part, q->id))
         return err_say(err, -EBUSY, "the previous restore step is still in progress");
-    j->arena.budget = SIZE_MAX / 2; /* from here on in step with what was read */
-    j->fills = core_must(arena_alloc(&j->arena, (q->n_fills + 1) * sizeof *j->fills));
+    j->arena.budget = SIZE_MAX / 2; /* further allocations are proportional to the request */
+    j->fills = core_require_alloc(arena_alloc(&j->arena, (q->n_fills + 1) * sizeof *j->fills));
     int r = 0;
     uint64_t disk_bytes = find_disk_quota(&j->part->core->rec, q->app);
     for (size_t i = 0; r == 0 && i < q->n_fills; i++) {
-        r = find_fill(j, q->fills[i], &j->fills[i], err);
+        r = resolve_restore_target(j, q->fills[i], &j->fills[i], err);
         j->fills[i].disk_bytes = disk_bytes;
     }
     return r;
 }
 
 /* A long copy must not occupy the threads that paused apps wait for. */
-static bool only_renames(const struct swap_job *j) {
+static bool step_only_renames(const struct swap_job *j) {
     if (j->request->step == ORLOP__NODE_SWAP_REQUEST__STEP__SWAP)
         for (size_t i = 0; i < j->request->n_fills; i++)
             if (restore_path_is_deferred(&j->fills[i])) return false;
-    return changes_targets(j->request);
+    return step_modifies_live_data(j->request);
 }
 
-void swap_open(struct asnapshots *p, struct bus_stream *s, const uint8_t *body, size_t len) {
-    struct swap_job *j = core_must(mem_zalloc(sizeof *j));
+void swap_handle_request(struct asnapshots *p, struct bus_stream *s, const uint8_t *body,
+                         size_t len) {
+    struct swap_job *j = core_require_alloc(mem_zalloc(sizeof *j));
     j->part = p;
     arena_init(&j->arena, ASNAPSHOTS_REQUEST_BUDGET);
     if (read_swap_request(j, body, len, &j->err) < 0) {
@@ -222,8 +226,8 @@ void swap_open(struct asnapshots *p, struct bus_stream *s, const uint8_t *body, 
     }
     list_add_tail(&p->swaps, &j->link);
     pending_call_accept(&j->call, s);
-    core_queue(p->core, only_renames(j) ? CORE_FROZEN : CORE_SNAPSHOTS, j->request->app,
-               run_swap_job, swap_job_done, j);
+    core_queue_job(p->core, step_only_renames(j) ? CORE_FROZEN : CORE_SNAPSHOTS, j->request->app,
+                   run_swap_job, swap_job_done, j);
 }
 
 bool swap_is_running(const struct asnapshots *p, uint64_t id) {

@@ -7,7 +7,8 @@
 #include "agent/snapshot/internal.h"
 #include "proto/bus/bus.h"
 
-void swap_open(struct asnapshots *p, struct bus_stream *s, const uint8_t *body, size_t len);
+void swap_handle_request(struct asnapshots *p, struct bus_stream *s, const uint8_t *body,
+                         size_t len);
 bool swap_is_running(const struct asnapshots *p, uint64_t id);
 void swaps_cancel(struct asnapshots *p); /* at shutdown */
 

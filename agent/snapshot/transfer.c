@@ -48,7 +48,7 @@ static void release_job(struct pack_job *j) {
     mem_free(j);
 }
 
-static void hang_up_source(struct pack_job *j) {
+static void disconnect_source_node(struct pack_job *j) {
     if (!j->source) return;
     bus_conn_close(steal_ptr(&j->source));
     timer_stop(&j->timer);
@@ -60,21 +60,23 @@ static bool is_sender(const Orlop__PackOrder *o) {
     return o->kind == ORLOP__PACK_ORDER__KIND__SEND || o->kind == ORLOP__PACK_ORDER__KIND__OFFER;
 }
 
-static int run_pack(void *ctx, struct snapstore_pipe pipe, const atomic_bool *cancel,
-                    struct err *err) {
+static int send_or_receive_snapshot(void *ctx, struct snapstore_pipe pipe,
+                                    const atomic_bool *cancel, struct err *err) {
     struct pack_job *j = ctx;
     const Orlop__PackOrder *o = j->order;
     char path[SNAPDIR_PATH_MAX];
-    const struct snapstore store = snapdir_store(&j->part->core->paths, o->app, cancel, path);
+    const struct snapstore store =
+        snapdir_tenant_store(&j->part->core->paths, o->app, cancel, path);
     struct snapstore_pack pack = {j->trees,    o->n_trees,    pipe,
                                   o->dialogue, o->most_bytes, o->most_listing_bytes};
     struct snapstore_cipher cipher = {0};
-    if (o->kind == ORLOP__PACK_ORDER__KIND__SHIP) return snap_upload_run(&store, j->trees, o, err);
+    if (o->kind == ORLOP__PACK_ORDER__KIND__SHIP)
+        return snap_upload_to_bucket(&store, j->trees, o, err);
     if (o->live)
-        return is_sender(o)
-                   ? snap_live_send(&j->part->core->paths, o->move, &j->sources, pipe, cancel, err)
-                   : snapstore_receive_live(&store, &pipe, o->live->n_places, &j->lacking_bytes,
-                                            err);
+        return is_sender(o) ? snap_live_send_current_files(&j->part->core->paths, o->move,
+                                                           &j->sources, pipe, cancel, err)
+                            : snapstore_receive_live(&store, &pipe, o->live->n_places,
+                                                     &j->lacking_bytes, err);
     int r = o->key.len ? snapstore_cipher_init(&cipher, o->key.data, &pack.pipe, err) : 0;
     if (r == 0)
         r = is_sender(o) ? snapstore_send(&store, &pack, err)
@@ -83,7 +85,7 @@ static int run_pack(void *ctx, struct snapstore_pipe pipe, const atomic_bool *ca
     return r;
 }
 
-static void on_pack_done(void *ctx, const struct err *err) {
+static void on_transfer_done(void *ctx, const struct err *err) {
     struct pack_job *j = ctx;
     const Orlop__PackOrder *o = j->order;
     log_info("snapshot.pack", "app=%s kind=%d trees=%zu node=%s new_bytes=%llu err=\"%s\"", o->app,
@@ -91,7 +93,7 @@ static void on_pack_done(void *ctx, const struct err *err) {
              err->code ? err->text : "");
     j->conduit = NULL;
     j->part->core->jobs--;
-    hang_up_source(j);
+    disconnect_source_node(j);
     if (j->asked && err->code)
         bus_fail(j->asked, err->code, "%s", err->text);
     else if (j->asked)
@@ -100,7 +102,7 @@ static void on_pack_done(void *ctx, const struct err *err) {
 }
 
 static void start_pipe(struct pack_job *j, struct bus_stream *s) {
-    static const struct stream_pipe_ops ops = {run_pack, on_pack_done};
+    static const struct stream_pipe_ops ops = {send_or_receive_snapshot, on_transfer_done};
     int r = j->part->core->stop == CORE_RUNS
                 ? stream_pipe_start(j->part->core->loop, s, j->order->n_trees, &ops, j, &j->conduit)
                 : -ESHUTDOWN;
@@ -115,41 +117,43 @@ static void start_pipe(struct pack_job *j, struct bus_stream *s) {
 
 /* ---- between nodes ---- */
 
-static void on_order_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+static void on_scheduler_stream_closed(void *ctx, struct bus_stream *s, const struct err *err) {
     struct pack_job *j = ctx;
     (void) s;
     (void) err;
     j->asked = NULL;
     if (j->conduit) stream_pipe_cancel(j->conduit, -ECANCELED, "the operation was cancelled");
-    agent_images_cancel_expect(&j->guest);
-    hang_up_source(j);
+    agent_images_revoke_peer(&j->guest);
+    disconnect_source_node(j);
     release_job(j);
 }
 
-static void keep_order(struct pack_job *j, struct bus_stream *s) {
-    static const struct bus_stream_ops ops = {.closed = on_order_closed};
+static void accept_scheduler_stream(struct pack_job *j, struct bus_stream *s) {
+    static const struct bus_stream_ops ops = {.closed = on_scheduler_stream_closed};
     j->asked = s;
     j->users++;
     bus_stream_accept(s, &ops, j);
 }
 
-static void on_guest(struct agent_images_peer *g, struct bus_stream *s, uint64_t from) {
+static void on_peer_connected(struct agent_images_peer *g, struct bus_stream *s, uint64_t from) {
     (void) from;
-    agent_images_cancel_expect(g);
+    agent_images_revoke_peer(g);
     start_pipe(container_of(g, struct pack_job, guest), s);
 }
 
-static int offer_pack(struct pack_job *j, struct agent_images *images, struct err *err) {
+static int offer_snapshot_to_peer(struct pack_job *j, struct agent_images *images,
+                                  struct err *err) {
     Orlop__ImageOffered m = ORLOP__IMAGE_OFFERED__INIT;
-    j->guest.takes = on_guest;
-    int r = agent_images_expect(images, &j->guest, j->order->node, &j->order->ticket, &m.port, err);
+    j->guest.takes = on_peer_connected;
+    int r = agent_images_authorize_peer(images, &j->guest, j->order->node, &j->order->ticket,
+                                        &m.port, err);
     if (r == 0 && bus_send_pb(j->asked, &m.base) < 0)
         r = err_set(err, -ENOMEM, "cannot send the response");
     return r;
 }
 
-static void source_not_reached(struct pack_job *j, const char *why) {
-    hang_up_source(j);
+static void fail_source_unreachable(struct pack_job *j, const char *why) {
+    disconnect_source_node(j);
     if (j->asked) bus_fail(j->asked, EHOSTUNREACH, "node %s: %s", j->order->node, why);
 }
 
@@ -162,30 +166,31 @@ static void on_source_up(void *ctx, struct bus_conn *c) {
     m.ticket = j->order->ticket;
     timer_stop(&j->timer);
     if (!str_eq(bus_conn_peer(c).name, j->order->node))
-        source_not_reached(j, "a different node responded at that address");
+        fail_source_unreachable(j, "a different node responded at that address");
     else if (bus_request_pb(c, ORLOP__IMAGES_METHOD__IMAGE_TAKE, &m.base, &nobody, NULL, &s) < 0)
-        source_not_reached(j, "cannot send the request");
+        fail_source_unreachable(j, "cannot send the request");
     else
         start_pipe(j, s);
 }
 
 static void on_source_failed(void *ctx, struct bus_conn *c, const struct err *why) {
-    if (c == ((struct pack_job *) ctx)->source) source_not_reached(ctx, why->text);
+    if (c == ((struct pack_job *) ctx)->source) fail_source_unreachable(ctx, why->text);
 }
 
 static void on_source_down(void *ctx, struct bus_conn *c, const struct err *why) {
     struct pack_job *j = ctx;
     if (c == j->source)
-        source_not_reached(j, why->text); /* calls this function again */
+        fail_source_unreachable(j, why->text); /* calls this function again */
     else
         release_job(j);
 }
 
 static void on_source_timeout(void *ctx) {
-    source_not_reached(ctx, "no response");
+    fail_source_unreachable(ctx, "no response");
 }
 
-static int fetch_pack(struct pack_job *j, struct agent_images *images, struct err *err) {
+static int fetch_snapshot_from_peer(struct pack_job *j, struct agent_images *images,
+                                    struct err *err) {
     static const struct bus_conn_ops ops = {
         .up = on_source_up, .down = on_source_down, .dial_failed = on_source_failed};
     struct bus *bus = agent_images_bus(images);
@@ -202,7 +207,8 @@ static int fetch_pack(struct pack_job *j, struct agent_images *images, struct er
 
 /* --- the request ------------------------------------------------------------------------------ */
 
-static int read_order(struct pack_job *j, const uint8_t *body, size_t len, struct err *err) {
+static int parse_transfer_request(struct pack_job *j, const uint8_t *body, size_t len,
+                                  struct err *err) {
     const Orlop__PackOrder *o = arena_unpack(&j->arena, &orlop__pack_order__descriptor, body, len);
     bool ok = o && o->kind >= ORLOP__PACK_ORDER__KIND__SEND &&
               o->kind <= ORLOP__PACK_ORDER__KIND__REPORT &&
@@ -217,13 +223,13 @@ static int read_order(struct pack_job *j, const uint8_t *body, size_t len, struc
     return ok ? 0 : err_say(err, -EBADMSG, "malformed request");
 }
 
-static int admit_job(const struct asnapshots *p, const char *app, struct err *err) {
+static int check_transfer_limit(const struct asnapshots *p, const char *app, struct err *err) {
     if (p->core->stop != CORE_RUNS) return err_say(err, -ESHUTDOWN, "the agent is shutting down");
     if (fair_share_is_free(&p->packs, app, SNAP_TRANSFER_MAX, SNAP_TRANSFER_MAX / 2)) return 0;
     return err_say(err, -EBUSY, "too many snapshot transfers on this node; retry later");
 }
 
-bool snap_transfer_has_move(const struct asnapshots *p, uint64_t move) {
+bool snap_transfer_is_running_for_move(const struct asnapshots *p, uint64_t move) {
     list_each (it, &p->packs) {
         const struct pack_job *j = list_entry(it, struct pack_job, slot.node);
         if (j->conduit && j->order->move == move) return true;
@@ -232,7 +238,7 @@ bool snap_transfer_has_move(const struct asnapshots *p, uint64_t move) {
 }
 
 static int open_live_sources(struct pack_job *j, struct err *err) {
-    if (snap_transfer_has_move(j->part, j->order->move))
+    if (snap_transfer_is_running_for_move(j->part, j->order->move))
         return err_say(err, -EBUSY, "the previous transfer is still in progress");
     return snap_sources_open(&j->sources, &j->arena, j->part->core, j->order->live, err);
 }
@@ -241,7 +247,7 @@ static int begin_job(struct pack_job *j, struct agent_images *images, struct bus
                      struct err *err) {
     bool offers = j->order->kind == ORLOP__PACK_ORDER__KIND__OFFER;
     if (j->order->kind == ORLOP__PACK_ORDER__KIND__REPORT)
-        return snap_live_report(&j->part->core->paths, j->order->move, s, err);
+        return snap_live_respond_with_result(&j->part->core->paths, j->order->move, s, err);
     int r = j->order->live && is_sender(j->order) ? open_live_sources(j, err) : 0;
     if (r < 0) return r;
     fair_share_take(&j->part->packs, &j->slot, j->order->app);
@@ -249,21 +255,23 @@ static int begin_job(struct pack_job *j, struct agent_images *images, struct bus
         start_pipe(j, s);
         return 0;
     }
-    keep_order(j, s);
-    return offers ? offer_pack(j, images, err) : fetch_pack(j, images, err);
+    accept_scheduler_stream(j, s);
+    return offers ? offer_snapshot_to_peer(j, images, err)
+                  : fetch_snapshot_from_peer(j, images, err);
 }
 
-bool snap_transfer_request(struct asnapshots *p, struct agent_images *images, struct bus_stream *s,
-                           uint32_t method, const uint8_t *body, size_t len) {
+bool snap_transfer_handle_request(struct asnapshots *p, struct agent_images *images,
+                                  struct bus_stream *s, uint32_t method, const uint8_t *body,
+                                  size_t len) {
     struct err err = {0};
     if (method != ORLOP__PACK_METHOD__NODE_PACK) return false;
-    struct pack_job *j = core_must(mem_alloc(sizeof *j));
+    struct pack_job *j = core_require_alloc(mem_alloc(sizeof *j));
     *j = (struct pack_job){.part = p, .users = 1};
     list_init(&j->slot.node);
     list_init(&j->guest.link);
     arena_init(&j->arena, ASNAPSHOTS_REQUEST_BUDGET);
-    int r = read_order(j, body, len, &err);
-    if (r == 0) r = admit_job(p, j->order->app, &err);
+    int r = parse_transfer_request(j, body, len, &err);
+    if (r == 0) r = check_transfer_limit(p, j->order->app, &err);
     if (r == 0) r = begin_job(j, images, s, &err);
     if (r < 0) bus_fail(s, r, "%s", err.text);
     release_job(j);
@@ -274,7 +282,7 @@ void snap_transfer_cancel(struct asnapshots *p) {
     list_each (it, &p->packs) {
         struct pack_job *j = list_entry(it, struct pack_job, slot.node);
         if (j->conduit) stream_pipe_cancel(j->conduit, -ESHUTDOWN, "the agent is shutting down");
-        agent_images_cancel_expect(&j->guest);
+        agent_images_revoke_peer(&j->guest);
         if (j->asked) bus_fail(j->asked, ESHUTDOWN, "the agent is shutting down");
     }
 }

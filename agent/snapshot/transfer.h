@@ -14,10 +14,11 @@ struct agent_images;
 struct asnapshots;
 
 /* Returns false for other methods. Peers connect to the port of IMAGES. */
-bool snap_transfer_request(struct asnapshots *p, struct agent_images *images, struct bus_stream *s,
-                           uint32_t method, const uint8_t *body, size_t len);
+bool snap_transfer_handle_request(struct asnapshots *p, struct agent_images *images,
+                                  struct bus_stream *s, uint32_t method, const uint8_t *body,
+                                  size_t len);
 /* Whether files of the swap MOVE are being streamed. */
-bool snap_transfer_has_move(const struct asnapshots *p, uint64_t move);
+bool snap_transfer_is_running_for_move(const struct asnapshots *p, uint64_t move);
 void snap_transfer_cancel(struct asnapshots *p);
 
 #endif

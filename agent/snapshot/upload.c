@@ -34,7 +34,7 @@ struct shipment {
     uint64_t len, part_bytes;
 };
 
-static int await_fetcher(const struct shipment *s, struct err *err) {
+static int wait_for_http_helper_reply(const struct shipment *s, struct err *err) {
     struct pollfd p = {.fd = s->fetcher.control, .events = POLLIN};
     struct fetch_reply answer;
     for (int64_t until = clock_mono_ms() + SHIP_SILENT_MS; poll(&p, 1, SHIP_LOOK_MS) <= 0;) {
@@ -45,20 +45,20 @@ static int await_fetcher(const struct shipment *s, struct err *err) {
 }
 
 /* An empty part completes the upload. */
-static int ship_part(struct shipment *s, struct err *err) {
+static int upload_part(struct shipment *s, struct err *err) {
     struct fetch_blob b = {.size = s->len};
     int r = image__hash_end(&s->hash, b.hex);
     if (r == 0) r = image__hash_init(&s->hash);
     if (r < 0) return err_set(err, r, "cannot hash an upload part");
-    r = image__fetcher_load(&s->fetcher, &b, s->part, err);
-    if (r == 0) r = await_fetcher(s, err);
+    r = image__fetcher_request_transfer(&s->fetcher, &b, s->part, err);
+    if (r == 0) r = wait_for_http_helper_reply(s, err);
     if (r == 0 && lseek(s->part, 0, SEEK_SET) < 0)
         r = err_set(err, -errno, "cannot start an upload part");
     s->len = 0;
     return r;
 }
 
-static int ship_write(void *ctx, const void *data, size_t n, struct err *err) {
+static int append_to_upload(void *ctx, const void *data, size_t n, struct err *err) {
     struct shipment *s = ctx;
     int r = 0;
     for (size_t done = 0, len; r == 0 && done < n; done += len) {
@@ -67,13 +67,13 @@ static int ship_write(void *ctx, const void *data, size_t n, struct err *err) {
         if (r == 0) r = image__hash_add(&s->hash, (const char *) data + done, len);
         if (r < 0) return err_set(err, r, "cannot write an upload part");
         s->len += len;
-        if (s->len == s->part_bytes) r = ship_part(s, err);
+        if (s->len == s->part_bytes) r = upload_part(s, err);
     }
     return r;
 }
 
-static int size_parts(struct shipment *s, const struct snapstore *store,
-                      const struct snapstore_pack *pack, struct err *err) {
+static int choose_upload_part_size(struct shipment *s, const struct snapstore *store,
+                                   const struct snapstore_pack *pack, struct err *err) {
     uint64_t bytes = 0;
     for (size_t i = 0; i < pack->n_trees; i++) {
         struct snapstore_tree t;
@@ -86,7 +86,7 @@ static int size_parts(struct shipment *s, const struct snapstore *store,
     return 0;
 }
 
-static int start_fetcher(struct shipment *s, const Orlop__Bucket *b, struct err *err) {
+static int start_upload_helper(struct shipment *s, const Orlop__Bucket *b, struct err *err) {
     auto_free struct fetch_image *i = mem_zalloc(sizeof *i);
     const char *host = strstr(b->url, "://");
     s->part = sys_memfd_create("orlop-part", MFD_CLOEXEC);
@@ -102,31 +102,31 @@ static int start_fetcher(struct shipment *s, const Orlop__Bucket *b, struct err 
     snprintf(i->login.password, sizeof i->login.password, "%s", b->secret_key);
     int r = image__fetcher_start(i, -1, &s->fetcher, err);
     explicit_bzero(i, sizeof *i);
-    return r < 0 ? r : await_fetcher(s, err);
+    return r < 0 ? r : wait_for_http_helper_reply(s, err);
 }
 
 /* Lets the fetcher finish its request and abort an incomplete upload, whose parts the store would bill. */
-static void stop_fetcher(struct shipment *s) {
+static void stop_upload_helper(struct shipment *s) {
     struct pollfd exited = {.fd = s->fetcher.control};
     if (s->fetcher.pid && shutdown(exited.fd, SHUT_WR) == 0) (void) poll(&exited, 1, SHIP_ABORT_MS);
     (void) helper_stop(&s->fetcher, SIGTERM);
 }
 
-int snap_upload_run(const struct snapstore *store, const struct snapstore_id *trees,
-                    const Orlop__PackOrder *o, struct err *err) {
+int snap_upload_to_bucket(const struct snapstore *store, const struct snapstore_id *trees,
+                          const Orlop__PackOrder *o, struct err *err) {
     struct shipment s = {.cancel = store->cancel, .fetcher.control = -1, .part = -1};
     struct snapstore_pack pack = {
-        .trees = trees, .n_trees = o->n_trees, .pipe = {.write = ship_write, .ctx = &s}};
+        .trees = trees, .n_trees = o->n_trees, .pipe = {.write = append_to_upload, .ctx = &s}};
     struct snapstore_cipher cipher = {0};
-    int r = size_parts(&s, store, &pack, err);
-    if (r == 0) r = start_fetcher(&s, o->bucket, err);
-    if (r == 0) r = ship_write(&s, o->head.data, o->head.len, err);
+    int r = choose_upload_part_size(&s, store, &pack, err);
+    if (r == 0) r = start_upload_helper(&s, o->bucket, err);
+    if (r == 0) r = append_to_upload(&s, o->head.data, o->head.len, err);
     if (r == 0) r = snapstore_cipher_init(&cipher, o->key.data, &pack.pipe, err);
     if (r == 0) r = snapstore_send(store, &pack, err);
-    if (r == 0 && s.len) r = ship_part(&s, err);
-    if (r == 0) r = ship_part(&s, err);
+    if (r == 0 && s.len) r = upload_part(&s, err);
+    if (r == 0) r = upload_part(&s, err);
     snapstore_cipher_fini(&cipher);
-    stop_fetcher(&s);
+    stop_upload_helper(&s);
     image__hash_fini(&s.hash);
     fd_close(&s.part);
     return r;

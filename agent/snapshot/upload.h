@@ -8,7 +8,7 @@
 #include "snapshot_pack.pb-c.h"
 
 /* O must have a key and a bucket. The object is created atomically. */
-must_use int snap_upload_run(const struct snapstore *store, const struct snapstore_id *trees,
-                             const Orlop__PackOrder *o, struct err *err);
+must_use int snap_upload_to_bucket(const struct snapstore *store, const struct snapstore_id *trees,
+                                   const Orlop__PackOrder *o, struct err *err);
 
 #endif

@@ -323,7 +323,8 @@ static int write_batch(struct astore *s, struct err *err) {
 
 void astore_write_run(struct astore_write *w) {
     w->status = write_batch(w->store, &w->err);
-    if (w->status == -ENOSPC) reserve_draw(RESERVE_FOR_REMOVAL); /* for the caller's retry */
+    if (w->status == -ENOSPC)
+        reserve_release_space_if_full(RESERVE_FOR_REMOVAL); /* for the caller's retry */
     preallocate(w->store);
 }
 

@@ -241,7 +241,7 @@ static int put_service(struct store_tables *t, const char *key, const Orlop__Vie
     Orlop__ViewService whole;
     struct arena a;
     arena_init(&a, NO_BUDGET);
-    int r = endpoints_apply(o ? o->message : NULL, s, &a, &whole);
+    int r = endpoints_apply_changes(o ? o->message : NULL, s, &a, &whole);
     if (r == 0) r = put_object(&t->services, key, &whole.base);
     arena_fini(&a);
     if (r == 0) store_changes_service(&t->changes, s);
@@ -266,7 +266,7 @@ static int put_peers(struct store_tables *t, const Orlop__Wanted *w) {
 }
 
 static void put_pools(struct store_tables *t, const Orlop__Pools *m) {
-    struct pools p = pools_take(m);
+    struct pools p = pools_from_pb(m);
     if (!pools_same(&p, &t->info.pools)) store_changes_whole(&t->changes);
     t->info.pools = p;
 }
@@ -479,7 +479,7 @@ static int dump_view(const struct store_tables *t, struct buf *b) {
     Orlop__NodeNat nat;
     w.nat = node_nat_to_pb(&t->info.nat, &nat);
     Orlop__Pools pools;
-    pools_put(&t->info.pools, &pools);
+    pools_to_pb(&t->info.pools, &pools);
     if (t->info.pools.chosen) w.pools = &pools;
     struct astore_proxy_message proxy;
     w.proxy = astore_proxy_to_pb(&t->info.proxy, &proxy);

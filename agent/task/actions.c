@@ -154,7 +154,7 @@ static int fill_joins(struct agent *a, struct prepare_job *j, const struct task 
     if (!*j->in.join_network) return 0;
     Orlop__TaskSpec bare = *joined->st->spec;
     bare.n_contents = 0; /* its secrets are its own */
-    j->in.network_of = core_must(arena_copy(&j->arena, &bare.base));
+    j->in.network_of = core_require_alloc(arena_copy(&j->arena, &bare.base));
     j->in.n_networks = aview_task_networks(a->view, j->in.network_of, j->in.networks);
     return 0;
 }
@@ -165,14 +165,14 @@ const char **actions_find_borrowed(const struct agent *a, const struct task *t,
                                    struct arena *arena) {
     const Orlop__Service *s = t->st->spec->spec;
     char dir[VOLUMES_PATH_MAX];
-    const char **dirs = core_must(arena_alloc(arena, (s->n_mounts + 1) * sizeof(char *)));
+    const char **dirs = core_require_alloc(arena_alloc(arena, (s->n_mounts + 1) * sizeof(char *)));
     for (size_t i = 0; i < s->n_mounts; i++) {
         const Orlop__Mount *m = s->mounts[i];
         const struct task *o = NULL;
         if (!*m->of_service) continue;
         do o = rec_first_replica(&a->core.rec, t, m->of_service, o);
         while (o && !mounts_find_anonymous(&a->core.paths, o->id, m->target, dir));
-        if (o) dirs[i] = core_must(arena_strdup(arena, dir));
+        if (o) dirs[i] = core_require_alloc(arena_strdup(arena, dir));
     }
     return dirs;
 }
@@ -243,7 +243,7 @@ static void fetch(struct agent *a, struct prepare_job *j) {
     const Orlop__TaskSpec *spec = j->in.task;
     struct err why = {0};
     if (j->status == -EDQUOT)
-        agent_images_make_room(a->image_requests, spec->app, spec->image_bytes);
+        agent_images_enforce_quota(a->image_requests, spec->app, spec->image_bytes);
     if (!*j->missing) return;
     const struct agent_images_wanted w = {.digest = j->missing,
                                           .app = spec->app,
@@ -252,7 +252,8 @@ static void fetch(struct agent *a, struct prepare_job *j) {
                                           .n_logins = spec->n_logins,
                                           .image_bytes = spec->image_bytes,
                                           .machines = host_is_known(&a->core.address)};
-    j->retry = agent_images_want(a->image_requests, asession_conn(a->session), &w, &why);
+    j->retry = agent_images_start_or_poll_fetch(a->image_requests, asession_leader_conn(a->session),
+                                                &w, &why);
     j->err = why;
     if (!j->retry) err_wrap(&j->err, why.code, "image %s is not on this node", w.name);
 }
@@ -361,7 +362,7 @@ static int inherit_part(const struct agent *a, const struct task *t, const char 
     int r = 0;
     while (r == 0 && (last = rec_predecessor(&a->core.rec, t, last))) {
         if (!same || goes_on_with(t, last))
-            r = prepare_inherit(&a->core.paths, part, last->id, t->id);
+            r = prepare_move_task_subdir(&a->core.paths, part, last->id, t->id);
         if (!same && last->st->orders.new_volumes) break; /* `up -V`: not from before it */
     }
     return r < 0 ? err_set(err, r, "cannot inherit the files of task %s", last->id) : 0;
@@ -372,9 +373,9 @@ static int inherit_part(const struct agent *a, const struct task *t, const char 
  * nobody deletes that task meanwhile. */
 int actions_inherit(const struct agent *a, const struct task *t, struct err *err) {
     bool anew = t->st->orders.new_volumes;
-    int r = snapdir_take_swapped(&a->core.paths, t, err);
+    int r = snapdir_install_restored_parts(&a->core.paths, t, err);
     if (r == 0 && !anew) r = inherit_part(a, t, PREPARE_ANONYMOUS, false, err);
-    if (r == 0) r = orphans_note_inherited(&a->core.paths, t->st->spec, err);
+    if (r == 0) r = orphans_record_volume_allowance(&a->core.paths, t->st->spec, err);
     if (r < 0 || str_empty(t->st->spec->root)) return r;
     return inherit_part(a, t, PREPARE_ROOT, true, err);
 }
@@ -394,7 +395,7 @@ static void prepare(struct agent *a, struct task *t) {
         refuse(a, t, true, text);
         return;
     }
-    if (mount_helper_hang(a->places, t->st->spec, text)) {
+    if (mount_helper_find_hung_source(a->places, t->st->spec, text)) {
         refuse(a, t, true, text);
         return;
     }
@@ -412,8 +413,8 @@ static void prepare(struct agent *a, struct task *t) {
     if (ports == PORTS_UNKNOWN) core_task_event(&a->core, REC_EV_DEFERRED, t->id);
     if (ports == PORTS_REFUSED) refuse(a, t, false, text);
     if (ports != PORTS_HELD) return;
-    struct prepare_job *j = core_must(mem_zalloc(sizeof *j));
-    memory_container_before_start(&a->core, t);
+    struct prepare_job *j = core_require_alloc(mem_zalloc(sizeof *j));
+    memory_container_deny_unsafe_resume(&a->core, t);
     prepare_fill(a, j, t);
     if (j->status == 0) j->status = fill_joins(a, j, t);
     t->parts.kept_out = false;
@@ -423,7 +424,7 @@ static void prepare(struct agent *a, struct task *t) {
     }
     if (j->status == 0) j->status = fill_borrowed(a, j, t);
     a->core.jobs++; /* until prepare_end */
-    core_queue(&a->core, CORE_TASKS, t->st->spec->app, prepare_run, prepare_done, j);
+    core_queue_job(&a->core, CORE_TASKS, t->st->spec->app, prepare_run, prepare_done, j);
 }
 
 /* ---- an adopted sandbox: what was it made of ---- */
@@ -459,21 +460,22 @@ static void describe(struct agent *a, struct task *t) {
     if (r < 0 && r != -ENOENT) /* else an older release has started it */
         log_warn("task.docker", "task=%s err=\"%s\" next=\"no docker.sock until it restarts\"",
                  t->id, err.text);
-    struct prepare_job *j = core_must(mem_zalloc(sizeof *j));
+    struct prepare_job *j = core_require_alloc(mem_zalloc(sizeof *j));
     prepare_fill(a, j, t); /* networks do not matter */
-    j->in.task = core_must(arena_copy(&j->arena, &t->st->spec->base));
-    core_queue(&a->core, CORE_TASKS, j->in.task->app, describe_run, describe_done, j);
+    j->in.task = core_require_alloc(arena_copy(&j->arena, &t->st->spec->base));
+    core_queue_job(&a->core, CORE_TASKS, j->in.task->app, describe_run, describe_done, j);
 }
 
 static void watch(struct agent *a, struct task *t) {
     struct prepared *p = t->parts.prepared; /* NULL: it is adopted */
-    if (p && p->n_fds) prepared_trim(p);    /* an earlier START of this attempt has done it */
-    if (t->state != TASK_RUNNING) return;   /* no more, within the same step */
+    if (p && p->n_fds)
+        prepared_release_fds_and_spec(p); /* an earlier START of this attempt has done it */
+    if (t->state != TASK_RUNNING) return; /* no more, within the same step */
     actions__watch_sockets(t);
     listen_check_watch(&a->core, t);
     vm_suspension_watch(&a->core, t);
     health_watch(a->health, t);
-    bool resumed = t->st && t->st->orders.swap && asnapshots_has_resumed(a->snapshots, t);
+    bool resumed = t->st && t->st->orders.swap && asnapshots_finish_memory_resume(a->snapshots, t);
     if (p && !resumed) hooks_run(&a->core, a->klink, t, HOOKS_POST_START);
 }
 
@@ -516,8 +518,9 @@ static bool add_client(struct agent *a, const struct task *t, struct prepared *p
     int fds[3];
     if (client == ORLOP__CLIENT__CLIENT_NONE || p->n_fds == 0 || p->spec.attached) return true;
     bool writes = client == ORLOP__CLIENT__CLIENT_WRITES;
-    if (attach_take(a->execs, t->id, writes && !p->spec.tty, fds) < 0) return false;
-    Orlop__SandboxStreams *s = core_must(arena_alloc(&p->arena, sizeof *s));
+    if (attach_create_stdio_for_start(a->execs, t->id, writes && !p->spec.tty, fds) < 0)
+        return false;
+    Orlop__SandboxStreams *s = core_require_alloc(arena_alloc(&p->arena, sizeof *s));
     orlop__sandbox_streams__init(s);
     int32_t *const at[] = {&s->fd_stdin, &s->fd_stdout, &s->fd_stderr};
     for (size_t i = 0; i < array_len(at); i++) {
@@ -556,9 +559,9 @@ static void start(struct agent *a, struct task *t) {
     }
     int r = klink_start(a->klink, &p->spec, p->fds, p->n_fds);
     sent("start", t, r);
-    if (r == 0 && p->spec.attached) attach_started(a->execs, t->id, p->spec.tty);
+    if (r == 0 && p->spec.attached) attach_on_container_started(a->execs, t->id, p->spec.tty);
     /* Used up: the keeper may be killed when its child has mounted the root, which no other can. */
-    if (r == 0) prepared_trim(p);
+    if (r == 0) prepared_release_fds_and_spec(p);
     if (r < 0 && r != -ENOTCONN) start_later(a, t, err_text(r));
 }
 
@@ -575,7 +578,8 @@ static void freeze(struct agent *a, struct task *t, bool frozen) {
     char name[CGROUP_NAME_MAX];
     struct err err = {0};
     cgroup_name_of_task(&a->core.paths, t, name);
-    if (frozen && memory_container_is_held(&a->core.paths, t)) return; /* it is asked again */
+    if (frozen && memory_container_is_locked_by_criu(&a->core.paths, t))
+        return; /* it is asked again */
     if (frozen) health_unwatch(t);
     bool stays = !frozen && t->parts.stilled; /* its snapshot lets it go on */
     int r = stays ? 1 : cgroup_freeze(a->core.paths.cgroup, name, frozen, &err);
@@ -610,7 +614,7 @@ static void save_end(struct agent *a, const struct task *t, bool gone) {
     task_status(t, &status);
     status.state = t->end;
     status.gone = gone;
-    struct save *s = core_must(mem_zalloc(sizeof *s));
+    struct save *s = core_require_alloc(mem_zalloc(sizeof *s));
     s->agent = a;
     snprintf(s->id, sizeof s->id, "%s", t->id);
     int r = astore_stage_end(a->core.store, &status, &err);
@@ -698,7 +702,7 @@ void actions_perform(struct agent *a, const struct rec_action *action) {
         save_end(a, t, action->arg != 0);
         return;
     case REC_STATUS:
-        asession_status(a->session, t);
+        asession_queue_task_status(a->session, t);
         logs_task_changed(a->logs, t->id);
         actions_forward_log(a, t);
         return;

@@ -71,9 +71,10 @@ static void clean_run(void *ctx) {
     const struct paths *p = &j->agent->core.paths;
     if (j->has_worker) /* no stray; whether all have ended is seen next */
         (void) !cgroup_kill(p->cgroup, j->cgroup, NULL);
-    if (j->may_restart) counters_carry_over(p, j->spec, j->sandbox, j->cgroup);
+    if (j->may_restart) counters_save_for_next_attempt(p, j->spec, j->sandbox, j->cgroup);
     if (j->spec)
-        billing_attempt_ended(&j->agent->billing, j->spec, j->sandbox, j->cgroup, j->relayed_bytes);
+        billing_record_final_usage(&j->agent->billing, j->spec, j->sandbox, j->cgroup,
+                                   j->relayed_bytes);
     j->status = cleanup_attempt(p, j->sandbox, j->cgroup, &j->err);
 }
 
@@ -135,7 +136,7 @@ static void clean_links(void *ctx) {
     int64_t waited = clock_mono_ms() - j->since_ms;
     if (!j->cut && (waited > LINK_CUT_MS || is_silent(j)) && !is_shared(j)) {
         j->cut = true;
-        core_queue(&j->agent->core, CORE_TASKS, j->spec->app, cut_run, cut_done, j);
+        core_queue_job(&j->agent->core, CORE_TASKS, j->spec->app, cut_run, cut_done, j);
         return;
     }
     if (!j->said && waited > LINK_SAY_MS) {
@@ -157,22 +158,23 @@ static void clean_done(void *ctx) {
 }
 
 void actions__clean(struct agent *a, struct task *t, uint32_t attempt) {
-    struct clean_job *j = core_must(mem_zalloc(sizeof *j));
+    struct clean_job *j = core_require_alloc(mem_zalloc(sizeof *j));
     j->agent = a;
     snprintf(j->id, sizeof j->id, "%s", t->id);
     task_sandbox_name(t->id, t->boot, attempt, j->sandbox);
     j->spec = t->st ? t->st->spec : NULL;
-    cgroup_name_of(&a->core.paths, j->sandbox, j->spec, j->cgroup);
+    cgroup_name_find_existing(&a->core.paths, j->sandbox, j->spec, j->cgroup);
     j->may_restart = j->spec && j->spec->want == ORLOP__WANT__WANT_RUN && j->spec->spec->restart &&
                      j->spec->spec->restart->condition > ORLOP__RESTART_POLICY__CONDITION__NO;
-    if (j->spec) j->relayed_bytes = billing_take_relayed(&a->billing, t->st->owner.name);
-    prepared_end(t->parts.prepared);
+    if (j->spec) j->relayed_bytes = billing_drain_relayed_bytes(&a->billing, t->st->owner.name);
+    prepared_release_after_exit(t->parts.prepared);
     j->has_worker = t->parts.docker != NULL;
     docker_socket_close(t);
     j->since_ms = clock_mono_ms();
     j->sockets = steal_fd(&t->parts.sockets);
     a->core.jobs++; /* until clean_end */
-    core_queue(&a->core, CORE_TASKS, core_app_of(&a->core, t->id), clean_run, clean_done, j);
+    core_queue_job(&a->core, CORE_TASKS, core_app_of_task(&a->core, t->id), clean_run, clean_done,
+                   j);
 }
 
 /* ---- deletion: files, then the keeper's records, then the store's ---- */
@@ -230,19 +232,19 @@ static void delete_run(void *ctx) {
 
 static void delete_done(void *ctx) {
     struct delete_job *j = ctx;
-    log_archive_task_deleted(j->agent->log_archive, steal_ptr(&j->log));
+    log_archive_index_deleted_task(j->agent->log_archive, steal_ptr(&j->log));
     int r = j->status < 0 ? j->status : klink_forget(j->agent->klink, j->id, delete_forgotten, j);
     if (r < 0) delete_failed(j, r, j->status < 0 ? j->err.text : err_text(r));
 }
 
 void actions_delete_files(struct agent *a, const char *task) {
-    struct delete_job *j = core_must(mem_zalloc(sizeof *j));
+    struct delete_job *j = core_require_alloc(mem_zalloc(sizeof *j));
     j->agent = a;
     snprintf(j->id, sizeof j->id, "%s", task);
     const struct astore_task *st = astore_task(a->core.store, task); /* its row has let go of it */
     a->core.jobs++;                                                  /* until delete_end */
-    j->log = st ? log_archive_entry(st->spec) : NULL;
-    core_queue(&a->core, CORE_REMOVALS, st ? st->spec->app : "", delete_run, delete_done, j);
+    j->log = st ? log_archive_entry_for_task(st->spec) : NULL;
+    core_queue_job(&a->core, CORE_REMOVALS, st ? st->spec->app : "", delete_run, delete_done, j);
 }
 
 void actions_release(struct task *t) {
@@ -333,13 +335,13 @@ static bool is_settled(const struct agent *a, const char *name) {
 
 static void remove_volume(struct agent *a, const char *name, const struct task *holder) {
     mem_free(map_del(&a->volumes_held, name));
-    if (holder && map_set(&a->volumes_held, name, core_must(mem_strdup(holder->id))) < 0)
+    if (holder && map_set(&a->volumes_held, name, core_require_alloc(mem_strdup(holder->id))) < 0)
         core_fatal("cannot allocate a job", -ENOMEM);
     if (holder || !actions_claim_volume(a, name)) return;
-    struct volume_job *j = core_must(mem_zalloc(sizeof *j));
+    struct volume_job *j = core_require_alloc(mem_zalloc(sizeof *j));
     j->agent = a;
-    j->name = core_must(mem_strdup(name));
-    core_queue(&a->core, CORE_REMOVALS, j->name, volume_run, volume_done, j);
+    j->name = core_require_alloc(mem_strdup(name));
+    core_queue_job(&a->core, CORE_REMOVALS, j->name, volume_run, volume_done, j);
 }
 
 /* After every event, and a tenant chooses how many wait, for how long, and how many its tasks have. So these are
@@ -386,7 +388,7 @@ static void sweep_done(void *ctx) {
 void actions_sweep(struct agent *a) {
     if (a->swept) return;
     a->swept = a->sweeping = true;
-    struct sweep_job *j = core_must(mem_zalloc(sizeof *j));
+    struct sweep_job *j = core_require_alloc(mem_zalloc(sizeof *j));
     j->agent = a;
     void *value;
     for (size_t i = 0; map_next(&a->core.rec.tasks, &i, NULL, &value);) {
@@ -395,5 +397,5 @@ void actions_sweep(struct agent *a) {
         task_sandbox_name(t->id, t->boot, t->dirty, sandbox);
         if (strv_add(&j->known, sandbox) < 0) core_fatal("cannot allocate a job", -ENOMEM);
     }
-    core_queue(&a->core, CORE_TASKS, "", sweep_run, sweep_done, j);
+    core_queue_job(&a->core, CORE_TASKS, "", sweep_run, sweep_done, j);
 }

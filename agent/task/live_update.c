@@ -39,19 +39,19 @@ struct job {
     struct err err;
 };
 
-/* ---- [pool] ---- */
+/* ---- in the thread pool ---- */
 
 static int remove_interface(const struct job *j, uint32_t network, struct err *err) {
     char name[NET_IFNAME_MAX];
     net_link_name(j->sandbox, network, name);
     unsigned index = ifname_index(name);
-    int r = index ? link_remove_fully(index) : 0;
+    int r = index ? link_remove_and_await_cleanup(index) : 0;
     return r < 0 ? err_set(err, r, "cannot delete network interface %s", name) : 0;
 }
 
 /* If the default route went with a removed interface, deletes the first external interface so that
  * it is recreated with that route. Its connections survive. */
-static int relink_if_unrouted(struct job *j, int proc) {
+static int drop_link_if_no_default_route(struct job *j, int proc) {
     auto_free char *routes = NULL;
     size_t i = 0;
     while (i < j->in.n_networks && j->in.networks[i].internal) i++;
@@ -62,7 +62,7 @@ static int relink_if_unrouted(struct job *j, int proc) {
     return remove_interface(j, j->in.networks[i].id, &j->err);
 }
 
-static bool is_same(const struct stat *a, const struct stat *b) {
+static bool is_same_inode(const struct stat *a, const struct stat *b) {
     return a->st_dev == b->st_dev && a->st_ino == b->st_ino;
 }
 
@@ -71,13 +71,13 @@ static bool find_generated_file(const struct job *j, const char *path, const str
                                 char ret[static PREPARE_PATH_MAX + 16]) {
     char dir[PREPARE_PATH_MAX];
     struct stat ours;
-    prepare_etc_file(j->in.paths, j->in.task->task, path, ret);
-    if (lstat(ret, &ours) == 0 && is_same(&ours, its)) return true;
+    prepare_etc_file_path(j->in.paths, j->in.task->task, path, ret);
+    if (lstat(ret, &ours) == 0 && is_same_inode(&ours, its)) return true;
     prepare_private_dir(j->in.paths, j->sandbox, dir);
     for (unsigned i = 0;; i++) {
         snprintf(ret, PREPARE_PATH_MAX + 16, "%s/%u", dir, i);
         if (lstat(ret, &ours) < 0) return false;
-        if (is_same(&ours, its)) return true;
+        if (is_same_inode(&ours, its)) return true;
     }
 }
 
@@ -97,7 +97,7 @@ static int rewrite_generated_file(struct job *j, int root, const char *path,
     return r < 0 ? err_set(&j->err, r, "cannot write the container's %s", path) : 0;
 }
 
-static int rewrite_etc(struct job *j, int proc) {
+static int rewrite_hosts_and_resolv_conf(struct job *j, int proc) {
     char host[SPEC_HOSTNAME_MAX];
     auto_free char *of_node = NULL;
     auto_fd int root = openat(proc, "root", O_PATH | O_DIRECTORY | O_CLOEXEC);
@@ -114,30 +114,30 @@ static int rewrite_etc(struct job *j, int proc) {
     return r;
 }
 
-static int follow_networks(struct job *j) {
+static int apply_network_changes(struct job *j) {
     const char *mode = j->in.task->spec->network_mode;
     if (str_eq(mode, "host") || shared_ns_container(mode) || *j->in.task->spec->network_of)
         return 0;
-    auto_fd int proc = process_open_first(j->pid, j->start_ticks);
+    auto_fd int proc = process_open_by_start_time(j->pid, j->start_ticks);
     int r = proc < 0 ? -ESRCH : 0;
     for (size_t i = 0; r == 0 && i < j->n_others; i++)
         r = remove_interface(j, j->others[i], &j->err);
-    if (r == 0) r = relink_if_unrouted(j, proc);
+    if (r == 0) r = drop_link_if_no_default_route(j, proc);
     if (r == 0) r = relink_make(proc, j->sandbox, j->in.networks, j->in.n_networks, &j->err);
-    return r < 0 ? r : rewrite_etc(j, proc);
+    return r < 0 ? r : rewrite_hosts_and_resolv_conf(j, proc);
 }
 
 static void apply_update(void *ctx) {
     struct job *j = ctx;
     struct cgroup_limits limits;
     char name[CGROUP_NAME_MAX];
-    cgroup_name_of(j->in.paths, j->sandbox, j->in.task, name);
-    int r = follow_networks(j);
+    cgroup_name_find_existing(j->in.paths, j->sandbox, j->in.task, name);
+    int r = apply_network_changes(j);
     if (r == 0) r = resources_of(j->in.task, j->in.paths->state, &j->arena, &limits, &j->err);
     j->status = r < 0 ? r : cgroup_limit(j->in.paths->cgroup, name, &limits, &j->err);
 }
 
-/* ---- [loop] ---- */
+/* ---- on the event loop ---- */
 
 static void on_update_done(void *ctx) {
     struct job *j = ctx;
@@ -155,10 +155,10 @@ static void on_update_done(void *ctx) {
     mem_free(j);
 }
 
-static void list_others(struct job *j, const struct astore_task *t) {
+static void list_other_networks(struct job *j, const struct astore_task *t) {
     const struct map *all = astore_networks(j->agent->core.store);
     void *value;
-    j->others = core_must(arena_alloc(&j->arena, (map_len(all) + 1) * sizeof *j->others));
+    j->others = core_require_alloc(arena_alloc(&j->arena, (map_len(all) + 1) * sizeof *j->others));
     for (size_t i = 0; map_next(all, &i, NULL, &value);) {
         const Orlop__ViewNetwork *n = ((const struct astore_object *) value)->message;
         size_t k = 0;
@@ -172,7 +172,7 @@ void live_update_task(struct agent *a, struct task *t) {
     if (t->state != TASK_RUNNING || t->run.pid <= 0 || t->parts.relinking ||
         microvm_wanted(t->st->spec->spec) || a->core.stop != CORE_RUNS)
         return;
-    struct job *j = core_must(mem_zalloc(sizeof *j));
+    struct job *j = core_require_alloc(mem_zalloc(sizeof *j));
     Orlop__TaskSpec bare = *t->st->spec;
     bare.n_contents = 0;
     bare.revision = t->st->revision;
@@ -182,12 +182,12 @@ void live_update_task(struct agent *a, struct task *t) {
     j->start_ticks = t->run.start_ticks;
     j->in.paths = &a->core.paths;
     j->in.owner = t->st->owner;
-    j->in.task = core_must(arena_copy(&j->arena, &bare.base));
+    j->in.task = core_require_alloc(arena_copy(&j->arena, &bare.base));
     j->in.n_networks = aview_task_networks(a->view, j->in.task, j->in.networks);
     task_sandbox_name(t->id, t->boot, t->attempt, j->sandbox);
-    list_others(j, t->st);
+    list_other_networks(j, t->st);
     t->parts.relinking = true;
-    core_queue(&a->core, CORE_TASKS, bare.app, apply_update, on_update_done, j);
+    core_queue_job(&a->core, CORE_TASKS, bare.app, apply_update, on_update_done, j);
 }
 
 void live_update_all(struct agent *a) {

@@ -31,7 +31,7 @@ static void preflight_free(struct preflight *p) {
 }
 
 static void respond(struct preflight *p) {
-    struct bus_stream *stream = pending_call_finish(&p->call);
+    struct bus_stream *stream = pending_call_detach_stream(&p->call);
     for (size_t i = 0; i < p->request->n_services; i++)
         p->response.errors[p->response.n_errors++] = p->errors[i].text;
     if (stream) bus_respond_pb(stream, &p->response.base);
@@ -77,11 +77,11 @@ static void try_next_mount(void *ctx) {
     respond(p);
 }
 
-/* --- ports whose listener is no obstacle --- */
+/* --- ports that Orlop itself listens on --- */
 
 /* On any address: the scheduler has ruled out conflicts between apps. */
-static bool proxy_holds(const struct astore *store, const struct ports *ports,
-                        const Orlop__Port *port) {
+static bool is_port_held_by_orlop_proxy(const struct astore *store, const struct ports *ports,
+                                        const Orlop__Port *port) {
     void *value;
     for (size_t i = 0; map_next(astore_services(store), &i, NULL, &value);) {
         const Orlop__ViewService *s = ((const struct astore_object *) value)->message;
@@ -104,19 +104,20 @@ static bool uses_host_network(const struct astore *store, const char *app, const
     return false;
 }
 
-static void drop_own_ports(const struct preflight *p, const struct ports *ports,
-                           Orlop__Service *s) {
+static void exclude_ports_held_by_orlop(const struct preflight *p, const struct ports *ports,
+                                        Orlop__Service *s) {
     size_t n = 0;
     /* The listener may be the container that is being replaced. */
     if (s->n_ports && uses_host_network(p->core->store, p->request->app, s->name)) s->n_ports = 0;
     for (size_t i = 0; i < s->n_ports; i++)
-        if (s->ports[i]->published && !proxy_holds(p->core->store, ports, s->ports[i]))
+        if (s->ports[i]->published &&
+            !is_port_held_by_orlop_proxy(p->core->store, ports, s->ports[i]))
             s->ports[n++] = s->ports[i];
     s->n_ports = n;
 }
 
-static void check_route_proxy(const struct astore_proxy *proxy, const Orlop__Service *s,
-                              struct err *err) {
+static void check_ingress_port_conflict(const struct astore_proxy *proxy, const Orlop__Service *s,
+                                        struct err *err) {
     for (size_t i = 0; i < s->n_ports; i++) {
         const Orlop__Port *port = s->ports[i];
         if (port->protocol != ORLOP__PORT__PROTOCOL__UDP &&
@@ -128,7 +129,7 @@ static void check_route_proxy(const struct astore_proxy *proxy, const Orlop__Ser
 
 /* --- the request --- */
 
-/* [pool] */
+/* Runs in the thread pool. */
 static void check_host(void *ctx) {
     struct preflight *p = ctx;
     struct port_owners listeners = {0};
@@ -145,13 +146,13 @@ static int read_request(struct preflight *p, const uint8_t *body, size_t len, st
     p->errors = arena_alloc(&p->arena, (p->request->n_services + 1) * sizeof *p->errors);
     p->response.errors = arena_alloc(&p->arena, (p->request->n_services + 1) * sizeof(char *));
     if (!p->errors || !p->response.errors) return err_set(err, -ENOMEM, "preflight request");
-    return workq_admit(&p->core->threads[CORE_QUERIES], p->request->app, err);
+    return workq_check_queue_limit(&p->core->threads[CORE_QUERIES], p->request->app, err);
 }
 
-void preflight_serve(struct core *core, const struct ports *ports, struct places *places,
-                     struct bus_stream *stream, const uint8_t *body, size_t len) {
+void preflight_handle_request(struct core *core, const struct ports *ports, struct places *places,
+                              struct bus_stream *stream, const uint8_t *body, size_t len) {
     struct err err = {0};
-    struct preflight *p = core_must(mem_zalloc(sizeof *p));
+    struct preflight *p = core_require_alloc(mem_zalloc(sizeof *p));
     p->core = core;
     p->places = places;
     orlop__preflight_response__init(&p->response);
@@ -163,10 +164,11 @@ void preflight_serve(struct core *core, const struct ports *ports, struct places
         return;
     }
     for (size_t i = 0; i < p->request->n_services; i++) {
-        drop_own_ports(p, ports, p->request->services[i]);
-        check_route_proxy(&astore_info(core->store)->proxy, p->request->services[i], &p->errors[i]);
+        exclude_ports_held_by_orlop(p, ports, p->request->services[i]);
+        check_ingress_port_conflict(&astore_info(core->store)->proxy, p->request->services[i],
+                                    &p->errors[i]);
     }
     pending_call_accept(&p->call, stream);
     core->jobs++; /* until respond */
-    core_queue(core, CORE_QUERIES, p->request->app, check_host, try_next_mount, p);
+    core_queue_job(core, CORE_QUERIES, p->request->app, check_host, try_next_mount, p);
 }

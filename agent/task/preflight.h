@@ -8,7 +8,7 @@
 #include "agent/volumes/mount_helper.h"
 #include "proto/bus/bus.h"
 
-void preflight_serve(struct core *core, const struct ports *ports, struct places *places,
-                     struct bus_stream *stream, const uint8_t *body, size_t len);
+void preflight_handle_request(struct core *core, const struct ports *ports, struct places *places,
+                              struct bus_stream *stream, const uint8_t *body, size_t len);
 
 #endif

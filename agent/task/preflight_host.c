@@ -24,7 +24,7 @@
 #include "runtime/net/ipv6_routes.h"
 
 /* Binds an ephemeral port, so that no program that starts meanwhile finds its own port taken. */
-static bool has_address(const char *ip) {
+static bool host_has_ip_address(const char *ip) {
     const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_STREAM};
     struct addrinfo *a;
     if (getaddrinfo(ip, NULL, &hints, &a) != 0) return false;
@@ -39,7 +39,7 @@ static int check_port(const Orlop__Port *p, bool for_tenant, struct port_owners 
     char holder[PORTS_HOLDER_MAX], at[PORTS_AT_MAX];
     bool udp = p->protocol == ORLOP__PORT__PROTOCOL__UDP;
     const char *protocol = udp ? "udp" : "tcp";
-    if (*p->host_ip && !has_address(p->host_ip))
+    if (*p->host_ip && !host_has_ip_address(p->host_ip))
         return err_say(err, -EADDRNOTAVAIL,
                        "port %u/%s cannot be published: this node has no address %s", p->published,
                        protocol, p->host_ip);
@@ -65,7 +65,8 @@ static int check_subnet(const Orlop__Network *n, struct err *err) {
     if (r < 0) return r;
     if (str_to_cidr4(n->subnet, &subnet, &prefix_len) == 0)
         r = iproute_check_free(&rt, subnet, prefix_len, IPROUTE_WIDEST, err);
-    if (r == 0 && ipv6_network_parse(n->ipv6, &v6)) r = ipv6_check_free(&rt, &v6.subnet, err);
+    if (r == 0 && ipv6_network_parse(n->ipv6, &v6))
+        r = ipv6_check_subnet_unused(&rt, &v6.subnet, err);
     netlink_close(&rt);
     return r < 0 ? err_wrap(err, r, "network %s", n->name) : 0;
 }
@@ -92,7 +93,7 @@ static int check_confinement(const char *app, const Orlop__Service *s, struct er
     auto_fd int filter = -1;
     int r = confine_caps(s, &capabilities, err);
     if (r == 0 && s->seccomp_profile) r = confine_filter(app, s, capabilities, &filter, err);
-    return r < 0 ? r : apparmor_check(s->apparmor, err);
+    return r < 0 ? r : apparmor_check_profile_loaded(s->apparmor, err);
 }
 
 /* Whether a limit can be raised depends on capabilities, the user namespace and fs.nr_open, so a child process tries it. */

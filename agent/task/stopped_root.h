@@ -8,7 +8,7 @@
 #include "agent/exec/exec.h"
 
 /* CB is called once, later. REQ must stay valid until then. */
-void stopped_root_open(struct agent *a, const struct task *t, const Orlop__CopyRequest *req,
-                       copy_root_cb cb, void *ctx);
+void stopped_root_mount_for_copy(struct agent *a, const struct task *t,
+                                 const Orlop__CopyRequest *req, copy_root_cb cb, void *ctx);
 
 #endif

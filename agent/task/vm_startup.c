@@ -30,7 +30,7 @@ static void log_cold_boot(const char *task, const struct microvm_state *s) {
         log_warn("vm.copy", "task=%s err=\"%s\" next=\"booted instead\"", task, s->booted_because);
 }
 
-static void on_report(uv_fs_event_t *h, const char *name, int events, int status) {
+static void on_status_file_changed(uv_fs_event_t *h, const char *name, int events, int status) {
     struct machine *v = container_of(h, struct machine, report);
     struct microvm_state s;
     (void) name;
@@ -46,14 +46,14 @@ bool vm_startup_watch(struct core *core, struct task *t, const struct rec_entry 
     char path[MICROVM_REPORT_MAX];
     struct microvm_state s;
     vm_startup_unwatch(t); /* an earlier attempt's watch */
-    struct machine *v = t->parts.booting = core_must(mem_zalloc(sizeof *v));
+    struct machine *v = t->parts.booting = core_require_alloc(mem_zalloc(sizeof *v));
     *v = (struct machine){.core = core, .task = t, .entry = *e};
     v->entry.task = t->id;
     microvm_report_path(&core->paths, t->id, path);
     int r = uv_fs_event_init(core->loop, &v->report);
     ensure(r == 0);
-    r = uv_fs_event_start(&v->report, on_report, path, 0);
-    microvm_read_state(&core->paths, t->id, &s); /* it may predate the watch */
+    r = uv_fs_event_start(&v->report, on_status_file_changed, path, 0);
+    microvm_read_state(&core->paths, t->id, &s); /* the report may predate the watch */
     if (r == 0 && !s.runs) return true;
     log_cold_boot(t->id, &s);
     vm_startup_unwatch(t);
@@ -69,13 +69,13 @@ static int sanitize_guest_error(int error) {
 }
 
 /* Reports a failed start in the guest like one from the keeper, with a phase and a message. */
-bool vm_startup_ended(struct core *core, struct task *t, const struct rec_entry *e) {
+bool vm_startup_report_failed_boot(struct core *core, struct task *t, const struct rec_entry *e) {
     const struct machine *v = t->parts.booting;
     struct microvm_state s;
     if (!v || v->entry.attempt != e->attempt) return false;
     microvm_read_state(&core->paths, e->task, &s);
     vm_startup_unwatch(t);
-    if (s.runs) { /* it started and exited before the report was read */
+    if (s.runs) { /* the VM started and exited before the report was read */
         core_entry_event(core, REC_EV_STARTED, e);
         return false;
     }

@@ -10,7 +10,7 @@
  * event, if the workload already runs or the report cannot be watched. */
 bool vm_startup_watch(struct core *core, struct task *t, const struct rec_entry *e);
 /* Handles E's exit. Returns true if the workload never ran and the failure was reported to the reconciler. */
-bool vm_startup_ended(struct core *core, struct task *t, const struct rec_entry *e);
+bool vm_startup_report_failed_boot(struct core *core, struct task *t, const struct rec_entry *e);
 void vm_startup_unwatch(struct task *t); /* idempotent */
 
 #endif

@@ -12,11 +12,11 @@ struct vm_suspension {
     uv_fs_event_t report;
 };
 
-static void read_report(const struct vm_suspension *v) {
+static void update_suspension_state(const struct vm_suspension *v) {
     struct task *t = v->task;
     struct microvm_state s;
     microvm_read_state(&v->core->paths, t->id, &s);
-    if (!s.runs) return; /* it is being rewritten, and another event follows */
+    if (!s.runs) return; /* the report is being rewritten, and another event follows */
     bool asleep = s.suspending || s.suspended;
     if (asleep || t->parts.asleep) health_ignore_failure(t); /* the probe had to wait */
     t->parts.asleep = asleep;
@@ -31,13 +31,13 @@ static void on_report_changed(uv_fs_event_t *h, const char *name, int events, in
     (void) name;
     (void) events;
     (void) status;
-    read_report(h->data);
+    update_suspension_state(h->data);
 }
 
 void vm_suspension_watch(struct core *core, struct task *t) {
     char path[MICROVM_REPORT_MAX];
     if (t->parts.suspension || !t->st || !t->st->spec->spec->suspend_after_ms) return;
-    struct vm_suspension *v = t->parts.suspension = core_must(mem_zalloc(sizeof *v));
+    struct vm_suspension *v = t->parts.suspension = core_require_alloc(mem_zalloc(sizeof *v));
     v->core = core;
     v->task = t;
     int r = uv_fs_event_init(core->loop, &v->report);
@@ -46,7 +46,7 @@ void vm_suspension_watch(struct core *core, struct task *t) {
     microvm_report_path(&core->paths, t->id, path);
     r = uv_fs_event_start(&v->report, on_report_changed, path, 0);
     if (r == 0)
-        read_report(v); /* an adopted VM may be suspended already */
+        update_suspension_state(v); /* an adopted VM may be suspended already */
     else
         log_warn("vm.suspend", "task=%s err=\"%s\" next=\"its suspensions are not reported\"",
                  t->id, err_text(r));

@@ -68,7 +68,7 @@ static void on_batch_written(void *ctx) {
     schedule_flush(w);
 }
 
-static void take_pending(struct log_writer *w) {
+static void move_pending_to_batch(struct log_writer *w) {
     w->batch = w->pending;
     w->pending = (struct map){0};
     w->pending_bytes = 0;
@@ -77,9 +77,9 @@ static void take_pending(struct log_writer *w) {
 static void on_flush(void *ctx) {
     struct log_writer *w = ctx;
     if (w->core->stop != CORE_RUNS) return; /* the agent exits once it has no job */
-    take_pending(w);
+    move_pending_to_batch(w);
     w->busy = true;
-    core_queue(w->core, CORE_QUERIES, "", write_batch, on_batch_written, w);
+    core_queue_job(w->core, CORE_QUERIES, "", write_batch, on_batch_written, w);
 }
 
 void log_writer_init(struct log_writer *w, struct core *core) {
@@ -88,7 +88,7 @@ void log_writer_init(struct log_writer *w, struct core *core) {
     schedule_flush(w);
 }
 
-static struct buf *buffer_for(struct log_writer *w, const char *app) {
+static struct buf *pending_buffer_of_app(struct log_writer *w, const char *app) {
     struct buf *lines = map_get(&w->pending, app);
     if (lines || !(lines = mem_alloc(sizeof *lines))) return lines;
     buf_init(lines, 2 * (size_t) PENDING_BYTES_MAX);
@@ -98,7 +98,8 @@ static struct buf *buffer_for(struct log_writer *w, const char *app) {
 }
 
 void log_writer_add(struct log_writer *w, const struct request_owner *owner, struct span line) {
-    struct buf *lines = w->pending_bytes < PENDING_BYTES_MAX ? buffer_for(w, owner->app) : NULL;
+    struct buf *lines =
+        w->pending_bytes < PENDING_BYTES_MAX ? pending_buffer_of_app(w, owner->app) : NULL;
     if (!lines) {
         w->dropped++;
         return;
@@ -115,6 +116,6 @@ void log_writer_add(struct log_writer *w, const struct request_owner *owner, str
 void log_writer_close(struct log_writer *w) {
     ensure(!w->busy);
     timer_stop(&w->timer);
-    take_pending(w);
+    move_pending_to_batch(w);
     write_batch(w);
 }

@@ -28,7 +28,7 @@ struct route_meter {
     struct service_meter *service;
     uint64_t round;
     struct request_counts total;
-    struct meter_counts fresh; /* since meters_take_new */
+    struct meter_counts fresh; /* since meters_drain_new_counts */
     struct revision_counts revisions[REQUEST_REVISIONS];
     struct step_counts steps[REQUEST_STEPS];
     struct error_step error_steps[ERROR_RATE_STEPS];
@@ -50,7 +50,7 @@ struct service_meter {
     Orlop__CanaryCounts canary;
 };
 
-static uint64_t revision_at(const struct service_meter *s, uint32_t address) {
+static uint64_t revision_of_backend_address(const struct service_meter *s, uint32_t address) {
     for (size_t i = 0; i < s->tasks.n; i++)
         if (s->tasks.v[i].address == address) return s->tasks.v[i].revision;
     return 0;
@@ -66,7 +66,7 @@ static void *get_or_add(struct map *m, const char *key, size_t size) {
     return NULL;
 }
 
-static int set_traffic(struct service_meter *s, const Orlop__ViewTraffic *m) {
+static int update_revisions_and_canary(struct service_meter *s, const Orlop__ViewTraffic *m) {
     s->tasks.n = 0;
     for (size_t i = 0; i < m->n_addresses && i < m->n_revisions; i++)
         if (vec_push(&s->tasks, (struct task_revision){m->addresses[i], m->revisions[i]}) < 0)
@@ -77,18 +77,18 @@ static int set_traffic(struct service_meter *s, const Orlop__ViewTraffic *m) {
         orlop__canary_counts__init(&s->canary);
     }
     for (size_t i = 0; i < m->n_canaries; i++) {
-        uint64_t revision = revision_at(s, m->canaries[i]);
+        uint64_t revision = revision_of_backend_address(s, m->canaries[i]);
         if (!s->canary_from || revision < s->canary_from) s->canary_from = revision;
     }
     return 0;
 }
 
-void meters_begin(struct meters *m) {
+void meters_begin_route_update(struct meters *m) {
     m->round++;
     map_fini(&m->ids);
 }
 
-int meters_add(struct meters *m, const Orlop__ViewService *s) {
+int meters_add_service_routes(struct meters *m, const Orlop__ViewService *s) {
     static const Orlop__ViewTraffic from_older_leader = ORLOP__VIEW_TRAFFIC__INIT;
     auto_free char *key = mem_printf("%s %s", s->app, s->service);
     struct service_meter *service = get_or_add(&m->services, key, sizeof *service);
@@ -106,10 +106,10 @@ int meters_add(struct meters *m, const Orlop__ViewService *s) {
         route->service = service;
         route->round = m->round;
     }
-    return set_traffic(service, s->traffic ? s->traffic : &from_older_leader);
+    return update_revisions_and_canary(service, s->traffic ? s->traffic : &from_older_leader);
 }
 
-void meters_end(struct meters *m) {
+void meters_remove_stale_routes(struct meters *m) {
     const char *key, *name;
     void *value, *route;
     for (size_t i = 0; map_next(&m->services, &i, &key, &value);) {
@@ -127,8 +127,8 @@ void meters_end(struct meters *m) {
 }
 
 void meters_fini(struct meters *m) {
-    meters_begin(m);
-    meters_end(m);
+    meters_begin_route_update(m);
+    meters_remove_stale_routes(m);
     map_fini(&m->services);
 }
 
@@ -138,7 +138,7 @@ static bool is_server_error(const struct request_line *line) {
     return request_class(line->status) == REQUEST_CLASS_5XX;
 }
 
-static void count_step(struct route_meter *r, const struct request_line *line) {
+static void count_in_time_bucket(struct route_meter *r, const struct request_line *line) {
     int64_t step = line->time_ms / REQUEST_STEP_MS;
     struct step_counts *c = &r->steps[step % REQUEST_STEPS];
     if (c->step != step) *c = (struct step_counts){.step = step};
@@ -176,17 +176,17 @@ static void count_canary(struct service_meter *s, uint64_t revision,
     }
 }
 
-bool meters_count(struct meters *m, const char *id, const struct request_line *line,
-                  struct request_owner *ret) {
+bool meters_count_request(struct meters *m, const char *id, const struct request_line *line,
+                          struct request_owner *ret) {
     char server[STR_IPV4_MAX];
     uint32_t address;
     struct route_meter *r = map_get(&m->ids, id);
     if (!r) return false;
     *ret = (struct request_owner){r->service->app, r->service->name, 0};
     if (span_copy(line->server, server, sizeof server) && str_to_ipv4(server, &address) == 0)
-        ret->revision = revision_at(r->service, address);
+        ret->revision = revision_of_backend_address(r->service, address);
     request_counts_add(&r->total, line->status, line->latency_ms, line->bytes);
-    count_step(r, line);
+    count_in_time_bucket(r, line);
     count_error_rate(r, ret->revision, line);
     count_canary(r->service, ret->revision, line);
     struct revision_counts *c = revision_counts_get(r->revisions, ret->revision);
@@ -199,7 +199,7 @@ bool meters_count(struct meters *m, const char *id, const struct request_line *l
 
 /* --- reports --------------------------------------------------------------------------------- */
 
-void meters_take_new(struct meters *m, meters_visit *visit, void *ctx) {
+void meters_drain_new_counts(struct meters *m, meters_visit *visit, void *ctx) {
     const char *name;
     void *value, *route;
     for (size_t i = 0; map_next(&m->services, &i, NULL, &value);) {
@@ -304,7 +304,7 @@ Orlop__NodeErrorRates meters_error_rates(const struct meters *m, int64_t now_ms,
     return list;
 }
 
-Orlop__NodeCanaries meters_canaries(const struct meters *m, struct arena *a) {
+Orlop__NodeCanaries meters_canary_counts(const struct meters *m, struct arena *a) {
     Orlop__NodeCanaries list = ORLOP__NODE_CANARIES__INIT;
     void *value;
     list.canaries = arena_alloc(a, (map_len(&m->services) + 1) * sizeof *list.canaries);

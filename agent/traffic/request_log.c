@@ -51,12 +51,12 @@ static int open_locked(const char *path, int operation) {
     return steal_fd(&dir);
 }
 
-static int by_until(const void *a, const void *b) {
+static int by_segment_end_time(const void *a, const void *b) {
     const struct log_segment *x = a, *y = b;
     return (x->until_ms > y->until_ms) - (x->until_ms < y->until_ms);
 }
 
-/* APP NULL: of all apps. */
+/* With a NULL APP, lists the segments of all apps. */
 static int list_segments(int dir, const char *app, struct log_segments *ret) {
     auto_dir DIR *entries = fd_entries(dir);
     for (const struct dirent *e; (e = fd_next_entry(entries));) {
@@ -73,14 +73,14 @@ static int list_segments(int dir, const char *app, struct log_segments *ret) {
         if (vec_push(ret, s) < 0) return -ENOMEM;
     }
     if (errno) return -errno;
-    if (ret->n) qsort(ret->v, ret->n, sizeof *ret->v, by_until);
+    if (ret->n) qsort(ret->v, ret->n, sizeof *ret->v, by_segment_end_time);
     return 0;
 }
 
 /* --- writing --------------------------------------------------------------------------------- */
 
 /* A crash can leave half a line, which would corrupt the next one. */
-static int end_last_line(int fd, off_t size) {
+static int terminate_partial_line(int fd, off_t size) {
     char last = '\n';
     if (size && pread(fd, &last, 1, size - 1) < 0) return -errno;
     return last == '\n' ? 0 : fd_write_all(fd, "\n", 1);
@@ -96,7 +96,7 @@ int request_log_append(const char *path, const char *app, const struct buf *line
     segment_name(app, (now_ms / DAY_MS + 1) * DAY_MS, name);
     auto_fd int fd = openat(dir, name, O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
     if (fd < 0 || fstat(fd, &st) < 0) return -errno;
-    int r = end_last_line(fd, st.st_size);
+    int r = terminate_partial_line(fd, st.st_size);
     if (!r) r = fd_write_all(fd, lines->data, lines->len);
     if (r < 0) (void) !ftruncate(fd, st.st_size);
     if (r < 0 || (size_t) st.st_size + lines->len < REQUEST_LOG_FILE_BYTES) return r;
@@ -178,7 +178,7 @@ static char *printable_copy(struct arena *a, struct span s) {
     return text;
 }
 
-static void search_line(struct log_search *x, struct span text) {
+static void add_line_if_matching(struct log_search *x, struct span text) {
     struct request_line line;
     struct span service = span_next_word(&text);
     int64_t revision = span_next_number(&text);
@@ -218,7 +218,7 @@ static int search_segment(struct log_search *x, const struct log_segment *s, cha
             const char *newline = memrchr(block, '\n', left);
             if (!newline && start) break;
             const char *line = newline ? newline + 1 : block;
-            search_line(x, (struct span){line, (size_t) (block + left - line)});
+            add_line_if_matching(x, (struct span){line, (size_t) (block + left - line)});
             left = newline ? (size_t) (newline - block) : 0;
         }
         end = left == size ? start : start + left;

@@ -17,8 +17,8 @@ struct history_query {
     protobuf_c_boolean measured[SERIES_LONG_POINTS];
 };
 
-static void add_counts(void *ctx, struct request_owner owner, const char *route,
-                       struct meter_counts c) {
+static void store_route_counts(void *ctx, struct request_owner owner, const char *route,
+                               struct meter_counts c) {
     const struct route_history *h = ctx;
     const int64_t values[METRIC_VALUES] = {[REQUESTS] = (int64_t) c.requests,
                                            [ERRORS] = (int64_t) c.errors,
@@ -30,7 +30,7 @@ static void add_counts(void *ctx, struct request_owner owner, const char *route,
 void route_history_collect(void *history) {
     static const int64_t none[METRIC_VALUES] = {0};
     struct route_history *h = history;
-    meters_take_new(h->meters, add_counts, h);
+    meters_drain_new_counts(h->meters, store_route_counts, h);
     metric_store_add(h->store, (struct metric_key){"", "", ""}, h->collected_ms, none);
     h->collected_ms = clock_unix_ms();
 }
@@ -38,7 +38,7 @@ void route_history_collect(void *history) {
 void route_history_start(struct route_history *h, struct core *core, struct meters *meters) {
     h->meters = meters;
     h->collected_ms = clock_unix_ms();
-    h->store = core_must(metric_store_new(core, "routes", route_history_collect, h));
+    h->store = core_require_alloc(metric_store_new(core, "routes", route_history_collect, h));
 }
 
 void route_history_close(struct route_history *h) {
@@ -46,7 +46,8 @@ void route_history_close(struct route_history *h) {
     h->store = NULL;
 }
 
-static void list_route(void *ctx, struct metric_key key, const struct metric_sums *points) {
+static void add_route_to_response(void *ctx, struct metric_key key,
+                                  const struct metric_sums *points) {
     struct history_query *q = ctx;
     struct arena *a = &q->base.arena;
     const size_t n = q->base.window.points;
@@ -73,14 +74,15 @@ void route_history_serve(struct route_history *h, const Orlop__RouteStatsRequest
         bus_fail(s, ENODATA, "this node does not count requests yet");
         return;
     }
-    struct history_query *q = core_must(mem_zalloc(sizeof *q));
+    struct history_query *q = core_require_alloc(mem_zalloc(sizeof *q));
     arena_init(&q->base.arena, RESPONSE_BYTES);
-    q->base.app = core_must(arena_strdup(&q->base.arena, request->app));
+    q->base.app = core_require_alloc(arena_strdup(&q->base.arena, request->app));
     q->base.window = series_window_of(request->hours, request->now_unix_ms, request->since_unix_ms);
-    q->base.visit = list_route;
+    q->base.visit = add_route_to_response;
     q->base.response = &q->list.base;
     orlop__route_stats_list__init(&q->list);
-    q->list.routes = core_must(arena_alloc(&q->base.arena, ROUTES_MAX * sizeof *q->list.routes));
+    q->list.routes =
+        core_require_alloc(arena_alloc(&q->base.arena, ROUTES_MAX * sizeof *q->list.routes));
     q->list.step_ms = q->base.window.step_ms;
     q->list.step_measured = q->measured;
     q->list.n_step_measured = q->base.window.points;

@@ -41,7 +41,7 @@ static void handle_line(struct traffic *t, struct span text) {
     struct request_line line;
     struct request_owner owner;
     if (text.len <= REQUEST_LINE_MAX && span_copy(span_next_word(&text), id, sizeof id) &&
-        request_line_parse(text, &line) && meters_count(&t->meters, id, &line, &owner))
+        request_line_parse(text, &line) && meters_count_request(&t->meters, id, &line, &owner))
         log_writer_add(&t->writer, &owner, text);
 }
 
@@ -89,13 +89,13 @@ static void start_reading(struct traffic *t) {
     }
     t->pipe = fd;
     route_history_start(&t->history, t->core, &t->meters);
-    t->input = core_must(mem_alloc(INPUT_BYTES));
+    t->input = core_require_alloc(mem_alloc(INPUT_BYTES));
     ensure(uv_poll_init(t->core->loop, &t->poll, fd) == 0);
     t->poll.data = t;
     ensure(uv_poll_start(&t->poll, UV_READABLE, on_pipe_readable) == 0);
 }
 
-void traffic_view(struct traffic *t) {
+void traffic_update_routes_from_view(struct traffic *t) {
     const struct astore *store = t->core->store;
     void *value;
     if (t->pipe >= 0)
@@ -104,17 +104,19 @@ void traffic_view(struct traffic *t) {
         start_reading(t);
     if (t->pipe < 0) return;
     route_history_collect(&t->history);
-    meters_begin(&t->meters);
+    meters_begin_route_update(&t->meters);
     for (size_t i = 0; map_next(astore_services(store), &i, NULL, &value);) {
         const Orlop__ViewService *s = ((const struct astore_object *) value)->message;
-        if (s->n_routes && meters_add(&t->meters, s) < 0) core_fatal("out of memory", -ENOMEM);
+        if (s->n_routes && meters_add_service_routes(&t->meters, s) < 0)
+            core_fatal("out of memory", -ENOMEM);
     }
-    meters_end(&t->meters);
+    meters_remove_stale_routes(&t->meters);
 }
 
 /* --- requests -------------------------------------------------------------------------------- */
 
-static void respond_from(struct bus_stream *s, const struct arena *a, const ProtobufCMessage *m) {
+static void respond_unless_arena_exhausted(struct bus_stream *s, const struct arena *a,
+                                           const ProtobufCMessage *m) {
     if (a->exhausted)
         bus_fail(s, ENOMEM, "out of memory");
     else
@@ -136,19 +138,19 @@ static void serve_stats(struct traffic *t, struct bus_stream *s, const uint8_t *
     }
     const Orlop__RouteStatsList m =
         meters_stats(&t->meters, q->app, q->history ? q->now_unix_ms : 0, &a);
-    respond_from(s, &a, &m.base);
+    respond_unless_arena_exhausted(s, &a, &m.base);
 }
 
-static void serve_canaries(struct traffic *t, struct bus_stream *s) {
+static void serve_canary_counts(struct traffic *t, struct bus_stream *s) {
     SCOPED_ARENA(a, RESPONSE_BYTES);
-    const Orlop__NodeCanaries m = meters_canaries(&t->meters, &a);
-    respond_from(s, &a, &m.base);
+    const Orlop__NodeCanaries m = meters_canary_counts(&t->meters, &a);
+    respond_unless_arena_exhausted(s, &a, &m.base);
 }
 
 static void serve_error_rates(struct traffic *t, struct bus_stream *s) {
     SCOPED_ARENA(a, RESPONSE_BYTES);
     const Orlop__NodeErrorRates m = meters_error_rates(&t->meters, clock_unix_ms(), &a);
-    respond_from(s, &a, &m.base);
+    respond_unless_arena_exhausted(s, &a, &m.base);
 }
 
 struct search_call {
@@ -174,7 +176,7 @@ static void run_search(void *ctx) {
 
 static void on_searched(void *ctx) {
     struct search_call *c = ctx;
-    struct bus_stream *s = pending_call_finish(&c->call);
+    struct bus_stream *s = pending_call_detach_stream(&c->call);
     if (s && c->result < 0)
         bus_fail(s, c->result, "cannot read the request log: %s", err_text(c->result));
     else if (s)
@@ -183,28 +185,29 @@ static void on_searched(void *ctx) {
 }
 
 static void serve_logs(struct traffic *t, struct bus_stream *s, const uint8_t *body, size_t len) {
-    struct search_call *c = core_must(mem_zalloc(sizeof *c));
+    struct search_call *c = core_require_alloc(mem_zalloc(sizeof *c));
     struct err why = {.code = -EBADMSG, .text = "malformed request"};
     arena_init(&c->arena, RESPONSE_BYTES);
     c->path = t->writer.path;
     c->request = arena_unpack(&c->arena, &orlop__route_logs_request__descriptor, body, len);
-    if (!c->request || workq_admit(&t->core->threads[CORE_WALKS], c->request->app, &why) < 0) {
+    if (!c->request ||
+        workq_check_queue_limit(&t->core->threads[CORE_WALKS], c->request->app, &why) < 0) {
         bus_fail(s, why.code, "%s", why.text);
         search_call_free(c);
         return;
     }
     pending_call_accept(&c->call, s);
-    core_queue(t->core, CORE_WALKS, c->request->app, run_search, on_searched, c);
+    core_queue_job(t->core, CORE_WALKS, c->request->app, run_search, on_searched, c);
 }
 
-bool traffic_request(struct traffic *t, struct bus_stream *s, uint32_t method, const uint8_t *body,
-                     size_t len) {
+bool traffic_dispatch_request(struct traffic *t, struct bus_stream *s, uint32_t method,
+                              const uint8_t *body, size_t len) {
     if (method == ORLOP__TRAFFIC_METHOD__ROUTE_STATS)
         serve_stats(t, s, body, len);
     else if (method == ORLOP__TRAFFIC_METHOD__ROUTE_LOGS)
         serve_logs(t, s, body, len);
     else if (method == ORLOP__TRAFFIC_METHOD__NODE_CANARIES)
-        serve_canaries(t, s);
+        serve_canary_counts(t, s);
     else if (method == ORLOP__TRAFFIC_METHOD__NODE_ERROR_RATES)
         serve_error_rates(t, s);
     else

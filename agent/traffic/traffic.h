@@ -11,11 +11,11 @@ struct traffic;
 
 must_use int traffic_new(struct core *core, struct traffic **ret);
 /* Call with each view, before the proxy gets it. */
-void traffic_view(struct traffic *t);
+void traffic_update_routes_from_view(struct traffic *t);
 const struct meters *traffic_meters(const struct traffic *t);
 /* ROUTE_STATS, ROUTE_LOGS, NODE_CANARIES and NODE_ERROR_RATES. False: METHOD is another one. */
-bool traffic_request(struct traffic *t, struct bus_stream *s, uint32_t method, const uint8_t *body,
-                     size_t len);
+bool traffic_dispatch_request(struct traffic *t, struct bus_stream *s, uint32_t method,
+                              const uint8_t *body, size_t len);
 /* Call with no jobs running. T may be NULL. */
 void traffic_close(struct traffic *t);
 

@@ -9,7 +9,8 @@ bool weights_is_canary(const Orlop__ViewTraffic *m, const Orlop__Endpoint *e) {
 
 /* Approximates SMALL / LARGE by the best fraction with the lowest terms: HAProxy applies new weights in full only after
  * a round of as many requests as their sum. */
-static void approximate(uint64_t small, uint64_t large, uint32_t *ret_small, uint32_t *ret_large) {
+static void approximate_ratio(uint64_t small, uint64_t large, uint32_t *ret_small,
+                              uint32_t *ret_large) {
     uint64_t best = 0;
     for (uint32_t denominator = 1; denominator <= WEIGHT_MAX; denominator++) {
         uint64_t exact = small * denominator, numerator = (exact + large / 2) / large;
@@ -23,7 +24,7 @@ static void approximate(uint64_t small, uint64_t large, uint32_t *ret_small, uin
     }
 }
 
-struct weights weights_for(const Orlop__ViewService *s) {
+struct weights weights_compute_canary_split(const Orlop__ViewService *s) {
     struct weights w = {s->traffic, 1, 1};
     uint64_t percent = s->traffic ? s->traffic->canary_percent : 0, olds = 0, canaries = 0;
     if (!percent || percent >= 100) return w;
@@ -35,13 +36,13 @@ struct weights weights_for(const Orlop__ViewService *s) {
     uint64_t canary = percent * olds, old = (100 - percent) * canaries;
     if (!canary || !old) return w;
     if (canary < old)
-        approximate(canary, old, &w.canary, &w.old);
+        approximate_ratio(canary, old, &w.canary, &w.old);
     else
-        approximate(old, canary, &w.old, &w.canary);
+        approximate_ratio(old, canary, &w.old, &w.canary);
     return w;
 }
 
-uint32_t weights_of(const struct weights *w, const Orlop__Endpoint *e) {
+uint32_t weights_of_endpoint(const struct weights *w, const Orlop__Endpoint *e) {
     if (weights_is_canary(w->traffic, e)) return w->canary;
     return e->serving ? w->old : 0;
 }

@@ -15,9 +15,9 @@ struct weights {
 };
 
 /* The result borrows from S. */
-struct weights weights_for(const Orlop__ViewService *s);
+struct weights weights_compute_canary_split(const Orlop__ViewService *s);
 /* 1 to WEIGHT_MAX; 0: E gets no requests. */
-uint32_t weights_of(const struct weights *w, const Orlop__Endpoint *e);
+uint32_t weights_of_endpoint(const struct weights *w, const Orlop__Endpoint *e);
 /* M may be NULL. */
 bool weights_is_canary(const Orlop__ViewTraffic *m, const Orlop__Endpoint *e);
 

@@ -17,13 +17,14 @@ must_use int billing_init(struct billing *b, struct core *core);
 void billing_fini(struct billing *b); /* after the last job */
 
 /* For bytes that TENANT sends through the agent, and not through a network interface. NULL: out of memory. */
-uint64_t *billing_relayed(struct billing *b, const char *tenant);
-uint64_t billing_take_relayed(struct billing *b, const char *tenant);
+uint64_t *billing_relayed_bytes_counter(struct billing *b, const char *tenant);
+uint64_t billing_drain_relayed_bytes(struct billing *b, const char *tenant);
 
 /* In the thread pool, before the attempt's cgroup is removed. */
-void billing_attempt_ended(const struct billing *b, const Orlop__TaskSpec *spec, char *sandbox,
-                           const char *cgroup, uint64_t relayed_bytes);
+void billing_record_final_usage(const struct billing *b, const Orlop__TaskSpec *spec, char *sandbox,
+                                const char *cgroup, uint64_t relayed_bytes);
 
-void billing_serve(struct billing *b, struct bus_stream *s, const uint8_t *body, size_t len);
+void billing_handle_report_request(struct billing *b, struct bus_stream *s, const uint8_t *body,
+                                   size_t len);
 
 #endif

@@ -26,16 +26,16 @@ enum { COUNTERS_TEXT_MAX = 16 << 20 };
 /* A line of /proc/net/dev has eight numbers for each direction; bytes, packets, errors and drops are the first of them. */
 enum { LINK_NUMBERS = 16, LINK_SENT = 8, LINK_KINDS = 4 };
 
-/* --- [pool] ----------------------------------------------------------------------------------- */
+/* --- in the thread pool ----------------------------------------------------------------------- */
 
-static char *proc_text(const char *path) {
+static char *read_proc_file(const char *path) {
     char *text = NULL;
     return fd_read_file(AT_FDCWD, path, COUNTERS_TEXT_MAX, &text, NULL) < 0 ? NULL : text;
 }
 
 /* Maps each interface name to its counters in TEXT. Interfaces dropped by an allocation failure are
  * reported as unknown. */
-static void index_links(char *text, struct map *ret) {
+static void index_net_dev_lines(char *text, struct map *ret) {
     char *rest;
     for (char *line = strtok_r(text, "\n", &rest); line; line = strtok_r(NULL, "\n", &rest)) {
         char *colon = strchr(line, ':');
@@ -45,18 +45,18 @@ static void index_links(char *text, struct map *ret) {
     }
 }
 
-static void add_link(char *numbers, int64_t sum[static LINK_NUMBERS]) {
+static void add_interface_counters(char *numbers, int64_t sum[static LINK_NUMBERS]) {
     for (size_t i = 0; i < LINK_NUMBERS; i++) sum[i] += strtoll(numbers, &numbers, 10);
 }
 
-static void count_links(const struct map *links, struct counted *t) {
+static void read_task_network_counters(const struct map *links, struct counted *t) {
     int64_t sum[LINK_NUMBERS] = {0};
     for (size_t i = 0; i < t->n_networks; i++) {
         char name[NET_IFNAME_MAX];
         net_link_name(t->sandbox, t->networks[i], name);
         char *numbers = map_get(links, name);
         if (!numbers) return;
-        add_link(numbers, sum);
+        add_interface_counters(numbers, sum);
     }
     /* The host side sees directions reversed. */
     for (size_t i = 0; t->n_networks && i < LINK_KINDS; i++) {
@@ -67,7 +67,7 @@ static void count_links(const struct map *links, struct counted *t) {
 
 /* Sums physical interfaces only, because bridges, bonds and tunnels count the same traffic again. A
  * node without any, as in a network namespace, sums the virtual ones. */
-static void count_nics(const struct map *links, int64_t *node) {
+static void read_node_network_counters(const struct map *links, int64_t *node) {
     int64_t nics[LINK_NUMBERS] = {0}, others[LINK_NUMBERS] = {0}, *sum = others;
     const char *name;
     void *numbers;
@@ -77,7 +77,7 @@ static void count_nics(const struct map *links, int64_t *node) {
         snprintf(path, sizeof path, "/sys/class/net/%s/device", name);
         bool is_nic = access(path, F_OK) == 0;
         if (is_nic) sum = nics;
-        add_link(numbers, is_nic ? nics : others);
+        add_interface_counters(numbers, is_nic ? nics : others);
     }
     if (!map_len(links)) return;
     node[NODE_COUNTER_RECEIVED_BYTES] = sum[0];
@@ -89,9 +89,9 @@ static int64_t meminfo_bytes(const char *text, const char *key) {
     return at ? strtoll(at + strlen(key), NULL, 10) * 1024 : COUNTER_UNKNOWN;
 }
 
-static void count_cpu_and_memory(int64_t *node) {
-    auto_free char *stat = proc_text("/proc/stat");
-    auto_free char *memory = proc_text("/proc/meminfo");
+static void read_node_cpu_and_memory(int64_t *node) {
+    auto_free char *stat = read_proc_file("/proc/stat");
+    auto_free char *memory = read_proc_file("/proc/meminfo");
     int64_t user, nice, system, irq, soft;
     if (stat && sscanf(stat, "cpu %" SCNd64 " %" SCNd64 " %" SCNd64 " %*u %*u %" SCNd64 " %" SCNd64,
                        &user, &nice, &system, &irq, &soft) == 5)
@@ -102,7 +102,7 @@ static void count_cpu_and_memory(int64_t *node) {
     if (free >= 0 && all >= free) node[NODE_COUNTER_MEMORY_USED_BYTES] = all - free;
 }
 
-static void count_agent_and_disk(const struct paths *paths, int64_t *node) {
+static void read_agent_and_disk_usage(const struct paths *paths, int64_t *node) {
     struct statvfs disk;
     node[NODE_COUNTER_CORES] = sysconf(_SC_NPROCESSORS_ONLN);
     node[NODE_COUNTER_AGENT_CPU_USEC] = self_cpu_usec();
@@ -112,14 +112,15 @@ static void count_agent_and_disk(const struct paths *paths, int64_t *node) {
     node[NODE_COUNTER_DISK_FREE_BYTES] = (int64_t) (disk.f_bavail * disk.f_frsize);
 }
 
-static void count_cgroup(const struct counters *c, struct counted *t) {
+static void read_task_cgroup_counters(const struct counters *c, struct counted *t) {
     char name[CGROUP_NAME_MAX];
     Orlop__TaskSpec which = ORLOP__TASK_SPEC__INIT;
     which.task = t->task;
     which.root = t->root;
     which.app = t->app;
-    cgroup_read_counters(c->paths->cgroup, cgroup_name_of(c->paths, t->sandbox, &which, name),
-                         c->all, t->values);
+    cgroup_read_counters(c->paths->cgroup,
+                         cgroup_name_find_existing(c->paths, t->sandbox, &which, name), c->all,
+                         t->values);
 }
 
 /* The file "counters" in a task's directory: the sums of its attempts up to SANDBOX. */
@@ -128,7 +129,7 @@ struct carried {
     int64_t values[COUNTER__COUNT];
 };
 
-static int open_carried(const struct paths *p, const char *task, int flags) {
+static int open_saved_counters(const struct paths *p, const char *task, int flags) {
     char dir[PREPARE_PATH_MAX], path[PREPARE_PATH_MAX + 16];
     snprintf(path, sizeof path, "%s/counters", prepare_task_dir(p, task, dir));
     return open(path, flags | O_CLOEXEC, 0600);
@@ -140,9 +141,9 @@ static bool is_gauge(size_t counter) {
 }
 
 /* Returns false if the file already includes T's attempt. Sandbox names of one boot differ only after the dot. */
-static bool add_carried(const struct paths *p, struct counted *t) {
+static bool add_earlier_attempt_counters(const struct paths *p, struct counted *t) {
     struct carried old;
-    auto_fd int fd = open_carried(p, t->task, O_RDONLY);
+    auto_fd int fd = open_saved_counters(p, t->task, O_RDONLY);
     if (fd < 0 || fd_read_full(fd, &old, sizeof old) != sizeof old ||
         strncmp(old.sandbox, t->sandbox, strcspn(t->sandbox, ".") + 1) != 0)
         return true;
@@ -154,19 +155,19 @@ static bool add_carried(const struct paths *p, struct counted *t) {
     return true;
 }
 
-static void count_final_links(const Orlop__TaskSpec *spec, struct counted *t) {
+static void read_final_network_counters(const Orlop__TaskSpec *spec, struct counted *t) {
     struct map links = {0};
-    auto_free char *text = proc_text("/proc/thread-self/net/dev");
+    auto_free char *text = read_proc_file("/proc/thread-self/net/dev");
     auto_free uint32_t *networks = mem_array(spec->n_addresses, sizeof *networks);
     /* If the interfaces are gone already, the sums of earlier attempts still carry over. */
     for (size_t i = 0; i < LINK_KINDS; i++)
         t->values[COUNTER_RECEIVED_BYTES + i] = t->values[COUNTER_SENT_BYTES + i] = 0;
     if (!text || !networks) return;
     for (size_t i = 0; i < spec->n_addresses; i++) networks[i] = spec->addresses[i]->network;
-    index_links(text, &links);
+    index_net_dev_lines(text, &links);
     t->networks = networks;
     t->n_networks = spec->n_addresses;
-    count_links(&links, t);
+    read_task_network_counters(&links, t);
     t->networks = NULL;
     map_fini(&links);
 }
@@ -177,42 +178,42 @@ bool counters_read_final(const struct paths *p, const Orlop__TaskSpec *spec, cha
     for (size_t i = 0; i < COUNTER__COUNT; i++) ret->values[i] = COUNTER_UNKNOWN;
     cgroup_read_counters(p->cgroup, cgroup, true, ret->values);
     if (ret->values[COUNTER_CPU_USEC] <= 0) return false;
-    count_final_links(spec, ret);
+    read_final_network_counters(spec, ret);
     return true;
 }
 
-void counters_carry_over(const struct paths *p, const Orlop__TaskSpec *spec, char *sandbox,
-                         const char *cgroup) {
+void counters_save_for_next_attempt(const struct paths *p, const Orlop__TaskSpec *spec,
+                                    char *sandbox, const char *cgroup) {
     struct counted t;
     struct carried sum = {0};
     if (!counters_read_final(p, spec, sandbox, cgroup, &t)) return;
-    if (!add_carried(p, &t)) return;
+    if (!add_earlier_attempt_counters(p, &t)) return;
     snprintf(sum.sandbox, sizeof sum.sandbox, "%s", sandbox);
     memcpy(sum.values, t.values, sizeof sum.values);
-    auto_fd int fd = open_carried(p, t.task, O_WRONLY | O_CREAT);
+    auto_fd int fd = open_saved_counters(p, t.task, O_WRONLY | O_CREAT);
     if (fd >= 0) (void) !fd_write_all(fd, &sum, sizeof sum);
 }
 
 void counters_read(struct counters *c) {
     struct map links = {0};
     c->read_ns = clock_mono_ns();
-    auto_free char *text = proc_text("/proc/thread-self/net/dev");
-    if (text) index_links(text, &links);
-    count_cpu_and_memory(c->node);
-    count_nics(&links, c->node);
-    if (c->all) count_agent_and_disk(c->paths, c->node);
+    auto_free char *text = read_proc_file("/proc/thread-self/net/dev");
+    if (text) index_net_dev_lines(text, &links);
+    read_node_cpu_and_memory(c->node);
+    read_node_network_counters(&links, c->node);
+    if (c->all) read_agent_and_disk_usage(c->paths, c->node);
     for (size_t i = 0; i < c->n; i++) {
-        count_cgroup(c, &c->v[i]);
-        count_links(&links, &c->v[i]);
-        if (c->all && c->v[i].restarted && !add_carried(c->paths, &c->v[i]))
-            c->v[i].values[COUNTER_CPU_USEC] = COUNTER_UNKNOWN; /* it has just ended */
+        read_task_cgroup_counters(c, &c->v[i]);
+        read_task_network_counters(&links, &c->v[i]);
+        if (c->all && c->v[i].restarted && !add_earlier_attempt_counters(c->paths, &c->v[i]))
+            c->v[i].values[COUNTER_CPU_USEC] = COUNTER_UNKNOWN; /* the attempt has just ended */
     }
     map_fini(&links);
 }
 
-/* --- [loop] ----------------------------------------------------------------------------------- */
+/* --- on the event loop ------------------------------------------------------------------------ */
 
-static bool list_one(struct arena *a, const struct task *t, struct counted *ret) {
+static bool init_task_counters(struct arena *a, const struct task *t, struct counted *ret) {
     const Orlop__TaskSpec *spec = t->st->spec;
     char sandbox[TASK_SANDBOX_MAX];
     task_sandbox_name(t->id, t->boot, t->attempt, sandbox);
@@ -233,7 +234,8 @@ static bool list_one(struct arena *a, const struct task *t, struct counted *ret)
     return !a->exhausted;
 }
 
-int counters_list(const struct core *c, const char *tenant, bool all, struct counters *ret) {
+int counters_list_running_tasks(const struct core *c, const char *tenant, bool all,
+                                struct counters *ret) {
     char of[TENANT_FULL_MAX];
     void *value;
     *ret = (struct counters){.paths = &c->paths, .all = all};
@@ -246,7 +248,7 @@ int counters_list(const struct core *c, const char *tenant, bool all, struct cou
         const struct task *t = value;
         if (!t->st || t->state < TASK_RUNNING || t->state > TASK_STOPPING) continue;
         if (*tenant && !tenant_same(of, t->st->spec->app)) continue;
-        if (!list_one(&ret->arena, t, &ret->v[ret->n++])) return -ENOMEM;
+        if (!init_task_counters(&ret->arena, t, &ret->v[ret->n++])) return -ENOMEM;
     }
     return 0;
 }
@@ -288,7 +290,7 @@ static void send_counters(struct bus_stream *s, struct counters_call *k) {
     m.values = c->node;
     m.n_values = NODE_COUNTER__COUNT;
     for (size_t i = 0; i < c->n; i++) {
-        if (c->v[i].values[COUNTER_CPU_USEC] < 0) continue; /* it has just ended */
+        if (c->v[i].values[COUNTER_CPU_USEC] < 0) continue; /* the attempt has just ended */
         orlop__container_counters__init(&all[i]);
         all[i].task = c->v[i].task;
         all[i].values = c->v[i].values;
@@ -305,14 +307,14 @@ static void run_call(void *ctx) {
 
 static void call_done(void *ctx) {
     struct counters_call *k = ctx;
-    struct bus_stream *s = pending_call_finish(&k->call);
+    struct bus_stream *s = pending_call_detach_stream(&k->call);
     if (s) send_counters(s, k);
     free_call(k);
 }
 
 /* RET_OF receives the tenant prefix under which the work is queued. */
-static int open_call(struct counters_call *k, const uint8_t *body, size_t len,
-                     char ret_of[static TENANT_FULL_MAX], struct err *why) {
+static int parse_request_and_list_tasks(struct counters_call *k, const uint8_t *body, size_t len,
+                                        char ret_of[static TENANT_FULL_MAX], struct err *why) {
     enum { REQUEST_BYTES = 64 << 10 };
     struct arena a;
     arena_init(&a, REQUEST_BYTES);
@@ -320,9 +322,10 @@ static int open_call(struct counters_call *k, const uint8_t *body, size_t len,
         arena_unpack(&a, &orlop__node_counters_request__descriptor, body, len);
     int r = q ? 0 : err_say(why, -EBADMSG, "malformed request");
     tenant_full(q ? q->tenant : "", "", ret_of);
-    if (!r && workq_waiting(&k->core->threads[CORE_QUERIES], ret_of) >= WORKQ_WAITING_MAX)
+    if (!r &&
+        workq_count_tenant_waiting(&k->core->threads[CORE_QUERIES], ret_of) >= WORKQ_WAITING_MAX)
         r = err_say(why, -EAGAIN, "too many concurrent metrics requests on this node; retry");
-    if (!r && counters_list(k->core, q->tenant, true, &k->counters) < 0)
+    if (!r && counters_list_running_tasks(k->core, q->tenant, true, &k->counters) < 0)
         r = err_say(why, -ENOMEM, "out of memory");
     arena_fini(&a);
     return r;
@@ -338,11 +341,11 @@ void counters_serve(struct core *c, const struct meters *routes, struct bus_stre
     }
     k->core = c;
     k->routes = routes;
-    if (open_call(k, body, len, k->of, &why) < 0) {
+    if (parse_request_and_list_tasks(k, body, len, k->of, &why) < 0) {
         bus_fail(s, why.code, "%s", why.text);
         free_call(k);
         return;
     }
     pending_call_accept(&k->call, s);
-    core_queue(c, CORE_QUERIES, k->of, run_call, call_done, k);
+    core_queue_job(c, CORE_QUERIES, k->of, run_call, call_done, k);
 }

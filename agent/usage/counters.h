@@ -32,8 +32,8 @@ struct counters {
 };
 
 /* Lists the containers of TENANT, or all for "". Call counters_fini even after -ENOMEM. */
-must_use int counters_list(const struct core *c, const char *tenant, bool all,
-                           struct counters *ret);
+must_use int counters_list_running_tasks(const struct core *c, const char *tenant, bool all,
+                                         struct counters *ret);
 void counters_read(struct counters *c);
 /* Reads the counters of an attempt that has ended, in the thread pool. False: it has not run. */
 bool counters_read_final(const struct paths *p, const Orlop__TaskSpec *spec, char *sandbox,
@@ -43,8 +43,8 @@ void counters_fini(struct counters *c);
 /* Call in the thread pool before the cgroup of an ended attempt is removed, if the task may restart. NODE_COUNTERS adds its
  * final values to those of later attempts in this boot. Network counters are included if the interfaces still exist.
  * Idempotent; after a failure the counters start at zero. */
-void counters_carry_over(const struct paths *p, const Orlop__TaskSpec *spec, char *sandbox,
-                         const char *cgroup);
+void counters_save_for_next_attempt(const struct paths *p, const Orlop__TaskSpec *spec,
+                                    char *sandbox, const char *cgroup);
 
 /* NODE_COUNTERS */
 struct meters;

@@ -31,11 +31,11 @@ struct sizes_job {
     const Orlop__DataSizesRequest *request;
     Orlop__DataSizes response;
     size_t n_mounts;
-    uint32_t entry;      /* the current one */
-    char path[PATH_MAX]; /* its files */
+    uint32_t entry;      /* index of the entry being measured */
+    char path[PATH_MAX]; /* that entry's files */
 };
 
-static Orlop__DataSize *add_size(struct sizes_job *j, const char *path) {
+static Orlop__DataSize *measure_path_into_response(struct sizes_job *j, const char *path) {
     Orlop__DataSize *m = arena_alloc(&j->arena, sizeof *m);
     struct fs_diff found = {.unwanted = &j->call.cancelled};
     struct stat st;
@@ -58,7 +58,7 @@ static void add_mount_size(const struct mountinfo *mount, void *ctx) {
     const char *below = subpath_of(mount->point, j->path);
     if (str_empty(below) || j->n_mounts == SIZES_MOUNTS_MAX) return;
     j->n_mounts++;
-    Orlop__DataSize *m = add_size(j, mount->point);
+    Orlop__DataSize *m = measure_path_into_response(j, mount->point);
     if (m && (m->mount = arena_strdup(&j->arena, below))) str_make_printable(m->mount, "");
 }
 
@@ -66,20 +66,20 @@ static void measure_entry(struct sizes_job *j, const Orlop__DataEntry *e) {
     char dir[SNAPDIR_PATH_MAX];
     if (e->kind == ORLOP__DATA_ENTRY__KIND__BIND) {
         bool exists = realpath(e->name, j->path);
-        add_size(j, exists ? j->path : e->name);
+        measure_path_into_response(j, exists ? j->path : e->name);
         if (exists && mountinfo_each("/proc/self/mountinfo", add_mount_size, j) < 0)
             j->arena.exhausted = true;
     } else if (e->kind == ORLOP__DATA_ENTRY__KIND__VOLUME) {
         if (!volumes_name_ok(e->name) ||
-            snapdir_is_elsewhere(snapdir_volume(j->paths, e->name, dir)))
+            snapdir_volume_has_driver_opts(snapdir_volume_path(j->paths, e->name, dir)))
             return;
         snprintf(j->path, sizeof j->path, "%s/disk", dir);
         if (access(j->path, F_OK) < 0) snprintf(j->path, sizeof j->path, "%s/_data", dir);
-        add_size(j, j->path);
+        measure_path_into_response(j, j->path);
     } else if (volumes_name_ok(e->task)) {
         snprintf(j->path, sizeof j->path, "%s/%s", prepare_task_dir(j->paths, e->task, dir),
                  e->kind == ORLOP__DATA_ENTRY__KIND__ANONYMOUS ? PREPARE_ANONYMOUS : PREPARE_ROOT);
-        add_size(j, j->path);
+        measure_path_into_response(j, j->path);
     }
 }
 
@@ -101,7 +101,7 @@ static void free_sizes_job(struct sizes_job *j) {
 
 static void send_sizes(void *ctx) {
     struct sizes_job *j = ctx;
-    struct bus_stream *s = pending_call_finish(&j->call);
+    struct bus_stream *s = pending_call_detach_stream(&j->call);
     if (s && j->arena.exhausted)
         bus_fail(s, EIO, "cannot measure the data");
     else if (s)
@@ -110,7 +110,7 @@ static void send_sizes(void *ctx) {
 }
 
 void data_sizes_serve(struct core *c, struct bus_stream *s, const uint8_t *body, size_t len) {
-    struct sizes_job *j = core_must(mem_zalloc(sizeof *j));
+    struct sizes_job *j = core_require_alloc(mem_zalloc(sizeof *j));
     j->paths = &c->paths;
     arena_init(&j->arena, SIZES_BUDGET_BYTES);
     orlop__data_sizes__init(&j->response);
@@ -121,12 +121,12 @@ void data_sizes_serve(struct core *c, struct bus_stream *s, const uint8_t *body,
             arena_alloc(&j->arena, (q->n_entries + SIZES_MOUNTS_MAX) * sizeof *j->response.sizes);
     if (!q || !j->response.sizes) {
         bus_fail(s, EBADMSG, "malformed request");
-    } else if (!usage_has_room(c, q->owner, true)) {
+    } else if (!usage_queue_has_capacity(c, q->owner, true)) {
         bus_fail(s, EAGAIN, "too many concurrent disk usage requests on this node; retry");
     } else {
         pending_call_accept(&j->call, s);
         timer_start(&j->limit, c->loop, SIZES_LIMIT_MS, stop_measuring, j);
-        core_queue(c, CORE_WALKS, q->owner, measure_entries, send_sizes, j);
+        core_queue_job(c, CORE_WALKS, q->owner, measure_entries, send_sizes, j);
         return;
     }
     free_sizes_job(j);

@@ -44,7 +44,8 @@ static int visit(const struct walk_entry *e, void *ctx) {
     }
     k->path[len] = '/';
     memcpy(k->path + len + 1, e->name, n + 1);
-    if (S_ISLNK(e->st.st_mode) && str_eq(k->path, "/etc/mtab")) return 0; /* the runtime made it */
+    if (S_ISLNK(e->st.st_mode) && str_eq(k->path, "/etc/mtab"))
+        return 0; /* the runtime creates this symlink */
     if (w->each)
         w->each(w->ctx,
                 is_whiteout(&e->st)                    ? 'D'

@@ -31,8 +31,9 @@ static int64_t rate_of(int64_t now, int64_t before, double seconds) {
 }
 
 /* AT maps each series to its counter index. BEFORE is NULL for the first sample. */
-static struct usage_ring_point point_of(const int64_t *now, const int64_t *before,
-                                        const int at[static SERIES_KINDS], double seconds) {
+static struct usage_ring_point usage_point_from_counters(const int64_t *now, const int64_t *before,
+                                                         const int at[static SERIES_KINDS],
+                                                         double seconds) {
     struct usage_ring_point p;
     for (size_t i = 0; i < SERIES_KINDS; i++)
         p.v[i] = i == SERIES_MEMORY ? now[at[i]]
@@ -47,7 +48,7 @@ static void store_point(struct history *h, const char *app, const char *service,
                      p->v);
 }
 
-static void store_step(struct history *h) {
+static void store_usage_samples(struct history *h) {
     static const int of_node[] = {NODE_COUNTER_BUSY_USEC, NODE_COUNTER_MEMORY_USED_BYTES,
                                   NODE_COUNTER_RECEIVED_BYTES, NODE_COUNTER_SENT_BYTES},
                      of_task[] = {COUNTER_CPU_USEC, COUNTER_WORKING_SET_BYTES,
@@ -58,12 +59,12 @@ static void store_step(struct history *h) {
     for (size_t i = 0; i < before->n; i++) /* an allocation failure causes a gap */
         (void) !map_set(&known, before->v[i].sandbox, before->v[i].values);
     usage_ring_begin_step(&h->hour, h->step);
-    struct usage_ring_point p =
-        point_of(now->node, before->read_ns ? before->node : NULL, of_node, seconds);
+    struct usage_ring_point p = usage_point_from_counters(
+        now->node, before->read_ns ? before->node : NULL, of_node, seconds);
     store_point(h, "", "", 0, &p);
     for (size_t i = 0; i < now->n; i++) {
         const struct counted *t = &now->v[i];
-        p = point_of(t->values, map_get(&known, t->sandbox), of_task, seconds);
+        p = usage_point_from_counters(t->values, map_get(&known, t->sandbox), of_task, seconds);
         store_point(h, t->app, t->service, t->slot, &p);
     }
     map_fini(&known);
@@ -81,54 +82,55 @@ static void history_free(struct history *h) {
     mem_free(h);
 }
 
-static void on_step(void *ctx);
+static void on_sample_timer(void *ctx);
 
-static void await_step(struct history *h) {
+static void schedule_next_sample(struct history *h) {
     int64_t step_ms = h->hour.step_ms;
     uv_update_time(h->core->loop);
     timer_start(&h->timer, h->core->loop, step_ms - clock_unix_ms() % step_ms + TIMER_SLACK_MS,
-                on_step, h);
+                on_sample_timer, h);
 }
 
-static void read_step(void *ctx) {
+static void read_sample_counters(void *ctx) {
     counters_read(((struct history *) ctx)->now);
 }
 
-static void on_step_read(void *ctx) {
+static void on_counters_read(void *ctx) {
     struct history *h = ctx;
     h->reading = false;
     if (h->closing) {
         history_free(h);
         return;
     }
-    store_step(h);
-    await_step(h);
+    store_usage_samples(h);
+    schedule_next_sample(h);
 }
 
-static void on_step(void *ctx) {
+static void on_sample_timer(void *ctx) {
     struct history *h = ctx;
     h->step = clock_unix_ms() / h->hour.step_ms;
     if (h->core->stop != CORE_RUNS) return; /* a new job would delay the agent's exit */
-    h->reading = h->step != h->hour.step && counters_list(h->core, "", false, h->now) == 0;
+    h->reading =
+        h->step != h->hour.step && counters_list_running_tasks(h->core, "", false, h->now) == 0;
     if (h->reading) {
-        core_queue(h->core, CORE_QUERIES, "", read_step, on_step_read, h);
+        core_queue_job(h->core, CORE_QUERIES, "", read_sample_counters, on_counters_read, h);
         return;
     }
     counters_fini(h->now);
     *h->now = (struct counters){0};
-    await_step(h);
+    schedule_next_sample(h);
 }
 
 int history_new(struct core *core, struct history **ret) {
     struct history *h = mem_zalloc(sizeof *h);
     if (!h) return -ENOMEM;
     h->core = core;
-    h->month = core_must(metric_store_new(core, "usage", NULL, NULL));
+    h->month = core_require_alloc(metric_store_new(core, "usage", NULL, NULL));
     h->now = &h->both[0];
     h->before = &h->both[1];
     h->hour.step_ms = series_step_ms();
     h->hour.step = clock_unix_ms() / h->hour.step_ms;
-    await_step(h);
+    schedule_next_sample(h);
     *ret = h;
     return 0;
 }
@@ -153,13 +155,14 @@ static void add_averages(void *ctx, struct metric_key key, const struct metric_s
     for (size_t i = 0; !*key.app && i < m->sums.points; i++) m->rounds[i] = points[i].samples;
     if (*key.app ? *q->service && !str_eq(q->service, key.service) : m->base.app != NULL) return;
     Orlop__UsageSeries *to =
-        series_for(&m->sums, (struct series_name){key.app, key.service, "", 0});
+        series_get_or_create(&m->sums, (struct series_name){key.app, key.service, "", 0});
     for (enum series_kind kind = 0; to && kind < SERIES_KINDS; kind++)
         for (size_t i = 0; i < m->sums.points; i++) {
             const double unit = kind == SERIES_CPU ? 1000 : 1;
             if (m->rounds[i] && points[i].known & 1U << kind)
-                series_add(&series_list(to, kind)[i],
-                           (int64_t) (points[i].values[kind] / m->rounds[i] / unit + 0.5));
+                series_add_saturating(
+                    &series_values_of_kind(to, kind)[i],
+                    (int64_t) (points[i].values[kind] / m->rounds[i] / unit + 0.5));
         }
 }
 
@@ -167,11 +170,13 @@ static void month_query_fini(struct metric_query *q) {
     series_fini(&((struct month_query *) (void *) q)->sums);
 }
 
-static void query_month(const struct history *h, const Orlop__UsageHistoryRequest *request,
-                        struct bus_stream *s) {
-    struct month_query *m = core_must(mem_zalloc(sizeof *m));
+static void query_long_term_history(const struct history *h,
+                                    const Orlop__UsageHistoryRequest *request,
+                                    struct bus_stream *s) {
+    struct month_query *m = core_require_alloc(mem_zalloc(sizeof *m));
     arena_init(&m->base.arena, (size_t) 2 * SERIES_BYTES);
-    const Orlop__UsageHistoryRequest *q = core_must(arena_copy(&m->base.arena, &request->base));
+    const Orlop__UsageHistoryRequest *q =
+        core_require_alloc(arena_copy(&m->base.arena, &request->base));
     series_init_window(&m->sums, q, &m->base.arena);
     m->base.app = q->by == ORLOP__USAGE_HISTORY_REQUEST__BY__NODES ? NULL : q->app;
     m->base.window = series_window_of(q->hours, q->now_unix_ms, q->since_unix_ms);
@@ -181,15 +186,15 @@ static void query_month(const struct history *h, const Orlop__UsageHistoryReques
     metric_store_query(h->month, &m->base, s);
 }
 
-void history_answer(const struct history *h, struct bus_stream *s, const uint8_t *body,
-                    size_t len) {
+void history_handle_request(const struct history *h, struct bus_stream *s, const uint8_t *body,
+                            size_t len) {
     struct arena a;
     struct series sums;
     arena_init(&a, SERIES_BYTES);
     const Orlop__UsageHistoryRequest *q =
         arena_unpack(&a, &orlop__usage_history_request__descriptor, body, len);
     if (q && q->hours) {
-        query_month(h, q, s);
+        query_long_term_history(h, q, s);
     } else if (q) {
         usage_ring_query(&h->hour, q, &a, &sums);
         bus_respond_pb(s, &sums.answer.base);

@@ -11,6 +11,7 @@ struct history;
 
 must_use int history_new(struct core *core, struct history **ret);
 void history_close(struct history *h); /* NULL allowed */
-void history_answer(const struct history *h, struct bus_stream *s, const uint8_t *body, size_t len);
+void history_handle_request(const struct history *h, struct bus_stream *s, const uint8_t *body,
+                            size_t len);
 
 #endif

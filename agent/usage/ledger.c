@@ -31,7 +31,7 @@ struct ledger {
     uint64_t closed_id;
 };
 
-static struct amounts *amounts_of(struct map *all, const char *name) {
+static struct amounts *find_or_add_amounts(struct map *all, const char *name) {
     struct amounts *m = map_get(all, name);
     if (!m && (m = mem_zalloc(sizeof *m)) && map_set(all, name, m) < 0) mem_free(steal_ptr(&m));
     return m;
@@ -64,7 +64,7 @@ static Orlop__UsageAmount **encode_amounts(const struct map *all, struct arena *
 
 static void decode_amounts(Orlop__UsageAmount *const *list, size_t n, struct map *ret) {
     for (size_t i = 0; i < n; i++) {
-        struct amounts *m = amounts_of(ret, list[i]->name);
+        struct amounts *m = find_or_add_amounts(ret, list[i]->name);
         if (m) *m = (struct amounts){list[i]->cpu_usec, list[i]->sent_bytes, UNSEEN_KEPT};
     }
 }
@@ -135,17 +135,18 @@ void ledger_free(struct ledger *l) {
 
 /* --- counting --- */
 
-static uint64_t increase(int64_t now, uint64_t counted) {
+static uint64_t counter_increase(int64_t now, uint64_t counted) {
     return now > 0 && (uint64_t) now > counted ? (uint64_t) now - counted : 0;
 }
 
 /* Returns true if S adds something. */
 static bool add_sample(struct ledger *l, const struct ledger_sample *s) {
-    struct amounts none = {0}, *counted = s->attempt ? amounts_of(&l->attempts, s->attempt) : &none;
+    struct amounts none = {0},
+                   *counted = s->attempt ? find_or_add_amounts(&l->attempts, s->attempt) : &none;
     if (!counted) return false;
-    const uint64_t cpu_usec = increase(s->cpu_usec, counted->cpu_usec),
-                   sent_bytes = increase(s->sent_bytes, counted->sent_bytes);
-    struct amounts *sum = cpu_usec || sent_bytes ? amounts_of(&l->open, s->tenant) : NULL;
+    const uint64_t cpu_usec = counter_increase(s->cpu_usec, counted->cpu_usec),
+                   sent_bytes = counter_increase(s->sent_bytes, counted->sent_bytes);
+    struct amounts *sum = cpu_usec || sent_bytes ? find_or_add_amounts(&l->open, s->tenant) : NULL;
     counted->reports_left = s->ended ? ENDED_KEPT : UNSEEN_KEPT;
     if (!sum) return false;
     counted->cpu_usec += cpu_usec;
@@ -173,7 +174,7 @@ static void expire_attempts(struct ledger *l) {
     }
 }
 
-static int close_report(struct ledger *l) {
+static int start_next_report(struct ledger *l) {
     clear_amounts(&l->closed);
     if (!map_len(&l->open)) return 0;
     if (getrandom(&l->closed_id, sizeof l->closed_id, 0) < 0) return -errno;
@@ -182,10 +183,11 @@ static int close_report(struct ledger *l) {
     return 0;
 }
 
-int ledger_report(struct ledger *l, uint64_t counted, struct arena *a, Orlop__UsageReport *ret) {
+int ledger_ack_and_get_report(struct ledger *l, uint64_t counted, struct arena *a,
+                              Orlop__UsageReport *ret) {
     pthread_mutex_lock(&l->mutex);
     expire_attempts(l);
-    int r = l->closed_id == counted || !map_len(&l->closed) ? close_report(l) : 0;
+    int r = l->closed_id == counted || !map_len(&l->closed) ? start_next_report(l) : 0;
     if (r == 0 && map_len(&l->closed)) r = save_ledger(l, true);
     orlop__usage_report__init(ret);
     ret->id = l->closed_id;

@@ -24,7 +24,7 @@ void ledger_free(struct ledger *l);
 
 void ledger_add(struct ledger *l, const struct ledger_sample *samples, size_t n);
 /* Returns the report that follows the one with the ID COUNTED, allocated in A. It is on disk by then. */
-must_use int ledger_report(struct ledger *l, uint64_t counted, struct arena *a,
-                           Orlop__UsageReport *ret);
+must_use int ledger_ack_and_get_report(struct ledger *l, uint64_t counted, struct arena *a,
+                                       Orlop__UsageReport *ret);
 
 #endif

@@ -41,7 +41,7 @@ long process_parse_uid(const char *text) {
     return at ? strtol(at + sizeof key - 1, NULL, 10) : -1;
 }
 
-void process_user(const char *passwd, long uid, char *ret, size_t size) {
+void process_lookup_user_name(const char *passwd, long uid, char *ret, size_t size) {
     for (const char *line = passwd; *line; line += strcspn(line, "\n"), line += *line == '\n') {
         size_t len = strcspn(line, ":\n");
         const char *number = line[len] == ':' ? strchr(line + len + 1, ':') : NULL;
@@ -73,7 +73,7 @@ void process_parse_net(const char *text, const char *device, struct process_traf
 }
 
 /* /proc/net/snmp has a line of column names followed by a line of values. */
-bool process_parse_accepted(const char *text, uint64_t *ret) {
+bool process_parse_tcp_passive_opens(const char *text, uint64_t *ret) {
     const char *name = strstr(text, "\nTcp: "), *value = name ? strstr(name + 1, "\nTcp: ") : NULL;
     if (!value) return false;
     for (name++, value++; !str_starts(name, " PassiveOpens ");) {
@@ -91,23 +91,23 @@ static bool read_stat(int dir, struct process_stat *ret) {
     return fd_read_file(dir, "stat", STAT_MAX, &text, NULL) == 0 && process_parse_stat(text, ret);
 }
 
-void process_net(int pid, const char *sandbox, struct process_traffic *ret_received,
-                 struct process_traffic *ret_sent) {
+void process_read_net_counters(int pid, const char *sandbox, struct process_traffic *ret_received,
+                               struct process_traffic *ret_sent) {
     auto_fd int dir = process_open(pid, sandbox);
     auto_free char *text = NULL;
     if (dir >= 0 && fd_read_file(dir, "net/dev", NET_MAX, &text, NULL) == 0)
         process_parse_net(text, NULL, ret_received, ret_sent);
 }
 
-bool process_accepted(int pid, const char *sandbox, uint64_t *ret) {
+bool process_read_tcp_passive_opens(int pid, const char *sandbox, uint64_t *ret) {
     auto_fd int dir = process_open(pid, sandbox);
     auto_free char *text = NULL;
     return dir >= 0 && fd_read_file(dir, "net/snmp", NET_MAX, &text, NULL) == 0 &&
-           process_parse_accepted(text, ret);
+           process_parse_tcp_passive_opens(text, ret);
 }
 
-void process_guest_net(const char *device, struct process_traffic *ret_received,
-                       struct process_traffic *ret_sent) {
+void process_read_vm_tap_counters(const char *device, struct process_traffic *ret_received,
+                                  struct process_traffic *ret_sent) {
     auto_free char *text = NULL;
     if (fd_read_file(AT_FDCWD, "/proc/thread-self/net/dev", NET_MAX, &text, NULL) == 0)
         process_parse_net(text, device, ret_sent, ret_received); /* reversed on the host side */
@@ -140,7 +140,7 @@ static char *terminal_name(struct arena *a, int number) {
     return arena_strdup(a, text);
 }
 
-static char *state_of(struct arena *a, int pid, const struct process_stat *stat) {
+static char *format_ps_state(struct arena *a, int pid, const struct process_stat *stat) {
     char text[4];
     snprintf(text, sizeof text, "%c%s%s", stat->state, stat->session == pid ? "s" : "",
              stat->threads > 1 ? "l" : "");
@@ -171,11 +171,11 @@ Orlop__Process *process_describe(struct arena *a, int pid, const char *sandbox, 
     p->cpu_msec = stat.cpu_ticks * 1000 / (uint64_t) second;
     p->started_unix_ms = boot_unix_ms + (int64_t) (stat.start_ticks * 1000 / (uint64_t) second);
     long uid = process_parse_uid(status);
-    process_user(passwd, uid - userns_range_of((uint32_t) uid), user, sizeof user);
+    process_lookup_user_name(passwd, uid - userns_range_of((uint32_t) uid), user, sizeof user);
     p->user = arena_strdup(a, user);
     p->terminal = terminal_name(a, stat.terminal);
     p->command = read_command(a, dir);
-    p->state = state_of(a, pid, &stat);
+    p->state = format_ps_state(a, pid, &stat);
     describe_memory(p, &stat);
     return p->user && p->terminal && p->command && p->state ? p : NULL;
 }

@@ -76,8 +76,8 @@ static bool evict_row(struct usage_ring *h, const char *app) {
     return key != NULL;
 }
 
-static struct hour_row *row_for(struct usage_ring *h, const char *app, const char *service,
-                                uint32_t slot) {
+static struct hour_row *find_or_add_row(struct usage_ring *h, const char *app, const char *service,
+                                        uint32_t slot) {
     char key[TENANT_FULL_MAX];
     snprintf(key, sizeof key, "%s/%s/%u", app, service, slot);
     struct hour_row *row = map_get(&h->rows, key);
@@ -97,7 +97,7 @@ static struct hour_row *row_for(struct usage_ring *h, const char *app, const cha
 
 void usage_ring_add(struct usage_ring *h, const char *app, const char *service, uint32_t slot,
                     const struct usage_ring_point *p) {
-    struct hour_row *row = row_for(h, app, service, slot);
+    struct hour_row *row = find_or_add_row(h, app, service, slot);
     if (!row) return;
     while (row->last < h->step)
         memset(row->points[++row->last % USAGE_RING_POINTS], 0xff, sizeof *row->points); /* gaps */
@@ -105,7 +105,7 @@ void usage_ring_add(struct usage_ring *h, const char *app, const char *service, 
     uint16_t *kept = row->points[h->step % USAGE_RING_POINTS];
     for (size_t i = 0; i < SERIES_KINDS; i++) {
         int64_t sum = decode_value(kept[i]);
-        series_add(&sum, p->v[i]);
+        series_add_saturating(&sum, p->v[i]);
         kept[i] = encode_value(sum);
     }
 }
@@ -117,18 +117,18 @@ static bool matches_query(const Orlop__UsageHistoryRequest *q, const struct hour
            (!q->slot || q->slot == row->slot);
 }
 
-static void add_row(const struct hour_row *row, int64_t first, Orlop__UsageSeries *to) {
+static void add_row_to_series(const struct hour_row *row, int64_t first, Orlop__UsageSeries *to) {
     for (enum series_kind kind = 0; kind < SERIES_KINDS; kind++) {
-        int64_t *sums = series_list(to, kind);
+        int64_t *sums = series_values_of_kind(to, kind);
         for (int64_t step = row->first > first ? row->first : first; step <= row->last; step++)
-            series_add(&sums[step - first],
-                       decode_value(row->points[step % USAGE_RING_POINTS][kind]));
+            series_add_saturating(&sums[step - first],
+                                  decode_value(row->points[step % USAGE_RING_POINTS][kind]));
     }
 }
 
 void usage_ring_query(const struct usage_ring *h, const Orlop__UsageHistoryRequest *q,
                       struct arena *a, struct series *ret) {
-    size_t points = series_points(q, h->step_ms) + 1;
+    size_t points = series_point_count(q, h->step_ms) + 1;
     int64_t first = h->step - (int64_t) points + 1;
     void *value;
     series_init(ret, q, a, h->step_ms, h->step, points);
@@ -136,8 +136,8 @@ void usage_ring_query(const struct usage_ring *h, const Orlop__UsageHistoryReque
         const struct hour_row *row = value;
         if (row->last < first || !matches_query(q, row)) continue;
         Orlop__UsageSeries *to =
-            series_for(ret, (struct series_name){row->app, row->service, "", row->slot});
-        if (to) add_row(row, first, to);
+            series_get_or_create(ret, (struct series_name){row->app, row->service, "", row->slot});
+        if (to) add_row_to_series(row, first, to);
     }
     /* Round only after summing, or many nearly idle containers would add up to zero. */
     for (size_t i = 0; i < ret->answer.n_series; i++) {

@@ -48,7 +48,7 @@ struct job {
     Orlop__TaskUsageAnswer answer;
 };
 
-/* --- [pool] ----------------------------------------------------------------------------------- */
+/* --- in the thread pool ----------------------------------------------------------------------- */
 
 struct listing {
     struct job *job;
@@ -100,7 +100,7 @@ static bool is_mount_point(const Orlop__Service *s, const char *path) {
 }
 
 /* Drops a trailing "/etc" entry, which means that /etc contains only mount points. */
-static void drop_bare_etc(struct strv *all) {
+static void drop_trailing_etc_change(struct strv *all) {
     if (!all->n || !str_eq(all->v[all->n - 1] + 1, "/etc")) return;
     mem_free(all->v[--all->n]);
     all->v[all->n] = NULL;
@@ -108,7 +108,7 @@ static void drop_bare_etc(struct strv *all) {
 
 static void add_change(void *ctx, char kind, const char *path) {
     struct changes *c = ctx;
-    if (!str_starts(path, "/etc/")) drop_bare_etc(&c->all);
+    if (!str_starts(path, "/etc/")) drop_trailing_etc_change(&c->all);
     if (is_mount_point(c->spec, path)) return;
     c->bytes += strlen(path) + 4 * sizeof(char *);
     auto_free char *text = c->bytes < USAGE_BYTES / 2 ? mem_printf("%c%s", kind, path) : NULL;
@@ -128,7 +128,7 @@ static void scan_writable_layer(struct job *j, const struct sandbox *s, Orlop__T
     if (j->changes && image_layers(j->images, s->mounted->image_digest, &c.layers, NULL) < 0)
         c.unlisted++;
     fs_diff_scan(upper, &w);
-    drop_bare_etc(&c.all);
+    drop_trailing_etc_change(&c.all);
     u->root_bytes = w.bytes;
     u->changes = arena_alloc(&j->arena, (c.all.n + 1) * sizeof *u->changes);
     while (u->changes && u->n_changes < c.all.n &&
@@ -149,8 +149,9 @@ static void read_counters(struct job *j, const char *parent, const struct sandbo
 
 static void read_traffic(const struct sandbox *s, Orlop__TaskUsage *u) {
     struct process_traffic received = {0}, sent = {0};
-    if (s->own_network) process_net(s->pid, s->name, &received, &sent);
-    for (size_t i = 0; i < s->n_links; i++) process_guest_net(s->links[i], &received, &sent);
+    if (s->own_network) process_read_net_counters(s->pid, s->name, &received, &sent);
+    for (size_t i = 0; i < s->n_links; i++)
+        process_read_vm_tap_counters(s->links[i], &received, &sent);
     u->received_bytes = received.v[0];
     u->sent_bytes = sent.v[0];
     for (size_t i = 0; u->counters && s->own_network && i < array_len(sent.v); i++) {
@@ -166,7 +167,7 @@ static void read_task_usage(struct job *j, const char *parent, const struct sand
     if ((j->sizes || j->changes) && !u->own_kernel) scan_writable_layer(j, s, u);
     if (cgroup_read_usage(parent, s->cgroup, &usage) < 0 ||
         cgroup_read_stats(parent, s->cgroup, &stats) < 0)
-        return; /* it is just ending */
+        return; /* the container is exiting */
     u->time_usec = (uint64_t) clock__ns(CLOCK_MONOTONIC) / 1000;
     u->cpu_usec = usage.cpu_usec;
     u->memory_bytes = usage.memory_bytes;
@@ -178,7 +179,7 @@ static void read_task_usage(struct job *j, const char *parent, const struct sand
     if (j->counters) read_counters(j, parent, s, u);
     read_traffic(s, u);
     if (j->accepted && s->own_network && !u->own_kernel)
-        u->has_accepted = process_accepted(s->pid, s->name, &u->accepted);
+        u->has_accepted = process_read_tcp_passive_opens(s->pid, s->name, &u->accepted);
     struct listing l = {.job = j, .in = s, .of = u};
     if (j->processes && !u->own_kernel)
         (void) !cgroup_list_processes(parent, s->cgroup, add_process, &l);
@@ -199,7 +200,7 @@ static void read_usage(void *ctx) {
     mem_free(text);
 }
 
-/* --- [loop] ----------------------------------------------------------------------------------- */
+/* --- on the event loop ------------------------------------------------------------------------ */
 
 static void free_job(struct job *j) {
     arena_fini(&j->arena);
@@ -208,7 +209,7 @@ static void free_job(struct job *j) {
 
 static void send_usage(void *ctx) {
     struct job *j = ctx;
-    struct bus_stream *s = pending_call_finish(&j->call);
+    struct bus_stream *s = pending_call_detach_stream(&j->call);
     if (s) bus_respond_pb(s, &j->answer.base);
     free_job(j);
 }
@@ -220,7 +221,7 @@ static bool is_selected(const Orlop__TaskUsageRequest *q, const struct map *name
     return q->n_tasks ? (lives || also_exited) && map_get(named, t->id) : lives;
 }
 
-static bool add_links(struct job *j, const Orlop__TaskSpec *spec, struct sandbox *s) {
+static bool add_vm_tap_names(struct job *j, const Orlop__TaskSpec *spec, struct sandbox *s) {
     if (!microvm_wanted(spec->spec) || !spec->n_addresses) return true;
     s->links = arena_alloc(&j->arena, spec->n_addresses * sizeof *s->links);
     for (size_t i = 0; s->links && i < spec->n_addresses; i++)
@@ -228,7 +229,7 @@ static bool add_links(struct job *j, const Orlop__TaskSpec *spec, struct sandbox
     return s->links;
 }
 
-static Orlop__HealthLog *export_probes(struct arena *a, struct probe_log *log) {
+static Orlop__HealthLog *encode_health_check_log(struct arena *a, struct probe_log *log) {
     Orlop__HealthProbe probes[PROBE_LOG_MAX], *list[PROBE_LOG_MAX];
     Orlop__HealthLog m = ORLOP__HEALTH_LOG__INIT;
     for (size_t i = 0; i < log->n; i++) {
@@ -258,15 +259,18 @@ static bool add_task(struct job *j, const struct task *t) {
     u->own_kernel = microvm_wanted(t->st->spec->spec);
     u->revision = t->st->amended ? t->parts.amended : t->st->revision;
     u->trouble = arena_strdup(&j->arena, t->parts.amend_failed);
-    if (j->health && t->parts.probes) u->health = export_probes(&j->arena, t->parts.probes);
+    if (j->health && t->parts.probes)
+        u->health = encode_health_check_log(&j->arena, t->parts.probes);
     if (j->changes) s->mounted = arena_copy(&j->arena, &t->st->spec->spec->base);
     j->answer.tasks[j->answer.n_tasks++] = u;
-    return u->task && u->trouble && (s->mounted || !j->changes) && add_links(j, t->st->spec, s);
+    return u->task && u->trouble && (s->mounted || !j->changes) &&
+           add_vm_tap_names(j, t->st->spec, s);
 }
 
 /* Collects the requested tasks that are on this node. A viewer may name any number, so allocations
  * are sized by this result. */
-static int find_named(const struct rec *rec, const Orlop__TaskUsageRequest *q, struct map *ret) {
+static int find_requested_tasks(const struct rec *rec, const Orlop__TaskUsageRequest *q,
+                                struct map *ret) {
     int r = 0;
     for (size_t i = 0; r == 0 && i < q->n_tasks; i++) {
         struct task *t = rec_task(rec, q->tasks[i]);
@@ -299,7 +303,7 @@ static int select_tasks(struct job *j, const uint8_t *body, size_t len) {
     j->sizes = q->sizes;
     j->changes = q->changes;
     if (q->changes && q->without_values) return -EACCES;
-    int r = find_named(&j->core->rec, q, &named);
+    int r = find_requested_tasks(&j->core->rec, q, &named);
     if (r == 0) r = add_tasks(j, q, &named);
     map_fini(&named);
     return r;
@@ -307,23 +311,24 @@ static int select_tasks(struct job *j, const uint8_t *body, size_t len) {
 
 /* A request that spans tenants is queued under none of them, so it does not wait behind one
  * tenant's requests. */
-static const char *queue_owner(const struct job *j) {
+static const char *app_for_work_queue(const struct job *j) {
     const Orlop__TaskUsageAnswer *m = &j->answer;
-    const char *app = m->n_tasks ? core_app_of(j->core, m->tasks[0]->task) : "";
+    const char *app = m->n_tasks ? core_app_of_task(j->core, m->tasks[0]->task) : "";
     for (size_t i = 1; i < m->n_tasks; i++)
-        if (!tenant_same(app, core_app_of(j->core, m->tasks[i]->task))) return "";
+        if (!tenant_same(app, core_app_of_task(j->core, m->tasks[i]->task))) return "";
     return app;
 }
 
-bool usage_has_room(const struct core *c, const char *app, bool files) {
-    size_t waiting = workq_waiting(&c->threads[files ? CORE_WALKS : CORE_QUERIES], app);
+bool usage_queue_has_capacity(const struct core *c, const char *app, bool files) {
+    size_t waiting =
+        workq_count_tenant_waiting(&c->threads[files ? CORE_WALKS : CORE_QUERIES], app);
     if (!tenant_of(app).set)
         return waiting < (files ? WORKQ_WAITING_MAX : WORKQ_OTHERS_WAITING_MAX);
     return waiting < (files ? USAGE_FILES_WAITING_MAX : USAGE_WAITING_MAX);
 }
 
-void usage_serve(struct core *c, struct image_store *images, struct bus_stream *s,
-                 const uint8_t *body, size_t len) {
+void usage_handle_request(struct core *c, struct image_store *images, struct bus_stream *s,
+                          const uint8_t *body, size_t len) {
     struct job *j = mem_zalloc(sizeof *j);
     if (!j) {
         bus_fail(s, ENOMEM, "out of memory");
@@ -332,8 +337,8 @@ void usage_serve(struct core *c, struct image_store *images, struct bus_stream *
     *j = (struct job){.core = c, .images = images, .answer = ORLOP__TASK_USAGE_ANSWER__INIT};
     arena_init(&j->arena, USAGE_BYTES);
     int r = select_tasks(j, body, len);
-    const char *app = r == 0 ? queue_owner(j) : "";
-    if (r == 0 && !usage_has_room(c, app, j->sizes || j->changes)) r = -EAGAIN;
+    const char *app = r == 0 ? app_for_work_queue(j) : "";
+    if (r == 0 && !usage_queue_has_capacity(c, app, j->sizes || j->changes)) r = -EAGAIN;
     if (r < 0) {
         bus_fail(s, -r, "%s",
                  r == -ENOMEM   ? "out of memory"
@@ -344,6 +349,6 @@ void usage_serve(struct core *c, struct image_store *images, struct bus_stream *
         return;
     }
     pending_call_accept(&j->call, s);
-    core_queue(c, j->sizes || j->changes ? CORE_WALKS : CORE_QUERIES, app, read_usage, send_usage,
-               j);
+    core_queue_job(c, j->sizes || j->changes ? CORE_WALKS : CORE_QUERIES, app, read_usage,
+                   send_usage, j);
 }

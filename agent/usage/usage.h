@@ -13,9 +13,9 @@ enum { USAGE_BYTES = BUS_FRAME_MAX, USAGE_PROCESSES_MAX = 10000 };
 enum { USAGE_WAITING_MAX = 512, USAGE_FILES_WAITING_MAX = 8 };
 
 struct image_store;
-void usage_serve(struct core *c, struct image_store *images, struct bus_stream *s,
-                 const uint8_t *body, size_t len);
-bool usage_has_room(const struct core *c, const char *app,
-                    bool files); /* true if another request may be queued */
+void usage_handle_request(struct core *c, struct image_store *images, struct bus_stream *s,
+                          const uint8_t *body, size_t len);
+bool usage_queue_has_capacity(const struct core *c, const char *app,
+                              bool files); /* true if another request may be queued */
 
 #endif

@@ -82,7 +82,7 @@ static void run_scan(void *ctx) {
              prepare_task_dir(&x->owner->core->paths, x->id, dir));
     x->n_watches = 0;
     x->scan = (struct anonymous_scan){.on_directory = watch_directory, .ctx = x};
-    x->result = anonymous_are_unchanged(parent, &x->scan);
+    x->result = anonymous_volumes_are_unchanged(parent, &x->scan);
 }
 
 static void start_scan(void *ctx);
@@ -91,7 +91,7 @@ static void on_scanned(void *ctx) {
     struct watched_task *x = ctx;
     struct anonymous_watch *w = x->owner;
     struct task *t = w->closed ? NULL : rec_task(&w->core->rec, x->id);
-    bool exists = t && prepare_has_anonymous(&w->core->paths, x->id);
+    bool exists = t && prepare_has_anonymous_volumes(&w->core->paths, x->id);
     int64_t gap_ms = SCAN_GAP_MS + (int64_t) (x->scan.entries / ENTRIES_PER_GAP_MS);
     x->scanning = false;
     x->unchanged = x->result;
@@ -116,8 +116,8 @@ static void start_scan(void *ctx) {
     x->stale = false;
     x->inotify = x->owner->inotify;
     if (x->final_scan == FINAL_DUE) x->final_scan = FINAL_RUNNING;
-    core_queue(core, x->final_scan == FINAL_RUNNING ? CORE_TASKS : CORE_QUERIES,
-               core_app_of(core, x->id), run_scan, on_scanned, x);
+    core_queue_job(core, x->final_scan == FINAL_RUNNING ? CORE_TASKS : CORE_QUERIES,
+                   core_app_of_task(core, x->id), run_scan, on_scanned, x);
 }
 
 static void scan_soon(struct watched_task *x) {
@@ -179,12 +179,12 @@ static void open_inotify(struct anonymous_watch *w) {
 
 /* ---- interface ---- */
 
-void anonymous_watch_report(struct anonymous_watch *w, const struct task *t,
-                            Orlop__TaskStatus *status) {
+void anonymous_watch_update_task_status(struct anonymous_watch *w, const struct task *t,
+                                        Orlop__TaskStatus *status) {
     struct watched_task *x = map_get(&w->tasks, t->id);
     if (!x) {
         if (w->inotify < 0) open_inotify(w);
-        x = core_must(mem_zalloc(sizeof *x));
+        x = core_require_alloc(mem_zalloc(sizeof *x));
         x->owner = w;
         x->state = -1;
         memcpy(x->id, t->id, sizeof x->id);
@@ -201,7 +201,7 @@ void anonymous_watch_report(struct anonymous_watch *w, const struct task *t,
 
 struct anonymous_watch *anonymous_watch_new(struct core *core, anonymous_watch_fn *changed,
                                             void *ctx) {
-    struct anonymous_watch *w = core_must(mem_zalloc(sizeof *w));
+    struct anonymous_watch *w = core_require_alloc(mem_zalloc(sizeof *w));
     *w = (struct anonymous_watch){
         .core = core, .changed = changed, .ctx = ctx, .inotify = -1, .refs = 1};
     return w;

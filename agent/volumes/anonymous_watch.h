@@ -18,7 +18,7 @@ struct anonymous_watch *anonymous_watch_new(struct core *core, anonymous_watch_f
 void anonymous_watch_close(struct anonymous_watch *w);
 /* Completes the STATUS of T, which has anonymous volumes. It delays `gone` for one last scan, because the scheduler
  * may then delete unchanged volumes. The first call starts to track T, until it or its volumes are gone. */
-void anonymous_watch_report(struct anonymous_watch *w, const struct task *t,
-                            Orlop__TaskStatus *status);
+void anonymous_watch_update_task_status(struct anonymous_watch *w, const struct task *t,
+                                        Orlop__TaskStatus *status);
 
 #endif

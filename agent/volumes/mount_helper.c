@@ -37,7 +37,7 @@ struct place {
     struct list waiting;  /* the helper works for the first waiter */
     struct helper helper; /* orlop-mount */
     struct helper_watch *watch;
-    uint64_t switches; /* its context switches at the last poll */
+    uint64_t switches; /* the helper's context switches at the last poll */
     int64_t moved_ms;  /* when that number last changed */
     bool hangs;
     int64_t wanted_ms;
@@ -52,7 +52,7 @@ struct places {
 
 /* ---- waiters ---- */
 
-static void waiter_end(struct waiter *w, int fd, bool file, const struct err *err) {
+static void complete_waiter(struct waiter *w, int fd, bool file, const struct err *err) {
     mount_helper_cb cb = w->cb;
     void *ctx = w->ctx;
     list_del(&w->node);
@@ -97,7 +97,7 @@ static int start_helper(struct place *p, const struct waiter *w, struct err *err
 
 /* ---- one mount source ---- */
 
-static void place_free(struct place *p) {
+static void mount_source_free(struct place *p) {
     (void) map_del(&p->places->all, p->name);
     if (!map_len(&p->places->all)) timer_stop(&p->places->look);
     mem_free(p->name);
@@ -110,8 +110,8 @@ static void serve_next_waiter(struct place *p) {
     struct err err = {0};
     p->hangs = false;
     for (struct waiter *w; (w = first_waiter(p)) && start_helper(p, w, &err) < 0;)
-        waiter_end(w, err.code, false, &err);
-    if (!first_waiter(p)) place_free(p);
+        complete_waiter(w, err.code, false, &err);
+    if (!first_waiter(p)) mount_source_free(p);
 }
 
 static int read_response(const struct place *p, bool *ret_file, struct err *err) {
@@ -143,7 +143,7 @@ static void on_exited(void *ctx, int wait_status) {
     list_del(&w->node);
     list_init(&w->node);
     serve_next_waiter(p);
-    waiter_end(w, fd, file, &err);
+    complete_waiter(w, fd, file, &err);
 }
 
 /* ---- hang detection ---- */
@@ -160,21 +160,21 @@ static uint64_t context_switches(pid_t pid) {
     return sum;
 }
 
-static void fail_waiters(struct place *p) {
+static void report_hang_to_waiters(struct place *p) {
     struct err err = {0};
     struct waiter *w = first_waiter(p);
-    if (w) mount_server_error(&w->what->how, w->what->volume, p->text);
+    if (w) mount_server_format_hang_error(&w->what->how, w->what->volume, p->text);
     log_warn("place.hangs", "what=\"%s\" next=\"retry until it responds\"", p->text);
     (void) err_say(&err, -EAGAIN, "%s", p->text);
     p->hangs = true;
-    while ((w = first_waiter(p))) waiter_end(w, err.code, false, &err);
+    while ((w = first_waiter(p))) complete_waiter(w, err.code, false, &err);
 }
 
 static void look(struct place *p, int64_t now_ms) {
     uint64_t switches = context_switches(p->helper.pid);
     if (switches != p->switches) p->moved_ms = now_ms;
     p->switches = switches;
-    if (!p->hangs && now_ms - p->moved_ms >= MOUNT_HELPER_STALL_MS) fail_waiters(p);
+    if (!p->hangs && now_ms - p->moved_ms >= MOUNT_HELPER_STALL_MS) report_hang_to_waiters(p);
     if (p->hangs && now_ms - p->wanted_ms >= MOUNT_HELPER_WANTED_MS)
         (void) kill(p->helper.pid, SIGKILL);
 }
@@ -189,10 +189,10 @@ static void on_poll(void *ctx) {
 
 /* ---- interface ---- */
 
-static struct place *place_new(struct places *p, const char *name) {
-    struct place *x = core_must(mem_zalloc(sizeof *x));
+static struct place *mount_source_new(struct places *p, const char *name) {
+    struct place *x = core_require_alloc(mem_zalloc(sizeof *x));
     x->places = p;
-    x->name = core_must(mem_strdup(name));
+    x->name = core_require_alloc(mem_strdup(name));
     list_init(&x->waiting);
     if (map_set(&p->all, name, x) < 0) core_fatal("cannot track a mount", -ENOMEM);
     if (map_len(&p->all) == 1)
@@ -210,15 +210,15 @@ void mount_helper_mount(struct places *p, const struct prepared_mount *what, int
         cb(ctx, err.code, false, &err);
         return;
     }
-    struct waiter *w = core_must(mem_zalloc(sizeof *w));
-    if (!x) x = place_new(p, what->name);
+    struct waiter *w = core_require_alloc(mem_zalloc(sizeof *w));
+    if (!x) x = mount_source_new(p, what->name);
     *w = (struct waiter){.what = what, .root = root, .cb = cb, .ctx = ctx};
     list_add_tail(&x->waiting, &w->node);
     x->wanted_ms = clock_mono_ms();
     if (is_new) serve_next_waiter(x);
 }
 
-static const char *name_of(const Orlop__TaskSpec *task, const Orlop__Mount *m) {
+static const char *mount_source_name(const Orlop__TaskSpec *task, const Orlop__Mount *m) {
     if (m->kind == ORLOP__MOUNT__KIND__BIND) return m->source;
     for (size_t i = 0; i < task->n_volumes; i++)
         if (m->kind == ORLOP__MOUNT__KIND__VOLUME && str_eq(task->volumes[i]->key, m->source))
@@ -226,10 +226,10 @@ static const char *name_of(const Orlop__TaskSpec *task, const Orlop__Mount *m) {
     return "";
 }
 
-bool mount_helper_hang(struct places *p, const Orlop__TaskSpec *task,
-                       char text[static ERR_TEXT_MAX]) {
+bool mount_helper_find_hung_source(struct places *p, const Orlop__TaskSpec *task,
+                                   char text[static ERR_TEXT_MAX]) {
     for (size_t i = 0; map_len(&p->all) && i < task->spec->n_mounts; i++) {
-        struct place *x = map_get(&p->all, name_of(task, task->spec->mounts[i]));
+        struct place *x = map_get(&p->all, mount_source_name(task, task->spec->mounts[i]));
         if (!x || !x->hangs) continue;
         x->wanted_ms = clock_mono_ms();
         memcpy(text, x->text, ERR_TEXT_MAX);

@@ -20,7 +20,7 @@ void mount_helper_close(struct places *p); /* no requests may be pending; kills 
 void mount_helper_mount(struct places *p, const struct prepared_mount *what, int root,
                         mount_helper_cb cb, void *ctx);
 /* True if one of TASK's mounts hangs; TEXT names it. Also marks that mount as still wanted. */
-bool mount_helper_hang(struct places *p, const Orlop__TaskSpec *task,
-                       char text[static ERR_TEXT_MAX]);
+bool mount_helper_find_hung_source(struct places *p, const Orlop__TaskSpec *task,
+                                   char text[static ERR_TEXT_MAX]);
 
 #endif

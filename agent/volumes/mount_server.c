@@ -47,8 +47,8 @@ bool mount_server(const struct mount_how *how, char *mounts, char ret[static MOU
     return parse_server(how->source, ret);
 }
 
-void mount_server_error(const struct mount_how *how, const char *volume,
-                        char ret[static ERR_TEXT_MAX]) {
+void mount_server_format_hang_error(const struct mount_how *how, const char *volume,
+                                    char ret[static ERR_TEXT_MAX]) {
     char server[MOUNT_SERVER_MAX];
     auto_free char *mounts = NULL;
     const char *source = how->source;

@@ -35,7 +35,7 @@ static void layer_id(const char *parent, const char *diff, char ret[static HEX_L
 }
 
 /* A short link name, because overlayfs limits the length of its mount options. */
-static void link_of(const char *id, char ret[static LINK_LEN + 1]) {
+static void overlay_link_name(const char *id, char ret[static LINK_LEN + 1]) {
     static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
     char sum[HEX_LEN + 1];
     files_sha256(id, strlen(id), sum);
@@ -47,12 +47,13 @@ static void link_of(const char *id, char ret[static LINK_LEN + 1]) {
     ret[LINK_LEN] = 0;
 }
 
-static int put_layer(const struct build_base *b, const char *id, const char *diff,
-                     const char *below, struct err *err) {
+static int write_overlay_layer_entry(const struct build_base *b, const char *id, const char *diff,
+                                     const char *below, struct err *err) {
     char link[LINK_LEN + 1], path[PATHS_FULL_MAX * 2], target[PATHS_FULL_MAX * 2];
-    link_of(id, link);
-    int r = files_put(b->dir, link, strlen(link), err, "overlay/%s/link", id);
-    if (r == 0 && *below) r = files_put(b->dir, below, strlen(below), err, "overlay/%s/lower", id);
+    overlay_link_name(id, link);
+    int r = files_write_in_dir(b->dir, link, strlen(link), err, "overlay/%s/link", id);
+    if (r == 0 && *below)
+        r = files_write_in_dir(b->dir, below, strlen(below), err, "overlay/%s/lower", id);
     if (r < 0) return r;
     snprintf(path, sizeof path, "%s/overlay/%s/diff", b->dir, id);
     snprintf(target, sizeof target, "%s/layers/%s", b->images, diff + PREFIX_LEN);
@@ -74,17 +75,17 @@ static bool has_layer(const struct build_base *b, const char *id) {
 }
 
 /* "l/NEAREST:l/NEXT" */
-static void push_lower(struct buf *lower, const char *id) {
+static void prepend_lower_dir(struct buf *lower, const char *id) {
     char link[LINK_LEN + 1];
     auto_free char *rest = need(mem_strdup(buf_str(lower)));
-    link_of(id, link);
+    overlay_link_name(id, link);
     buf_reset(lower);
     buf_printf(lower, "l/%s%s%s", link, *rest ? ":" : "", rest);
 }
 
 /* Registers IMAGE's layers. RET is the top layer's ID, or "" if a layer is not on this node. */
-static int put_layers(struct build_base *b, const Orlop__ImageInfo *image,
-                      char ret[static HEX_LEN + 1], struct err *err) {
+static int register_image_layers(struct build_base *b, const Orlop__ImageInfo *image,
+                                 char ret[static HEX_LEN + 1], struct err *err) {
     char parent[HEX_LEN + 1] = "", id[HEX_LEN + 1], path[PATHS_FULL_MAX * 2];
     struct buf lower;
     int r = 0;
@@ -96,13 +97,13 @@ static int put_layers(struct build_base *b, const Orlop__ImageInfo *image,
         if (access(path, F_OK) < 0) goto out;
         layer_id(parent, diff, id);
         if (!has_layer(b, id)) {
-            r = put_layer(b, id, diff, buf_str(&lower), err);
+            r = write_overlay_layer_entry(b, id, diff, buf_str(&lower), err);
             json_t *layer = need(json_pack("{s:s, s:s, s:s, s:i}", "id", id, "created", LONG_AGO,
                                            "diff-digest", diff, "diff-size", 1));
             if (*parent) ensure(json_object_set_new(layer, "parent", json_string(parent)) == 0);
             ensure(json_array_append_new(b->layers, layer) == 0);
         }
-        push_lower(&lower, id);
+        prepend_lower_dir(&lower, id);
         memcpy(parent, id, sizeof parent);
     }
     memcpy(ret, parent, sizeof parent);
@@ -113,15 +114,15 @@ out:
 
 /* ---- documents ---- */
 
-static int put_json(const struct build_base *b, const json_t *doc, const char *name,
-                    struct err *err) {
+static int write_store_json(const struct build_base *b, const json_t *doc, const char *name,
+                            struct err *err) {
     char *text = need(json_dumps(doc, JSON_COMPACT));
-    int r = files_put(b->dir, text, strlen(text), err, "%s", name);
+    int r = files_write_in_dir(b->dir, text, strlen(text), err, "%s", name);
     mem_free(text);
     return r;
 }
 
-json_t *build_base_document(const struct build_base *b, const char *digest, struct err *err) {
+json_t *build_base_read_json_blob(const struct build_base *b, const char *digest, struct err *err) {
     char path[PATHS_FULL_MAX * 2];
     auto_free char *text = NULL;
     size_t n;
@@ -134,7 +135,7 @@ json_t *build_base_document(const struct build_base *b, const char *digest, stru
 
 /* containers/storage needs one history entry per layer, which not every image has. Volumes are
  * removed here and restored in the result, because Buildah discards what RUN writes to them. */
-static void amend_config(json_t *config, size_t n_layers) {
+static void fix_history_and_drop_volumes(json_t *config, size_t n_layers) {
     size_t i, n = 0;
     json_t *step, *history = json_object_get(config, "history");
     json_array_foreach(history, i, step) n += !json_is_true(json_object_get(step, "empty_layer"));
@@ -150,7 +151,7 @@ static void amend_config(json_t *config, size_t n_layers) {
 /* Prevents cache poisoning. Buildah identifies a base by its layers and history, which an image
  * with different ENV, SHELL or ONBUILD can copy, so DIGEST is appended to the history. "history" is
  * moved to the end, because the last of several keys that differ only in case wins. */
-static void mark_history(json_t *config, const char *digest) {
+static void append_digest_to_history(json_t *config, const char *digest) {
     json_t *history = json_incref(json_object_get(config, "history"));
     json_t *mark = json_pack("{s:s, s:s+, s:b}", "created", LONG_AGO, "created_by", BUILD_BASE_MARK,
                              digest, "empty_layer", true);
@@ -159,7 +160,7 @@ static void mark_history(json_t *config, const char *digest) {
     ensure(json_object_set_new(config, "history", history) == 0);
 }
 
-static int check_list(const json_t *triggers, const char *name, struct err *err) {
+static int check_onbuild_triggers(const json_t *triggers, const char *name, struct err *err) {
     const json_t *one;
     size_t i;
     json_array_foreach(triggers, i, one) {
@@ -172,14 +173,14 @@ static int check_list(const json_t *triggers, const char *name, struct err *err)
 
 /* The translator (dockerfile.h) runs ONBUILD triggers itself. Buildah's keys are
  * case-insensitive. */
-static int remove_triggers(json_t *config, const char *name, struct err *err) {
+static int remove_onbuild_triggers(json_t *config, const char *name, struct err *err) {
     const char *outer, *key;
     json_t *part, *value;
     int r = 0;
     json_object_foreach(config, outer, part) {
         json_object_foreach(part, key, value) {
             if (r < 0 || strcasecmp(key, "OnBuild") != 0) continue;
-            r = check_list(value, name, err);
+            r = check_onbuild_triggers(value, name, err);
             (void) json_array_clear(value); /* fails for null */
         }
     }
@@ -187,7 +188,7 @@ static int remove_triggers(json_t *config, const char *name, struct err *err) {
 }
 
 /* Other keys could make Buildah parse it as a schema 1 manifest, which embeds a configuration. */
-static void trim_manifest(json_t *manifest) {
+static void remove_unknown_manifest_keys(json_t *manifest) {
     const char *key;
     json_t *value;
     void *next;
@@ -198,8 +199,8 @@ static void trim_manifest(json_t *manifest) {
     }
 }
 
-static json_t *image_of(const char *id, const char *name, const char *layer, const char *manifest,
-                        const char *config) {
+static json_t *make_storage_image_entry(const char *id, const char *name, const char *layer,
+                                        const char *manifest, const char *config) {
     char sum[HEX_LEN + 1];
     auto_free char *key = need(mem_printf("sha256:%s", id));
     files_sha256(manifest, strlen(manifest), sum);
@@ -213,17 +214,17 @@ static json_t *image_of(const char *id, const char *name, const char *layer, con
 }
 
 /* containers/storage encodes a key that is not a plain file name as "=" plus its base64. */
-static int put_config(const struct build_base *b, const char *id, const char *config,
-                      struct err *err) {
+static int write_image_config(const struct build_base *b, const char *id, const char *config,
+                              struct err *err) {
     unsigned char name[128];
     auto_free char *key = need(mem_printf("sha256:%s", id));
     EVP_EncodeBlock(name, (const unsigned char *) key, (int) strlen(key));
-    return files_put(b->dir, config, strlen(config), err, "overlay-images/%s/=%s", id,
-                     (const char *) name);
+    return files_write_in_dir(b->dir, config, strlen(config), err, "overlay-images/%s/=%s", id,
+                              (const char *) name);
 }
 
-static int put_image(struct build_base *b, json_t *manifest, json_t *config, const char *name,
-                     const char *layer, struct err *err) {
+static int register_image(struct build_base *b, json_t *manifest, json_t *config, const char *name,
+                          const char *layer, struct err *err) {
     char id[HEX_LEN + 1];
     char *text = need(json_dumps(config, JSON_COMPACT));
     files_sha256(text, strlen(text), id);
@@ -232,11 +233,11 @@ static int put_image(struct build_base *b, json_t *manifest, json_t *config, con
     ensure(json_object_set_new(d, "digest", json_string(digest)) == 0);
     ensure(json_object_set_new(d, "size", json_integer((json_int_t) strlen(text))) == 0);
     char *m = need(json_dumps(manifest, JSON_COMPACT));
-    int r = files_put(b->dir, m, strlen(m), err, "overlay-images/%s/manifest", id);
-    if (r == 0) r = put_config(b, id, text, err);
+    int r = files_write_in_dir(b->dir, m, strlen(m), err, "overlay-images/%s/manifest", id);
+    if (r == 0) r = write_image_config(b, id, text, err);
     /* All names of an image share one entry. */
     size_t i;
-    json_t *other, *same = NULL, *entry = image_of(id, name, layer, m, text);
+    json_t *other, *same = NULL, *entry = make_storage_image_entry(id, name, layer, m, text);
     json_array_foreach(b->list, i,
                        other) if (str_eq(json_string_value(json_object_get(other, "id")), id))
         same = other;
@@ -256,7 +257,7 @@ static int put_image(struct build_base *b, json_t *manifest, json_t *config, con
 static bool has_no_layers(const struct build_base *b, const char *digest) {
     struct err err = {0};
     if (!build_base_is_digest(digest) || !build_base_is_public(b, digest)) return false;
-    json_auto_t *manifest = build_base_document(b, digest, &err);
+    json_auto_t *manifest = build_base_read_json_blob(b, digest, &err);
     const json_t *layers = json_object_get(manifest, "layers");
     return json_is_array(layers) && !json_array_size(layers);
 }
@@ -264,28 +265,28 @@ static bool has_no_layers(const struct build_base *b, const char *digest) {
 int build_base_add(struct build_base *b, const Orlop__ImageInfo *image, const char *name,
                    struct err *err) {
     char layer[HEX_LEN + 1];
-    int r = put_layers(b, image, layer, err);
+    int r = register_image_layers(b, image, layer, err);
     if (r == 0 && !*layer && !has_no_layers(b, image->digest))
         r = err_say(err, -ENOENT, "image %s is not on this node", name);
-    json_t *manifest = r == 0 ? build_base_document(b, image->digest, err) : NULL;
+    json_t *manifest = r == 0 ? build_base_read_json_blob(b, image->digest, err) : NULL;
     const char *digest =
         json_string_value(json_object_get(json_object_get(manifest, "config"), "digest"));
-    json_t *config = digest ? build_base_document(b, digest, err) : NULL;
+    json_t *config = digest ? build_base_read_json_blob(b, digest, err) : NULL;
     if (config) {
         ensure(json_object_set_new(b->added, image->digest, json_deep_copy(manifest)) == 0);
-        amend_config(config, image->n_layers);
-        mark_history(config, image->digest);
-        trim_manifest(manifest);
-        r = remove_triggers(config, name, err);
-        if (r == 0) r = put_image(b, manifest, config, name, layer, err);
+        fix_history_and_drop_volumes(config, image->n_layers);
+        append_digest_to_history(config, image->digest);
+        remove_unknown_manifest_keys(manifest);
+        r = remove_onbuild_triggers(config, name, err);
+        if (r == 0) r = register_image(b, manifest, config, name, layer, err);
     } else if (r == 0) {
         r = -EBADMSG;
     }
     json_decref(config);
     json_decref(manifest);
     /* A pull may have added layers. */
-    if (r == 0) r = put_json(b, b->layers, "overlay-layers/layers.json", err);
-    return r == 0 ? put_json(b, b->list, "overlay-images/images.json", err) : r;
+    if (r == 0) r = write_store_json(b, b->layers, "overlay-layers/layers.json", err);
+    return r == 0 ? write_store_json(b, b->list, "overlay-images/images.json", err) : r;
 }
 
 /* Returns 1 for a private blob, 0 for a public one, or -ENOENT. */
@@ -310,14 +311,14 @@ bool build_base_is_digest(const char *text) {
     return text && str_starts(text, "sha256:") && image_digest_parse(text, hex, NULL) == 0;
 }
 
-static json_t *document_if_here(const struct build_base *b, const char *digest) {
+static json_t *read_json_blob_if_present(const struct build_base *b, const char *digest) {
     struct err err = {0};
-    return build_base_is_digest(digest) ? build_base_document(b, digest, &err) : NULL;
+    return build_base_is_digest(digest) ? build_base_read_json_blob(b, digest, &err) : NULL;
 }
 
 json_t *build_base_config(const struct build_base *b, const char *digest) {
-    json_auto_t *manifest = document_if_here(b, digest);
-    json_t *config = document_if_here(
+    json_auto_t *manifest = read_json_blob_if_present(b, digest);
+    json_t *config = read_json_blob_if_present(
         b, json_string_value(json_object_get(json_object_get(manifest, "config"), "digest")));
     return config;
 }
@@ -333,7 +334,8 @@ void build_base_read_layers(const struct build_base *b, Orlop__ImageInfo *image,
     image->n_layers = i == n ? n : 0;
 }
 
-void build_base_sanitize(const struct build_base *b, Orlop__ImageListAnswer *all, struct arena *a) {
+void build_base_sanitize_image_list(const struct build_base *b, Orlop__ImageListAnswer *all,
+                                    struct arena *a) {
     for (size_t i = 0; i < all->n_images; i++) {
         Orlop__ImageInfo *m = all->images[i];
         m->n_names = 0;
@@ -346,16 +348,16 @@ int build_base_open(struct build_base *b, const Orlop__ImageListAnswer *all, str
     b->layers = need(json_array());
     b->list = need(json_array());
     b->added = need(json_object());
-    int r = files_put(b->dir, "", 0, err, "overlay-layers/layers.lock");
-    if (r == 0) r = files_put(b->dir, "", 0, err, "overlay-images/images.lock");
+    int r = files_write_in_dir(b->dir, "", 0, err, "overlay-layers/layers.lock");
+    if (r == 0) r = files_write_in_dir(b->dir, "", 0, err, "overlay-images/images.lock");
     auto_free char *links = need(mem_printf("%s/overlay/l", b->dir));
     if (r == 0 && (r = fd_mkdirs(AT_FDCWD, links, 0700)) < 0)
         (void) err_set(err, r, "cannot create %s", links);
     for (size_t i = 0; r == 0 && i < all->n_images; i++)
         if (blob_privacy(b, all->images[i]->digest) == 0)
-            r = put_layers(b, all->images[i], layer, err);
-    if (r == 0) r = put_json(b, b->layers, "overlay-layers/layers.json", err);
-    if (r == 0) r = put_json(b, b->list, "overlay-images/images.json", err);
+            r = register_image_layers(b, all->images[i], layer, err);
+    if (r == 0) r = write_store_json(b, b->layers, "overlay-layers/layers.json", err);
+    if (r == 0) r = write_store_json(b, b->list, "overlay-images/images.json", err);
     return r;
 }
 
@@ -366,7 +368,7 @@ void build_base_close(struct build_base *b) {
     b->layers = b->list = b->added = NULL;
 }
 
-bool build_base_lost(const struct build_base *b, const char *root) {
+bool build_base_cache_has_lost_layers(const struct build_base *b, const char *root) {
     auto_free char *path = need(mem_printf("%s/overlay-layers/layers.json", root));
     json_t *own = json_load_file(path, 0, NULL), *layer, *other;
     size_t i, k;

@@ -26,7 +26,8 @@ struct build_base {
 
 /* Sanitizes ALL, which comes from untrusted nodes, because layers become paths here. Drops the names and reads the
  * layers from the local store (none if the image is absent). Omitted tenant layers stay omitted. */
-void build_base_sanitize(const struct build_base *b, Orlop__ImageListAnswer *all, struct arena *a);
+void build_base_sanitize_image_list(const struct build_base *b, Orlop__ImageListAnswer *all,
+                                    struct arena *a);
 void build_base_read_layers(const struct build_base *b, Orlop__ImageInfo *image, struct arena *a);
 
 /* Creates the store with the local, non-tenant layers of ALL, and no images. */
@@ -44,12 +45,12 @@ bool build_base_is_public(const struct build_base *b, const char *digest);
 bool build_base_is_private(const struct build_base *b, const char *digest);
 
 /* Parses a JSON blob of the image store. Returns a new reference, or NULL with ERR. */
-json_t *build_base_document(const struct build_base *b, const char *digest, struct err *err);
+json_t *build_base_read_json_blob(const struct build_base *b, const char *digest, struct err *err);
 
 /* The config of image DIGEST as a new reference; NULL if it is not stored here. */
 json_t *build_base_config(const struct build_base *b, const char *digest);
 
 /* True if Buildah's cache in ROOT refers to removed layers, which makes every Buildah command fail. */
-bool build_base_lost(const struct build_base *b, const char *root);
+bool build_base_cache_has_lost_layers(const struct build_base *b, const char *root);
 
 #endif

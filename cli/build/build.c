@@ -51,7 +51,7 @@ static void remove_cgroups(void) {
 }
 
 /* Removes the directories, containers and cgroups that killed builds left behind. */
-static int clean_up(struct build *b, struct err *err) {
+static int remove_killed_build_leftovers(struct build *b, struct err *err) {
     auto_free char *containers = need(mem_printf("%s/overlay-containers", b->cache));
     char pattern[PATHS_FULL_MAX + 8];
     glob_t found = {0};
@@ -75,7 +75,7 @@ static int open_store(struct build *b, struct err *err) {
     snprintf(path, sizeof path, "%s/lock", b->store);
     b->lock = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (b->lock < 0) return err_set(err, -errno, "cannot open %s", path);
-    if (flock(b->lock, LOCK_EX | LOCK_NB) == 0) r = clean_up(b, err);
+    if (flock(b->lock, LOCK_EX | LOCK_NB) == 0) r = remove_killed_build_leftovers(b, err);
     auto_free char *chosen = need(mem_printf("%s/defaultNetworkBackend", b->cache));
     /* Buildah chooses again; another version may not support the saved backend. */
     (void) unlink(chosen);
@@ -83,7 +83,7 @@ static int open_store(struct build *b, struct err *err) {
     return r;
 }
 
-static void make_names(struct build *b) {
+static void init_build_paths(struct build *b) {
     struct rlimit files = {0}, processes = {0};
     const struct paths *p = &b->cli->paths;
     paths_state(p, "build", b->store);
@@ -115,7 +115,7 @@ static void make_names(struct build *b) {
 }
 
 /* Writes a wrapper script, because Buildah's --runtime takes a program without arguments. */
-static int put_runtime(struct build *b, struct err *err) {
+static int write_runtime_wrapper(struct build *b, struct err *err) {
     char self[PROGRAM_PATH_MAX];
     struct buf script;
     int r = program_self(self, err);
@@ -129,7 +129,7 @@ static int put_runtime(struct build *b, struct err *err) {
         else
             buf_putc(&script, *p);
     buf_puts(&script, "' build " STEP_FLAG " \"$@\"\n");
-    r = files_put(b->dir, buf_str(&script), script.len, err, "runtime");
+    r = files_write_in_dir(b->dir, buf_str(&script), script.len, err, "runtime");
     if (r == 0 && chmod(b->runtime, 0700) < 0)
         r = err_set(err, -errno, "cannot set the permissions of %s", b->runtime);
     buf_fini(&script);
@@ -139,12 +139,12 @@ static int put_runtime(struct build *b, struct err *err) {
 static int open_build_dir(struct build *b, struct err *err) {
     int r = open_store(b, err);
     if (r == 0)
-        r = files_put(b->dir, BUILD_SANDBOX_RESOLVER, sizeof BUILD_SANDBOX_RESOLVER - 1, err,
-                      "resolv.conf");
-    if (r == 0) r = files_put(b->dir, "", 0, err, "ignore");
-    if (r == 0) r = files_put(b->dir, "", 0, err, "id");
-    if (r == 0) r = put_runtime(b, err);
-    if (r == 0) r = build_net_save(&b->cli->paths, b->dir, err);
+        r = files_write_in_dir(b->dir, BUILD_SANDBOX_RESOLVER, sizeof BUILD_SANDBOX_RESOLVER - 1,
+                               err, "resolv.conf");
+    if (r == 0) r = files_write_in_dir(b->dir, "", 0, err, "ignore");
+    if (r == 0) r = files_write_in_dir(b->dir, "", 0, err, "id");
+    if (r == 0) r = write_runtime_wrapper(b, err);
+    if (r == 0) r = build_net_save_block_routes(&b->cli->paths, b->dir, err);
     auto_free char *empty = need(mem_printf("%s/empty", b->dir)),
                    *nothing = need(mem_printf("%s/nothing", b->dir));
     if (r == 0 && ((r = fd_mkdirs(AT_FDCWD, empty, 0700)) < 0 ||
@@ -158,7 +158,7 @@ static int open_build_dir(struct build *b, struct err *err) {
 }
 
 /* "buildah version 1.28.2 (...)" -> 128; 0: unknown. */
-static unsigned read_version(struct build *b) {
+static unsigned read_buildah_version(struct build *b) {
     unsigned major, minor;
     char *argv[] = {(char[]){"buildah"}, (char[]){"--version"}, NULL};
     if (program_run(b->program, argv, "", VERSION_MS, b->version, sizeof b->version) != 0) return 0;
@@ -173,7 +173,7 @@ static int list_images(struct build *b) {
     Orlop__ImageListAnswer *answer;
     int r = client_call(b->client, ORLOP__METHOD__IMAGE_LIST, &q, &b->arena, &answer);
     if (r) return r;
-    build_base_sanitize(&b->base, answer, &b->arena);
+    build_base_sanitize_image_list(&b->base, answer, &b->arena);
     b->images = answer;
     return 0;
 }
@@ -201,14 +201,14 @@ static int find_image(struct build *b, char *full, const char *hex, const Orlop_
 }
 
 /* The name in Buildah's store. A digest replaces the tag. */
-static char *stored_name(const char *full, const char *hex) {
+static char *buildah_image_name(const char *full, const char *hex) {
     const char *tag = strrchr(full, ':');
     return need(*hex ? mem_printf("%.*s@sha256:%s", (int) (tag - full), full, hex)
                      : mem_strdup(full));
 }
 
 /* Makes NAME available to FROM, pulling it if it is missing or on request. Returns an exit code. */
-int build__add_image(struct build *b, const char *name) {
+int build__add_base_image(struct build *b, const char *name) {
     if (strv_has(&b->given, name)) return 0;
     auto_free char *full = NULL;
     char hex[IMAGE_HEX_MAX];
@@ -233,7 +233,7 @@ int build__add_image(struct build *b, const char *name) {
         if (!r) r = list_images(b); /* the result's layers are looked up in it */
         if (r) return r;
     }
-    auto_free char *stored = stored_name(full, hex);
+    auto_free char *stored = buildah_image_name(full, hex);
     Orlop__ImageInfo here = *m;
     build_base_read_layers(&b->base, &here, &b->arena);
     if (build_base_add(&b->base, &here, stored, &err) < 0)
@@ -253,12 +253,12 @@ static int run_buildah(struct build *b, const struct strv *args, const struct st
         network, b->dir, b->own, b->quiet || !progress, b->piped, progress ? progress : &none};
     struct err err = {0};
     *error = 0;
-    if (build__write_host_paths(b, &err) < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
+    if (build__write_path_allowlist(b, &err) < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
     return build_sandbox_run(&room, b->program, args, env, error);
 }
 
 /* Only Buildah sees the files of another stage, and it fails if no pattern of a COPY matches. The earlier steps are cached by then. */
-int build__make(struct build *b, const char *text) {
+int build__run_dockerfile(struct build *b, const char *text) {
     char error[BUILD_SANDBOX_LINE_MAX];
     auto_strv struct strv args = {0}, env = {0};
     auto_free char *steps = need(mem_strdup(text));
@@ -266,18 +266,18 @@ int build__make(struct build *b, const char *text) {
     struct build_progress progress;
     int r;
     buildah_build_args(b->what, &b->places, &args, &env);
-    if (b->open_source) buildah_without_git(&env);
+    if (b->open_source) buildah_disable_git_protocols(&env);
     /* Spares each of the many helper processes of Buildah a garbage collection. */
     ensure(strv_add(&env, "GOGC=400") == 0);
     do {
-        if (files_put(b->dir, steps, strlen(steps), &err, "Dockerfile") < 0)
+        if (files_write_in_dir(b->dir, steps, strlen(steps), &err, "Dockerfile") < 0)
             return cli_fail(EXIT_FAILED, "%s", err.text);
         progress = (struct build_progress){.origins = b->origins};
         r = run_buildah(b, &args, &env, &progress, error);
-    } while (r == OWN_FAILURE && buildah_skip_unmatched(error, &b->optional, &steps));
+    } while (r == OWN_FAILURE && buildah_skip_unmatched_copy(error, &b->optional, &steps));
     if (r && *error) {
-        auto_free char *reason = buildah_error(error),
-                       *why = build_progress_error(&progress, reason);
+        auto_free char *reason = buildah_explain_error(error),
+                       *why = build_progress_locate_error(&progress, reason);
         r = cli_fail(EXIT_FAILED, "%s: %s", b->what->image, why);
     }
     if (b->what->no_cache && step_order_newest_first(b->cache, &err) < 0)
@@ -292,8 +292,8 @@ static int translate_dockerfile(struct build *b, const char *path, struct docker
     auto_free char *text = NULL, *needed = NULL;
     const struct compose_build *w = b->what;
     struct dockerfile_ops asks;
-    build__callbacks(b, &asks);
-    asks.buildah = read_version(b);
+    build__init_dockerfile_ops(b, &asks);
+    asks.buildah = read_buildah_version(b);
     int r = 0;
     if (w->dockerfile_inline)
         text = need(mem_strdup(w->dockerfile_inline));
@@ -301,7 +301,7 @@ static int translate_dockerfile(struct build *b, const char *path, struct docker
         r = files_read_text(path, DOCKERFILE_MAX, &text);
     if (r < 0) return err_set(err, r, "cannot read %s", path);
     asks.name = path;
-    r = dockerfile_needed(text, &asks, &needed, err);
+    r = dockerfile_blank_unused_stages(text, &asks, &needed, err);
     if (r == 0) r = dockerfile_translate(needed, &asks, ret, err);
     bool placed = r == -EINVAL && str_starts(err->text, path); /* already has a location */
     return r < 0 && r != -ECANCELED && !placed ? err_wrap(err, r, "%s", path) : r;
@@ -333,7 +333,7 @@ static int export_result(struct build *b, const json_t *image, const struct strv
     if (r < 0 || !n)
         return cli_fail(EXIT_FAILED, "%s: Buildah returned no image ID", b->what->image);
     id[strcspn(id, "\r\n")] = 0;
-    r = build_result_prepare(&b->base, out, &err);
+    r = build_result_add_placeholders(&b->base, out, &err);
     if (r < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
     buildah_store_args(&b->places, &args);
     const char *const push[] = {"push", "--quiet", "--format", "docker", id, to};
@@ -357,14 +357,14 @@ static int reuse_or_build(struct build *b, const struct dockerfile *d, const str
         if (!b->quiet) fputs("--> Using cache for all steps\n", stderr);
         return image_import_quietly(b->client, layout, NULL, b->ret_digest);
     }
-    int r = build__make(b, buf_str(&d->text));
-    if (build__found_setgid(b)) return -EAGAIN;
+    int r = build__run_dockerfile(b, buf_str(&d->text));
+    if (build__found_new_setgid_dirs(b)) return -EAGAIN;
     if (!r) r = export_result(b, d->image, names);
     if (!r && result_cache_store(b, d, &err) < 0) r = cli_fail(EXIT_FAILED, "%s", err.text);
     return r;
 }
 
-/* Returns the same. */
+/* Returns an exit code, or -EAGAIN if the build must be repeated. */
 static int translate_and_build(struct build *b, const char *path, const struct strv *names) {
     struct dockerfile d = {0};
     struct err err = {0};
@@ -372,7 +372,7 @@ static int translate_and_build(struct build *b, const char *path, const struct s
     if (r == 0)
         r = reuse_or_build(b, &d, names);
     else if (r == -ECANCELED) /* already printed; a mounted stage may have failed */
-        r = build__found_setgid(b) ? -EAGAIN : EXIT_FAILED;
+        r = build__found_new_setgid_dirs(b) ? -EAGAIN : EXIT_FAILED;
     else
         r = cli_fail(EXIT_FAILED, "%s: %s", b->what->image, err.text);
     for (size_t i = 0; !r && i < d.warnings.n; i++)
@@ -388,8 +388,8 @@ static int translate_and_build(struct build *b, const char *path, const struct s
 }
 
 /* Deletes the cache if it depends on layers of removed images. */
-static int drop_lost_cache(struct build *b, struct err *err) {
-    if (!build_base_lost(&b->base, b->cache)) return 0;
+static int drop_cache_if_layers_lost(struct build *b, struct err *err) {
+    if (!build_base_cache_has_lost_layers(&b->base, b->cache)) return 0;
     if (flock(b->lock, LOCK_EX) < 0) return err_set(err, -errno, "cannot lock %s", b->store);
     int r = fd_remove_tree(AT_FDCWD, b->cache);
     if (r == 0 && flock(b->lock, LOCK_SH) < 0) r = -errno;
@@ -402,7 +402,7 @@ static int add_context_images(struct build *b) {
     int r = 0;
     for (size_t i = 0; !r && contexts && contexts[i]; i++) {
         const char *name = strstr(contexts[i], image);
-        if (name) r = build__add_image(b, name + sizeof image - 1);
+        if (name) r = build__add_base_image(b, name + sizeof image - 1);
     }
     return r;
 }
@@ -412,13 +412,13 @@ static int run_build(struct build *b, const struct strv *names) {
     auto_free char *path = build_dockerfile_path(b->what);
     int r = list_images(b);
     if (r) return r;
-    if (open_build_dir(b, &err) < 0 || build__add_secrets(b, &err) < 0 ||
-        build_base_open(&b->base, b->images, &err) < 0 || drop_lost_cache(b, &err) < 0)
+    if (open_build_dir(b, &err) < 0 || build__expose_secret_files(b, &err) < 0 ||
+        build_base_open(&b->base, b->images, &err) < 0 || drop_cache_if_layers_lost(b, &err) < 0)
         return cli_fail(EXIT_FAILED, "%s: %s", b->what->image, err.text);
     if (b->peer) r = b->peer->fetch_contexts(b->peer->ctx);
     if (!r) r = add_context_images(b);
     if (r) return r;
-    if (result_cache_open(b, &err) < 0 || build__open_views(b, path, &err) < 0)
+    if (result_cache_open(b, &err) < 0 || build__prepare_context_views(b, path, &err) < 0)
         return cli_fail(EXIT_FAILED, "%s: %s", b->what->image, err.text);
     while ((r = translate_and_build(b, path, names)) == -EAGAIN)
         if (!b->quiet)
@@ -426,8 +426,9 @@ static int run_build(struct build *b, const struct strv *names) {
     return r;
 }
 
-int build__image(struct cli *cli, struct client *c, const struct compose_build *what, bool quiet,
-                 const struct build_peer *peer, char ret_digest[static IMPORT_DIGEST_MAX]) {
+int build__build_image(struct cli *cli, struct client *c, const struct compose_build *what,
+                       bool quiet, const struct build_peer *peer,
+                       char ret_digest[static IMPORT_DIGEST_MAX]) {
     static struct build b; /* too large for the stack */
     b = (struct build){.cli = cli,
                        .client = c,
@@ -445,7 +446,7 @@ int build__image(struct cli *cli, struct client *c, const struct compose_build *
                         what->image);
     int r = cli_paths(cli);
     if (r) return r;
-    make_names(&b);
+    init_build_paths(&b);
     b.origins = need(json_array());
     arena_init(&b.arena, CLIENT_ARENA_MAX);
     struct strv names = {0};
@@ -473,8 +474,8 @@ bool build_local_possible(void) {
 int build_local(struct cli *cli, struct client *c, const struct compose_build *what, bool quiet,
                 bool print_digest) {
     static char digest[IMPORT_DIGEST_MAX];
-    int r = build__image(cli, c, what, quiet, NULL, digest);
-    if (r) node_programs_warn(c, "", PROGRAMS_FOR_BUILDS);
+    int r = build__build_image(cli, c, what, quiet, NULL, digest);
+    if (r) node_programs_warn_missing(c, "", PROGRAMS_FOR_BUILDS);
     if (!r && print_digest) puts(digest);
     if (!r && !quiet) fprintf(stderr, "%s: built\n", what->image);
     return r;

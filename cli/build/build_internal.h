@@ -66,25 +66,26 @@ struct build {
 };
 
 /* Returns an exit code, and prints any error. PEER may be NULL. */
-must_use int build__image(struct cli *cli, struct client *c, const struct compose_build *what,
-                          bool quiet, const struct build_peer *peer,
-                          char ret_digest[static IMPORT_DIGEST_MAX]);
+must_use int build__build_image(struct cli *cli, struct client *c, const struct compose_build *what,
+                                bool quiet, const struct build_peer *peer,
+                                char ret_digest[static IMPORT_DIGEST_MAX]);
 
 /* These two return an exit code, and print any error. */
-must_use int build__add_image(struct build *b, const char *name); /* makes FROM NAME resolve */
-must_use int build__make(struct build *b, const char *text); /* builds a translated Dockerfile */
+must_use int build__add_base_image(struct build *b, const char *name); /* makes FROM NAME resolve */
+must_use int build__run_dockerfile(struct build *b,
+                                   const char *text); /* builds a translated Dockerfile */
 
 /* Rewrites the secret and SSH key paths in B->what to ones that Buildah accepts. */
-must_use int build__add_secrets(struct build *b, struct err *err);
+must_use int build__expose_secret_files(struct build *b, struct err *err);
 
 /* Writes the list of host paths that the next Buildah run can access. */
-must_use int build__write_host_paths(const struct build *b, struct err *err);
+must_use int build__write_path_allowlist(const struct build *b, struct err *err);
 
 /* Prepares filtered views of the build's context directories. */
-must_use int build__open_views(struct build *b, const char *dockerfile, struct err *err);
+must_use int build__prepare_context_views(struct build *b, const char *dockerfile, struct err *err);
 /* Call after Buildah. True if its new layers require the steps of setgid.h for more paths. */
-bool build__found_setgid(struct build *b);
+bool build__found_new_setgid_dirs(struct build *b);
 /* Fills in the translator's callbacks. They return -ECANCELED if the error is already printed. */
-void build__callbacks(struct build *b, struct dockerfile_ops *ret);
+void build__init_dockerfile_ops(struct build *b, struct dockerfile_ops *ret);
 
 #endif

@@ -35,17 +35,17 @@ enum { NO_USER = 65535 }; /* -1 in 16 bits, so never a real account */
 
 /* --- blocked networks ------------------------------------------------------------------------- */
 
-static bool is_within(uint32_t net, uint32_t len, uint32_t outer, uint32_t outer_len) {
+static bool is_subnet_within(uint32_t net, uint32_t len, uint32_t outer, uint32_t outer_len) {
     return len >= outer_len && (uint64_t) (net ^ outer) >> (32 - outer_len) == 0;
 }
 
 static void block_subnet(uint32_t net, uint32_t len, struct buf *to) {
     char cidr[POOLS_CIDR_MAX];
-    if (!is_within(net, len, SLIRP_NET, SLIRP_LEN)) /* internal to slirp4netns */
-        buf_printf(to, "route replace prohibit %s\n", pools_cidr(net, len, cidr));
+    if (!is_subnet_within(net, len, SLIRP_NET, SLIRP_LEN)) /* internal to slirp4netns */
+        buf_printf(to, "route replace prohibit %s\n", pools_format_cidr(net, len, cidr));
 }
 
-void build_net_blocked(char *routes, const struct pools *pools, struct buf *ret) {
+void build_net_format_block_routes(char *routes, const struct pools *pools, struct buf *ret) {
     block_subnet(METADATA_NET, METADATA_LEN, ret);
     if (pools) block_subnet(pools->networks, pools->networks_len, ret);
     if (pools) block_subnet(pools->vips, pools->vips_len, ret);
@@ -56,20 +56,20 @@ void build_net_blocked(char *routes, const struct pools *pools, struct buf *ret)
         if (sscanf(line, "ol%*s %x %*x %*x %*d %*d %*d %x", &to, &mask) != 2) continue;
         uint32_t len = (uint32_t) __builtin_popcount(mask);
         if ((len == 32 || str_starts(line, OVERLAY "\t")) &&
-            !(pools && is_within(ntohl(to), len, pools->networks, pools->networks_len)))
+            !(pools && is_subnet_within(ntohl(to), len, pools->networks, pools->networks_len)))
             block_subnet(ntohl(to), len, ret);
     }
 }
 
-int build_net_save(const struct paths *p, const char *dir, struct err *err) {
+int build_net_save_block_routes(const struct paths *p, const char *dir, struct err *err) {
     auto_free char *routes = NULL;
     struct pools pools;
     struct buf text;
     int r = fd_read_file(AT_FDCWD, "/proc/self/net/route", ROUTES_MAX, &routes, NULL);
     if (r < 0) return err_set(err, r, "cannot read the IP routes");
     buf_init(&text, ROUTES_MAX);
-    build_net_blocked(routes, pools_read_saved(p, &pools) ? &pools : NULL, &text);
-    r = files_put(dir, buf_str(&text), text.len, err, "closed");
+    build_net_format_block_routes(routes, pools_read_saved(p, &pools) ? &pools : NULL, &text);
+    r = files_write_in_dir(dir, buf_str(&text), text.len, err, "closed");
     buf_fini(&text);
     return r;
 }
@@ -170,19 +170,19 @@ static int connect_sandbox(const char *dir, pid_t room) {
                               "route add default via " GATEWAY_IP " dev eth0 onlink\n");
 }
 
-static int open_net(void) {
+static int open_own_netns(void) {
     return open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
 }
 
-int build_net_open(const char *dir, pid_t room) {
+int build_net_connect_sandbox(const char *dir, pid_t room) {
     char path[PROGRAM_PATH_MAX];
     if (program_in_path("slirp4netns", path) < 0) {
         fputs("orlop: the steps of the build have no network: install the package slirp4netns\n",
               stderr);
         return ip_batch(room, "link set lo up\n");
     }
-    auto_fd int host = open_net();
-    auto_fd int gate = host < 0 || unshare(CLONE_NEWNET) < 0 ? -1 : open_net();
+    auto_fd int host = open_own_netns();
+    auto_fd int gate = host < 0 || unshare(CLONE_NEWNET) < 0 ? -1 : open_own_netns();
     if (gate < 0 || setns(host, CLONE_NEWNET) < 0)
         return cli_fail(EXIT_FAILED, "cannot create a network namespace: %s", err_text(errno));
     int r = start_slirp(path, gate);

@@ -12,11 +12,11 @@
 #include "proto/model/pools.h"
 
 /* Writes the blocked ranges as `ip -batch` lines. ROUTES is /proc/net/route, and is modified. POOLS may be NULL. */
-void build_net_blocked(char *routes, const struct pools *pools, struct buf *ret);
+void build_net_format_block_routes(char *routes, const struct pools *pools, struct buf *ret);
 /* Saves the blocked ranges in the build's DIR. */
-must_use int build_net_save(const struct paths *p, const char *dir, struct err *err);
+must_use int build_net_save_block_routes(const struct paths *p, const char *dir, struct err *err);
 
 /* Connects the namespace of process ROOM, and moves the caller into the gateway's. Returns 0 or an exit code. */
-must_use int build_net_open(const char *dir, pid_t room);
+must_use int build_net_connect_sandbox(const char *dir, pid_t room);
 
 #endif

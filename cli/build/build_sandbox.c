@@ -52,7 +52,7 @@ static int set_up_mounts(const char *network, const char *dir, struct err *err) 
     return r < 0 && err->code == 0 ? err_set(err, r, "cannot set up the build sandbox") : r;
 }
 
-static int become_buildah(char **argv) {
+static int enter_root_and_exec_buildah(char **argv) {
     struct err err = {0};
     if (set_up_mounts(argv[0], argv[1], &err) < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
     /* An inherited directory descriptor would give access outside the sandbox. */
@@ -66,7 +66,7 @@ static int exit_code(int status) {
     return status >= 0 && WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_FAILED;
 }
 
-/* PID 1 of the sandbox; waits on OTHER for the network. slirp4netns keeps the host's root
+/* PID 1 of the sandbox; waits for the network on socket OTHER. slirp4netns keeps the host's root
  * directory, which Buildah could reach through /proc/PID/root, so Buildah gets a nested PID
  * namespace. */
 static int run_sandbox_init(char **argv, int other) {
@@ -77,14 +77,15 @@ static int run_sandbox_init(char **argv, int other) {
     if (fd_write_all(other, "+", 1) < 0 || fd_read_full(other, &byte, 1) != 1) return EXIT_FAILED;
     pid_t pid = unshare(CLONE_NEWPID) < 0 ? -1 : fork();
     if (pid < 0) return cli_fail(EXIT_FAILED, "cannot fork: %s", err_text(errno));
-    return pid ? exit_code(program_wait(pid)) : become_buildah(argv);
+    return pid ? exit_code(program_wait(pid)) : enter_root_and_exec_buildah(argv);
 }
 
 /* --- the supervisor process ------------------------------------------------------------------- */
 
 static int set_up_network(const char *network, const char *dir, pid_t pid) {
     if (str_eq(network, "host")) return 0;
-    return str_eq(network, "none") ? ip_batch(pid, "link set lo up\n") : build_net_open(dir, pid);
+    return str_eq(network, "none") ? ip_batch(pid, "link set lo up\n")
+                                   : build_net_connect_sandbox(dir, pid);
 }
 
 /* Returns PID's status. Reaps all children, because a namespace's PID 1 cannot finish exiting until
@@ -138,7 +139,7 @@ static void print_output(struct output_reader *h, const char *s) {
 }
 
 static void handle_output_line(struct output_reader *h) {
-    auto_free char *line = build_progress_line(h->progress, buf_str(&h->line));
+    auto_free char *line = build_progress_rewrite_line(h->progress, buf_str(&h->line));
     if (*h->error) {
         print_output(h, h->error);
         print_output(h, "\n");

@@ -10,45 +10,45 @@
 #include "dockerfile.h"
 #include "proto/base/mem.h"
 
-static void add(struct strv *l, const char *s) {
+static void add_arg(struct strv *l, const char *s) {
     ensure(strv_add(l, s) == 0);
 }
 
-static void add_pair(struct strv *l, const char *option, const char *fmt, ...) printf_like(3, 4);
-static void add_pair(struct strv *l, const char *option, const char *fmt, ...) {
+static void add_option(struct strv *l, const char *option, const char *fmt, ...) printf_like(3, 4);
+static void add_option(struct strv *l, const char *option, const char *fmt, ...) {
     va_list ap;
     char *text;
-    add(l, option);
+    add_arg(l, option);
     va_start(ap, fmt);
     ensure(vasprintf(&text, fmt, ap) >= 0);
     va_end(ap);
     ensure(strv_take(l, text) == 0);
 }
 
-static void add_each(struct strv *l, const char *option, char *const *values) {
+static void add_option_per_value(struct strv *l, const char *option, char *const *values) {
     for (size_t i = 0; values && values[i]; i++) {
-        add(l, option);
-        add(l, values[i]);
+        add_arg(l, option);
+        add_arg(l, values[i]);
     }
 }
 
 void buildah_store_args(const struct build_paths *p, struct strv *args) {
-    add(args, "buildah");
-    add_pair(args, "--storage-driver", "overlay");
-    add_pair(args, "--root", "%s", p->cache);
-    add_pair(args, "--runroot", "%s", p->run);
-    add_pair(args, "--storage-opt", "overlay.imagestore=%s", p->base);
+    add_arg(args, "buildah");
+    add_option(args, "--storage-driver", "overlay");
+    add_option(args, "--root", "%s", p->cache);
+    add_option(args, "--runroot", "%s", p->run);
+    add_option(args, "--storage-opt", "overlay.imagestore=%s", p->base);
     /* Buildah opens image files such as /etc/passwd outside any device cgroup. */
-    add_pair(args, "--storage-opt", "overlay.mountopt=nodev");
+    add_option(args, "--storage-opt", "overlay.mountopt=nodev");
 }
 
 static void add_secrets(const struct compose_build *b, struct strv *args, struct strv *env) {
     for (size_t i = 0; i < b->n_secrets; i++) {
         const struct compose_build_secret *s = &b->secrets[i];
         if (s->file)
-            add_pair(args, "--secret", "id=%s,src=%s", s->id, s->file);
+            add_option(args, "--secret", "id=%s,src=%s", s->id, s->file);
         else
-            add_pair(args, "--secret", "id=%s,env=ORLOP_BUILD_SECRET_%zu", s->id, i);
+            add_option(args, "--secret", "id=%s,env=ORLOP_BUILD_SECRET_%zu", s->id, i);
         if (!s->file)
             ensure(strv_take(env, need(mem_printf("ORLOP_BUILD_SECRET_%zu=%s", i, s->value))) == 0);
     }
@@ -58,7 +58,7 @@ static void add_secrets(const struct compose_build *b, struct strv *args, struct
 static void add_ssh(const struct compose_build *b, struct strv *args) {
     for (size_t i = 0; b->ssh && b->ssh[i]; i++) {
         size_t n = strlen(b->ssh[i]);
-        add_pair(args, "--ssh", "%.*s", (int) (b->ssh[i][n - 1] == '=' ? n - 1 : n), b->ssh[i]);
+        add_option(args, "--ssh", "%.*s", (int) (b->ssh[i][n - 1] == '=' ? n - 1 : n), b->ssh[i]);
     }
 }
 
@@ -70,26 +70,26 @@ static void add_contexts(const struct compose_build *b, const struct build_paths
         const char *text = b->contexts[i], *value = strchr(text, '=') + 1;
         int n = (int) (value - text);
         if (str_starts(value, image))
-            add_pair(args, "--build-context", "%.*scontainer-image://%s", n, text,
-                     value + sizeof image - 1);
+            add_option(args, "--build-context", "%.*scontainer-image://%s", n, text,
+                       value + sizeof image - 1);
         else if (*value != '/')
-            add_pair(args, "--build-context", "%s", text);
+            add_option(args, "--build-context", "%s", text);
     }
     for (size_t i = 0; i < p->folders->n; i++)
-        add_pair(args, "--build-context", "%s", p->folders->v[i]);
+        add_option(args, "--build-context", "%s", p->folders->v[i]);
 }
 
 /* The translator lowercases stage names (dockerfile.h). */
 static void add_target(const char *target, struct strv *args) {
     auto_free char *name = need(mem_strdup(target));
     for (char *p = name; *p; p++) *p = (char) tolower((unsigned char) *p);
-    add_pair(args, "--target", "%s", name);
+    add_option(args, "--target", "%s", name);
 }
 
 /* "Unlimited" is -1 for Buildah. */
-static void add_limit(struct strv *args, const char *name, uint64_t max) {
+static void add_ulimit(struct strv *args, const char *name, uint64_t max) {
     long long n = max > INT64_MAX ? -1 : (long long) max;
-    add_pair(args, "--ulimit", "%s=%lld:%lld", name, n, n);
+    add_option(args, "--ulimit", "%s=%lld:%lld", name, n, n);
 }
 
 void buildah_build_args(const struct compose_build *b, const struct build_paths *p,
@@ -103,37 +103,37 @@ void buildah_build_args(const struct compose_build *b, const struct build_paths 
                                          "CAP_MKNOD", "--cap-add",      "CAP_NET_RAW",
                                          "--cap-add", "CAP_AUDIT_WRITE"};
     buildah_store_args(p, args);
-    for (size_t i = 0; i < array_len(always); i++) add(args, always[i]);
-    add_pair(args, "--cgroupns", "private"); /* hides other containers' cgroups */
-    add_limit(args, "nofile", p->files_max);
-    add_limit(args, "nproc", p->processes_max);
-    add_each(args, "--ulimit", b->ulimits);
+    for (size_t i = 0; i < array_len(always); i++) add_arg(args, always[i]);
+    add_option(args, "--cgroupns", "private"); /* hides other containers' cgroups */
+    add_ulimit(args, "nofile", p->files_max);
+    add_ulimit(args, "nproc", p->processes_max);
+    add_option_per_value(args, "--ulimit", b->ulimits);
     dockerfile_proxy_variables(b->args, env); /* for ADD */
     add_secrets(b, args, env);
     add_ssh(b, args);
     add_contexts(b, p, args);
     for (size_t i = 0; b->hosts && b->hosts[i]; i++) {
         size_t n = strcspn(b->hosts[i], "=");
-        add_pair(args, "--add-host", "%.*s:%s", (int) n, b->hosts[i], b->hosts[i] + n + 1);
+        add_option(args, "--add-host", "%.*s:%s", (int) n, b->hosts[i], b->hosts[i] + n + 1);
     }
     if (b->target) add_target(b->target, args);
-    if (b->shm_bytes) add_pair(args, "--shm-size", "%llu", (unsigned long long) b->shm_bytes);
-    if (b->no_cache) add(args, "--no-cache");
-    if (b->privileged) add_pair(args, "--cap-add", "all");
-    if (b->privileged) add_pair(args, "--security-opt", "seccomp=unconfined");
-    add_pair(args, "--iidfile", "%s", p->id);
-    add_pair(args, "--ignorefile", "%s", p->ignorefile);
-    add_pair(args, "--file", "%s", p->dockerfile);
-    add_pair(args, "--runtime", "%s", p->runtime);
-    add(args, p->context);
+    if (b->shm_bytes) add_option(args, "--shm-size", "%llu", (unsigned long long) b->shm_bytes);
+    if (b->no_cache) add_arg(args, "--no-cache");
+    if (b->privileged) add_option(args, "--cap-add", "all");
+    if (b->privileged) add_option(args, "--security-opt", "seccomp=unconfined");
+    add_option(args, "--iidfile", "%s", p->id);
+    add_option(args, "--ignorefile", "%s", p->ignorefile);
+    add_option(args, "--file", "%s", p->dockerfile);
+    add_option(args, "--runtime", "%s", p->runtime);
+    add_arg(args, p->context);
 }
 
-void buildah_without_git(struct strv *env) {
+void buildah_disable_git_protocols(struct strv *env) {
     static const char none[] = "GIT_ALLOW_PROTOCOL=none";
-    if (!strv_has(env, none)) add(env, none);
+    if (!strv_has(env, none)) add_arg(env, none);
 }
 
-bool buildah_skip_unmatched(const char *line, const struct strv *optional, char **text) {
+bool buildah_skip_unmatched_copy(const char *line, const struct strv *optional, char **text) {
     if (!strstr(line, "copier: stat: [") || !str_ends(line, "]: no such file or directory"))
         return false;
     for (size_t i = 0; i < optional->n; i++) {
@@ -163,8 +163,8 @@ char *buildah_missing_image(const char *line) {
     return NULL;
 }
 
-/* For a missing source of COPY, Buildah names an internal directory. */
-char *buildah_error(const char *line) {
+/* Rewrites Buildah's error for users. For a missing COPY source, Buildah's text names an internal directory. */
+char *buildah_explain_error(const char *line) {
     static const char under[] = "checking on sources under",
                       lacks[] = "copier: stat: ", end[] = ": no such file or directory";
     const char *s = str_starts(line, "Error: ") ? line + strlen("Error: ") : line,

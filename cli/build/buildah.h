@@ -27,16 +27,16 @@ void buildah_build_args(const struct compose_build *b, const struct build_paths 
 
 /* Disables all git protocols in ENV; for builds in which an image can influence an ADD source. A newer Buildah
  * clones "ADD https://HOST/x.git#REF:DIR" and follows DIR to any host path. */
-void buildah_without_git(struct strv *env);
+void buildah_disable_git_protocols(struct strv *env);
 
 /* If LINE, a failed build's last line, says that the patterns of one of the OPTIONAL steps match nothing, replaces that step in
  * *TEXT with an empty one. */
-bool buildah_skip_unmatched(const char *line, const struct strv *optional, char **text);
+bool buildah_skip_unmatched_copy(const char *line, const struct strv *optional, char **text);
 
 /* The missing image that LINE, a failed build's last line, names (mem_free); NULL for other failures. */
 char *buildah_missing_image(const char *line);
 
 /* Rewrites LINE, a failed build's last line, for users (mem_free). */
-char *buildah_error(const char *line);
+char *buildah_explain_error(const char *line);
 
 #endif

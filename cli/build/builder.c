@@ -49,7 +49,7 @@ static int send_frame(const Orlop__BuildFrame *f) {
     return r;
 }
 
-/* NULL: the next frame is missing, malformed or not of the EXPECTED kind. */
+/* Returns NULL if the next frame is missing, malformed or not of the EXPECTED kind. */
 static const Orlop__BuildFrame *receive_frame(struct arena *a,
                                               Orlop__BuildFrame__WhatCase expected) {
     uint32_t header;
@@ -138,8 +138,8 @@ static int lock_mirrors(struct builder *b, const struct paths *p, struct err *er
 
 /* ---- base images ---- */
 
-static int await_image(struct builder *b, const char *name, char *digest, struct arena *a,
-                       Orlop__ImageInfo **ret, struct err *err) {
+static int wait_for_image_on_node(struct builder *b, const char *name, char *digest,
+                                  struct arena *a, Orlop__ImageInfo **ret, struct err *err) {
     Orlop__ImageRef local = ORLOP__IMAGE_REF__INIT, wanted = ORLOP__IMAGE_REF__INIT;
     local.name = digest;
     wanted.name = move_to_arena(b, mem_printf("%.*s@%s", (int) strcspn(name, "@"), name, digest));
@@ -164,7 +164,7 @@ static int fetch_image(void *ctx, const char *name, struct arena *a, const Orlop
     const Orlop__BuildFrame *f =
         send_frame(&request) < 0 ? NULL : receive_frame(a, ORLOP__BUILD_FRAME__WHAT_DIGEST);
     if (!f) return cli_fail(EXIT_FAILED, "the client did not resolve the base image %s", name);
-    if (await_image(ctx, name, f->digest, a, &image, &err) < 0)
+    if (wait_for_image_on_node(ctx, name, f->digest, a, &image, &err) < 0)
         return cli_fail(EXIT_FAILED, "cannot bring the base image %s to the build's node: %s", name,
                         err.text);
     *ret = image;
@@ -173,22 +173,22 @@ static int fetch_image(void *ctx, const char *name, struct arena *a, const Orlop
 
 /* ---- the specification ---- */
 
-static bool are_pairs(char *const *v, size_t n) {
+static bool are_key_value_pairs(char *const *v, size_t n) {
     for (size_t i = 0; i < n; i++)
         if (!strchr(v[i], '=')) return false;
     return true;
 }
 
 /* Unknown fields are options of a newer client, which must not be ignored. */
-static bool is_valid(const Orlop__BuildSpec *s) {
+static bool is_valid_spec(const Orlop__BuildSpec *s) {
     for (size_t i = 0; i < s->n_trees; i++)
         if (s->trees[i]->hash.len != FILE_TREE_HASH || strchr(s->trees[i]->name, '=')) return false;
     return !s->base.n_unknown_fields && s->n_trees && s->dockerfile.len <= DOCKERFILE_MAX &&
-           are_pairs(s->args, s->n_args) && are_pairs(s->hosts, s->n_hosts) &&
-           are_pairs(s->contexts, s->n_contexts);
+           are_key_value_pairs(s->args, s->n_args) && are_key_value_pairs(s->hosts, s->n_hosts) &&
+           are_key_value_pairs(s->contexts, s->n_contexts);
 }
 
-static char *text_of(struct builder *b, ProtobufCBinaryData d) {
+static char *bytes_to_string(struct builder *b, ProtobufCBinaryData d) {
     return need(arena_strndup(&b->arena, d.len ? (const char *) d.data : "", d.len));
 }
 
@@ -204,8 +204,8 @@ static void convert_spec(struct builder *b) {
         .image = s->image,
         .context = move_to_arena(b, mem_printf("%s/0", b->mirrors)),
         .contexts = contexts,
-        .dockerfile = text_of(b, s->dockerfile_path),
-        .dockerfile_inline = text_of(b, s->dockerfile),
+        .dockerfile = bytes_to_string(b, s->dockerfile_path),
+        .dockerfile_inline = bytes_to_string(b, s->dockerfile),
         .target = *s->target ? s->target : NULL,
         .network = *s->network ? s->network : NULL,
         .shm_bytes = s->shm_bytes,
@@ -233,12 +233,12 @@ static int add_secret(struct builder *b, const Orlop__BuildSecret *s, struct err
 
 /* ---- the process ---- */
 
-static int build(struct cli *cli, struct builder *b) {
+static int receive_spec_and_build(struct cli *cli, struct builder *b) {
     static struct build_peer peer = {.fetch_contexts = fetch_contexts, .fetch_image = fetch_image};
     char path[PATHS_FULL_MAX];
     struct err err = {0};
     const Orlop__BuildFrame *f = receive_frame(&b->arena, ORLOP__BUILD_FRAME__WHAT_SPEC);
-    if (!f || !is_valid(f->spec))
+    if (!f || !is_valid_spec(f->spec))
         return cli_fail(
             EXIT_FAILED,
             "the node cannot read the build's options: one is not UTF-8, or needs a newer release");
@@ -252,7 +252,7 @@ static int build(struct cli *cli, struct builder *b) {
     if (r == 0) r = client_dial(url, NULL, CONNECT_MS, &b->agent, &err);
     if (r < 0) return cli_fail(r == -EINVAL ? EXIT_MANIFEST : EXIT_FAILED, "%s", err.text);
     peer.ctx = b;
-    return build__image(cli, b->agent, &b->what, b->spec->quiet, &peer, b->digest);
+    return build__build_image(cli, b->agent, &b->what, b->spec->quiet, &peer, b->digest);
 }
 
 static void redirect_output(int fd) {
@@ -279,7 +279,7 @@ int builder_main(struct cli *cli, const char *state_dir, const char *run_dir) {
     redirect_output(output[1]);
     arena_init(&b.arena, CLIENT_ARENA_MAX);
     arena_init(&b.chunk, BUILD_FRAME_MAX);
-    result.exit_code = (uint32_t) build(cli, &b);
+    result.exit_code = (uint32_t) receive_spec_and_build(cli, &b);
     result.digest = b.digest;
     client_close(b.agent);
     arena_fini(&b.chunk);

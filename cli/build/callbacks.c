@@ -17,7 +17,7 @@
 
 /* --- directories ------------------------------------------------------------------------------ */
 
-static struct view context_of(const struct build *b) {
+static struct view context_view(const struct build *b) {
     return (struct view){.context = b->context, .patterns = &b->ignored, .root = ""};
 }
 
@@ -39,8 +39,8 @@ static void record_view(struct build *b, const char *name, const struct view *v)
     b->named_views = copy;
 }
 
-static int add_folder(struct build *b, const char *name, const struct view *v, char **ret_seen,
-                      struct err *err) {
+static int add_context_view(struct build *b, const char *name, const struct view *v,
+                            char **ret_seen, struct err *err) {
     char *seen;
     int r = view_prepare(v, b->views, &seen, err);
     if (r < 0) return r;
@@ -60,13 +60,13 @@ static const char *resolve_context(struct build *b, const char *path) {
 }
 
 /* Creates views of the context and of local `additional_contexts`, each with its .dockerignore. */
-int build__open_views(struct build *b, const char *dockerfile, struct err *err) {
+int build__prepare_context_views(struct build *b, const char *dockerfile, struct err *err) {
     char **contexts = b->what->contexts;
     b->context = resolve_context(b, b->what->context);
     /* A remote client has filtered the context already. */
     int r = b->peer ? 0 : ignore_read(b->context, dockerfile, &b->ignored, err);
-    const struct view whole = context_of(b);
-    if (r == 0) r = add_folder(b, DOCKERFILE_CONTEXT, &whole, &b->seen, err);
+    const struct view whole = context_view(b);
+    if (r == 0) r = add_context_view(b, DOCKERFILE_CONTEXT, &whole, &b->seen, err);
     b->places.context = b->seen;
     for (size_t i = 0; r == 0 && contexts && contexts[i]; i++) {
         const char *folder = strchr(contexts[i], '=') + 1;
@@ -75,41 +75,41 @@ int build__open_views(struct build *b, const char *dockerfile, struct err *err) 
         struct strv ignored = {0};
         const struct view v = {.context = folder, .patterns = &ignored, .root = ""};
         if (*folder == '/') r = ignore_read(folder, "", &ignored, err);
-        if (*folder == '/' && r == 0) r = add_folder(b, name, &v, NULL, err);
+        if (*folder == '/' && r == 0) r = add_context_view(b, name, &v, NULL, err);
         strv_fini(&ignored);
     }
     return r;
 }
 
 static int find_files(void *ctx, const char *glob, struct strv *ret, struct err *err) {
-    const struct view v = context_of(ctx);
+    const struct view v = context_view(ctx);
     return view_find(&v, glob, ret, err);
 }
 
 static bool is_dir(void *ctx, const char *path) {
-    const struct view v = context_of(ctx);
+    const struct view v = context_view(ctx);
     return view_is_dir(&v, path);
 }
 
 static bool may_be_archive(void *ctx, const char *path) {
-    const struct view v = context_of(ctx);
+    const struct view v = context_view(ctx);
     return view_may_be_archive(&v, path);
 }
 
-static int put_file(void *ctx, const char *path, const char *content, struct err *err) {
+static int write_generated_file(void *ctx, const char *path, const char *content, struct err *err) {
     struct build *b = ctx;
-    result_cache_hash(b->generated, content);
-    return files_put(b->dir, content, strlen(content), err, "%s", path);
+    result_cache_extend_key(b->generated, content);
+    return files_write_in_dir(b->dir, content, strlen(content), err, "%s", path);
 }
 
-static int show_part(void *ctx, const struct dockerfile_part *part, char **ret_name,
-                     struct err *err) {
+static int add_partial_context_view(void *ctx, const struct dockerfile_part *part, char **ret_name,
+                                    struct err *err) {
     struct build *b = ctx;
-    struct view v = context_of(b);
+    struct view v = context_view(b);
     v.root = part->root;
     v.more = part->more.n ? &part->more : NULL;
     char *name = need(mem_printf("orlop-part-%zu", b->folders.n));
-    int r = add_folder(b, name, &v, NULL, err);
+    int r = add_context_view(b, name, &v, NULL, err);
     if (r == 0)
         *ret_name = name;
     else
@@ -126,7 +126,7 @@ static int digest_of_stage(struct build *b, const char *stage, const char *text,
     struct compose_build part = *whole;
     part.target = stage;
     b->what = &part;
-    int code = build__make(b, text);
+    int code = build__run_dockerfile(b, text);
     b->what = whole;
     if (code) return -ECANCELED;
     auto_free char *id = NULL;
@@ -139,7 +139,7 @@ static int digest_of_stage(struct build *b, const char *stage, const char *text,
 }
 
 static int digest_of_image(struct build *b, const char *name, char ret[static FILES_HEX]) {
-    if (build__add_image(b, name)) return -ECANCELED;
+    if (build__add_base_image(b, name)) return -ECANCELED;
     for (size_t i = 0; i < b->given.n; i++)
         if (str_eq(b->given.v[i], name))
             snprintf(ret, FILES_HEX, "%s", b->digests.v[i] + sizeof "sha256:" - 1);
@@ -152,16 +152,16 @@ static int digest_of_view(struct build *b, const char *name, const char *path,
     const size_t first = b->sources.n;
     while (v && !str_eq(v->name, name)) v = v->next;
     ensure(v && strv_add(&b->sources, name) == 0 && strv_add(&b->sources, path) == 0);
-    int r = view_digest(&v->view, path, ret, err);
+    int r = view_digest_mount_source(&v->view, path, ret, err);
     /* A remote client's context is locked during the build. */
-    return r < 0 || b->peer ? r : mount_guard_add(b, first, ret, err);
+    return r < 0 || b->peer ? r : mount_guard_track_source(b, first, ret, err);
 }
 
-static int digest_of(void *ctx, const char *from, const char *text, const char *source,
-                     char ret[static FILES_HEX], struct err *err) {
+static int digest_of_mount_source(void *ctx, const char *from, const char *text, const char *source,
+                                  char ret[static FILES_HEX], struct err *err) {
     static const char image[] = "docker-image://";
     struct build *b = ctx;
-    auto_free char *path = ignore_clean(source);
+    auto_free char *path = ignore_normalize_path(source);
     if (!*from) return digest_of_view(b, DOCKERFILE_CONTEXT, path, ret, err);
     for (char **c = b->what->contexts; c && *c; c++) {
         const char *value = strchr(*c, '=') + 1;
@@ -180,14 +180,14 @@ static int digest_of(void *ctx, const char *from, const char *text, const char *
             return 0;
         }
     int r = digest_of_stage(b, from, text, ret, err);
-    if (r == 0 && !b->peer) r = mount_guard_add(b, 0, ret, err);
+    if (r == 0 && !b->peer) r = mount_guard_track_source(b, 0, ret, err);
     if (r == 0) ensure(strv_take(&b->known, need(mem_printf("%s=%s", from, ret))) == 0);
     return r;
 }
 
 /* ---- images ---- */
 
-static int load_image(void *ctx, const char *name, json_t **ret) {
+static int load_image_config(void *ctx, const char *name, json_t **ret) {
     struct build *b = ctx;
     char hex[FILES_HEX] = "";
     int r = digest_of_image(b, name, hex);
@@ -201,7 +201,7 @@ static int load_image(void *ctx, const char *name, json_t **ret) {
 /* ---- setgid directories ---- */
 
 /* The layers of this build's images, and those of all cached steps. */
-static void list_layers(const struct build *b, struct strv *ret) {
+static void list_layer_dirs(const struct build *b, struct strv *ret) {
     auto_free char *cached = need(mem_printf("%s/overlay", b->cache));
     for (size_t i = 0; i < b->digests.n; i++) {
         json_auto_t *config = build_base_config(&b->base, b->digests.v[i]);
@@ -225,13 +225,13 @@ static bool may_inherit_setgid(void *ctx, const char *path) {
     auto_strv struct strv layers = {0};
     if (strv_has(&b->setgid_paths, path)) return true;
     if (strv_has(&b->plain_paths, path)) return false;
-    list_layers(b, &layers);
-    const bool possible = setgid_is_possible(&layers, path);
+    list_layer_dirs(b, &layers);
+    const bool possible = setgid_ancestor_may_exist(&layers, path);
     ensure(strv_add(possible ? &b->setgid_paths : &b->plain_paths, path) == 0);
     return possible;
 }
 
-bool build__found_setgid(struct build *b) {
+bool build__found_new_setgid_dirs(struct build *b) {
     auto_strv struct strv paths = b->plain_paths;
     bool found = false;
     b->plain_paths = (struct strv){0};
@@ -239,7 +239,7 @@ bool build__found_setgid(struct build *b) {
     return found;
 }
 
-void build__callbacks(struct build *b, struct dockerfile_ops *ret) {
+void build__init_dockerfile_ops(struct build *b, struct dockerfile_ops *ret) {
     *ret = (struct dockerfile_ops){.host_network =
                                        b->what->network && str_eq(b->what->network, "host"),
                                    .arguments = b->what->args,
@@ -250,13 +250,13 @@ void build__callbacks(struct build *b, struct dockerfile_ops *ret) {
                                    .origins = b->origins,
                                    .labels = b->what->labels,
                                    .target = b->what->target,
-                                   .digest = digest_of,
-                                   .image = load_image,
-                                   .put_file = put_file,
+                                   .digest = digest_of_mount_source,
+                                   .image = load_image_config,
+                                   .put_file = write_generated_file,
                                    .may_be_archive = may_be_archive,
                                    .find = find_files,
                                    .is_dir = is_dir,
-                                   .show = show_part,
+                                   .show = add_partial_context_view,
                                    .may_inherit_setgid = may_inherit_setgid,
                                    .ctx = b};
     ret->architecture = compose_host_arch();

@@ -16,8 +16,8 @@
 static int translate_all(struct reader *r, struct err *err);
 
 /* Adds an origin to STAGE, which may be NULL, for each step of the output from offset START on. Returns their number. */
-static int add_origins(const struct reader *r, json_t *stage, size_t start, unsigned line,
-                       const char *text) {
+static int add_step_source_lines(const struct reader *r, json_t *stage, size_t start, unsigned line,
+                                 const char *text) {
     auto_free char *position = need(
                        mem_printf("%s:%u", r->asks->name ? r->asks->name : "Dockerfile", line)),
                    *first_line = need(mem_strndup(text, strcspn(text, "\n")));
@@ -27,24 +27,24 @@ static int add_origins(const struct reader *r, json_t *stage, size_t start, unsi
         if (!stage) continue;
         auto_free char *step = need(mem_strndup(at, (size_t) (end - at)));
         ensure(json_array_append_new(stage, json_pack("{s:o, s:o, s:o}", "position",
-                                                      dockerfile__string(position), "text",
-                                                      dockerfile__string(first_line), "step",
-                                                      dockerfile__string(step))) == 0);
+                                                      dockerfile__json_string(position), "text",
+                                                      dockerfile__json_string(first_line), "step",
+                                                      dockerfile__json_string(step))) == 0);
     }
     return steps;
 }
 
 /* Notes the origin of the steps that were written since the last call, and returns their number. */
-static int record_steps(struct reader *r, unsigned line, const char *text) {
+static int record_new_step_origins(struct reader *r, unsigned line, const char *text) {
     json_t *stage = json_array_get(r->asks->origins, json_array_size(r->asks->origins) - 1);
-    const int steps = add_origins(r, stage, r->recorded, line, text);
+    const int steps = add_step_source_lines(r, stage, r->recorded, line, text);
     r->recorded = r->out->text.len;
     return steps;
 }
 
 static void record_history(struct reader *r, const char *text, int steps) {
     ensure(json_array_append_new(json_object_get(r->stage->image, "history"),
-                                 json_pack("[oi]", dockerfile__string(text), steps)) == 0);
+                                 json_pack("[oi]", dockerfile__json_string(text), steps)) == 0);
 }
 
 /* Buildah's WORKDIR makes no layer, so the directory exists only after a step that makes one. */
@@ -52,7 +52,7 @@ void dockerfile__create_workdir(struct reader *r) {
     if (!r->pending_workdir) return;
     dockerfile__put(r, DOCKERFILE_EMPTY_STEP "\n");
     record_history(r, "WORKDIR .",
-                   record_steps(r, r->pending_workdir, "create the working directory"));
+                   record_new_step_origins(r, r->pending_workdir, "create the working directory"));
     r->pending_workdir = 0;
 }
 
@@ -64,18 +64,19 @@ static void end_stage(struct reader *r) {
     dockerfile__create_workdir(r);
     if (n && n <= r->unseen.n && *r->unseen.v[n - 1]) {
         dockerfile__put(r, "ARG ORLOP_END=1\n");
-        record_history(r, "ARG ORLOP_END=1", record_steps(r, r->first_line, "finish the stage"));
+        record_history(r, "ARG ORLOP_END=1",
+                       record_new_step_origins(r, r->first_line, "finish the stage"));
     }
     r->stage = NULL;
 }
 
-void dockerfile__move_stage_up(struct reader *r, const struct instruction *in, size_t start) {
+void dockerfile__hoist_extra_stage(struct reader *r, const struct instruction *in, size_t start) {
     struct buf *out = &r->out->text;
     const size_t len = out->len - start;
     json_auto_t *origins = need(json_array());
     auto_free char *text = need(mem_printf("%s %s", in->keyword, in->rest)),
                    *moved = need(mem_strndup(out->data + start, len));
-    (void) add_origins(r, origins, start, r->first_line, text);
+    (void) add_step_source_lines(r, origins, start, r->first_line, text);
     if (r->asks->origins)
         ensure(json_array_insert(r->asks->origins, json_array_size(r->asks->origins) - 1,
                                  origins) == 0);
@@ -127,8 +128,8 @@ static struct stage stage_from_image(const json_t *document) {
     return s;
 }
 
-/* Errors name the line of FROM. */
-static int run_triggers(struct reader *r, bool untrusted, struct err *err) {
+/* Translates the base's ONBUILD instructions. Their errors report the line of the FROM. */
+static int translate_onbuild_triggers(struct reader *r, bool untrusted, struct err *err) {
     json_auto_t *triggers = json_incref(json_object_get(r->stage->config, "OnBuild"));
     const char *at = r->at;
     const unsigned line = r->line;
@@ -152,7 +153,7 @@ static int run_triggers(struct reader *r, bool untrusted, struct err *err) {
 /* BASE is an additional context, a stage or an image. */
 static int begin_stage(struct reader *r, const char *base, const char *name, struct err *err) {
     static const char prefix[] = "docker-image://";
-    const char *context = dockerfile__context(r, base);
+    const char *context = dockerfile__additional_context(r, base);
     const bool files = context && !str_starts(context, prefix);
     const struct stage *parent = context ? NULL : find_stage(r, base);
     const char *image = files ? "scratch" : context ? context + sizeof prefix - 1 : base;
@@ -177,25 +178,25 @@ static int begin_stage(struct reader *r, const char *base, const char *name, str
     ensure(strv_add(&r->stages, name) == 0);
     auto_free char *text = need(mem_printf("FROM %s%s%s", base, *name ? " AS " : "", name));
     if (r->asks->origins) ensure(json_array_append_new(r->asks->origins, json_array()) == 0);
-    (void) record_steps(r, r->first_line, text); /* FROM is not in the history */
+    (void) record_new_step_origins(r, r->first_line, text); /* FROM is not in the history */
     if (files) {
         dockerfile__put(r, "COPY --from=%s --chown=0:0 . /\n", base);
         dockerfile__record_source(r, base, ".");
-        record_history(r, text, record_steps(r, r->first_line, text));
+        record_history(r, text, record_new_step_origins(r, r->first_line, text));
     }
-    return run_triggers(r, document != NULL, err);
+    return translate_onbuild_triggers(r, document != NULL, err);
 }
 
 /* Rejects a foreign platform, which Buildah would misleadingly report as an unknown image. */
 static int check_platform(const struct reader *r, const char *written, struct err *err) {
     const char *own = r->asks->architecture;
-    auto_free char *platform = written ? dockerfile__value(r, &r->global, written) : NULL;
-    if (!own || str_empty(platform) || dockerfile_is_for(platform, own)) return 0;
+    auto_free char *platform = written ? dockerfile__try_expand(r, &r->global, written) : NULL;
+    if (!own || str_empty(platform) || dockerfile_platform_matches(platform, own)) return 0;
     return dockerfile__error(r, err, "cannot build a stage for %.60s: this node is linux/%s",
                              platform, own);
 }
 
-bool dockerfile_is_for(const char *platform, const char *architecture) {
+bool dockerfile_platform_matches(const char *platform, const char *architecture) {
     const char *other = str_eq(architecture, "amd64")   ? "x86_64"
                         : str_eq(architecture, "arm64") ? "aarch64"
                                                         : architecture;
@@ -227,7 +228,7 @@ static int translate_from(struct reader *r, const struct instruction *in, struct
 static const struct {
     const char *keyword;
     dockerfile__handler *handler;
-    bool after_workdir; /* it would change how Buildah creates a pending WORKDIR */
+    bool after_workdir; /* a pending WORKDIR must be created before this instruction */
     bool may_be_empty;
 } handlers[] = {
     {"ADD", .handler = dockerfile__copy},
@@ -263,9 +264,9 @@ static int translate(struct reader *r, const struct instruction *in, struct err 
                    : dockerfile__error(r, err, "only ARG can precede the first FROM");
     if (handlers[i].after_workdir) dockerfile__create_workdir(r);
     int e = handlers[i].handler(r, in, err);
-    auto_free char *arguments = dockerfile__with_heredocs(in, in->rest),
+    auto_free char *arguments = dockerfile__append_heredocs(in, in->rest),
                    *text = need(mem_printf("%s %s", in->keyword, arguments));
-    record_history(r, text, record_steps(r, r->first_line, text));
+    record_history(r, text, record_new_step_origins(r, r->first_line, text));
     return e;
 }
 
@@ -274,16 +275,16 @@ static int translate_all(struct reader *r, struct err *err) {
     int e;
     while ((e = dockerfile__next(r, &in, err)) > 0) {
         e = translate(r, &in, err);
-        dockerfile__free(&in);
+        dockerfile__free_instruction(&in);
         if (e < 0) break;
     }
     return e;
 }
 
-/* As in BuildKit, the argument dates the image and its history, but not its files. */
-static int apply_source_date(const struct reader *r, json_t *image, struct err *err) {
+/* As in BuildKit, SOURCE_DATE_EPOCH sets the dates of the image and its history, but not of its files. */
+static int apply_source_date_epoch(const struct reader *r, json_t *image, struct err *err) {
     const uint64_t end_of_year_9999 = 253402300799;
-    const char *text = dockerfile__argument(r, "SOURCE_DATE_EPOCH");
+    const char *text = dockerfile__build_arg_value(r, "SOURCE_DATE_EPOCH");
     char date[sizeof "1970-01-01T00:00:00Z"];
     uint64_t seconds;
     struct tm tm;
@@ -296,22 +297,22 @@ static int apply_source_date(const struct reader *r, json_t *image, struct err *
     return 0;
 }
 
-static int finish_target(struct reader *r, struct err *err) {
+static int finish_target_image_config(struct reader *r, struct err *err) {
     if (!r->stages.n) return err_say(err, -EINVAL, "no FROM instruction");
     end_stage(r);
     struct stage *s =
         str_empty(r->asks->target) ? &r->states[r->stages.n - 1] : find_stage(r, r->asks->target);
     if (!s) return err_say(err, -EINVAL, "target stage '%.80s' not found", r->asks->target);
-    ensure(json_object_set_new(s->config, "Env", dockerfile__strings(&s->env.all)) == 0);
+    ensure(json_object_set_new(s->config, "Env", dockerfile__json_strings(&s->env.all)) == 0);
     for (char *const *label = r->asks->labels; label && *label; label++) {
         size_t n = strcspn(*label, "=");
         auto_free char *name = need(mem_strndup(*label, n));
-        dockerfile__set_entry(s->config, "Labels", name,
-                              dockerfile__string(*label + n + ((*label)[n] != 0)));
+        dockerfile__set_config_map_entry(s->config, "Labels", name,
+                                         dockerfile__json_string(*label + n + ((*label)[n] != 0)));
     }
     r->out->image = json_incref(s->image);
     return buf_error(&r->out->text) ? err_say(err, -EFBIG, "the Dockerfile is too long")
-                                    : apply_source_date(r, s->image, err);
+                                    : apply_source_date_epoch(r, s->image, err);
 }
 
 int dockerfile_translate(const char *text, const struct dockerfile_ops *asks,
@@ -319,11 +320,11 @@ int dockerfile_translate(const char *text, const struct dockerfile_ops *asks,
     struct reader r;
     *ret = (struct dockerfile){0};
     buf_init(&ret->text, 4 * DOCKERFILE_MAX);
-    dockerfile__begin(&r, text, asks, ret);
-    dockerfile__indirect_uses(text, asks, &r.unseen);
+    dockerfile__reader_init(&r, text, asks, ret);
+    dockerfile__find_mounted_stages(text, asks, &r.unseen);
     int e = translate_all(&r, err);
-    if (e == 0) e = finish_target(&r, err);
-    dockerfile__end(&r);
+    if (e == 0) e = finish_target_image_config(&r, err);
+    dockerfile__reader_fini(&r);
     if (e < 0) dockerfile_fini(ret);
     return e;
 }
@@ -332,27 +333,27 @@ int dockerfile_translate(const char *text, const struct dockerfile_ops *asks,
 
 /* Buildah treats "tarball:/path" as a host file, and "7" or "a3" as a prefix of a cached image
  * ID. */
-static bool is_plain_name(const char *s) {
+static bool is_safe_from_name(const char *s) {
     for (const char *at = s; *at; at++)
         if (!isalnum((unsigned char) *at) && !strchr("._-/", *at)) return false;
     return strspn(s, "0123456789abcdef") < strlen(s);
 }
 
 /* Checks an owner or mode. Buildah parses any option that contains "--from" as --from. */
-static bool is_plain_value(const char *s) {
+static bool is_safe_owner_or_mode(const char *s) {
     for (const char *at = s; *at; at++)
         if (!isalnum((unsigned char) *at) && !strchr("._-+:,=${}", *at)) return false;
     return !strstr(s, "--");
 }
 
-static bool is_plain_option(const char *s, size_t n) {
+static bool is_safe_trigger_option(const char *s, size_t n) {
     auto_free char *name = need(mem_strndup(s, n));
     char *value = strchr(name, '=');
     if (!value) return str_eq(name, "--link");
     *value++ = 0;
-    if (str_eq(name, "--from")) return is_plain_name(value);
+    if (str_eq(name, "--from")) return is_safe_from_name(value);
     return (str_eq(name, "--chown") || str_eq(name, "--chmod") || str_eq(name, "--link")) &&
-           is_plain_value(value);
+           is_safe_owner_or_mode(value);
 }
 
 bool dockerfile_is_safe_trigger(const char *s) {
@@ -364,7 +365,7 @@ bool dockerfile_is_safe_trigger(const char *s) {
     if (strncasecmp(s, "FROM", n) == 0 || strncasecmp(s, "ONBUILD", n) == 0) return false;
     for (s += n; *(s += strspn(s, " \t")) == '-'; s += n) {
         n = strcspn(s, " \t");
-        if (!is_plain_option(s, n)) return false;
+        if (!is_safe_trigger_option(s, n)) return false;
     }
     return *s != '\\'; /* a continuation would join the next trigger */
 }

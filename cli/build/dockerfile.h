@@ -89,11 +89,11 @@ struct dockerfile_ops {
 
 /* Empties the stages that the target does not need, preserving line numbers. Free *RET with
  * mem_free. Can fail with -EINVAL. */
-must_use int dockerfile_needed(const char *text, const struct dockerfile_ops *asks, char **ret,
-                               struct err *err);
+must_use int dockerfile_blank_unused_stages(const char *text, const struct dockerfile_ops *asks,
+                                            char **ret, struct err *err);
 
 /* True if PLATFORM, in Docker's syntax ("linux/amd64", "amd64", "linux/x86_64"), is exactly ARCHITECTURE. */
-bool dockerfile_is_for(const char *platform, const char *architecture);
+bool dockerfile_platform_matches(const char *platform, const char *architecture);
 
 /* Fails with -EINVAL and a position in ERR ("Dockerfile:3:7: ..."), or with a callback's error. */
 must_use int dockerfile_translate(const char *text, const struct dockerfile_ops *asks,

@@ -23,8 +23,8 @@ static const char *target_of(const struct copy *c) {
     return c->words.v[c->words.n - 1];
 }
 
-/* False if only the image can tell. BuildKit then copies the sources one by one, so that a file may replace the previous one.
- * Buildah would create a directory for several sources. */
+/* False if the target's type depends on the image's files. BuildKit then copies the sources one by one, so that a
+ * file may replace the previous one. Buildah would create a directory for several sources. */
 static bool targets_directory(const struct reader *r, const struct copy *c) {
     const char *target = target_of(c),
                *workdir = json_string_value(json_object_get(r->stage->config, "WorkingDir"));
@@ -43,20 +43,21 @@ static int refuse_excluded_source(const struct reader *r, const char *source, st
 
 /* ---- options and words ---- */
 
-/* An image must not set a variable in NAME: to Buildah, "tarball:/path" is a file of this machine. */
-static int read_from(const struct reader *r, struct copy *c, const char *name, struct err *err) {
-    auto_free char *meant = dockerfile__option_value(r, name, false);
+/* NAME must not use the variables of an untrusted base image: Buildah reads "tarball:/path" from the host. */
+static int parse_from_option(const struct reader *r, struct copy *c, const char *name,
+                             struct err *err) {
+    auto_free char *meant = dockerfile__expand_safe_option(r, name, false);
     if (!meant) return dockerfile__error(r, err, "--from=%.100s " NO_PLAIN_VALUE, name);
     mem_free(c->from);
-    c->from = dockerfile__stage(r, meant);
+    c->from = dockerfile__find_stage_name(r, meant);
     if (!c->from) c->from = steal_ptr(&meant);
-    return dockerfile__use_source(r, c->from);
+    return dockerfile__load_source_image(r, c->from);
 }
 
-/* Buildah takes any option that contains "--from" for that one. */
-static int pass_option(const struct reader *r, struct copy *c, const char *name, const char *text,
-                       struct err *err) {
-    auto_free char *value = dockerfile__option_value(r, text, true);
+/* Rejects "--" in the value, because Buildah parses any option that contains "--from" as --from. */
+static int forward_option_to_buildah(const struct reader *r, struct copy *c, const char *name,
+                                     const char *text, struct err *err) {
+    auto_free char *value = dockerfile__expand_safe_option(r, text, true);
     if (!value || strstr(value, "--"))
         return dockerfile__error(r, err, "%s=%.100s " NO_PLAIN_VALUE, name, text);
     if (!*value) return 0;
@@ -66,12 +67,14 @@ static int pass_option(const struct reader *r, struct copy *c, const char *name,
     return 0;
 }
 
-static int read_mode(const struct reader *r, struct copy *c, const char *text, struct err *err) {
+static int parse_chmod_option(const struct reader *r, struct copy *c, const char *text,
+                              struct err *err) {
     auto_free char *value = NULL;
     int e = dockerfile__expand(r, text, &value, err);
     if (e < 0) return e;
-    if (!value[strspn(value, "01234567")]) return pass_option(r, c, "--chmod", text, err);
-    if (!staged_mode_apply(value, &(mode_t){0}))
+    if (!value[strspn(value, "01234567")])
+        return forward_option_to_buildah(r, c, "--chmod", text, err);
+    if (!staged_mode_apply_symbolic(value, &(mode_t){0}))
         return dockerfile__error(r, err, "--chmod=%.40s is invalid; give a mode such as 755 or u+x",
                                  value);
     mem_free(c->symbolic_mode);
@@ -86,7 +89,7 @@ static int read_exclusion(const struct reader *r, struct copy *c, const char *te
     int e = dockerfile__expand(r, text, &pattern, err);
     if (e < 0) return e;
     const bool negated = *pattern == '!';
-    auto_free char *cleaned = ignore_clean(pattern + negated);
+    auto_free char *cleaned = ignore_normalize_path(pattern + negated);
     if (*cleaned && pattern[negated] != '/')
         ensure(strv_take(&c->less, need(mem_printf("%s%s", negated ? "!" : "", cleaned))) == 0);
     return 0;
@@ -100,7 +103,7 @@ static int read_flag(const struct reader *r, struct copy *c, const char *name, c
                parents = !c->add && str_eq(name, "--parents");
     if (!unpack && !keep_git && !parents && !str_eq(name, "--link"))
         return dockerfile__error(r, err, "%s has no option %.40s", c->in->keyword, name);
-    auto_free char *value = dockerfile__value(r, &(struct variables){0}, text ? text : "true");
+    auto_free char *value = dockerfile__try_expand(r, &(struct variables){0}, text ? text : "true");
     const bool set = value && strcasecmp(value, "true") == 0;
     if (!set && (!value || strcasecmp(value, "false") != 0))
         return dockerfile__error(r, err, "%s must be true or false", name);
@@ -117,20 +120,21 @@ static int read_flag(const struct reader *r, struct copy *c, const char *name, c
 static int read_option(struct reader *r, struct copy *c, char *option, struct err *err) {
     char *value = option;
     const char *name = strsep(&value, "=");
-    if (value && !c->add && str_eq(name, "--from")) return read_from(r, c, value, err);
-    if (value && str_eq(name, "--chown")) return pass_option(r, c, name, value, err);
-    if (value && str_eq(name, "--chmod")) return read_mode(r, c, value, err);
+    if (value && !c->add && str_eq(name, "--from")) return parse_from_option(r, c, value, err);
+    if (value && str_eq(name, "--chown")) return forward_option_to_buildah(r, c, name, value, err);
+    if (value && str_eq(name, "--chmod")) return parse_chmod_option(r, c, value, err);
     if (value && str_eq(name, "--exclude")) return read_exclusion(r, c, value, err);
     if (value && c->add && str_eq(name, "--checksum"))
         return r->asks->buildah >= BUILDAH_CHECKSUMS
-                   ? pass_option(r, c, name, value, err)
+                   ? forward_option_to_buildah(r, c, name, value, err)
                    : dockerfile__error(
                          r, err,
                          "--checksum needs Buildah 1.33; check the file with RUN sha256sum -c");
     return read_flag(r, c, name, value, err);
 }
 
-static int read_words(const struct reader *r, struct copy *c, const char *text, struct err *err) {
+static int parse_sources_and_target(const struct reader *r, struct copy *c, const char *text,
+                                    struct err *err) {
     auto_strv struct strv words = {0};
     dockerfile__split(text, &words);
     if (words.n < 2)
@@ -143,7 +147,7 @@ static int read_words(const struct reader *r, struct copy *c, const char *text, 
         if (e < 0) return e;
         ensure(strv_take(&c->words, value) == 0);
         auto_free char *trusted =
-            r->untrusted ? NULL : dockerfile__value(r, &r->stage->trusted, words.v[i]);
+            r->untrusted ? NULL : dockerfile__try_expand(r, &r->stage->trusted, words.v[i]);
         if (c->add && source && !trusted && r->asks->open_source) *r->asks->open_source = true;
     }
     return 0;
@@ -156,11 +160,12 @@ static int read_copy(struct reader *r, const struct instruction *in, struct copy
     *c = (struct copy){.in = in, .add = str_eq(in->keyword, "ADD")};
     buf_init(&c->options, LONGEST);
     buf_init(&c->checksum, LONGEST);
-    for (char *option; e == 0 && (next = dockerfile__option(r, s, &option)) != NULL; s = next) {
+    for (char *option; e == 0 && (next = dockerfile__next_option(r, s, &option)) != NULL;
+         s = next) {
         e = read_option(r, c, option, err);
         mem_free(option);
     }
-    return e < 0 ? e : read_words(r, c, s, err);
+    return e < 0 ? e : parse_sources_and_target(r, c, s, err);
 }
 
 static void free_copy(struct copy *c) {
@@ -176,29 +181,31 @@ void dockerfile__record_source(const struct reader *r, const char *from, const c
     struct strv *to = r->asks->sources;
     uint64_t number;
     /* An additional context replaces the stage of that name, also if the stage is given by its number. */
-    if (!dockerfile__context(r, from) && str_to_u64(from, r->stages.n - 1, &number) == 0)
+    if (!dockerfile__additional_context(r, from) && str_to_u64(from, r->stages.n - 1, &number) == 0)
         from = r->stages.v[number];
     if (to) ensure(strv_add(to, from) == 0 && strv_add(to, glob) == 0);
 }
 
 /* Ends an instruction. Buildah also expands the elements of the JSON form. */
-static void put_words(struct reader *r, const char *from, const char *const *words, size_t n) {
+static void put_sources_and_target(struct reader *r, const char *from, const char *const *words,
+                                   size_t n) {
     json_auto_t *list = need(json_array());
     bool plain = true;
     for (size_t i = 0; i < n; i++) {
         auto_free char *quoted = dockerfile__quote(*words[i] ? words[i] : ".");
         if (i + 1 < n) dockerfile__record_source(r, from, words[i]);
         plain &= str_eq(quoted, words[i]);
-        ensure(json_array_append_new(list, dockerfile__string(quoted)) == 0);
+        ensure(json_array_append_new(list, dockerfile__json_string(quoted)) == 0);
     }
     auto_free char *json = need(json_dumps(list, JSON_COMPACT));
     for (size_t i = 0; i < (plain ? n : 1); i++) dockerfile__put(r, " %s", plain ? words[i] : json);
     dockerfile__put(r, "\n");
 }
 
-static void put_head(struct reader *r, const struct copy *c, const char *from, bool for_root) {
+static void put_copy_with_options(struct reader *r, const struct copy *c, const char *from,
+                                  bool for_root) {
     uint64_t number;
-    if (!dockerfile__context(r, from) && str_to_u64(from, r->stages.n - 1, &number) == 0)
+    if (!dockerfile__additional_context(r, from) && str_to_u64(from, r->stages.n - 1, &number) == 0)
         dockerfile__put(r, "COPY --from=%zu", r->states[number].number);
     else
         dockerfile__put(r, "COPY --from=%s", from);
@@ -214,10 +221,10 @@ static int copy_heredoc(struct reader *r, const struct copy *c, const struct her
                    *path = need(mem_printf(DOCKERFILE_INLINED_DIR "/%u/%s", r->n_files++, d->name));
     int e = dockerfile__expand_heredoc(r, d, &content, err);
     if (e < 0) return e;
-    put_head(r, c, DOCKERFILE_INLINED, true);
+    put_copy_with_options(r, c, DOCKERFILE_INLINED, true);
     if (!c->mode) dockerfile__put(r, " --chmod=644");
-    put_words(r, DOCKERFILE_INLINED,
-              (const char *[]){path + sizeof DOCKERFILE_INLINED_DIR, target_of(c)}, 2);
+    put_sources_and_target(r, DOCKERFILE_INLINED,
+                           (const char *[]){path + sizeof DOCKERFILE_INLINED_DIR, target_of(c)}, 2);
     return r->asks->put_file(r->asks->ctx, path, content, err);
 }
 
@@ -234,13 +241,13 @@ static const char *base_name(const char *path) {
 
 static void put_copy(struct reader *r, const struct copy *c, const char *from, const char *source,
                      const char *target) {
-    put_head(r, c, from, true);
-    put_words(r, from, (const char *[]){source, target}, 2);
+    put_copy_with_options(r, c, from, true);
+    put_sources_and_target(r, from, (const char *[]){source, target}, 2);
 }
 
 /* Copies all of PART into the target directory. Frees PART's patterns. */
-static int copy_part(struct reader *r, const struct copy *c, struct dockerfile_part *part,
-                     struct err *err) {
+static int copy_from_partial_view(struct reader *r, const struct copy *c,
+                                  struct dockerfile_part *part, struct err *err) {
     const char *target = target_of(c);
     bool folder = str_ends(target, "/") || str_ends(target, "/.") || str_eq(target, ".");
     auto_free char *to = need(mem_printf("%s%s", target, folder ? "" : "/"));
@@ -253,7 +260,7 @@ static int copy_part(struct reader *r, const struct copy *c, struct dockerfile_p
     return 0;
 }
 
-static void add_escaped(struct strv *to, const char *prefix, const char *name) {
+static void add_escaped_pattern(struct strv *to, const char *prefix, const char *name) {
     struct buf b;
     buf_init(&b, LONGEST);
     buf_puts(&b, prefix);
@@ -265,8 +272,8 @@ static void add_escaped(struct strv *to, const char *prefix, const char *name) {
 }
 
 /* Copies all files of FOUND that are in the same directory as entry I in one step. */
-static int copy_files(struct reader *r, const struct copy *c, const struct strv *found, size_t i,
-                      struct err *err) {
+static int copy_sibling_matches(struct reader *r, const struct copy *c, const struct strv *found,
+                                size_t i, struct err *err) {
     const char *slash = strrchr(found->v[i], '/');
     size_t n = slash ? (size_t) (slash - found->v[i]) : 0, skip = slash ? n + 1 : 0, files = 0;
     auto_free char *root = need(mem_strndup(found->v[i], n));
@@ -281,28 +288,28 @@ static int copy_files(struct reader *r, const struct copy *c, const struct strv 
             strv_fini(&part.more);
             return 0;
         }
-        add_escaped(&part.more, "!", path + skip);
+        add_escaped_pattern(&part.more, "!", path + skip);
         files++;
     }
     if (!files) strv_fini(&part.more);
-    return files ? copy_part(r, c, &part, err) : 0;
+    return files ? copy_from_partial_view(r, c, &part, err) : 0;
 }
 
 static int copy_dir(struct reader *r, const struct copy *c, const char *path, struct err *err) {
     struct dockerfile_part part = {.root = path};
     for (size_t i = 0; i < c->less.n; i++) ensure(strv_add(&part.more, c->less.v[i]) == 0);
-    return copy_part(r, c, &part, err);
+    return copy_from_partial_view(r, c, &part, err);
 }
 
 /* Patterns such as "yarn.lock*" and ".en[v]" may match nothing. This excludes "[id]", which is
  * usually a literal name, and patterns in a missing directory. */
-static bool is_optional(const struct reader *r, const char *source) {
+static bool glob_may_match_nothing(const struct reader *r, const char *source) {
     size_t n = strcspn(source, "*?[");
     if (!source[n] || strchr(source, '\\')) return false;
     for (const char *at = source; (at = strchr(at, '[')) != NULL; at++)
         if (!at[1] || at[2] != ']') return false;
     while (n && source[n - 1] != '/') n--;
-    auto_free char *before = need(mem_strndup(source, n)), *folder = ignore_clean(before);
+    auto_free char *before = need(mem_strndup(source, n)), *folder = ignore_normalize_path(before);
     return !*folder || r->asks->is_dir(r->asks->ctx, folder);
 }
 
@@ -311,17 +318,18 @@ static int copy_parents(struct reader *r, const struct copy *c, const char *sour
                         struct err *err) {
     const char *pivot = strstr(source, "/./");
     auto_free char *before = need(mem_strndup(source, pivot ? (size_t) (pivot - source) : 0)),
-                   *root = ignore_clean(before), *path = ignore_clean(pivot ? pivot + 3 : source);
+                   *root = ignore_normalize_path(before),
+                   *path = ignore_normalize_path(pivot ? pivot + 3 : source);
     struct dockerfile_part part = {.root = root};
     if (is_pattern(root)) return dockerfile__error(r, err, "a pattern before /./ is not supported");
     if (*path) ensure(strv_add(&part.more, "*") == 0);
     if (*path) ensure(strv_take(&part.more, need(mem_printf("!%s", path))) == 0);
     for (size_t i = 0; i < c->less.n; i++) ensure(strv_add(&part.more, c->less.v[i]) == 0);
-    return copy_part(r, c, &part, err);
+    return copy_from_partial_view(r, c, &part, err);
 }
 
-static int copy_found(struct reader *r, const struct copy *c, const char *source,
-                      const struct strv *found, struct err *err) {
+static int copy_glob_matches(struct reader *r, const struct copy *c, const char *source,
+                             const struct strv *found, struct err *err) {
     int e = 0;
     if (!targets_directory(r, c) && !r->asks->is_dir(r->asks->ctx, found->v[0]))
         return dockerfile__error(r, err, "several files match: end the target with /");
@@ -331,12 +339,13 @@ static int copy_found(struct reader *r, const struct copy *c, const char *source
             return refuse_excluded_source(r, source, err);
     for (size_t i = 0; e == 0 && i < found->n; i++)
         e = r->asks->is_dir(r->asks->ctx, found->v[i]) ? copy_dir(r, c, found->v[i], err)
-                                                       : copy_files(r, c, found, i, err);
+                                                       : copy_sibling_matches(r, c, found, i, err);
     return e;
 }
 
 /* Reads from a view of the file's directory, which keeps that directory's name out of the pattern. */
-static int copy_renamed(struct reader *r, const struct copy *c, const char *path, struct err *err) {
+static int copy_file_to_new_name(struct reader *r, const struct copy *c, const char *path,
+                                 struct err *err) {
     const char *slash = strrchr(path, '/');
     if (!slash || is_pattern(slash + 1))
         return dockerfile__error(
@@ -353,10 +362,10 @@ static int copy_source(struct reader *r, const struct copy *c, const char *sourc
     const char *target = target_of(c);
     struct strv found = {0};
     bool odd = c->less.n > 0;
-    auto_free char *cleaned = ignore_clean(source);
+    auto_free char *cleaned = ignore_normalize_path(source);
     if (!*cleaned && odd) return copy_dir(r, c, "", err);
     int e = r->asks->find(r->asks->ctx, source, &found, err);
-    if (e == 0 && !found.n && !c->parents && is_optional(r, source)) return 0;
+    if (e == 0 && !found.n && !c->parents && glob_may_match_nothing(r, source)) return 0;
     if (e == 0 && c->parents) {
         bool missing = !found.n && *cleaned && !is_pattern(source);
         strv_fini(&found);
@@ -370,9 +379,9 @@ static int copy_source(struct reader *r, const struct copy *c, const char *sourc
     if (e == 0 && renames && ignore_matches(&c->less, base_name(found.v[0])))
         e = dockerfile__error(r, err, STAGED_ONLY_FILE);
     else if (e == 0 && renames && odd && is_pattern(found.v[0]))
-        e = copy_renamed(r, c, found.v[0], err);
+        e = copy_file_to_new_name(r, c, found.v[0], err);
     else if (e == 0 && odd && !renames && found.n)
-        e = copy_found(r, c, source, &found, err);
+        e = copy_glob_matches(r, c, source, &found, err);
     else if (e == 0)
         put_copy(r, c, DOCKERFILE_CONTEXT, source, target);
     strv_fini(&found);
@@ -380,7 +389,8 @@ static int copy_source(struct reader *r, const struct copy *c, const char *sourc
 }
 
 /* Sets *RET if Buildah handles this COPY as Docker does, so that it needs no rewriting. */
-static int is_plain(const struct reader *r, const struct copy *c, bool *ret, struct err *err) {
+static int can_copy_without_rewrite(const struct reader *r, const struct copy *c, bool *ret,
+                                    struct err *err) {
     size_t nothing = 0; /* Buildah requires at least one source to match */
     *ret = !c->less.n && !c->parents && targets_directory(r, c);
     for (size_t i = 0; *ret && i + 1 < c->words.n; i++) {
@@ -388,7 +398,7 @@ static int is_plain(const struct reader *r, const struct copy *c, bool *ret, str
         if (!is_pattern(c->words.v[i])) continue;
         int e = r->asks->find(r->asks->ctx, c->words.v[i], &found, err);
         for (size_t k = 0; k < found.n; k++) *ret &= !is_pattern(found.v[k]);
-        nothing += !found.n && is_optional(r, c->words.v[i]);
+        nothing += !found.n && glob_may_match_nothing(r, c->words.v[i]);
         strv_fini(&found);
         if (e < 0) return e;
     }
@@ -396,12 +406,12 @@ static int is_plain(const struct reader *r, const struct copy *c, bool *ret, str
     return 0;
 }
 
-static int copy_context(struct reader *r, const struct copy *c, struct err *err) {
+static int translate_copy_from_context(struct reader *r, const struct copy *c, struct err *err) {
     bool plain;
-    int e = is_plain(r, c, &plain, err);
+    int e = can_copy_without_rewrite(r, c, &plain, err);
     if (e == 0 && plain) {
-        put_head(r, c, DOCKERFILE_CONTEXT, true);
-        put_words(r, DOCKERFILE_CONTEXT, (const char *const *) c->words.v, c->words.n);
+        put_copy_with_options(r, c, DOCKERFILE_CONTEXT, true);
+        put_sources_and_target(r, DOCKERFILE_CONTEXT, (const char *const *) c->words.v, c->words.n);
     }
     for (size_t i = 0; e == 0 && !plain && i + 1 < c->words.n; i++)
         e = copy_source(r, c, c->words.v[i], err);
@@ -413,12 +423,12 @@ static int copy_context(struct reader *r, const struct copy *c, struct err *err)
 /* WORDS are the sources and the target. */
 static void put_copy_from(struct reader *r, const struct copy *c, const char *const *words,
                           size_t n) {
-    const char *context = dockerfile__context(r, c->from);
+    const char *context = dockerfile__additional_context(r, c->from);
     const size_t start = r->out->text.len;
     bool optional = r->asks->optional;
-    put_head(r, c, c->from, context && *context == '/');
+    put_copy_with_options(r, c, c->from, context && *context == '/');
     if (c->parents) dockerfile__put(r, " --parents");
-    put_words(r, c->from, words, n);
+    put_sources_and_target(r, c->from, words, n);
     for (size_t i = 0; i + 1 < n; i++) optional &= strpbrk(words[i], "*?[") != NULL;
     if (optional) {
         const char *line = buf_str(&r->out->text) + start;
@@ -426,7 +436,7 @@ static void put_copy_from(struct reader *r, const struct copy *c, const char *co
     }
 }
 
-static int copy_from(struct reader *r, const struct copy *c, struct err *err) {
+static int translate_copy_from_option(struct reader *r, const struct copy *c, struct err *err) {
     if (c->parents && r->asks->buildah < BUILDAH_PARENTS)
         return dockerfile__error(r, err,
                                  "--parents with --from needs Buildah 1.40; arrange the files with "
@@ -443,7 +453,7 @@ static bool is_url(const char *source) {
     return strstr(source, "://") || str_starts(source, "git@");
 }
 
-/* The image is the one that Debian's Docker builds. BuildKit applies the option since 0.23. */
+/* ADD ignores --chown for an archive's files, as Debian's Docker does. BuildKit applies it since 0.23. */
 static void warn_of_archive_owners(struct reader *r, const char *source) {
     struct err placed = {0};
     (void) dockerfile__error(r, &placed,
@@ -454,7 +464,8 @@ static void warn_of_archive_owners(struct reader *r, const char *source) {
 }
 
 /* ADD is the same as COPY, unless a source is a URL or an archive. */
-static int add_source(struct reader *r, const struct copy *c, const char *source, struct err *err) {
+static int translate_add_source(struct reader *r, const struct copy *c, const char *source,
+                                struct err *err) {
     const bool url = is_url(source);
     auto_strv struct strv found = {0};
     bool special = url;
@@ -471,17 +482,17 @@ static int add_source(struct reader *r, const struct copy *c, const char *source
                                  "ADD of a Git repository needs Buildah 1.38; use RUN git clone");
     if (c->owner && !url) warn_of_archive_owners(r, source);
     dockerfile__put(r, "ADD%s%s", buf_str(&c->options), buf_str(&c->checksum));
-    put_words(r, url ? DOCKERFILE_REMOTE : DOCKERFILE_CONTEXT,
-              (const char *[]){source, target_of(c)}, 2);
+    put_sources_and_target(r, url ? DOCKERFILE_REMOTE : DOCKERFILE_CONTEXT,
+                           (const char *[]){source, target_of(c)}, 2);
     return 0;
 }
 
-static int copy_words(struct reader *r, const struct copy *c, struct err *err) {
+static int translate_listed_sources(struct reader *r, const struct copy *c, struct err *err) {
     int e = 0;
     for (size_t i = 0; e == 0 && c->add && i + 1 < c->words.n; i++)
-        e = add_source(r, c, c->words.v[i], err);
+        e = translate_add_source(r, c, c->words.v[i], err);
     if (c->add || c->words.n < 2) return e;
-    return c->from ? copy_from(r, c, err) : copy_context(r, c, err);
+    return c->from ? translate_copy_from_option(r, c, err) : translate_copy_from_context(r, c, err);
 }
 
 /* ---- through an extra stage (staged_files.h) ---- */
@@ -492,29 +503,29 @@ static int copy_words(struct reader *r, const struct copy *c, struct err *err) {
 static int put_extra_stage(struct reader *r, const struct copy *c, const char *stage, char *source,
                            const struct heredoc *d, char *path, struct err *err) {
     const size_t start = r->out->text.len;
-    auto_free char *cleaned = ignore_clean(path);
+    auto_free char *cleaned = ignore_normalize_path(path);
     struct copy inner = *c; /* borrows from C */
     inner.words = (struct strv){.v = (char *[]){source, path}, .n = 2};
     inner.options = (struct buf){0};
     inner.owner = inner.mode = false;
     dockerfile__put(r, "FROM scratch AS %s\n", stage);
-    int e = d ? copy_heredoc(r, &inner, d, err) : copy_words(r, &inner, err);
+    int e = d ? copy_heredoc(r, &inner, d, err) : translate_listed_sources(r, &inner, err);
     /* A view has already applied the exclusions to the context. */
     if (e == 0)
-        e = dockerfile__edit_staged(r, base_name(cleaned),
-                                    c->from && !d ? &c->less : &(struct strv){0},
-                                    c->symbolic_mode ? c->symbolic_mode : "", err);
-    if (e == 0) dockerfile__move_stage_up(r, c->in, start);
+        e = dockerfile__put_exclude_chmod_step(r, base_name(cleaned),
+                                               c->from && !d ? &c->less : &(struct strv){0},
+                                               c->symbolic_mode ? c->symbolic_mode : "", err);
+    if (e == 0) dockerfile__hoist_extra_stage(r, c->in, start);
     return e;
 }
 
 /* Unless the target is known to be a directory, the source keeps its name, and may turn out to be a file. */
-static int copy_staged(struct reader *r, const struct copy *c, char *source,
-                       const struct heredoc *d, struct err *err) {
+static int copy_via_extra_stage(struct reader *r, const struct copy *c, char *source,
+                                const struct heredoc *d, struct err *err) {
     const bool url = c->add && is_url(source),
                into_directory = c->parents || targets_directory(r, c);
     auto_free char *bare = need(mem_strndup(source, strcspn(source, url ? "?#" : ""))),
-                   *cleaned = ignore_clean(bare);
+                   *cleaned = ignore_normalize_path(bare);
     if (!into_directory && is_pattern(url ? base_name(cleaned) : cleaned))
         return dockerfile__error(
             r, err,
@@ -537,27 +548,28 @@ static int copy_staged(struct reader *r, const struct copy *c, char *source,
     return 0;
 }
 
-static int copy_all(struct reader *r, const struct copy *c, struct err *err) {
+static int translate_sources_and_heredocs(struct reader *r, const struct copy *c, struct err *err) {
     const bool staged = c->symbolic_mode || (c->from && c->less.n);
-    int e = staged ? 0 : copy_words(r, c, err);
+    int e = staged ? 0 : translate_listed_sources(r, c, err);
     for (size_t i = 0; e == 0 && staged && i + 1 < c->words.n; i++)
-        e = copy_staged(r, c, c->words.v[i], NULL, err);
+        e = copy_via_extra_stage(r, c, c->words.v[i], NULL, err);
     for (const struct heredoc *d = c->in->docs; e == 0 && d < c->in->docs + c->in->n_docs; d++)
-        e = c->symbolic_mode ? copy_staged(r, c, d->name, d, err) : copy_heredoc(r, c, d, err);
+        e = c->symbolic_mode ? copy_via_extra_stage(r, c, d->name, d, err)
+                             : copy_heredoc(r, c, d, err);
     return e;
 }
 
 /* ---- the instruction ---- */
 
 /* A plain COPY into the working directory creates it as WORKDIR does for root, which saves a step. */
-static void prepare_workdir(struct reader *r, struct copy *c) {
+static void create_workdir_before_copy(struct reader *r, struct copy *c) {
     const char *user = json_string_value(json_object_get(r->stage->config, "User"));
     const bool plain = !c->add && !c->from && !c->options.len && !c->symbolic_mode &&
                        !c->in->n_docs && str_empty(user);
     if (r->pending_workdir && plain && (str_eq(target_of(c), ".") || str_eq(target_of(c), "./"))) {
         char **target = &c->words.v[c->words.n - 1];
         mem_free(*target);
-        *target = need(mem_strdup("./")); /* Buildah would take a missing "." for a file */
+        *target = need(mem_strdup("./")); /* Buildah would treat a missing "." as a file */
     } else {
         dockerfile__create_workdir(r);
     }
@@ -566,13 +578,13 @@ static void prepare_workdir(struct reader *r, struct copy *c) {
 int dockerfile__copy(struct reader *r, const struct instruction *in, struct err *err) {
     struct copy c;
     int e = read_copy(r, in, &c, err);
-    if (e == 0) prepare_workdir(r, &c);
-    const int repair = e == 0 ? dockerfile__record_setgid(r, target_of(&c), err) : 0;
+    if (e == 0) create_workdir_before_copy(r, &c);
+    const int repair = e == 0 ? dockerfile__put_setgid_record_step(r, target_of(&c), err) : 0;
     if (repair < 0) e = repair;
     const size_t start = r->out->text.len;
-    if (e == 0) e = copy_all(r, &c, err);
+    if (e == 0) e = translate_sources_and_heredocs(r, &c, err);
     if (r->out->text.len > start) r->pending_workdir = 0;
-    if (e == 0 && repair) e = dockerfile__repair_setgid(r, !c.owner, err);
+    if (e == 0 && repair) e = dockerfile__put_setgid_repair_step(r, !c.owner, err);
     free_copy(&c);
     return e;
 }

@@ -48,7 +48,7 @@ char *dockerfile__quote(const char *value) {
     return need(buf_take(&b));
 }
 
-char *dockerfile__with_heredocs(const struct instruction *in, const char *text) {
+char *dockerfile__append_heredocs(const struct instruction *in, const char *text) {
     struct buf b;
     buf_init(&b, 4 * LONGEST);
     buf_puts(&b, text);
@@ -57,7 +57,7 @@ char *dockerfile__with_heredocs(const struct instruction *in, const char *text) 
     return need(buf_take(&b));
 }
 
-json_t *dockerfile__string(const char *text) {
+json_t *dockerfile__json_string(const char *text) {
     size_t len = strlen(text);
     struct buf b;
     buf_init(&b, 3 * len + 8);
@@ -72,16 +72,16 @@ json_t *dockerfile__string(const char *text) {
 
 /* ---- lists ---- */
 
-json_t *dockerfile__strings(const struct strv *list) {
+json_t *dockerfile__json_strings(const struct strv *list) {
     json_t *array = need(json_array());
     for (size_t i = 0; i < list->n; i++)
-        ensure(json_array_append_new(array, dockerfile__string(list->v[i])) == 0);
+        ensure(json_array_append_new(array, dockerfile__json_string(list->v[i])) == 0);
     return array;
 }
 
 json_t *dockerfile__exec_form(const char *text) {
     if (*text != '[') return NULL;
-    json_auto_t *valid = dockerfile__string(text),
+    json_auto_t *valid = dockerfile__json_string(text),
                 *list = json_loads(json_string_value(valid), 0, NULL);
     for (size_t i = 0; i < json_array_size(list); i++)
         if (!json_is_string(json_array_get(list, i))) return NULL;
@@ -105,14 +105,14 @@ bool dockerfile__has_keyword(const char *s, const char *keyword) {
     return strncasecmp(s, keyword, n) == 0 && isblank((unsigned char) s[n]);
 }
 
-const char *dockerfile__option(const struct reader *r, const char *s, char **ret) {
+const char *dockerfile__next_option(const struct reader *r, const char *s, char **ret) {
     if (!str_starts(s, "--")) return NULL;
-    size_t n = dockerfile__word(r, s);
+    size_t n = dockerfile__word_length(r, s);
     *ret = need(mem_strndup(s, n));
     return s + n + strspn(s + n, " \t");
 }
 
-char *dockerfile__stage(const struct reader *r, const char *s) {
+char *dockerfile__find_stage_name(const struct reader *r, const char *s) {
     char *name = need(mem_strdup(s));
     for (char *p = name; *p; p++) *p = (char) tolower((unsigned char) *p);
     if (*name && strv_has(&r->stages, name)) return name;
@@ -120,17 +120,17 @@ char *dockerfile__stage(const struct reader *r, const char *s) {
     return NULL;
 }
 
-int dockerfile__use_source(const struct reader *r, const char *name) {
-    auto_free char *stage = dockerfile__stage(r, name);
+int dockerfile__load_source_image(const struct reader *r, const char *name) {
+    auto_free char *stage = dockerfile__find_stage_name(r, name);
     json_auto_t *image = NULL;
     uint64_t number;
-    if (r->untrusted || stage || dockerfile__context(r, name) || str_eq(name, "scratch") ||
-        str_to_u64(name, r->stages.n, &number) == 0)
+    if (r->untrusted || stage || dockerfile__additional_context(r, name) ||
+        str_eq(name, "scratch") || str_to_u64(name, r->stages.n, &number) == 0)
         return 0;
     return r->asks->image(r->asks->ctx, name, &image);
 }
 
-const char *dockerfile__context(const struct reader *r, const char *name) {
+const char *dockerfile__additional_context(const struct reader *r, const char *name) {
     char *const *c = r->asks->contexts;
     size_t n = strlen(name);
     for (; c && *c; c++)
@@ -138,7 +138,7 @@ const char *dockerfile__context(const struct reader *r, const char *name) {
     return NULL;
 }
 
-size_t dockerfile__word(const struct reader *r, const char *s) {
+size_t dockerfile__word_length(const struct reader *r, const char *s) {
     const char *at = s;
     char quote = 0;
     for (; *at && (quote || (*at != ' ' && *at != '\t')); at++) {
@@ -169,28 +169,28 @@ static size_t count_leading_blanks(const char *s, size_t n) {
     return i;
 }
 
-static bool is_comment(const char *s, size_t n) {
+static bool is_blank_or_comment(const char *s, size_t n) {
     size_t i = count_leading_blanks(s, n);
     return i == n || s[i] == '#';
 }
 
 /* The length of S without its continuation character, or N if it has none. */
-static size_t without_escape(const struct reader *r, const char *s, size_t n) {
+static size_t length_before_continuation(const struct reader *r, const char *s, size_t n) {
     size_t end = n;
     while (end && (s[end - 1] == ' ' || s[end - 1] == '\t')) end--;
     return end && s[end - 1] == r->escape ? end - 1 : n;
 }
 
 static void join_continuations(struct reader *r, const char *s, size_t n, struct buf *to) {
-    size_t kept = without_escape(r, s, n);
+    size_t kept = length_before_continuation(r, s, n);
     buf_add(to, s, kept);
     while (kept < n && next_line(r, &s, &n)) {
-        if (is_comment(s, n)) {
+        if (is_blank_or_comment(s, n)) {
             kept = 0;
             n = 1; /* the instruction continues after the comment */
             continue;
         }
-        kept = without_escape(r, s, n);
+        kept = length_before_continuation(r, s, n);
         buf_add(to, s, kept);
     }
 }
@@ -198,7 +198,7 @@ static void join_continuations(struct reader *r, const char *s, size_t n, struct
 /* ---- heredocs ---- */
 
 /* Parses a heredoc marker such as "<<EOF" or "3<<-'EOF'". */
-static bool heredoc_word(const char *word, size_t n, struct heredoc *ret) {
+static bool parse_heredoc_marker(const char *word, size_t n, struct heredoc *ret) {
     size_t i = 0;
     while (i < n && isdigit((unsigned char) word[i])) i++;
     if (i + 2 >= n || word[i] != '<' || word[i + 1] != '<') return false;
@@ -214,8 +214,8 @@ static bool heredoc_word(const char *word, size_t n, struct heredoc *ret) {
     return true;
 }
 
-/* MARKS preserves CRLF line endings. */
-static int read_body(struct reader *r, struct heredoc *d, bool marks, struct err *err) {
+/* If MARKS is true, CRLF line endings are preserved. */
+static int read_heredoc_body(struct reader *r, struct heredoc *d, bool marks, struct err *err) {
     const char *s;
     size_t n;
     struct buf body;
@@ -237,11 +237,11 @@ static int read_heredocs(struct reader *r, struct instruction *in, struct err *e
     const char *s = in->rest;
     for (size_t n; *s && in->n_docs < HEREDOCS_MAX; s += n) {
         s += strspn(s, " \t");
-        n = dockerfile__word(r, s);
-        in->n_docs += heredoc_word(s, n, &in->docs[in->n_docs]);
+        n = dockerfile__word_length(r, s);
+        in->n_docs += parse_heredoc_marker(s, n, &in->docs[in->n_docs]);
     }
     for (size_t i = 0; i < in->n_docs; i++) {
-        int e = read_body(r, &in->docs[i], !str_eq(in->keyword, "RUN"), err);
+        int e = read_heredoc_body(r, &in->docs[i], !str_eq(in->keyword, "RUN"), err);
         if (e < 0) return e;
     }
     return 0;
@@ -249,7 +249,7 @@ static int read_heredocs(struct reader *r, struct instruction *in, struct err *e
 
 /* ---- instructions ---- */
 
-void dockerfile__free(struct instruction *in) {
+void dockerfile__free_instruction(struct instruction *in) {
     for (size_t i = 0; i < in->n_docs; i++) {
         mem_free(in->docs[i].name);
         mem_free(in->docs[i].body);
@@ -293,14 +293,14 @@ static void parse_escape_directive(struct reader *r, const char *s, size_t n) {
         r->past_directives = !str_starts(word, "#syntax=") && !str_starts(word, "#check=");
 }
 
-void dockerfile__begin(struct reader *r, const char *text, const struct dockerfile_ops *asks,
-                       struct dockerfile *out) {
+void dockerfile__reader_init(struct reader *r, const char *text, const struct dockerfile_ops *asks,
+                             struct dockerfile *out) {
     *r = (struct reader){.at = text, .escape = '\\', .asks = asks, .out = out};
     if (str_starts(r->at, "\xef\xbb\xbf")) r->at += 3;
-    dockerfile__set_platform(r);
+    dockerfile__set_platform_args(r);
 }
 
-void dockerfile__end(struct reader *r) {
+void dockerfile__reader_fini(struct reader *r) {
     for (size_t i = 0; r->states && i < r->stages.n; i++) {
         json_decref(r->states[i].image);
         strv_fini(&r->states[i].env.all);
@@ -317,10 +317,10 @@ int dockerfile__next(struct reader *r, struct instruction *ret, struct err *err)
     const char *s;
     size_t n;
     while (next_line(r, &s, &n)) {
-        if (!is_comment(s, n)) {
+        if (!is_blank_or_comment(s, n)) {
             *ret = (struct instruction){0};
             int e = read_instruction(r, s, n, ret, err);
-            if (e < 0) dockerfile__free(ret);
+            if (e < 0) dockerfile__free_instruction(ret);
             return e < 0 ? e : 1;
         }
         if (!r->first_line && !r->past_directives) parse_escape_directive(r, s, n);
@@ -334,7 +334,7 @@ void dockerfile__read_from(const struct reader *r, const char *rest, struct from
     static const char platform[] = "--platform=";
     const char *s = rest, *next;
     *ret = (struct from){0};
-    for (char *option; (next = dockerfile__option(r, s, &option)) != NULL; s = next) {
+    for (char *option; (next = dockerfile__next_option(r, s, &option)) != NULL; s = next) {
         if (!ret->platform && str_starts(option, platform))
             ret->platform = need(mem_strdup(option + sizeof platform - 1));
         else

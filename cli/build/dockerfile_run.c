@@ -25,7 +25,7 @@ struct run {
     struct strv secrets;      /* "ID,UID,GID,MODE" */
     const char *cache_namespace;
     bool no_network;
-    bool one_lock, locked; /* see put_lock */
+    bool one_lock, locked; /* see put_cache_mount_lock */
 };
 
 static bool is_type(const struct mount *m, const char *type) {
@@ -38,7 +38,7 @@ static bool put_expanded_field(const struct reader *r, const char *part, struct 
     size_t key = strspn(part, "abcdefghijklmnopqrstuvwxyz-");
     if (part[key] != '=') return false;
     bool seen = !str_starts(part, "from=") && !str_starts(part, "type=");
-    auto_free char *value = dockerfile__option_value(r, part + key + 1, seen);
+    auto_free char *value = dockerfile__expand_safe_option(r, part + key + 1, seen);
     if (value) buf_printf(to, "%.*s=%s", (int) key, part, value);
     return value != NULL;
 }
@@ -129,7 +129,8 @@ static void put_field(struct buf *to, const char *key, const char *prefix, const
     buf_printf(to, "%s=%s%s%s%s", key, prefix, quote, value, quote);
 }
 
-static void put_target(struct buf *to, const char *key, const char *mark, const char *target) {
+static void put_encoded_mount_target(struct buf *to, const char *key, const char *mark,
+                                     const char *target) {
     auto_free char *prefix = need(mem_printf(STEP_MOUNT "%s/t=", mark));
     put_field(to, key, prefix, target);
 }
@@ -145,23 +146,23 @@ static void put_attributes(struct buf *to, const struct mount *m) {
  * steps with locked caches share the lock of one extra cache. */
 #define COMMON_LOCK " --mount=type=cache,target=" STEP_UPPER ".lock,id=lock,sharing=locked"
 
-static void put_lock(struct run *run) {
+static void put_cache_mount_lock(struct run *run) {
     run->locked = true;
     if (!run->one_lock) buf_puts(&run->others, ",sharing=locked");
 }
 
 /* A cache with `from` is an overlay on its source. As with BuildKit, a changed source starts a new cache. The lock keeps
  * two overlays from sharing an upper directory. */
-static void put_cache_layer(const struct mount *m, const char *digest, struct run *run) {
+static void put_cache_overlay_mount(const struct mount *m, const char *digest, struct run *run) {
     struct buf *to = &run->others;
     char sum[FILES_HEX];
-    auto_free char *id = ignore_clean(m->id ? m->id : m->target),
-                   *source = ignore_clean(m->source ? m->source : ""),
+    auto_free char *id = ignore_normalize_path(m->id ? m->id : m->target),
+                   *source = ignore_normalize_path(m->source ? m->source : ""),
                    *all = need(mem_printf("%s%s,%s,%s", run->cache_namespace, digest, source, id));
     files_sha256(all, strlen(all), sum);
     put_field(to, " --mount=type=cache,target", STEP_UPPER, m->target);
     buf_printf(to, ",id=%.16s", sum);
-    put_lock(run);
+    put_cache_mount_lock(run);
 }
 
 /* Only the text of a step counts for Buildah's cache, so the target includes a digest. The type is omitted, or Buildah 1.39
@@ -170,8 +171,8 @@ static int put_bind(struct reader *r, const struct mount *m, struct run *run, st
     struct buf *to = &run->binds;
     const bool cache = is_type(m, "cache");
     const char *given = m->from ? m->from : "", *source = m->source ? m->source : "";
-    const char *context = m->from ? dockerfile__context(r, given) : "/";
-    auto_free char *from = dockerfile__stage(r, given);
+    const char *context = m->from ? dockerfile__additional_context(r, given) : "/";
+    auto_free char *from = dockerfile__find_stage_name(r, given);
     char digest[FILES_HEX] = "1", mark[FILES_HEX + 2];
     int e = r->asks->digest(r->asks->ctx, from ? from : given, from ? buf_str(&r->out->text) : NULL,
                             source, digest, err);
@@ -187,11 +188,11 @@ static int put_bind(struct reader *r, const struct mount *m, struct run *run, st
              : m->read_only ? STEP_OVERLAY_RO
                             : STEP_OVERLAY,
              digest);
-    put_target(to, " --mount=target", mark, m->target);
+    put_encoded_mount_target(to, " --mount=target", mark, m->target);
     put_field(to, ",source", "", m->source);
     put_field(to, ",from", "", from ? from : m->from);
     if (cache)
-        put_cache_layer(m, digest, run);
+        put_cache_overlay_mount(m, digest, run);
     else if (m->writes)
         buf_puts(to, ",rw");
     return 0;
@@ -205,23 +206,24 @@ static void put_cache(const struct mount *m, struct run *run) {
     unsigned long uid = m->uid ? strtoul(m->uid, NULL, 10) : 0,
                   gid = m->gid ? strtoul(m->gid, NULL, 10) : 0,
                   mode = m->mode ? strtoul(m->mode, NULL, 8) : 0755;
-    auto_free char *id = ignore_clean(m->id ? m->id : m->target),
+    auto_free char *id = ignore_normalize_path(m->id ? m->id : m->target),
                    *all = need(
                        mem_printf("%s/%s,%lu,%lu,%lo", run->cache_namespace, id, uid, gid, mode));
     files_sha256(all, strlen(all), sum);
     if (m->mode) snprintf(mark, sizeof mark, STEP_MODE "%lo", mode);
-    put_target(to, " --mount=type=cache,target", mark, m->target);
+    put_encoded_mount_target(to, " --mount=type=cache,target", mark, m->target);
     buf_printf(to, ",id=%.16s%s", sum, m->read_only ? ",ro" : "");
     if (m->sharing && (str_eq(m->sharing, "locked") || str_eq(m->sharing, "private")))
-        put_lock(run);
+        put_cache_mount_lock(run);
     else
         put_field(to, ",sharing", "", m->sharing);
     put_attributes(to, m);
 }
 
 /* Buildah has one file for each secret of a step. */
-static int note_secret(const struct reader *r, const char *id, const struct mount *m,
-                       struct strv *secrets, struct err *err) {
+static int check_and_record_secret_attrs(const struct reader *r, const char *id,
+                                         const struct mount *m, struct strv *secrets,
+                                         struct err *err) {
     auto_free char *entry = need(mem_printf("%s,%s,%s,%s", id, m->uid ? m->uid : "",
                                             m->gid ? m->gid : "", m->mode ? m->mode : ""));
     for (size_t i = 0; i < secrets->n; i++)
@@ -245,10 +247,11 @@ static int put_secret(const struct reader *r, const struct mount *m, struct run 
         put_attributes(to, m);
         if (!m->target) return 0;
     }
-    put_target(to, " --mount=type=secret,target", STEP_FROM_NOTHING, m->target ? m->target : usual);
+    put_encoded_mount_target(to, " --mount=type=secret,target", STEP_FROM_NOTHING,
+                             m->target ? m->target : usual);
     put_field(to, ",id", "", id);
     put_attributes(to, m);
-    return note_secret(r, id, m, &run->secrets, err);
+    return check_and_record_secret_attrs(r, id, m, &run->secrets, err);
 }
 
 static int put_mount(struct reader *r, const char *option, struct run *run, struct err *err) {
@@ -263,7 +266,7 @@ static int put_mount(struct reader *r, const char *option, struct run *run, stru
         return 0;
     }
     buf_printf(&run->others, " --mount=type=%s", m.type);
-    put_target(&run->others, ",target", STEP_FROM_NOTHING, m.target);
+    put_encoded_mount_target(&run->others, ",target", STEP_FROM_NOTHING, m.target);
     put_field(&run->others, ",id", "", m.id);
     put_field(&run->others, ",tmpfs-size", "", m.size);
     put_attributes(&run->others, &m);
@@ -291,40 +294,42 @@ static int read_run_option(struct reader *r, const char *option, struct run *run
 
 /* ---- the command ---- */
 
-static json_t *run_command(const struct reader *r, const struct instruction *in, const char *text) {
+static json_t *run_command_argv(const struct reader *r, const struct instruction *in,
+                                const char *text) {
     static const char as_file[] = "f=$(mktemp) && printf %s \"$0\" >\"$f\" && chmod +x \"$f\" "
                                   "&& \"$f\"; r=$?; rm -f \"$f\"; exit $r";
-    if (!in->n_docs) return dockerfile__command(r, text);
+    if (!in->n_docs) return dockerfile__command_argv(r, text);
     if (in->n_docs > 1 || strpbrk(text, " \t")) {
-        auto_free char *script = dockerfile__with_heredocs(in, text);
+        auto_free char *script = dockerfile__append_heredocs(in, text);
         return dockerfile__shell_command(r, script);
     }
     const char *body = in->docs[0].body;
     return str_starts(body, "#!")
-               ? need(json_pack("[ssso]", "/bin/sh", "-c", as_file, dockerfile__string(body)))
+               ? need(json_pack("[ssso]", "/bin/sh", "-c", as_file, dockerfile__json_string(body)))
                : dockerfile__shell_command(r, body);
 }
 
-/* Takes COMMAND. As in Docker, another proxy does not invalidate the cache. */
-static int put_step_file(const struct reader *r, json_t *command, bool no_network,
-                         char name[static FILES_HEX], struct err *err) {
+/* Takes ownership of COMMAND. As in Docker, changing the proxy variables does not invalidate the cache. */
+static int write_step_command_file(const struct reader *r, json_t *command, bool no_network,
+                                   char name[static FILES_HEX], struct err *err) {
     json_auto_t *step =
         need(json_pack("{s:o, s:o, s:b}", "args", command, "env",
-                       dockerfile__strings(&r->stage->all.all), "no_network", no_network));
+                       dockerfile__json_strings(&r->stage->all.all), "no_network", no_network));
     auto_free char *key = need(json_dumps(step, JSON_COMPACT));
     auto_strv struct strv proxies = {0};
     files_sha256(key, strlen(key), name);
     dockerfile_proxy_variables(r->asks->arguments, &proxies);
     for (size_t i = 0; i < proxies.n; i++)
         ensure(json_array_insert_new(json_object_get(step, "env"), i,
-                                     dockerfile__string(proxies.v[i])) == 0);
+                                     dockerfile__json_string(proxies.v[i])) == 0);
     auto_free char *path = need(mem_printf(DOCKERFILE_STEPS_DIR "/%s.json", name)),
                    *text = need(json_dumps(step, JSON_COMPACT));
     return r->asks->put_file(r->asks->ctx, path, text, err);
 }
 
-/* For errors that progress.h cannot place. Buildah must not see an option, a heredoc, a continuation or an overlong line. */
-static void put_shown_command(struct reader *r, const char *text) {
+/* Writes a command that never runs, but appears in errors that progress.h cannot map to a line. It must not contain
+ * an option, a heredoc or a continuation, or be too long. */
+static void put_display_only_command(struct reader *r, const char *text) {
     size_t n = strnlen(text, SHOWN_MAX);
     if (!isgraph((unsigned char) *text)) dockerfile__put(r, "?");
     for (size_t i = 0; i < n; i++) {
@@ -339,26 +344,28 @@ int dockerfile__run(struct reader *r, const struct instruction *in, struct err *
     const char *s = in->rest, *next;
     char name[FILES_HEX];
     struct run run = {.one_lock = r->asks->buildah < BUILDAH_RELEASES_LOCKS,
-                      .cache_namespace = dockerfile__argument(r, "BUILDKIT_CACHE_MOUNT_NS")};
+                      .cache_namespace = dockerfile__build_arg_value(r, "BUILDKIT_CACHE_MOUNT_NS")};
     int e = 0;
-    if (*dockerfile__argument(r, "BUILDKIT_SANDBOX_HOSTNAME"))
+    if (*dockerfile__build_arg_value(r, "BUILDKIT_SANDBOX_HOSTNAME"))
         return dockerfile__error(
             r, err, "BUILDKIT_SANDBOX_HOSTNAME is not supported; remove that build argument");
     buf_init(&run.binds, LONGEST);
     buf_init(&run.others, LONGEST);
-    for (char *option; e == 0 && (next = dockerfile__option(r, s, &option)) != NULL; s = next) {
+    for (char *option; e == 0 && (next = dockerfile__next_option(r, s, &option)) != NULL;
+         s = next) {
         e = read_run_option(r, option, &run, err);
         mem_free(option);
     }
     if (run.one_lock && run.locked) buf_puts(&run.others, COMMON_LOCK);
     if (e == 0 && !*s) e = dockerfile__error(r, err, "RUN needs a command");
-    if (e == 0) e = put_step_file(r, run_command(r, in, s), run.no_network, name, err);
+    if (e == 0)
+        e = write_step_command_file(r, run_command_argv(r, in, s), run.no_network, name, err);
     if (e == 0) {
         dockerfile__put(r, "RUN%s%s" STEP_OPTION "%s.json ", buf_str(&run.binds),
                         buf_str(&run.others), name);
-        put_shown_command(r, s);
+        put_display_only_command(r, s);
     }
-    r->pending_workdir = 0; /* the step creates it */
+    r->pending_workdir = 0; /* the RUN step creates the working directory */
     buf_fini(&run.binds);
     buf_fini(&run.others);
     strv_fini(&run.secrets);
@@ -367,9 +374,9 @@ int dockerfile__run(struct reader *r, const struct instruction *in, struct err *
 
 /* ---- internal steps ---- */
 
-/* Takes VALUE. The stage's user may not exist yet, which Buildah rejects for a RUN. */
-static int put_internal_step(struct reader *r, const json_t *config, const char *action,
-                             json_t *value, struct err *err) {
+/* Takes ownership of VALUE. Runs as root: the stage's user may not exist yet, which Buildah rejects for a RUN. */
+static int put_internal_run_step(struct reader *r, const json_t *config, const char *action,
+                                 json_t *value, struct err *err) {
     const char *user = json_string_value(json_object_get(config, "User"));
     json_auto_t *step = need(json_pack("{s:[], s:{s:o}}", "args", STEP_INTERNAL, action, value));
     auto_free char *text = need(json_dumps(step, JSON_COMPACT)),
@@ -383,22 +390,23 @@ static int put_internal_step(struct reader *r, const json_t *config, const char 
     return r->asks->put_file(r->asks->ctx, path, text, err);
 }
 
-int dockerfile__record_setgid(struct reader *r, const char *path, struct err *err) {
-    auto_free char *full = dockerfile__absolute(r, path);
+int dockerfile__put_setgid_record_step(struct reader *r, const char *path, struct err *err) {
+    auto_free char *full = dockerfile__absolute_path(r, path);
     if (!r->asks->may_inherit_setgid || !r->asks->may_inherit_setgid(r->asks->ctx, full)) return 0;
-    int e =
-        put_internal_step(r, r->stage->config, STEP_RECORD_SETGID, dockerfile__string(full), err);
+    int e = put_internal_run_step(r, r->stage->config, STEP_RECORD_SETGID,
+                                  dockerfile__json_string(full), err);
     return e < 0 ? e : 1;
 }
 
-int dockerfile__repair_setgid(struct reader *r, bool inherit_group, struct err *err) {
-    return put_internal_step(r, r->stage->config, STEP_REPAIR_SETGID, json_boolean(inherit_group),
-                             err);
+int dockerfile__put_setgid_repair_step(struct reader *r, bool inherit_group, struct err *err) {
+    return put_internal_run_step(r, r->stage->config, STEP_REPAIR_SETGID,
+                                 json_boolean(inherit_group), err);
 }
 
-int dockerfile__edit_staged(struct reader *r, const char *name, const struct strv *patterns,
-                            const char *mode, struct err *err) {
-    json_t *how = need(json_pack("{s:o, s:o, s:s}", "name", dockerfile__string(name), "exclude",
-                                 dockerfile__strings(patterns), "mode", mode));
-    return put_internal_step(r, NULL, STEP_EDIT_FILES, how, err);
+int dockerfile__put_exclude_chmod_step(struct reader *r, const char *name,
+                                       const struct strv *patterns, const char *mode,
+                                       struct err *err) {
+    json_t *how = need(json_pack("{s:o, s:o, s:s}", "name", dockerfile__json_string(name),
+                                 "exclude", dockerfile__json_strings(patterns), "mode", mode));
+    return put_internal_run_step(r, NULL, STEP_EDIT_FILES, how, err);
 }

@@ -11,13 +11,14 @@
 
 enum { EXPOSED_PORTS_MAX = 2 << 16 };
 
-/* Takes VALUE. */
+/* Takes ownership of VALUE. */
 static void set_setting(struct reader *r, const char *key, json_t *value) {
     ensure(json_object_set_new(r->stage->config, key, need(value)) == 0);
 }
 
-void dockerfile__set_entry(json_t *config, const char *map, const char *key, json_t *value) {
-    json_auto_t *name = dockerfile__string(key);
+void dockerfile__set_config_map_entry(json_t *config, const char *map, const char *key,
+                                      json_t *value) {
+    json_auto_t *name = dockerfile__json_string(key);
     if (!json_is_object(json_object_get(config, map)))
         ensure(json_object_set_new(config, map, json_object()) == 0);
     ensure(json_object_set_new(json_object_get(config, map), json_string_value(name), value) == 0);
@@ -27,14 +28,14 @@ int dockerfile__label(struct reader *r, const struct instruction *in, struct err
     auto_pairs struct pairs pairs = {0};
     int e = dockerfile__read_pairs(r, in, &pairs, err);
     for (size_t i = 0; e == 0 && i < pairs.n; i++)
-        dockerfile__set_entry(r->stage->config, "Labels", pairs.v[i].name,
-                              dockerfile__string(pairs.v[i].value));
+        dockerfile__set_config_map_entry(r->stage->config, "Labels", pairs.v[i].name,
+                                         dockerfile__json_string(pairs.v[i].value));
     return e;
 }
 
 int dockerfile__maintainer(struct reader *r, const struct instruction *in, struct err *err) {
     (void) err;
-    ensure(json_object_set_new(r->stage->image, "author", dockerfile__string(in->rest)) == 0);
+    ensure(json_object_set_new(r->stage->image, "author", dockerfile__json_string(in->rest)) == 0);
     return 0;
 }
 
@@ -55,7 +56,7 @@ static int expose_ports(struct reader *r, const char *word, struct err *err) {
         return dockerfile__error(r, err, "more than %d ports are exposed", EXPOSED_PORTS_MAX);
     for (; port <= last; port++) {
         snprintf(key, sizeof key, "%u/%.4s", port, protocol);
-        dockerfile__set_entry(r->stage->config, "ExposedPorts", key, json_object());
+        dockerfile__set_config_map_entry(r->stage->config, "ExposedPorts", key, json_object());
     }
     return 0;
 }
@@ -76,7 +77,7 @@ int dockerfile__volume(struct reader *r, const struct instruction *in, struct er
         int e = dockerfile__expand(r, words.v[i], &path, err);
         if (e < 0) return e;
         if (!*path) return dockerfile__error(r, err, "the path of a volume cannot be empty");
-        dockerfile__set_entry(r->stage->config, "Volumes", path, json_object());
+        dockerfile__set_config_map_entry(r->stage->config, "Volumes", path, json_object());
     }
     return 0;
 }
@@ -84,42 +85,42 @@ int dockerfile__volume(struct reader *r, const struct instruction *in, struct er
 int dockerfile__stopsignal(struct reader *r, const struct instruction *in, struct err *err) {
     auto_free char *name = NULL;
     int e = dockerfile__expand(r, in->rest, &name, err);
-    if (e == 0) set_setting(r, "StopSignal", dockerfile__string(name));
+    if (e == 0) set_setting(r, "StopSignal", dockerfile__json_string(name));
     return e;
 }
 
 int dockerfile__onbuild(struct reader *r, const struct instruction *in, struct err *err) {
     if (dockerfile__has_keyword(in->rest, "ONBUILD") || dockerfile__has_keyword(in->rest, "FROM"))
         return dockerfile__error(r, err, "ONBUILD cannot be followed by ONBUILD or FROM");
-    auto_free char *text = dockerfile__with_heredocs(in, in->rest);
+    auto_free char *text = dockerfile__append_heredocs(in, in->rest);
     if (!json_object_get(r->stage->config, "OnBuild")) set_setting(r, "OnBuild", json_array());
     ensure(json_array_append_new(json_object_get(r->stage->config, "OnBuild"),
-                                 dockerfile__string(text)) == 0);
+                                 dockerfile__json_string(text)) == 0);
     return 0;
 }
 
 /* ---- settings that Buildah needs for the later steps ---- */
 
-static int share_setting(struct reader *r, const char *keyword, const char *key, const char *value,
-                         struct err *err) {
+static int set_config_and_put_instruction(struct reader *r, const char *keyword, const char *key,
+                                          const char *value, struct err *err) {
     if (strpbrk(value, "\r\n"))
         return dockerfile__error(r, err, "the value of %s contains a line break", keyword);
     auto_free char *quoted = dockerfile__quote(value);
     dockerfile__put(r, "%s %s\n", keyword, quoted);
-    set_setting(r, key, dockerfile__string(value));
+    set_setting(r, key, dockerfile__json_string(value));
     return 0;
 }
 
 int dockerfile__user(struct reader *r, const struct instruction *in, struct err *err) {
     auto_free char *user = NULL;
     int e = dockerfile__expand(r, in->rest, &user, err);
-    return e < 0 ? e : share_setting(r, "USER", "User", user, err);
+    return e < 0 ? e : set_config_and_put_instruction(r, "USER", "User", user, err);
 }
 
-char *dockerfile__absolute(const struct reader *r, const char *path) {
+char *dockerfile__absolute_path(const struct reader *r, const char *path) {
     const char *dir = json_string_value(json_object_get(r->stage->config, "WorkingDir"));
     auto_free char *joined = need(mem_printf("/%s/%s", dir && *path != '/' ? dir : "", path)),
-                   *clean = ignore_clean(joined);
+                   *clean = ignore_normalize_path(joined);
     return need(mem_printf("/%s", clean));
 }
 
@@ -128,14 +129,14 @@ int dockerfile__workdir(struct reader *r, const struct instruction *in, struct e
     auto_free char *given = NULL;
     int e = dockerfile__expand(r, in->rest, &given, err);
     if (e < 0) return e;
-    auto_free char *path = dockerfile__absolute(r, given);
-    const int repair = dockerfile__record_setgid(r, path, err);
+    auto_free char *path = dockerfile__absolute_path(r, given);
+    const int repair = dockerfile__put_setgid_record_step(r, path, err);
     if (repair < 0) return repair;
     r->pending_workdir = path[1] && !repair ? r->first_line : 0;
-    e = share_setting(r, "WORKDIR", "WorkingDir", path, err);
+    e = set_config_and_put_instruction(r, "WORKDIR", "WorkingDir", path, err);
     if (e < 0 || !repair) return e;
     dockerfile__put(r, DOCKERFILE_EMPTY_STEP "\n");
-    return dockerfile__repair_setgid(r, str_empty(user), err);
+    return dockerfile__put_setgid_repair_step(r, str_empty(user), err);
 }
 
 /* ---- commands ---- */
@@ -144,11 +145,11 @@ json_t *dockerfile__shell_command(const struct reader *r, const char *script) {
     const json_t *shell = json_object_get(r->stage->config, "Shell");
     json_t *words =
         need(json_array_size(shell) ? json_deep_copy(shell) : json_pack("[ss]", "/bin/sh", "-c"));
-    ensure(json_array_append_new(words, dockerfile__string(script)) == 0);
+    ensure(json_array_append_new(words, dockerfile__json_string(script)) == 0);
     return words;
 }
 
-json_t *dockerfile__command(const struct reader *r, const char *text) {
+json_t *dockerfile__command_argv(const struct reader *r, const char *text) {
     json_t *words = dockerfile__exec_form(text);
     return words ? words : *text ? dockerfile__shell_command(r, text) : need(json_array());
 }
@@ -163,14 +164,14 @@ int dockerfile__shell(struct reader *r, const struct instruction *in, struct err
 
 int dockerfile__cmd(struct reader *r, const struct instruction *in, struct err *err) {
     (void) err;
-    set_setting(r, "Cmd", dockerfile__command(r, in->rest));
+    set_setting(r, "Cmd", dockerfile__command_argv(r, in->rest));
     r->stage->has_cmd = true;
     return 0;
 }
 
 int dockerfile__entrypoint(struct reader *r, const struct instruction *in, struct err *err) {
     (void) err;
-    set_setting(r, "Entrypoint", dockerfile__command(r, in->rest));
+    set_setting(r, "Entrypoint", dockerfile__command_argv(r, in->rest));
     if (!r->stage->has_cmd) (void) json_object_del(r->stage->config, "Cmd");
     return 0;
 }
@@ -184,7 +185,8 @@ static int read_health_option(const struct reader *r, const char *option, json_t
                                           {"--start-interval=", "StartInterval"}};
     for (size_t i = 0; i < array_len(keys); i++) {
         if (!str_starts(option, keys[i][0])) continue;
-        auto_free char *text = dockerfile__value(r, &r->stage->all, option + strlen(keys[i][0]));
+        auto_free char *text =
+            dockerfile__try_expand(r, &r->stage->all, option + strlen(keys[i][0]));
         uint32_t count = 0;
         int64_t ns = 0;
         if (!text || (i ? duration_parse(text, &ns) : str_to_u32(text, INT32_MAX, &count)) < 0)
@@ -198,7 +200,7 @@ static int read_health_option(const struct reader *r, const char *option, json_t
 
 static json_t *health_command(const char *text) {
     json_t *words = dockerfile__exec_form(text);
-    if (!words) return need(json_pack("[so]", "CMD-SHELL", dockerfile__string(text)));
+    if (!words) return need(json_pack("[so]", "CMD-SHELL", dockerfile__json_string(text)));
     ensure(json_array_insert_new(words, 0, json_string("CMD")) == 0);
     return words;
 }
@@ -206,7 +208,7 @@ static json_t *health_command(const char *text) {
 int dockerfile__healthcheck(struct reader *r, const struct instruction *in, struct err *err) {
     json_auto_t *check = need(json_object());
     const char *s = in->rest, *next;
-    for (char *option; (next = dockerfile__option(r, s, &option)) != NULL; s = next) {
+    for (char *option; (next = dockerfile__next_option(r, s, &option)) != NULL; s = next) {
         int e = read_health_option(r, option, check, err);
         mem_free(option);
         if (e < 0) return e;

@@ -27,7 +27,7 @@ static void add_dependency(struct survey *s, const struct variables *v, const ch
                            size_t n) {
     struct stage_use *stage = &s->stages[s->reader.stages.n - 1];
     auto_free char *text = need(mem_strndup(word, n));
-    char *name = dockerfile__value(&s->reader, v, text);
+    char *name = dockerfile__try_expand(&s->reader, v, text);
     if (name) ensure(strv_take(&stage->takes, name) == 0);
     stage->takes_any |= !name;
 }
@@ -70,16 +70,16 @@ static int survey(struct survey *s, struct err *err) {
             e = str_eq(in.keyword, "ARG") ? dockerfile__global_arg(&s->reader, &in, err) : 0;
         else if (!s->only_unseen || has_untracked_mount(s, &in))
             scan_from_options(s, in.rest);
-        dockerfile__free(&in);
+        dockerfile__free_instruction(&in);
         if (e < 0) break;
     }
     return e;
 }
 
-static void end_survey(struct survey *s) {
+static void free_stage_survey(struct survey *s) {
     for (size_t i = 0; i < s->reader.stages.n; i++) strv_fini(&s->stages[i].takes);
     mem_free(s->stages);
-    dockerfile__end(&s->reader);
+    dockerfile__reader_fini(&s->reader);
 }
 
 static bool depends_on(const struct survey *s, const struct stage_use *by, size_t i) {
@@ -107,7 +107,7 @@ static bool mark_needed_stages(struct survey *s, const char *target) {
 }
 
 /* Unneeded stages become empty ones, which preserves stage and line numbers. */
-static char *write_needed(const struct survey *s, const char *text) {
+static char *render_only_needed_stages(const struct survey *s, const char *text) {
     const struct strv *names = &s->reader.stages;
     struct buf b;
     buf_init(&b, 4 * DOCKERFILE_MAX);
@@ -126,32 +126,32 @@ static char *write_needed(const struct survey *s, const char *text) {
     return need(buf_take(&b));
 }
 
-int dockerfile_needed(const char *text, const struct dockerfile_ops *asks, char **ret,
-                      struct err *err) {
+int dockerfile_blank_unused_stages(const char *text, const struct dockerfile_ops *asks, char **ret,
+                                   struct err *err) {
     const char *target = asks->target;
     struct survey s = {0};
     struct reader *r = &s.reader;
-    dockerfile__begin(r, text, asks, NULL);
+    dockerfile__reader_init(r, text, asks, NULL);
     int e = survey(&s, err);
     if (e == 0 && !r->stages.n) e = err_say(err, -EINVAL, "no FROM instruction");
     if (e == 0 && !mark_needed_stages(&s, str_empty(target) ? NULL : target))
         e = err_say(err, -EINVAL, "target stage '%.80s' not found", target);
-    if (e == 0) *ret = write_needed(&s, text);
-    end_survey(&s);
+    if (e == 0) *ret = render_only_needed_stages(&s, text);
+    free_stage_survey(&s);
     return e;
 }
 
-void dockerfile__indirect_uses(const char *text, const struct dockerfile_ops *asks,
-                               struct strv *ret) {
+void dockerfile__find_mounted_stages(const char *text, const struct dockerfile_ops *asks,
+                                     struct strv *ret) {
     struct survey s = {.only_unseen = true};
     struct err err = {0};
     const struct strv *names = &s.reader.stages;
-    dockerfile__begin(&s.reader, text, asks, NULL);
+    dockerfile__reader_init(&s.reader, text, asks, NULL);
     (void) survey(&s, &err); /* the translation reports the same error */
     for (size_t i = 0; i < names->n; i++) {
         size_t by = i + 1;
         while (by < names->n && !depends_on(&s, &s.stages[by], i)) by++;
         ensure(strv_add(ret, by < names->n ? "taken" : "") == 0);
     }
-    end_survey(&s);
+    free_stage_survey(&s);
 }

@@ -8,7 +8,7 @@
 
 /* ---- expansion ---- */
 
-char *dockerfile__value(const struct reader *r, const struct variables *v, const char *text) {
+char *dockerfile__try_expand(const struct reader *r, const struct variables *v, const char *text) {
     struct variables_text t = {.at = text, .escape = r->escape, .quotes = true};
     char *value = NULL;
     return variables_expand(v, &t, &value, NULL) == 0 ? value : NULL;
@@ -36,10 +36,10 @@ int dockerfile__expand_heredoc(const struct reader *r, const struct heredoc *d, 
     return 0;
 }
 
-char *dockerfile__option_value(const struct reader *r, const char *text, bool from_image) {
+char *dockerfile__expand_safe_option(const struct reader *r, const char *text, bool from_image) {
     auto_free char *value =
-        dockerfile__value(r, from_image ? &r->stage->all : &r->stage->trusted, text);
-    if (!value && !from_image) value = dockerfile__value(r, &r->global, text);
+        dockerfile__try_expand(r, from_image ? &r->stage->all : &r->stage->trusted, text);
+    if (!value && !from_image) value = dockerfile__try_expand(r, &r->global, text);
     if (!value || (!from_image && !*value)) return NULL;
     for (const char *s = value; *s; s++)
         if (!isgraph((unsigned char) *s) || strchr(",\"'\\`$<", *s)) return NULL;
@@ -56,9 +56,10 @@ static int add_pair(const struct reader *r, const char *key, const char *text, s
     if (e == 0 && text) e = dockerfile__expand(r, text, &value, err);
     if (e < 0) return e;
     if (str_empty(name)) return dockerfile__error(r, err, "a name cannot be empty");
-    auto_free char *own_name = r->stage ? dockerfile__value(r, &r->stage->trusted, key) : NULL,
+    auto_free char *own_name = r->stage ? dockerfile__try_expand(r, &r->stage->trusted, key) : NULL,
                    *own_value =
-                       own_name ? dockerfile__value(r, &r->stage->trusted, text ? text : "") : NULL;
+                       own_name ? dockerfile__try_expand(r, &r->stage->trusted, text ? text : "")
+                                : NULL;
     ensure(array_grow(&to->v, &to->cap, to->n + 1) == 0);
     to->v[to->n++] = (struct pair){steal_ptr(&name), steal_ptr(&value), own_value && !r->untrusted};
     return 0;
@@ -68,7 +69,7 @@ int dockerfile__read_pairs(const struct reader *r, const struct instruction *in,
                            struct err *err) {
     int e = 0;
     for (const char *s = in->rest; e == 0 && *s;) {
-        size_t n = dockerfile__word(r, s);
+        size_t n = dockerfile__word_length(r, s);
         auto_free char *name = need(mem_strndup(s, n));
         char *value = strchr(name, '=');
         s += n + strspn(s + n, " \t");
@@ -116,7 +117,7 @@ static const char *find_assignment(char *const *list, const char *name) {
     return value;
 }
 
-const char *dockerfile__argument(const struct reader *r, const char *name) {
+const char *dockerfile__build_arg_value(const struct reader *r, const char *name) {
     const char *value = find_assignment(r->asks->arguments, name);
     return value ? value : "";
 }
@@ -136,11 +137,11 @@ int dockerfile__arg(struct reader *r, const struct instruction *in, struct err *
     return e;
 }
 
-/* Unlike in a stage, a default can use the previous one of the same line. */
+/* ARG before the first FROM. Unlike in a stage, a default can use an earlier argument on the same line. */
 int dockerfile__global_arg(struct reader *r, const struct instruction *in, struct err *err) {
     int e = 0;
     for (const char *s = in->rest; e == 0 && *s; s += strspn(s, " \t")) {
-        auto_free char *word = need(mem_strndup(s, dockerfile__word(r, s)));
+        auto_free char *word = need(mem_strndup(s, dockerfile__word_length(r, s)));
         e = dockerfile__arg(r, &(struct instruction){.keyword = in->keyword, .rest = word}, err);
         s += strlen(word);
     }
@@ -149,7 +150,7 @@ int dockerfile__global_arg(struct reader *r, const struct instruction *in, struc
 
 /* ---- predefined arguments ---- */
 
-void dockerfile__set_platform(struct reader *r) {
+void dockerfile__set_platform_args(struct reader *r) {
     static const char *const sides[] = {"TARGET", "BUILD"};
     const char *architecture = r->asks->architecture;
     r->global.whole = true;

@@ -11,8 +11,8 @@
 #include "sandbox_root.h"
 
 /* Splits PATHS at the characters in BETWEEN, and prefixes each with BEFORE. */
-static void add_each(struct buf *list, enum sandbox_root_mode way, const char *before,
-                     const char *paths, const char *between) {
+static void allow_prefixed_paths(struct buf *list, enum sandbox_root_mode way, const char *before,
+                                 const char *paths, const char *between) {
     auto_free char *copy = need(mem_strdup(paths ? paths : ""));
     for (char *rest = copy, *one; (one = strsep(&rest, between)) != NULL;) {
         auto_free char *path = need(mem_printf("%s%s", before, one));
@@ -22,69 +22,74 @@ static void add_each(struct buf *list, enum sandbox_root_mode way, const char *b
 
 /* ---- the system ---- */
 
-static void add_kernel(struct buf *list) {
+static void allow_kernel_and_runtime_paths(struct buf *list) {
     sandbox_root_add(list, SANDBOX_ROOT_WRITE, "/proc");
-    add_each(list, SANDBOX_ROOT_READ, "/proc/", "acpi bus fs irq scsi sys sysrq-trigger", " ");
+    allow_prefixed_paths(list, SANDBOX_ROOT_READ, "/proc/",
+                         "acpi bus fs irq scsi sys sysrq-trigger", " ");
     sandbox_root_add(list, SANDBOX_ROOT_READ, "/sys");
     /* Needed to confine the build steps. */
-    add_each(list, SANDBOX_ROOT_WRITE, "/sys/", "fs/cgroup kernel/security", " ");
-    add_each(list, SANDBOX_ROOT_FILE, "/dev/", "null zero full random urandom tty shm", " ");
-    add_each(list, SANDBOX_ROOT_FILE, "/", "run run/lock tmp var/lib var/tmp", " ");
+    allow_prefixed_paths(list, SANDBOX_ROOT_WRITE, "/sys/", "fs/cgroup kernel/security", " ");
+    allow_prefixed_paths(list, SANDBOX_ROOT_FILE, "/dev/", "null zero full random urandom tty shm",
+                         " ");
+    allow_prefixed_paths(list, SANDBOX_ROOT_FILE, "/", "run run/lock tmp var/lib var/tmp", " ");
 }
 
-static void add_programs(const struct build *b, struct buf *list) {
+static void allow_programs_and_libraries(const struct build *b, struct buf *list) {
     static const char *const places[] = {"/", "/usr/", "/usr/local/"};
     static const char *const called[] = {"crun", "runc", "git"};
     char path[PROGRAM_PATH_MAX];
     struct err err = {0};
     for (size_t i = 0; i < array_len(places); i++)
-        add_each(list, SANDBOX_ROOT_READ, places[i], "bin sbin lib lib64 libexec", " ");
-    add_each(list, SANDBOX_ROOT_READ, "", getenv("LD_LIBRARY_PATH"), ":");
+        allow_prefixed_paths(list, SANDBOX_ROOT_READ, places[i], "bin sbin lib lib64 libexec", " ");
+    allow_prefixed_paths(list, SANDBOX_ROOT_READ, "", getenv("LD_LIBRARY_PATH"), ":");
     sandbox_root_add(list, SANDBOX_ROOT_FILE, b->program);
     if (program_self(path, &err) == 0) {
         sandbox_root_add(list, SANDBOX_ROOT_FILE, path);
         *strrchr(path, '/') = 0;
-        add_each(list, SANDBOX_ROOT_READ, path, "/../lib/orlop", " "); /* a release's libraries */
+        allow_prefixed_paths(list, SANDBOX_ROOT_READ, path, "/../lib/orlop",
+                             " "); /* a release's libraries */
     }
     for (size_t i = 0; i < array_len(called); i++)
         if (program_in_path(called[i], path) == 0) sandbox_root_add(list, SANDBOX_ROOT_FILE, path);
 }
 
 /* Not all of /etc/containers, which also has registry credentials and keys. */
-static void add_settings(struct buf *list) {
+static void allow_host_config_files(struct buf *list) {
     static const char *const variables[] = {
         "CONTAINERS_CONF",         "CONTAINERS_CONF_OVERRIDE", "CONTAINERS_REGISTRIES_CONF",
         "CONTAINERS_STORAGE_CONF", "REGISTRIES_CONFIG_PATH",   "SSL_CERT_DIR",
         "SSL_CERT_FILE",           "GIT_SSL_CAINFO",           "GIT_SSL_CAPATH"};
     static const char of_buildah[] = "containers.conf containers.conf.d mounts.conf policy.json "
                                      "registries.conf registries.conf.d seccomp.json storage.conf";
-    add_each(
+    allow_prefixed_paths(
         list, SANDBOX_ROOT_READ, "/etc/",
         "alternatives apparmor apparmor.d gai.conf gnutls/config group host.conf hosts ld.so.cache "
         "localtime nsswitch.conf passwd resolv.conf ssl/certs ssl/openssl.cnf",
         " ");
     /* Not all of /etc/pki, which also has private keys. */
-    add_each(list, SANDBOX_ROOT_READ, "/etc/",
-             "crypto-policies pki/ca-trust pki/tls/certs/ca-bundle.crt pki/tls/cert.pem "
-             "pki/tls/openssl.cnf",
-             " ");
+    allow_prefixed_paths(
+        list, SANDBOX_ROOT_READ, "/etc/",
+        "crypto-policies pki/ca-trust pki/tls/certs/ca-bundle.crt pki/tls/cert.pem "
+        "pki/tls/openssl.cnf",
+        " ");
     sandbox_root_add(list, SANDBOX_ROOT_FILE, ca_bundle_find(""));
-    add_each(list, SANDBOX_ROOT_READ, "/usr/share/",
-             "apparmor-features ca-certificates containers crypto-policies git-core", " ");
+    allow_prefixed_paths(list, SANDBOX_ROOT_READ, "/usr/share/",
+                         "apparmor-features ca-certificates containers crypto-policies git-core",
+                         " ");
     sandbox_root_add(list, SANDBOX_ROOT_READ, "/usr/local/share/ca-certificates");
-    add_each(list, SANDBOX_ROOT_FILE, "/run/",
-             "systemd/resolve/resolv.conf NetworkManager/no-stub-resolv.conf", " ");
-    add_each(list, SANDBOX_ROOT_READ, "/etc/containers/", of_buildah, " ");
+    allow_prefixed_paths(list, SANDBOX_ROOT_FILE, "/run/",
+                         "systemd/resolve/resolv.conf NetworkManager/no-stub-resolv.conf", " ");
+    allow_prefixed_paths(list, SANDBOX_ROOT_READ, "/etc/containers/", of_buildah, " ");
     const char *home = getenv("HOME");
     auto_free char *own = need(mem_printf("%s/.config/containers/", home ? home : "/root"));
     sandbox_root_add(list, SANDBOX_ROOT_FILE, home);
-    add_each(list, SANDBOX_ROOT_READ, own, of_buildah, " ");
+    allow_prefixed_paths(list, SANDBOX_ROOT_READ, own, of_buildah, " ");
     for (size_t i = 0; i < array_len(variables); i++)
-        add_each(list, SANDBOX_ROOT_READ, "", getenv(variables[i]), ":");
+        allow_prefixed_paths(list, SANDBOX_ROOT_READ, "", getenv(variables[i]), ":");
 }
 
 /* FILE is a mounts.conf: "SOURCE:TARGET" lines that Buildah mounts in every step. */
-static void add_subscriptions(struct buf *list, const char *file) {
+static void allow_mounts_conf_sources(struct buf *list, const char *file) {
     auto_free char *text = NULL;
     if (fd_read_file(AT_FDCWD, file, DOCKERFILE_MAX, &text, NULL) < 0) return;
     for (char *rest = text, *line; (line = strsep(&rest, "\n")) != NULL;)
@@ -110,25 +115,26 @@ static bool uses_git_source(const struct build *b) {
     return false;
 }
 
-static void add_logins_of_git(struct buf *list) {
+static void allow_git_credentials(struct buf *list) {
     const char *home = getenv("HOME");
     auto_free char *own = need(mem_printf("%s/", home ? home : "/root"));
     sandbox_root_add(list, SANDBOX_ROOT_FILE, "/etc/gitconfig");
-    add_each(list, SANDBOX_ROOT_READ, own, ".config/git .git-credentials .gitconfig .netrc", " ");
+    allow_prefixed_paths(list, SANDBOX_ROOT_READ, own,
+                         ".config/git .git-credentials .gitconfig .netrc", " ");
 }
 
-static void add_given(const struct compose_build *w, struct buf *list) {
+static void allow_secret_and_ssh_files(const struct compose_build *w, struct buf *list) {
     for (size_t i = 0; i < w->n_secrets; i++)
         sandbox_root_add(list, SANDBOX_ROOT_FILE, w->secrets[i].file);
     for (char **ssh = w->ssh; ssh && *ssh; ssh++) {
         const char *paths = strchr(*ssh, '=') + 1;
-        add_each(list, SANDBOX_ROOT_FILE, "", paths, ",");
+        allow_prefixed_paths(list, SANDBOX_ROOT_FILE, "", paths, ",");
         if (!*paths) sandbox_root_add(list, SANDBOX_ROOT_FILE, getenv("SSH_AUTH_SOCK"));
     }
 }
 
 /* Layers are added individually, because their directory also has tenants' private layers. */
-static void add_layers(const struct build_base *base, struct buf *list) {
+static void allow_base_image_layers(const struct build_base *base, struct buf *list) {
     const json_t *layer;
     size_t i;
     json_array_foreach(base->layers, i, layer) {
@@ -141,7 +147,7 @@ static void add_layers(const struct build_base *base, struct buf *list) {
 
 /* The build directory is read-only, because it defines the next sandbox's mounts. The contexts are
  * mounted in it (view.h). */
-static void add_places(const struct build *b, struct buf *list) {
+static void allow_build_work_dirs(const struct build *b, struct buf *list) {
     auto_free char *out = need(mem_printf("%s/out", b->dir));
     const char *const written[] = {b->cache, b->own, b->run, b->id, out};
     sandbox_root_add(list, SANDBOX_ROOT_ABOVE, b->dir);
@@ -149,21 +155,21 @@ static void add_places(const struct build *b, struct buf *list) {
         sandbox_root_add(list, SANDBOX_ROOT_WRITE, written[i]);
 }
 
-int build__write_host_paths(const struct build *b, struct err *err) {
+int build__write_path_allowlist(const struct build *b, struct err *err) {
     struct buf list;
     int r = fd_mkdirs(AT_FDCWD, b->cache, 0700);
     if (r == 0) r = fd_mkdirs(AT_FDCWD, b->run, 0700);
     if (r < 0) return err_set(err, r, "cannot make %s and %s", b->cache, b->run);
     buf_init(&list, SANDBOX_ROOT_LIST_MAX);
-    add_kernel(&list);
-    add_programs(b, &list);
-    add_settings(&list);
-    add_subscriptions(&list, "/etc/containers/mounts.conf");
-    add_subscriptions(&list, "/usr/share/containers/mounts.conf");
-    if (uses_git_source(b)) add_logins_of_git(&list);
-    add_given(b->what, &list);
-    add_layers(&b->base, &list);
-    add_places(b, &list);
+    allow_kernel_and_runtime_paths(&list);
+    allow_programs_and_libraries(b, &list);
+    allow_host_config_files(&list);
+    allow_mounts_conf_sources(&list, "/etc/containers/mounts.conf");
+    allow_mounts_conf_sources(&list, "/usr/share/containers/mounts.conf");
+    if (uses_git_source(b)) allow_git_credentials(&list);
+    allow_secret_and_ssh_files(b->what, &list);
+    allow_base_image_layers(&b->base, &list);
+    allow_build_work_dirs(b, &list);
     r = sandbox_root_save(&list, b->dir, err);
     buf_fini(&list);
     return r;

@@ -23,7 +23,7 @@ enum { HEADERS_BYTES = 16 << 10, SPARE_BYTES = 1 << 20 };
 
 #define TAR "application/vnd.oci.image.layer.v1.tar"
 
-static json_t *layer_of(const char *packing, const char *digest, off_t size) {
+static json_t *new_layer_descriptor(const char *packing, const char *digest, off_t size) {
     return need(json_pack("{s:s++, s:s, s:I}", "mediaType", TAR, *packing ? "+" : "", packing,
                           "digest", digest, "size", (json_int_t) size));
 }
@@ -47,7 +47,7 @@ static uint64_t max_tar_bytes(const struct build_base *b, const char *diff) {
     return counted;
 }
 
-static bool reads_as(int fd, const char *diff, uint64_t most) {
+static bool stream_has_digest(int fd, const char *diff, uint64_t most) {
     unsigned char sum[EVP_MAX_MD_SIZE];
     char hex[FILES_HEX];
     auto_free char *piece = need(mem_alloc(PIECE));
@@ -62,7 +62,7 @@ static bool reads_as(int fd, const char *diff, uint64_t most) {
     return n == 0 && str_eq(hex, diff + PREFIX_LEN);
 }
 
-static bool unpacks_to(const char *packing, int blob, const char *diff, uint64_t most) {
+static bool decompresses_to_digest(const char *packing, int blob, const char *diff, uint64_t most) {
     char path[PROGRAM_PATH_MAX], *argv[] = {path, (char[]){"-dc"}, NULL};
     int ends[2];
     pid_t pid;
@@ -73,7 +73,7 @@ static bool unpacks_to(const char *packing, int blob, const char *diff, uint64_t
         {blob, STDIN_FILENO}, {to, STDOUT_FILENO}, {null, STDERR_FILENO}};
     if (program_spawn(path, argv, fds, array_len(fds), false, &pid) < 0) return false;
     fd_close(&to);
-    bool is = reads_as(from, diff, most);
+    bool is = stream_has_digest(from, diff, most);
     if (!is) (void) kill(pid, SIGKILL);
     return program_wait(pid) == 0 && is;
 }
@@ -86,20 +86,20 @@ static json_t *verify_blob(const struct build_base *b, const char *digest, const
     auto_free char *path = need(mem_printf("%s/blobs/sha256/%s", b->images, digest + PREFIX_LEN));
     auto_fd int blob = open(path, O_RDONLY | O_CLOEXEC);
     if (blob < 0 || fstat(blob, &st) < 0 || pread(blob, first, 2, 0) != 2) return NULL;
-    if (str_eq(digest, diff)) return layer_of("", digest, st.st_size);
+    if (str_eq(digest, diff)) return new_layer_descriptor("", digest, st.st_size);
     const char *packing = memcmp(first, "\x1f\x8b", 2) == 0   ? "gzip"
                           : memcmp(first, "\x28\xb5", 2) == 0 ? "zstd"
                                                               : NULL;
-    bool is = packing && unpacks_to(packing, blob, diff, max_tar_bytes(b, diff));
-    return is ? layer_of(packing, digest, st.st_size) : NULL;
+    bool is = packing && decompresses_to_digest(packing, blob, diff, max_tar_bytes(b, diff));
+    return is ? new_layer_descriptor(packing, digest, st.st_size) : NULL;
 }
 
 /* --- lookups: each returns a new reference, or NULL ------------------------------------------- */
 
 void layer_blob_record(const struct build_base *b, const char *diff, const json_t *layer) {
     auto_free char *text = need(json_dumps(layer, JSON_COMPACT));
-    (void) !files_put(b->made, text, strlen(text), NULL, "%s",
-                      diff + PREFIX_LEN); /* only a cache */
+    (void) !files_write_in_dir(b->made, text, strlen(text), NULL, "%s",
+                               diff + PREFIX_LEN); /* only a cache */
 }
 
 static json_t *find_recorded_blob(const struct build_base *b, const char *diff) {
@@ -118,8 +118,8 @@ static json_t *make_empty_blob(const char *dir, const char *diff) {
     char hex[FILES_HEX];
     files_sha256(tar, sizeof tar, hex);
     if (!str_eq(hex, diff + PREFIX_LEN)) return NULL;
-    int r = files_put(dir, tar, sizeof tar, NULL, "blobs/sha256/%s", hex);
-    return r < 0 ? NULL : layer_of("", diff, sizeof tar);
+    int r = files_write_in_dir(dir, tar, sizeof tar, NULL, "blobs/sha256/%s", hex);
+    return r < 0 ? NULL : new_layer_descriptor("", diff, sizeof tar);
 }
 
 static json_t *find_in_image(const struct build_base *b, const Orlop__ImageInfo *m,
@@ -129,7 +129,7 @@ static json_t *find_in_image(const struct build_base *b, const Orlop__ImageInfo 
     while (at < m->n_layers && !str_eq(m->layers[at], diff)) at++;
     if (at == m->n_layers) return NULL;
     if (!build_base_is_public(b, m->digest) && !json_object_get(b->added, m->digest)) return NULL;
-    json_auto_t *manifest = build_base_document(b, m->digest, &err);
+    json_auto_t *manifest = build_base_read_json_blob(b, m->digest, &err);
     const json_t *said = json_array_get(json_object_get(manifest, "layers"), at);
     json_t *layer = verify_blob(b, json_string_value(json_object_get(said, "digest")), diff);
     return layer;

@@ -16,7 +16,7 @@
 
 enum { BATCH = 8192, LISTINGS_BYTES = 1 << 30 };
 
-/* An entry that differs. */
+/* A file, directory or symlink that differs from the client's, and must be fetched. */
 struct job {
     const char *path;
     uint32_t mode;
@@ -99,7 +99,7 @@ static int update_directory(struct mirror *m, const struct job *j) {
 }
 
 /* Writes the next object to FD or, if that is -1, to m->object. */
-static int receive(struct mirror *m, int fd) {
+static int receive_object(struct mirror *m, int fd) {
     buf_reset(&m->object);
     for (;;) {
         ProtobufCBinaryData chunk = {0};
@@ -111,17 +111,17 @@ static int receive(struct mirror *m, int fd) {
     }
 }
 
-static int run_job(struct mirror *m, const struct job *j) {
+static int receive_and_create_entry(struct mirror *m, const struct job *j) {
     auto_fd int fd =
         S_ISREG(j->mode) ? open(j->path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600) : -1;
-    int r = S_ISREG(j->mode) && fd < 0 ? -errno : receive(m, fd);
+    int r = S_ISREG(j->mode) && fd < 0 ? -errno : receive_object(m, fd);
     if (r < 0) return r;
     if (S_ISDIR(j->mode)) return update_directory(m, j);
     r = S_ISLNK(j->mode) ? symlink(buf_str(&m->object), j->path) : fchmod(fd, j->mode & 07777);
     return r < 0 ? -errno : 0;
 }
 
-static int run_jobs(struct mirror *m, struct err *err) {
+static int fetch_changed_entries(struct mirror *m, struct err *err) {
     auto_free uint8_t *hashes = need(mem_array(BATCH, FILE_TREE_HASH));
     for (size_t next = 0; next < m->jobs.n;) {
         size_t n = m->jobs.n - next < BATCH ? m->jobs.n - next : BATCH;
@@ -131,7 +131,7 @@ static int run_jobs(struct mirror *m, struct err *err) {
         if (r < 0) return err_set(err, r, "cannot request the build context");
         while (n--) {
             const struct job j = m->jobs.v[next++];
-            r = run_job(m, &j);
+            r = receive_and_create_entry(m, &j);
             if (r < 0)
                 return err_set(err, r, "cannot store .%s of the build context",
                                j.path + strlen(m->jobs.v[0].path));
@@ -151,7 +151,7 @@ int mirror_update(const char *dir, const uint8_t root[static FILE_TREE_HASH],
     const struct job top = {dir, S_IFDIR | 0755, root, usable ? old : NULL};
     int r = usable ? 0 : fd_remove_tree(AT_FDCWD, dir);
     if (!usable || memcmp(old, root, sizeof old) != 0) ensure(vec_push(&m.jobs, top) == 0);
-    r = r < 0 ? err_set(err, r, "cannot remove %s", dir) : run_jobs(&m, err);
+    r = r < 0 ? err_set(err, r, "cannot remove %s", dir) : fetch_changed_entries(&m, err);
     mem_free(m.jobs.v);
     buf_fini(&m.object);
     arena_fini(&m.arena);

@@ -10,8 +10,8 @@
 struct build;
 
 /* DIGEST depends on B->sources from index FIRST on. Replaces it with the value for Buildah. */
-must_use int mount_guard_add(struct build *b, size_t first, char digest[static FILES_HEX],
-                             struct err *err);
+must_use int mount_guard_track_source(struct build *b, size_t first, char digest[static FILES_HEX],
+                                      struct err *err);
 /* Call after Buildah has exited, even if it failed. */
 void mount_guards_release(struct build *b);
 

@@ -23,7 +23,7 @@ static char *join_path(const char *folder, const char *rest) {
 /* --- allowed mount sources -------------------------------------------------------------------- */
 
 /* An image or a stage, or a view of the context (view.h). */
-static bool is_build_mount(const char *store, const struct mountinfo *m) {
+static bool is_stage_or_context_mount(const char *store, const struct mountinfo *m) {
     const char *at = path_below(store, m->point);
     int view = 0;
     if (!at) return false;
@@ -34,7 +34,8 @@ static bool is_build_mount(const char *store, const struct mountinfo *m) {
 
 /* A cache mount, or something at an unguessable path: a downloaded context, a secret, a socket or a
  * generated /etc file. */
-static bool is_build_file(const char *store, const char *path, const struct mount_source *o) {
+static bool is_buildah_temp_or_cache_path(const char *store, const char *path,
+                                          const struct mount_source *o) {
     const char *at = path_below(store, path);
     if (!at) return !o->folder && str_starts(path, "/dev/shm/buildah");
     if (str_starts(at, "/cache/overlay-containers/")) return strstr(at, "/userdata/") != NULL;
@@ -52,7 +53,8 @@ static bool has_allowed_path(const struct mountinfo *all, size_t n, const struct
         const char *rest = str_eq(m->device, in->device) ? path_below(m->root, file) : NULL;
         if (!rest || path_below(bound, m->point)) continue;
         auto_free char *path = join_path(m->point, rest);
-        if (is_build_mount(store, m) || is_build_file(store, path, o)) return true;
+        if (is_stage_or_context_mount(store, m) || is_buildah_temp_or_cache_path(store, path, o))
+            return true;
     }
     return false;
 }

@@ -49,12 +49,12 @@ int piped_secret_unpack(int all, struct err *err) {
         auto_free char *data = need(mem_alloc(h.size + 1));
         if (fd_read_full(all, data, h.size) != (ssize_t) h.size)
             return err_set(err, -EIO, "cannot read the secrets");
-        r = files_put(FOLDER, data, h.size, err, "%.*s", PIPED_SECRET_NAME, h.name);
+        r = files_write_in_dir(FOLDER, data, h.size, err, "%.*s", PIPED_SECRET_NAME, h.name);
     }
     return r;
 }
 
-int piped_secret_swap(const char *source, char **ret, struct err *err) {
+int piped_secret_resolve_placeholder(const char *source, char **ret, struct err *err) {
     auto_free char *name = NULL, *data = NULL;
     struct stat st;
     size_t n;
@@ -76,7 +76,7 @@ int piped_secret_swap(const char *source, char **ret, struct err *err) {
     return 0;
 }
 
-int piped_secret_divert(const char *path, struct err *err) {
+int piped_secret_symlink_to_tmpfs(const char *path, struct err *err) {
     char to[] = FOLDER "/XXXXXX";
     auto_fd int fd = mkostemp(to, O_CLOEXEC);
     if (fd < 0 && errno == ENOENT) return 0;

@@ -16,9 +16,9 @@ must_use int piped_secret_add(int all, const char *path, char ret[static PIPED_S
 must_use int piped_secret_unpack(int all, struct err *err);
 
 /* In a step: if SOURCE is a placeholder, *RET (mem_free) names the secret, with SOURCE's owner and mode. */
-must_use int piped_secret_swap(const char *source, char **ret, struct err *err);
+must_use int piped_secret_resolve_placeholder(const char *source, char **ret, struct err *err);
 
 /* In a step, before writing a secret to PATH: makes PATH a symlink into tmpfs if any secret is piped. */
-must_use int piped_secret_divert(const char *path, struct err *err);
+must_use int piped_secret_symlink_to_tmpfs(const char *path, struct err *err);
 
 #endif

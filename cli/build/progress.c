@@ -23,7 +23,7 @@ static bool ends_step(const char *line) {
 }
 
 /* A step starts with "[STAGE/STAGES] STEP NUMBER/STEPS: ". A single stage has no brackets. */
-char *build_progress_line(struct build_progress *p, const char *line) {
+char *build_progress_rewrite_line(struct build_progress *p, const char *line) {
     size_t stage_number = 1, number = 0, steps = 0;
     int brackets = 0, heading = 0;
     (void) sscanf(line, "[%9zu/%*9u] %n", &stage_number, &brackets);
@@ -51,8 +51,8 @@ static const char *reason_of(const char *error) {
     return at ? at + strlen(end) : error;
 }
 
-/* Buildah may respell the command of a RUN, but the name of its step file is a digest of it. */
-static bool quotes_step(const char *error, const json_t *origin) {
+/* Buildah may reformat a RUN command, so this compares the step file's name, which is a digest of the command. */
+static bool error_names_step(const char *error, const json_t *origin) {
     const char *step = field(origin, "step"), *file = strstr(step, STEP_FILE);
     const size_t n = file ? (size_t) (file - step) + strcspn(file, " ") : strlen(step);
     auto_free char *quoted =
@@ -62,16 +62,16 @@ static bool quotes_step(const char *error, const json_t *origin) {
 
 /* Buildah 1.28 does not mark the end of a step, so every stage seems to end with an unfinished one. */
 static const json_t *failed_step(const struct build_progress *p, const char *error) {
-    if (!p->failed || quotes_step(error, p->step)) return p->step;
+    if (!p->failed || error_names_step(error, p->step)) return p->step;
     for (size_t i = 0; i < json_array_size(p->origins); i++) {
         const json_t *stage = json_array_get(p->origins, i);
         for (size_t k = 0; k < json_array_size(stage); k++)
-            if (quotes_step(error, json_array_get(stage, k))) return json_array_get(stage, k);
+            if (error_names_step(error, json_array_get(stage, k))) return json_array_get(stage, k);
     }
     return p->step;
 }
 
-char *build_progress_error(const struct build_progress *p, const char *error) {
+char *build_progress_locate_error(const struct build_progress *p, const char *error) {
     const json_t *step = p->step ? failed_step(p, error) : NULL;
     if (!step) return need(mem_strdup(error));
     return need(mem_printf("%s: %.200s: %s", field(step, "position"), field(step, "text"),

@@ -14,9 +14,9 @@ struct build_progress {
 };
 
 /* Returns the text to show for the next LINE of output (mem_free). */
-char *build_progress_line(struct build_progress *p, const char *line);
+char *build_progress_rewrite_line(struct build_progress *p, const char *line);
 
 /* Returns Buildah's ERROR, with the position and text of the instruction that failed if they are known (mem_free). */
-char *build_progress_error(const struct build_progress *p, const char *error);
+char *build_progress_locate_error(const struct build_progress *p, const char *error);
 
 #endif

@@ -21,36 +21,36 @@ enum { PREFIX_LEN = sizeof "sha256:" - 1 };
 
 static const char layout[] = "{\"imageLayoutVersion\":\"1.0.0\"}";
 
-int build_result_prepare(const struct build_base *b, const char *dir, struct err *err) {
+int build_result_add_placeholders(const struct build_base *b, const char *dir, struct err *err) {
     size_t i;
     json_t *layer;
-    int r = files_put(dir, layout, sizeof layout - 1, err, "oci-layout");
+    int r = files_write_in_dir(dir, layout, sizeof layout - 1, err, "oci-layout");
     json_array_foreach(b->layers, i, layer) {
         const char *diff = json_string_value(json_object_get(layer, "diff-digest"));
-        if (r == 0) r = files_put(dir, "", 0, err, "blobs/sha256/%s", diff + PREFIX_LEN);
+        if (r == 0) r = files_write_in_dir(dir, "", 0, err, "blobs/sha256/%s", diff + PREFIX_LEN);
     }
     return r;
 }
 
 /* ---- layers that the store has ---- */
 
-static const char *marked_base(const json_t *step) {
+static const char *base_digest_in_history_entry(const json_t *step) {
     const char *by = json_string_value(json_object_get(step, "created_by"));
     return by && str_starts(by, BUILD_BASE_MARK) ? by + strlen(BUILD_BASE_MARK) : NULL;
 }
 
 /* The base image's digest from the last history mark, or NULL for FROM scratch. */
-static const char *base_of(const json_t *config) {
+static const char *base_image_digest(const json_t *config) {
     const json_t *history = json_object_get(config, "history");
     for (size_t i = json_array_size(history); i-- > 0;) {
-        const char *digest = marked_base(json_array_get(history, i));
+        const char *digest = base_digest_in_history_entry(json_array_get(history, i));
         if (digest) return digest;
     }
     return NULL;
 }
 
 /* Docker's types are refused by some registries, OCI's by none. */
-static void make_oci(json_t *layer) {
+static void set_oci_media_type(json_t *layer) {
     const char *type = json_string_value(json_object_get(layer, "mediaType"));
     const char *oci = !type                    ? OCI "layer.v1.tar"
                       : str_ends(type, "gzip") ? OCI "layer.v1.tar+gzip"
@@ -60,15 +60,15 @@ static void make_oci(json_t *layer) {
 }
 
 /* True if the blob is missing, or is the empty placeholder that Buildah was given. */
-static bool is_left_out(const char *dir, const char *digest) {
+static bool is_blob_missing_or_empty(const char *dir, const char *digest) {
     auto_free char *path = need(mem_printf("%s/blobs/sha256/%s", dir, digest + PREFIX_LEN));
     struct stat st;
     return stat(path, &st) < 0 || st.st_size == 0;
 }
 
 /* Copies the blob into the layout if the base image was pulled for a tenant. */
-static int copy_if_private(const struct build_base *b, const char *dir, const json_t *layer,
-                           struct err *err) {
+static int copy_blob_if_tenant_private(const struct build_base *b, const char *dir,
+                                       const json_t *layer, struct err *err) {
     const char *digest = json_string_value(json_object_get(layer, "digest"));
     if (!digest || !build_base_is_private(b, digest)) return 0;
     auto_free char *own = need(mem_printf("%s/blobs/sha256/%s", b->images, digest + PREFIX_LEN));
@@ -81,9 +81,9 @@ static int copy_if_private(const struct build_base *b, const char *dir, const js
 }
 
 /* BASE is the base image's manifest, or NULL. Only it may supply the blobs of the base's layers. */
-static int name_layers(const struct build_base *b, const Orlop__ImageListAnswer *all,
-                       const json_t *base, const char *dir, const json_t *config, json_t *manifest,
-                       struct err *err) {
+static int resolve_layer_descriptors(const struct build_base *b, const Orlop__ImageListAnswer *all,
+                                     const json_t *base, const char *dir, const json_t *config,
+                                     json_t *manifest, struct err *err) {
     const json_t *diffs = json_object_get(json_object_get(config, "rootfs"), "diff_ids");
     json_t *layers = json_object_get(manifest, "layers");
     for (size_t i = 0; i < json_array_size(layers); i++) {
@@ -93,17 +93,17 @@ static int name_layers(const struct build_base *b, const Orlop__ImageListAnswer 
                    *diff = json_string_value(json_array_get(diffs, i));
         if (!build_base_is_digest(digest) || !build_base_is_digest(diff))
             return err_say(err, -EBADMSG, "Buildah's manifest is damaged");
-        if (of_base || is_left_out(dir, digest)) {
+        if (of_base || is_blob_missing_or_empty(dir, digest)) {
             layer =
                 of_base ? need(json_deep_copy(of_base)) : layer_blob_find(b, all, dir, diff, err);
             if (!layer) return -ENOENT;
             ensure(json_array_set_new(layers, i, layer) == 0);
-            int r = copy_if_private(b, dir, layer, err);
+            int r = copy_blob_if_tenant_private(b, dir, layer, err);
             if (r < 0) return r;
         } else {
             layer_blob_record(b, diff, layer);
         }
-        make_oci(layer);
+        set_oci_media_type(layer);
     }
     return 0;
 }
@@ -115,7 +115,7 @@ static int name_layers(const struct build_base *b, const Orlop__ImageListAnswer 
 static void rewrite_history(json_t *config, const json_t *instructions, json_t *created) {
     json_t *history = json_object_get(config, "history");
     size_t at = json_array_size(history);
-    while (at && !marked_base(json_array_get(history, at - 1))) at--;
+    while (at && !base_digest_in_history_entry(json_array_get(history, at - 1))) at--;
     if (at) ensure(json_array_remove(history, --at) == 0);
     const size_t first = at;
     for (size_t i = 0; history && i < json_array_size(instructions); i++) {
@@ -135,7 +135,7 @@ static void rewrite_history(json_t *config, const json_t *instructions, json_t *
         ensure(json_object_set(json_array_get(history, i), "created", created) == 0);
 }
 
-static void apply_settings(json_t *config, const json_t *image) {
+static void apply_dockerfile_config(json_t *config, const json_t *image) {
     json_t *author = json_object_get(image, "author"), *created = json_object_get(image, "created");
     ensure(json_object_set(config, "config", json_object_get(image, "config")) == 0);
     if (author) ensure(json_object_set(config, "author", author) == 0);
@@ -159,7 +159,7 @@ static int put_blob(const char *dir, const json_t *doc, json_t *descriptor, stru
     char *text = need(json_dumps(doc, JSON_COMPACT));
     size_t n = strlen(text);
     files_sha256(text, n, hex);
-    int r = files_put(dir, text, n, err, "blobs/sha256/%s", hex);
+    int r = files_write_in_dir(dir, text, n, err, "blobs/sha256/%s", hex);
     mem_free(text);
     auto_free char *digest = need(mem_printf("sha256:%s", hex));
     ensure(json_object_set_new(descriptor, "digest", json_string(digest)) == 0);
@@ -167,7 +167,7 @@ static int put_blob(const char *dir, const json_t *doc, json_t *descriptor, stru
     return r;
 }
 
-static json_t *index_of(const char *dir, const char **ret_digest, struct err *err) {
+static json_t *read_oci_index(const char *dir, const char **ret_digest, struct err *err) {
     auto_free char *path = need(mem_printf("%s/index.json", dir));
     json_t *index = json_load_file(path, 0, NULL);
     const json_t *first = json_array_get(json_object_get(index, "manifests"), 0);
@@ -191,12 +191,12 @@ static int put_index(const char *dir, json_t *descriptor, const struct strv *nam
     }
     json_auto_t *index = need(json_pack("{s:i, s:o}", "schemaVersion", 2, "manifests", list));
     char *text = need(json_dumps(index, JSON_COMPACT));
-    int r = files_put(dir, text, strlen(text), err, "index.json");
+    int r = files_write_in_dir(dir, text, strlen(text), err, "index.json");
     mem_free(text);
     return r;
 }
 
-static void drop_empty(const struct build_base *b, const char *dir) {
+static void remove_placeholder_blobs(const struct build_base *b, const char *dir) {
     size_t i;
     json_t *layer;
     json_array_foreach(b->layers, i, layer) {
@@ -211,18 +211,19 @@ int build_result_finish(const struct build_base *b, const Orlop__ImageListAnswer
                         const char *dir, const json_t *image, const struct strv *names,
                         struct err *err) {
     const char *digest;
-    json_auto_t *index = index_of(dir, &digest, err);
+    json_auto_t *index = read_oci_index(dir, &digest, err);
     json_auto_t *manifest = index ? read_blob(dir, digest, err) : NULL;
     json_t *d = json_object_get(manifest, "config");
     digest = json_string_value(json_object_get(d, "digest"));
     json_auto_t *config = digest ? read_blob(dir, digest, err) : NULL;
     json_auto_t *entry = need(json_pack("{s:s}", "mediaType", OCI "manifest.v1+json"));
-    const char *named = base_of(config);
+    const char *named = base_image_digest(config);
     json_t *base = named ? json_object_get(b->added, named) : NULL;
     int r = config ? 0 : -EBADMSG;
+    if (manifest && !digest) r = err_say(err, -EBADMSG, "Buildah's manifest is damaged");
     if (named && !base) r = err_say(err, -EBADMSG, "Buildah used an unexpected base image");
-    if (config) apply_settings(config, image);
-    if (r == 0) r = name_layers(b, all, base, dir, config, manifest, err);
+    if (config) apply_dockerfile_config(config, image);
+    if (r == 0) r = resolve_layer_descriptors(b, all, base, dir, config, manifest, err);
     if (r == 0) r = put_blob(dir, config, d, err);
     if (r == 0) {
         ensure(json_object_set_new(d, "mediaType", json_string(OCI "config.v1+json")) == 0);
@@ -231,7 +232,7 @@ int build_result_finish(const struct build_base *b, const Orlop__ImageListAnswer
         r = put_blob(dir, manifest, entry, err);
     }
     if (r == 0) r = put_index(dir, entry, names, err);
-    if (r == 0) drop_empty(b, dir);
+    if (r == 0) remove_placeholder_blobs(b, dir);
     return r;
 }
 
@@ -246,26 +247,29 @@ static bool is_reusable(const struct build_base *b, const char *digest) {
 }
 
 /* Returns the document's size, or 0 on failure. */
-static size_t copy_document(const struct build_base *b, const char *digest, const char *dir) {
+static size_t copy_json_blob_to_layout(const struct build_base *b, const char *digest,
+                                       const char *dir) {
     if (!is_reusable(b, digest)) return 0;
     auto_free char *path = need(mem_printf("%s/blobs/sha256/%s", b->images, digest + PREFIX_LEN)),
                    *text = NULL;
     size_t n;
     if (fd_read_file(AT_FDCWD, path, FILES_DOCUMENT_MAX, &text, &n) < 0) return 0;
-    return files_put(dir, text, n, NULL, "blobs/sha256/%s", digest + PREFIX_LEN) < 0 ? 0 : n;
+    return files_write_in_dir(dir, text, n, NULL, "blobs/sha256/%s", digest + PREFIX_LEN) < 0 ? 0
+                                                                                              : n;
 }
 
 bool build_result_reuse(const struct build_base *b, const char *digest, const char *dir,
                         const struct strv *names) {
     struct err err = {0};
-    size_t size = copy_document(b, digest, dir);
+    size_t size = copy_json_blob_to_layout(b, digest, dir);
     json_auto_t *manifest = size ? read_blob(dir, digest, &err) : NULL;
-    if (!copy_document(b, digest_in(json_object_get(manifest, "config")), dir)) return false;
+    if (!copy_json_blob_to_layout(b, digest_in(json_object_get(manifest, "config")), dir))
+        return false;
     const json_t *layers = json_object_get(manifest, "layers");
     for (size_t i = 0; i < json_array_size(layers); i++)
         if (!is_reusable(b, digest_in(json_array_get(layers, i)))) return false;
     json_auto_t *entry = need(json_pack("{s:s, s:s, s:I}", "mediaType", OCI "manifest.v1+json",
                                         "digest", digest, "size", (json_int_t) size));
-    return files_put(dir, layout, sizeof layout - 1, &err, "oci-layout") == 0 &&
+    return files_write_in_dir(dir, layout, sizeof layout - 1, &err, "oci-layout") == 0 &&
            put_index(dir, entry, names, &err) == 0;
 }

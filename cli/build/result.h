@@ -8,7 +8,8 @@
 #include "proto/base/str.h"
 
 /* Before `buildah push oci:DIR`: creates an empty file per stored layer, so that Buildah skips it. */
-must_use int build_result_prepare(const struct build_base *b, const char *dir, struct err *err);
+must_use int build_result_add_placeholders(const struct build_base *b, const char *dir,
+                                           struct err *err);
 
 /* After the push: completes the layout in DIR with IMAGE (struct dockerfile), and tags it with NAMES.
  * ALL lists this node's images. */

@@ -21,18 +21,18 @@ enum { ENTRIES_MAX = 1000, CLOCK_POLL_MS = 1, CLOCK_POLLS = 50 };
 
 /* --- the key ---------------------------------------------------------------------------------- */
 
-void result_cache_hash(char key[static FILES_HEX], const char *text) {
+void result_cache_extend_key(char key[static FILES_HEX], const char *text) {
     auto_free char *both = need(mem_printf("%s %s", key, text));
     files_sha256(both, strlen(both), key);
 }
 
-/* An upgrade replaces the file, even if the version number stays the same. */
-static bool hash_program(char key[static FILES_HEX], const char *path) {
+/* An upgrade changes the program's inode or ctime, even if the version number stays the same. */
+static bool hash_program_inode_and_ctime(char key[static FILES_HEX], const char *path) {
     struct stat st;
     if (stat(path, &st) < 0) return false;
     auto_free char *identity = need(mem_printf("%s %ju %jd.%ld", path, (uintmax_t) st.st_ino,
                                                (intmax_t) st.st_ctim.tv_sec, st.st_ctim.tv_nsec));
-    result_cache_hash(key, identity);
+    result_cache_extend_key(key, identity);
     return true;
 }
 
@@ -53,8 +53,8 @@ static void hash_options(char key[static FILES_HEX], const struct build *b) {
     auto_strv struct strv words = {0};
     options.no_cache = false; /* later builds reuse its result */
     buildah_build_args(&options, &paths, &words, &words);
-    for (size_t i = 0; i < words.n; i++) result_cache_hash(key, words.v[i]);
-    result_cache_hash(key, options.network ? options.network : "default");
+    for (size_t i = 0; i < words.n; i++) result_cache_extend_key(key, words.v[i]);
+    result_cache_extend_key(key, options.network ? options.network : "default");
 }
 
 /* A source that is not in a view is in a stage, an image or a heredoc, which the rest of the key covers. */
@@ -67,15 +67,15 @@ static bool hash_sources(const struct build *b, size_t first, size_t end, char *
             char digest[FILES_HEX];
             struct err err = {0};
             if (strcasecmp(v->name, from) != 0) continue;
-            if (view_digest_copied(&v->view, glob, key ? digest : NULL, changed_ns, &err) < 0)
+            if (view_digest_copy_source(&v->view, glob, key ? digest : NULL, changed_ns, &err) < 0)
                 return false;
-            if (key) result_cache_hash(key, digest);
+            if (key) result_cache_extend_key(key, digest);
         }
     }
     return true;
 }
 
-int64_t result_cache_changed_ns(const struct build *b, size_t first, size_t end) {
+int64_t result_cache_newest_ctime_ns(const struct build *b, size_t first, size_t end) {
     int64_t ns = 0;
     return hash_sources(b, first, end, NULL, &ns) ? ns : INT64_MAX;
 }
@@ -94,14 +94,15 @@ static struct result_key compute_key(const struct build *b, const struct dockerf
     struct result_key key = {0};
     char self[PROGRAM_PATH_MAX];
     struct err err = {0};
-    result_cache_hash(key.hex, b->version);
-    result_cache_hash(key.hex, buf_str(&d->text));
-    result_cache_hash(key.hex, settings);
-    result_cache_hash(key.hex, b->generated);
-    for (size_t i = 0; i < b->digests.n; i++) result_cache_hash(key.hex, b->digests.v[i]);
+    result_cache_extend_key(key.hex, b->version);
+    result_cache_extend_key(key.hex, buf_str(&d->text));
+    result_cache_extend_key(key.hex, settings);
+    result_cache_extend_key(key.hex, b->generated);
+    for (size_t i = 0; i < b->digests.n; i++) result_cache_extend_key(key.hex, b->digests.v[i]);
     hash_options(key.hex, b);
     bool complete = !has_external_inputs(b->what) && program_self(self, &err) == 0 &&
-                    hash_program(key.hex, self) && hash_program(key.hex, b->program) &&
+                    hash_program_inode_and_ctime(key.hex, self) &&
+                    hash_program_inode_and_ctime(key.hex, b->program) &&
                     hash_sources(b, 0, b->sources.n, key.hex, &key.changed_ns);
     return complete ? key : (struct result_key){0};
 }
@@ -109,7 +110,7 @@ static struct result_key compute_key(const struct build *b, const struct dockerf
 /* --- entries ---------------------------------------------------------------------------------- */
 
 /* A concurrent build keeps its descriptor of the removed directory, and so cannot add an outdated entry. */
-static int open_entries(struct build *b, struct err *err) {
+static int open_or_reset_cache_dir(struct build *b, struct err *err) {
     auto_free char *path = need(mem_printf("%s/results", b->base.made)),
                    *old = need(mem_printf("%s/old-results", b->dir));
     fd_close(&b->results.dir);
@@ -135,7 +136,7 @@ static void await_coarse_clock(int64_t ns) {
 int result_cache_open(struct build *b, struct err *err) {
     b->results.opened_ns = clock_unix_ns();
     await_coarse_clock(b->results.opened_ns);
-    return open_entries(b, err);
+    return open_or_reset_cache_dir(b, err);
 }
 
 const char *result_cache_find(struct build *b, const struct dockerfile *d) {
@@ -151,14 +152,14 @@ const char *result_cache_find(struct build *b, const struct dockerfile *d) {
 }
 
 /* Buildah reads the live context, so the image may not match the key if a source changed meanwhile, even if it changed back. */
-static bool is_unchanged(const struct build *b, const struct dockerfile *d) {
+static bool inputs_unchanged_during_build(const struct build *b, const struct dockerfile *d) {
     const struct result_key *before = &b->results.key;
     if (!*before->hex || before->changed_ns >= b->results.opened_ns) return false;
     const struct result_key after = compute_key(b, d);
     return str_eq(after.hex, before->hex) && after.changed_ns == before->changed_ns;
 }
 
-/* Makes room for one entry. After a failure, the next build retries. */
+/* Evicts entries until one more fits. After a failure, the next build retries. */
 static void remove_oldest(const struct build *b) {
     auto_free char *path = need(mem_printf("%s/results", b->base.made));
     auto_strv struct strv entries = {0}; /* "MTIME/NAME" */
@@ -177,8 +178,8 @@ static void remove_oldest(const struct build *b) {
 
 /* No fsync: a truncated entry matches no image. */
 int result_cache_store(struct build *b, const struct dockerfile *d, struct err *err) {
-    int r = b->what->no_cache ? open_entries(b, err) : 0;
-    if (r < 0 || !is_unchanged(b, d)) return r;
+    int r = b->what->no_cache ? open_or_reset_cache_dir(b, err) : 0;
+    if (r < 0 || !inputs_unchanged_during_build(b, d)) return r;
     remove_oldest(b);
     auto_fd int fd =
         openat(b->results.dir, b->results.key.hex, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);

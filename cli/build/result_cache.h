@@ -21,10 +21,10 @@ struct result_cache {
 };
 
 /* Adds TEXT to the running hash KEY, which starts as "". */
-void result_cache_hash(char key[static FILES_HEX], const char *text);
+void result_cache_extend_key(char key[static FILES_HEX], const char *text);
 
 /* The latest ctime of B->sources from index FIRST to END, or INT64_MAX if it is unknown. */
-int64_t result_cache_changed_ns(const struct build *b, size_t first, size_t end);
+int64_t result_cache_newest_ctime_ns(const struct build *b, size_t first, size_t end);
 
 /* Call before reading the context. This and result_cache_store fail only if outdated entries cannot be removed. */
 must_use int result_cache_open(struct build *b, struct err *err);

@@ -27,7 +27,7 @@ void sandbox_root_add(struct buf *list, enum sandbox_root_mode way, const char *
 
 int sandbox_root_save(const struct buf *list, const char *dir, struct err *err) {
     if (buf_error(list)) return err_set(err, buf_error(list), "cannot list the files of the build");
-    return files_put(dir, buf_str(list), list->len, err, "shown");
+    return files_write_in_dir(dir, buf_str(list), list->len, err, "shown");
 }
 
 /* --- one path; the new root is the working directory, so the host's "/a" is "a" --------------- */
@@ -37,7 +37,7 @@ static int ignore_eexist(int result) {
 }
 
 /* Recreates the symlink REAL, and prepends its target to *REST. */
-static int copy_link(const char *real, char **rest) {
+static int recreate_and_follow_symlink(const char *real, char **rest) {
     char to[PATH_MAX];
     ssize_t n = readlink(real, to, sizeof to - 1);
     if (n < 0) return -errno;
@@ -73,7 +73,7 @@ static int create_mount_point(const char *path, char **ret) {
         if (!consume_component(rest, &real)) continue;
         if (lstat(real, &st) < 0) return -ENOENT; /* Buildah could not open it either */
         if (S_ISLNK(st.st_mode)) {
-            r = ++links > LINKS_MAX ? -ENOENT : copy_link(real, &rest);
+            r = ++links > LINKS_MAX ? -ENOENT : recreate_and_follow_symlink(real, &rest);
             *strrchr(real, '/') = 0;
         } else {
             r = ignore_eexist(S_ISDIR(st.st_mode) ? mkdir(real + 1, 0755)
@@ -84,7 +84,7 @@ static int create_mount_point(const char *path, char **ret) {
     return r;
 }
 
-static int expose_path(enum sandbox_root_mode way, const char *path) {
+static int bind_mount_host_path(enum sandbox_root_mode way, const char *path) {
     static const struct mount_attr read_only = {.attr_set = MOUNT_ATTR_RDONLY};
     auto_free char *real = NULL;
     struct stat st;
@@ -104,9 +104,9 @@ static int expose_path(enum sandbox_root_mode way, const char *path) {
 
 /* --- the whole root --------------------------------------------------------------------------- */
 
-static int expose_paths(const char *list, size_t n, struct err *err) {
+static int bind_mount_host_paths(const char *list, size_t n, struct err *err) {
     for (const char *at = list; at < list + n; at += strlen(at) + 1) {
-        int r = expose_path((enum sandbox_root_mode) at[0], at + 1);
+        int r = bind_mount_host_path((enum sandbox_root_mode) at[0], at + 1);
         if (r < 0 && r != -ENOENT)
             return err_set(err, r, "cannot mount %s in the build sandbox", at + 1);
     }
@@ -140,7 +140,7 @@ int sandbox_root_enter(const char *dir, struct err *err) {
     /* Otherwise the recursive bind of DIR would include the new root itself. */
     if (r == 0) r = sys_mount(NULL, root, NULL, MS_UNBINDABLE, NULL);
     if (r == 0 && chdir(root) < 0) r = -errno;
-    if (r == 0 && expose_paths(list, n, err) < 0) return err->code;
+    if (r == 0 && bind_mount_host_paths(list, n, err) < 0) return err->code;
     if (r == 0) r = mask_proc_files();
     if (r == 0) r = change_root();
     return r < 0 ? err_set(err, r, "cannot set up the build sandbox's root") : 0;

@@ -41,7 +41,7 @@ static struct walk walk(int root, const char *path) {
         if (S_ISLNK(st.st_mode) && readlinkat(fd, "", target, sizeof target - 1) > 0) {
             auto_free char *joined = need(
                 mem_printf("%.*s%s%s", *target == '/' ? 0 : (int) w.missing, path, target, rest));
-            w.next = ignore_clean(joined);
+            w.next = ignore_normalize_path(joined);
             break;
         }
         if (*rest) w.setgid = S_ISDIR(st.st_mode) && (st.st_mode & S_ISGID);
@@ -53,9 +53,9 @@ static struct walk walk(int root, const char *path) {
     return w;
 }
 
-bool setgid_is_possible(const struct strv *layers, const char *path) {
+bool setgid_ancestor_may_exist(const struct strv *layers, const char *path) {
     auto_strv struct strv paths = {0};
-    ensure(strv_take(&paths, ignore_clean(path)) == 0);
+    ensure(strv_take(&paths, ignore_normalize_path(path)) == 0);
     for (size_t i = 0; i < paths.n; i++)
         for (size_t k = 0; k < layers->n; k++) {
             auto_fd int root = open(layers->v[k], O_PATH | O_DIRECTORY | O_CLOEXEC);
@@ -68,8 +68,8 @@ bool setgid_is_possible(const struct strv *layers, const char *path) {
     return false;
 }
 
-int setgid_record(int root, const char *path) {
-    auto_free char *resolved = ignore_clean(path);
+int setgid_record_missing_dirs(int root, const char *path) {
+    auto_free char *resolved = ignore_normalize_path(path);
     struct walk w;
     for (unsigned links = 0; (w = walk(root, resolved)).next; links++) {
         mem_free(resolved);
@@ -82,7 +82,7 @@ int setgid_record(int root, const char *path) {
     return symlinkat(record, root, record_name) < 0 ? -errno : 0;
 }
 
-int setgid_repair(int root, bool inherit_group) {
+int setgid_repair_created_dirs(int root, bool inherit_group) {
     char record[PATH_MAX] = "";
     struct stat parent, st;
     if (readlinkat(root, record_name, record, sizeof record - 1) < 0)

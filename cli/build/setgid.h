@@ -8,10 +8,10 @@
 #include "proto/base/str.h"
 
 /* False if no combination of the LAYERS (directories) has a setgid directory above PATH. */
-bool setgid_is_possible(const struct strv *layers, const char *path);
+bool setgid_ancestor_may_exist(const struct strv *layers, const char *path);
 
 /* ROOT is the stage's root directory. The record is a file in it, because the first step may come from the cache. */
-must_use int setgid_record(int root, const char *path);
-must_use int setgid_repair(int root, bool inherit_group);
+must_use int setgid_record_missing_dirs(int root, const char *path);
+must_use int setgid_repair_created_dirs(int root, bool inherit_group);
 
 #endif

@@ -17,7 +17,7 @@ enum { DEPTH_MAX = 256, OPEN_DIRECTORY = O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O
 /* ---- symbolic modes ---- */
 
 /* Skips the LETTERS at *TEXT, and returns the union of their BITS. */
-static mode_t read_letters(const char **text, const char *letters, const mode_t *bits) {
+static mode_t parse_mode_letters(const char **text, const char *letters, const mode_t *bits) {
     mode_t all = 0;
     for (const char *at; **text && (at = strchr(letters, **text)) != NULL; ++*text)
         all |= bits[at - letters];
@@ -29,16 +29,16 @@ static mode_t read_permissions(const char **text, mode_t mode, bool executable) 
     static const char classes[] = "ogu";
     const char *class = **text ? strchr(classes, **text) : NULL;
     if (!class)
-        return read_letters(text, "rwxXst",
-                            (mode_t[]){0444, 0222, 0111, executable ? 0111 : 0, 06000, 01000});
+        return parse_mode_letters(
+            text, "rwxXst", (mode_t[]){0444, 0222, 0111, executable ? 0111 : 0, 06000, 01000});
     ++*text;
     return (mode >> (3 * (class - classes)) & 7) * 0111;
 }
 
-bool staged_mode_apply(const char *text, mode_t *mode) {
+bool staged_mode_apply_symbolic(const char *text, mode_t *mode) {
     const bool executable = S_ISDIR(*mode) || (*mode & 0111);
     do {
-        mode_t who = read_letters(&text, "ugoa", (mode_t[]){04700, 02070, 01007, 07777});
+        mode_t who = parse_mode_letters(&text, "ugoa", (mode_t[]){04700, 02070, 01007, 07777});
         if (!who) who = 07777;
         if (!strspn(text, "+-=")) return false;
         while (strspn(text, "+-=")) {
@@ -58,47 +58,47 @@ struct edit {
     const char *mode;
 };
 
-static int edit_entry(const struct edit *e, int parent, const char *name, const char *path,
-                      unsigned depth);
+static int exclude_or_chmod_entry(const struct edit *e, int parent, const char *name,
+                                  const char *path, unsigned depth);
 
-static int edit_directory(const struct edit *e, int parent, const char *name, const char *path,
-                          unsigned depth) {
+static int exclude_or_chmod_children(const struct edit *e, int parent, const char *name,
+                                     const char *path, unsigned depth) {
     if (depth == DEPTH_MAX) return -ENAMETOOLONG;
     auto_fd int fd = openat(parent, name, OPEN_DIRECTORY);
     auto_dir DIR *entries = fd < 0 ? NULL : fd_entries(fd);
     if (!entries) return -errno;
     for (const struct dirent *d; (d = fd_next_entry(entries)) != NULL;) {
         auto_free char *below = need(mem_printf("%s%s%s", path, *path ? "/" : "", d->d_name));
-        int r = edit_entry(e, fd, d->d_name, below, depth + 1);
+        int r = exclude_or_chmod_entry(e, fd, d->d_name, below, depth + 1);
         if (r < 0) return r;
     }
     return -errno;
 }
 
 /* The files are untrusted, so no symlink is followed. No process runs in the stage that could replace one. */
-static int edit_entry(const struct edit *e, int parent, const char *name, const char *path,
-                      unsigned depth) {
+static int exclude_or_chmod_entry(const struct edit *e, int parent, const char *name,
+                                  const char *path, unsigned depth) {
     struct stat st;
     if (fstatat(parent, name, &st, AT_SYMLINK_NOFOLLOW) < 0) return -errno;
-    int r = S_ISDIR(st.st_mode) ? edit_directory(e, parent, name, path, depth) : 0;
+    int r = S_ISDIR(st.st_mode) ? exclude_or_chmod_children(e, parent, name, path, depth) : 0;
     if (r < 0) return r;
     if (*path && ignore_matches(e->patterns, path)) {
         if (unlinkat(parent, name, S_ISDIR(st.st_mode) ? AT_REMOVEDIR : 0) == 0) return 0;
         if (errno != ENOTEMPTY) return -errno; /* otherwise a "!" pattern has kept something */
     }
     if (!*e->mode || S_ISLNK(st.st_mode)) return 0;
-    if (!staged_mode_apply(e->mode, &st.st_mode)) return -EINVAL;
+    if (!staged_mode_apply_symbolic(e->mode, &st.st_mode)) return -EINVAL;
     return fchmodat(parent, name, st.st_mode & 07777, 0) < 0 ? -errno : 0;
 }
 
-int staged_files_edit(int root, const char *name, const struct strv *patterns, const char *mode,
-                      struct err *err) {
+int staged_files_exclude_and_chmod(int root, const char *name, const struct strv *patterns,
+                                   const char *mode, struct err *err) {
     struct stat st;
     auto_fd int dir = openat(root, STAGED_DIR, OPEN_DIRECTORY);
     if (dir < 0 || fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
         return errno == ENOENT ? 0 : err_set(err, -errno, "cannot access the files to copy");
     if (!S_ISDIR(st.st_mode) && ignore_matches(patterns, name))
         return err_say(err, -EINVAL, STAGED_ONLY_FILE);
-    int r = edit_entry(&(struct edit){patterns, mode}, dir, name, "", 0);
+    int r = exclude_or_chmod_entry(&(struct edit){patterns, mode}, dir, name, "", 0);
     return r < 0 ? err_set(err, r, "cannot apply --exclude or --chmod") : 0;
 }

@@ -14,10 +14,10 @@
 #define STAGED_ONLY_FILE "--exclude matches the only file to copy; remove the option or the source"
 
 /* Applies TEXT, such as "u=rwX,go-w", to the st_mode *MODE, with no umask. False if TEXT is invalid. */
-bool staged_mode_apply(const char *text, mode_t *mode);
+bool staged_mode_apply_symbolic(const char *text, mode_t *mode);
 
 /* Edits the file or directory STAGED_DIR/NAME of ROOT, if it exists. The PATTERNS (ignore.h) are relative to it. MODE may be "". */
-must_use int staged_files_edit(int root, const char *name, const struct strv *patterns,
-                               const char *mode, struct err *err);
+must_use int staged_files_exclude_and_chmod(int root, const char *name, const struct strv *patterns,
+                                            const char *mode, struct err *err);
 
 #endif

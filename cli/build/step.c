@@ -49,7 +49,7 @@ static const char *const unlimited[][2] = {{"\"hard\":18446744073709551615", "\"
 enum spelling { OF_FILE, OF_JANSSON };
 
 /* The caller frees the result. */
-static char *respell(const char *json, enum spelling from, enum spelling to) {
+static char *convert_unlimited_rlimits(const char *json, enum spelling from, enum spelling to) {
     struct buf out;
     buf_init(&out, 2 * CONFIG_MAX);
     while (*json) {
@@ -65,20 +65,20 @@ static char *respell(const char *json, enum spelling from, enum spelling to) {
     return need(buf_take(&out));
 }
 
-/* NULL: it cannot be read. */
+/* Returns NULL if config.json cannot be read. */
 static json_t *read_config(const char *bundle) {
     auto_free char *path = need(mem_printf("%s/config.json", bundle)), *file = NULL;
     if (fd_read_file(AT_FDCWD, path, CONFIG_MAX, &file, NULL) < 0) return NULL;
-    auto_free char *json = respell(file, OF_FILE, OF_JANSSON);
+    auto_free char *json = convert_unlimited_rlimits(file, OF_FILE, OF_JANSSON);
     return json_loads(json, 0, NULL);
 }
 
 static int write_config(const char *bundle, const json_t *config, struct err *err) {
     auto_free char *json = need(json_dumps(config, JSON_COMPACT)),
-                   *file = respell(json, OF_JANSSON, OF_FILE),
+                   *file = convert_unlimited_rlimits(json, OF_JANSSON, OF_FILE),
                    *path = need(mem_printf("%s/config.json", bundle));
-    int r = piped_secret_divert(path, err);
-    return r < 0 ? r : files_put(bundle, file, strlen(file), err, "config.json");
+    int r = piped_secret_symlink_to_tmpfs(path, err);
+    return r < 0 ? r : files_write_in_dir(bundle, file, strlen(file), err, "config.json");
 }
 
 /* ---- variables ---- */
@@ -110,13 +110,14 @@ static int set_variable(json_t *env, const char *name, const char *value) {
 
 /* Returns the part of a STEP_MOUNT target after the digest ("t=app/x"), or NULL for other
  * mounts. */
-static const char *mount_marker(const char *target) {
+static const char *encoded_mount_target(const char *target) {
     if (strncmp(target, STEP_MOUNT, sizeof STEP_MOUNT - 1) != 0) return NULL;
     const char *slash = strchr(target + sizeof STEP_MOUNT - 1, '/');
     return slash && (str_starts(slash, "/t=") || str_starts(slash, "/e=")) ? slash + 1 : NULL;
 }
 
-static int take_secret(json_t *env, const char *name, const char *file, struct err *err) {
+static int set_env_from_secret_file(json_t *env, const char *name, const char *file,
+                                    struct err *err) {
     auto_free char *value = NULL;
     size_t n;
     int r = fd_read_file(AT_FDCWD, file, SECRET_MAX, &value, &n);
@@ -129,7 +130,7 @@ static int take_secret(json_t *env, const char *name, const char *file, struct e
 
 /* Records each missing component of PATH, outermost first, as "SECONDS NANOSECONDS PATH". The time
  * is the mtime of its nearest existing ancestor. */
-static void note_missing(int root, const char *path, struct buf *left) {
+static void record_missing_mount_points(int root, const char *path, struct buf *left) {
     struct stat above = {0}, st;
     if (fstat(root, &above) < 0) return;
     for (const char *end = path; end && *end;) {
@@ -144,7 +145,7 @@ static void note_missing(int root, const char *path, struct buf *left) {
     }
 }
 
-static unsigned depth_of(const json_t *mount) {
+static unsigned mount_target_depth(const json_t *mount) {
     unsigned n = 0;
     for (const char *s = string_field(mount, "destination"); *s; s++) n += *s == '/' && s[1];
     return n < DEPTH_MAX ? n : DEPTH_MAX;
@@ -155,7 +156,7 @@ static json_t *sort_by_depth(const json_t *mounts) {
     json_t *sorted = need(json_array()), *m;
     size_t i;
     for (unsigned depth = 0; depth <= DEPTH_MAX; depth++)
-        json_array_foreach((json_t *) (uintptr_t) mounts, i, m) if (depth_of(m) == depth)
+        json_array_foreach((json_t *) (uintptr_t) mounts, i, m) if (mount_target_depth(m) == depth)
             ensure(json_array_append(sorted, m) == 0);
     return sorted;
 }
@@ -167,7 +168,7 @@ static int isolate_network(json_t *config, struct err *err) {
     return err_say(err, -EBADMSG, "Buildah's config.json for the step has no namespaces");
 }
 
-static int apply_step_file(json_t *config, const char *name, struct err *err) {
+static int apply_step_command_and_env(json_t *config, const char *name, struct err *err) {
     const char *dir = getenv("BUILD_STEPS_DIR");
     auto_free char *path = need(mem_printf("%s/%s", dir ? dir : "", name));
     json_auto_t *step = dir && !strchr(name, '/') ? json_load_file(path, 0, NULL) : NULL;
@@ -186,21 +187,21 @@ static int apply_step_file(json_t *config, const char *name, struct err *err) {
 }
 
 /* Buildah's own command is only a description, and must never run. */
-static int load_command(json_t *config, struct err *err) {
+static int load_command_from_step_file(json_t *config, struct err *err) {
     json_t *mounts = json_object_get(config, "mounts");
     for (size_t i = 0; i < json_array_size(mounts); i++) {
         const char *to = string_field(json_array_get(mounts, i), "destination");
         if (!str_starts(to, STEP_FILE) ||
             !str_eq(string_field(json_array_get(mounts, i), "type"), "tmpfs"))
             continue;
-        int r = apply_step_file(config, to + strlen(STEP_FILE), err);
+        int r = apply_step_command_and_env(config, to + strlen(STEP_FILE), err);
         return r < 0 ? r : json_array_remove(mounts, i);
     }
     return err_say(err, -EBADMSG, "Buildah ran a step that is not in the Dockerfile");
 }
 
 /* Moves the STEP_UPPER mounts to a new object: {TARGET: directory}. */
-static json_t *take_upper_dirs(json_t *mounts) {
+static json_t *extract_overlay_upper_dirs(json_t *mounts) {
     json_t *dirs = need(json_object());
     for (size_t i = json_array_size(mounts); i-- > 0;) {
         const json_t *m = json_array_get(mounts, i);
@@ -214,7 +215,8 @@ static json_t *take_upper_dirs(json_t *mounts) {
 }
 
 /* Applies the mode, owner and overlay flags that are encoded in the mount's target. */
-static int finish_source(json_t *mount, const char *bundle, const char *cache, struct err *err) {
+static int apply_encoded_mount_flags(json_t *mount, const char *bundle, const char *cache,
+                                     struct err *err) {
     static const char has_mode[] = STEP_MOUNT STEP_MODE;
     const char *source = string_field(mount, "source"), *to = string_field(mount, "destination");
     auto_free char *secret = NULL;
@@ -229,33 +231,34 @@ static int finish_source(json_t *mount, const char *bundle, const char *cache, s
     const bool read_only = str_starts(flags + of_context, STEP_OVERLAY_RO);
     if (read_only || str_starts(flags + of_context, STEP_OVERLAY))
         return step_source_overlay(mount, bundle, cache, read_only, err);
-    r = piped_secret_swap(source, &secret, err);
+    r = piped_secret_resolve_placeholder(source, &secret, err);
     if (secret) ensure(json_object_set_new(mount, "source", json_string(secret)) == 0);
     return r;
 }
 
-static int place_mounts(json_t *config, const char *bundle, int root, struct buf *left,
-                        struct err *err) {
+static int resolve_mount_targets(json_t *config, const char *bundle, int root, struct buf *left,
+                                 struct err *err) {
     json_t *process = json_object_get(config, "process"), *env = json_object_get(process, "env"),
            *mounts = json_object_get(config, "mounts");
     const char *cwd = string_field(process, "cwd");
-    json_auto_t *caches = take_upper_dirs(mounts);
+    json_auto_t *caches = extract_overlay_upper_dirs(mounts);
     int r = 0;
     for (size_t i = json_array_size(mounts); r == 0 && i-- > 0;) {
         json_t *m = json_array_get(mounts, i);
-        const char *was = string_field(m, "destination"), *mark = mount_marker(was);
+        const char *was = string_field(m, "destination"), *mark = encoded_mount_target(was);
         if (!mark) continue;
-        r = finish_source(m, bundle, string_field(caches, mark + 2), err);
+        r = apply_encoded_mount_flags(m, bundle, string_field(caches, mark + 2), err);
         if (r < 0) break;
         if (*mark == 'e') {
-            r = take_secret(env, mark + 2, string_field(m, "source"), err);
+            r = set_env_from_secret_file(env, mark + 2, string_field(m, "source"), err);
             if (r == 0) r = json_array_remove(mounts, i);
             continue;
         }
         auto_free char *whole = need(mark[2] == '/' ? mem_strdup(mark + 2)
                                                     : mem_printf("%s/%s", cwd, mark + 2)),
-                       *clean = ignore_clean(whole), *target = need(mem_printf("/%s", clean));
-        note_missing(root, target, left);
+                       *clean = ignore_normalize_path(whole),
+                       *target = need(mem_printf("/%s", clean));
+        record_missing_mount_points(root, target, left);
         const char *agent = get_variable(env, "SSH_AUTH_SOCK");
         if (agent && str_eq(agent, was)) r = set_variable(env, "SSH_AUTH_SOCK", target);
         ensure(json_object_set_new(m, "destination", json_string(target)) == 0);
@@ -279,7 +282,7 @@ static bool is_allowed_source(const char *mountinfo, const char *bundle, const c
 
 /* crun resolves PATH again. Nothing runs in the stage's root by then, but another build could swap
  * a symlink outside it, for example in a cache mount. */
-static bool stays_in_stage(const char *path) {
+static bool resolves_inside_stage_root(const char *path) {
     static const char merged[] = "/merged/";
     const char *layers = strstr(path, "/cache/overlay/"),
                *end = layers ? strstr(layers, merged) : NULL;
@@ -303,7 +306,7 @@ static bool is_allowed_mount(const char *mountinfo, const char *bundle, const js
         const char *s = json_string_value(one);
         if (!s || !str_starts(s, lower)) continue;
         const char *path = s + sizeof lower - 1;
-        if (strpbrk(path, ",:\\") || !stays_in_stage(path) ||
+        if (strpbrk(path, ",:\\") || !resolves_inside_stage_root(path) ||
             !is_allowed_source(mountinfo, bundle, path, false))
             return false;
     }
@@ -313,7 +316,8 @@ static bool is_allowed_mount(const char *mountinfo, const char *bundle, const js
 
 /* Rejects host paths, and makes cgroup mounts read-only: Buildah leaves them writable, and they may
  * include other containers. */
-static int confine_mounts(const char *bundle, const json_t *config, struct err *err) {
+static int reject_host_mounts_lock_cgroups(const char *bundle, const json_t *config,
+                                           struct err *err) {
     auto_free char *mountinfo = NULL, *real = realpath(bundle, NULL);
     json_t *m;
     size_t i;
@@ -321,7 +325,7 @@ static int confine_mounts(const char *bundle, const json_t *config, struct err *
     int r = fd_read_file(AT_FDCWD, "/proc/self/mountinfo", MOUNTINFO_MAX, &mountinfo, NULL);
     if (r < 0) return err_set(err, r, "cannot read the mount table");
     json_array_foreach(json_object_get(config, "mounts"), i, m) {
-        const char *to = string_field(m, "destination"), *mark = mount_marker(to);
+        const char *to = string_field(m, "destination"), *mark = encoded_mount_target(to);
         if (!is_allowed_mount(mountinfo, real, m))
             return err_say(err, -EPERM, "the mount at %s resolves to a host path outside the build",
                            mark ? mark + 2 : to);
@@ -344,7 +348,7 @@ static int set_home(json_t *env, const json_t *process, int root) {
 
 /* Clears nodev (see buildah.c) on the step's copy of the root mount, which debootstrap needs. The
  * device cgroup still allows only harmless devices. */
-static int allow_devices(int root, struct err *err) {
+static int clear_nodev_on_root(int root, struct err *err) {
     static const struct mount_attr devices = {.attr_clr = MOUNT_ATTR_NODEV};
     int r = sys_mount_setattr(root, "", AT_EMPTY_PATH, &devices);
     return r < 0 ? err_set(err, r, "cannot enable devices for the build step") : 0;
@@ -362,7 +366,7 @@ static bool is_privileged(const json_t *config) {
 
 /* crun allows the host's console, and config.json cannot override that. So access is restricted
  * between `create` and `start`, which Buildah runs in the bundle directory. */
-static int narrow_devices(const char *name, struct err *err) {
+static int restrict_device_access(const char *name, struct err *err) {
     auto_free char *file = NULL;
     uint32_t pid = 0;
     json_t *config = read_config(".");
@@ -373,38 +377,38 @@ static int narrow_devices(const char *name, struct err *err) {
     if (r == 0) file[strcspn(file, "\n")] = 0;
     if (r == 0) r = str_to_u32(file, INT32_MAX, &pid);
     if (r < 0) return err_set(err, r, "cannot read the step's pid");
-    r = confine_devices((pid_t) pid, name, err);
+    r = confine_to_default_devices((pid_t) pid, name, err);
     return r < 0 ? err_wrap(err, r, "cannot restrict the build step's device access") : 0;
 }
 
-static int edit_files(const json_t *how, int root, struct err *err) {
+static int exclude_and_chmod_staged_files(const json_t *how, int root, struct err *err) {
     const json_t *exclude = json_object_get(how, "exclude");
     auto_strv struct strv patterns = {0};
     for (size_t i = 0; i < json_array_size(exclude); i++)
         ensure(strv_add(&patterns, json_string_value(json_array_get(exclude, i))) == 0);
-    return staged_files_edit(root, string_field(how, "name"), &patterns, string_field(how, "mode"),
-                             err);
+    return staged_files_exclude_and_chmod(root, string_field(how, "name"), &patterns,
+                                          string_field(how, "mode"), err);
 }
 
-static int perform_action(const json_t *action, int root, struct err *err) {
+static int run_file_edit_or_setgid_action(const json_t *action, int root, struct err *err) {
     const json_t *edit = json_object_get(action, STEP_EDIT_FILES),
                  *repair = json_object_get(action, STEP_REPAIR_SETGID);
-    if (edit) return edit_files(edit, root, err);
-    int r = repair ? setgid_repair(root, json_is_true(repair))
-                   : setgid_record(root, string_field(action, STEP_RECORD_SETGID));
+    if (edit) return exclude_and_chmod_staged_files(edit, root, err);
+    int r = repair ? setgid_repair_created_dirs(root, json_is_true(repair))
+                   : setgid_record_missing_dirs(root, string_field(action, STEP_RECORD_SETGID));
     return r < 0 ? err_set(err, r, "cannot inherit the group of a setgid directory") : 0;
 }
 
 static int run_internal_step(const json_t *action, const char *bundle, int root, struct err *err) {
-    int r = perform_action(action, root, err);
+    int r = run_file_edit_or_setgid_action(action, root, err);
     if (r < 0) return r;
     /* The image may have no program to run, but Buildah waits for a process. */
     const pid_t pid = fork();
     if (pid < 0) return err_set(err, -errno, "cannot start a process");
     if (pid == 0) _exit(0);
     auto_free char *text = need(mem_printf("%d", (int) pid));
-    r = files_put(bundle, text, strlen(text), err, "pid");
-    return r < 0 ? r : files_put(bundle, "", 0, err, "%s", internal_file);
+    r = files_write_in_dir(bundle, text, strlen(text), err, "pid");
+    return r < 0 ? r : files_write_in_dir(bundle, "", 0, err, "%s", internal_file);
 }
 
 static int prepare_bundle(const char *bundle, struct err *err) {
@@ -417,16 +421,16 @@ static int prepare_bundle(const char *bundle, struct err *err) {
     buf_printf(&left, "%s\n", root);
     int r =
         fd < 0 || !env ? err_say(err, -EBADMSG, "Buildah's %s/config.json is damaged", bundle) : 0;
-    if (r == 0) r = confine_mounts(bundle, config, err);
+    if (r == 0) r = reject_host_mounts_lock_cgroups(bundle, config, err);
     step_seccomp_restrict(json_object_get(json_object_get(config, "linux"), "seccomp"));
-    if (r == 0) r = allow_devices(fd, err);
-    if (r == 0) r = load_command(config, err);
+    if (r == 0) r = clear_nodev_on_root(fd, err);
+    if (r == 0) r = load_command_from_step_file(config, err);
     const json_t *action = json_object_get(config, STEP_INTERNAL);
     if (r == 0 && action) r = run_internal_step(action, bundle, fd, err);
-    if (r == 0) r = place_mounts(config, bundle, fd, &left, err);
+    if (r == 0) r = resolve_mount_targets(config, bundle, fd, &left, err);
     if (r == 0 && str_empty(get_variable(env, "HOME")))
         r = set_home(env, json_object_get(config, "process"), fd);
-    if (r == 0) r = files_put(bundle, buf_str(&left), left.len, err, "%s", left_file);
+    if (r == 0) r = files_write_in_dir(bundle, buf_str(&left), left.len, err, "%s", left_file);
     if (r == 0) r = write_config(bundle, config, err);
     buf_fini(&left);
     return r;
@@ -434,9 +438,9 @@ static int prepare_bundle(const char *bundle, struct err *err) {
 
 /* --- cleanup ---------------------------------------------------------------------------------- */
 
-/* Removes the mount point in LINE (see note_missing) if it is empty, and restores its parent's
+/* Removes the mount point in LINE (see record_missing_mount_points) if it is empty, and restores its parent's
  * mtime. */
-static void remove_empty(int root, char *line) {
+static void remove_empty_mount_point(int root, char *line) {
     struct timespec times[] = {{.tv_nsec = UTIME_OMIT}, {0}};
     long long seconds;
     int at = 0;
@@ -469,7 +473,7 @@ static void remove_mount_points(void) {
         first[strlen(first) - 1] = 0;
         char *line = strrchr(first, '\n');
         line = line ? line + 1 : first;
-        remove_empty(root, line);
+        remove_empty_mount_point(root, line);
         *line = 0;
     }
 }
@@ -486,7 +490,8 @@ int step_main(int argc, char **argv) {
         if (verb < argc && str_eq(argv[verb], "state")) puts("{\"status\":\"stopped\"}");
         return 0;
     }
-    if (verb < argc && str_eq(argv[verb], "start") && narrow_devices(argv[argc - 1], &err) < 0)
+    if (verb < argc && str_eq(argv[verb], "start") &&
+        restrict_device_access(argv[argc - 1], &err) < 0)
         return cli_fail(EXIT_FAILED, "%s", err.text);
     if (verb < argc && str_eq(argv[verb], "delete")) remove_mount_points();
     if (program_in_path("crun", path) < 0 && program_in_path("runc", path) < 0)

@@ -26,7 +26,7 @@ static int compare_steps(const void *a, const void *b) {
     return (x->created_ns < y->created_ns) - (x->created_ns > y->created_ns);
 }
 
-static int sort_list(int dir) {
+static int sort_images_json(int dir) {
     auto_free char *old = NULL;
     int r = fd_read_file(dir, "images.json", LIST_MAX, &old, NULL);
     if (r < 0) return r;
@@ -47,18 +47,18 @@ static int sort_list(int dir) {
 }
 
 /* In containers/storage, a writer holds a POSIX lock, and changes the lock file's content so that other processes reload. */
-static int sort_locked(int dir) {
+static int lock_and_sort_images(int dir) {
     char writer[WRITER_ID_BYTES];
     auto_fd int lock = openat(dir, "images.lock", O_RDWR | O_NOFOLLOW | O_CLOEXEC);
     if (lock < 0 || lockf(lock, F_LOCK, 0) < 0) return -errno;
     int r = os_random(writer, sizeof writer);
     if (r == 0) r = fd_write_all(lock, writer, sizeof writer);
-    return r < 0 ? r : sort_list(dir);
+    return r < 0 ? r : sort_images_json(dir);
 }
 
 int step_order_newest_first(const char *cache, struct err *err) {
     auto_free char *path = need(mem_printf("%s/overlay-images", cache));
     auto_fd int dir = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    int r = dir < 0 ? -errno : sort_locked(dir);
+    int r = dir < 0 ? -errno : lock_and_sort_images(dir);
     return r < 0 && r != -ENOENT ? err_set(err, r, "cannot update the build cache %s", path) : 0;
 }

@@ -52,7 +52,7 @@ static json_t *add_rule(json_t *rules, const char *name, int error) {
     return rule;
 }
 
-static void only_if_new_user(json_t *rule, bool is) {
+static void match_clone_newuser_flag(json_t *rule, bool is) {
     json_t *args = json_pack("[{s:i, s:i, s:i, s:s}]", "index", 0, "value", CLONE_NEWUSER,
                              "valueTwo", is ? CLONE_NEWUSER : 0, "op", "SCMP_CMP_MASKED_EQ");
     ensure(json_object_set_new(rule, "args", args) == 0);
@@ -61,7 +61,7 @@ static void only_if_new_user(json_t *rule, bool is) {
 /* Restricts socket families as for containers: AF_VSOCK would bypass the gateway (build_net.h) and
  * reach the hypervisor. seccomp cannot inspect socketcall's arguments, but it stays allowed because
  * 32-bit programs need it. */
-static void only_usual_families(json_t *rule) {
+static void match_families_below_af_alg(json_t *rule) {
     json_t *args = json_pack("[{s:i, s:i, s:s}]", "index", 0, "value", AF_ALG, "op", "SCMP_CMP_LT");
     ensure(json_object_set_new(rule, "args", args) == 0);
 }
@@ -73,8 +73,9 @@ void step_seccomp_restrict(json_t *profile) {
             (void) add_rule(rules, refused[i].name, refused[i].error);
     for (size_t i = 0; i < array_len(with_flags); i++) {
         if (!remove_allow_rule(rules, with_flags[i])) continue;
-        only_if_new_user(add_rule(rules, with_flags[i], 0), false);
-        only_if_new_user(add_rule(rules, with_flags[i], EPERM), true);
+        match_clone_newuser_flag(add_rule(rules, with_flags[i], 0), false);
+        match_clone_newuser_flag(add_rule(rules, with_flags[i], EPERM), true);
     }
-    if (remove_allow_rule(rules, "socket")) only_usual_families(add_rule(rules, "socket", 0));
+    if (remove_allow_rule(rules, "socket"))
+        match_families_below_af_alg(add_rule(rules, "socket", 0));
 }

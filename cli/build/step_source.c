@@ -37,7 +37,7 @@ int step_source_chown(const char *path, struct err *err) {
     return r < 0 ? err_set(err, r, "cannot make root the owner of the mounted context") : 0;
 }
 
-static int make_dir_like(const char *path, const struct stat *st) {
+static int mkdir_with_owner_and_mode(const char *path, const struct stat *st) {
     if (mkdir(path, 0700) < 0) return errno == EEXIST ? 0 : -errno;
     return chown(path, st->st_uid, st->st_gid) < 0 || chmod(path, st->st_mode & 07777) < 0 ? -errno
                                                                                            : 0;
@@ -54,8 +54,8 @@ int step_source_overlay(json_t *mount, const char *bundle, const char *cache, bo
     if (!dir) return err_set(err, -errno, "cannot create %s", temporary);
     auto_free char *upper = need(mem_printf("%s/upper", dir)),
                    *work = need(mem_printf("%s/work", dir));
-    int r = make_dir_like(upper, &st);
-    if (r == 0) r = make_dir_like(work, &st);
+    int r = mkdir_with_owner_and_mode(upper, &st);
+    if (r == 0) r = mkdir_with_owner_and_mode(work, &st);
     if (r < 0) return err_set(err, r, "cannot prepare a writable mount");
     /* With an index, the kernel would tie the upper directory to this mount of the source. */
     json_auto_t *overlay =

@@ -85,7 +85,8 @@ static long match_length(const char *p, const char *s, bool end, bool most) {
     return -1;
 }
 
-static void replace(const char *p, const char *by, bool each, const char *s, struct buf *to) {
+static void replace_pattern(const char *p, const char *by, bool each, const char *s,
+                            struct buf *to) {
     bool done = false, empty = !*s;
     while (*s || (empty && !done)) {
         long n = done && !each ? -1 : match_length(p, s, false, true);
@@ -169,7 +170,7 @@ static size_t name_length(const char *s) {
     return n;
 }
 
-/* *RET NULL: it is unset. */
+/* *RET is NULL if the variable is unset. */
 static int value_of(const struct reading *r, const char *from, const char *name, size_t n,
                     const char **ret) {
     const char *entry = variables_find(r->v, name, n);
@@ -192,7 +193,7 @@ static int expand_replacement(struct reading *r, const char *from, const char *v
     if (e == 0) e = expand_word(r, '}', true, &by);
     if (e == 0 && strchr(buf_str(&by), '$'))
         e = syntax_error(r, from, "'$' in the replacement of a pattern is not supported");
-    if (e == 0) replace(buf_str(&pattern), buf_str(&by), each, value, to);
+    if (e == 0) replace_pattern(buf_str(&pattern), buf_str(&by), each, value, to);
     buf_fini(&pattern);
     buf_fini(&by);
     return e;
@@ -268,7 +269,7 @@ static int expand_variable(struct reading *r, struct buf *to) {
     return 0;
 }
 
-static int take_result(int e, struct buf *b, char **ret, struct err *err) {
+static int take_expanded_text(int e, struct buf *b, char **ret, struct err *err) {
     if (e == 0 && buf_error(b)) e = err_say(err, -EFBIG, "the expanded text is too long");
     if (e == 0)
         *ret = need(buf_take(b));
@@ -282,7 +283,7 @@ int variables_expand(const struct variables *v, struct variables_text *t, char *
     struct reading r = {.v = v, .t = t, .err = err};
     struct buf b;
     buf_init(&b, LONGEST);
-    return take_result(expand_word(&r, 0, false, &b), &b, ret, err);
+    return take_expanded_text(expand_word(&r, 0, false, &b), &b, ret, err);
 }
 
 int variables_expand_one(const struct variables *v, struct variables_text *t, char **ret,
@@ -290,5 +291,5 @@ int variables_expand_one(const struct variables *v, struct variables_text *t, ch
     struct reading r = {.v = v, .t = t, .err = err};
     struct buf b;
     buf_init(&b, LONGEST);
-    return take_result(expand_variable(&r, &b), &b, ret, err);
+    return take_expanded_text(expand_variable(&r, &b), &b, ret, err);
 }

@@ -37,23 +37,24 @@ static char *resolve_in_context(const struct view *v, const char *path) {
     return !next || next == '/' || str_eq(top, "/") ? steal_ptr(&real) : NULL;
 }
 
-static bool is_hidden(const struct view *v, const char *path) {
+static bool is_excluded(const struct view *v, const char *path) {
     auto_free char *whole = join(v->root, path);
     return ignore_matches(v->patterns, whole) || (v->more && ignore_matches(v->more, path));
 }
 
-static bool has_any(const struct strv *patterns, const char *dir) {
-    return !ignore_matches(patterns, dir) || ignore_may_return(patterns, dir);
+static bool dir_may_have_included_files(const struct strv *patterns, const char *dir) {
+    return !ignore_matches(patterns, dir) || ignore_may_reinclude_below(patterns, dir);
 }
 
 /* Whether a "!" pattern may re-include something below the excluded directory PATH. */
-static bool may_have_more(const struct view *v, const char *path) {
+static bool may_reinclude_below(const struct view *v, const char *path) {
     auto_free char *whole = join(v->root, path);
-    return has_any(v->patterns, whole) && (!v->more || has_any(v->more, path));
+    return dir_may_have_included_files(v->patterns, whole) &&
+           (!v->more || dir_may_have_included_files(v->more, path));
 }
 
 /* Sorted, so that digests are reproducible. */
-static int names_in(const char *dir, struct strv *ret) {
+static int list_dir_sorted(const char *dir, struct strv *ret) {
     DIR *d = opendir(dir);
     if (!d) return -errno;
     for (const struct dirent *e; (e = readdir(d)) != NULL;)
@@ -78,7 +79,7 @@ struct layer {
 
 enum seen { SEEN_NOTHING, SEEN_SOMETHING };
 
-static uint64_t mount_of(const char *path) {
+static uint64_t mount_id_of(const char *path) {
     struct statx x;
     if (statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, STATX_MNT_ID, &x) < 0) return 0;
     return x.stx_mask & STATX_MNT_ID ? x.stx_mnt_id : 0;
@@ -120,7 +121,7 @@ static int add_whiteout(const struct layer *l, const char *path) {
     return r < 0 ? err_set(l->err, r, "cannot exclude %s", path) : 0;
 }
 
-static int scan_directory(const struct layer *l, const char *path, enum seen *ret);
+static int whiteout_excluded_entries(const struct layer *l, const char *path, enum seen *ret);
 
 /* An overlay does not include submounts, so each gets its own overlay on top. */
 static int scan_submount(const struct layer *l, const char *path, const char *full,
@@ -128,35 +129,35 @@ static int scan_submount(const struct layer *l, const char *path, const char *fu
     auto_free char *source = join(l->real, path);
     int number = create_overlay_dir(l->dir, source, l->err);
     if (number < 0) return number;
-    const struct layer inner = {l->view, l->real,        l->dir, (unsigned) number,
-                                path,    mount_of(full), l->err};
+    const struct layer inner = {l->view, l->real,           l->dir, (unsigned) number,
+                                path,    mount_id_of(full), l->err};
     auto_free char *seen = need(mem_printf("%s/%d/seen", l->dir, number)),
                    *to = need(mem_printf("../%u/seen/%s", l->number,
                                          path + strlen(l->top) + (*l->top ? 1 : 0)));
     if (symlink(to, seen) < 0) return err_set(l->err, -errno, "cannot create %s", seen);
-    return scan_directory(&inner, path, ret);
+    return whiteout_excluded_entries(&inner, path, ret);
 }
 
 static int scan_entry(const struct layer *l, const char *path, const char *full, enum seen *ret) {
     struct stat st;
-    bool out = is_hidden(l->view, path);
+    bool out = is_excluded(l->view, path);
     *ret = out ? SEEN_NOTHING : SEEN_SOMETHING;
     if (lstat(full, &st) < 0)
         return errno == ENOENT ? 0 : err_set(l->err, -errno, "cannot access %s", full);
-    if (out && !(S_ISDIR(st.st_mode) && may_have_more(l->view, path))) return 0;
-    if (!S_ISLNK(st.st_mode) && mount_of(full) != l->mount)
+    if (out && !(S_ISDIR(st.st_mode) && may_reinclude_below(l->view, path))) return 0;
+    if (!S_ISLNK(st.st_mode) && mount_id_of(full) != l->mount)
         return scan_submount(l, path, full, ret);
-    return S_ISDIR(st.st_mode) ? scan_directory(l, path, ret) : 0;
+    return S_ISDIR(st.st_mode) ? whiteout_excluded_entries(l, path, ret) : 0;
 }
 
 /* Creates whiteouts for the excluded entries of directory PATH. *RET: whether any stay visible. */
-static int scan_directory(const struct layer *l, const char *path, enum seen *ret) {
+static int whiteout_excluded_entries(const struct layer *l, const char *path, enum seen *ret) {
     auto_strv struct strv names = {0}, out = {0};
     auto_free char *whole = join(l->view->root, path), *dir = join(l->view->context, whole);
     struct stat st;
-    *ret = *path && is_hidden(l->view, path) ? SEEN_NOTHING : SEEN_SOMETHING;
+    *ret = *path && is_excluded(l->view, path) ? SEEN_NOTHING : SEEN_SOMETHING;
     if (stat(dir, &st) == 0 && !S_ISDIR(st.st_mode)) return 0; /* a bind-mounted file */
-    int r = names_in(dir, &names);
+    int r = list_dir_sorted(dir, &names);
     if (r < 0) (void) err_set(l->err, r, "cannot read directory %s", dir);
     for (size_t i = 0; r == 0 && i < names.n; i++) {
         auto_free char *below = join(path, names.v[i]), *full = join(dir, names.v[i]);
@@ -186,8 +187,8 @@ int view_prepare(const struct view *v, const char *dir, char **ret_seen, struct 
     char *seen = need(mem_printf("%s/%d/seen", dir, number));
     int r = fd_mkdirs(AT_FDCWD, seen, 0755);
     if (r < 0) (void) err_set(err, r, "cannot create %s", seen);
-    const struct layer l = {v, source, dir, (unsigned) number, "", mount_of(source), err};
-    if (r == 0) r = scan_directory(&l, "", &any);
+    const struct layer l = {v, source, dir, (unsigned) number, "", mount_id_of(source), err};
+    if (r == 0) r = whiteout_excluded_entries(&l, "", &any);
     if (r == 0)
         *ret_seen = seen;
     else
@@ -198,7 +199,7 @@ int view_prepare(const struct view *v, const char *dir, char **ret_seen, struct 
 /* --- in the sandbox --------------------------------------------------------------------------- */
 
 /* Opens the mount point. It may be inside another view, so symlinks on the way are rejected. */
-static int open_seen(void) {
+static int open_view_mount_point(void) {
     char to[4096];
     ssize_t n = readlink("seen", to, sizeof to - 1);
     if (n > 0) to[n] = 0;
@@ -206,7 +207,7 @@ static int open_seen(void) {
 }
 
 /* Leaves no mount through which the source could be written, or excluded files read. */
-static int mount_source(int source, bool folder, int seen) {
+static int mount_source_as_overlay(int source, bool folder, int seen) {
     static const struct mount_attr read_only = {.attr_set = MOUNT_ATTR_RDONLY};
     auto_free char *to = need(mem_printf("/proc/self/fd/%d", seen));
     auto_fd int tree =
@@ -227,7 +228,7 @@ static int mount_source(int source, bool folder, int seen) {
 }
 
 /* Uses relative paths, because overlay options cannot contain characters such as "," and ":". */
-static int mount_one(const char *at, struct err *err) {
+static int mount_view(const char *at, struct err *err) {
     char source[4096];
     struct stat st;
     ssize_t n = -1;
@@ -238,8 +239,8 @@ static int mount_one(const char *at, struct err *err) {
     auto_fd int fd = sys_openat2(AT_FDCWD, source, O_PATH | O_CLOEXEC, 0, RESOLVE_NO_SYMLINKS);
     if (fd < 0 || fstat(fd, &st) < 0)
         return err_set(err, fd < 0 ? fd : -errno, "cannot access %s", source);
-    auto_fd int seen = open_seen();
-    int r = seen < 0 ? seen : mount_source(fd, S_ISDIR(st.st_mode), seen);
+    auto_fd int seen = open_view_mount_point();
+    int r = seen < 0 ? seen : mount_source_as_overlay(fd, S_ISDIR(st.st_mode), seen);
     if (r == -EINVAL)
         return err_say(err, r, "%s is on a file system that builds cannot use: copy it elsewhere",
                        source);
@@ -251,14 +252,14 @@ int views_mount(const char *dir, struct err *err) {
     for (unsigned n = 0; r == 0 && n < VIEWS_MAX; n++) {
         auto_free char *at = need(mem_printf("%s/%u", dir, n));
         if (access(at, F_OK) < 0) break;
-        r = mount_one(at, err);
+        r = mount_view(at, err);
     }
     return r;
 }
 
 /* ---- digests ---- */
 
-static int add_file(EVP_MD_CTX *md, const char *path) {
+static int hash_file_content(EVP_MD_CTX *md, const char *path) {
     auto_fd int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
     if (fd < 0) return -errno;
     auto_free char *piece = need(mem_alloc(READ_BYTES));
@@ -273,7 +274,7 @@ struct hash {
     EVP_MD_CTX *md;
     size_t entries; /* hashed so far */
     bool times_only;
-    bool copied;     /* for view_digest_copied */
+    bool copied;     /* for view_digest_copy_source */
     bool whole_view; /* the source can lead to any file of the view */
     int64_t changed_ns;
     struct err *err;
@@ -300,7 +301,7 @@ static int hash_xattrs(struct hash *h, const char *full) {
     return 0;
 }
 
-static void hash_identity(struct hash *h, const struct stat *st) {
+static void hash_owner_and_hard_link(struct hash *h, const struct stat *st) {
     const bool linked = !S_ISDIR(st->st_mode) && st->st_nlink > 1;
     auto_free char *text =
         need(mem_printf("%u %u %ju %ju", st->st_uid, st->st_gid, (uintmax_t) st->st_rdev,
@@ -308,7 +309,7 @@ static void hash_identity(struct hash *h, const struct stat *st) {
     hash_text(h, text);
 }
 
-/* A file system without fractions rounds down, by up to two seconds. */
+/* A file system without sub-second timestamps rounds the ctime down, by up to two seconds. */
 static void record_ctime(struct hash *h, const struct stat *st) {
     const int64_t seconds = (int64_t) st->st_ctim.tv_sec + (st->st_ctim.tv_nsec ? 0 : 2),
                   ns = seconds * 1000000000 + st->st_ctim.tv_nsec;
@@ -325,9 +326,9 @@ static int hash_inode(struct hash *h, const char *path, const char *full, const 
     hash_text(h, path);
     hash_text(h, facts);
     hash_text(h, target);
-    if (h->copied) hash_identity(h, st);
+    if (h->copied) hash_owner_and_hard_link(h, st);
     int r = hash_xattrs(h, full);
-    return r == 0 && S_ISREG(st->st_mode) ? add_file(h->md, full) : r;
+    return r == 0 && S_ISREG(st->st_mode) ? hash_file_content(h->md, full) : r;
 }
 
 /* PATH has matched the start of the source, and REST remains of it. REST is NULL below the source, where symlinks are not
@@ -337,19 +338,19 @@ static int hash_entry(struct hash *h, const char *path, const char *rest) {
     struct stat st;
     /* The root itself may be a symlink. */
     auto_free char *whole = join(v->root, *path ? path : "."), *full = join(v->context, whole);
-    bool out = *path && is_hidden(v, path);
+    bool out = *path && is_excluded(v, path);
     if (lstat(full, &st) < 0)
         return errno == ENOENT ? 0 : err_set(h->err, -errno, "cannot access %s", full);
-    if (out && !(S_ISDIR(st.st_mode) && may_have_more(v, path))) return 0;
+    if (out && !(S_ISDIR(st.st_mode) && may_reinclude_below(v, path))) return 0;
     h->whole_view |= rest && S_ISLNK(st.st_mode);
     const size_t before = h->entries;
     auto_free char *part = str_empty(rest) ? NULL : need(mem_strndup(rest, strcspn(rest, "/")));
     const char *next = part ? rest + strlen(part) + (strchr(rest, '/') != NULL) : NULL;
     auto_strv struct strv names = {0};
-    int r = S_ISDIR(st.st_mode) ? names_in(full, &names) : 0;
+    int r = S_ISDIR(st.st_mode) ? list_dir_sorted(full, &names) : 0;
     if (r < 0) (void) err_set(h->err, r, "cannot read directory %s", full);
     for (size_t i = 0; r == 0 && i < names.n; i++) {
-        if (part && !(h->copied ? ignore_glob(part, names.v[i]) : str_eq(part, names.v[i])))
+        if (part && !(h->copied ? ignore_glob_matches(part, names.v[i]) : str_eq(part, names.v[i])))
             continue;
         auto_free char *below = join(path, names.v[i]);
         r = hash_entry(h, below, next);
@@ -378,31 +379,31 @@ static bool is_visible(const struct view *v, const char *path) {
     struct stat st;
     auto_free char *whole = join(v->root, path), *full = join(v->context, whole);
     if (lstat(full, &st) < 0) return errno != ENOENT && errno != ENOTDIR;
-    return !*path || !is_hidden(v, path) || (S_ISDIR(st.st_mode) && may_have_more(v, path));
+    return !*path || !is_excluded(v, path) || (S_ISDIR(st.st_mode) && may_reinclude_below(v, path));
 }
 
 /* A symlink out of the context dangles in the sandbox, and an old Buildah would then run the step
  * without the mount. */
-static bool leads_out(const struct view *v, const char *path) {
+static bool symlink_leaves_context(const struct view *v, const char *path) {
     auto_free char *whole = join(v->root, path), *full = join(v->context, whole),
                    *real = resolve_in_context(v, path);
     return !real && access(full, F_OK) == 0;
 }
 
-int view_digest(const struct view *v, const char *path, char ret[static FILES_HEX],
-                struct err *err) {
+int view_digest_mount_source(const struct view *v, const char *path, char ret[static FILES_HEX],
+                             struct err *err) {
     if (!is_visible(v, path))
         return err_say(err, -ENOENT, "%s does not contain the mount source %s", v->context, path);
-    if (leads_out(v, path))
+    if (symlink_leaves_context(v, path))
         return err_say(err, -EPERM, "the mount of %s resolves to a host path outside the build",
                        path);
     return hash_source(&(struct hash){.view = v, .err = err}, path, ret);
 }
 
-int view_digest_copied(const struct view *v, const char *glob, char *ret, int64_t *changed_ns,
-                       struct err *err) {
-    auto_free char *cleaned = ignore_clean(glob);
-    /* Buildah may match more than ignore_glob does, except for a plain "*". */
+int view_digest_copy_source(const struct view *v, const char *glob, char *ret, int64_t *changed_ns,
+                            struct err *err) {
+    auto_free char *cleaned = ignore_normalize_path(glob);
+    /* Buildah may match more than ignore_glob_matches does, except for a plain "*". */
     struct hash h = {.view = v,
                      .copied = true,
                      .times_only = !ret,
@@ -426,21 +427,21 @@ static int match_glob(const struct view *v, const char *at, const char *glob, st
     const char *rest = glob + n + strspn(glob + n, "/");
     auto_strv struct strv names = {0};
     if (!view_is_dir(v, at)) return 0;
-    int r = names_in(dir, &names);
+    int r = list_dir_sorted(dir, &names);
     if (r < 0) (void) err_set(err, r, "cannot read directory %s", dir);
     for (size_t i = 0; r == 0 && i < names.n; i++) {
         auto_free char *below = join(at, names.v[i]);
-        if (!ignore_glob(part, names.v[i])) continue;
+        if (!ignore_glob_matches(part, names.v[i])) continue;
         if (*rest)
             r = match_glob(v, below, rest, ret, err);
-        else if (!is_hidden(v, below) || may_have_more(v, below))
+        else if (!is_excluded(v, below) || may_reinclude_below(v, below))
             ensure(strv_add(ret, below) == 0);
     }
     return r;
 }
 
 int view_find(const struct view *v, const char *glob, struct strv *ret, struct err *err) {
-    auto_free char *cleaned = ignore_clean(glob);
+    auto_free char *cleaned = ignore_normalize_path(glob);
     return *cleaned ? match_glob(v, "", cleaned, ret, err) : 0;
 }
 

@@ -23,14 +23,14 @@ must_use int views_mount(const char *dir, struct err *err);
 
 /* Hashes the names, modes, extended attributes and content at PATH; those of the whole view if PATH leads through a symlink.
  * -ENOENT: PATH does not exist. */
-must_use int view_digest(const struct view *v, const char *path, char ret[static FILES_HEX],
-                         struct err *err);
+must_use int view_digest_mount_source(const struct view *v, const char *path,
+                                      char ret[static FILES_HEX], struct err *err);
 
 /* Hashes at least what a COPY of GLOB reads, also owners and hard links. As in Docker's cache, times do
  * not count. Raises *CHANGED_NS to the latest ctime of those files and their directories.
  * RET has FILES_HEX bytes. If it is NULL, no content is read. */
-must_use int view_digest_copied(const struct view *v, const char *glob, char *ret,
-                                int64_t *changed_ns, struct err *err);
+must_use int view_digest_copy_source(const struct view *v, const char *glob, char *ret,
+                                     int64_t *changed_ns, struct err *err);
 
 /* Lists the paths that a COPY of GLOB matches, in order. An empty result is not an error. */
 must_use int view_find(const struct view *v, const char *glob, struct strv *ret, struct err *err);

@@ -175,14 +175,14 @@ static int check_ssh_host(struct client *c, struct err *err) {
 
 static int connect_ssh(struct client *c, struct err *err) {
     int r = -ENOENT;
-    for (size_t i = 0; r < 0 && r != -EINTR && i < ssh_transport_hosts(c->ssh); i++) {
+    for (size_t i = 0; r < 0 && r != -EINTR && i < ssh_transport_host_count(c->ssh); i++) {
         const char *url = NULL;
         if (i && err) fprintf(stderr, "orlop: skipping %s\n", err->text);
         r = ssh_transport_listen(c->ssh, &url, err);
         if (r == 0 && !c->conn) r = bus_dial(c->bus, url, &conn_ops, c, &c->conn, err);
         if (r < 0) return r;
         await_connection(c, true);
-        r = ssh_transport_attach(c->ssh, err);
+        r = ssh_transport_connect_next_host(c->ssh, err);
         uv_update_time(&c->loop); /* the login has blocked the loop */
         if (r == 0 && c->ssh_check) r = check_ssh_host(c, err);
         if (r < 0) await_connection(c, false);

@@ -8,7 +8,7 @@
 
 static const Orlop__Empty no_arguments = ORLOP__EMPTY__INIT;
 
-static void add_mark(struct strv *marks, const char *name, int64_t unix_ms) {
+static void add_name_and_timestamp(struct strv *marks, const char *name, int64_t unix_ms) {
     char *mark = need(mem_printf("%" PRId64 " %s", unix_ms, name));
     str_make_printable(mark, "");
     ensure(strv_take(marks, mark) == 0);
@@ -37,10 +37,11 @@ int cluster_identity_check(struct client *c, const struct strv *known, struct st
     if (client_try(c, ORLOP__METHOD__CLUSTER_SHOW, &no_arguments, &a, &m, err) < 0)
         return known->n ? check_is_scheduler(c, &a, err) : 0;
     for (size_t i = 0; i < m->n_cas; i++)
-        add_mark(&marks, m->cas[i]->name, m->cas[i]->created_unix_ms);
+        add_name_and_timestamp(&marks, m->cas[i]->name, m->cas[i]->created_unix_ms);
     for (size_t i = 0; i < m->n_principals; i++)
         if (str_eq(m->principals[i]->role, "scheduler"))
-            add_mark(&marks, m->principals[i]->name, m->principals[i]->joined_unix_ms);
+            add_name_and_timestamp(&marks, m->principals[i]->name,
+                                   m->principals[i]->joined_unix_ms);
     size_t common = 0;
     for (size_t i = 0; i < marks.n; i++) common += strv_has(known, marks.v[i]);
     if (known->n && !common) return wrong_cluster(err);

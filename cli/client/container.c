@@ -26,8 +26,8 @@ static int inspect_task(struct client *c, const char *name, uint64_t seen, uint3
     return r;
 }
 
-int container_step(struct client *c, const char *name, uint64_t *seen, struct arena *a,
-                   const Orlop__TaskInspectAnswer **ret, struct err *err) {
+int container_wait_for_change(struct client *c, const char *name, uint64_t *seen, struct arena *a,
+                              const Orlop__TaskInspectAnswer **ret, struct err *err) {
     for (;;) {
         int r = inspect_task(c, name, *seen, HOLD_MS, a, ret, err);
         if (r < 0) return r;
@@ -43,7 +43,7 @@ int container_poll(struct client *c, const char *name, uint64_t *seen, struct wa
                    struct arena *a, const Orlop__TaskInspectAnswer **ret, struct err *err) {
     arena_fini(a);
     arena_init(a, CLIENT_ARENA_MAX);
-    int r = inspect_task(c, name, *seen, wait_hold_ms(w, clock_mono_ms()), a, ret, err);
+    int r = inspect_task(c, name, *seen, wait_long_poll_ms(w, clock_mono_ms()), a, ret, err);
     if (r < 0) return r;
     const Orlop__TaskInfo *t = (*ret)->info;
     if (!t || !t->status) return err_say(err, -EBADMSG, "the scheduler sent no status of %s", name);

@@ -10,8 +10,9 @@
  * CONTAINER_ABSENT to await creation. *RET is in A. -ENOENT: removed, or not created within a second; -EINTR after
  * Ctrl-C. */
 enum { CONTAINER_ABSENT = 1 };
-must_use int container_step(struct client *c, const char *name, uint64_t *seen, struct arena *a,
-                            const Orlop__TaskInspectAnswer **ret, struct err *err);
+must_use int container_wait_for_change(struct client *c, const char *name, uint64_t *seen,
+                                       struct arena *a, const Orlop__TaskInspectAnswer **ret,
+                                       struct err *err);
 /* The same for a command that must end, but it also returns without a new step, every WAIT_POLL_MS. It empties A first.
  * -EDEADLK: the container is blocked, and ERR's text is not set: (*RET)->info->blocker has the reason. */
 must_use int container_poll(struct client *c, const char *name, uint64_t *seen, struct wait *w,

@@ -36,7 +36,7 @@ bool context_path(const char *name, char ret[static CONTEXT_PATH_MAX]) {
     return true;
 }
 
-bool context_chosen(char ret[static CONTEXT_PATH_MAX]) {
+bool context_default_file_path(char ret[static CONTEXT_PATH_MAX]) {
     if (!config_dir(ret)) return false;
     size_t n = strlen(ret);
     snprintf(ret + n, CONTEXT_PATH_MAX - n, "/context");
@@ -52,10 +52,10 @@ int context_check_name(const char *name) {
 }
 
 /* Reads the name that `context use` has saved. */
-static bool read_chosen(char ret[static CONTEXT_NAME_MAX]) {
+static bool read_default_context_name(char ret[static CONTEXT_NAME_MAX]) {
     char path[CONTEXT_PATH_MAX];
     auto_free char *text = NULL;
-    if (!context_chosen(path)) return false;
+    if (!context_default_file_path(path)) return false;
     if (fd_read_file(AT_FDCWD, path, CONTEXT_NAME_MAX, &text, NULL) < 0) return false;
     text[strcspn(text, "\n")] = 0;
     snprintf(ret, CONTEXT_NAME_MAX, "%s", text);
@@ -67,22 +67,23 @@ bool context_current(const struct cli *cli, char ret[static CONTEXT_NAME_MAX]) {
     *ret = 0;
     if (!str_empty(name))
         snprintf(ret, CONTEXT_NAME_MAX, "%s", name);
-    else if (!read_chosen(ret))
+    else if (!read_default_context_name(ret))
         return false;
     return *ret && !str_eq(ret, "default");
 }
 
-static char *file_of(const char *name, const char *file) {
+static char *context_file_path(const char *name, const char *file) {
     char dir[CONTEXT_PATH_MAX];
     return context_path(name, dir) ? need(mem_printf("%s/%s", dir, file)) : NULL;
 }
 
 bool context_exists(const char *name) {
-    auto_free char *certificate = file_of(name, "node.pem"), *urls = file_of(name, CONTEXT_SSH);
+    auto_free char *certificate = context_file_path(name, "node.pem"),
+                   *urls = context_file_path(name, CONTEXT_SSH);
     return certificate && urls && (access(certificate, F_OK) == 0 || access(urls, F_OK) == 0);
 }
 
-/* PATH is NULL if CONFIG is unknown. */
+/* PATH is NULL if the configuration directory is unknown. */
 static int write_file(const char *path, const char *text) {
     if (!path)
         return cli_fail(EXIT_FAILED,
@@ -95,11 +96,11 @@ static int write_file(const char *path, const char *text) {
 
 int context_select(const char *name) {
     char file[CONTEXT_PATH_MAX];
-    return write_file(context_chosen(file) ? file : NULL, name);
+    return write_file(context_default_file_path(file) ? file : NULL, name);
 }
 
-void context_list_read(const char *name, const char *list, struct strv *ret) {
-    auto_free char *path = file_of(name, list), *text = NULL;
+void context_read_list_file(const char *name, const char *list, struct strv *ret) {
+    auto_free char *path = context_file_path(name, list), *text = NULL;
     if (!path || fd_read_file(AT_FDCWD, path, LIST_BYTES, &text, NULL) < 0) return;
     for (char *rest = text + (str_starts(text, "\xef\xbb\xbf") ? 3 : 0), *line;
          (line = strsep(&rest, "\r\n"));)
@@ -107,19 +108,19 @@ void context_list_read(const char *name, const char *list, struct strv *ret) {
 }
 
 /* Commands can run in parallel. Returns a descriptor, or -1 if the directory is missing or read-only. */
-static int lock_lists(const char *name) {
-    auto_free char *dir = file_of(name, ".");
+static int lock_context_dir(const char *name) {
+    auto_free char *dir = context_file_path(name, ".");
     int lock = dir && access(dir, W_OK) == 0 ? open(dir, O_RDONLY | O_CLOEXEC) : -1;
     if (lock >= 0) (void) flock(lock, LOCK_EX);
     return lock;
 }
 
-int context_list_add(const char *name, const char *list, const char *item) {
+int context_add_to_list_file(const char *name, const char *list, const char *item) {
     auto_strv struct strv items = {0};
-    auto_free char *path = file_of(name, list);
-    __attribute__((unused)) auto_fd int lock = lock_lists(name);
+    auto_free char *path = context_file_path(name, list);
+    __attribute__((unused)) auto_fd int lock = lock_context_dir(name);
     struct buf text;
-    context_list_read(name, list, &items);
+    context_read_list_file(name, list, &items);
     if (strv_has(&items, item)) return 0;
     size_t key = strcspn(item, " ") + 1;
     buf_init(&text, 2 * (size_t) LIST_BYTES);
@@ -132,9 +133,9 @@ int context_list_add(const char *name, const char *list, const char *item) {
 }
 
 /* Writes FIRST, then ITEMS without OMIT; both may be "". A failure is printed, but does not stop the command. */
-static void rewrite_list(const char *name, const char *list, const char *first,
-                         const struct strv *items, const char *omit) {
-    auto_free char *path = file_of(name, list);
+static void rewrite_list_file(const char *name, const char *list, const char *first,
+                              const struct strv *items, const char *omit) {
+    auto_free char *path = context_file_path(name, list);
     struct buf text;
     buf_init(&text, 2 * (size_t) LIST_BYTES);
     if (*first) buf_printf(&text, "%s\n", first);
@@ -147,29 +148,30 @@ static void rewrite_list(const char *name, const char *list, const char *first,
 void context_forget_node(const char *name, const char *node) {
     auto_strv struct strv hosts = {0}, urls = {0};
     auto_free char *prefix = need(mem_printf("%s ", node));
-    auto_fd int lock = lock_lists(name);
-    context_list_read(name, CONTEXT_HOSTS, &hosts);
-    context_list_read(name, CONTEXT_SSH, &urls);
+    auto_fd int lock = lock_context_dir(name);
+    context_read_list_file(name, CONTEXT_HOSTS, &hosts);
+    context_read_list_file(name, CONTEXT_SSH, &urls);
     for (size_t i = 0; lock >= 0 && i < hosts.n; i++) {
         if (!str_starts(hosts.v[i], prefix)) continue;
         const char *url = hosts.v[i] + strlen(prefix);
         bool is_scheduler = strv_has(&urls, url);
         if (is_scheduler && urls.n == 1) return;
-        if (is_scheduler) rewrite_list(name, CONTEXT_SSH, "", &urls, url);
-        rewrite_list(name, CONTEXT_HOSTS, "", &hosts, hosts.v[i]);
+        if (is_scheduler) rewrite_list_file(name, CONTEXT_SSH, "", &urls, url);
+        rewrite_list_file(name, CONTEXT_HOSTS, "", &hosts, hosts.v[i]);
     }
 }
 
-int context_check_host(struct client *c, const char *context, const char *url, struct err *err) {
+int context_verify_and_prefer_host(struct client *c, const char *context, const char *url,
+                                   struct err *err) {
     auto_strv struct strv known = {0}, marks = {0}, urls = {0};
-    context_list_read(context, CONTEXT_CLUSTER, &known);
+    context_read_list_file(context, CONTEXT_CLUSTER, &known);
     int r = cluster_identity_check(c, &known, &marks, err);
-    auto_fd int lock = r < 0 ? -1 : lock_lists(context);
+    auto_fd int lock = r < 0 ? -1 : lock_context_dir(context);
     if (lock < 0) return r;
-    if (marks.n) rewrite_list(context, CONTEXT_CLUSTER, "", &marks, "");
-    context_list_read(context, CONTEXT_SSH, &urls);
+    if (marks.n) rewrite_list_file(context, CONTEXT_CLUSTER, "", &marks, "");
+    context_read_list_file(context, CONTEXT_SSH, &urls);
     if (urls.n && !str_eq(urls.v[0], url) && strv_has(&urls, url))
-        rewrite_list(context, CONTEXT_SSH, url, &urls, url);
+        rewrite_list_file(context, CONTEXT_SSH, url, &urls, url);
     return 0;
 }
 
@@ -199,9 +201,9 @@ static bool renew_if_due(struct client *c, const char *dir, const struct identit
     Orlop__RenewAnswer *answer;
     int64_t now_s = clock_unix_ms() / 1000;
     if (!renewal_is_due(c, own, now_s)) return false;
-    if (identity_key(id, &key, NULL) < 0) return false;
+    if (identity_export_key_pem(id, &key, NULL) < 0) return false;
     arena_init(&a, 1 << 20);
-    if (cert_request(key, &request, NULL) == 0) {
+    if (cert_create_csr(key, &request, NULL) == 0) {
         q.request = request;
         q.keeps_key = true;
         q.ca = (char *) (uintptr_t) own->issuer;
@@ -215,7 +217,7 @@ static bool renew_if_due(struct client *c, const char *dir, const struct identit
         (void) client_set_retry_ms(c, saved_retry_ms);
     }
     arena_fini(&a);
-    cert_forget_key(key);
+    cert_wipe_and_free_key(key);
     return renewed;
 }
 
@@ -246,7 +248,7 @@ static int open_with_certificate(const char *name, bool may_renew, struct client
 
 int context_open(const char *name, struct client **ret, struct err *err) {
     auto_strv struct strv urls = {0};
-    context_list_read(name, CONTEXT_SSH, &urls);
-    return urls.n ? client_dial_ssh(&urls, context_check_host, name, ret, err)
+    context_read_list_file(name, CONTEXT_SSH, &urls);
+    return urls.n ? client_dial_ssh(&urls, context_verify_and_prefer_host, name, ret, err)
                   : open_with_certificate(name, true, ret, err);
 }

@@ -15,7 +15,7 @@
 #include "proto/base/str.h"
 #include "ssh.h"
 
-/* Uses HTTPS if it has a configured name, the client is remote without SSH, or plain HTTP is off. */
+/* Uses HTTPS if a TLS host name is configured, the client is remote without SSH, or plain HTTP is off. */
 static int choose_url(struct client *c, bool remote, bool for_others,
                       const Orlop__HttpOpenAnswer *m, struct dashboard *ret) {
     const struct host_ip peer_ip = bus_conn_peer_ip(client_conn(c));
@@ -49,14 +49,15 @@ int dashboard_find_url(struct cli *cli, struct client *c, bool for_others, struc
     return r ? r : choose_url(c, context_current(cli, context), for_others, answer, ret);
 }
 
-int dashboard_open(struct cli *cli, const struct token_options *wish, struct dashboard *ret) {
+int dashboard_get_url_and_token(struct cli *cli, const struct token_options *wish,
+                                struct dashboard *ret) {
     auto_client struct client *c = NULL;
     int r = client_open(cli, &c);
     if (!r) r = dashboard_find_url(cli, c, false, ret);
     return r ? r : client_create_token(c, NULL, wish, ret->token);
 }
 
-/* If another program takes it before ssh does, ssh fails and no link is printed. */
+/* If another program takes the port before ssh does, ssh fails and no link is printed. */
 static int find_free_port(void) {
     struct sockaddr_in a = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     auto_fd int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -81,11 +82,11 @@ int dashboard_run_tunnel(const struct dashboard *d) {
     if (ssh_start_forwarding(&ssh, d->ssh_url, forward, "sh -c 'echo orlop-tunnel >&2; exec cat'",
                              reader, STDERR_FILENO, &err) < 0)
         return cli_fail(EXIT_FAILED, "%s", err.text);
-    if (ssh_read_errors(&ssh, "orlop-tunnel")) {
+    if (ssh_relay_stderr_until(&ssh, "orlop-tunnel")) {
         printf("http://127.0.0.1:%d/#login=%s\n", port, d->token);
         fflush(stdout);
         fprintf(stderr, "The tunnel to %s stays open until Ctrl-C.\n", d->ssh_url);
-        (void) ssh_read_errors(&ssh, NULL);
+        (void) ssh_relay_stderr_until(&ssh, NULL);
     }
     const int r = ssh_wait(&ssh, &err);
     return cli_fail(EXIT_NOT_RUNNING, "the tunnel has closed%s%s", r < 0 ? ": " : "", err.text);
@@ -100,6 +101,7 @@ void dashboard_print_link(struct cli *cli) {
     if (!isatty(STDOUT_FILENO) || (wanted && str_eq(wanted, "off")) ||
         context_current(cli, context))
         return;
-    if (dashboard_open(cli, &wish, &d) == 0) printf("dashboard: %s/#login=%s\n", d.url, d.token);
+    if (dashboard_get_url_and_token(cli, &wish, &d) == 0)
+        printf("dashboard: %s/#login=%s\n", d.url, d.token);
     fflush(stdout);
 }

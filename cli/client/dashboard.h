@@ -21,8 +21,8 @@ must_use int dashboard_find_url(struct cli *cli, struct client *c, bool for_othe
 /* Forwards a local port to D's through ssh, prints a login link for it, and waits until ssh ends. Returns an exit code. */
 must_use int dashboard_run_tunnel(const struct dashboard *d);
 /* Enables the HTTP listener and creates a token. Prints errors and returns an exit code. */
-must_use int dashboard_open(struct cli *cli, const struct token_options *wish,
-                            struct dashboard *ret);
+must_use int dashboard_get_url_and_token(struct cli *cli, const struct token_options *wish,
+                                         struct dashboard *ret);
 /* Prints an admin login link for `orlop dev`, only on a terminal, to keep it out of logs. */
 void dashboard_print_link(struct cli *cli);
 

@@ -18,8 +18,8 @@
 
 enum { SCHEDULERS_MAX = 64 };
 
-static int add_file(json_t *to, const char *key, const char *dir, const char *file,
-                    struct err *err) {
+static int add_file_to_json(json_t *to, const char *key, const char *dir, const char *file,
+                            struct err *err) {
     auto_free char *path = need(mem_printf("%s/%s", dir, file)), *text = NULL;
     int r = fd_read_file(AT_FDCWD, path, DEPLOY_TOKEN_MAX / 4, &text, NULL);
     if (r == 0 && json_object_set_new(to, key, json_string(text)) < 0) r = -EILSEQ;
@@ -32,8 +32,8 @@ int deploy_token_export(const char *dir, char **ret, struct err *err) {
     SCOPED_ARENA(a, 1 << 20);
     const Orlop__Members *m;
     int r = members_load(dir, &a, &m, err);
-    if (r == 0) r = add_file(all, "cas", dir, "ca.pem", err);
-    if (r == 0) r = add_file(all, "identity", dir, "node.pem", err);
+    if (r == 0) r = add_file_to_json(all, "cas", dir, "ca.pem", err);
+    if (r == 0) r = add_file_to_json(all, "identity", dir, "node.pem", err);
     if (r < 0) return r;
     for (size_t i = 0; i < m->n_members; i++)
         ensure(json_array_append_new(addresses, json_string(m->members[i]->address)) == 0);
@@ -72,7 +72,7 @@ int deploy_token_import(const char *token, const char *dir, struct err *err) {
     for (size_t i = 0; valid && i < m.n_members; i++) {
         orlop__member__init(list[i] = &members[i]);
         list[i]->address = (char *) (uintptr_t) json_string_value(json_array_get(addresses, i));
-        valid = list[i]->address && *address_full(list[i]->address, full);
+        valid = list[i]->address && *address_with_port(list[i]->address, full);
     }
     if (!valid)
         return err_say(err, -EINVAL,

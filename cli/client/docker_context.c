@@ -17,7 +17,7 @@
 static const char export_marker[] = "written by 'orlop context export'";
 
 /* PART: "meta" or "tls". */
-static char *path_of(const char *name, const char *part, const char *rest) {
+static char *docker_context_path(const char *name, const char *part, const char *rest) {
     const char *own = getenv("DOCKER_CONFIG"), *home = getenv("HOME");
     unsigned char hash[SHA256_DIGEST_LENGTH];
     char hex[2 * sizeof hash + 1];
@@ -30,7 +30,7 @@ static char *path_of(const char *name, const char *part, const char *rest) {
 /* Reads OUTER.INNER[.LAST] from the context's meta.json. Returns NULL if the context does not
  * exist, and "" if the field is missing. */
 static char *read_meta(const char *name, const char *outer, const char *inner, const char *last) {
-    auto_free char *path = path_of(name, "meta", "/meta.json");
+    auto_free char *path = docker_context_path(name, "meta", "/meta.json");
     if (access(path, F_OK) < 0) return NULL;
     json_auto_t *meta = json_load_file(path, 0, NULL);
     const json_t *at = json_object_get(json_object_get(meta, outer), inner);
@@ -42,7 +42,8 @@ static char *read_meta(const char *name, const char *outer, const char *inner, c
 static int link_certificates(const char *name, const char *from) {
     static const char *const files[][2] = {
         {"ca.pem", "ca.pem"}, {"cert.pem", "node.pem"}, {"key.pem", "node.pem"}};
-    auto_free char *dir = path_of(name, "tls", "/docker"), *whole = realpath(from, NULL);
+    auto_free char *dir = docker_context_path(name, "tls", "/docker"),
+                   *whole = realpath(from, NULL);
     int r = whole ? fd_mkdirs(AT_FDCWD, dir, 0700) : -errno;
     for (size_t i = 0; i < array_len(files) && r == 0; i++) {
         auto_free char *link = need(mem_printf("%s/%s", dir, files[i][0])),
@@ -55,8 +56,9 @@ static int link_certificates(const char *name, const char *from) {
 int docker_context_write(const char *name, const char *host, const char *certificates,
                          struct err *err) {
     auto_free char *before = read_meta(name, "Metadata", "Description", NULL),
-                   *dir = path_of(name, "meta", ""), *file = path_of(name, "meta", "/meta.json"),
-                   *tls = path_of(name, "tls", "");
+                   *dir = docker_context_path(name, "meta", ""),
+                   *file = docker_context_path(name, "meta", "/meta.json"),
+                   *tls = docker_context_path(name, "tls", "");
     if (before && !str_eq(before, export_marker))
         return err_say(err, -EEXIST, "Docker has a context %s already: name another with --as",
                        name);
@@ -87,7 +89,7 @@ int docker_context_read(const char *name, struct docker_context *ret, struct err
                        host);
     ret->host = need(mem_strdup(host + strlen("tcp://")));
     for (size_t i = 0; i < array_len(parts); i++) {
-        auto_free char *path = path_of(name, "tls", parts[i].file);
+        auto_free char *path = docker_context_path(name, "tls", parts[i].file);
         int r = fd_read_file(AT_FDCWD, path, (size_t) CERT_PEM_MAX * 8, parts[i].text, NULL);
         if (r < 0)
             return err_set(err, r, "cannot read the certificates of Docker's context %s", name);
@@ -99,5 +101,5 @@ void docker_context_fini(struct docker_context *c) {
     mem_free(c->host);
     mem_free(c->cas);
     mem_free(c->cert);
-    cert_forget_key(c->key);
+    cert_wipe_and_free_key(c->key);
 }

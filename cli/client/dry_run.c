@@ -43,11 +43,11 @@ static void print_change(const Orlop__DryRunChange *e, bool image_may_change) {
 }
 
 int dry_run_preview(struct client *c, const Orlop__DryRunRequest *q) {
-    return dry_run_preview_uncertain(c, q, NULL);
+    return dry_run_preview_unknown_images(c, q, NULL);
 }
 
-int dry_run_preview_uncertain(struct client *c, const Orlop__DryRunRequest *q,
-                              const struct strv *uncertain) {
+int dry_run_preview_unknown_images(struct client *c, const Orlop__DryRunRequest *q,
+                                   const struct strv *uncertain) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__DryRunRequest checked = *q;
     checked.preflight = true;

@@ -10,7 +10,7 @@ void dry_run_print(const char *kind, const char *name, const char *fmt, ...) pri
 /* Prints one line per container that Q would change. Returns an exit code. */
 int dry_run_preview(struct client *c, const Orlop__DryRunRequest *q);
 /* The same, if the images of the services in UNCERTAIN (may be NULL) can still change. */
-int dry_run_preview_uncertain(struct client *c, const Orlop__DryRunRequest *q,
-                              const struct strv *uncertain);
+int dry_run_preview_unknown_images(struct client *c, const Orlop__DryRunRequest *q,
+                                   const struct strv *uncertain);
 
 #endif

@@ -46,7 +46,7 @@ static bool ends_with_number(const char *host) {
     return *last && !last[strspn(last, "0123456789")];
 }
 
-const char *address_full(const char *typed, char ret[static ADDRESS_MAX]) {
+const char *address_with_port(const char *typed, char ret[static ADDRESS_MAX]) {
     char host[HOST_MAX], address[HOST_MAX + 8]; /* larger, to detect overlong input */
     strip_url(typed, address);
     const char *port;
@@ -69,7 +69,7 @@ const char *address_full(const char *typed, char ret[static ADDRESS_MAX]) {
     return ret;
 }
 
-const char *address_short(const char *address, char ret[static ADDRESS_MAX]) {
+const char *address_without_default_port(const char *address, char ret[static ADDRESS_MAX]) {
     char host[HOST_MAX], usual[8];
     const char *port;
     snprintf(usual, sizeof usual, ":%d", DEFAULT_PORT);
@@ -88,15 +88,15 @@ static int make_key(int dir, char **ret, struct err *err) {
 }
 
 /* Reuses the key of an interrupted attempt, or creates one. */
-static int get_key(const char *path, char **ret, struct err *err) {
+static int load_or_create_join_key(const char *path, char **ret, struct err *err) {
     int r = fd_mkdirs(AT_FDCWD, path, 0700);
     if (r < 0) return err_set(err, r, "cannot create %s", path);
     auto_fd int dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (dir < 0) return err_set(err, -errno, "cannot open %s", path);
     char *request = NULL;
     r = fd_read_file(dir, key_file, KEY_MAX, ret, NULL);
-    if (r == 0 && cert_request(*ret, &request, NULL) < 0) { /* truncated file */
-        cert_forget_key(*ret);
+    if (r == 0 && cert_create_csr(*ret, &request, NULL) < 0) { /* truncated file */
+        cert_wipe_and_free_key(*ret);
         *ret = NULL;
         r = -ENOENT;
     }
@@ -106,7 +106,7 @@ static int get_key(const char *path, char **ret, struct err *err) {
 
 /* --- the join request ------------------------------------------------------------------------- */
 
-static int connect_within(const struct addrinfo *a, int timeout_ms) {
+static int probe_tcp_connect(const struct addrinfo *a, int timeout_ms) {
     auto_fd int fd = socket(a->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     struct pollfd p = {.fd = fd, .events = POLLOUT};
     int error = 0;
@@ -125,12 +125,12 @@ static const struct addrinfo *first_of_family(const struct addrinfo *a, int fami
 
 /* Tries IPv4 and then IPv6, like the bus. If IPv6 works, its literal replaces ADDRESS, so that the caller derives this
  * machine's address from the right family. */
-static int connect_to_either(const struct addrinfo *all, char address[static ADDRESS_MAX]) {
+static int probe_ipv4_then_ipv6(const struct addrinfo *all, char address[static ADDRESS_MAX]) {
     char ip[HOST_IP_MAX], port[sizeof "65535"];
     const struct addrinfo *v4 = first_of_family(all, AF_INET), *v6 = first_of_family(all, AF_INET6);
-    int r4 = v4 ? connect_within(v4, CONNECT_TIMEOUT_MS) : -EAFNOSUPPORT;
+    int r4 = v4 ? probe_tcp_connect(v4, CONNECT_TIMEOUT_MS) : -EAFNOSUPPORT;
     if (r4 == 0 || !v6) return r4;
-    int r6 = connect_within(v6, CONNECT_TIMEOUT_MS);
+    int r6 = probe_tcp_connect(v6, CONNECT_TIMEOUT_MS);
     if (r6 < 0) return v4 ? r4 : r6;
     if (getnameinfo(v6->ai_addr, v6->ai_addrlen, ip, sizeof ip, port, sizeof port,
                     NI_NUMERICHOST | NI_NUMERICSERV) == 0)
@@ -147,7 +147,7 @@ static int check_reachable(char address[static ADDRESS_MAX], struct err *err) {
     host_of(address, host, &port);
     int r = getaddrinfo(host, port + 1, &hints, &found);
     if (r) return err_say(err, -ENOENT, "no such host (%s)", gai_strerror(r));
-    r = connect_to_either(found, address);
+    r = probe_ipv4_then_ipv6(found, address);
     freeaddrinfo(found);
     return r < 0 ? err_set(err, r, "cannot connect") : 0;
 }
@@ -191,7 +191,7 @@ static int request_join(struct client *c, const struct token *t, const char *nam
     struct err err = {0};
     char *request = NULL;
     Orlop__JoinAnswer *answer;
-    int r = cert_request(a->key, &request, &err);
+    int r = cert_create_csr(a->key, &request, &err);
     if (r < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
     q.secret = (ProtobufCBinaryData){sizeof t->secret, (uint8_t *) (uintptr_t) t->secret};
     q.request = request;
@@ -214,10 +214,10 @@ int enroll_request(const char *dir, const char *address, const char *token, cons
     struct err err = {0};
     *ret = (struct admission){0};
     arena_init(&ret->arena, CLIENT_ARENA_MAX);
-    if (!*address_full(address, full))
+    if (!*address_with_port(address, full))
         return cli_fail(EXIT_USAGE, "invalid address '%s': use HOST or HOST:PORT", address);
     if (token_parse(token, &t, &err) < 0) return cli_fail(EXIT_USAGE, "%s", err.text);
-    int r = get_key(dir, &ret->key, &err);
+    int r = load_or_create_join_key(dir, &ret->key, &err);
     if (!r) r = identity_new_pinned(t.pin, &pinned, &err);
     if (r < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
     r = check_reachable(full, &err);
@@ -227,12 +227,13 @@ int enroll_request(const char *dir, const char *address, const char *token, cons
     r = r < 0 ? report_connect_error(full, &err) : request_join(c, &t, name, ret);
     char host[HOST_MAX];
     struct host_ip stable; /* the connection may use a temporary IPv6 address */
-    if (!r && host_is_v6(&ret->own_address) && host_source_ip(host_of(full, host, NULL), &stable))
+    if (!r && host_is_v6(&ret->own_address) &&
+        host_source_ip_toward(host_of(full, host, NULL), &stable))
         ret->own_address = stable;
     return r;
 }
 
-void enroll_forget(const char *dir) {
+void enroll_delete_pending_key(const char *dir) {
     char path[PATHS_FULL_MAX + 256];
     snprintf(path, sizeof path, "%s/%s", dir, key_file);
     (void) unlink(path); /* may not exist */
@@ -242,11 +243,11 @@ int enroll_save(const char *dir, const struct admission *a) {
     struct err err = {0};
     if (identity_save(dir, a->answer->cas, a->answer->cert, a->key, &err) < 0)
         return cli_fail(EXIT_FAILED, "%s", err.text);
-    enroll_forget(dir);
+    enroll_delete_pending_key(dir);
     return 0;
 }
 
 void enroll_fini(struct admission *a) {
-    cert_forget_key(a->key);
+    cert_wipe_and_free_key(a->key);
     arena_fini(&a->arena);
 }

@@ -20,13 +20,13 @@ must_use int enroll_request(const char *dir, const char *address, const char *to
 /* Saves the certificate, key and CAs in DIR. */
 must_use int enroll_save(const char *dir, const struct admission *a);
 /* Deletes the pending key, so that the next request can get another name and role. */
-void enroll_forget(const char *dir);
+void enroll_delete_pending_key(const char *dir);
 void enroll_fini(struct admission *a); /* accepts a zeroed struct */
 
 /* Adds the default port to HOST[:PORT]. IPv6 needs brackets before a port. Returns "" if invalid. */
 enum { ADDRESS_MAX = 264 };
-const char *address_full(const char *address, char ret[static ADDRESS_MAX]);
+const char *address_with_port(const char *address, char ret[static ADDRESS_MAX]);
 /* Strips the default port, and with it any brackets. */
-const char *address_short(const char *address, char ret[static ADDRESS_MAX]);
+const char *address_without_default_port(const char *address, char ret[static ADDRESS_MAX]);
 
 #endif

@@ -72,7 +72,7 @@ static void probe(void *ctx, struct bus_conn *conn) {
 
 static void on_down(void *ctx, struct bus_conn *conn, const struct err *why) {
     (void) conn;
-    if (why->code != -EAGAIN) set_failed(ctx, why); /* EAGAIN: it is busy, and the bus redials */
+    if (why->code != -EAGAIN) set_failed(ctx, why); /* EAGAIN: the peer is busy; the bus redials */
 }
 
 static void start_attempt(struct failover *f, struct candidate *c) {
@@ -87,42 +87,49 @@ static void start_attempt(struct failover *f, struct candidate *c) {
     }
 }
 
-static struct candidate *nth(const struct failover *f, size_t i) {
+static struct candidate *candidate_in_dial_order(const struct failover *f, size_t i) {
     return &f->candidates[(f->first + i) % f->n];
 }
 
-/* The second limit applies once the host has accepted the connection. */
-static bool is_awaited(const struct candidate *c, int connect_ms, int handshake_ms) {
+/* HANDSHAKE_MS replaces CONNECT_MS once the host has accepted the connection. */
+static bool is_pending_within_timeout(const struct candidate *c, int connect_ms, int handshake_ms) {
     if (c->health != PENDING) return false;
     bool reached = bus_conn_is_up(c->conn) || bus_conn_is_reached(c->conn);
     return clock_mono_ms() - c->started_ms < (reached ? handshake_ms : connect_ms);
 }
 
-static struct candidate *best_of(const struct failover *f) {
-    struct candidate *best = nth(f, 0);
+static struct candidate *healthiest_candidate(const struct failover *f) {
+    struct candidate *best = candidate_in_dial_order(f, 0);
     for (size_t i = 1; i < f->started; i++)
-        if (nth(f, i)->health > best->health) best = nth(f, i);
+        if (candidate_in_dial_order(f, i)->health > best->health)
+            best = candidate_in_dial_order(f, i);
     return best;
 }
 
 /* Starts the attempts that are due. False: no attempt is worth waiting for. */
 static bool continue_attempts(struct failover *f, bool has_fallback) {
     while (f->started < f->n) {
-        if (is_awaited(nth(f, f->started - 1), ATTEMPT_DELAY_MS, ATTEMPT_DELAY_MS)) return true;
-        start_attempt(f, nth(f, f->started++));
+        if (is_pending_within_timeout(candidate_in_dial_order(f, f->started - 1), ATTEMPT_DELAY_MS,
+                                      ATTEMPT_DELAY_MS))
+            return true;
+        start_attempt(f, candidate_in_dial_order(f, f->started++));
     }
     for (size_t i = 0; i < f->n; i++)
-        if (has_fallback ? is_awaited(nth(f, i), FALLBACK_MS, FALLBACK_MS)
-                         : is_awaited(nth(f, i), CONNECT_TIMEOUT_MS, HANDSHAKE_TIMEOUT_MS))
+        if (has_fallback
+                ? is_pending_within_timeout(candidate_in_dial_order(f, i), FALLBACK_MS, FALLBACK_MS)
+                : is_pending_within_timeout(candidate_in_dial_order(f, i), CONNECT_TIMEOUT_MS,
+                                            HANDSHAKE_TIMEOUT_MS))
             return true;
     return false;
 }
 
 /* A rejected certificate explains more than an unreachable host. */
 static int describe_failure(const struct failover *f, struct err *err) {
-    const struct candidate *c = nth(f, 0);
+    const struct candidate *c = candidate_in_dial_order(f, 0);
     for (size_t i = 0; i < f->n; i++)
-        if (nth(f, i)->health == FAILED && nth(f, i)->error.code == -EACCES) c = nth(f, i);
+        if (candidate_in_dial_order(f, i)->health == FAILED &&
+            candidate_in_dial_order(f, i)->error.code == -EACCES)
+            c = candidate_in_dial_order(f, i);
     if (c->health != FAILED) return err_say(err, -ETIMEDOUT, "%s: no response", c->address);
     return err_say(err, c->error.code < 0 ? c->error.code : -ECONNRESET, "%s: %s", c->address,
                    c->error.text);
@@ -130,15 +137,15 @@ static int describe_failure(const struct failover *f, struct err *err) {
 
 void failover_start(struct failover *f) {
     f->started = 1;
-    start_attempt(f, nth(f, 0));
+    start_attempt(f, candidate_in_dial_order(f, 0));
 }
 
 int failover_poll(struct failover *f, struct bus_conn **ret, struct err *err) {
-    const struct candidate *best = best_of(f);
+    const struct candidate *best = healthiest_candidate(f);
     bool responded = best->health > PENDING;
     if (best->health < UNDISCLOSED && continue_attempts(f, responded)) return -EINPROGRESS;
     if (!responded) return describe_failure(f, err);
-    /* Another selection means that a request has failed. Where a probe cannot tell why, it starts at the next address. */
+    /* The next selection follows a failed request. If this scheduler's health is unknown, start it at the next one. */
     f->first = (size_t) (best - f->candidates) + (best->health == UNDISCLOSED);
     *ret = best->conn;
     return 0;

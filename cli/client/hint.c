@@ -8,7 +8,7 @@
 
 static char command[320] = "orlop";
 
-/* A variable may have been set for this command only, so it becomes an option too. */
+/* An environment variable may have been set for this command only, so hints show it as an option too. */
 static void add_option(const char *option, const char *value, const char *variable) {
     size_t len = strlen(command);
     if (!value) value = getenv(variable);

@@ -17,7 +17,7 @@ enum {
 
 /* What scheduler NAME still lacks, by its own list of members; NULL: nothing. The leader gives a vote only where that leads to
  * an odd number of voters (scheduler/cluster/members.c). */
-static const char *missing_step(const Orlop__MemberListAnswer *list, const char *name) {
+static const char *why_scheduler_not_joined(const Orlop__MemberListAnswer *list, const char *name) {
     const Orlop__MemberInfo *self = NULL;
     unsigned voters = 0, learners = 0;
     bool has_leader = false;
@@ -33,13 +33,14 @@ static const char *missing_step(const Orlop__MemberListAnswer *list, const char 
     return !self->voter && (voters % 2 == 0 || learners > 1) ? "it has no vote" : NULL;
 }
 
-static int query_scheduler(struct client *c, const char *name, struct arena *a, struct err *err) {
+static int check_scheduler_joined(struct client *c, const char *name, struct arena *a,
+                                  struct err *err) {
     const Orlop__Empty q = ORLOP__EMPTY__INIT;
     const Orlop__MemberListAnswer *members;
     const Orlop__NodeListAnswer *list;
     int r = client_try(c, ORLOP__METHOD__MEMBER_LIST, &q, a, &members, err);
     if (r < 0) return r;
-    const char *missing = missing_step(members, name);
+    const char *missing = why_scheduler_not_joined(members, name);
     if (missing) return err_say(err, -EAGAIN, "%s", missing);
     r = client_try(c, ORLOP__METHOD__NODE_LIST, &q, a, &list, err);
     if (r < 0) return r;
@@ -48,7 +49,7 @@ static int query_scheduler(struct client *c, const char *name, struct arena *a, 
     return err_say(err, -EAGAIN, "its agent is not connected to the leader");
 }
 
-static int check_scheduler(struct cli *cli, const char *name, struct err *err) {
+static int wait_for_scheduler_joined(struct cli *cli, const char *name, struct err *err) {
     auto_client struct client *c = NULL;
     int64_t deadline = clock_mono_ms() + TIMEOUT_MS;
     int r = client_try_open(cli, TIMEOUT_MS, &c, err);
@@ -57,13 +58,14 @@ static int check_scheduler(struct cli *cli, const char *name, struct err *err) {
     do {
         struct arena a;
         arena_init(&a, CLIENT_ARENA_MAX);
-        r = query_scheduler(c, name, &a, err);
+        r = check_scheduler_joined(c, name, &a, err);
         arena_fini(&a);
     } while (r < 0 && clock_mono_ms() < deadline && client_wait(c, POLL_INTERVAL_MS) == 0);
     return r;
 }
 
-static int check_node(const struct cli *cli, const Orlop__Members *schedulers, struct err *err) {
+static int check_node_reaches_scheduler(const struct cli *cli, const Orlop__Members *schedulers,
+                                        struct err *err) {
     char dir[PATHS_FULL_MAX];
     struct identity *id;
     auto_client struct client *c = NULL;
@@ -77,8 +79,8 @@ static int check_node(const struct cli *cli, const Orlop__Members *schedulers, s
 int join_check(struct cli *cli, const Orlop__JoinAnswer *admitted) {
     struct err err = {0};
     int r = role_of_name(admitted->role) == ROLE_SCHEDULER
-                ? check_scheduler(cli, admitted->name, &err)
-                : check_node(cli, admitted->members, &err);
+                ? wait_for_scheduler_joined(cli, admitted->name, &err)
+                : check_node_reaches_scheduler(cli, admitted->members, &err);
     if (r == 0) return 0;
     return cli_fail(EXIT_FAILED,
                     "%s %s has not finished joining: %s. It keeps trying; check 'orlop node ls' on "
@@ -86,7 +88,7 @@ int join_check(struct cli *cli, const Orlop__JoinAnswer *admitted) {
                     admitted->role, admitted->name, err.text, cli->paths.run);
 }
 
-int join_check_paths(const struct cli *cli, const Orlop__JoinAnswer *admitted) {
+int join_check_node_connectivity(const struct cli *cli, const Orlop__JoinAnswer *admitted) {
     struct probe_result result = {.state = PROBES_UNKNOWN};
     int failing_ms = 0;
     for (int ms = 0; ms < PROBES_TIMEOUT_MS && failing_ms < PROBES_FAILING_MS;

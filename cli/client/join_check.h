@@ -9,6 +9,6 @@
  * its advertised address. Orlop must already be running. Prints errors and returns an exit code. */
 must_use int join_check(struct cli *cli, const Orlop__JoinAnswer *admitted);
 /* Then waits until the agent's probes have reached the other nodes. */
-must_use int join_check_paths(const struct cli *cli, const Orlop__JoinAnswer *admitted);
+must_use int join_check_node_connectivity(const struct cli *cli, const Orlop__JoinAnswer *admitted);
 
 #endif

@@ -23,7 +23,8 @@ static void warn_about_node(const char *node, const char *problem, const char *r
     fprintf(stderr, "orlop: warning: %s\n", text);
 }
 
-static void on_programs(void *ctx, struct bus_stream *stream, const uint8_t *body, size_t len) {
+static void on_programs_response(void *ctx, struct bus_stream *stream, const uint8_t *body,
+                                 size_t len) {
     struct node_query *q = ctx;
     SCOPED_ARENA(a, PROGRAMS_RESPONSE_BYTES);
     (void) stream;
@@ -34,7 +35,7 @@ static void on_programs(void *ctx, struct bus_stream *stream, const uint8_t *bod
     for (size_t i = 0; i < r->n_missing && i < HOST_PROGRAMS_MAX; i++) {
         const struct host_program *p = host_program_named(r->missing[i]->name);
         if (!p) continue; /* of a newer release */
-        const struct program_advice advice = host_program_advice(
+        const struct program_advice advice = host_program_install_advice(
             p, r->missing[i]->version, package_manager_named(r->package_manager));
         warn_about_node(q->request.node, advice.problem, advice.remedy);
     }
@@ -56,9 +57,10 @@ static void cancel_queries(void *ctx) {
         if (queries[i].stream) bus_cancel(queries[i].stream);
 }
 
-static void ask_nodes(struct client *c, char *const *nodes, size_t n, const char *feature,
-                      const char *dns_provider) {
-    static const struct bus_stream_ops ops = {.data = on_programs, .closed = on_query_closed};
+static void warn_of_missing_programs(struct client *c, char *const *nodes, size_t n,
+                                     const char *feature, const char *dns_provider) {
+    static const struct bus_stream_ops ops = {.data = on_programs_response,
+                                              .closed = on_query_closed};
     for (size_t next = 0; next < n && client_conn(c) && !client_interrupted(c);) {
         struct node_query queries[PROGRAMS_PARALLEL] = {0};
         struct timer timeout = {0};
@@ -72,7 +74,7 @@ static void ask_nodes(struct client *c, char *const *nodes, size_t n, const char
                                &q->stream) < 0)
                 q->stream = NULL;
         }
-        /* It repeats, because the loop may block again in the iteration that closes the streams. */
+        /* The timer repeats, because the loop may block again in the iteration that closes the streams. */
         timer_repeat(&timeout, client_loop(c), PROGRAMS_TIMEOUT_MS, 100, cancel_queries, queries);
         for (size_t i = 0; i < PROGRAMS_PARALLEL; i++)
             while (queries[i].stream) client_run_once(c);
@@ -92,20 +94,21 @@ static void list_connected_nodes(struct client *c, bool only_schedulers, struct 
     }
 }
 
-void node_programs_warn(struct client *c, const char *node, const char *feature) {
-    ask_nodes(c, (char *[]){(char *) (uintptr_t) node}, 1, feature, "");
+void node_programs_warn_missing(struct client *c, const char *node, const char *feature) {
+    warn_of_missing_programs(c, (char *[]){(char *) (uintptr_t) node}, 1, feature, "");
 }
 
 void node_programs_warn_backups(struct client *c) {
     auto_strv struct strv nodes = {0};
     list_connected_nodes(c, false, &nodes);
-    ask_nodes(c, nodes.v, nodes.n, PROGRAMS_FOR_BACKUPS, "");
+    warn_of_missing_programs(c, nodes.v, nodes.n, PROGRAMS_FOR_BACKUPS, "");
 }
 
 void node_programs_warn_routes(struct client *c, const Orlop__Routing *routing) {
     auto_strv struct strv schedulers = {0};
-    ask_nodes(c, routing->nodes, routing->n_nodes, PROGRAMS_FOR_ROUTES, "");
+    warn_of_missing_programs(c, routing->nodes, routing->n_nodes, PROGRAMS_FOR_ROUTES, "");
     if (!routing->acme_dns) return;
     list_connected_nodes(c, true, &schedulers);
-    ask_nodes(c, schedulers.v, schedulers.n, PROGRAMS_FOR_DNS, routing->acme_dns->provider);
+    warn_of_missing_programs(c, schedulers.v, schedulers.n, PROGRAMS_FOR_DNS,
+                             routing->acme_dns->provider);
 }

@@ -8,7 +8,7 @@
 #include "proto/platform/host_programs.h"
 
 /* NODE and FEATURE are as in ProgramsRequest. */
-void node_programs_warn(struct client *c, const char *node, const char *feature);
+void node_programs_warn_missing(struct client *c, const char *node, const char *feature);
 /* Every node needs restic. */
 void node_programs_warn_backups(struct client *c);
 /* The proxies need HAProxy. With the DNS challenge, the schedulers need a lego that has the provider. */

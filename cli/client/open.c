@@ -13,7 +13,7 @@
 enum { REVIVED_MS = 1000 }; /* time for `dev --nodes` to switch its socket to another node */
 
 /* A local daemon holds its lock file while it runs. */
-static bool is_locked(const struct cli *cli, const char *file) {
+static bool daemon_holds_lock(const struct cli *cli, const char *file) {
     char path[PATHS_FULL_MAX];
     return fd_lock_holder(paths_run(&cli->paths, file, path)) > 0;
 }
@@ -24,7 +24,7 @@ static void select_tenant(struct client *c, const struct cli *cli) {
     client_act_for(c, tenant ? tenant : "");
 }
 
-static int open_any(struct cli *cli, struct client **ret) {
+static int connect_context_or_local(struct cli *cli, struct client **ret) {
     char context[CONTEXT_NAME_MAX];
     struct err err = {0};
     int r = cli_paths(cli);
@@ -34,9 +34,9 @@ static int open_any(struct cli *cli, struct client **ret) {
         return r < 0 ? cli_fail(EXIT_NOT_RUNNING, "context %s: %s", context, err.text) : 0;
     }
     r = client_try_open(cli, 0, ret, &err);
-    if ((r == -ENOENT || r == -ECONNREFUSED) && is_locked(cli, "anchor.lock"))
+    if ((r == -ENOENT || r == -ECONNREFUSED) && daemon_holds_lock(cli, "anchor.lock"))
         r = client_try_open(cli, CLIENT_RESTART_MS, ret, &err); /* the scheduler is restarting */
-    bool dev_cluster = r < 0 && is_locked(cli, "lan.lock");     /* held by `dev --nodes` */
+    bool dev_cluster = r < 0 && daemon_holds_lock(cli, "lan.lock"); /* held by `dev --nodes` */
     if (dev_cluster) r = client_try_open(cli, REVIVED_MS, ret, &err);
     if (r == 0) return 0;
     char path[PATHS_FULL_MAX];
@@ -59,22 +59,22 @@ static int open_any(struct cli *cli, struct client **ret) {
 }
 
 int client_open(struct cli *cli, struct client **ret) {
-    int r = open_any(cli, ret);
+    int r = connect_context_or_local(cli, ret);
     if (!r) select_tenant(*ret, cli);
     return r;
 }
 
-static int reopen_any(struct cli *cli, struct client **ret) {
+static int reconnect_context_or_local(struct cli *cli, struct client **ret) {
     char context[CONTEXT_NAME_MAX];
     struct err err = {0};
     if (context_current(cli, context)) return context_open(context, ret, &err);
     int r = client_try_open(cli, 0, ret, &err);
     bool not_listening = r == -ENOENT || r == -ECONNREFUSED;
-    return not_listening && !is_locked(cli, "anchor.lock") ? -ESHUTDOWN : r;
+    return not_listening && !daemon_holds_lock(cli, "anchor.lock") ? -ESHUTDOWN : r;
 }
 
 int client_reopen(struct cli *cli, struct client **ret) {
-    int r = reopen_any(cli, ret);
+    int r = reconnect_context_or_local(cli, ret);
     if (!r) select_tenant(*ret, cli);
     return r;
 }

@@ -28,7 +28,7 @@ int pools_set(struct client *c, const struct pools_options *w) {
     return client_write(c, ORLOP__METHOD__POOLS, &q);
 }
 
-int pools_set_here(struct cli *cli, const struct pools_options *w) {
+int pools_connect_and_set(struct cli *cli, const struct pools_options *w) {
     auto_client struct client *c = NULL;
     if (!w->networks && !w->vips) return 0;
     int r = client_open(cli, &c);
@@ -48,11 +48,11 @@ bool pools_read_saved(const struct paths *p, struct pools *ret) {
     return pools_parse(text, vips, ret, NULL) == 0;
 }
 
-void pools_warn(const struct pools *p) {
+void pools_warn_of_host_overlap(const struct pools *p) {
     struct host_subnets r;
     char sentence[POOLS_TEXT_MAX];
     if (host_subnets_scan(&r, NULL) < 0) return; /* the agent checks this too */
     for (size_t i = 0; i < r.n; i++)
-        if (pools_overlap(p, &r.v[i], sentence))
+        if (pools_describe_overlap(p, &r.v[i], sentence))
             fprintf(stderr, "orlop: this machine %s\n", sentence);
 }

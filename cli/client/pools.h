@@ -28,12 +28,12 @@ struct pools_options {
 must_use int pools_check_options(const struct pools_options *w, const struct usage *u);
 /* Sends the pools to the scheduler, if any were given. */
 must_use int pools_set(struct client *c, const struct pools_options *w);
-must_use int pools_set_here(struct cli *cli, const struct pools_options *w);
+must_use int pools_connect_and_set(struct cli *cli, const struct pools_options *w);
 
 /* Reads the pools that the local agent recorded; false if there are none. */
 bool pools_read_saved(const struct paths *p, struct pools *ret);
 
 /* Warns if P overlaps networks that this host can reach. */
-void pools_warn(const struct pools *p);
+void pools_warn_of_host_overlap(const struct pools *p);
 
 #endif

@@ -18,7 +18,8 @@
 
 enum { SSH_FAILED = 255, LINE_BYTES = 1024, POLL_INTERVAL_MS = 200 };
 
-static bool copy_part(char *to, size_t size, const char *from, size_t n, const char *allowed) {
+static bool copy_validated_url_part(char *to, size_t size, const char *from, size_t n,
+                                    const char *allowed) {
     if (!n || n >= size || *from == '-' || strspn(from, allowed) < n) return false;
     memcpy(to, from, n);
     return true;
@@ -27,18 +28,20 @@ static bool copy_part(char *to, size_t size, const char *from, size_t n, const c
 static bool parse_authority(const char *s, struct ssh_target *t) {
     const char *at = strrchr(s, '@');
     uint32_t port = 0;
-    if (at && !copy_part(t->user, sizeof t->user, s, (size_t) (at - s), NAME_CHARACTERS "@"))
+    if (at && !copy_validated_url_part(t->user, sizeof t->user, s, (size_t) (at - s),
+                                       NAME_CHARACTERS "@"))
         return false;
     if (at) s = at + 1;
     bool ipv6 = *s == '[';
     s += ipv6;
     size_t n = strcspn(s, ipv6 ? "]" : ":");
-    if (!copy_part(t->host, sizeof t->host, s, n, NAME_CHARACTERS ":") || (ipv6 && !s[n]))
+    if (!copy_validated_url_part(t->host, sizeof t->host, s, n, NAME_CHARACTERS ":") ||
+        (ipv6 && !s[n]))
         return false;
     s += n + ipv6;
     if (!*s) return true;
     return *s == ':' && str_to_u32(s + 1, UINT16_MAX, &port) == 0 && port &&
-           copy_part(t->port, sizeof t->port, s + 1, strlen(s + 1), "0123456789");
+           copy_validated_url_part(t->port, sizeof t->port, s + 1, strlen(s + 1), "0123456789");
 }
 
 int ssh_parse(const char *url, struct ssh_target *ret, struct err *err) {
@@ -50,7 +53,7 @@ int ssh_parse(const char *url, struct ssh_target *ret, struct err *err) {
         "invalid SSH address: expected [USER@]HOST[:PORT], with an IPv6 address in brackets");
 }
 
-static void add(struct strv *argv, const char *first, const char *second) {
+static void add_two_args(struct strv *argv, const char *first, const char *second) {
     ensure(strv_add(argv, first) == 0 && strv_add(argv, second) == 0);
 }
 
@@ -68,18 +71,19 @@ int ssh_start_forwarding(struct ssh *s, const char *url, const char *forward, co
     *s = (struct ssh){.errors = -1};
     if (r < 0) return r;
     if (program_in_path("ssh", program) < 0) return err_say(err, -ENOENT, "ssh is not installed");
-    add(&argv, "sh", "-c");
-    add(&argv, "trap '' INT; exec \"$0\" -T \"$@\"", program);
+    add_two_args(&argv, "sh", "-c");
+    add_two_args(&argv, "trap '' INT; exec \"$0\" -T \"$@\"", program);
     /* Three lost keepalives end a shared connection about as soon as a new one would time out. */
-    add(&argv, "-oConnectTimeout=15", "-oServerAliveInterval=5");
-    /* As scp does: these settings are meant for logins. */
-    add(&argv, forward ? "-oExitOnForwardFailure=yes" : "-oClearAllForwardings=yes",
-        "-oRemoteCommand=none");
-    if (forward) add(&argv, "-L", forward);
-    if (forward) add(&argv, "-S", "none"); /* a shared connection would keep the port open */
-    if (*t.user) add(&argv, "-l", t.user);
-    if (*t.port) add(&argv, "-p", t.port);
-    add(&argv, t.host, command);
+    add_two_args(&argv, "-oConnectTimeout=15", "-oServerAliveInterval=5");
+    /* Like scp, disable ssh_config's forwardings and RemoteCommand, which are meant for interactive logins. */
+    add_two_args(&argv, forward ? "-oExitOnForwardFailure=yes" : "-oClearAllForwardings=yes",
+                 "-oRemoteCommand=none");
+    if (forward) add_two_args(&argv, "-L", forward);
+    if (forward)
+        add_two_args(&argv, "-S", "none"); /* a shared connection would keep the port open */
+    if (*t.user) add_two_args(&argv, "-l", t.user);
+    if (*t.port) add_two_args(&argv, "-p", t.port);
+    add_two_args(&argv, t.host, command);
     if (pipe2(ends, O_CLOEXEC) < 0) return err_set(err, -errno, "cannot create a pipe");
     auto_fd int reader = ends[0], writer = ends[1];
     const struct program_fd fds[] = {
@@ -112,7 +116,7 @@ static bool read_byte(const struct ssh *s, char *ret) {
     return false;
 }
 
-static bool read_lines(struct ssh *s, const char *marker) {
+static bool relay_stderr_until_marker(struct ssh *s, const char *marker) {
     for (bool more = true; more;) {
         char line[LINE_BYTES], c = 0;
         size_t n = 0;
@@ -128,14 +132,14 @@ static bool read_lines(struct ssh *s, const char *marker) {
     return false;
 }
 
-bool ssh_read_errors(struct ssh *s, const char *marker) {
+bool ssh_relay_stderr_until(struct ssh *s, const char *marker) {
     static const int signals[] = {SIGINT, SIGTERM};
     struct sigaction ours = {.sa_handler = on_signal}, saved[array_len(signals)];
     caught = 0;
     for (size_t i = 0; i < array_len(signals); i++)
         if (sigaction(signals[i], NULL, &saved[i]) == 0 && saved[i].sa_handler != SIG_IGN)
             (void) sigaction(signals[i], &ours, NULL);
-    bool found = read_lines(s, marker);
+    bool found = relay_stderr_until_marker(s, marker);
     fd_close(&s->errors);
     for (size_t i = 0; i < array_len(signals); i++) (void) sigaction(signals[i], &saved[i], NULL);
     if (!caught) return found;

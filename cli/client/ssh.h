@@ -34,7 +34,7 @@ must_use int ssh_start_forwarding(struct ssh *s, const char *url, const char *fo
                                   const char *command, int in, int out, struct err *err);
 /* Prints the standard error until a line ends in MARKER (true; that line is not printed) or ssh exits. MARKER may be
  * NULL. SIGINT and SIGTERM end ssh before they take their usual effect. */
-bool ssh_read_errors(struct ssh *s, const char *marker);
+bool ssh_relay_stderr_until(struct ssh *s, const char *marker);
 /* Returns the command's exit code, or a negative errno if ssh itself failed: -EACCES for host keys and authentication. */
 must_use int ssh_wait(struct ssh *s, struct err *err);
 void ssh_kill(struct ssh *s);

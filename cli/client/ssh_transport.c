@@ -65,11 +65,11 @@ const char *ssh_transport_host(const struct ssh_transport *t) {
     return t->urls.v[(t->attempts - 1) % t->urls.n];
 }
 
-size_t ssh_transport_hosts(const struct ssh_transport *t) {
+size_t ssh_transport_host_count(const struct ssh_transport *t) {
     return t->urls.n;
 }
 
-/* The directory stays: the bus redials by itself, and must never reach another user's socket. */
+/* The directory is never removed: the bus redials by itself, and must never reach another user's socket. */
 int ssh_transport_listen(struct ssh_transport *t, const char **ret_url, struct err *err) {
     struct stat st;
     stop_listening(t);
@@ -98,14 +98,14 @@ static int explain_exit(int code, struct err *err) {
                    "the user must be root, be in the group orlop, or have sudo without a password");
 }
 
-int ssh_transport_attach(struct ssh_transport *t, struct err *err) {
+int ssh_transport_connect_next_host(struct ssh_transport *t, struct err *err) {
     const char *url = t->urls.v[t->attempts++ % t->urls.n];
     bool dialed = poll(&(struct pollfd){.fd = t->listener, .events = POLLIN}, 1, 0) > 0;
     auto_fd int fd = dialed ? accept4(t->listener, NULL, NULL, SOCK_CLOEXEC) : -1;
     stop_listening(t);
     if (fd < 0) return err_say(err, -EIO, "cannot connect to a socket in %s", t->dir);
     int r = ssh_start(&t->ssh, url, "orlop system dial-stdio --api", fd, fd, err);
-    if (r < 0 || ssh_read_errors(&t->ssh, SSH_TRANSPORT_READY)) return r;
+    if (r < 0 || ssh_relay_stderr_until(&t->ssh, SSH_TRANSPORT_READY)) return r;
     (void) shutdown(fd, SHUT_RDWR); /* a ControlPersist process may still hold it */
     r = ssh_wait(&t->ssh, err);
     return err_wrap(err, r < 0 ? r : explain_exit(r, err), "%s", url);

@@ -18,9 +18,9 @@ void ssh_transport_free(struct ssh_transport *t); /* NULL allowed */
 /* Ends any previous connection. *RET_URL is for bus_dial, and is the same each time. */
 must_use int ssh_transport_listen(struct ssh_transport *t, const char **ret_url, struct err *err);
 /* Call when the bus has connected. Tries the next host; blocks until ssh has logged in. */
-must_use int ssh_transport_attach(struct ssh_transport *t, struct err *err);
+must_use int ssh_transport_connect_next_host(struct ssh_transport *t, struct err *err);
 void ssh_transport_disconnect(struct ssh_transport *t);
 const char *ssh_transport_host(const struct ssh_transport *t); /* URL of the last _attach */
-size_t ssh_transport_hosts(const struct ssh_transport *t);
+size_t ssh_transport_host_count(const struct ssh_transport *t);
 
 #endif

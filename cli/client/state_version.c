@@ -12,8 +12,8 @@ int client_state_version(struct client *c, uint32_t *ret) {
     return r;
 }
 
-/* Release 0.3.0 reports no version, so only the leader can check what that release already had. */
-int client_require(struct client *c, enum gated_setting setting) {
+/* Release 0.3.0 reports no state version, so features that it already had are checked only by the leader. */
+int client_require_feature(struct client *c, enum gated_setting setting) {
     uint32_t version = 0;
     struct err why;
     if (gated_scheduler_version(setting) < RULES_LEADER_ADMITS) return 0;
@@ -23,6 +23,6 @@ int client_require(struct client *c, enum gated_setting setting) {
 }
 
 int client_check_app_supported(struct client *c, const Orlop__App *app) {
-    const enum gated_setting newest = gated_newest_in(app);
-    return newest == GATED__COUNT ? 0 : client_require(c, newest);
+    const enum gated_setting newest = gated_newest_setting_in_app(app);
+    return newest == GATED__COUNT ? 0 : client_require_feature(c, newest);
 }

@@ -10,7 +10,7 @@ int client_create_token(struct client *c, const Orlop__Cluster *cluster,
     struct token t;
     struct err err = {0};
     uint8_t hash[TOKEN_HASH_LEN];
-    if ((cluster && cluster->pin.len != sizeof t.pin) || token_new(&t, &err) < 0)
+    if ((cluster && cluster->pin.len != sizeof t.pin) || token_generate_secret(&t, &err) < 0)
         return cli_fail(EXIT_FAILED, "%s",
                         err.text[0] ? err.text : "the scheduler's response is malformed");
     if (cluster) memcpy(t.pin, cluster->pin.data, sizeof t.pin);
@@ -24,9 +24,9 @@ int client_create_token(struct client *c, const Orlop__Cluster *cluster,
     if (wish->user) q.user = (char *) (uintptr_t) wish->user;
     if (wish->app) q.deploy_app = (char *) (uintptr_t) wish->app;
     /* An older scheduler would ignore the owner. */
-    int r = wish->user || wish->app ? client_require(c, GATED_USERS) : 0;
+    int r = wish->user || wish->app ? client_require_feature(c, GATED_USERS) : 0;
     if (!r) r = client_write(c, ORLOP__METHOD__TOKEN_CREATE, &q);
-    if (!r && wish->kind) token_api_print(t.secret, ret);
-    if (!r && !wish->kind) token_print(&t, ret);
+    if (!r && wish->kind) token_api_format(t.secret, ret);
+    if (!r && !wish->kind) token_format(&t, ret);
     return r;
 }

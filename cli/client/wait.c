@@ -15,7 +15,7 @@ enum wait_result wait_check(struct wait *w, bool blocked, int64_t now_ms) {
     return blocked && now_ms >= w->give_up_at_ms ? WAIT_BLOCKED : WAIT_CONTINUE;
 }
 
-uint32_t wait_hold_ms(const struct wait *w, int64_t now_ms) {
+uint32_t wait_long_poll_ms(const struct wait *w, int64_t now_ms) {
     int64_t end_ms = w->timeout_at_ms ? w->timeout_at_ms : w->give_up_at_ms;
     if (!end_ms || end_ms - now_ms > WAIT_POLL_MS) return WAIT_POLL_MS;
     return end_ms > now_ms ? (uint32_t) (end_ms - now_ms) : 0;

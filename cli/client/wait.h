@@ -28,6 +28,6 @@ struct wait wait_start(uint32_t timeout_s, int64_t now_ms);
 /* Call with each status that shows unfinished work. */
 enum wait_result wait_check(struct wait *w, bool blocked, int64_t now_ms);
 /* How long the scheduler may hold the next status request. */
-uint32_t wait_hold_ms(const struct wait *w, int64_t now_ms);
+uint32_t wait_long_poll_ms(const struct wait *w, int64_t now_ms);
 
 #endif

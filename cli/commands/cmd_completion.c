@@ -58,7 +58,7 @@ static const char fish[] =
     "end\n"
     "complete -c orlop -f -a '(__orlop_complete)'\n";
 
-static int print_words(struct cli *cli, const struct args *a) {
+static int print_completion_candidates(struct cli *cli, const struct args *a) {
     struct completions found = {0};
     complete(cli, a->n - 1, a->operands + 1, &found);
     for (size_t i = 0; i < found.list.n; i++) puts(found.list.v[i]);
@@ -67,9 +67,9 @@ static int print_words(struct cli *cli, const struct args *a) {
     return 0;
 }
 
-static int run(struct cli *cli, const struct args *a) {
+static int run_completion_subcommand(struct cli *cli, const struct args *a) {
     const char *what = a->operands[0];
-    if (str_eq(what, "words")) return print_words(cli, a);
+    if (str_eq(what, "words")) return print_completion_candidates(cli, a);
     if (str_eq(what, "man") && a->n == 2) return man_write(cli, a->operands[1]);
     if (str_eq(what, "man")) return args_error(&usage, "'man' requires an output directory");
     if (a->n > 1) return args_error(&usage, "unexpected argument '%s'", a->operands[1]);
@@ -87,5 +87,5 @@ int cmd_completion(struct cli *cli, int argc, char **argv) {
     static const struct opt none[] = {{0}};
     int r = args_parse(cli, &usage, none, false, argc, argv, &args);
     if (r) return args_exit(r);
-    return run(cli, &args);
+    return run_completion_subcommand(cli, &args);
 }

@@ -41,13 +41,13 @@ static int list_topics(void) {
     return EXIT_OK;
 }
 
-static const struct cli_command *verb_of(const char *name) {
+static const struct cli_command *find_command(const char *name) {
     for (const struct cli_command *v = cli_commands; v->name; v++)
         if (str_eq(v->name, name)) return v;
     return NULL;
 }
 
-static int no_topic(const char *name) {
+static int fail_unknown_topic(const char *name) {
     const char *names[NAMES_MAX];
     size_t n = 0;
     for (const struct help_topic *t = help_topics; t->name && n < NAMES_MAX; t++)
@@ -61,20 +61,20 @@ static int no_topic(const char *name) {
 
 /* --- command help ----------------------------------------------------------------------------- */
 
-static void no_group(void *ctx, const struct usage *u, const struct opt *opts, int n) {
+static void on_leaf_command(void *ctx, const struct usage *u, const struct opt *opts, int n) {
     (void) ctx, (void) u, (void) opts, (void) n;
 }
 
-static void is_group(void *ctx, const struct cli_command *verbs) {
+static void on_command_group(void *ctx, const struct cli_command *verbs) {
     (void) verbs;
     *(bool *) ctx = true;
 }
 
-/* Only a group gets the second word: `exec web --help` would run something. */
-static int show_verb(struct cli *cli, const struct cli_command *v, const struct args *a) {
+/* Only a command group is passed the second operand: `exec web --help` would run something. */
+static int show_command_help(struct cli *cli, const struct cli_command *v, const struct args *a) {
     bool group = false;
     char help[] = "--help", *argv[] = {a->operands[0], NULL, NULL, NULL};
-    cli->reader = &(struct cli_reader){no_group, is_group, &group};
+    cli->reader = &(struct cli_reader){on_leaf_command, on_command_group, &group};
     (void) v->run(cli, 1, argv); /* with a reader set, it only describes its options */
     cli->reader = NULL;
     if (a->n > 1 && !group) return args_error(&usage, "unexpected argument '%s'", a->operands[1]);
@@ -83,12 +83,12 @@ static int show_verb(struct cli *cli, const struct cli_command *v, const struct 
     return v->run(cli, a->n + 1, argv);
 }
 
-static int show(struct cli *cli, const struct args *a) {
+static int show_topic_or_command_help(struct cli *cli, const struct args *a) {
     const char *name = a->operands[0];
     const struct help_topic *t = help_topic(name);
-    const struct cli_command *v = verb_of(name);
-    if (v && (!t || a->n > 1)) return show_verb(cli, v, a);
-    if (!t) return no_topic(name);
+    const struct cli_command *v = find_command(name);
+    if (v && (!t || a->n > 1)) return show_command_help(cli, v, a);
+    if (!t) return fail_unknown_topic(name);
     if (a->n > 1) return args_error(&usage, "unexpected argument '%s'", a->operands[1]);
     markdown_print(stdout, t->markdown, width());
     if (v) printf("\n'orlop %s --help' explains the command of this name.\n", name);
@@ -99,5 +99,5 @@ int cmd_help(struct cli *cli, int argc, char **argv) {
     auto_args struct args args = {0};
     int r = args_parse(cli, &usage, NULL, false, argc, argv, &args);
     if (r) return args_exit(r);
-    return args.n ? show(cli, &args) : list_topics();
+    return args.n ? show_topic_or_command_help(cli, &args) : list_topics();
 }

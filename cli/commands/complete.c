@@ -26,7 +26,7 @@ static void add_candidate(struct walk *w, const char *word, const char *about) {
 
 /* --- options ---------------------------------------------------------------------------------- */
 
-static const struct opt *option(const struct opt *opts, int n, const char *word) {
+static const struct opt *find_option(const struct opt *opts, int n, const char *word) {
     const char *name = word + 2;
     size_t len = strcspn(name, "=");
     for (int i = 0; i < n; i++) {
@@ -39,7 +39,7 @@ static const struct opt *option(const struct opt *opts, int n, const char *word)
 }
 
 /* Applies the options that select the app or cluster, because the candidates depend on them. */
-static void apply_selector(struct cli *cli, const struct opt *o, const char *value) {
+static void apply_app_or_cluster_option(struct cli *cli, const struct opt *o, const char *value) {
     if (o->to == &cli->project.files)
         ensure(strv_add(&cli->project.files, value) == 0);
     else if (o->to == &cli->project.name || o->to == &cli->project.directory ||
@@ -60,15 +60,15 @@ static int consume_words(struct walk *w, const struct usage *u, const struct opt
             if (u->stop_at_operand) break;
             continue;
         }
-        const struct opt *o = option(opts, n, word);
+        const struct opt *o = find_option(opts, n, word);
         const char *eq = strchr(word, '=');
         if (!o || !args_takes_value(o)) continue;
         if (eq)
-            apply_selector(w->cli, o, eq + 1);
+            apply_app_or_cluster_option(w->cli, o, eq + 1);
         else if (w->at == w->n)
             *ret_open = o;
         else
-            apply_selector(w->cli, o, w->words[w->at++]);
+            apply_app_or_cluster_option(w->cli, o, w->words[w->at++]);
     }
     return operands;
 }
@@ -88,7 +88,7 @@ static bool is_shell_safe(const char *name) {
     return true;
 }
 
-static void add_names(struct walk *w, const char *what) {
+static void add_object_name_candidates(struct walk *w, const char *what) {
     struct completions names = {0};
     complete_names(w->cli, what, &names);
     for (size_t i = 0; i < names.list.n; i++)
@@ -98,19 +98,19 @@ static void add_names(struct walk *w, const char *what) {
 }
 
 /* Identifies these options by their destination, because their placeholders are generic. */
-static void add_values(struct walk *w, const struct opt *o) {
+static void add_option_value_candidates(struct walk *w, const struct opt *o) {
     const struct cli *cli = w->cli;
-    add_names(w, o->to == &cli->project.name       ? "APP"
-                 : o->to == &cli->project.profiles ? "PROFILE"
-                 : o->to == &cli->context          ? "CONTEXT"
-                                                   : o->value);
+    add_object_name_candidates(w, o->to == &cli->project.name       ? "APP"
+                                  : o->to == &cli->project.profiles ? "PROFILE"
+                                  : o->to == &cli->context          ? "CONTEXT"
+                                                                    : o->value);
 }
 
 /* --- verbs ------------------------------------------------------------------------------------ */
 
 /* Returns operand number PLACE of a usage line, such as "exec [OPTIONS] SERVICE COMMAND
  * [ARG...]". */
-static char *operand(const char *line, int place) {
+static char *operand_placeholder(const char *line, int place) {
     char *last = NULL;
     bool options = false;
     for (const char *p = line; *p && *p != '\n'; p += strspn(p, " ")) {
@@ -134,24 +134,25 @@ static char *operand(const char *line, int place) {
     return last; /* the last operand repeats */
 }
 
-static void on_verb(void *ctx, const struct usage *u, const struct opt *opts, int n) {
+static void complete_command_arguments(void *ctx, const struct usage *u, const struct opt *opts,
+                                       int n) {
     struct walk *w = ctx;
     const struct opt *open;
     int operands = consume_words(w, u, opts, n, &open);
     bool passed = u->stop_at_operand && operands && w->at <= w->n;
     if (open) {
-        add_values(w, open);
+        add_option_value_candidates(w, open);
     } else if (w->words[w->n][0] == '-' && !passed) {
         add_options(w, opts, n);
     } else if (passed) { /* a command of the container */
         w->found->files = true;
     } else if (u->max != 0 && (u->max < 0 || operands < u->max)) {
-        auto_free char *what = operand(u->line, operands);
-        if (what) add_names(w, what);
+        auto_free char *what = operand_placeholder(u->line, operands);
+        if (what) add_object_name_candidates(w, what);
     }
 }
 
-static void on_group(void *ctx, const struct cli_command *verbs) {
+static void complete_subcommand(void *ctx, const struct cli_command *verbs) {
     struct walk *w = ctx;
     const char *name = w->at < w->n ? w->words[w->at++] : NULL;
     const struct cli_command *v = verbs;
@@ -162,25 +163,26 @@ static void on_group(void *ctx, const struct cli_command *verbs) {
         (void) v->run(w->cli, 1, argv); /* with a reader set, it only describes its options */
         return;
     }
-    /* The closing row may have a default command, which gets all the words. */
+    /* The table's terminating entry may have a default command, which gets all the words. */
     if (!v->run) return;
     w->at -= name != NULL;
     (void) v->run(w->cli, 1, (char *[]){w->words[w->at - 1], NULL});
 }
 
 /* Completes the global options and the command name. */
-static void on_global(void *ctx, const struct usage *u, const struct opt *opts, int n) {
+static void complete_global_arguments(void *ctx, const struct usage *u, const struct opt *opts,
+                                      int n) {
     struct walk *w = ctx;
     const struct opt *open;
     int operands = consume_words(w, u, opts, n, &open);
     if (open) {
-        add_values(w, open);
+        add_option_value_candidates(w, open);
     } else if (!operands && w->words[w->n][0] == '-') {
         add_options(w, opts, n);
     } else {
         if (operands) w->at--;
-        w->reader.verb = on_verb;
-        on_group(w, cli_commands);
+        w->reader.verb = complete_command_arguments;
+        complete_subcommand(w, cli_commands);
     }
 }
 
@@ -188,7 +190,7 @@ void complete(struct cli *cli, int n, char **words, struct completions *ret) {
     struct args none;
     struct walk w = {.cli = cli, .words = words, .n = n - 1, .found = ret};
     char *argv[] = {words[0], NULL};
-    w.reader = (struct cli_reader){on_global, on_group, &w};
+    w.reader = (struct cli_reader){complete_global_arguments, complete_subcommand, &w};
     if (n < 1) return;
     cli->reader = &w.reader;
     (void) !args_parse_global(cli, 1, argv, &none);

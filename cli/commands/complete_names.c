@@ -16,7 +16,7 @@ enum { PATIENCE_MS = 500 }; /* completion is interactive */
 
 /* --- from the Compose file -------------------------------------------------------------------- */
 
-static void add_from_file(struct cli *cli, bool profiles, struct strv *ret) {
+static void add_compose_services_or_profiles(struct cli *cli, bool profiles, struct strv *ret) {
     const struct compose_options any = {
         .no_consistency = true, .no_env_resolution = true, .permissive = true};
     struct compose_project *p = NULL;
@@ -28,7 +28,7 @@ static void add_from_file(struct cli *cli, bool profiles, struct strv *ret) {
 }
 
 static void add_profiles(struct cli *cli, struct strv *ret) {
-    add_from_file(cli, true, ret);
+    add_compose_services_or_profiles(cli, true, ret);
 }
 
 /* --- from the scheduler ----------------------------------------------------------------------- */
@@ -45,19 +45,19 @@ static void request_names(struct cli *cli, uint32_t method, const ProtobufCMessa
     }
 }
 
-static void take_containers(const void *answer, struct strv *ret) {
+static void collect_container_names(const void *answer, struct strv *ret) {
     const Orlop__TaskListAnswer *a = answer;
     for (size_t i = 0; i < a->n_tasks; i++)
         if (!strv_has(ret, a->tasks[i]->name)) ensure(strv_add(ret, a->tasks[i]->name) == 0);
 }
 
-static void take_services(const void *answer, struct strv *ret) {
+static void collect_service_names(const void *answer, struct strv *ret) {
     const Orlop__TaskListAnswer *a = answer;
     for (size_t i = 0; i < a->n_tasks; i++)
         if (!strv_has(ret, a->tasks[i]->service)) ensure(strv_add(ret, a->tasks[i]->service) == 0);
 }
 
-static void take_images(const void *answer, struct strv *ret) {
+static void collect_image_names(const void *answer, struct strv *ret) {
     const Orlop__ImageListAnswer *a = answer;
     for (size_t i = 0; i < a->n_images; i++)
         for (size_t k = 0; k < a->images[i]->n_names; k++)
@@ -75,15 +75,15 @@ static void add_from_tasks(struct cli *cli, void (*take)(const void *, struct st
 }
 
 static void add_containers(struct cli *cli, struct strv *ret) {
-    add_from_tasks(cli, take_containers, ret);
+    add_from_tasks(cli, collect_container_names, ret);
 }
 
-/* With -p and no -f, asks the scheduler, because the Compose file may not be here. */
+/* With -p and no -f, queries the scheduler, because the Compose file may not be here. */
 static void add_services(struct cli *cli, struct strv *ret) {
     if (cli->project.name && !cli->project.files.n)
-        add_from_tasks(cli, take_services, ret);
+        add_from_tasks(cli, collect_service_names, ret);
     else
-        add_from_file(cli, false, ret);
+        add_compose_services_or_profiles(cli, false, ret);
 }
 
 static void add_apps(struct cli *cli, struct strv *ret) {
@@ -113,7 +113,7 @@ static void add_volumes(struct cli *cli, struct strv *ret) {
 
 static void add_images(struct cli *cli, struct strv *ret) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
-    request_names(cli, ORLOP__METHOD__IMAGE_LIST, &q.base, take_images, ret);
+    request_names(cli, ORLOP__METHOD__IMAGE_LIST, &q.base, collect_image_names, ret);
 }
 
 /* ---------------------------------------------------------------------------------------------- */
@@ -134,14 +134,14 @@ static const struct {
     {"SNAPSHOT", add_snapshots},
 };
 
-static bool is_file(const char *what) {
+static bool is_path_placeholder(const char *what) {
     return str_eq(what, "FILE") || str_eq(what, "DIR") || str_eq(what, "PATH");
 }
 
-static void add_one(struct cli *cli, char *what, struct completions *ret) {
+static void add_completions_for(struct cli *cli, char *what, struct completions *ret) {
     what[strcspn(what, "=[:")] = 0; /* "SERVICE=NUM" begins with the service */
     if (islower((unsigned char) *what)) ensure(strv_add(&ret->list, what) == 0);
-    ret->files |= is_file(what);
+    ret->files |= is_path_placeholder(what);
     for (size_t i = 0; i < array_len(names); i++)
         if (str_eq(what, names[i].what)) names[i].add(cli, &ret->list);
 }
@@ -150,5 +150,5 @@ void complete_names(struct cli *cli, const char *what, struct completions *ret) 
     auto_free char *copy = need(mem_strdup(what));
     for (char *save = NULL, *one = strtok_r(copy, "|", &save); one;
          one = strtok_r(NULL, "|", &save))
-        add_one(cli, one, ret);
+        add_completions_for(cli, one, ret);
 }

@@ -53,7 +53,7 @@ static bool is_docker_compose(const char *called) {
 }
 
 /* A failed write to stdout fails the command. EPIPE, as with `| head`, needs no message. */
-static int end_output(int r) {
+static int flush_stdout_and_check_errors(int r) {
     bool wrong = ferror(stdout);
     errno = 0;
     wrong |= fflush(stdout) != 0;
@@ -80,5 +80,5 @@ int cli_dispatch(int argc, char **argv, const struct simulator *simulator) {
     strv_fini(&cli.project.files);
     strv_fini(&cli.project.env_files);
     strv_fini(&cli.project.profiles);
-    return mode_exit(&cli, end_output(args_exit(r)));
+    return mode_translate_exit_code(&cli, flush_stdout_and_check_errors(args_exit(r)));
 }

@@ -50,7 +50,7 @@ static void print_options(void *out, const struct usage *u, const struct opt *op
     args_print_options(out, opts, n);
 }
 
-static void print_code(void *out, const struct markdown_part *part) {
+static void print_exit_code_row(void *out, const struct markdown_part *part) {
     char lead[CODE_COLUMN];
     snprintf(lead, sizeof lead, "  %.3s", part->lead);
     if (part->kind == MARKDOWN_ROW) markdown_wrap(out, lead, CODE_COLUMN, part->text, WIDTH);
@@ -69,7 +69,7 @@ void help_print(struct cli *cli, FILE *out) {
     cli->reader = NULL;
     args_print_examples(out, help_examples);
     fputs("\nexit codes ('orlop help exit-codes' has the exceptions):\n", out);
-    markdown_read(need(help_topic("exit-codes"))->markdown, print_code, out);
+    markdown_read(need(help_topic("exit-codes"))->markdown, print_exit_code_row, out);
     fputs("\n'orlop COMMAND --help' explains a command. 'orlop help' lists the manual pages.\n",
           out);
 }

@@ -86,7 +86,7 @@ static void put_options(FILE *f, const struct opt *opts, int n) {
         if (args_is_shown(&opts[i])) put_option(f, &opts[i]);
 }
 
-static void put_text(FILE *f, const char *name, const char *text) {
+static void put_text_section(FILE *f, const char *name, const char *text) {
     section(f, name);
     put_escaped(f, text);
     fputc('\n', f);
@@ -100,7 +100,7 @@ static void put_examples(FILE *f, const char *examples) {
     fputs("\n.fi\n", f);
 }
 
-static void put_part(void *f, const struct markdown_part *part) {
+static void put_markdown_block(void *f, const struct markdown_part *part) {
     if (part->kind == MARKDOWN_TITLE || part->kind == MARKDOWN_HEAD) return;
     fputs(part->kind == MARKDOWN_HEADING ? ".SS " : *part->lead ? ".TP\n" : ".PP\n", f);
     put_escaped(f, part->lead);
@@ -110,14 +110,14 @@ static void put_part(void *f, const struct markdown_part *part) {
 }
 
 /* A page of the manual, as a section. */
-static void put_topic(FILE *f, const char *name, const char *topic) {
+static void put_help_topic_section(FILE *f, const char *name, const char *topic) {
     section(f, name);
-    markdown_read(need(help_topic(topic))->markdown, put_part, f);
+    markdown_read(need(help_topic(topic))->markdown, put_markdown_block, f);
 }
 
 /* --- pages ------------------------------------------------------------------------------------ */
 
-static void on_verb(void *ctx, const struct usage *u, const struct opt *opts, int n) {
+static void write_command_page(void *ctx, const struct usage *u, const struct opt *opts, int n) {
     struct man *m = ctx;
     FILE *f = open_page(m);
     if (!f) return;
@@ -125,7 +125,7 @@ static void on_verb(void *ctx, const struct usage *u, const struct opt *opts, in
     fputs(".B orlop\n", f);
     put_escaped(f, u->line);
     fputc('\n', f);
-    put_text(f, "DESCRIPTION", u->summary ? u->summary : m->about);
+    put_text_section(f, "DESCRIPTION", u->summary ? u->summary : m->about);
     put_options(f, opts, n);
     put_examples(f, u->examples);
     close_page(m, f);
@@ -146,7 +146,7 @@ static void write_pages(struct man *m, const struct cli_command *verbs) {
     }
 }
 
-static void put_verbs(struct man *m, FILE *f, const struct cli_command *verbs) {
+static void put_commands_section(struct man *m, FILE *f, const struct cli_command *verbs) {
     section(f, "COMMANDS");
     for (const struct cli_command *v = verbs; v->name; v++) {
         if (verbs == cli_commands && help_heading(v)) fprintf(f, ".SS %s\n", help_heading(v));
@@ -161,7 +161,7 @@ static void put_verbs(struct man *m, FILE *f, const struct cli_command *verbs) {
 }
 
 /* `orlop compose` repeats the top-level commands, so they get no second page. */
-static void on_group(void *ctx, const struct cli_command *verbs) {
+static void write_group_pages(void *ctx, const struct cli_command *verbs) {
     struct man *m = ctx;
     FILE *f = open_page(m);
     if (!f) return;
@@ -169,15 +169,15 @@ static void on_group(void *ctx, const struct cli_command *verbs) {
     for (const char *p = m->name; *p; p++) fputc(*p == '-' ? ' ' : *p, f);
     fputs(" COMMAND [OPTIONS]\n", f);
     if (verbs == cli_commands)
-        put_text(f, "DESCRIPTION", help_compose);
+        put_text_section(f, "DESCRIPTION", help_compose);
     else
-        put_verbs(m, f, verbs);
+        put_commands_section(m, f, verbs);
     close_page(m, f);
     if (verbs != cli_commands) write_pages(m, verbs);
 }
 
 /* The main page: global options and the list of commands. */
-static void on_global(void *ctx, const struct usage *u, const struct opt *opts, int n) {
+static void write_main_page(void *ctx, const struct usage *u, const struct opt *opts, int n) {
     struct man *m = ctx;
     FILE *f = open_page(m);
     if (!f) return;
@@ -185,12 +185,12 @@ static void on_global(void *ctx, const struct usage *u, const struct opt *opts, 
     fputs(".B orlop\n", f);
     put_escaped(f, u->line);
     fputc('\n', f);
-    put_text(f, "DESCRIPTION", help_about);
+    put_text_section(f, "DESCRIPTION", help_about);
     fputs(".PP\n.B orlop help\nlists the pages of its manual.\n", f);
-    put_verbs(m, f, cli_commands);
+    put_commands_section(m, f, cli_commands);
     put_options(f, opts, n);
-    put_topic(f, "EXIT STATUS", "exit-codes");
-    put_topic(f, "ENVIRONMENT", "environment");
+    put_help_topic_section(f, "EXIT STATUS", "exit-codes");
+    put_help_topic_section(f, "ENVIRONMENT", "environment");
     put_examples(f, help_examples);
     close_page(m, f);
 }
@@ -204,10 +204,10 @@ int man_write(struct cli *cli, const char *dir) {
     char name[] = "orlop", *argv[] = {name, NULL};
     if (mkdir(dir, 0755) < 0 && errno != EEXIST)
         return cli_fail(EXIT_FAILED, "%s: %s", dir, err_text(-errno));
-    m.reader = (struct cli_reader){on_global, on_group, &m};
+    m.reader = (struct cli_reader){write_main_page, write_group_pages, &m};
     cli->reader = &m.reader;
     (void) !args_parse_global(cli, 1, argv, &none);
-    m.reader.verb = on_verb;
+    m.reader.verb = write_command_page;
     write_pages(&m, cli_commands);
     cli->reader = NULL;
     return m.failed;

@@ -98,7 +98,7 @@ static int parse_list(struct cli *cli, const struct list_command *verb, int argc
     if (verb->filter) r = verb->filter(verb->usage, &o->filter_texts, NULL);
     for (size_t i = 0; i < o->filter_texts.n && !r && !verb->filter; i++)
         r = add_filter(verb->usage, &o->filters, o->filter_texts.v[i]);
-    return r ? r : rows_check(verb->usage, o->format);
+    return r ? r : rows_check_format(verb->usage, o->format);
 }
 
 /* Those whose name, as people see it, is wanted. */
@@ -107,7 +107,7 @@ static json_t *filter(const struct rows *rows, const char *key, const struct fil
     json_t *kept = need(json_array()), *row;
     size_t i;
     json_array_foreach(list, i, row) {
-        json_t *shown = rows_shown(rows, row), *name = json_object_get(shown, "Name");
+        json_t *shown = rows_format_fields(rows, row), *name = json_object_get(shown, "Name");
         if (is_wanted(f, json_string_value(name ? name : json_object_get(shown, key))))
             ensure(json_array_append(kept, row) == 0);
         json_decref(shown);
@@ -283,7 +283,7 @@ int inspect_run(struct cli *cli, const struct usage *usage, each_cb one, int arg
     auto_args struct args args = {0};
     int r = args_parse(cli, usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
-    r = inspect_check(usage, format);
+    r = inspect_check_format(usage, format);
     if (!r) r = each(cli, &args, one, &format);
     return r;
 }

@@ -28,17 +28,17 @@ static void append_string(struct compose_project *c, char ***list, char *word) {
 }
 
 /* Returns N's text, expanded if it is a path. */
-static const char *value_of(struct compose_project *c, const struct cf_node *n) {
+static const char *text_or_expanded_path(struct compose_project *c, const struct cf_node *n) {
     const char *full = n->unit == CF_UNIT_PATH ? cf_path_expand(c, n->s) : n->s;
     return full ? full : n->s;
 }
 
-static char **pairs(struct compose_project *c, const struct cf_node *map) {
+static char **map_to_key_value_list(struct compose_project *c, const struct cf_node *map) {
     char **list = NULL;
     for (uint32_t i = 0; map && i < map->n; i++)
-        append_string(
-            c, &list,
-            cf_printf(c, "%s=%s", map->entries[i].key, value_of(c, map->entries[i].value)));
+        append_string(c, &list,
+                      cf_printf(c, "%s=%s", map->entries[i].key,
+                                text_or_expanded_path(c, map->entries[i].value)));
     return list;
 }
 
@@ -60,7 +60,7 @@ static void add_contexts(struct compose_project *c, struct compose_build *b,
     const struct cf_node *services = cf_get(c->model, "services");
     for (uint32_t i = 0; map && i < map->n; i++) {
         const struct cf_node *v = map->entries[i].value;
-        const char *value = value_of(c, v), *other = NULL;
+        const char *value = text_or_expanded_path(c, v), *other = NULL;
         if (str_starts(value, "oci-layout://"))
             cf_refuse(c, v,
                       "an OCI layout is not supported here: 'orlop image import' it, and use "
@@ -74,7 +74,7 @@ static void add_contexts(struct compose_project *c, struct compose_build *b,
     }
 }
 
-static char **texts(struct compose_project *c, const struct cf_node *seq) {
+static char **sequence_to_string_list(struct compose_project *c, const struct cf_node *seq) {
     char **list = NULL;
     for (uint32_t i = 0; seq && i < seq->n; i++)
         append_string(c, &list, cf_strdup(c, seq->items[i]->s));
@@ -118,7 +118,7 @@ static void add_secret(struct compose_project *c, struct compose_build *b,
     const struct cf_node *file = cf_get(n, "file"), *env = cf_get(n, "environment");
     struct compose_build_secret *s = &b->secrets[b->n_secrets++];
     s->id = target && str_starts(target, below) ? target + sizeof below - 1 : target;
-    if (file) s->file = value_of(c, file);
+    if (file) s->file = text_or_expanded_path(c, file);
     if (s->file) refuse_encrypted_file(c, file, s->file);
     if (env) s->value = cf_env_get(cf_file(c, env->file)->env, env->s);
     if (env && !s->value)
@@ -156,7 +156,7 @@ bool compose_is_git_url(const char *context) {
            str_starts(context + strcspn(context, "#") - strlen(".git"), ".git");
 }
 
-static const char *arch_at(struct compose_project *c, const struct cf_node *platform) {
+static const char *parse_platform_arch(struct compose_project *c, const struct cf_node *platform) {
     const char *arch = compose_arch_of(platform->s);
     if (!arch && !str_eq(platform->s, "linux"))
         cf_refuse(c, platform, "an image for %.60s cannot be built: use linux/amd64 or linux/arm64",
@@ -169,9 +169,9 @@ static const char *target_arch(struct compose_project *c, const struct cf_node *
                                const struct cf_node *build) {
     const struct cf_node *platform = cf_get(service, "platform"), *all = cf_get(build, "platforms");
     const char *arch = NULL;
-    if (platform && !str_empty(platform->s)) return arch_at(c, platform);
+    if (platform && !str_empty(platform->s)) return parse_platform_arch(c, platform);
     for (uint32_t i = 0; all && i < all->n; i++) {
-        const char *next = arch_at(c, all->items[i]);
+        const char *next = parse_platform_arch(c, all->items[i]);
         if (arch && next && !str_eq(arch, next))
             cf_refuse(
                 c, all->items[i],
@@ -182,7 +182,7 @@ static const char *target_arch(struct compose_project *c, const struct cf_node *
 }
 
 /* Rejects unsupported values that the schema tables cannot express. */
-static void refuse_values(struct compose_project *c, const struct cf_node *n) {
+static void reject_unsupported_build_values(struct compose_project *c, const struct cf_node *n) {
     const struct cf_node *context = cf_get(n, "context"), *entitlements = cf_get(n, "entitlements");
     if (context && context->unit != CF_UNIT_PATH && !compose_is_git_url(context->s))
         cf_refuse(c, context,
@@ -201,9 +201,10 @@ static struct compose_build *convert_build(struct compose_project *c, const char
     const struct cf_node *secrets = cf_get(n, "secrets"), *shm = cf_get(n, "shm_size");
     b->service = service;
     b->image = cf_image_name(c, service, s);
-    b->context = value_of(c, cf_get(n, "context"));
+    b->context = text_or_expanded_path(c, cf_get(n, "context"));
     b->arch = target_arch(c, s, n);
-    b->constraints = texts(c, cf_get(cf_get(cf_get(s, "deploy"), "placement"), "constraints"));
+    b->constraints =
+        sequence_to_string_list(c, cf_get(cf_get(cf_get(s, "deploy"), "placement"), "constraints"));
     b->dockerfile = cf_get_str(n, "dockerfile");
     b->dockerfile_inline = cf_get_str(n, "dockerfile_inline");
     b->target = cf_get_str(n, "target");
@@ -212,13 +213,13 @@ static struct compose_build *convert_build(struct compose_project *c, const char
     b->no_cache = cf_get_bool(n, "no_cache") || cf_get(n, "no_cache_filter");
     b->pull = cf_get_bool(n, "pull");
     b->privileged = cf_get_bool(n, "privileged");
-    b->args = pairs(c, cf_get(n, "args"));
-    b->labels = pairs(c, cf_get(n, "labels"));
+    b->args = map_to_key_value_list(c, cf_get(n, "args"));
+    b->labels = map_to_key_value_list(c, cf_get(n, "labels"));
     add_contexts(c, b, cf_get(n, "additional_contexts"));
     b->ssh = ssh_keys(c, cf_get(n, "ssh"));
     b->ulimits = ulimits(c, cf_get(n, "ulimits"));
-    b->tags = texts(c, cf_get(n, "tags"));
-    b->hosts = texts(c, cf_get(n, "extra_hosts"));
+    b->tags = sequence_to_string_list(c, cf_get(n, "tags"));
+    b->hosts = sequence_to_string_list(c, cf_get(n, "extra_hosts"));
     b->secrets = cf_alloc(c, (secrets ? secrets->n + 1 : 1) * sizeof *b->secrets);
     for (uint32_t i = 0; secrets && i < secrets->n; i++) add_secret(c, b, secrets->items[i]);
     return b;
@@ -236,7 +237,7 @@ static void load_build(struct compose_project *c, void *arg) {
     if (!n) s = cf_get(c->unselected, q->service), n = cf_get(s, "build");
     if (!n) return;
     cf_refuse_keys(c, n, cf_key_of(&cf_service_table, "build"));
-    refuse_values(c, n);
+    reject_unsupported_build_values(c, n);
     q->build = convert_build(c, cf_strdup(c, q->service), s, n);
 }
 

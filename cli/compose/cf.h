@@ -116,7 +116,7 @@ struct compose_project {
     bool permissive;
     const struct compose_upload *sent; /* uploaded files, under CF_UPLOAD_DIR */
     size_t n_sent;
-    struct compose_frozen *held; /* frozen file contents (compose_freeze), or NULL */
+    struct compose_frozen *held; /* frozen file contents (compose_freeze_writable_files), or NULL */
     struct cf_file **files;
     uint32_t n_files, cap_files;
 
@@ -267,9 +267,9 @@ const struct cf_file *cf_file(const struct compose_project *c, uint32_t file);
 /* frozen_files.c: tests whether PATH is frozen, reads through c->held, and records the mounts of MODEL (before profiles
  * apply). */
 bool cf_is_frozen(const struct compose_project *c, const char *path);
-must_use int cf_frozen_bytes(struct compose_project *c, const char *path, size_t max, char **ret,
-                             size_t *ret_len);
-void cf_frozen_add_mounts(struct compose_project *c, const struct cf_node *model);
+must_use int cf_frozen_read_file(struct compose_project *c, const char *path, size_t max,
+                                 char **ret, size_t *ret_len);
+void cf_frozen_add_writable_mounts(struct compose_project *c, const struct cf_node *model);
 
 /* path.c: lexical work on paths */
 char *cf_path_clean(struct compose_project *c, const char *path);
@@ -305,7 +305,7 @@ bool cf_dotenv(struct compose_project *c, uint32_t file, const struct cf_env *en
 /* decrypt.c. Returns the plaintext of the *LEN bytes of DATA, and sets *LEN; NULL after an issue. Frees c->pending. */
 char *cf_decrypt(struct compose_project *c, const char *name, const char *data, size_t *len,
                  bool as_json, const struct cf_node *at);
-bool cf_dotenv_encrypted(struct compose_project *c, uint32_t file, struct cf_node *vars);
+bool cf_dotenv_load_encrypted(struct compose_project *c, uint32_t file, struct cf_node *vars);
 void cf_refuse_ciphertext(struct compose_project *c, const struct cf_node *at, const char *name,
                           const char *value, size_t len);
 

@@ -45,10 +45,11 @@ struct compose_options {
     /* Used instead of local files, unless NULL. Must outlive the project. */
     const struct compose_upload *sent;
     size_t n_sent;
-    struct compose_frozen *held; /* from compose_freeze(), or NULL; must outlive the project */
-    unsigned time_ms;            /* CPU time limit for loading and conversion; 0: none */
-    sops_decrypt_fn *decrypt;    /* NULL: sops_decrypt */
-    bool stay_in_directory;      /* look for the Compose file only in the working directory */
+    struct compose_frozen
+        *held;        /* from compose_freeze_writable_files(), or NULL; must outlive the project */
+    unsigned time_ms; /* CPU time limit for loading and conversion; 0: none */
+    sops_decrypt_fn *decrypt; /* NULL: sops_decrypt */
+    bool stay_in_directory;   /* look for the Compose file only in the working directory */
     bool no_interpolate, no_path_resolution, no_env_resolution, no_consistency;
     bool permissive; /* list refused keys as warnings and go on */
     bool variables;  /* only collect the referenced variables */
@@ -80,7 +81,7 @@ void compose_project_free(struct compose_project *p);
 
 /* Freezes the files that the app's containers can write through a mount. Unattended reloads with options.held use
  * their current contents, and reject new files there. Returns NULL if out of memory. */
-struct compose_frozen *compose_freeze(const struct compose_options *o);
+struct compose_frozen *compose_freeze_writable_files(const struct compose_options *o);
 void compose_frozen_free(struct compose_frozen *h); /* NULL allowed */
 size_t compose_issues(const struct compose_project *p, const struct compose_issue **ret);
 /* "file:line:col: path: text", then the source line and a caret, like a compiler: each issue that
@@ -95,9 +96,9 @@ must_use int compose_print_yaml(const struct compose_project *p, FILE *out);
 /* After a failed load: prints the first error as {"error": {...}}. */
 void compose_print_error(const struct compose_project *p, FILE *out);
 /* Sets the image of SERVICE. -ENOENT, -ENOMEM. */
-must_use int compose_pin(struct compose_project *p, const char *service, const char *image);
+must_use int compose_pin_image(struct compose_project *p, const char *service, const char *image);
 /* Reduces the model to service images, for an override file. */
-must_use int compose_keep_images(struct compose_project *p);
+must_use int compose_reduce_to_images(struct compose_project *p);
 /* Every profile that a service of the files has, active or not, sorted. */
 must_use int compose_profiles(const struct compose_project *p, struct strv *ret);
 /* The services of the model. */
@@ -168,8 +169,8 @@ struct compose_watch {
     size_t n_mounts;
 };
 /* The project owns *ret. -ENOMEM. */
-must_use int compose_watch_of(struct compose_project *p, const char *service,
-                              const struct compose_watch **ret, size_t *ret_n);
+must_use int compose_get_watch_rules(struct compose_project *p, const char *service,
+                                     const struct compose_watch **ret, size_t *ret_n);
 
 /* `pull_policy`: when to resolve an image name at the registry. */
 enum compose_pull_when {

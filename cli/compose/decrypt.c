@@ -21,7 +21,7 @@ char *cf_decrypt(struct compose_project *c, const char *name, const char *data, 
                  bool as_json, const struct cf_node *at) {
     const char *whole = without_crlf(c, data, *len);
     const char *text = whole + (str_starts(whole, BOM) ? strlen(BOM) : 0),
-               *type = sops_type_of(name, text);
+               *type = sops_detect_format(name, text);
     const char *output = as_json ? "json" : type;
     struct err err = {0};
     char *plain = NULL;
@@ -34,7 +34,7 @@ char *cf_decrypt(struct compose_project *c, const char *name, const char *data, 
              (text != whole &&
               c->decrypt(whole, strlen(whole), type, output, &plain, len, &err) == 0)) {
         mem_free(c->pending);
-        c->pending = plain; /* freed with the project if the allocation jumps */
+        c->pending = plain; /* freed with the project if cf_alloc fails and longjmps */
         c->pending_len = *len;
         char *copy = memcpy(cf_alloc(c, *len + 1), plain, *len);
         explicit_bzero(plain, *len);
@@ -45,8 +45,8 @@ char *cf_decrypt(struct compose_project *c, const char *name, const char *data, 
     return NULL;
 }
 
-/* Moves the pairs into the project's memory as "KEY\0VALUE\0", which cannot jump. Returns their number, or -1. */
-static int64_t flatten(const char *json, char *to) {
+/* Writes the pairs to TO as "KEY\0VALUE\0". Never longjmps, which would leak the JSON. Returns their number, or -1. */
+static int64_t flatten_json_to_env_pairs(const char *json, char *to) {
     json_auto_t *all = json_loads(json, 0, NULL);
     const char *key;
     json_t *value;
@@ -64,14 +64,14 @@ static int64_t flatten(const char *json, char *to) {
 }
 
 /* Values are taken as `sops exec-env` passes them: quotes, '#' and '$' are part of them. */
-bool cf_dotenv_encrypted(struct compose_project *c, uint32_t file, struct cf_node *vars) {
+bool cf_dotenv_load_encrypted(struct compose_project *c, uint32_t file, struct cf_node *vars) {
     const struct cf_file *f = cf_file(c, file);
     const struct cf_node at = {.file = file, .line = 1, .column = 1};
     size_t len = f->len;
     const char *json = cf_decrypt(c, f->path, f->text, &len, true, &at);
     if (!json) return false;
     char *pairs = cf_alloc(c, len + 64);
-    int64_t n = flatten(json, pairs);
+    int64_t n = flatten_json_to_env_pairs(json, pairs);
     if (n < 0)
         cf_issue(c, &at, "encrypted", "an env file can only have texts, integers and booleans");
     for (char *key = pairs, *value; n > 0; n--, key = value + len + 1) {

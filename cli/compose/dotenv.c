@@ -218,7 +218,7 @@ bool cf_dotenv(struct compose_project *c, uint32_t file, const struct cf_env *en
     c->files[file]->private = true;
     struct dotenv d = {c, file, 1, cf_env_append(c, env, vars), vars, f->text, f->text + f->len};
     if (memchr(f->text, '\0', f->len)) return bad(&d, "a NUL byte");
-    if (sops_is_encrypted(f->text, f->len)) return cf_dotenv_encrypted(c, file, vars);
+    if (sops_is_encrypted(f->text, f->len)) return cf_dotenv_load_encrypted(c, file, vars);
     if (f->len >= 3 && memcmp(f->text, "\xEF\xBB\xBF", 3) == 0) d.p += 3;
     while (statement(&d))
         if (!entry(&d, is_raw)) return false;

@@ -52,7 +52,7 @@ bool cf_file_is_executable(struct compose_project *c, const char *path) {
 
 int cf_file_bytes(struct compose_project *c, const char *path, size_t max, char **ret,
                   size_t *ret_len) {
-    if (c->held) return cf_frozen_bytes(c, path, max, ret, ret_len);
+    if (c->held) return cf_frozen_read_file(c, path, max, ret, ret_len);
     if (!c->sent) return fd_read_file(AT_FDCWD, path, max, ret, ret_len);
     const struct compose_upload *f = find_sent(c, path);
     if (!f) return -ENOENT;

@@ -15,7 +15,7 @@
 /* Is there a file that nobody has named? In a folder like /tmp anybody could have put one, to be deployed by the next
  * who works there. */
 static bool is_found(struct compose_project *c, const char *full) {
-    int r = c->sent || cf_is_frozen(c, full) ? 0 : owner_check(full);
+    int r = c->sent || cf_is_frozen(c, full) ? 0 : owner_check_not_planted(full);
     if (r == -EPERM)
         cf_warn(c, NULL, "owner",
                 "%s is not read: it is in a shared directory and belongs to another user", full);

@@ -35,7 +35,7 @@ static bool is_in_writable_dir(const struct compose_frozen *h, const char *path)
 }
 
 /* Whether a container can write the file or any directory on its path. */
-static bool is_exposed(const struct compose_frozen *h, const char *path) {
+static bool is_writable_by_container(const struct compose_frozen *h, const char *path) {
     for (const char *end = path; *end;) {
         end = strchrnul(end + 1, '/');
         auto_free char *part = mem_strndup(path, (size_t) (end - path));
@@ -55,7 +55,7 @@ static void add_writable_dir(struct compose_project *c, const char *written) {
     if (r < 0) cf_no_memory(c);
 }
 
-void cf_frozen_add_mounts(struct compose_project *c, const struct cf_node *model) {
+void cf_frozen_add_writable_mounts(struct compose_project *c, const struct cf_node *model) {
     const struct cf_node *services = cf_get(model, "services"), *all = cf_get(model, "volumes");
     for (uint32_t i = 0; i < services->n; i++) {
         const struct cf_node *mounts = cf_get(services->entries[i].value, "volumes");
@@ -70,7 +70,7 @@ void cf_frozen_add_mounts(struct compose_project *c, const struct cf_node *model
     const char *path;
     void *file;
     for (size_t i = 0; map_next(&c->held->files, &i, &path, &file);)
-        ((struct held_file *) file)->exposed |= is_exposed(c->held, path);
+        ((struct held_file *) file)->exposed |= is_writable_by_container(c->held, path);
 }
 
 /* --- files -------------------------------------------------------------------------------------- */
@@ -90,7 +90,7 @@ static int read_and_cache(struct compose_project *c, const char *path, size_t ma
     if (r < 0) return r;
     struct stat st;
     f->piped = stat(path, &st) == 0 && !S_ISREG(st.st_mode);
-    f->exposed = is_exposed(c->held, path);
+    f->exposed = is_writable_by_container(c->held, path);
     r = map_set(&c->held->files, path, f);
     if (r < 0) {
         free_held_file(steal_ptr(&f));
@@ -117,11 +117,11 @@ bool cf_is_frozen(const struct compose_project *c, const char *path) {
     return f && (f->exposed || f->piped);
 }
 
-int cf_frozen_bytes(struct compose_project *c, const char *path, size_t max, char **ret,
-                    size_t *ret_len) {
+int cf_frozen_read_file(struct compose_project *c, const char *path, size_t max, char **ret,
+                        size_t *ret_len) {
     struct held_file *f = map_get(&c->held->files, path);
     bool held = cf_is_frozen(c, path);
-    if (held ? has_changed(path, f) : c->held->begun && is_exposed(c->held, path)) {
+    if (held ? has_changed(path, f) : c->held->begun && is_writable_by_container(c->held, path)) {
         cf_warn(c, NULL, "held",
                 "%.300s %s, and is ignored because a container can write it: review it, then "
                 "restart the watch",
@@ -141,7 +141,7 @@ int cf_frozen_bytes(struct compose_project *c, const char *path, size_t max, cha
 
 /* Errors are ignored, because the next load reports them. Building the manifest also reads the
  * secret files. */
-struct compose_frozen *compose_freeze(const struct compose_options *o) {
+struct compose_frozen *compose_freeze_writable_files(const struct compose_options *o) {
     struct compose_options first = *o;
     struct compose_project *p = NULL;
     if (!(first.held = mem_zalloc(sizeof *first.held))) return NULL;

@@ -140,7 +140,7 @@ static void load(struct compose_project *c, void *arg) {
     if (known) cf_validate_parts(c, model);
     if (c->n_errors) return;
     cf_normalize(c, model);
-    if (c->held) cf_frozen_add_mounts(c, model);
+    if (c->held) cf_frozen_add_writable_mounts(c, model);
     cf_apply_profiles(c, model);
     if (known && !c->options->no_consistency) cf_validate(c, model);
     if (known && !c->options->no_env_resolution) cf_resolve_env(c, model);

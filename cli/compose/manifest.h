@@ -62,7 +62,8 @@ char *cf_m_schedule(struct cf_manifest *m, const struct cf_node *text);
 Orlop__Zone *cf_m_zone(struct cf_manifest *m, const struct cf_node *name); /* NULL: UTC */
 void cf_m_snapshot(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
 /* Call after cf_m_deploy: it changes the number of replicas. */
-void cf_m_periodic(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
+void cf_m_schedule_and_autoscale(struct cf_manifest *m, Orlop__Service *s,
+                                 const struct cf_node *service);
 void cf_m_canary(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);
 /* Call after converting ports, networks and the schedule. */
 void cf_m_routes(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service);

@@ -7,7 +7,7 @@
 
 enum { DEFAULT_PERCENT = 10, DEFAULT_DURATION_MS = 300000 };
 
-static bool parse_share(struct cf_manifest *m, const char *text, uint32_t *ret) {
+static bool parse_percent(struct cf_manifest *m, const char *text, uint32_t *ret) {
     return str_ends(text, "%") &&
            str_to_u32(cf_strndup(m->c, text, strlen(text) - 1), UINT32_MAX, ret) == 0;
 }
@@ -21,7 +21,7 @@ void cf_m_canary(struct cf_manifest *m, Orlop__Service *s, const struct cf_node 
     orlop__canary__init(c);
     c->percent = DEFAULT_PERCENT;
     c->duration_ms = cf_get(n, "duration") ? cf_m_ms(m, n, "duration") : DEFAULT_DURATION_MS;
-    if (share && !parse_share(m, share->s, &c->percent))
+    if (share && !parse_percent(m, share->s, &c->percent))
         cf_issue(m->c, share, "value",
                  "invalid share \"%.40s\": use a whole percentage such as 10%%", share->s);
     else if (check_canary(c, &err) < 0)

@@ -109,7 +109,8 @@ static uint32_t parse_percent(struct cf_manifest *m, const struct cf_node *n) {
     return str_to_u32(digits, AUTOSCALE_PERCENT_MAX, &v) < 0 ? 0 : v;
 }
 
-static void read_targets(struct cf_manifest *m, Orlop__Autoscale *a, const struct cf_node *n) {
+static void read_autoscale_targets(struct cf_manifest *m, Orlop__Autoscale *a,
+                                   const struct cf_node *n) {
     const struct cf_node *cpu = cf_get(n, "cpu"), *memory = cf_get(n, "memory");
     int64_t bytes = 0;
     if (cpu && !(a->cpu_percent = parse_percent(m, cpu)))
@@ -139,10 +140,11 @@ static void read_autoscale(struct cf_manifest *m, Orlop__Service *s,
     a->up_after_ms = cf_get(n, "up_after") ? cf_m_ms(m, n, "up_after") : AUTOSCALE_UP_AFTER_MS;
     a->down_after_ms =
         cf_get(n, "down_after") ? cf_m_ms(m, n, "down_after") : AUTOSCALE_DOWN_AFTER_MS;
-    read_targets(m, a, n);
+    read_autoscale_targets(m, a, n);
 }
 
-void cf_m_periodic(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service) {
+void cf_m_schedule_and_autoscale(struct cf_manifest *m, Orlop__Service *s,
+                                 const struct cf_node *service) {
     read_schedule(m, s, service);
     read_autoscale(m, s, service);
 }

@@ -5,13 +5,13 @@
 #include "pre_start.h"
 #include "proto/model/microvm.h"
 
-/* What identifies a replica, sends it traffic, or applies only to a long-running process. */
+/* Keys that identify a replica, send it traffic, or apply only to a long-running process. */
 static const char *const not_inherited[] = {
     "command", "container_name", "deploy",   "entrypoint", "expose",     "healthcheck", "hostname",
     "labels",  "mac_address",    "networks", "ports",      "post_start", "pre_stop",    "restart",
     "scale",   "stdin_open",     "tty",      "x-orlop",    NULL};
 
-/* As in Docker Compose 5.5, so that a step can prepare a volume for a service that may not. */
+/* Not inherited either, as in Docker Compose 5.5, so that a step can prepare a volume for a restricted service. */
 static const char *const process_keys[] = {"cap_drop", "privileged",  "read_only",
                                            "user",     "working_dir", NULL};
 
@@ -28,8 +28,9 @@ static struct cf_node *subset(struct compose_project *c, const struct cf_node *m
     return part;
 }
 
-static struct cf_node *inherit(struct compose_project *c, const struct cf_node *service,
-                               const struct cf_node *hook) {
+static struct cf_node *build_step_from_service(struct compose_project *c,
+                                               const struct cf_node *service,
+                                               const struct cf_node *hook) {
     static const char *const of_deploy[] = {"placement", "resources", NULL};
     static const char *const of_orlop[] = {"docker_api", "egress", "priority", NULL};
     static const char *const of_network[] = {"gw_priority", "priority", "interface_name", NULL};
@@ -56,7 +57,8 @@ static struct cf_node *inherit(struct compose_project *c, const struct cf_node *
     return step;
 }
 
-static void run_after(struct cf_manifest *m, Orlop__Service *s, const Orlop__Service *step) {
+static void add_completion_dependency(struct cf_manifest *m, Orlop__Service *s,
+                                      const Orlop__Service *step) {
     Orlop__Dependency *d = cf_m_alloc(m, sizeof *d);
     orlop__dependency__init(d);
     d->service = step->name;
@@ -65,12 +67,12 @@ static void run_after(struct cf_manifest *m, Orlop__Service *s, const Orlop__Ser
     CF_M_ADD(m, s->depends_on, s->n_depends_on, d);
 }
 
-static Orlop__Service *add_step(struct cf_manifest *m, const Orlop__Service *s,
-                                const struct cf_node *service, uint32_t number) {
+static Orlop__Service *add_pre_start_service(struct cf_manifest *m, const Orlop__Service *s,
+                                             const struct cf_node *service, uint32_t number) {
     struct compose_project *c = m->c;
     const struct cf_node *hook = cf_get(service, "pre_start")->items[number];
     const char *name = cf_printf(c, "%s" PRE_START_INFIX "%u", s->name, number);
-    struct cf_node *n = inherit(c, service, hook);
+    struct cf_node *n = build_step_from_service(c, service, hook);
     if (!cf_get(n, "image")) cf_put(c, n, "image", cf_new_str(c, s->image, hook));
     if (cf_get(cf_get(m->model, "services"), name))
         cf_issue(c, hook, "conflict", "this step needs the name %s: rename that service", name);
@@ -83,8 +85,8 @@ static Orlop__Service *add_step(struct cf_manifest *m, const Orlop__Service *s,
     return step;
 }
 
-static void check_service(struct cf_manifest *m, const Orlop__Service *s,
-                          const struct cf_node *hooks) {
+static void check_service_allows_pre_start(struct cf_manifest *m, const Orlop__Service *s,
+                                           const struct cf_node *hooks) {
     if (s->schedule) cf_issue(m->c, hooks, "conflict", "a scheduled job cannot have `pre_start`");
     for (size_t i = 0; i < s->n_mounts; i++) {
         const Orlop__Mount *v = s->mounts[i];
@@ -109,11 +111,12 @@ void cf_m_pre_start(struct cf_manifest *m) {
                              *hooks = cf_get(service, "pre_start");
         Orlop__Service *s = m->app->services[i], *previous = NULL;
         if (!hooks || !hooks->n) continue;
-        check_service(m, s, hooks);
+        check_service_allows_pre_start(m, s, hooks);
         for (uint32_t k = 0; k < hooks->n; k++) {
-            Orlop__Service *step = add_step(m, s, service, k);
-            if (previous) run_after(m, step, previous);
-            run_after(m, s, step); /* on each, so that `why` names the one that failed */
+            Orlop__Service *step = add_pre_start_service(m, s, service, k);
+            if (previous) add_completion_dependency(m, step, previous);
+            add_completion_dependency(
+                m, s, step); /* on every step, so that `orlop why` names the failed one */
             previous = step;
         }
     }

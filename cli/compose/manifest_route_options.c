@@ -14,7 +14,7 @@ char *cf_m_route_secret(struct cf_manifest *m, const struct cf_node *name) {
     return cf_m_text(m, name ? name->s : NULL);
 }
 
-static bool is_not_false(const struct cf_node *map, const char *key) {
+static bool get_bool_default_true(const struct cf_node *map, const char *key) {
     return !cf_get(map, key) || cf_get_bool(map, key);
 }
 
@@ -49,7 +49,7 @@ static Orlop__RouteRedirect *load_redirect(struct cf_manifest *m, const struct c
     Orlop__RouteRedirect *ret = cf_m_alloc(m, sizeof *ret);
     orlop__route_redirect__init(ret);
     ret->to = cf_m_text(m, cf_get_str(n, "to"));
-    ret->keep_path = is_not_false(n, "keep_path");
+    ret->keep_path = get_bool_default_true(n, "keep_path");
     ret->permanent = cf_get_bool(n, "permanent");
     return ret;
 }
@@ -87,7 +87,7 @@ static void load_regex_rules(struct cf_manifest *m, const struct cf_node *list,
 }
 
 /* False where a quantifier or an alternative might let REGEX match other text. */
-static bool needs_leading_slash(const char *regex) {
+static bool regex_requires_leading_slash(const char *regex) {
     return str_starts(regex, "^/") && !strspn(regex + strlen("^/"), "?*{") && !strchr(regex, '|');
 }
 
@@ -209,7 +209,7 @@ Orlop__RouteOptions *cf_m_route_options(struct cf_manifest *m, const Orlop__Rout
     o->cors = load_cors(m, cf_get(n, "cors"));
     load_regex_rules(m, cf_get(n, "redirect_regex"), &o->redirect_rules, &o->n_redirect_rules);
     for (size_t i = 0; i < o->n_redirect_rules; i++)
-        if (needs_leading_slash(o->redirect_rules[i]->regex))
+        if (regex_requires_leading_slash(o->redirect_rules[i]->regex))
             cf_issue(m->c, cf_get(n, "redirect_regex"), "value",
                      "a redirect matches the whole URL: start `match` with ^https?://[^/]+/ "
                      "instead of ^/");
@@ -229,6 +229,6 @@ Orlop__RouteOptions *cf_m_route_options(struct cf_manifest *m, const Orlop__Rout
     cf_m_pairs(m, cf_get(n, "request_headers"), &o->request_headers, &o->n_request_headers);
     cf_m_pairs(m, cf_get(n, "response_headers"), &o->response_headers, &o->n_response_headers);
     if (cf_get_bool(n, "sticky")) o->sticky = default_sticky(m, r);
-    route_options_close_for_older(o);
+    route_options_disable_on_old_nodes(o);
     return protobuf_c_message_get_packed_size(&o->base) ? o : NULL;
 }

@@ -28,7 +28,7 @@ uint32_t cf_m_default_port(const Orlop__Service *s) {
 }
 
 /* "[http://]host[/path]" */
-static Orlop__Route *short_route(struct cf_manifest *m, const char *text) {
+static Orlop__Route *parse_short_syntax_route(struct cf_manifest *m, const char *text) {
     bool plain = str_starts(text, "http://");
     if (plain || str_starts(text, "https://")) text = strchr(text, ':') + strlen("://");
     size_t n = strcspn(text, "/");
@@ -48,7 +48,7 @@ static uint32_t load_error_threshold(struct cf_manifest *m, const struct cf_node
     return percent;
 }
 
-static Orlop__Route *long_route(struct cf_manifest *m, const struct cf_node *n) {
+static Orlop__Route *parse_long_syntax_route(struct cf_manifest *m, const struct cf_node *n) {
     const char *protocol = cf_get_str(n, "protocol");
     Orlop__Route *r = cf_m_route(m, cf_get_str(n, "host"), cf_get_str(n, "path"));
     r->port = (uint32_t) cf_m_amount(m, cf_get(n, "port"), "port", UINT16_MAX);
@@ -64,8 +64,9 @@ static Orlop__Route *long_route(struct cf_manifest *m, const struct cf_node *n) 
     return r;
 }
 
-static void add_written_route(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *n) {
-    Orlop__Route *r = n->kind == CF_STR ? short_route(m, n->s) : long_route(m, n);
+static void add_explicit_route(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *n) {
+    Orlop__Route *r =
+        n->kind == CF_STR ? parse_short_syntax_route(m, n->s) : parse_long_syntax_route(m, n);
     struct err err;
     if (!cf_get(n, "port")) r->port = cf_m_default_port(s);
     if (!r->port && !cf_get(n, "port"))
@@ -96,13 +97,14 @@ void cf_m_routes(struct cf_manifest *m, Orlop__Service *s, const struct cf_node 
         cf_m_traefik(m, s, service, n);
         return;
     }
-    if (route_check_target(m->app, s, &err) < 0) cf_issue(m->c, n, "conflict", "%s", err.text);
+    if (route_check_service_is_routable(m->app, s, &err) < 0)
+        cf_issue(m->c, n, "conflict", "%s", err.text);
     if (many && n->n > ROUTES_OF_SERVICE_MAX) {
         cf_issue(m->c, n, "range", "a service has at most %d routes", ROUTES_OF_SERVICE_MAX);
         return;
     }
     for (uint32_t i = 0; i < (many ? n->n : 1); i++) {
-        add_written_route(m, s, many ? n->items[i] : n);
+        add_explicit_route(m, s, many ? n->items[i] : n);
         if (is_route_taken(m->app, s->routes[i]))
             cf_issue(m->c, many ? n->items[i] : n, "conflict", "the app has this route already");
     }

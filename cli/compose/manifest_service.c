@@ -329,7 +329,7 @@ void cf_m_service(struct cf_manifest *m, const char *name, const struct cf_node 
     standby(m, s, n);
     cf_m_policies(m, s, n);
     cf_m_deploy(m, s, n);
-    cf_m_periodic(m, s, n);
+    cf_m_schedule_and_autoscale(m, s, n);
     cf_m_snapshot(m, s, n);
     cf_m_routes(m, s, n);
     cf_m_egress(m, s, n);

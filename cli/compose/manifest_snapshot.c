@@ -8,7 +8,7 @@
 
 enum { KEEP_DAY_MS = 24 * 3600 * 1000 };
 
-static Orlop__Hook *snapshot_hook(struct cf_manifest *m, const struct cf_node *command) {
+static Orlop__Hook *convert_snapshot_hook(struct cf_manifest *m, const struct cf_node *command) {
     if (!command) return NULL;
     Orlop__Hook *h = cf_m_alloc(m, sizeof *h);
     orlop__hook__init(h);
@@ -18,7 +18,7 @@ static Orlop__Hook *snapshot_hook(struct cf_manifest *m, const struct cf_node *c
 }
 
 /* Parses a count or an age, such as "30", "7d" or "12h". Returns false if it is invalid. */
-static bool read_keep(struct cf_manifest *m, const char *text, Orlop__SnapshotPolicy *p) {
+static bool parse_retention(struct cf_manifest *m, const char *text, Orlop__SnapshotPolicy *p) {
     uint32_t days;
     int64_t ns;
     if (str_to_u32(text, SCHEDULE_SNAPSHOTS_MAX, &p->keep_count) == 0) return p->keep_count > 0;
@@ -30,13 +30,13 @@ static bool read_keep(struct cf_manifest *m, const char *text, Orlop__SnapshotPo
     return p->keep_ms >= 1000;
 }
 
-static Orlop__SnapshotPolicy *policy_of(struct cf_manifest *m, Orlop__Service *s) {
+static Orlop__SnapshotPolicy *get_or_create_policy(struct cf_manifest *m, Orlop__Service *s) {
     if (!s->snapshot)
         orlop__snapshot_policy__init(s->snapshot = cf_m_alloc(m, sizeof *s->snapshot));
     return s->snapshot;
 }
 
-static bool mounts_below(const Orlop__Service *s, const char *dir) {
+static bool has_bind_mount_below(const Orlop__Service *s, const char *dir) {
     for (size_t i = 0; i < s->n_mounts; i++)
         if (s->mounts[i]->kind == ORLOP__MOUNT__KIND__BIND && subpath_of(s->mounts[i]->source, dir))
             return true;
@@ -46,7 +46,7 @@ static bool mounts_below(const Orlop__Service *s, const char *dir) {
 static void read_binds(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *list) {
     for (size_t i = 0; list && i < list->n; i++) {
         const char *path = cf_path_expand(m->c, list->items[i]->s);
-        if (path && mounts_below(s, path))
+        if (path && has_bind_mount_below(s, path))
             CF_M_ADD(m, s->snapshot->binds, s->snapshot->n_binds, cf_m_text(m, path));
         else
             cf_issue(m->c, list->items[i], "value",
@@ -55,25 +55,27 @@ static void read_binds(struct cf_manifest *m, Orlop__Service *s, const struct cf
     }
 }
 
-/* The scheduler knows the Compose files, and assumes the directory of the first. */
-static void note_project_directory(struct cf_manifest *m, Orlop__Service *s) {
+/* Records the project directory unless it holds the first Compose file, which the scheduler assumes. */
+static void record_project_directory(struct cf_manifest *m, Orlop__Service *s) {
     struct compose_project *c = m->c;
-    if (!c->paths || !c->paths->n || !mounts_below(s, c->directory)) return;
+    if (!c->paths || !c->paths->n || !has_bind_mount_below(s, c->directory)) return;
     const char *first = c->paths->items[0]->s;
     const char *name = *first == '/' ? subpath_of(first, c->directory) : first;
-    if (!name || strchr(name, '/')) policy_of(m, s)->project_directory = cf_m_text(m, c->directory);
+    if (!name || strchr(name, '/'))
+        get_or_create_policy(m, s)->project_directory = cf_m_text(m, c->directory);
 }
 
 void cf_m_snapshot(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service) {
     const struct cf_node *own = cf_get(service, "x-orlop"), *x = cf_get(own, "snapshot");
     const struct cf_node *text = cf_get(x, "schedule"), *keep = cf_get(x, "keep"),
                          *zone = cf_get(x, "timezone");
-    note_project_directory(m, s);
-    if (cf_get(own, "backup") && !cf_get_bool(own, "backup")) policy_of(m, s)->no_backup = true;
+    record_project_directory(m, s);
+    if (cf_get(own, "backup") && !cf_get_bool(own, "backup"))
+        get_or_create_policy(m, s)->no_backup = true;
     if (!x) return;
-    Orlop__SnapshotPolicy *p = policy_of(m, s);
-    p->before = snapshot_hook(m, cf_get(x, "before"));
-    p->after = snapshot_hook(m, cf_get(x, "after"));
+    Orlop__SnapshotPolicy *p = get_or_create_policy(m, s);
+    p->before = convert_snapshot_hook(m, cf_get(x, "before"));
+    p->after = convert_snapshot_hook(m, cf_get(x, "after"));
     cf_m_texts(m, cf_get(x, "copies"), &p->copies, &p->n_copies);
     read_binds(m, s, cf_get(x, "binds"));
     p->verify = cf_m_schedule(m, cf_get(x, "verify"));
@@ -82,7 +84,7 @@ void cf_m_snapshot(struct cf_manifest *m, Orlop__Service *s, const struct cf_nod
     if (!text && !*p->verify) return;
     p->schedule = cf_m_schedule(m, text);
     p->zone = cf_m_zone(m, zone);
-    if (text && !read_keep(m, keep ? keep->s : "7d", p))
+    if (text && !parse_retention(m, keep ? keep->s : "7d", p))
         cf_issue(m->c, keep, "value",
                  "invalid retention \"%.40s\": use an age such as 7d, or a count from 1 to %d",
                  keep->s, SCHEDULE_SNAPSHOTS_MAX);

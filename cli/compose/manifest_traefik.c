@@ -18,7 +18,7 @@ struct traefik {
     bool requested; /* by `route: traefik` */
     struct traefik_labels labels;
     struct traefik_candidates candidates;
-    const char *error; /* the first one */
+    const char *error; /* the first error */
     const struct cf_node *error_at;
 };
 
@@ -34,8 +34,8 @@ struct router {
     int64_t priority;
 };
 
-printf_like(3, 4) static void traefik_fails(struct traefik *t, const struct cf_node *at,
-                                            const char *fmt, ...) {
+printf_like(3, 4) static void record_traefik_error(struct traefik *t, const struct cf_node *at,
+                                                   const char *fmt, ...) {
     char text[CF_PATH];
     va_list ap;
     if (t->error) return;
@@ -70,25 +70,26 @@ static void check_label_keys(struct traefik *t, const struct cf_node *labels, co
                          cf_printf(t->m->c, "Orlop's routes ignore traefik.%s%s%s", section,
                                    *section ? "*." : "", kind));
         else if (!find_pattern(e->key, known))
-            traefik_fails(t, e->value, "traefik.%s%.60s%s%.80s is not supported", section, name,
-                          *section ? "." : "", e->key);
+            record_traefik_error(t, e->value, "traefik.%s%.60s%s%.80s is not supported", section,
+                                 name, *section ? "." : "", e->key);
     }
 }
 
 /* --- a router's service ---------------------------------------------------------------------- */
 
 /* The name of the service that the router names, or of the only one; "" if there is none. */
-static const char *find_backend(struct traefik *t, struct router *r) {
+static const char *find_backend_service_name(struct traefik *t, struct router *r) {
     const struct cf_node *named = cf_get(r->labels, "service"), *all = t->labels.services;
     if (!named && all->n > 1)
-        traefik_fails(t, r->labels, "router %.60s names no service, and there are several",
-                      r->name);
+        record_traefik_error(t, r->labels, "router %.60s names no service, and there are several",
+                             r->name);
     if (!named) return all->n ? all->entries[0].key : "";
-    const char *name = traefik_name(t->m->c, named->s);
+    const char *name = traefik_normalize_name(t->m->c, named->s);
     r->no_service = str_eq(name, "noop@internal");
     if (!r->no_service && !cf_get(all, name))
-        traefik_fails(t, named, "router %.60s leads to %.60s, which these labels do not define",
-                      r->name, name);
+        record_traefik_error(t, named,
+                             "router %.60s leads to %.60s, which these labels do not define",
+                             r->name, name);
     return r->no_service && all->n ? all->entries[0].key : name;
 }
 
@@ -104,7 +105,7 @@ static uint32_t lowest_port(const Orlop__Service *s) {
     return lowest;
 }
 
-static bool has_label_below(const struct cf_node *labels, const char *prefix) {
+static bool has_label_with_prefix(const struct cf_node *labels, const char *prefix) {
     for (uint32_t i = 0; labels && i < labels->n; i++)
         if (str_starts(labels->entries[i].key, prefix)) return true;
     return false;
@@ -115,7 +116,7 @@ static bool has_label_below(const struct cf_node *labels, const char *prefix) {
 static Orlop__RouteSticky *read_sticky(struct traefik *t, const struct cf_node *labels) {
     const char *name = cf_get_str(labels, COOKIE ".name");
     const char *same_site = cf_get_str(labels, COOKIE ".samesite");
-    if (!traefik_is_true(cf_get(labels, COOKIE)) && !has_label_below(labels, COOKIE "."))
+    if (!traefik_is_true(cf_get(labels, COOKIE)) && !has_label_with_prefix(labels, COOKIE "."))
         return NULL;
     Orlop__RouteSticky *sticky = cf_m_alloc(t->m, sizeof *sticky);
     orlop__route_sticky__init(sticky);
@@ -142,24 +143,24 @@ static void read_backend(struct traefik *t, struct router *r) {
         NULL};
     static const char *const ignored[] = {"loadbalancer.healthcheck.*",
                                           "loadbalancer.serverstransport", NULL};
-    const char *name = find_backend(t, r);
+    const char *name = find_backend_service_name(t, r);
     const struct cf_node *labels = cf_get(t->labels.services, name);
     const struct cf_node *port = cf_get(labels, "loadbalancer.server.port");
     const struct cf_node *scheme = cf_get(labels, "loadbalancer.server.scheme");
     Orlop__Route *b = &r->backend;
     check_label_keys(t, labels, "http.services.", name, known, ignored);
     if (traefik_is_false(cf_get(labels, "loadbalancer.passhostheader")))
-        traefik_fails(t, labels, "passhostheader=false is not supported");
+        record_traefik_error(t, labels, "passhostheader=false is not supported");
     b->port = lowest_port(t->s);
     if (port && str_to_u32(port->s, UINT16_MAX, &b->port) < 0)
-        traefik_fails(t, port, "invalid port \"%.40s\"", port->s);
+        record_traefik_error(t, port, "invalid port \"%.40s\"", port->s);
     b->default_port = !port && !b->port;
     if (b->default_port) b->port = ROUTE_HTTP_PORT;
     b->h2c = scheme && str_eq(scheme->s, "h2c");
     b->https_backend = scheme && str_eq(scheme->s, "https");
     if (scheme && !b->h2c && !b->https_backend && !str_eq(scheme->s, "http"))
-        traefik_fails(t, scheme, "the backend scheme must be http, https or h2c, not %.40s",
-                      scheme->s);
+        record_traefik_error(t, scheme, "the backend scheme must be http, https or h2c, not %.40s",
+                             scheme->s);
     r->effect.options.sticky = read_sticky(t, labels);
 }
 
@@ -172,15 +173,15 @@ static void read_entry_points(struct traefik *t, struct router *r) {
     const char *list = cf_get_str(r->labels, "entrypoints");
     const char *options = cf_get_str(r->labels, "tls.options");
     for (const char *name; (name = traefik_next_item(t->m->c, &list));) {
-        name = traefik_name(t->m->c, name);
+        name = traefik_normalize_name(t->m->c, name);
         r->http |= cf_is_word(name, plain);
         r->https |= cf_is_word(name, secure);
         if (!cf_is_word(name, secure) && !cf_is_word(name, plain))
-            traefik_fails(t, cf_get(r->labels, "entrypoints"),
-                          "the entry point %.60s is neither web nor websecure", name);
+            record_traefik_error(t, cf_get(r->labels, "entrypoints"),
+                                 "the entry point %.60s is neither web nor websecure", name);
     }
     if (!r->http && !r->https) r->http = r->https = true;
-    if (traefik_is_true(cf_get(r->labels, "tls")) || has_label_below(r->labels, "tls.")) {
+    if (traefik_is_true(cf_get(r->labels, "tls")) || has_label_with_prefix(r->labels, "tls.")) {
         r->http = false;
         r->https = true;
     }
@@ -188,7 +189,7 @@ static void read_entry_points(struct traefik *t, struct router *r) {
         r->effect.problem = "tls.options is not supported, and may require client certificates";
 }
 
-static const char *origin_of(struct cf_manifest *m, const Orlop__Route *route, bool https) {
+static const char *format_origin_url(struct cf_manifest *m, const Orlop__Route *route, bool https) {
     return cf_printf(m->c, "%s://%s/", https ? "https" : "http", route->host);
 }
 
@@ -199,7 +200,8 @@ static bool has_simple_redirect(struct cf_manifest *m, const struct router *r,
     const Orlop__RouteRegexRule *rule = route->options->redirect_rules[0];
     const char *target;
     for (int https = !r->http; https <= r->https; https++)
-        if (traefik_redirect(m->c, rule->regex, rule->replacement, origin_of(m, route, https),
+        if (traefik_redirect(m->c, rule->regex, rule->replacement,
+                             format_origin_url(m, route, https),
                              &target) == TRAEFIK_REDIRECT_UNSUPPORTED)
             return false;
     return true;
@@ -207,7 +209,7 @@ static bool has_simple_redirect(struct cf_manifest *m, const struct router *r,
 
 static void simplify_redirect(struct cf_manifest *m, bool https, Orlop__Route *route) {
     const Orlop__RouteRegexRule *rule = route->options->redirect_rules[0];
-    const char *target = NULL, *origin = origin_of(m, route, https);
+    const char *target = NULL, *origin = format_origin_url(m, route, https);
     enum traefik_redirect kind =
         traefik_redirect(m->c, rule->regex, rule->replacement, origin, &target);
     route->options->n_redirect_rules = 0;
@@ -223,7 +225,7 @@ static void simplify_redirect(struct cf_manifest *m, bool https, Orlop__Route *r
     redirect->to = cf_m_text(m, target);
     redirect->keep_path = keep_path;
     redirect->permanent = rule->permanent;
-    route->options->n_strip_prefixes = 0; /* they follow the redirect */
+    route->options->n_strip_prefixes = 0; /* prefix stripping would come after the redirect */
 }
 
 static void set_route_options(struct traefik *t, struct router *r, bool https,
@@ -235,9 +237,10 @@ static void set_route_options(struct traefik *t, struct router *r, bool https,
     route->http = r->effect.http;
     if (!problem && has_simple_redirect(t->m, r, route)) simplify_redirect(t->m, https, route);
     o->redirects_only = r->no_service && o->n_redirect_rules;
-    route_options_close_for_older(o);
+    route_options_disable_on_old_nodes(o);
     if (!problem && route_options_check(o, &err) < 0) problem = err.text;
-    if (problem && t->requested) traefik_fails(t, r->labels, "router %.60s: %s", r->name, problem);
+    if (problem && t->requested)
+        record_traefik_error(t, r->labels, "router %.60s: %s", r->name, problem);
     if (!problem && r->no_service && !o->redirect && !o->redirects_only)
         problem = "its service is noop@internal";
     if (problem) {
@@ -250,8 +253,8 @@ static void set_route_options(struct traefik *t, struct router *r, bool https,
     if (!orlop__route_options__get_packed_size(o)) route->options = NULL;
 }
 
-static void add_candidate(struct traefik *t, struct router *r, const struct traefik_match *match,
-                          bool https) {
+static void add_route_candidate(struct traefik *t, struct router *r,
+                                const struct traefik_match *match, bool https) {
     struct traefik_candidates *all = &t->candidates;
     Orlop__Route *route = cf_m_route(t->m, match->host, match->path);
     struct err err;
@@ -267,20 +270,21 @@ static void add_candidate(struct traefik *t, struct router *r, const struct trae
     route->https_backend = r->backend.https_backend;
     route->of_labels = !t->requested;
     set_route_options(t, r, https, route);
-    if (route_check(route, &err) < 0) traefik_fails(t, cf_get(r->labels, "rule"), "%s", err.text);
+    if (route_check(route, &err) < 0)
+        record_traefik_error(t, cf_get(r->labels, "rule"), "%s", err.text);
     if (all->n == array_len(all->v))
-        traefik_fails(t, r->labels, "its routers have too many hosts and paths");
+        record_traefik_error(t, r->labels, "its routers have too many hosts and paths");
     else
         all->v[all->n++] = (struct traefik_candidate){route, https, r->has_priority, r->priority};
 }
 
-/* The default, also for 0, is the length of the rule. */
+/* If the priority is unset or 0, it is the length of the rule. */
 static void read_priority(struct traefik *t, struct router *r, const char *rule) {
     const struct cf_node *label = cf_get(r->labels, "priority");
     bool negative = label && *label->s == '-';
     uint64_t n = 0;
     if (label && str_to_u64(label->s + negative, INT64_MAX, &n) < 0)
-        traefik_fails(t, label, "invalid priority \"%.40s\"", label->s);
+        record_traefik_error(t, label, "invalid priority \"%.40s\"", label->s);
     r->has_priority = n != 0;
     r->priority = !n ? (int64_t) strlen(rule) : negative ? -(int64_t) n : (int64_t) n;
 }
@@ -295,7 +299,7 @@ static void read_router(struct traefik *t, const char *name, const struct cf_nod
     struct traefik_matches matches = {0};
     const char *problem = rule ? traefik_rule(t->m->c, rule->s, &matches) : "is missing";
     if (problem) {
-        traefik_fails(t, rule ? rule : labels, "the rule of router %.60s %s", name, problem);
+        record_traefik_error(t, rule ? rule : labels, "the rule of router %.60s %s", name, problem);
         return;
     }
     check_label_keys(t, labels, "http.routers.", name, known, ignored);
@@ -308,8 +312,8 @@ static void read_router(struct traefik *t, const char *name, const struct cf_nod
         r.effect.http != ORLOP__ROUTE__HTTP__SERVE)
         return;
     for (size_t i = 0; i < matches.n && !t->error; i++) {
-        if (r.http) add_candidate(t, &r, &matches.v[i], false);
-        if (r.https) add_candidate(t, &r, &matches.v[i], true);
+        if (r.http) add_route_candidate(t, &r, &matches.v[i], false);
+        if (r.https) add_route_candidate(t, &r, &matches.v[i], true);
     }
     if (r.closed && !t->error) cf_warn(t->m->c, rule, "traefik", "requests get 503: %s", r.closed);
 }
@@ -318,7 +322,7 @@ static void add_merged_route(struct traefik *t, const Orlop__Route *place) {
     for (size_t i = 0; i < t->s->n_routes; i++)
         if (route_same_place(t->s->routes[i], place)) return;
     if (t->s->n_routes == ROUTES_OF_SERVICE_MAX)
-        traefik_fails(t, NULL, "a service has at most %d routes", ROUTES_OF_SERVICE_MAX);
+        record_traefik_error(t, NULL, "a service has at most %d routes", ROUTES_OF_SERVICE_MAX);
     CF_M_ADD(t->m, t->s->routes, t->s->n_routes, traefik_merge(t->m, &t->candidates, place));
 }
 
@@ -339,15 +343,17 @@ static void convert_labels(struct traefik *t) {
     const struct cf_node *routers = t->labels.routers;
     struct err err;
     check_label_keys(t, t->labels.other, "", "", known, ignored);
-    if (!routers->n) traefik_fails(t, NULL, "no label traefik.http.routers.NAME.rule names a host");
+    if (!routers->n)
+        record_traefik_error(t, NULL, "no label traefik.http.routers.NAME.rule names a host");
     for (uint32_t i = 0; i < routers->n && !t->error; i++)
         read_router(t, routers->entries[i].key, routers->entries[i].value);
     for (size_t i = 0; i < t->candidates.n && !t->error; i++) {
         add_merged_route(t, t->candidates.v[i].route);
         add_wildcard_paths(t, t->candidates.v[i].route);
     }
-    if (!t->s->n_routes) traefik_fails(t, NULL, "its routers only redirect to HTTPS");
-    if (route_check_target(t->m->app, t->s, &err) < 0) traefik_fails(t, NULL, "%s", err.text);
+    if (!t->s->n_routes) record_traefik_error(t, NULL, "its routers only redirect to HTTPS");
+    if (route_check_service_is_routable(t->m->app, t->s, &err) < 0)
+        record_traefik_error(t, NULL, "%s", err.text);
     if (!t->error && !t->requested && !cf_get(t->labels.other, "enable"))
         cf_warn(t->m->c, routers->entries[0].value, "traefik",
                 "these labels define a route although traefik.enable is not set: set it to true or "
@@ -356,7 +362,7 @@ static void convert_labels(struct traefik *t) {
 
 /* --- labels that are meant for a real Traefik ------------------------------------------------ */
 
-static bool has_traefik(const struct cf_node *services) {
+static bool has_traefik_service(const struct cf_node *services) {
     for (uint32_t i = 0; services && i < services->n; i++) {
         const char *image = cf_get_str(services->entries[i].value, "image");
         const char *last = image && strrchr(image, '/') ? strrchr(image, '/') + 1 : image;
@@ -367,7 +373,7 @@ static bool has_traefik(const struct cf_node *services) {
     return false;
 }
 
-static bool is_on_shared_network(const struct traefik *t) {
+static bool is_on_external_network(const struct traefik *t) {
     const Orlop__App *app = t->m->app;
     for (size_t i = 0; i < t->s->n_networks; i++)
         for (size_t k = 0; k < app->n_networks; k++)
@@ -380,10 +386,10 @@ static bool is_on_shared_network(const struct traefik *t) {
 /* Traefik's static configuration can add authentication that the labels do not show, so the user must opt in. */
 static const char *reason_to_opt_in(const struct traefik *t) {
     const struct compose_project *c = t->m->c;
-    if (has_traefik(cf_get(t->m->model, "services")) || has_traefik(c->unselected) ||
-        has_traefik(c->inactive))
+    if (has_traefik_service(cf_get(t->m->model, "services")) ||
+        has_traefik_service(c->unselected) || has_traefik_service(c->inactive))
         return "the app runs its own Traefik";
-    return is_on_shared_network(t) ? "a Traefik on its external network may serve them" : NULL;
+    return is_on_external_network(t) ? "a Traefik on its external network may serve them" : NULL;
 }
 
 void cf_m_traefik(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *service,

@@ -24,7 +24,7 @@ static const struct {
     {BRIDGE "gateway_mode_ipv6", "nat", "outbound traffic is always masqueraded"},
 };
 
-static bool has_value(const char *text, const char *value) {
+static bool option_value_equals(const char *text, const char *value) {
     return strcasecmp(str_eq(text, "1") ? "true" : str_eq(text, "0") ? "false" : text, value) == 0;
 }
 
@@ -45,9 +45,9 @@ static const char *apply_option(Orlop__Network *n, const char *key, char *value)
     }
     for (size_t i = 0; i < array_len(fixed); i++)
         if (str_eq(key, fixed[i].key))
-            return has_value(value, fixed[i].value) ? NULL : fixed[i].why;
+            return option_value_equals(value, fixed[i].value) ? NULL : fixed[i].why;
     if (str_eq(key, "com.docker.network.enable_ipv6"))
-        return has_value(value, n->ipv6 ? "true" : "false")
+        return option_value_equals(value, n->ipv6 ? "true" : "false")
                    ? NULL
                    : "it must agree with `enable_ipv6` or --ipv6";
     if (str_eq(key, "com.docker.network.driver.mtu")) return set_mtu(n, value);

@@ -18,7 +18,7 @@ bool owner_is_trusted(uid_t owner) {
            (sudo && str_to_u32(sudo, UINT32_MAX - 1, &sudo_uid) == 0 && owner == sudo_uid);
 }
 
-int owner_check(const char *path) {
+int owner_check_not_planted(const char *path) {
     char copy[PATH_MAX];
     struct stat st, dir;
     if (lstat(path, &st) < 0) return -ENOENT;

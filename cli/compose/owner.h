@@ -10,6 +10,6 @@
 bool owner_is_trusted(uid_t owner);
 /* -EPERM: PATH is in a shared directory and has an untrusted owner; -ENOENT. Other users cannot replace a file that
  * passes. */
-int owner_check(const char *path);
+int owner_check_not_planted(const char *path);
 
 #endif

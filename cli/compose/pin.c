@@ -14,13 +14,13 @@ static void set_image(struct compose_project *c, void *arg) {
     cf_put(c, s, "image", cf_new_str(c, cf_strdup(c, p->image), s));
 }
 
-int compose_pin(struct compose_project *c, const char *service, const char *image) {
+int compose_pin_image(struct compose_project *c, const char *service, const char *image) {
     struct pin p = {service, image};
     if (!cf_get(cf_get(c->model, "services"), service)) return -ENOENT;
     return cf_guard(c, set_image, &p);
 }
 
-static void keep_images(struct compose_project *c, void *arg) {
+static void reduce_model_to_images(struct compose_project *c, void *arg) {
     const struct cf_node *services = cf_get(c->model, "services");
     struct cf_node *kept = cf_new(c, CF_MAP, services), *model = cf_new(c, CF_MAP, c->model);
     (void) arg;
@@ -35,6 +35,6 @@ static void keep_images(struct compose_project *c, void *arg) {
     c->model = model;
 }
 
-int compose_keep_images(struct compose_project *c) {
-    return cf_guard(c, keep_images, NULL);
+int compose_reduce_to_images(struct compose_project *c) {
+    return cf_guard(c, reduce_model_to_images, NULL);
 }

@@ -26,7 +26,7 @@ bool pre_start_is_step(const char *name, const struct strv *services) {
     return false;
 }
 
-int pre_start_select(const Orlop__App *app, struct strv *services) {
+int pre_start_add_to_selection(const Orlop__App *app, struct strv *services) {
     for (size_t i = 0; i < app->n_services; i++) {
         const Orlop__Service *s = app->services[i];
         if (!*s->pre_start_of || !strv_has(services, s->pre_start_of)) continue;
@@ -46,8 +46,8 @@ const Orlop__Service *pre_start_image_owner(const Orlop__App *app, const Orlop__
     return owner && str_eq(owner->image, s->image) ? owner : NULL;
 }
 
-struct compose_pull pre_start_pull_of(const struct compose_project *p, const Orlop__App *app,
-                                      const Orlop__Service *s) {
+struct compose_pull pre_start_pull_policy(const struct compose_project *p, const Orlop__App *app,
+                                          const Orlop__Service *s) {
     struct compose_pull policy = compose_pull_of(p, *s->pre_start_of ? s->pre_start_of : s->name);
     if (*s->pre_start_of &&
         !pre_start_image_owner(app, s)) { /* only the service's image is built */
@@ -57,7 +57,7 @@ struct compose_pull pre_start_pull_of(const struct compose_project *p, const Orl
     return policy;
 }
 
-void pre_start_skip(const Orlop__App *app, Orlop__Service *service) {
+void pre_start_drop_dependencies(const Orlop__App *app, Orlop__Service *service) {
     size_t n = 0;
     for (size_t i = 0; i < service->n_depends_on; i++) {
         const Orlop__Service *s = find_service(app, service->depends_on[i]->service);

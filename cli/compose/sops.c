@@ -21,7 +21,7 @@ bool sops_is_encrypted(const char *data, size_t len) {
 }
 
 /* Users name files freely, such as secrets.enc, so the metadata decides. SOPS stores other files as JSON. */
-const char *sops_type_of(const char *name, const char *data) {
+const char *sops_detect_format(const char *name, const char *data) {
     const char *first = data + strspn(data, " \t\r\n");
     if (strstr(data, "\nsops_mac=") || str_starts(data, "sops_mac=")) return "dotenv";
     if (strstr(data, "\n[sops]")) return "ini";

@@ -17,7 +17,7 @@
 /* Whether DATA has an encrypted value. */
 bool sops_is_encrypted(const char *data, size_t len);
 /* The format that sops calls DATA's: dotenv, ini, json, yaml or binary. NAME is that of its file. */
-const char *sops_type_of(const char *name, const char *data);
+const char *sops_detect_format(const char *name, const char *data);
 
 /* *RET has a NUL after its *RET_LEN bytes; free it with mem_free. */
 typedef int sops_decrypt_fn(const char *data, size_t len, const char *input_type,

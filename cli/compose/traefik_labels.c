@@ -65,7 +65,7 @@ const char *traefik_next_item(struct compose_project *c, const char **list) {
     return n ? cf_strndup(c, item, n) : NULL;
 }
 
-const char *traefik_name(struct compose_project *c, const char *reference) {
+const char *traefik_normalize_name(struct compose_project *c, const char *reference) {
     char *name = lower_copy(c, reference);
     if (str_ends(name, "@docker") || str_ends(name, "@swarm")) *strrchr(name, '@') = 0;
     return name;

@@ -25,7 +25,7 @@ bool traefik_is_false(const struct cf_node *label);
 /* Removes and returns the first item of the comma-separated *LIST, which may be NULL. NULL at its end. */
 const char *traefik_next_item(struct compose_project *c, const char **list);
 /* The name in a reference such as "Auth@docker". */
-const char *traefik_name(struct compose_project *c, const char *reference);
+const char *traefik_normalize_name(struct compose_project *c, const char *reference);
 
 /* --- traefik_middlewares.c --- */
 

@@ -19,7 +19,8 @@ static bool route_covers(const Orlop__Route *a, const Orlop__Route *b) {
 
 static bool restricts_access(const Orlop__Route *r) {
     const Orlop__RouteOptions *o = r->options;
-    return o && (route_options_closed(o) || o->n_allow || o->basic_auth || o->forward_auth);
+    return o &&
+           (route_options_disabled_reason(o) || o->n_allow || o->basic_auth || o->forward_auth);
 }
 
 /* The default priority is the rule's length, by which a general rule with many hosts hides a specific one by accident.
@@ -42,7 +43,8 @@ static const Orlop__Route *choose_router(const struct traefik_candidates *all,
     return best ? best->route : NULL;
 }
 
-static bool same_handling(struct compose_project *c, const Orlop__Route *a, const Orlop__Route *b) {
+static bool same_backend_and_options(struct compose_project *c, const Orlop__Route *a,
+                                     const Orlop__Route *b) {
     if (a->port != b->port || a->h2c != b->h2c || a->https_backend != b->https_backend)
         return false;
     if (!a->options || !b->options) return a->options == b->options;
@@ -69,7 +71,7 @@ Orlop__Route *traefik_merge(struct cf_manifest *m, const struct traefik_candidat
     r->plain = serves_http && !https;
     r->self_signed = !r->plain;
     r->http = http ? http->http : ORLOP__ROUTE__HTTP__REDIRECT;
-    if (serves_http && (!https || !same_handling(m->c, http, https)))
+    if (serves_http && (!https || !same_backend_and_options(m->c, http, https)))
         r->http = ORLOP__ROUTE__HTTP__REDIRECT;
     return r;
 }

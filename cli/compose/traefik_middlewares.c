@@ -80,7 +80,7 @@ static const char *translate_forward_auth(struct middleware *w) {
         return "needs an address of the form http://SERVICE:PORT/PATH";
     take_list(w, "authresponseheaders", &o->forward_auth->copy_headers,
               &o->forward_auth->n_copy_headers);
-    (void) take_label(w, "trustforwardheader"); /* the cluster's trusted proxies decide that */
+    (void) take_label(w, "trustforwardheader"); /* the cluster's trusted proxy list applies */
     (void) take_label(w, "maxresponsebodysize");
     return NULL;
 }
@@ -238,14 +238,14 @@ static const char *translate_headers(struct middleware *w) {
     return take_cors(w);
 }
 
-static void translate_list(struct translation *t, const char *list);
+static void translate_middleware_list(struct translation *t, const char *list);
 
 static const char *translate_chain(struct middleware *w) {
-    translate_list(w->t, take_text(w, "middlewares", NULL));
+    translate_middleware_list(w->t, take_text(w, "middlewares", NULL));
     return NULL;
 }
 
-/* For those that affect neither who has access nor what the service receives. */
+/* For middlewares that affect neither access control nor what the service receives. */
 static const char *ignore_middleware(struct middleware *w) {
     cf_warn_once(
         w->m->c, w->unread->entries[0].value, "traefik",
@@ -278,7 +278,7 @@ static const struct {
     {"stripprefixregex", translate_strip_prefix_regex},
 };
 
-static const char *translate_one(struct translation *t, const struct cf_node *labels) {
+static const char *translate_middleware(struct translation *t, const struct cf_node *labels) {
     struct compose_project *c = t->m->c;
     if (!labels) return "is not defined by the labels of this app";
     if (!labels->n) return "is defined differently by two services";
@@ -294,11 +294,11 @@ static const char *translate_one(struct translation *t, const struct cf_node *la
     return cf_printf(c, "uses %.80s, which is not supported", w.unread->entries[0].key);
 }
 
-static void translate_list(struct translation *t, const char *list) {
+static void translate_middleware_list(struct translation *t, const char *list) {
     struct compose_project *c = t->m->c;
     for (const char *item; !t->effect->problem && (item = traefik_next_item(c, &list));) {
         const char *problem =
-            translate_one(t, traefik_find_middleware(t->m, traefik_name(c, item)));
+            translate_middleware(t, traefik_find_middleware(t->m, traefik_normalize_name(c, item)));
         if (problem) t->effect->problem = cf_printf(c, "middleware %.60s %s", item, problem);
     }
 }
@@ -306,5 +306,5 @@ static void translate_list(struct translation *t, const char *list) {
 void traefik_middlewares(struct cf_manifest *m, const char *list, struct traefik_effect *ret) {
     *ret = (struct traefik_effect){.options = ORLOP__ROUTE_OPTIONS__INIT,
                                    .http = ORLOP__ROUTE__HTTP__SERVE};
-    translate_list(&(struct translation){.m = m, .effect = ret}, list);
+    translate_middleware_list(&(struct translation){.m = m, .effect = ret}, list);
 }

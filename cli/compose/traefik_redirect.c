@@ -56,7 +56,7 @@ static enum prefix_match match_prefix(struct regex_position *at, unsigned option
 }
 
 /* The length of REPLACEMENT's final reference to the first group, or 0. */
-static size_t group_reference(const char *replacement) {
+static size_t trailing_group_reference_len(const char *replacement) {
     return str_ends(replacement, "${1}") ? strlen("${1}")
            : str_ends(replacement, "$1") ? strlen("$1")
                                          : 0;
@@ -73,7 +73,7 @@ enum traefik_redirect traefik_redirect(struct compose_project *c, const char *re
     if (r != PREFIX_MATCHES)
         return r == PREFIX_DIFFERS ? TRAEFIK_REDIRECT_NONE : TRAEFIK_REDIRECT_UNSUPPORTED;
 
-    size_t reference = *at.regex == '(' ? group_reference(replacement) : 0;
+    size_t reference = *at.regex == '(' ? trailing_group_reference_len(replacement) : 0;
     bool keep_path = reference || !*at.regex; /* the part that does not match is not replaced */
     char *target = cf_printf(c, "%.*s%s", (int) (strlen(replacement) - reference), replacement,
                              keep_path ? at.url : "");

@@ -14,7 +14,7 @@ struct rule_reader {
     const char *error; /* the first error */
 };
 
-static void rule_fails(struct rule_reader *r, const char *why) {
+static void record_rule_error(struct rule_reader *r, const char *why) {
     if (!r->error) r->error = why;
 }
 
@@ -28,14 +28,14 @@ static bool accept_token(struct rule_reader *r, const char *word) {
 static void add_match(struct rule_reader *r, struct traefik_matches *to,
                       struct traefik_match match) {
     if (to->n == array_len(to->v)) {
-        rule_fails(r, "has too many hosts and paths");
+        record_rule_error(r, "has too many hosts and paths");
         return;
     }
     to->v[to->n++] = match;
 }
 
 /* Converts an expression for any subdomain, such as ^.+\.example\.org$, to a wildcard host. */
-static const char *wildcard_of(struct rule_reader *r, const char *regex) {
+static const char *regex_to_wildcard_host(struct rule_reader *r, const char *regex) {
     static const char *const any_label[] = {".+", ".*", "[^.]+", "[a-z0-9-]+", "[a-zA-Z0-9-]+"};
     const char *domain = "";
     regex += *regex == '^';
@@ -45,8 +45,8 @@ static const char *wildcard_of(struct rule_reader *r, const char *regex) {
     for (const char *at = host; *at; at++)
         if (!str_starts(at, "\\.") && !str_eq(at, "$")) *to++ = *at;
     *to = 0;
-    if (route_check_pattern(host, NULL) < 0)
-        rule_fails(r, "has a HostRegexp that is not of the form ^.+\\.example\\.org$");
+    if (route_check_host_pattern(host, NULL) < 0)
+        record_rule_error(r, "has a HostRegexp that is not of the form ^.+\\.example\\.org$");
     return host;
 }
 
@@ -59,12 +59,12 @@ static void read_arguments(struct rule_reader *r, enum matcher kind, struct trae
         const char *text = cf_strndup(r->c, r->at, (size_t) (end - r->at));
         r->at = end + 1;
         struct traefik_match match = {.exact = kind == MATCH_PATH};
-        if (kind == MATCH_HOST_REGEXP) text = wildcard_of(r, text);
+        if (kind == MATCH_HOST_REGEXP) text = regex_to_wildcard_host(r, text);
         *(kind == MATCH_HOST || kind == MATCH_HOST_REGEXP ? &match.host : &match.path) = text;
         add_match(r, ret, match);
         if (accept_token(r, ")")) return;
     } while (accept_token(r, ","));
-    rule_fails(r, "cannot be read");
+    record_rule_error(r, "cannot be read");
 }
 
 static void read_alternatives(struct rule_reader *r, unsigned depth, struct traefik_matches *ret);
@@ -80,9 +80,9 @@ static void read_matcher(struct rule_reader *r, unsigned depth, struct traefik_m
         read_arguments(r, MATCH_PATH_PREFIX, ret);
     } else if (depth < RULE_DEPTH && accept_token(r, "(")) {
         read_alternatives(r, depth + 1, ret);
-        if (!accept_token(r, ")")) rule_fails(r, "cannot be read");
+        if (!accept_token(r, ")")) record_rule_error(r, "cannot be read");
     } else {
-        rule_fails(r, "uses more than Host, HostRegexp, Path and PathPrefix");
+        record_rule_error(r, "uses more than Host, HostRegexp, Path and PathPrefix");
     }
 }
 
@@ -92,7 +92,7 @@ static void intersect_matches(struct rule_reader *r, struct traefik_matches *a,
     for (size_t i = 0; i < a->n; i++)
         for (size_t k = 0; k < b->n; k++) {
             if ((a->v[i].host && b->v[k].host) || (a->v[i].path && b->v[k].path))
-                rule_fails(r, "requires two hosts or two paths at once");
+                record_rule_error(r, "requires two hosts or two paths at once");
             struct traefik_match match = a->v[i].path ? a->v[i] : b->v[k];
             match.host = a->v[i].host ? a->v[i].host : b->v[k].host;
             add_match(r, &both, match);
@@ -100,7 +100,7 @@ static void intersect_matches(struct rule_reader *r, struct traefik_matches *a,
     *a = both;
 }
 
-/* Adds to RET. */
+/* Parses the alternatives of a rule, and appends their matches to RET. */
 static void read_alternatives(struct rule_reader *r, unsigned depth, struct traefik_matches *ret) {
     do {
         struct traefik_matches all = {0};
@@ -118,8 +118,8 @@ const char *traefik_rule(struct compose_project *c, const char *rule, struct tra
     struct rule_reader r = {c, rule, NULL};
     ret->n = 0;
     read_alternatives(&r, 0, ret);
-    if (*r.at) rule_fails(&r, "cannot be read");
+    if (*r.at) record_rule_error(&r, "cannot be read");
     for (size_t i = 0; i < ret->n; i++)
-        if (!ret->v[i].host) rule_fails(&r, "needs a Host");
+        if (!ret->v[i].host) record_rule_error(&r, "needs a Host");
     return r.error;
 }

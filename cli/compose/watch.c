@@ -5,7 +5,7 @@
 
 #include "load.h"
 
-static enum compose_watch_action action_of(const char *word) {
+static enum compose_watch_action parse_watch_action(const char *word) {
     static const char *const words[] = {[COMPOSE_WATCH_REBUILD] = "rebuild",
                                         [COMPOSE_WATCH_SYNC] = "sync",
                                         [COMPOSE_WATCH_RESTART] = "restart",
@@ -16,13 +16,13 @@ static enum compose_watch_action action_of(const char *word) {
     return (enum compose_watch_action) i; /* the schema has no others */
 }
 
-static const char **texts(struct compose_project *c, const struct cf_node *seq) {
+static const char **sequence_to_strings(struct compose_project *c, const struct cf_node *seq) {
     const char **list = cf_alloc(c, ((seq ? seq->n : 0) + 1) * sizeof *list);
     for (uint32_t i = 0; seq && i < seq->n; i++) list[i] = seq->items[i]->s;
     return list;
 }
 
-static const char **pairs(struct compose_project *c, const struct cf_node *map) {
+static const char **map_to_env_strings(struct compose_project *c, const struct cf_node *map) {
     const char **list = cf_alloc(c, ((map ? map->n : 0) + 1) * sizeof *list);
     for (uint32_t i = 0; map && i < map->n; i++) {
         const char *value = map->entries[i].value->s;
@@ -66,14 +66,14 @@ static void load_watch_rules(struct compose_project *c, void *arg) {
         const struct cf_node *one = watch->items[i], *exec = cf_get(one, "exec");
         const char *target = cf_get_str(one, "target");
         struct compose_watch *w = &q->list[q->n++];
-        w->action = action_of(cf_get_str(one, "action"));
+        w->action = parse_watch_action(cf_get_str(one, "action"));
         w->path = cf_get_str(one, "path");
         w->target = target ? target : "";
-        w->ignore = texts(c, cf_get(one, "ignore"));
-        w->include = texts(c, cf_get(one, "include"));
+        w->ignore = sequence_to_strings(c, cf_get(one, "ignore"));
+        w->include = sequence_to_strings(c, cf_get(one, "include"));
         w->initial_sync = cf_get_bool(one, "initial_sync");
-        w->exec = texts(c, cf_get(exec, "command"));
-        w->exec_env = pairs(c, cf_get(exec, "environment"));
+        w->exec = sequence_to_strings(c, cf_get(exec, "command"));
+        w->exec_env = map_to_env_strings(c, cf_get(exec, "environment"));
         w->exec_privileged = cf_get_bool(exec, "privileged");
         w->exec_user = cf_get_str(exec, "user");
         w->exec_directory = cf_get_str(exec, "working_dir");
@@ -82,8 +82,8 @@ static void load_watch_rules(struct compose_project *c, void *arg) {
     }
 }
 
-int compose_watch_of(struct compose_project *c, const char *service,
-                     const struct compose_watch **ret, size_t *ret_n) {
+int compose_get_watch_rules(struct compose_project *c, const char *service,
+                            const struct compose_watch **ret, size_t *ret_n) {
     struct watch_query q = {.service = service};
     int r = cf_guard(c, load_watch_rules, &q);
     *ret = q.list;

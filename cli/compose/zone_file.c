@@ -47,20 +47,21 @@ static bool read_block(const uint8_t *p, size_t len, size_t time_bytes, struct b
     return true;
 }
 
-static int64_t time_of(const struct block *b, size_t i) {
+static int64_t transition_time(const struct block *b, size_t i) {
     return (int64_t) big_endian(b->times + 8 * i, 8);
 }
 
-static int32_t offset_before(const struct block *b, size_t i) {
+static int32_t utc_offset_before_transition(const struct block *b, size_t i) {
     return (int32_t) big_endian(b->types + (size_t) TYPE_BYTES * (i ? b->indices[i - 1] : 0), 4);
 }
 
 /* Whether RULE gives the right offset between transitions I - 1 and I. */
 static bool rule_covers_interval(const struct zone *rule, const struct block *b, size_t i) {
-    int64_t from = i ? time_of(b, i - 1) : 0, until;
+    int64_t from = i ? transition_time(b, i - 1) : 0, until;
     if (from < ZONE_FILE_FROM_S) from = ZONE_FILE_FROM_S;
-    return from <= ZONE_LAST_S && zone_offset(rule, from, &until) == offset_before(b, i) &&
-           until >= time_of(b, i);
+    return from <= ZONE_LAST_S &&
+           zone_offset(rule, from, &until) == utc_offset_before_transition(b, i) &&
+           until >= transition_time(b, i);
 }
 
 static int copy_transitions(const struct block *b, struct arena *a, Orlop__Zone *ret,
@@ -69,14 +70,14 @@ static int copy_transitions(const struct block *b, struct arena *a, Orlop__Zone 
     size_t first = 0, end = b->n_times;
     int r = zone_parse(ret, &rule, err);
     if (r < 0) return r;
-    while (first < end && time_of(b, first) <= ZONE_FILE_FROM_S) first++;
+    while (first < end && transition_time(b, first) <= ZONE_FILE_FROM_S) first++;
     while (end > first && rule_covers_interval(&rule, b, end - 1)) end--;
     ret->until_unix_s = arena_alloc(a, (end - first + 1) * sizeof *ret->until_unix_s);
     ret->offset_s = arena_alloc(a, (end - first + 1) * sizeof *ret->offset_s);
     if (!ret->until_unix_s || !ret->offset_s) return -ENOMEM;
     for (size_t i = first; i < end; i++) {
-        ret->until_unix_s[ret->n_until_unix_s++] = time_of(b, i);
-        ret->offset_s[ret->n_offset_s++] = offset_before(b, i);
+        ret->until_unix_s[ret->n_until_unix_s++] = transition_time(b, i);
+        ret->offset_s[ret->n_offset_s++] = utc_offset_before_transition(b, i);
     }
     return zone_parse(ret, &rule, err);
 }
@@ -96,7 +97,7 @@ int zone_file_parse(const uint8_t *data, size_t len, struct arena *a, Orlop__Zon
     return copy_transitions(&b, a, ret, err);
 }
 
-static bool is_name(const char *s) {
+static bool is_valid_zone_name(const char *s) {
     static const char letters[] =
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789/_+-";
     return *s >= 'A' && *s <= 'Z' && !s[strspn(s, letters)] && strlen(s) <= ZONE_NAME_MAX;
@@ -116,17 +117,17 @@ static void preload_directory(int parent, const char *subdir, const char *prefix
         auto_free char *name = mem_printf("%s%s/", prefix, e->d_name);
         auto_free struct iovec *file = mem_zalloc(sizeof *file);
         auto_free char *data = NULL;
-        if (!name || !file || !is_name(name)) continue;
+        if (!name || !file || !is_valid_zone_name(name)) continue;
         int r = fd_read_file(dir, e->d_name, FILE_MAX, &data, &file->iov_len);
         if (r == -EISDIR) preload_directory(dir, e->d_name, name);
         name[strlen(name) - 1] = 0;
         if (r == 0 && map_set(&kept_zones, name, file) == 0)
             steal_ptr(&file)->iov_base = steal_ptr(&data);
     }
-    if (entries) (void) closedir(entries); /* it was only read */
+    if (entries) (void) closedir(entries); /* the directory was only read */
 }
 
-void zone_file_keep_all(void) {
+void zone_file_preload_all(void) {
     preload_directory(AT_FDCWD, zoneinfo_dir(), "");
 }
 
@@ -138,7 +139,8 @@ int zone_file_load(const char *name, struct arena *a, Orlop__Zone **ret, struct 
     size_t len = kept ? kept->iov_len : 0;
     Orlop__Zone *z = arena_alloc(a, sizeof *z);
     if (!path || !z) return -ENOMEM;
-    if (!kept && (!is_name(name) || fd_read_file(AT_FDCWD, path, FILE_MAX, &data, &len) < 0))
+    if (!kept &&
+        (!is_valid_zone_name(name) || fd_read_file(AT_FDCWD, path, FILE_MAX, &data, &len) < 0))
         return err_say(err, -EINVAL,
                        "unknown time zone \"%.64s\" in %.80s (package tzdata): use a name such as "
                        "Europe/Berlin",

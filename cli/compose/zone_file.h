@@ -15,6 +15,6 @@ must_use int zone_file_parse(const uint8_t *data, size_t len, struct arena *a, O
 /* NAME: "Europe/Berlin", below $TZDIR or /usr/share/zoneinfo. */
 must_use int zone_file_load(const char *name, struct arena *a, Orlop__Zone **ret, struct err *err);
 /* Caches all zones permanently, before the process enters a sandbox. */
-void zone_file_keep_all(void);
+void zone_file_preload_all(void);
 
 #endif

@@ -29,34 +29,34 @@ static int open_special_file(const char *path, struct err *err) {
 }
 
 /* Always creates a new file: in a shared directory, another user may hold the old one open. */
-static int open_part(const char *part, mode_t mode, struct err *err) {
+static int create_temporary_file(const char *part, mode_t mode, struct err *err) {
     (void) unlink(part);
     int fd = open(part, O_WRONLY | O_CLOEXEC | O_CREAT | O_EXCL, mode);
     return fd < 0 ? err_set(err, -errno, "cannot write %s", part) : fd;
 }
 
-static bool is_same(const struct stat *a, const struct stat *b) {
+static bool is_same_inode(const struct stat *a, const struct stat *b) {
     return a->st_dev == b->st_dev && a->st_ino == b->st_ino;
 }
 
 /* Detects a symlink such as /dev/stdout, which must not be replaced when stdout is a regular
  * file. */
-static bool leads_to_output(const char *path) {
+static bool is_symlink_to_stdout(const char *path) {
     struct stat st, out;
     return stat(path, &st) == 0 && S_ISREG(st.st_mode) && fstat(STDOUT_FILENO, &out) == 0 &&
-           is_same(&st, &out) && lstat(path, &st) == 0 && S_ISLNK(st.st_mode);
+           is_same_inode(&st, &out) && lstat(path, &st) == 0 && S_ISLNK(st.st_mode);
 }
 
 int atomic_file_open(struct atomic_file *f, const char *path, mode_t mode, struct err *err) {
     struct stat st;
-    if (leads_to_output(path)) {
+    if (is_symlink_to_stdout(path)) {
         *f = (struct atomic_file){.path = path, .fd = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 3)};
         return f->fd < 0 ? err_set(err, -errno, "cannot write %s", path) : 0;
     }
     bool itself = stat(path, &st) == 0 && !S_ISREG(st.st_mode);
     *f = (struct atomic_file){.path = path};
     if (!itself) f->part = need(mem_printf("%s.part", path));
-    f->fd = itself ? open_special_file(path, err) : open_part(f->part, mode, err);
+    f->fd = itself ? open_special_file(path, err) : create_temporary_file(f->part, mode, err);
     if (f->fd >= 0) return 0;
     int r = f->fd;
     f->fd = -1;
@@ -65,7 +65,7 @@ int atomic_file_open(struct atomic_file *f, const char *path, mode_t mode, struc
     return r;
 }
 
-int atomic_file_open_over(struct atomic_file *f, const char *path, struct err *err) {
+int atomic_file_open_in_place(struct atomic_file *f, const char *path, struct err *err) {
     struct stat was, st;
     if (lstat(path, &was) < 0) return atomic_file_open(f, path, 0666, err);
     bool link = S_ISLNK(was.st_mode), file = S_ISREG(was.st_mode);
@@ -75,7 +75,7 @@ int atomic_file_open_over(struct atomic_file *f, const char *path, struct err *e
     auto_fd int fd = open(path, O_WRONLY | O_CLOEXEC | (link ? O_CREAT : O_NOFOLLOW), 0666);
     if (fd < 0 || lstat(path, &st) < 0 || (file && fstat(fd, &st) < 0))
         return err_set(err, -errno, "cannot write %s", path);
-    if (!is_same(&was, &st) || st.st_uid != was.st_uid)
+    if (!is_same_inode(&was, &st) || st.st_uid != was.st_uid)
         return err_say(err, -EEXIST, "%s was replaced while it was opened", path);
     *f = (struct atomic_file){.path = path, .fd = steal_fd(&fd), .over = true};
     return 0;

@@ -19,7 +19,7 @@ struct atomic_file {
 must_use int atomic_file_open(struct atomic_file *f, const char *path, mode_t mode,
                               struct err *err);
 /* The same, but overwrites the user's own file, or own symlink's target, in place. */
-must_use int atomic_file_open_over(struct atomic_file *f, const char *path, struct err *err);
+must_use int atomic_file_open_in_place(struct atomic_file *f, const char *path, struct err *err);
 /* Commits the file if R is 0; otherwise deletes the temporary file. Returns R or a new error. */
 must_use int atomic_file_end(struct atomic_file *f, int r, struct err *err);
 

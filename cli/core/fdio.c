@@ -19,7 +19,7 @@ enum { READ_CHUNK = 64 << 10, QUEUE_MAX = 64 << 20 };
 
 static int watch_open(struct watch *w, uv_loop_t *loop, int fd, bool write) {
     *w = (struct watch){.ready = -1};
-    auto_fd int ep = os_readiness_open(fd, write);
+    auto_fd int ep = os_open_readiness_poller(fd, write);
     if (ep < 0) return ep == -EPERM ? 0 : ep;
     int r = uv_poll_init(loop, &w->poll, ep);
     if (r < 0) return r;
@@ -163,7 +163,7 @@ int outlet_write(struct outlet *out, const void *data, size_t n) {
     if (!out->watching && !out->error) {
         out->watching = true;
         (void) uv_poll_start(&out->watch.poll, UV_READABLE,
-                             on_writable); /* see os_readiness_open */
+                             on_writable); /* see os_open_readiness_poller */
     }
     return out->error;
 }

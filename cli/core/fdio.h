@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Non-blocking I/O on inherited descriptors, so that a stalled terminal or pager cannot stop heartbeats. The shell
- * shares them, so O_NONBLOCK cannot be set: they are polled through os_readiness_open, and reopened for writing where
+ * shares them, so O_NONBLOCK cannot be set: they are polled through os_open_readiness_poller, and reopened for writing where
  * possible. */
 #ifndef ORLOP_CLI_CORE_FDIO_H
 #define ORLOP_CLI_CORE_FDIO_H

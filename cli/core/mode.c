@@ -19,7 +19,7 @@ const struct mode *mode_of(const struct cli *cli) {
     return &modes[cli->called];
 }
 
-const char *mode_missing_command(const char *verb) {
+const char *mode_why_command_unsupported(const char *verb) {
     static const struct {
         const char *verb, *why;
     } missing[] = {
@@ -31,7 +31,7 @@ const char *mode_missing_command(const char *verb) {
     return NULL;
 }
 
-int mode_exit(const struct cli *cli, int code) {
+int mode_translate_exit_code(const struct cli *cli, int code) {
     enum { DOCKER_NO_FILE = 14, DOCKER_FILE = 15, DOCKER_USAGE = 16 };
     if (!mode_of(cli)->docker_codes || cli->code_is_the_commands) return code;
     if (cli->no_file && (code == EXIT_MANIFEST || code == EXIT_USAGE)) return DOCKER_NO_FILE;

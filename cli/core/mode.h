@@ -18,8 +18,8 @@ struct mode {
 
 const struct mode *mode_of(const struct cli *cli);
 /* Explains why a Docker Compose command is unsupported; NULL for any other name. */
-const char *mode_missing_command(const char *verb);
+const char *mode_why_command_unsupported(const char *verb);
 /* Translates CODE to the current mode's exit code. */
-int mode_exit(const struct cli *cli, int code);
+int mode_translate_exit_code(const struct cli *cli, int code);
 
 #endif

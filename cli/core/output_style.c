@@ -33,7 +33,7 @@ bool style_colored(int fd) {
     return isatty(fd) && !getenv("NO_COLOR");
 }
 
-bool style_redrawn(int fd) {
+bool style_can_redraw_progress(int fd) {
     const char *term = getenv("TERM");
     if (looks.redrawn != AUTO) return looks.redrawn == ALWAYS;
     return looks.ansi != NEVER && isatty(fd) && term && !str_eq(term, "dumb");

@@ -10,7 +10,7 @@
 /* NULL means auto-detect. Returns -EINVAL for an unknown value. */
 must_use int style_set(const char *ansi, const char *progress, struct err *err);
 bool style_colored(int fd);
-bool style_redrawn(int fd); /* progress is redrawn in place */
-bool style_quiet(void);     /* progress is hidden */
+bool style_can_redraw_progress(int fd); /* progress is redrawn in place */
+bool style_quiet(void);                 /* progress is hidden */
 
 #endif

@@ -17,7 +17,7 @@ must_use int project_load(struct cli *cli, const struct compose_options *extra,
 must_use int project_load_quietly(struct cli *cli, const struct compose_options *extra,
                                   struct compose_project **ret);
 
-/* Freezes the files that containers can write (compose_freeze). A command that redeploys automatically calls this
+/* Freezes the files that containers can write (compose_freeze_writable_files). A command that redeploys automatically calls this
  * before its first load. The command's caller frees cli->held. */
 void project_freeze(struct cli *cli, const struct strv *services);
 

@@ -31,7 +31,7 @@ const struct schema docker_build_schema[] = {
 
 /* --- options ----------------------------------------------------------------------------------- */
 
-static bool is_among(const char *names, const char *name) {
+static bool word_list_contains(const char *names, const char *name) {
     auto_free char *word = need(mem_printf(" %s ", name));
     return strstr(names, word) != NULL;
 }
@@ -48,9 +48,9 @@ static void drop_nulls(json_t *object) {
 
 /* Parameters that are neither strings nor flags are JSON, such as "0", "null" or "{}". */
 static json_t *parse_parameter(const char *name, const char *text) {
-    if (is_among(" t extrahosts dockerfile target networkmode platform version ", name))
+    if (word_list_contains(" t extrahosts dockerfile target networkmode platform version ", name))
         return json_string(text);
-    if (is_among(" nocache pull q rm forcerm ", name))
+    if (word_list_contains(" nocache pull q rm forcerm ", name))
         return json_boolean(*text && !str_eq(text, "0") && strcasecmp(text, "false") != 0);
     if (str_eq(name, "isolation") && str_eq(text, "default")) return json_null();
     json_t *v =
@@ -64,7 +64,7 @@ static int add_parameter(json_t *to, const char *name, const char *text, struct 
         return err_say(err, -EINVAL, "a query parameter is not UTF-8");
     if (!strcasecmp(name, "prune") || !strcasecmp(name, "logins"))
         return err_say(err, -EINVAL, "%s is not supported by Orlop", name);
-    json_t *list = is_among(" t extrahosts ", name) ? json_object_get(to, name) : NULL;
+    json_t *list = word_list_contains(" t extrahosts ", name) ? json_object_get(to, name) : NULL;
     if (!json_object_get(to, name)) /* the first value counts, as in Docker */
         create_set(to, name, parse_parameter(name, text));
     else if (list && *text)
@@ -88,8 +88,8 @@ static int check_options(const json_t *options, struct err *err) {
     return 0;
 }
 
-json_t *docker_build_options(const struct strv *query, json_t *logins, const char *name,
-                             struct err *err) {
+json_t *docker_build_parse_options(const struct strv *query, json_t *logins, const char *name,
+                                   struct err *err) {
     json_auto_t *sent = need(json_pack("{s:[], s:[], s:O?}", "t", "extrahosts", "logins", logins));
     int r = 0;
     for (size_t i = 0; !r && i + 1 < query->n; i += 2)
@@ -109,21 +109,26 @@ static json_t *as_list(const json_t *text) {
     return json_pack("[O]", text);
 }
 
-static json_t *network(const json_t *mode) {
+static json_t *convert_network_mode(const json_t *mode) {
     return json_string(str_eq(json_string_value(mode), "bridge") ? "default"
                                                                  : json_string_value(mode));
 }
 
-char *docker_build_file(const json_t *options, const char *context) {
+char *docker_build_compose_file(const json_t *options, const char *context) {
     static const struct {
         const char *from, *to;
         json_t *(*turn)(const json_t *value); /* on NULL, the Compose loader reports the error */
-    } keys[] = {{"dockerfile", "dockerfile", NULL},    {"target", "target", NULL},
-                {"networkmode", "network", network},   {"platform", "platforms", as_list},
-                {"nocache", "no_cache", NULL},         {"pull", "pull", NULL},
-                {"shmsize", "shm_size", NULL},         {"buildargs", "args", create_pairs},
-                {"labels", "labels", create_pairs},    {"extrahosts", "extra_hosts", NULL},
-                {"ulimits", "ulimits", create_ulimits}};
+    } keys[] = {{"dockerfile", "dockerfile", NULL},
+                {"target", "target", NULL},
+                {"networkmode", "network", convert_network_mode},
+                {"platform", "platforms", as_list},
+                {"nocache", "no_cache", NULL},
+                {"pull", "pull", NULL},
+                {"shmsize", "shm_size", NULL},
+                {"buildargs", "args", create_key_value_list},
+                {"labels", "labels", create_key_value_list},
+                {"extrahosts", "extra_hosts", NULL},
+                {"ulimits", "ulimits", create_convert_ulimits}};
     json_t *build = need(json_pack("{s:s}", "context", context)),
            *tags = json_deep_copy(json_object_get(options, "t"));
     json_auto_t *file = need(json_pack("{s:s, s:{s:{s:O?, s:o}}}", "name", "build", "services",
@@ -131,18 +136,18 @@ char *docker_build_file(const json_t *options, const char *context) {
     struct buf text;
     for (size_t i = 0; i < array_len(keys); i++) {
         const json_t *v = json_object_get(options, keys[i].from);
-        if (create_is_default(v)) continue;
+        if (create_is_empty_value(v)) continue;
         json_t *value = keys[i].turn ? keys[i].turn(v) : NULL;
         create_set(build, keys[i].to, value ? value : json_deep_copy(v));
     }
     if (json_array_remove(tags, 0) == 0) create_set(build, "tags", json_incref(tags));
     buf_init(&text, FILE_MAX);
-    create_write(file, &text);
+    create_serialize_compose(file, &text);
     json_decref(tags);
     return need(buf_take(&text)); /* the options are far below FILE_MAX */
 }
 
-char *docker_build_logins(const json_t *options) {
+char *docker_build_auth_config(const json_t *options) {
     json_t *logins = json_object_get(options, "logins"),
            *doc = need(json_pack("{s:o}", "auths", logins ? json_incref(logins) : json_object()));
     char *text = need(json_dumps(doc, JSON_COMPACT));

@@ -16,14 +16,14 @@ static json_t *number(uint64_t n) {
     return need(json_integer((json_int_t) n));
 }
 
-/* Takes VALUE, and returns NULL if it is empty. */
+/* Takes ownership of VALUE. Returns it, or NULL if it is empty. */
 static json_t *or_omit(json_t *value) {
-    if (!create_is_default(need(value))) return value;
+    if (!create_is_empty_value(need(value))) return value;
     json_decref(value);
     return NULL;
 }
 
-/* The same with JSON's null, which clients distinguish from 0. */
+/* Returns VALUE, or JSON null if it is empty. Clients distinguish null from 0. */
 static json_t *or_null(json_t *value) {
     value = or_omit(value);
     return value ? value : json_null();
@@ -40,7 +40,8 @@ static json_t *joined(Orlop__KeyValue *const *v, size_t n, char separator) {
 
 static json_t *health(const Orlop__Healthcheck *h) {
     if (!h) return need(json_null());
-    json_t *test = need(h->disable ? json_pack("[s]", "NONE") : docker_texts(h->test, h->n_test));
+    json_t *test =
+        need(h->disable ? json_pack("[s]", "NONE") : docker_json_string_array(h->test, h->n_test));
     json_t *j = need(json_pack("{s:o}", "Test", test));
     const struct {
         const char *name;
@@ -65,8 +66,9 @@ static json_t *unnamed_volumes(const Orlop__Service *s) {
 
 /* [""] overrides the image's entrypoint with none. */
 static json_t *entrypoint(const Orlop__Service *s) {
-    return s->has_entrypoint && !s->n_entrypoint ? json_pack("[s]", "")
-                                                 : docker_texts(s->entrypoint, s->n_entrypoint);
+    return s->has_entrypoint && !s->n_entrypoint
+               ? json_pack("[s]", "")
+               : docker_json_string_array(s->entrypoint, s->n_entrypoint);
 }
 
 static json_t *stop_timeout(const Orlop__Service *s) {
@@ -91,7 +93,7 @@ static json_t *bind_options(const Orlop__Mount *m) {
     return j;
 }
 
-json_t *docker_mount(const Orlop__Mount *m, const char *source) {
+json_t *docker_render_mount(const Orlop__Mount *m, const char *source) {
     json_t *j = need(json_pack("{s:s, s:s}", "Source", source, "Target", m->target));
     if (m->read_only) create_set(j, "ReadOnly", json_true());
     if (m->kind == ORLOP__MOUNT__KIND__BIND) {
@@ -112,7 +114,7 @@ json_t *docker_mount(const Orlop__Mount *m, const char *source) {
     return j;
 }
 
-static json_t *tmpfs(const Orlop__Mount *m) {
+static json_t *render_tmpfs_options(const Orlop__Mount *m) {
     struct buf b;
     buf_init(&b, 256);
     (void) buf_puts(&b, m->read_only ? "ro" : "rw");
@@ -145,7 +147,7 @@ static json_t *mounts(const Orlop__Service *s, const Orlop__App *app, bool plain
         const char *source = volume ? volume_name(app, m->source) : m->source;
         create_push(list,
                     plain ? json_sprintf("%s:%s%s", source, m->target, m->read_only ? ":ro" : "")
-                          : docker_mount(m, source));
+                          : docker_render_mount(m, source));
     }
     return list;
 }
@@ -154,7 +156,7 @@ static json_t *tmpfs_mounts(const Orlop__Service *s) {
     json_t *all = need(json_object());
     for (size_t i = 0; i < s->n_mounts; i++)
         if (s->mounts[i]->kind == ORLOP__MOUNT__KIND__TMPFS)
-            create_set(all, s->mounts[i]->target, tmpfs(s->mounts[i]));
+            create_set(all, s->mounts[i]->target, render_tmpfs_options(s->mounts[i]));
     return all;
 }
 
@@ -187,7 +189,7 @@ static json_t *ulimits(const Orlop__Service *s) {
 
 /* --- HostConfig: devices, rights ---------------------------------------------------------------- */
 
-static json_t *rule_number(int64_t n) {
+static json_t *render_device_number(int64_t n) {
     return n < 0 ? json_string("*") : json_sprintf("%ld", (long) n);
 }
 
@@ -204,7 +206,8 @@ static json_t *device_rules(const Orlop__Service *s) {
     json_t *list = need(json_array());
     for (size_t i = 0; i < s->n_device_rules; i++) {
         const Orlop__DeviceRule *r = s->device_rules[i];
-        json_t *major = need(rule_number(r->major)), *minor = need(rule_number(r->minor));
+        json_t *major = need(render_device_number(r->major)),
+               *minor = need(render_device_number(r->minor));
         create_push(list, json_sprintf("%s %s:%s %s", r->type, json_string_value(major),
                                        json_string_value(minor), r->access));
         json_decref(major);
@@ -245,7 +248,7 @@ static json_t *security(const Orlop__Service *s) {
 }
 
 static json_t *groups(const Orlop__Service *s) {
-    json_t *list = docker_texts(s->group_names, s->n_group_names);
+    json_t *list = docker_json_string_array(s->group_names, s->n_group_names);
     for (size_t i = 0; i < s->n_group_add; i++)
         create_push(list, json_sprintf("%u", s->group_add[i]));
     return or_null(list);
@@ -283,7 +286,8 @@ static json_t *render_field(enum container_field_id id, const Orlop__TaskInfo *t
     static const Orlop__Resources none = ORLOP__RESOURCES__INIT;
     const Orlop__Resources *r = s->resources ? s->resources : &none;
     const char *word = container_fields[id].word;
-    if (word) return json_boolean(docker_made(s->service_labels, s->n_service_labels, word));
+    if (word)
+        return json_boolean(docker_is_standalone(s->service_labels, s->n_service_labels, word));
     switch (id) {
 #define FIELD(name, flags, type, of, swarm, value, ...)                                            \
     case FIELD_##name:                                                                             \
@@ -293,8 +297,8 @@ static json_t *render_field(enum container_field_id id, const Orlop__TaskInfo *t
     return NULL;
 }
 
-json_t *docker_render(unsigned mask, const Orlop__TaskInfo *t, const Orlop__Service *s,
-                      const struct docker_related *around) {
+json_t *docker_render_config_fields(unsigned mask, const Orlop__TaskInfo *t,
+                                    const Orlop__Service *s, const struct docker_related *around) {
     json_t *j = need(json_object());
     for (enum container_field_id id = 0; container_fields[id].name; id++) {
         json_t *value = container_fields[id].flags & mask ? render_field(id, t, s, around) : NULL;

@@ -55,10 +55,10 @@ static int add_exposed(json_t *exposed, json_t *bindings, bool publish, json_t *
     return 0;
 }
 
-int create_ports(json_t *config, json_t *host, const json_t *image, json_t *service,
-                 struct err *err) {
-    json_auto_t *bindings = create_take(host, "PortBindings"), *ports = need(json_array()),
-                *expose = need(json_array()), *exposed = create_take(config, "ExposedPorts");
+int create_convert_ports(json_t *config, json_t *host, const json_t *image, json_t *service,
+                         struct err *err) {
+    json_auto_t *bindings = create_take_object(host, "PortBindings"), *ports = need(json_array()),
+                *expose = need(json_array()), *exposed = create_take_object(config, "ExposedPorts");
     bool publish = schema_flag(host, "PublishAllPorts");
     if (json_is_object(json_object_get(image, "ExposedPorts")))
         ensure(json_object_update_missing(exposed, json_object_get(image, "ExposedPorts")) == 0);
@@ -79,11 +79,12 @@ static void declare_volume(json_t *file, const char *name, json_t *options) {
     driver = json_object_get(options, "DriverConfig");
     more = json_object_get(driver, "Options");
     labels = json_object_get(options, "Labels");
-    if (!create_is_default(labels)) {
-        json_t *pairs = create_pairs(labels); /* on NULL, the Compose loader reports the error */
+    if (!create_is_empty_value(labels)) {
+        json_t *pairs =
+            create_key_value_list(labels); /* on NULL, the Compose loader reports the error */
         create_set(one, "labels", pairs ? pairs : json_deep_copy(labels));
     }
-    if (!create_is_default(more)) create_set(one, "driver_opts", json_deep_copy(more));
+    if (!create_is_empty_value(more)) create_set(one, "driver_opts", json_deep_copy(more));
     if (*schema_text(driver, "Name"))
         create_set(one, "driver", json_string(schema_text(driver, "Name")));
     create_set(volumes, name, one);
@@ -129,8 +130,8 @@ static json_t *volume_options(const json_t *from) {
 static json_t *tmpfs_options(const json_t *from) {
     json_t *out = need(json_object()), *size = json_object_get(from, "SizeBytes"),
            *mode = json_object_get(from, "Mode");
-    if (!create_is_default(size)) create_set(out, "size", json_deep_copy(size));
-    if (!create_is_default(mode)) create_set(out, "mode", json_deep_copy(mode));
+    if (!create_is_empty_value(size)) create_set(out, "size", json_deep_copy(size));
+    if (!create_is_empty_value(mode)) create_set(out, "mode", json_deep_copy(mode));
     return out;
 }
 
@@ -151,36 +152,36 @@ static void add_mount(json_t *file, json_t *volumes, json_t *m) {
     create_push(volumes, out);
 }
 
-static size_t without_slashes(const char *path, size_t n) {
+static size_t len_without_trailing_slashes(const char *path, size_t n) {
     while (n > 1 && path[n - 1] == '/') n--;
     return n;
 }
 
 /* MOUNT is "SOURCE:TARGET[:OPTIONS]", or an object. */
-static const char *target_of(const json_t *mount, size_t *ret_len) {
+static const char *mount_target(const json_t *mount, size_t *ret_len) {
     const char *text = json_string_value(mount),
                *at = text ? text + strcspn(text, ":") + 1 : schema_text(mount, "target");
-    *ret_len = without_slashes(at, strcspn(at, text ? ":" : ""));
+    *ret_len = len_without_trailing_slashes(at, strcspn(at, text ? ":" : ""));
     return at;
 }
 
-static bool is_target(const json_t *volumes, const char *path) {
-    size_t len = without_slashes(path, strlen(path)), i, n;
+static bool has_mount_at(const json_t *volumes, const char *path) {
+    size_t len = len_without_trailing_slashes(path, strlen(path)), i, n;
     json_t *each;
     json_array_foreach(volumes, i, each) {
-        const char *at = target_of(each, &n);
+        const char *at = mount_target(each, &n);
         if (n == len && !strncmp(at, path, len)) return true;
     }
     return false;
 }
 
 /* Docker rejects duplicate targets, whereas the Compose loader would use the last. */
-static int check_targets(const json_t *volumes, struct err *err) {
+static int check_no_duplicate_targets(const json_t *volumes, struct err *err) {
     json_t *seen = need(json_object()), *each;
     size_t i, n;
     int r = 0;
     json_array_foreach(volumes, i, each) {
-        const char *at = target_of(each, &n);
+        const char *at = mount_target(each, &n);
         if (json_object_getn(seen, at, n))
             r = err_say(err, -EINVAL, "Duplicate mount point: %.*s", (int) n, at);
         ensure(json_object_setn_new_nocheck(seen, at, n, json_true()) == 0);
@@ -189,7 +190,7 @@ static int check_targets(const json_t *volumes, struct err *err) {
     return r;
 }
 
-bool docker_is_anonymous(const Orlop__Volume *v) {
+bool docker_volume_is_anonymous(const Orlop__Volume *v) {
     for (size_t i = 0; i < v->n_labels; i++)
         if (str_eq(v->labels[i]->key, DOCKER_ANONYMOUS)) return true;
     return false;
@@ -197,7 +198,7 @@ bool docker_is_anonymous(const Orlop__Volume *v) {
 
 /* Anonymous volumes get generated names, so that other containers can mount them and they can
  * outlive this one. */
-static void name_anonymous(json_t *file, json_t *volumes, const char *app) {
+static void name_anonymous_volumes(json_t *file, json_t *volumes, const char *app) {
     char name[DOCKER_ID_MAX];
     json_t *each;
     size_t i;
@@ -205,7 +206,7 @@ static void name_anonymous(json_t *file, json_t *volumes, const char *app) {
         if (!str_eq(schema_text(each, "type"), "volume") || json_object_get(each, "source"))
             continue;
         auto_free char *text = need(mem_printf("%s %zu", app, i));
-        create_set(each, "source", json_string(docker_id_of(text, name)));
+        create_set(each, "source", json_string(docker_id_from_hash(text, name)));
         create_set(json_object_get(file, "volumes"), name,
                    json_pack("{s:s, s:[s]}", "name", name, "labels", DOCKER_ANONYMOUS "="));
     }
@@ -215,19 +216,19 @@ static int add_volumes_from(const json_t *host, const json_t *others, json_t *fi
                             struct err *err) {
     json_t *all = need(json_object()), *each;
     const char *path;
-    int r = create_borrowed(host, others, all, err);
+    int r = create_collect_volumes_from(host, others, all, err);
     json_object_foreach(all, path, each) {
-        if (!r && !is_target(volumes, path))
+        if (!r && !has_mount_at(volumes, path))
             r = add_bind(file, volumes, json_string_value(each), err);
     }
     json_decref(all);
     return r;
 }
 
-int create_mounts(json_t *config, json_t *host, const struct docker_create_options *w, json_t *file,
-                  json_t *service, struct err *err) {
-    json_t *volumes = need(json_array()), *unnamed = create_take(config, "Volumes"),
-           *tmpfs = create_take(host, "Tmpfs"), *each,
+int create_convert_mounts(json_t *config, json_t *host, const struct docker_create_options *w,
+                          json_t *file, json_t *service, struct err *err) {
+    json_t *volumes = need(json_array()), *unnamed = create_take_object(config, "Volumes"),
+           *tmpfs = create_take_object(host, "Tmpfs"), *each,
            *of_image = json_object_get(w ? w->image : NULL, "Volumes");
     const char *path;
     size_t i;
@@ -238,14 +239,14 @@ int create_mounts(json_t *config, json_t *host, const struct docker_create_optio
     json_array_foreach(json_object_get(host, "Mounts"), i, each) {
         add_mount(file, volumes, each);
     }
-    if (!r && w) r = check_targets(volumes, err);
+    if (!r && w) r = check_no_duplicate_targets(volumes, err);
     if (!r && w) r = add_volumes_from(host, w->others, file, volumes, err);
     if (json_is_object(of_image)) ensure(json_object_update_missing(unnamed, of_image) == 0);
     json_object_foreach(unnamed, path, each) { /* some clients list every mount target here */
-        if (!is_target(volumes, path) && !json_object_get(tmpfs, path))
+        if (!has_mount_at(volumes, path) && !json_object_get(tmpfs, path))
             create_push(volumes, json_pack("{s:s, s:s}", "type", "volume", "target", path));
     }
-    if (w && !w->as_service) name_anonymous(file, volumes, w->app);
+    if (w && !w->as_service) name_anonymous_volumes(file, volumes, w->app);
     json_t *list = need(json_array());
     json_object_foreach(tmpfs, path, each) {
         const char *options = json_string_value(each);
@@ -300,7 +301,7 @@ void create_networks(json_t *host, json_t *networking, json_t *file, json_t *ser
 
 /* --- disks ------------------------------------------------------------------------------------- */
 
-void create_block_devices(json_t *host, json_t *service) {
+void create_convert_blkio(json_t *host, json_t *service) {
     static const char *const lists[][3] = {{"BlkioWeightDevice", "weight_device", "weight"},
                                            {"BlkioDeviceReadBps", "device_read_bps", "rate"},
                                            {"BlkioDeviceWriteBps", "device_write_bps", "rate"},
@@ -308,7 +309,7 @@ void create_block_devices(json_t *host, json_t *service) {
                                            {"BlkioDeviceWriteIOps", "device_write_iops", "rate"}};
     json_t *out = need(json_object()), *weight = json_object_get(host, "BlkioWeight"), *each;
     size_t k;
-    if (!create_is_default(weight)) create_set(out, "weight", json_deep_copy(weight));
+    if (!create_is_empty_value(weight)) create_set(out, "weight", json_deep_copy(weight));
     (void) json_object_del(host, "BlkioWeight");
     for (size_t i = 0; i < array_len(lists); i++) {
         json_t *all = need(json_array());

@@ -35,22 +35,23 @@ int create_links(const json_t *host, json_t *networking, const json_t *others, j
     size_t i;
     create_set(service, "external_links", list);
     json_array_foreach(json_object_get(host, "Links"), i, each) {
-        auto_free char *name = create_first_word(each);
+        auto_free char *name = create_text_before_colon(each);
         const json_t *other;
-        if (create_find_other(others, "Links", name, &other, err) < 0) return -EINVAL;
+        if (create_find_referenced_container(others, "Links", name, &other, err) < 0)
+            return -EINVAL;
         add_link(list, schema_text(other, "Name"), each);
     }
     json_object_foreach(json_object_get(networking, "EndpointsConfig"), key, endpoint) {
         /* The target of an endpoint's link need not exist yet. */
         json_array_foreach(json_object_get(endpoint, "Links"), i, each) {
-            auto_free char *name = create_first_word(each);
+            auto_free char *name = create_text_before_colon(each);
             add_link(list, name, each);
         }
     }
     return 0;
 }
 
-json_t *docker_shown_links(const json_t *sent, const Orlop__Service *s, const char *name) {
+json_t *docker_render_links(const json_t *sent, const Orlop__Service *s, const char *name) {
     json_t *list = need(json_array()), *each;
     size_t i;
     json_array_foreach(sent, i, each) {
@@ -128,9 +129,10 @@ void create_link_variables(Orlop__Service *s, const json_t *host, const json_t *
     size_t own = s->n_environment, i;
     json_t *each;
     json_array_foreach(json_object_get(host, "Links"), i, each) {
-        auto_free char *name = create_first_word(each);
+        auto_free char *name = create_text_before_colon(each);
         add_link_variables(&(struct linked){s, a, alias_of(each)},
                            json_object_get(json_object_get(others, name), "Config"));
     }
-    docker_set_note(s, DOCKER_NOTE_LINKED, json_integer((json_int_t) (s->n_environment - own)), a);
+    docker_set_json_annotation(s, DOCKER_NOTE_LINKED,
+                               json_integer((json_int_t) (s->n_environment - own)), a);
 }

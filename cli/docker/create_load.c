@@ -19,13 +19,13 @@ static int append_escaped(const char *text, size_t n, void *to) {
     return 0;
 }
 
-void create_write(const json_t *file, struct buf *ret) {
+void create_serialize_compose(const json_t *file, struct buf *ret) {
     (void) json_dump_callback(file, append_escaped, ret, JSON_COMPACT);
 }
 
 /* Collects warnings up to the first error, and returns that error. */
-static int read_issues(const struct compose_project *p, const struct create_file *f,
-                       json_t *warnings, struct err *err) {
+static int collect_compose_issues(const struct compose_project *p, const struct create_file *f,
+                                  json_t *warnings, struct err *err) {
     const struct compose_issue *all;
     auto_free char *own = need(mem_printf("services.%s.", f->service));
     size_t n = compose_issues(p, &all);
@@ -45,7 +45,7 @@ int create_load(const struct create_file *f, struct arena *a, Orlop__App **ret, 
     struct compose_project *p = NULL;
     struct buf text;
     buf_init(&text, YAML_MAX);
-    create_write(f->file, &text);
+    create_serialize_compose(f->file, &text);
     const struct compose_options o = {
         .more = buf_str(&text), .no_files = true, .project_name = f->app};
     int r = buf_error(&text);
@@ -56,7 +56,7 @@ int create_load(const struct create_file *f, struct arena *a, Orlop__App **ret, 
         (*ret)->services[i]->n_routes = 0;
         (*ret)->services[i]->unread_labels = need(arena_strdup(a, ""));
     }
-    int wrong = p ? read_issues(p, f, warnings, err) : 0;
+    int wrong = p ? collect_compose_issues(p, f, warnings, err) : 0;
     compose_project_free(p);
     buf_fini(&text);
     return wrong ? wrong : r < 0 ? err_set(err, r, "cannot convert the request to an app") : 0;

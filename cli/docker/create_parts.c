@@ -14,14 +14,14 @@ void create_push(json_t *list, json_t *value) {
     ensure(json_array_append_new(list, need(value)) == 0);
 }
 
-json_t *create_take(json_t *from, const char *key) {
+json_t *create_take_object(json_t *from, const char *key) {
     json_t *v = json_object_get(from, key);
     json_t *ret = json_is_object(v) ? json_incref(v) : need(json_object());
     (void) json_object_del(from, key);
     return ret;
 }
 
-bool create_is_default(const json_t *v) {
+bool create_is_empty_value(const json_t *v) {
     return !v || json_is_null(v) || json_is_false(v) ||
            (json_is_integer(v) && !json_integer_value(v)) ||
            (json_is_string(v) && !*json_string_value(v)) ||
@@ -29,7 +29,7 @@ bool create_is_default(const json_t *v) {
 }
 
 /* A string becomes a list of one. [""] clears the image's entrypoint. */
-json_t *create_words(const json_t *v) {
+json_t *create_convert_command(const json_t *v) {
     const char *first = json_string_value(json_array_get(v, 0));
     if (json_is_string(v)) return need(json_pack("[O]", v));
     if (json_array_size(v) == 1 && first && !*first) return need(json_array());
@@ -37,7 +37,7 @@ json_t *create_words(const json_t *v) {
 }
 
 /* Uses the "KEY=VALUE" list form, so that "$" is unescaped in keys as it is in values. */
-json_t *create_pairs(const json_t *v) {
+json_t *create_key_value_list(const json_t *v) {
     json_t *list = need(json_array()), *each;
     const char *key;
     bool good = json_is_object(v);
@@ -51,18 +51,18 @@ json_t *create_pairs(const json_t *v) {
 }
 
 /* -1 means no timeout, which is approximated by one day. */
-json_t *create_seconds(const json_t *v) {
+json_t *create_convert_stop_timeout(const json_t *v) {
     if (json_integer_value(v) == -1) return json_string("24h");
     return json_is_integer(v) && json_integer_value(v) >= 0
                ? json_sprintf("%llds", (long long) json_integer_value(v))
                : NULL;
 }
 
-json_t *create_cpus(const json_t *v) {
+json_t *create_convert_nano_cpus(const json_t *v) {
     return json_is_integer(v) ? json_real((double) json_integer_value(v) / 1e9) : NULL;
 }
 
-json_t *create_health(const json_t *v) {
+json_t *create_convert_healthcheck(const json_t *v) {
     static const char *const times[][2] = {{"Interval", "interval"},
                                            {"Timeout", "timeout"},
                                            {"StartPeriod", "start_period"},
@@ -70,8 +70,8 @@ json_t *create_health(const json_t *v) {
     if (!json_is_object(v)) return NULL;
     json_t *out = need(json_object()), *test = json_object_get(v, "Test"),
            *retries = json_object_get(v, "Retries");
-    if (!create_is_default(test)) create_set(out, "test", json_deep_copy(test));
-    if (!create_is_default(retries)) create_set(out, "retries", json_deep_copy(retries));
+    if (!create_is_empty_value(test)) create_set(out, "test", json_deep_copy(test));
+    if (!create_is_empty_value(retries)) create_set(out, "retries", json_deep_copy(retries));
     for (size_t i = 0; i < array_len(times); i++) {
         json_int_t ns = json_integer_value(json_object_get(v, times[i][0]));
         if (ns) create_set(out, times[i][1], json_sprintf("%lldus", (long long) ns / 1000));
@@ -79,7 +79,7 @@ json_t *create_health(const json_t *v) {
     return out;
 }
 
-json_t *create_ulimits(const json_t *v) {
+json_t *create_convert_ulimits(const json_t *v) {
     json_t *out = need(json_object()), *each;
     size_t i;
     json_array_foreach(v, i, each) {
@@ -94,7 +94,7 @@ json_t *create_ulimits(const json_t *v) {
     return out;
 }
 
-json_t *create_devices(const json_t *v) {
+json_t *create_convert_devices(const json_t *v) {
     json_t *out = need(json_array()), *each;
     size_t i;
     json_array_foreach(v, i, each) {
@@ -107,7 +107,7 @@ json_t *create_devices(const json_t *v) {
 }
 
 /* Docker takes alternative capability lists. Compose has only one, so the first is used. */
-json_t *create_device_requests(const json_t *v) {
+json_t *create_convert_device_requests(const json_t *v) {
     json_t *out = need(json_array()), *each;
     size_t i;
     json_array_foreach(v, i, each) {
@@ -118,15 +118,15 @@ json_t *create_device_requests(const json_t *v) {
         if (*schema_text(each, "Driver"))
             create_set(one, "driver", json_string(schema_text(each, "Driver")));
         if (count) create_set(one, "count", count < 0 ? json_string("all") : json_integer(count));
-        if (!create_is_default(ids)) create_set(one, "device_ids", json_deep_copy(ids));
-        if (!create_is_default(options)) create_set(one, "options", json_deep_copy(options));
-        if (!create_is_default(first)) create_set(one, "capabilities", json_deep_copy(first));
+        if (!create_is_empty_value(ids)) create_set(one, "device_ids", json_deep_copy(ids));
+        if (!create_is_empty_value(options)) create_set(one, "options", json_deep_copy(options));
+        if (!create_is_empty_value(first)) create_set(one, "capabilities", json_deep_copy(first));
         create_push(out, one);
     }
     return out;
 }
 
-json_t *create_restart(const json_t *v) {
+json_t *create_convert_restart_policy(const json_t *v) {
     json_int_t max_retries = json_integer_value(json_object_get(v, "MaximumRetryCount"));
     const char *name = schema_text(v, "Name");
     if (!json_is_object(v)) return NULL;
@@ -134,10 +134,10 @@ json_t *create_restart(const json_t *v) {
                        : json_string(*name ? name : "no");
 }
 
-json_t *create_logging(const json_t *v) {
+json_t *create_convert_log_config(const json_t *v) {
     json_t *options = json_object_get(v, "Config"), *out = need(json_object());
     if (*schema_text(v, "Type")) create_set(out, "driver", json_string(schema_text(v, "Type")));
-    if (create_is_default(options)) return out;
+    if (create_is_empty_value(options)) return out;
     json_t *rest = need(json_deep_copy(options));
     (void) json_object_del(rest, "labels"); /* applied when logs are read: log_details.h */
     (void) json_object_del(rest, "env");

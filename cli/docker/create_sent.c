@@ -12,7 +12,7 @@ static Orlop__KeyValue *find_annotation(const Orlop__Service *s, const char *key
     return NULL;
 }
 
-json_t *docker_note(const Orlop__Service *s, const char *key) {
+json_t *docker_get_json_annotation(const Orlop__Service *s, const char *key) {
     const Orlop__KeyValue *kept = find_annotation(s, key);
     return kept ? json_loads(kept->value, JSON_DECODE_ANY, NULL) : NULL;
 }
@@ -27,16 +27,17 @@ static void set_annotation(Orlop__Service *s, const char *key, json_t *value, st
     json_decref(value);
 }
 
-void docker_set_note(Orlop__Service *s, const char *key, json_t *value, struct arena *a) {
-    if (find_annotation(s, key) || !create_is_default(need(value)))
+void docker_set_json_annotation(Orlop__Service *s, const char *key, json_t *value,
+                                struct arena *a) {
+    if (find_annotation(s, key) || !create_is_empty_value(need(value)))
         set_annotation(s, key, value, a);
     else
         json_decref(value);
 }
 
-void docker_keep_options(Orlop__Service *s, const char *network, const json_t *endpoint,
-                         struct arena *a) {
-    json_t *all = docker_note(s, DOCKER_NOTE_OPTIONS),
+void docker_store_driver_opts(Orlop__Service *s, const char *network, const json_t *endpoint,
+                              struct arena *a) {
+    json_t *all = docker_get_json_annotation(s, DOCKER_NOTE_OPTIONS),
            *options = json_object_get(endpoint, "DriverOpts");
     if (!json_is_object(all)) {
         json_decref(all);
@@ -46,12 +47,12 @@ void docker_keep_options(Orlop__Service *s, const char *network, const json_t *e
         create_set(all, network, json_incref(options));
     else
         (void) json_object_del(all, network);
-    docker_set_note(s, DOCKER_NOTE_OPTIONS, all, a);
+    docker_set_json_annotation(s, DOCKER_NOTE_OPTIONS, all, a);
 }
 
 /* Validates the annotation, because a Compose file can also set it. */
-json_t *docker_sent(const Orlop__Service *s) {
-    json_t *host = docker_note(s, DOCKER_MADE),
+json_t *docker_load_sent_host_config(const Orlop__Service *s) {
+    json_t *host = docker_get_json_annotation(s, DOCKER_MADE),
            *body = host ? need(json_pack("{s:o}", "HostConfig", host)) : NULL,
            *read = body ? schema_validate(body, create_schema, NULL) : NULL,
            *ret = json_incref(json_object_get(read, "HostConfig"));
@@ -65,7 +66,7 @@ static json_t *fields_to_store(const json_t *host) {
     json_t *kept = need(json_object()), *each;
     size_t i;
     for (const struct container_field *f = container_fields; f->name; f++)
-        if (f->flags & F_SENT && !create_is_default(json_object_get(host, f->name)))
+        if (f->flags & F_SENT && !create_is_empty_value(json_object_get(host, f->name)))
             create_set(kept, f->name, json_deep_copy(json_object_get(host, f->name)));
     json_array_foreach(json_object_get(kept, "Mounts"), i, each) {
         (void) json_object_del(
@@ -78,6 +79,6 @@ static json_t *fields_to_store(const json_t *host) {
     return kept;
 }
 
-void docker_keep_sent(Orlop__Service *s, const json_t *host, struct arena *a) {
+void docker_store_sent_host_config(Orlop__Service *s, const json_t *host, struct arena *a) {
     set_annotation(s, DOCKER_MADE, fields_to_store(host), a);
 }

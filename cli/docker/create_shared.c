@@ -11,11 +11,11 @@
 
 static const char *const modes[] = {"NetworkMode", "PidMode", "IpcMode"};
 
-char *create_first_word(const json_t *text) {
+char *create_text_before_colon(const json_t *text) {
     return need(mem_strndup(json_string_value(text), strcspn(json_string_value(text), ":")));
 }
 
-json_t *docker_others(const json_t *body) {
+json_t *docker_referenced_containers(const json_t *body) {
     static const char *const lists[] = {"VolumesFrom", "Links"};
     const json_t *host = json_object_get(body, "HostConfig");
     json_t *all = need(json_object()), *each;
@@ -26,14 +26,14 @@ json_t *docker_others(const json_t *body) {
     }
     for (size_t i = 0; i < array_len(lists); i++)
         json_array_foreach(json_object_get(host, lists[i]), k, each) {
-            auto_free char *name = create_first_word(each);
+            auto_free char *name = create_text_before_colon(each);
             create_set(all, name, json_null());
         }
     return all;
 }
 
-int create_find_other(const json_t *others, const char *field, const char *name, const json_t **ret,
-                      struct err *err) {
+int create_find_referenced_container(const json_t *others, const char *field, const char *name,
+                                     const json_t **ret, struct err *err) {
     *ret = json_object_get(others, name);
     if (json_is_object(*ret)) return 0;
     return err_say(err, -EINVAL, "HostConfig.%s: No such container: %.200s", field, name);
@@ -41,12 +41,13 @@ int create_find_other(const json_t *others, const char *field, const char *name,
 
 /* --- namespaces -------------------------------------------------------------------------------- */
 
-int create_find_joined(json_t *host, const json_t *others, struct err *err) {
+int create_resolve_namespace_modes(json_t *host, const json_t *others, struct err *err) {
     for (size_t i = 0; i < array_len(modes); i++) {
         const char *name = shared_ns_container(schema_text(host, modes[i]));
         const json_t *other;
         if (!name) continue;
-        if (create_find_other(others, modes[i], name, &other, err) < 0) return -EINVAL;
+        if (create_find_referenced_container(others, modes[i], name, &other, err) < 0)
+            return -EINVAL;
         const char *other_mode = schema_text(json_object_get(other, "HostConfig"), modes[i]);
         create_set(host, modes[i],
                    shared_ns_container(other_mode) || str_eq(other_mode, "host")
@@ -56,13 +57,13 @@ int create_find_joined(json_t *host, const json_t *others, struct err *err) {
     return 0;
 }
 
-void create_hide_joined(json_t *host) {
+void create_clear_container_ns_modes(json_t *host) {
     for (size_t i = 0; i < array_len(modes); i++)
         if (shared_ns_container(schema_text(host, modes[i])))
             create_set(host, modes[i], json_string(i ? "" : "none"));
 }
 
-void create_join(Orlop__Service *s, const json_t *host, struct arena *a) {
+void create_set_container_ns_modes(Orlop__Service *s, const json_t *host, struct arena *a) {
     char **const fields[] = {&s->network_mode, &s->pid_mode, &s->ipc_mode};
     for (size_t i = 0; i < array_len(modes); i++)
         if (shared_ns_container(schema_text(host, modes[i])))
@@ -71,7 +72,8 @@ void create_join(Orlop__Service *s, const json_t *host, struct arena *a) {
 
 /* --- volumes ----------------------------------------------------------------------------------- */
 
-static int add_mounts_of(json_t *to, const json_t *other, bool read_only, struct err *err) {
+static int add_mounts_of_container(json_t *to, const json_t *other, bool read_only,
+                                   struct err *err) {
     json_t *each;
     size_t i;
     json_array_foreach(json_object_get(other, "Mounts"), i, each) {
@@ -90,17 +92,18 @@ static int add_mounts_of(json_t *to, const json_t *other, bool read_only, struct
     return 0;
 }
 
-int create_borrowed(const json_t *host, const json_t *others, json_t *ret, struct err *err) {
+int create_collect_volumes_from(const json_t *host, const json_t *others, json_t *ret,
+                                struct err *err) {
     json_t *each;
     size_t i;
     json_array_foreach(json_object_get(host, "VolumesFrom"), i, each) {
-        auto_free char *name = create_first_word(each);
+        auto_free char *name = create_text_before_colon(each);
         const char *mode = json_string_value(each) + strlen(name);
         const json_t *other;
         if (*mode && !str_eq(mode, ":ro") && !str_eq(mode, ":rw"))
             return err_say(err, -EINVAL, "HostConfig.VolumesFrom: invalid mode: %.64s", mode + 1);
-        if (create_find_other(others, "VolumesFrom", name, &other, err) < 0 ||
-            add_mounts_of(ret, other, str_eq(mode, ":ro"), err) < 0)
+        if (create_find_referenced_container(others, "VolumesFrom", name, &other, err) < 0 ||
+            add_mounts_of_container(ret, other, str_eq(mode, ":ro"), err) < 0)
             return -EINVAL;
     }
     return 0;

@@ -5,7 +5,7 @@
 
 #include "proto/base/str.h"
 
-bool detach_keys_read(const char *text, struct detach_keys *ret) {
+bool detach_keys_parse(const char *text, struct detach_keys *ret) {
     *ret = (struct detach_keys){0};
     for (const char *at = str_empty(text) ? "ctrl-p,ctrl-q" : text; ret->n < sizeof ret->all;) {
         bool control = str_starts(at, "ctrl-");
@@ -18,7 +18,7 @@ bool detach_keys_read(const char *text, struct detach_keys *ret) {
     return false;
 }
 
-bool detach_keys_pass(struct detach_keys *k, const char *typed, size_t n, struct buf *to) {
+bool detach_keys_filter_input(struct detach_keys *k, const char *typed, size_t n, struct buf *to) {
     for (size_t i = 0; i < n; i++) {
         if (typed[i] != k->all[k->seen]) {
             (void) buf_add(to, k->all, k->seen);

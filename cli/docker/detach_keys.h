@@ -13,8 +13,8 @@ struct detach_keys {
 };
 
 /* NULL or "" selects the default. Returns false if TEXT is invalid. */
-must_use bool detach_keys_read(const char *text, struct detach_keys *ret);
+must_use bool detach_keys_parse(const char *text, struct detach_keys *ret);
 /* Copies input to TO, withholding a partial match. Returns true on a full match, and drops the rest. */
-bool detach_keys_pass(struct detach_keys *k, const char *typed, size_t n, struct buf *to);
+bool detach_keys_filter_input(struct detach_keys *k, const char *typed, size_t n, struct buf *to);
 
 #endif

@@ -50,7 +50,7 @@ static json_t *event(const Orlop__Event *e, const char *action) {
                           stamp, "type", "container"));
 }
 
-json_t *docker_events(const Orlop__Event *e) {
+json_t *docker_compose_events(const Orlop__Event *e) {
     json_t *list = need(json_array());
     for (size_t i = 0; !e->inner && i < array_len(kinds); i++) {
         const struct kind *k = &kinds[i];
@@ -61,15 +61,15 @@ json_t *docker_events(const Orlop__Event *e) {
     return list;
 }
 
-static const char *member(const json_t *event, const char *name) {
+static const char *string_member(const json_t *event, const char *name) {
     return json_string_value(json_object_get(event, name));
 }
 
-void docker_event_line(const json_t *event, struct buf *out) {
-    const char *stamp = member(event, "time"), *between = "", *key;
+void docker_event_format_line(const json_t *event, struct buf *out) {
+    const char *stamp = string_member(event, "time"), *between = "", *key;
     json_t *more = json_object_get(event, "attributes"), *value;
-    buf_printf(out, "%.10s %.15s container %s %s (", stamp, stamp + 11, member(event, "action"),
-               member(event, "id"));
+    buf_printf(out, "%.10s %.15s container %s %s (", stamp, stamp + 11,
+               string_member(event, "action"), string_member(event, "id"));
     json_object_foreach(more, key, value) {
         buf_printf(out, "%s%s=%s", between, key, json_string_value(value));
         between = ", ";
@@ -80,8 +80,8 @@ void docker_event_line(const json_t *event, struct buf *out) {
 /* --- Docker's API ------------------------------------------------------------------------------ */
 
 /* Takes ownership of MORE. */
-static json_t *message_at(int64_t unix_ns, const char *type, const char *action, const char *id,
-                          json_t *more) {
+static json_t *build_api_event_at(int64_t unix_ns, const char *type, const char *action,
+                                  const char *id, json_t *more) {
     const char *image = schema_text(more, "image");
     json_t *m =
         need(json_pack("{s:s, s:s, s:{s:s, s:o}, s:s, s:I, s:I}", "Type", type, "Action", action,
@@ -94,12 +94,12 @@ static json_t *message_at(int64_t unix_ns, const char *type, const char *action,
     return m;
 }
 
-static json_t *message(const Orlop__Event *e, const char *type, const char *action, const char *id,
-                       json_t *more) {
-    return message_at(e->time_unix_ms * 1000000, type, action, id, more);
+static json_t *build_api_event(const Orlop__Event *e, const char *type, const char *action,
+                               const char *id, json_t *more) {
+    return build_api_event_at(e->time_unix_ms * 1000000, type, action, id, more);
 }
 
-json_t *docker_actor(const Orlop__TaskInfo *t) {
+json_t *docker_event_actor(const Orlop__TaskInfo *t) {
     json_t *more = docker_labels(t), *value;
     const char *key;
     size_t bytes = 0;
@@ -121,7 +121,7 @@ json_t *docker_actor_message(const json_t *actor, const char *action, json_t *mo
                              int64_t unix_ns) {
     if (!more) more = need(json_object());
     ensure(json_object_update_missing(more, json_object_get(actor, "Attributes")) == 0);
-    return message_at(unix_ns, "container", action, schema_text(actor, "ID"), more);
+    return build_api_event_at(unix_ns, "container", action, schema_text(actor, "ID"), more);
 }
 
 static json_t *labels_of(const Orlop__Event *e) {
@@ -143,33 +143,33 @@ json_t *docker_container_message(const Orlop__Event *e, const char *action) {
     json_t *one = event(e, action), *more = labels_of(e);
     ensure(json_object_update(more, json_object_get(one, "attributes")) == 0);
     json_decref(one);
-    return message(e, "container", action, container_id(e->container, e->task), more);
+    return build_api_event(e, "container", action, container_id(e->container, e->task), more);
 }
 
 static json_t *network_message(const Orlop__Event *e, const char *action, const char *name) {
     char id[DOCKER_ID_MAX];
     json_t *more = need(json_pack("{s:s, s:s}", "name", name, "type", "bridge"));
     if (*e->container) create_set(more, "container", json_string(e->container));
-    return message(e, "network", action, docker_id_of(name, id), more);
+    return build_api_event(e, "network", action, docker_id_from_hash(name, id), more);
 }
 
-static void add_networks(json_t *list, const Orlop__Event *e, const char *action) {
+static void add_network_events(json_t *list, const Orlop__Event *e, const char *action) {
     auto_free char *all = need(mem_strdup(e->networks));
     for (char *rest = all, *name; (name = strsep(&rest, ","));)
         if (*name && str_is_utf8(name, strlen(name)))
             create_push(list, network_message(e, action, name));
 }
 
-static void add_container(json_t *list, const Orlop__Event *e) {
-    json_t *all = docker_events(e), *each;
+static void add_container_events(json_t *list, const Orlop__Event *e) {
+    json_t *all = docker_compose_events(e), *each;
     size_t i;
     json_array_foreach(all, i, each) {
-        const char *action = member(each, "action");
+        const char *action = string_member(each, "action");
         /* `die` was already sent for task.failed. */
         if (str_eq(action, "restart") && e->exit_code) continue;
         if (str_eq(action, "restart")) action = "die"; /* by the restart policy; `start` follows */
-        if (str_eq(action, "start")) add_networks(list, e, "connect");
-        if (str_eq(action, "die")) add_networks(list, e, "disconnect");
+        if (str_eq(action, "start")) add_network_events(list, e, "connect");
+        if (str_eq(action, "die")) add_network_events(list, e, "disconnect");
         create_push(list, docker_container_message(e, action));
     }
     json_decref(all);
@@ -194,7 +194,7 @@ json_t *docker_event_messages(const Orlop__Event *e) {
         {"image.tagged", "image", "tag"},         {"image.untagged", "image", "untag"},
         {"image.deleted", "image", "delete"}};
     json_t *list = need(json_array());
-    add_container(list, e);
+    add_container_events(list, e);
     if (str_eq(e->kind, "task.told")) add_change_events(list, e);
     for (size_t i = 0; i < array_len(others); i++) {
         const char *type = others[i][1], *action = others[i][2];
@@ -202,14 +202,15 @@ json_t *docker_event_messages(const Orlop__Event *e) {
         if (str_eq(type, "network"))
             create_push(list, network_message(e, action, e->name));
         else if (str_eq(type, "volume"))
+            create_push(list, build_api_event(e, type, action, e->name,
+                                              json_pack("{s:s}", "driver", "local")));
+        else /* an image event, whose text is the digest */
             create_push(list,
-                        message(e, type, action, e->name, json_pack("{s:s}", "driver", "local")));
-        else /* the text is its digest */
-            create_push(list,
-                        message(e, type, action,
-                                str_starts(e->text, "sha256:") && !str_eq(action, "pull") ? e->text
-                                                                                          : e->name,
-                                json_pack("{s:s}", "name", e->name)));
+                        build_api_event(e, type, action,
+                                        str_starts(e->text, "sha256:") && !str_eq(action, "pull")
+                                            ? e->text
+                                            : e->name,
+                                        json_pack("{s:s}", "name", e->name)));
     }
     return list;
 }

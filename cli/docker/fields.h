@@ -11,9 +11,9 @@ enum {
     F_HOST = 1 << 1,   /* a member of HostConfig */
     F_UPDATE = 1 << 2, /* accepted by `docker update` */
     F_LIMIT = 1 << 3,  /* rendered from the service's resources */
-    F_SENT = 1 << 4,   /* the original value is stored for `inspect` (docker_sent) */
-    F_ZERO = 1 << 5,   /* 0, or an empty converted value, differs from unset */
-    F_WARN = 1 << 6,   /* has no effect, and causes a warning */
+    F_SENT = 1 << 4, /* the original value is stored for `inspect` (docker_load_sent_host_config) */
+    F_ZERO = 1 << 5, /* 0, or an empty converted value, differs from unset */
+    F_WARN = 1 << 6, /* has no effect, and causes a warning */
 };
 
 enum container_field_id {
@@ -36,7 +36,7 @@ extern const struct container_field {
 #define SWARM_CONTAINER "TaskTemplate.ContainerSpec."
 
 /* Renders the fields that have any flag of MASK as a new object. T and AROUND may be NULL if MASK is F_LIMIT. */
-json_t *docker_render(unsigned mask, const Orlop__TaskInfo *t, const Orlop__Service *s,
-                      const struct docker_related *around);
+json_t *docker_render_config_fields(unsigned mask, const Orlop__TaskInfo *t,
+                                    const Orlop__Service *s, const struct docker_related *around);
 
 #endif

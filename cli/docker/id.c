@@ -9,7 +9,7 @@
 
 /* A cheap hash instead of a digest, because lists compute it for every container. It need not
  * resist collisions, since lookups prefer names to IDs. */
-char *docker_id_of(const char *text, char ret[static DOCKER_ID_MAX]) {
+char *docker_id_from_hash(const char *text, char ret[static DOCKER_ID_MAX]) {
     uint64_t state = str_hash(text, strlen(text));
     for (size_t i = 0; i < DOCKER_ID_MAX - 1; i++) {
         state = (state ^ state >> 29) * UINT64_C(6364136223846793005) + 1;
@@ -22,7 +22,7 @@ char *docker_id_of(const char *text, char ret[static DOCKER_ID_MAX]) {
 char *docker_endpoint_id(const char *task, const char *network, char ret[static DOCKER_ID_MAX]) {
     char both[512];
     snprintf(both, sizeof both, "%s %s", task, network);
-    return docker_id_of(both, ret);
+    return docker_id_from_hash(both, ret);
 }
 
 bool docker_may_be_id(const char *text) {

@@ -13,7 +13,7 @@
 #include "proto/base/str.h"
 #include "schema.h"
 
-int docker_image_admit(const Orlop__ImageInfo *m, struct err *err) {
+int docker_image_check_config_size(const Orlop__ImageInfo *m, struct err *err) {
     size_t values = m->n_layers; /* an untrusted node may report more layers than the config has */
     bool quoted = false;
     for (const char *p = m->config_json; *p; p++) {
@@ -71,7 +71,7 @@ static json_t *digests_of(const Orlop__ImageInfo *m) {
     return list;
 }
 
-json_t *docker_image(const Orlop__ImageInfo *m) {
+json_t *docker_image_inspect(const Orlop__ImageInfo *m) {
     json_t *image = need(json_object()), *layers = need(json_array()),
            *doc = json_loads(m->config_json, 0, NULL);
     for (size_t i = 0; i < m->n_layers; i++) create_push(layers, json_string(m->layers[i]));
@@ -90,8 +90,8 @@ json_t *docker_image(const Orlop__ImageInfo *m) {
     return image;
 }
 
-json_t *docker_image_full(const Orlop__ImageInfo *m) {
-    json_t *image = docker_image(m), *doc = json_loads(m->config_json, 0, NULL),
+json_t *docker_image_inspect_full(const Orlop__ImageInfo *m) {
+    json_t *image = docker_image_inspect(m), *doc = json_loads(m->config_json, 0, NULL),
            *steps = json_object_get(doc, "history");
     copy_or_default(image, "Comment", json_array_get(steps, json_array_size(steps) - 1), "comment",
                     json_string(""));
@@ -124,7 +124,7 @@ json_t *docker_image_labels(const Orlop__ImageInfo *m) {
     return labels;
 }
 
-json_t *docker_listed_image(const Orlop__ImageInfo *m) {
+json_t *docker_image_list_entry(const Orlop__ImageInfo *m) {
     return need(json_pack("{s:s, s:s, s:o, s:o, s:I, s:I, s:i, s:i, s:o}", "Id", m->digest,
                           "ParentId", "", "RepoTags", tags_of(m), "RepoDigests", digests_of(m),
                           "Created", (json_int_t) (m->created_unix_ms / 1000), "Size",
@@ -132,8 +132,8 @@ json_t *docker_listed_image(const Orlop__ImageInfo *m) {
                           docker_image_labels(m)));
 }
 
-json_t *docker_measured_images(const Orlop__ImageListAnswer *all,
-                               const Orlop__ImageUsageAnswer *usage, const json_t *users) {
+json_t *docker_images_with_disk_usage(const Orlop__ImageListAnswer *all,
+                                      const Orlop__ImageUsageAnswer *usage, const json_t *users) {
     json_t *list = need(json_array());
     struct map by_digest = {0};
     for (size_t i = 0; i < usage->n_images; i++)
@@ -141,7 +141,7 @@ json_t *docker_measured_images(const Orlop__ImageListAnswer *all,
     for (size_t i = 0; i < all->n_images; i++) {
         const Orlop__ImageInfo *m = all->images[i];
         const Orlop__ImageUsage *u = map_get(&by_digest, m->digest);
-        json_t *j = docker_listed_image(m);
+        json_t *j = docker_image_list_entry(m);
         create_set(j, "Containers", json_integer(schema_integer(users, m->digest)));
         uint64_t bytes = u ? u->own_bytes + u->shared_bytes : m->size_bytes;
         create_set(j, "Size", json_integer((json_int_t) bytes));
@@ -152,14 +152,15 @@ json_t *docker_measured_images(const Orlop__ImageListAnswer *all,
     return list;
 }
 
-/* The stored size, which is what the image's own size counts. -1: unknown. */
+/* Returns the stored size of layer I, as counted in the image's size, or -1 if it is unknown. */
 static json_int_t layer_size(const Orlop__ImageInfo *m, const json_t *manifest, size_t i) {
     const json_t *layer = json_array_get(json_object_get(manifest, "layers"), i);
     if (layer) return schema_integer(layer, "size");
     return m->n_layers == 1 ? (json_int_t) m->size_bytes : -1;
 }
 
-static json_t *step_of(const Orlop__ImageInfo *m, const json_t *step, json_int_t size, bool last) {
+static json_t *render_history_entry(const Orlop__ImageInfo *m, const json_t *step, json_int_t size,
+                                    bool last) {
     const char *created = schema_text(step, "created");
     int64_t ns = 0;
     if (!strchr(created, 'T') || duration_parse_time(created, 0, &ns) < 0)
@@ -183,8 +184,8 @@ json_t *docker_image_history(const Orlop__ImageInfo *m) {
     for (size_t i = n, layer = m->n_layers; i-- > 0;) {
         const json_t *step = json_array_get(steps, i);
         bool empty = schema_flag(step, "empty_layer") || !layer;
-        create_push(list,
-                    step_of(m, step, empty ? 0 : layer_size(m, manifest, --layer), i == n - 1));
+        create_push(list, render_history_entry(
+                              m, step, empty ? 0 : layer_size(m, manifest, --layer), i == n - 1));
     }
     json_decref(doc);
     return list;

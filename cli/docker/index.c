@@ -7,7 +7,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 
-bool docker_subnet_of(const Orlop__NetworkInfo *n, struct docker_subnet *ret) {
+bool docker_parse_subnet(const Orlop__NetworkInfo *n, struct docker_subnet *ret) {
     ret->network = n;
     return str_to_cidr4(n->subnet, &ret->first, &ret->bits) == 0 && ret->bits;
 }
@@ -16,7 +16,7 @@ bool docker_subnet_has(const struct docker_subnet *s, uint32_t address) {
     return (address ^ s->first) >> (32 - s->bits) == 0;
 }
 
-static int by_first(const void *a, const void *b) {
+static int compare_subnet_start(const void *a, const void *b) {
     uint32_t x = ((const struct docker_subnet *) a)->first,
              y = ((const struct docker_subnet *) b)->first;
     return x < y ? -1 : x > y;
@@ -31,8 +31,8 @@ void docker_index_init(struct docker_index *x, const Orlop__NetworkListAnswer *n
     *x = (struct docker_index){0};
     x->subnets = need(mem_array(networks->n_networks + 1, sizeof *x->subnets));
     for (size_t i = 0; i < networks->n_networks; i++)
-        x->n_subnets += docker_subnet_of(networks->networks[i], &x->subnets[x->n_subnets]);
-    qsort(x->subnets, x->n_subnets, sizeof *x->subnets, by_first);
+        x->n_subnets += docker_parse_subnet(networks->networks[i], &x->subnets[x->n_subnets]);
+    qsort(x->subnets, x->n_subnets, sizeof *x->subnets, compare_subnet_start);
     for (size_t i = 0; i < volumes->n_volumes; i++) {
         auto_free char *key = volume_key(volumes->volumes[i]->node, volumes->volumes[i]->name);
         ensure(map_set(&x->volumes, key, volumes->volumes[i]) == 0);

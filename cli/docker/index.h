@@ -31,7 +31,7 @@ const Orlop__VolumeInfo *docker_index_volume(const struct docker_index *x, const
                                              const char *name);
 
 /* False if the network has no known subnet. */
-bool docker_subnet_of(const Orlop__NetworkInfo *n, struct docker_subnet *ret);
+bool docker_parse_subnet(const Orlop__NetworkInfo *n, struct docker_subnet *ret);
 bool docker_subnet_has(const struct docker_subnet *s, uint32_t address);
 
 #endif

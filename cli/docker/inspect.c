@@ -17,13 +17,13 @@
 #include "proto/model/shared_ns.h"
 #include "proto/model/tenant.h"
 
-json_t *docker_texts(char *const *v, size_t n) {
+json_t *docker_json_string_array(char *const *v, size_t n) {
     json_t *list = need(json_array());
     for (size_t i = 0; i < n; i++) create_push(list, json_string(v[i]));
     return list;
 }
 
-json_t *docker_pairs(Orlop__KeyValue *const *v, size_t n) {
+json_t *docker_json_string_map(Orlop__KeyValue *const *v, size_t n) {
     json_t *object = need(json_object());
     for (size_t i = 0; i < n; i++) create_set(object, v[i]->key, json_string(v[i]->value));
     return object;
@@ -36,7 +36,7 @@ void docker_add_defaults(json_t *to, const char *defaults) {
     ensure(json_object_update_missing(to, more) == 0);
 }
 
-json_t *docker_stamp(int64_t unix_ms) {
+json_t *docker_json_timestamp(int64_t unix_ms) {
     char text[DURATION_STAMP_MAX];
     return need(json_string(unix_ms > 0 ? duration_stamp(unix_ms * 1000000, text)
                                         : "0001-01-01T00:00:00Z"));
@@ -46,7 +46,7 @@ json_t *docker_stamp(int64_t unix_ms) {
 
 enum { UNKNOWN_NUMBER = -1, HEALTH_LOG_MAX = 5 };
 
-bool docker_health_request(Orlop__TaskInfo *t, Orlop__TaskUsageRequest *ret) {
+bool docker_init_health_log_request(Orlop__TaskInfo *t, Orlop__TaskUsageRequest *ret) {
     orlop__task_usage_request__init(ret);
     ret->tasks = &t->task;
     ret->n_tasks = 1;
@@ -54,12 +54,12 @@ bool docker_health_request(Orlop__TaskInfo *t, Orlop__TaskUsageRequest *ret) {
     return t->status && t->status->health && str_empty(t->unknown);
 }
 
-static json_t *probe(const Orlop__HealthProbe *p) {
+static json_t *render_health_probe(const Orlop__HealthProbe *p) {
     auto_free char *output = need(mem_strdup(p->output));
     str_make_printable(output, "\n\r\t"); /* node input is untrusted */
-    return json_pack("{s:o, s:o, s:i, s:s}", "Start", docker_stamp(p->started_unix_ms), "End",
-                     docker_stamp(p->ended_unix_ms), "ExitCode", (int) p->exit_code, "Output",
-                     output);
+    return json_pack("{s:o, s:o, s:i, s:s}", "Start", docker_json_timestamp(p->started_unix_ms),
+                     "End", docker_json_timestamp(p->ended_unix_ms), "ExitCode", (int) p->exit_code,
+                     "Output", output);
 }
 
 /* If the node is unreachable, or its agent was restarted, only the output of the last failure is known. Clients read
@@ -69,7 +69,7 @@ static json_t *health(const Orlop__TaskStatus *s, const Orlop__TaskUsageAnswer *
     bool known = h && (h->n_probes || s->health == ORLOP__HEALTH__HEALTH_STARTING);
     json_t *log = need(json_array());
     for (size_t i = 0; known && i < h->n_probes && i < HEALTH_LOG_MAX; i++)
-        create_push(log, probe(h->probes[i]));
+        create_push(log, render_health_probe(h->probes[i]));
     if (!known && *s->health_output)
         create_push(
             log, json_pack("{s:i, s:s}", "ExitCode", UNKNOWN_NUMBER, "Output", s->health_output));
@@ -97,8 +97,9 @@ static json_t *state(const Orlop__TaskInfo *t, const struct docker_related *arou
         "{s:s, s:b, s:b, s:b, s:b, s:b, s:i, s:i, s:s, s:o, s:o}", "Status", word, "Running", runs,
         "Paused", str_eq(word, "paused"), "Restarting", str_eq(word, "restarting"), "OOMKilled",
         (int) s->oom, "Dead", 0, "Pid", runs ? (int) s->pid : 0, "ExitCode", docker_exit_code(t),
-        "Error", s->exit_known ? "" : s->reason, "StartedAt", docker_stamp(s->started_unix_ms),
-        "FinishedAt", docker_stamp(s->ended_unix_ms ? s->ended_unix_ms : s->last_ended_unix_ms)));
+        "Error", s->exit_known ? "" : s->reason, "StartedAt",
+        docker_json_timestamp(s->started_unix_ms), "FinishedAt",
+        docker_json_timestamp(s->ended_unix_ms ? s->ended_unix_ms : s->last_ended_unix_ms)));
     /* Format templates test for null. */
     create_set(j, "Health", s->health ? health(s, around->health) : json_null());
     return j;
@@ -145,7 +146,7 @@ static void add_exposed(json_t *to, const Orlop__Service *s, json_t *value) {
     json_decref(value);
 }
 
-json_t *docker_exposed(const Orlop__Service *s) {
+json_t *docker_exposed_ports(const Orlop__Service *s) {
     json_t *all = need(json_object()), *empty = need(json_object());
     char key[32];
     for (size_t i = 0; i < s->n_ports; i++) {
@@ -159,8 +160,8 @@ json_t *docker_exposed(const Orlop__Service *s) {
 
 /* Sets the volume's name and path. An anonymous volume has no name here, and a remote one no path.
  * Several nodes may have a volume of that name, so only NODE's is used. */
-static void set_volume(json_t *mount, const char *key, const char *node,
-                       const struct docker_related *x) {
+static void set_volume_name_and_source(json_t *mount, const char *key, const char *node,
+                                       const struct docker_related *x) {
     const char *name = NULL;
     for (size_t i = 0; x->app && i < x->app->n_volumes; i++)
         if (str_eq(x->app->volumes[i]->key, key)) name = x->app->volumes[i]->name;
@@ -187,7 +188,7 @@ static json_t *mounts(const Orlop__Service *s, const char *node, const struct do
         json_t *one =
             need(json_pack("{s:s, s:s, s:s, s:b}", "Type", docker_mount_type(m), "Source",
                            volume ? "" : m->source, "Destination", m->target, "RW", !m->read_only));
-        if (volume) set_volume(one, m->source, node, x);
+        if (volume) set_volume_name_and_source(one, m->source, node, x);
         create_push(list, one);
     }
     return list;
@@ -200,7 +201,7 @@ static json_t *environment(const Orlop__Service *s) {
     return list;
 }
 
-void docker_add_labels(json_t *to, const char *app, const char *service, unsigned slot) {
+void docker_add_compose_labels(json_t *to, const char *app, const char *service, unsigned slot) {
     create_set(to, "com.docker.compose.container-number", json_sprintf("%u", slot));
     create_set(to, "com.docker.compose.project", json_string(app));
     create_set(to, "com.docker.compose.service", json_string(service));
@@ -236,12 +237,13 @@ static void add_network(json_t *to, const char *name, const char *address, const
     char id[DOCKER_ID_MAX];
     create_set(to, name,
                json_pack("{s:s, s:s, s:s, s:s, s:i, s:s}", "NetworkID",
-                         x->api ? docker_id_of(name, id) : name, "EndpointID", "", "IPAddress",
-                         address, "Gateway", gateway, "IPPrefixLen", (int) bits, "MacAddress", ""));
+                         x->api ? docker_id_from_hash(name, id) : name, "EndpointID", "",
+                         "IPAddress", address, "Gateway", gateway, "IPPrefixLen", (int) bits,
+                         "MacAddress", ""));
 }
 
-static void add_subnet(json_t *to, const struct docker_subnet *s, const Orlop__TaskAddress *a,
-                       const struct docker_related *x) {
+static void add_endpoint_if_in_subnet(json_t *to, const struct docker_subnet *s,
+                                      const Orlop__TaskAddress *a, const struct docker_related *x) {
     const Orlop__NetworkInfo *n = s->network;
     char quad[STR_IPV4_MAX];
     struct ipv6_network v6;
@@ -261,8 +263,8 @@ static json_t *mac_of(const Orlop__ServiceNetwork *n, const char *address) {
     return json_sprintf("02:4f:%02x:%02x:%02x:%02x", a >> 24, a >> 16 & 255, a >> 8 & 255, a & 255);
 }
 
-static void identify_endpoints(json_t *all, const Orlop__TaskInfo *t, const Orlop__Service *s,
-                               const Orlop__App *app) {
+static void set_endpoint_ids_and_macs(json_t *all, const Orlop__TaskInfo *t,
+                                      const Orlop__Service *s, const Orlop__App *app) {
     char id[DOCKER_ID_MAX];
     for (size_t i = 0; i < s->n_networks; i++) {
         const char *name = docker_network_of_key(app, s->networks[i]->network);
@@ -281,14 +283,14 @@ static json_t *networks(const Orlop__TaskInfo *t, const Orlop__Service *s,
     for (size_t i = 0; i < t->n_addresses; i++) {
         struct docker_subnet one;
         for (size_t k = 0; k < x->n_networks; k++)
-            if (docker_subnet_of(x->networks[k], &one))
-                add_subnet(object, &one, t->addresses[i], x);
+            if (docker_parse_subnet(x->networks[k], &one))
+                add_endpoint_if_in_subnet(object, &one, t->addresses[i], x);
     }
     for (size_t i = 0; x->api && !t->n_addresses && i < s->n_networks; i++)
         add_network(object, docker_network_of_key(x->app, s->networks[i]->network), "", "", 0, x);
     if (*s->network_mode && !shared_ns_container(s->network_mode))
         add_network(object, s->network_mode, "", "", 0, x);
-    identify_endpoints(object, t, s, x->app);
+    set_endpoint_ids_and_macs(object, t, s, x->app);
     return object;
 }
 
@@ -297,7 +299,7 @@ static json_t *networks(const Orlop__TaskInfo *t, const Orlop__Service *s,
 static json_t *config_of(const Orlop__TaskInfo *t, const Orlop__Service *s,
                          const struct docker_related *x) {
     enum { HOSTNAME_LEN_MAX = 63 };
-    json_t *config = docker_render(F_CONFIG, t, s, x);
+    json_t *config = docker_render_config_fields(F_CONFIG, t, s, x);
     if (*s->hostname) return config;
     auto_free char *name = need(mem_printf("%s-%s-%u", tenant_bare(t->app), t->service, t->slot));
     if (!t->oneoff && !s->host_uts && !str_eq(s->network_mode, "host") &&
@@ -318,11 +320,11 @@ json_t *docker_container(const Orlop__TaskInspectAnswer *a, const struct docker_
         t->n_addresses ? str_from_ipv4(t->addresses[0]->address, quad) : ""));
     return need(json_pack(
         "{s:s, s:o, s:o, s:s, s:o, s:s, s:i, s:o, s:o, s:o, s:o}", "Id",
-        container_id(t->container, t->task), "Created", docker_stamp(docker_created_ms(t)), "State",
-        state(t, around), "Image", t->image_digest, "Name", json_sprintf("/%s", t->name), "Command",
-        t->command, "RestartCount", t->status ? (int) t->status->restarts : 0, "HostConfig",
-        docker_render(F_HOST, t, s, around), "Mounts", mounts(s, t->node, around), "Config",
-        config_of(t, s, around), "NetworkSettings", network));
+        container_id(t->container, t->task), "Created", docker_json_timestamp(docker_created_ms(t)),
+        "State", state(t, around), "Image", t->image_digest, "Name", json_sprintf("/%s", t->name),
+        "Command", t->command, "RestartCount", t->status ? (int) t->status->restarts : 0,
+        "HostConfig", docker_render_config_fields(F_HOST, t, s, around), "Mounts",
+        mounts(s, t->node, around), "Config", config_of(t, s, around), "NetworkSettings", network));
 }
 
 /* --- services, volumes, networks and nodes --------------------------------------------------- */
@@ -335,24 +337,26 @@ json_t *docker_service(const Orlop__App *app, const Orlop__Service *s) {
                     : json_pack("{s:{s:i}}", "Replicated", "Replicas", (int) s->replicas));
     json_t *container =
         need(json_pack("{s:s, s:o, s:o, s:o, s:o}", "Image", s->image, "Command",
-                       docker_texts(s->entrypoint, s->n_entrypoint), "Args",
-                       docker_texts(s->command, s->n_command), "Env", environment(s), "Labels",
-                       docker_pairs(s->labels, s->n_labels)));
+                       docker_json_string_array(s->entrypoint, s->n_entrypoint), "Args",
+                       docker_json_string_array(s->command, s->n_command), "Env", environment(s),
+                       "Labels", docker_json_string_map(s->labels, s->n_labels)));
     json_t *name = need(json_sprintf("%s_%s", app->name, s->name));
     return need(json_pack("{s:O, s:{s:o, s:o, s:o, s:{s:o}}, s:{s:o}}", "ID", name, "Spec", "Name",
-                          name, "Labels", docker_pairs(s->service_labels, s->n_service_labels),
-                          "Mode", mode, "TaskTemplate", "ContainerSpec", container, "Endpoint",
-                          "Ports", ports(s->ports, s->n_ports, 0)));
+                          name, "Labels",
+                          docker_json_string_map(s->service_labels, s->n_service_labels), "Mode",
+                          mode, "TaskTemplate", "ContainerSpec", container, "Endpoint", "Ports",
+                          ports(s->ports, s->n_ports, 0)));
 }
 
 json_t *docker_volume(const Orlop__VolumeInfo *v) {
-    return need(json_pack(
-        "{s:s, s:s, s:s, s:s, s:o, s:o, s:o}", "Name", v->name, "Driver", "local", "Mountpoint",
-        v->path, "Scope", "local", "CreatedAt", docker_stamp(v->created_unix_ms), "Labels",
-        docker_pairs(v->labels, v->n_labels), "Options", docker_pairs(v->options, v->n_options)));
+    return need(json_pack("{s:s, s:s, s:s, s:s, s:o, s:o, s:o}", "Name", v->name, "Driver", "local",
+                          "Mountpoint", v->path, "Scope", "local", "CreatedAt",
+                          docker_json_timestamp(v->created_unix_ms), "Labels",
+                          docker_json_string_map(v->labels, v->n_labels), "Options",
+                          docker_json_string_map(v->options, v->n_options)));
 }
 
-static json_t *with_ipv6(const Orlop__NetworkInfo *n, json_t *j) {
+static json_t *add_ipv6_fields(const Orlop__NetworkInfo *n, json_t *j) {
     const Orlop__Ipv6Config *c = n->ipv6;
     if (!c || !j) return need(j);
     create_set(j, "EnableIPv6", json_true());
@@ -376,13 +380,13 @@ json_t *docker_network(const Orlop__NetworkInfo *n) {
         create_set(containers, container_id(n->containers[i]->container, n->containers[i]->task),
                    json_pack("{s:s, s:o}", "Name", n->containers[i]->name, "IPv4Address",
                              json_sprintf("%s%s", n->containers[i]->address, bits ? bits : "")));
-    return with_ipv6(n, json_pack("{s:s, s:s, s:o, s:s, s:s, s:b, s:{s:[{s:s, s:s}]}, s:o, s:o}",
-                                  "Name", n->name, "Id", n->name, "Created",
-                                  docker_stamp(n->created_unix_ms), "Scope", "swarm", "Driver",
-                                  n->macvlan ? "macvlan" : "overlay", "Internal", (int) n->internal,
-                                  "IPAM", "Config", "Subnet", n->subnet, "Gateway", n->gateway,
-                                  "Containers", containers, "Labels",
-                                  docker_pairs(n->labels, n->n_labels)));
+    return add_ipv6_fields(
+        n, json_pack("{s:s, s:s, s:o, s:s, s:s, s:b, s:{s:[{s:s, s:s}]}, s:o, s:o}", "Name",
+                     n->name, "Id", n->name, "Created", docker_json_timestamp(n->created_unix_ms),
+                     "Scope", "swarm", "Driver", n->macvlan ? "macvlan" : "overlay", "Internal",
+                     (int) n->internal, "IPAM", "Config", "Subnet", n->subnet, "Gateway",
+                     n->gateway, "Containers", containers, "Labels",
+                     docker_json_string_map(n->labels, n->n_labels)));
 }
 
 json_t *docker_node(const Orlop__NodeInfo *n) {
@@ -391,8 +395,8 @@ json_t *docker_node(const Orlop__NodeInfo *n) {
     const Orlop__Inventory *inv = n->inventory ? n->inventory : &none;
     json_t *j = need(
         json_pack("{s:s, s:{s:o, s:s, s:s}, s:{s:s, s:{s:s, s:s}, s:{s:I, s:I}, s:{s:s}}, s:{s:s}}",
-                  "ID", n->name, "Spec", "Labels", docker_pairs(n->labels, n->n_labels), "Role",
-                  *n->scheduler ? "manager" : "worker", "Availability",
+                  "ID", n->name, "Spec", "Labels", docker_json_string_map(n->labels, n->n_labels),
+                  "Role", *n->scheduler ? "manager" : "worker", "Availability",
                   (size_t) n->mode < array_len(modes) ? modes[n->mode] : "", "Description",
                   "Hostname", n->name, "Platform", "Architecture", inv->arch, "OS", "linux",
                   "Resources", "NanoCPUs", (json_int_t) inv->cpu_millis * 1000000, "MemoryBytes",

@@ -15,47 +15,49 @@
 /* --- Config ------------------------------------------------------------------------------------ */
 
 /* Returns false if NAMES already has the name of VARIABLE. */
-static bool add_name(json_t *names, const json_t *variable) {
+static bool record_env_name(json_t *names, const json_t *variable) {
     const char *text = json_string_value(variable);
     size_t n = strcspn(text, "="), before = json_object_size(names);
     ensure(json_object_setn_new(names, text, n + (text[n] != 0), json_true()) == 0);
     return json_object_size(names) > before;
 }
 
-static void inherit(json_t *config, json_t *image, const char *key) {
+static void inherit_image_field(json_t *config, json_t *image, const char *key) {
     json_t *own = json_object_get(config, key), *inherited = json_object_get(image, key);
-    if (create_is_default(own) && !create_is_default(inherited))
+    if (create_is_empty_value(own) && !create_is_empty_value(inherited))
         create_set(config, key, json_deep_copy(inherited));
     else if (json_is_object(own) && json_is_object(inherited))
         ensure(json_object_update_missing(own, inherited) == 0);
 }
 
-static void add_image(json_t *config, const Orlop__Service *s, json_t *image) {
+static void merge_image_defaults(json_t *config, const Orlop__Service *s, json_t *image) {
     static const char *const keys[] = {"User",    "WorkingDir",   "StopSignal", "Entrypoint",
                                        "Volumes", "ExposedPorts", "Labels"},
                              *const lists[] = {"Cmd", "Entrypoint", "Volumes"};
     json_t *env = json_object_get(config, "Env"), *names = need(json_object()), *each;
     size_t i;
     json_array_foreach(env, i, each) {
-        (void) add_name(names, each);
+        (void) record_env_name(names, each);
     }
     json_array_foreach(json_object_get(image, "Env"), i, each) {
-        if (json_is_string(each) && add_name(names, each)) create_push(env, json_incref(each));
+        if (json_is_string(each) && record_env_name(names, each))
+            create_push(env, json_incref(each));
     }
     json_decref(names);
-    for (i = 0; i < array_len(keys); i++) inherit(config, image, keys[i]);
-    if (!s->has_command && !s->has_entrypoint) inherit(config, image, "Cmd");
-    if (!s->healthcheck) inherit(config, image, "Healthcheck");
+    for (i = 0; i < array_len(keys); i++) inherit_image_field(config, image, keys[i]);
+    if (!s->has_command && !s->has_entrypoint) inherit_image_field(config, image, "Cmd");
+    if (!s->healthcheck) inherit_image_field(config, image, "Healthcheck");
     for (i = 0; i < array_len(lists); i++)
-        if (create_is_default(json_object_get(config, lists[i])))
+        if (create_is_empty_value(json_object_get(config, lists[i])))
             create_set(config, lists[i], json_null());
 }
 
 /* Hides the variables that links appended, and restores those without a value. Must run before the
  * image's variables are appended. */
-static void finish_variables(json_t *config, const Orlop__Service *s) {
-    json_t *env = json_object_get(config, "Env"), *linked = docker_note(s, DOCKER_NOTE_LINKED),
-           *unset = docker_note(s, DOCKER_NOTE_UNSET), *each;
+static void restore_sent_environment(json_t *config, const Orlop__Service *s) {
+    json_t *env = json_object_get(config, "Env"),
+           *linked = docker_get_json_annotation(s, DOCKER_NOTE_LINKED),
+           *unset = docker_get_json_annotation(s, DOCKER_NOTE_UNSET), *each;
     size_t i;
     for (json_int_t n = json_integer_value(linked); n > 0 && json_array_size(env); n--)
         (void) json_array_remove(env, json_array_size(env) - 1);
@@ -66,7 +68,7 @@ static void finish_variables(json_t *config, const Orlop__Service *s) {
     json_decref(unset);
 }
 
-static void add_command(json_t *to, const json_t *config) {
+static void set_path_and_args(json_t *to, const json_t *config) {
     json_t *words = need(json_array()), *entry = json_object_get(config, "Entrypoint");
     if (json_string_length(json_array_get(entry, 0))) (void) json_array_extend(words, entry);
     (void) json_array_extend(words, json_object_get(config, "Cmd"));
@@ -79,7 +81,7 @@ static void add_command(json_t *to, const json_t *config) {
 /* --- HostConfig -------------------------------------------------------------------------------- */
 
 static void restore_sent_fields(json_t *j, const Orlop__TaskInfo *t, const Orlop__Service *s) {
-    json_t *host = json_object_get(j, "HostConfig"), *sent = docker_sent(s);
+    json_t *host = json_object_get(j, "HostConfig"), *sent = docker_load_sent_host_config(s);
     for (size_t i = 0; i < s->n_annotations; i++)
         if (str_starts(s->annotations[i]->key, DOCKER_MADE))
             (void) json_object_del(json_object_get(host, "Annotations"), s->annotations[i]->key);
@@ -89,11 +91,11 @@ static void restore_sent_fields(json_t *j, const Orlop__TaskInfo *t, const Orlop
     for (const struct container_field *f = container_fields; f->name; f++)
         if (f->flags & F_SENT) (void) json_object_del(host, f->name);
     ensure(json_object_update(host, sent) == 0);
-    create_set(host, "Links", docker_shown_links(json_object_get(sent, "Links"), s, t->name));
+    create_set(host, "Links", docker_render_links(json_object_get(sent, "Links"), s, t->name));
     json_decref(sent);
 }
 
-static void add_unset(json_t *host) {
+static void add_host_config_defaults(json_t *host) {
     for (const struct container_field *f = container_fields; f->name; f++)
         if (f->unset && !json_object_get(host, f->name))
             create_set(host, f->name,
@@ -106,7 +108,7 @@ static void add_unset(json_t *host) {
 }
 
 /* Returns the MODE of the "SOURCE:TARGET:MODE" entry in BINDS, or "". */
-static const char *mode_of(const json_t *binds, const char *target) {
+static const char *find_bind_mode(const json_t *binds, const char *target) {
     auto_free char *middle = need(mem_printf(":%s:", target));
     json_t *each;
     size_t i;
@@ -124,11 +126,13 @@ static void finish_mounts(json_t *j, const Orlop__Service *s, const Orlop__App *
     json_array_foreach(json_object_get(j, "Mounts"), i, each) {
         const Orlop__Mount *m = s->mounts[i];
         bool bind = m->kind == ORLOP__MOUNT__KIND__BIND;
-        create_set(each, "Mode", json_string(mode_of(json_object_get(host, "Binds"), m->target)));
+        create_set(each, "Mode",
+                   json_string(find_bind_mode(json_object_get(host, "Binds"), m->target)));
         create_set(each, "Propagation",
                    json_string(bind && !*m->propagation ? "rprivate" : m->propagation));
         for (size_t k = 0; app && k < app->n_volumes; k++)
-            if (str_eq(app->volumes[k]->key, m->source) && docker_is_anonymous(app->volumes[k]))
+            if (str_eq(app->volumes[k]->key, m->source) &&
+                docker_volume_is_anonymous(app->volumes[k]))
                 create_set(unnamed, m->target, json_object());
     }
     if (json_object_size(unnamed)) create_set(config, "Volumes", json_incref(unnamed));
@@ -145,23 +149,24 @@ static json_t *links_of(const Orlop__Service *s) {
     return list;
 }
 
-static void add_options(json_t *to, const Orlop__Service *s, const char *network) {
-    json_t *all = docker_note(s, DOCKER_NOTE_OPTIONS), *own = json_object_get(all, network);
+static void add_driver_opts(json_t *to, const Orlop__Service *s, const char *network) {
+    json_t *all = docker_get_json_annotation(s, DOCKER_NOTE_OPTIONS),
+           *own = json_object_get(all, network);
     create_set(to, "DriverOpts", json_is_object(own) ? json_incref(own) : json_null());
     json_decref(all);
 }
 
 static void finish_endpoint(json_t *to, const Orlop__TaskInfo *t, const Orlop__Service *s,
                             const Orlop__ServiceNetwork *n) {
-    json_t *aliases = docker_texts(n->aliases, n->n_aliases),
+    json_t *aliases = docker_json_string_array(n->aliases, n->n_aliases),
            *names = need(json_pack("[s]", t->name));
-    if (!docker_made(s->service_labels, s->n_service_labels, NULL) && !n->no_service_name)
+    if (!docker_is_standalone(s->service_labels, s->n_service_labels, NULL) && !n->no_service_name)
         create_push(aliases, json_string(t->service));
     ensure(json_array_extend(names, aliases) == 0);
     create_set(to, "DNSNames", names);
     create_set(to, "Aliases", json_array_size(aliases) ? json_incref(aliases) : json_null());
     create_set(to, "Links", links_of(s));
-    add_options(to, s, n->network);
+    add_driver_opts(to, s, n->network);
     if (*n->ipv4_address || *n->ipv6_address)
         create_set(to, "IPAMConfig",
                    json_pack("{s:s*, s:s*}", "IPv4Address",
@@ -198,7 +203,7 @@ static void finish_state(json_t *state, const Orlop__TaskInfo *t) {
     if (!t->status || t->status->state != ORLOP__TASK_STATE__SHUTDOWN || t->status->started_unix_ms)
         return;
     create_set(state, "Error", json_string("")); /* created, but never started */
-    create_set(state, "FinishedAt", docker_stamp(0));
+    create_set(state, "FinishedAt", docker_json_timestamp(0));
 }
 
 /* Traefik takes its default port from this list, which includes the image's EXPOSE. */
@@ -217,18 +222,18 @@ json_t *docker_container_full(const Orlop__TaskInspectAnswer *a, const struct do
     json_t *j = docker_container(a, x), *config = json_object_get(j, "Config"),
            *network = json_object_get(j, "NetworkSettings"), *state = json_object_get(j, "State");
     restore_sent_fields(j, a->info, s);
-    finish_variables(config, s);
+    restore_sent_environment(config, s);
     finish_mounts(j, s, x->app);
-    add_image(config, s, image);
+    merge_image_defaults(config, s, image);
     add_unpublished_ports(json_object_get(network, "Ports"),
                           json_object_get(config, "ExposedPorts"));
-    add_command(j, config);
+    set_path_and_args(j, config);
     create_set(config, "OnBuild", json_null());
     finish_networks(network, a->info, s, x->app);
     finish_state(state, a->info);
     if (!schema_flag(state, "Running") || str_eq(s->network_mode, "none"))
         json_object_clear(json_object_get(network, "Ports"));
-    add_unset(json_object_get(j, "HostConfig"));
+    add_host_config_defaults(json_object_get(j, "HostConfig"));
     docker_add_defaults(j, "{'Driver': 'overlay2', 'Platform': 'linux', 'ExecIDs': null,"
                            "'GraphDriver': {'Name': 'overlay2', 'Data': null}, 'LogPath': '',"
                            "'ResolvConfPath': '', 'HostnamePath': '', 'HostsPath': '',"

@@ -19,9 +19,10 @@ struct docker_labels {
 };
 
 void docker_labels_init(struct docker_labels *l, const Orlop__TaskInfo *t);
-const char *docker_labels_added(const struct docker_labels *l, const char *key); /* NULL: none */
+const char *docker_labels_get_generated(const struct docker_labels *l,
+                                        const char *key); /* NULL: none */
 /* True if a label matches the filter WISH: "KEY" or "KEY=VALUE". */
-bool docker_labels_have(const struct docker_labels *l, const char *wish);
+bool docker_labels_match_filter(const struct docker_labels *l, const char *wish);
 json_t *docker_labels(const Orlop__TaskInfo *t); /* a new reference */
 
 #endif

@@ -12,12 +12,12 @@
 
 enum { STATUS_MAX = 64 << 10 };
 
-const Orlop__TaskPlaces *docker_places(const Orlop__TaskInfo *t) {
+const Orlop__TaskPlaces *docker_task_attachments(const Orlop__TaskInfo *t) {
     static const Orlop__TaskPlaces none = ORLOP__TASK_PLACES__INIT;
     return t->places ? t->places : &none;
 }
 
-bool docker_lists_port(const Orlop__TaskInfo *t, const Orlop__Port *p) {
+bool docker_port_is_listed(const Orlop__TaskInfo *t, const Orlop__Port *p) {
     return (!p || !p->slot || p->slot == t->slot) && str_eq(render_container_state(t), "running");
 }
 
@@ -37,11 +37,11 @@ static void write_separator(struct dump *d, size_t *n) {
 }
 
 static void write_ports(struct dump *d, const Orlop__TaskInfo *t) {
-    const Orlop__TaskPlaces *at = docker_places(t);
+    const Orlop__TaskPlaces *at = docker_task_attachments(t);
     size_t n = 0;
     for (size_t i = 0; i < t->n_ports; i++) {
         const Orlop__Port *p = t->ports[i];
-        if (!docker_lists_port(t, p)) continue;
+        if (!docker_port_is_listed(t, p)) continue;
         write_separator(d, &n);
         write_number(d, "{\"PrivatePort\":", p->target);
         if (p->published) write_number(d, ",\"PublicPort\":", p->published);
@@ -49,7 +49,7 @@ static void write_ports(struct dump *d, const Orlop__TaskInfo *t) {
         if (p->published) text(d, "\",\"IP\":\"", *p->host_ip ? p->host_ip : "0.0.0.0");
         dump_raw(d, "\"}");
     }
-    for (size_t i = 0; i < at->n_expose && docker_lists_port(t, NULL); i++) {
+    for (size_t i = 0; i < at->n_expose && docker_port_is_listed(t, NULL); i++) {
         write_separator(d, &n);
         write_number(d, "{\"PrivatePort\":", at->expose[i]->port);
         text(d, ",\"Type\":\"", docker_protocol(at->expose[i]->protocol));
@@ -69,7 +69,7 @@ static void write_labels(struct dump *d, const Orlop__TaskInfo *t) {
     size_t n = 0;
     docker_labels_init(&l, t);
     for (size_t i = 0; i < t->n_labels; i++)
-        if (!docker_labels_added(&l, t->labels[i]->key))
+        if (!docker_labels_get_generated(&l, t->labels[i]->key))
             write_label(d, &n, t->labels[i]->key, t->labels[i]->value);
     for (size_t i = 0; i < l.n_added; i++) write_label(d, &n, l.added[i].key, l.added[i].value);
 }
@@ -83,7 +83,7 @@ static void write_status(struct dump *d, const Orlop__TaskInfo *t) {
 }
 
 static void write_network_mode(struct dump *d, const Orlop__TaskInfo *t) {
-    const Orlop__TaskPlaces *at = docker_places(t);
+    const Orlop__TaskPlaces *at = docker_task_attachments(t);
     if (*at->network_mode || !*at->network_of) {
         dump_escaped(d, *at->network_mode ? at->network_mode
                         : at->n_networks  ? at->networks[0]
@@ -105,7 +105,7 @@ static void write_network(struct dump *d, size_t *n, const char *task, const cha
     write_separator(d, n);
     text(d, "\"", name);
     dump_raw(d, "\":{\"NetworkID\":\"");
-    dump_raw(d, docker_id_of(name, id));
+    dump_raw(d, docker_id_from_hash(name, id));
     dump_raw(d, "\",\"EndpointID\":\"");
     if (in) dump_raw(d, docker_endpoint_id(task, name, id));
     text(d, "\",\"IPAddress\":\"", in ? str_from_ipv4(a->address, quad) : "");
@@ -119,7 +119,7 @@ static void write_network(struct dump *d, size_t *n, const char *task, const cha
 }
 
 static void write_networks(struct dump *d, const Orlop__TaskInfo *t, const struct docker_index *x) {
-    const Orlop__TaskPlaces *at = docker_places(t);
+    const Orlop__TaskPlaces *at = docker_task_attachments(t);
     size_t n = 0;
     for (size_t i = 0; i < t->n_addresses; i++) {
         const struct docker_subnet *in = docker_index_subnet(x, t->addresses[i]->address);
@@ -132,7 +132,7 @@ static void write_networks(struct dump *d, const Orlop__TaskInfo *t, const struc
 }
 
 static void write_mounts(struct dump *d, const Orlop__TaskInfo *t, const struct docker_index *x) {
-    const Orlop__TaskPlaces *at = docker_places(t);
+    const Orlop__TaskPlaces *at = docker_task_attachments(t);
     for (size_t n = 0; n < at->n_mounts;) {
         const Orlop__Mount *m = at->mounts[n];
         bool volume = m->kind == ORLOP__MOUNT__KIND__VOLUME;
@@ -149,7 +149,8 @@ static void write_mounts(struct dump *d, const Orlop__TaskInfo *t, const struct 
     }
 }
 
-void docker_write_listed(struct dump *d, const Orlop__TaskInfo *t, const struct docker_index *x) {
+void docker_write_container_list_entry(struct dump *d, const Orlop__TaskInfo *t,
+                                       const struct docker_index *x) {
     text(d, "\"Id\":\"", container_id(t->container, t->task));
     text(d, "\",\"Names\":[\"/", t->name);
     text(d, "\"],\"Image\":\"", t->image);

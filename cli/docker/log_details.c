@@ -24,7 +24,7 @@ static void select_pairs(struct map *to, const char *names, Orlop__KeyValue *con
     map_fini(&wanted);
 }
 
-static void put_escaped(struct buf *b, const char *s) {
+static void put_url_encoded(struct buf *b, const char *s) {
     for (; *s; s++) {
         bool letter = (*s >= 'a' && *s <= 'z') || (*s >= 'A' && *s <= 'Z');
         if (letter || strchr("0123456789-_.~ ", *s))
@@ -35,7 +35,7 @@ static void put_escaped(struct buf *b, const char *s) {
 }
 
 char *docker_log_details(const Orlop__Service *s) {
-    json_t *sent = docker_sent(s),
+    json_t *sent = docker_load_sent_host_config(s),
            *options = json_object_get(json_object_get(sent, "LogConfig"), "Config");
     struct map chosen = {0};
     struct strv names = {0};
@@ -48,9 +48,9 @@ char *docker_log_details(const Orlop__Service *s) {
     buf_init(&b, DOCKER_DETAILS_MAX);
     for (size_t i = 0; i < names.n; i++) {
         if (i) buf_putc(&b, ',');
-        put_escaped(&b, names.v[i]);
+        put_url_encoded(&b, names.v[i]);
         buf_putc(&b, '=');
-        put_escaped(&b, map_get(&chosen, names.v[i]));
+        put_url_encoded(&b, map_get(&chosen, names.v[i]));
     }
     buf_putc(&b, ' ');
     char *ret = buf_take(&b);

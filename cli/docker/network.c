@@ -13,20 +13,20 @@
 
 static const char *const predefined[] = {CREATE_BRIDGE, "host", "none"};
 
-bool docker_is_predefined(const char *name) {
+bool docker_is_predefined_network(const char *name) {
     for (size_t i = 0; i < array_len(predefined); i++)
         if (str_eq(name, predefined[i])) return true;
     return false;
 }
 
-const char *docker_network_named(const Orlop__NetworkListAnswer *all, const char *word) {
+const char *docker_resolve_network_name(const Orlop__NetworkListAnswer *all, const char *word) {
     const char *found = NULL;
     char id[DOCKER_ID_MAX];
     for (size_t i = 0; docker_may_be_id(word) && i < all->n_networks + array_len(predefined); i++) {
         const char *name =
             i < all->n_networks ? all->networks[i]->name : predefined[i - all->n_networks];
         if (str_eq(name, word)) return word;
-        if (!str_starts(docker_id_of(name, id), word)) continue;
+        if (!str_starts(docker_id_from_hash(name, id), word)) continue;
         found = found && !str_eq(found, name) ? word : name;
     }
     return found ? found : word;
@@ -37,10 +37,10 @@ static json_t *network_skeleton(const char *name, const char *driver, const char
     return need(json_pack(
         "{s:s, s:s, s:o, s:s, s:s, s:b, s:{s:s, s:n, s:[]}, s:b, s:b, s:b, s:{s:s}, s:b, s:{}, "
         "s:{}, s:{}}",
-        "Name", name, "Id", docker_id_of(name, id), "Created", docker_stamp(0), "Scope", scope,
-        "Driver", driver, "EnableIPv6", 0, "IPAM", "Driver", "default", "Options", "Config",
-        "Internal", 0, "Attachable", str_eq(scope, "swarm"), "Ingress", 0, "ConfigFrom", "Network",
-        "", "ConfigOnly", 0, "Containers", "Options", "Labels"));
+        "Name", name, "Id", docker_id_from_hash(name, id), "Created", docker_json_timestamp(0),
+        "Scope", scope, "Driver", driver, "EnableIPv6", 0, "IPAM", "Driver", "default", "Options",
+        "Config", "Internal", 0, "Attachable", str_eq(scope, "swarm"), "Ingress", 0, "ConfigFrom",
+        "Network", "", "ConfigOnly", 0, "Containers", "Options", "Labels"));
 }
 
 json_t *docker_predefined_network(const char *name) {
@@ -63,7 +63,7 @@ static void restore_sent_fields(json_t *to, json_t *addresses, const char *text)
     if (sent) ensure(json_object_update_existing(to, sent) == 0);
 }
 
-static void finish_containers(json_t *all, const Orlop__NetworkInfo *n) {
+static void add_container_endpoint_fields(json_t *all, const Orlop__NetworkInfo *n) {
     char id[DOCKER_ID_MAX];
     for (size_t i = 0; i < n->n_containers; i++) {
         const Orlop__NetworkContainer *in = n->containers[i];
@@ -74,9 +74,10 @@ static void finish_containers(json_t *all, const Orlop__NetworkInfo *n) {
     }
 }
 
-json_t *docker_shown_network(const Orlop__NetworkInfo *n) {
-    json_t *j = docker_is_predefined(n->name) ? docker_predefined_network(n->name)
-                                              : network_skeleton(n->name, "overlay", "swarm");
+json_t *docker_render_api_network(const Orlop__NetworkInfo *n) {
+    json_t *j = docker_is_predefined_network(n->name)
+                    ? docker_predefined_network(n->name)
+                    : network_skeleton(n->name, "overlay", "swarm");
     json_t *own = docker_network(n), *labels = json_object_get(own, "Labels"),
            *addresses = need(json_pack("{s:s, s:s}", "Subnet", n->subnet, "Gateway", n->gateway));
     if (*n->ip_range) create_set(addresses, "IPRange", json_string(n->ip_range));
@@ -86,7 +87,7 @@ json_t *docker_shown_network(const Orlop__NetworkInfo *n) {
     ensure(json_array_set_new(subnets, 0, addresses) == 0);
     create_set(json_object_get(j, "IPAM"), "Config", json_incref(subnets));
     create_set(j, "EnableIPv6", json_boolean(n->ipv6));
-    create_set(j, "Created", docker_stamp(n->created_unix_ms));
+    create_set(j, "Created", docker_json_timestamp(n->created_unix_ms));
     create_set(j, "Internal", json_boolean(n->internal));
     if (n->macvlan) {
         create_set(j, "Driver", json_string("macvlan"));
@@ -94,12 +95,12 @@ json_t *docker_shown_network(const Orlop__NetworkInfo *n) {
     }
     create_set(j, "Labels", json_incref(labels));
     create_set(j, "Containers", json_incref(json_object_get(own, "Containers")));
-    finish_containers(json_object_get(own, "Containers"), n);
+    add_container_endpoint_fields(json_object_get(own, "Containers"), n);
     json_decref(own);
     return j;
 }
 
-json_t *docker_shown_networks(const Orlop__NetworkListAnswer *all) {
+json_t *docker_render_api_networks(const Orlop__NetworkListAnswer *all) {
     json_t *list = need(json_array());
     for (size_t k = 0; k < array_len(predefined); k++) {
         size_t i = 0;
@@ -107,6 +108,6 @@ json_t *docker_shown_networks(const Orlop__NetworkListAnswer *all) {
         if (i == all->n_networks) create_push(list, docker_predefined_network(predefined[k]));
     }
     for (size_t i = 0; i < all->n_networks; i++)
-        create_push(list, docker_shown_network(all->networks[i]));
+        create_push(list, docker_render_api_network(all->networks[i]));
     return list;
 }

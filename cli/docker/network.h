@@ -11,12 +11,12 @@
 #include "id.h"
 
 /* `bridge`, `host` or `none`. Only `bridge` is a real Orlop network, created on first use. */
-bool docker_is_predefined(const char *name);
+bool docker_is_predefined_network(const char *name);
 /* Resolves a name or unique ID prefix to a network name. Returns WORD if none matches. */
-const char *docker_network_named(const Orlop__NetworkListAnswer *all, const char *word);
+const char *docker_resolve_network_name(const Orlop__NetworkListAnswer *all, const char *word);
 
-json_t *docker_shown_network(const Orlop__NetworkInfo *n);
-json_t *docker_shown_networks(const Orlop__NetworkListAnswer *all);
+json_t *docker_render_api_network(const Orlop__NetworkInfo *n);
+json_t *docker_render_api_networks(const Orlop__NetworkListAnswer *all);
 json_t *docker_predefined_network(const char *name); /* that Orlop does not have */
 
 #endif

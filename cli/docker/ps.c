@@ -39,20 +39,20 @@ static unsigned cpu_permille(const Orlop__Process *p) {
     return age ? (unsigned) (p->cpu_msec * 1000 / age) : 0;
 }
 
-static json_t *cpu_percent(const Orlop__Process *p) {
+static json_t *format_whole_cpu_percent(const Orlop__Process *p) {
     return json_sprintf("%u", cpu_permille(p) / 10);
 }
 
-static json_t *tenths(unsigned permille) {
+static json_t *format_permille_as_percent(unsigned permille) {
     return json_sprintf("%u.%u", permille / 10, permille % 10);
 }
 
-static json_t *cpu_share(const Orlop__Process *p) {
-    return tenths(cpu_permille(p));
+static json_t *format_cpu_percent(const Orlop__Process *p) {
+    return format_permille_as_percent(cpu_permille(p));
 }
 
-static json_t *memory_share(const Orlop__Process *p) {
-    return tenths(p->memory_permille);
+static json_t *format_memory_percent(const Orlop__Process *p) {
+    return format_permille_as_percent(p->memory_permille);
 }
 
 static json_t *virtual_kib(const Orlop__Process *p) {
@@ -72,20 +72,20 @@ static json_t *state(const Orlop__Process *p) {
 }
 
 static json_t *started(const Orlop__Process *p) {
-    return docker_process_start(p->started_unix_ms);
+    return docker_format_start_time(p->started_unix_ms);
 }
 
 static json_t *cpu_time(const Orlop__Process *p) {
-    return docker_process_time(p->cpu_msec);
+    return docker_format_process_time(p->cpu_msec);
 }
 
-static json_t *cpu_minutes(const Orlop__Process *p) {
+static json_t *format_cpu_time_mm_ss(const Orlop__Process *p) {
     return json_sprintf("%u:%02u", (unsigned) (p->cpu_msec / 60000),
                         (unsigned) (p->cpu_msec / 1000 % 60));
 }
 
 static json_t *elapsed(const Orlop__Process *p) {
-    return docker_process_time(age_ms(p));
+    return docker_format_process_time(age_ms(p));
 }
 
 static json_t *command(const Orlop__Process *p) {
@@ -104,9 +104,9 @@ static const struct ps_column {
 } columns[] = {{"pid,tgid", "PID", pid},
                {"ppid", "PPID", parent},
                {"user,euser,ruser,uname", "USER", user},
-               {"c", "C", cpu_percent},
-               {"%cpu,pcpu", "%CPU", cpu_share},
-               {"%mem,pmem", "%MEM", memory_share},
+               {"c", "C", format_whole_cpu_percent},
+               {"%cpu,pcpu", "%CPU", format_cpu_percent},
+               {"%mem,pmem", "%MEM", format_memory_percent},
                {"vsz,vsize", "VSZ", virtual_kib},
                {"rss,rssize", "RSS", resident_kib},
                {"tty,tt", "TT", terminal},
@@ -115,7 +115,7 @@ static const struct ps_column {
                {"stime", "STIME", started},
                {"start_time,bsdstart", "START", started},
                {"time,cputime", "TIME", cpu_time},
-               {"bsdtime", "TIME", cpu_minutes},
+               {"bsdtime", "TIME", format_cpu_time_mm_ss},
                {"etime", "ELAPSED", elapsed},
                {"cmd", "CMD", command},
                {"args,command", "COMMAND", command},
@@ -182,7 +182,7 @@ static int read_args(struct table *t, const char *args, struct err *err) {
     return r ? r : err_say(err, -EINVAL, "ps_args: the columns must include the PID");
 }
 
-json_t *docker_ps(const Orlop__TaskUsage *u, const char *args, struct err *err) {
+json_t *docker_top_table(const Orlop__TaskUsage *u, const char *args, struct err *err) {
     struct table t = {.titles = need(json_array())};
     if (read_args(&t, args, err) < 0) {
         json_decref(t.titles);

@@ -10,6 +10,6 @@
 
 /* ARGS is e.g. "-ef" (the default for ""), "aux" or "-o pid,comm". Returns the Docker API's titles and rows as a new
  * reference, or NULL with ERR naming the unsupported argument. */
-json_t *docker_ps(const Orlop__TaskUsage *u, const char *args, struct err *err);
+json_t *docker_top_table(const Orlop__TaskUsage *u, const char *args, struct err *err);
 
 #endif

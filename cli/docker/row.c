@@ -48,7 +48,7 @@ static void add_networks_and_mounts(json_t *row, const Orlop__App *app, const Or
     create_set(row, "volumes", json_integer(volumes));
 }
 
-json_t *docker_row(const Orlop__TaskInfo *t, const Orlop__App *app) {
+json_t *docker_container_row(const Orlop__TaskInfo *t, const Orlop__App *app) {
     json_t *row = render_task(t);
     const Orlop__Service *s = app ? find_service(app, t->service) : NULL;
     if (s) add_networks_and_mounts(row, app, s);
@@ -74,20 +74,20 @@ static json_t *id(json_t *value, const struct field_of *of) {
     return of->whole ? json_incref(value) : need(json_sprintf("%.*s", ID_SHOWN, digits));
 }
 
-static const char *text_of(const struct field_of *of, const char *key) {
+static const char *row_string(const struct field_of *of, const char *key) {
     const char *text = json_string_value(json_object_get(of->row, key));
     return text ? text : "";
 }
 
-static json_t *label(json_t *value, const struct field_of *of) {
+static json_t *labels_as_object(json_t *value, const struct field_of *of) {
     json_t *all = need(json_copy(value));
-    docker_add_labels(all, text_of(of, "app"), text_of(of, "service"),
-                      (unsigned) json_integer_value(json_object_get(of->row, "slot")));
+    docker_add_compose_labels(all, row_string(of, "app"), row_string(of, "service"),
+                              (unsigned) json_integer_value(json_object_get(of->row, "slot")));
     return all;
 }
 
-static json_t *labels(json_t *value, const struct field_of *of) {
-    json_t *all = label(value, of), *text = rows_pairs(all, of);
+static json_t *labels_as_text(json_t *value, const struct field_of *of) {
+    json_t *all = labels_as_object(value, of), *text = rows_format_key_value_pairs(all, of);
     json_decref(all);
     return text;
 }
@@ -96,7 +96,7 @@ static bool is_running(const struct field_of *of) {
     return str_eq(json_string_value(json_object_get(of->row, "state")), "running");
 }
 
-/* Only running containers show ports, because nothing listens on those of the others. */
+/* Only running containers show ports, because nothing listens on a stopped container's ports. */
 static json_t *ports(json_t *value, const struct field_of *of) {
     return is_running(of) ? json_incref(value) : need(json_string(""));
 }
@@ -153,8 +153,8 @@ const struct field docker_fields[] = {
     {"ExitCode", "exit_code", exit_code, COLUMN_NONE, NULL},
     {"Ports", "ports", ports, COLUMN, NULL},
     {"Publishers", "publishers", publishers, COLUMN_NONE, NULL},
-    {"Labels", "labels", labels, COLUMN_NONE, NULL},
-    {"Label", "labels", label, COLUMN_NONE, NULL},
+    {"Labels", "labels", labels_as_text, COLUMN_NONE, NULL},
+    {"Label", "labels", labels_as_object, COLUMN_NONE, NULL},
     {"Networks", "networks", join_with_commas, COLUMN_NONE, NULL},
     {"Mounts", "mounts", join_with_commas, COLUMN_NONE, NULL},
     {"LocalVolumes", "volumes", count, COLUMN_NONE, NULL},

@@ -7,7 +7,7 @@
 #include "cli/output/rows.h"
 
 /* A row for rows.h: render_task's object. APP: its manifest, for networks and mounts; NULL: they are left out. */
-json_t *docker_row(const Orlop__TaskInfo *t, const Orlop__App *app);
+json_t *docker_container_row(const Orlop__TaskInfo *t, const Orlop__App *app);
 extern const struct field docker_fields[];
 
 #endif

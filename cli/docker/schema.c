@@ -13,7 +13,7 @@ enum { NAME_MAX_BYTES = 64, WARNINGS_MAX = 16 };
 
 static const struct schema text = {"", SCHEMA_TEXT, NULL};
 
-static json_t *read_value(json_t *v, const struct schema *s, const char *path, struct err *err);
+static json_t *validate_value(json_t *v, const struct schema *s, const char *path, struct err *err);
 
 static bool has_type(const json_t *v, enum schema_type type) {
     switch (type) {
@@ -44,7 +44,7 @@ static bool has_type(const json_t *v, enum schema_type type) {
     return true;
 }
 
-static json_t *refuse_type(enum schema_type type, const char *path, struct err *err) {
+static json_t *report_type_error(enum schema_type type, const char *path, struct err *err) {
     static const char *const words[] = {[SCHEMA_TEXT] = "a string",
                                         [SCHEMA_INTEGER] = "an integer",
                                         [SCHEMA_COUNT] = "a non-negative integer",
@@ -85,45 +85,46 @@ static bool is_unset(json_t *v) {
     const char *key;
     json_t *member;
     json_object_foreach(v, key, member) {
-        if (!create_is_default(member)) return false;
+        if (!create_is_empty_value(member)) return false;
     }
-    return json_is_object(v) || create_is_default(v);
+    return json_is_object(v) || create_is_empty_value(v);
 }
 
-static int read_member(json_t *to, const char *key, json_t *v, const struct schema *members,
-                       const char *parent, struct err *err) {
+static int validate_member(json_t *to, const char *key, json_t *v, const struct schema *members,
+                           const char *parent, struct err *err) {
     char name[NAME_MAX_BYTES] = "";
     const struct schema *m = find_member(members, key, name);
     if (m && m->type == SCHEMA_REFUSED && is_unset(v)) return 0;
-    if (json_is_null(v) || (create_is_default(v) && !(m && has_type(v, m->type)))) return 0;
+    if (json_is_null(v) || (create_is_empty_value(v) && !(m && has_type(v, m->type)))) return 0;
     auto_free char *path = need(mem_printf("%s%s%.64s", parent, *parent ? "." : "", key));
     if (!m || m->type == SCHEMA_REFUSED)
         return err_say(err, -EINVAL, "%s is not supported by Orlop", path);
     if (json_object_get(to, name)) return err_say(err, -EINVAL, "%s is given twice", path);
-    json_t *value = read_value(v, m, path, err);
+    json_t *value = validate_value(v, m, path, err);
     if (value) create_set(to, name, value);
     return value ? 0 : -EINVAL;
 }
 
 /* Accepts null values, which clients send for ports, volumes and networks. */
-static int read_entry(json_t *to, const char *key, json_t *v, const struct schema *each,
-                      const char *parent, struct err *err) {
+static int validate_map_entry(json_t *to, const char *key, json_t *v, const struct schema *each,
+                              const char *parent, struct err *err) {
     auto_free char *path = need(mem_printf("%s.%.64s", parent, key));
-    json_t *value = !json_is_null(v)            ? read_value(v, each, path, err)
+    json_t *value = !json_is_null(v)            ? validate_value(v, each, path, err)
                     : each->type == SCHEMA_TEXT ? json_string("")
                                                 : json_null();
     if (value) create_set(to, key, value);
     return value ? 0 : -EINVAL;
 }
 
-static json_t *read_object(json_t *from, const struct schema *s, const char *path,
-                           struct err *err) {
+static json_t *validate_object(json_t *from, const struct schema *s, const char *path,
+                               struct err *err) {
     json_t *out = need(json_object()), *v;
     const char *key;
     json_object_foreach(from, key, v) {
-        int r = s->type == SCHEMA_OBJECT
-                    ? read_member(out, key, v, s->of, path, err)
-                    : read_entry(out, key, v, s->type == SCHEMA_MAP ? s->of : &text, path, err);
+        int r =
+            s->type == SCHEMA_OBJECT
+                ? validate_member(out, key, v, s->of, path, err)
+                : validate_map_entry(out, key, v, s->type == SCHEMA_MAP ? s->of : &text, path, err);
         if (r == 0) continue;
         json_decref(out);
         return NULL;
@@ -131,7 +132,8 @@ static json_t *read_object(json_t *from, const struct schema *s, const char *pat
     return out;
 }
 
-static json_t *read_list(json_t *from, const struct schema *s, const char *path, struct err *err) {
+static json_t *validate_list(json_t *from, const struct schema *s, const char *path,
+                             struct err *err) {
     const struct schema object = {"", SCHEMA_OBJECT, s->of}, *each = s->type == SCHEMA_LIST ? s->of
                                                                      : s->type == SCHEMA_OBJECTS
                                                                          ? &object
@@ -140,7 +142,7 @@ static json_t *read_list(json_t *from, const struct schema *s, const char *path,
     size_t i;
     json_array_foreach(from, i, v) {
         auto_free char *at = need(mem_printf("%s[%zu]", path, i));
-        json_t *item = read_value(v, each, at, err);
+        json_t *item = validate_value(v, each, at, err);
         if (!item) {
             json_decref(out);
             return NULL;
@@ -151,19 +153,20 @@ static json_t *read_list(json_t *from, const struct schema *s, const char *path,
 }
 
 /* The schema tables bound the recursion depth. */
-static json_t *read_value(json_t *v, const struct schema *s, const char *path, struct err *err) {
-    if (!has_type(v, s->type)) return refuse_type(s->type, path, err);
-    if (s->type != SCHEMA_ANY && json_is_object(v)) return read_object(v, s, path, err);
-    if (s->type != SCHEMA_ANY && json_is_array(v)) return read_list(v, s, path, err);
+static json_t *validate_value(json_t *v, const struct schema *s, const char *path,
+                              struct err *err) {
+    if (!has_type(v, s->type)) return report_type_error(s->type, path, err);
+    if (s->type != SCHEMA_ANY && json_is_object(v)) return validate_object(v, s, path, err);
+    if (s->type != SCHEMA_ANY && json_is_array(v)) return validate_list(v, s, path, err);
     return json_incref(v);
 }
 
 json_t *schema_validate(const json_t *body, const struct schema *members, struct err *err) {
     const struct schema object = {"", SCHEMA_OBJECT, members};
-    return read_value((json_t *) (uintptr_t) body, &object, "", err);
+    return validate_value((json_t *) (uintptr_t) body, &object, "", err);
 }
 
-static void drop_within(json_t *v, const struct schema *s, json_t *warnings) {
+static void drop_nested_unknown_fields(json_t *v, const struct schema *s, json_t *warnings) {
     const char *key;
     json_t *each;
     size_t i;
@@ -172,7 +175,7 @@ static void drop_within(json_t *v, const struct schema *s, json_t *warnings) {
         schema_drop_unknown(each, s->of, warnings);
     }
     json_object_foreach(s->type == SCHEMA_MAP ? v : NULL, key, each) {
-        drop_within(each, s->of, warnings);
+        drop_nested_unknown_fields(each, s->of, warnings);
     }
 }
 
@@ -184,7 +187,7 @@ void schema_drop_unknown(json_t *body, const struct schema *members, json_t *war
     json_object_foreach_safe(body, next, key, v) {
         const struct schema *m = find_member(members, key, name);
         if (m) {
-            drop_within(v, m, warnings);
+            drop_nested_unknown_fields(v, m, warnings);
             continue;
         }
         if (warnings && !is_unset(v) && json_array_size(warnings) < WARNINGS_MAX)

@@ -26,38 +26,38 @@ extern const struct schema swarm_service_schema[];
 void swarm_app_name(const char *name, char ret[static SWARM_APP_MAX]);
 /* Converts the validated SPEC to an app in A, without an image digest. Appends to the array WARNINGS for ignored
  * fields. -EINVAL: ERR names the field. */
-must_use int swarm_read_service(const json_t *spec, struct arena *a, Orlop__App **ret,
-                                json_t *warnings, struct err *err);
+must_use int swarm_spec_to_app(const json_t *spec, struct arena *a, Orlop__App **ret,
+                               json_t *warnings, struct err *err);
 /* Only the Compose file. NULL: ERR says why not. */
-json_t *swarm_service_file(const json_t *spec, struct err *err);
+json_t *swarm_spec_to_compose(const json_t *spec, struct err *err);
 /* True if two validated specs differ only in the replica count. */
-bool swarm_only_scales(const json_t *before, const json_t *after);
+bool swarm_only_replicas_differ(const json_t *before, const json_t *after);
 
 /* --- service_sent.c --- */
 
 /* PATH has dots between the names of members. */
-json_t *swarm_get(const json_t *from, const char *path);     /* borrowed; NULL: none */
-void swarm_put(json_t *to, const char *path, json_t *value); /* takes VALUE */
-/* Stores original values of SPEC in the SWARM_MADE label of APP's service, for swarm_spec. */
-void swarm_keep_sent(Orlop__App *app, const json_t *spec, struct arena *a);
-void swarm_add_sent(json_t *spec, const Orlop__Service *s);
+json_t *swarm_json_get_path(const json_t *from, const char *path);     /* borrowed; NULL: none */
+void swarm_json_set_path(json_t *to, const char *path, json_t *value); /* takes VALUE */
+/* Stores original values of SPEC in the SWARM_MADE label of APP's service, for swarm_render_spec. */
+void swarm_store_sent_fields(Orlop__App *app, const json_t *spec, struct arena *a);
+void swarm_restore_sent_fields(json_t *spec, const Orlop__Service *s);
 
 /* --- service_show.c --- */
 
-bool swarm_made(Orlop__KeyValue *const *service_labels, size_t n);
+bool swarm_is_api_created(Orlop__KeyValue *const *service_labels, size_t n);
 void swarm_service_id(const char *app, const char *service, char ret[static SWARM_ID_MAX]);
-json_t *swarm_spec(const Orlop__App *app, const Orlop__Service *s);
+json_t *swarm_render_spec(const Orlop__App *app, const Orlop__Service *s);
 
 /* --- service_state.c --- */
 
 int64_t swarm_created_ms(const Orlop__Service *s); /* 0: that is not known */
-/* SPEC is swarm_spec of S. NOW is NULL if the status is unknown. */
+/* SPEC is swarm_render_spec of S. NOW is NULL if the status is unknown. */
 json_t *swarm_service(json_t *spec, const Orlop__AppSpecAnswer *of, const Orlop__Service *s,
                       const Orlop__ServiceStatus *now, int64_t updated_unix_ms);
 /* Renders T as a Swarm task. SERVICE is the result of swarm_service. */
 json_t *swarm_task(const Orlop__TaskInfo *t, const json_t *service,
                    const struct docker_index *networks);
 /* True if T matches its service's `Spec`. */
-bool swarm_is_up_to_date(const Orlop__TaskInfo *t, const json_t *service);
+bool swarm_task_is_up_to_date(const Orlop__TaskInfo *t, const json_t *service);
 
 #endif

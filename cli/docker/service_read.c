@@ -19,7 +19,7 @@
 
 /* --- values ------------------------------------------------------------------------------------ */
 
-static json_t *digits(const json_t *n) {
+static json_t *integer_to_string(const json_t *n) {
     return json_sprintf("%lld", (long long) json_integer_value(n));
 }
 
@@ -29,7 +29,7 @@ static json_t *duration(const json_t *ns) {
 
 /* Normalizes "nginx" to "nginx:latest", as clients send it back. A changed spelling would replace
  * the tasks. */
-static json_t *image(const json_t *name) {
+static json_t *normalize_image_name(const json_t *name) {
     auto_free char *full = NULL;
     char hex[IMAGE_HEX_MAX];
     const char *text = json_string_value(name);
@@ -39,7 +39,7 @@ static json_t *image(const json_t *name) {
 }
 
 /* LINES are in /etc/hosts format: "10.0.0.2 db db.local". */
-static json_t *hosts(const json_t *lines) {
+static json_t *convert_hosts_lines(const json_t *lines) {
     json_t *out = need(json_array()), *each;
     size_t i;
     json_array_foreach(lines, i, each) {
@@ -65,8 +65,9 @@ static json_t *preferences(const json_t *list) {
     json_t *out = need(json_array()), *each;
     size_t i;
     json_array_foreach(list, i, each) {
-        create_push(out, json_pack("{s:s}", "spread",
-                                   schema_text(swarm_get(each, "Spread"), "SpreadDescriptor")));
+        create_push(
+            out, json_pack("{s:s}", "spread",
+                           schema_text(swarm_json_get_path(each, "Spread"), "SpreadDescriptor")));
     }
     return out;
 }
@@ -75,7 +76,7 @@ static json_t *generic_resources(const json_t *list) {
     json_t *out = need(json_array()), *each;
     size_t i;
     json_array_foreach(list, i, each) {
-        const json_t *spec = swarm_get(each, "DiscreteResourceSpec");
+        const json_t *spec = swarm_json_get_path(each, "DiscreteResourceSpec");
         create_push(out,
                     json_pack("{s:{s:s, s:I}}", "discrete_resource_spec", "kind",
                               schema_text(spec, "Kind"), "value", schema_integer(spec, "Value")));
@@ -84,7 +85,7 @@ static json_t *generic_resources(const json_t *list) {
 }
 
 static json_t *force_update_annotation(const json_t *count) {
-    return json_pack("{s:o}", SWARM_FORCED, digits(count));
+    return json_pack("{s:o}", SWARM_FORCED, integer_to_string(count));
 }
 
 static json_t *ports(const json_t *list) {
@@ -105,26 +106,26 @@ static json_t *ports(const json_t *list) {
 }
 
 /* Without Parallelism, all tasks are replaced at once, as in Swarm. */
-static json_t *update_config(const json_t *from) {
+static json_t *convert_update_config(const json_t *from) {
     static const char *const same[][2] = {{"FailureAction", "failure_action"}, {"Order", "order"}},
                              *const times[][2] = {{"Delay", "delay"}, {"Monitor", "monitor"}};
-    json_t *out =
-        need(json_pack("{s:I, s:f}", "parallelism", schema_integer(from, "Parallelism"),
-                       "max_failure_ratio", json_number_value(swarm_get(from, "MaxFailureRatio"))));
+    json_t *out = need(json_pack("{s:I, s:f}", "parallelism", schema_integer(from, "Parallelism"),
+                                 "max_failure_ratio",
+                                 json_number_value(swarm_json_get_path(from, "MaxFailureRatio"))));
     for (size_t i = 0; i < 2; i++) {
         if (*schema_text(from, same[i][0]))
             create_set(out, same[i][1], json_string(schema_text(from, same[i][0])));
         if (schema_integer(from, times[i][0]))
-            create_set(out, times[i][1], duration(swarm_get(from, times[i][0])));
+            create_set(out, times[i][1], duration(swarm_json_get_path(from, times[i][0])));
     }
     return out;
 }
 
-static json_t *only_default(const json_t *v) {
+static json_t *accept_only_default(const json_t *v) {
     return str_eq(json_string_value(v), "default") ? json_null() : NULL;
 }
 
-static json_t *only_container(const json_t *v) {
+static json_t *accept_only_container_runtime(const json_t *v) {
     return str_eq(json_string_value(v), "container") ? json_null() : NULL;
 }
 
@@ -138,7 +139,7 @@ static bool has_unknown_template(const char *text) {
     return strstr(rest, "{{") != NULL;
 }
 
-static json_t *environment(const json_t *list) {
+static json_t *copy_env_if_templates_valid(const json_t *list) {
     json_t *each;
     size_t i;
     json_array_foreach(list, i, each) {
@@ -154,33 +155,37 @@ static const struct field {
     const char *refusal; /* the error if TURN returns NULL */
     bool taken;          /* converted by a function below; the row only names it in errors */
 } fields[] = {
-    {"Labels", "deploy.labels", create_pairs, "a label needs a name", false},
-    {CONTAINER "Image", "image", image, "", false},
-    {CONTAINER "Labels", "labels", create_pairs, "a label needs a name", false},
+    {"Labels", "deploy.labels", create_key_value_list, "a label needs a name", false},
+    {CONTAINER "Image", "image", normalize_image_name, "", false},
+    {CONTAINER "Labels", "labels", create_key_value_list, "a label needs a name", false},
     {CONTAINER "Args", "command", NULL, NULL, false},
-    {CONTAINER "Env", "environment", environment,
+    {CONTAINER "Env", "environment", copy_env_if_templates_valid,
      "templates support only .Service.Name, .Node.ID, .Node.Hostname, .Task.ID, .Task.Name and "
      ".Task.Slot",
      false},
     {CONTAINER "StopGracePeriod", "stop_grace_period", NULL, NULL, true},
-    {CONTAINER "Hosts", "extra_hosts", hosts, "", false},
+    {CONTAINER "Hosts", "extra_hosts", convert_hosts_lines, "", false},
     {CONTAINER "DNSConfig.Nameservers", "dns", NULL, NULL, false},
     {CONTAINER "DNSConfig.Search", "dns_search", NULL, NULL, false},
     {CONTAINER "DNSConfig.Options", "dns_opt", NULL, NULL, false},
-    {CONTAINER "Ulimits", "ulimits", create_ulimits, "each limit needs Soft and Hard", false},
+    {CONTAINER "Ulimits", "ulimits", create_convert_ulimits, "each limit needs Soft and Hard",
+     false},
     {CONTAINER "Privileges.Seccomp.Mode", "security_opt", seccomp,
      "only \"default\" and \"unconfined\" are supported by Orlop", false},
-    {CONTAINER "Isolation", NULL, only_default, "only \"default\" is supported by Orlop", false},
+    {CONTAINER "Isolation", NULL, accept_only_default, "only \"default\" is supported by Orlop",
+     false},
     {CONTAINER "Mounts", "volumes", NULL, NULL, true},
     {CONTAINER "Secrets", "secrets", NULL, NULL, true},
     {CONTAINER "Configs", "configs", NULL, NULL, true},
-    {TASK "Resources.Limits.NanoCPUs", "deploy.resources.limits.cpus", create_cpus, "", false},
-    {TASK "Resources.Limits.MemoryBytes", "deploy.resources.limits.memory", digits, "", false},
+    {TASK "Resources.Limits.NanoCPUs", "deploy.resources.limits.cpus", create_convert_nano_cpus, "",
+     false},
+    {TASK "Resources.Limits.MemoryBytes", "deploy.resources.limits.memory", integer_to_string, "",
+     false},
     {TASK "Resources.Limits.Pids", "deploy.resources.limits.pids", NULL, NULL, false},
-    {TASK "Resources.Reservations.NanoCPUs", "deploy.resources.reservations.cpus", create_cpus, "",
-     false},
-    {TASK "Resources.Reservations.MemoryBytes", "deploy.resources.reservations.memory", digits, "",
-     false},
+    {TASK "Resources.Reservations.NanoCPUs", "deploy.resources.reservations.cpus",
+     create_convert_nano_cpus, "", false},
+    {TASK "Resources.Reservations.MemoryBytes", "deploy.resources.reservations.memory",
+     integer_to_string, "", false},
     {TASK "Resources.Reservations.GenericResources",
      "deploy.resources.reservations.generic_resources", generic_resources, "", false},
     {TASK "RestartPolicy.Condition", "deploy.restart_policy.condition", NULL, NULL, true},
@@ -194,10 +199,11 @@ static const struct field {
     {TASK "LogDriver.Name", "logging.driver", NULL, NULL, false},
     {TASK "LogDriver.Options", "logging.options", NULL, NULL, false},
     {TASK "ForceUpdate", "annotations", force_update_annotation, "", false},
-    {TASK "Runtime", NULL, only_container, "only \"container\" is supported by Orlop", false},
+    {TASK "Runtime", NULL, accept_only_container_runtime,
+     "only \"container\" is supported by Orlop", false},
     {"Mode", "deploy.replicas", NULL, NULL, true},
-    {"UpdateConfig", "deploy.update_config", update_config, "", false},
-    {"RollbackConfig", "deploy.rollback_config", update_config, "", false},
+    {"UpdateConfig", "deploy.update_config", convert_update_config, "", false},
+    {"RollbackConfig", "deploy.rollback_config", convert_update_config, "", false},
     {"EndpointSpec.Mode", "deploy.endpoint_mode", NULL, NULL, false},
     {"EndpointSpec.Ports", "ports", ports, "", false},
 };
@@ -205,18 +211,18 @@ static const struct field {
 static int convert_fields(const json_t *spec, json_t *service, struct err *err) {
     for (size_t i = 0; i < array_len(fields); i++) {
         const struct field *f = &fields[i];
-        const json_t *v = swarm_get(spec, f->from);
-        if (f->taken || create_is_default(v)) continue;
+        const json_t *v = swarm_json_get_path(spec, f->from);
+        if (f->taken || create_is_empty_value(v)) continue;
         json_t *value = f->turn ? f->turn(v) : need(json_deep_copy(v));
         if (!value) return err_say(err, -EINVAL, "%s: %s", f->from, f->refusal);
         if (f->to)
-            swarm_put(service, f->to, value);
+            swarm_json_set_path(service, f->to, value);
         else
             json_decref(value);
     }
     for (const struct container_field *f = container_fields; f->name; f++) {
-        const json_t *v = f->swarm ? swarm_get(spec, f->swarm) : NULL;
-        if (create_is_default(v) || json_object_get(service, f->key)) continue;
+        const json_t *v = f->swarm ? swarm_json_get_path(spec, f->swarm) : NULL;
+        if (create_is_empty_value(v) || json_object_get(service, f->key)) continue;
         json_t *value = f->convert ? f->convert(v) : need(json_deep_copy(v));
         if (!value) return err_say(err, -EINVAL, "%s: invalid value", f->swarm);
         create_set(service, f->key, value);
@@ -224,40 +230,42 @@ static int convert_fields(const json_t *spec, json_t *service, struct err *err) 
     return 0;
 }
 
-static bool is_within(const char *key, const char *parent) {
+static bool key_is_at_or_below(const char *key, const char *parent) {
     return parent && str_starts(key, parent) && strchr(".[", key[strlen(parent)]);
 }
 
-static const char *field_of(const char *key) {
+static const char *api_field_for_compose_key(const char *key) {
     for (size_t i = 0; i < array_len(fields); i++)
-        if (is_within(key, fields[i].to)) return fields[i].from;
+        if (key_is_at_or_below(key, fields[i].to)) return fields[i].from;
     for (const struct container_field *f = container_fields; f->name; f++)
-        if (is_within(key, f->key)) return f->swarm;
+        if (key_is_at_or_below(key, f->key)) return f->swarm;
     return NULL;
 }
 
 /* --- fields with their own conversion ---------------------------------------------------------- */
 
 static int convert_mode(const json_t *spec, json_t *service, struct err *err) {
-    const json_t *mode = swarm_get(spec, "Mode"), *job = swarm_get(mode, "ReplicatedJob");
-    const char *condition = schema_text(swarm_get(spec, TASK "RestartPolicy"), "Condition");
-    json_t *replicas =
-        job ? swarm_get(job, "MaxConcurrent") : swarm_get(mode, "Replicated.Replicas");
-    bool is_job = job || swarm_get(mode, "GlobalJob");
+    const json_t *mode = swarm_json_get_path(spec, "Mode"),
+                 *job = swarm_json_get_path(mode, "ReplicatedJob");
+    const char *condition =
+        schema_text(swarm_json_get_path(spec, TASK "RestartPolicy"), "Condition");
+    json_t *replicas = job ? swarm_json_get_path(job, "MaxConcurrent")
+                           : swarm_json_get_path(mode, "Replicated.Replicas");
+    bool is_job = job || swarm_json_get_path(mode, "GlobalJob");
     if (json_object_size(mode) > 1) return err_say(err, -EINVAL, "Mode: only one mode can be set");
-    if (swarm_get(job, "TotalCompletions") &&
+    if (swarm_json_get_path(job, "TotalCompletions") &&
         schema_integer(job, "TotalCompletions") != (replicas ? json_integer_value(replicas) : 1))
         return err_say(
             err, -EINVAL,
             "Mode.ReplicatedJob.MaxConcurrent: Orlop always runs all TotalCompletions at once");
-    swarm_put(service, "deploy.mode",
-              json_string(job                         ? "replicated-job"
-                          : is_job                    ? "global-job"
-                          : swarm_get(mode, "Global") ? "global"
-                                                      : "replicated"));
-    if (replicas) swarm_put(service, "deploy.replicas", json_incref(replicas));
+    swarm_json_set_path(service, "deploy.mode",
+                        json_string(job                                   ? "replicated-job"
+                                    : is_job                              ? "global-job"
+                                    : swarm_json_get_path(mode, "Global") ? "global"
+                                                                          : "replicated"));
+    if (replicas) swarm_json_set_path(service, "deploy.replicas", json_incref(replicas));
     if (!*condition || str_eq(condition, "any")) condition = is_job ? "on-failure" : "any";
-    swarm_put(service, "deploy.restart_policy.condition", json_string(condition));
+    swarm_json_set_path(service, "deploy.restart_policy.condition", json_string(condition));
     return 0;
 }
 
@@ -276,18 +284,18 @@ static bool has_platform(const json_t *list, const char *names) {
 static void convert_platforms(const json_t *spec, json_t *service) {
     static const char *const machines[] = {"x86_64,amd64", "aarch64,arm64"};
     static const char path[] = "deploy.placement.constraints";
-    const json_t *list = swarm_get(spec, TASK "Placement.Platforms");
+    const json_t *list = swarm_json_get_path(spec, TASK "Placement.Platforms");
     for (size_t i = 0; json_array_size(list) && i < array_len(machines); i++) {
         if (has_platform(list, machines[i])) continue;
-        if (!swarm_get(service, path)) swarm_put(service, path, json_array());
-        create_push(swarm_get(service, path),
+        if (!swarm_json_get_path(service, path)) swarm_json_set_path(service, path, json_array());
+        create_push(swarm_json_get_path(service, path),
                     json_sprintf("node.platform.arch != %s", strchr(machines[i], ',') + 1));
     }
 }
 
 /* KEY is "secrets" or "configs", and WORD is "Secret" or "Config". Their IDs are their names. */
-static int convert_contents(const json_t *list, const char *key, const char *word, json_t *file,
-                            json_t *service, struct err *err) {
+static int convert_secrets_or_configs(const json_t *list, const char *key, const char *word,
+                                      json_t *file, json_t *service, struct err *err) {
     auto_free char *by_id = need(mem_printf("%sID", word)),
                    *by_name = need(mem_printf("%sName", word));
     json_t *uses = need(json_array()), *all = need(json_object()), *each;
@@ -295,7 +303,7 @@ static int convert_contents(const json_t *list, const char *key, const char *wor
     create_set(service, key, uses);
     create_set(file, key, all);
     json_array_foreach(list, i, each) {
-        const json_t *as = swarm_get(each, "File");
+        const json_t *as = swarm_json_get_path(each, "File");
         const char *name = schema_text(each, *schema_text(each, by_id) ? by_id : by_name),
                    *path = schema_text(as, "Name");
         if (!check_is_name(name, CHECK_RESOURCE_NAME_MAX) || !*path)
@@ -317,8 +325,8 @@ static int convert_contents(const json_t *list, const char *key, const char *wor
 
 /* A service that lists no network gets a private one. */
 static void convert_networks(const json_t *spec, json_t *file, json_t *service) {
-    const json_t *own = swarm_get(spec, TASK "Networks"),
-                 *list = json_array_size(own) ? own : swarm_get(spec, "Networks");
+    const json_t *own = swarm_json_get_path(spec, TASK "Networks"),
+                 *list = json_array_size(own) ? own : swarm_json_get_path(spec, "Networks");
     json_t *endpoints = need(json_object()), *each;
     size_t i;
     json_array_foreach(list, i, each) {
@@ -331,27 +339,29 @@ static void convert_networks(const json_t *spec, json_t *file, json_t *service) 
 }
 
 static int convert_mounts(const json_t *spec, json_t *file, json_t *service, struct err *err) {
-    json_auto_t *host = need(json_pack("{s:O?}", "Mounts", swarm_get(spec, CONTAINER "Mounts")));
-    return create_mounts(NULL, host, NULL, file, service, err);
+    json_auto_t *host =
+        need(json_pack("{s:O?}", "Mounts", swarm_json_get_path(spec, CONTAINER "Mounts")));
+    return create_convert_mounts(NULL, host, NULL, file, service, err);
 }
 
-json_t *swarm_service_file(const json_t *spec, struct err *err) {
-    const json_t *grace = swarm_get(spec, CONTAINER "StopGracePeriod");
+json_t *swarm_spec_to_compose(const json_t *spec, struct err *err) {
+    const json_t *grace = swarm_json_get_path(spec, CONTAINER "StopGracePeriod");
     json_t *service = need(json_object());
     json_t *file = need(json_pack("{s:{s:o}, s:{}, s:{}}", "services", schema_text(spec, "Name"),
                                   service, "volumes", "networks"));
     int r = convert_fields(spec, service, err);
-    if (grace) swarm_put(service, "stop_grace_period", duration(grace)); /* 0 is a valid value */
+    if (grace)
+        swarm_json_set_path(service, "stop_grace_period", duration(grace)); /* 0 is a valid value */
     convert_networks(spec, file, service);
     convert_platforms(spec, service);
     if (!r) r = convert_mode(spec, service, err);
     if (!r) r = convert_mounts(spec, file, service, err);
     if (!r)
-        r = convert_contents(swarm_get(spec, CONTAINER "Secrets"), "secrets", "Secret", file,
-                             service, err);
+        r = convert_secrets_or_configs(swarm_json_get_path(spec, CONTAINER "Secrets"), "secrets",
+                                       "Secret", file, service, err);
     if (!r)
-        r = convert_contents(swarm_get(spec, CONTAINER "Configs"), "configs", "Config", file,
-                             service, err);
+        r = convert_secrets_or_configs(swarm_json_get_path(spec, CONTAINER "Configs"), "configs",
+                                       "Config", file, service, err);
     if (!r) return file;
     json_decref(file);
     return NULL;
@@ -365,43 +375,44 @@ void swarm_app_name(const char *name, char ret[static SWARM_APP_MAX]) {
     snprintf(ret, SWARM_APP_MAX, "service-%.8s", id);
 }
 
-int swarm_read_service(const json_t *spec, struct arena *a, Orlop__App **ret, json_t *warnings,
-                       struct err *err) {
+int swarm_spec_to_app(const json_t *spec, struct arena *a, Orlop__App **ret, json_t *warnings,
+                      struct err *err) {
     const char *name = schema_text(spec, "Name");
     char app[SWARM_APP_MAX];
     if (!check_is_name(name, CHECK_NAME_MAX))
         return err_say(err, -EINVAL,
                        "Name: must be at most %d characters of [a-zA-Z0-9][a-zA-Z0-9_.-]",
                        CHECK_NAME_MAX);
-    if (create_is_default(swarm_get(spec, CONTAINER "Image")))
+    if (create_is_empty_value(swarm_json_get_path(spec, CONTAINER "Image")))
         return err_say(err, -EINVAL, CONTAINER "Image is required");
-    if (json_object_get(swarm_get(spec, "Labels"), DOCKER_MADE) ||
-        json_object_get(swarm_get(spec, "Labels"), SWARM_MADE) ||
-        json_object_get(swarm_get(spec, "Labels"), SWARM_CREATED))
+    if (json_object_get(swarm_json_get_path(spec, "Labels"), DOCKER_MADE) ||
+        json_object_get(swarm_json_get_path(spec, "Labels"), SWARM_MADE) ||
+        json_object_get(swarm_json_get_path(spec, "Labels"), SWARM_CREATED))
         return err_say(err, -EINVAL, "Labels: " DOCKER_MADE " and " SWARM_MADE " are reserved");
-    json_t *file = swarm_service_file(spec, err);
+    json_t *file = swarm_spec_to_compose(spec, err);
     if (!file) return -EINVAL;
     swarm_app_name(name, app);
     const struct create_file what = {
-        .file = file, .app = app, .service = name, .field_of = field_of};
+        .file = file, .app = app, .service = name, .field_of = api_field_for_compose_key};
     int r = create_load(&what, a, ret, warnings, err);
     json_decref(file);
     if (r < 0) return r;
-    swarm_keep_sent(*ret, spec, a);
+    swarm_store_sent_fields(*ret, spec, a);
     return check_app(*ret, err);
 }
 
 /* Sorts the keys first, because clients send objects back in any order. */
-static json_t *without_replicas(const json_t *spec) {
+static json_t *to_compose_without_replicas(const json_t *spec) {
     auto_free char *text = need(json_dumps(spec, JSON_SORT_KEYS));
-    json_t *sorted = need(json_loads(text, 0, NULL)), *file = swarm_service_file(sorted, NULL),
-           *service = json_object_get(swarm_get(file, "services"), schema_text(spec, "Name"));
-    (void) json_object_del(swarm_get(service, "deploy"), "replicas");
+    json_t *sorted = need(json_loads(text, 0, NULL)), *file = swarm_spec_to_compose(sorted, NULL),
+           *service =
+               json_object_get(swarm_json_get_path(file, "services"), schema_text(spec, "Name"));
+    (void) json_object_del(swarm_json_get_path(service, "deploy"), "replicas");
     json_decref(sorted);
     return file;
 }
 
-bool swarm_only_scales(const json_t *before, const json_t *after) {
-    json_auto_t *a = without_replicas(before), *b = without_replicas(after);
+bool swarm_only_replicas_differ(const json_t *before, const json_t *after) {
+    json_auto_t *a = to_compose_without_replicas(before), *b = to_compose_without_replicas(after);
     return json_equal(a, b);
 }

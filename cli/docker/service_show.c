@@ -9,7 +9,7 @@
 #include "proto/base/mem.h"
 #include "service.h"
 
-bool swarm_made(Orlop__KeyValue *const *service_labels, size_t n) {
+bool swarm_is_api_created(Orlop__KeyValue *const *service_labels, size_t n) {
     for (size_t i = 0; i < n; i++)
         if (str_eq(service_labels[i]->key, SWARM_MADE)) return true;
     return false;
@@ -25,7 +25,7 @@ void swarm_service_id(const char *app, const char *service, char ret[static SWAR
 
 /* Takes ownership of VALUE. Docker also omits empty values. */
 static void set_unless_empty(json_t *to, const char *key, json_t *value) {
-    if (create_is_default(need(value)))
+    if (create_is_empty_value(need(value)))
         json_decref(value);
     else
         create_set(to, key, value);
@@ -41,36 +41,38 @@ static json_t *nanoseconds(uint64_t ms) {
 
 /* --- ContainerSpec ----------------------------------------------------------------------------- */
 
-static void add_volume(json_t *mount, const Orlop__App *app, const char *key) {
+static void add_volume_source_and_options(json_t *mount, const Orlop__App *app, const char *key) {
     json_t *options = json_object_get(mount, "VolumeOptions");
     for (size_t i = 0; i < app->n_volumes; i++) {
         const Orlop__Volume *v = app->volumes[i];
         if (!str_eq(v->key, key)) continue;
-        json_t *more = docker_pairs(v->options, v->n_options), *driver = need(json_object());
+        json_t *more = docker_json_string_map(v->options, v->n_options),
+               *driver = need(json_object());
         if (v->size_bytes)
             create_set(more, "size", json_sprintf("%lu", (unsigned long) v->size_bytes));
         set_unless_empty(driver, "Options", more);
         set_unless_empty(options, "DriverConfig", driver);
-        set_unless_empty(options, "Labels", docker_pairs(v->labels, v->n_labels));
+        set_unless_empty(options, "Labels", docker_json_string_map(v->labels, v->n_labels));
         create_set(mount, "Source", json_string(v->name));
     }
     if (!schema_flag(options, "NoCopy")) (void) json_object_del(options, "NoCopy");
     if (!*schema_text(options, "Subpath")) (void) json_object_del(options, "Subpath");
-    if (create_is_default(options)) (void) json_object_del(mount, "VolumeOptions");
+    if (create_is_empty_value(options)) (void) json_object_del(mount, "VolumeOptions");
 }
 
 static json_t *mounts(const Orlop__App *app, const Orlop__Service *s) {
     json_t *list = need(json_array());
     for (size_t i = 0; i < s->n_mounts; i++) {
-        json_t *one = docker_mount(s->mounts[i], s->mounts[i]->source);
+        json_t *one = docker_render_mount(s->mounts[i], s->mounts[i]->source);
         if (s->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME)
-            add_volume(one, app, s->mounts[i]->source);
+            add_volume_source_and_options(one, app, s->mounts[i]->source);
         create_push(list, one);
     }
     return list;
 }
 
-static json_t *contents(const Orlop__App *app, const Orlop__Service *s, bool config) {
+static json_t *render_secrets_or_configs(const Orlop__App *app, const Orlop__Service *s,
+                                         bool config) {
     Orlop__ContentUse *const *uses = config ? s->configs : s->secrets;
     Orlop__Content *const *all = config ? app->configs : app->secrets;
     json_t *list = need(json_array());
@@ -96,29 +98,30 @@ static json_t *hosts(const Orlop__Service *s) {
     return list;
 }
 
-/* FIELDS is the docker_render output for S. */
-static json_t *container(const Orlop__App *app, const Orlop__Service *s, const json_t *fields) {
+/* FIELDS is the docker_render_config_fields output for S. */
+static json_t *render_container_spec(const Orlop__App *app, const Orlop__Service *s,
+                                     const json_t *fields) {
     json_t *j = need(json_object()), *dns = need(json_object()), *privileges = need(json_object());
     for (const struct container_field *f = container_fields; f->name; f++)
         if (f->swarm)
             set_unless_empty(j, f->swarm + strlen(SWARM_CONTAINER),
                              json_pack("O?", json_object_get(fields, f->name)));
     if (s->has_stop_grace) create_set(j, "StopGracePeriod", nanoseconds(s->stop_grace_ms));
-    set_unless_empty(dns, "Nameservers", docker_texts(s->dns, s->n_dns));
-    set_unless_empty(dns, "Search", docker_texts(s->dns_search, s->n_dns_search));
-    set_unless_empty(dns, "Options", docker_texts(s->dns_options, s->n_dns_options));
+    set_unless_empty(dns, "Nameservers", docker_json_string_array(s->dns, s->n_dns));
+    set_unless_empty(dns, "Search", docker_json_string_array(s->dns_search, s->n_dns_search));
+    set_unless_empty(dns, "Options", docker_json_string_array(s->dns_options, s->n_dns_options));
     set_unless_empty(j, "DNSConfig", dns);
     set_unless_empty(privileges, "NoNewPrivileges",
                      json_boolean(!s->new_privileges && !s->privileged));
     if (s->seccomp_unconfined)
         set_unless_empty(privileges, "Seccomp", json_pack("{s:s}", "Mode", "unconfined"));
     set_unless_empty(j, "Privileges", privileges);
-    set_unless_empty(j, "Labels", docker_pairs(s->labels, s->n_labels));
+    set_unless_empty(j, "Labels", docker_json_string_map(s->labels, s->n_labels));
     set_unless_empty(j, "Isolation", json_string("default"));
     set_unless_empty(j, "Hosts", hosts(s));
     set_unless_empty(j, "Mounts", mounts(app, s));
-    set_unless_empty(j, "Secrets", contents(app, s, false));
-    set_unless_empty(j, "Configs", contents(app, s, true));
+    set_unless_empty(j, "Secrets", render_secrets_or_configs(app, s, false));
+    set_unless_empty(j, "Configs", render_secrets_or_configs(app, s, true));
     return j;
 }
 
@@ -158,7 +161,7 @@ static json_t *resources(const Orlop__Service *s) {
     return j;
 }
 
-static json_t *restart(const Orlop__RestartPolicy *r) {
+static json_t *render_restart_policy(const Orlop__RestartPolicy *r) {
     static const char *const words[] = {"none", "none", "any", "on-failure", "any"};
     json_t *j =
         need(json_pack("{s:s}", "Condition",
@@ -177,7 +180,7 @@ static json_t *placement(const Orlop__Placement *p) {
     for (size_t i = 0; i < p->n_spread; i++)
         create_push(preferences,
                     json_pack("{s:{s:s}}", "Spread", "SpreadDescriptor", p->spread[i]));
-    set_unless_empty(j, "Constraints", docker_texts(p->constraints, p->n_constraints));
+    set_unless_empty(j, "Constraints", docker_json_string_array(p->constraints, p->n_constraints));
     set_unless_empty(j, "Preferences", preferences);
     set_unless_empty(j, "MaxReplicas", number(p->max_replicas_per_node));
     return j;
@@ -194,8 +197,9 @@ static json_t *networks(const Orlop__App *app, const Orlop__Service *s, bool api
                 (api_created && !n->external && s->n_networks == 1 && !s->networks[i]->n_aliases))
                 continue;
             json_t *one = need(json_pack("{s:s}", "Target", api_created ? n->key : n->name));
-            set_unless_empty(one, "Aliases",
-                             docker_texts(s->networks[i]->aliases, s->networks[i]->n_aliases));
+            set_unless_empty(
+                one, "Aliases",
+                docker_json_string_array(s->networks[i]->aliases, s->networks[i]->n_aliases));
             create_push(list, one);
         }
     return list;
@@ -209,14 +213,16 @@ static uint64_t force_update_count(const Orlop__Service *s) {
     return n;
 }
 
-static json_t *task(const Orlop__App *app, const Orlop__Service *s, bool api_created) {
+static json_t *render_task_template(const Orlop__App *app, const Orlop__Service *s,
+                                    bool api_created) {
     static const Orlop__TaskInfo no_task = ORLOP__TASK_INFO__INIT;
     const struct docker_related around = {.app = app};
-    json_auto_t *fields = docker_render(F_CONFIG | F_HOST, &no_task, s, &around);
-    json_t *j = need(json_pack(
-        "{s:o, s:o, s:o, s:o, s:o, s:s}", "ContainerSpec", container(app, s, fields), "Resources",
-        resources(s), "RestartPolicy", restart(s->restart), "Placement", placement(s->placement),
-        "ForceUpdate", number(force_update_count(s)), "Runtime", "container"));
+    json_auto_t *fields = docker_render_config_fields(F_CONFIG | F_HOST, &no_task, s, &around);
+    json_t *j = need(json_pack("{s:o, s:o, s:o, s:o, s:o, s:s}", "ContainerSpec",
+                               render_container_spec(app, s, fields), "Resources", resources(s),
+                               "RestartPolicy", render_restart_policy(s->restart), "Placement",
+                               placement(s->placement), "ForceUpdate",
+                               number(force_update_count(s)), "Runtime", "container"));
     set_unless_empty(j, "Networks", networks(app, s, api_created));
     if (s->logging)
         set_unless_empty(
@@ -237,7 +243,7 @@ static json_t *mode(const Orlop__Service *s) {
     return json_pack("{s:{s:i}}", "Replicated", "Replicas", (int) s->replicas);
 }
 
-static json_t *update(const Orlop__UpdateConfig *u) {
+static json_t *render_update_config(const Orlop__UpdateConfig *u) {
     static const char *const actions[] = {"pause", "continue", "rollback"};
     if (!u) return json_null();
     return json_pack(
@@ -263,19 +269,19 @@ static json_t *endpoint(const Orlop__Service *s) {
     return j;
 }
 
-json_t *swarm_spec(const Orlop__App *app, const Orlop__Service *s) {
-    bool api_created = swarm_made(s->service_labels, s->n_service_labels);
-    json_t *labels = docker_pairs(s->service_labels, s->n_service_labels);
+json_t *swarm_render_spec(const Orlop__App *app, const Orlop__Service *s) {
+    bool api_created = swarm_is_api_created(s->service_labels, s->n_service_labels);
+    json_t *labels = docker_json_string_map(s->service_labels, s->n_service_labels);
     (void) json_object_del(labels, SWARM_MADE);
     (void) json_object_del(labels, SWARM_CREATED);
     if (!api_created) create_set(labels, SWARM_STACK, json_string(app->name));
     json_t *j = need(
         json_pack("{s:o, s:o, s:o, s:o, s:o}", "Name",
                   api_created ? json_string(s->name) : json_sprintf("%s_%s", app->name, s->name),
-                  "Labels", labels, "TaskTemplate", task(app, s, api_created), "Mode", mode(s),
-                  "EndpointSpec", endpoint(s)));
-    set_unless_empty(j, "UpdateConfig", update(s->update));
-    set_unless_empty(j, "RollbackConfig", update(s->rollback));
-    swarm_add_sent(j, s);
+                  "Labels", labels, "TaskTemplate", render_task_template(app, s, api_created),
+                  "Mode", mode(s), "EndpointSpec", endpoint(s)));
+    set_unless_empty(j, "UpdateConfig", render_update_config(s->update));
+    set_unless_empty(j, "RollbackConfig", render_update_config(s->rollback));
+    swarm_restore_sent_fields(j, s);
     return j;
 }

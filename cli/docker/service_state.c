@@ -30,7 +30,7 @@ static bool is_job(const json_t *spec) {
 
 /* --- a service --------------------------------------------------------------------------------- */
 
-static json_t *counts(const Orlop__ServiceStatus *now, bool job) {
+static json_t *render_task_counts(const Orlop__ServiceStatus *now, bool job) {
     int running = 0, completed = 0;
     for (size_t i = 0; i < now->n_tasks; i++) {
         const Orlop__TaskInfo *t = now->tasks[i];
@@ -48,8 +48,9 @@ static json_t *virtual_ips(const Orlop__ServiceStatus *now) {
     json_t *list = need(json_array());
     char id[DOCKER_ID_MAX];
     for (size_t i = 0; i < now->n_vips; i++)
-        create_push(list, json_pack("{s:s, s:o}", "NetworkID", docker_id_of(now->vips[i]->key, id),
-                                    "Addr", json_sprintf("%s/32", now->vips[i]->value)));
+        create_push(list,
+                    json_pack("{s:s, s:o}", "NetworkID", docker_id_from_hash(now->vips[i]->key, id),
+                              "Addr", json_sprintf("%s/32", now->vips[i]->value)));
     return list;
 }
 
@@ -74,16 +75,16 @@ json_t *swarm_service(json_t *spec, const Orlop__AppSpecAnswer *of, const Orlop_
     swarm_service_id(of->app->name, s->name, id);
     json_t *j = need(json_pack("{s:s, s:{s:I}, s:o, s:O, s:{s:O, s:O?}}", "ID", id, "Version",
                                "Index", (json_int_t) of->revision, "UpdatedAt",
-                               docker_stamp(updated_unix_ms), "Spec", spec, "Endpoint", "Spec",
-                               endpoint, "Ports", json_object_get(endpoint, "Ports")));
-    create_set(j, "CreatedAt", docker_stamp(swarm_created_ms(s)));
+                               docker_json_timestamp(updated_unix_ms), "Spec", spec, "Endpoint",
+                               "Spec", endpoint, "Ports", json_object_get(endpoint, "Ports")));
+    create_set(j, "CreatedAt", docker_json_timestamp(swarm_created_ms(s)));
     /* Clients use JobIteration to tell a job's runs apart. It is constant here; the tasks of
      * earlier runs are reported as not up to date instead. */
     if (is_job(spec))
         create_set(j, "JobStatus", json_pack("{s:{s:i}}", "JobIteration", "Index", 0));
     if (now && now->n_vips)
         create_set(json_object_get(j, "Endpoint"), "VirtualIPs", virtual_ips(now));
-    if (now) create_set(j, "ServiceStatus", counts(now, is_job(spec)));
+    if (now) create_set(j, "ServiceStatus", render_task_counts(now, is_job(spec)));
     if (now && now->update && (size_t) now->update < array_len(phases))
         create_set(j, "UpdateStatus",
                    json_pack("{s:s, s:s}", "State", phases[now->update], "Message",
@@ -95,7 +96,7 @@ json_t *swarm_service(json_t *spec, const Orlop__AppSpecAnswer *of, const Orlop_
 
 /* After a failed update, Orlop's current tasks are those of the previous revision. `Spec` shows
  * that revision too, unless the update is paused. */
-bool swarm_is_up_to_date(const Orlop__TaskInfo *t, const json_t *service) {
+bool swarm_task_is_up_to_date(const Orlop__TaskInfo *t, const json_t *service) {
     const char *state = schema_text(json_object_get(service, "UpdateStatus"), "State");
     if (!str_eq(state, "paused")) return t->current;
     return (json_int_t) t->revision == schema_integer(json_object_get(service, "Version"), "Index");
@@ -115,8 +116,8 @@ static json_t *status(const Orlop__TaskInfo *t) {
     const Orlop__TaskStatus *s = t->status ? t->status : &none;
     int64_t since_ms = container_has_ended(t) ? s->ended_unix_ms : s->started_unix_ms;
     json_t *j = need(json_pack("{s:o, s:s, s:s}", "Timestamp",
-                               docker_stamp(since_ms ? since_ms : t->created_unix_ms), "State",
-                               state_of(s), "Err", task_error(t, s)));
+                               docker_json_timestamp(since_ms ? since_ms : t->created_unix_ms),
+                               "State", state_of(s), "Err", task_error(t, s)));
     create_set(j, "Message", json_string(state_of(s)));
     if (s->started_unix_ms)
         create_set(j, "ContainerStatus",
@@ -126,7 +127,8 @@ static json_t *status(const Orlop__TaskInfo *t) {
     return j;
 }
 
-static json_t *attachments(const Orlop__TaskInfo *t, const struct docker_index *networks) {
+static json_t *render_network_attachments(const Orlop__TaskInfo *t,
+                                          const struct docker_index *networks) {
     json_t *list = need(json_array());
     char quad[STR_IPV4_MAX], id[DOCKER_ID_MAX];
     for (size_t i = 0; i < t->n_addresses; i++) {
@@ -135,8 +137,8 @@ static json_t *attachments(const Orlop__TaskInfo *t, const struct docker_index *
         const Orlop__NetworkInfo *n = in->network;
         create_push(list,
                     json_pack("{s:{s:s, s:{s:s, s:o}}, s:[o]}", "Network", "ID",
-                              docker_id_of(n->name, id), "Spec", "Name", n->name, "Labels",
-                              docker_pairs(n->labels, n->n_labels), "Addresses",
+                              docker_id_from_hash(n->name, id), "Spec", "Name", n->name, "Labels",
+                              docker_json_string_map(n->labels, n->n_labels), "Addresses",
                               json_sprintf("%s/%u", str_from_ipv4(t->addresses[i]->address, quad),
                                            in->bits)));
     }
@@ -150,16 +152,16 @@ json_t *swarm_task(const Orlop__TaskInfo *t, const json_t *service,
     const char *desired = wanted && is_job(spec)              ? "complete"
                           : wanted && !container_has_ended(t) ? "running"
                                                               : "shutdown";
-    json_t *template = swarm_is_up_to_date(t, service)
+    json_t *template = swarm_task_is_up_to_date(t, service)
                            ? json_incref(json_object_get(spec, "TaskTemplate"))
                            : json_pack("{s:{s:s, s:o}}", "ContainerSpec", "Image", t->image,
-                                       "Labels", docker_pairs(t->labels, t->n_labels));
-    json_t *j =
-        need(json_pack("{s:s, s:o, s:{}, s:o, s:s, s:s, s:o, s:s, s:o}", "ID", t->task, "CreatedAt",
-                       docker_stamp(t->created_unix_ms), "Labels", "Spec", template, "ServiceID",
-                       schema_text(service, "ID"), "NodeID", t->node, "Status", status(t),
-                       "DesiredState", desired, "NetworksAttachments", attachments(t, networks)));
-    create_set(j, "UpdatedAt", json_incref(swarm_get(j, "Status.Timestamp")));
+                                       "Labels", docker_json_string_map(t->labels, t->n_labels));
+    json_t *j = need(json_pack("{s:s, s:o, s:{}, s:o, s:s, s:s, s:o, s:s, s:o}", "ID", t->task,
+                               "CreatedAt", docker_json_timestamp(t->created_unix_ms), "Labels",
+                               "Spec", template, "ServiceID", schema_text(service, "ID"), "NodeID",
+                               t->node, "Status", status(t), "DesiredState", desired,
+                               "NetworksAttachments", render_network_attachments(t, networks)));
+    create_set(j, "UpdatedAt", json_incref(swarm_json_get_path(j, "Status.Timestamp")));
     /* Clients sort a slot's tasks by version. */
     create_set(j, "Version", json_pack("{s:I}", "Index", (json_int_t) t->created_unix_ms));
     if (json_object_get(mode, "Replicated")) create_set(j, "Slot", json_integer(t->slot));

@@ -9,10 +9,10 @@
 #include "proto/base/mem.h"
 #include "runtime/fs/tar.h"
 
-int docker_tar_read(const uint8_t *data, size_t n, struct docker_tar_entry *ret) {
+int docker_tar_parse_first_entry(const uint8_t *data, size_t n, struct docker_tar_entry *ret) {
     while (n >= TAR_BLOCK) {
         struct tar_member m;
-        if (tar_get(data, &m, NULL) <= 0) return -EINVAL;
+        if (tar_parse_header(data, &m, NULL) <= 0) return -EINVAL;
         uint64_t whole = TAR_BLOCK + m.size + tar_padding(m.size);
         if (!strchr("xgLK", m.type)) {
             *ret = (struct docker_tar_entry){
@@ -48,7 +48,7 @@ static uint32_t go_mode(const struct docker_tar_entry *m) {
     return mode;
 }
 
-json_t *docker_tar_stat(const struct docker_tar_entry *m, const char *name) {
+json_t *docker_tar_path_stat_json(const struct docker_tar_entry *m, const char *name) {
     char stamp[DURATION_STAMP_MAX];
     int64_t s = m->mtime_s < 0 || m->mtime_s > INT32_MAX * 4L ? 0 : m->mtime_s;
     return need(json_pack("{s:s, s:I, s:I, s:s, s:s}", "name", name, "size", (json_int_t) m->size,
@@ -56,7 +56,7 @@ json_t *docker_tar_stat(const struct docker_tar_entry *m, const char *name) {
                           duration_stamp(s * 1000000000, stamp), "linkTarget", m->link));
 }
 
-void docker_tar_begin(struct buf *to, const char *name, uint64_t size) {
+void docker_tar_add_file_header(struct buf *to, const char *name, uint64_t size) {
     uint8_t block[TAR_BLOCK];
     tar_file_header(block, name, size);
     (void) buf_add(to, block, sizeof block);
@@ -66,11 +66,11 @@ static void add_zeros(struct buf *to, size_t n) {
     while (n--) (void) buf_putc(to, 0);
 }
 
-void docker_tar_add(struct buf *to, const char *name, json_t *doc) {
+void docker_tar_add_json_file(struct buf *to, const char *name, json_t *doc) {
     ensure(doc);
     auto_free char *text = need(json_dumps(doc, JSON_COMPACT));
     size_t n = strlen(text);
-    docker_tar_begin(to, name, n);
+    docker_tar_add_file_header(to, name, n);
     (void) buf_add(to, text, n);
     add_zeros(to, tar_padding(n));
     json_decref(doc);

@@ -19,14 +19,17 @@ struct docker_tar_entry {
 };
 
 /* Skips extended headers. -EAGAIN: more data is needed; -EINVAL: not a tar archive. */
-must_use int docker_tar_read(const uint8_t *data, size_t n, struct docker_tar_entry *ret);
+must_use int docker_tar_parse_first_entry(const uint8_t *data, size_t n,
+                                          struct docker_tar_entry *ret);
 /* {"name", "size", "mode", "mtime", "linkTarget"}, with the mode as Go has it. A new reference. */
-json_t *docker_tar_stat(const struct docker_tar_entry *m, const char *name);
+json_t *docker_tar_path_stat_json(const struct docker_tar_entry *m, const char *name);
 
 /* The writers append to TO. NAME must be shorter than 100 bytes. */
 enum { DOCKER_TAR_BLOCK = 512 };
-void docker_tar_begin(struct buf *to, const char *name, uint64_t size); /* a file's header */
-void docker_tar_add(struct buf *to, const char *name, json_t *doc); /* a whole file; takes DOC */
+void docker_tar_add_file_header(struct buf *to, const char *name,
+                                uint64_t size); /* a file's header */
+void docker_tar_add_json_file(struct buf *to, const char *name,
+                              json_t *doc); /* a whole file; takes DOC */
 void docker_tar_end(struct buf *to,
                     uint64_t size); /* ends the archive; SIZE is that of its last file */
 

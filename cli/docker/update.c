@@ -25,7 +25,7 @@ static int convert_as_create(const Orlop__App *app, json_t *body, struct arena *
                                                   .app = app->name};
     json_auto_t *warnings = need(json_array());
     create_set(need(body), "Image", json_string(app->services[0]->image));
-    int r = docker_create(body, &options, a, ret, warnings, err);
+    int r = docker_create_request_to_app(body, &options, a, ret, warnings, err);
     json_decref(body);
     return r;
 }
@@ -44,15 +44,16 @@ static void merge_cpu_limit(json_t *to, const json_t *from) {
 int docker_update_limits(Orlop__App *app, json_t *body, struct arena *a, struct err *err) {
     Orlop__Service *s = app->services[0];
     Orlop__App *made = NULL;
-    json_t *host = docker_render(F_LIMIT, NULL, s, NULL), *sent = docker_sent(s), *v;
+    json_t *host = docker_render_config_fields(F_LIMIT, NULL, s, NULL),
+           *sent = docker_load_sent_host_config(s), *v;
     const char *key;
     merge_cpu_limit(host, sent);
     merge_cpu_limit(host, body);
     if (sent) merge_cpu_limit(sent, body);
-    if (sent) docker_keep_sent(s, sent, a);
+    if (sent) docker_store_sent_host_config(s, sent, a);
     json_decref(sent);
     json_object_foreach(body, key, v) {
-        if (!create_is_default(v)) create_set(host, key, json_incref(v));
+        if (!create_is_empty_value(v)) create_set(host, key, json_incref(v));
     }
     int r = convert_as_create(app, json_pack("{s:o}", "HostConfig", host), a, &made, err);
     if (r < 0) return r;
@@ -128,7 +129,7 @@ int docker_update_connect(Orlop__App *app, const char *network, json_t *endpoint
         else
             create_add_pair(&s->external_links, &s->n_external_links, link->key, link->value, a);
     }
-    docker_keep_options(s, made->networks[0]->key, endpoint, a);
+    docker_store_driver_opts(s, made->networks[0]->key, endpoint, a);
     pin_interface_names(s, a);
     return 0;
 }
@@ -145,7 +146,7 @@ int docker_update_disconnect(Orlop__App *app, const char *network, struct arena 
     for (size_t i = 0; i < s->n_networks; i++)
         if (!str_eq(s->networks[i]->network, (*at)->key)) s->networks[n++] = s->networks[i];
     s->n_networks = n;
-    docker_keep_options(s, (*at)->key, NULL, a);
+    docker_store_driver_opts(s, (*at)->key, NULL, a);
     *at = app->networks[--app->n_networks];
     if (!n) s->network_mode = need(arena_strdup(a, "none"));
     return 0;

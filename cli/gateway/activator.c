@@ -60,7 +60,7 @@ static gid_t orlop_group_id(void) {
     FILE *f = fopen("/etc/group", "re");
     for (struct group *g; f && found == (gid_t) -1 && (g = fgetgrent(f));)
         if (str_eq(g->gr_name, name)) found = g->gr_gid;
-    if (f) (void) fclose(f); /* nothing was written */
+    if (f) (void) fclose(f); /* the file was only read */
     return found;
 }
 
@@ -137,7 +137,7 @@ static pid_t spawn_http(const char *mode, const char *word, int first, int secon
 }
 
 /* Waits until FD (-1: none) is readable, MS have passed or a signal arrives. Reaps children. */
-static void wait_for(struct activator *h, int fd, int ms) {
+static void wait_and_handle_signals(struct activator *h, int fd, int ms) {
     struct pollfd f[] = {{.fd = h->signals, .events = POLLIN}, {.fd = fd, .events = POLLIN}};
     struct signalfd_siginfo info;
     if (poll(f, array_len(f), ms) <= 0 || !f[0].revents) return;
@@ -168,7 +168,7 @@ static void run_worker(struct activator *h) {
     fd_close(&ends[1]);
     auto_fd int control = ends[0];
     for (h->worker = pid; h->worker;) {
-        wait_for(h, control, -1);
+        wait_and_handle_signals(h, control, -1);
         if (control >= 0 && !start_builder(h, control)) fd_close(&control);
         if (h->stopping && h->worker) (void) kill(pid, SIGTERM);
     }
@@ -176,13 +176,14 @@ static void run_worker(struct activator *h) {
     if (pid > 0)
         log_warn("http.worker", "status=0x%x next=\"restart for the next client\"",
                  (unsigned) h->status);
-    if (clock_mono_ms() - began < CRASH_BACKOFF_MS) wait_for(h, -1, CRASH_BACKOFF_MS);
+    if (clock_mono_ms() - began < CRASH_BACKOFF_MS)
+        wait_and_handle_signals(h, -1, CRASH_BACKOFF_MS);
 }
 
-static void serve(struct activator *h) {
+static void run_worker_when_api_ready(struct activator *h) {
     int64_t deadline = clock_mono_ms() + API_WAIT_MS;
     while (!h->stopping && !api_is_listening(h) && clock_mono_ms() < deadline)
-        wait_for(h, -1, API_POLL_MS);
+        wait_and_handle_signals(h, -1, API_POLL_MS);
     if (h->stopping) return;
     if (api_is_listening(h))
         run_worker(h);
@@ -190,7 +191,7 @@ static void serve(struct activator *h) {
         refuse_clients(h);
 }
 
-static int set_up(struct activator *h, struct err *err) {
+static int lock_and_listen(struct activator *h, struct err *err) {
     char path[PATHS_FULL_MAX];
     struct rlimit files;
     static int lock; /* held until the process exits */
@@ -201,14 +202,14 @@ static int set_up(struct activator *h, struct err *err) {
         files.rlim_cur = files.rlim_max;
         (void) setrlimit(RLIMIT_NOFILE, &files); /* best effort */
     }
-    builder_clean_up(&h->paths);
+    builder_remove_contexts(&h->paths);
     paths_run(&h->paths, "api.sock", h->api);
     paths_run(&h->paths, "docker.sock", h->own);
     h->listener = open_listener(h, err);
     return h->listener < 0 ? h->listener : 0;
 }
 
-static int catch_signals(void) {
+static int open_signalfd(void) {
     sigset_t set;
     sigemptyset(&set);
     sigaddset(&set, SIGTERM);
@@ -229,8 +230,9 @@ int main(int argc, char *argv[]) {
     h.orlop = argv[1];
     log_init("http");
     mem_tune_daemon();
-    h.signals = catch_signals();
-    int r = h.signals < 0 ? err_set(&err, -errno, "cannot catch signals") : set_up(&h, &err);
+    h.signals = open_signalfd();
+    int r =
+        h.signals < 0 ? err_set(&err, -errno, "cannot catch signals") : lock_and_listen(&h, &err);
     if (r < 0) {
         log_error("http.start", "err=\"%s\"", err.text);
         return EXIT_FAILURE;
@@ -238,9 +240,9 @@ int main(int argc, char *argv[]) {
     link_default_socket(&h);
     log_info("http.start", "socket=%s", h.own);
     while (!h.stopping) {
-        wait_for(&h, h.listener, -1);
+        wait_and_handle_signals(&h, h.listener, -1);
         struct pollfd f = {.fd = h.listener, .events = POLLIN};
-        if (!h.stopping && poll(&f, 1, 0) > 0) serve(&h);
+        if (!h.stopping && poll(&f, 1, 0) > 0) run_worker_when_api_ready(&h);
     }
     if (owns_default_socket(&h)) (void) unlink(default_socket);
     (void) unlink(h.own);            /* so that new clients fail immediately */

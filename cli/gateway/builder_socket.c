@@ -8,7 +8,7 @@
 #include "proto/base/fd.h"
 #include "proto/platform/fd_pass.h"
 
-int builder_call(int door) {
+int builder_connect(int door) {
     int ends[2];
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) < 0) return -errno;
     auto_fd int ours = ends[0], theirs = ends[1];
@@ -26,7 +26,7 @@ int builder_accept(int door) {
     return n == -EAGAIN || n == -EMSGSIZE ? -EAGAIN : -EPIPE;
 }
 
-void builder_clean_up(const struct paths *paths) {
+void builder_remove_contexts(const struct paths *paths) {
     char all[PATHS_FULL_MAX];
     (void) !fd_remove_tree(AT_FDCWD, paths_state(paths, "contexts", all)); /* best effort */
 }

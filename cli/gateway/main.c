@@ -35,9 +35,9 @@ static int die_with_parent(struct err *err) {
 /* CGROUP holds the parent and the name of the cgroup to join, or is NULL. */
 static int run_docker_worker(const char *api, int control, char *const *cgroup, struct err *err) {
     static const struct http_ops ops = {
-        .request = docker_serve, .streams = docker_streams, .headers = docker_headers};
+        .request = docker_serve, .streams = docker_has_streamed_body, .headers = docker_headers};
     int r = die_with_parent(err);
-    if (r == 0 && cgroup) r = confine_join(cgroup[0], cgroup[1], err);
+    if (r == 0 && cgroup) r = confine_join_cgroup(cgroup[0], cgroup[1], err);
     if (r == 0) r = worker_confine(api, err);
     return r < 0 ? r : worker_run(LISTENER, control, &ops, "ipc:///" CONFINE_SOCKET, err);
 }
@@ -46,7 +46,7 @@ static int run_api_worker(const char *socket, struct err *err) {
     int r = worker_limit_memory(WORKER_MIB, err);
     if (r == 0) r = die_with_parent(err);
     if (r < 0) return r;
-    serve_prepare(LISTENER);
+    serve_init_and_preload(LISTENER);
     r = worker_confine(socket, err);
     return r < 0 ? r : worker_run(LISTENER, -1, &serve_ops, "ipc:///" CONFINE_SOCKET, err);
 }

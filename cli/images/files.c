@@ -15,7 +15,8 @@
 #include "proto/base/mem.h"
 #include "proto/base/text.h"
 
-int files_put(const char *dir, const void *data, size_t n, struct err *err, const char *name, ...) {
+int files_write_in_dir(const char *dir, const void *data, size_t n, struct err *err,
+                       const char *name, ...) {
     char below[1024], path[2048];
     va_list ap;
     va_start(ap, name);

@@ -10,8 +10,8 @@
 enum { FILES_DOCUMENT_MAX = 16 << 20, FILES_HEX = 65 };
 
 /* Writes DIR/NAME, creating parent directories. */
-must_use int files_put(const char *dir, const void *data, size_t n, struct err *err,
-                       const char *name, ...) printf_like(5, 6);
+must_use int files_write_in_dir(const char *dir, const void *data, size_t n, struct err *err,
+                                const char *name, ...) printf_like(5, 6);
 
 /* Reads a text file (mem_free), converting UTF-16 and accepting CR line endings. -ENOENT, -EFBIG. */
 must_use int files_read_text(const char *path, size_t max, char **ret);

@@ -51,7 +51,7 @@ void ignore_parse(const char *text, struct strv *ret) {
 
 /* Matches C against the class at P, such as "[a-c]", and sets *END past it. An unterminated "[" is
  * a literal. */
-static bool in_class(const char *p, char c, const char **end) {
+static bool matches_char_class(const char *p, char c, const char **end) {
     const char *q = p + 1;
     bool not = *q == '^', found = false;
     for (q += not ; *q && *q != ']'; q++) {
@@ -67,7 +67,7 @@ static bool in_class(const char *p, char c, const char **end) {
 static bool glob_matches(const char *p, const char *s);
 
 /* P follows "**": tries it at S and after each slash. */
-static bool matches_below(const char *p, const char *s) {
+static bool matches_after_double_star(const char *p, const char *s) {
     if (!*p || glob_matches(p, s)) return true;
     for (; *s; s++)
         if (*s == '/' && glob_matches(p, s + 1)) return true;
@@ -75,7 +75,7 @@ static bool matches_below(const char *p, const char *s) {
 }
 
 /* P follows "*": tries it at each position in the current path component. */
-static bool matches_within(const char *p, const char *s) {
+static bool matches_after_star(const char *p, const char *s) {
     for (;; s++) {
         if (glob_matches(p, s)) return true;
         if (!*s || *s == '/') return false;
@@ -86,7 +86,7 @@ static bool matches_within(const char *p, const char *s) {
 static bool matches_char(const char *p, char c, const char **end) {
     *end = p + 1;
     if (*p == '?') return c != '/';
-    if (*p == '[') return in_class(p, c, end);
+    if (*p == '[') return matches_char_class(p, c, end);
     if (*p == '\\' && p[1]) {
         *end = p + 2;
         return p[1] == c;
@@ -96,8 +96,9 @@ static bool matches_char(const char *p, char c, const char **end) {
 
 static bool glob_matches(const char *p, const char *s) {
     for (; *p; s++) {
-        if (p[0] == '*' && p[1] == '*') return matches_below(p + (p[2] == '/' ? 3 : 2), s);
-        if (*p == '*') return matches_within(p + 1, s);
+        if (p[0] == '*' && p[1] == '*')
+            return matches_after_double_star(p + (p[2] == '/' ? 3 : 2), s);
+        if (*p == '*') return matches_after_star(p + 1, s);
         bool any = *p == '?';
         if (!*s || !matches_char(p, *s, &p)) return false;
         while (any && ((unsigned char) s[1] & 0xc0) == 0x80) s++; /* one UTF-8 character */
@@ -112,7 +113,7 @@ static bool path_matches(const char *pattern, const char *path) {
 }
 
 /* Whether PATTERN matches PATH or one of its parent directories. */
-static bool covers(const char *pattern, const char *path) {
+static bool matches_path_or_parent(const char *pattern, const char *path) {
     if (path_matches(pattern, path)) return true;
     auto_free char *parent = need(mem_strdup(path));
     for (char *slash; (slash = strrchr(parent, '/')) != NULL;) {
@@ -126,7 +127,9 @@ bool ignore_matches(const struct strv *patterns, const char *path) {
     bool out = false;
     for (size_t i = 0; i < patterns->n; i++) {
         const char *p = patterns->v[i];
-        if (*p == '!' ? out && covers(p + 1, path) : !out && covers(p, path)) out = !out;
+        if (*p == '!' ? out && matches_path_or_parent(p + 1, path)
+                      : !out && matches_path_or_parent(p, path))
+            out = !out;
     }
     return out;
 }
@@ -145,23 +148,24 @@ static bool may_match_below(const char *pattern, const char *dir) {
         if (strstr(part, "**") || (pattern[p] && may_span_slash(part))) return true;
         if (!glob_matches(part, name)) return false;
         if (!dir[d]) return pattern[p] != 0;
-        if (!pattern[p]) return false; /* it matches a parent, which ignore_matches handles */
+        if (!pattern[p])
+            return false; /* the pattern matches a parent, which ignore_matches handles */
         pattern += p + 1;
         dir += d + 1;
     }
 }
 
-bool ignore_may_return(const struct strv *patterns, const char *dir) {
+bool ignore_may_reinclude_below(const struct strv *patterns, const char *dir) {
     for (size_t i = 0; i < patterns->n; i++)
         if (*patterns->v[i] == '!' && may_match_below(patterns->v[i] + 1, dir)) return true;
     return false;
 }
 
-bool ignore_glob(const char *pattern, const char *name) {
+bool ignore_glob_matches(const char *pattern, const char *name) {
     return glob_matches(pattern, name);
 }
 
-char *ignore_clean(const char *path) {
+char *ignore_normalize_path(const char *path) {
     return normalize_path(path, strlen(path));
 }
 

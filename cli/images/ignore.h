@@ -14,12 +14,12 @@ void ignore_parse(const char *text, struct strv *ret);
 /* True if PATH, relative to the context, is excluded. */
 bool ignore_matches(const struct strv *patterns, const char *path);
 /* True if a path below the excluded DIR may be re-included. */
-bool ignore_may_return(const struct strv *patterns, const char *dir);
+bool ignore_may_reinclude_below(const struct strv *patterns, const char *dir);
 
 /* "*.[ch]" against one name. */
-bool ignore_glob(const char *pattern, const char *name);
+bool ignore_glob_matches(const char *pattern, const char *name);
 /* "./a//b/../c/" -> "a/c": mem_free. */
-char *ignore_clean(const char *path);
+char *ignore_normalize_path(const char *path);
 
 /* Reads DOCKERFILE.dockerignore, or else CONTEXT's .dockerignore. DOCKERFILE may be "". */
 must_use int ignore_read(const char *context, const char *dockerfile, struct strv *ret,

@@ -72,7 +72,7 @@ static bool passes_reference_filters(const struct strv *texts, const char *name)
     return any;
 }
 
-static void keep_names(const struct strv *texts, Orlop__ImageInfo *m) {
+static void keep_matching_names(const struct strv *texts, Orlop__ImageInfo *m) {
     size_t n = 0;
     for (size_t i = 0; i < m->n_names; i++)
         if (passes_reference_filters(texts, m->names[i])) m->names[n++] = m->names[i];
@@ -109,8 +109,8 @@ struct times {
     int64_t before_ms, since_ms;
 };
 
-static int find_times(const struct strv *texts, int64_t now_ms, const Orlop__ImageListAnswer *list,
-                      struct times *ret) {
+static int resolve_time_bounds(const struct strv *texts, int64_t now_ms,
+                               const Orlop__ImageListAnswer *list, struct times *ret) {
     for (size_t i = 0; i < texts->n; i++) {
         const char *before = value_of(texts->v[i], "before"),
                    *since = value_of(texts->v[i], "since"), *until = value_of(texts->v[i], "until");
@@ -142,12 +142,12 @@ int image_filter_apply(const struct strv *texts, int64_t now_unix_ms,
                        Orlop__ImageListAnswer *list) {
     struct times t = {INT64_MAX, INT64_MIN};
     size_t n = 0;
-    int r = find_times(texts, now_unix_ms, list, &t);
+    int r = resolve_time_bounds(texts, now_unix_ms, list, &t);
     for (size_t i = 0; !r && i < list->n_images; i++) {
         Orlop__ImageInfo *m = list->images[i];
         size_t names = m->n_names;
         if (!is_selected(texts, &t, m)) continue;
-        keep_names(texts, m);
+        keep_matching_names(texts, m);
         if (names ? m->n_names > 0 : passes_reference_filters(texts, NULL)) list->images[n++] = m;
     }
     if (!r) list->n_images = n;
@@ -155,8 +155,9 @@ int image_filter_apply(const struct strv *texts, int64_t now_unix_ms,
 }
 
 /* `keep` is for nodes of older releases. By itself it would not spare the images of a node that is missing from the list. */
-void image_filter_prune(const Orlop__ImageListAnswer *all, const Orlop__ImageListAnswer *meant,
-                        struct arena *a, Orlop__ImagePruneRequest *q) {
+void image_filter_fill_prune_request(const Orlop__ImageListAnswer *all,
+                                     const Orlop__ImageListAnswer *meant, struct arena *a,
+                                     Orlop__ImagePruneRequest *q) {
     q->filtered = true;
     q->keep = need(arena_alloc(a, (all->n_images + 1) * sizeof *q->keep));
     q->only = need(arena_alloc(a, (meant->n_images + 1) * sizeof *q->only));

@@ -201,7 +201,7 @@ static int say_result(struct import *m, enum import_print says) {
     char size[RENDER_BYTES_MAX];
     if (info) image_make_printable(info);
     if (info && info->n_names == 1 && image_name_is_of_tenant(info->names[0])) {
-        auto_free char *own = need(tenant_image_own_name(info->names[0]));
+        auto_free char *own = need(tenant_image_name_from_stored(info->names[0]));
         info->names[0] = need(arena_strdup(&a, own));
         int r = image_await_name(m->client, own, info->digest); /* only the log has that name */
         if (r) return r;
@@ -215,7 +215,7 @@ static int say_result(struct import *m, enum import_print says) {
         printf("%s  %s  %s\n", name_of(m, info), info->digest,
                render_bytes(info->size_bytes, size));
     if (info && (says == IMPORT_PRINT_LOADED || says == IMPORT_PRINT_ALL))
-        image_warn_platforms(name_of(m, info), info, "imported");
+        image_warn_missing_platforms(name_of(m, info), info, "imported");
     return info ? EXIT_OK : cli_fail(EXIT_FAILED, "malformed response from the scheduler");
 }
 

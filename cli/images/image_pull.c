@@ -16,8 +16,8 @@ enum { REDRAW_MS = 100, LAYERS_MAX = 256, ID_MAX = 16 };
 
 /* ---- logins ---- */
 
-Orlop__RegistryLogin *image_login(const struct registry_auths *auths, const char *image,
-                                  struct arena *a) {
+Orlop__RegistryLogin *image_find_registry_login(const struct registry_auths *auths,
+                                                const char *image, struct arena *a) {
     auto_free char *full = NULL;
     char hex[IMAGE_HEX_MAX];
     struct err err = {0};
@@ -110,7 +110,7 @@ static void show_progress(struct pull *p, bool last) {
     progress_show(&p->progress);
 }
 
-static void note_layer(struct pull *p, const Orlop__ImagePullLayer *m) {
+static void record_layer_progress(struct pull *p, const Orlop__ImagePullLayer *m) {
     size_t i = 0;
     while (i < p->n && !str_eq(p->layers[i].id, m->id)) i++;
     if (i == LAYERS_MAX) return;
@@ -129,13 +129,13 @@ void image_make_printable(const Orlop__ImageInfo *m) {
     for (size_t i = 0; i < m->n_names; i++) str_make_printable(m->names[i], "");
 }
 
-static int on_answer(void *ctx, const uint8_t *body, size_t len) {
+static int on_transfer_response(void *ctx, const uint8_t *body, size_t len) {
     struct pull *p = ctx;
     const Orlop__ImagePullAnswer *m =
         arena_unpack(p->arena, &orlop__image_pull_answer__descriptor, body, len);
     if (!m) return -EBADMSG;
     *p->waiting = 0;
-    if (m->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_LAYER) note_layer(p, m->layer);
+    if (m->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_LAYER) record_layer_progress(p, m->layer);
     if (m->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_WAITING)
         snprintf(p->waiting, sizeof p->waiting, "%s", m->waiting);
     if (m->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_IMAGE) {
@@ -147,8 +147,8 @@ static int on_answer(void *ctx, const uint8_t *body, size_t len) {
     return 0;
 }
 
-static int transfer(struct client *c, struct pull *p, Orlop__RegistryLogin *login,
-                    struct err *err) {
+static int run_pull_or_push(struct client *c, struct pull *p, Orlop__RegistryLogin *login,
+                            struct err *err) {
     Orlop__ImagePullRequest pull = ORLOP__IMAGE_PULL_REQUEST__INIT;
     Orlop__ImagePushRequest push = ORLOP__IMAGE_PUSH_REQUEST__INIT;
     push.name = pull.name = need(arena_strdup(p->arena, p->what->name));
@@ -156,18 +156,19 @@ static int transfer(struct client *c, struct pull *p, Orlop__RegistryLogin *logi
     if (p->what->node) pull.node = need(arena_strdup(p->arena, p->what->node));
     pull.all_platforms = p->what->all_platforms;
     pull.platform = need(arena_strdup(p->arena, p->what->platform ? p->what->platform : ""));
-    return p->what->push
-               ? client_stream(c, ORLOP__METHOD__IMAGE_PUSH, &push.base, on_answer, p, err)
-               : client_stream(c, ORLOP__METHOD__IMAGE_PULL, &pull.base, on_answer, p, err);
+    return p->what->push ? client_stream(c, ORLOP__METHOD__IMAGE_PUSH, &push.base,
+                                         on_transfer_response, p, err)
+                         : client_stream(c, ORLOP__METHOD__IMAGE_PULL, &pull.base,
+                                         on_transfer_response, p, err);
 }
 
 /* If the scheduler is still connected, a connection error refers to the registry. */
-static enum exit_code exit_of(struct client *c, int code) {
+static enum exit_code exit_code_for_error(struct client *c, int code) {
     enum exit_code e = cli_exit_of(code);
     return e == EXIT_NOT_RUNNING && bus_conn_is_up(client_conn(c)) ? EXIT_FAILED : e;
 }
 
-void image_warn_platforms(const char *name, const Orlop__ImageInfo *m, const char *done) {
+void image_warn_missing_platforms(const char *name, const Orlop__ImageInfo *m, const char *done) {
     if (*m->platforms && !m->all_platforms)
         render_message("orlop: %s: only %s/%s was %s; no other platform of %s is stored here", name,
                        m->os, m->arch, done, m->platforms);
@@ -180,20 +181,21 @@ int image_pull_run(struct client *c, const struct image_pull *what, struct arena
     struct err err = {0};
     if (what->authfile) (void) setenv("REGISTRY_AUTH_FILE", what->authfile, 1);
     if (registry_auths_open(&auths, &err) < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
-    Orlop__RegistryLogin *login = image_login(&auths, what->name, a);
+    Orlop__RegistryLogin *login = image_find_registry_login(&auths, what->name, a);
     registry_auths_close(&auths);
     p = (struct pull){.client = c, .arena = a, .what = what, .begun_at = clock_mono_ms()};
     progress_begin(&p.progress);
-    int r = transfer(c, &p, login, &err);
+    int r = run_pull_or_push(c, &p, login, &err);
     show_progress(&p, true);
     progress_end(&p.progress);
     if (r < 0)
-        return cli_fail(exit_of(c, r), "%s: %s", what->name, *err.text ? err.text : err_text(r));
+        return cli_fail(exit_code_for_error(c, r), "%s: %s", what->name,
+                        *err.text ? err.text : err_text(r));
     if (!p.image) return cli_fail(EXIT_FAILED, "%s: the node's response has no image", what->name);
     if (what->all_platforms && !p.image->all_platforms)
         return cli_fail(EXIT_FAILED, "%s: the node runs an older release and stored only %s/%s",
                         what->name, p.image->os, p.image->arch);
-    if (what->push) image_warn_platforms(what->name, p.image, "pushed");
+    if (what->push) image_warn_missing_platforms(what->name, p.image, "pushed");
     *ret = p.image;
     *ret_fresh = !p.was_here;
     return 0;

@@ -9,8 +9,8 @@
 
 /* The credentials for IMAGE's registry, in A, or NULL. A lookup error is only a warning, since the image may be
  * public. */
-Orlop__RegistryLogin *image_login(const struct registry_auths *auths, const char *image,
-                                  struct arena *a);
+Orlop__RegistryLogin *image_find_registry_login(const struct registry_auths *auths,
+                                                const char *image, struct arena *a);
 
 struct image_pull {
     const char *name, *platform; /* "": the node's platform */
@@ -25,7 +25,7 @@ struct image_pull {
 void image_make_printable(const Orlop__ImageInfo *m);
 
 /* Warns if only one platform of a multi-platform image was DONE (e.g. "pushed"). */
-void image_warn_platforms(const char *name, const Orlop__ImageInfo *m, const char *done);
+void image_warn_missing_platforms(const char *name, const Orlop__ImageInfo *m, const char *done);
 
 /* Returns 0 with the image in A, or an exit code after printing the error. *RET_FRESH: the image is new here. */
 must_use int image_pull_run(struct client *c, const struct image_pull *p, struct arena *a,

@@ -52,7 +52,7 @@ static size_t match_length(const char *key, const char *repository) {
     return fits ? n : 0;
 }
 
-char *registry_key(const char *server) {
+char *registry_canonical_key(const char *server) {
     size_t n;
     const char *host = strstr(server, "://");
     host = host ? host + 3 : server;
@@ -74,7 +74,7 @@ static json_t *best_match(json_t *map, const char *repository, const char **ret_
     size_t longest = 0;
     json_t *found = NULL, *value;
     const char *key;
-    auto_free char *canonical = registry_key(repository);
+    auto_free char *canonical = registry_canonical_key(repository);
     json_object_foreach(map, key, value) {
         size_t n = match_length(key, repository);
         if (n < longest || !n || (n == longest && !str_eq(key, canonical))) continue;
@@ -87,7 +87,7 @@ static json_t *best_match(json_t *map, const char *repository, const char **ret_
 
 /* ---- the files ---- */
 
-static void read_named(struct registry_file *f, const char *path) {
+static void read_explicit_auth_file(struct registry_file *f, const char *path) {
     if (str_empty(path)) return;
     registry_file_read(f, need(mem_strdup(path)));
     if (access(path, F_OK) < 0)
@@ -111,7 +111,7 @@ int registry_auths_open(struct registry_auths *a, struct err *err) {
     if (!str_empty(text))
         registry_file_parse(&a->files[REGISTRY_ENVIRONMENT], need(mem_strdup("DOCKER_AUTH_CONFIG")),
                             need(mem_strdup(text)), strlen(text));
-    read_named(&a->files[REGISTRY_NAMED], getenv("REGISTRY_AUTH_FILE"));
+    read_explicit_auth_file(&a->files[REGISTRY_NAMED], getenv("REGISTRY_AUTH_FILE"));
     registry_file_read(&a->files[REGISTRY_DOCKER],
                        need(!str_empty(docker) ? mem_printf("%s/config.json", docker)
                                                : mem_printf("%s/.docker/config.json", home)));
@@ -129,11 +129,11 @@ void registry_auths_close(struct registry_auths *a) {
     for (size_t i = 0; i < REGISTRY__COUNT; i++) registry_file_fini(&a->files[i]);
 }
 
-static struct registry_file *home_of(struct registry_auths *a) {
+static struct registry_file *get_writable_auth_file(struct registry_auths *a) {
     return &a->files[a->files[REGISTRY_NAMED].path ? REGISTRY_NAMED : REGISTRY_DOCKER];
 }
 
-const struct registry_file *registry_auths_home(const struct registry_auths *a) {
+const struct registry_file *registry_auths_writable_file(const struct registry_auths *a) {
     return &a->files[a->files[REGISTRY_NAMED].path ? REGISTRY_NAMED : REGISTRY_DOCKER];
 }
 
@@ -162,12 +162,12 @@ static int decode_auth(const char *wrapped, struct registry_login *ret) {
     return colon ? 0 : -EBADMSG;
 }
 
-static int from_entry(const json_t *entry, const char *key, struct registry_login *ret,
-                      struct err *err) {
-    const char *token = json_string_value(registry_field(entry, "identitytoken")),
-               *auth = json_string_value(registry_field(entry, "auth")),
-               *user = json_string_value(registry_field(entry, "username")),
-               *password = json_string_value(registry_field(entry, "password"));
+static int login_from_entry(const json_t *entry, const char *key, struct registry_login *ret,
+                            struct err *err) {
+    const char *token = json_string_value(registry_json_get_nocase(entry, "identitytoken")),
+               *auth = json_string_value(registry_json_get_nocase(entry, "auth")),
+               *user = json_string_value(registry_json_get_nocase(entry, "username")),
+               *password = json_string_value(registry_json_get_nocase(entry, "password"));
     if (!str_empty(token)) {
         *ret = (struct registry_login){need(mem_strdup("<token>")), need(mem_strdup(token)), true};
         return 0;
@@ -181,38 +181,39 @@ static int from_entry(const json_t *entry, const char *key, struct registry_logi
     return 0;
 }
 
-static int from_file(const struct registry_file *f, const char *repository,
-                     struct registry_login *ret, struct err *err) {
+static int login_from_file(const struct registry_file *f, const char *repository,
+                           struct registry_login *ret, struct err *err) {
     const char *key = NULL;
-    const json_t *entry = best_match(registry_field(f->doc, "auths"), repository, &key);
+    const json_t *entry = best_match(registry_json_get_nocase(f->doc, "auths"), repository, &key);
     if (!entry) return err_say(err, -ENOENT, "no credentials for %.100s", repository);
-    return from_entry(entry, key, ret, err);
+    return login_from_entry(entry, key, ret, err);
 }
 
 /* Returns the credential helper for REPOSITORY, or NULL if the file stores the credentials. */
-static const char *helper_of(const struct registry_file *f, const char *repository) {
-    const char *name =
-        json_string_value(best_match(registry_field(f->doc, "credHelpers"), repository, NULL));
-    if (!name) name = json_string_value(registry_field(f->doc, "credsStore"));
+static const char *find_credential_helper(const struct registry_file *f, const char *repository) {
+    const char *name = json_string_value(
+        best_match(registry_json_get_nocase(f->doc, "credHelpers"), repository, NULL));
+    if (!name) name = json_string_value(registry_json_get_nocase(f->doc, "credsStore"));
     return str_empty(name) ? NULL : name;
 }
 
 /* Falls back to the file's own entry if the helper fails or is missing, as in a config copied from
  * another machine. */
-static int find_in(const struct registry_file *f, bool helpers, const char *repository,
-                   struct registry_login *ret, struct err *err) {
-    const char *helper = helpers ? helper_of(f, repository) : NULL;
+static int find_login_in_helper_or_file(const struct registry_file *f, bool helpers,
+                                        const char *repository, struct registry_login *ret,
+                                        struct err *err) {
+    const char *helper = helpers ? find_credential_helper(f, repository) : NULL;
     int helper_result = -ENOENT;
     if (f->flaw.code < 0) {
         *err = f->flaw;
         return f->flaw.code;
     }
     if (helper) {
-        auto_free char *key = registry_key(repository);
+        auto_free char *key = registry_canonical_key(repository);
         helper_result = registry_helper_get(helper, key, ret, err);
     }
     struct err own = {0};
-    int r = helper_result == 0 ? 0 : from_file(f, repository, ret, &own);
+    int r = helper_result == 0 ? 0 : login_from_file(f, repository, ret, &own);
     if (r == 0 || helper_result != -ENOENT) return r == 0 ? 0 : helper_result;
     *err = own;
     return r;
@@ -227,7 +228,9 @@ static const struct registry_file *find_login(const struct registry_auths *a,
     for (size_t i = 0; i < REGISTRY__COUNT; i++) {
         const struct registry_file *f = &a->files[i];
         struct err own = {0};
-        int r = f->path ? find_in(f, i != REGISTRY_ENVIRONMENT, repository, ret, &own) : -ENOENT;
+        int r = f->path ? find_login_in_helper_or_file(f, i != REGISTRY_ENVIRONMENT, repository,
+                                                       ret, &own)
+                        : -ENOENT;
         if (r == 0) return f;
         if (r != -ENOENT && !err->code) *err = own;
     }
@@ -242,7 +245,7 @@ int registry_auths_find(const struct registry_auths *a, const char *repository,
     return find_login(a, repository, ret, err) ? 0 : err->code;
 }
 
-const char *registry_auths_where(const struct registry_auths *a, const char *repository) {
+const char *registry_auths_source_path(const struct registry_auths *a, const char *repository) {
     struct registry_login l = {0};
     struct err err;
     const struct registry_file *f = find_login(a, repository, &l, &err);
@@ -264,10 +267,10 @@ static json_t *encode_auth(const struct registry_login *l) {
 
 int registry_auths_store(struct registry_auths *a, const char *key, const struct registry_login *l,
                          bool *ret_plain, struct err *err) {
-    struct registry_file *f = home_of(a);
+    struct registry_file *f = get_writable_auth_file(a);
     if (!f->doc) return err_say(err, f->flaw.code, "%s", f->flaw.text);
-    const char *helper = helper_of(f, repository_of(key));
-    json_t *auths = registry_field(f->doc, "auths");
+    const char *helper = find_credential_helper(f, repository_of(key));
+    json_t *auths = registry_json_get_nocase(f->doc, "auths");
     if (helper) {
         int r = registry_helper_store(helper, key, l, err);
         if (r < 0) return r;
@@ -276,7 +279,7 @@ int registry_auths_store(struct registry_auths *a, const char *key, const struct
         auths = need(json_object());
         ensure(json_object_set_new(f->doc, "auths", auths) == 0);
     }
-    /* An empty entry says that the helper has it. */
+    /* An empty entry means that the credential helper stores the credentials. */
     ensure(json_object_set_new(auths, key, helper ? need(json_object()) : encode_auth(l)) == 0);
     *ret_plain = !helper;
     f->flaw = (struct err){0};
@@ -284,16 +287,16 @@ int registry_auths_store(struct registry_auths *a, const char *key, const struct
 }
 
 int registry_auths_erase(struct registry_auths *a, const char *key, struct err *err) {
-    struct registry_file *f = home_of(a);
+    struct registry_file *f = get_writable_auth_file(a);
     if (!f->doc) return err_say(err, f->flaw.code, "%s", f->flaw.text);
-    json_t *auths = registry_field(f->doc, "auths"), *entry;
-    const char *helper = helper_of(f, repository_of(key)), *at;
+    json_t *auths = registry_json_get_nocase(f->doc, "auths"), *entry;
+    const char *helper = find_credential_helper(f, repository_of(key)), *at;
     void *next;
     bool found = false;
     int r = helper ? registry_helper_erase(helper, key, err) : -ENOENT;
     if (r < 0 && r != -ENOENT) return r;
     json_object_foreach_safe(auths, next, at, entry) { /* remove every spelling of the key */
-        auto_free char *same = registry_key(at);
+        auto_free char *same = registry_canonical_key(at);
         size_t n;
         const char *scope = scope_of(at, &n);
         if (!str_eq(same, key) || memchr(scope, '/', n)) continue; /* keep namespace logins */

@@ -36,16 +36,16 @@ struct registry_auths {
 must_use int registry_auths_open(struct registry_auths *a, struct err *err);
 void registry_auths_close(struct registry_auths *a);
 /* The file that receives new credentials. */
-const struct registry_file *registry_auths_home(const struct registry_auths *a);
+const struct registry_file *registry_auths_writable_file(const struct registry_auths *a);
 
 /* The file's key for SERVER, which may have a scheme and path; "" is Docker Hub. Free with mem_free. */
-char *registry_key(const char *server);
+char *registry_canonical_key(const char *server);
 
 /* REPOSITORY is a key, a host or a full image name ("docker.io/library/nginx"). -ENOENT: no credentials. */
 must_use int registry_auths_find(const struct registry_auths *a, const char *repository,
                                  struct registry_login *ret, struct err *err);
 /* The path of the file that supplies the credentials, or NULL. */
-const char *registry_auths_where(const struct registry_auths *a, const char *repository);
+const char *registry_auths_source_path(const struct registry_auths *a, const char *repository);
 /* Stores L in the credential helper configured for KEY, or else in the file. *RET_PLAIN: stored unencrypted in the
  * file. */
 must_use int registry_auths_store(struct registry_auths *a, const char *key,

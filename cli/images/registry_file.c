@@ -87,7 +87,7 @@ int registry_file_save(const struct registry_file *f, struct err *err) {
     return r;
 }
 
-json_t *registry_field(const json_t *object, const char *key) {
+json_t *registry_json_get_nocase(const json_t *object, const char *key) {
     json_t *exact = json_object_get(object, key);
     if (exact || !json_is_object(object)) return exact;
     union {

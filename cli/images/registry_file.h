@@ -27,6 +27,6 @@ void registry_file_fini(struct registry_file *f);
 must_use int registry_file_save(const struct registry_file *f, struct err *err);
 
 /* Case-insensitive lookup. OBJECT may be NULL. */
-json_t *registry_field(const json_t *object, const char *key);
+json_t *registry_json_get_nocase(const json_t *object, const char *key);
 
 #endif

@@ -41,15 +41,15 @@ static int helper_error(const char *name, const char *verb, char *out, struct er
                    *out ? out : "failed with no output");
 }
 
-static bool is_missing(const char *out) {
+static bool reports_missing_credentials(const char *out) {
     return strstr(out, "credentials not found") != NULL;
 }
 
 static int parse_credentials(const char *name, const char *out, struct registry_login *ret,
                              struct err *err) {
     json_auto_t *doc = json_loads(out, 0, NULL);
-    const char *user = json_string_value(registry_field(doc, "Username")),
-               *secret = json_string_value(registry_field(doc, "Secret"));
+    const char *user = json_string_value(registry_json_get_nocase(doc, "Username")),
+               *secret = json_string_value(registry_json_get_nocase(doc, "Secret"));
     int r = 0;
     if (!user || !secret)
         r = err_say(err, -EBADMSG, "docker-credential-%s get: no credentials in the output", name);
@@ -64,7 +64,8 @@ int registry_helper_get(const char *name, const char *key, struct registry_login
                         struct err *err) {
     static char out[ANSWER_MAX]; /* too large for the stack */
     int r = run_helper(name, "get", key, out, err);
-    if (r > 0 && is_missing(out)) r = err_say(err, -ENOENT, "no credentials for %s", key);
+    if (r > 0 && reports_missing_credentials(out))
+        r = err_say(err, -ENOENT, "no credentials for %s", key);
     if (r > 0) r = helper_error(name, "get", out, err);
     if (r == 0) r = parse_credentials(name, out, ret, err);
     explicit_bzero(out, sizeof out);
@@ -87,6 +88,7 @@ int registry_helper_store(const char *name, const char *key, const struct regist
 int registry_helper_erase(const char *name, const char *key, struct err *err) {
     static char out[ANSWER_MAX]; /* too large for the stack */
     int r = run_helper(name, "erase", key, out, err);
-    if (r > 0 && is_missing(out)) return err_say(err, -ENOENT, "no credentials for %s", key);
+    if (r > 0 && reports_missing_credentials(out))
+        return err_say(err, -ENOENT, "no credentials for %s", key);
     return r > 0 ? helper_error(name, "erase", out, err) : r;
 }

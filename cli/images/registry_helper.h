@@ -6,7 +6,7 @@
 
 #include "registry_auth.h"
 
-/* KEY as registry_key() gives it. -ENOENT: it has none. */
+/* KEY as registry_canonical_key() gives it. -ENOENT: it has none. */
 must_use int registry_helper_get(const char *name, const char *key, struct registry_login *ret,
                                  struct err *err);
 must_use int registry_helper_store(const char *name, const char *key,

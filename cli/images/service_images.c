@@ -17,7 +17,7 @@ struct transfer_options {
     const char *policy;
 };
 
-static bool is_present(struct client *c, char *image, struct arena *a) {
+static bool is_image_present(struct client *c, char *image, struct arena *a) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     Orlop__ImageInfo *answer;
     q.name = image;
@@ -33,7 +33,7 @@ static int transfer_image(struct client *c, struct transfer_options *h,
     if (strv_has(done, s->image) || (h->image.push && !built)) return 0;
     if (!h->image.push && built && h->leave_built) return 0;
     ensure(strv_add(done, s->image) == 0);
-    if (h->policy && str_eq(h->policy, "missing") && is_present(c, s->image, a)) return 0;
+    if (h->policy && str_eq(h->policy, "missing") && is_image_present(c, s->image, a)) return 0;
     if (h->dry_run) {
         dry_run_print("Image", s->image, h->image.push ? "Pushed" : "Pulled");
         dry_run_print("Image", s->image, "Not checked: the registry was not contacted");

@@ -16,7 +16,7 @@ int main(int argc, char **argv) {
     (void) prctl(PR_SET_NAME, "orlop"); /* the process name that monitoring matches */
     if (argc > 1 && str_eq(argv[1], "scheduler")) return scheduler_main(argc - 1, argv + 1);
     if (argc > 1 && str_eq(argv[1], "agent")) return agent_main(argc - 1, argv + 1);
-    if (argc == 2 && str_eq(argv[1], "passwords")) return passwords_main();
+    if (argc == 2 && str_eq(argv[1], "passwords")) return passwords_verifier_main();
     (void) fputs("usage: orlop-daemon agent|scheduler [OPTIONS]\n", stderr);
     return EXIT_USAGE;
 }

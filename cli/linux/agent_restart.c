@@ -7,7 +7,7 @@
 
 enum { TIMEOUT_MS = 120000, POLL_INTERVAL_MS = 20 };
 
-static bool is_member(const struct cli *cli) {
+static bool has_cluster_identity(const struct cli *cli) {
     char dir[PATHS_FULL_MAX];
     struct identity *id;
     if (identity_load(paths_state(&cli->paths, "cluster", dir), &id, NULL) < 0) return false;
@@ -15,8 +15,8 @@ static bool is_member(const struct cli *cli) {
     return true;
 }
 
-pid_t agent_restart_prepare(struct cli *cli) {
-    return cli_paths(cli) || is_member(cli) ? 0 : anchor_holder(&cli->paths, "agent");
+pid_t agent_restart_get_old_pid(struct cli *cli) {
+    return cli_paths(cli) || has_cluster_identity(cli) ? 0 : anchor_holder(&cli->paths, "agent");
 }
 
 static bool any_node_is_connected(struct client *c) {
@@ -31,7 +31,7 @@ static bool any_node_is_connected(struct client *c) {
 }
 
 int agent_restart_wait(struct cli *cli, struct client *c, pid_t old) {
-    if (old <= 0 || !is_member(cli)) return 0;
+    if (old <= 0 || !has_cluster_identity(cli)) return 0;
     for (const int64_t deadline = clock_mono_ms() + TIMEOUT_MS; clock_mono_ms() < deadline;) {
         const pid_t pid = anchor_holder(&cli->paths, "agent");
         if (pid > 0 && pid != old && any_node_is_connected(c)) return 0;

@@ -9,7 +9,7 @@
 #include "cli/core/cli.h"
 
 /* Call before CLUSTER_INIT. The PID of this machine's agent; 0 if there is none, or if it is already in a cluster. */
-pid_t agent_restart_prepare(struct cli *cli);
+pid_t agent_restart_get_old_pid(struct cli *cli);
 /* If this machine was the one that was initialized, waits until the successor of OLD is connected. Returns an exit code. */
 int agent_restart_wait(struct cli *cli, struct client *c, pid_t old);
 

@@ -12,7 +12,7 @@
 
 enum { IP_MS = 30000, IP_OUTPUT = 1024 };
 
-/* In a child, as the namespace is the whole process's. */
+/* Runs in a child process, so that the CLI keeps its network namespace. */
 static void run_ip(pid_t pid, const char *text) {
     static const char program[] = "/sbin/ip";
     char path[64], output[IP_OUTPUT];

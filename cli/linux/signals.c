@@ -6,7 +6,7 @@
 #include <signal.h>
 #include <sys/signalfd.h>
 
-int signals_catch(int *ret) {
+int signals_open_signalfd(int *ret) {
     sigset_t set;
     sigemptyset(&set);
     sigaddset(&set, SIGINT);

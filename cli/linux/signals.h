@@ -8,7 +8,7 @@
 #include "cli/core/cli.h"
 
 /* Returns a signalfd for INT, TERM and HUP in *RET. Prints errors and returns an exit code. */
-must_use int signals_catch(int *ret);
+must_use int signals_open_signalfd(int *ret);
 /* FD is a signalfd, a pidfd, or -1 (never readable). */
 bool signals_readable(int fd);
 

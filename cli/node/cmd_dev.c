@@ -186,10 +186,10 @@ static int stay(struct cli *cli, const struct ends *e, uint32_t timeout_s) {
 }
 
 static int run_new(struct cli *cli, const struct dev *d, struct ends *e) {
-    int r = signals_catch(&e->signals); /* ^C while starting leaves nothing half-made */
+    int r = signals_open_signalfd(&e->signals); /* ^C while starting leaves nothing half-made */
     if (!r) r = start(cli, e);
     if (r) return r;
-    r = pools_set_here(cli, &d->pools);
+    r = pools_connect_and_set(cli, &d->pools);
     if (r) {
         int stopped = anchor_stop(&cli->paths, false, d->timeout_s);
         return stopped ? stopped : r;
@@ -220,7 +220,7 @@ static int run(struct cli *cli, const struct dev *d) {
                             "dev --stop --keep', then retry",
                             (int) holder);
         say_ready(cli, "is running already");
-        return pools_set_here(cli, &d->pools);
+        return pools_connect_and_set(cli, &d->pools);
     }
     if (holder > 0)
         return cli_fail(EXIT_FAILED,
@@ -301,7 +301,7 @@ int cmd_dev(struct cli *cli, int argc, char **argv) {
     if (d.stop && d.detach) return args_error(&usage, "--stop conflicts with --detach");
     r = pools_check_options(&d.pools, &usage);
     d.cluster.pools = d.pools;
-    if (!r) r = dev_cluster_check(&d.cluster, &usage, d.stop);
+    if (!r) r = dev_cluster_check_options(&d.cluster, &usage, d.stop);
     if (r) return r;
     r = cli_paths(cli);
     if (r) return r;

@@ -34,7 +34,7 @@ static const struct usage usage = {
 
 /* Returns the default route's device, or "". Lines of /proc/net/route start with the device and the
  * destination. */
-static void default_device(char ret[static IF_NAMESIZE]) {
+static void find_default_route_device(char ret[static IF_NAMESIZE]) {
     auto_free char *text = NULL;
     char device[IF_NAMESIZE], to[9];
     *ret = 0;
@@ -46,7 +46,7 @@ static void default_device(char ret[static IF_NAMESIZE]) {
     }
 }
 
-static bool is_candidate(const struct ifaddrs *i, int family, const char *device) {
+static bool is_candidate_address(const struct ifaddrs *i, int family, const char *device) {
     if (!i->ifa_addr || i->ifa_addr->sa_family != family || !(i->ifa_flags & IFF_UP)) return false;
     bool ours = str_starts(i->ifa_name, "ol"); /* Orlop's own devices */
     return *device ? str_eq(i->ifa_name, device) : !(i->ifa_flags & IFF_LOOPBACK) && !ours;
@@ -61,7 +61,7 @@ static unsigned list_addresses(const struct ifaddrs *all, int family, const char
         struct host_ip ip;
         socklen_t size =
             family == AF_INET ? sizeof(struct sockaddr_in) : sizeof(struct sockaddr_in6);
-        if (!is_candidate(i, family, device) ||
+        if (!is_candidate_address(i, family, device) ||
             getnameinfo(i->ifa_addr, size, text, sizeof text, NULL, 0, NI_NUMERICHOST) != 0 ||
             !host_to_ip(text, &ip)) /* rejects link-local addresses (%zone suffix) */
             continue;
@@ -79,7 +79,7 @@ static int detect_address(char ret[static ADDRESS_MAX]) {
     struct buf list;
     if (getifaddrs(&all) < 0)
         return cli_fail(EXIT_FAILED, "cannot list this machine's addresses: %s", err_text(errno));
-    default_device(device);
+    find_default_route_device(device);
     buf_init(&list, 4096);
     unsigned n = list_addresses(all, AF_INET, device, &list, ret);
     if (n == 0) n = list_addresses(all, AF_INET6, "", &list, ret);
@@ -102,7 +102,7 @@ static int print_join_command(struct client *c, const Orlop__Cluster *cluster, c
     if (r) return r;
     const char *address = cluster->n_members ? cluster->members[0]->address : "HOST";
     printf("\n%s, run there:\n\n    orlop join %s " TOKEN_BY_STDIN "\n", why,
-           address_short(address, host), token);
+           address_without_default_port(address, host), token);
     return 0;
 }
 
@@ -124,8 +124,8 @@ static bool has_address(const Orlop__Cluster *cluster, const char *address) {
 }
 
 /* An address that is not local is this node's public address behind NAT. */
-static int save_endpoint(struct cli *cli, const Orlop__Cluster *cluster, const char *address) {
-    const struct node_nat endpoint = node_endpoint_of_address(address);
+static int save_nat_endpoint(struct cli *cli, const Orlop__Cluster *cluster, const char *address) {
+    const struct node_nat endpoint = node_endpoint_if_behind_nat(address);
     char dir[PATHS_FULL_MAX];
     struct identity *id;
     struct err err = {0};
@@ -147,14 +147,14 @@ static int init(struct cli *cli, struct client *c, const char *address, bool giv
     const Orlop__Cluster *cluster = NULL;
     q.address = (char *) (uintptr_t) address;
     q.given = given;
-    const pid_t agent = agent_restart_prepare(cli);
+    const pid_t agent = agent_restart_get_old_pid(cli);
     int r = pools_set(c, pools);
     if (!r) r = client_call(c, ORLOP__METHOD__CLUSTER_INIT, &q, &a, &cluster);
     if (!r && cluster->was_there && given && !has_address(cluster, address))
         fprintf(stderr, "orlop: --address is ignored: with several schedulers, address changes are "
                         "announced automatically\n");
     if (!r && !cluster->was_there && given) warn_if_not_local(address);
-    if (!r && given) r = save_endpoint(cli, cluster, address);
+    if (!r && given) r = save_nat_endpoint(cli, cluster, address);
     if (!r) r = agent_restart_wait(cli, c, agent);
     if (!r) {
         puts(cluster->was_there ? "The cluster is already initialized."
@@ -183,7 +183,7 @@ int cmd_init(struct cli *cli, int argc, char **argv) {
     r = pools_check_options(&pools, &usage);
     if (!r && !given) r = detect_address(own);
     if (r) return r;
-    if (!*address_full(given ? given : own, full))
+    if (!*address_with_port(given ? given : own, full))
         return args_error(&usage, "--address: '%s' is not a valid HOST[:PORT]", given);
     r = client_open(cli, &c);
     if (!r) r = init(cli, c, full, given != NULL, &pools);

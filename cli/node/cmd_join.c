@@ -45,7 +45,7 @@ struct join {
 
 /* --- preconditions --------------------------------------------------------------------------- */
 
-static int check_identity(const struct join *j) {
+static int check_not_joined(const struct join *j) {
     struct identity *id;
     if (j->again || identity_load(j->dir, &id, NULL) < 0) return 0;
     int r = cli_fail(EXIT_FAILED,
@@ -81,7 +81,7 @@ static bool has_other_nodes(struct client *c, struct arena *a) {
 }
 
 /* Returns 0 if this machine is not in a cluster. */
-static int fail_if_member(const struct join *j, bool schedules) {
+static int fail_if_cluster_member(const struct join *j, bool schedules) {
     struct identity *id;
     if (identity_load(j->dir, &id, NULL) < 0) return 0;
     const char *name = identity_info(id)->name;
@@ -94,7 +94,7 @@ static int fail_if_member(const struct join *j, bool schedules) {
 }
 
 /* The cluster has no record of a standalone machine's snapshots, so the node would delete them. */
-static int check_snapshots(struct client *c, struct arena *a, const struct join *j) {
+static int check_snapshot_loss(struct client *c, struct arena *a, const struct join *j) {
     Orlop__SnapListRequest q = ORLOP__SNAP_LIST_REQUEST__INIT;
     const Orlop__SnapListAnswer *list;
     bool any = false, of_tenants = false;
@@ -106,7 +106,7 @@ static int check_snapshots(struct client *c, struct arena *a, const struct join 
         const Orlop__SnapInfo *m = list->snapshots[i];
         const struct tenant_id owner = tenant_of(m->app);
         if (m->n_copies || m->automatic) continue;
-        if (owner.set) /* released scripts need no --force for these */
+        if (owner.set) /* tenant snapshots need no --force, so existing scripts work */
             render_message("orlop: warning: this deletes snapshot %s of tenant %s", m->name,
                            owner.name);
         else
@@ -117,12 +117,12 @@ static int check_snapshots(struct client *c, struct arena *a, const struct join 
     if (any && !j->force)
         return cli_fail(EXIT_FAILED, "joining deletes these snapshots: save them with 'orlop "
                                      "snapshot export', then join with --force");
-    const bool loses_data = data_loss_of_snapshots(c, NULL, NULL, "") || of_tenants;
-    return loses_data && !j->force ? data_loss_pause(c) : 0;
+    const bool loses_data = data_loss_warn_snapshots(c, NULL, NULL, "") || of_tenants;
+    return loses_data && !j->force ? data_loss_wait_for_ctrl_c(c) : 0;
 }
 
 /* A worker node and a removed scheduler cannot list apps. Neither has apps of its own. */
-static int check_apps(struct cli *cli, const struct join *j) {
+static int check_no_local_apps(struct cli *cli, const struct join *j) {
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     struct err err = {0};
@@ -134,11 +134,11 @@ static int check_apps(struct cli *cli, const struct join *j) {
     r = client_try(c, ORLOP__METHOD__APP_LIST, &q, &a, &list, &err);
     bool demoted = r == -EPERM || r == -EACCES;
     bool shared = r == 0 && list->n_apps && has_other_nodes(c, &a);
-    int member = demoted || shared ? fail_if_member(j, shared) : 0;
+    int member = demoted || shared ? fail_if_cluster_member(j, shared) : 0;
     if (member)
         r = member;
     else if (r == 0)
-        r = list->n_apps ? fail_has_apps(list) : check_snapshots(c, &a, j);
+        r = list->n_apps ? fail_has_apps(list) : check_snapshot_loss(c, &a, j);
     else
         r = r == -ENOTCONN || r == -EKEYREVOKED ? 0 : cli_fail(cli_exit_of(r), "%s", err.text);
     return r;
@@ -150,15 +150,15 @@ static int start_daemons(struct cli *cli) {
 }
 
 /* If Orlop has never run here, there are no apps, and it is started only after enrollment. */
-static int check_machine(struct cli *cli, const struct join *j, bool *ret_runs) {
+static int check_host_can_join(struct cli *cli, const struct join *j, bool *ret_runs) {
     char raft[PATHS_FULL_MAX];
-    int r = check_identity(j);
+    int r = check_not_joined(j);
     if (r) return r;
     *ret_runs = anchor_holder(&cli->paths, "anchor") > 0;
     if (!*ret_runs && access(paths_state(&cli->paths, "raft", raft), F_OK) < 0) return 0;
     if (!*ret_runs) r = start_daemons(cli);
     *ret_runs = true;
-    return r ? r : check_apps(cli, j);
+    return r ? r : check_no_local_apps(cli, j);
 }
 
 /* --- saving the new identity ----------------------------------------------------------------- */
@@ -174,7 +174,7 @@ static int save_members(const struct join *j, const struct admission *a, struct 
     if (all.n_members) memcpy(list, all.members, all.n_members * sizeof *list);
     all.members = list;
     self.node = m->name;
-    self.address = (char *) (uintptr_t) address_full(
+    self.address = (char *) (uintptr_t) address_with_port(
         j->address ? j->address : host_from_ip(&a->own_address, ip), own);
     if (m->key.len) list[all.n_members++] = &self;
     int r = members_save(j->dir, &all, err);
@@ -182,21 +182,22 @@ static int save_members(const struct join *j, const struct admission *a, struct 
     return r;
 }
 
-static int save_admission(const struct join *j, const struct admission *a) {
+static int save_join_credentials(const struct join *j, const struct admission *a) {
     const Orlop__JoinAnswer *m = a->answer;
     struct err err = {0};
     enum role role = role_of_name(m->role);
     if (role != ROLE_NODE && role != ROLE_SCHEDULER) {
-        enroll_forget(j->dir);
+        enroll_delete_pending_key(j->dir);
         return cli_fail(EXIT_FAILED,
                         "this token is for users (role %s): use it with 'orlop context create'",
                         m->role);
     }
-    int r = state_reset_mark(j->dir, &err);
+    int r = state_reset_write_markers(j->dir, &err);
     if (!r) r = node_endpoint_save(j->dir, &j->endpoint, &err);
     if (!r) r = save_members(j, a, &err);
     if (!r && m->key.len == SEAL_KEY_LEN) r = seal_save_key(j->dir, m->key.data, &err);
-    if (!r && m->key.len) r = seal_save_others(j->dir, m->more_keys.data, m->more_keys.len, &err);
+    if (!r && m->key.len)
+        r = seal_save_other_keys(j->dir, m->more_keys.data, m->more_keys.len, &err);
     return r < 0 ? cli_fail(EXIT_FAILED, "%s", err.text) : enroll_save(j->dir, a);
 }
 
@@ -224,27 +225,27 @@ static int join(struct cli *cli, struct join *j, const char *to) {
     struct admission a;
     bool runs;
     char host[CERT_NAME_MAX + 1] = "";
-    int r = check_machine(cli, j, &runs);
+    int r = check_host_can_join(cli, j, &runs);
     if (r) return r;
     if (!j->name && gethostname(host, sizeof host - 1) == 0) j->name = host;
     r = anchor_make_dirs(&cli->paths);
     if (r) return r;
     r = enroll_request(j->dir, to, j->token, j->name, &a);
-    if (!r) r = save_admission(j, &a);
+    if (!r) r = save_join_credentials(j, &a);
     if (!r) {
         const struct probe_result unknown = {.state = PROBES_UNKNOWN};
         (void) !probe_result_save(&cli->paths, &unknown); /* clears a stale result */
         r = runs ? anchor_restart_daemons(&cli->paths, RESTART_S) : start_daemons(cli);
         if (!r) r = join_check(cli, a.answer);
         if (r && a.answer->members) print_reachability_hint(a.answer->members);
-        if (!r) r = join_check_paths(cli, a.answer);
+        if (!r) r = join_check_node_connectivity(cli, a.answer);
     }
     if (!r) {
-        struct pools pools = pools_take(a.answer->pools);
+        struct pools pools = pools_from_pb(a.answer->pools);
         printf("This machine joined the cluster as %s %s.\n", a.answer->role, a.answer->name);
         fflush(stdout);
         warn_name_taken(j->name, a.answer->name);
-        pools_warn(&pools);
+        pools_warn_of_host_overlap(&pools);
     }
     enroll_fini(&a);
     return r;
@@ -274,9 +275,9 @@ int cmd_join(struct cli *cli, int argc, char **argv) {
                 : args_error(&usage,
                              "--token is missing: 'orlop token create' on a scheduler prints one");
     j.token = token;
-    if (!r && j.address && !*address_full(j.address, own))
+    if (!r && j.address && !*address_with_port(j.address, own))
         r = args_error(&usage, "--address: '%s' is not a valid HOST[:PORT]", j.address);
-    if (!r && j.address) j.endpoint = node_endpoint_of_address(own);
+    if (!r && j.address) j.endpoint = node_endpoint_if_behind_nat(own);
     if (!r && endpoint && node_endpoint_parse(endpoint, &j.endpoint) < 0)
         r = args_error(&usage,
                        "--endpoint: '%s' is not a usable IPv4 address with an optional port",

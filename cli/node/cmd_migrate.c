@@ -53,10 +53,10 @@ static void print_apps(json_t *apps, json_t *moves) {
     table_print(&t);
 }
 
-static int list_candidates(struct cli *cli, const char *host) {
+static int list_migratable_apps(struct cli *cli, const char *host) {
     struct engine engine;
-    json_t *apps = NULL, *moves = journal_all(&cli->paths);
-    int r = engine_open(&engine, host, &cli->paths);
+    json_t *apps = NULL, *moves = journal_list_app_phases(&cli->paths);
+    int r = engine_locate_docker(&engine, host, &cli->paths);
     if (!r) r = discover_apps(&engine, &apps);
     if (!r) print_apps(apps, moves);
     json_decref(apps);
@@ -84,7 +84,7 @@ static int migrate_app(struct move *m, const char *host, bool undo, bool confirm
         r = cli_fail(EXIT_NOT_FOUND, "no migration of %s to %s", m->name,
                      undo ? "undo" : "confirm");
     if (!r && m->journal.phase && !host) host = schema_text(m->journal.steps, "Host");
-    if (!r) r = engine_open(&m->engine, host, &m->cli->paths);
+    if (!r) r = engine_locate_docker(&m->engine, host, &m->cli->paths);
     if (!r) r = undo ? migrate_undo(m) : confirm ? migrate_confirm(m) : migrate_run(m);
     journal_close(&m->journal);
     return r;
@@ -128,7 +128,7 @@ int cmd_migrate(struct cli *cli, int argc, char **argv) {
     else if (!cli->project.files.n && (cli->project.env_files.n || cli->project.directory))
         r = args_error(&usage, "--env-file and --project-directory require -f");
     if (!r) r = check_local_root(cli);
-    if (!r) r = m.name ? migrate_app(&m, host, undo, confirm) : list_candidates(cli, host);
+    if (!r) r = m.name ? migrate_app(&m, host, undo, confirm) : list_migratable_apps(cli, host);
     strv_fini(&m.skipped);
     return r;
 }

@@ -27,10 +27,11 @@ bool local_node_is_dev_cluster(const struct paths *p) {
 
 void local_node_migrating_apps(const struct paths *p, struct strv *apps) {
     const char *app;
-    json_t *phase, *all = journal_all(p);
+    json_t *phase, *all = journal_list_app_phases(p);
     json_object_foreach(all, app, phase) {
         const char *word = json_string_value(phase);
-        if (str_eq(word, journal_word(PHASE_STOPPING)) || str_eq(word, journal_word(PHASE_COPYING)))
+        if (str_eq(word, journal_phase_name(PHASE_STOPPING)) ||
+            str_eq(word, journal_phase_name(PHASE_COPYING)))
             ensure(strv_add(apps, app) == 0);
     }
     json_decref(all);

@@ -41,7 +41,7 @@ static bool send_input(struct run *x, const Orlop__ExecInput *m) {
     return bus_send_pb(x->stream, &m->base) != -EAGAIN;
 }
 
-static bool send_window(struct run *x) {
+static bool send_terminal_size(struct run *x) {
     Orlop__ExecWindow w = ORLOP__EXEC_WINDOW__INIT;
     Orlop__ExecInput m = ORLOP__EXEC_INPUT__INIT;
     term_size(STDIN_FILENO, &w.rows, &w.cols);
@@ -71,9 +71,9 @@ static bool send_eof(struct run *x) {
     return send_input(x, &m);
 }
 
-static void pump(struct run *x) {
+static void send_pending_input(struct run *x) {
     if (!x->stream) return;
-    if (x->pending_window && send_window(x)) x->pending_window = false;
+    if (x->pending_window && send_terminal_size(x)) x->pending_window = false;
     if (x->pending_signal && send_signal(x)) x->pending_signal = 0;
     if (x->n_pending && send_data(x)) x->n_pending = 0;
     if (x->n_pending) {
@@ -106,14 +106,14 @@ static void on_stdin(void *ctx, const char *data, ssize_t n) {
     for (ssize_t i = 0; i < n && !x->left; i++)
         handle_key(x, data[i]); /* at most an inlet's chunk */
     if (n <= 0) x->pending_eof = true;
-    pump(x);
+    send_pending_input(x);
 }
 
 static void on_winch(uv_signal_t *s, int signum) {
     struct run *x = s->data;
     (void) signum;
     x->pending_window = true;
-    pump(x);
+    send_pending_input(x);
 }
 
 static void on_signal(uv_signal_t *s, int signum) {
@@ -123,13 +123,13 @@ static void on_signal(uv_signal_t *s, int signum) {
         return;
     }
     x->pending_signal = signum;
-    pump(x);
+    send_pending_input(x);
     if (++x->signals_seen >= SIGNALS_TO_DETACH && x->stream) bus_cancel(x->stream);
 }
 
 /* --- output ----------------------------------------------------------------------------------- */
 
-static void take_output(struct run *x, const Orlop__ExecOutput *m) {
+static void handle_exec_output(struct run *x, const Orlop__ExecOutput *m) {
     switch (m->what_case) {
     case ORLOP__EXEC_OUTPUT__WHAT_OUT:
         (void) outlet_write(&x->out, m->out.data, m->out.len); /* errors: on_data */
@@ -143,7 +143,7 @@ static void take_output(struct run *x, const Orlop__ExecOutput *m) {
         break;
     case ORLOP__EXEC_OUTPUT__WHAT_STARTED:
         x->pending_window = x->how->tty; /* an existing TTY may have another size */
-        pump(x);
+        send_pending_input(x);
         break;
     case ORLOP__EXEC_OUTPUT__WHAT__NOT_SET:
     case _ORLOP__EXEC_OUTPUT__WHAT__CASE_IS_INT_SIZE:
@@ -151,7 +151,7 @@ static void take_output(struct run *x, const Orlop__ExecOutput *m) {
     }
 }
 
-static size_t queued(const struct run *x) {
+static size_t queued_output_bytes(const struct run *x) {
     return outlet_queued(&x->out) + outlet_queued(&x->errout);
 }
 
@@ -160,13 +160,13 @@ static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t
     struct arena a;
     arena_init(&a, CLIENT_ARENA_MAX);
     const Orlop__ExecOutput *m = arena_unpack(&a, &orlop__exec_output__descriptor, body, len);
-    if (m) take_output(x, m);
+    if (m) handle_exec_output(x, m);
     arena_fini(&a);
     if (x->exited)
         bus_end(s);
     else if (x->out.error || x->errout.error)
         bus_cancel(s);
-    else if (queued(x) > QUEUE_HIGH) {
+    else if (queued_output_bytes(x) > QUEUE_HIGH) {
         bus_stream_hold(s);
         x->held += len;
     }
@@ -180,7 +180,7 @@ static void on_end(void *ctx, struct bus_stream *s) {
 
 static void on_drained(void *ctx) {
     struct run *x = ctx;
-    if (x->stream && x->held && queued(x) == 0) {
+    if (x->stream && x->held && queued_output_bytes(x) == 0) {
         bus_consumed(x->stream, x->held);
         x->held = 0;
     }
@@ -188,7 +188,7 @@ static void on_drained(void *ctx) {
 
 static void on_writable(void *ctx, struct bus_stream *s) {
     (void) s;
-    pump(ctx);
+    send_pending_input(ctx);
 }
 
 static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
@@ -233,12 +233,12 @@ static void close_streams(struct run *x) {
     client_run_once(x->client);
 }
 
-static bool output_waits(const struct run *x) {
+static bool has_unwritten_output(const struct run *x) {
     return (outlet_queued(&x->out) > 0 && !x->out.error) ||
            (outlet_queued(&x->errout) > 0 && !x->errout.error);
 }
 
-static enum console_end fail(struct run *x) {
+static enum console_end report_session_failure(struct run *x) {
     if (x->how->ret_unread) *x->how->ret_unread = x->out.error == -EPIPE;
     if (x->out.error == -EPIPE)
         x->code = EXIT_FAILED; /* as with `| head`: no message */
@@ -256,12 +256,12 @@ static enum console_end fail(struct run *x) {
     return CONSOLE_FAILED;
 }
 
-static enum console_end result(struct run *x) {
+static enum console_end classify_session_end(struct run *x) {
     if (x->exited) return CONSOLE_EXITED;
     if (x->left) return CONSOLE_DETACHED;
     bool wrong =
         x->out.error || x->errout.error || x->signals_seen >= SIGNALS_TO_DETACH || x->err.code;
-    return wrong ? fail(x) : CONSOLE_CLOSED;
+    return wrong ? report_session_failure(x) : CONSOLE_CLOSED;
 }
 
 static int start_session(struct run *x, uint32_t method, const ProtobufCMessage *request) {
@@ -281,14 +281,14 @@ enum console_end console_run(struct client *c, const struct console *how, uint32
     memset(&x, 0, sizeof x);
     x.how = how;
     x.client = c;
-    if (how->leave) ensure(console_keys(how->leave, x.keys, sizeof x.keys, &x.n_keys));
+    if (how->leave) ensure(console_parse_detach_keys(how->leave, x.keys, sizeof x.keys, &x.n_keys));
     enum console_end end = CONSOLE_FAILED;
     x.code = start_session(&x, method, request);
     if (!x.code) {
         if (!how->no_stdin) inlet_on(&x.in);
-        while (x.stream || output_waits(&x)) client_run_once(c);
+        while (x.stream || has_unwritten_output(&x)) client_run_once(c);
         term_restore();
-        end = result(&x);
+        end = classify_session_end(&x);
     }
     close_streams(&x);
     *ret_code = x.code;
@@ -306,7 +306,7 @@ int console_choose_tty(bool wanted, bool refused, bool *ret) {
     return 0;
 }
 
-static bool one_key(const char *s, size_t len, char *ret) {
+static bool parse_detach_key(const char *s, size_t len, char *ret) {
     static const char ctrl[] = "ctrl-", marks[] = "@[\\]^_";
     if (len == 1) *ret = *s;
     if (len != sizeof ctrl || memcmp(s, ctrl, sizeof ctrl - 1) != 0) return len == 1;
@@ -316,11 +316,11 @@ static bool one_key(const char *s, size_t len, char *ret) {
     return letter || strchr(marks, c);
 }
 
-bool console_keys(const char *text, char *ret, size_t size, size_t *ret_n) {
+bool console_parse_detach_keys(const char *text, char *ret, size_t size, size_t *ret_n) {
     size_t n = 0;
     for (const char *at = text; *at;) {
         size_t len = strcspn(at, ",");
-        if (n == size || !one_key(at, len, &ret[n++])) return false;
+        if (n == size || !parse_detach_key(at, len, &ret[n++])) return false;
         at += len;
         if (*at == ',' && !*++at) return false;
     }

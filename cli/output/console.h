@@ -29,6 +29,6 @@ enum console_end console_run(struct client *c, const struct console *how, uint32
 /* Decides whether to use a TTY, from -t (WANTED) and -T (REFUSED). Returns an exit code. */
 must_use int console_choose_tty(bool wanted, bool refused, bool *ret);
 /* Parses detach keys such as "ctrl-p,ctrl-q". False if invalid. */
-bool console_keys(const char *text, char *ret, size_t size, size_t *ret_n);
+bool console_parse_detach_keys(const char *text, char *ret, size_t size, size_t *ret_n);
 
 #endif

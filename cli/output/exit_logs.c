@@ -68,7 +68,7 @@ static const Orlop__LogLine *last_line(const Orlop__LogBatch *b, int64_t ended_u
     return last;
 }
 
-static void quote(const ProtobufCBinaryData *text, char ret[static EXIT_LOGS_MAX + 1]) {
+static void sanitize_log_line(const ProtobufCBinaryData *text, char ret[static EXIT_LOGS_MAX + 1]) {
     size_t n = text->len < EXIT_LOGS_MAX ? text->len : EXIT_LOGS_MAX;
     while (n && n < text->len && (text->data[n] & 0xc0) == 0x80) n--; /* keep UTF-8 intact */
     while (n && text->data[n - 1] <= ' ') n--;
@@ -83,7 +83,7 @@ static const char *hint_for(const char *log_line) {
                : "";
 }
 
-void exit_logs_add(struct client *c, Orlop__WhyAnswer *why, struct arena *a) {
+void exit_logs_append_last_lines(struct client *c, Orlop__WhyAnswer *why, struct arena *a) {
     int64_t deadline = clock_mono_ms() + EXIT_LOGS_MS;
     for (size_t i = 0; i < why->n_logs; i++) {
         const Orlop__WhyLog *of = why->logs[i];
@@ -97,7 +97,7 @@ void exit_logs_add(struct client *c, Orlop__WhyAnswer *why, struct arena *a) {
                       of->ended_unix_ms);
         buf_fini(&k.all);
         if (!last) continue;
-        quote(&last->text, words);
+        sanitize_log_line(&last->text, words);
         const char *line = why->lines[of->line], *hint = hint_for(words);
         size_t size = strlen(line) + sizeof words + strlen(hint) + 8;
         char *full = need(arena_alloc(a, size));

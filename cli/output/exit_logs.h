@@ -9,6 +9,6 @@
 enum { EXIT_LOGS_MS = 2000, EXIT_LOGS_MAX = 200 };
 
 /* Extended lines are allocated in A. Unavailable logs are skipped. */
-void exit_logs_add(struct client *c, Orlop__WhyAnswer *why, struct arena *a);
+void exit_logs_append_last_lines(struct client *c, Orlop__WhyAnswer *why, struct arena *a);
 
 #endif

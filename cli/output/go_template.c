@@ -26,8 +26,8 @@ struct run {
     unsigned depth, steps;
 };
 
-static json_t *pipeline(struct run *r, bool live);
-static enum stop block(struct run *r, bool live);
+static json_t *eval_pipeline(struct run *r, bool live);
+static enum stop eval_block(struct run *r, bool live);
 
 static json_t *template_error(struct run *r, const char *what) {
     if (!r->err->code) err_say(r->err, -EINVAL, "%s", what);
@@ -40,19 +40,19 @@ static void skip_blanks(struct run *r) {
     while (isspace((unsigned char) *r->at)) r->at++;
 }
 
-static bool take(struct run *r, const char *text) {
+static bool consume_text(struct run *r, const char *text) {
     if (!str_starts(r->at, text)) return false;
     r->at += strlen(text);
     return true;
 }
 
-static bool is_word(char c) {
+static bool is_identifier_char(char c) {
     return isalnum((unsigned char) c) || c == '_';
 }
 
-static bool word(struct run *r, char ret[static WORD_MAX]) {
+static bool read_identifier(struct run *r, char ret[static WORD_MAX]) {
     size_t n = 0;
-    while (is_word(r->at[n])) n++;
+    while (is_identifier_char(r->at[n])) n++;
     if (n >= WORD_MAX) n = 0;
     memcpy(ret, r->at, n);
     ret[n] = 0;
@@ -61,26 +61,26 @@ static bool word(struct run *r, char ret[static WORD_MAX]) {
 }
 
 /* Consumes the end of an action, and the whitespace after "-}}". */
-static bool close_action(struct run *r) {
+static bool consume_closing_braces(struct run *r) {
     skip_blanks(r);
-    if (take(r, "-}}")) {
+    if (consume_text(r, "-}}")) {
         skip_blanks(r);
         return true;
     }
-    if (take(r, "}}")) return true;
+    if (consume_text(r, "}}")) return true;
     (void) template_error(r,
                           *r->at ? "unexpected text in action" : "unclosed action: missing '}}'");
     return false;
 }
 
-static bool ends_command(const struct run *r) {
+static bool is_at_command_end(const struct run *r) {
     return !*r->at || *r->at == '|' || *r->at == ')' || str_starts(r->at, "}}") ||
            str_starts(r->at, "-}}");
 }
 
 /* --- values ------------------------------------------------------------------------------------ */
 
-static json_t *text_value(struct run *r) {
+static json_t *parse_string_literal(struct run *r) {
     struct buf b;
     char quote = *r->at++;
     buf_init(&b, GO_TEMPLATE_OUT_MAX);
@@ -98,17 +98,17 @@ static json_t *text_value(struct run *r) {
     return v ? v : template_error(r, "string is not UTF-8");
 }
 
-static json_t *number_value(struct run *r) {
+static json_t *parse_integer_literal(struct run *r) {
     char *end;
     errno = 0;
     long long n = strtoll(r->at, &end, 10);
-    if (errno || end == r->at || is_word(*end) || *end == '.')
+    if (errno || end == r->at || is_identifier_char(*end) || *end == '.')
         return template_error(r, "invalid number");
     r->at = end;
     return need(json_integer(n));
 }
 
-static json_t *no_field(struct run *r, json_t *of, const char *name) {
+static json_t *report_unknown_field(struct run *r, json_t *of, const char *name) {
     struct buf b;
     const char *key, *between = "";
     json_t *value;
@@ -125,43 +125,44 @@ static json_t *no_field(struct run *r, json_t *of, const char *name) {
 }
 
 /* ".", ".Name", ".Name.More" of BASE. */
-static json_t *field_value(struct run *r, json_t *base, bool live) {
+static json_t *eval_field_chain(struct run *r, json_t *base, bool live) {
     char name[WORD_MAX];
     while (*r->at == '.') {
         r->at++;
-        if (!word(r, name)) break; /* the dot alone */
+        if (!read_identifier(r, name)) break; /* the dot alone */
         if (!live) continue;
         json_t *next = json_object_get(base, name);
-        if (!next) return no_field(r, base, name);
+        if (!next) return report_unknown_field(r, base, name);
         base = next;
     }
     return live ? json_incref(base) : need(json_null());
 }
 
-static json_t *group_value(struct run *r, bool live) {
+static json_t *eval_parenthesized(struct run *r, bool live) {
     r->at++;
     if (++r->depth > DEPTH_MAX) return template_error(r, "template is nested too deeply");
-    json_t *v = pipeline(r, live);
+    json_t *v = eval_pipeline(r, live);
     r->depth--;
     if (!v) return NULL;
     skip_blanks(r);
-    json_t *found = take(r, ")") ? field_value(r, v, live) : template_error(r, "a ')' is missing");
+    json_t *found =
+        consume_text(r, ")") ? eval_field_chain(r, v, live) : template_error(r, "a ')' is missing");
     json_decref(v);
     return found;
 }
 
-static json_t *operand(struct run *r, bool live) {
+static json_t *eval_operand(struct run *r, bool live) {
     char name[WORD_MAX];
     char c = *r->at;
-    if (c == '"' || c == '`') return text_value(r);
-    if (c == '(') return group_value(r, live);
-    if (c == '.') return field_value(r, r->dot, live);
-    if (c == '$' && !is_word(r->at[1])) {
+    if (c == '"' || c == '`') return parse_string_literal(r);
+    if (c == '(') return eval_parenthesized(r, live);
+    if (c == '.') return eval_field_chain(r, r->dot, live);
+    if (c == '$' && !is_identifier_char(r->at[1])) {
         r->at++;
-        return field_value(r, r->root, live);
+        return eval_field_chain(r, r->root, live);
     }
-    if (isdigit((unsigned char) c) || c == '-') return number_value(r);
-    if (word(r, name)) {
+    if (isdigit((unsigned char) c) || c == '-') return parse_integer_literal(r);
+    if (read_identifier(r, name)) {
         if (str_eq(name, "true") || str_eq(name, "false")) return json_boolean(*name == 't');
         if (!r->err->code)
             err_say(r->err, -EINVAL, "unknown function '%s'; available: %s", name,
@@ -172,10 +173,10 @@ static json_t *operand(struct run *r, bool live) {
 }
 
 /* Parses a call's arguments and appends LAST, the piped value. Takes ownership of LAST. */
-static json_t *arguments(struct run *r, json_t *last, bool live) {
+static json_t *eval_arguments(struct run *r, json_t *last, bool live) {
     json_t *list = need(json_array());
-    for (skip_blanks(r); !r->err->code && !ends_command(r); skip_blanks(r)) {
-        json_t *v = operand(r, live);
+    for (skip_blanks(r); !r->err->code && !is_at_command_end(r); skip_blanks(r)) {
+        json_t *v = eval_operand(r, live);
         if (v) ensure(json_array_append_new(list, v) == 0);
     }
     if (last) ensure(json_array_append_new(list, last) == 0);
@@ -184,7 +185,7 @@ static json_t *arguments(struct run *r, json_t *last, bool live) {
     return NULL;
 }
 
-static json_t *look_up(struct run *r, json_t *in, json_t *args) {
+static json_t *eval_label_lookup(struct run *r, json_t *in, json_t *args) {
     const char *key = json_string_value(json_array_get(args, 0));
     if (!json_is_object(in) || json_array_size(args) != 1 || !key)
         return template_error(r, "only functions take arguments, and .Label takes one name");
@@ -193,72 +194,73 @@ static json_t *look_up(struct run *r, json_t *in, json_t *args) {
 }
 
 /* Takes ownership of LAST, the piped value, which is NULL at the start of a pipeline. */
-static json_t *command(struct run *r, json_t *last, bool live) {
+static json_t *eval_command(struct run *r, json_t *last, bool live) {
     char name[WORD_MAX];
     const char *begin = r->at;
-    const struct go_function *f = word(r, name) ? go_function_find(name) : NULL;
+    const struct go_function *f = read_identifier(r, name) ? go_function_find(name) : NULL;
     json_t *first = NULL, *result;
     if (!f) {
         r->at = begin;
-        first = operand(r, live);
+        first = eval_operand(r, live);
         if (!first) {
             json_decref(last);
             return NULL;
         }
     }
-    json_auto_t *args = arguments(r, last, live);
+    json_auto_t *args = eval_arguments(r, last, live);
     if (!args || !live)
         result = args ? need(json_null()) : NULL;
     else if (f)
         result = go_function_call(f, args, r->err);
     else
-        result = json_array_size(args) ? look_up(r, first, args) : json_incref(first);
+        result = json_array_size(args) ? eval_label_lookup(r, first, args) : json_incref(first);
     json_decref(first);
     return result;
 }
 
-static json_t *pipeline(struct run *r, bool live) {
+static json_t *eval_pipeline(struct run *r, bool live) {
     json_t *v = NULL;
     do {
         skip_blanks(r);
-        v = command(r, v, live);
+        v = eval_command(r, v, live);
         skip_blanks(r);
-    } while (v && take(r, "|"));
+    } while (v && consume_text(r, "|"));
     return v;
 }
 
 /* --- blocks ------------------------------------------------------------------------------------ */
 
-static bool body(struct run *r, json_t *dot, bool live, enum stop *ret) {
+static bool eval_body_with_dot(struct run *r, json_t *dot, bool live, enum stop *ret) {
     json_t *before = r->dot;
     r->dot = dot;
-    *ret = block(r, live);
+    *ret = eval_block(r, live);
     r->dot = before;
     if (*ret == STOP_TEXT) (void) template_error(r, "an 'end' is missing");
     return !r->err->code;
 }
 
-static bool condition(struct run *r, bool live, bool with);
+static bool eval_if_or_with(struct run *r, bool live, bool with);
 
 /* After `else` comes "}}", or an `if` that shares the same `end`. */
-static bool else_branch(struct run *r, bool live) {
+static bool eval_else_branch(struct run *r, bool live) {
     enum stop stop;
     skip_blanks(r);
-    if (str_starts(r->at, "if") && !is_word(r->at[2])) {
+    if (str_starts(r->at, "if") && !is_identifier_char(r->at[2])) {
         r->at += 2;
-        return condition(r, live, false);
+        return eval_if_or_with(r, live, false);
     }
-    if (!close_action(r) || !body(r, r->dot, live, &stop)) return false;
+    if (!consume_closing_braces(r) || !eval_body_with_dot(r, r->dot, live, &stop)) return false;
     return stop == STOP_END || template_error(r, "duplicate 'else'");
 }
 
-static bool condition(struct run *r, bool live, bool with) {
+static bool eval_if_or_with(struct run *r, bool live, bool with) {
     enum stop stop;
     if (++r->depth > DEPTH_MAX) return template_error(r, "template is nested too deeply");
-    json_t *v = pipeline(r, live);
+    json_t *v = eval_pipeline(r, live);
     bool is = v && live && go_truth(v);
-    bool done = v && close_action(r) && body(r, with && live ? v : r->dot, is, &stop) &&
-                (stop == STOP_END || else_branch(r, live && !is));
+    bool done = v && consume_closing_braces(r) &&
+                eval_body_with_dot(r, with && live ? v : r->dot, is, &stop) &&
+                (stop == STOP_END || eval_else_branch(r, live && !is));
     json_decref(v);
     r->depth--;
     return done;
@@ -268,8 +270,8 @@ static int by_key(const void *a, const void *b) {
     return strcmp(*(const char *const *) a, *(const char *const *) b);
 }
 
-/* The values of an object in the order of their keys, as Go goes through a map. Takes V. */
-static json_t *members(json_t *v) {
+/* The values of an object in the order of their keys, as Go iterates over a map. Takes ownership of V. */
+static json_t *values_sorted_by_key(json_t *v) {
     size_t n = json_object_size(v), i = 0;
     const char **keys = need(mem_array(n + 1, sizeof *keys)), *key;
     json_t *list = need(json_array()), *each;
@@ -281,23 +283,23 @@ static json_t *members(json_t *v) {
     return list;
 }
 
-static bool range(struct run *r, bool live) {
+static bool eval_range(struct run *r, bool live) {
     enum stop stop = STOP_END;
     if (++r->depth > DEPTH_MAX) return template_error(r, "template is nested too deeply");
-    json_t *list = pipeline(r, live), *each;
-    if (json_is_object(list)) list = members(list);
+    json_t *list = eval_pipeline(r, live), *each;
+    if (json_is_object(list)) list = values_sorted_by_key(list);
     size_t i, n = json_array_size(list);
-    bool done = list && close_action(r);
+    bool done = list && consume_closing_braces(r);
     const char *begin = r->at;
     if (done && live && !json_is_array(list) && !json_is_null(list))
         done = template_error(r, "'range' needs a list");
     json_array_foreach(list, i, each) {
         if (!done) break;
         r->at = begin;
-        done = body(r, each, live, &stop);
+        done = eval_body_with_dot(r, each, live, &stop);
     }
-    if (done && !n) done = body(r, r->dot, false, &stop);
-    if (done && stop == STOP_ELSE) done = else_branch(r, live && !n);
+    if (done && !n) done = eval_body_with_dot(r, r->dot, false, &stop);
+    if (done && stop == STOP_ELSE) done = eval_else_branch(r, live && !n);
     json_decref(list);
     r->depth--;
     return done;
@@ -312,43 +314,43 @@ static void print_sanitized(const json_t *v, struct buf *out) {
     out->len = from + strlen(out->data + from);
 }
 
-static bool print(struct run *r, bool live) {
-    json_t *v = pipeline(r, live);
+static bool eval_and_print(struct run *r, bool live) {
+    json_t *v = eval_pipeline(r, live);
     if (v && live) print_sanitized(v, r->out);
     json_decref(v);
-    return v && close_action(r);
+    return v && consume_closing_braces(r);
 }
 
-/* One "{{ }}"; STOP_TEXT: the block goes on. */
-static enum stop action(struct run *r, bool live) {
+/* Evaluates one "{{ }}". Returns STOP_TEXT if the block continues. */
+static enum stop eval_action(struct run *r, bool live) {
     char name[WORD_MAX];
     if (++r->steps > GO_TEMPLATE_STEPS_MAX || buf_error(r->out))
         return template_error(r, "output or step limit exceeded"), STOP_ERROR;
     skip_blanks(r);
-    if (take(r, "/*")) {
+    if (consume_text(r, "/*")) {
         const char *end = strstr(r->at, "*/");
         if (!end) return template_error(r, "unclosed comment"), STOP_ERROR;
         r->at = end + 2;
-        return close_action(r) ? STOP_TEXT : STOP_ERROR;
+        return consume_closing_braces(r) ? STOP_TEXT : STOP_ERROR;
     }
     const char *begin = r->at;
     bool done;
-    (void) word(r, name);
-    if (str_eq(name, "end")) return close_action(r) ? STOP_END : STOP_ERROR;
+    (void) read_identifier(r, name);
+    if (str_eq(name, "end")) return consume_closing_braces(r) ? STOP_END : STOP_ERROR;
     if (str_eq(name, "else")) return STOP_ELSE;
     if (str_eq(name, "if") || str_eq(name, "with")) {
-        done = condition(r, live, *name == 'w');
+        done = eval_if_or_with(r, live, *name == 'w');
     } else if (str_eq(name, "range")) {
-        done = range(r, live);
+        done = eval_range(r, live);
     } else {
         r->at = begin;
-        done = print(r, live);
+        done = eval_and_print(r, live);
     }
     return done ? STOP_TEXT : STOP_ERROR;
 }
 
 /* Copies the text up to END, and expands the literal "\t" and "\n" that a shell passes. */
-static void add_text(struct run *r, const char *end) {
+static void emit_literal_text(struct run *r, const char *end) {
     while (r->at < end) {
         if (r->at[0] == '\\' && end - r->at > 1 && (r->at[1] == 't' || r->at[1] == 'n')) {
             buf_putc(r->out, r->at[1] == 't' ? '\t' : '\n');
@@ -359,19 +361,19 @@ static void add_text(struct run *r, const char *end) {
     }
 }
 
-static enum stop block(struct run *r, bool live) {
+static enum stop eval_block(struct run *r, bool live) {
     for (;;) {
         const char *open = strstr(r->at, "{{");
         const char *end = open ? open : r->at + strlen(r->at);
         bool trim = open && open[2] == '-' && isspace((unsigned char) open[3]);
         while (trim && end > r->at && isspace((unsigned char) end[-1])) end--;
-        if (live) add_text(r, end);
+        if (live) emit_literal_text(r, end);
         if (!open) {
             r->at = end;
             return STOP_TEXT;
         }
         r->at = open + (trim ? 3 : 2);
-        enum stop stop = action(r, live);
+        enum stop stop = eval_action(r, live);
         if (stop != STOP_TEXT) return stop;
     }
 }
@@ -379,7 +381,7 @@ static enum stop block(struct run *r, bool live) {
 static int run(const char *template, json_t *row, bool live, struct buf *out, struct err *err) {
     struct run r = {.at = template, .dot = row, .root = row, .out = out, .err = err};
     *err = (struct err){0};
-    enum stop stop = block(&r, live);
+    enum stop stop = eval_block(&r, live);
     if (!err->code && (stop == STOP_END || stop == STOP_ELSE))
         (void) template_error(&r, "unexpected 'end' or 'else'");
     if (!err->code && buf_error(out)) (void) template_error(&r, "output or step limit exceeded");

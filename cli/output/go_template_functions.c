@@ -21,7 +21,7 @@ static json_t *arg(json_t *args, size_t i) {
     return json_array_get(args, i);
 }
 
-static const char *text(json_t *args, size_t i) {
+static const char *string_arg(json_t *args, size_t i) {
     return json_string_value(arg(args, i));
 }
 
@@ -105,8 +105,8 @@ static bool separates_words(unsigned char c) {
 }
 
 static json_t *change_case(json_t *args, int (*to)(int), bool initials_only) {
-    if (!text(args, 0)) return NULL;
-    char *s = need(mem_strdup(text(args, 0)));
+    if (!string_arg(args, 0)) return NULL;
+    char *s = need(mem_strdup(string_arg(args, 0)));
     for (char *c = s; *c; c++)
         if (!initials_only || c == s || separates_words((unsigned char) c[-1]))
             *c = (char) to((unsigned char) *c);
@@ -139,10 +139,10 @@ static json_t *join(json_t *args) {
     json_t *each;
     size_t i;
     struct buf b;
-    if (!json_is_array(arg(args, 0)) || !text(args, 1)) return NULL;
+    if (!json_is_array(arg(args, 0)) || !string_arg(args, 1)) return NULL;
     buf_init(&b, GO_TEMPLATE_OUT_MAX);
     json_array_foreach(arg(args, 0), i, each) {
-        if (i) buf_puts(&b, text(args, 1));
+        if (i) buf_puts(&b, string_arg(args, 1));
         go_print(each, &b);
     }
     json_t *r = json_string(buf_str(&b));
@@ -151,7 +151,7 @@ static json_t *join(json_t *args) {
 }
 
 static json_t *split(json_t *args) {
-    const char *at = text(args, 0), *between = text(args, 1);
+    const char *at = string_arg(args, 0), *between = string_arg(args, 1);
     if (!at || str_empty(between)) return NULL;
     json_t *list = need(json_array());
     for (const char *next; (next = strstr(at, between)); at = next + strlen(between))
@@ -162,14 +162,14 @@ static json_t *split(json_t *args) {
 
 static json_t *truncate_text(json_t *args) {
     json_int_t n = json_integer_value(arg(args, 1));
-    if (!text(args, 0) || !json_is_integer(arg(args, 1)) || n < 0) return NULL;
+    if (!string_arg(args, 0) || !json_is_integer(arg(args, 1)) || n < 0) return NULL;
     size_t len = json_string_length(arg(args, 0)), most = (size_t) n < len ? (size_t) n : len;
-    while (most < len && most && ((unsigned char) text(args, 0)[most] & 0xc0) == 0x80) most--;
-    return need(json_stringn(text(args, 0), most));
+    while (most < len && most && ((unsigned char) string_arg(args, 0)[most] & 0xc0) == 0x80) most--;
+    return need(json_stringn(string_arg(args, 0), most));
 }
 
 /* Indexes a list by number or an object by key. Further arguments index the result. */
-static json_t *index_of(json_t *args) {
+static json_t *template_index(json_t *args) {
     json_t *in = arg(args, 0);
     for (size_t i = 1; i < json_array_size(args); i++) {
         json_t *key = arg(args, i);
@@ -197,31 +197,31 @@ static json_t *negate(json_t *args) {
 }
 
 /* The first argument whose truth value is WANTED, or the last: Go's `and` and `or`. */
-static json_t *choose(json_t *args, bool wanted) {
+static json_t *first_arg_with_truth_value(json_t *args, bool wanted) {
     size_t i = 0, n = json_array_size(args);
     while (i + 1 < n && go_truth(arg(args, i)) != wanted) i++;
     return json_incref(arg(args, i));
 }
 
-static json_t *all(json_t *args) {
-    return choose(args, false);
+static json_t *template_and(json_t *args) {
+    return first_arg_with_truth_value(args, false);
 }
 
-static json_t *any(json_t *args) {
-    return choose(args, true);
+static json_t *template_or(json_t *args) {
+    return first_arg_with_truth_value(args, true);
 }
 
 static const struct go_function functions[] = {
-    {"and", 1, 16, all},
+    {"and", 1, 16, template_and},
     {"eq", 2, 16, equal},
-    {"index", 2, 16, index_of},
+    {"index", 2, 16, template_index},
     {"join", 2, 2, join},
     {"json", 1, 1, to_json},
     {"len", 1, 1, length},
     {"lower", 1, 1, lower},
     {"ne", 2, 2, differ},
     {"not", 1, 1, negate},
-    {"or", 1, 16, any},
+    {"or", 1, 16, template_or},
     {"split", 2, 2, split},
     {"title", 1, 1, title},
     {"truncate", 2, 2, truncate_text},

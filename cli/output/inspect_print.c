@@ -9,7 +9,7 @@
 #include "render.h"
 #include "rows.h"
 
-int inspect_check(const struct usage *u, const char *format) {
+int inspect_check_format(const struct usage *u, const char *format) {
     struct err err = {0};
     if (!format || rows_is_json(format)) return 0;
     if (!strstr(format, "{{"))

@@ -13,7 +13,7 @@
             "Go template, as for 'docker inspect': '{{.Name}}'"                                    \
     }
 /* Validates FORMAT before any request. 0 or EXIT_USAGE. */
-must_use int inspect_check(const struct usage *u, const char *format);
+must_use int inspect_check_format(const struct usage *u, const char *format);
 /* Prints OWN as JSON, or renders a template over the fields of DOCKER and OWN. Takes both references. */
 int inspect_print(const struct usage *u, const char *format, json_t *own, json_t *docker);
 

@@ -12,7 +12,7 @@ enum { PART_MAX = 64 << 10, ROW_INDENT = 24 };
 /* --- within a line ---------------------------------------------------------------------------- */
 
 /* Appends a link's TARGET (N bytes) as a URL or an `orlop help` command. */
-static void add_target(struct buf *b, const char *target, size_t n) {
+static void append_link_target(struct buf *b, const char *target, size_t n) {
     const char *end = memmem(target, n, ".md", 3), *name = end;
     if (str_starts(target, "https:")) {
         buf_printf(b, " (%.*s)", (int) n, target);
@@ -23,14 +23,14 @@ static void add_target(struct buf *b, const char *target, size_t n) {
 }
 
 /* Appends N bytes of TEXT without markup. Code spans are kept, with their backticks. */
-static void add_plain(struct buf *b, const char *text, size_t n) {
+static void append_without_markup(struct buf *b, const char *text, size_t n) {
     const char *end = text + n, *words_end = NULL;
     bool code = false;
     for (const char *p = text; p < end; p++) {
         code ^= *p == '`';
         if (p == words_end) {
             size_t len = strcspn(p + 2, ")");
-            add_target(b, p + 2, len);
+            append_link_target(b, p + 2, len);
             p += 2 + len;
         } else if (!code && *p == '[' && memmem(p, (size_t) (end - p), "](", 2)) {
             words_end = strstr(p, "](");
@@ -56,13 +56,13 @@ static void emit_part(struct reader *r, enum markdown_kind kind, const char *lea
     r->apart = false;
 }
 
-static void end_part(struct reader *r) {
+static void flush_current_block(struct reader *r) {
     struct buf lead, text;
     if (!r->lead.len && !r->text.len) return;
     buf_init(&lead, PART_MAX);
     buf_init(&text, PART_MAX);
-    add_plain(&lead, buf_str(&r->lead), r->lead.len);
-    add_plain(&text, buf_str(&r->text), r->text.len);
+    append_without_markup(&lead, buf_str(&r->lead), r->lead.len);
+    append_without_markup(&text, buf_str(&r->text), r->text.len);
     emit_part(r, r->kind, buf_str(&lead), buf_str(&text));
     buf_fini(&lead);
     buf_fini(&text);
@@ -78,19 +78,19 @@ static void read_row(struct reader *r, const char *line) {
     r->in_table = true;
     if (first > 3) buf_add(&r->lead, line + 2, first - 3);
     if (end > first + 2) buf_add(&r->text, line + first + 2, end - first - 2);
-    end_part(r);
+    flush_current_block(r);
 }
 
 /* The length of LINE's list marker ("-" or "12."), or 0. */
-static size_t item_mark(const char *line) {
+static size_t list_marker_length(const char *line) {
     size_t digits = strspn(line, "0123456789");
     if (str_starts(line, "- ")) return 1;
     return digits && str_starts(line + digits, ". ") ? digits + 1 : 0;
 }
 
 static void read_prose(struct reader *r, const char *line) {
-    size_t mark = item_mark(line), level = strspn(line, "#");
-    if (mark || level) end_part(r);
+    size_t mark = list_marker_length(line), level = strspn(line, "#");
+    if (mark || level) flush_current_block(r);
     if (!r->text.len)
         r->kind = mark         ? MARKDOWN_ITEM
                   : level == 1 ? MARKDOWN_TITLE
@@ -108,7 +108,7 @@ static void read_line(struct reader *r, const char *line) {
     if (r->in_code && !fence) {
         emit_part(r, MARKDOWN_CODE, "", line);
     } else if (fence || !*line) {
-        end_part(r);
+        flush_current_block(r);
         r->in_code ^= fence;
         r->in_table = false;
         r->apart = true;
@@ -130,7 +130,7 @@ void markdown_read(const char *markdown, void (*each)(void *ctx, const struct ma
         read_line(&r, line);
         p += strlen(line);
     }
-    end_part(&r);
+    flush_current_block(&r);
     buf_fini(&r.lead);
     buf_fini(&r.text);
 }
@@ -138,7 +138,8 @@ void markdown_read(const char *markdown, void (*each)(void *ctx, const struct ma
 /* --- on a terminal ---------------------------------------------------------------------------- */
 
 /* Returns the column after the last word. */
-static size_t put_words(FILE *out, const char *text, size_t column, size_t indent, size_t width) {
+static size_t print_wrapped_words(FILE *out, const char *text, size_t column, size_t indent,
+                                  size_t width) {
     for (bool first = true; *text; first = false) {
         size_t len = strcspn(text, " ");
         if (!first && column + 1 + len > width) {
@@ -158,13 +159,13 @@ static size_t put_words(FILE *out, const char *text, size_t column, size_t inden
 void markdown_wrap(FILE *out, const char *lead, size_t indent, const char *text, size_t width) {
     size_t margin = strspn(lead, " ");
     fprintf(out, "%*s", (int) margin, "");
-    size_t column = put_words(out, lead + margin, margin, margin, width);
+    size_t column = print_wrapped_words(out, lead + margin, margin, margin, width);
     if (*text && column && column >= indent) {
         fputc('\n', out);
         column = 0;
     }
     if (*text) fprintf(out, "%*s", (int) (indent - column), "");
-    put_words(out, text, indent, indent, width);
+    print_wrapped_words(out, text, indent, indent, width);
     fputc('\n', out);
 }
 

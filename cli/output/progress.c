@@ -19,7 +19,7 @@ enum { DETAIL_INTERVAL_MS = 10000 };
 enum { LEFT_OUT = 'A', FIRST_MARK }; /* what a line of `now` begins with: this, or its mark */
 
 void progress_begin(struct progress *p) {
-    *p = (struct progress){.terminal = style_redrawn(STDERR_FILENO)};
+    *p = (struct progress){.terminal = style_can_redraw_progress(STDERR_FILENO)};
 }
 
 static struct winsize window(void) {

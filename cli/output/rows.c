@@ -29,7 +29,7 @@ static bool is_template(const char *format) {
     return format && strstr(format, "{{");
 }
 
-int rows_check(const struct usage *u, const char *format) {
+int rows_check_format(const struct usage *u, const char *format) {
     struct err err = {0};
     if (!format || rows_is_json(format) || str_eq(format, "table")) return 0;
     if (!is_template(format))
@@ -40,7 +40,7 @@ int rows_check(const struct usage *u, const char *format) {
 
 /* --- a row ----------------------------------------------------------------------------------- */
 
-/* "inventory.kernel" of ROW; borrowed. */
+/* Returns a borrowed reference to the value at a dotted PATH, such as "inventory.kernel". */
 static json_t *value_at(json_t *row, const char *path) {
     for (;;) {
         char key[KEY_MAX];
@@ -52,16 +52,16 @@ static json_t *value_at(json_t *row, const char *path) {
     }
 }
 
-static json_t *field_shown(const struct rows *r, const struct field *f, json_t *row) {
+static json_t *format_field(const struct rows *r, const struct field *f, json_t *row) {
     const struct field_of of = {.row = row, .field = f, .whole = r->whole};
     json_t *v = value_at(row, f->key ? f->key : f->name);
     return need(f->show ? f->show(v, &of) : v ? json_incref(v) : json_string(""));
 }
 
-json_t *rows_shown(const struct rows *r, json_t *row) {
+json_t *rows_format_fields(const struct rows *r, json_t *row) {
     json_t *shown = need(json_object());
     for (const struct field *f = r->fields; f->name; f++)
-        ensure(json_object_set_new(shown, f->name, field_shown(r, f, row)) == 0);
+        ensure(json_object_set_new(shown, f->name, format_field(r, f, row)) == 0);
     return shown;
 }
 
@@ -119,7 +119,7 @@ static int print_json(const struct rows *r, json_t *list) {
     json_t *all = need(json_array()), *row;
     size_t i;
     json_array_foreach(list, i, row) {
-        json_t *one = r->json == ROWS_ARRAY ? json_incref(row) : rows_shown(r, row);
+        json_t *one = r->json == ROWS_ARRAY ? json_incref(row) : rows_format_fields(r, row);
         json_object_del(one, label);
         if (r->json == ROWS_DOCKER_LINES) print_line(one, JSON_SORT_KEYS);
         ensure(json_array_append_new(all, one) == 0);
@@ -168,7 +168,8 @@ static int print_template_table(const struct rows *r, const char *template, json
         if (n < TABLE_COLUMNS_MAX) heads[n++] = c + 1;
     }
     table_begin(&t, heads, n);
-    json_array_foreach(list, i, row) if (e == 0) e = add_row(&t, template, rows_shown(r, row), err);
+    json_array_foreach(list, i, row) if (e == 0) e =
+        add_row(&t, template, rows_format_fields(r, row), err);
     if (e == 0)
         table_print(&t);
     else
@@ -179,13 +180,14 @@ static int print_template_table(const struct rows *r, const char *template, json
     return e;
 }
 
-static int print_lines(const struct rows *r, const char *template, json_t *list, struct err *err) {
+static int print_template_per_row(const struct rows *r, const char *template, json_t *list,
+                                  struct err *err) {
     json_t *row;
     size_t i;
     int e = 0;
     json_array_foreach(list, i, row) {
         struct buf b;
-        json_t *shown = rows_shown(r, row);
+        json_t *shown = rows_format_fields(r, row);
         buf_init(&b, GO_TEMPLATE_OUT_MAX);
         e = go_template_run(template, shown, &b, err);
         if (e == 0) puts(buf_str(&b));
@@ -198,8 +200,9 @@ static int print_lines(const struct rows *r, const char *template, json_t *list,
 
 /* --- the default table, and a single field ---------------------------------------------------- */
 
-static void print_field(const struct rows *r, const struct field *f, json_t *row, struct buf *b) {
-    json_auto_t *value = field_shown(r, f, row);
+static void format_field_into_buf(const struct rows *r, const struct field *f, json_t *row,
+                                  struct buf *b) {
+    json_auto_t *value = format_field(r, f, row);
     buf_reset(b);
     go_print(value, b);
 }
@@ -221,7 +224,7 @@ static void print_table(const struct rows *r, json_t *list) {
     table_begin(&t, heads, n);
     json_array_foreach(list, i, row) {
         for (size_t k = 0; k < n; k++) {
-            print_field(r, columns[k], row, &b);
+            format_field_into_buf(r, columns[k], row, &b);
             table_cell(&t, "%s", buf_str(&b));
         }
     }
@@ -230,7 +233,7 @@ static void print_table(const struct rows *r, json_t *list) {
     json_decref(names);
 }
 
-static void print_only(const struct rows *r, json_t *list) {
+static void print_unique_field_values(const struct rows *r, json_t *list) {
     struct map seen = {0};
     struct buf b;
     json_t *row;
@@ -239,7 +242,7 @@ static void print_only(const struct rows *r, json_t *list) {
     while (!str_eq(need(only->name), r->only)) only++;
     buf_init(&b, SHOWN_MAX);
     json_array_foreach(list, i, row) {
-        print_field(r, only, row, &b);
+        format_field_into_buf(r, only, row, &b);
         if (!b.len || map_get(&seen, buf_str(&b))) continue;
         ensure(map_set(&seen, buf_str(&b), &seen) == 0);
         puts(render_printable(b.data));
@@ -253,7 +256,7 @@ int rows_print(const struct rows *r, json_t *list) {
     const char *format = r->format && !str_eq(r->format, "table") ? r->format : r->table;
     int code = EXIT_OK;
     if (r->only)
-        print_only(r, list);
+        print_unique_field_values(r, list);
     else if (rows_is_json(format))
         code = print_json(r, list);
     else if (!format)
@@ -261,12 +264,12 @@ int rows_print(const struct rows *r, json_t *list) {
     else if (str_starts(format, table_word))
         (void) print_template_table(r, format + strlen(table_word), list, &err);
     else
-        (void) print_lines(r, format, list, &err);
+        (void) print_template_per_row(r, format, list, &err);
     json_decref(list);
     return err.code ? args_error(r->usage, "--format: %s", err.text) : code;
 }
 
-int rows_line(const struct rows *r, json_t *row, struct buf *out) {
+int rows_format_streamed_row(const struct rows *r, json_t *row, struct buf *out) {
     struct err err = {0};
     if (rows_is_json(r->format)) {
         char *text = need(json_dumps(row, JSON_COMPACT | JSON_ENSURE_ASCII));
@@ -275,7 +278,7 @@ int rows_line(const struct rows *r, json_t *row, struct buf *out) {
     } else if (str_starts(r->format, table_word)) {
         err_say(&err, -EINVAL, "streamed output cannot be a table: omit 'table'");
     } else {
-        json_t *shown = rows_shown(r, row);
+        json_t *shown = rows_format_fields(r, row);
         if (go_template_run(r->format, shown, out, &err) < 0) ensure(err.code);
         json_decref(shown);
     }
@@ -310,19 +313,19 @@ json_t *rows_bytes(json_t *value, const struct field_of *of) {
     return text(render_bytes((uint64_t) json_integer_value(value), size));
 }
 
-json_t *rows_yes(json_t *value, const struct field_of *of) {
+json_t *rows_format_yes_no(json_t *value, const struct field_of *of) {
     (void) of;
     return text(json_is_true(value) ? "yes" : "no");
 }
 
-json_t *rows_first(json_t *value, const struct field_of *of) {
+json_t *rows_format_first_item(json_t *value, const struct field_of *of) {
     const char *first = json_string_value(json_array_get(value, 0));
     (void) of;
     return need(
         json_sprintf("%s%s", first ? first : "", json_array_size(value) > 1 ? ", ..." : ""));
 }
 
-json_t *rows_pairs(json_t *value, const struct field_of *of) {
+json_t *rows_format_key_value_pairs(json_t *value, const struct field_of *of) {
     const char *key, *between = "";
     json_t *each;
     struct buf b;
@@ -337,7 +340,7 @@ json_t *rows_pairs(json_t *value, const struct field_of *of) {
     return all;
 }
 
-json_t *rows_label(json_t *value, const struct field_of *of) {
+json_t *rows_labels_to_object(json_t *value, const struct field_of *of) {
     json_t *object = need(json_object()), *each;
     size_t i;
     (void) of;
@@ -347,8 +350,9 @@ json_t *rows_label(json_t *value, const struct field_of *of) {
     return object;
 }
 
-json_t *rows_labels(json_t *value, const struct field_of *of) {
-    json_t *object = rows_label(value, of), *all = rows_pairs(object, of);
+json_t *rows_labels_to_string(json_t *value, const struct field_of *of) {
+    json_t *object = rows_labels_to_object(value, of),
+           *all = rows_format_key_value_pairs(object, of);
     json_decref(object);
     return all;
 }

@@ -52,14 +52,14 @@ struct rows {
     { 0, "format", "table|json|TEMPLATE", OPT_TEXT, to, ROWS_FORMAT_HELP }
 
 /* Validates FORMAT before any request. 0 or EXIT_USAGE. */
-must_use int rows_check(const struct usage *u, const char *format);
+must_use int rows_check_format(const struct usage *u, const char *format);
 bool rows_is_json(const char *format);
 /* Takes LIST, an array of objects. "Label" is only for templates. Returns an exit code. */
 int rows_print(const struct rows *r, json_t *list);
-/* Appends one streamed ROW and a newline to OUT; call rows_check first. Prints errors and returns an exit code. */
-must_use int rows_line(const struct rows *r, json_t *row, struct buf *out);
+/* Appends one streamed ROW and a newline to OUT; call rows_check_format first. Prints errors and returns an exit code. */
+must_use int rows_format_streamed_row(const struct rows *r, json_t *row, struct buf *out);
 /* Returns a new object with ROW's formatted fields. */
-json_t *rows_shown(const struct rows *r, json_t *row);
+json_t *rows_format_fields(const struct rows *r, json_t *row);
 
 /* Sorts LIST in place by KEY in natural order ("web-2" before "web-10"), and returns it. */
 json_t *rows_sort(json_t *list, const char *key);
@@ -68,13 +68,15 @@ json_t *rows_sort(json_t *list, const char *key);
 json_t *rows_age(json_t *value, const struct field_of *of); /* unix ms: "3 minutes ago" */
 json_t *rows_time(json_t *value,
                   const struct field_of *of); /* the same: "2026-01-31 08:00:00 +0000 UTC" */
-json_t *rows_bytes(json_t *value, const struct field_of *of); /* "1.5 GiB" */
-json_t *rows_yes(json_t *value, const struct field_of *of);   /* "yes", "no" */
-json_t *rows_first(json_t *value, const struct field_of *of); /* of a list: "shop, ..." */
-json_t *rows_pairs(json_t *value, const struct field_of *of); /* of an object: "a=1,b=2" */
+json_t *rows_bytes(json_t *value, const struct field_of *of);         /* "1.5 GiB" */
+json_t *rows_format_yes_no(json_t *value, const struct field_of *of); /* "yes", "no" */
+json_t *rows_format_first_item(json_t *value,
+                               const struct field_of *of); /* of a list: "shop, ..." */
+json_t *rows_format_key_value_pairs(json_t *value,
+                                    const struct field_of *of); /* of an object: "a=1,b=2" */
 /* Converts a list of {"key", "value"} to an object. */
-json_t *rows_label(json_t *value, const struct field_of *of);
+json_t *rows_labels_to_object(json_t *value, const struct field_of *of);
 /* The same: "a=1,b=2". */
-json_t *rows_labels(json_t *value, const struct field_of *of);
+json_t *rows_labels_to_string(json_t *value, const struct field_of *of);
 
 #endif

@@ -28,7 +28,7 @@ struct line {
     })
 
 /* Splits NAME=VALUE in place and returns the value, or NULL if WORD has another form. */
-static char *cut_value(char *word) {
+static char *split_name_value(char *word) {
     char *eq = strchr(word, '=');
     if (!eq || eq == word) return NULL;
     *eq = '\0';
@@ -76,7 +76,7 @@ static int parse_nodes(struct line *l, struct step *ret) {
         return err_say(l->why, -EINVAL, "invalid node count '%s'", l->words[0]);
     int r = 0;
     for (size_t i = 1; !r && i < l->n; i++) {
-        char *name = l->words[i], *value = cut_value(name);
+        char *name = l->words[i], *value = split_name_value(name);
         if (!value) return err_say(l->why, -EINVAL, "'%s' is not NAME=VALUE", name);
         if (str_eq(name, "cpu") || str_eq(name, "mem")) /* likely typos, not labels */
             return err_say(l->why, -EINVAL, "set the node size with cpus= and memory=");
@@ -106,7 +106,7 @@ static int parse_run(struct line *l, struct step *ret) {
     uint64_t cpu_millis = 0, memory_bytes = 0;
     uint32_t replicas = 1;
     for (size_t i = 1; i < l->n; i++) {
-        char *name = l->words[i], *value = cut_value(name);
+        char *name = l->words[i], *value = split_name_value(name);
         int r = value ? parse_resource(l, name, value, &cpu_millis, &memory_bytes) : 1;
         if (r > 0 && value && str_eq(name, "replicas"))
             r = str_to_u32(value, LIMIT_REPLICAS, &replicas) < 0
@@ -153,7 +153,7 @@ static int parse_scale(struct line *l, struct step *ret) {
     q->services = need(arena_alloc(l->a, l->n * sizeof *q->services));
     for (size_t i = 1; i < l->n; i++) {
         Orlop__ScaleTo *to = new_message(l, Orlop__ScaleTo, orlop__scale_to__init);
-        const char *value = cut_value(to->service = l->words[i]);
+        const char *value = split_name_value(to->service = l->words[i]);
         if (!value || str_to_u32(value, UINT32_MAX, &to->replicas) < 0)
             return err_say(l->why, -EINVAL, "'%s' has no =NUMBER", to->service);
         q->services[q->n_services++] = to;
@@ -168,7 +168,7 @@ static int parse_node_selector(struct line *l, Orlop__SimWhich **ret) {
         return 0;
     }
     if (l->n > 1) return err_say(l->why, -EINVAL, "expected one node, LABEL=VALUE or constraint");
-    const char *value = cut_value(l->words[0]);
+    const char *value = split_name_value(l->words[0]);
     if (!value) w->node = l->words[0];
     if (!value) return 0;
     auto_free char *text = need(mem_printf("node.labels.%s == %s", l->words[0], value));
@@ -176,7 +176,7 @@ static int parse_node_selector(struct line *l, Orlop__SimWhich **ret) {
     return 0;
 }
 
-static int parse_lose(struct line *l, struct step *ret) {
+static int parse_node_failure(struct line *l, struct step *ret) {
     ret->what.what_case = ORLOP__SIM_STEP__WHAT_LOSE;
     return parse_node_selector(l, &ret->what.lose);
 }
@@ -193,7 +193,7 @@ static int set_strategy(struct line *l, Orlop__Placing__Strategy how, struct ste
     return 0;
 }
 
-static int parse_pack(struct line *l, struct step *ret) {
+static int parse_binpack_strategy(struct line *l, struct step *ret) {
     return set_strategy(l, ORLOP__PLACING__STRATEGY__PACK, ret);
 }
 
@@ -211,13 +211,13 @@ static const struct {
     {"run", " APP [replicas=N] [cpus=N] [memory=SIZE]", 1, 4, parse_run},
     {"scale", " APP SERVICE=N...', or 'scale APP xFACTOR", 2, WORDS_MAX, parse_scale},
     {"down", " APP", 1, 1, parse_down},
-    {"lose", " NODE|LABEL=VALUE|CONSTRAINT", 1, WORDS_MAX, parse_lose},
+    {"lose", " NODE|LABEL=VALUE|CONSTRAINT", 1, WORDS_MAX, parse_node_failure},
     {"drain", " NODE|LABEL=VALUE|CONSTRAINT", 1, WORDS_MAX, parse_drain},
-    {"pack", "", 0, 0, parse_pack},
+    {"pack", "", 0, 0, parse_binpack_strategy},
     {"spread", "", 0, 0, parse_spread},
 };
 
-static int unknown_verb(const char *verb, struct err *why) {
+static int report_unknown_step(const char *verb, struct err *why) {
     const char *names[array_len(verbs)];
     for (size_t i = 0; i < array_len(verbs); i++) names[i] = verbs[i].verb;
     const char *near = nearest_name(verb, names, array_len(names));
@@ -247,5 +247,5 @@ int step_parse(const char *line, struct arena *a, struct step *ret, struct err *
         if (l.n >= verbs[i].min_words && l.n <= verbs[i].max_words) return verbs[i].parse(&l, ret);
         return err_say(why, -EINVAL, "expected '%s%s'", verb, verbs[i].form);
     }
-    return unknown_verb(verb, why);
+    return report_unknown_step(verb, why);
 }

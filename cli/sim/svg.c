@@ -32,7 +32,7 @@ static void print_escaped(FILE *out, const char *s) {
     }
 }
 
-static void choose_apps(struct map *replicas, struct legend *l) {
+static void choose_legend_apps(struct map *replicas, struct legend *l) {
     while (l->n < OWN_COLOURS) {
         const char *name, *best = NULL;
         void *count, *most = NULL;
@@ -69,7 +69,7 @@ static void build_legend(const Orlop__SimCluster *c, struct map *replicas, struc
     ret->measure = cpu + memory == 0                      ? BY_REPLICAS
                    : cpu / cpu_all >= memory / memory_all ? BY_CPU
                                                           : BY_MEMORY;
-    choose_apps(replicas, ret);
+    choose_legend_apps(replicas, ret);
 }
 
 static size_t colour_of(const struct legend *l, const char *app) {
@@ -120,7 +120,8 @@ static void print_node(const struct legend *l, const Orlop__SimNode *n, unsigned
     fputs("</g>\n", out);
 }
 
-static void print_key(size_t place, unsigned top, const char *colour, const char *name, FILE *out) {
+static void print_legend_entry(size_t place, unsigned top, const char *colour, const char *name,
+                               FILE *out) {
     size_t x = MARGIN + place % LEGEND_COLUMNS * (WIDTH / LEGEND_COLUMNS);
     size_t y = top + place / LEGEND_COLUMNS * ROW;
     fprintf(out, "<rect x=\"%zu\" y=\"%zu\" width=\"12\" height=\"12\" fill=\"%s\"/>", x, y,
@@ -152,8 +153,8 @@ void svg_print(const Orlop__SimCluster *c, FILE *out) {
     for (unsigned i = 0; i < c->n_nodes; i++)
         print_node(&l, c->nodes[i], MARGIN + i % columns * cell, HEAD + i / columns * cell, side,
                    out);
-    for (size_t i = 0; i < l.n; i++) print_key(i, bottom, colours[i], l.apps[i], out);
-    if (l.others) print_key(l.n, bottom, colours[OWN_COLOURS], "other apps", out);
+    for (size_t i = 0; i < l.n; i++) print_legend_entry(i, bottom, colours[i], l.apps[i], out);
+    if (l.others) print_legend_entry(l.n, bottom, colours[OWN_COLOURS], "other apps", out);
     fputs("</svg>\n", out);
     map_fini(&replicas);
 }

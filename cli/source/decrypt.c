@@ -19,8 +19,8 @@ struct request {
     char input_type[8], output_type[8];
 };
 
-int decrypt_request(const char *data, size_t len, const char *input_type, const char *output_type,
-                    char **ret, size_t *ret_len, struct err *err) {
+int decrypt_via_worker(const char *data, size_t len, const char *input_type,
+                       const char *output_type, char **ret, size_t *ret_len, struct err *err) {
     struct request q = {0};
     struct err response = {0};
     struct stat st;
@@ -71,13 +71,13 @@ static int run_sops(struct source_worker *w, struct request *q, int in, int out,
         r = err_say(err, -EACCES, "it is not encrypted for the key of `orlop source key %s`",
                     w->job->settings->app);
     else if (r > 0)
-        r = err_say(err, -EBADMSG, "sops: %s", worker_error_line(w, causes));
+        r = err_say(err, -EBADMSG, "sops: %s", worker_find_error_in_log(w, causes));
     /* The pipeline reports a failure with the file's name. */
     w->step_start = r < 0 || step_start > w->log.len ? w->log.len : step_start;
     return r;
 }
 
-bool decrypt_serve(struct source_worker *w, int channel) {
+bool decrypt_serve_request(struct source_worker *w, int channel) {
     struct request q;
     struct err response = {0};
     auto_fd int in = -1, out = -1;

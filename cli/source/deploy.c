@@ -23,7 +23,7 @@
 struct outcome {
     uint64_t revision;
     bool changed;
-    bool temporary; /* the failure is not the commit's */
+    bool temporary; /* the failure is not caused by the commit */
 };
 
 struct pipeline_run {
@@ -33,8 +33,8 @@ struct pipeline_run {
 };
 
 /* Without a build, the service would keep the image of an earlier commit. An image of a registry can be pulled instead. */
-static int check_builds(const Orlop__SourceSettings *m, struct compose_project *p,
-                        const Orlop__App *app) {
+static int check_builds_allowed(const Orlop__SourceSettings *m, struct compose_project *p,
+                                const Orlop__App *app) {
     for (size_t i = 0; i < app->n_services; i++) {
         const Orlop__Service *s = app->services[i];
         const struct compose_build *b;
@@ -55,8 +55,8 @@ static int check_builds(const Orlop__SourceSettings *m, struct compose_project *
     return 0;
 }
 
-/* Nobody reads the warning in time, and a .env that Git ignores would leave the passwords of a running app empty. */
-static int check_variables(const struct compose_project *p) {
+/* An unset variable is an error here: a .env that Git ignores would otherwise empty a running app's passwords. */
+static int check_no_unset_variables(const struct compose_project *p) {
     const struct compose_issue *issues;
     for (size_t i = 0, n = compose_issues(p, &issues); i < n; i++)
         if (str_eq(issues[i].kind, "unset"))
@@ -66,8 +66,8 @@ static int check_variables(const struct compose_project *p) {
     return 0;
 }
 
-/* The same for `environment: [NAME]`, which is optional unless the running service has it. */
-static int check_passed_variables(const Orlop__Service *before, const Orlop__Service *s) {
+/* An unset variable in `environment: [NAME]` is an error only if the running service has it. */
+static int check_service_keeps_variables(const Orlop__Service *before, const Orlop__Service *s) {
     const struct strv unset = {.v = s->unset_environment, .n = s->n_unset_environment};
     for (size_t i = 0; str_eq(before->name, s->name) && i < before->n_environment; i++)
         if (strv_has(&unset, before->environment[i]->key))
@@ -78,13 +78,13 @@ static int check_passed_variables(const Orlop__Service *before, const Orlop__Ser
     return 0;
 }
 
-static int check_lost_variables(struct client *c, const Orlop__App *app) {
+static int check_app_keeps_variables(struct client *c, const Orlop__App *app) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     const Orlop__App *before = app_changes_fetch_accepted(c, app->name, &a);
     int r = 0;
     for (size_t i = 0; before && i < before->n_services; i++)
         for (size_t k = 0; !r && k < app->n_services; k++)
-            r = check_passed_variables(before->services[i], app->services[k]);
+            r = check_service_keeps_variables(before->services[i], app->services[k]);
     return r;
 }
 
@@ -99,10 +99,10 @@ static int deploy_project(struct cli *cli, const struct pipeline_run *run,
     int r = compose_to_manifest(p, &a, &app) < 0 ? EXIT_MANIFEST : 0;
     compose_print_issues(p, stderr);
     ensure(compose_inactive(p, &keep) == 0);
-    if (!r) r = check_variables(p);
-    if (!r) r = check_builds(run->job->settings, p, app);
+    if (!r) r = check_no_unset_variables(p);
+    if (!r) r = check_builds_allowed(run->job->settings, p, app);
     if (!r) r = client_open(cli, &c);
-    if (!r) r = check_lost_variables(c, app);
+    if (!r) r = check_app_keeps_variables(c, app);
     struct up up = {.remove_orphans = true,
                     .images = {.cli = cli,
                                .client = c,
@@ -111,7 +111,7 @@ static int deploy_project(struct cli *cli, const struct pipeline_run *run,
                                .build = builds,
                                .no_build = !builds,
                                .pull_built = !builds}};
-    if (!r) r = app_images_provide(&up.images, app, &a);
+    if (!r) r = app_images_pull_or_build(&up.images, app, &a);
     if (r) {
         run->outcome->temporary = r == EXIT_NOT_RUNNING;
         return r;
@@ -121,7 +121,7 @@ static int deploy_project(struct cli *cli, const struct pipeline_run *run,
     return r;
 }
 
-static int run_pipeline(void *ctx) {
+static int load_and_deploy_checkout(void *ctx) {
     const struct pipeline_run *run = ctx;
     const Orlop__SourceSettings *m = run->job->settings;
     struct cli cli = {.run_dir = "/run",
@@ -136,7 +136,8 @@ static int run_pipeline(void *ctx) {
     if (clearenv() != 0 || setenv("HOME", "/tmp", 1) < 0) return EXIT_FAILED;
     if (chdir("/" WORKER_CHECKOUT) < 0 || (*m->path && chdir(m->path) < 0))
         return cli_fail(EXIT_MANIFEST, "the repository has no directory %s", m->path);
-    const struct compose_options options = {.decrypt = decrypt_request, .stay_in_directory = true};
+    const struct compose_options options = {.decrypt = decrypt_via_worker,
+                                            .stay_in_directory = true};
     int r = project_load(&cli, &options, &p);
     if (!r) r = deploy_project(&cli, run, p);
     compose_project_free(p);
@@ -153,9 +154,13 @@ static int run_in_jail(struct source_worker *w, struct pipeline_run *run, struct
         socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0)
         return err_set(err, -errno, "cannot prepare the sockets of the deployment");
     auto_fd int ours = pair[0], theirs = pair[1];
-    const struct jail j = {
-        .mounts = mounts, .in = -1, .out = -1, .extra = theirs, .run = run_pipeline, .ctx = run};
-    return worker_run_jail(w, j, ours, decrypt_serve, err);
+    const struct jail j = {.mounts = mounts,
+                           .in = -1,
+                           .out = -1,
+                           .extra = theirs,
+                           .run = load_and_deploy_checkout,
+                           .ctx = run};
+    return worker_run_jail(w, j, ours, decrypt_serve_request, err);
 }
 
 int deploy_checkout(struct source_worker *w, Orlop__SourceRun *run, struct err *err) {
@@ -179,7 +184,7 @@ int deploy_checkout(struct source_worker *w, Orlop__SourceRun *run, struct err *
             ? need(arena_strdup(&w->arena, r == 128 + SIGKILL
                                                ? "the deployment was killed, perhaps for its memory"
                                                : "the deployment has crashed"))
-            : worker_error_line(w, causes);
+            : worker_find_error_in_log(w, causes);
     return outcome.temporary || r == JAIL_SETUP_FAILED ? err_say(err, -EAGAIN, "%s", run->error)
                                                        : 0;
 }

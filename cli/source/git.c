@@ -32,7 +32,8 @@ static const char check_out_script[] =
     "find . -name .git -prune -exec rm -rf {} +\n";
 
 /* Git sends an extra header to the target of a redirect too. */
-static void add_token(struct buf *config, const char *url, const Orlop__SourceCredentials *m) {
+static void add_auth_header_config(struct buf *config, const char *url,
+                                   const Orlop__SourceCredentials *m) {
     const char *host = strstr(url, "://") + 3;
     auto_free char *plain =
         need(mem_printf("%s:%s", *m->token_user ? m->token_user : "git", m->token));
@@ -43,7 +44,7 @@ static void add_token(struct buf *config, const char *url, const Orlop__SourceCr
     buf_printf(config, "extraHeader = Authorization: Basic %s\n", (const char *) encoded);
 }
 
-int git_prepare(struct source_worker *w, struct err *err) {
+int git_write_config_and_credentials(struct source_worker *w, struct err *err) {
     const Orlop__SourceCredentials *m = w->job->credentials;
     struct buf config;
     buf_init(&config, (size_t) 4 * SOURCE_CREDENTIAL_MAX);
@@ -57,7 +58,7 @@ int git_prepare(struct source_worker *w, struct err *err) {
                *m->known_hosts ? "yes" : "accept-new", *m->ca ? "sslCAInfo = /home/ca.pem\n" : "");
     /* Otherwise git looks up the node's name for its reflog, which can take a DNS timeout. */
     buf_puts(&config, "[user]\nname = orlop\nemail = orlop@localhost\n");
-    if (*m->token) add_token(&config, w->job->settings->url, m);
+    if (*m->token) add_auth_header_config(&config, w->job->settings->url, m);
     int r = jail_make_directory("home", err);
     if (r == 0) r = jail_make_directory(WORKER_CHECKOUT, err);
     if (r == 0) r = jail_write_file("home/.gitconfig", buf_str(&config), err);
@@ -90,7 +91,7 @@ static int exec_program(void *ctx) {
     return EXIT_FAILED;
 }
 
-/* *RET is its standard output. */
+/* *RET is the command's standard output. */
 static int run_git(struct source_worker *w, const char *const argv[], char **ret, struct err *err) {
     static const struct jail_mount mounts[] = {
         {"home", "/home", true}, {WORKER_CHECKOUT, "/" WORKER_CHECKOUT, true}, {0}};
@@ -110,12 +111,12 @@ static int run_git(struct source_worker *w, const char *const argv[], char **ret
                            .ctx = (void *) (uintptr_t) argv};
     const int r = worker_run_jail(w, j, -1, NULL, err);
     if (r < 0) return err_wrap(err, r, "git");
-    *ret = worker_read(w, out, OUTPUT_MAX, "\n\t");
+    *ret = worker_read_printable_text(w, out, OUTPUT_MAX, "\n\t");
     if (r == 0) return 0;
     if (r == USES_LFS) return err_say(err, -ENOTSUP, "files in Git LFS are not supported");
     if (strstr(buf_str(&w->log), "No space left") || strstr(buf_str(&w->log), "Out of diskspace"))
         return -ENOSPC;
-    const char *line = worker_error_line(w, causes);
+    const char *line = worker_find_error_in_log(w, causes);
     if (strstr(line, "could not read Username"))
         return err_say(err, -EACCES, "git: the server %s",
                        *w->job->credentials->token
@@ -140,13 +141,14 @@ static char *find_ref(struct source_worker *w, const char *list, const char *nam
     return source_is_commit_id(id) ? id : NULL;
 }
 
-static char *learned_host_keys(struct source_worker *w) {
+static char *read_new_known_hosts(struct source_worker *w) {
     auto_fd int home = open("home", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     auto_fd int fd = openat(home, "known_hosts", O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-    return worker_read(w, fd, *w->job->credentials->known_hosts ? 0 : SOURCE_CREDENTIAL_MAX, "\n");
+    return worker_read_printable_text(
+        w, fd, *w->job->credentials->known_hosts ? 0 : SOURCE_CREDENTIAL_MAX, "\n");
 }
 
-int git_poll(struct source_worker *w, Orlop__SourceResult *ret, struct err *err) {
+int git_resolve_remote_ref(struct source_worker *w, Orlop__SourceResult *ret, struct err *err) {
     const char *ref = w->job->settings->ref;
     const bool is_full = !*ref || str_starts(ref, "refs/");
     auto_free char *branch =
@@ -169,7 +171,7 @@ int git_poll(struct source_worker *w, Orlop__SourceResult *ret, struct err *err)
     if (!commit) return err_say(err, -ENOENT, "the repository has no branch or tag '%s'", ref);
     ret->commit = commit;
     ret->full_ref = need(arena_strdup(&w->arena, found));
-    ret->known_hosts = learned_host_keys(w);
+    ret->known_hosts = read_new_known_hosts(w);
     return 0;
 }
 

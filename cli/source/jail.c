@@ -38,7 +38,7 @@ int jail_write_file(const char *path, const char *text, struct err *err) {
     return r < 0 ? err_set(err, r, "cannot write %s", path) : 0;
 }
 
-int jail_enter_workspace(const char *directory, uint64_t max_bytes, struct err *err) {
+int jail_mount_and_enter_tmpfs(const char *directory, uint64_t max_bytes, struct err *err) {
     char options[96], passwd[64];
     snprintf(options, sizeof options, "size=%" PRIu64 ",nr_inodes=%" PRIu64 ",mode=755", max_bytes,
              (max_bytes >> 20) * INODES_PER_MIB);
@@ -124,7 +124,7 @@ static int drop_privileges(int parent, struct err *err) {
     return 0;
 }
 
-/* Copies come first, because a source may have the number of another's target. */
+/* Duplicates all descriptors first, because one may have the number that another is moved to. */
 static int arrange_descriptors(const struct jail *j) {
     int from[] = {j->in, j->out, j->errors, j->extra};
     const int null = open("/dev/null", O_RDWR | O_CLOEXEC);

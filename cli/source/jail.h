@@ -29,7 +29,7 @@ struct jail {
 };
 
 /* Mounts a tmpfs of MAX_BYTES on DIRECTORY in a new mount namespace, and makes it the working directory. */
-must_use int jail_enter_workspace(const char *directory, uint64_t max_bytes, struct err *err);
+must_use int jail_mount_and_enter_tmpfs(const char *directory, uint64_t max_bytes, struct err *err);
 /* These create a directory or file in the workspace that belongs to JAIL_USER. */
 must_use int jail_make_directory(const char *path, struct err *err);
 must_use int jail_write_file(const char *path, const char *text, struct err *err);

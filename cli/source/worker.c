@@ -35,9 +35,9 @@ static bool read_output(struct source_worker *w, int fd) {
     return true;
 }
 
-/* The pipe ends when the jail has, because its first process holds it too. */
-static int follow(struct source_worker *w, int output, int channel,
-                  bool (*serve)(struct source_worker *w, int channel)) {
+/* OUTPUT reaches EOF only when the jail exits, because the jail's first process also holds the pipe. */
+static int collect_output_and_serve(struct source_worker *w, int output, int channel,
+                                    bool (*serve)(struct source_worker *w, int channel)) {
     struct pollfd fds[] = {{.fd = output, .events = POLLIN}, {.fd = channel, .events = POLLIN}};
     for (;;) {
         const int64_t left_ms = w->deadline_ms - clock_mono_ms();
@@ -61,7 +61,7 @@ int worker_run_jail(struct source_worker *w, struct jail j, int channel,
     int r = jail_start(&j, &pid, err);
     if (r < 0) return r;
     fd_close(&writer);
-    r = follow(w, reader, channel, serve);
+    r = collect_output_and_serve(w, reader, channel, serve);
     if (r < 0) (void) kill(pid, SIGKILL);
     const int status = program_wait(pid);
     if (r == -ETIMEDOUT) return err_say(err, r, "it did not finish in time");
@@ -69,14 +69,14 @@ int worker_run_jail(struct source_worker *w, struct jail j, int channel,
     return WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
 }
 
-char *worker_read(struct source_worker *w, int fd, size_t max, const char *keep) {
+char *worker_read_printable_text(struct source_worker *w, int fd, size_t max, const char *keep) {
     char *text = need(arena_alloc(&w->arena, max + 1));
     (void) !pread(fd, text, max, 0); /* a failure leaves it empty */
     str_make_printable(text, keep);
     return text;
 }
 
-char *worker_error_line(struct source_worker *w, const char *const words[]) {
+char *worker_find_error_in_log(struct source_worker *w, const char *const words[]) {
     char *text = need(arena_strdup(&w->arena, buf_str(&w->log) + w->step_start)), *line = text;
     char *rest = NULL;
     bool found = false;
@@ -119,12 +119,12 @@ static int run_job(struct source_worker *w, Orlop__SourceResult *result, struct 
     if (r < 0) return r;
     w->deadline_ms = clock_mono_ms() +
                      (int64_t) (polls ? SOURCE_POLL_TIMEOUT_S : SOURCE_DEPLOY_TIMEOUT_S) * 1000;
-    r = jail_enter_workspace(
+    r = jail_mount_and_enter_tmpfs(
         job->directory, job->settings->max_bytes ? job->settings->max_bytes : SOURCE_DEFAULT_BYTES,
         err);
-    if (r == 0) r = git_prepare(w, err);
+    if (r == 0) r = git_write_config_and_credentials(w, err);
     if (r < 0) return r;
-    return polls ? git_poll(w, result, err) : deploy(w, result, err);
+    return polls ? git_resolve_remote_ref(w, result, err) : deploy(w, result, err);
 }
 
 int local_node_run_source_job(void) {

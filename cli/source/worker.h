@@ -24,21 +24,22 @@ struct source_worker {
 must_use int worker_run_jail(struct source_worker *w, struct jail j, int channel,
                              bool (*serve)(struct source_worker *w, int channel), struct err *err);
 /* The start of the file FD, as valid UTF-8 in the arena. Control characters other than KEEP are replaced. */
-char *worker_read(struct source_worker *w, int fd, size_t max, const char *keep);
+char *worker_read_printable_text(struct source_worker *w, int fd, size_t max, const char *keep);
 /* The first line from the last jail that contains one of WORDS, else its last line. In the arena. */
-char *worker_error_line(struct source_worker *w, const char *const words[]);
+char *worker_find_error_in_log(struct source_worker *w, const char *const words[]);
 
 /* git.c. These return 0, or a negative errno with a message. */
-must_use int git_prepare(struct source_worker *w, struct err *err);
-must_use int git_poll(struct source_worker *w, Orlop__SourceResult *ret, struct err *err);
+must_use int git_write_config_and_credentials(struct source_worker *w, struct err *err);
+must_use int git_resolve_remote_ref(struct source_worker *w, Orlop__SourceResult *ret,
+                                    struct err *err);
 /* -EFBIG and -ENOTSUP: this commit cannot be checked out, and *RET may be empty. */
 must_use int git_check_out(struct source_worker *w, Orlop__Commit *ret, struct err *err);
 
 /* decrypt.c: the pipeline's side, as compose_options.decrypt, and the worker's side of their channel. */
 enum { DECRYPT_CHANNEL = 3 };
-int decrypt_request(const char *data, size_t len, const char *input_type, const char *output_type,
-                    char **ret, size_t *ret_len, struct err *err);
-bool decrypt_serve(struct source_worker *w, int channel);
+int decrypt_via_worker(const char *data, size_t len, const char *input_type,
+                       const char *output_type, char **ret, size_t *ret_len, struct err *err);
+bool decrypt_serve_request(struct source_worker *w, int channel);
 
 /* deploy.c. Sets RUN's result, revision and error. A negative errno: another attempt may succeed. */
 must_use int deploy_checkout(struct source_worker *w, Orlop__SourceRun *run, struct err *err);

@@ -105,7 +105,7 @@ bool cidr_is_public(const struct cidr *c) {
     return true;
 }
 
-const struct cidr *cidr_non_public(size_t *ret_n) {
+const struct cidr *cidr_non_public_ranges(size_t *ret_n) {
     *ret_n = array_len(non_public);
     return non_public;
 }

@@ -33,6 +33,6 @@ bool cidr_contains(const struct cidr *outer, const struct cidr *inner);
 /* True if every address of C is on the internet: none is private, reserved, multicast or a cloud's metadata service. */
 bool cidr_is_public(const struct cidr *c);
 /* Returns the disjoint ranges that are not public. */
-const struct cidr *cidr_non_public(size_t *ret_n);
+const struct cidr *cidr_non_public_ranges(size_t *ret_n);
 
 #endif

@@ -173,7 +173,7 @@ static int move_up(struct removal *t, int dirfd, const char *name) {
     char to[32];
     for (;; t->moved++) {
         snprintf(to, sizeof to, ".deep-%u", t->moved);
-        int r = port_rename_new(dirfd, name, t->top, to);
+        int r = port_rename_no_replace(dirfd, name, t->top, to);
         if (r == 0) break;
         if (r != -EEXIST) return r;
     }

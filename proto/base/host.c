@@ -67,7 +67,7 @@ static socklen_t fill_sockaddr(union address *a, const struct host_ip *ip, uint1
     return sizeof a->v4;
 }
 
-bool host_source_ip(const char *host, struct host_ip *ret) {
+bool host_source_ip_toward(const char *host, struct host_ip *ret) {
     struct host_ip ip;
     union address a;
     *ret = (struct host_ip){0};

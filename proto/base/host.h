@@ -32,7 +32,7 @@ enum { HOST_IP_MAX = 48 };
 const char *host_from_ip(const struct host_ip *ip, char buf[static HOST_IP_MAX]); /* returns BUF */
 
 /* Finds the local source address for HOST, without sending packets. False if HOST is unreachable or a name. */
-bool host_source_ip(const char *host, struct host_ip *ret);
+bool host_source_ip_toward(const char *host, struct host_ip *ret);
 /* True if HOST is a local address. Names are not resolved, and always give true. */
 bool host_is_local(const char *host);
 

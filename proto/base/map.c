@@ -17,7 +17,7 @@ static uint32_t tag_of(uint64_t hash, size_t index_cap) {
 }
 
 static uint64_t hash_of(const char *key) {
-    return siphash_secret(key, strlen(key));
+    return siphash_with_process_key(key, strlen(key));
 }
 
 void map_fini(struct map *m) {

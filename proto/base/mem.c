@@ -78,11 +78,12 @@ static bool thrifty;
 enum { LARGE = 128 * 1024, HUGE_BLOCK = 1024 * 1024 }; /* the first is what glibc begins with */
 
 void mem_tune_daemon(void) {
-    port_heap_share();
-    port_heap_thresholds(LARGE, LARGE);
+    port_use_single_malloc_arena();
+    port_set_malloc_thresholds(LARGE, LARGE);
     thrifty = true;
 }
 
 void mem_keep_large(bool keep) {
-    if (thrifty) port_heap_thresholds(keep ? HUGE_BLOCK : LARGE, keep ? 4 * HUGE_BLOCK : LARGE);
+    if (thrifty)
+        port_set_malloc_thresholds(keep ? HUGE_BLOCK : LARGE, keep ? 4 * HUGE_BLOCK : LARGE);
 }

@@ -5,7 +5,7 @@
 
 /* Edit distance, where swapping adjacent characters is one edit. Returns LIMIT + 1 for long
  * strings. */
-static unsigned distance(const char *a, const char *b, unsigned limit) {
+static unsigned edit_distance(const char *a, const char *b, unsigned limit) {
     enum { MAX = 40 };
     size_t n = strlen(a), m = strlen(b);
     if (n > MAX || m > MAX) return limit + 1;
@@ -37,7 +37,7 @@ const char *nearest_name(const char *key, const char *const *names, size_t n) {
     unsigned limit = len <= 3 ? 1 : len <= 7 ? 2 : 3;
     const char *best = NULL;
     for (size_t i = 0; i < n; i++) {
-        unsigned d = distance(key, names[i], limit);
+        unsigned d = edit_distance(key, names[i], limit);
         if (d > limit) continue;
         best = names[i];
         limit = d - (d > 0);

@@ -11,6 +11,6 @@ enum { SIPHASH_KEY_LEN = 16 };
 
 uint64_t siphash(const uint8_t key[static SIPHASH_KEY_LEN], const void *p, size_t n);
 /* Uses a per-process key. Never store, send, display or sort by the result. */
-uint64_t siphash_secret(const void *p, size_t n);
+uint64_t siphash_with_process_key(const void *p, size_t n);
 
 #endif

@@ -36,7 +36,7 @@ static bool is_utf16(const char *text, size_t n, bool *ret_little) {
 }
 
 /* Returns the end of what it has written. */
-static char *convert(const char *text, size_t n, char *to, int *ret_bad) {
+static char *transcode_to_utf8(const char *text, size_t n, char *to, int *ret_bad) {
     static const unsigned char utf8[] = {0xef, 0xbb, 0xbf};
     bool little, wide = is_utf16(text, n, &little);
     size_t at = wide ? 2 : n >= 3 && memcmp(text, utf8, 3) == 0 ? 3 : 0;
@@ -59,7 +59,7 @@ int text_to_utf8(char **text, size_t *n) {
     if (!may_have_bom && str_is_utf8(*text, *n)) return 0;
     char *converted = mem_alloc(*n * GROWTH + 1); /* realloc could leave copies of a secret */
     if (!converted) return -ENOMEM;
-    size_t len = (size_t) (convert(*text, *n, converted, &bad) - converted);
+    size_t len = (size_t) (transcode_to_utf8(*text, *n, converted, &bad) - converted);
     explicit_bzero(*text, *n);
     mem_free(*text);
     *text = converted;

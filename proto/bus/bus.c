@@ -54,7 +54,7 @@ static void finish_if_idle(struct bus *b) {
 /* Whoever becomes ready meanwhile has its turn in the next round, after the loop has polled. */
 static void run_ready(struct bus *b) {
     struct list round;
-    queues__keep_bounded(b);
+    queues__close_slow_readers(b);
     list_init(&round);
     list_each_safe (at, &b->ready) {
         list_del(at);

@@ -22,7 +22,7 @@ static void compact(struct wire_bytes *b) {
     b->at = 0;
 }
 
-int bytes_make_room(struct wire_bytes *rx, size_t need) {
+int bytes_prepare_receive_buffer(struct wire_bytes *rx, size_t need) {
     bool was_full = rx->len == rx->cap;
     size_t keep = rx->len <= BYTES_RX_MIN ? BYTES_RX_MIN : BYTES_RX_BULK;
     compact(rx);
@@ -42,7 +42,7 @@ int bytes_make_room(struct wire_bytes *rx, size_t need) {
 
 /* Compacts once a quarter of the buffer is consumed. That bounds copying to three moves per byte,
  * and keeps the buffer size close to the queue limit, which queues.c relies on. */
-uint8_t *bytes_append(struct wire_bytes *b, size_t n) {
+uint8_t *bytes_append_uninitialized(struct wire_bytes *b, size_t n) {
     if (b->cap - b->len < n && b->at >= b->cap / 4) compact(b);
     if (b->cap - b->len < n) {
         size_t cap = b->cap ? b->cap : BYTES_OUT_MIN;

@@ -26,9 +26,9 @@ static inline size_t bytes_left(const struct wire_bytes *b) {
 
 /* Reserves receive space for a frame of NEED bytes (0: unknown) starting at `at`. The buffer grows only when filled,
  * so an announced length alone allocates nothing, and shrinks after a small read. -ENOMEM. */
-must_use int bytes_make_room(struct wire_bytes *rx, size_t need);
+must_use int bytes_prepare_receive_buffer(struct wire_bytes *rx, size_t need);
 
 /* Appends N bytes, which the caller fills immediately. NULL: out of memory. */
-must_use uint8_t *bytes_append(struct wire_bytes *b, size_t n);
+must_use uint8_t *bytes_append_uninitialized(struct wire_bytes *b, size_t n);
 
 #endif

@@ -113,7 +113,8 @@ static bool owes_too_much(struct bus_conn *c) {
 /* The frames of one turn. True when they are used up; *ret_need as above. */
 static bool parse(struct bus_conn *c, size_t *ret_need) {
     if (c->wire->receiving) return false;
-    for (unsigned i = peer__frames(c); i > 0 && c->state == CONN_UP && !owes_too_much(c); i--)
+    for (unsigned i = peer__max_frames_per_turn(c);
+         i > 0 && c->state == CONN_UP && !owes_too_much(c); i--)
         if (!parse_one(c, ret_need)) return true;
     return false;
 }
@@ -348,7 +349,7 @@ struct bus_peer bus_conn_peer(const struct bus_conn *c) {
 }
 
 bool bus_conn_is_reached(const struct bus_conn *c) {
-    return c->state == CONN_DIALING && wire_dialer_is_reached(c->dialer);
+    return c->state == CONN_DIALING && wire_dialer_is_handshaking(c->dialer);
 }
 
 struct host_ip bus_conn_local_ip(const struct bus_conn *c) {

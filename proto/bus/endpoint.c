@@ -39,7 +39,7 @@ struct endpoint {
     wire_made *made;
     void *owner;
     bool listens, tls;
-    bool to_node;       /* tls_expect_node */
+    bool to_node;       /* tls_allow_node_as_server */
     struct list shakes; /* the oldest first */
     size_t n_shakes;
 };
@@ -54,25 +54,25 @@ struct shake {
     bool refused;         /* an alert is being sent */
 };
 
-static void shake_free(struct shake *h) {
+static void handshake_free(struct shake *h) {
     list_del(&h->link);
     h->of->n_shakes--;
     mem_free(h);
 }
 
-static void shake_end(struct shake *h) {
+static void handshake_abort(struct shake *h) {
     wire_close(h->wire);
-    shake_free(h);
+    handshake_free(h);
 }
 
 static void abort_handshakes(struct endpoint *e) {
-    list_each_safe (at, &e->shakes) shake_end(list_entry(at, struct shake, link));
+    list_each_safe (at, &e->shakes) handshake_abort(list_entry(at, struct shake, link));
 }
 
-static void shake_done(struct shake *h) {
+static void handshake_complete(struct shake *h) {
     struct endpoint *e = h->of;
     struct wire *w = h->wire;
-    shake_free(h);
+    handshake_free(h);
     w->deadline_ms = 0;
     w->recv_mail.overtakes = false;
     e->made(e->owner, w, 0, "");
@@ -85,71 +85,71 @@ static void report_failure(const struct endpoint *e, int code, const char *text)
 
 /* Keeps the connection until the peer closes it or the deadline passes. Closing with unread data
  * would send a TCP reset, and the peer could lose the TLS alert. */
-static void shake_refuse(struct shake *h, int code, const char *text) {
+static void handshake_reject(struct shake *h, int code, const char *text) {
     h->refused = true;
     bool waits = wire_receive(h->wire, 0) == 0;
     struct endpoint *e = h->of;
-    if (!waits) shake_end(h);
+    if (!waits) handshake_abort(h);
     report_failure(e, code, text);
 }
 
-static void shake_continue(struct shake *h) {
+static void handshake_continue(struct shake *h) {
     struct err err = {0};
     int r = wire_handshake(h->wire, &err);
     if (r > 0) {
-        shake_done(h);
+        handshake_complete(h);
         return;
     }
     if (r == 0) r = wire_receive(h->wire, 0);
-    if (r < 0) shake_refuse(h, r, err.text[0] ? err.text : "out of memory for TLS");
+    if (r < 0) handshake_reject(h, r, err.text[0] ? err.text : "out of memory for TLS");
 }
 
-static bool is_too_late(const struct shake *h) {
+static bool handshake_queued_too_long(const struct shake *h) {
     const struct mail_lane *l = h->wire->recv_mail.lane;
     return !h->pieces && l && l->first &&
            h->wire->deadline_ms - clock_mono_ms() < WIRE_SHAKE_MS / 2;
 }
 
-static void on_broken(void *owner, int code, const char *text);
+static void on_handshake_error(void *owner, int code, const char *text);
 
 static void on_received(void *owner) {
     struct shake *h = owner;
     struct wire_bytes *in = &h->wire->tls->in;
-    if (is_too_late(h)) {
-        shake_end(h);
+    if (handshake_queued_too_long(h)) {
+        handshake_abort(h);
         return;
     }
     h->wire->recv_mail.overtakes = ++h->pieces <= SHAKE_PIECES;
     h->bytes += bytes_left(in);
     if (!h->refused && h->bytes > SHAKE_BYTES) {
-        on_broken(h, -EPROTO, "the peer's TLS handshake is too large");
+        on_handshake_error(h, -EPROTO, "the peer's TLS handshake is too large");
         return;
     }
     if (h->refused) {
         in->at = in->len;
-        if (h->bytes > SHAKE_BYTES || wire_receive(h->wire, 0) < 0) shake_end(h);
+        if (h->bytes > SHAKE_BYTES || wire_receive(h->wire, 0) < 0) handshake_abort(h);
         return;
     }
-    shake_continue(h);
+    handshake_continue(h);
 }
 
 static void on_sent(void *owner) {
     (void) owner;
 }
 
-static void on_broken(void *owner, int code, const char *text) {
+static void on_handshake_error(void *owner, int code, const char *text) {
     struct shake *h = owner;
     struct endpoint *e = h->of;
     bool refused = h->refused;
-    shake_end(h);
+    handshake_abort(h);
     if (refused) return;
     report_failure(e, code,
                    code == -ECONNRESET ? "closed by the peer during the TLS handshake" : text);
 }
 
-static const struct wire_ops shake_ops = {on_received, on_sent, on_broken};
+static const struct wire_ops shake_ops = {on_received, on_sent, on_handshake_error};
 
-static void make_room_for_shake(struct endpoint *e) {
+static void evict_handshake_of_busiest_peer(struct endpoint *e) {
     struct mail_census senders = {0};
     list_each (at, &e->shakes)
         mailbox_count(e->pool->mailbox, &senders,
@@ -157,13 +157,13 @@ static void make_room_for_shake(struct endpoint *e) {
     list_each (at, &e->shakes) {
         struct shake *h = list_entry(at, struct shake, link);
         if (h->wire->recv_mail.lane != senders.lane) continue;
-        shake_end(h);
+        handshake_abort(h);
         return;
     }
 }
 
 /* W must have its TLS state. The dialer sends the first message. */
-static void shake_begin(struct endpoint *e, struct wire *w) {
+static void handshake_begin(struct endpoint *e, struct wire *w) {
     struct shake *h = mem_zalloc(sizeof *h);
     if (!h) {
         wire_close(w);
@@ -171,16 +171,16 @@ static void shake_begin(struct endpoint *e, struct wire *w) {
         return;
     }
     if (e->listens) w->recv_mail.lane = mailbox_lane_of_address(e->pool->mailbox, wire_peer_ip(w));
-    if (e->listens && e->n_shakes >= WIRE_SHAKES_MAX) make_room_for_shake(e);
+    if (e->listens && e->n_shakes >= WIRE_SHAKES_MAX) evict_handshake_of_busiest_peer(e);
     *h = (struct shake){.of = e, .wire = w};
     list_add_tail(&e->shakes, &h->link);
     e->n_shakes++;
     w->deadline_ms = clock_mono_ms() + WIRE_SHAKE_MS;
     wire_attach(w, &shake_ops, h);
     if (!e->listens)
-        shake_continue(h);
+        handshake_continue(h);
     else if (wire_receive(w, 0) < 0)
-        shake_end(h);
+        handshake_abort(h);
 }
 
 /* --- connections ----------------------------------------------------------------------------- */
@@ -211,24 +211,24 @@ struct wire_dialer {
     bool cut_short;          /* closed during a dial */
 };
 
-static void on_made(void *arg) {
+static void on_accept_or_dial_done(void *arg) {
     struct maker *k = arg;
     mailbox_push(k->of->pool->mailbox, &k->mail);
 }
 
-/* TAKES stream. */
-static void take_stream(struct endpoint *e, nng_stream *stream) {
+/* Takes ownership of STREAM. */
+static void wrap_new_connection(struct endpoint *e, nng_stream *stream) {
     struct tls *tls = e->tls ? tls_new(&e->pool->tls, e->listens) : NULL;
     if (e->tls && !tls) {
         nng_stream_free(stream);
         e->made(e->owner, NULL, -ENOMEM, "out of memory");
         return;
     }
-    if (e->to_node) tls_expect_node(tls);
+    if (e->to_node) tls_allow_node_as_server(tls);
     struct wire *w = wire_new(e->pool, stream, tls);
     if (!w) tls_free(tls);
     if (w && tls)
-        shake_begin(e, w);
+        handshake_begin(e, w);
     else
         e->made(e->owner, w, w ? 0 : -ENOMEM, "out of memory");
 }
@@ -244,7 +244,7 @@ static int fall_back_to_ipv6(struct wire_dialer *d, int code) {
     return 0;
 }
 
-static void deliver_made(struct mail *m) {
+static void handle_accept_or_dial_result(struct mail *m) {
     struct maker *k = container_of(m, struct maker, mail);
     struct endpoint *e = k->of;
     bool was_busy = k->busy;
@@ -258,32 +258,32 @@ static void deliver_made(struct mail *m) {
         if (!e->listens) code = fall_back_to_ipv6(container_of(k, struct wire_dialer, maker), code);
         if (code) e->made(e->owner, NULL, wire__errno(code), nng_strerror(code));
     } else {
-        take_stream(e, stream);
+        wrap_new_connection(e, stream);
         if (e->listens && e->tls) wire_accept(container_of(e, struct wire_listener, endpoint));
     }
 }
 
-static int maker_init(struct maker *k, struct endpoint *e, void (*free)(struct maker *)) {
+static int connect_op_init(struct maker *k, struct endpoint *e, void (*free)(struct maker *)) {
     *k = (struct maker){.of = e, .free = free};
-    k->mail.deliver = deliver_made;
-    if (nng_aio_alloc(&k->aio, on_made, k)) return -ENOMEM;
+    k->mail.deliver = handle_accept_or_dial_result;
+    if (nng_aio_alloc(&k->aio, on_accept_or_dial_done, k)) return -ENOMEM;
     e->pool->mailbox->users++;
     return 0;
 }
 
-static void maker_fini(struct maker *k) {
+static void connect_op_fini(struct maker *k) {
     nng_aio_free(k->aio);
     k->of->pool->mailbox->users--;
 }
 
-static void maker_close(struct maker *k) {
+static void connect_op_close(struct maker *k) {
     k->closing = true;
     if (!k->busy) mailbox_push(k->of->pool->mailbox, &k->mail);
 }
 
 /* Sets *RET to the URL to pass to nng, using BUF if it differs from URL. */
-static int check_url(struct endpoint *e, const char *url, char buf[static URL_MAX],
-                     const char **ret, struct err *err) {
+static int translate_url_for_nng(struct endpoint *e, const char *url, char buf[static URL_MAX],
+                                 const char **ret, struct err *err) {
     *ret = url;
     if (str_starts(url, "ipc://") || str_starts(url, "tcp://")) return 0;
     e->to_node = !e->listens && str_starts(url, "node://");
@@ -316,9 +316,9 @@ static void listener_free(struct wire_listener *l) {
     mem_free(l);
 }
 
-static void accept_free(struct maker *k) {
+static void free_accept_op(struct maker *k) {
     struct wire_listener *l = container_of(k->of, struct wire_listener, endpoint);
-    maker_fini(k);
+    connect_op_fini(k);
     if (--l->n_makers == 0) listener_free(l);
 }
 
@@ -364,16 +364,16 @@ int wire_listen(struct wire_pool *pool, const char *url, wire_made *made, void *
     if (!l) return err_set(err, -ENOMEM, "cannot listen on %s", url);
     endpoint_init(&l->endpoint, pool, made, owner);
     l->endpoint.listens = true;
-    int r = check_url(&l->endpoint, url, buf, &url, err);
+    int r = translate_url_for_nng(&l->endpoint, url, buf, &url, err);
     if (!r) r = open_listener(l, url, err);
     if (r < 0) return r;
     for (; r == 0 && l->n_makers < ACCEPTS; l->n_makers += r == 0) {
         struct maker *k = &l->makers[l->n_makers];
-        r = maker_init(k, &l->endpoint, accept_free);
+        r = connect_op_init(k, &l->endpoint, free_accept_op);
         if (r == 0) nng_aio_set_timeout(k->aio, NNG_DURATION_INFINITE);
     }
     if (r < 0) {
-        while (l->n_makers > 0) maker_fini(&l->makers[--l->n_makers]);
+        while (l->n_makers > 0) connect_op_fini(&l->makers[--l->n_makers]);
         listener_free(steal_ptr(&l));
         return err_set(err, r, "cannot listen on %s", url);
     }
@@ -400,7 +400,7 @@ void wire_listener_close(struct wire_listener *l) {
     if (!l || l->closing) return;
     l->closing = true;
     abort_handshakes(&l->endpoint);
-    for (size_t i = 0; i < ACCEPTS; i++) maker_close(&l->makers[i]);
+    for (size_t i = 0; i < ACCEPTS; i++) connect_op_close(&l->makers[i]);
     nng_stream_listener_close(l->nng);
 }
 
@@ -435,7 +435,7 @@ static void free_expired_dialers(void) {
 static void dialer_free(struct maker *k) {
     struct wire_dialer *d = container_of(k, struct wire_dialer, maker);
     struct resting *r = d->cut_short ? mem_zalloc(sizeof *r) : NULL;
-    maker_fini(k);
+    connect_op_fini(k);
     if (r) {
         *r = (struct resting){.nng = d->nng, .ipv6 = d->ipv6, .since_ms = clock_mono_ms()};
         list_add_tail(&resting, &r->link);
@@ -452,7 +452,7 @@ int wire_dialer_new(struct wire_pool *pool, const char *url, wire_made *made, vo
     auto_free struct wire_dialer *d = mem_zalloc(sizeof *d);
     if (!d) return err_set(err, -ENOMEM, "cannot dial %s", url);
     endpoint_init(&d->endpoint, pool, made, owner);
-    int r = check_url(&d->endpoint, url, buf, &url, err);
+    int r = translate_url_for_nng(&d->endpoint, url, buf, &url, err);
     if (r < 0) return r;
     int code = nng_stream_dialer_alloc(&d->nng, url);
     if (code) return err_set(err, wire__errno(code), "cannot dial %s", url);
@@ -462,7 +462,7 @@ int wire_dialer_new(struct wire_pool *pool, const char *url, wire_made *made, vo
     }
     /* nng can be built without IPv6. */
     r = code && code != NNG_ENOTSUP ? wire__errno(code)
-                                    : maker_init(&d->maker, &d->endpoint, dialer_free);
+                                    : connect_op_init(&d->maker, &d->endpoint, dialer_free);
     if (r < 0) {
         free_nng_dialers(d->nng, d->ipv6);
         return err_set(err, r, "cannot dial %s", url);
@@ -479,7 +479,7 @@ void wire_dial(struct wire_dialer *d) {
     nng_stream_dialer_dial(d->nng, d->maker.aio);
 }
 
-bool wire_dialer_is_reached(const struct wire_dialer *d) {
+bool wire_dialer_is_handshaking(const struct wire_dialer *d) {
     return d->endpoint.n_shakes > 0;
 }
 
@@ -487,7 +487,7 @@ void wire_dialer_close(struct wire_dialer *d) {
     if (!d || d->maker.closing) return;
     abort_handshakes(&d->endpoint);
     d->cut_short = d->maker.busy;
-    maker_close(&d->maker);
+    connect_op_close(&d->maker);
     nng_stream_dialer_close(d->nng);
     if (d->ipv6) nng_stream_dialer_close(d->ipv6);
 }

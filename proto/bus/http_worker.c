@@ -44,7 +44,7 @@ struct http_worker {
     struct timer rest;
 };
 
-static void *close_thread(void *fd) {
+static void *close_fd_thread_main(void *fd) {
     (void) close((int) (intptr_t) fd);
     return NULL;
 }
@@ -54,7 +54,7 @@ static void *close_thread(void *fd) {
 static void close_socket(const struct http_worker *d, int *fd) {
     pthread_t thread;
     if (!d->cgroup || *fd < 0 ||
-        pthread_create(&thread, NULL, close_thread, (void *) (intptr_t) *fd) != 0) {
+        pthread_create(&thread, NULL, close_fd_thread_main, (void *) (intptr_t) *fd) != 0) {
         fd_close(fd);
         return;
     }
@@ -66,16 +66,16 @@ static void close_socket(const struct http_worker *d, int *fd) {
 
 static void on_client(uv_poll_t *h, int status, int events);
 
-static void listen_again(struct http_worker *d) {
+static void resume_polling_for_clients(struct http_worker *d) {
     (void) uv_poll_start(&d->clients, UV_READABLE, on_client); /* the only poller */
 }
 
 static void on_backoff_done(void *ctx) {
-    listen_again(ctx);
+    resume_polling_for_clients(ctx);
 }
 
-static void back_off(struct http_worker *d) {
-    size_t limit = d->cgroup ? 1 : BACKLOG; /* each takes a thread */
+static void drop_clients_and_back_off(struct http_worker *d) {
+    size_t limit = d->cgroup ? 1 : BACKLOG; /* each close takes a thread */
     for (size_t i = 0; i < limit; i++) {
         int client = accept4(d->listener, NULL, NULL, SOCK_CLOEXEC);
         if (client < 0) break;
@@ -91,9 +91,9 @@ static void on_worker_ended(void *ctx, int status) {
         log_warn("docker.worker", "of=%s status=0x%x next=\"another worker for the next client\"",
                  d->path, (unsigned) status);
     if (clock_mono_ms() - d->started_ms < BACKOFF_MS)
-        back_off(d);
+        drop_clients_and_back_off(d);
     else
-        listen_again(d);
+        resume_polling_for_clients(d);
 }
 
 static int spawn(struct http_worker *d, pid_t *ret, struct err *err) {
@@ -134,7 +134,7 @@ static void on_client(uv_poll_t *h, int status, int events) {
     if (start_worker(d, &err) == 0) return;
     log_warn("docker.worker", "of=%s err=\"%s\" next=\"retry for the next client\"", d->path,
              err.text);
-    back_off(d);
+    drop_clients_and_back_off(d);
 }
 
 /* ---- the socket ---- */
@@ -187,7 +187,7 @@ int http_worker_open(const struct desk_config *c, struct http_worker **ret, stru
         return err_set(err, r, "cannot listen in %s", c->dir);
     }
     d->clients.data = d;
-    listen_again(d);
+    resume_polling_for_clients(d);
     *ret = d;
     return 0;
 }
@@ -199,7 +199,7 @@ int http_worker_connect(const struct http_worker *d) {
     return steal_fd(&fd);
 }
 
-bool http_worker_has_worker(const struct http_worker *d) {
+bool http_worker_is_running(const struct http_worker *d) {
     return d->worker != NULL;
 }
 

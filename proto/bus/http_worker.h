@@ -30,7 +30,7 @@ must_use int http_worker_open(const struct desk_config *c, struct http_worker **
                               struct err *err);
 /* Returns a non-blocking client connection, or a negative errno. */
 must_use int http_worker_connect(const struct http_worker *d);
-bool http_worker_has_worker(const struct http_worker *d);
+bool http_worker_is_running(const struct http_worker *d);
 /* Kills the worker. LEAVING: this process is exiting, so do not wait for it. */
 void http_worker_close(struct http_worker *d, bool leaving);
 

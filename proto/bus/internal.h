@@ -180,17 +180,18 @@ void conn__put_control(struct bus_conn *c,
                        const struct frame *f); /* no body; closes C if out of memory */
 
 /* queues.c. The first two return whether C can queue a response, or a request, of LEN bytes. */
-bool queues__take_answer(const struct bus_conn *c, size_t len);
-bool queues__take_request(const struct bus_conn *c, size_t len);
-void queues__keep_bounded(struct bus *b); /* closes connections until the queues fit */
+bool queues__can_queue_response(const struct bus_conn *c, size_t len);
+bool queues__can_queue_request(const struct bus_conn *c, size_t len);
+void queues__close_slow_readers(struct bus *b); /* closes connections until the queues fit */
 
 /* peer_limits.c */
 bool peer__is_anonymous(const struct bus_conn *c);
 bool peer__is_trusted(const struct bus_conn *c); /* exempt from per-peer limits */
 /* Accounts for the receive buffer of C. May close C or another connection. */
 void peer__account_rx(struct bus_conn *c);
-unsigned peer__frames(const struct bus_conn *c);      /* frames to process per loop iteration */
-void peer__count_streams(struct bus_conn *c);         /* call when the count changes */
+unsigned
+peer__max_frames_per_turn(const struct bus_conn *c);  /* frames to process per loop iteration */
+void peer__update_stream_count(struct bus_conn *c);   /* call when the count changes */
 bool peer__may_open_stream(const struct bus_conn *c); /* may its peer open one more? */
 void peer__admit(struct bus_conn *c);   /* may evict another, or close C if out of memory */
 void peer__release(struct bus_conn *c); /* undoes the accounting of peer__admit */

@@ -18,13 +18,13 @@ bool peer__is_trusted(const struct bus_conn *c) {
 }
 
 /* Anonymous peers get one frame per turn: join requests are expensive and delay members. */
-unsigned peer__frames(const struct bus_conn *c) {
+unsigned peer__max_frames_per_turn(const struct bus_conn *c) {
     if (peer__is_trusted(c)) return FRAMES_PER_TURN;
     if (peer__is_anonymous(c) || c->group->n > FRAMES_PER_TURN) return 1;
     return FRAMES_PER_TURN / (unsigned) c->group->n;
 }
 
-static struct bus_group *group_of(struct bus_conn *c) {
+static struct bus_group *get_or_create_peer_group(struct bus_conn *c) {
     struct bus_listener *l = c->listener;
     if (peer__is_anonymous(c)) return &l->strangers;
     struct bus_group *g = map_get(&l->members, c->peer.name);
@@ -39,20 +39,20 @@ static struct bus_group *group_of(struct bus_conn *c) {
     return NULL;
 }
 
-static void count_receiving(struct bus_conn *c, size_t bytes) {
+static void update_receive_buffer_total(struct bus_conn *c, size_t bytes) {
     c->group->receiving += bytes - c->receiving; /* unsigned wraparound is intended */
     if (c->group->of_tenant) c->listener->tenants_receiving += bytes - c->receiving;
     c->receiving = bytes;
 }
 
-static void count_streams(struct bus_conn *c, size_t n) {
+static void update_stream_totals(struct bus_conn *c, size_t n) {
     c->group->streams += n - c->counted_streams; /* likewise */
     if (c->group->of_tenant) c->listener->tenants_streams += n - c->counted_streams;
     c->counted_streams = n;
 }
 
-void peer__count_streams(struct bus_conn *c) {
-    if (c->group) count_streams(c, c->streams.n);
+void peer__update_stream_count(struct bus_conn *c) {
+    if (c->group) update_stream_totals(c, c->streams.n);
 }
 
 /* A stream counts even after the response, until the client closes it, which it may never do. */
@@ -68,8 +68,8 @@ bool peer__may_open_stream(const struct bus_conn *c) {
 void peer__release(struct bus_conn *c) {
     struct bus_group *g = c->group;
     if (!g) return;
-    count_receiving(c, 0);
-    count_streams(c, 0);
+    update_receive_buffer_total(c, 0);
+    update_stream_totals(c, 0);
     c->listener->tenants_conns -= g->of_tenant;
     list_del(&c->place);
     c->group = NULL;
@@ -110,7 +110,7 @@ void peer__account_rx(struct bus_conn *c) {
     struct bus_listener *l = c->listener;
     if (peer__is_trusted(c)) return;
     size_t bytes = c->wire->rx.cap + c->wire->tls->in.cap; /* groups imply TLS */
-    count_receiving(c, bytes > RECEIVING_SMALL ? bytes : 0);
+    update_receive_buffer_total(c, bytes > RECEIVING_SMALL ? bytes : 0);
     while (c->group && c->group->receiving > RECEIVING_ONE_MAX) evict_oldest_receiver(c->group);
     struct bus_group *largest = l->tenants_receiving > RECEIVING_TENANTS_MAX && c->receiving
                                     ? largest_tenant_group(l, true)
@@ -118,7 +118,7 @@ void peer__account_rx(struct bus_conn *c) {
     if (largest) evict_oldest_receiver(largest); /* one eviction per call */
 }
 
-static struct mail_lane *lane_of(const struct bus_conn *c) {
+static struct mail_lane *select_fair_queue(const struct bus_conn *c) {
     struct mailbox *mb = &c->bus->mailbox;
     if (peer__is_anonymous(c)) return mailbox_lane_of_address(mb, wire_peer_ip(c->wire));
     if (peer__is_trusted(c) || (c->peer.role == ROLE_NODE && c->group->n <= NODE_CONNS))
@@ -144,7 +144,7 @@ static struct bus_conn *pick_anonymous_victim(const struct bus_listener *l) {
 
 void peer__admit(struct bus_conn *c) {
     if (!c->wire || !c->wire->tls) return;
-    struct bus_group *g = group_of(c);
+    struct bus_group *g = get_or_create_peer_group(c);
     if (!g) {
         conn__break(c, -ENOMEM, "out of memory for another connection");
         return;
@@ -153,7 +153,7 @@ void peer__admit(struct bus_conn *c) {
     c->group = g;
     c->listener->tenants_conns += g->of_tenant;
     g->n++;
-    c->wire->recv_mail.lane = lane_of(c);
+    c->wire->recv_mail.lane = select_fair_queue(c);
     if (g->n > g->max && g == &c->listener->strangers)
         peer__evict(pick_anonymous_victim(c->listener),
                     "too many connections without a certificate");

@@ -6,7 +6,7 @@
 
 #include "internal.h"
 
-static bool is_shared(const struct bus_conn *c) {
+static bool carries_many_clients(const struct bus_conn *c) {
     return c->urgent || c->peer.role == ROLE_SCHEDULER || c->listener->vouched;
 }
 
@@ -14,43 +14,43 @@ static bool has_queued_data(const struct bus_conn *c) {
     return c->listener && c->state == CONN_UP && wire_queued(c->wire) > 0;
 }
 
-static size_t held_by(const struct bus_conn *c) {
+static size_t send_buffer_bytes(const struct bus_conn *c) {
     return has_queued_data(c) ? c->wire->out.cap + c->wire->pending.cap : 0;
 }
 
-static size_t held_by_all(const struct bus *b, bool shared) {
+static size_t total_send_buffer_bytes(const struct bus *b, bool shared) {
     size_t held = 0;
     list_each (at, &b->conns) {
         const struct bus_conn *c = list_entry(at, struct bus_conn, link);
-        if (has_queued_data(c) && is_shared(c) == shared) held += held_by(c);
+        if (has_queued_data(c) && carries_many_clients(c) == shared) held += send_buffer_bytes(c);
     }
     return held;
 }
 
-bool queues__take_answer(const struct bus_conn *c, size_t len) {
+bool queues__can_queue_response(const struct bus_conn *c, size_t len) {
     if (!c->listener || len <= ERR_TEXT_MAX) return true;
     if (len <= ANSWER_LARGE) return bus_conn_queued(c) + len <= ANSWERS_QUEUE;
     if (bus_conn_queued(c) + len > ANSWERS_LARGE_QUEUE) return false;
-    return !is_shared(c) || c->bus->pool.held <= SHARED_BYTES / 2 ||
-           held_by_all(c->bus, true) <= SHARED_BYTES / 2;
+    return !carries_many_clients(c) || c->bus->pool.held <= SHARED_BYTES / 2 ||
+           total_send_buffer_bytes(c->bus, true) <= SHARED_BYTES / 2;
 }
 
 /* One client request may fan out to every node. This limit is higher than the one for responses, so
  * unread responses cannot block requests. */
-bool queues__take_request(const struct bus_conn *c, size_t len) {
+bool queues__can_queue_request(const struct bus_conn *c, size_t len) {
     enum { LIMIT = SHARED_BYTES - SHARED_BYTES / 4 };
-    if (!c->listener || len <= ERR_TEXT_MAX || !is_shared(c)) return true;
-    return c->bus->pool.held <= LIMIT || held_by_all(c->bus, true) <= LIMIT;
+    if (!c->listener || len <= ERR_TEXT_MAX || !carries_many_clients(c)) return true;
+    return c->bus->pool.held <= LIMIT || total_send_buffer_bytes(c->bus, true) <= LIMIT;
 }
 
-static void count_by_name(const struct bus *b) {
+static void sum_send_buffers_per_peer(const struct bus *b) {
     list_each (at, &b->conns) {
         const struct bus_conn *c = list_entry(at, struct bus_conn, link);
         if (c->group) c->group->held = 0;
     }
     list_each (at, &b->conns) {
         const struct bus_conn *c = list_entry(at, struct bus_conn, link);
-        if (c->group) c->group->held += held_by(c);
+        if (c->group) c->group->held += send_buffer_bytes(c);
     }
 }
 
@@ -58,7 +58,7 @@ static void count_by_name(const struct bus *b) {
  * if each one reads. 2: other named peers. 1: administrators, schedulers and unnamed peers. 0:
  * short queues, which would free almost nothing. */
 static int eviction_rank(const struct bus_conn *c) {
-    if (!peer__is_trusted(c) && c->group->held - held_by(c) > NAME_QUEUE_MAX) return 3;
+    if (!peer__is_trusted(c) && c->group->held - send_buffer_bytes(c) > NAME_QUEUE_MAX) return 3;
     if (wire_queued(c->wire) <= ANSWER_LARGE) return 0;
     return *c->peer.name && c->peer.role != ROLE_ADMIN && c->peer.role != ROLE_SCHEDULER ? 2 : 1;
 }
@@ -77,25 +77,26 @@ static bool is_evicted_before(const struct bus_conn *c, const struct bus_conn *o
 static void close_stalled_nodes(struct bus *b) {
     enum { LIMIT = BUS_QUEUE_BYTES + NAME_QUEUE_MAX };
     if (b->pool.held <= LIMIT) return;
-    count_by_name(b);
+    sum_send_buffers_per_peer(b);
     list_each (at, &b->conns) {
         struct bus_conn *c = list_entry(at, struct bus_conn, link);
-        if (has_queued_data(c) && is_shared(c) && !peer__is_trusted(c) && c->group->held > LIMIT)
+        if (has_queued_data(c) && carries_many_clients(c) && !peer__is_trusted(c) &&
+            c->group->held > LIMIT)
             conn__break(c, -EBUSY, "the peer is not reading, and %d MiB are queued for it",
                         LIMIT >> 20);
     }
 }
 
-void queues__keep_bounded(struct bus *b) {
+void queues__close_slow_readers(struct bus *b) {
     close_stalled_nodes(b);
     while (b->pool.held > BUS_QUEUE_BYTES) {
-        bool shared = held_by_all(b, true) > SHARED_BYTES;
+        bool shared = total_send_buffer_bytes(b, true) > SHARED_BYTES;
         struct bus_conn *first = NULL;
-        if (!shared && held_by_all(b, false) <= BUS_QUEUE_BYTES) return;
-        count_by_name(b);
+        if (!shared && total_send_buffer_bytes(b, false) <= BUS_QUEUE_BYTES) return;
+        sum_send_buffers_per_peer(b);
         list_each (at, &b->conns) {
             struct bus_conn *c = list_entry(at, struct bus_conn, link);
-            if (has_queued_data(c) && is_shared(c) == shared &&
+            if (has_queued_data(c) && carries_many_clients(c) == shared &&
                 (!first || is_evicted_before(c, first)))
                 first = c;
         }

@@ -45,14 +45,14 @@ static void on_timer(uv_timer_t *t);
 
 static void free_if_done(struct renewal *r) {
     if (r->out || !r->timer_closed) return;
-    cert_forget_key(r->key);
+    cert_wipe_and_free_key(r->key);
     mem_free(r);
 }
 
 /* --- files ----------------------------------------------------------------------------------- */
 
 /* Picks up a certificate that has changed on disk. */
-static int reload(struct renewal *r, struct err *err) {
+static int reload_certificate(struct renewal *r, struct err *err) {
     struct identity *id;
     int e = identity_load(r->dir, &id, err);
     if (e < 0) return e;
@@ -74,13 +74,14 @@ static bool has_same_cas(const struct renewal *r, const char *cas) {
 
 /* --- responses ------------------------------------------------------------------------------- */
 
-/* The scheduler's clock dates the next certificate and judges the present one. Older releases do not send it. */
+/* The scheduler's clock dates the next certificate and validates the current one. Older releases do not send it. */
 static int64_t scheduler_time_s(const Orlop__RenewAnswer *m) {
     return (m->time_unix_ms ? m->time_unix_ms : clock_unix_ms()) / 1000;
 }
 
-/* It is from the future only if both clocks say so: a scheduler that is far behind would sign an expired one. */
-static bool has_wrong_dates(const struct renewal *r, const Orlop__RenewAnswer *m) {
+/* A certificate is not yet valid only if both clocks agree: a scheduler far behind would sign an expired one. */
+static bool is_past_half_life_or_not_yet_valid(const struct renewal *r,
+                                               const Orlop__RenewAnswer *m) {
     return cert_is_past_half_life(&r->info, scheduler_time_s(m)) ||
            (scheduler_time_s(m) < r->info.from_s && clock_unix_ms() / 1000 < r->info.from_s);
 }
@@ -90,7 +91,7 @@ static void install_certificate(struct renewal *r, const Orlop__RenewAnswer *m) 
     bool expired = r->info.until_s <= scheduler_time_s(m);
     enum role was = r->info.role;
     int e = identity_save(r->dir, m->cas, m->cert, r->key, &err);
-    if (e == 0) e = reload(r, &err);
+    if (e == 0) e = reload_certificate(r, &err);
     if (e < 0) {
         log_warn("identity.renew", "error=\"%s\" next=\"retry later\"", err.text);
         return;
@@ -106,7 +107,8 @@ static bool needs_renewal(const struct renewal *r, const Orlop__RenewAnswer *m) 
     /* Older releases send no role. */
     if (!str_eq(m->role, role_name(r->info.role))) return *m->role != 0;
     if (r->info.role == ROLE_SCHEDULER) return false;
-    return has_wrong_dates(r, m) || !str_eq(m->ca, r->info.issuer) || !has_same_cas(r, m->cas);
+    return is_past_half_life_or_not_yet_valid(r, m) || !str_eq(m->ca, r->info.issuer) ||
+           !has_same_cas(r, m->cas);
 }
 
 static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
@@ -147,13 +149,13 @@ static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
 /* Uses the existing key, because the cluster rejects any other. */
 static int make_signing_request(struct renewal *r, char **ret) {
     struct identity *id;
-    cert_forget_key(r->key);
+    cert_wipe_and_free_key(r->key);
     r->key = NULL;
     int e = identity_load(r->dir, &id, NULL);
     if (e < 0) return e;
-    e = identity_key(id, &r->key, NULL);
+    e = identity_export_key_pem(id, &r->key, NULL);
     identity_free(id);
-    return e < 0 ? e : cert_request(r->key, ret, NULL);
+    return e < 0 ? e : cert_create_csr(r->key, ret, NULL);
 }
 
 static void send_request(struct renewal *r, enum step step) {
@@ -172,7 +174,7 @@ static void send_request(struct renewal *r, enum step step) {
 
 static void check_certificate(struct renewal *r) {
     struct err err = {0};
-    if (reload(r, &err) < 0)
+    if (reload_certificate(r, &err) < 0)
         log_warn("identity.load", "error=\"%s\" next=\"keep the current certificate\"", err.text);
     if (r->conn && bus_conn_peer(r->conn).role == ROLE_SCHEDULER) send_request(r, ASK);
 }
@@ -181,15 +183,15 @@ static void on_timer(uv_timer_t *t) {
     check_certificate(t->data);
 }
 
-void renewal_up(struct renewal *r, struct bus_conn *conn) {
+void renewal_on_connected(struct renewal *r, struct bus_conn *conn) {
     r->conn = conn;
     check_certificate(r);
 }
 
 /* The scheduler may have rejected the certificate, so check for a newer one on disk. */
-void renewal_down(struct renewal *r, const struct bus_conn *conn) {
+void renewal_on_disconnected(struct renewal *r, const struct bus_conn *conn) {
     if (r->conn == conn) r->conn = NULL;
-    if (!r->closing) (void) reload(r, NULL); /* on failure, keep the current one */
+    if (!r->closing) (void) reload_certificate(r, NULL); /* on failure, keep the current one */
 }
 
 int64_t renewal_expiry_s(const struct renewal *r) {
@@ -206,7 +208,7 @@ int renewal_new(uv_loop_t *loop, struct bus *bus, const char *dir, const struct 
     r->ops = ops;
     r->ctx = ctx;
     snprintf(r->dir, sizeof r->dir, "%s", dir);
-    int e = reload(r, err);
+    int e = reload_certificate(r, err);
     if (e < 0) {
         mem_free(r);
         return e;

@@ -21,9 +21,9 @@ struct renewal_ops {
 must_use int renewal_new(uv_loop_t *loop, struct bus *bus, const char *dir,
                          const struct renewal_ops *ops, void *ctx, struct renewal **ret,
                          struct err *err);
-/* Polls over the scheduler connection CONN, now and periodically until renewal_down. */
-void renewal_up(struct renewal *r, struct bus_conn *conn);
-void renewal_down(struct renewal *r, const struct bus_conn *conn);
+/* Polls over the scheduler connection CONN, now and periodically until renewal_on_disconnected. */
+void renewal_on_connected(struct renewal *r, struct bus_conn *conn);
+void renewal_on_disconnected(struct renewal *r, const struct bus_conn *conn);
 /* When peers stop accepting the present certificate; 0: never, it is a scheduler's. */
 int64_t renewal_expiry_s(const struct renewal *r);
 void renewal_close(struct renewal *r); /* before the bus; frees itself. NULL allowed */

@@ -89,7 +89,7 @@ static struct bus_stream *stream_new(struct bus_conn *c, uint64_t id, bool ours)
         mem_free(s);
         return NULL;
     }
-    peer__count_streams(c);
+    peer__update_stream_count(c);
     return s;
 }
 
@@ -112,7 +112,7 @@ void stream__finish(struct bus_stream *s, int code, const char *text) {
     s->err.code = code;
     snprintf(s->err.text, sizeof s->err.text, "%s", text);
     table_del(&s->conn->streams, s);
-    peer__count_streams(s->conn);
+    peer__update_stream_count(s->conn);
     list_del(&s->link);
     list_add_tail(&s->conn->over, &s->link);
     conn__ready(s->conn);
@@ -154,7 +154,8 @@ static bool has_room(const struct bus_stream *s) {
 
 /* A short first message to who has asked is often the whole answer: others that keep the queue full do not make it fail. */
 static bool is_answer(const struct bus_stream *s, size_t len) {
-    return !s->ours && !s->read_by && len <= ANSWER_LARGE && queues__take_answer(s->conn, len);
+    return !s->ours && !s->read_by && len <= ANSWER_LARGE &&
+           queues__can_queue_response(s->conn, len);
 }
 
 static bool is_ahead(const struct bus_stream *s) {
@@ -275,7 +276,7 @@ void bus_respond_pb(struct bus_stream *s, const ProtobufCMessage *m) {
         bus_fail(s, -EFBIG, "the response has %zu bytes; the limit is %d", len, BUS_FRAME_MAX);
         return;
     }
-    if (!queues__take_answer(s->conn, len)) {
+    if (!queues__can_queue_response(s->conn, len)) {
         bus_fail(s, -EAGAIN, "too many unread responses; retry");
         return;
     }
@@ -312,7 +313,7 @@ static int open_stream(struct bus_conn *c, uint32_t method, size_t len, struct b
     if (c->state != CONN_UP) return -ENOTCONN;
     if (len > BUS_FRAME_MAX) return -EFBIG;
     if (c->streams.n >= BUS_STREAMS_MAX) return -EMFILE;
-    if (wire_queued(c->wire) >= QUEUE_HARD || !queues__take_request(c, len)) return -ENOBUFS;
+    if (wire_queued(c->wire) >= QUEUE_HARD || !queues__can_queue_request(c, len)) return -ENOBUFS;
     struct bus_stream *s = stream_new(c, c->next_id, true);
     if (!s) return -ENOMEM;
     struct frame f = {
@@ -320,7 +321,7 @@ static int open_stream(struct bus_conn *c, uint32_t method, size_t len, struct b
     *ret_body = conn__put(c, &f, false);
     if (!*ret_body) {
         table_del(&c->streams, s);
-        peer__count_streams(c);
+        peer__update_stream_count(c);
         stream_free(s);
         return -ENOMEM;
     }

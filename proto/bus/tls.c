@@ -49,7 +49,7 @@ static int explain_verify_error(const SSL *ssl, struct err *err) {
 }
 
 /* Converts the thread's OpenSSL error queue to ERR, and clears the queue. */
-static int explain(const SSL *ssl, struct err *err) {
+static int translate_openssl_error(const SSL *ssl, struct err *err) {
     unsigned long code = ERR_peek_last_error();
     int reason = ERR_GET_REASON(code);
     char text[160];
@@ -80,7 +80,7 @@ static int bio_read(BIO *b, char *p, int n) {
 static int bio_write(BIO *b, const char *p, int n) {
     struct tls *t = BIO_get_data(b);
     BIO_clear_retry_flags(b);
-    uint8_t *to = bytes_append(&t->out, (size_t) n);
+    uint8_t *to = bytes_append_uninitialized(&t->out, (size_t) n);
     if (!to) return -1;
     memcpy(to, p, (size_t) n);
     return n;
@@ -111,13 +111,13 @@ static void init_once(void) {
 /* --- peer verification ----------------------------------------------------------------------- */
 
 /* BODY is a Certificate message (RFC 8446, 4.4.2). OpenSSL validates its lengths later. */
-static bool is_cheap_chain(const uint8_t *body, size_t len) {
+static bool is_chain_cheap_to_decode(const uint8_t *body, size_t len) {
     size_t n = 0;
     for (size_t at = 1 + (size_t) body[0] + 3; at + 3 <= len; n++) {
         at += 3 + ((size_t) body[at] << 16 | (size_t) body[at + 1] << 8 | body[at + 2]);
         if (at + 2 <= len) at += 2 + ((size_t) body[at] << 8 | body[at + 1]); /* extensions */
     }
-    return n <= CHAIN_MAX && !cert__has_own_curve(body, len);
+    return n <= CHAIN_MAX && !cert__has_explicit_curve_params(body, len);
 }
 
 /* OpenSSL decodes every key in a chain before verifying it, and a crafted chain takes seconds. This
@@ -130,7 +130,8 @@ static void on_message(int sent, int version, int type, const void *message, siz
     if (sent || type != SSL3_RT_HANDSHAKE || len <= SSL3_HM_HEADER_LENGTH) return;
     uint8_t *body = m + SSL3_HM_HEADER_LENGTH;
     len -= SSL3_HM_HEADER_LENGTH;
-    if (m[0] == SSL3_MT_CERTIFICATE && !is_cheap_chain(body, len)) memset(body, 0xff, len);
+    if (m[0] == SSL3_MT_CERTIFICATE && !is_chain_cheap_to_decode(body, len))
+        memset(body, 0xff, len);
 }
 
 /* This is the only check of dates; OpenSSL's is off. A certificate that is not valid yet shows a wrong clock, and says
@@ -151,19 +152,19 @@ static int check_role(int good, X509_STORE_CTX *ctx, bool allow_node) {
     return 0;
 }
 
-static int check_listener(int good, X509_STORE_CTX *ctx) {
+static int verify_server_is_scheduler(int good, X509_STORE_CTX *ctx) {
     return check_role(good, ctx, false);
 }
 
-static int check_node(int good, X509_STORE_CTX *ctx) {
+static int verify_server_is_node_or_scheduler(int good, X509_STORE_CTX *ctx) {
     return check_role(good, ctx, true);
 }
 
-static X509 *find_pinned(STACK_OF(X509) * sent, const uint8_t *pin) {
+static X509 *find_pinned_ca(STACK_OF(X509) * sent, const uint8_t *pin) {
     uint8_t its[CERT_PIN_LEN];
     for (int i = 0; i < sk_X509_num(sent); i++) {
         X509 *x = sk_X509_value(sent, i);
-        if (cert__pin(x, its) && memcmp(its, pin, sizeof its) == 0) return x;
+        if (cert__fingerprint(x, its) && memcmp(its, pin, sizeof its) == 0) return x;
     }
     return NULL;
 }
@@ -174,7 +175,7 @@ static int check_pinned(X509_STORE_CTX *ctx, void *arg) {
     (void) arg;
     const SSL *ssl = X509_STORE_CTX_get_ex_data(ctx, SSL_get_ex_data_X509_STORE_CTX_idx());
     const uint8_t *pin = SSL_CTX_get_ex_data(SSL_get_SSL_CTX(ssl), pin_index);
-    X509 *ca = find_pinned(X509_STORE_CTX_get0_untrusted(ctx), pin);
+    X509 *ca = find_pinned_ca(X509_STORE_CTX_get0_untrusted(ctx), pin);
     STACK_OF(X509) *trusted = ca ? sk_X509_new_null() : NULL;
     int good = 0;
     if (trusted && sk_X509_push(trusted, ca)) {
@@ -194,7 +195,7 @@ static SSL_CTX *context_new(void) {
     SSL_CTX *c = SSL_CTX_new(TLS_method());
     if (!c) return NULL;
     SSL_CTX_set_mode(c, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
-    SSL_CTX_clear_mode(c, SSL_MODE_AUTO_RETRY); /* tls_open() counts records */
+    SSL_CTX_clear_mode(c, SSL_MODE_AUTO_RETRY); /* tls_decrypt_input() counts records */
     SSL_CTX_set_session_cache_mode(c, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_max_cert_list(c, CHAIN_MAX_BYTES);
     SSL_CTX_set_msg_callback(c, on_message);
@@ -216,7 +217,7 @@ static bool add_trusted_cas(SSL_CTX *c, const struct identity *id) {
     return X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(c), X509_V_FLAG_NO_CHECK_TIME) == 1;
 }
 
-/* With our CA as signed by the previous one: a peer that was off during the rotation trusts only that. */
+/* Includes our CA cross-signed by the previous CA, the only one trusted by a peer that missed the rotation. */
 static bool use_certificate_chain(SSL_CTX *c, const struct identity *id) {
     if (SSL_CTX_use_certificate(c, sk_X509_value(id->certs, 0)) != 1) return false;
     for (int i = 1; i < sk_X509_num(id->certs); i++)
@@ -242,15 +243,15 @@ static bool pin(SSL_CTX *c, const struct identity *id) {
     return true;
 }
 
-static bool make_dial(struct tls_contexts *c, const struct identity *id) {
+static bool create_client_context(struct tls_contexts *c, const struct identity *id) {
     c->dial = context_new();
     if (!c->dial) return false;
-    SSL_CTX_set_verify(c->dial, SSL_VERIFY_PEER, check_listener);
+    SSL_CTX_set_verify(c->dial, SSL_VERIFY_PEER, verify_server_is_scheduler);
     if (id->pinned) return pin(c->dial, id);
     return add_trusted_cas(c->dial, id) && (!id->certs || use_certificate_chain(c->dial, id));
 }
 
-static bool make_listen(struct tls_contexts *c, const struct identity *id) {
+static bool create_server_context(struct tls_contexts *c, const struct identity *id) {
     if (!id->certs) return true;
     c->listen = context_new();
     if (!c->listen) return false;
@@ -265,9 +266,11 @@ static uv_once_t once = UV_ONCE_INIT;
 int tls_contexts_init(struct tls_contexts *c, const struct identity *id, struct err *err) {
     uv_once(&once, init_once);
     *c = (struct tls_contexts){0};
-    if (bio_method && pin_index >= 0 && make_dial(c, id) && make_listen(c, id)) return 0;
+    if (bio_method && pin_index >= 0 && create_client_context(c, id) &&
+        create_server_context(c, id))
+        return 0;
     tls_contexts_fini(c);
-    return err_wrap(err, explain(NULL, err), "cannot prepare TLS");
+    return err_wrap(err, translate_openssl_error(NULL, err), "cannot prepare TLS");
 }
 
 static char no_password[] = ""; /* prevents a password prompt */
@@ -293,8 +296,8 @@ static bool use_pem_key(SSL_CTX *c, const char *key) {
     return good;
 }
 
-int tls_contexts_init_public(struct tls_contexts *c, const char *chain, const char *key,
-                             struct err *err) {
+int tls_contexts_init_from_pem(struct tls_contexts *c, const char *chain, const char *key,
+                               struct err *err) {
     uv_once(&once, init_once);
     *c = (struct tls_contexts){.listen = bio_method ? context_new() : NULL};
     const char *fault = !c->listen                         ? "out of memory"
@@ -325,7 +328,7 @@ struct tls *tls_new(const struct tls_contexts *c, bool listens) {
     return t;
 }
 
-void tls_expect_node(struct tls *t) {
+void tls_allow_node_as_server(struct tls *t) {
     t->to_node = true;
 }
 
@@ -351,7 +354,7 @@ static int create_ssl(struct tls *t) {
     else
         SSL_set_connect_state(t->ssl);
     if (!t->to_node) return 0;
-    SSL_set_verify(t->ssl, SSL_VERIFY_PEER, check_node);
+    SSL_set_verify(t->ssl, SSL_VERIFY_PEER, verify_server_is_node_or_scheduler);
     /* Node certificates only have the clientAuth usage, so verify the server for that purpose. */
     return SSL_set_purpose(t->ssl, X509_PURPOSE_SSL_CLIENT) == 1 ? 0 : -ENOMEM;
 }
@@ -364,19 +367,20 @@ int tls_handshake(struct tls *t, struct err *err) {
         t->up = true;
         return 1;
     }
-    return SSL_get_error(t->ssl, r) == SSL_ERROR_WANT_READ ? 0 : explain(t->ssl, err);
+    return SSL_get_error(t->ssl, r) == SSL_ERROR_WANT_READ ? 0
+                                                           : translate_openssl_error(t->ssl, err);
 }
 
 /* A key update costs as much CPU as reading thousands of bytes. Without a limit, a peer could
  * request one in every record and stall the event loop. */
-static bool is_within_idle_limit(struct tls *t, size_t brought) {
+static bool is_within_empty_record_limit(struct tls *t, size_t brought) {
     t->brought += brought;
     if (t->brought >= IDLE_BYTES) t->brought = t->idle = 0;
     if (!brought) t->idle++;
     return t->idle <= IDLE_MAX;
 }
 
-int tls_open(struct tls *t, struct wire_bytes *rx, struct err *err) {
+int tls_decrypt_input(struct tls *t, struct wire_bytes *rx, struct err *err) {
     size_t before = rx->len, n;
     ERR_clear_error();
     for (; rx->len < rx->cap; rx->len += n) {
@@ -384,28 +388,29 @@ int tls_open(struct tls *t, struct wire_bytes *rx, struct err *err) {
         if (r != 1) n = 0;
         int why = r == 1 ? SSL_ERROR_NONE : SSL_get_error(t->ssl, r);
         bool idle = why == SSL_ERROR_WANT_READ && bytes_left(&t->in) > 0; /* more records follow */
-        if ((idle || r == 1) && !is_within_idle_limit(t, n))
+        if ((idle || r == 1) && !is_within_empty_record_limit(t, n))
             return err_say(err, -EPROTO, "the peer requests too many TLS key updates");
         if (idle || r == 1) continue;
         t->dry = why == SSL_ERROR_WANT_READ;
         if (t->dry || rx->len > before) break; /* deliver data received before an error */
         if (why == SSL_ERROR_ZERO_RETURN) return err_say(err, -ECONNRESET, "closed by the peer");
-        return explain(t->ssl, err);
+        return translate_openssl_error(t->ssl, err);
     }
     return rx->len > before;
 }
 
-int tls_seal(struct tls *t, struct wire_bytes *plain) {
+int tls_encrypt_output(struct tls *t, struct wire_bytes *plain) {
     size_t n = bytes_left(plain), done;
     if (n == 0) return 0;
     if (n > SEAL_MAX) n = SEAL_MAX;
     ERR_clear_error();
-    if (SSL_write_ex(t->ssl, plain->p + plain->at, n, &done) != 1) return explain(t->ssl, NULL);
+    if (SSL_write_ex(t->ssl, plain->p + plain->at, n, &done) != 1)
+        return translate_openssl_error(t->ssl, NULL);
     plain->at += done;
     return 0;
 }
 
-void tls_end(struct tls *t) {
+void tls_send_close_notify(struct tls *t) {
     (void) SSL_shutdown(t->ssl); /* best-effort close_notify */
     ERR_clear_error();
 }

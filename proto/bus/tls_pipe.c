@@ -42,21 +42,21 @@ static int send_buffered(const struct side *s, struct wire_bytes *b) {
     return 0;
 }
 
-static bool wants_outer(const struct tls_pipe *p) {
+static bool should_read_tls_socket(const struct tls_pipe *p) {
     return !p->outer.ended && (!p->tls->up || (p->tls->dry && !bytes_left(&p->up)));
 }
 
-static bool wants_inner(const struct tls_pipe *p) {
+static bool should_read_worker_socket(const struct tls_pipe *p) {
     return p->inner.fd >= 0 && !p->inner.ended && !bytes_left(&p->tls->out);
 }
 
-static int read_outer(struct tls_pipe *p) {
+static int read_tls_socket(struct tls_pipe *p) {
     uint8_t block[BLOCK];
     ssize_t n = recv(p->outer.fd, block, sizeof block, 0);
     if (n < 0) return errno == EAGAIN || errno == EINTR ? 0 : -errno;
     p->outer.ended = n == 0;
     if (n == 0) return 0;
-    uint8_t *to = bytes_append(&p->tls->in, (size_t) n);
+    uint8_t *to = bytes_append_uninitialized(&p->tls->in, (size_t) n);
     if (!to) return -ENOMEM;
     memcpy(to, block, (size_t) n);
     p->tls->dry = false;
@@ -81,11 +81,11 @@ static int continue_handshake(struct tls_pipe *p) {
 
 /* Forwards until the worker's socket is full or no data is left. A send error is not fatal: the
  * worker may have responded and closed, and that response must still be delivered. */
-static int forward_to_inner(struct tls_pipe *p) {
+static int decrypt_to_worker(struct tls_pipe *p) {
     while (!p->shut) {
         p->shut = send_buffered(&p->inner, &p->up) < 0;
         if (p->shut || bytes_left(&p->up)) break;
-        int r = p->tls->dry ? 0 : tls_open(p->tls, &p->up, NULL);
+        int r = p->tls->dry ? 0 : tls_decrypt_input(p->tls, &p->up, NULL);
         if (r > 0) continue;
         if (r < 0 && r != -ECONNRESET) return r;
         if (r == 0 && !p->outer.ended) return 0;
@@ -96,13 +96,14 @@ static int forward_to_inner(struct tls_pipe *p) {
     return 0;
 }
 
-static int forward_to_outer(struct tls_pipe *p) {
+static int encrypt_from_worker(struct tls_pipe *p) {
     uint8_t block[BLOCK];
     ssize_t n = recv(p->inner.fd, block, sizeof block, 0);
     if (n < 0 && (errno == EAGAIN || errno == EINTR)) return 0;
     p->inner.ended = n <= 0;
-    if (n > 0) return tls_seal(p->tls, &(struct wire_bytes){.p = block, .len = (size_t) n});
-    tls_end(p->tls);
+    if (n > 0)
+        return tls_encrypt_output(p->tls, &(struct wire_bytes){.p = block, .len = (size_t) n});
+    tls_send_close_notify(p->tls);
     return 0;
 }
 
@@ -111,11 +112,11 @@ static void update_poll(struct side *s, bool reads, bool writes) {
     if (s->fd >= 0) (void) uv_poll_start(&s->poll, events, on_ready); /* the only poller */
 }
 
-static int step(struct tls_pipe *p) {
-    int r = wants_outer(p) ? read_outer(p) : 0;
+static int relay_both_directions(struct tls_pipe *p) {
+    int r = should_read_tls_socket(p) ? read_tls_socket(p) : 0;
     if (r == 0 && !p->tls->up) r = continue_handshake(p);
-    if (r == 0 && p->tls->up) r = forward_to_inner(p);
-    if (r == 0 && wants_inner(p)) r = forward_to_outer(p);
+    if (r == 0 && p->tls->up) r = decrypt_to_worker(p);
+    if (r == 0 && should_read_worker_socket(p)) r = encrypt_from_worker(p);
     int sent = send_buffered(&p->outer, &p->tls->out); /* also on error, to send the alert */
     return r < 0 ? r : sent;
 }
@@ -124,12 +125,12 @@ static void on_ready(uv_poll_t *h, int status, int events) {
     struct tls_pipe *p = h->data;
     (void) events;
     bool broken = status < 0 && h == &p->outer.poll;
-    if (broken || step(p) < 0 || (p->inner.ended && !bytes_left(&p->tls->out))) {
+    if (broken || relay_both_directions(p) < 0 || (p->inner.ended && !bytes_left(&p->tls->out))) {
         p->ops->over(p->ctx);
         return;
     }
-    update_poll(&p->outer, wants_outer(p), bytes_left(&p->tls->out) > 0);
-    update_poll(&p->inner, wants_inner(p), !p->shut && bytes_left(&p->up) > 0);
+    update_poll(&p->outer, should_read_tls_socket(p), bytes_left(&p->tls->out) > 0);
+    update_poll(&p->inner, should_read_worker_socket(p), !p->shut && bytes_left(&p->up) > 0);
 }
 
 static void pipe_free(struct tls_pipe *p) {
@@ -140,7 +141,7 @@ static void pipe_free(struct tls_pipe *p) {
 }
 
 /* Returns the peer's IPv4 address or IPv6 /64 prefix, or 0 if unknown. */
-static uint64_t sender_of(int fd) {
+static uint64_t peer_address_key(int fd) {
     union {
         struct sockaddr any;
         struct sockaddr_in v4;
@@ -154,7 +155,7 @@ static uint64_t sender_of(int fd) {
     return halves[0] ? halves[0] : halves[1]; /* the latter: IPv4-mapped */
 }
 
-void *tls_pipe_victim(struct tls_pipe *const *pipes, size_t n) {
+void *tls_pipe_choose_to_evict(struct tls_pipe *const *pipes, size_t n) {
     size_t first = 0, most = 0;
     for (size_t i = 0; n - i > most; i++) {
         size_t count = 0;
@@ -176,7 +177,7 @@ struct tls_pipe *tls_pipe_new(uv_loop_t *loop, const struct tls_contexts *c, int
     p->ops = ops;
     p->ctx = ctx;
     p->outer.fd = fd;
-    p->sender = sender_of(fd);
+    p->sender = peer_address_key(fd);
     p->inner.fd = -1;
     p->up = (struct wire_bytes){.p = p->up_bytes, .cap = sizeof p->up_bytes};
     p->tls = tls_new(c, true);

@@ -25,7 +25,7 @@ struct tls_pipe *tls_pipe_new(uv_loop_t *loop, const struct tls_contexts *c, int
 /* True if the inner socket has closed and only unread output keeps the pipe open. */
 bool tls_pipe_is_draining(const struct tls_pipe *p);
 /* Of N handshakes sorted oldest first, picks the oldest from the busiest address for eviction. Returns its CTX. */
-void *tls_pipe_victim(struct tls_pipe *const *pipes, size_t n);
+void *tls_pipe_choose_to_evict(struct tls_pipe *const *pipes, size_t n);
 void tls_pipe_close(struct tls_pipe *p); /* no callback follows */
 
 #endif

@@ -36,15 +36,15 @@ struct tunnel {
     bool heard_eof, heard_reset, shut;
 };
 
-static void advance(struct tunnel *t);
+static void resume_io_or_close(struct tunnel *t);
 
-static void reset_at_close(int fd) {
+static void enable_tcp_reset_on_close(int fd) {
     const struct linger at_once = {.l_onoff = 1};
     (void) setsockopt(fd, SOL_SOCKET, SO_LINGER, &at_once, sizeof at_once); /* best effort */
 }
 
 void tunnel_reset_socket(int *fd) {
-    if (*fd >= 0) reset_at_close(*fd);
+    if (*fd >= 0) enable_tcp_reset_on_close(*fd);
     fd_close(fd);
 }
 
@@ -69,7 +69,7 @@ static bool is_closing(const struct tunnel *t) {
 static void close_socket(struct tunnel *t, bool reset) {
     int fd;
     if (is_closing(t)) return;
-    if (reset && uv_fileno((uv_handle_t *) &t->tcp, &fd) == 0) reset_at_close(fd);
+    if (reset && uv_fileno((uv_handle_t *) &t->tcp, &fd) == 0) enable_tcp_reset_on_close(fd);
     uv_close((uv_handle_t *) &t->tcp, on_socket_closed);
 }
 
@@ -78,7 +78,7 @@ static void fail_tunnel(struct tunnel *t, int code, const char *why) {
     close_socket(t, true);
 }
 
-void tunnel_count(struct tunnel *t, uint64_t *counter) {
+void tunnel_set_byte_counter(struct tunnel *t, uint64_t *counter) {
     t->counter = counter;
 }
 
@@ -91,7 +91,7 @@ void tunnel_abort(struct tunnel *t) {
 
 /* Checks for space before every read, because other streams share the connection's queue. */
 static void on_alloc(uv_handle_t *h, size_t wanted, uv_buf_t *ret) {
-    static char piece[TUNNEL_PIECE]; /* [loop]: sent before the next is read */
+    static char piece[TUNNEL_PIECE]; /* [loop]: each piece is sent before the next is read */
     struct tunnel *t = h->data;
     (void) wanted;
     *ret = uv_buf_init(piece, bus_may_send(t->stream, TUNNEL_MESSAGE) ? sizeof piece : 0);
@@ -119,7 +119,7 @@ static void on_read(uv_stream_t *tcp, ssize_t n, const uv_buf_t *piece) {
     if (n == UV_ENOBUFS) return; /* resumed by on_writable() */
     t->read_all = true;
     t->broken |= n != UV_EOF || has_error(t);
-    advance(t);
+    resume_io_or_close(t);
 }
 
 static void send_eof(struct tunnel *t) {
@@ -143,7 +143,7 @@ static void resume_reading(struct tunnel *t) {
 
 /* --- to the socket ---------------------------------------------------------------------------- */
 
-static void release_bytes(struct tunnel *t, struct tunnel_bytes *b) {
+static void free_buffer_and_return_credit(struct tunnel *t, struct tunnel_bytes *b) {
     if (t->stream) bus_consumed(t->stream, b->credit);
     buf_fini(&b->buf);
     buf_init(&b->buf, 2 * BUS_WINDOW);
@@ -153,8 +153,8 @@ static void release_bytes(struct tunnel *t, struct tunnel_bytes *b) {
 static void on_written(uv_write_t *w, int status) {
     struct tunnel *t = w->handle->data;
     t->broken |= status < 0;
-    release_bytes(t, &t->writing);
-    advance(t);
+    free_buffer_and_return_credit(t, &t->writing);
+    resume_io_or_close(t);
 }
 
 static void resume_writing(struct tunnel *t) {
@@ -168,7 +168,7 @@ static void resume_writing(struct tunnel *t) {
         if (!t->broken && uv_write(&t->write, (uv_stream_t *) &t->tcp, &all, 1, on_written) == 0)
             return;
         t->broken = true;
-        release_bytes(t, &t->writing);
+        free_buffer_and_return_credit(t, &t->writing);
     }
     if (!t->heard_eof || t->shut) return;
     t->shut = true;
@@ -176,7 +176,7 @@ static void resume_writing(struct tunnel *t) {
         (void) shutdown(fd, SHUT_WR); /* the next read reports errors */
 }
 
-static void advance(struct tunnel *t) {
+static void resume_io_or_close(struct tunnel *t) {
     if (is_closing(t)) return;
     resume_writing(t);
     if (t->stream && !t->heard_reset) resume_reading(t);
@@ -211,7 +211,7 @@ static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t
         if (m->reset) handle_peer_reset(t);
     }
     arena_fini(&a);
-    advance(t);
+    resume_io_or_close(t);
 }
 
 /* The peer normally ends the stream after EOF in both directions. An earlier end is a reset. */
@@ -219,12 +219,12 @@ static void on_end(void *ctx, struct bus_stream *s) {
     struct tunnel *t = ctx;
     (void) s;
     if (!t->heard_eof || !t->told_eof) handle_peer_reset(t);
-    advance(t);
+    resume_io_or_close(t);
 }
 
 static void on_writable(void *ctx, struct bus_stream *s) {
     (void) s;
-    advance(ctx);
+    resume_io_or_close(ctx);
 }
 
 static void on_stream_closed(void *ctx, struct bus_stream *s, const struct err *err) {
@@ -251,6 +251,6 @@ struct tunnel *tunnel_new(uv_loop_t *loop, int fd, struct bus_stream *stream, tu
     if (r < 0) fd_close(&fd);
     if (r == 0) (void) uv_tcp_nodelay(&t->tcp, 1); /* a Unix socket has no such option */
     if (r < 0) fail_tunnel(t, r, "cannot set up the socket");
-    advance(t);
+    resume_io_or_close(t);
     return t;
 }

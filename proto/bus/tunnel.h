@@ -21,7 +21,7 @@ typedef void (*tunnel_over)(void *ctx, const struct err *err);
 struct tunnel *tunnel_new(uv_loop_t *loop, int fd, struct bus_stream *stream, tunnel_over over,
                           void *ctx);
 /* Adds the bytes that are read from the socket to *COUNTER, unless that is NULL. */
-void tunnel_count(struct tunnel *t, uint64_t *counter);
+void tunnel_set_byte_counter(struct tunnel *t, uint64_t *counter);
 /* Closes without flushing. OVER follows. */
 void tunnel_abort(struct tunnel *t);
 

@@ -181,7 +181,7 @@ static void receive_into(struct wire *w, struct wire_bytes *b) {
 }
 
 static int receive_records(struct wire *w) {
-    int r = bytes_make_room(&w->tls->in, 0);
+    int r = bytes_prepare_receive_buffer(&w->tls->in, 0);
     if (r == 0) receive_into(w, &w->tls->in);
     return r;
 }
@@ -189,7 +189,7 @@ static int receive_records(struct wire *w) {
 int wire_receive(struct wire *w, size_t need) {
     if (w->receiving || w->closing) return 0;
     if (w->tls && !w->tls->up) return receive_records(w);
-    int r = bytes_make_room(&w->rx, need);
+    int r = bytes_prepare_receive_buffer(&w->rx, need);
     if (r < 0) return r;
     if (!w->tls) {
         receive_into(w, &w->rx);
@@ -204,7 +204,7 @@ int wire_receive(struct wire *w, size_t need) {
 
 static void read_records(struct wire *w) {
     struct err err = {0};
-    int r = tls_open(w->tls, &w->rx, &err);
+    int r = tls_decrypt_input(w->tls, &w->rx, &err);
     if (r == 0) r = receive_records(w);
     if (r > 0)
         w->ops->received(w->owner);
@@ -271,7 +271,7 @@ static void give_back(struct wire *w, struct wire_bytes *b) {
 uint8_t *wire_reserve(struct wire *w, size_t n) {
     if (w->pending.cap == 0) take_spare(w, &w->pending);
     size_t had = w->pending.cap;
-    uint8_t *p = bytes_append(&w->pending, n);
+    uint8_t *p = bytes_append_uninitialized(&w->pending, n);
     w->pool->held += w->pending.cap - had;
     return p;
 }
@@ -282,7 +282,7 @@ static void seal(struct wire *w) {
         w->tls->out = w->pool->spare;
         w->pool->spare = (struct wire_bytes){0};
     }
-    w->unsealed = w->tls->up && tls_seal(w->tls, &w->pending) < 0;
+    w->unsealed = w->tls->up && tls_encrypt_output(w->tls, &w->pending) < 0;
     w->out = w->tls->out;
     w->tls->out = (struct wire_bytes){0};
     w->pool->held += w->out.cap;

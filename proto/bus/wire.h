@@ -94,7 +94,7 @@ struct wire_dialer;
 must_use int wire_dialer_new(struct wire_pool *pool, const char *url, wire_made *made, void *owner,
                              struct wire_dialer **ret, struct err *err);
 void wire_dial(struct wire_dialer *d); /* MADE follows, within DIAL_MS and WIRE_SHAKE_MS */
-bool wire_dialer_is_reached(const struct wire_dialer *d); /* a handshake is under way */
+bool wire_dialer_is_handshaking(const struct wire_dialer *d); /* a handshake is under way */
 void wire_dialer_close(struct wire_dialer *d);
 
 int wire__errno(int nng); /* -EIO for unknown codes */

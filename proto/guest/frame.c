@@ -66,7 +66,7 @@ int guest_channel_next(struct guest_channel *c, const ProtobufCMessageDescriptor
     return 1;
 }
 
-int guest_channel_add(struct guest_channel *c, const ProtobufCMessage *m) {
+int guest_channel_queue_frame(struct guest_channel *c, const ProtobufCMessage *m) {
     size_t n = protobuf_c_message_get_packed_size(m);
     if (c->sent) consume(&c->out, &c->sent);
     if (n > GUEST_DOWN_MAX) return -EMSGSIZE;

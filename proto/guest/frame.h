@@ -44,7 +44,7 @@ must_use int guest_channel_next(struct guest_channel *c, const ProtobufCMessageD
                                 struct arena *a, void *ret, struct err *err);
 
 /* Queues M. -ENOBUFS: the peer is not reading. */
-must_use int guest_channel_add(struct guest_channel *c, const ProtobufCMessage *m);
+must_use int guest_channel_queue_frame(struct guest_channel *c, const ProtobufCMessage *m);
 /* Writes without blocking. Returns 0 even if output remains, or -EPIPE. */
 must_use int guest_channel_flush(struct guest_channel *c);
 static inline size_t guest_channel_pending(const struct guest_channel *c) {

@@ -37,10 +37,11 @@ struct guest_session {
 
 /* Validates a host-to-guest message. -ESRCH: its process has just exited, so drop M. -EAGAIN: input exceeds the
  * credit. -EMFILE: too many processes. Otherwise -EPROTO. The state is unchanged on failure. */
-must_use int guest_session_down(struct guest_session *s, const Orlop__GuestDown *m,
-                                struct err *err);
+must_use int guest_session_check_host_frame(struct guest_session *s, const Orlop__GuestDown *m,
+                                            struct err *err);
 /* Validates a guest-to-host message. On failure, the host terminates the micro-VM. */
-must_use int guest_session_up(struct guest_session *s, const Orlop__GuestUp *m, struct err *err);
+must_use int guest_session_check_guest_frame(struct guest_session *s, const Orlop__GuestUp *m,
+                                             struct err *err);
 
 /* NULL if no such process exists. */
 const struct guest_process *guest_session_find(const struct guest_session *s, uint64_t number);

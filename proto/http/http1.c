@@ -80,7 +80,7 @@ static int hex_value(char c) {
     return (c | 0x20) >= 'a' && (c | 0x20) <= 'f' ? (c | 0x20) - 'a' + 10 : -1;
 }
 
-static int end_framing_line(struct http1_body *b) {
+static int finish_chunk_framing_line(struct http1_body *b) {
     const bool empty = !b->line_len;
     b->line_len = 0;
     if (b->state == HTTP1_TRAILER) {
@@ -92,10 +92,10 @@ static int end_framing_line(struct http1_body *b) {
     return 0;
 }
 
-static int read_framing(struct http1_body *b, char c) {
+static int parse_chunk_framing_byte(struct http1_body *b, char c) {
     if (++b->framing > HTTP1_HEAD_MAX) return -EBADMSG;
     if (c == '\r') return 0;
-    if (c == '\n') return end_framing_line(b);
+    if (c == '\n') return finish_chunk_framing_line(b);
     b->line_len++;
     if (b->state != HTTP1_CHUNK_SIZE) return 0;
     const int digit = hex_value(c);
@@ -111,7 +111,7 @@ ssize_t http1_body_next(struct http1_body *b, const char *data, size_t len, size
     size_t at = 0;
     *ret_payload = 0;
     while (at < len && b->state >= HTTP1_CHUNK_SIZE && b->state != HTTP1_CHUNK_DATA)
-        if (read_framing(b, data[at++]) < 0) return -EBADMSG;
+        if (parse_chunk_framing_byte(b, data[at++]) < 0) return -EBADMSG;
     if (at == len || b->state == HTTP1_DONE) return (ssize_t) at;
     *ret_payload = b->state == HTTP1_UNTIL_CLOSE || b->left > len - at ? len - at : b->left;
     b->framing = 0;

@@ -39,10 +39,10 @@ static void next_nonce(uint8_t nonce[static AGE_NONCE]) {
     for (size_t i = AGE_NONCE - 2; ++nonce[i] == 0 && i > 0;) i--;
 }
 
-static bool put_passphrase(struct buf *head, const char *passphrase, const uint8_t *file_key) {
+static bool write_scrypt_stanza(struct buf *head, const char *passphrase, const uint8_t *file_key) {
     uint8_t salt[AGE_SALT], key[AGE_KEY_LEN], sealed[AGE_SEALED_KEY];
     bool ok = RAND_bytes(salt, sizeof salt) == 1 &&
-              age__stretch(passphrase, salt, AGE_SCRYPT_LOG, key) &&
+              age__scrypt_derive_key(passphrase, salt, AGE_SCRYPT_LOG, key) &&
               age__wrap(key, file_key, sealed);
     OPENSSL_cleanse(key, sizeof key);
     if (!ok) return false;
@@ -53,10 +53,11 @@ static bool put_passphrase(struct buf *head, const char *passphrase, const uint8
     return buf_putc(head, '\n') == 0;
 }
 
-static bool put_recipient(struct buf *head, const uint8_t *recipient, const uint8_t *file_key) {
+static bool write_x25519_stanza(struct buf *head, const uint8_t *recipient,
+                                const uint8_t *file_key) {
     uint8_t own[AGE_KEY_LEN], share[AGE_KEY_LEN], key[AGE_KEY_LEN], sealed[AGE_SEALED_KEY];
     bool ok = RAND_bytes(own, sizeof own) == 1 && age__public_of(own, share) &&
-              age__x25519(own, recipient, share, recipient, key) &&
+              age__x25519_derive_wrap_key(own, recipient, share, recipient, key) &&
               age__wrap(key, file_key, sealed);
     OPENSSL_cleanse(own, sizeof own);
     OPENSSL_cleanse(key, sizeof key);
@@ -71,18 +72,19 @@ static bool put_recipient(struct buf *head, const uint8_t *recipient, const uint
 static bool put_header(struct buf *head, const struct age_keys *w, const uint8_t *file_key) {
     uint8_t mac[AGE_MAC];
     buf_puts(head, intro);
-    if (w->passphrase && !put_passphrase(head, w->passphrase, file_key)) return false;
+    if (w->passphrase && !write_scrypt_stanza(head, w->passphrase, file_key)) return false;
     for (size_t i = 0; !w->passphrase && i < w->n_keys; i++)
-        if (!put_recipient(head, w->keys[i], file_key)) return false;
-    if (buf_puts(head, "---") < 0 || !age__mac_of(file_key, head->data, head->len, mac))
+        if (!write_x25519_stanza(head, w->keys[i], file_key)) return false;
+    if (buf_puts(head, "---") < 0 || !age__header_mac(file_key, head->data, head->len, mac))
         return false;
     buf_putc(head, ' ');
     age__put_base64(head, mac, sizeof mac);
     return buf_putc(head, '\n') == 0;
 }
 
-int age_begin(const struct age_keys *w, int (*out)(void *ctx, const uint8_t *data, size_t len),
-              void *ctx, struct age **ret, struct err *err) {
+int age_encrypt_begin(const struct age_keys *w,
+                      int (*out)(void *ctx, const uint8_t *data, size_t len), void *ctx,
+                      struct age **ret, struct err *err) {
     uint8_t file_key[AGE_FILE_KEY], nonce[AGE_SALT];
     struct buf head;
     struct age *a = mem_zalloc(sizeof *a);
@@ -115,7 +117,7 @@ static int flush_chunk(struct age *a, bool last) {
     return r;
 }
 
-int age_add(struct age *a, const uint8_t *data, size_t len) {
+int age_encrypt_update(struct age *a, const uint8_t *data, size_t len) {
     while (len) {
         int r = a->n == CHUNK ? flush_chunk(a, false) : 0;
         if (r < 0) return r;
@@ -128,7 +130,7 @@ int age_add(struct age *a, const uint8_t *data, size_t len) {
     return 0;
 }
 
-int age_end(struct age *a) {
+int age_encrypt_finish(struct age *a) {
     return flush_chunk(a, true);
 }
 
@@ -161,7 +163,7 @@ static bool has_prefix(const char *line, size_t len, const char *with) {
     return len >= n && memcmp(line, with, n) == 0;
 }
 
-static bool skip_intro(const uint8_t *data, size_t len, struct lines *ret) {
+static bool skip_version_line(const uint8_t *data, size_t len, struct lines *ret) {
     ret->at = (const char *) data;
     ret->end = ret->at + len;
     if (!has_prefix(ret->at, len, intro)) return false;
@@ -169,9 +171,9 @@ static bool skip_intro(const uint8_t *data, size_t len, struct lines *ret) {
     return true;
 }
 
-enum age_lock age_detect(const uint8_t *data, size_t len) {
+enum age_lock age_detect_encryption(const uint8_t *data, size_t len) {
     struct lines l;
-    if (!skip_intro(data, len, &l)) return AGE_OPEN;
+    if (!skip_version_line(data, len, &l)) return AGE_OPEN;
     return has_prefix(l.at, (size_t) (l.end - l.at), "-> scrypt ") ? AGE_PASSPHRASE : AGE_KEY;
 }
 
@@ -186,7 +188,7 @@ static bool try_passphrase(const char *args, size_t len, const uint8_t *sealed, 
     memcpy(number, args + SALT_TEXT + 1, len - SALT_TEXT - 1);
     bool ok = age__get_base64(args, SALT_TEXT, salt, sizeof salt) &&
               str_to_u32(number, SCRYPT_LOG_MAX, &log) == 0 && log > 0 &&
-              age__stretch(pass, salt, log, key) && age__unwrap(key, sealed, file_key);
+              age__scrypt_derive_key(pass, salt, log, key) && age__unwrap(key, sealed, file_key);
     OPENSSL_cleanse(key, sizeof key);
     return ok;
 }
@@ -197,7 +199,8 @@ static bool try_keys(const char *args, size_t len, const uint8_t *sealed, const 
     bool ok = false;
     if (!age__get_base64(args, len, share, sizeof share)) return false;
     for (size_t i = 0; i < w->n_keys && !ok; i++)
-        ok = age__public_of(w->keys[i], own) && age__x25519(w->keys[i], share, share, own, key) &&
+        ok = age__public_of(w->keys[i], own) &&
+             age__x25519_derive_wrap_key(w->keys[i], share, share, own, key) &&
              age__unwrap(key, sealed, file_key);
     OPENSSL_cleanse(key, sizeof key);
     return ok;
@@ -225,7 +228,7 @@ static bool read_stanza(struct lines *l, const char *line, size_t len, const str
     return true;
 }
 
-static int damaged(struct err *err) {
+static int damaged_file_error(struct err *err) {
     return err_say(err, -EBADMSG, "the file is damaged, truncated or modified");
 }
 
@@ -237,21 +240,22 @@ static int read_header(struct lines *l, const char *begin, const struct age_keys
     bool opened = false, has_scrypt = false;
     uint8_t want[AGE_MAC], mac[AGE_MAC];
     for (bool first = true;; first = false) {
-        if (!next_line(l, &line, &len) || l->at - begin > HEADER_MAX) return damaged(err);
+        if (!next_line(l, &line, &len) || l->at - begin > HEADER_MAX)
+            return damaged_file_error(err);
         if (has_prefix(line, len, "---")) break;
         /* The format requires scrypt to be the only stanza. Each attempt can take seconds. */
         has_scrypt |= has_prefix(line, len, "-> scrypt ");
-        if (has_scrypt && !first) return damaged(err);
-        if (!read_stanza(l, line, len, w, file_key, &opened)) return damaged(err);
+        if (has_scrypt && !first) return damaged_file_error(err);
+        if (!read_stanza(l, line, len, w, file_key, &opened)) return damaged_file_error(err);
     }
     if (!opened)
         return err_say(err, -EACCES,
                        w->passphrase ? "the passphrase is wrong"
                                      : "the file is encrypted for another key");
     if (len < 4 || line[3] != ' ' || !age__get_base64(line + 4, len - 4, want, sizeof want) ||
-        !age__mac_of(file_key, begin, (size_t) (line + 3 - begin), mac) ||
+        !age__header_mac(file_key, begin, (size_t) (line + 3 - begin), mac) ||
         CRYPTO_memcmp(mac, want, sizeof mac) != 0)
-        return damaged(err);
+        return damaged_file_error(err);
     return 0;
 }
 
@@ -281,7 +285,7 @@ static int decrypt_payload(struct lines l, const uint8_t *file_key, uint8_t **re
     uint8_t key[AGE_KEY_LEN];
     size_t left = (size_t) (l.end - l.at);
     const uint8_t *body = (const uint8_t *) l.at;
-    if (left < AGE_SALT + AGE_TAG) return damaged(err);
+    if (left < AGE_SALT + AGE_TAG) return damaged_file_error(err);
     uint8_t *out = mem_alloc(left);
     if (!out) return err_set(err, -ENOMEM, "decrypt");
     bool ok = age__hkdf(file_key, AGE_FILE_KEY, body, AGE_SALT, "payload", key) &&
@@ -290,17 +294,17 @@ static int decrypt_payload(struct lines l, const uint8_t *file_key, uint8_t **re
     if (!ok) {
         OPENSSL_cleanse(out, left);
         mem_free(out);
-        return damaged(err);
+        return damaged_file_error(err);
     }
     *ret = out;
     return 0;
 }
 
-int age_open(const uint8_t *data, size_t len, const struct age_keys *w, uint8_t **ret,
-             size_t *ret_len, struct err *err) {
+int age_decrypt(const uint8_t *data, size_t len, const struct age_keys *w, uint8_t **ret,
+                size_t *ret_len, struct err *err) {
     struct lines l;
     uint8_t file_key[AGE_FILE_KEY];
-    if (!skip_intro(data, len, &l)) return damaged(err);
+    if (!skip_version_line(data, len, &l)) return damaged_file_error(err);
     int r = read_header(&l, (const char *) data, w, file_key, err);
     if (r == 0) r = decrypt_payload(l, file_key, ret, ret_len, err);
     OPENSSL_cleanse(file_key, sizeof file_key);

@@ -20,29 +20,30 @@ struct age_keys {
     size_t n_keys;
 };
 /* Add a public key ("age1...") or a private key ("AGE-SECRET-KEY-1..."). -EINVAL, -ENOSPC. */
-must_use int age_add_public(struct age_keys *w, const char *text, struct err *err);
-must_use int age_add_private(struct age_keys *w, const char *text, struct err *err);
+must_use int age_add_public_key(struct age_keys *w, const char *text, struct err *err);
+must_use int age_add_private_key(struct age_keys *w, const char *text, struct err *err);
 
 enum { AGE_TEXT_MAX = 80 };
 /* Prints SECRET and its public key as age-keygen does. False: out of memory. */
-must_use bool age_print_keys(const uint8_t secret[static AGE_KEY_LEN],
-                             char private_key[static AGE_TEXT_MAX],
-                             char public_key[static AGE_TEXT_MAX]);
+must_use bool age_format_key_pair(const uint8_t secret[static AGE_KEY_LEN],
+                                  char private_key[static AGE_TEXT_MAX],
+                                  char public_key[static AGE_TEXT_MAX]);
 
 struct age; /* streaming encryptor */
 
 /* These functions call OUT synchronously with the ciphertext. A negative return value aborts. */
-must_use int age_begin(const struct age_keys *w,
-                       int (*out)(void *ctx, const uint8_t *data, size_t len), void *ctx,
-                       struct age **ret, struct err *err);
-must_use int age_add(struct age *a, const uint8_t *data, size_t len);
-must_use int age_end(struct age *a); /* without it the file cannot be opened */
-void age_free(struct age *a);        /* NULL allowed */
+must_use int age_encrypt_begin(const struct age_keys *w,
+                               int (*out)(void *ctx, const uint8_t *data, size_t len), void *ctx,
+                               struct age **ret, struct err *err);
+must_use int age_encrypt_update(struct age *a, const uint8_t *data, size_t len);
+must_use int age_encrypt_finish(struct age *a); /* without it the file cannot be opened */
+void age_free(struct age *a);                   /* NULL allowed */
 
 enum age_lock { AGE_OPEN = 0, AGE_PASSPHRASE, AGE_KEY };
-enum age_lock age_detect(const uint8_t *data, size_t len); /* AGE_OPEN: not an age file */
+enum age_lock age_detect_encryption(const uint8_t *data,
+                                    size_t len); /* AGE_OPEN: not an age file */
 /* Decrypts a whole file. -EACCES: wrong key or passphrase; -EBADMSG: modified or truncated. Free *RET with mem_free. */
-must_use int age_open(const uint8_t *data, size_t len, const struct age_keys *w, uint8_t **ret,
-                      size_t *ret_len, struct err *err);
+must_use int age_decrypt(const uint8_t *data, size_t len, const struct age_keys *w, uint8_t **ret,
+                         size_t *ret_len, struct err *err);
 
 #endif

@@ -68,8 +68,8 @@ bool age__unwrap(const uint8_t *key, const uint8_t *sealed, uint8_t *ret) {
     return ok;
 }
 
-bool age__stretch(const char *passphrase, const uint8_t salt[static AGE_SALT], unsigned log,
-                  uint8_t ret[static AGE_KEY_LEN]) {
+bool age__scrypt_derive_key(const char *passphrase, const uint8_t salt[static AGE_SALT],
+                            unsigned log, uint8_t ret[static AGE_KEY_LEN]) {
     uint8_t all[sizeof for_scrypt - 1 + AGE_SALT];
     memcpy(all, for_scrypt, sizeof for_scrypt - 1);
     memcpy(all + sizeof for_scrypt - 1, salt, AGE_SALT);
@@ -100,8 +100,8 @@ static bool derive_shared_secret(const uint8_t *secret, const uint8_t *other,
     return ok;
 }
 
-bool age__x25519(const uint8_t *secret, const uint8_t *other, const uint8_t *share,
-                 const uint8_t *recipient, uint8_t ret[static AGE_KEY_LEN]) {
+bool age__x25519_derive_wrap_key(const uint8_t *secret, const uint8_t *other, const uint8_t *share,
+                                 const uint8_t *recipient, uint8_t ret[static AGE_KEY_LEN]) {
     uint8_t common[AGE_KEY_LEN], salt[2 * AGE_KEY_LEN];
     memcpy(salt, share, AGE_KEY_LEN);
     memcpy(salt + AGE_KEY_LEN, recipient, AGE_KEY_LEN);
@@ -111,8 +111,8 @@ bool age__x25519(const uint8_t *secret, const uint8_t *other, const uint8_t *sha
     return ok;
 }
 
-bool age__mac_of(const uint8_t *file_key, const char *head, size_t len,
-                 uint8_t ret[static AGE_MAC]) {
+bool age__header_mac(const uint8_t *file_key, const char *head, size_t len,
+                     uint8_t ret[static AGE_MAC]) {
     uint8_t key[AGE_KEY_LEN];
     unsigned n;
     return age__hkdf(file_key, AGE_FILE_KEY, NULL, 0, "header", key) &&

@@ -31,14 +31,14 @@ bool age__unseal(EVP_CIPHER_CTX *c, const uint8_t *key, const uint8_t *nonce, co
 bool age__wrap(const uint8_t *key, const uint8_t *file_key, uint8_t *ret);
 bool age__unwrap(const uint8_t *key, const uint8_t *sealed, uint8_t *ret);
 /* Derives a key with scrypt, at a cost of 2^LOG. */
-bool age__stretch(const char *passphrase, const uint8_t salt[static AGE_SALT], unsigned log,
-                  uint8_t ret[static AGE_KEY_LEN]);
+bool age__scrypt_derive_key(const char *passphrase, const uint8_t salt[static AGE_SALT],
+                            unsigned log, uint8_t ret[static AGE_KEY_LEN]);
 bool age__public_of(const uint8_t *secret, uint8_t ret[static AGE_KEY_LEN]);
 /* Derives the wrapping key. SECRET is the ephemeral or the recipient's private key; SHARE and RECIPIENT are public. */
-bool age__x25519(const uint8_t *secret, const uint8_t *other, const uint8_t *share,
-                 const uint8_t *recipient, uint8_t ret[static AGE_KEY_LEN]);
-bool age__mac_of(const uint8_t *file_key, const char *head, size_t len,
-                 uint8_t ret[static AGE_MAC]);
+bool age__x25519_derive_wrap_key(const uint8_t *secret, const uint8_t *other, const uint8_t *share,
+                                 const uint8_t *recipient, uint8_t ret[static AGE_KEY_LEN]);
+bool age__header_mac(const uint8_t *file_key, const char *head, size_t len,
+                     uint8_t ret[static AGE_MAC]);
 
 /* --- age_text.c --- */
 

@@ -69,8 +69,9 @@ static void encode_key(const uint8_t *key, const char *prefix, char ret[static A
     *to = '\0';
 }
 
-bool age_print_keys(const uint8_t secret[static AGE_KEY_LEN], char private_key[static AGE_TEXT_MAX],
-                    char public_key[static AGE_TEXT_MAX]) {
+bool age_format_key_pair(const uint8_t secret[static AGE_KEY_LEN],
+                         char private_key[static AGE_TEXT_MAX],
+                         char public_key[static AGE_TEXT_MAX]) {
     uint8_t key[AGE_KEY_LEN];
     if (!age__public_of(secret, key)) return false;
     encode_key(key, "age", public_key);
@@ -101,7 +102,7 @@ static bool decode_key(const char *text, const char *prefix, bool upper, uint8_t
     return sum == 1 && (bits & ((1u << have) - 1)) == 0;
 }
 
-int age_add_public(struct age_keys *w, const char *text, struct err *err) {
+int age_add_public_key(struct age_keys *w, const char *text, struct err *err) {
     if (w->n_keys == AGE_KEYS_MAX)
         return err_say(err, -ENOSPC, "a file can be encrypted for at most %d keys", AGE_KEYS_MAX);
     if (strncasecmp(text, "age-secret-key-", 15) == 0) /* never echo a private key */
@@ -115,7 +116,7 @@ int age_add_public(struct age_keys *w, const char *text, struct err *err) {
     return 0;
 }
 
-int age_add_private(struct age_keys *w, const char *text, struct err *err) {
+int age_add_private_key(struct age_keys *w, const char *text, struct err *err) {
     if (w->n_keys == AGE_KEYS_MAX)
         return err_say(err, -ENOSPC, "at most %d keys are tried", AGE_KEYS_MAX);
     if (!decode_key(text, "age-secret-key-", true, w->keys[w->n_keys]))

@@ -40,16 +40,16 @@ static BIO *pem_reader(const char *pem) {
 
 /* Explicit curve parameters contain a field type OID under 1.2.840.10045.1. An OID has only one
  * encoding, even in BER, so a byte search finds it. */
-bool cert__has_own_curve(const uint8_t *der, size_t len) {
+bool cert__has_explicit_curve_params(const uint8_t *der, size_t len) {
     static const uint8_t field_type[] = {0x2a, 0x86, 0x48, 0xce, 0x3d, 0x01};
     return memmem(der, len, field_type, sizeof field_type) != NULL;
 }
 
-void *cert__read_foreign(BIO *in, const char *kind, const ASN1_ITEM *item) {
+void *cert__read_untrusted_pem(BIO *in, const char *kind, const ASN1_ITEM *item) {
     uint8_t *der = NULL;
     long len = 0;
     bool good = in && PEM_bytes_read_bio(&der, &len, NULL, kind, in, no_password, NULL) == 1 &&
-                !cert__has_own_curve(der, (size_t) len);
+                !cert__has_explicit_curve_params(der, (size_t) len);
     const uint8_t *at = der;
     void *value = good ? ASN1_item_d2i(NULL, &at, len, item) : NULL;
     OPENSSL_free(der);
@@ -113,7 +113,7 @@ int cert_new_key(char **ret_key, struct err *err) {
     return k ? cert__write_key(k, ret_key, err) : openssl_error(err, "generate a key");
 }
 
-void cert_forget_key(char *key) {
+void cert_wipe_and_free_key(char *key) {
     if (key) OPENSSL_cleanse(key, strlen(key));
     mem_free(key);
 }
@@ -155,7 +155,7 @@ static X509 *new_leaf_cert(EVP_PKEY *subject_key, int64_t now_s, unsigned days) 
     return new_cert_between(subject_key, now_s - CERT_EARLY_S, now_s + (int64_t) days * 86400);
 }
 
-/* Nothing renews a CA, so it must not depend on the clock of the day on which it was made. */
+/* A CA certificate is never renewed, so its validity must not depend on the clock at its creation. */
 static X509 *new_ca_cert(EVP_PKEY *subject_key) {
     static const int64_t no_expiry_s = INT64_C(253402300799); /* RFC 5280, 4.1.2.5 */
     return new_cert_between(subject_key, 0, no_expiry_s);
@@ -199,7 +199,7 @@ int cert_cross_sign(const char *cert, const char *by_cert, const char *by_key, c
     return write_cert(x, ret_cert, err);
 }
 
-int cert_request(const char *key, char **ret_request, struct err *err) {
+int cert_create_csr(const char *key, char **ret_request, struct err *err) {
     auto_key EVP_PKEY *k = cert__parse_key(key);
     if (!k)
         return err_say(err, -EBADMSG, "cannot create a certificate request: the key is damaged");
@@ -211,9 +211,10 @@ int cert_request(const char *key, char **ret_request, struct err *err) {
 }
 
 /* Returns REQUEST's public key, or NULL unless it is P-256 and the signature proves possession. */
-static EVP_PKEY *key_of_request(const char *request) {
+static EVP_PKEY *verified_csr_public_key(const char *request) {
     BIO *in = pem_reader(request);
-    auto_req X509_REQ *r = cert__read_foreign(in, PEM_STRING_X509_REQ, ASN1_ITEM_rptr(X509_REQ));
+    auto_req X509_REQ *r =
+        cert__read_untrusted_pem(in, PEM_STRING_X509_REQ, ASN1_ITEM_rptr(X509_REQ));
     BIO_free(in);
     EVP_PKEY *k = r ? X509_REQ_get_pubkey(r) : NULL;
     char group[32] = "";
@@ -233,7 +234,7 @@ static const char *ext_key_usage_of(enum role role) {
 int cert_issue(const char *ca_cert, const char *ca_key, const char *request,
                const struct cert_grant *grant, char **ret_cert, struct err *err) {
     auto_x509 X509 *ca = cert__parse(ca_cert);
-    auto_key EVP_PKEY *ca_k = cert__parse_key(ca_key), *k = key_of_request(request);
+    auto_key EVP_PKEY *ca_k = cert__parse_key(ca_key), *k = verified_csr_public_key(request);
     if (!ca || !ca_k) return err_say(err, -EIO, "cannot sign a certificate: the CA is damaged");
     if (!k) return err_say(err, -EBADMSG, "the request for a certificate is malformed");
     auto_x509 X509 *x = new_leaf_cert(k, grant->now_s, grant->days);
@@ -319,21 +320,22 @@ bool cert_is_past_half_life(const struct cert_info *info, int64_t now_s) {
     return now_s > info->from_s + (info->until_s - info->from_s) / 2;
 }
 
-int cert_pin(const char *pem, uint8_t ret[static CERT_PIN_LEN], struct err *err) {
+int cert_pem_fingerprint(const char *pem, uint8_t ret[static CERT_PIN_LEN], struct err *err) {
     auto_x509 X509 *x = cert__parse(pem);
-    if (!x || !cert__pin(x, ret)) return err_say(err, -EBADMSG, "the certificate is damaged");
+    if (!x || !cert__fingerprint(x, ret))
+        return err_say(err, -EBADMSG, "the certificate is damaged");
     return 0;
 }
 
-bool cert__pin(const X509 *x, uint8_t ret[static CERT_PIN_LEN]) {
+bool cert__fingerprint(const X509 *x, uint8_t ret[static CERT_PIN_LEN]) {
     uint8_t digest[EVP_MAX_MD_SIZE];
     if (X509_digest(x, EVP_sha256(), digest, NULL) != 1) return false;
     memcpy(ret, digest, CERT_PIN_LEN);
     return true;
 }
 
-int cert_request_key(const char *request, uint8_t ret[static CERT_KEY_LEN], struct err *err) {
-    auto_key EVP_PKEY *k = key_of_request(request);
+int cert_csr_key_hash(const char *request, uint8_t ret[static CERT_KEY_LEN], struct err *err) {
+    auto_key EVP_PKEY *k = verified_csr_public_key(request);
     return hash_key(k, ret) ? 0
                             : err_say(err, -EBADMSG, "the request for a certificate is malformed");
 }

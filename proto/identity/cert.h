@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* The cluster CA: EC P-256 keys, signing requests and certificates, as PEM. A certificate carries a name (CN) and a
  * role (OU); only the public key is taken from a request.
- * Thread-safe and non-blocking. The caller frees results with mem_free, and keys with cert_forget_key. */
+ * Thread-safe and non-blocking. The caller frees results with mem_free, and keys with cert_wipe_and_free_key. */
 #ifndef ORLOP_PROTO_IDENTITY_CERT_H
 #define ORLOP_PROTO_IDENTITY_CERT_H
 
@@ -22,7 +22,7 @@ enum {
 };
 
 must_use int cert_new_key(char **ret_key, struct err *err);
-void cert_forget_key(char *key); /* wipes and frees; NULL allowed */
+void cert_wipe_and_free_key(char *key); /* wipes and frees; NULL allowed */
 
 /* Creates a self-signed CA with a unique name, valid at any date. */
 must_use int cert_new_ca(const char *key, char **ret_cert, struct err *err);
@@ -31,7 +31,7 @@ must_use int cert_cross_sign(const char *cert, const char *by_cert, const char *
                              char **ret_cert, struct err *err);
 
 /* Creates a certificate signing request for KEY. */
-must_use int cert_request(const char *key, char **ret_request, struct err *err);
+must_use int cert_create_csr(const char *key, char **ret_request, struct err *err);
 
 struct cert_grant {
     enum role role;
@@ -61,9 +61,10 @@ struct cert_info {
 must_use int cert_inspect(const char *pem, struct cert_info *ret, struct err *err);
 bool cert_is_past_half_life(const struct cert_info *info, int64_t now_s);
 /* Computes the fingerprint of the first certificate in PEM, as used in join tokens. */
-must_use int cert_pin(const char *pem, uint8_t ret[static CERT_PIN_LEN], struct err *err);
+must_use int cert_pem_fingerprint(const char *pem, uint8_t ret[static CERT_PIN_LEN],
+                                  struct err *err);
 /* Hashes the public key of REQUEST. -EBADMSG as for cert_issue. */
-must_use int cert_request_key(const char *request, uint8_t ret[static CERT_KEY_LEN],
-                              struct err *err);
+must_use int cert_csr_key_hash(const char *request, uint8_t ret[static CERT_KEY_LEN],
+                               struct err *err);
 
 #endif

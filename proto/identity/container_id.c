@@ -22,7 +22,7 @@ const char *container_id_of(const char *root, char buf[static CONTAINER_ID_MAX])
     return buf;
 }
 
-uint16_t container_id_head(const char *root) {
+uint16_t container_id_first_16_bits(const char *root) {
     unsigned char digest[SHA256_DIGEST_LENGTH];
     digest_of(root, digest);
     return (uint16_t) (digest[0] << 8 | digest[1]);

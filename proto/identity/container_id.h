@@ -9,6 +9,6 @@
 enum { CONTAINER_ID_MAX = 65 };
 
 const char *container_id_of(const char *root, char buf[static CONTAINER_ID_MAX]); /* returns BUF */
-uint16_t container_id_head(const char *root); /* its first four digits, as a number */
+uint16_t container_id_first_16_bits(const char *root); /* its first four digits, as a number */
 
 #endif

@@ -65,7 +65,7 @@ const struct cert_info *identity_info(const struct identity *id) {
     return &id->info;
 }
 
-int identity_key(const struct identity *id, char **ret_key, struct err *err) {
+int identity_export_key_pem(const struct identity *id, char **ret_key, struct err *err) {
     return cert__write_key(id->key, ret_key, err);
 }
 
@@ -89,7 +89,7 @@ int identity_load(const char *path, struct identity **ret, struct err *err) {
     int r = read_text(dir, "node.pem", &own, err);
     if (!r) r = read_text(dir, "ca.pem", &cas, err);
     if (!r && (r = identity_new(cas, own, own, ret, err)) < 0) err_wrap(err, r, "%s", path);
-    cert_forget_key(own);
+    cert_wipe_and_free_key(own);
     return r;
 }
 
@@ -104,6 +104,6 @@ int identity_save(const char *path, const char *cas, const char *cert, const cha
     char *both = mem_printf("%s%s", cert, key);
     if (!both) return err_set(err, -ENOMEM, "cannot write %s/node.pem", path);
     r = fd_replace_file(dir, "node.pem", both, strlen(both), 0600);
-    cert_forget_key(both);
+    cert_wipe_and_free_key(both);
     return r < 0 ? err_set(err, r, "cannot write %s/node.pem", path) : 0;
 }

@@ -17,8 +17,8 @@ must_use int identity_new_pinned(const uint8_t pin[static CERT_PIN_LEN], struct 
                                  struct err *err);
 void identity_free(struct identity *id); /* NULL allowed */
 const struct cert_info *identity_info(const struct identity *id);
-/* Returns the private key as PEM. Free it with cert_forget_key. */
-must_use int identity_key(const struct identity *id, char **ret_key, struct err *err);
+/* Returns the private key as PEM. Free it with cert_wipe_and_free_key. */
+must_use int identity_export_key_pem(const struct identity *id, char **ret_key, struct err *err);
 size_t identity_n_cas(const struct identity *id);
 
 /* DIR: STATE/cluster. -ENOENT: this node is not in a cluster. */

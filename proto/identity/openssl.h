@@ -28,11 +28,11 @@ EVP_PKEY *cert__parse_key(const char *pem);
 must_use int cert__write_key(const EVP_PKEY *k, char **ret_key, struct err *err);
 /* True if DER has a key with explicit curve parameters. Check this before parsing untrusted input: OpenSSL computes
  * square roots in the given field, which can take 100 ms each. */
-bool cert__has_own_curve(const uint8_t *der, size_t len);
+bool cert__has_explicit_curve_params(const uint8_t *der, size_t len);
 /* Decodes the next untrusted PEM block of KIND as ITEM. NULL: missing, damaged, or with explicit curve parameters. */
-void *cert__read_foreign(BIO *in, const char *kind, const ASN1_ITEM *item);
+void *cert__read_untrusted_pem(BIO *in, const char *kind, const ASN1_ITEM *item);
 STACK_OF(X509) * cert__parse_all(const char *pem);
-bool cert__pin(const X509 *x, uint8_t ret[static CERT_PIN_LEN]);
+bool cert__fingerprint(const X509 *x, uint8_t ret[static CERT_PIN_LEN]);
 void cert__inspect(const X509 *x, struct cert_info *ret);
 
 #endif

@@ -85,7 +85,7 @@ bool passphrase_eq(const char *a, const char *b) {
 
 int passphrase_decrypt(const struct passphrase *p, const uint8_t *data, size_t len, uint8_t **ret,
                        size_t *ret_len, struct err *err) {
-    /* The last two are for users who have kept the words but not the file. The start of a UTF-16 file
+    /* The last two forms are for users who kept the text but not the file. The start of a UTF-16 file
      * is not guessed like that: anyone could forge a backup that every passphrase opens. */
     const char *const forms[][2] = {
         {p->text, ""}, {p->raw, ""}, {UTF8_BOM, p->text}, {p->text, " "}};
@@ -95,7 +95,7 @@ int passphrase_decrypt(const struct passphrase *p, const uint8_t *data, size_t l
     for (size_t i = 0; r == -EACCES && i < array_len(forms); i++) {
         snprintf(key, sizeof key, "%s%s", forms[i][0], forms[i][1]);
         if (i && (!*key || str_eq(key, p->text))) continue;
-        r = age_open(data, len, &(struct age_keys){.passphrase = key}, ret, ret_len, &why);
+        r = age_decrypt(data, len, &(struct age_keys){.passphrase = key}, ret, ret_len, &why);
     }
     if (r == 0 && has_utf16_bom(key)) r = PASSPHRASE_TRUNCATED;
     explicit_bzero(key, sizeof key);

@@ -28,7 +28,7 @@ void passphrase_parse(const char *data, size_t n, struct passphrase *ret);
 bool passphrase_eq(const char *a, const char *b);
 
 enum { PASSPHRASE_TRUNCATED = 1 };
-/* As age_open. Returns PASSPHRASE_TRUNCATED if the key was only the start of a UTF-16 file. */
+/* As age_decrypt. Returns PASSPHRASE_TRUNCATED if the key was only the start of a UTF-16 file. */
 must_use int passphrase_decrypt(const struct passphrase *p, const uint8_t *data, size_t len,
                                 uint8_t **ret, size_t *ret_len, struct err *err);
 

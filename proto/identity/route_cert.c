@@ -27,7 +27,7 @@ static int no_passphrase(char *buf, int size, int writing, void *ctx) {
 }
 
 static X509 *next_certificate(BIO *in) {
-    return cert__read_foreign(in, PEM_STRING_X509, ASN1_ITEM_rptr(X509));
+    return cert__read_untrusted_pem(in, PEM_STRING_X509, ASN1_ITEM_rptr(X509));
 }
 
 /* OpenSSL silently skips a block that does not start at the beginning of a line. */
@@ -81,7 +81,7 @@ int route_cert_inspect(const void *pem, size_t len, const char *host, struct sit
     return fits ? 0 : explain_wrong_host(in, host, err);
 }
 
-static bool is_strong(X509 *x) {
+static bool has_strong_key_and_signature(X509 *x) {
     const EVP_PKEY *k = X509_get0_pubkey(x);
     int signature = 0;
     if (!k || EVP_PKEY_get_security_bits(k) < SECURITY_BITS_MIN) return false;
@@ -98,7 +98,7 @@ static int copy_certificates(BIO *in, const EVP_PKEY *key, BIO *out, struct err 
             return err_say(err, -EINVAL, "a chain has at most %d certificates", SITE_CHAIN_MAX);
         if (n == 0 && X509_check_private_key(x, key) != 1)
             return err_say(err, -EINVAL, "the key does not match the first certificate");
-        if (!is_strong(x))
+        if (!has_strong_key_and_signature(x))
             return err_say(
                 err, -EINVAL,
                 "a certificate is too weak: RSA needs 2048 bits, and SHA-1 is not accepted");
@@ -108,13 +108,13 @@ static int copy_certificates(BIO *in, const EVP_PKEY *key, BIO *out, struct err 
 }
 
 /* PKCS #8 may split the key into BER fragments, so the reassembled key is checked too. */
-static bool key_has_own_curve(const uint8_t *der, long len) {
+static bool key_has_explicit_curve_params(const uint8_t *der, long len) {
     const uint8_t *at = der, *inner = NULL;
     int n = 0;
     PKCS8_PRIV_KEY_INFO *p8 = d2i_PKCS8_PRIV_KEY_INFO(NULL, &at, len);
     if (p8) (void) PKCS8_pkey_get0(NULL, &inner, &n, NULL, p8); /* cannot fail */
-    bool has =
-        cert__has_own_curve(der, (size_t) len) || (n > 0 && cert__has_own_curve(inner, (size_t) n));
+    bool has = cert__has_explicit_curve_params(der, (size_t) len) ||
+               (n > 0 && cert__has_explicit_curve_params(inner, (size_t) n));
     PKCS8_PRIV_KEY_INFO_free(p8);
     return has;
 }
@@ -140,7 +140,7 @@ static int key_param_bits(const EVP_PKEY *key, const char *name) {
 
 /* The shared proxy uses these parameters in every handshake, so their size is limited. The
  * certificate only reveals N and E. */
-static bool is_cheap_rsa(const EVP_PKEY *key) {
+static bool is_rsa_within_size_limits(const EVP_PKEY *key) {
     static const char *const numbers[] = {
         OSSL_PKEY_PARAM_RSA_N,        OSSL_PKEY_PARAM_RSA_E,       OSSL_PKEY_PARAM_RSA_D,
         OSSL_PKEY_PARAM_RSA_FACTOR1,  OSSL_PKEY_PARAM_RSA_FACTOR2, OSSL_PKEY_PARAM_RSA_EXPONENT1,
@@ -169,7 +169,7 @@ static int read_site_key(BIO *in, EVP_PKEY **ret, struct err *err) {
     bool unencrypted =
         PEM_bytes_read_bio(&der, &len, &kind, PEM_STRING_EVP_PKEY, in, no_passphrase, NULL) == 1 &&
         !str_eq(kind, PEM_STRING_PKCS8);
-    bool own_curve = unencrypted && key_has_own_curve(der, len);
+    bool own_curve = unencrypted && key_has_explicit_curve_params(der, len);
     if (unencrypted && !own_curve) *ret = decode_site_key("RSA", der, (size_t) len);
     bool rsa = *ret != NULL;
     if (unencrypted && !own_curve && !rsa) *ret = decode_site_key("EC", der, (size_t) len);
@@ -179,7 +179,7 @@ static int read_site_key(BIO *in, EVP_PKEY **ret, struct err *err) {
     if (own_curve)
         return err_say(err, -EINVAL, "an ECDSA key must use a named curve: P-256, P-384 or P-521");
     if (!*ret) return err_say(err, -EINVAL, "the key is neither RSA nor ECDSA");
-    if (rsa ? is_cheap_rsa(*ret) : has_supported_curve(*ret)) return 0;
+    if (rsa ? is_rsa_within_size_limits(*ret) : has_supported_curve(*ret)) return 0;
     if (!rsa) return err_say(err, -EINVAL, "an ECDSA key must use P-256, P-384 or P-521");
     return err_say(err, -EINVAL, "an RSA key must have two primes, and at most %d bits",
                    RSA_BITS_MAX);
@@ -195,8 +195,8 @@ static int copy_chain_and_key(const void *pem, size_t len, BIO *out, struct err 
     return err_set(err, -ENOMEM, "cannot copy a key");
 }
 
-int route_cert_read(const void *pem, size_t len, const char *host, struct site_times *ret,
-                    struct buf *clean, struct err *err) {
+int route_cert_validate_and_normalize(const void *pem, size_t len, const char *host,
+                                      struct site_times *ret, struct buf *clean, struct err *err) {
     auto_bio BIO *out = BIO_new(BIO_s_secmem());
     int r = route_cert_inspect(pem, len, host, ret, err);
     if (!r) r = copy_chain_and_key(pem, len, out, err);
@@ -216,7 +216,7 @@ int route_cert_check_key(const void *pem, size_t len, struct err *err) {
     return r;
 }
 
-const char *route_cert_time(int64_t unix_s, char buf[static ROUTE_CERT_TIME_MAX]) {
+const char *route_cert_format_time(int64_t unix_s, char buf[static ROUTE_CERT_TIME_MAX]) {
     struct tm tm;
     const time_t t = (time_t) unix_s;
     *buf = 0;
@@ -229,10 +229,11 @@ static int check_validity(const X509 *x, const char *what, int64_t now_s, struct
     int64_t from_s = seconds_of(X509_get0_notBefore(x)),
             until_s = seconds_of(X509_get0_notAfter(x));
     if (until_s <= now_s)
-        return err_say(err, -EINVAL, "the %s expired on %s", what, route_cert_time(until_s, at));
+        return err_say(err, -EINVAL, "the %s expired on %s", what,
+                       route_cert_format_time(until_s, at));
     if (from_s <= now_s + CLOCK_SKEW_S) return 0;
     return err_say(err, -EINVAL, "the %s is not valid before %s", what,
-                   route_cert_time(from_s, at));
+                   route_cert_format_time(from_s, at));
 }
 
 static bool has_issuer_url(const X509 *x) {
@@ -280,7 +281,7 @@ int route_cert_check_chain(const void *pem, size_t len, int64_t now_s, bool need
     return r;
 }
 
-void route_cert_id(const void *pem, size_t len, char ret[static ROUTE_CERT_ID_MAX]) {
+void route_cert_acme_renewal_id(const void *pem, size_t len, char ret[static ROUTE_CERT_ID_MAX]) {
     auto_bio BIO *in = pem_reader(pem, len);
     auto_x509 X509 *x = next_certificate(in);
     const ASN1_OCTET_STRING *key_id = x ? X509_get0_authority_key_id(x) : NULL;
@@ -361,8 +362,9 @@ static bool add_coordinate(struct buf *out, const EVP_PKEY *k, const char *name)
     return ok;
 }
 
-int route_cert_account(const char *key, char jwk[static ROUTE_CERT_JWK_MAX],
-                       char thumbprint[static ROUTE_CERT_THUMBPRINT_MAX], struct err *err) {
+int route_cert_acme_account_jwk(const char *key, char jwk[static ROUTE_CERT_JWK_MAX],
+                                char thumbprint[static ROUTE_CERT_THUMBPRINT_MAX],
+                                struct err *err) {
     auto_key EVP_PKEY *k = cert__parse_key(key);
     uint8_t digest[EVP_MAX_MD_SIZE];
     unsigned n = 0;

@@ -27,8 +27,9 @@ must_use int route_cert_inspect(const void *pem, size_t len, const char *host,
                                 struct site_times *ret, struct err *err);
 /* Also checks the private key and the strength of the chain. CLEAN (optional) receives only the re-encoded
  * certificates and key, without empty lines; the caller wipes it. */
-must_use int route_cert_read(const void *pem, size_t len, const char *host, struct site_times *ret,
-                             struct buf *clean, struct err *err);
+must_use int route_cert_validate_and_normalize(const void *pem, size_t len, const char *host,
+                                               struct site_times *ret, struct buf *clean,
+                                               struct err *err);
 /* Checks only the private key. */
 must_use int route_cert_check_key(const void *pem, size_t len, struct err *err);
 /* Checks that the first certificate and its issuer are valid at NOW_S, and that the issuer is included. A private root
@@ -37,18 +38,19 @@ must_use int route_cert_check_key(const void *pem, size_t len, struct err *err);
 must_use int route_cert_check_chain(const void *pem, size_t len, int64_t now_s, bool need_issuer,
                                     struct err *err);
 /* The first certificate's identifier for RFC 9773, or "" if it has no authority key identifier. */
-void route_cert_id(const void *pem, size_t len, char ret[static ROUTE_CERT_ID_MAX]);
+void route_cert_acme_renewal_id(const void *pem, size_t len, char ret[static ROUTE_CERT_ID_MAX]);
 /* Writes a self-signed certificate for HOST, a name or an IPv4 address, and its new key to RET. -ENOMEM. */
 must_use int route_cert_self_sign(const char *host, int64_t now_s, char *ret, size_t size);
 /* Formats a time as "2026-01-31 12:00 UTC". Returns BUF. */
-const char *route_cert_time(int64_t unix_s, char buf[static ROUTE_CERT_TIME_MAX]);
+const char *route_cert_format_time(int64_t unix_s, char buf[static ROUTE_CERT_TIME_MAX]);
 /* Checks that PEM has a certificate and no private key. */
 must_use int route_cert_check_root(const char *pem, struct err *err);
 
 /* Omits padding, as JOSE requires. */
 void route_cert_base64url(struct buf *out, const void *data, size_t len);
 /* Computes the public JWK (RFC 7517) and its thumbprint (RFC 7638) of KEY, an EC P-256 key in PEM. */
-must_use int route_cert_account(const char *key, char jwk[static ROUTE_CERT_JWK_MAX],
-                                char thumbprint[static ROUTE_CERT_THUMBPRINT_MAX], struct err *err);
+must_use int route_cert_acme_account_jwk(const char *key, char jwk[static ROUTE_CERT_JWK_MAX],
+                                         char thumbprint[static ROUTE_CERT_THUMBPRINT_MAX],
+                                         struct err *err);
 
 #endif

@@ -32,7 +32,7 @@ struct seal {
 
 /* --- the key --------------------------------------------------------------------------------- */
 
-void seal_name(const uint8_t key[static SEAL_KEY_LEN], uint8_t ret[static SEAL_NAME_LEN]) {
+void seal_key_id(const uint8_t key[static SEAL_KEY_LEN], uint8_t ret[static SEAL_NAME_LEN]) {
     uint8_t hash[EVP_MAX_MD_SIZE];
     ensure(EVP_Digest(key, SEAL_KEY_LEN, hash, NULL, EVP_sha256(), NULL) == 1);
     memcpy(ret, hash, SEAL_NAME_LEN);
@@ -43,7 +43,7 @@ static size_t find_key_index(const struct seal *s, const uint8_t *name) {
     uint8_t key_name[SEAL_NAME_LEN];
     size_t i = 0;
     for (; i < s->n; i++) {
-        seal_name(s->keys[i], key_name);
+        seal_key_id(s->keys[i], key_name);
         if (memcmp(key_name, name, sizeof key_name) == 0) break;
     }
     return i;
@@ -66,7 +66,7 @@ static int reserve_keys(struct seal *s, size_t more, struct err *err) {
     return 0;
 }
 
-static int load_others(struct seal *s, struct err *err) {
+static int load_other_keys(struct seal *s, struct err *err) {
     char path[PATHS_FULL_MAX + 8], *data;
     size_t n;
     snprintf(path, sizeof path, "%s/keys", s->dir);
@@ -97,7 +97,7 @@ static int load_key(struct seal *s, struct err *err) {
     memcpy(s->keys[s->n++], data, SEAL_KEY_LEN);
     OPENSSL_cleanse(data, n);
     mem_free(data);
-    return load_others(s, err);
+    return load_other_keys(s, err);
 }
 
 static int save_file(const char *path, const char *name, const uint8_t *data, size_t len,
@@ -114,7 +114,7 @@ int seal_save_key(const char *path, const uint8_t key[static SEAL_KEY_LEN], stru
     return save_file(path, "key", key, SEAL_KEY_LEN, err);
 }
 
-int seal_save_others(const char *path, const uint8_t *keys, size_t len, struct err *err) {
+int seal_save_other_keys(const char *path, const uint8_t *keys, size_t len, struct err *err) {
     return save_file(path, "keys", keys, len, err);
 }
 
@@ -151,7 +151,7 @@ void seal_free(struct seal *s) {
     mem_free(s);
 }
 
-int seal_key(struct seal *s, uint8_t ret[static SEAL_KEY_LEN], struct err *err) {
+int seal_get_or_create_key(struct seal *s, uint8_t ret[static SEAL_KEY_LEN], struct err *err) {
     int r = ensure_key(s, err);
     if (r == 0) memcpy(ret, s->keys[0], SEAL_KEY_LEN);
     return r;
@@ -159,31 +159,31 @@ int seal_key(struct seal *s, uint8_t ret[static SEAL_KEY_LEN], struct err *err) 
 
 /* --- several keys ---------------------------------------------------------------------------- */
 
-const uint8_t *seal_others(const struct seal *s, size_t *ret_len) {
+const uint8_t *seal_other_keys(const struct seal *s, size_t *ret_len) {
     *ret_len = s->n > 1 ? (s->n - 1) * SEAL_KEY_LEN : 0;
     return (const uint8_t *) (s->keys + 1);
 }
 
-int seal_add(struct seal *s, const uint8_t key[static SEAL_KEY_LEN], struct err *err) {
+int seal_add_key(struct seal *s, const uint8_t key[static SEAL_KEY_LEN], struct err *err) {
     size_t len;
     int r = ensure_key(s, err);
     if (r < 0 || has_key(s, key)) return r;
     if ((r = reserve_keys(s, 1, err)) < 0) return r;
     memcpy(s->keys[s->n++], key, SEAL_KEY_LEN);
-    const uint8_t *others = seal_others(s, &len);
-    r = seal_save_others(s->dir, others, len, err);
+    const uint8_t *others = seal_other_keys(s, &len);
+    r = seal_save_other_keys(s->dir, others, len, err);
     if (r < 0) OPENSSL_cleanse(s->keys[--s->n], SEAL_KEY_LEN);
     return r;
 }
 
 /* Writes all keys to `keys` before replacing `key`, so that a crash at any point loses none. */
-int seal_use(struct seal *s, const uint8_t name[static SEAL_NAME_LEN], struct err *err) {
+int seal_activate_key(struct seal *s, const uint8_t name[static SEAL_NAME_LEN], struct err *err) {
     uint8_t key[SEAL_KEY_LEN];
     size_t i = find_key_index(s, name);
     if (i == s->n) return err_say(err, -ENOKEY, "this node does not have the new Raft log key");
     if (i == 0) return 0;
     memcpy(key, s->keys[i], sizeof key);
-    int r = seal_save_others(s->dir, (const uint8_t *) s->keys, s->n * SEAL_KEY_LEN, err);
+    int r = seal_save_other_keys(s->dir, (const uint8_t *) s->keys, s->n * SEAL_KEY_LEN, err);
     if (!r) r = seal_save_key(s->dir, key, err);
     if (!r) {
         memmove(s->keys + 1, s->keys, i * SEAL_KEY_LEN);
@@ -215,7 +215,7 @@ int seal_encrypt(struct seal *s, uint8_t **data, size_t *len, struct err *err) {
     uint8_t *p = ready ? mem_resize(*data, *len + sizeof h, 1) : NULL;
     if (!p) return err_set(err, -ENOMEM, "cannot encrypt %zu bytes", *len);
     *data = p;
-    seal_name(s->keys[0], h.name);
+    seal_key_id(s->keys[0], h.name);
     memmove(p + sizeof h, p, *len);
     ensure(encrypt(s, &h, p + sizeof h, (int) *len));
     memcpy(p, &h, sizeof h);
@@ -238,7 +238,7 @@ static int key_error(const struct seal *s, struct err *err) {
                    s->dir, s->n ? "is the wrong key" : "is missing");
 }
 
-int seal_expect_key(const struct seal *s, struct err *err) {
+int seal_check_key_exists(const struct seal *s, struct err *err) {
     return s->n ? 0 : key_error(s, err);
 }
 

@@ -20,23 +20,26 @@ struct seal;
 must_use int seal_new(const char *dir, struct seal **ret, struct err *err);
 void seal_free(struct seal *s); /* NULL allowed */
 /* Call when encrypted data is known to exist. -ENOKEY if there is no key. */
-must_use int seal_expect_key(const struct seal *s, struct err *err);
+must_use int seal_check_key_exists(const struct seal *s, struct err *err);
 /* Exports the current key for a joining scheduler. */
-must_use int seal_key(struct seal *s, uint8_t ret[static SEAL_KEY_LEN], struct err *err);
+must_use int seal_get_or_create_key(struct seal *s, uint8_t ret[static SEAL_KEY_LEN],
+                                    struct err *err);
 must_use int seal_save_key(const char *dir, const uint8_t key[static SEAL_KEY_LEN],
                            struct err *err);
 
-/* Exports all other keys, concatenated, for seal_save_others. The result is borrowed. */
-const uint8_t *seal_others(const struct seal *s, size_t *ret_len);
-must_use int seal_save_others(const char *dir, const uint8_t *keys, size_t len, struct err *err);
+/* Exports all other keys, concatenated, for seal_save_other_keys. The result is borrowed. */
+const uint8_t *seal_other_keys(const struct seal *s, size_t *ret_len);
+must_use int seal_save_other_keys(const char *dir, const uint8_t *keys, size_t len,
+                                  struct err *err);
 
 /* Adds a decryption key. There is no limit, because a compromised scheduler could fill a fixed table to block
  * rotation. */
-must_use int seal_add(struct seal *s, const uint8_t key[static SEAL_KEY_LEN], struct err *err);
+must_use int seal_add_key(struct seal *s, const uint8_t key[static SEAL_KEY_LEN], struct err *err);
 /* Computes the ID of KEY. */
-void seal_name(const uint8_t key[static SEAL_KEY_LEN], uint8_t ret[static SEAL_NAME_LEN]);
+void seal_key_id(const uint8_t key[static SEAL_KEY_LEN], uint8_t ret[static SEAL_NAME_LEN]);
 /* Encrypts with the key of this ID from now on. -ENOKEY: it was never added. */
-must_use int seal_use(struct seal *s, const uint8_t name[static SEAL_NAME_LEN], struct err *err);
+must_use int seal_activate_key(struct seal *s, const uint8_t name[static SEAL_NAME_LEN],
+                               struct err *err);
 
 /* Replaces *data (mem_free) and *len with the ciphertext. They are unchanged on failure. */
 must_use int seal_encrypt(struct seal *s, uint8_t **data, size_t *len, struct err *err);

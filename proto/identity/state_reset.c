@@ -18,7 +18,7 @@ static const struct {
     {"agent", "fresh-agent", "agent", "cluster/wireguard.key"},
 };
 
-int state_reset_mark(const char *path, struct err *err) {
+int state_reset_write_markers(const char *path, struct err *err) {
     int r = fd_mkdirs(AT_FDCWD, path, 0700);
     if (r < 0) return err_set(err, r, "cannot create %s", path);
     auto_fd int dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

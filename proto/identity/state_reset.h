@@ -8,7 +8,7 @@
 #include "proto/base/paths.h"
 
 /* Creates the markers in DIR (STATE/cluster). Call before writing the new identity. */
-must_use int state_reset_mark(const char *dir, struct err *err);
+must_use int state_reset_write_markers(const char *dir, struct err *err);
 /* Performs a pending reset. WHO is "scheduler" (STATE/raft) or "agent" (STATE/agent and the WireGuard key). The
  * caller holds its lock and has not opened its store. */
 must_use int state_reset_apply(const struct paths *p, const char *who, struct err *err);

@@ -11,7 +11,7 @@
 
 static const char prefix[] = "orlop-";
 
-int token_new(struct token *t, struct err *err) {
+int token_generate_secret(struct token *t, struct err *err) {
     if (os_random(t->secret, sizeof t->secret) == 0) return 0;
     return err_set(err, -EIO, "cannot generate a token");
 }
@@ -32,7 +32,7 @@ static const char *parse_hex(const char *p, uint8_t *bytes, size_t n) {
     return p;
 }
 
-void token_print(const struct token *t, char ret[static TOKEN_TEXT_MAX]) {
+void token_format(const struct token *t, char ret[static TOKEN_TEXT_MAX]) {
     char *p = ret + snprintf(ret, TOKEN_TEXT_MAX, "%s", prefix);
     p = put_hex(p, t->pin, sizeof t->pin);
     *p++ = '-';
@@ -73,8 +73,8 @@ const char *token_id(const uint8_t hash[static TOKEN_HASH_LEN], char buf[static 
 
 static const char api_prefix[] = TOKEN_API_PREFIX;
 
-void token_api_print(const uint8_t secret[static TOKEN_SECRET_LEN],
-                     char ret[static TOKEN_TEXT_MAX]) {
+void token_api_format(const uint8_t secret[static TOKEN_SECRET_LEN],
+                      char ret[static TOKEN_TEXT_MAX]) {
     (void) put_hex(ret + snprintf(ret, TOKEN_TEXT_MAX, "%s", api_prefix), secret, TOKEN_SECRET_LEN);
 }
 
@@ -88,6 +88,6 @@ int token_api_parse(const char *text, uint8_t ret[static TOKEN_SECRET_LEN]) {
 void token_api_hash(const uint8_t secret[static TOKEN_SECRET_LEN],
                     uint8_t ret[static TOKEN_HASH_LEN]) {
     char text[TOKEN_TEXT_MAX];
-    token_api_print(secret, text);
+    token_api_format(secret, text);
     ensure(EVP_Digest(text, strlen(text), ret, NULL, EVP_sha256(), NULL) == 1);
 }

@@ -20,15 +20,15 @@ struct token {
 };
 
 /* Generates a random secret. */
-must_use int token_new(struct token *t, struct err *err);
-void token_print(const struct token *t, char ret[static TOKEN_TEXT_MAX]);
+must_use int token_generate_secret(struct token *t, struct err *err);
+void token_format(const struct token *t, char ret[static TOKEN_TEXT_MAX]);
 must_use int token_parse(const char *text, struct token *ret, struct err *err);
 void token_hash(const uint8_t secret[static TOKEN_SECRET_LEN], uint8_t ret[static TOKEN_HASH_LEN]);
 const char *token_id(const uint8_t hash[static TOKEN_HASH_LEN], char buf[static TOKEN_ID_MAX]);
 
 #define TOKEN_API_PREFIX "orlop-api-"
-void token_api_print(const uint8_t secret[static TOKEN_SECRET_LEN],
-                     char ret[static TOKEN_TEXT_MAX]);
+void token_api_format(const uint8_t secret[static TOKEN_SECRET_LEN],
+                      char ret[static TOKEN_TEXT_MAX]);
 must_use int token_api_parse(const char *text, uint8_t ret[static TOKEN_SECRET_LEN]); /* -EINVAL */
 void token_api_hash(const uint8_t secret[static TOKEN_SECRET_LEN],
                     uint8_t ret[static TOKEN_HASH_LEN]);

@@ -54,7 +54,7 @@ static bool is_single_line(const char *text) {
     return n && !text[n] && n < BACKUP_URL_MAX && str_is_utf8(text, n);
 }
 
-/* Gives the position, because a malformed line can have a secret in place of the name. */
+/* Reports the credential's position, not its name, because a malformed line can have a secret in place of the name. */
 static int unknown_credential(const struct backend *b, size_t number, struct err *err) {
     char names[ERR_TEXT_MAX] = "none";
     size_t len = 0;

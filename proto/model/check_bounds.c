@@ -3,19 +3,19 @@
 
 #include <string.h>
 
-static bool is_lower(char c) {
+static bool is_lowercase_or_digit(char c) {
     return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9');
 }
 
 static bool is_alnum(char c) {
-    return is_lower(c) || (c >= 'A' && c <= 'Z');
+    return is_lowercase_or_digit(c) || (c >= 'A' && c <= 'Z');
 }
 
 bool check_is_app_name(const char *s) {
     size_t n = strlen(s);
-    if (n == 0 || n > CHECK_NAME_MAX || !is_lower(s[0])) return false;
+    if (n == 0 || n > CHECK_NAME_MAX || !is_lowercase_or_digit(s[0])) return false;
     for (size_t i = 1; i < n; i++)
-        if (!is_lower(s[i]) && s[i] != '_' && s[i] != '-') return false;
+        if (!is_lowercase_or_digit(s[i]) && s[i] != '_' && s[i] != '-') return false;
     return true;
 }
 

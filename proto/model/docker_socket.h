@@ -22,6 +22,6 @@ bool docker_socket_wanted(const Orlop__Service *s);
  * do not count, because labels are set for other purposes. */
 bool docker_socket_needs_manager(const Orlop__App *app, const Orlop__Service *s);
 /* Maps a PATH under /var/run to /run. The result is borrowed. */
-const char *docker_socket_in_run(const char *path);
+const char *docker_socket_normalize_var_run(const char *path);
 
 #endif

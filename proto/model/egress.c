@@ -27,7 +27,7 @@ static const char *parse_ports(char *text, struct egress_rule *r) {
 }
 
 /* The last label must start with a letter, so that a mistyped address is not taken for a name. */
-static bool is_name(const char *text) {
+static bool is_dns_name_pattern(const char *text) {
     if (strlen(text) >= EGRESS_NAME_MAX || !strchr(text, '.')) return false;
     if (str_starts(text, "*.")) text += 2;
     for (;;) {
@@ -50,7 +50,7 @@ static const char *parse_destination(char *text, struct egress_rule *r) {
         return NULL;
     }
     if (str_eq(text, EGRESS_NONE)) return "`none` cannot be combined with ports or other rules";
-    if (!is_name(text))
+    if (!is_dns_name_pattern(text))
         return "expected public, an address, a CIDR or a DNS name, as in public:443, 10.0.0.0/8 or "
                "*.example.org";
     r->kind = EGRESS_NAME;
@@ -72,7 +72,7 @@ static const char *read_rule(const char *from, size_t len, struct egress_rule *r
     return error || !ports ? error : parse_ports(ports, ret);
 }
 
-bool egress_next(const char **at, struct egress_rule *ret) {
+bool egress_next_rule(const char **at, struct egress_rule *ret) {
     while (**at) {
         const char *rule = *at;
         size_t len = strcspn(rule, ",");
@@ -83,7 +83,7 @@ bool egress_next(const char **at, struct egress_rule *ret) {
 }
 
 /* The length of the rule at TEXT, shortened for a message. */
-static int quoted_len(const char *text) {
+static int rule_len_for_message(const char *text) {
     size_t len = strcspn(text, ",");
     return len > 80 ? 80 : (int) len;
 }
@@ -98,8 +98,8 @@ int egress_check(const char *policy, struct err *err) {
         size_t len = strcspn(policy, ",");
         const char *error = read_rule(policy, len, &rule);
         if (error)
-            return err_say(err, -EINVAL, "invalid egress rule \"%.*s\": %s", quoted_len(policy),
-                           policy, error);
+            return err_say(err, -EINVAL, "invalid egress rule \"%.*s\": %s",
+                           rule_len_for_message(policy), policy, error);
         if (!policy[len]) return 0;
         policy += len + 1;
     }
@@ -141,38 +141,38 @@ static bool covers_ports(const struct egress_rule *outer, const struct egress_ru
             (outer->tcp || !inner->tcp) && (outer->udp || !inner->udp));
 }
 
-static bool covers(const char *policy, const struct egress_rule *inner) {
+static bool policy_covers_rule(const char *policy, const struct egress_rule *inner) {
     if (!*policy) return true;
-    for (struct egress_rule r; egress_next(&policy, &r);)
+    for (struct egress_rule r; egress_next_rule(&policy, &r);)
         if (covers_ports(&r, inner) && covers_destination(&r, inner)) return true;
     return false;
 }
 
-int egress_check_narrows(const char *tenant, const char *service, struct err *err) {
+int egress_check_within_tenant_policy(const char *tenant, const char *service, struct err *err) {
     struct egress_rule r;
-    for (const char *text = service; egress_next(&service, &r); text = service)
-        if (!covers(tenant, &r))
+    for (const char *text = service; egress_next_rule(&service, &r); text = service)
+        if (!policy_covers_rule(tenant, &r))
             return err_say(err, -EPERM,
                            "egress rule \"%.*s\" allows more than the tenant's policy: %s",
-                           quoted_len(text), text, tenant);
+                           rule_len_for_message(text), text, tenant);
     return 0;
 }
 
-bool egress_has_names(const char *policy) {
-    for (struct egress_rule r; egress_next(&policy, &r);)
+bool egress_has_dns_name_rules(const char *policy) {
+    for (struct egress_rule r; egress_next_rule(&policy, &r);)
         if (r.kind == EGRESS_NAME) return true;
     return false;
 }
 
 bool egress_lists_name(const char *policy, const char *name) {
-    for (struct egress_rule r; egress_next(&policy, &r);)
+    for (struct egress_rule r; egress_next_rule(&policy, &r);)
         if (egress_rule_matches(&r, name)) return true;
     return false;
 }
 
 bool egress_allows_query(const char *policy, const char *name) {
     if (!*policy) return true;
-    for (struct egress_rule r; egress_next(&policy, &r);)
+    for (struct egress_rule r; egress_next_rule(&policy, &r);)
         if (covers_internet(&r) || egress_rule_matches(&r, name)) return true;
     return false;
 }
@@ -184,5 +184,5 @@ bool egress_allows_address(const char *policy, const struct cidr *address, uint1
                                        .last_port = port,
                                        .tcp = true,
                                        .udp = true};
-    return covers(policy, &wanted);
+    return policy_covers_rule(policy, &wanted);
 }

@@ -34,14 +34,15 @@ struct egress_rule {
 must_use int egress_check(const char *policy, struct err *err);
 must_use int egress_check_service(const Orlop__Service *s, struct err *err);
 /* Returns -EPERM, naming the rule, unless each rule of SERVICE lies within one rule of TENANT. */
-must_use int egress_check_narrows(const char *tenant, const char *service, struct err *err);
+must_use int egress_check_within_tenant_policy(const char *tenant, const char *service,
+                                               struct err *err);
 
 /* Reads the next rule of a policy, and advances *AT. Returns false at the end. */
-bool egress_next(const char **at, struct egress_rule *ret);
+bool egress_next_rule(const char **at, struct egress_rule *ret);
 
 /* Here and below, NAME is in lower case without a final dot. */
 bool egress_rule_matches(const struct egress_rule *rule, const char *name);
-bool egress_has_names(const char *policy);
+bool egress_has_dns_name_rules(const char *policy);
 /* True if a name rule matches NAME. */
 bool egress_lists_name(const char *policy, const char *name);
 /* True if NAME is listed, or if the policy allows connections to the whole internet on some port. */

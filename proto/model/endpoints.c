@@ -28,26 +28,26 @@ static bool increment_id(char id[static ENDPOINTS_ID_MAX]) {
 
 /* --- writing --------------------------------------------------------------------------------- */
 
-static void put_head(struct buf *to, enum kind kind, const Orlop__Endpoint *e) {
+static void write_record_header(struct buf *to, enum kind kind, const Orlop__Endpoint *e) {
     uint8_t head[HEAD_BYTES] = {
         (uint8_t) (kind << 2 | (e->leaving ? 2 : 0) | (e->serving ? 1 : 0))};
     for (size_t i = 0; i < 4; i++) head[1 + i] = (uint8_t) (e->address >> 8 * i);
     (void) buf_add(to, head, sizeof head);
 }
 
-void endpoints_put_gone(struct endpoints_writer *w, uint32_t address) {
-    put_head(w->to, GONE, &(Orlop__Endpoint){.address = address});
+void endpoints_encode_removed(struct endpoints_writer *w, uint32_t address) {
+    write_record_header(w->to, GONE, &(Orlop__Endpoint){.address = address});
 }
 
-void endpoints_put_set(struct endpoints_writer *w, const Orlop__Endpoint *e) {
-    put_head(w->to, SET, e);
+void endpoints_encode_updated(struct endpoints_writer *w, const Orlop__Endpoint *e) {
+    write_record_header(w->to, SET, e);
 }
 
-void endpoints_put_new(struct endpoints_writer *w, const Orlop__Endpoint *e) {
+void endpoints_encode_added(struct endpoints_writer *w, const Orlop__Endpoint *e) {
     size_t len = strlen(e->task);
     ensure(len < ENDPOINTS_ID_MAX && e->slot <= UINT16_MAX);
     bool next = e->slot == w->slot + 1 && increment_id(w->task) && str_eq(w->task, e->task);
-    put_head(w->to, next ? NEXT : NEW, e);
+    write_record_header(w->to, next ? NEXT : NEW, e);
     w->slot = e->slot;
     if (next) return;
     const uint8_t more[NEW_BYTES] = {(uint8_t) e->slot, (uint8_t) (e->slot >> 8), (uint8_t) len};
@@ -67,15 +67,16 @@ struct reader {
     char task[ENDPOINTS_ID_MAX];
 };
 
-static const uint8_t *take(struct reader *r, size_t n) {
+static const uint8_t *consume_bytes(struct reader *r, size_t n) {
     if (r->left < n) return NULL;
     r->left -= n;
     r->at += n;
     return r->at - n;
 }
 
-static bool read_new(struct reader *r) {
-    const uint8_t *more = take(r, NEW_BYTES), *id = more ? take(r, more[2]) : NULL;
+static bool read_slot_and_task_id(struct reader *r) {
+    const uint8_t *more = consume_bytes(r, NEW_BYTES),
+                  *id = more ? consume_bytes(r, more[2]) : NULL;
     if (!id || more[2] >= ENDPOINTS_ID_MAX) return false;
     r->slot = more[0] | (uint32_t) more[1] << 8;
     memcpy(r->task, id, more[2]);
@@ -83,10 +84,10 @@ static bool read_new(struct reader *r) {
     return strlen(r->task) == more[2] && str_is_utf8(r->task, more[2]);
 }
 
-/* 1; 0 at the end; -EBADMSG. */
+/* Returns 1 for a record, 0 at the end, or -EBADMSG. */
 static int read_record(struct reader *r) {
     if (!r->left) return 0;
-    const uint8_t *head = take(r, HEAD_BYTES);
+    const uint8_t *head = consume_bytes(r, HEAD_BYTES);
     if (!head || *head >> 2 > NEXT) return -EBADMSG;
     r->kind = (enum kind)(*head >> 2);
     r->leaving = *head & 2;
@@ -94,7 +95,8 @@ static int read_record(struct reader *r) {
     r->address = 0;
     for (size_t i = 0; i < 4; i++) r->address |= (uint32_t) head[1 + i] << 8 * i;
     r->slot += r->kind == NEXT;
-    bool good = r->kind == NEW ? read_new(r) : r->kind != NEXT || increment_id(r->task);
+    bool good =
+        r->kind == NEW ? read_slot_and_task_id(r) : r->kind != NEXT || increment_id(r->task);
     return good ? 1 : -EBADMSG;
 }
 
@@ -113,26 +115,26 @@ struct table {
     uint32_t *places; /* 1 + the index in `all`; 0: free */
 };
 
-static uint32_t *place_of(const struct table *t, uint32_t address) {
+static uint32_t *find_hash_bucket(const struct table *t, uint32_t address) {
     size_t i = (size_t) (address * UINT64_C(0x9e3779b97f4a7c15) >> 32) & t->mask;
     while (t->places[i] && t->all[t->places[i] - 1].address != address) i = (i + 1) & t->mask;
     return &t->places[i];
 }
 
-static Orlop__Endpoint *add(struct table *t, uint32_t address) {
+static Orlop__Endpoint *insert_endpoint(struct table *t, uint32_t address) {
     Orlop__Endpoint *e = &t->all[t->n];
     orlop__endpoint__init(e);
     e->address = address;
-    *place_of(t, address) = (uint32_t) ++t->n;
+    *find_hash_bucket(t, address) = (uint32_t) ++t->n;
     return e;
 }
 
 static int apply_record(struct table *t, const struct reader *r, struct arena *a) {
-    uint32_t place = *place_of(t, r->address);
+    uint32_t place = *find_hash_bucket(t, r->address);
     Orlop__Endpoint *e = place ? &t->all[place - 1] : NULL;
     if (e && r->kind != SET) e->task = NULL;
     if (r->kind >= NEW) {
-        e = add(t, r->address);
+        e = insert_endpoint(t, r->address);
         e->slot = r->slot;
         e->task = arena_strdup(a, r->task);
         if (!e->task) return -ENOMEM;
@@ -142,8 +144,8 @@ static int apply_record(struct table *t, const struct reader *r, struct arena *a
     return 0;
 }
 
-int endpoints_apply(const Orlop__ViewService *old, const Orlop__ViewService *s, struct arena *a,
-                    Orlop__ViewService *ret) {
+int endpoints_apply_changes(const Orlop__ViewService *old, const Orlop__ViewService *s,
+                            struct arena *a, Orlop__ViewService *ret) {
     *ret = *s;
     if (!s->keeps_endpoints && !s->endpoint_changes.len) return 0;
     size_t kept = old && s->keeps_endpoints ? old->n_endpoints : 0;
@@ -154,7 +156,8 @@ int endpoints_apply(const Orlop__ViewService *old, const Orlop__ViewService *s, 
                       .places = arena_alloc(a, cap * sizeof *t.places)};
     ret->endpoints = arena_alloc(a, most * sizeof *ret->endpoints);
     if (!t.all || !t.places || !ret->endpoints) return -ENOMEM;
-    for (size_t i = 0; i < kept; i++) *add(&t, old->endpoints[i]->address) = *old->endpoints[i];
+    for (size_t i = 0; i < kept; i++)
+        *insert_endpoint(&t, old->endpoints[i]->address) = *old->endpoints[i];
     struct reader r = {.at = s->endpoint_changes.data, .left = s->endpoint_changes.len};
     int e = 0;
     while (!e && (e = read_record(&r)) > 0) e = apply_record(&t, &r, a);

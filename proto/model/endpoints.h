@@ -23,15 +23,15 @@ struct endpoints_writer {
     char task[ENDPOINTS_ID_MAX]; /* "": there was none */
 };
 
-void endpoints_put_gone(struct endpoints_writer *w, uint32_t address);
-void endpoints_put_set(struct endpoints_writer *w, const Orlop__Endpoint *e);
-void endpoints_put_new(struct endpoints_writer *w, const Orlop__Endpoint *e);
+void endpoints_encode_removed(struct endpoints_writer *w, uint32_t address);
+void endpoints_encode_updated(struct endpoints_writer *w, const Orlop__Endpoint *e);
+void endpoints_encode_added(struct endpoints_writer *w, const Orlop__Endpoint *e);
 
 /* -EBADMSG if malformed. */
 must_use int endpoints_check(ProtobufCBinaryData changes);
 
 /* Applies the delta in S to OLD (may be NULL). RET borrows from both; the rest is allocated in A. -EBADMSG, -ENOMEM. */
-must_use int endpoints_apply(const Orlop__ViewService *old, const Orlop__ViewService *s,
-                             struct arena *a, Orlop__ViewService *ret);
+must_use int endpoints_apply_changes(const Orlop__ViewService *old, const Orlop__ViewService *s,
+                                     struct arena *a, Orlop__ViewService *ret);
 
 #endif

@@ -15,7 +15,7 @@ static void or_bits(struct cidr *c, size_t last_byte, uint32_t bits) {
     for (size_t i = 0; i < sizeof bits; i++) c->bytes[last_byte - i] |= (uint8_t) (bits >> 8 * i);
 }
 
-static struct cidr address_in(struct cidr range, uint32_t host) {
+static struct cidr host_address_in_range(struct cidr range, uint32_t host) {
     or_bits(&range, 15, host);
     range.prefix_len = 128;
     return range;
@@ -36,7 +36,7 @@ static bool parse_range(const char *text, struct cidr *ret) {
 }
 
 /* The all-zeros host address is the routers' anycast address. */
-static bool is_host(const struct cidr *subnet, const struct cidr *address) {
+static bool is_usable_host_address(const struct cidr *subnet, const struct cidr *address) {
     return cidr_contains(subnet, address) &&
            memcmp(subnet->bytes, address->bytes, sizeof address->bytes) != 0;
 }
@@ -47,11 +47,12 @@ static int parse_config(const Orlop__Ipv6Config *c, struct ipv6_network *n, stru
                        "\"%.60s\" is not an IPv6 subnet without host bits, such as fd00:1::/64",
                        c->subnet);
     n->range = n->subnet;
-    n->gateway = address_in(n->subnet, 1);
+    n->gateway = host_address_in_range(n->subnet, 1);
     if (*c->ip_range &&
         !(parse_range(c->ip_range, &n->range) && cidr_contains(&n->subnet, &n->range)))
         return err_say(err, -EINVAL, "ip_range \"%.60s\" is not within %s", c->ip_range, c->subnet);
-    if (*c->gateway && !(ipv6_parse(c->gateway, &n->gateway) && is_host(&n->subnet, &n->gateway)))
+    if (*c->gateway &&
+        !(ipv6_parse(c->gateway, &n->gateway) && is_usable_host_address(&n->subnet, &n->gateway)))
         return err_say(err, -EINVAL, "gateway \"%.60s\" is not a host address in %s", c->gateway,
                        c->subnet);
     return 0;
@@ -86,28 +87,29 @@ struct cidr ipv6_vip_range(uint32_t network) {
 }
 
 struct cidr ipv6_vip(uint32_t network, uint32_t vip) {
-    return address_in(ipv6_vip_range(network), vip);
+    return host_address_in_range(ipv6_vip_range(network), vip);
 }
 
 struct cidr ipv6_of_node(uint32_t number) {
-    return address_in(reserved_range(0x10000), number);
+    return host_address_in_range(reserved_range(0x10000), number);
 }
 
 /* --- automatic addresses --- */
 
-static uint32_t embedded_mask(const struct ipv6_network *n) {
+static uint32_t embedded_ipv4_mask(const struct ipv6_network *n) {
     unsigned bits = 128u - n->range.prefix_len;
     return bits < 32 ? (1u << bits) - 1 : UINT32_MAX;
 }
 
-struct cidr ipv6_automatic(const struct ipv6_network *n, uint32_t ipv4) {
-    return address_in(n->range, ipv4 & embedded_mask(n));
+struct cidr ipv6_derive_from_ipv4(const struct ipv6_network *n, uint32_t ipv4) {
+    return host_address_in_range(n->range, ipv4 & embedded_ipv4_mask(n));
 }
 
-uint32_t ipv6_automatic_owner(const struct ipv6_network *n, uint32_t subnet, uint32_t prefix_len,
-                              const struct cidr *address) {
-    uint32_t mask = embedded_mask(n), ipv4 = (subnet & ~mask) | (ipv6_low_bits(address) & mask);
-    const struct cidr automatic = ipv6_automatic(n, ipv4);
+uint32_t ipv6_recover_ipv4(const struct ipv6_network *n, uint32_t subnet, uint32_t prefix_len,
+                           const struct cidr *address) {
+    uint32_t mask = embedded_ipv4_mask(n),
+             ipv4 = (subnet & ~mask) | (ipv6_low_bits(address) & mask);
+    const struct cidr automatic = ipv6_derive_from_ipv4(n, ipv4);
     return cidr_compare(&automatic, address) == 0 &&
                    value_subnets_overlap(subnet, prefix_len, ipv4, 32)
                ? ipv4
@@ -163,7 +165,7 @@ int ipv6_check_static(const Orlop__Ipv6Config *c, const char *text, struct err *
     if (!ipv6_network_parse(c, &n) || ipv6_overlaps_pool(&n.subnet))
         return err_say(err, -EINVAL,
                        "ipv6_address needs a network with enable_ipv6 and an IPv6 subnet");
-    if (!ipv6_parse(text, &address) || !is_host(&n.subnet, &address))
+    if (!ipv6_parse(text, &address) || !is_usable_host_address(&n.subnet, &address))
         return err_say(err, -EINVAL, "ipv6_address %.60s is not a usable address in %s", text,
                        c->subnet);
     if (cidr_compare(&address, &n.gateway) == 0)

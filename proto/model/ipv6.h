@@ -39,10 +39,10 @@ struct cidr ipv6_vip(uint32_t network, uint32_t vip);
 struct cidr ipv6_vip_range(uint32_t network);
 struct cidr ipv6_of_node(uint32_t number);
 
-struct cidr ipv6_automatic(const struct ipv6_network *n, uint32_t ipv4);
+struct cidr ipv6_derive_from_ipv4(const struct ipv6_network *n, uint32_t ipv4);
 /* The inverse, for a network with the IPv4 SUBNET. Returns 0 if ADDRESS is not automatic. */
-uint32_t ipv6_automatic_owner(const struct ipv6_network *n, uint32_t subnet, uint32_t prefix_len,
-                              const struct cidr *address);
+uint32_t ipv6_recover_ipv4(const struct ipv6_network *n, uint32_t subnet, uint32_t prefix_len,
+                           const struct cidr *address);
 uint32_t ipv6_low_bits(const struct cidr *address);
 
 /* Validates a network that has `ipv6`, and a static address in a network with C (may be NULL). -EINVAL. */

@@ -33,7 +33,7 @@ static int by_address(const void *a, const void *b) {
     return cidr_compare(&x->address, &y->address);
 }
 
-static int in_subnet(const void *key, const void *item) {
+static int compare_ipv4_to_subnet(const void *key, const void *item) {
     const uint32_t *address = key;
     const struct ipv6_map_network *n = item;
     return value_subnets_overlap(*address, 32, n->subnet, n->prefix_len)
@@ -41,7 +41,7 @@ static int in_subnet(const void *key, const void *item) {
                : order(*address, n->subnet);
 }
 
-static int in_subnet6(const void *address, const void *item) {
+static int compare_ipv6_to_subnet(const void *address, const void *item) {
     const struct ipv6_map_network *n = item;
     return cidr_contains(&n->v6.subnet, address) ? 0 : cidr_compare(address, &n->v6.subnet);
 }
@@ -67,7 +67,7 @@ static void add_networks(struct ipv6_map *m, Orlop__ViewNetwork *const *networks
     qsort(m->networks, m->n_networks, sizeof *list, by_subnet);
 }
 
-static void add_statics(struct ipv6_map *m, const Orlop__ViewNetwork *v) {
+static void add_static_addresses(struct ipv6_map *m, const Orlop__ViewNetwork *v) {
     for (size_t i = 0; i < v->n_static_ipv6; i++) {
         struct ipv6_static s = {.ipv4 = v->static_ipv6[i]->address};
         const struct ipv6_map_network *n = ipv6_map_network(m, s.ipv4);
@@ -96,7 +96,7 @@ int ipv6_map_new(Orlop__ViewNetwork *const *networks, size_t n, struct ipv6_map 
     m->by_ipv6 = m->networks + n_networks;
     m->statics_by_ipv6 = m->statics + n_statics;
     add_networks(m, networks, n);
-    for (size_t i = 0; i < n; i++) add_statics(m, networks[i]);
+    for (size_t i = 0; i < n; i++) add_static_addresses(m, networks[i]);
     memcpy(m->statics_by_ipv6, m->statics, m->n_statics * sizeof *m->statics);
     qsort(m->statics, m->n_statics, sizeof *m->statics, by_ipv4);
     qsort(m->statics_by_ipv6, m->n_statics, sizeof *m->statics, by_address);
@@ -114,12 +114,16 @@ void ipv6_map_free(struct ipv6_map *m) {
 /* --- lookups --- */
 
 const struct ipv6_map_network *ipv6_map_network(const struct ipv6_map *m, uint32_t ipv4) {
-    return m ? bsearch(&ipv4, m->networks, m->n_networks, sizeof *m->networks, in_subnet) : NULL;
+    return m ? bsearch(&ipv4, m->networks, m->n_networks, sizeof *m->networks,
+                       compare_ipv4_to_subnet)
+             : NULL;
 }
 
 const struct ipv6_map_network *ipv6_map_network6(const struct ipv6_map *m,
                                                  const struct cidr *address) {
-    return m ? bsearch(address, m->by_ipv6, m->n_networks, sizeof *m->by_ipv6, in_subnet6) : NULL;
+    return m ? bsearch(address, m->by_ipv6, m->n_networks, sizeof *m->by_ipv6,
+                       compare_ipv6_to_subnet)
+             : NULL;
 }
 
 static const struct ipv6_static *find_static(const struct ipv6_map *m, const struct cidr *address) {
@@ -132,15 +136,17 @@ bool ipv6_map_to_ipv6(const struct ipv6_map *m, uint32_t ipv4, struct cidr *ret)
     if (!n) return false;
     const struct ipv6_static key = {.ipv4 = ipv4};
     const struct ipv6_static *s = bsearch(&key, m->statics, m->n_statics, sizeof key, by_ipv4);
-    *ret = s ? s->address : ipv4 == n->gateway ? n->v6.gateway : ipv6_automatic(&n->v6, ipv4);
+    *ret = s                    ? s->address
+           : ipv4 == n->gateway ? n->v6.gateway
+                                : ipv6_derive_from_ipv4(&n->v6, ipv4);
     return true;
 }
 
-bool ipv6_map_block(const struct ipv6_map *m, uint32_t subnet, uint32_t prefix_len,
-                    struct cidr *ret) {
+bool ipv6_map_subnet_to_ipv6(const struct ipv6_map *m, uint32_t subnet, uint32_t prefix_len,
+                             struct cidr *ret) {
     const struct ipv6_map_network *n = ipv6_map_network(m, subnet);
     if (!n) return false;
-    *ret = ipv6_automatic(&n->v6, subnet);
+    *ret = ipv6_derive_from_ipv4(&n->v6, subnet);
     ret->prefix_len = (uint8_t) (IPV6_EMBEDDING_LEN + prefix_len);
     /* A single address that another task has as its static one is routed to that task. */
     return !find_static(m, ret);
@@ -156,7 +162,7 @@ uint32_t ipv6_map_to_ipv4(const struct ipv6_map *m, const struct cidr *address) 
     const struct ipv6_static *s = find_static(m, address);
     if (s) return s->ipv4;
     if (cidr_compare(address, &n->v6.gateway) == 0) return n->gateway;
-    return ipv6_automatic_owner(&n->v6, n->subnet, n->prefix_len, address);
+    return ipv6_recover_ipv4(&n->v6, n->subnet, n->prefix_len, address);
 }
 
 bool ipv6_map_same_statics(const struct ipv6_map *a, const struct ipv6_map *b) {

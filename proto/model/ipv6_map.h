@@ -36,8 +36,8 @@ const struct ipv6_map_network *ipv6_map_network6(const struct ipv6_map *m,
 /* Gets the IPv6 address of a task or gateway. False if it has none. */
 bool ipv6_map_to_ipv6(const struct ipv6_map *m, uint32_t ipv4, struct cidr *ret);
 /* Gets the automatic addresses of an IPv4 block. */
-bool ipv6_map_block(const struct ipv6_map *m, uint32_t subnet, uint32_t prefix_len,
-                    struct cidr *ret);
+bool ipv6_map_subnet_to_ipv6(const struct ipv6_map *m, uint32_t subnet, uint32_t prefix_len,
+                             struct cidr *ret);
 /* Returns the IPv4 address of a task, gateway or VIP, or 0. */
 uint32_t ipv6_map_to_ipv4(const struct ipv6_map *m, const struct cidr *address);
 

@@ -24,27 +24,27 @@ enum {
     SMALL_GUEST_GIB = 3, /* up to this size, MONITOR_MIB also covers the page tables */
 };
 
-static uint64_t guest_bytes(const Orlop__Service *s) {
+static uint64_t guest_memory_bytes(const Orlop__Service *s) {
     uint64_t limit = s->resources ? s->resources->memory_limit_bytes : 0;
     return limit ? limit : (uint64_t) DEFAULT_MICROVM_MIB << 20;
 }
 
-uint64_t microvm_bytes(const Orlop__Service *s) {
-    uint64_t guest = guest_bytes(s);
+uint64_t microvm_total_memory_bytes(const Orlop__Service *s) {
+    uint64_t guest = guest_memory_bytes(s);
     return guest + ((uint64_t) MONITOR_MIB << 20) +
            (s->reserves_page_tables ? microvm_page_table_bytes(guest) : 0);
 }
 
-void microvm_set_reservations(const Orlop__App *app, uint32_t rules) {
+void microvm_set_page_table_reservations(const Orlop__App *app, uint32_t rules) {
     for (size_t i = 0; app && i < app->n_services; i++) {
         Orlop__Service *s = app->services[i];
         s->reserves_page_tables = rules >= RULES_PAGE_TABLES && microvm_wanted(s) &&
-                                  guest_bytes(s) > (uint64_t) SMALL_GUEST_GIB << 30;
+                                  guest_memory_bytes(s) > (uint64_t) SMALL_GUEST_GIB << 30;
     }
 }
 
-/* The reason why one of S's bind mounts cannot be a copy, or NULL. */
-static const char *bind_refusal(const Orlop__Service *s) {
+/* The reason why one of S's bind mounts cannot be copied into the guest, or NULL. */
+static const char *unsupported_bind_reason(const Orlop__Service *s) {
     for (size_t i = 0; i < s->n_mounts; i++) {
         const Orlop__Mount *m = s->mounts[i];
         if (m->kind != ORLOP__MOUNT__KIND__BIND || docker_socket_is(s, m)) continue;
@@ -56,7 +56,7 @@ static const char *bind_refusal(const Orlop__Service *s) {
     return NULL;
 }
 
-static bool borrows_volumes(const Orlop__Service *s) {
+static bool uses_volumes_from(const Orlop__Service *s) {
     for (size_t i = 0; i < s->n_mounts; i++)
         if (*s->mounts[i]->of_service) return true;
     return false;
@@ -85,10 +85,11 @@ const char *microvm_kernel_error(const Orlop__Service *s) {
     return microvm_wanted(s) ? NULL : "`kernel` requires `isolation: microvm`";
 }
 
-bool microvm_refuses(const Orlop__Service *s, size_t *at, struct microvm_refusal *ret) {
+bool microvm_next_unsupported_setting(const Orlop__Service *s, size_t *at,
+                                      struct microvm_refusal *ret) {
     static const Orlop__Resources no_limits = ORLOP__RESOURCES__INIT;
     const Orlop__Resources *r = s->resources ? s->resources : &no_limits;
-    const char *bind = bind_refusal(s);
+    const char *bind = unsupported_bind_reason(s);
     const struct {
         bool has;
         struct microvm_refusal it;
@@ -106,7 +107,7 @@ bool microvm_refuses(const Orlop__Service *s, size_t *at, struct microvm_refusal
         {*s->ipc_of, {"ipc", JOINS}},
         {bind != NULL, {"volumes", bind}},
         {docker_socket_wanted(s), {"volumes", "docker.sock cannot be mounted in a guest"}},
-        {borrows_volumes(s), {"volumes_from", "a disk is attached to one micro-VM at a time"}},
+        {uses_volumes_from(s), {"volumes_from", "a disk is attached to one micro-VM at a time"}},
         {*s->apparmor, {"security_opt", "the guest's kernel has no AppArmor profile"}},
         {r->memory_swap_bytes, {"memswap_limit", SWAP}},
         {r->has_swappiness, {"mem_swappiness", SWAP}},

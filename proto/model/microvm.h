@@ -28,7 +28,7 @@ static inline bool sandbox_is_app(const Orlop__App *app) {
 }
 
 /* Node memory that placement reserves for one micro-VM of S. */
-uint64_t microvm_bytes(const Orlop__Service *s);
+uint64_t microvm_total_memory_bytes(const Orlop__Service *s);
 
 /* The node's and KVM's page tables for a full guest without huge pages: 8 bytes each for 4 KiB. */
 static inline uint64_t microvm_page_table_bytes(uint64_t guest_bytes) {
@@ -37,7 +37,7 @@ static inline uint64_t microvm_page_table_bytes(uint64_t guest_bytes) {
 
 /* Sets Service.reserves_page_tables in APP (may be NULL) for the state version RULES. The leader calls this before it
  * logs an app, so that older log entries keep the reservations with which they were placed. */
-void microvm_set_reservations(const Orlop__App *app, uint32_t rules);
+void microvm_set_page_table_reservations(const Orlop__App *app, uint32_t rules);
 
 struct microvm_refusal {
     const char *key; /* of the Compose file */
@@ -45,7 +45,8 @@ struct microvm_refusal {
 };
 
 /* Iterates over the unsupported settings of S. Start with *AT = 0. Returns false at the end. */
-bool microvm_refuses(const Orlop__Service *s, size_t *at, struct microvm_refusal *ret);
+bool microvm_next_unsupported_setting(const Orlop__Service *s, size_t *at,
+                                      struct microvm_refusal *ret);
 
 /* Why the `suspend_after` of S is invalid, or NULL. */
 const char *microvm_suspend_error(const Orlop__Service *s);

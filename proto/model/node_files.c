@@ -26,7 +26,7 @@ int node_endpoint_parse(const char *text, struct node_nat *ret) {
     return 0;
 }
 
-struct node_nat node_endpoint_of_address(const char *address) {
+struct node_nat node_endpoint_if_behind_nat(const char *address) {
     struct node_nat nat;
     char host[HOST_MAX];
     if (node_endpoint_parse(host_of(address, host, NULL), &nat) < 0 || host_is_local(host))
@@ -56,7 +56,7 @@ struct node_nat node_endpoint_load(const char *dir) {
     return node_endpoint_parse(start, &nat) < 0 ? none : nat;
 }
 
-/* Not synced: the agent calls this on its event loop, and RUN does not outlive a boot. */
+/* Not synced: the agent calls this on its event loop, and the runtime directory does not outlive a boot. */
 int probe_result_save(const struct paths *p, const struct probe_result *result) {
     char path[PATHS_FULL_MAX], temporary[PATHS_FULL_MAX];
     paths_run(p, "probes", path);

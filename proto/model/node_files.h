@@ -11,7 +11,7 @@
 /* DIR/endpoint, where DIR is STATE/cluster, holds the configured public endpoint as "IP[:PORT]". */
 must_use int node_endpoint_parse(const char *text, struct node_nat *ret); /* -EINVAL */
 /* The endpoint that a scheduler's advertised "HOST:PORT" implies: empty unless HOST is a non-local IPv4 address. */
-struct node_nat node_endpoint_of_address(const char *address);
+struct node_nat node_endpoint_if_behind_nat(const char *address);
 /* An empty NAT deletes the file. */
 must_use int node_endpoint_save(const char *dir, const struct node_nat *nat, struct err *err);
 /* Empty if the file is missing or invalid. */

@@ -71,15 +71,17 @@ const char *node_path_endpoint(const struct path_end *from, const struct path_en
     return format_endpoint(to, encrypted, encrypted && node_path_prefers_public(from, to), ret);
 }
 
-static const struct path_end *without_address(const struct path_end *a, const struct path_end *b) {
+static const struct path_end *find_end_without_address(const struct path_end *a,
+                                                       const struct path_end *b) {
     return !host_is_known(&a->address) ? a : !host_is_known(&b->address) ? b : NULL;
 }
 
-const char *node_path_describe(const struct path_end *from, const struct path_end *to,
-                               const Orlop__PathFault *fault, char ret[static NODE_PATH_TEXT_MAX]) {
+const char *node_path_describe_fault(const struct path_end *from, const struct path_end *to,
+                                     const Orlop__PathFault *fault,
+                                     char ret[static NODE_PATH_TEXT_MAX]) {
     char own[NODE_PATH_ENDPOINT_MAX], public[NODE_PATH_ENDPOINT_MAX] = "";
     char target[3 * NODE_PATH_ENDPOINT_MAX + 32];
-    const struct path_end *unknown = without_address(from, to);
+    const struct path_end *unknown = find_end_without_address(from, to);
     bool encrypted = is_encrypted(from, to);
     if (encrypted && to->nat.address) format_endpoint(to, true, true, public);
     snprintf(target, sizeof target, "node %.64s at %s%s%s (UDP)", to->name, public,
@@ -105,7 +107,7 @@ const char *node_path_describe(const struct path_end *from, const struct path_en
 const char *node_path_remedy(const struct path_end *from, const struct path_end *to,
                              const Orlop__PathFault *fault) {
     bool across_nat = from->nat.address != to->nat.address;
-    if (without_address(from, to))
+    if (find_end_without_address(from, to))
         return "give each node its own IP address; equal addresses at different sites need "
                "WireGuard and this release on all nodes";
     if (host_is_v6(&from->address) != host_is_v6(&to->address))

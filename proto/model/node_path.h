@@ -41,8 +41,9 @@ bool node_path_prefers_public(const struct path_end *from, const struct path_end
 /* These return RET. The endpoint that FROM tries first, such as "192.0.2.2:7672", or "" if TO has no address. */
 const char *node_path_endpoint(const struct path_end *from, const struct path_end *to,
                                char ret[static NODE_PATH_ENDPOINT_MAX]);
-const char *node_path_describe(const struct path_end *from, const struct path_end *to,
-                               const Orlop__PathFault *fault, char ret[static NODE_PATH_TEXT_MAX]);
+const char *node_path_describe_fault(const struct path_end *from, const struct path_end *to,
+                                     const Orlop__PathFault *fault,
+                                     char ret[static NODE_PATH_TEXT_MAX]);
 const char *node_path_remedy(const struct path_end *from, const struct path_end *to,
                              const Orlop__PathFault *fault);
 

@@ -14,7 +14,8 @@ enum {
     VIPS = 16,
 };
 
-const char *pools_cidr(uint32_t subnet, uint32_t prefix_len, char buf[static POOLS_CIDR_MAX]) {
+const char *pools_format_cidr(uint32_t subnet, uint32_t prefix_len,
+                              char buf[static POOLS_CIDR_MAX]) {
     char ip[STR_IPV4_MAX];
     snprintf(buf, POOLS_CIDR_MAX, "%s/%u", str_from_ipv4(subnet, ip), prefix_len & 63);
     return buf;
@@ -58,7 +59,7 @@ static bool find_free_block(const struct host_subnets *r, const struct block *bu
     return false;
 }
 
-bool pools_choose(const struct host_subnets *r, struct pools *ret) {
+bool pools_choose_free_ranges(const struct host_subnets *r, struct pools *ret) {
     struct block networks, vips;
     *ret = POOLS_FIXED;
     ret->chosen = true;
@@ -83,10 +84,10 @@ static bool is_private(uint32_t subnet, uint32_t prefix_len) {
     return false;
 }
 
-static int check_one(const char *what, uint32_t subnet, uint32_t prefix_len, uint32_t least,
-                     uint32_t most, struct err *err) {
+static int check_subnet(const char *what, uint32_t subnet, uint32_t prefix_len, uint32_t least,
+                        uint32_t most, struct err *err) {
     char text[POOLS_CIDR_MAX];
-    pools_cidr(subnet, prefix_len, text);
+    pools_format_cidr(subnet, prefix_len, text);
     if (prefix_len < least || prefix_len > most || (subnet & (UINT32_MAX >> prefix_len)) != 0)
         return err_say(err, -EINVAL, "%s: %s is not a.b.c.d/n with n of %u to %u and no host bits",
                        what, text, least, most);
@@ -99,17 +100,17 @@ static int check_one(const char *what, uint32_t subnet, uint32_t prefix_len, uin
 
 int pools_check(const struct pools *p, struct err *err) {
     char a[POOLS_CIDR_MAX], b[POOLS_CIDR_MAX];
-    int r = check_one("the pool of networks", p->networks, p->networks_len, 8, 20, err);
-    if (!r) r = check_one("the pool of virtual addresses", p->vips, p->vips_len, 8, 24, err);
+    int r = check_subnet("the pool of networks", p->networks, p->networks_len, 8, 20, err);
+    if (!r) r = check_subnet("the pool of virtual addresses", p->vips, p->vips_len, 8, 24, err);
     if (r < 0 || !value_subnets_overlap(p->networks, p->networks_len, p->vips, p->vips_len))
         return r;
     return err_say(err, -EINVAL, "the pools overlap: %s of networks, %s of virtual addresses",
-                   pools_cidr(p->networks, p->networks_len, a),
-                   pools_cidr(p->vips, p->vips_len, b));
+                   pools_format_cidr(p->networks, p->networks_len, a),
+                   pools_format_cidr(p->vips, p->vips_len, b));
 }
 
 /* If the pools overlap, moves the one that the user did not specify. */
-static void make_room(const char *networks, const char *vips, struct pools *p) {
+static void move_default_pool_on_overlap(const char *networks, const char *vips, struct pools *p) {
     static const struct host_subnets nobody;
     struct block a = {p->networks, p->networks_len}, b = {p->vips, p->vips_len}, other;
     if (!value_subnets_overlap(a.subnet, a.prefix_len, b.subnet, b.prefix_len)) return;
@@ -128,7 +129,7 @@ int pools_parse(const char *networks, const char *vips, struct pools *pools, str
     for (int i = 0; i < 2; i++)
         if (*texts[i] && str_to_cidr4(texts[i], to[i][0], to[i][1]) < 0)
             return err_say(err, -EINVAL, "\"%.80s\" is not a.b.c.d/n without host bits", texts[i]);
-    make_room(networks, vips, &p);
+    move_default_pool_on_overlap(networks, vips, &p);
     int r = pools_check(&p, err);
     if (r < 0) return r;
     p.chosen = true;
@@ -136,13 +137,13 @@ int pools_parse(const char *networks, const char *vips, struct pools *pools, str
     return 0;
 }
 
-struct pools pools_take(const Orlop__Pools *m) {
+struct pools pools_from_pb(const Orlop__Pools *m) {
     if (!m) return POOLS_FIXED;
     struct pools p = {m->networks, m->networks_len, m->vips, m->vips_len, true};
     return pools_check(&p, NULL) == 0 ? p : POOLS_FIXED;
 }
 
-void pools_put(const struct pools *p, Orlop__Pools *m) {
+void pools_to_pb(const struct pools *p, Orlop__Pools *m) {
     orlop__pools__init(m);
     m->networks = p->networks;
     m->networks_len = p->networks_len;
@@ -152,17 +153,17 @@ void pools_put(const struct pools *p, Orlop__Pools *m) {
 
 /* --- messages --------------------------------------------------------------------------------- */
 
-bool pools_overlap(const struct pools *p, const struct host_subnet *r,
-                   char ret[static POOLS_TEXT_MAX]) {
+bool pools_describe_overlap(const struct pools *p, const struct host_subnet *r,
+                            char ret[static POOLS_TEXT_MAX]) {
     char there[POOLS_CIDR_MAX], here[POOLS_CIDR_MAX];
     bool networks = host_subnet_overlaps(r, p->networks, p->networks_len);
     if (!networks && !host_subnet_overlaps(r, p->vips, p->vips_len)) return false;
     snprintf(ret, POOLS_TEXT_MAX,
              "reaches %s via %s, which overlaps the cluster's %s (%s): containers may be unable to "
              "reach hosts there",
-             pools_cidr(r->subnet, r->prefix_len, there), r->by,
+             pools_format_cidr(r->subnet, r->prefix_len, there), r->by,
              networks ? "network pool" : "virtual IP pool",
-             networks ? pools_cidr(p->networks, p->networks_len, here)
-                      : pools_cidr(p->vips, p->vips_len, here));
+             networks ? pools_format_cidr(p->networks, p->networks_len, here)
+                      : pools_format_cidr(p->vips, p->vips_len, here));
     return true;
 }

@@ -21,7 +21,7 @@ struct pools {
 
 /* Picks the first pools that overlap neither R nor the surrounding site ranges. If there are none, returns false and
  * the default. */
-bool pools_choose(const struct host_subnets *r, struct pools *ret);
+bool pools_choose_free_ranges(const struct host_subnets *r, struct pools *ret);
 
 /* Parses two CIDRs. "" keeps the value in *POOLS, unless it conflicts with the other. -EINVAL. */
 must_use int pools_parse(const char *networks, const char *vips, struct pools *pools,
@@ -29,15 +29,16 @@ must_use int pools_parse(const char *networks, const char *vips, struct pools *p
 must_use int pools_check(const struct pools *p, struct err *err);
 
 /* Returns POOLS_FIXED if M is NULL or invalid. */
-struct pools pools_take(const Orlop__Pools *m);
-void pools_put(const struct pools *p, Orlop__Pools *m); /* converts to protobuf */
+struct pools pools_from_pb(const Orlop__Pools *m);
+void pools_to_pb(const struct pools *p, Orlop__Pools *m); /* converts to protobuf */
 bool pools_same(const struct pools *a, const struct pools *b);
 
 enum { POOLS_CIDR_MAX = 20, POOLS_TEXT_MAX = 256 };
-const char *pools_cidr(uint32_t subnet, uint32_t prefix_len, char buf[static POOLS_CIDR_MAX]);
+const char *pools_format_cidr(uint32_t subnet, uint32_t prefix_len,
+                              char buf[static POOLS_CIDR_MAX]);
 
 /* True if a node's subnet R overlaps a pool. RET then gets a warning to follow the node's name: "reaches ...". */
-bool pools_overlap(const struct pools *p, const struct host_subnet *r,
-                   char ret[static POOLS_TEXT_MAX]);
+bool pools_describe_overlap(const struct pools *p, const struct host_subnet *r,
+                            char ret[static POOLS_TEXT_MAX]);
 
 #endif

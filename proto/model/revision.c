@@ -9,40 +9,42 @@
 
 enum { SUMMARY_MAX = 64 << 10 };
 
-bool revisions_equal(const ProtobufCMessage *a, const ProtobufCMessage *b) {
+bool revisions_messages_equal(const ProtobufCMessage *a, const ProtobufCMessage *b) {
     size_t n, m;
     auto_free uint8_t *x = pb_pack(a, &n);
     auto_free uint8_t *y = pb_pack(b, &m);
     return x && y && n == m && memcmp(x, y, n) == 0;
 }
 
-const Orlop__Service *revisions_service(const Orlop__App *app, const char *name) {
+const Orlop__Service *revisions_find_service(const Orlop__App *app, const char *name) {
     for (size_t i = 0; i < app->n_services; i++)
         if (str_eq(app->services[i]->name, name)) return app->services[i];
     return NULL;
 }
 
-static bool same_service(const Orlop__Service *a, const Orlop__Service *b) {
+static bool equal_except_replicas(const Orlop__Service *a, const Orlop__Service *b) {
     if (!a || !b) return a == b;
     Orlop__Service x = *a; /* shallow: packed and dropped */
     x.replicas = b->replicas;
-    return revisions_equal(&x.base, &b->base);
+    return revisions_messages_equal(&x.base, &b->base);
 }
 
-static bool same_rest(const Orlop__App *a, const Orlop__App *b) {
+static bool equal_except_services(const Orlop__App *a, const Orlop__App *b) {
     Orlop__App x = *a, y = *b;
     x.n_services = y.n_services = 0;
-    return revisions_equal(&x.base, &y.base);
+    return revisions_messages_equal(&x.base, &y.base);
 }
 
 bool revisions_differ(const Orlop__App *a, const Orlop__App *b, char *const *services, size_t n) {
     for (size_t i = 0; i < n; i++)
-        if (!same_service(revisions_service(a, services[i]), revisions_service(b, services[i])))
+        if (!equal_except_replicas(revisions_find_service(a, services[i]),
+                                   revisions_find_service(b, services[i])))
             return true;
     if (n) return false;
     for (size_t i = 0; i < a->n_services; i++)
-        if (!same_service(a->services[i], revisions_service(b, a->services[i]->name))) return true;
-    return a->n_services != b->n_services || !same_rest(a, b);
+        if (!equal_except_replicas(a->services[i], revisions_find_service(b, a->services[i]->name)))
+            return true;
+    return a->n_services != b->n_services || !equal_except_services(a, b);
 }
 
 /* A repeated field of App, and the field that identifies its items. */
@@ -72,7 +74,7 @@ static const char *name_of(const ProtobufCMessage *item, const struct kind *k) {
     return *(char **) ((uintptr_t) item + f->offset);
 }
 
-/* Most items keep their place, so index HINT is tried first. */
+/* Most items keep their index between revisions, so index HINT is tried first. */
 static const void *find_item(const Orlop__App *app, const struct kind *k, const char *name,
                              size_t hint) {
     const ProtobufCMessage *item = item_at(app, k, hint);
@@ -87,7 +89,7 @@ bool revisions_resource_changed(const Orlop__App *a, const Orlop__App *b, const 
     for (const struct kind *k = kinds; k < kinds + array_len(kinds); k++) {
         if (!str_eq(k->noun, noun)) continue;
         const ProtobufCMessage *x = find_item(a, k, name, 0), *y = find_item(b, k, name, 0);
-        return x && y && !revisions_equal(x, y);
+        return x && y && !revisions_messages_equal(x, y);
     }
     return false;
 }
@@ -102,7 +104,7 @@ static void describe_resources(const Orlop__App *before, const Orlop__App *after
         const ProtobufCMessage *item;
         for (size_t i = 0; (item = item_at(after, k, i)); i++) {
             const ProtobufCMessage *old = find_item(before, k, name_of(item, k), i);
-            if (!old || !revisions_equal(old, item))
+            if (!old || !revisions_messages_equal(old, item))
                 add_change(out, k, item, old ? "changed" : "new");
         }
         for (size_t i = 0; (item = item_at(before, k, i)); i++)
@@ -111,22 +113,22 @@ static void describe_resources(const Orlop__App *before, const Orlop__App *after
 }
 
 /* "web changed, api=3, db new": from OLD to NEW. */
-static void describe(const Orlop__App *old, const Orlop__App *new, struct buf *out) {
+static void describe_app_changes(const Orlop__App *old, const Orlop__App *new, struct buf *out) {
     for (size_t i = 0; i < new->n_services; i++) {
-        const Orlop__Service *s = new->services[i], *was = revisions_service(old, s->name);
+        const Orlop__Service *s = new->services[i], *was = revisions_find_service(old, s->name);
         const char *comma = out->len ? ", " : "";
         if (!was)
             buf_printf(out, "%s%s new", comma, s->name);
-        else if (!same_service(was, s))
+        else if (!equal_except_replicas(was, s))
             buf_printf(out, "%s%s changed", comma, s->name);
         else if (was->replicas != s->replicas)
             buf_printf(out, "%s%s=%u", comma, s->name, s->replicas);
     }
     for (size_t i = 0; i < old->n_services; i++)
-        if (!revisions_service(new, old->services[i]->name))
+        if (!revisions_find_service(new, old->services[i]->name))
             buf_printf(out, "%s%s removed", out->len ? ", " : "", old->services[i]->name);
     describe_resources(old, new, out);
-    if (!out->len && !same_rest(old, new)) buf_puts(out, "app settings changed");
+    if (!out->len && !equal_except_services(old, new)) buf_puts(out, "app settings changed");
 }
 
 Orlop__RevisionInfo *revisions_summarize(const Orlop__App *before, const Orlop__App *app,
@@ -147,7 +149,7 @@ Orlop__RevisionInfo *revisions_summarize(const Orlop__App *before, const Orlop__
     struct buf text;
     buf_init(&text, SUMMARY_MAX);
     if (before)
-        describe(before, app, &text);
+        describe_app_changes(before, app, &text);
     else
         buf_puts(&text, "oldest retained revision");
     if (!text.len) buf_puts(&text, "retried");

@@ -7,8 +7,8 @@
 #include "proto/codec/arena.h"
 
 /* Without the memory to compare them, messages count as different. */
-bool revisions_equal(const ProtobufCMessage *a, const ProtobufCMessage *b);
-const Orlop__Service *revisions_service(const Orlop__App *app, const char *name); /* or NULL */
+bool revisions_messages_equal(const ProtobufCMessage *a, const ProtobufCMessage *b);
+const Orlop__Service *revisions_find_service(const Orlop__App *app, const char *name); /* or NULL */
 /* Whether the N SERVICES (none: the whole apps) differ in more than replica counts. */
 bool revisions_differ(const Orlop__App *a, const Orlop__App *b, char *const *services, size_t n);
 /* Whether both apps have the NOUN ("network", "volume", "secret" or "config") NAME, and it differs. */

@@ -78,14 +78,14 @@ static int field(const struct field *f, const char *text, uint64_t *ret, struct 
                    *f->names ? " or the first three letters of its name" : "", f->most + 1);
 }
 
-static bool has_a_day(const struct schedule *s) {
+static bool has_possible_date(const struct schedule *s) {
     static const int longest[] = {0, 31, 29, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
     for (int month = 1; month <= 12; month++)
         if (s->months >> month & 1 && s->days & ((UINT64_C(2) << longest[month]) - 1)) return true;
     return s->either_day;
 }
 
-static int five_fields(const char *text, struct schedule *s, struct err *err) {
+static int parse_cron_expression(const char *text, struct schedule *s, struct err *err) {
     char copy[SCHEDULE_TEXT_MAX + 1], *words[FIELDS], *save;
     uint64_t *const bits[FIELDS] = {&s->minutes, &s->hours, &s->days, &s->months, &s->weekdays};
     size_t n = 0;
@@ -103,7 +103,7 @@ static int five_fields(const char *text, struct schedule *s, struct err *err) {
         if (r < 0) return r;
     }
     s->either_day = *words[2] != '*' && *words[4] != '*';
-    return has_a_day(s)
+    return has_possible_date(s)
                ? 0
                : err_say(err, -EINVAL, "the schedule never runs: none of its months has that day");
 }
@@ -122,14 +122,14 @@ static int parse_every(const char *p, struct schedule *s, struct err *err) {
         "@every takes a duration from one second to one year, such as 30s, 10m or 1h30m");
 }
 
-static int by_word(const char *text, struct schedule *s, struct err *err) {
+static int parse_at_keyword(const char *text, struct schedule *s, struct err *err) {
     static const char *const words[][2] = {{"@hourly", "0 * * * *"},   {"@daily", "0 0 * * *"},
                                            {"@midnight", "0 0 * * *"}, {"@weekly", "0 0 * * 0"},
                                            {"@monthly", "0 0 1 * *"},  {"@yearly", "0 0 1 1 *"},
                                            {"@annually", "0 0 1 1 *"}};
     if (str_starts(text, "@every")) return parse_every(text + strlen("@every"), s, err);
     for (size_t i = 0; i < array_len(words); i++)
-        if (str_eq(text, words[i][0])) return five_fields(words[i][1], s, err);
+        if (str_eq(text, words[i][0])) return parse_cron_expression(words[i][1], s, err);
     return err_say(
         err, -EINVAL,
         "unknown schedule %.40s: use @hourly, @daily, @weekly, @monthly, @yearly or @every TIME",
@@ -141,7 +141,7 @@ int schedule_parse(const char *text, const Orlop__Zone *zone, struct schedule *r
     struct schedule s = {0};
     if (strlen(text) > SCHEDULE_TEXT_MAX)
         return err_say(err, -EINVAL, "a schedule has at most %d characters", SCHEDULE_TEXT_MAX);
-    int r = *text == '@' ? by_word(text, &s, err) : five_fields(text, &s, err);
+    int r = *text == '@' ? parse_at_keyword(text, &s, err) : parse_cron_expression(text, &s, err);
     if (!r) r = zone_parse(zone, &s.zone, err);
     if (!r) *ret = s;
     return r;
@@ -155,7 +155,7 @@ static bool day_matches(const struct schedule *s, int day, int weekday) {
 }
 
 /* The first matching minute of a day at or after FROM, or -1. */
-static int first_minute(const struct schedule *s, int from) {
+static int first_matching_minute(const struct schedule *s, int from) {
     for (int hour = from / 60; hour < 24; hour++) {
         uint64_t minutes = hour == from / 60 ? s->minutes >> from % 60 << from % 60 : s->minutes;
         if (s->hours >> hour & 1 && minutes) return hour * 60 + __builtin_ctzll(minutes);
@@ -170,9 +170,10 @@ static int64_t next_local_time(const struct schedule *s, int64_t shown, int64_t 
     int from = (int) (minute - days * (ZONE_DAY_S / 60));
     for (; days * ZONE_DAY_S < before; from = 0) {
         struct zone_date d = zone_date(days);
-        int64_t end = zone_days((struct zone_date){d.year, d.month + 1, 1});
+        int64_t end = zone_date_to_epoch_days((struct zone_date){d.year, d.month + 1, 1});
         for (; s->months >> d.month & 1 && days < end; days++, d.day++, from = 0) {
-            int at = day_matches(s, d.day, zone_weekday(days)) ? first_minute(s, from) : -1;
+            int at =
+                day_matches(s, d.day, zone_weekday(days)) ? first_matching_minute(s, from) : -1;
             if (at >= 0) return days * ZONE_DAY_S + (int64_t) at * 60;
         }
         days = end;
@@ -181,14 +182,14 @@ static int64_t next_local_time(const struct schedule *s, int64_t shown, int64_t 
 }
 
 /* Whether T's local time already occurred before the clocks were set back. */
-static bool is_repeated(const struct zone *z, int64_t t, int32_t offset_s) {
+static bool is_repeated_local_time(const struct zone *z, int64_t t, int32_t offset_s) {
     int32_t before = zone_offset(z, t - ZONE_DAY_S, NULL);
     return before > offset_s && zone_offset(z, t - (before - offset_s), NULL) == before;
 }
 
 /* A tenant supplies its own zone, whose transitions could skip every match. So each interval
  * between transitions is searched once, up to a horizon. */
-static int64_t next_by_clocks(const struct schedule *s, int64_t after) {
+static int64_t next_cron_time_in_zone(const struct schedule *s, int64_t after) {
     bool even = s->hours == ALL_HOURS;
     int64_t last = after < ZONE_LAST_S - HORIZON_S ? after + HORIZON_S : ZONE_LAST_S;
     for (int64_t t = after; t <= last;) { /* one interval of constant offset at a time */
@@ -198,7 +199,7 @@ static int64_t next_by_clocks(const struct schedule *s, int64_t after) {
         int64_t from = (t > after ? t : after + 1) + offset_s;
         int64_t shown = next_local_time(s, from, until + ZONE_DAY_S); /* more than any offset */
         int64_t at = shown - offset_s;
-        if (at < until && (even || !is_repeated(&s->zone, at, offset_s))) return at;
+        if (at < until && (even || !is_repeated_local_time(&s->zone, at, offset_s))) return at;
         if (at >= until && !even && shown < until + zone_offset(&s->zone, until, NULL))
             return until; /* the transition skips the matching time */
         t = at < until ? at + 1 : until;
@@ -207,11 +208,11 @@ static int64_t next_by_clocks(const struct schedule *s, int64_t after) {
 }
 
 int64_t schedule_next(const struct schedule *s, int64_t t) {
-    int64_t at = s->every_s ? (t / s->every_s + 1) * s->every_s : next_by_clocks(s, t);
+    int64_t at = s->every_s ? (t / s->every_s + 1) * s->every_s : next_cron_time_in_zone(s, t);
     return at <= ZONE_LAST_S ? at : INT64_MAX;
 }
 
-int64_t schedule_last(const struct schedule *s, int64_t from, int64_t to) {
+int64_t schedule_last_run_between(const struct schedule *s, int64_t from, int64_t to) {
     int64_t last = schedule_next(s, from);
     if (last > to) return 0;
     while (last < to) { /* binary search in [LAST, TO] */
@@ -224,7 +225,8 @@ int64_t schedule_last(const struct schedule *s, int64_t from, int64_t to) {
     return last;
 }
 
-uint32_t schedule_count(const struct schedule *s, int64_t from, int64_t to, uint32_t most) {
+uint32_t schedule_count_runs_between(const struct schedule *s, int64_t from, int64_t to,
+                                     uint32_t most) {
     uint32_t n = 0;
     while (n < most && (from = schedule_next(s, from)) < to) n++;
     return n;

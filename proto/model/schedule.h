@@ -28,8 +28,9 @@ must_use int schedule_parse(const char *text, const Orlop__Zone *zone, struct sc
 /* The first run time after T; INT64_MAX if there is none within 41 years and up to ZONE_LAST_S. */
 int64_t schedule_next(const struct schedule *s, int64_t t);
 /* The last run time in (FROM, TO], or 0. The cost does not grow with the interval. */
-int64_t schedule_last(const struct schedule *s, int64_t from, int64_t to);
+int64_t schedule_last_run_between(const struct schedule *s, int64_t from, int64_t to);
 /* Counts the run times in (FROM, TO), up to MOST. */
-uint32_t schedule_count(const struct schedule *s, int64_t from, int64_t to, uint32_t most);
+uint32_t schedule_count_runs_between(const struct schedule *s, int64_t from, int64_t to,
+                                     uint32_t most);
 
 #endif

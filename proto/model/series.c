@@ -13,7 +13,7 @@ uint32_t series_step_ms(void) {
     return test && str_to_u32(test, SERIES_STEP_MS, &ms) == 0 && ms ? ms : SERIES_STEP_MS;
 }
 
-size_t series_points(const Orlop__UsageHistoryRequest *q, uint32_t step_ms) {
+size_t series_point_count(const Orlop__UsageHistoryRequest *q, uint32_t step_ms) {
     uint64_t n = ((uint64_t) q->seconds * 1000 + step_ms - 1) / step_ms;
     return n && n < SERIES_POINTS ? (size_t) n : SERIES_POINTS;
 }
@@ -53,7 +53,7 @@ void series_fini(struct series *s) {
     map_fini(&s->named);
 }
 
-int64_t *series_list(const Orlop__UsageSeries *one, enum series_kind kind) {
+int64_t *series_values_of_kind(const Orlop__UsageSeries *one, enum series_kind kind) {
     int64_t *const lists[] = {one->cpu_millis, one->memory_bytes, one->received_bytes_per_second,
                               one->sent_bytes_per_second};
     return lists[kind];
@@ -65,7 +65,7 @@ static size_t length_of(const Orlop__UsageSeries *one, enum series_kind kind) {
     return lengths[kind];
 }
 
-void series_add(int64_t *sum, int64_t value) {
+void series_add_saturating(int64_t *sum, int64_t value) {
     /* Exact as a JSON number, and small enough that no node's value can overflow a sum. */
     const int64_t most = INT64_C(1) << 52;
     if (value < 0 || value > most) return;
@@ -95,7 +95,8 @@ static Orlop__UsageSeries *make_series(struct series *s, const struct series_nam
 }
 
 /* Clears the parts of NAME that BY does not group by. */
-static struct series_name name_by(Orlop__UsageHistoryRequest__By by, struct series_name name) {
+static struct series_name grouped_series_name(Orlop__UsageHistoryRequest__By by,
+                                              struct series_name name) {
     bool containers = by == ORLOP__USAGE_HISTORY_REQUEST__BY__CONTAINERS;
     bool services = containers || by == ORLOP__USAGE_HISTORY_REQUEST__BY__SERVICES;
     bool apps = services || by == ORLOP__USAGE_HISTORY_REQUEST__BY__APPS;
@@ -106,9 +107,9 @@ static struct series_name name_by(Orlop__UsageHistoryRequest__By by, struct seri
                                     by == ORLOP__USAGE_HISTORY_REQUEST__BY__NODES ? name.node : ""};
 }
 
-Orlop__UsageSeries *series_for(struct series *s, struct series_name name) {
+Orlop__UsageSeries *series_get_or_create(struct series *s, struct series_name name) {
     char key[256];
-    name = name_by(s->request->by, name);
+    name = grouped_series_name(s->request->by, name);
     int n = snprintf(key, sizeof key, "%s/%s/%u/%s", name.app, name.service, name.slot, name.node);
     if ((size_t) n >= sizeof key) return NULL; /* no valid name is this long */
     Orlop__UsageSeries *one = map_get(&s->named, key);
@@ -126,13 +127,15 @@ bool series_merge(struct series *s, const Orlop__UsageHistoryAnswer *m, const ch
     s->answer.cut |= m->cut;
     for (size_t i = 0; i < m->n_series; i++) {
         const Orlop__UsageSeries *from = m->series[i];
-        Orlop__UsageSeries *to =
-            series_for(s, (struct series_name){from->app, from->service, node, from->slot});
+        Orlop__UsageSeries *to = series_get_or_create(
+            s, (struct series_name){from->app, from->service, node, from->slot});
         for (enum series_kind kind = 0; to && kind < SERIES_KINDS; kind++) {
-            int64_t *sums = series_list(to, kind), *values = series_list(from, kind);
+            int64_t *sums = series_values_of_kind(to, kind),
+                    *values = series_values_of_kind(from, kind);
             int64_t n = (int64_t) length_of(from, kind);
             for (int64_t at = 0; at < (int64_t) s->points; at++)
-                if (at >= shift && at - shift < n) series_add(&sums[at], values[at - shift]);
+                if (at >= shift && at - shift < n)
+                    series_add_saturating(&sums[at], values[at - shift]);
         }
     }
     return true;

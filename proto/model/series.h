@@ -54,7 +54,7 @@ struct series_name {
 /* SERIES_STEP_MS, or ORLOP_TEST_HISTORY_MS. */
 uint32_t series_step_ms(void);
 /* How many steps Q asks for. */
-size_t series_points(const Orlop__UsageHistoryRequest *q, uint32_t step_ms);
+size_t series_point_count(const Orlop__UsageHistoryRequest *q, uint32_t step_ms);
 
 /* POINTS steps, of which the last ends at LAST times STEP_MS. Q and A are borrowed. */
 void series_init(struct series *s, const Orlop__UsageHistoryRequest *q, struct arena *a,
@@ -64,9 +64,10 @@ void series_init_window(struct series *s, const Orlop__UsageHistoryRequest *q, s
 void series_fini(struct series *s);
 
 /* Finds or creates the series for NAME under the request's grouping. NULL: a limit is reached. */
-Orlop__UsageSeries *series_for(struct series *s, struct series_name name);
-int64_t *series_list(const Orlop__UsageSeries *one, enum series_kind kind); /* the samples */
-void series_add(int64_t *sum, int64_t value);
+Orlop__UsageSeries *series_get_or_create(struct series *s, struct series_name name);
+int64_t *series_values_of_kind(const Orlop__UsageSeries *one,
+                               enum series_kind kind); /* the samples */
+void series_add_saturating(int64_t *sum, int64_t value);
 
 /* Adds the part of NODE's response that is within the time range of S. False: its step length differs. */
 bool series_merge(struct series *s, const Orlop__UsageHistoryAnswer *m, const char *node);

@@ -19,11 +19,11 @@ static bool same_field(const Orlop__Service *a, const Orlop__Service *b,
     one.n_fields = 1;
     Orlop__Service x = *a, y = *b;
     x.base = y.base = (ProtobufCMessage){.descriptor = &one};
-    return revisions_equal(&x.base, &y.base);
+    return revisions_messages_equal(&x.base, &y.base);
 }
 
 /* Adjacent fields of one setting get the same name. */
-static const char *setting_of(const char *field) {
+static const char *field_to_setting_name(const char *field) {
     if (str_starts(field, "has_")) field += strlen("has_");
     if (str_eq(field, "image_digest")) return "image";
     if (str_eq(field, "start_needs_lease") || str_eq(field, "lease_extra_ms")) return "standby";
@@ -35,7 +35,7 @@ static void diff_fields(const Orlop__Service *a, const Orlop__Service *b, char *
     const char *last = "";
     for (unsigned i = 0; i < orlop__service__descriptor.n_fields; i++) {
         const ProtobufCFieldDescriptor *field = &orlop__service__descriptor.fields[i];
-        const char *name = setting_of(field->name);
+        const char *name = field_to_setting_name(field->name);
         if (str_eq(name, "replicas") || str_eq(name, last) || same_field(a, b, field)) continue;
         append(list, "", name);
         last = name;
@@ -44,11 +44,11 @@ static void diff_fields(const Orlop__Service *a, const Orlop__Service *b, char *
 
 bool service_diff(const Orlop__App *before, const Orlop__App *after, const char *service,
                   char ret[static SERVICE_DIFF_MAX]) {
-    const Orlop__Service *old = revisions_service(before, service),
-                         *s = revisions_service(after, service);
+    const Orlop__Service *old = revisions_find_service(before, service),
+                         *s = revisions_find_service(after, service);
     *ret = 0;
     if (!old || !s) return false;
-    if (!revisions_equal(&old->base, &s->base)) diff_fields(old, s, ret);
+    if (!revisions_messages_equal(&old->base, &s->base)) diff_fields(old, s, ret);
     for (size_t i = 0; i < s->n_networks; i++)
         if (revisions_resource_changed(before, after, "network", s->networks[i]->network))
             append(ret, "network ", s->networks[i]->network);

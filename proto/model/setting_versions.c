@@ -27,7 +27,7 @@ static bool has_suspend(const Orlop__Service *s) {
     return s->suspend_after_ms != 0;
 }
 
-static bool joins_container(const Orlop__Service *s) {
+static bool joins_container_namespace(const Orlop__Service *s) {
     return shared_ns_any_container(s) != NULL;
 }
 
@@ -43,7 +43,7 @@ static bool has_placeholders(const Orlop__Volume *v) {
     return strstr(v->key, "{{") || strstr(v->name, "{{");
 }
 
-/* Routes have no test for an app here, because those from Traefik's labels are dropped instead (route_downgrade). */
+/* Routes have no in_service predicate, because those from Traefik's labels are dropped instead (route_downgrade_for_state_version). */
 static const struct gate {
     const char *name;
     uint32_t schedulers, nodes; /* nodes 0: any release */
@@ -55,7 +55,7 @@ static const struct gate {
                                 .in_volume = has_placeholders},
     [GATED_TENANT_RATES] = {"disk quotas and rate limits", RULES_SHARES},
     [GATED_SHARED_NAMESPACES] = {"sharing namespaces between apps", RULES_JOINS_ANY,
-                                 .in_service = joins_container},
+                                 .in_service = joins_container_namespace},
     [GATED_ROUTES] = {"routes", RULES_ROUTES, RULES_ROUTES},
     [GATED_TENANT_CPUSET] = {"a tenant's cpuset", RULES_TENANT_CPUSET, RULES_TENANT_CPUSET},
     [GATED_CANARY] = {"`x-orlop.canary`", RULES_CANARY, .in_service = has_canary},
@@ -100,7 +100,7 @@ int gated_check_node(enum gated_setting setting, const char *node, uint32_t vers
                    gates[setting].name);
 }
 
-static bool is_used(const struct gate *g, const Orlop__App *app) {
+static bool app_uses_gated_setting(const struct gate *g, const Orlop__App *app) {
     for (size_t i = 0; g->in_service && i < app->n_services; i++)
         if (g->in_service(app->services[i])) return true;
     for (size_t i = 0; g->in_network && i < app->n_networks; i++)
@@ -110,11 +110,11 @@ static bool is_used(const struct gate *g, const Orlop__App *app) {
     return false;
 }
 
-enum gated_setting gated_newest_in(const Orlop__App *app) {
+enum gated_setting gated_newest_setting_in_app(const Orlop__App *app) {
     enum gated_setting newest = GATED__COUNT;
     for (enum gated_setting s = 0; s < GATED__COUNT; s++)
         if ((newest == GATED__COUNT || gates[s].schedulers > gates[newest].schedulers) &&
-            is_used(&gates[s], app))
+            app_uses_gated_setting(&gates[s], app))
             newest = s;
     return newest;
 }

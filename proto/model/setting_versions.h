@@ -45,7 +45,7 @@ must_use int gated_check_node(enum gated_setting setting, const char *node, uint
 bool gated_node_supports(enum gated_setting setting, uint32_t version);
 
 /* The setting of APP that needs the newest schedulers, or GATED__COUNT if it has none. */
-enum gated_setting gated_newest_in(const Orlop__App *app);
+enum gated_setting gated_newest_setting_in_app(const Orlop__App *app);
 uint32_t gated_scheduler_version(enum gated_setting setting);
 
 #endif

@@ -25,8 +25,8 @@ static bool has_service(const struct standby_group *g, const char *name) {
     return false;
 }
 
-bool standby_group_is_mounted(const struct standby_group *g, const Orlop__App *app,
-                              const Orlop__Service *s) {
+bool standby_service_uses_group_volume(const struct standby_group *g, const Orlop__App *app,
+                                       const Orlop__Service *s) {
     for (size_t i = 0; i < s->n_mounts; i++)
         if (has_volume(g, named_volume(app, s->mounts[i]))) return true;
     return false;
@@ -52,7 +52,8 @@ bool standby_group(const Orlop__App *app, const Orlop__Service *owner, struct st
         for (size_t i = 0; i < app->n_services; i++) {
             const Orlop__Service *s = app->services[i];
             if (s->oneoff || has_service(ret, s->name)) continue;
-            if (standby_group_is_mounted(ret, app, s) && !add_service(ret, app, s)) return false;
+            if (standby_service_uses_group_volume(ret, app, s) && !add_service(ret, app, s))
+                return false;
         }
     }
     return true;
@@ -60,7 +61,7 @@ bool standby_group(const Orlop__App *app, const Orlop__Service *owner, struct st
 
 /* --- validation ------------------------------------------------------------------------------ */
 
-static const char *policy_fault(const Orlop__StandbyPolicy *p) {
+static const char *policy_error(const Orlop__StandbyPolicy *p) {
     if (p->every_ms < STANDBY_EVERY_MIN_MS || p->every_ms > STANDBY_EVERY_MAX_MS)
         return "`every` must be between 1s and 24h";
     if (p->after_ms < STANDBY_AFTER_MIN_MS || p->after_ms > STANDBY_AFTER_MAX_MS)
@@ -71,7 +72,7 @@ static const char *policy_fault(const Orlop__StandbyPolicy *p) {
     return NULL;
 }
 
-static const char *member_fault(const Orlop__Service *s) {
+static const char *group_member_error(const Orlop__Service *s) {
     const char *joined[SHARED_NS_MAX];
     if (s->mode == ORLOP__SERVICE__MODE__GLOBAL || s->mode == ORLOP__SERVICE__MODE__GLOBAL_JOB)
         return "is global";
@@ -96,7 +97,8 @@ static const char *member_fault(const Orlop__Service *s) {
 }
 
 /* S is any service of the app. */
-static const char *service_fault(const struct standby_group *g, const Orlop__Service *s) {
+static const char *service_conflict_with_group(const struct standby_group *g,
+                                               const Orlop__Service *s) {
     const char *joined[SHARED_NS_MAX];
     for (size_t i = 0; i < s->n_depends_on; i++)
         if (s->depends_on[i]->condition == ORLOP__DEPENDENCY__CONDITION__COMPLETED &&
@@ -106,13 +108,14 @@ static const char *service_fault(const struct standby_group *g, const Orlop__Ser
         if (has_service(g, joined[n - 1])) return "shares a namespace with it";
     if (!has_service(g, s->name)) return NULL;
     if (s->standby && s != g->services[0]) return "has a standby for the same volumes";
-    return member_fault(s);
+    return group_member_error(s);
 }
 
-static int check_owner(const Orlop__App *app, const Orlop__Service *s, struct err *err) {
+static int check_service_can_have_standby(const Orlop__App *app, const Orlop__Service *s,
+                                          struct err *err) {
     struct standby_group g;
     size_t owners = 0;
-    const char *fault = policy_fault(s->standby);
+    const char *fault = policy_error(s->standby);
     if (fault) return err_say(err, -EINVAL, "%s", fault);
     for (size_t i = 0; i < app->n_services; i++) owners += app->services[i]->standby != NULL;
     if (owners > STANDBY_OWNERS_MAX)
@@ -124,7 +127,7 @@ static int check_owner(const Orlop__App *app, const Orlop__Service *s, struct er
                        STANDBY_GROUP_MAX, STANDBY_VOLUMES_MAX);
     for (size_t i = 0; i < app->n_services; i++) {
         const Orlop__Service *other = app->services[i];
-        if (other->oneoff || !(fault = service_fault(&g, other))) continue;
+        if (other->oneoff || !(fault = service_conflict_with_group(&g, other))) continue;
         if (other == s) return err_say(err, -EINVAL, "it %s", fault);
         return err_say(err, -EINVAL, "%s%s %s", other->name,
                        has_service(&g, other->name) ? " shares its volumes and" : "", fault);
@@ -140,7 +143,7 @@ static int check_owner(const Orlop__App *app, const Orlop__Service *s, struct er
 }
 
 int standby_check(const Orlop__App *app, const Orlop__Service *s, struct err *err) {
-    int r = s->standby && !s->oneoff ? check_owner(app, s, err) : 0;
+    int r = s->standby && !s->oneoff ? check_service_can_have_standby(app, s, err) : 0;
     return r < 0 ? err_wrap(err, r, "%s cannot have a standby", s->name) : 0;
 }
 
@@ -152,7 +155,7 @@ void standby_set_lease(Orlop__Service *s, const Orlop__StandbyPolicy *policy) {
         policy && policy->max_loss_ms ? standby_lease_extra_ms(policy->after_ms) : 0;
 }
 
-void standby_derive(const Orlop__App *app) {
+void standby_derive_leases(const Orlop__App *app) {
     struct standby_group g;
     if (!app) return;
     for (size_t i = 0; i < app->n_services; i++) standby_set_lease(app->services[i], NULL);
@@ -160,9 +163,9 @@ void standby_derive(const Orlop__App *app) {
         const Orlop__Service *owner = app->services[i];
         if (!owner->standby || owner->oneoff) continue;
         owners++;
-        if (policy_fault(owner->standby) || !standby_group(app, owner, &g)) continue;
+        if (policy_error(owner->standby) || !standby_group(app, owner, &g)) continue;
         for (size_t k = 0; k < app->n_services; k++)
-            if (standby_group_is_mounted(&g, app, app->services[k]))
+            if (standby_service_uses_group_volume(&g, app, app->services[k]))
                 standby_set_lease(app->services[k], owner->standby);
     }
 }

@@ -41,13 +41,13 @@ struct standby_group {
 /* Returns false if the group exceeds the limits, which standby_check() rejects. One-offs are not members. */
 bool standby_group(const Orlop__App *app, const Orlop__Service *owner, struct standby_group *ret);
 /* True if S, a service of APP, mounts a volume of G. G may be of another app or revision. */
-bool standby_group_is_mounted(const struct standby_group *g, const Orlop__App *app,
-                              const Orlop__Service *s);
+bool standby_service_uses_group_volume(const struct standby_group *g, const Orlop__App *app,
+                                       const Orlop__Service *s);
 /* Returns 0 if S has no standby or may have it, otherwise -EINVAL. APP must be complete. */
 must_use int standby_check(const Orlop__App *app, const Orlop__Service *s, struct err *err);
 /* Sets the lease fields of S for POLICY, or clears them if it is NULL. */
 void standby_set_lease(Orlop__Service *s, const Orlop__StandbyPolicy *policy);
 /* Overwrites the lease fields of all services of APP (may be NULL). */
-void standby_derive(const Orlop__App *app);
+void standby_derive_leases(const Orlop__App *app);
 
 #endif

@@ -29,7 +29,7 @@ char *tenant_image_stored_name(const char *tenant, const char *name) {
     return stored && image_name_parse(stored, &checked, NULL, NULL) == 0 ? checked : NULL;
 }
 
-char *tenant_image_own_name(const char *full) {
+char *tenant_image_name_from_stored(const char *full) {
     const char *host = full + strlen(IMAGE_TENANT_PREFIX), *colon = strrchr(full, ':');
     const char *dot = strchr(colon, '.'), *port = strstr(host, PORT_SEPARATOR);
     const bool has_port = port && port < host + strcspn(host, "/:");

@@ -14,6 +14,6 @@ bool tenant_image_is_of(const char *full, const char *tenant);
 /* The stored name of the image that TENANT calls NAME. NULL if NAME is invalid, too long or has a digest. Free it. */
 char *tenant_image_stored_name(const char *tenant, const char *name);
 /* The reverse, in the short form. NULL: out of memory. Free it. */
-char *tenant_image_own_name(const char *full);
+char *tenant_image_name_from_stored(const char *full);
 
 #endif

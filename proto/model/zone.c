@@ -13,7 +13,7 @@ static int64_t leap_days_before(int64_t year) {
     return (year - 1) / 4 - (year - 1) / 100 + (year - 1) / 400;
 }
 
-int64_t zone_days(struct zone_date d) {
+int64_t zone_date_to_epoch_days(struct zone_date d) {
     static const int before[] = {0, 31, 59, 90, 120, 151, 181, 212, 243, 273, 304, 334, 365};
     int64_t leaps = leap_days_before(d.year + (d.month > 2)) - leap_days_before(1970);
     return (int64_t) (d.year - 1970) * 365 + leaps + before[d.month - 1] + d.day - 1;
@@ -21,15 +21,15 @@ int64_t zone_days(struct zone_date d) {
 
 struct zone_date zone_date(int64_t days) {
     struct zone_date d = {1969 + (int) (days / 366), 1, 1};
-    while (zone_days((struct zone_date){d.year + 1, 1, 1}) <= days) d.year++;
-    while (zone_days((struct zone_date){d.year, d.month + 1, 1}) <= days) d.month++;
-    d.day += (int) (days - zone_days(d));
+    while (zone_date_to_epoch_days((struct zone_date){d.year + 1, 1, 1}) <= days) d.year++;
+    while (zone_date_to_epoch_days((struct zone_date){d.year, d.month + 1, 1}) <= days) d.month++;
+    d.day += (int) (days - zone_date_to_epoch_days(d));
     return d;
 }
 
 /* --- the rule: "CET-1CEST,M3.5.0,M10.5.0/3" -------------------------------------------------- */
 
-static bool take(const char **p, char c) {
+static bool consume_char(const char **p, char c) {
     return **p == c && *(*p)++;
 }
 
@@ -41,9 +41,9 @@ static bool parse_number(const char **p, int least, int most, int *ret) {
 }
 
 static bool skip_abbreviation(const char **p) {
-    if (take(p, '<')) {
+    if (consume_char(p, '<')) {
         *p += strcspn(*p, ">");
-        return take(p, '>');
+        return consume_char(p, '>');
     }
     size_t len = strspn(*p, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz");
     *p += len;
@@ -51,34 +51,35 @@ static bool skip_abbreviation(const char **p) {
 }
 
 /* [+-]h[:m[:s]] */
-static bool time_of_day(const char **p, int32_t *ret) {
-    int sign = take(p, '-') ? -1 : 1, h, m = 0, s = 0;
-    if (sign > 0) (void) take(p, '+');
+static bool parse_time_of_day(const char **p, int32_t *ret) {
+    int sign = consume_char(p, '-') ? -1 : 1, h, m = 0, s = 0;
+    if (sign > 0) (void) consume_char(p, '+');
     if (!parse_number(p, 0, CHANGE_HOURS_MAX, &h)) return false;
-    if (take(p, ':') &&
-        (!parse_number(p, 0, 59, &m) || (take(p, ':') && !parse_number(p, 0, 59, &s))))
+    if (consume_char(p, ':') &&
+        (!parse_number(p, 0, 59, &m) || (consume_char(p, ':') && !parse_number(p, 0, 59, &s))))
         return false;
     *ret = sign * (h * HOUR_S + m * 60 + s);
     return true;
 }
 
-static bool is_offset(int32_t s) {
+static bool is_valid_utc_offset(int32_t s) {
     return s >= -OFFSET_MAX_S && s <= OFFSET_MAX_S;
 }
 
 static bool parse_offset(const char **p, int32_t *ret) {
     int32_t west;
-    if (!time_of_day(p, &west)) return false;
+    if (!parse_time_of_day(p, &west)) return false;
     *ret = -west;
-    return is_offset(west);
+    return is_valid_utc_offset(west);
 }
 
 /* Parses ",Mm.w.d[/time]". No current zone uses POSIX's day-of-year forms. */
 static bool parse_transition(const char **p, struct zone_change *ret) {
     ret->at_s = 2 * HOUR_S;
-    return take(p, ',') && take(p, 'M') && parse_number(p, 1, 12, &ret->month) && take(p, '.') &&
-           parse_number(p, 1, 5, &ret->week) && take(p, '.') &&
-           parse_number(p, 0, 6, &ret->weekday) && (!take(p, '/') || time_of_day(p, &ret->at_s));
+    return consume_char(p, ',') && consume_char(p, 'M') && parse_number(p, 1, 12, &ret->month) &&
+           consume_char(p, '.') && parse_number(p, 1, 5, &ret->week) && consume_char(p, '.') &&
+           parse_number(p, 0, 6, &ret->weekday) &&
+           (!consume_char(p, '/') || parse_time_of_day(p, &ret->at_s));
 }
 
 static bool parse_rule(const char *p, struct zone *z) {
@@ -92,10 +93,10 @@ static bool parse_rule(const char *p, struct zone *z) {
            z->begin.month != z->end.month;
 }
 
-static bool has_good_changes(const Orlop__Zone *def) {
+static bool has_valid_transitions(const Orlop__Zone *def) {
     if (def->n_until_unix_s != def->n_offset_s || def->n_offset_s > ZONE_CHANGES_MAX) return false;
     for (size_t i = 0; i < def->n_offset_s; i++)
-        if (!is_offset(def->offset_s[i]) || def->until_unix_s[i] > ZONE_LAST_S ||
+        if (!is_valid_utc_offset(def->offset_s[i]) || def->until_unix_s[i] > ZONE_LAST_S ||
             def->until_unix_s[i] <= (i ? def->until_unix_s[i - 1] : 0))
             return false;
     return true;
@@ -103,8 +104,8 @@ static bool has_good_changes(const Orlop__Zone *def) {
 
 int zone_parse(const Orlop__Zone *def, struct zone *ret, struct err *err) {
     struct zone z = {.def = def};
-    if (def &&
-        (strlen(def->name) > ZONE_NAME_MAX || !has_good_changes(def) || !parse_rule(def->rule, &z)))
+    if (def && (strlen(def->name) > ZONE_NAME_MAX || !has_valid_transitions(def) ||
+                !parse_rule(def->rule, &z)))
         return err_say(err, -EINVAL, "the rules of time zone %.64s are not understood", def->name);
     *ret = z;
     return 0;
@@ -113,14 +114,14 @@ int zone_parse(const Orlop__Zone *def, struct zone *ret, struct err *err) {
 /* --- offsets ---------------------------------------------------------------------------------- */
 
 static int64_t transition_time(const struct zone_change *c, int year, int32_t offset_before) {
-    int64_t first = zone_days((struct zone_date){year, c->month, 1});
+    int64_t first = zone_date_to_epoch_days((struct zone_date){year, c->month, 1});
     int64_t day = first + (c->weekday - zone_weekday(first) + 7) % 7 + (int64_t) 7 * (c->week - 1);
-    if (day >= zone_days((struct zone_date){year, c->month + 1, 1})) day -= 7;
+    if (day >= zone_date_to_epoch_days((struct zone_date){year, c->month + 1, 1})) day -= 7;
     return day * ZONE_DAY_S + c->at_s - offset_before;
 }
 
 /* Daylight saving time applies if the next transition ends it. */
-static int32_t by_rule(const struct zone *z, int64_t t, int64_t *until) {
+static int32_t offset_by_dst_rule(const struct zone *z, int64_t t, int64_t *until) {
     int32_t offset_s = z->winter_s;
     int now = zone_date(zone_floor(t, ZONE_DAY_S)).year;
     for (int year = now - 1; year <= now + 2; year++) {
@@ -144,7 +145,7 @@ int32_t zone_offset(const struct zone *z, int64_t t, int64_t *ret_until) {
     }
     if (i < n) until = z->def->until_unix_s[i];
     int32_t offset_s = i < n           ? z->def->offset_s[i]
-                       : z->has_summer ? by_rule(z, t, &until)
+                       : z->has_summer ? offset_by_dst_rule(z, t, &until)
                                        : z->winter_s;
     if (ret_until) *ret_until = until;
     return offset_s;

@@ -36,7 +36,7 @@ const char *zone_format(const struct zone *z, int64_t t, char buf[static ZONE_TE
 struct zone_date {
     int year, month, day;
 };
-int64_t zone_days(struct zone_date d); /* MONTH may be 13 */
+int64_t zone_date_to_epoch_days(struct zone_date d); /* MONTH may be 13 */
 struct zone_date zone_date(int64_t days);
 static inline int zone_weekday(int64_t days) { /* 0: Sunday */
     return (int) (((days + 4) % 7 + 7) % 7);

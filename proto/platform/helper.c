@@ -10,7 +10,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/str.h"
 
-static const char *build_directory(const char *name) {
+static const char *helper_dir_in_build_tree(const char *name) {
     if (str_eq(name, "orlop-fetch")) return "../runtime/fetch";
     if (str_eq(name, "orlop-import")) return "../runtime/image/archive";
     if (str_eq(name, "orlop-mount")) return "../runtime/mount";
@@ -22,7 +22,7 @@ static const char *build_directory(const char *name) {
 int helper_spawn(const char *const argv[], const struct program_fd *fds, size_t n, pid_t *ret,
                  struct err *err) {
     char path[PROGRAM_PATH_MAX];
-    int r = program_find(argv[0], build_directory(argv[0]), path, err);
+    int r = program_find(argv[0], helper_dir_in_build_tree(argv[0]), path, err);
     if (r < 0) return r;
     r = program_spawn(path, (char *const *) (uintptr_t) argv, fds, n, false, ret);
     return r < 0 ? err_set(err, r, "cannot start %s", path) : 0;

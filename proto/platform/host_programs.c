@@ -55,8 +55,8 @@ static bool find_executable(const struct program_search *s, const char *name,
     return false;
 }
 
-static bool find_any(const struct program_search *s, const char *files,
-                     char ret[static PROGRAM_PATH_MAX]) {
+static bool find_first_installed_file(const struct program_search *s, const char *files,
+                                      char ret[static PROGRAM_PATH_MAX]) {
     char file[HOST_PROGRAM_TEXT_MAX];
     for (const char *at = files; *at; at += strspn(at, " ")) {
         size_t n = strcspn(at, " ");
@@ -70,7 +70,7 @@ static bool find_any(const struct program_search *s, const char *files,
 
 bool host_program_find(const struct program_search *s, const struct host_program *p,
                        char ret[static PROGRAM_PATH_MAX]) {
-    return find_any(s, p->files, ret);
+    return find_first_installed_file(s, p->files, ret);
 }
 
 /* --- versions --- */
@@ -129,7 +129,7 @@ void host_program_version(const struct host_program *p, const char *path,
 
 static bool is_needed(const struct program_search *s, const struct host_program *p) {
     char path[PROGRAM_PATH_MAX], version[HOST_PROGRAM_VERSION_MAX];
-    if (*p->only_with) return find_any(s, p->only_with, path);
+    if (*p->only_with) return find_first_installed_file(s, p->only_with, path);
     if (!str_eq(p->name, "netavark")) return true;
     /* An older Buildah can use the CNI plugins instead. */
     const struct host_program *buildah = host_program_named("buildah");
@@ -157,7 +157,7 @@ const char *package_manager_name(enum package_manager m) {
     return names[m];
 }
 
-const char *package_manager_install(enum package_manager m) {
+const char *package_manager_install_command(enum package_manager m) {
     static const char *const commands[] = {"apt-get install", "dnf install", "zypper install",
                                            "pacman -S", ""};
     return commands[m];
@@ -180,8 +180,8 @@ enum package_manager package_manager_find(const char *root) {
     return MANAGER_UNKNOWN;
 }
 
-struct program_advice host_program_advice(const struct host_program *p, const char *version,
-                                          enum package_manager m) {
+struct program_advice host_program_install_advice(const struct host_program *p, const char *version,
+                                                  enum package_manager m) {
     struct program_advice a = {0};
     char state[64] = "is not installed", wanted[48] = "it";
     size_t n = strspn(version, VERSION_CHARACTERS);
@@ -193,7 +193,7 @@ struct program_advice host_program_advice(const struct host_program *p, const ch
         (void) snprintf(state, sizeof state, "is installed, but does not start");
         (void) snprintf(a.remedy, sizeof a.remedy, "reinstall %s and its libraries", p->name);
     } else if (m != MANAGER_UNKNOWN && *p->packages[m]) {
-        (void) snprintf(a.remedy, sizeof a.remedy, "%s %s", package_manager_install(m),
+        (void) snprintf(a.remedy, sizeof a.remedy, "%s %s", package_manager_install_command(m),
                         p->packages[m]);
     }
     if (*p->minimum) (void) snprintf(wanted, sizeof wanted, "version %s or later", p->minimum);

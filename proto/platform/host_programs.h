@@ -36,7 +36,7 @@ bool host_program_find(const struct program_search *s, const struct host_program
 /* Runs PATH. RET is "" if it prints no version number, as Debian's lego does. */
 void host_program_version(const struct host_program *p, const char *path,
                           char ret[static HOST_PROGRAM_VERSION_MAX]);
-/* Whether the host needs P, and has none, a broken one or too old a version. RET_VERSION is for host_program_advice. */
+/* Whether the host needs P, and has none, a broken one or too old a version. RET_VERSION is for host_program_install_advice. */
 bool host_program_is_missing(const struct program_search *s, const struct host_program *p,
                              char ret_version[static HOST_PROGRAM_VERSION_MAX]);
 
@@ -45,13 +45,13 @@ struct program_advice {
     char remedy[HOST_PROGRAM_TEXT_MAX]; /* "": none is known */
 };
 /* VERSION is from host_program_is_missing, and may be untrusted. */
-struct program_advice host_program_advice(const struct host_program *p, const char *version,
-                                          enum package_manager m);
+struct program_advice host_program_install_advice(const struct host_program *p, const char *version,
+                                                  enum package_manager m);
 
 enum package_manager package_manager_find(const char *root);
 enum package_manager package_manager_named(const char *name);
-const char *package_manager_name(enum package_manager m);    /* "apt-get"; "" if unknown */
-const char *package_manager_install(enum package_manager m); /* "apt-get install" */
+const char *package_manager_name(enum package_manager m);            /* "apt-get"; "" if unknown */
+const char *package_manager_install_command(enum package_manager m); /* "apt-get install" */
 
 /* Compares up to three numbers with dots between them. */
 bool version_is_older(const char *version, const char *than);

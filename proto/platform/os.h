@@ -45,7 +45,7 @@ bool os_event_clear(int event); /* returns whether it was set */
 
 /* A descriptor that is readable while FD is ready for reading or, with WRITE, for writing. libuv can poll it without
  * making FD non-blocking for the processes that share FD. -EPERM if FD is always ready, like a regular file. */
-must_use int os_readiness_open(int fd, bool write);
+must_use int os_open_readiness_poller(int fd, bool write);
 
 /* Whether the peer of SOCKET has stopped sending, even if data is still unread. */
 bool os_peer_closed(int socket);

@@ -72,7 +72,7 @@ bool os_event_clear(int event) {
     return eventfd_read(event, &count) == 0;
 }
 
-int os_readiness_open(int fd, bool write) {
+int os_open_readiness_poller(int fd, bool write) {
     struct epoll_event e = {.events = write ? EPOLLOUT : EPOLLIN};
     auto_fd int epoll = epoll_create1(EPOLL_CLOEXEC);
     if (epoll < 0 || epoll_ctl(epoll, EPOLL_CTL_ADD, fd, &e) < 0) return -errno;

@@ -18,11 +18,11 @@ const char *port_error_text(int code) {
     return strerrordesc_np(code);
 }
 
-const uint8_t *port_process_key(void) {
+const uint8_t *port_process_random_key(void) {
     return (const uint8_t *) getauxval(AT_RANDOM);
 }
 
-int port_rename_new(int from_dir, const char *from, int to_dir, const char *to) {
+int port_rename_no_replace(int from_dir, const char *from, int to_dir, const char *to) {
     return renameat2(from_dir, from, to_dir, to, RENAME_NOREPLACE) < 0 ? -errno : 0;
 }
 
@@ -31,11 +31,11 @@ int port_is_overlay(const char *path) {
     return statfs(path, &fs) < 0 ? -errno : fs.f_type == OVERLAYFS_SUPER_MAGIC;
 }
 
-void port_heap_share(void) {
+void port_use_single_malloc_arena(void) {
     (void) mallopt(M_ARENA_MAX, 1);
 }
 
-void port_heap_thresholds(int mapped, int trimmed) {
+void port_set_malloc_thresholds(int mapped, int trimmed) {
     (void) mallopt(M_MMAP_THRESHOLD, mapped);
     (void) mallopt(M_TRIM_THRESHOLD, trimmed);
 }

@@ -287,7 +287,7 @@ static int check_services(const Orlop__App *a, bool kept, size_t *ret_service, s
                     LIMIT_REPLICAS);
     if (!r && !kept) r = check_app_targets(a, err);
     if (!r && !kept) r = check_tenants_ranges(a, err);
-    if (!r && !kept) r = check__tenants_uses(&refs, err);
+    if (!r && !kept) r = check__tenant_referenced_bytes(&refs, err);
     if (!r && !kept && ports > LIMIT_PORTS)
         r = err_say(err, -EINVAL, "%zu published ports in total; at most %d", ports, LIMIT_PORTS);
     map_fini(&containers);
@@ -313,7 +313,7 @@ static int check(const Orlop__App *a, enum origin from, size_t *ret_service, str
         return err_say(err, -EINVAL, "%zu services; an app must have 1 to %d", a->n_services,
                        CHECK_SERVICES_MAX);
     size_t total = 0;
-    int r = kept ? 0 : check__tenants_definitions(a, err);
+    int r = kept ? 0 : check__tenant_definition_limits(a, err);
     if (!r) r = check_networks(a, err);
     if (!r) r = check_volumes(a, from == STORED, err);
     if (!r) r = check_contents(a->secrets, a->n_secrets, "secret", &total, err);
@@ -349,10 +349,10 @@ int check_app_stored(const Orlop__App *a, struct err *err) {
 
 int check_app_work(const Orlop__App *a, struct err *err) {
     struct check_refs refs = {.app = a};
-    int r = check__tenants_definitions(a, err);
+    int r = check__tenant_definition_limits(a, err);
     if (!r) r = check_app_targets(a, err);
     if (!r) r = check__refs_init(&refs, err);
-    if (!r) r = check__tenants_uses(&refs, err);
+    if (!r) r = check__tenant_referenced_bytes(&refs, err);
     check__refs_fini(&refs);
     return r;
 }

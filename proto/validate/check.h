@@ -31,7 +31,7 @@ must_use int check_app_work(const Orlop__App *a, struct err *err);
 
 /* Limits the total size of one task's secrets and configs, which use node memory. Called before and after template
  * expansion. TENANT may be "". */
-must_use int check_task_contents(const char *tenant, size_t bytes, struct err *err);
+must_use int check_task_secrets_configs_size(const char *tenant, size_t bytes, struct err *err);
 
 must_use int check_node_label(const char *name, const char *value, struct err *err);
 
@@ -42,6 +42,6 @@ must_use int check_hello(const Orlop__Hello *h, struct err *err); /* an agent's 
 must_use int check_statuses(Orlop__TaskStatus *const *v, size_t n, struct err *err);
 
 /* -EINVAL if S is a scheduled job or autoscaled, and so cannot be scaled manually. */
-must_use int check_may_scale(const Orlop__Service *s, struct err *err);
+must_use int check_manual_scaling_allowed(const Orlop__Service *s, struct err *err);
 
 #endif

@@ -69,8 +69,9 @@ static int check_mount(const struct check_refs *refs, const Orlop__Mount *m, str
     return err_say(err, -EINVAL, "mount %s: unknown kind %d", m->target, (int) m->kind);
 }
 
-static int check_uses(Orlop__ContentUse *const *v, size_t n, const struct map *defs,
-                      const char *what, size_t *bytes, struct err *err) {
+static int check_secret_or_config_refs(Orlop__ContentUse *const *v, size_t n,
+                                       const struct map *defs, const char *what, size_t *bytes,
+                                       struct err *err) {
     for (size_t i = 0; i < n; i++) {
         const Orlop__Content *c = map_get(defs, v[i]->source);
         if (!c) return err_say(err, -EINVAL, "%s %s is not defined", what, v[i]->source);
@@ -87,7 +88,7 @@ static int check_uses(Orlop__ContentUse *const *v, size_t n, const struct map *d
 }
 
 /* Mounts, secrets and configs need unique targets, and must fit into one start request. */
-static int check_targets(const Orlop__Service *s, struct err *err) {
+static int check_unique_mount_targets(const Orlop__Service *s, struct err *err) {
     struct map seen = {0};
     size_t n = s->n_mounts, uses = n + s->n_secrets, all = uses + s->n_configs;
     int r = all <= LIMIT_SERVICE_MOUNTS
@@ -105,14 +106,15 @@ static int check_targets(const Orlop__Service *s, struct err *err) {
     return r;
 }
 
-int check_task_contents(const char *tenant, size_t bytes, struct err *err) {
+int check_task_secrets_configs_size(const char *tenant, size_t bytes, struct err *err) {
     size_t max = *tenant ? LIMIT_TENANT_CONTENT_BYTES : CHECK_TASK_CONTENT_BYTES;
     return bytes <= max
                ? 0
                : err_say(err, -EINVAL, "its secrets and configs have more than %zu MiB", max >> 20);
 }
 
-int check__files(const struct check_refs *refs, const Orlop__Service *s, struct err *err) {
+int check__mounts_and_process_settings(const struct check_refs *refs, const Orlop__Service *s,
+                                       struct err *err) {
     int r = check__unless_empty(s->working_dir, value_path, err);
     if (r < 0) return err_wrap(err, r, "working_dir");
     r = check__unless_empty(s->hostname, value_hostname, err);
@@ -120,8 +122,12 @@ int check__files(const struct check_refs *refs, const Orlop__Service *s, struct 
     if (!r) r = check__unless_empty(s->stop_signal, value_signal, err);
     for (size_t i = 0; i < s->n_mounts && !r; i++) r = check_mount(refs, s->mounts[i], err);
     size_t bytes = 0; /* in the node's memory, for each task */
-    if (!r) r = check_uses(s->secrets, s->n_secrets, &refs->secrets, "secret", &bytes, err);
-    if (!r) r = check_uses(s->configs, s->n_configs, &refs->configs, "config", &bytes, err);
-    if (!r && !refs->kept) r = check_task_contents(refs->app->tenant, bytes, err);
-    return r < 0 ? r : check_targets(s, err);
+    if (!r)
+        r = check_secret_or_config_refs(s->secrets, s->n_secrets, &refs->secrets, "secret", &bytes,
+                                        err);
+    if (!r)
+        r = check_secret_or_config_refs(s->configs, s->n_configs, &refs->configs, "config", &bytes,
+                                        err);
+    if (!r && !refs->kept) r = check_task_secrets_configs_size(refs->app->tenant, bytes, err);
+    return r < 0 ? r : check_unique_mount_targets(s, err);
 }

@@ -52,7 +52,7 @@ int check__ports(const Orlop__Service *s, struct err *err) {
     return 0;
 }
 
-int check__own_ports(const Orlop__Service *s, struct err *err) {
+int check__no_reserved_ports(const Orlop__Service *s, struct err *err) {
     for (size_t i = 0; i < s->n_ports; i++) {
         /* A range is rejected only if all of its ports are reserved. */
         const Orlop__Port *p = s->ports[i];
@@ -66,8 +66,8 @@ int check__own_ports(const Orlop__Service *s, struct err *err) {
     return 0;
 }
 
-static int check_address(const Orlop__Service *s, const Orlop__ServiceNetwork *n,
-                         const Orlop__Network *def, struct err *err) {
+static int check_static_ipv4(const Orlop__Service *s, const Orlop__ServiceNetwork *n,
+                             const Orlop__Network *def, struct err *err) {
     uint32_t address, subnet, prefix_len;
     if (!*n->ipv4_address) return 0;
     int r = value_ipv4(n->ipv4_address, err);
@@ -91,8 +91,8 @@ static int check_address(const Orlop__Service *s, const Orlop__ServiceNetwork *n
     return 0;
 }
 
-static int check_address6(const Orlop__Service *s, const Orlop__ServiceNetwork *n,
-                          const Orlop__Network *def, struct err *err) {
+static int check_static_ipv6(const Orlop__Service *s, const Orlop__ServiceNetwork *n,
+                             const Orlop__Network *def, struct err *err) {
     struct cidr address;
     if (!*n->ipv6_address) return 0;
     if (!ipv6_parse(n->ipv6_address, &address))
@@ -110,7 +110,7 @@ static const char *interface_of(const Orlop__Service *s, size_t place, char buf[
     return buf;
 }
 
-static int check_link(const Orlop__Service *s, size_t place, struct err *err) {
+static int check_mac_and_interface_name(const Orlop__Service *s, size_t place, struct err *err) {
     const Orlop__ServiceNetwork *n = s->networks[place];
     char buf[16], other[16];
     const char *own = interface_of(s, place, buf);
@@ -139,9 +139,9 @@ int check__networks(const struct check_refs *refs, const Orlop__Service *s, stru
                 return err_say(err, -EINVAL, "network %s is listed twice", n->network);
         int r = check__at_most(n->n_aliases, "aliases", err);
         for (size_t k = 0; k < n->n_aliases && !r; k++) r = value_alias(n->aliases[k], err);
-        if (!r) r = check_address(s, n, def, err);
-        if (!r) r = check_address6(s, n, def, err);
-        if (!r) r = check_link(s, i, err);
+        if (!r) r = check_static_ipv4(s, n, def, err);
+        if (!r) r = check_static_ipv6(s, n, def, err);
+        if (!r) r = check_mac_and_interface_name(s, i, err);
         if (r < 0) return r;
         outside |= !def->internal;
     }

@@ -9,7 +9,7 @@
 #include "proto/model/schedule.h"
 
 /* Names a setting that rules out concurrent runs or keeps a run from ending, or returns NULL. */
-static const char *unfit_for_runs(const Orlop__Service *s) {
+static const char *find_setting_invalid_for_job(const Orlop__Service *s) {
     if (s->n_ports) return "`ports`";
     if (*s->container_name) return "`container_name`";
     if (s->mode == ORLOP__SERVICE__MODE__GLOBAL || s->mode == ORLOP__SERVICE__MODE__GLOBAL_JOB)
@@ -29,7 +29,7 @@ static int check_schedule(const struct check_refs *refs, const Orlop__Service *s
     struct schedule when;
     int r = schedule_parse(def->text, def->zone, &when, err);
     if (r < 0) return r;
-    const char *unfit = unfit_for_runs(s);
+    const char *unfit = find_setting_invalid_for_job(s);
     if (unfit) return err_say(err, -EINVAL, "a scheduled job cannot have %s", unfit);
     if ((unsigned) def->overlap > ORLOP__SCHEDULE__OVERLAP__REPLACE || !def->keep ||
         def->keep > SCHEDULE_KEEP_MAX || def->deadline_ms > CHECK_TIME_MAX_MS ||
@@ -44,7 +44,7 @@ static int check_schedule(const struct check_refs *refs, const Orlop__Service *s
     return 0;
 }
 
-static int check_aims(const Orlop__Service *s, struct err *err) {
+static int check_autoscale_targets(const Orlop__Service *s, struct err *err) {
     const Orlop__Autoscale *a = s->autoscale;
     const Orlop__Resources *r = s->resources;
     double above = 1 + AUTOSCALE_TOLERANCE;
@@ -75,16 +75,17 @@ static int check_autoscale(const Orlop__Service *s, struct err *err) {
                        a->min, a->max);
     if (s->mode != ORLOP__SERVICE__MODE__REPLICATED || s->oneoff)
         return err_say(err, -EINVAL, "x-orlop.scale requires the mode `replicated`");
-    if (s->replicas != a->max) return check_may_scale(s, err);
+    if (s->replicas != a->max) return check_manual_scaling_allowed(s, err);
     if (a->cpu_percent > AUTOSCALE_PERCENT_MAX || a->memory_percent > AUTOSCALE_PERCENT_MAX ||
         a->up_after_ms > CHECK_TIME_MAX_MS || a->down_after_ms > CHECK_TIME_MAX_MS)
         return err_say(err, -EINVAL,
                        "x-orlop.scale: targets are limited to %d%%, and delays to one day",
                        AUTOSCALE_PERCENT_MAX);
-    return check_aims(s, err);
+    return check_autoscale_targets(s, err);
 }
 
-static int check_awaited(const struct check_refs *refs, const Orlop__Service *s, struct err *err) {
+static int check_depends_on_targets(const struct check_refs *refs, const Orlop__Service *s,
+                                    struct err *err) {
     for (size_t i = 0; i < s->n_depends_on; i++) {
         const Orlop__Dependency *d = s->depends_on[i];
         const Orlop__Service *of = map_get(&refs->services, d->service);
@@ -97,13 +98,14 @@ static int check_awaited(const struct check_refs *refs, const Orlop__Service *s,
     return 0;
 }
 
-int check__periodic(const struct check_refs *refs, const Orlop__Service *s, struct err *err) {
+int check__schedule_and_autoscale(const struct check_refs *refs, const Orlop__Service *s,
+                                  struct err *err) {
     int r = s->schedule ? check_schedule(refs, s, err) : 0;
     if (!r && s->autoscale) r = check_autoscale(s, err);
-    return r ? r : check_awaited(refs, s, err);
+    return r ? r : check_depends_on_targets(refs, s, err);
 }
 
-int check_may_scale(const Orlop__Service *s, struct err *err) {
+int check_manual_scaling_allowed(const Orlop__Service *s, struct err *err) {
     if (s->schedule)
         return err_say(err, -EINVAL,
                        "%s is a scheduled job and has no replicas: `orlop job run %s` runs it now",

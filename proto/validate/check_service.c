@@ -588,7 +588,7 @@ static int check_isolation(const struct check_refs *refs, const Orlop__Service *
     if (!microvm_wanted(s))
         return err_say(err, -EINVAL, "invalid isolation \"%.40s\": use container or microvm",
                        s->isolation);
-    if (microvm_refuses(s, &at, &no))
+    if (microvm_next_unsupported_setting(s, &at, &no))
         return err_say(err, -EINVAL, "`%s` is not possible in a micro-VM: %s", no.key, no.why);
     return check_disks(refs, s, err);
 }
@@ -598,7 +598,7 @@ int check__service(const struct check_refs *refs, const Orlop__Service *s, struc
     if (!r) r = check__image(s->image, s->image_digest, err);
     if (!r && s->replicas > LIMIT_REPLICAS)
         r = err_say(err, -EINVAL, "%u replicas; at most %d", s->replicas, LIMIT_REPLICAS);
-    if (!r) r = check__periodic(refs, s, err);
+    if (!r) r = check__schedule_and_autoscale(refs, s, err);
     if (!r && s->canary) r = check_canary(s->canary, err);
     if (!r) r = check__snapshot(refs, s, err);
     if (!r) r = check_environment(s, err);
@@ -607,7 +607,7 @@ int check__service(const struct check_refs *refs, const Orlop__Service *s, struc
     if (!r) r = check__networks(refs, s, err);
     if (!r && !refs->kept) r = egress_check_service(s, err);
     if (!r) r = check__routes(refs, s, err);
-    if (!r) r = check__files(refs, s, err);
+    if (!r) r = check__mounts_and_process_settings(refs, s, err);
     if (!r) r = check_dependencies(refs, s, err);
     if (!r) r = check__joins(refs, s, err);
     if (!r) r = check_health(s->healthcheck, err);
@@ -619,7 +619,7 @@ int check__service(const struct check_refs *refs, const Orlop__Service *s, struc
     if (!r) r = check__resources(s->resources, err);
     if (!r) r = check__hooks(s->post_start, s->n_post_start, "post_start", err);
     if (!r) r = check__hooks(s->pre_stop, s->n_pre_stop, "pre_stop", err);
-    if (!r && !refs->kept) r = check__own_ports(s, err);
+    if (!r && !refs->kept) r = check__no_reserved_ports(s, err);
     if (!r && !refs->kept) r = check_start(s, err);
     if (!r && !refs->kept) r = check_isolation(refs, s, err);
     if (!r && !refs->kept) r = check_tenant(refs->app, s, err);

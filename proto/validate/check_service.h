@@ -35,16 +35,18 @@ must_use int check__seccomp(const Orlop__SeccompProfile *p, struct err *err); /*
 must_use int check__ports(const Orlop__Service *s, struct err *err);
 /* Rejects the cluster's own ports. Ports are published on every node, so the service would intercept cluster
  * traffic. */
-must_use int check__own_ports(const Orlop__Service *s, struct err *err);
+must_use int check__no_reserved_ports(const Orlop__Service *s, struct err *err);
 must_use int check__networks(const struct check_refs *r, const Orlop__Service *s, struct err *err);
-must_use int check__files(const struct check_refs *r, const Orlop__Service *s, struct err *err);
+must_use int check__mounts_and_process_settings(const struct check_refs *r, const Orlop__Service *s,
+                                                struct err *err);
 must_use int check__resources(const Orlop__Resources *r, struct err *err); /* NULL: none */
 must_use int check__tenant_logging(const char *tenant, const Orlop__Logging *l, struct err *err);
 must_use int check__logging(const Orlop__Logging *l, struct err *err); /* NULL: none */
 must_use int check__hooks(Orlop__Hook *const *v, size_t n, const char *what, struct err *err);
 must_use int check__snapshot(const struct check_refs *refs, const Orlop__Service *s,
                              struct err *err);
-int check__periodic(const struct check_refs *r, const Orlop__Service *s, struct err *err);
+int check__schedule_and_autoscale(const struct check_refs *r, const Orlop__Service *s,
+                                  struct err *err);
 must_use int check__routes(const struct check_refs *r, const Orlop__Service *s, struct err *err);
 must_use int check__volume_options(const Orlop__App *a, const Orlop__Volume *v, struct err *err);
 

@@ -18,7 +18,8 @@ static const char *zone_name_of(const Orlop__SnapshotPolicy *p) {
 }
 
 /* Services with the same schedule share their snapshots, so their retention must match. */
-static int check_series(const Orlop__App *app, const Orlop__Service *s, struct err *err) {
+static int check_same_schedule_retention(const Orlop__App *app, const Orlop__Service *s,
+                                         struct err *err) {
     const Orlop__SnapshotPolicy *p = s->snapshot;
     for (size_t i = 0; i < app->n_services; i++) {
         const Orlop__SnapshotPolicy *o = app->services[i]->snapshot;
@@ -35,22 +36,22 @@ static int check_series(const Orlop__App *app, const Orlop__Service *s, struct e
 }
 
 /* Copy targets are nodes and object stores, which tenants cannot access. */
-static int check_copies(const struct check_refs *refs, const Orlop__SnapshotPolicy *p,
-                        struct err *err) {
+static int check_copy_targets(const struct check_refs *refs, const Orlop__SnapshotPolicy *p,
+                              struct err *err) {
     if (p->n_copies && *refs->app->tenant)
         return err_say(err, -EINVAL, "tenant %s must not have snapshot.copies", refs->app->tenant);
     if (p->n_copies > SNAP_COPIES_MAX)
         return err_say(err, -EINVAL, "a snapshot has at most %d copies", SNAP_COPIES_MAX);
     for (size_t i = 0; i < p->n_copies; i++)
-        if (!snap_copy_is_target(p->copies[i]))
+        if (!snap_copy_is_valid_target(p->copies[i]))
             return err_say(err, -EINVAL,
                            "a snapshot copy target must be a node name or " SNAP_COPY_STORE
                            "SECRET");
     return 0;
 }
 
-static int check_binds_and_verify(const struct check_refs *refs, const Orlop__SnapshotPolicy *p,
-                                  struct err *err) {
+static int check_binds_and_verify_schedule(const struct check_refs *refs,
+                                           const Orlop__SnapshotPolicy *p, struct err *err) {
     struct schedule when;
     for (size_t i = 0; i < p->n_binds; i++)
         if (!check_is_abs_path(p->binds[i]))
@@ -69,8 +70,8 @@ int check__snapshot(const struct check_refs *refs, const Orlop__Service *s, stru
     if (!p) return 0;
     int r = check_snapshot_hook(p->before, "snapshot.before", err);
     if (!r) r = check_snapshot_hook(p->after, "snapshot.after", err);
-    if (!r) r = check_copies(refs, p, err);
-    if (!r) r = check_binds_and_verify(refs, p, err);
+    if (!r) r = check_copy_targets(refs, p, err);
+    if (!r) r = check_binds_and_verify_schedule(refs, p, err);
     if (r < 0 || !*p->schedule) return r;
     r = schedule_parse(p->schedule, p->zone, &when, err);
     if (r < 0) return r;
@@ -82,5 +83,5 @@ int check__snapshot(const struct check_refs *refs, const Orlop__Service *s, stru
         return err_say(err, -EINVAL,
                        "tenant %s must not take a snapshot more often than once a minute",
                        refs->app->tenant);
-    return check_series(refs->app, s, err);
+    return check_same_schedule_retention(refs->app, s, err);
 }

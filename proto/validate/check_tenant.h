@@ -8,8 +8,8 @@
 #include "check_service.h"
 
 /* Call before any other processing of the definitions. */
-must_use int check__tenants_definitions(const Orlop__App *a, struct err *err);
+must_use int check__tenant_definition_limits(const Orlop__App *a, struct err *err);
 /* Enforces CHECK_TENANT_USES. */
-must_use int check__tenants_uses(const struct check_refs *r, struct err *err);
+must_use int check__tenant_referenced_bytes(const struct check_refs *r, struct err *err);
 
 #endif

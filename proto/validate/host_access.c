@@ -30,7 +30,7 @@ static printf_like(3, 4) void report(struct listing *l, const char *what, const 
     l->ended = !l->visit(l->ctx, what, detail);
 }
 
-static void list_mounts(struct listing *l, const Orlop__Service *s) {
+static void report_bind_mounts(struct listing *l, const Orlop__Service *s) {
     for (size_t i = 0; i < s->n_mounts; i++) {
         const Orlop__Mount *m = s->mounts[i];
         if (m->kind != ORLOP__MOUNT__KIND__BIND || docker_socket_is(s, m)) continue;
@@ -39,12 +39,12 @@ static void list_mounts(struct listing *l, const Orlop__Service *s) {
     }
 }
 
-static void list_hooks(struct listing *l, Orlop__Hook *const *hooks, size_t n) {
+static void report_privileged_hooks(struct listing *l, Orlop__Hook *const *hooks, size_t n) {
     for (size_t i = 0; i < n; i++)
         if (hooks[i]->privileged) report(l, "a privileged hook", "%s", "");
 }
 
-static void list_limits(struct listing *l, const Orlop__Service *s) {
+static void report_limits_and_log_drivers(struct listing *l, const Orlop__Service *s) {
     for (size_t i = 0; i < s->n_ulimits; i++) /* CPU limits do not apply to real-time threads */
         if (str_eq(s->ulimits[i]->name, "rtprio") && s->ulimits[i]->hard)
             report(l, "real-time priority", "%s", "");
@@ -55,7 +55,7 @@ static void list_limits(struct listing *l, const Orlop__Service *s) {
                *s->logging->address ? " " : "", s->logging->address);
 }
 
-static void list_namespaces(struct listing *l, const Orlop__Service *s) {
+static void report_shared_namespaces(struct listing *l, const Orlop__Service *s) {
     const char *const modes[] = {s->network_mode, s->pid_mode, s->ipc_mode};
     for (size_t i = 0; i < array_len(modes); i++)
         if (shared_ns_container(modes[i]))
@@ -74,7 +74,7 @@ static void list_namespaces(struct listing *l, const Orlop__Service *s) {
         if (host[i].has) report(l, host[i].what, "%s", "");
 }
 
-static void list_devices(struct listing *l, const Orlop__Service *s) {
+static void report_device_access(struct listing *l, const Orlop__Service *s) {
     for (size_t i = 0; i < s->n_devices; i++)
         report(l, "devices", "%s:%s", s->devices[i]->source, s->devices[i]->access);
     for (size_t i = 0; i < s->n_device_rules; i++) {
@@ -90,7 +90,7 @@ static void list_devices(struct listing *l, const Orlop__Service *s) {
         report(l, "generic_resources", "%s", s->generic_resources[i]->kind);
 }
 
-static void list_confinement(struct listing *l, const Orlop__Service *s) {
+static void report_weakened_confinement(struct listing *l, const Orlop__Service *s) {
     uint64_t bits;
     for (size_t i = 0; i < s->n_cap_add; i++)
         if (os_capability(s->cap_add[i], &bits, NULL) < 0 || bits & ~os_default_capabilities())
@@ -103,15 +103,15 @@ static void list_confinement(struct listing *l, const Orlop__Service *s) {
 
 bool host_access_each(const Orlop__Service *s, host_access_visit *visit, void *ctx) {
     struct listing l = {visit, ctx, false};
-    list_mounts(&l, s);
-    list_hooks(&l, s->post_start, s->n_post_start);
-    list_hooks(&l, s->pre_stop, s->n_pre_stop);
-    list_limits(&l, s);
+    report_bind_mounts(&l, s);
+    report_privileged_hooks(&l, s->post_start, s->n_post_start);
+    report_privileged_hooks(&l, s->pre_stop, s->n_pre_stop);
+    report_limits_and_log_drivers(&l, s);
 #define REPORT(kind, key, service, sandbox, min, max, monitor, has, what)                          \
     if (has) report(&l, what, "%s", "");
     SETTINGS(REPORT)
-    list_namespaces(&l, s);
-    list_devices(&l, s);
-    list_confinement(&l, s);
+    report_shared_namespaces(&l, s);
+    report_device_access(&l, s);
+    report_weakened_confinement(&l, s);
     return !l.ended;
 }

@@ -37,7 +37,7 @@ int route_check_path(const char *path, struct err *err) {
                    path, ROUTE_PATH_MAX);
 }
 
-int route_check_pattern(const char *pattern, struct err *err) {
+int route_check_host_pattern(const char *pattern, struct err *err) {
     return route_check_host(str_starts(pattern, "*.") ? pattern + 2 : pattern, err);
 }
 
@@ -60,7 +60,7 @@ int route_check(const Orlop__Route *r, struct err *err) {
     if ((unsigned) r->match > ORLOP__ROUTE__MATCH__EXACT ||
         (unsigned) r->http > ORLOP__ROUTE__HTTP__REDIRECT_MOVED)
         return err_say(err, -EINVAL, "the route has an unknown match type or HTTP mode");
-    int e = route_check_pattern(r->host, err);
+    int e = route_check_host_pattern(r->host, err);
     if (!e) e = check_matched_path(r, err);
     if (!e && r->options) e = route_options_check(r->options, err);
     if (e < 0) return e;
@@ -74,7 +74,7 @@ int route_check(const Orlop__Route *r, struct err *err) {
     return 0;
 }
 
-static bool has_outer_network(const Orlop__App *a, const Orlop__Service *s) {
+static bool has_non_internal_network(const Orlop__App *a, const Orlop__Service *s) {
     for (size_t i = 0; i < s->n_networks; i++)
         for (size_t k = 0; k < a->n_networks; k++)
             if (str_eq(a->networks[k]->key, s->networks[i]->network) && !a->networks[k]->internal)
@@ -82,11 +82,11 @@ static bool has_outer_network(const Orlop__App *a, const Orlop__Service *s) {
     return false;
 }
 
-int route_check_target(const Orlop__App *a, const Orlop__Service *s, struct err *err) {
+int route_check_service_is_routable(const Orlop__App *a, const Orlop__Service *s, struct err *err) {
     if (s->schedule) return err_say(err, -EINVAL, "a job cannot have a route");
     if (*s->network_mode || *s->network_of)
         return err_say(err, -EINVAL, "a service with `network_mode` cannot have a route");
-    if (has_outer_network(a, s)) return 0;
+    if (has_non_internal_network(a, s)) return 0;
     return err_say(err, -EINVAL, "a route needs a network that is not `internal`");
 }
 
@@ -98,7 +98,7 @@ const char *route_key(const Orlop__Route *r, char buf[static ROUTE_KEY_MAX]) {
     return buf;
 }
 
-bool route_is_extended(const Orlop__Route *r) {
+bool route_uses_extended_features(const Orlop__Route *r) {
     return r->options || r->https_backend || r->match == ORLOP__ROUTE__MATCH__EXACT ||
            *r->host == '*';
 }
@@ -108,9 +108,9 @@ static int downgrade_to_v7(Orlop__Service *s, struct err *err) {
                             "upgrade them all first";
     for (size_t i = 0; i < s->n_routes; i++) {
         Orlop__Route *r = s->routes[i];
-        if (!r->of_labels && (route_is_extended(r) || r->match || r->http))
+        if (!r->of_labels && (route_uses_extended_features(r) || r->match || r->http))
             return err_say(err, -ENOTSUP, "service %.100s: %s", s->name, too_old);
-        if (route_is_extended(r)) {
+        if (route_uses_extended_features(r)) {
             s->n_routes = 0;
             s->unread_labels = too_old;
         }
@@ -126,7 +126,7 @@ static int downgrade_to_v8(Orlop__Service *s, struct err *err) {
     for (size_t i = 0; i < s->n_routes; i++) {
         Orlop__RouteOptions *o = s->routes[i]->options;
         if (!route_options_need_v9(o)) continue;
-        route_options_close_for_older(o);
+        route_options_disable_on_old_nodes(o);
         char *reason = o->closed;
         if (!s->routes[i]->of_labels)
             return err_say(err, -ENOTSUP, "service %.100s: %s", s->name, reason);
@@ -136,7 +136,7 @@ static int downgrade_to_v8(Orlop__Service *s, struct err *err) {
     return 0;
 }
 
-int route_downgrade(Orlop__Service *s, uint32_t state_version, struct err *err) {
+int route_downgrade_for_state_version(Orlop__Service *s, uint32_t state_version, struct err *err) {
     if (state_version < RULES_ROUTE_OPTIONS) return downgrade_to_v7(s, err);
     return state_version < RULES_ROUTE_REGEX ? downgrade_to_v8(s, err) : 0;
 }
@@ -149,10 +149,10 @@ int check__routes(const struct check_refs *refs, const Orlop__Service *s, struct
     int r = 0;
     for (size_t i = 0; !r && i < s->n_routes; i++) r = route_check(s->routes[i], err);
     /* A route from labels is dropped instead of rejected if its certificate is bad, so the
-     * certificate would reach the log unvalidated. */
+     * certificate would reach the Raft log unvalidated. */
     for (size_t i = 0; !r && i < s->n_routes; i++)
         if (s->routes[0]->of_labels && *s->routes[i]->certificate)
             r = err_say(err, -EINVAL, "a route defined by labels cannot have a certificate");
     if (r || !s->n_routes || s->oneoff || refs->kept) return r; /* one-offs are never routed */
-    return route_check_target(refs->app, s, err);
+    return route_check_service_is_routable(refs->app, s, err);
 }

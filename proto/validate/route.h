@@ -29,10 +29,11 @@ enum {
 must_use int route_check_host(const char *host, struct err *err);
 must_use int route_check_path(const char *path, struct err *err);
 /* Accepts a host with an optional "*." prefix. */
-must_use int route_check_pattern(const char *pattern, struct err *err);
+must_use int route_check_host_pattern(const char *pattern, struct err *err);
 must_use int route_check(const Orlop__Route *r, struct err *err);
 /* Checks that service S of app A can be a route's backend. */
-must_use int route_check_target(const Orlop__App *a, const Orlop__Service *s, struct err *err);
+must_use int route_check_service_is_routable(const Orlop__App *a, const Orlop__Service *s,
+                                             struct err *err);
 
 bool route_matches_pattern(const char *host, const char *pattern);
 static inline bool route_same_place(const Orlop__Route *a, const Orlop__Route *b) {
@@ -42,9 +43,10 @@ static inline bool route_same_place(const Orlop__Route *a, const Orlop__Route *b
 const char *route_key(const Orlop__Route *r, char buf[static ROUTE_KEY_MAX]);
 
 /* Whether a proxy older than RULES_ROUTE_OPTIONS would ignore a restriction of R, or could not serve it. */
-bool route_is_extended(const Orlop__Route *r);
+bool route_uses_extended_features(const Orlop__Route *r);
 /* Prepares S for a cluster with STATE_VERSION. Routes from labels get their former meaning, or are dropped or closed with
  * a reason. -ENOTSUP if another route needs a later version. */
-must_use int route_downgrade(Orlop__Service *s, uint32_t state_version, struct err *err);
+must_use int route_downgrade_for_state_version(Orlop__Service *s, uint32_t state_version,
+                                               struct err *err);
 
 #endif

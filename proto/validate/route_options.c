@@ -39,7 +39,7 @@ static int check_count(size_t n, const char *what, struct err *err) {
     return err_say(err, -EINVAL, "%zu %s; the limit is %d", n, what, ROUTE_LIST_MAX);
 }
 
-int route_check_ranges(char *const *ranges, size_t n, struct err *err) {
+int route_check_ip_ranges(char *const *ranges, size_t n, struct err *err) {
     struct cidr range;
     for (size_t i = 0; i < n; i++)
         if (strlen(ranges[i]) >= ROUTE_RANGE_MAX || !cidr_parse(ranges[i], &range))
@@ -112,8 +112,8 @@ static int check_user(const char *user, struct err *err) {
     return route_check_password_hash(user + n + 1, err);
 }
 
-int route_read_users(ProtobufCBinaryData file, void (*visit)(void *ctx, const char *user),
-                     void *ctx, struct err *err) {
+int route_parse_htpasswd(ProtobufCBinaryData file, void (*visit)(void *ctx, const char *user),
+                         void *ctx, struct err *err) {
     char text[ROUTE_USERS_MAX + 1] = "", *rest = text;
     bool any = false;
     if (file.len > ROUTE_USERS_MAX)
@@ -215,11 +215,11 @@ bool route_options_need_v9(const Orlop__RouteOptions *o) {
                  o->n_rewrite_rules);
 }
 
-const char *route_options_closed(const Orlop__RouteOptions *o) {
+const char *route_options_disabled_reason(const Orlop__RouteOptions *o) {
     return o && *o->closed && !route_options_need_v9(o) ? o->closed : NULL;
 }
 
-void route_options_close_for_older(Orlop__RouteOptions *o) {
+void route_options_disable_on_old_nodes(Orlop__RouteOptions *o) {
     static char reason[] = "CORS and regular expressions need Orlop 0.5.0 on all schedulers: "
                            "upgrade them, and deploy again";
     if (route_options_need_v9(o)) o->closed = reason;
@@ -284,9 +284,9 @@ int route_options_check(const Orlop__RouteOptions *o, struct err *err) {
     if (size > ROUTE_OPTIONS_MAX)
         return err_say(err, -EINVAL, "the route's options and maintenance page exceed %d KiB",
                        ROUTE_OPTIONS_MAX >> 10);
-    int e = route_check_ranges(o->allow, o->n_allow, err);
+    int e = route_check_ip_ranges(o->allow, o->n_allow, err);
     if (!e && o->maintenance)
-        e = route_check_ranges(o->maintenance->allow, o->maintenance->n_allow, err);
+        e = route_check_ip_ranges(o->maintenance->allow, o->maintenance->n_allow, err);
     if (!e && o->rate_limit) e = check_rate_limit(o->rate_limit, err);
     if (!e && o->redirect) e = check_redirect(o->redirect, err);
     if (!e && o->basic_auth) e = check_basic_auth(o->basic_auth, err);

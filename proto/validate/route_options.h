@@ -21,16 +21,17 @@ must_use int route_options_check(const Orlop__RouteOptions *o, struct err *err);
 /* Whether O has CORS or regular expressions, which need RULES_ROUTE_REGEX. O may be NULL. */
 bool route_options_need_v9(const Orlop__RouteOptions *o);
 /* Why every request gets 503, or NULL. O may be NULL. */
-const char *route_options_closed(const Orlop__RouteOptions *o);
+const char *route_options_disabled_reason(const Orlop__RouteOptions *o);
 /* Makes the releases that would ignore one of O's options close the route instead. O is not valid without this. */
-void route_options_close_for_older(Orlop__RouteOptions *o);
+void route_options_disable_on_old_nodes(Orlop__RouteOptions *o);
 
-must_use int route_check_ranges(char *const *ranges, size_t n, struct err *err);
+must_use int route_check_ip_ranges(char *const *ranges, size_t n, struct err *err);
 /* Rejects unknown formats, and costs at which one login would delay those of other apps. */
 must_use int route_check_password_hash(const char *hash, struct err *err);
 
 /* Validates the htpasswd FILE, and calls VISIT (optional) with each "name:hash" before the first invalid line. */
-must_use int route_read_users(ProtobufCBinaryData file, void (*visit)(void *ctx, const char *user),
-                              void *ctx, struct err *err);
+must_use int route_parse_htpasswd(ProtobufCBinaryData file,
+                                  void (*visit)(void *ctx, const char *user), void *ctx,
+                                  struct err *err);
 
 #endif

@@ -12,7 +12,8 @@
 
 enum { MAGIC_LEN = sizeof SNAP_FILE_MAGIC - 1, BUCKET_VALUE_MAX = 255, BUCKET_REGION_MAX = 63 };
 
-uint8_t *snap_file_begin(struct arena *a, const Orlop__SnapFileHead *head, size_t *ret_len) {
+uint8_t *snap_file_encode_header(struct arena *a, const Orlop__SnapFileHead *head,
+                                 size_t *ret_len) {
     size_t len = protobuf_c_message_get_packed_size(&head->base);
     uint8_t *p = len <= SNAP_FILE_HEAD_MAX ? arena_alloc(a, SNAP_FILE_PREFIX_BYTES + len) : NULL;
     if (!p) return NULL;
@@ -29,7 +30,7 @@ size_t snap_file_head_len(const uint8_t prefix[static SNAP_FILE_PREFIX_BYTES]) {
     return len <= SNAP_FILE_HEAD_MAX && !memcmp(prefix, SNAP_FILE_MAGIC, MAGIC_LEN) ? len : 0;
 }
 
-bool snap_copy_is_target(const char *to) {
+bool snap_copy_is_valid_target(const char *to) {
     return check_is_name(str_starts(to, SNAP_COPY_STORE) ? to + strlen(SNAP_COPY_STORE) : to,
                          CHECK_NAME_MAX);
 }

@@ -24,12 +24,12 @@ enum {
 };
 
 /* Encodes the prefix and header, in A. NULL: out of memory, or too long. */
-must_use uint8_t *snap_file_begin(struct arena *a, const Orlop__SnapFileHead *head,
-                                  size_t *ret_len);
+must_use uint8_t *snap_file_encode_header(struct arena *a, const Orlop__SnapFileHead *head,
+                                          size_t *ret_len);
 /* Returns the length of the header that follows; 0: not a snapshot file. */
 size_t snap_file_head_len(const uint8_t prefix[static SNAP_FILE_PREFIX_BYTES]);
 
-bool snap_copy_is_target(const char *to); /* a node name, or "s3:SECRET" */
+bool snap_copy_is_valid_target(const char *to); /* a node name, or "s3:SECRET" */
 /* Parses a secret with KEY=VALUE lines: url, region, access_key, secret_key. Strings are allocated in A. Errors
  * never quote a value. */
 must_use int snap_bucket_parse(struct arena *a, const uint8_t *data, size_t len, Orlop__Bucket *ret,

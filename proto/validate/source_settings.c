@@ -18,7 +18,7 @@ bool source_is_commit_id(const char *text) {
     return !text[n] && (n == 40 || n == 64);
 }
 
-static bool is_line(const char *text, size_t max, const char *forbidden) {
+static bool is_safe_argument(const char *text, size_t max, const char *forbidden) {
     for (const char *c = text; *c; c++)
         if (iscntrl((unsigned char) *c) || strchr(forbidden, *c)) return false;
     return strlen(text) <= max && *text != '-';
@@ -37,17 +37,17 @@ static int check_url(const char *url, struct err *why) {
     const bool known = scheme_end ? source_url_is_http(url) || str_starts(url, "ssh://")
                                   : colon && colon[1] && colon[1] != ':' && colon[1] != '-';
     if (known && (isalnum((unsigned char) *name) || *name == '[') && *host != '-' &&
-        is_line(url, URL_MAX, " \"\\"))
+        is_safe_argument(url, URL_MAX, " \"\\"))
         return 0;
     return err_say(why, -EINVAL,
                    "the URL must have the form https://HOST/PATH, http://HOST/PATH, "
                    "ssh://USER@HOST/PATH or USER@HOST:PATH");
 }
 
-static bool stays_inside(const char *path) {
+static bool is_safe_relative_path(const char *path) {
     for (const char *at = path; (at = strstr(at, "..")); at += 2)
         if ((at == path || at[-1] == '/') && (!at[2] || at[2] == '/')) return false;
-    return *path != '/' && is_line(path, TEXT_MAX, "");
+    return *path != '/' && is_safe_argument(path, TEXT_MAX, "");
 }
 
 static int check_credentials(const char *url, const Orlop__SourceCredentials *m, struct err *why) {
@@ -56,7 +56,7 @@ static int check_credentials(const char *url, const Orlop__SourceCredentials *m,
         if (strlen(texts[i]) > SOURCE_CREDENTIAL_MAX)
             return err_say(why, -EINVAL, "a key, token or certificate file has at most %d KiB",
                            SOURCE_CREDENTIAL_MAX >> 10);
-    if (!is_line(m->token_user, TEXT_MAX, ":") || strpbrk(m->token, "\r\n"))
+    if (!is_safe_argument(m->token_user, TEXT_MAX, ":") || strpbrk(m->token, "\r\n"))
         return err_say(why, -EINVAL, "the token and its user must each be one line");
     if (source_url_is_http(url) && *m->ssh_key)
         return err_say(why, -EINVAL, "an SSH key needs an SSH URL; for HTTP, use --token");
@@ -67,7 +67,7 @@ static int check_credentials(const char *url, const Orlop__SourceCredentials *m,
     return 0;
 }
 
-int source_check_app(const char *name, struct err *why) {
+int source_check_app_name(const char *name, struct err *why) {
     const size_t n = strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_-");
     if (n && n <= APP_MAX && !name[n] && isalnum((unsigned char) *name)) return 0;
     return err_say(why, -EINVAL,
@@ -78,13 +78,16 @@ int source_check_app(const char *name, struct err *why) {
 int source_settings_check(const Orlop__SourceSettings *m,
                           const Orlop__SourceCredentials *credentials, struct err *why) {
     if (!m || !credentials) return err_say(why, -EINVAL, "the request lacks the source's settings");
-    if (source_check_app(m->app, why) < 0 || check_url(m->url, why) < 0) return -EINVAL;
-    if (!is_line(m->ref, TEXT_MAX, " ~^:?*[\\") || source_is_commit_id(m->ref))
+    if (source_check_app_name(m->app, why) < 0 || check_url(m->url, why) < 0) return -EINVAL;
+    if (!is_safe_argument(m->ref, TEXT_MAX, " ~^:?*[\\") || source_is_commit_id(m->ref))
         return err_say(why, -EINVAL, "the ref must be the name of a branch or tag");
-    bool inside = stays_inside(m->path) && m->n_files <= LIST_MAX && m->n_profiles <= LIST_MAX;
+    bool inside =
+        is_safe_relative_path(m->path) && m->n_files <= LIST_MAX && m->n_profiles <= LIST_MAX;
     for (size_t i = 0; i < m->n_files; i++)
-        inside &= *m->files[i] && *m->files[i] != '/' && is_line(m->files[i], TEXT_MAX, "");
-    for (size_t i = 0; i < m->n_profiles; i++) inside &= is_line(m->profiles[i], TEXT_MAX, "");
+        inside &=
+            *m->files[i] && *m->files[i] != '/' && is_safe_argument(m->files[i], TEXT_MAX, "");
+    for (size_t i = 0; i < m->n_profiles; i++)
+        inside &= is_safe_argument(m->profiles[i], TEXT_MAX, "");
     if (!inside)
         return err_say(why, -EINVAL,
                        "the path and files must be relative and inside the repository, with at "

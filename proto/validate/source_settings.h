@@ -26,7 +26,7 @@ enum {
 /* Either may be NULL, which is invalid. Zero for a number means its default. -EINVAL. */
 must_use int source_settings_check(const Orlop__SourceSettings *m,
                                    const Orlop__SourceCredentials *credentials, struct err *why);
-must_use int source_check_app(const char *name, struct err *why);
+must_use int source_check_app_name(const char *name, struct err *why);
 bool source_url_is_http(const char *url);
 /* 40 or 64 hexadecimal digits. */
 bool source_is_commit_id(const char *text);

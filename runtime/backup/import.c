@@ -29,47 +29,49 @@ struct tree_import {
     int dir, files; /* the download, and the flat directory */
 };
 
-static int import_damaged(struct err *err) {
+static int damaged_backup_error(struct err *err) {
     return err_say(err, -EBADMSG, "the backup is damaged: its files do not match their checksums");
 }
 
-static int open_untrusted(int dir, const char *path) {
+static int open_beneath_no_symlinks(int dir, const char *path) {
     return sys_openat2(dir, path, O_PATH | O_CLOEXEC, 0, RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS);
 }
 
-/* Checks the type first, because opening a device or a FIFO has side effects. Through a second name, a verified
- * file could be changed. */
+/* Checks the type first, because opening a device or a FIFO has side effects. Rejects hard links, through
+ * which a verified file could be changed. */
 static int open_regular(int dir, const char *path, uint64_t *ret_size, struct err *err) {
     char link[32];
     struct stat st;
-    auto_fd int found = open_untrusted(dir, path);
+    auto_fd int found = open_beneath_no_symlinks(dir, path);
     if (found < 0 && found != -ENOENT) return err_set(err, found, "cannot open a downloaded file");
     if (found < 0 || fstat(found, &st) < 0 || !S_ISREG(st.st_mode) || st.st_nlink != 1)
-        return import_damaged(err);
+        return damaged_backup_error(err);
     if (ret_size) *ret_size = (uint64_t) st.st_size;
     snprintf(link, sizeof link, "/proc/self/fd/%d", found);
     int fd = open(link, O_RDWR | O_CLOEXEC);
     return fd < 0 ? err_set(err, -errno, "cannot open a downloaded file") : fd;
 }
 
-static int import_listing(struct tree_import *t, const struct snapstore_id *id, struct err *err) {
+static int read_and_verify_listing(struct tree_import *t, const struct snapstore_id *id,
+                                   struct err *err) {
     struct snapstore_id found;
     uint64_t size = 0;
     auto_fd int fd = open_regular(t->dir, LAYOUT_LISTING, &size, err);
     if (fd < 0) return fd;
-    if (size > LISTING_MAX) return import_damaged(err);
+    if (size > LISTING_MAX) return damaged_backup_error(err);
     auto_free char *data = mem_zalloc(size + 1);
     ssize_t n = data ? fd_read_full(fd, data, size) : -ENOMEM;
     int r = n < 0 ? (int) n : snapstore__digest(data, size, &found);
     if (r < 0) return err_set(err, r, "cannot read a downloaded file");
-    if (!snapstore_id_eq(&found, id)) return import_damaged(err);
+    if (!snapstore_id_eq(&found, id)) return damaged_backup_error(err);
     return listing_parse(steal_ptr(&data), size, &t->listing, err);
 }
 
 static int select_files(struct tree_import *t, struct err *err) {
     const struct listing *l = &t->listing;
-    t->dir = open_untrusted(t->what->dir, t->what->name);
-    int r = t->dir < 0 ? import_damaged(err) : import_listing(t, &t->what->tree, err);
+    t->dir = open_beneath_no_symlinks(t->what->dir, t->what->name);
+    int r =
+        t->dir < 0 ? damaged_backup_error(err) : read_and_verify_listing(t, &t->what->tree, err);
     if (r < 0) return r;
     const uint32_t top = listing_find(l, t->what->path);
     if (top == l->n)
@@ -117,9 +119,9 @@ int backup_import_measure(const struct backup_import *what, uint64_t *ret_bytes,
 /* ---- collecting ---- */
 
 static int open_data_dir(const struct tree_import *t, uint32_t entry) {
-    if (!entry) return open_untrusted(t->dir, LAYOUT_DATA);
+    if (!entry) return open_beneath_no_symlinks(t->dir, LAYOUT_DATA);
     auto_fd int parent = open_data_dir(t, t->listing.entries[entry].parent);
-    return parent < 0 ? parent : open_untrusted(parent, t->listing.entries[entry].name);
+    return parent < 0 ? parent : open_beneath_no_symlinks(parent, t->listing.entries[entry].name);
 }
 
 static int move_plain_files(const struct tree_import *t, struct err *err) {
@@ -135,7 +137,7 @@ static int move_plain_files(const struct tree_import *t, struct err *err) {
         int r = dir < 0                                                     ? dir
                 : renameat(dir, e->name, t->files, loose_name(i, name)) < 0 ? -errno
                                                                             : 0;
-        if (r == -ENOENT || r == -ENOTDIR || r == -ELOOP) return import_damaged(err);
+        if (r == -ENOENT || r == -ENOTDIR || r == -ELOOP) return damaged_backup_error(err);
         if (r < 0) return err_set(err, r, "cannot move a downloaded file");
     }
     return 0;
@@ -146,7 +148,7 @@ static int extract_sparse(const struct tree_import *t, const struct sparse_membe
     const struct listing_head *h = t->listing.entries[m->entry].head;
     char name[LOOSE_NAME_MAX];
     size_t n;
-    const struct listing_piece *p = listing_pieces(h, &n);
+    const struct listing_piece *p = listing_file_chunks(h, &n);
     auto_fd int from = open_regular(t->dir, LAYOUT_SPARSE, NULL, err);
     if (from < 0) return from;
     auto_free uint8_t *data = mem_alloc(CHUNK_BYTES);
@@ -157,13 +159,13 @@ static int extract_sparse(const struct tree_import *t, const struct sparse_membe
         const uint64_t offset = m->offset + m->header.len + i * CHUNK_BYTES;
         ssize_t got = snapdir_pread(from, data, listing_piece_len(h->size, p[i].place), offset);
         r = got < 0 ? (int) got : fd_pwrite_all(to, data, (size_t) got, p[i].place * CHUNK_BYTES);
-        if (i % IMPORT_PIECES_PER_JOB == 0) loose_free_range(t->store, from, 0, offset);
+        if (i % IMPORT_PIECES_PER_JOB == 0) loose_punch_hole(t->store, from, 0, offset);
         if (r == 0) r = snapdir_check_cancel(t->store, NULL);
     }
     return r < 0 ? err_set(err, r, "cannot extract a sparse file") : 0;
 }
 
-static int collect_files(const struct tree_import *t, struct err *err) {
+static int move_files_to_work_dir(const struct tree_import *t, struct err *err) {
     int r = move_plain_files(t, err);
     for (size_t i = 0; r == 0 && i < t->sparse.n; i++)
         if (t->names[t->sparse.members[i].entry]) r = extract_sparse(t, &t->sparse.members[i], err);
@@ -188,7 +190,7 @@ static int zero_range(int fd, uint64_t from, uint64_t to) {
 /* No digest covers the bytes between and after the pieces. */
 static int restore_holes(int fd, const struct listing_head *h, uint64_t size) {
     size_t n;
-    const struct listing_piece *p = listing_pieces(h, &n);
+    const struct listing_piece *p = listing_file_chunks(h, &n);
     int r = size != h->size && ftruncate(fd, (off_t) h->size) < 0 ? -errno : 0;
     if (layout_is_sparse(h)) return r;
     for (size_t i = 0; r == 0 && i <= n; i++)
@@ -197,11 +199,12 @@ static int restore_holes(int fd, const struct listing_head *h, uint64_t size) {
     return r;
 }
 
-static int import_pieces(const struct crew_job *job, struct chunk_io *io, struct err *err) {
+static int verify_and_store_chunks(const struct crew_job *job, struct chunk_io *io,
+                                   struct err *err) {
     const struct tree_import *t = job->ctx;
     const struct listing_head *h = ((const struct listing_entry *) job->what)->head;
     size_t n;
-    const struct listing_piece *p = listing_pieces(h, &n);
+    const struct listing_piece *p = listing_file_chunks(h, &n);
     const uint64_t offset = p[job->from].place * CHUNK_BYTES,
                    len = (p[job->to - 1].place + 1) * CHUNK_BYTES - offset;
     /* Writeback overlaps the hashing. The sync reports its failures. */
@@ -211,19 +214,19 @@ static int import_pieces(const struct crew_job *job, struct chunk_io *io, struct
         uint32_t number;
         int r = snapdir_read_piece(job->fd, h, &p[i], io->data);
         if (r < 0)
-            return r == -EBADMSG ? import_damaged(err)
+            return r == -EBADMSG ? damaged_backup_error(err)
                                  : err_set(err, r, "cannot read a downloaded file");
         if (t->chunks)
             r = chunks_add(t->chunks, io, listing_piece_len(h->size, p[i].place), false, &number,
                            err);
         if (r < 0) return r;
     }
-    if (t->chunks) loose_free_range(t->store, job->fd, offset, len);
+    if (t->chunks) loose_punch_hole(t->store, job->fd, offset, len);
     return 0;
 }
 
-static int submit_file(struct tree_import *t, struct thread_pool *pool, uint32_t entry,
-                       struct err *err) {
+static int queue_file_verification(struct tree_import *t, struct thread_pool *pool, uint32_t entry,
+                                   struct err *err) {
     struct listing_entry *e = &t->listing.entries[entry];
     char name[LOOSE_NAME_MAX];
     uint64_t size = 0;
@@ -232,8 +235,8 @@ static int submit_file(struct tree_import *t, struct thread_pool *pool, uint32_t
     if (fd < 0) return fd;
     int r = restore_holes(fd, e->head, size);
     if (r < 0) return err_set(err, r, "cannot write to a downloaded file");
-    (void) listing_pieces(e->head, &n);
-    struct crew_job job = {.run = import_pieces, .ctx = t, .what = e, .fd = fd};
+    (void) listing_file_chunks(e->head, &n);
+    struct crew_job job = {.run = verify_and_store_chunks, .ctx = t, .what = e, .fd = fd};
     for (; r == 0 && job.from < n; job.from = job.to) {
         job.to = MIN(n, job.from + IMPORT_PIECES_PER_JOB);
         r = thread_pool_submit(pool, &job, err);
@@ -245,7 +248,7 @@ static int verify_files(struct tree_import *t, struct err *err) {
     struct thread_pool *pool = NULL;
     int r = thread_pool_new(t->store, false, &pool, err);
     for (uint32_t i = 0; r == 0 && i < t->listing.n; i++)
-        if (t->names[i]) r = submit_file(t, pool, i, err);
+        if (t->names[i]) r = queue_file_verification(t, pool, i, err);
     if (r == 0) r = thread_pool_wait(pool, err);
     thread_pool_free(pool);
     return r;
@@ -253,7 +256,7 @@ static int verify_files(struct tree_import *t, struct err *err) {
 
 /* ---- storing ---- */
 
-static int sync_files(const struct tree_import *t) {
+static int fsync_imported_files(const struct tree_import *t) {
     char name[LOOSE_NAME_MAX];
     if (t->n_files > IMPORT_SYNC_EACH_MAX) return syncfs(t->files) < 0 ? -errno : 0;
     for (uint32_t i = 0; i < t->listing.n; i++) {
@@ -264,7 +267,7 @@ static int sync_files(const struct tree_import *t) {
     return fsync(t->files) < 0 ? -errno : 0;
 }
 
-/* Loose files follow their listing, by which a sweep finds them. */
+/* Loose files are published after their listing, because garbage collection finds them through it. */
 static int store_tree(const struct tree_import *t, const char *work_name, struct err *err) {
     int r = 0;
     if (t->chunks) {
@@ -275,7 +278,7 @@ static int store_tree(const struct tree_import *t, const char *work_name, struct
     if (r == 0)
         r = snapdir_put_tree(t->store, &t->what->tree, t->listing.data, t->listing.len, err);
     if (r < 0 || t->chunks) return r;
-    r = sync_files(t);
+    r = fsync_imported_files(t);
     if (r == 0) r = loose_publish(t->store, &t->what->tree, work_name);
     return r < 0 ? err_set(err, r, "cannot write to the snapshot store") : 0;
 }
@@ -287,7 +290,7 @@ int backup_import_tree(const struct snapdir *store, const struct backup_import *
         .what = what, .store = store, .files = snapdir_make_work_dir(store, name, err)};
     if (t.files < 0) return t.files;
     int r = select_files(&t, err);
-    if (r == 0) r = collect_files(&t, err);
+    if (r == 0) r = move_files_to_work_dir(&t, err);
     if (r == 0 && what->mode == IMPORT_CHUNKS) r = chunks_open(store, &t.chunks, err);
     if (r == 0) r = verify_files(&t, err);
     if (r == 0 && what->mode != IMPORT_TEST) r = store_tree(&t, name, err);

@@ -14,7 +14,7 @@ enum { SPARSE_MIN_HOLE_BYTES = 32 << 20 };
 
 static uint64_t stored_bytes(const struct listing_head *h) {
     size_t n;
-    const struct listing_piece *p = listing_pieces(h, &n);
+    const struct listing_piece *p = listing_file_chunks(h, &n);
     return n ? (n - 1) * CHUNK_BYTES + listing_piece_len(h->size, p[n - 1].place) : 0;
 }
 
@@ -23,9 +23,9 @@ bool layout_is_sparse(const struct listing_head *h) {
     return holes > SPARSE_MIN_HOLE_BYTES && holes > h->size / 2;
 }
 
-void layout_path(const struct listing *l, uint32_t entry, struct buf *out) {
+void layout_append_entry_path(const struct listing *l, uint32_t entry, struct buf *out) {
     if (l->entries[entry].parent) {
-        layout_path(l, l->entries[entry].parent, out);
+        layout_append_entry_path(l, l->entries[entry].parent, out);
         buf_putc(out, '/');
     }
     buf_puts(out, l->entries[entry].name);
@@ -49,7 +49,7 @@ static int put_pax_header(const struct listing *l, uint32_t entry, struct buf *o
     char size[24];
     buf_init(&path, LISTING_MAX);
     buf_init(&records, LISTING_MAX);
-    layout_path(l, entry, &path);
+    layout_append_entry_path(l, entry, &path);
     snprintf(size, sizeof size, "%" PRIu64, l->entries[entry].head->size);
     put_pax_record(&records, "GNU.sparse.major", "1");
     put_pax_record(&records, "GNU.sparse.minor", "0");
@@ -57,7 +57,7 @@ static int put_pax_header(const struct listing *l, uint32_t entry, struct buf *o
     put_pax_record(&records, "GNU.sparse.realsize", size);
     const struct tar_member header = {.type = 'x', .path = "pax", .size = records.len};
     pad_to_block(&records);
-    int r = buf_error(&path) || buf_error(&records) ? -ENOMEM : tar_put(out, &header);
+    int r = buf_error(&path) || buf_error(&records) ? -ENOMEM : tar_append_header(out, &header);
     if (r == 0) r = buf_add(out, records.data, records.len);
     buf_fini(&path);
     buf_fini(&records);
@@ -68,7 +68,7 @@ static int put_extent_map(const struct listing_head *h, struct buf *out) {
     uint8_t header[TAR_BLOCK];
     struct buf map;
     size_t n;
-    const struct listing_piece *p = listing_pieces(h, &n);
+    const struct listing_piece *p = listing_file_chunks(h, &n);
     buf_init(&map, LISTING_MAX);
     buf_printf(&map, "%zu\n", n + 1);
     for (size_t i = 0; i < n; i++)

@@ -32,7 +32,7 @@ struct sparse_archive {
 
 bool layout_is_sparse(const struct listing_head *h);
 /* Appends the relative path of ENTRY. */
-void layout_path(const struct listing *l, uint32_t entry, struct buf *out);
+void layout_append_entry_path(const struct listing *l, uint32_t entry, struct buf *out);
 /* RET starts zeroed, and needs sparse_archive_fini even after a failure. */
 must_use int sparse_archive_init(struct sparse_archive *ret, const struct listing *l);
 void sparse_archive_fini(struct sparse_archive *a);

@@ -25,7 +25,7 @@ enum {
     RESTIC_KEYS_MAX = 16 << 10,
     RESTIC_TRIES = 3,
     RESTIC_EXIT_INCOMPLETE =
-        3, /* it has saved a snapshot without the files that it could not read */
+        3, /* restic saved a snapshot without the files that it could not read */
     RESTIC_READ_BYTES = 4096,
 };
 
@@ -49,34 +49,35 @@ struct restic_process {
     int setup_error; /* the first one */
     pid_t pid;
     struct restic_messages messages;
-    struct err failure; /* why we stop it */
+    struct err failure; /* why restic is being stopped */
 };
 
 /* ---- starting ---- */
 
-static void check_setup(struct restic_process *p, int r) {
+static void record_setup_error(struct restic_process *p, int r) {
     if (r < 0 && !p->setup_error) p->setup_error = r;
 }
 
-/* Takes TEXT, which may be NULL. */
-static void add_text(struct restic_process *p, struct strv *to, char *text) {
-    check_setup(p, text ? strv_add(to, text) : -ENOMEM);
+/* Takes ownership of TEXT. NULL records -ENOMEM. */
+static void append_owned_string(struct restic_process *p, struct strv *to, char *text) {
+    record_setup_error(p, text ? strv_add(to, text) : -ENOMEM);
     mem_free(text);
 }
 
 static void add_arguments(struct restic_process *p, const char *const *args) {
-    for (; *args; args++) check_setup(p, strv_add(&p->argv, *args));
+    for (; *args; args++) record_setup_error(p, strv_add(&p->argv, *args));
 }
 
-static void pass_file(struct restic_process *p, int slot, const char *variable, const char *text) {
+static void pass_text_as_memfd(struct restic_process *p, int slot, const char *variable,
+                               const char *text) {
     int fd = p->passed[slot] = memfd_create("restic", MFD_CLOEXEC);
-    check_setup(p, fd < 0 ? -errno : fd_pwrite_all(fd, text, strlen(text), 0));
-    if (variable) add_text(p, &p->env, mem_printf("%s=/proc/self/fd/%d", variable, fd));
+    record_setup_error(p, fd < 0 ? -errno : fd_pwrite_all(fd, text, strlen(text), 0));
+    if (variable) append_owned_string(p, &p->env, mem_printf("%s=/proc/self/fd/%d", variable, fd));
 }
 
-static void pass_pipe(struct restic_process *p, int slot, int *ret) {
+static void create_output_pipe(struct restic_process *p, int slot, int *ret) {
     int ends[2] = {-1, -1};
-    if (pipe2(ends, O_CLOEXEC) < 0) check_setup(p, -errno);
+    if (pipe2(ends, O_CLOEXEC) < 0) record_setup_error(p, -errno);
     *ret = ends[0];
     p->passed[slot] = ends[1];
 }
@@ -94,13 +95,13 @@ static void pass_credentials(struct restic_process *p) {
         else if (str_eq(c->key, "AWS_SECRET_ACCESS_KEY"))
             buf_printf(&keys, "aws_secret_access_key = `%s`\n", c->value);
         else
-            add_text(p, &p->env, mem_printf("%s=%s", c->key, c->value));
+            append_owned_string(p, &p->env, mem_printf("%s=%s", c->key, c->value));
     }
-    check_setup(p, buf_error(&keys));
-    pass_file(p, PASS_S3_KEYS, "AWS_SHARED_CREDENTIALS_FILE", buf_str(&keys));
+    record_setup_error(p, buf_error(&keys));
+    pass_text_as_memfd(p, PASS_S3_KEYS, "AWS_SHARED_CREDENTIALS_FILE", buf_str(&keys));
     buf_fini(&keys);
-    /* Without keys, restic asks a cloud's metadata service, or this URL instead. It has no host. */
-    check_setup(p, strv_add(&p->env, "AWS_CONTAINER_CREDENTIALS_FULL_URI=disabled:"));
+    /* Without keys, restic queries the cloud metadata service. This URL, with no host, prevents that. */
+    record_setup_error(p, strv_add(&p->env, "AWS_CONTAINER_CREDENTIALS_FULL_URI=disabled:"));
 }
 
 static void prepare_environment(struct restic_process *p) {
@@ -110,17 +111,17 @@ static void prepare_environment(struct restic_process *p) {
     const struct restic *r = p->restic;
     for (size_t i = 0; i < array_len(inherited); i++) {
         const char *value = getenv(inherited[i]);
-        if (value) add_text(p, &p->env, mem_printf("%s=%s", inherited[i], value));
+        if (value) append_owned_string(p, &p->env, mem_printf("%s=%s", inherited[i], value));
     }
     /* A detached mount has no other path. restic also finds the previous snapshot by this path. */
-    check_setup(p, strv_add(&p->env, "PWD=/proc/self/cwd"));
-    add_text(p, &p->env, mem_printf("TMPDIR=%s", r->temp_dir));
-    add_text(p, &p->env, mem_printf("RESTIC_CACHE_DIR=%s", r->cache_dir));
-    add_text(p, &p->env, mem_printf("RESTIC_KEY_HINT=%s", r->key_id));
+    record_setup_error(p, strv_add(&p->env, "PWD=/proc/self/cwd"));
+    append_owned_string(p, &p->env, mem_printf("TMPDIR=%s", r->temp_dir));
+    append_owned_string(p, &p->env, mem_printf("RESTIC_CACHE_DIR=%s", r->cache_dir));
+    append_owned_string(p, &p->env, mem_printf("RESTIC_KEY_HINT=%s", r->key_id));
     if (p->command->feature)
-        add_text(p, &p->env, mem_printf("RESTIC_FEATURES=%s", p->command->feature));
-    pass_file(p, PASS_URL, "RESTIC_REPOSITORY_FILE", r->repository->url);
-    pass_file(p, PASS_PASSWORD, "RESTIC_PASSWORD_FILE", r->password);
+        append_owned_string(p, &p->env, mem_printf("RESTIC_FEATURES=%s", p->command->feature));
+    pass_text_as_memfd(p, PASS_URL, "RESTIC_REPOSITORY_FILE", r->repository->url);
+    pass_text_as_memfd(p, PASS_PASSWORD, "RESTIC_PASSWORD_FILE", r->password);
     pass_credentials(p);
 }
 
@@ -130,14 +131,14 @@ static void prepare_command(struct restic_process *p, const char *program) {
     int dir = p->passed[PASS_DIRECTORY] =
         c->mount ? fcntl(c->mount->root, F_DUPFD_CLOEXEC, PASS_URL)
                  : open(c->directory ? c->directory : "/", O_PATH | O_CLOEXEC);
-    if (dir < 0) check_setup(p, -errno);
+    if (dir < 0) record_setup_error(p, -errno);
     add_arguments(p, RESTIC_ARGS("setpriv", "--pdeathsig", "KILL", "env", "-C"));
-    add_text(p, &p->argv, mem_printf("/proc/self/fd/%d", dir));
+    append_owned_string(p, &p->argv, mem_printf("/proc/self/fd/%d", dir));
     add_arguments(p, RESTIC_ARGS(program));
     add_arguments(p, c->args);
-    pass_file(p, PASS_IN, NULL, c->input ? c->input : "");
-    pass_pipe(p, PASS_OUT, &p->out);
-    pass_pipe(p, PASS_ERR, &p->errors);
+    pass_text_as_memfd(p, PASS_IN, NULL, c->input ? c->input : "");
+    create_output_pipe(p, PASS_OUT, &p->out);
+    create_output_pipe(p, PASS_ERR, &p->errors);
 }
 
 static int spawn_restic(struct restic_process *p, const char *setpriv) {
@@ -188,8 +189,8 @@ static uint64_t bytes_written_by(pid_t pid) {
     return line ? strtoull(line + sizeof key, NULL, 10) : 0;
 }
 
-/* Closes *FD at its end. */
-static size_t drain_pipe(int *fd, char data[static RESTIC_READ_BYTES]) {
+/* Closes *FD at end of file or on an error. */
+static size_t read_pipe_or_close(int *fd, char data[static RESTIC_READ_BYTES]) {
     ssize_t n = read(*fd, data, RESTIC_READ_BYTES);
     if (n == 0 || (n < 0 && errno != EINTR)) fd_close(fd);
     return n > 0 ? (size_t) n : 0;
@@ -202,12 +203,13 @@ static int poll_restic(struct restic_process *p, struct err *err) {
                            {.fd = mount ? mount->device : -1, .events = POLLIN}};
     int r = poll(fds, array_len(fds), RESTIC_POLL_MS) < 0 && errno != EINTR ? -errno : 0;
     char data[RESTIC_READ_BYTES];
-    if (fds[1].revents) restic_messages_add(&p->messages, data, drain_pipe(&p->errors, data));
-    size_t n = fds[0].revents ? drain_pipe(&p->out, data) : 0;
+    if (fds[1].revents)
+        restic_messages_add(&p->messages, data, read_pipe_or_close(&p->errors, data));
+    size_t n = fds[0].revents ? read_pipe_or_close(&p->out, data) : 0;
     if (n && p->command->output) r = buf_add(p->command->output, data, n);
     if (r < 0) return err_set(err, r, "cannot read the output of restic");
-    if (fds[2].revents && (r = view_mount_serve(mount, err)) < 0) return r;
-    if (p->messages.failed) return restic_messages_explain(&p->messages, err);
+    if (fds[2].revents && (r = view_mount_serve_one_request(mount, err)) < 0) return r;
+    if (p->messages.failed) return restic_messages_to_error(&p->messages, err);
     return *p->restic->cancel ? err_say(err, -ECANCELED, "the operation was cancelled") : 0;
 }
 
@@ -240,9 +242,9 @@ static int reap_restic(struct restic_process *p, struct err *err) {
     if (mount && mount->changed.code && (!status || WEXITSTATUS(status) == RESTIC_EXIT_INCOMPLETE))
         return err_say(err, -ETXTBSY, "%s", mount->changed.text);
     restic_messages_add(&p->messages, "\n", 1);
-    bool failed = (status && !restic_messages_only_labels(&p->messages)) ||
+    bool failed = (status && !restic_messages_only_xattr_errors(&p->messages)) ||
                   (p->messages.skipped_snapshot && p->command->strict);
-    return failed ? restic_messages_explain(&p->messages, err) : 0;
+    return failed ? restic_messages_to_error(&p->messages, err) : 0;
 }
 
 static int run_restic_once(const struct restic *r, const struct restic_command *c,

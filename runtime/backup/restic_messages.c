@@ -32,7 +32,7 @@ static const struct known_message {
     {"not found in repository", -EBADMSG, DAMAGED, FROM_PATTERN},
     {"repository contains errors", -EBADMSG, DAMAGED, FIRST_LINE},
     {"storing the file again", -EAGAIN, "restic", FROM_PATTERN},
-    /* Version 0.14 omits the text of that error from its JSON. */
+    /* restic 0.14 omits the text of the previous error from its JSON. */
     {"{},\"during\":\"archival\",", -EAGAIN, "restic cannot save a file", AFTER_PATTERN},
     {"ignoring error for", -EIO, "restic", FROM_PATTERN},
     {"Fatal: ", -EIO, "restic", AFTER_PATTERN},
@@ -43,7 +43,7 @@ static const char *text_after(const char *line, const char *pattern) {
     return at ? at + strlen(pattern) : NULL;
 }
 
-static void keep_message(char to[static ERR_TEXT_MAX], const char *text) {
+static void copy_printable_message(char to[static ERR_TEXT_MAX], const char *text) {
     snprintf(to, ERR_TEXT_MAX, "%.*s", ERR_TEXT_MAX - 1, text);
     str_make_printable(to, "");
 }
@@ -59,7 +59,7 @@ static void unwrap_exit_error(char *line) {
     *line = 0;
 }
 
-static bool is_missing(const char *line) {
+static bool reports_missing_repository(const char *line) {
     return strstr(line, "specified key does not exist") || strstr(line, "bucket does not exist") ||
            strstr(line, "config: no such file");
 }
@@ -73,7 +73,7 @@ static bool match_known_message(struct restic_messages *m, const char *line) {
         if (k->detail == AFTER_PATTERN) detail += strlen(k->pattern);
         if (k->detail == FIRST_LINE && *m->first) detail = m->first;
         m->rank = i;
-        if (k->code == -ENOMEDIUM && is_missing(line))
+        if (k->code == -ENOMEDIUM && reports_missing_repository(line))
             err_say(&m->error, k->code, "there is no repository at that address");
         else
             err_say(&m->error, k->code, "%s: %s", k->text, detail);
@@ -82,21 +82,22 @@ static bool match_known_message(struct restic_messages *m, const char *line) {
     return false;
 }
 
-static void note_final_error(struct restic_messages *m, int code, const char *text,
-                             const char *detail) {
+static void record_fatal_error(struct restic_messages *m, int code, const char *text,
+                               const char *detail) {
     err_say(&m->error, code, "%s: %s", text, detail);
     m->failed = true;
 }
 
 /* A failed storage request: "Remove(<snapshot/ID>) returned error, retrying after 1s: CAUSE". */
-static void note_request_error(struct restic_messages *m, const char *line, const char *cause) {
+static void record_storage_error(struct restic_messages *m, const char *line, const char *cause) {
     bool denied = strstr(cause, "403 Forbidden") || strstr(cause, "Access Denied") ||
                   strstr(cause, "not authorized");
-    keep_message(m->retried, cause);
+    copy_printable_message(m->retried, cause);
     if (denied && str_starts(line, "Remove(") && !str_starts(line, "Remove(<lock"))
-        note_final_error(m, -EROFS, "the repository refuses deletions", cause);
+        record_fatal_error(m, -EROFS, "the repository refuses deletions", cause);
     else if (str_starts(line, "Stat(<config") && ++m->open_retries == RESTIC_OPEN_RETRIES_MAX)
-        note_final_error(m, is_missing(cause) ? -ENOMEDIUM : -EIO, UNOPENED, cause);
+        record_fatal_error(m, reports_missing_repository(cause) ? -ENOMEDIUM : -EIO, UNOPENED,
+                           cause);
 }
 
 static void interpret_line(struct restic_messages *m, char *line) {
@@ -106,19 +107,19 @@ static void interpret_line(struct restic_messages *m, char *line) {
     if (total) m->total_errors = strtoul(total, NULL, 10);
     m->skipped_snapshot |= strstr(line, "Ignoring") || strstr(line, "could not load snapshot");
     if (ssh) {
-        if (*ssh) keep_message(m->ssh, ssh);
+        if (*ssh) copy_printable_message(m->ssh, ssh);
     } else if (strstr(line, ": xattr.LRemove ") || strstr(line, ": xattr.LSet ") ||
                strstr(line, ": xattr.Set ")) {
         m->label_errors++;
     } else if (str_starts(line, "unable to remove ") && str_ends(line, " from the repository")) {
-        note_final_error(m, -EIO, "cannot delete from the repository",
-                         *m->retried ? m->retried : line);
+        record_fatal_error(m, -EIO, "cannot delete from the repository",
+                           *m->retried ? m->retried : line);
     } else {
         bool known = match_known_message(m, line);
         if (cause && (strstr(line, ") returned error, retrying") || strstr(line, ">) failed: ")))
-            note_request_error(m, line, cause);
+            record_storage_error(m, line, cause);
         else if (!known && !*m->first)
-            keep_message(m->first, line);
+            copy_printable_message(m->first, line);
     }
 }
 
@@ -134,11 +135,11 @@ void restic_messages_add(struct restic_messages *m, const char *data, size_t len
     }
 }
 
-bool restic_messages_only_labels(const struct restic_messages *m) {
+bool restic_messages_only_xattr_errors(const struct restic_messages *m) {
     return m->total_errors && m->total_errors == m->label_errors;
 }
 
-int restic_messages_explain(const struct restic_messages *m, struct err *err) {
+int restic_messages_to_error(const struct restic_messages *m, struct err *err) {
     struct err e = m->error;
     if (!e.code) err_say(&e, -EIO, "restic failed: %s", *m->first ? m->first : m->retried);
     int r;
@@ -152,9 +153,9 @@ int restic_messages_explain(const struct restic_messages *m, struct err *err) {
     return r;
 }
 
-int restic_explain(const char *messages, struct err *err) {
+int restic_output_to_error(const char *messages, struct err *err) {
     struct restic_messages m = {0};
     restic_messages_add(&m, messages, strlen(messages));
     restic_messages_add(&m, "\n", 1);
-    return restic_messages_explain(&m, err);
+    return restic_messages_to_error(&m, err);
 }

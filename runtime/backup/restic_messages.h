@@ -25,12 +25,12 @@ void restic_messages_add(struct restic_messages *m, const char *data, size_t len
 /* Whether a restore failed only to set or remove extended attributes. Since version 0.17 restic removes those
  * that the snapshot lacks, and the kernel refuses that for the SELinux label of a new file. It also refuses a saved
  * label that this node's policy does not know. */
-bool restic_messages_only_labels(const struct restic_messages *m);
+bool restic_messages_only_xattr_errors(const struct restic_messages *m);
 /* Returns one of the errors of restic_run, or one after which the command is worth repeating.
  * -ENOTCONN: restic exited before it had relayed why ssh could not connect.
  * -EAGAIN: a backup has replaced data that the repository had lost, which restic counts as a failure. */
-int restic_messages_explain(const struct restic_messages *m, struct err *err);
+int restic_messages_to_error(const struct restic_messages *m, struct err *err);
 /* The same for a complete text. */
-int restic_explain(const char *messages, struct err *err);
+int restic_output_to_error(const char *messages, struct err *err);
 
 #endif

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A node in a part is (1 + the part's index) << 32 | item. */
+/* The FUSE node ID of a file in a snapshot part is (1 + the part's index) << 32 | item. */
 #include "runtime/backup/view.h"
 
 #include <errno.h>
@@ -107,7 +107,7 @@ static bool is_data_node(uint64_t node) {
     return node > VIEW_APP && (uint32_t) node >= ITEM_DATA;
 }
 
-static uint32_t entry_of(uint64_t node) {
+static uint32_t entry_index_of_node(uint64_t node) {
     return (uint32_t) node - ITEM_DATA;
 }
 
@@ -116,14 +116,14 @@ static uint64_t node_of_entry(const struct listing *l, uint64_t dir, uint32_t en
     entry = listing_inode(l, entry);
     const struct listing_head *h = l->entries[entry].head;
     bool shown = S_ISDIR(h->mode) || S_ISLNK(h->mode) || (S_ISREG(h->mode) && !layout_is_sparse(h));
-    return shown ? dir - entry_of(dir) + entry : 0;
+    return shown ? dir - entry_index_of_node(dir) + entry : 0;
 }
 
-static uint64_t next_in_data(const struct listing *l, uint64_t dir, uint64_t *position,
-                             const char **ret_name) {
+static uint64_t next_data_dir_entry(const struct listing *l, uint64_t dir, uint64_t *position,
+                                    const char **ret_name) {
     uint64_t node = 0;
-    if (*position <= entry_of(dir)) *position = entry_of(dir) + 1;
-    while (!node && *position < l->entries[entry_of(dir)].end) {
+    if (*position <= entry_index_of_node(dir)) *position = entry_index_of_node(dir) + 1;
+    while (!node && *position < l->entries[entry_index_of_node(dir)].end) {
         node = node_of_entry(l, dir, (uint32_t) *position);
         *ret_name = l->entries[*position].name;
         *position = l->entries[*position].end;
@@ -131,11 +131,12 @@ static uint64_t next_in_data(const struct listing *l, uint64_t dir, uint64_t *po
     return node;
 }
 
-uint64_t tree_view_next(const struct tree_view *v, uint64_t dir, uint64_t *position,
-                        const char **ret_name) {
+uint64_t tree_view_readdir(const struct tree_view *v, uint64_t dir, uint64_t *position,
+                           const char **ret_name) {
     static const char *const items[] = {
         [ITEM_SPARSE] = LAYOUT_SPARSE, [ITEM_LISTING] = LAYOUT_LISTING, [ITEM_DATA] = LAYOUT_DATA};
-    if (is_data_node(dir)) return next_in_data(&tree_of(v, dir)->listing, dir, position, ret_name);
+    if (is_data_node(dir))
+        return next_data_dir_entry(&tree_of(v, dir)->listing, dir, position, ret_name);
     if (dir == TREE_VIEW_ROOT) {
         *ret_name = v->app;
         return (*position)++ ? 0 : VIEW_APP;
@@ -154,14 +155,14 @@ uint64_t tree_view_next(const struct tree_view *v, uint64_t dir, uint64_t *posit
 uint64_t tree_view_lookup(const struct tree_view *v, uint64_t dir, const char *name) {
     if (!is_data_node(dir)) {
         const char *found = "";
-        for (uint64_t position = 0, node; (node = tree_view_next(v, dir, &position, &found));)
+        for (uint64_t position = 0, node; (node = tree_view_readdir(v, dir, &position, &found));)
             if (str_eq(found, name)) return node;
         return 0;
     }
     const struct view_tree *t = tree_of(v, dir);
     for (uint32_t low = 0, high = t->listing.n - 1; low < high;) {
         uint32_t middle = (low + high) / 2, entry = t->by_name[middle];
-        int order = compare_entry(&t->listing.entries[entry], entry_of(dir), name);
+        int order = compare_entry(&t->listing.entries[entry], entry_index_of_node(dir), name);
         if (order == 0) return node_of_entry(&t->listing, dir, entry);
         if (order < 0)
             low = middle + 1;
@@ -186,7 +187,7 @@ static struct timespec hash_as_time(const void *digests, size_t len) {
 }
 
 static uint64_t size_of_node(const struct view_tree *t, uint64_t node) {
-    if (is_data_node(node)) return t->listing.entries[entry_of(node)].head->size;
+    if (is_data_node(node)) return t->listing.entries[entry_index_of_node(node)].head->size;
     return (uint32_t) node == ITEM_LISTING ? t->listing.len : t->sparse.size;
 }
 
@@ -200,10 +201,10 @@ struct stat tree_view_stat(const struct tree_view *v, uint64_t node) {
         st.st_ctim = hash_as_time(&t->part->tree, sizeof t->part->tree);
         return st;
     }
-    const struct listing_head *h = t->listing.entries[entry_of(node)].head;
-    st.st_ino = hash_path(t, entry_of(node));
+    const struct listing_head *h = t->listing.entries[entry_index_of_node(node)].head;
+    st.st_ino = hash_path(t, entry_index_of_node(node));
     st.st_mode = h->mode;
-    st.st_nlink += t->extra_links[entry_of(node)];
+    st.st_nlink += t->extra_links[entry_index_of_node(node)];
     st.st_uid = h->uid;
     st.st_gid = h->gid;
     st.st_mtim = (struct timespec){h->mtime_s, h->mtime_ns};
@@ -212,7 +213,7 @@ struct stat tree_view_stat(const struct tree_view *v, uint64_t node) {
 }
 
 const char *tree_view_readlink(const struct tree_view *v, uint64_t node) {
-    return listing_data(tree_of(v, node)->listing.entries[entry_of(node)].head);
+    return listing_data(tree_of(v, node)->listing.entries[entry_index_of_node(node)].head);
 }
 
 /* ---- contents. Each function fills the start of OUT, and returns how many bytes it wrote. ---- */
@@ -226,16 +227,18 @@ static ssize_t copy_or_zero(uint8_t *out, size_t len, const void *from, uint64_t
     return (ssize_t) len;
 }
 
-static int read_referenced(struct tree_view *v, const struct view_tree *t, uint32_t entry,
-                           const struct listing_piece *p, struct err *err) {
+static int read_piece_from_source_file(struct tree_view *v, const struct view_tree *t,
+                                       uint32_t entry, const struct listing_piece *p,
+                                       struct err *err) {
     const struct listing_entry *e = &t->listing.entries[entry];
     if (v->open_head != e->head) {
         fd_close(&v->open_file);
         v->open_head = e->head;
-        v->open_file = references_open(&v->store, &t->part->tree, &t->listing, entry);
+        v->open_file = references_open_source_file(&v->store, &t->part->tree, &t->listing, entry);
     }
-    int r = v->open_file < 0 ? v->open_file
-                             : references_read(&v->store, v->open_file, e->head, p, v->io.data);
+    int r = v->open_file < 0
+                ? v->open_file
+                : references_read_piece(&v->store, v->open_file, e->head, p, v->io.data);
     if (r == 0) return 0;
     if (r == -ETXTBSY)
         err_say(err, r, "\"%.60s\" changed before it was uploaded", e->name);
@@ -252,12 +255,12 @@ static ssize_t read_piece(struct tree_view *v, const struct view_tree *t, uint32
              skip = offset % CHUNK_BYTES;
     uint32_t number = chunks_find(v->chunks, &p->id, size);
     int r = number == CHUNK_NONE && v->store.options.references
-                ? read_referenced(v, t, entry, p, err)
+                ? read_piece_from_source_file(v, t, entry, p, err)
                 : chunks_read(v->chunks, &v->io, number, err);
     return r < 0 ? r : copy_or_zero(out, len, v->io.data + skip, size - skip);
 }
 
-static int compare_place(const void *key, const void *piece) {
+static int compare_chunk_position(const void *key, const void *piece) {
     uint64_t a = *(const uint64_t *) key, b = ((const struct listing_piece *) piece)->place;
     return (a > b) - (a < b);
 }
@@ -266,14 +269,14 @@ static ssize_t read_data_file(struct tree_view *v, const struct view_tree *t, ui
                               uint64_t offset, uint8_t *out, size_t len, struct err *err) {
     size_t n;
     const uint64_t place = offset / CHUNK_BYTES;
-    const struct listing_piece *p = listing_pieces(t->listing.entries[entry].head, &n);
-    p = n ? bsearch(&place, p, n, sizeof *p, compare_place) : NULL;
+    const struct listing_piece *p = listing_file_chunks(t->listing.entries[entry].head, &n);
+    p = n ? bsearch(&place, p, n, sizeof *p, compare_chunk_position) : NULL;
     return p ? read_piece(v, t, entry, p, offset, out, len, err)
              : copy_or_zero(out, len, NULL, CHUNK_BYTES - offset % CHUNK_BYTES);
 }
 
-static ssize_t read_archive(struct tree_view *v, const struct view_tree *t, uint64_t offset,
-                            uint8_t *out, size_t len, struct err *err) {
+static ssize_t read_sparse_archive(struct tree_view *v, const struct view_tree *t, uint64_t offset,
+                                   uint8_t *out, size_t len, struct err *err) {
     const struct sparse_member *m = t->sparse.members, *last = m + t->sparse.n - 1;
     size_t n;
     for (n = t->sparse.n; n > 1; n -= n / 2) /* finds the last member that starts before OFFSET */
@@ -284,7 +287,8 @@ static ssize_t read_archive(struct tree_view *v, const struct view_tree *t, uint
     if (at >= m->data_bytes)
         return copy_or_zero(out, len, NULL, m == last ? len : m[1].offset - offset);
     const struct listing_head *h = t->listing.entries[m->entry].head;
-    return read_piece(v, t, m->entry, &listing_pieces(h, &n)[at / CHUNK_BYTES], at, out, len, err);
+    return read_piece(v, t, m->entry, &listing_file_chunks(h, &n)[at / CHUNK_BYTES], at, out, len,
+                      err);
 }
 
 ssize_t tree_view_read(struct tree_view *v, uint64_t node, uint64_t offset, uint8_t *out,
@@ -296,10 +300,10 @@ ssize_t tree_view_read(struct tree_view *v, uint64_t node, uint64_t offset, uint
     if ((uint32_t) node == ITEM_LISTING)
         return copy_or_zero(out, len, t->listing.data + offset, len);
     for (size_t done = 0; done < len;) {
-        ssize_t n =
-            is_data_node(node)
-                ? read_data_file(v, t, entry_of(node), offset + done, out + done, len - done, err)
-                : read_archive(v, t, offset + done, out + done, len - done, err);
+        ssize_t n = is_data_node(node)
+                        ? read_data_file(v, t, entry_index_of_node(node), offset + done, out + done,
+                                         len - done, err)
+                        : read_sparse_archive(v, t, offset + done, out + done, len - done, err);
         if (n < 0) return n;
         done += (size_t) n;
     }

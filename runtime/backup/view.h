@@ -26,8 +26,8 @@ void tree_view_free(struct tree_view *v);
 
 uint64_t tree_view_lookup(const struct tree_view *v, uint64_t dir, const char *name);
 /* Iterates over DIR. *POSITION starts at 0. */
-uint64_t tree_view_next(const struct tree_view *v, uint64_t dir, uint64_t *position,
-                        const char **ret_name);
+uint64_t tree_view_readdir(const struct tree_view *v, uint64_t dir, uint64_t *position,
+                           const char **ret_name);
 /* restic skips a file whose inode number, size and times are unchanged. So the inode number is a
  * hash of the path, and the ctime a hash of the contents. */
 struct stat tree_view_stat(const struct tree_view *v, uint64_t node);

@@ -26,7 +26,7 @@ struct view_request {
     };
 };
 
-static int mount_detached(int device) {
+static int create_detached_fuse_mount(int device) {
     char number[16];
     snprintf(number, sizeof number, "%d", device);
     const char *const options[][2] = {
@@ -47,7 +47,7 @@ int view_mount_init(struct view_mount *m, struct tree_view *view, struct err *er
     m->device = open("/dev/fuse", O_RDWR | O_NONBLOCK | O_CLOEXEC);
     if (m->device < 0)
         return err_set(err, -errno, "backups need the kernel's fuse module: cannot open /dev/fuse");
-    int r = m->reply ? mount_detached(m->device) : -ENOMEM;
+    int r = m->reply ? create_detached_fuse_mount(m->device) : -ENOMEM;
     if (r < 0) return err_set(err, r, "cannot mount a FUSE file system");
     m->root = r;
     return 0;
@@ -91,7 +91,7 @@ static ssize_t reply_lookup(struct view_mount *m, uint64_t dir, const char *name
 static ssize_t reply_readdir(struct view_mount *m, uint64_t dir, uint64_t position, size_t size) {
     const char *name;
     size_t len = 0;
-    for (uint64_t node; (node = tree_view_next(m->view, dir, &position, &name));) {
+    for (uint64_t node; (node = tree_view_readdir(m->view, dir, &position, &name));) {
         const struct fuse_dirent e = {
             .ino = node, .off = position, .namelen = (uint32_t) strlen(name)};
         if (len + FUSE_DIRENT_SIZE(&e) > size) break;
@@ -104,7 +104,8 @@ static ssize_t reply_readdir(struct view_mount *m, uint64_t dir, uint64_t positi
 }
 
 /* Returns the length of the reply, or a negative errno for the reader. */
-static ssize_t reply_to(struct view_mount *m, const struct view_request *q, struct err *err) {
+static ssize_t build_fuse_reply(struct view_mount *m, const struct view_request *q,
+                                struct err *err) {
     uint64_t node = q->header.nodeid;
     switch (q->header.opcode) {
     case FUSE_INIT: {
@@ -143,7 +144,7 @@ static ssize_t reply_to(struct view_mount *m, const struct view_request *q, stru
     }
 }
 
-int view_mount_serve(struct view_mount *m, struct err *err) {
+int view_mount_serve_one_request(struct view_mount *m, struct err *err) {
     struct view_request q;
     if (read(m->device, &q, sizeof q) < 0)
         return errno == EAGAIN || errno == EINTR || errno == ENOENT
@@ -152,7 +153,7 @@ int view_mount_serve(struct view_mount *m, struct err *err) {
     uint32_t opcode = q.header.opcode;
     if (opcode == FUSE_FORGET || opcode == FUSE_BATCH_FORGET || opcode == FUSE_INTERRUPT) return 0;
     struct err why = {0};
-    ssize_t n = reply_to(m, &q, &why);
+    ssize_t n = build_fuse_reply(m, &q, &why);
     size_t len = n < 0 ? 0 : (size_t) n;
     int failure = opcode == FUSE_READ && n < 0 ? (int) n : 0;
     struct fuse_out_header header = {.len = (uint32_t) (sizeof header + len),

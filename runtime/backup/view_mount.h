@@ -8,7 +8,7 @@
 
 struct view_mount {
     int root;   /* the mounted directory */
-    int device; /* when it is readable, call view_mount_serve */
+    int device; /* when it is readable, call view_mount_serve_one_request */
     uint64_t read_bytes;
     struct err changed; /* the last read that failed with -ETXTBSY; serving does not fail for it */
     struct tree_view *view;
@@ -19,6 +19,6 @@ struct view_mount {
 must_use int view_mount_init(struct view_mount *m, struct tree_view *view, struct err *err);
 void view_mount_fini(struct view_mount *m);
 /* Handles at most one request. After a failure the reader has got EIO, and serving may continue. */
-must_use int view_mount_serve(struct view_mount *m, struct err *err);
+must_use int view_mount_serve_one_request(struct view_mount *m, struct err *err);
 
 #endif

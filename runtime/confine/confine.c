@@ -21,7 +21,7 @@
 
 static const unsigned inert = MOUNT_ATTR_NODEV | MOUNT_ATTR_NOSUID | MOUNT_ATTR_NOEXEC;
 
-static int redirect_output(struct err *err) {
+static int redirect_output_to_null(struct err *err) {
     auto_fd int null = open("/dev/null", O_RDWR | O_CLOEXEC);
     if (null < 0 || dup2(null, STDOUT_FILENO) < 0 || dup2(null, STDERR_FILENO) < 0)
         return err_set(err, -errno, "cannot open /dev/null");
@@ -101,7 +101,7 @@ static int allow_threads(scmp_filter_ctx ctx) {
     return r ? r : seccomp_rule_add(ctx, SCMP_ACT_ERRNO(ENOSYS), SCMP_SYS(clone3), 0);
 }
 
-static int allow_family(scmp_filter_ctx ctx, unsigned family) {
+static int allow_socket_family(scmp_filter_ctx ctx, unsigned family) {
     return seccomp_rule_add(ctx, SCMP_ACT_ALLOW, SCMP_SYS(socket), 1,
                             SCMP_A0(SCMP_CMP_EQ, family, 0));
 }
@@ -111,9 +111,9 @@ static int allow_family(scmp_filter_ctx ctx, unsigned family) {
 static int allow_sockets(const struct confinement *c, scmp_filter_ctx ctx) {
     if (!c->network && !c->socket) return 0;
     int r = allow_threads(ctx);
-    if (r == 0 && c->socket) r = allow_family(ctx, AF_UNIX);
-    if (r == 0 && c->network) r = allow_family(ctx, AF_INET);
-    return r == 0 && c->network ? allow_family(ctx, AF_INET6) : r;
+    if (r == 0 && c->socket) r = allow_socket_family(ctx, AF_UNIX);
+    if (r == 0 && c->network) r = allow_socket_family(ctx, AF_INET);
+    return r == 0 && c->network ? allow_socket_family(ctx, AF_INET6) : r;
 }
 
 static int load_seccomp_filter(const struct confinement *c, struct err *err) {
@@ -132,7 +132,7 @@ static int load_seccomp_filter(const struct confinement *c, struct err *err) {
 int confine_self(const struct confinement *c, struct err *err) {
     int r = fd_write_file(AT_FDCWD, "/proc/self/oom_score_adj", "1000");
     if (r < 0) return err_set(err, r, "oom_score_adj");
-    r = redirect_output(err);
+    r = redirect_output_to_null(err);
     /* A new network namespace hides the host's abstract Unix sockets. */
     if (r == 0 && c->socket && !c->network && unshare(CLONE_NEWNET) < 0)
         r = err_set(err, -errno, "cannot make a network namespace");

@@ -35,7 +35,7 @@ static const char *cgroup_path_in(char *text, bool v2) {
 
 /* Inside a container, only a subtree of the hierarchy may be mounted, so this tries ever shorter
  * suffixes of PATH. */
-static int open_named(const char *tree, const char *path, const char *name) {
+static int open_cgroup_by_path_suffix(const char *tree, const char *path, const char *name) {
     for (; path && *path && strstr(path, name); path = strchr(path + 1, '/')) {
         auto_free char *whole = mem_printf("%s%s", tree, path);
         if (!whole) return -ENOMEM;
@@ -46,7 +46,7 @@ static int open_named(const char *tree, const char *path, const char *name) {
     return -ENOENT;
 }
 
-int confine_devices(pid_t pid, const char *name, struct err *err) {
+int confine_to_default_devices(pid_t pid, const char *name, struct err *err) {
     auto_free char *text = NULL;
     char file[32];
     struct statfs fs;
@@ -57,8 +57,9 @@ int confine_devices(pid_t pid, const char *name, struct err *err) {
     int r = fd_read_file(AT_FDCWD, file, TEXT_MAX, &text, NULL);
     if (r < 0) return err_set(err, r, "cannot read %s", file);
     bool v2 = statfs(TOP, &fs) == 0 && fs.f_type == CGROUP2_SUPER_MAGIC;
-    auto_fd int dir = open_named(v2 ? TOP : TOP "/devices", cgroup_path_in(text, v2), name);
+    auto_fd int dir =
+        open_cgroup_by_path_suffix(v2 ? TOP : TOP "/devices", cgroup_path_in(text, v2), name);
     if (dir < 0) return err_set(err, dir, "cannot open the cgroup of %s", name);
-    /* On v2 the runtime's BPF program stays attached, and both must allow an access. */
+    /* On v2 the runtime's BPF program stays attached, and both programs must allow an access. */
     return v2 ? cgroup__bpf_devices(dir, NULL, 0, err) : cgroup__v1_devices(dir, NULL, 0, err);
 }

@@ -9,6 +9,6 @@
 
 /* PID is the init of container NAME, not yet started. Fails unless its cgroup is named after the container, because
  * the cgroup could be shared. */
-must_use int confine_devices(pid_t pid, const char *name, struct err *err);
+must_use int confine_to_default_devices(pid_t pid, const char *name, struct err *err);
 
 #endif

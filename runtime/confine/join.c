@@ -6,7 +6,7 @@
 #include "proto/base/fd.h"
 #include "runtime/container/cgroup.h"
 
-int confine_join(const char *parent, const char *name, struct err *err) {
+int confine_join_cgroup(const char *parent, const char *name, struct err *err) {
     int fds[CGROUP_JOIN_MAX], n = cgroup_open_tasks(parent, name, fds), r = n < 0 ? n : 0;
     for (int i = 0; i < n; i++) {
         if (r == 0) r = fd_write_all(fds[i], "0", 1);

@@ -6,6 +6,6 @@
 #include "proto/base/err.h"
 
 /* Moves the caller into the cgroup PARENT/NAME in every hierarchy. */
-must_use int confine_join(const char *parent, const char *name, struct err *err);
+must_use int confine_join_cgroup(const char *parent, const char *name, struct err *err);
 
 #endif

@@ -80,7 +80,7 @@ static int fit_and_unlock_group(const struct cgroup_id *id, bool memory, struct 
         auto_fd int parent = cgroup__open(id->forest, t, id->parent, NULL);
         if (parent == -ENOENT) continue;
         r = parent < 0 ? err_set(err, parent, "cannot open the parent cgroup")
-                       : cgroup__group_fit(parent, group, memory, err);
+                       : cgroup__group_update_or_remove(parent, group, memory, err);
     }
     (void) pthread_mutex_unlock(&groups_lock);
     return r;

@@ -10,7 +10,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 
-static bool has_memory(int threads, const char *thread) {
+static bool thread_has_address_space(int threads, const char *thread) {
     char path[NAME_MAX + sizeof "/statm"];
     auto_free char *text = NULL;
     snprintf(path, sizeof path, "%s/statm", thread);
@@ -24,7 +24,7 @@ static void check_process_alive(pid_t pid, void *arg) {
     snprintf(path, sizeof path, "/proc/%d/task", pid);
     auto_dir DIR *d = *alive ? NULL : opendir(path);
     for (struct dirent *e; !*alive && (e = fd_next_entry(d));)
-        *alive = *e->d_name != '.' && has_memory(dirfd(d), e->d_name);
+        *alive = *e->d_name != '.' && thread_has_address_space(dirfd(d), e->d_name);
 }
 
 /* Some kernels omit exiting processes from cgroup.procs, but pids.current always counts them. */
@@ -36,15 +36,15 @@ static bool is_exiting(int dir) {
     return listed > 0 || (cgroup__read_u64(dir, "pids.current", &counted) == 0 && counted > 0);
 }
 
-static void each_exiting(int dir, const char *group, void (*each)(const char *group, void *arg),
-                         void *arg) {
+static void visit_exiting_cgroups(int dir, const char *group,
+                                  void (*each)(const char *group, void *arg), void *arg) {
     auto_dir DIR *d = fd_entries(dir);
     for (struct dirent *e; (e = fd_next_entry(d));) {
         if (e->d_type != DT_DIR || *e->d_name == '.') continue;
         auto_fd int below = openat(dir, e->d_name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
         if (below < 0) continue;
         if (*e->d_name == '@' && !*group)
-            each_exiting(below, e->d_name, each, arg);
+            visit_exiting_cgroups(below, e->d_name, each, arg);
         else if (is_exiting(below))
             each(group, arg);
     }
@@ -56,5 +56,5 @@ void cgroup_each_exiting(const char *parent, void (*each)(const char *group, voi
     const struct cgroup_tree *v1 = cgroup__v1_with(f, "pids");
     if (!v1 && !f->has_v2) return;
     auto_fd int dir = cgroup__open(f, v1 ? v1 : &f->v2, parent, NULL);
-    if (dir >= 0) each_exiting(dir, "", each, arg);
+    if (dir >= 0) visit_exiting_cgroups(dir, "", each, arg);
 }

@@ -40,14 +40,14 @@ static uint64_t min_u64(uint64_t a, uint64_t b) {
     return a < b ? a : b;
 }
 
-static int read_amount(int dir, const char *file, uint64_t *ret) {
+static int read_value_or_no_limit(int dir, const char *file, uint64_t *ret) {
     *ret = NO_LIMIT;
     int r = cgroup__read_u64(dir, file, ret);
     *ret = min_u64(*ret, NO_LIMIT);
     return r == -EINVAL ? 0 : r; /* "max" */
 }
 
-static int sum_of_members(int group, const char *file, uint64_t *ret) {
+static int sum_child_cgroup_values(int group, const char *file, uint64_t *ret) {
     auto_dir DIR *d = fd_entries(group);
     if (!d) return -errno;
     int r = 0;
@@ -56,21 +56,21 @@ static int sum_of_members(int group, const char *file, uint64_t *ret) {
         if (e->d_type != DT_DIR || *e->d_name == '.') continue;
         uint64_t own = 0;
         auto_fd int member = openat(group, e->d_name, O_PATH | O_DIRECTORY | O_CLOEXEC);
-        r = member < 0 ? -errno : read_amount(member, file, &own);
+        r = member < 0 ? -errno : read_value_or_no_limit(member, file, &own);
         if (r == 0) *ret += own;
-        if (r == -ENOENT || r == -ENODEV) r = 0; /* it is being removed */
+        if (r == -ENOENT || r == -ENODEV) r = 0; /* the member is being removed */
     }
     return r;
 }
 
 /* Never lowers the limit below the current usage, which was legitimate when it was charged. On v2
  * that would trigger the OOM killer. */
-static int fit_memory(int group, size_t i, struct err *err) {
+static int update_group_memory_limit(int group, size_t i, struct err *err) {
     const char *file = memory_files[i].limit;
     uint64_t old, used = 0, sum = 0;
-    int r = read_amount(group, file, &old);
+    int r = read_value_or_no_limit(group, file, &old);
     if (r == -ENOENT) return 0;
-    if (r == 0) r = sum_of_members(group, file, &sum);
+    if (r == 0) r = sum_child_cgroup_values(group, file, &sum);
     if (r == 0) r = cgroup__read_u64(group, memory_files[i].usage, &used);
     if (r < 0) return err_set(err, r, "cannot read %s", file);
     uint64_t limit = min_u64(sum + SPARE_BYTES, NO_LIMIT);
@@ -84,28 +84,29 @@ static int fit_memory(int group, size_t i, struct err *err) {
 }
 
 /* The group's CPU weight is the sum of its members', so grouping does not change their share. */
-static int fit_weight(int group, size_t i, struct err *err) {
+static int update_group_cpu_weight(int group, size_t i, struct err *err) {
     const char *file = weight_files[i].name;
     uint64_t sum = 0;
     if (faccessat(group, file, F_OK, 0) < 0) return 0;
-    int r = sum_of_members(group, file, &sum);
+    int r = sum_child_cgroup_values(group, file, &sum);
     if (r < 0) return err_set(err, r, "cannot read %s", file);
     sum = min_u64(sum, weight_files[i].max);
     return sum ? cgroup__write(group, file, err, "%llu", (unsigned long long) sum) : 0;
 }
 
-int cgroup__group_fit(int parent, const char *name, bool memory, struct err *err) {
+int cgroup__group_update_or_remove(int parent, const char *name, bool memory, struct err *err) {
     if (unlinkat(parent, name, AT_REMOVEDIR) == 0 || errno == ENOENT) return 0;
     auto_fd int group = openat(parent, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
     if (group < 0) return err_set(err, -errno, "cannot open %s", name);
     int r = cgroup__share_pids(group, 1, PIDS_SHARES, err);
     for (size_t i = 0; r == 0 && memory && i < array_len(memory_files); i++)
-        r = fit_memory(group, i, err);
-    for (size_t i = 0; r == 0 && i < array_len(weight_files); i++) r = fit_weight(group, i, err);
+        r = update_group_memory_limit(group, i, err);
+    for (size_t i = 0; r == 0 && i < array_len(weight_files); i++)
+        r = update_group_cpu_weight(group, i, err);
     return r;
 }
 
-int cgroup__group_open(int parent, const char *name, struct err *err) {
+int cgroup__group_open_or_create(int parent, const char *name, struct err *err) {
     if (mkdirat(parent, name, 0755) < 0 && errno != EEXIST)
         return err_set(err, -errno, "cannot make %s", name);
     int fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);

@@ -47,10 +47,11 @@ must_use int cgroup__v2_freeze(const struct cgroup_id *id, bool frozen, struct e
 void cgroup__v1_thaw(const struct cgroup_id *id);
 
 /* cgroup_group.c. NAME: "@GROUP", below the directory PARENT. */
-must_use int cgroup__group_open(int parent, const char *name,
-                                struct err *err); /* creates it if missing */
+must_use int cgroup__group_open_or_create(int parent, const char *name,
+                                          struct err *err); /* creates it if missing */
 /* Recomputes the group's weight, PID limit and, with MEMORY, memory limits. Removes an empty group. */
-must_use int cgroup__group_fit(int parent, const char *name, bool memory, struct err *err);
+must_use int cgroup__group_update_or_remove(int parent, const char *name, bool memory,
+                                            struct err *err);
 
 /* cgroup_devices.c */
 must_use int cgroup__v1_devices(int dir, const struct cgroup_device *more, size_t n,
@@ -69,7 +70,7 @@ uint64_t cgroup__shares(const struct cgroup_limits *l);
 unsigned long long cgroup__v2_weight(uint64_t shares);
 
 /* Sums the numbers that directly follow KEY in TEXT. */
-uint64_t cgroup__sum(const char *text, const char *key);
+uint64_t cgroup__sum_key_values(const char *text, const char *key);
 
 /* cgroup_io.c: weights and rates of block devices. */
 static inline bool cgroup__has_io(const struct cgroup_limits *l) {

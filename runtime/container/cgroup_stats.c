@@ -11,7 +11,7 @@
 
 enum { STATS_TEXT_MAX = 1 << 20 };
 
-uint64_t cgroup__sum(const char *text, const char *key) {
+uint64_t cgroup__sum_key_values(const char *text, const char *key) {
     uint64_t sum = 0;
     while ((text = strstr(text, key))) {
         text += strlen(key);
@@ -21,7 +21,7 @@ uint64_t cgroup__sum(const char *text, const char *key) {
 }
 
 /* Opens the cgroup in the hierarchy that has CONTROLLER. */
-static int open_group(const struct cgroup_id *id, const char *controller, bool *ret_v1) {
+static int open_controller_dir(const struct cgroup_id *id, const char *controller, bool *ret_v1) {
     const struct cgroup_forest *f = id->forest;
     const struct cgroup_tree *t = cgroup__v1_with(f, controller);
     *ret_v1 = t != NULL;
@@ -32,22 +32,22 @@ static int open_group(const struct cgroup_id *id, const char *controller, bool *
 /* Without the controller, the totals stay 0. */
 static int read_io(const struct cgroup_id *id, struct cgroup_stats *ret) {
     bool v1;
-    auto_fd int dir = open_group(id, "blkio", &v1);
+    auto_fd int dir = open_controller_dir(id, "blkio", &v1);
     auto_free char *text = NULL;
     if (dir < 0) return dir == -ENODEV ? 0 : dir;
     int r = fd_read_file(dir, v1 ? "blkio.throttle.io_service_bytes_recursive" : "io.stat",
                          STATS_TEXT_MAX, &text, NULL);
     if (r < 0) return r == -ENOENT ? 0 : r;
-    ret->read_bytes = cgroup__sum(text, v1 ? " Read " : " rbytes=");
-    ret->written_bytes = cgroup__sum(text, v1 ? " Write " : " wbytes=");
+    ret->read_bytes = cgroup__sum_key_values(text, v1 ? " Read " : " rbytes=");
+    ret->written_bytes = cgroup__sum_key_values(text, v1 ? " Write " : " wbytes=");
     return 0;
 }
 
 /* v1 reports "unlimited" as a huge number. */
-static int read_limit(const struct cgroup_id *id, struct cgroup_stats *ret) {
+static int read_memory_limit(const struct cgroup_id *id, struct cgroup_stats *ret) {
     bool v1;
     uint64_t limit;
-    auto_fd int dir = open_group(id, "memory", &v1);
+    auto_fd int dir = open_controller_dir(id, "memory", &v1);
     if (dir < 0) return dir == -ENODEV ? 0 : dir;
     int r = cgroup__read_u64(dir, v1 ? "memory.limit_in_bytes" : "memory.max", &limit);
     if (r == 0 && limit < INT64_MAX / 2) ret->memory_limit_bytes = limit;
@@ -58,18 +58,18 @@ int cgroup_read_stats(const char *parent, const char *name, struct cgroup_stats 
     const struct cgroup_id id = {cgroup__forest(), parent, name};
     *ret = (struct cgroup_stats){.memory_limit_bytes = UINT64_MAX};
     int r = read_io(&id, ret);
-    return r < 0 ? r : read_limit(&id, ret);
+    return r < 0 ? r : read_memory_limit(&id, ret);
 }
 
 /* --- counters --- */
 
-static void count_file(int dir, const char *file, int64_t divisor, int64_t *ret) {
+static void read_counter_file(int dir, const char *file, int64_t divisor, int64_t *ret) {
     uint64_t n;
     if (cgroup__read_u64(dir, file, &n) == 0) *ret = (int64_t) n / divisor;
 }
 
 /* TEXT: lines of "KEY N", or NULL. */
-static void count_key(const char *text, const char *key, int64_t divisor, int64_t *ret) {
+static void parse_keyed_counter(const char *text, const char *key, int64_t divisor, int64_t *ret) {
     size_t len = strlen(key);
     for (const char *at = text; at && (at = strstr(at, key)); at += len)
         if ((at == text || at[-1] == '\n') && at[len] == ' ') {
@@ -78,54 +78,54 @@ static void count_key(const char *text, const char *key, int64_t divisor, int64_
         }
 }
 
-static char *text_of(int dir, const char *file) {
+static char *read_file_or_null(int dir, const char *file) {
     char *text = NULL;
     return fd_read_file(dir, file, STATS_TEXT_MAX, &text, NULL) < 0 ? NULL : text;
 }
 
-static void count_cpu(const struct cgroup_id *id, bool all, int64_t *ret) {
+static void read_cpu_counters(const struct cgroup_id *id, bool all, int64_t *ret) {
     bool v1;
-    auto_fd int dir = open_group(id, "cpuacct", &v1);
+    auto_fd int dir = open_controller_dir(id, "cpuacct", &v1);
     if (dir < 0) return;
-    auto_free char *stat = v1 ? NULL : text_of(dir, "cpu.stat");
-    count_key(stat, "usage_usec", 1, &ret[COUNTER_CPU_USEC]);
-    count_key(stat, "user_usec", 1, &ret[COUNTER_CPU_USER_USEC]);
-    count_key(stat, "system_usec", 1, &ret[COUNTER_CPU_SYSTEM_USEC]);
-    if (v1) count_file(dir, "cpuacct.usage", 1000, &ret[COUNTER_CPU_USEC]);
+    auto_free char *stat = v1 ? NULL : read_file_or_null(dir, "cpu.stat");
+    parse_keyed_counter(stat, "usage_usec", 1, &ret[COUNTER_CPU_USEC]);
+    parse_keyed_counter(stat, "user_usec", 1, &ret[COUNTER_CPU_USER_USEC]);
+    parse_keyed_counter(stat, "system_usec", 1, &ret[COUNTER_CPU_SYSTEM_USEC]);
+    if (v1) read_counter_file(dir, "cpuacct.usage", 1000, &ret[COUNTER_CPU_USEC]);
     if (!v1 || !all) return;
-    count_file(dir, "cpuacct.usage_user", 1000, &ret[COUNTER_CPU_USER_USEC]);
-    count_file(dir, "cpuacct.usage_sys", 1000, &ret[COUNTER_CPU_SYSTEM_USEC]);
+    read_counter_file(dir, "cpuacct.usage_user", 1000, &ret[COUNTER_CPU_USER_USEC]);
+    read_counter_file(dir, "cpuacct.usage_sys", 1000, &ret[COUNTER_CPU_SYSTEM_USEC]);
 }
 
-static void count_throttling(const struct cgroup_id *id, int64_t *ret) {
+static void read_throttling_counters(const struct cgroup_id *id, int64_t *ret) {
     bool v1;
-    auto_fd int dir = open_group(id, "cpu", &v1);
-    auto_free char *stat = dir < 0 ? NULL : text_of(dir, "cpu.stat");
-    count_key(stat, "nr_periods", 1, &ret[COUNTER_PERIODS]);
-    count_key(stat, "nr_throttled", 1, &ret[COUNTER_THROTTLED_PERIODS]);
-    count_key(stat, v1 ? "throttled_time" : "throttled_usec", v1 ? 1000 : 1,
-              &ret[COUNTER_THROTTLED_USEC]);
+    auto_fd int dir = open_controller_dir(id, "cpu", &v1);
+    auto_free char *stat = dir < 0 ? NULL : read_file_or_null(dir, "cpu.stat");
+    parse_keyed_counter(stat, "nr_periods", 1, &ret[COUNTER_PERIODS]);
+    parse_keyed_counter(stat, "nr_throttled", 1, &ret[COUNTER_THROTTLED_PERIODS]);
+    parse_keyed_counter(stat, v1 ? "throttled_time" : "throttled_usec", v1 ? 1000 : 1,
+                        &ret[COUNTER_THROTTLED_USEC]);
 }
 
-static void count_memory(const struct cgroup_id *id, bool all, int64_t *ret) {
+static void read_memory_counters(const struct cgroup_id *id, bool all, int64_t *ret) {
     bool v1;
     int64_t inactive_file = 0, *bytes = &ret[COUNTER_MEMORY_BYTES];
-    auto_fd int dir = open_group(id, "memory", &v1);
+    auto_fd int dir = open_controller_dir(id, "memory", &v1);
     if (dir < 0) return;
-    count_file(dir, v1 ? "memory.usage_in_bytes" : "memory.current", 1, bytes);
-    auto_free char *stat = text_of(dir, "memory.stat");
-    count_key(stat, v1 ? "total_inactive_file" : "inactive_file", 1, &inactive_file);
+    read_counter_file(dir, v1 ? "memory.usage_in_bytes" : "memory.current", 1, bytes);
+    auto_free char *stat = read_file_or_null(dir, "memory.stat");
+    parse_keyed_counter(stat, v1 ? "total_inactive_file" : "inactive_file", 1, &inactive_file);
     if (*bytes >= 0)
         ret[COUNTER_WORKING_SET_BYTES] = *bytes > inactive_file ? *bytes - inactive_file : 0;
     if (!all) return;
-    count_key(stat, v1 ? "total_rss" : "anon", 1, &ret[COUNTER_RSS_BYTES]);
-    count_key(stat, v1 ? "total_cache" : "file", 1, &ret[COUNTER_CACHE_BYTES]);
+    parse_keyed_counter(stat, v1 ? "total_rss" : "anon", 1, &ret[COUNTER_RSS_BYTES]);
+    parse_keyed_counter(stat, v1 ? "total_cache" : "file", 1, &ret[COUNTER_CACHE_BYTES]);
     if (v1)
-        count_key(stat, "total_swap", 1, &ret[COUNTER_SWAP_BYTES]);
+        parse_keyed_counter(stat, "total_swap", 1, &ret[COUNTER_SWAP_BYTES]);
     else
-        count_file(dir, "memory.swap.current", 1, &ret[COUNTER_SWAP_BYTES]);
-    auto_free char *events = text_of(dir, v1 ? "memory.oom_control" : "memory.events");
-    count_key(events, "oom_kill", 1, &ret[COUNTER_OOM_KILLS]);
+        read_counter_file(dir, "memory.swap.current", 1, &ret[COUNTER_SWAP_BYTES]);
+    auto_free char *events = read_file_or_null(dir, v1 ? "memory.oom_control" : "memory.events");
+    parse_keyed_counter(events, "oom_kill", 1, &ret[COUNTER_OOM_KILLS]);
 }
 
 void cgroup_read_counters(const char *parent, const char *name, bool all,
@@ -133,12 +133,12 @@ void cgroup_read_counters(const char *parent, const char *name, bool all,
     const struct cgroup_id id = {cgroup__forest(), parent, name};
     struct cgroup_stats io = {0};
     bool v1;
-    count_cpu(&id, all, ret);
-    count_memory(&id, all, ret);
+    read_cpu_counters(&id, all, ret);
+    read_memory_counters(&id, all, ret);
     if (!all) return;
-    count_throttling(&id, ret);
-    auto_fd int pids = open_group(&id, "pids", &v1);
-    if (pids >= 0) count_file(pids, "pids.current", 1, &ret[COUNTER_THREADS]);
+    read_throttling_counters(&id, ret);
+    auto_fd int pids = open_controller_dir(&id, "pids", &v1);
+    if (pids >= 0) read_counter_file(pids, "pids.current", 1, &ret[COUNTER_THREADS]);
     if (read_io(&id, &io) < 0) return;
     ret[COUNTER_READ_BYTES] = (int64_t) io.read_bytes;
     ret[COUNTER_WRITTEN_BYTES] = (int64_t) io.written_bytes;
@@ -149,6 +149,6 @@ int cgroup_list_processes(const char *parent, const char *name, void (*each)(pid
     const struct cgroup_id id = {cgroup__forest(), parent, name};
     bool v1;
     size_t n;
-    auto_fd int dir = open_group(&id, "pids", &v1);
+    auto_fd int dir = open_controller_dir(&id, "pids", &v1);
     return dir < 0 ? dir : cgroup__each_process(dir, each, arg, &n);
 }

@@ -115,7 +115,7 @@ static int make_in(const struct cgroup_id *id, const struct cgroup_tree *t,
     const char *group = cgroup__group(id->name);
     if (group) {
         auto_fd int above = steal_fd(&parent);
-        if ((parent = cgroup__group_open(above, group, err)) < 0) return parent;
+        if ((parent = cgroup__group_open_or_create(above, group, err)) < 0) return parent;
         if (cpuset && (r = inherit_cpuset(above, parent, err)) < 0) return r;
     }
     char leaf[CGROUP_PLACE_MAX];

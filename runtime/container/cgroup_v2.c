@@ -72,7 +72,7 @@ static int open_parent(const struct cgroup_id *id, const struct cgroup_limits *l
     if (limits && (r = enable(parent, available, limits, err)) < 0) return r;
     if (limits && (r = cgroup__limit_all_pids(parent, err)) < 0) return r;
     if (!cgroup__group(id->name)) return steal_fd(&parent);
-    auto_fd int group = cgroup__group_open(parent, cgroup__group(id->name), err);
+    auto_fd int group = cgroup__group_open_or_create(parent, cgroup__group(id->name), err);
     if (group >= 0 && limits && (r = enable(group, available, limits, err)) < 0) return r;
     return steal_fd(&group);
 }

@@ -217,9 +217,9 @@ static int write_sysctl(uint32_t first_id, const char *path, const char *value) 
     int r = fd_write_file(AT_FDCWD, path, value);
     if (r != -EACCES || !first_id) return r;
     /* Since Linux 6.9, IPC sysctls are writable only by the root of the owning user namespace. */
-    r = userns_act_as(first_id);
+    r = userns_set_effective_ids(first_id);
     if (r == 0) r = fd_write_file(AT_FDCWD, path, value);
-    return r < 0 ? r : userns_act_as(0);
+    return r < 0 ? r : userns_set_effective_ids(0);
 }
 
 /* Only what belongs to the new namespaces: the host's /proc leads there, and a name that is not
@@ -420,10 +420,10 @@ static int finish(struct child *c, struct err *err) {
 /* In the place of the exec. */
 _Noreturn static void resume(struct child *c, struct err *err) {
     struct container_report rep = {.phase = CRIU_PHASE};
-    int r = resume__run(c, &rep.pid, err);
+    int r = resume__restore_with_criu(c, &rep.pid, err);
     if (r < 0) fail(c, r, CRIU_PHASE, err);
     (void) !fd_write_all(c->process.status_fd, &rep, sizeof rep);
-    resume__hold(c, rep.pid);
+    resume__kill_on_keeper_hangup(c, rep.pid);
     end_alone(c);
 }
 

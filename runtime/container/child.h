@@ -92,9 +92,9 @@ extern const struct child_phase child__start_phases[];
 
 /* resume.c */
 extern const struct child_phase resume__phases[];
-int resume__run(struct child *c, pid_t *ret, struct err *err);
+int resume__restore_with_criu(struct child *c, pid_t *ret, struct err *err);
 /* Waits to be killed by the keeper. If the keeper dies instead, kills FIRST and returns. */
-void resume__hold(const struct child *c, pid_t first);
+void resume__kill_on_keeper_hangup(const struct child *c, pid_t first);
 
 /* rootfs.c */
 int rootfs__private(struct child *c, struct err *err);

@@ -109,7 +109,8 @@ static int find_userns(struct child *c, struct err *err) {
     if (!c->user_namespace) return 0;
     snprintf(path, sizeof path, "/proc/%d", c->where->target_pid);
     auto_fd int proc = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    int r = c->process.userns = proc < 0 ? -errno : userns_open(proc, &c->process.first_id);
+    int r = c->process.userns =
+        proc < 0 ? -errno : userns_open_outermost(proc, &c->process.first_id);
     if (r == -ENOENT || r == -ESRCH) return err_say(err, -ESRCH, "the container has exited");
     return r < 0 ? err_set(err, r, "cannot open the container's user namespace") : 0;
 }

@@ -31,7 +31,7 @@ int mount_tree_attach(int root, int mount, const char *target, bool file, struct
     return point < 0 ? point : mounts__move(mount, point, err);
 }
 
-int mount_tree_protect(int root, const char *target, bool create, struct err *err) {
+int mount_tree_make_read_only(int root, const char *target, bool create, struct err *err) {
     const struct mount_attr read_only = {.attr_set = MOUNT_ATTR_RDONLY};
     auto_fd int point = create ? mounts__open_or_make(root, target, false, NULL)
                                : sys_open_in_root(root, target, O_PATH, 0);
@@ -43,7 +43,7 @@ int mount_tree_protect(int root, const char *target, bool create, struct err *er
 }
 
 /* Opens the longest prefix of PATH that exists, and returns the remainder in *RET_REST. */
-static int open_prefix(int root, const char *path, const char **ret_rest) {
+static int open_longest_existing_prefix(int root, const char *path, const char **ret_rest) {
     char prefix[PATH_MAX];
     if (snprintf(prefix, sizeof prefix, "%s", path) >= PATH_MAX) return -ENAMETOOLONG;
     for (;;) {
@@ -55,10 +55,10 @@ static int open_prefix(int root, const char *path, const char **ret_rest) {
     }
 }
 
-static int resolve(int root, const char *path, char ret[static PATH_MAX]) {
+static int resolve_in_root(int root, const char *path, char ret[static PATH_MAX]) {
     char link[32];
     const char *rest = "";
-    auto_fd int fd = open_prefix(root, path, &rest);
+    auto_fd int fd = open_longest_existing_prefix(root, path, &rest);
     if (fd < 0) return fd;
     snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
     ssize_t n = readlink(link, ret, PATH_MAX);
@@ -72,11 +72,11 @@ static int resolve(int root, const char *path, char ret[static PATH_MAX]) {
 }
 
 int mount_tree_resolve(int root, const char *path, char ret[static PATH_MAX], struct err *err) {
-    int r = resolve(root, path, ret);
+    int r = resolve_in_root(root, path, ret);
     return r < 0 ? err_set(err, r, "cannot resolve %s", path) : 0;
 }
 
-int mount_tree_finish(int root, struct err *err) {
+int mount_tree_clone_detached(int root, struct err *err) {
     int tree = sys_open_tree(root, "", OPEN_TREE_CLONE | AT_EMPTY_PATH | AT_RECURSIVE);
     return tree < 0 ? err_set(err, tree, "cannot clone the container's mounts") : tree;
 }

@@ -17,11 +17,11 @@ must_use int mount_tree_begin(int root, const char *scratch, struct err *err);
 /* Attaches the detached MOUNT at TARGET, which is created if it is missing. */
 must_use int mount_tree_attach(int root, int mount, const char *target, bool file, struct err *err);
 /* Makes TARGET read-only, and returns 1. If it is missing, CREATE makes it a directory; otherwise returns 0. */
-must_use int mount_tree_protect(int root, const char *target, bool create, struct err *err);
+must_use int mount_tree_make_read_only(int root, const char *target, bool create, struct err *err);
 /* Resolves the symlinks in the existing part of PATH. Results are only good for comparing with each other. */
 must_use int mount_tree_resolve(int root, const char *path, char ret[static PATH_MAX],
                                 struct err *err);
 /* Returns a detached copy of the tree. Its submounts last until that descriptor is closed. */
-must_use int mount_tree_finish(int root, struct err *err);
+must_use int mount_tree_clone_detached(int root, struct err *err);
 
 #endif

@@ -269,7 +269,7 @@ static int apply_one(struct child *c, const Orlop__SandboxMount *m, struct err *
     if (r < 0) return r;
     r = mounts__set_nodev(c, source, err);
     if (r == 0 && m->map_ids && c->process.first_id)
-        r = userns_map_mount(source, c->process.userns, err);
+        r = userns_idmap_mount(source, c->process.userns, err);
     if (r == 0) r = mounts__move(source, target, err);
     return r < 0 ? err_wrap(err, r, "mount %s", m->target) : 0;
 }

@@ -77,7 +77,7 @@ static int attach_mapped(const char *path, bool read_only, int userns, const cha
     snprintf(parent, sizeof parent, "%.*s", (int) (last_part(path) - path), path);
     auto_fd int m = prepare_bind(parent, false, read_only, &file, err);
     if (m < 0) return m;
-    int r = userns_map_mount(m, userns, err);
+    int r = userns_idmap_mount(m, userns, err);
     if (r < 0) return err_wrap(err, r, "%s", parent);
     r = sys_move_mount(m, "", AT_FDCWD, target, MOVE_MOUNT_F_EMPTY_PATH);
     return r < 0 ? err_set(err, r, "cannot mount on %s", target) : steal_fd(&m);

@@ -18,7 +18,7 @@
 
 enum { RESUME_TIMEOUT_S = 25 }; /* below the agent's start timeout */
 
-/* CRIU 3.17 restores none of these, so the restored processes must inherit them. */
+/* CRIU 3.17 does not restore these restrictions, so the restored processes must inherit them. */
 static int set_inherited_restrictions(struct child *c, struct err *err) {
     if (c->spec->no_new_privs && prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0)
         return err_set(err, -errno, "cannot set no_new_privs");
@@ -48,7 +48,7 @@ const struct child_phase resume__phases[] = {
 };
 /* clang-format on */
 
-_Noreturn static void exec_helper(const struct child *c, int answer) {
+_Noreturn static void exec_criu_helper(const struct child *c, int answer) {
     static char verb[] = "resume";
     const Orlop__SandboxMemory *m = c->spec->memory;
     char *argv[] = {m->helper, verb, m->criu, NULL}, *env[] = {m->path, NULL};
@@ -81,13 +81,13 @@ static int read_helper_response(const struct child *c, int from, pid_t *ret, str
 }
 
 /* Processes left by a failed restore are killed when the cgroup is removed. */
-int resume__run(struct child *c, pid_t *ret, struct err *err) {
+int resume__restore_with_criu(struct child *c, pid_t *ret, struct err *err) {
     int ends[2];
     if (prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) < 0 || pipe2(ends, O_CLOEXEC) < 0)
         return err_set(err, -errno, "cannot start orlop-criu");
     auto_fd int from = ends[0], to = ends[1];
     pid_t helper = _Fork();
-    if (helper == 0) exec_helper(c, to);
+    if (helper == 0) exec_criu_helper(c, to);
     if (helper < 0) return err_set(err, -errno, "cannot start orlop-criu");
     fd_close(&to);
     int r = read_helper_response(c, from, ret, err);
@@ -96,7 +96,7 @@ int resume__run(struct child *c, pid_t *ret, struct err *err) {
     return r;
 }
 
-void resume__hold(const struct child *c, pid_t first) {
+void resume__kill_on_keeper_hangup(const struct child *c, pid_t first) {
     struct pollfd keeper = {.fd = c->process.status_fd};
     while (poll(&keeper, 1, -1) < 1) {
     }

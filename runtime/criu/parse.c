@@ -7,7 +7,7 @@
 #include "proto/base/mem.h"
 #include "proto/platform/mountinfo.h"
 
-static bool is_container_private(const char *device, const char *type, const char *host) {
+static bool is_container_only_mount(const char *device, const char *type, const char *host) {
     static const char *const types[] = {"proc", "sysfs", "devpts", "mqueue", "tmpfs"};
     char field[32];
     snprintf(field, sizeof field, " %.24s /", device);
@@ -16,12 +16,13 @@ static bool is_container_private(const char *device, const char *type, const cha
     return false;
 }
 
-int criu_parse_mounts(char *container, const char *host, struct strv *ret, struct err *err) {
+int criu_parse_external_mounts(char *container, const char *host, struct strv *ret,
+                               struct err *err) {
     for (char *line; (line = strsep(&container, "\n")) != NULL && *line;) {
         struct mountinfo m;
         if (!mountinfo_parse(line, &m))
             return err_say(err, -EBADMSG, "cannot parse the container's mount table");
-        if (str_eq(m.point, "/") || is_container_private(m.device, m.type, host)) continue;
+        if (str_eq(m.point, "/") || is_container_only_mount(m.device, m.type, host)) continue;
         if (strchr(m.point, ']'))
             return err_say(err, -EINVAL, "criu does not support mount paths that contain ]");
         if (strv_add(ret, m.point) < 0)

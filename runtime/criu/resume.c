@@ -31,7 +31,7 @@ static int bind_into_work_dir(const char *target, const char *name, struct err *
     return r < 0 ? err_set(err, r, "cannot mount %s for criu", target) : 0;
 }
 
-static int add_externals(struct run *run, struct err *err) {
+static int add_external_mounts_and_stdio(struct run *run, struct err *err) {
     auto_free char *all = NULL;
     size_t len = 0;
     int r = fd_read_file(CRIU_DIR, CRIU_OUTSIDE, CRIU_OUTSIDE_BYTES, &all, &len);
@@ -40,12 +40,12 @@ static int add_externals(struct run *run, struct err *err) {
         char name[24];
         if (i >= CRIU_STREAMS) {
             snprintf(name, sizeof name, "m%zu", i);
-            run_add(run, "--external=mnt[%s]:" CRIU_WORK_DIR "/%s", name, name);
+            run_add_argument(run, "--external=mnt[%s]:" CRIU_WORK_DIR "/%s", name, name);
             r = bind_into_work_dir(all + at, name, err);
         } else if (all[at]) {
             int fd = fcntl((int) i, F_DUPFD, CRIU_FDS_END); /* stays open for CRIU to inherit */
             if (fd < 0) return err_set(err, -errno, "standard streams");
-            run_add(run, "--inherit-fd=fd[%d]:%s", fd, all + at);
+            run_add_argument(run, "--inherit-fd=fd[%d]:%s", fd, all + at);
         }
     }
     return r;
@@ -53,7 +53,7 @@ static int add_externals(struct run *run, struct err *err) {
 
 /* CRIU leaves a directory in /tmp when it is killed, so it gets a private /tmp. If CRIU is
  * installed below /tmp, that directory stays visible. */
-static int replace_tmp(const char *criu, struct err *err) {
+static int mount_private_tmp(const char *criu, struct err *err) {
     static const char tmp[] = "/tmp/";
     char top[PROGRAM_PATH_MAX];
     const char *end = str_starts(criu, tmp) ? strchr(criu + strlen(tmp), '/') : NULL;
@@ -66,7 +66,7 @@ static int replace_tmp(const char *criu, struct err *err) {
     return r < 0 ? err_set(err, r, "cannot make a /tmp for criu") : 0;
 }
 
-static int read_pid(int32_t *ret, struct err *err) {
+static int read_restored_pid(int32_t *ret, struct err *err) {
     auto_free char *text = NULL;
     uint32_t pid = 0;
     int r = fd_read_file(AT_FDCWD, "pid", 16, &text, NULL);
@@ -78,13 +78,13 @@ static int read_pid(int32_t *ret, struct err *err) {
 int criu_resume(const char *criu, int32_t *ret_pid, struct err *err) {
     struct run run = {0};
     int r = run_begin(&run, criu, "restore", err);
-    run_add(&run, "--restore-detached");
-    run_add(&run, "--pidfile=" CRIU_WORK_DIR "/pid");
-    run_add(&run, "--root=" CRIU_WORK_DIR "/root");
+    run_add_argument(&run, "--restore-detached");
+    run_add_argument(&run, "--pidfile=" CRIU_WORK_DIR "/pid");
+    run_add_argument(&run, "--root=" CRIU_WORK_DIR "/root");
     if (r == 0) r = bind_into_work_dir("/", "root", err);
-    if (r == 0) r = add_externals(&run, err);
-    if (r == 0) r = replace_tmp(criu, err);
+    if (r == 0) r = add_external_mounts_and_stdio(&run, err);
+    if (r == 0) r = mount_private_tmp(criu, err);
     if (r == 0) r = run_criu(&run, true, err);
     run_fini(&run);
-    return r < 0 ? r : read_pid(ret_pid, err);
+    return r < 0 ? r : read_restored_pid(ret_pid, err);
 }

@@ -20,7 +20,7 @@
 
 enum { ARGUMENT_MAX = PROGRAM_PATH_MAX + 64, LOG_BYTES = 8192 };
 
-void run_add(struct run *r, const char *fmt, ...) {
+void run_add_argument(struct run *r, const char *fmt, ...) {
     char word[ARGUMENT_MAX];
     va_list ap;
     va_start(ap, fmt);
@@ -48,16 +48,17 @@ static int make_work_dir(struct err *err) {
 }
 
 int run_begin(struct run *r, const char *criu, const char *verb, struct err *err) {
-    run_add(r, "%s", criu);
-    run_add(r, "%s", verb);
-    run_add(r, "--no-default-config");
-    run_add(r, "--libdir=" CRIU_WORK_DIR "/plugins");
-    run_add(r, "--work-dir=" CRIU_WORK_DIR);
-    run_add(r, "--images-dir=/proc/self/fd/%d", CRIU_DIR);
-    run_add(r, "--verbosity=1");
-    run_add(r, "--manage-cgroups=ignore");
-    run_add(r, "--tcp-close"); /* connections cannot survive: the restored address differs */
-    run_add(r, "--file-locks");
+    run_add_argument(r, "%s", criu);
+    run_add_argument(r, "%s", verb);
+    run_add_argument(r, "--no-default-config");
+    run_add_argument(r, "--libdir=" CRIU_WORK_DIR "/plugins");
+    run_add_argument(r, "--work-dir=" CRIU_WORK_DIR);
+    run_add_argument(r, "--images-dir=/proc/self/fd/%d", CRIU_DIR);
+    run_add_argument(r, "--verbosity=1");
+    run_add_argument(r, "--manage-cgroups=ignore");
+    run_add_argument(r,
+                     "--tcp-close"); /* connections cannot survive: the restored address differs */
+    run_add_argument(r, "--file-locks");
     return make_work_dir(err);
 }
 

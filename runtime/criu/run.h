@@ -11,12 +11,12 @@
 
 struct run {
     struct strv argv;
-    int error; /* first error from run_add */
+    int error; /* first error from run_add_argument */
 };
 
 /* The caller has a mount namespace of its own. CRIU_WORK_DIR is its working directory from here on. */
 must_use int run_begin(struct run *r, const char *criu, const char *verb, struct err *err);
-void run_add(struct run *r, const char *fmt, ...) printf_like(2, 3); /* one argument */
+void run_add_argument(struct run *r, const char *fmt, ...) printf_like(2, 3); /* one argument */
 /* Runs CRIU and waits. It inherits non-CLOEXEC descriptors from 3 up. With MORTAL it dies with the caller. ERR gets
  * CRIU's message. */
 must_use int run_criu(struct run *r, bool mortal, struct err *err);

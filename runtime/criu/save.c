@@ -27,14 +27,14 @@ struct members {
     int error;
 };
 
-static void add_member(pid_t pid, void *arg) {
+static void add_pid_to_set(pid_t pid, void *arg) {
     struct members *m = arg;
     char key[16];
     snprintf(key, sizeof key, "%d", (int) pid);
     if (map_set(&m->pids, key, m) < 0) m->error = -ENOMEM;
 }
 
-static bool has_parent_outside(const struct members *m, const char *pid) {
+static bool has_parent_outside_cgroup(const struct members *m, const char *pid) {
     char path[32];
     auto_free char *status = NULL;
     snprintf(path, sizeof path, "/proc/%.16s/status", pid);
@@ -46,15 +46,15 @@ static bool has_parent_outside(const struct members *m, const char *pid) {
     return !map_get(&m->pids, parent);
 }
 
-/* CRIU would silently omit an exec process, and would abort if that process's client disconnected
+/* CRIU would silently omit an `orlop exec` process, and would abort if that process's client disconnected
  * during the dump. */
-static int refuse_execs(const struct criu_save *s, struct err *err) {
+static int check_no_exec_processes(const struct criu_save *s, struct err *err) {
     struct members m = {0};
     const char *pid;
     size_t n = 0;
-    int r = cgroup_list_processes(s->cgroup_parent, s->cgroup, add_member, &m);
+    int r = cgroup_list_processes(s->cgroup_parent, s->cgroup, add_pid_to_set, &m);
     for (size_t i = 0; map_next(&m.pids, &i, &pid, NULL);)
-        n += !str_eq(pid, s->pid) && has_parent_outside(&m, pid);
+        n += !str_eq(pid, s->pid) && has_parent_outside_cgroup(&m, pid);
     map_fini(&m.pids);
     if (r < 0 || m.error)
         return err_set(err, r < 0 ? r : m.error, "cannot list the container's processes");
@@ -62,7 +62,7 @@ static int refuse_execs(const struct criu_save *s, struct err *err) {
     return err_say(err, -EBUSY, "an `orlop exec` or hook process is running in the container");
 }
 
-static int name_streams(const char *streams, struct strv *ret, struct err *err) {
+static int list_stdio_fifo_ids(const char *streams, struct strv *ret, struct err *err) {
     static const char *const endings[CRIU_STREAMS] = {"in", "out", "err"};
     for (size_t i = 0; i < CRIU_STREAMS; i++) {
         char path[PATHS_FULL_MAX + 8], name[48] = "";
@@ -75,16 +75,16 @@ static int name_streams(const char *streams, struct strv *ret, struct err *err) 
     return 0;
 }
 
-static int name_mounts(struct strv *ret, struct err *err) {
+static int list_external_mounts(struct strv *ret, struct err *err) {
     auto_free char *container_mounts = NULL, *host_mounts = NULL;
     int r = fd_read_file(CRIU_SUBJECT, "mountinfo", CRIU_OUTSIDE_BYTES, &container_mounts, NULL);
     if (r == 0)
         r = fd_read_file(AT_FDCWD, "/proc/self/mountinfo", MOUNTINFO_BYTES, &host_mounts, NULL);
     return r < 0 ? err_set(err, r, "cannot read the container's mounts")
-                 : criu_parse_mounts(container_mounts, host_mounts, ret, err);
+                 : criu_parse_external_mounts(container_mounts, host_mounts, ret, err);
 }
 
-static int write_externals(const struct strv *externals, struct err *err) {
+static int write_external_resource_list(const struct strv *externals, struct err *err) {
     auto_fd int fd = openat(CRIU_DIR, CRIU_OUTSIDE, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     int r = fd < 0 ? -errno : 0;
     for (size_t i = 0; r == 0 && i < externals->n; i++)
@@ -106,15 +106,15 @@ static int dump(const struct criu_save *s, const struct strv *externals, struct 
     if (r == 0 && unshare(CLONE_NEWNS) < 0)
         r = err_set(err, -errno, "cannot make a mount namespace");
     if (r == 0) r = run_begin(&run, s->criu, "dump", err);
-    run_add(&run, "--tree=%s", s->pid);
-    run_add(&run, "--leave-running");
-    run_add(&run, "--freeze-cgroup=/proc/%d/fd/%d", (int) getpid(), CRIU_FREEZER);
-    run_add(&run, "--ghost-limit=1G"); /* files that are open and deleted */
+    run_add_argument(&run, "--tree=%s", s->pid);
+    run_add_argument(&run, "--leave-running");
+    run_add_argument(&run, "--freeze-cgroup=/proc/%d/fd/%d", (int) getpid(), CRIU_FREEZER);
+    run_add_argument(&run, "--ghost-limit=1G"); /* files that are open and deleted */
     for (size_t i = 0; i < externals->n; i++) {
         if (i >= CRIU_STREAMS)
-            run_add(&run, "--external=mnt[%s]:m%zu", externals->v[i], i);
+            run_add_argument(&run, "--external=mnt[%s]:m%zu", externals->v[i], i);
         else if (*externals->v[i])
-            run_add(&run, "--external=%s", externals->v[i]);
+            run_add_argument(&run, "--external=%s", externals->v[i]);
     }
     if (r == 0) r = run_criu(&run, false, err);
     run_fini(&run);
@@ -127,10 +127,10 @@ int criu_save(const struct criu_save *s, struct err *err) {
     pid_t pid = _Fork();
     if (pid < 0) return err_set(err, -errno, "cannot fork");
     if (pid > 0) _exit(0);
-    int r = refuse_execs(s, err);
-    if (r == 0) r = name_streams(s->streams, &externals, err);
-    if (r == 0) r = name_mounts(&externals, err);
-    if (r == 0) r = write_externals(&externals, err);
+    int r = check_no_exec_processes(s, err);
+    if (r == 0) r = list_stdio_fifo_ids(s->streams, &externals, err);
+    if (r == 0) r = list_external_mounts(&externals, err);
+    if (r == 0) r = write_external_resource_list(&externals, err);
     if (r == 0) r = dump(s, &externals, err);
     strv_fini(&externals);
     /* An agent that cancelled has thawed the cgroup, but CRIU may have frozen it again. */

@@ -22,7 +22,7 @@ static bool status_is(const struct acme_client *t, const char *status) {
 }
 
 /* Polls URL while its status is BUSY. Some CAs send a Retry-After of a day for an order that takes seconds. */
-static bool await_change(struct acme_client *t, const char *url, const char *busy) {
+static bool poll_until_status_changes(struct acme_client *t, const char *url, const char *busy) {
     int64_t until_ms = t->persistent ? t->deadline_ms : clock_mono_ms() + ACME_POLLING_MS;
     for (unsigned i = 0; !i || clock_mono_ms() < until_ms; i++) {
         int wait_s =
@@ -38,8 +38,8 @@ static bool await_change(struct acme_client *t, const char *url, const char *bus
 
 /* Sends a request that the server accepts only once, and that moves the resource at STATE_URL on from the status FROM.
  * If a response was lost, the server rejects the retry although the request has had its effect. */
-static bool post_transition(struct acme_client *t, const char *url, json_t *payload,
-                            const char *state_url, const char *from) {
+static bool post_status_change(struct acme_client *t, const char *url, json_t *payload,
+                               const char *state_url, const char *from) {
     return acme_post(t, url, payload) ||
            (t->repeated && !t->transient && acme_post(t, state_url, NULL) && !status_is(t, from));
 }
@@ -47,7 +47,7 @@ static bool post_transition(struct acme_client *t, const char *url, json_t *payl
 /* --- the account ----------------------------------------------------------------------------- */
 
 /* The server finds an existing account by its key. Some CAs accept an external account key only once. */
-static bool open_account(struct acme_client *t, const char *url) {
+static bool find_or_create_account(struct acme_client *t, const char *url) {
     const struct acme_order *o = t->order;
     if (*o->eab_id && acme_post(t, url, json_pack("{sb}", "onlyReturnExisting", 1))) return true;
     if (t->transient) return false;
@@ -61,11 +61,11 @@ static bool open_account(struct acme_client *t, const char *url) {
                         "--eab-id ID --eab-key FILE`");
 }
 
-static bool log_in(struct acme_client *t, const json_t *directory) {
+static bool set_up_account(struct acme_client *t, const json_t *directory) {
     const char *nonces = acme_text(directory, "newNonce");
     if (!nonces) return acme_fail(t, "the ACME server's URL is not that of an ACME directory");
     (void) snprintf(t->nonce_url, sizeof t->nonce_url, "%s", nonces);
-    if (!open_account(t, acme_text(directory, "newAccount"))) return false;
+    if (!find_or_create_account(t, acme_text(directory, "newAccount"))) return false;
     memcpy(t->account, t->location, sizeof t->account);
     if (t->status == ACME_CREATED || !*t->order->email) return true;
     return acme_post(t, t->account, json_pack("{s[s+]}", "contact", "mailto:", t->order->email));
@@ -87,7 +87,7 @@ static json_t *find_challenge(const struct acme_client *t) {
     return NULL;
 }
 
-static bool publish_http(struct acme_client *t, int scheduler, const char *token) {
+static bool publish_http_challenge(struct acme_client *t, int scheduler, const char *token) {
     static struct acme_result message;
     char ready;
     (void) snprintf(message.token, sizeof message.token, "%s", token);
@@ -96,10 +96,12 @@ static bool publish_http(struct acme_client *t, int scheduler, const char *token
            acme_fail(t, "the scheduler cancelled the order");
 }
 
-/* The server would offer the same token again, and some providers refuse a record that an interrupted order left. */
-static bool publish_dns(struct acme_client *t, int solver, const char *token, const char *url) {
+/* On failure, deactivates the authorization: a retry would get the same token, and some DNS providers reject a
+ * record that an interrupted order left. */
+static bool publish_dns_challenge(struct acme_client *t, int solver, const char *token,
+                                  const char *url) {
     char error[ACME_REFUSAL_MAX];
-    if (lego_publish(solver, token, error)) return true;
+    if (lego_publish_dns_record(solver, token, error)) return true;
     (void) acme_post(t, url, json_pack("{ss}", "status", "deactivated"));
     return acme_fail(t, "%s", error);
 }
@@ -110,17 +112,20 @@ static bool solve_challenge(struct acme_client *t, int solver, const char *url) 
     bool dns = *t->order->dns.provider;
     if (!token || !acme_is_token(token))
         return acme_fail(t, "the ACME server offers no valid %s challenge", challenge_type(t));
-    if (!(dns ? publish_dns(t, solver, token, url) : publish_http(t, solver, token))) return false;
-    bool ok = post_transition(t, start, json_object(), start, "pending") &&
-              await_change(t, url, "pending");
-    if (dns) lego_remove(solver);
+    if (!(dns ? publish_dns_challenge(t, solver, token, url)
+              : publish_http_challenge(t, solver, token)))
+        return false;
+    bool ok = post_status_change(t, start, json_object(), start, "pending") &&
+              poll_until_status_changes(t, url, "pending");
+    if (dns) lego_remove_dns_record(solver);
     return ok;
 }
 
 static bool authorize(struct acme_client *t, int solver, const char *url) {
     if (!acme_post(t, url, NULL)) return false;
     if (status_is(t, "pending") && !solve_challenge(t, solver, url)) return false;
-    return status_is(t, "valid") || acme_refused(t, json_object_get(find_challenge(t), "error"));
+    return status_is(t, "valid") ||
+           acme_fail_with_problem(t, json_object_get(find_challenge(t), "error"));
 }
 
 /* --- the order ------------------------------------------------------------------------------- */
@@ -149,13 +154,15 @@ static bool finalize(struct acme_client *t, const char *order_url, const char *k
     struct buf request;
     buf_init(&request, ACME_REQUEST_MAX);
     bool ok = write_signing_request(key, t->order->host, &request) || acme_fail(t, "out of memory");
-    ok = ok && await_change(t, order_url, "pending");
+    ok = ok && poll_until_status_changes(t, order_url, "pending");
     t->persistent = true; /* from here on, giving up wastes a certificate of the CA's rate limit */
-    ok = ok && post_transition(t, acme_text(t->json, "finalize"),
-                               json_pack("{ss}", "csr", request.data), order_url, "ready");
+    ok = ok && post_status_change(t, acme_text(t->json, "finalize"),
+                                  json_pack("{ss}", "csr", request.data), order_url, "ready");
     buf_fini(&request);
-    if (ok && status_is(t, "processing")) ok = await_change(t, order_url, "processing");
-    return ok && (status_is(t, "valid") || acme_refused(t, json_object_get(t->json, "error")));
+    if (ok && status_is(t, "processing"))
+        ok = poll_until_status_changes(t, order_url, "processing");
+    return ok &&
+           (status_is(t, "valid") || acme_fail_with_problem(t, json_object_get(t->json, "error")));
 }
 
 static bool post_order(struct acme_client *t, const json_t *directory, const char *replaces) {
@@ -176,7 +183,7 @@ static bool create_order(struct acme_client *t, const json_t *directory) {
 static bool order_certificate(struct acme_client *t, const json_t *directory, int solver,
                               const char *key, char ret[static ROUTE_PEM_MAX]) {
     char order_url[ACME_URL_MAX];
-    if (!log_in(t, directory) || !create_order(t, directory)) return false;
+    if (!set_up_account(t, directory) || !create_order(t, directory)) return false;
     memcpy(order_url, t->location, sizeof order_url);
     json_auto_t *one = json_incref(json_array_get(json_object_get(t->json, "authorizations"), 0));
     bool ok = (!one || authorize(t, solver, json_string_value(one))) &&
@@ -197,31 +204,33 @@ static int64_t parse_rfc3339(const char *text) {
     return rest && !*rest ? (int64_t) timegm(&tm) - zone.tm_gmtoff : 0;
 }
 
-static bool fetch_window(struct acme_client *t, const json_t *directory, struct acme_result *ret) {
+static bool fetch_renewal_window(struct acme_client *t, const json_t *directory,
+                                 struct acme_result *ret) {
     const char *base = acme_text(directory, "renewalInfo");
     if (!base || !*t->order->current_id) return true;
     auto_free char *url =
         mem_printf("%s%s%s", base, str_ends(base, "/") ? "" : "/", t->order->current_id);
-    if (!acme_fetch(t, url)) return false;
+    if (!acme_get_with_retries(t, url)) return false;
     const json_t *window = json_object_get(t->json, "suggestedWindow");
     ret->window_start_s = parse_rfc3339(acme_text(window, "start"));
     ret->window_end_s = parse_rfc3339(acme_text(window, "end"));
     return true;
 }
 
-void acme_get(const struct acme_order *order, int solver, struct acme_result *ret) {
+void acme_get_cert_or_renewal_info(const struct acme_order *order, int solver,
+                                   struct acme_result *ret) {
     struct acme_client t;
     struct err err = {0};
     char *key = NULL;
-    bool ok = acme_open(&t, order, ret->refusal) && acme_fetch(&t, order->server);
+    bool ok = acme_client_init(&t, order, ret->refusal) && acme_get_with_retries(&t, order->server);
     json_auto_t *directory = json_incref(t.json);
     if (ok && order->renewal_info)
-        ok = fetch_window(&t, directory, ret);
+        ok = fetch_renewal_window(&t, directory, ret);
     else if (ok)
         ok = cert_new_key(&key, &err) == 0 ? order_certificate(&t, directory, solver, key, ret->pem)
                                            : acme_fail(&t, "%s", err.text);
     if (ok) *ret->refusal = 0; /* the error of a request that was retried */
     if (ok || t.status >= 400) ret->retry_after_s = t.retry_after_s;
-    cert_forget_key(key);
-    acme_close(&t);
+    cert_wipe_and_free_key(key);
+    acme_client_fini(&t);
 }

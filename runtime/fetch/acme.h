@@ -7,6 +7,7 @@
 
 /* SOLVER is the socket of the process that publishes the challenge: lego.h for DNS, else the scheduler. RET must be
  * zeroed. */
-void acme_get(const struct acme_order *order, int solver, struct acme_result *ret);
+void acme_get_cert_or_renewal_info(const struct acme_order *order, int solver,
+                                   struct acme_result *ret);
 
 #endif

@@ -28,7 +28,7 @@ bool acme_fail(struct acme_client *t, const char *fmt, ...) {
     return false;
 }
 
-bool acme_refused(struct acme_client *t, const json_t *problem) {
+bool acme_fail_with_problem(struct acme_client *t, const json_t *problem) {
     const char *type = acme_text(problem, "type"), *detail = acme_text(problem, "detail");
     const char *more =
         acme_text(json_array_get(json_object_get(problem, "subproblems"), 0), "detail");
@@ -88,7 +88,7 @@ static void set_options(struct acme_client *t, const char *url, char *why) {
 }
 
 /* Returns true for any response. BODY: NULL for GET. */
-static bool exchange(struct acme_client *t, const char *url, const char *body) {
+static bool perform_http_request(struct acme_client *t, const char *url, const char *body) {
     char why[CURL_ERROR_SIZE] = "";
     struct curl_slist *type = curl_slist_append(NULL, "Content-Type: application/jose+json");
     set_options(t, url, why);
@@ -121,7 +121,7 @@ static bool exchange(struct acme_client *t, const char *url, const char *body) {
 }
 
 static bool check_success(struct acme_client *t) {
-    return t->status / 100 == 2 || acme_refused(t, t->json);
+    return t->status / 100 == 2 || acme_fail_with_problem(t, t->json);
 }
 
 static bool copy_url(struct acme_client *t, const char *url, char ret[static ACME_URL_MAX]) {
@@ -129,7 +129,7 @@ static bool copy_url(struct acme_client *t, const char *url, char ret[static ACM
     return acme_fail(t, "invalid ACME response: a URL is missing");
 }
 
-/* Waits before the retry that follows N earlier ones. Returns false if there is to be none. */
+/* Sleeps before the next retry; N retries were already made. Returns false to give up. */
 static bool wait_to_retry(struct acme_client *t, unsigned n) {
     int64_t ms = backoff_nth(n, ACME_RETRY_MIN_MS, ACME_RETRY_MAX_MS);
     if (ms < (int64_t) t->retry_after_s * 1000) ms = (int64_t) t->retry_after_s * 1000;
@@ -140,10 +140,10 @@ static bool wait_to_retry(struct acme_client *t, unsigned n) {
     return true;
 }
 
-bool acme_fetch(struct acme_client *t, const char *url) {
+bool acme_get_with_retries(struct acme_client *t, const char *url) {
     char own[ACME_URL_MAX];
     if (!copy_url(t, url, own)) return false;
-    for (unsigned retries = 0; !exchange(t, own, NULL) || !check_success(t); retries++)
+    for (unsigned retries = 0; !perform_http_request(t, own, NULL) || !check_success(t); retries++)
         if (!wait_to_retry(t, retries)) return false;
     return true;
 }
@@ -168,7 +168,7 @@ static bool sign_es256(const char *pem, const char *text, size_t len,
     return ok;
 }
 
-static bool add_encoded(struct buf *out, const json_t *j) {
+static bool append_base64url_json(struct buf *out, const json_t *j) {
     char text[4 * ACME_URL_MAX];
     size_t n = j ? json_dumpb(j, text, sizeof text, JSON_COMPACT) : 0;
     if (n <= sizeof text) route_cert_base64url(out, text, n);
@@ -177,22 +177,22 @@ static bool add_encoded(struct buf *out, const json_t *j) {
 
 static json_t *protected_header(const struct acme_client *t, const char *url) {
     char jwk[ROUTE_CERT_JWK_MAX], thumbprint[ROUTE_CERT_THUMBPRINT_MAX];
-    if (route_cert_account(t->order->account_key, jwk, thumbprint, NULL) < 0) return NULL;
+    if (route_cert_acme_account_jwk(t->order->account_key, jwk, thumbprint, NULL) < 0) return NULL;
     return json_pack("{ssssssso}", "alg", "ES256", "nonce", t->nonce, "url", url,
                      *t->account ? "kid" : "jwk",
                      *t->account ? json_string(t->account) : json_loads(jwk, 0, NULL));
 }
 
-static bool write_request(const struct acme_client *t, const char *url, const json_t *payload,
-                          struct buf *out) {
+static bool build_signed_request(const struct acme_client *t, const char *url,
+                                 const json_t *payload, struct buf *out) {
     uint8_t signature[2 * ES256_HALF];
     json_t *head = protected_header(t, url);
     struct buf b;
     buf_init(&b, ACME_BODY_MAX);
-    bool ok = add_encoded(&b, head);
+    bool ok = append_base64url_json(&b, head);
     size_t dot = b.len;
     buf_putc(&b, '.');
-    ok = ok && (!payload || add_encoded(&b, payload)) && !buf_error(&b) &&
+    ok = ok && (!payload || append_base64url_json(&b, payload)) && !buf_error(&b) &&
          sign_es256(t->order->account_key, b.data, b.len, signature);
     if (ok) {
         buf_printf(out, "{\"protected\":\"%.*s\",\"payload\":\"%s\",\"signature\":\"", (int) dot,
@@ -213,8 +213,8 @@ json_t *acme_account_binding(const struct acme_client *t, const char *url) {
     json_t *head = json_pack("{ssssss}", "alg", "HS256", "kid", o->eab_id, "url", url), *ret = NULL;
     struct buf b;
     buf_init(&b, ACME_BODY_MAX);
-    bool ok =
-        route_cert_account(o->account_key, jwk, thumbprint, NULL) == 0 && add_encoded(&b, head);
+    bool ok = route_cert_acme_account_jwk(o->account_key, jwk, thumbprint, NULL) == 0 &&
+              append_base64url_json(&b, head);
     size_t dot = b.len;
     buf_putc(&b, '.');
     route_cert_base64url(&b, jwk, strlen(jwk));
@@ -232,10 +232,11 @@ json_t *acme_account_binding(const struct acme_client *t, const char *url) {
 
 static bool post_once(struct acme_client *t, const char *url, const json_t *payload) {
     struct buf request;
-    if (!*t->nonce && !(exchange(t, t->nonce_url, NULL) && check_success(t))) return false;
+    if (!*t->nonce && !(perform_http_request(t, t->nonce_url, NULL) && check_success(t)))
+        return false;
     buf_init(&request, ACME_BODY_MAX);
-    bool ok = write_request(t, url, payload, &request)
-                  ? exchange(t, url, request.data)
+    bool ok = build_signed_request(t, url, payload, &request)
+                  ? perform_http_request(t, url, request.data)
                   : acme_fail(t, "a request to the ACME server cannot be signed");
     buf_fini(&request);
     return ok && check_success(t);
@@ -254,7 +255,7 @@ bool acme_post(struct acme_client *t, const char *url, json_t *payload) {
     return ok;
 }
 
-bool acme_open(struct acme_client *t, const struct acme_order *order, char *refusal) {
+bool acme_client_init(struct acme_client *t, const struct acme_order *order, char *refusal) {
     *t = (struct acme_client){.order = order, .curl = curl_easy_init()};
     t->refusal = refusal;
     t->deadline_ms = clock_mono_ms() + acme_timeout_ms(order) - ACME_RETRY_MAX_MS;
@@ -262,7 +263,7 @@ bool acme_open(struct acme_client *t, const struct acme_order *order, char *refu
     return t->curl || acme_fail(t, "out of memory");
 }
 
-void acme_close(struct acme_client *t) {
+void acme_client_fini(struct acme_client *t) {
     curl_easy_cleanup(t->curl);
     json_decref(t->json);
     buf_fini(&t->body);

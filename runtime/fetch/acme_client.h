@@ -28,11 +28,11 @@ struct acme_client {
     char location[ACME_URL_MAX];
 };
 
-bool acme_open(struct acme_client *t, const struct acme_order *order, char *refusal);
-void acme_close(struct acme_client *t);
+bool acme_client_init(struct acme_client *t, const struct acme_order *order, char *refusal);
+void acme_client_fini(struct acme_client *t);
 
 /* These return true for a 2xx status. URL may point into the last response; NULL is reported as an error. */
-bool acme_fetch(struct acme_client *t, const char *url);
+bool acme_get_with_retries(struct acme_client *t, const char *url);
 /* Takes ownership of PAYLOAD. NULL sends a POST-as-GET. */
 bool acme_post(struct acme_client *t, const char *url, json_t *payload);
 
@@ -43,7 +43,7 @@ bool acme_error_is(const struct acme_client *t, const char *type);
 
 /* Both record an error and return false. PROBLEM is an RFC 7807 object, or NULL. */
 bool acme_fail(struct acme_client *t, const char *fmt, ...) printf_like(2, 3);
-bool acme_refused(struct acme_client *t, const json_t *problem);
+bool acme_fail_with_problem(struct acme_client *t, const json_t *problem);
 
 /* The string at KEY, or NULL. */
 static inline const char *acme_text(const json_t *object, const char *key) {

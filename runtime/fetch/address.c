@@ -10,7 +10,7 @@
 #include "proto/base/cidr.h"
 
 /* Like cidr_parse, but the address may be in brackets. */
-static bool parse(const char *text, struct cidr *ret) {
+static bool parse_bracketed_cidr(const char *text, struct cidr *ret) {
     char bare[INET6_ADDRSTRLEN + sizeof "/128"];
     size_t n = strcspn(text, "/");
     if (n <= 2 || text[0] != '[' || text[n - 1] != ']') return cidr_parse(text, ret);
@@ -18,20 +18,22 @@ static bool parse(const char *text, struct cidr *ret) {
     return (size_t) len < sizeof bare && cidr_parse(bare, ret);
 }
 
-int fetch_network_has(const char *network, const char *host) {
+int fetch_cidr_contains_host(const char *network, const char *host) {
     struct cidr net, address;
-    if (!parse(network, &net)) return -1;
-    return !strchr(host, '/') && parse(host, &address) && cidr_contains(&net, &address);
+    if (!parse_bracketed_cidr(network, &net)) return -1;
+    return !strchr(host, '/') && parse_bracketed_cidr(host, &address) &&
+           cidr_contains(&net, &address);
 }
 
-/* On an IPv6-only machine, IPv4-only registries are reached through the NAT64 prefix
+/* On an IPv6-only host, IPv4-only registries are reached through the NAT64 prefix
  * 64:ff9b::/96. */
 static bool is_nat64(const struct in6_addr *a) {
     static const unsigned char prefix[12] = {0, 0x64, 0xff, 0x9b};
     return memcmp(a->s6_addr, prefix, sizeof prefix) == 0;
 }
 
-const struct sockaddr *fetch_unwrap(const struct sockaddr *a, struct sockaddr_in *buf) {
+const struct sockaddr *fetch_unwrap_embedded_ipv4(const struct sockaddr *a,
+                                                  struct sockaddr_in *buf) {
     struct sockaddr_in6 in6;
     if (a->sa_family != AF_INET6) return a;
     memcpy(&in6, a, sizeof in6);
@@ -41,11 +43,11 @@ const struct sockaddr *fetch_unwrap(const struct sockaddr *a, struct sockaddr_in
     return (const struct sockaddr *) buf;
 }
 
-bool fetch_is_global(const struct sockaddr *a) {
+bool fetch_is_public_address(const struct sockaddr *a) {
     struct sockaddr_in unwrapped, in;
     struct sockaddr_in6 in6;
     struct cidr address = {.prefix_len = 128, .v6 = true};
-    a = fetch_unwrap(a, &unwrapped);
+    a = fetch_unwrap_embedded_ipv4(a, &unwrapped);
     if (a->sa_family == AF_INET) {
         memcpy(&in, a, sizeof in);
         address = cidr_of_ipv4(ntohl(in.sin_addr.s_addr));

@@ -7,11 +7,12 @@
 #include <sys/socket.h>
 
 /* Tests whether the address HOST is in NETWORK, which may have host bits. -1: NETWORK is invalid. */
-int fetch_network_has(const char *network, const char *host);
+int fetch_cidr_contains_host(const char *network, const char *host);
 
 /* Extracts the IPv4 address of an IPv4-mapped or NAT64 address into BUF; otherwise returns A. */
-const struct sockaddr *fetch_unwrap(const struct sockaddr *a, struct sockaddr_in *buf);
+const struct sockaddr *fetch_unwrap_embedded_ipv4(const struct sockaddr *a,
+                                                  struct sockaddr_in *buf);
 /* True if A is globally routable. */
-bool fetch_is_global(const struct sockaddr *a);
+bool fetch_is_public_address(const struct sockaddr *a);
 
 #endif

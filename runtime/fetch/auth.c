@@ -29,7 +29,7 @@ void auth_fini(struct auth *a) {
     pthread_mutex_destroy(&a->mutex);
 }
 
-int auth_value(struct auth *a, char **ret, unsigned *ret_number) {
+int auth_copy_header_value(struct auth *a, char **ret, unsigned *ret_number) {
     pthread_mutex_lock(&a->mutex);
     *ret_number = a->number;
     *ret = a->value ? mem_strdup(a->value) : NULL;
@@ -62,7 +62,7 @@ static bool is_header_safe(const char *s) {
     return true;
 }
 
-int auth_read_token(const char *text, size_t n, char **ret, struct err *err) {
+int auth_parse_token_response(const char *text, size_t n, char **ret, struct err *err) {
     auto_json json_t *doc = NULL;
     const char *token = NULL;
     int r = image__json_load(text, n, "the token server's response", &doc, err);
@@ -76,8 +76,8 @@ int auth_read_token(const char *text, size_t n, char **ret, struct err *err) {
     return *ret ? 0 : err_set(err, -ENOMEM, "token");
 }
 
-static int on_token(void *ctx, const struct fetch_response *a, const char *data, size_t n,
-                    struct err *err) {
+static int append_token_response(void *ctx, const struct fetch_response *a, const char *data,
+                                 size_t n, struct err *err) {
     (void) a;
     if (buf_add(ctx, data, n) == 0) return 0;
     return err_say(err, -EBADMSG, "the token server's response is too large");
@@ -97,8 +97,8 @@ static char *scope_query(const struct auth *a, const struct fetch_challenge *c, 
 }
 
 /* Only a refresh token is sent as a form. Servers differ in how they handle a password in a form,
- * so that goes into the Authorization header. */
-static char *refresh_form(const char *query, const struct fetch_login *l) {
+ * so a password goes into the Authorization header. */
+static char *build_refresh_token_form(const char *query, const struct fetch_login *l) {
     char *token = http_escape(l->token);
     char *form = token ? mem_printf("grant_type=refresh_token&client_id=orlop&%s&refresh_token=%s",
                                     query, token)
@@ -107,7 +107,7 @@ static char *refresh_form(const char *query, const struct fetch_login *l) {
     return form;
 }
 
-static bool has_login(const struct auth *a) {
+static bool has_usable_credentials(const struct auth *a) {
     return a->login && !a->login_refused && (*a->login->user || *a->login->token);
 }
 
@@ -118,7 +118,7 @@ static int check_realm(const struct auth *a, const struct fetch_response *refuse
                        refused->host);
     /* Plain HTTP is allowed on loopback, and for registries that are configured as insecure. */
     bool clear = str_starts(c->realm, "http://") && !http_is_loopback(c->realm) && !a->in_clear;
-    if (clear && has_login(a))
+    if (clear && has_usable_credentials(a))
         return err_say(
             err, -EACCES,
             "%s asks for credentials to be sent unencrypted to %.80s; fix the registry's token URL",
@@ -128,19 +128,22 @@ static int check_realm(const struct auth *a, const struct fetch_response *refuse
 
 static int request_token(struct auth *a, struct http *h, const struct fetch_challenge *c,
                          struct fetch_response *answer, struct buf *body, struct err *err) {
-    bool login = has_login(a), refresh = login && *a->login->token;
+    bool login = has_usable_credentials(a), refresh = login && *a->login->token;
     auto_free char *query = scope_query(a, c, refresh);
     if (!query) return err_set(err, -ENOMEM, "token");
     auto_free char *url =
         refresh ? mem_strdup(c->realm)
                 : mem_printf("%s%c%s", c->realm, strchr(c->realm, '?') ? '&' : '?', query);
-    char *form = refresh ? refresh_form(query, a->login) : NULL;
+    char *form = refresh ? build_refresh_token_form(query, a->login) : NULL;
     char *header = login && !refresh ? basic_auth_value(a->login) : NULL;
-    const struct http_call call = {
-        .url = url, .authorization = header, .form = form, .take = on_token, .ctx = body};
+    const struct http_call call = {.url = url,
+                                   .authorization = header,
+                                   .form = form,
+                                   .take = append_token_response,
+                                   .ctx = body};
     int r = !url || (refresh && !form) || (login && !refresh && !header)
                 ? err_set(err, -ENOMEM, "token")
-                : http_do(h, &call, answer, err);
+                : http_request_with_redirects(h, &call, answer, err);
     free_secret(form);
     free_secret(header);
     return r;
@@ -165,7 +168,8 @@ static int obtain_token(struct auth *a, struct http *h, const struct fetch_respo
         buf_reset(&body);
         r = request_token(a, h, c, answer, &body, err);
     }
-    if (r == 0 && answer->status != 200 && has_login(a) && !is_transient(answer->status)) {
+    if (r == 0 && answer->status != 200 && has_usable_credentials(a) &&
+        !is_transient(answer->status)) {
         a->login_refused = true;
         buf_reset(&body);
         r = request_token(a, h, c, answer, &body, err);
@@ -174,7 +178,7 @@ static int obtain_token(struct auth *a, struct http *h, const struct fetch_respo
         r = err_say(err, -EIO, "%s, the token server of %s, returned HTTP %ld", answer->host,
                     refused->host, answer->status);
     if (r == 0 && answer->status != 200) r = -EACCES;
-    if (r == 0) r = auth_read_token(buf_str(&body), body.len, &token, err);
+    if (r == 0) r = auth_parse_token_response(buf_str(&body), body.len, &token, err);
     if (r == 0) {
         free_secret(a->value);
         a->value = mem_printf("Bearer %s", token);
@@ -186,14 +190,14 @@ static int obtain_token(struct auth *a, struct http *h, const struct fetch_respo
     return r;
 }
 
-static int renew(struct auth *a, struct http *h, const struct fetch_response *refused,
-                 struct fetch_response *ret, struct err *err) {
+static int renew_authorization(struct auth *a, struct http *h, const struct fetch_response *refused,
+                               struct fetch_response *ret, struct err *err) {
     struct fetch_challenge c;
     fetch_challenge_parse(refused->challenge, &c);
     if (c.bearer) return obtain_token(a, h, refused, &c, ret, err);
     /* A Basic challenge can follow a Bearer token. */
     bool tried = a->value && str_starts(a->value, "Basic ");
-    if (!c.basic || !has_login(a) || tried || *a->login->token) return -EACCES;
+    if (!c.basic || !has_usable_credentials(a) || tried || *a->login->token) return -EACCES;
     free_secret(a->value);
     a->value = basic_auth_value(a->login);
     return a->value ? 0 : err_set(err, -ENOMEM, "login");
@@ -202,13 +206,13 @@ static int renew(struct auth *a, struct http *h, const struct fetch_response *re
 int auth_renew(struct auth *a, struct http *h, const struct fetch_response *refused,
                unsigned number, struct fetch_response *ret, struct err *err) {
     pthread_mutex_lock(&a->mutex);
-    int r = a->number == number ? renew(a, h, refused, ret, err)
+    int r = a->number == number ? renew_authorization(a, h, refused, ret, err)
                                 /* If the number has changed, another thread has already renewed
                                  * it. */
                                 : 0;
     if (r == 0 && a->number == number) a->number++;
     if (r == -EACCES && (!a->value || str_starts(a->value, "Basic ")))
-        a->login_refused |= has_login(a);
+        a->login_refused |= has_usable_credentials(a);
     pthread_mutex_unlock(&a->mutex);
     return r;
 }

@@ -27,7 +27,7 @@ void auth_init(struct auth *a, const struct fetch_login *login, const char *repo
 void auth_fini(struct auth *a);
 
 /* The header's value, mem_free; *ret is NULL when there is none. */
-must_use int auth_value(struct auth *a, char **ret, unsigned *ret_number);
+must_use int auth_copy_header_value(struct auth *a, char **ret, unsigned *ret_number);
 
 /* Handles REFUSED, a 401 response to generation NUMBER. 0: retry with the new value. -EACCES: nothing is left to
  * try. Other errors may be transient: the token request failed, and *ret is its response. */
@@ -35,6 +35,6 @@ must_use int auth_renew(struct auth *a, struct http *h, const struct fetch_respo
                         unsigned number, struct fetch_response *ret, struct err *err);
 
 /* Extracts the token from a token server's response. Free it with mem_free. -EBADMSG. */
-must_use int auth_read_token(const char *text, size_t n, char **ret, struct err *err);
+must_use int auth_parse_token_response(const char *text, size_t n, char **ret, struct err *err);
 
 #endif

@@ -28,7 +28,7 @@ struct load {
     void *ctx;
 };
 
-static int restart(struct load *l, struct err *err) {
+static int discard_partial_download(struct load *l, struct err *err) {
     image__hash_fini(&l->hash);
     l->done = 0;
     int r = image__hash_init(&l->hash);
@@ -37,12 +37,12 @@ static int restart(struct load *l, struct err *err) {
 }
 
 /* Hashes the data that an earlier pull left in the file. */
-static int resume_partial(struct load *l, struct err *err) {
+static int hash_partial_download(struct load *l, struct err *err) {
     struct stat st;
     if (fstat(l->fd, &st) < 0) return err_set(err, -errno, "cannot stat a layer");
     int r = image__hash_init(&l->hash);
     if (r < 0) return err_set(err, r, "cannot hash a layer");
-    if ((uint64_t) st.st_size > l->blob->size) return restart(l, err);
+    if ((uint64_t) st.st_size > l->blob->size) return discard_partial_download(l, err);
     auto_free char *chunk = mem_alloc(CHUNK);
     if (!chunk) return err_set(err, -ENOMEM, "cannot hash a layer");
     while (l->done < (uint64_t) st.st_size) {
@@ -77,7 +77,7 @@ static void report_progress(struct load *l) {
 
 /* A cache may fetch a whole layer before it sends the first byte. Progress reports keep the agent
  * from timing out meanwhile. */
-static void on_tick(void *ctx, uint64_t sent) {
+static void on_transfer_progress(void *ctx, uint64_t sent) {
     (void) sent;
     report_progress(ctx);
 }
@@ -110,12 +110,12 @@ static int request_range(struct load *l, struct registry_conn *line, struct err 
                              .from = l->done,
                              .to = l->blob->size - 1,
                              .large = true,
-                             .sent = on_tick,
+                             .sent = on_transfer_progress,
                              .take = on_bytes,
                              .ctx = l};
     l->from = l->done;
     l->begun = false;
-    int r = registry_request(line, what, &call, err);
+    int r = registry_request_with_fallback(line, what, &call, err);
     if (r == 0 && l->done < l->blob->size)
         r = err_say(err, -ECONNRESET, "%s truncated layer %.12s after %llu of %llu bytes",
                     line->answer.host, l->blob->hex, (unsigned long long) l->done,
@@ -131,12 +131,12 @@ static int download_remainder(struct load *l, struct registry_conn *line, struct
         if (r == 0) break;
         if (line->answer.status == 416 && before && !restarted) { /* ranges are not supported */
             restarted = true;
-            r = restart(l, err);
+            r = discard_partial_download(l, err);
             if (r < 0) return r;
             continue;
         }
         if (l->done > before && l->done - before >= PROGRESS_BYTES) line->tries = 0;
-        if (registry_retry(line, r, err) < 0) return r;
+        if (registry_wait_before_retry(line, r, err) < 0) return r;
     }
     return 0;
 }
@@ -154,11 +154,12 @@ int fetch_blob(struct registry_conn *line, const struct fetch_blob *b, int fd,
                void (*say)(void *ctx, uint64_t bytes), void *ctx, struct err *err) {
     struct load l = {.blob = b, .fd = fd, .say = say, .ctx = ctx};
     line->tries = 0;
-    int r = resume_partial(&l, err);
+    int r = hash_partial_download(&l, err);
     bool old = l.done > 0;
     if (r == 0) r = download_remainder(&l, line, err);
     if (r == 0) r = verify_digest(&l, err);
-    if (r == -EBADMSG && old && restart(&l, err) == 0) { /* the resumed data may be corrupt */
+    if (r == -EBADMSG && old &&
+        discard_partial_download(&l, err) == 0) { /* the resumed data may be corrupt */
         r = download_remainder(&l, line, err);
         if (r == 0) r = verify_digest(&l, err);
     }

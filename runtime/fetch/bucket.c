@@ -30,7 +30,7 @@ struct upload {
     struct buf parts; /* as XML */
 };
 
-bool bucket_element(const char *xml, const char *name, char *ret, size_t size) {
+bool bucket_xml_element_text(const char *xml, const char *name, char *ret, size_t size) {
     char open[32];
     size_t n = 0;
     (void) snprintf(open, sizeof open, "<%s>", name);
@@ -44,16 +44,18 @@ bool bucket_element(const char *xml, const char *name, char *ret, size_t size) {
     return true;
 }
 
-/* A completion can fail with 200. The message of a 403 is omitted, because it may quote the signed request. */
+/* CompleteMultipartUpload can fail with HTTP 200. The message of a 403 is omitted: it may quote the signed request. */
 static int check_response(const struct fetch_response *a, struct err *err) {
     char code[64] = "", detail[256] = "";
     const char *lead = "";
     if (http_is_success(a->status) && !strstr(a->text, "<Error>")) return 0;
-    bool has_code = bucket_element(a->text, "Code", code, sizeof code);
-    if (a->status != 403 && bucket_element(a->text, "Message", detail, sizeof detail)) lead = ": ";
-    if (bucket_element(a->text, "Endpoint", detail, sizeof detail)) lead = ": use endpoint ";
+    bool has_code = bucket_xml_element_text(a->text, "Code", code, sizeof code);
+    if (a->status != 403 && bucket_xml_element_text(a->text, "Message", detail, sizeof detail))
+        lead = ": ";
+    if (bucket_xml_element_text(a->text, "Endpoint", detail, sizeof detail))
+        lead = ": use endpoint ";
     if (str_eq(code, "AuthorizationHeaderMalformed") &&
-        bucket_element(a->text, "Region", detail, sizeof detail))
+        bucket_xml_element_text(a->text, "Region", detail, sizeof detail))
         lead = ": use region ";
     return err_say(err, a->status == 403 ? -EACCES : -EIO,
                    "%s rejected the upload: %s%sHTTP %ld%s%s", a->host, code, has_code ? ", " : "",
@@ -65,7 +67,7 @@ static long status_for_retry(const struct fetch_response *a) {
     static const char *const transient[] = {"InternalError", "RequestTimeout", "ServiceUnavailable",
                                             "SlowDown"};
     char code[64] = "";
-    (void) bucket_element(a->text, "Code", code, sizeof code);
+    (void) bucket_xml_element_text(a->text, "Code", code, sizeof code);
     for (size_t i = 0; i < array_len(transient); i++)
         if (str_eq(code, transient[i])) return 503;
     return a->status;
@@ -86,13 +88,13 @@ static int send_signed_request(struct upload *u, const char *query, struct http_
     call.signer = &signer;
     call.large = true;
     for (unsigned tries = 1;; tries++) {
-        int r = http_do(l->http, &call, &l->answer, err);
+        int r = http_request_with_redirects(l->http, &call, &l->answer, err);
         int code = r;
         if (r == 0) r = check_response(&l->answer, err);
         int64_t pause_ms =
             r == 0 ? -1
-                   : fetch_pause_ms(&l->options.patience, tries, code, status_for_retry(&l->answer),
-                                    l->answer.retry_after_s);
+                   : fetch_retry_delay_ms(&l->options.patience, tries, code,
+                                          status_for_retry(&l->answer), l->answer.retry_after_s);
         if (pause_ms < 0 ||
             poll(&(struct pollfd){.fd = u->control, .events = POLLIN}, 1, (int) pause_ms) > 0)
             return r;
@@ -105,7 +107,7 @@ static int begin_upload(struct upload *u, struct err *err) {
         .method = "POST", .text = "", .type = "application/octet-stream"};
     int r = send_signed_request(u, "uploads=", call, NULL, err);
     if (r < 0) return r;
-    if (!bucket_element(u->line.answer.text, "UploadId", id, sizeof id))
+    if (!bucket_xml_element_text(u->line.answer.text, "UploadId", id, sizeof id))
         return err_say(err, -EBADMSG, "%s returned an invalid S3 response", u->line.answer.host);
     u->id = http_escape(id);
     u->line.options.patience.tries = UPLOAD_TRIES;
@@ -113,7 +115,7 @@ static int begin_upload(struct upload *u, struct err *err) {
     return u->id ? 0 : err_set(err, -ENOMEM, "cannot build an S3 request");
 }
 
-/* Buckets with Object Lock require it. False if MD5 is unavailable, as in FIPS mode. */
+/* Buckets with Object Lock require Content-MD5. False if MD5 is unavailable, as in FIPS mode. */
 static bool make_md5_header(int fd, uint64_t size, char ret[static MD5_HEADER_MAX]) {
     unsigned char md5[EVP_MAX_MD_SIZE], base64[32];
     auto_free char *data = mem_alloc(MD5_BUFFER_BYTES);
@@ -176,7 +178,7 @@ static int handle_agent_request(struct upload *u, int control, struct err *err) 
     return r < 0 ? r : 1;
 }
 
-void bucket_serve(int control, struct registry *r) {
+void bucket_serve_multipart_upload(int control, struct registry *r) {
     auto_free struct upload *u = mem_zalloc(sizeof *u);
     struct fetch_reply a = {.kind = FETCH_FOUND};
     if (!u || registry_conn_init(&u->line, r) < 0) return;

@@ -7,9 +7,9 @@
 #include "runtime/fetch/registry.h"
 
 /* Runs until the upload completes or fails, or the agent disconnects. */
-void bucket_serve(int control, struct registry *r);
+void bucket_serve_multipart_upload(int control, struct registry *r);
 
 /* The text of the first element NAME in XML, if it is not empty, fits, and is printable ASCII without entities. Pure. */
-bool bucket_element(const char *xml, const char *name, char *ret, size_t size);
+bool bucket_xml_element_text(const char *xml, const char *name, char *ret, size_t size);
 
 #endif

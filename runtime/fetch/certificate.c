@@ -46,7 +46,7 @@ static size_t decode_pem_body(char *from, const char *to, unsigned char *der) {
     return len > 0 ? (size_t) len : 0;
 }
 
-int fetch_certificates(char **text, size_t n, int fd) {
+int fetch_write_valid_certs_as_pem(char **text, size_t n, int fd) {
     size_t whole = certificate_length((const unsigned char *) *text, n);
     int r = whole ? write_pem(fd, (const unsigned char *) *text, whole) : text_to_utf8(text, &n);
     if (r < 0 || whole) return r < 0 ? r : 1;

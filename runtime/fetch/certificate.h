@@ -9,6 +9,6 @@
 #include "proto/base/err.h"
 
 /* Appends the certificates to FD and returns their count. *TEXT (mem_free, NUL-terminated) may be replaced. */
-must_use int fetch_certificates(char **text, size_t n, int fd);
+must_use int fetch_write_valid_certs_as_pem(char **text, size_t n, int fd);
 
 #endif

@@ -9,6 +9,6 @@
 #include "proto/base/err.h"
 
 /* Applies to future connections of CURL. A rejected handshake sets WHY, which must outlive them, to -EKEYREJECTED. */
-void fetch_guard_chains(CURL *curl, struct err *why);
+void fetch_reject_costly_cert_chains(CURL *curl, struct err *why);
 
 #endif

@@ -6,7 +6,7 @@
 
 #include "proto/base/str.h"
 
-static const char *skip(const char *s, const char *what) {
+static const char *skip_chars(const char *s, const char *what) {
     return s + strspn(s, what);
 }
 
@@ -34,9 +34,9 @@ void fetch_challenge_parse(const char *text, struct fetch_challenge *ret) {
     char other[8];
     bool in_bearer = false; /* inside the first Bearer challenge */
     *ret = (struct fetch_challenge){0};
-    for (const char *s = skip(text, " \t,="); *s; s = skip(s, " \t,=")) {
+    for (const char *s = skip_chars(text, " \t,="); *s; s = skip_chars(s, " \t,=")) {
         size_t n = strcspn(s, " \t,=");
-        const char *next = skip(s + n, blank);
+        const char *next = skip_chars(s + n, blank);
         if (*next != '=') { /* a scheme */
             in_bearer = is_word(s, n, "Bearer") && !ret->bearer;
             ret->bearer |= in_bearer;
@@ -44,7 +44,7 @@ void fetch_challenge_parse(const char *text, struct fetch_challenge *ret) {
             s = next;
             continue;
         }
-        next = skip(next + 1, blank);
+        next = skip_chars(next + 1, blank);
         if (in_bearer && is_word(s, n, "realm"))
             s = parse_value(next, ret->realm, sizeof ret->realm);
         else if (in_bearer && is_word(s, n, "service"))

@@ -12,7 +12,7 @@
 enum { LOOPBACK_NET = 127, LINK_LOCAL_NET = 0xa9fe };
 
 /* Strips the port. An IPv6 address keeps its brackets. */
-static void bare_host(const char *host, char ret[static FETCH_HOST_MAX]) {
+static void strip_port(const char *host, char ret[static FETCH_HOST_MAX]) {
     const char *end = *host == '[' ? strchr(host, ']') : NULL;
     size_t n = end ? (size_t) (end - host) + 1 : strcspn(host, ":");
     (void) snprintf(ret, FETCH_HOST_MAX, "%.*s", (int) n, host);
@@ -21,25 +21,25 @@ static void bare_host(const char *host, char ret[static FETCH_HOST_MAX]) {
 bool fetch_is_loopback(const char *host) {
     char bare[FETCH_HOST_MAX];
     uint32_t addr;
-    bare_host(host, bare);
+    strip_port(host, bare);
     if (str_eq(bare, "localhost") || str_eq(bare, "[::1]")) return true;
     return str_to_ipv4(bare, &addr) == 0 && addr >> 24 == LOOPBACK_NET;
 }
 
 static bool is_insecure(const struct fetch_settings *s, const char *host) {
     char bare[FETCH_HOST_MAX];
-    bare_host(host, bare);
+    strip_port(host, bare);
     for (size_t i = 0; i < s->insecure.n; i++) {
         const char *one = s->insecure.v[i];
         if (strcasecmp(one, host) == 0 || strcasecmp(one, bare) == 0 ||
-            fetch_network_has(one, bare) > 0)
+            fetch_cidr_contains_host(one, bare) > 0)
             return true;
     }
     return fetch_is_loopback(host);
 }
 
 /* Whether insecure-registries lists REGISTRY itself, and not only its network. */
-static bool is_listed_by_name(const struct fetch_settings *s, const char *registry) {
+static bool is_insecure_by_exact_name(const struct fetch_settings *s, const char *registry) {
     for (size_t i = 0; i < s->insecure.n; i++)
         if (strcasecmp(s->insecure.v[i], registry) == 0) return true;
     return false;
@@ -82,7 +82,8 @@ size_t fetch_endpoints(const struct fetch_settings *s, const char *registry,
     }
     add_endpoint(ret, &n, "https://", registry, false, insecure);
     if (insecure) add_endpoint(ret, &n, "http://", registry, false, true);
-    for (size_t i = 0; i < n; i++) ret[i].named = !ret[i].mirror && is_listed_by_name(s, registry);
+    for (size_t i = 0; i < n; i++)
+        ret[i].named = !ret[i].mirror && is_insecure_by_exact_name(s, registry);
     return n;
 }
 
@@ -104,8 +105,8 @@ static bool may_connect4(uint32_t addr, bool loopback) {
 bool fetch_may_connect(const struct sockaddr *a, enum fetch_reach reach) {
     struct sockaddr_in in;
     struct sockaddr_in6 in6;
-    if (reach == FETCH_INTERNET) return fetch_is_global(a);
-    a = fetch_unwrap(a, &in);
+    if (reach == FETCH_INTERNET) return fetch_is_public_address(a);
+    a = fetch_unwrap_embedded_ipv4(a, &in);
     if (a->sa_family == AF_INET) {
         memcpy(&in, a, sizeof in);
         return may_connect4(ntohl(in.sin_addr.s_addr), reach == FETCH_MACHINE);

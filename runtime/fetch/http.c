@@ -72,7 +72,7 @@ static void read_response_headers(struct http *h) {
     if (v && strncasecmp(v, "bytes ", 6) == 0) a->from = strtoull(v + 6, NULL, 10);
 }
 
-static void keep_text(struct fetch_response *a, const char *data, size_t n) {
+static void append_response_text(struct fetch_response *a, const char *data, size_t n) {
     size_t have = strlen(a->text), room = sizeof a->text - 1 - have;
     memcpy(a->text + have, data, n < room ? n : room); /* the buffer was zeroed */
 }
@@ -97,7 +97,7 @@ static size_t on_body(char *data, size_t one, size_t n, void *ctx) {
     if (h->call->padded && is_white_space(data, n))
         h->moved_ms = clock_mono_ms();
     else
-        keep_text(h->answer, data, n);
+        append_response_text(h->answer, data, n);
     h->refusal += n;
     return h->refusal > REFUSAL_MAX ? 0 : n * one; /* abort an overlong error body */
 }
@@ -114,7 +114,7 @@ static bool is_own_address(const struct sockaddr *a, socklen_t len) {
     } to = {.any = {0}}, from = {.any = {0}};
     socklen_t n = sizeof from;
     struct sockaddr_in wrapped;
-    a = fetch_unwrap(a, &wrapped);
+    a = fetch_unwrap_embedded_ipv4(a, &wrapped);
     if (a->sa_family == AF_INET) len = sizeof wrapped;
     auto_fd int fd = socket(a->sa_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (len > sizeof to) return true;
@@ -212,7 +212,7 @@ bool http_same_origin(const char *url, const char *other) {
     return parse_origin(url, &a) == 0 && parse_origin(other, &b) == 0 && same_origin(&a, &b);
 }
 
-int http_follow(char url[static HTTP_URL_MAX], const char *location) {
+int http_resolve_location(char url[static HTTP_URL_MAX], const char *location) {
     CURLU *u = curl_url();
     char *next = NULL;
     int r = u ? -EBADMSG : -ENOMEM;
@@ -230,7 +230,7 @@ int http_follow(char url[static HTTP_URL_MAX], const char *location) {
 /* --- one request ----------------------------------------------------------------------------- */
 
 /* Like Go, this also reads upper-case HTTP_PROXY, which libcurl ignores because of CGI. */
-static const char *proxy_of(const char *scheme) {
+static const char *proxy_from_environment(const char *scheme) {
     static const char *const names[][4] = {{"https_proxy", "HTTPS_PROXY", "all_proxy", "ALL_PROXY"},
                                            {"HTTP_PROXY", "http_proxy", "all_proxy", "ALL_PROXY"}};
     for (size_t i = 0; i < 4; i++) {
@@ -247,8 +247,9 @@ static const char *no_proxy(void) {
 
 /* Loopback destinations never use a proxy. */
 static void set_proxy(struct http *h, const struct place *p) {
-    bool direct = fetch_is_loopback(p->host) || fetch_goes_direct(no_proxy(), p->host, p->port);
-    const char *proxy = direct ? "" : proxy_of(p->scheme);
+    bool direct =
+        fetch_is_loopback(p->host) || fetch_no_proxy_matches(no_proxy(), p->host, p->port);
+    const char *proxy = direct ? "" : proxy_from_environment(p->scheme);
     h->proxied = !str_empty(proxy);
     (void) curl_easy_setopt(h->curl, CURLOPT_PROXY, proxy);
     (void) curl_easy_setopt(h->curl, CURLOPT_NOPROXY, ""); /* NO_PROXY was applied above */
@@ -267,7 +268,7 @@ static void set_tls(struct http *h, const struct place *p) {
     (void) curl_easy_setopt(h->curl, CURLOPT_SSL_VERIFYHOST, check * 2);
     (void) curl_easy_setopt(h->curl, CURLOPT_SSLCERT, client ? FETCH_CERT_FILE : NULL);
     (void) curl_easy_setopt(h->curl, CURLOPT_SSLKEY, client ? FETCH_KEY_FILE : NULL);
-    fetch_guard_chains(h->curl, &h->err);
+    fetch_reject_costly_cert_chains(h->curl, &h->err);
 }
 
 static void set_timeouts(struct http *h) {
@@ -374,7 +375,7 @@ static void set_request(struct http *h, const char *url, const struct place *p) 
     if (c->method) set_body(h);
 }
 
-static void set_signer(struct http *h, const struct http_signer *s) {
+static void set_aws_sigv4_options(struct http *h, const struct http_signer *s) {
     char service[96];
     (void) snprintf(service, sizeof service, "aws:amz:%s:s3", s->region);
     (void) curl_easy_setopt(h->curl, CURLOPT_AWS_SIGV4, service);
@@ -485,8 +486,8 @@ static int translate_curl_error(const struct http *h, CURLcode code, const char 
     }
 }
 
-static int perform(struct http *h, const char *url, const struct place *p, bool login,
-                   struct err *err) {
+static int perform_one_request(struct http *h, const char *url, const struct place *p, bool login,
+                               struct err *err) {
     struct curl_slist *headers = NULL;
     struct fetch_response *a = h->answer;
     h->err = (struct err){0};
@@ -500,7 +501,7 @@ static int perform(struct http *h, const char *url, const struct place *p, bool 
     memcpy(a->host, p->shown, sizeof a->host);
     a->elsewhere = h->elsewhere;
     set_request(h, url, p);
-    if (login && h->call->signer) set_signer(h, h->call->signer);
+    if (login && h->call->signer) set_aws_sigv4_options(h, h->call->signer);
     int r = add_headers(h, login, &headers);
     h->barred = is_forbidden_via_proxy(h, p->host);
     CURLcode code = r < 0       ? CURLE_OUT_OF_MEMORY
@@ -526,10 +527,10 @@ static bool is_redirect(const struct fetch_response *a) {
 
 /* Advances URL and P to the redirect's target. Returns 1 if the origin changed, so that credentials
  * must no longer be sent. */
-static int redirect(struct http *h, char url[static HTTP_URL_MAX], struct place *p,
-                    struct err *err) {
+static int advance_to_redirect_target(struct http *h, char url[static HTTP_URL_MAX],
+                                      struct place *p, struct err *err) {
     struct place before = *p;
-    int r = http_follow(url, h->answer->location);
+    int r = http_resolve_location(url, h->answer->location);
     if (r == 0) r = parse_origin(url, p);
     if (r == -ENOMEM) return err_set(err, r, "cannot follow a redirect");
     if (r < 0 || !(str_eq(p->scheme, "https") || str_eq(p->scheme, "http")))
@@ -540,13 +541,13 @@ static int redirect(struct http *h, char url[static HTTP_URL_MAX], struct place 
     return !same_origin(&before, p);
 }
 
-static bool is_registry(const struct http *h, const struct place *p) {
+static bool is_registry_host(const struct http *h, const struct place *p) {
     size_t n = strlen(p->host);
     return strncasecmp(h->o->host, p->host, n) == 0 && (!h->o->host[n] || h->o->host[n] == ':');
 }
 
-int http_do(struct http *h, const struct http_call *c, struct fetch_response *ret,
-            struct err *err) {
+int http_request_with_redirects(struct http *h, const struct http_call *c,
+                                struct fetch_response *ret, struct err *err) {
     struct place p = {0};
     bool login = true;
     auto_free char *url = mem_alloc(HTTP_URL_MAX);
@@ -557,10 +558,10 @@ int http_do(struct http *h, const struct http_call *c, struct fetch_response *re
     h->call = c;
     h->answer = ret;
     for (int i = 0; i <= HTTP_REDIRECTS_MAX; i++) {
-        h->elsewhere = !is_registry(h, &p);
-        int r = perform(h, url, &p, login, err);
+        h->elsewhere = !is_registry_host(h, &p);
+        int r = perform_one_request(h, url, &p, login, err);
         if (r < 0 || c->stays || !is_redirect(ret)) return r;
-        r = redirect(h, url, &p, err);
+        r = advance_to_redirect_target(h, url, &p, err);
         if (r < 0) return r;
         login = login && r == 0;
         if (r && c->form) /* a refresh token */
@@ -593,7 +594,7 @@ void http_free(struct http *h) {
 char *http_escape(const char *s) {
     char *text = curl_easy_escape(NULL, s, 0);
     char *own = text ? mem_strdup(text) : NULL;
-    if (text) explicit_bzero(text, strlen(text)); /* it may be a token */
+    if (text) explicit_bzero(text, strlen(text)); /* the text may be a token */
     curl_free(text);
     return own;
 }

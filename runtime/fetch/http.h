@@ -39,8 +39,8 @@ static inline bool http_is_success(long status) {
 }
 
 /* Receives body data of a 200 or 206 response. A negative return value aborts with that code. */
-typedef int (*http_take)(void *ctx, const struct fetch_response *a, const char *data, size_t n,
-                         struct err *err);
+typedef int (*http_set_body_callback)(void *ctx, const struct fetch_response *a, const char *data,
+                                      size_t n, struct err *err);
 
 /* S3 SigV4 signing. Redirects treat it like credentials. */
 struct http_signer {
@@ -68,7 +68,7 @@ struct http_call {
     uint64_t from, to;            /* inclusive byte range; 0: everything */
     bool large;  /* no small_ms deadline; the first byte must arrive within wait_ms */
     bool padded; /* the server sends white space before the body for as long as it works */
-    http_take take;
+    http_set_body_callback take;
     void *ctx;
 };
 
@@ -87,11 +87,11 @@ must_use int http_new(const struct http_options *o, struct http **ret); /* O is 
 void http_free(struct http *h);                                         /* NULL allowed */
 
 /* RET is also filled for an incomplete response. */
-must_use int http_do(struct http *h, const struct http_call *c, struct fetch_response *ret,
-                     struct err *err);
+must_use int http_request_with_redirects(struct http *h, const struct http_call *c,
+                                         struct fetch_response *ret, struct err *err);
 
 /* Resolves LOCATION relative to URL, in place. */
-must_use int http_follow(char url[static HTTP_URL_MAX], const char *location);
+must_use int http_resolve_location(char url[static HTTP_URL_MAX], const char *location);
 /* Tests the host that curl would connect to, ignoring userinfo. */
 bool http_is_loopback(const char *url);
 /* The same scheme, host and port? */

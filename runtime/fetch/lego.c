@@ -55,7 +55,7 @@ static int drop_privileges(struct err *err) {
     return 0;
 }
 
-/* The record's value depends on the account key. lego 4.9 does not read PKCS #8. */
+/* The DNS record's value depends on the account key. lego 4.9 does not read PKCS #8. */
 static int write_account_key(const char *pem, const char *dir) {
     char path[128];
     (void) snprintf(path, sizeof path, "%s/" LEGO_KEY, dir);
@@ -159,13 +159,13 @@ static int import_account(const struct lego *l, const char *pem, struct lego_end
     if (!r) r = fd_replace_file(AT_FDCWD, "input.txt", "Y\n", 2, 0600);
     auto_fd int pidfd = r < 0 ? r : spawn_lego(l, argv, "input.txt");
     if (pidfd < 0) return pidfd;
-    while (lego_endpoint_serve(endpoint, pidfd)) {
+    while (lego_endpoint_serve_one_request(endpoint, pidfd)) {
     }
     return wait(&status) > 0 && status == 0 ? 0 : -ECHILD;
 }
 
 /* Returns a pidfd. lego 4 takes the options before the command, and lego 5 after it. */
-static int start_order(const struct lego *l, const struct acme_order *order, const char *url) {
+static int spawn_lego_order(const struct lego *l, const struct acme_order *order, const char *url) {
     const char *const options[] = {"--server",  url,          "--accept-tos",
                                    "--email",   LEGO_ACCOUNT, "--domains",
                                    order->host, "--dns",      order->dns.provider};
@@ -192,7 +192,8 @@ static void redact_credentials(char *text, const struct strv *credentials) {
     }
 }
 
-static void explain_exit(const struct strv *credentials, char ret[static ACME_REFUSAL_MAX]) {
+static void format_error_from_log(const struct strv *credentials,
+                                  char ret[static ACME_REFUSAL_MAX]) {
     auto_free char *log = NULL;
     const char *reason = "it printed no error", *hint = "";
     size_t n;
@@ -210,8 +211,8 @@ static void explain_exit(const struct strv *credentials, char ret[static ACME_RE
 }
 
 /* Returns lego's pidfd. -ECHILD: lego has failed, and its log has the reason. */
-static int launch(const struct acme_order *order, const struct strv *credentials,
-                  struct lego_endpoint *endpoint, struct err *err) {
+static int set_up_and_start_lego(const struct acme_order *order, const struct strv *credentials,
+                                 struct lego_endpoint *endpoint, struct err *err) {
     struct lego l = {0};
     int r = drop_privileges(err);
     if (r < 0) return r;
@@ -222,12 +223,12 @@ static int launch(const struct acme_order *order, const struct strv *credentials
     if (r < 0) return r;
     r = build_environment(order->dns.provider, credentials, &l.env);
     if (!r) r = import_account(&l, order->account_key, endpoint);
-    if (!r) r = start_order(&l, order, endpoint->url);
+    if (!r) r = spawn_lego_order(&l, order, endpoint->url);
     strv_fini(&l.env);
     return r < 0 ? err_set(err, r, "cannot start lego") : r;
 }
 
-_Noreturn static void run_solver(const struct acme_order *order, int client) {
+_Noreturn static void run_dns_challenge_solver(const struct acme_order *order, int client) {
     char token[ACME_TOKEN_MAX] = "", error[ACME_REFUSAL_MAX] = "";
     struct lego_endpoint endpoint = {.host = order->host, .token = token, .validated = client};
     struct strv credentials = {0};
@@ -236,20 +237,20 @@ _Noreturn static void run_solver(const struct acme_order *order, int client) {
         !acme_is_token(token) || split_credentials(order->dns.credentials, &credentials) < 0)
         _exit(1);
     (void) signal(SIGPIPE, SIG_IGN);
-    int lego = launch(order, &credentials, &endpoint, &err);
-    while (lego >= 0 && !endpoint.published && lego_endpoint_serve(&endpoint, lego)) {
+    int lego = set_up_and_start_lego(order, &credentials, &endpoint, &err);
+    while (lego >= 0 && !endpoint.published && lego_endpoint_serve_one_request(&endpoint, lego)) {
     }
     if (lego < 0 && lego != -ECHILD)
         (void) snprintf(error, sizeof error, "%s", err.text);
     else if (!endpoint.published)
-        explain_exit(&credentials, error);
+        format_error_from_log(&credentials, error);
     (void) send(client, error, sizeof error, MSG_NOSIGNAL);
-    while (endpoint.published && lego_endpoint_serve(&endpoint, lego)) {
+    while (endpoint.published && lego_endpoint_serve_one_request(&endpoint, lego)) {
     }
     _exit(0);
 }
 
-int lego_start(const struct acme_order *order, struct err *err) {
+int lego_fork_dns_solver(const struct acme_order *order, struct err *err) {
     int pair[2];
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0)
         return err_set(err, -errno, "cannot start the DNS solver");
@@ -258,10 +259,10 @@ int lego_start(const struct acme_order *order, struct err *err) {
     if (pid) return pid < 0 ? err_set(err, -errno, "cannot start the DNS solver") : steal_fd(&ours);
     fd_close(&ours);
     (void) close(HELPER_CONTROL);
-    run_solver(order, theirs);
+    run_dns_challenge_solver(order, theirs);
 }
 
-bool lego_publish(int solver, const char *token, char error[static ACME_REFUSAL_MAX]) {
+bool lego_publish_dns_record(int solver, const char *token, char error[static ACME_REFUSAL_MAX]) {
     if (send(solver, token, strlen(token), MSG_NOSIGNAL) < 0 ||
         poll(&(struct pollfd){.fd = solver, .events = POLLIN}, 1, ACME_PROPAGATION_MS) <= 0 ||
         recv(solver, error, ACME_REFUSAL_MAX, 0) != ACME_REFUSAL_MAX)
@@ -270,7 +271,7 @@ bool lego_publish(int solver, const char *token, char error[static ACME_REFUSAL_
     return !*error;
 }
 
-void lego_remove(int solver) {
+void lego_remove_dns_record(int solver) {
     (void) shutdown(solver, SHUT_WR);
     (void) poll(&(struct pollfd){.fd = solver, .events = POLLIN}, 1, LEGO_REMOVE_MS);
 }

@@ -13,10 +13,10 @@
 #include "proto/ipc/acme.h"
 
 /* Forks the solver, and returns its socket. Call as root, before any thread or sandbox exists. */
-must_use int lego_start(const struct acme_order *order, struct err *err);
+must_use int lego_fork_dns_solver(const struct acme_order *order, struct err *err);
 /* Returns true once the zone's name servers have the record for TOKEN. Call at most once. */
-bool lego_publish(int solver, const char *token, char error[static ACME_REFUSAL_MAX]);
+bool lego_publish_dns_record(int solver, const char *token, char error[static ACME_REFUSAL_MAX]);
 /* Has lego remove the record. A failure is ignored, as a stale record authorizes nothing. */
-void lego_remove(int solver);
+void lego_remove_dns_record(int solver);
 
 #endif

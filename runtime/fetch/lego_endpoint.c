@@ -54,7 +54,8 @@ static void write_authorization(const struct lego_endpoint *e, struct buf *out) 
                e->host + (wildcard ? 2 : 0), e->url, e->token);
 }
 
-static void write_resource(struct lego_endpoint *e, const char *request, struct buf *out) {
+static void write_mock_acme_response(struct lego_endpoint *e, const char *request,
+                                     struct buf *out) {
     if (str_starts(request, "GET / ")) {
         buf_printf(out,
                    "{\"newNonce\":\"%s/nonce\",\"newAccount\":\"%s/account\","
@@ -81,7 +82,7 @@ static void respond_to_lego(struct lego_endpoint *e, SSL *tls) {
     struct buf body;
     if (SSL_accept(tls) != 1 || SSL_read(tls, text, sizeof text - 1) <= 0) return;
     buf_init(&body, sizeof text / 2);
-    write_resource(e, text, &body);
+    write_mock_acme_response(e, text, &body);
     int n = snprintf(text, sizeof text,
                      "HTTP/1.1 200 OK\r\nConnection: close\r\nReplay-Nonce: none\r\n"
                      "Location: %s/account\r\nLink: <%s/authorization>;rel=\"up\"\r\n"
@@ -93,7 +94,7 @@ static void respond_to_lego(struct lego_endpoint *e, SSL *tls) {
     } /* unread data would reset the connection */
 }
 
-bool lego_endpoint_serve(struct lego_endpoint *e, int lego) {
+bool lego_endpoint_serve_one_request(struct lego_endpoint *e, int lego) {
     struct pollfd fds[] = {{.fd = lego, .events = POLLIN}, {.fd = e->listener, .events = POLLIN}};
     const struct timeval timeout = {.tv_sec = ENDPOINT_IO_S};
     if (poll(fds, 2, -1) < 0 || fds[0].revents) return false;

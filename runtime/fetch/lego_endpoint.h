@@ -26,6 +26,6 @@ struct lego_endpoint {
 
 must_use int lego_endpoint_open(struct lego_endpoint *e, struct err *err);
 /* Waits for one request and responds to it. Returns false once the pidfd LEGO reports an exit. */
-bool lego_endpoint_serve(struct lego_endpoint *e, int lego);
+bool lego_endpoint_serve_one_request(struct lego_endpoint *e, int lego);
 
 #endif

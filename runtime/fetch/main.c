@@ -36,7 +36,7 @@ struct hosts {
 
 static int populate_root(void *ctx, int root, struct err *err) {
     const struct hosts *h = ctx;
-    return fetch_populate_root(root, h->e, h->n, h->trust, err);
+    return fetch_copy_dns_and_tls_files(root, h->e, h->n, h->trust, err);
 }
 
 static int confine(const struct fetch_endpoint *e, size_t n, struct fetch_trust *ret,
@@ -87,11 +87,11 @@ static int serve_acme(void) {
     struct fetch_trust trust;
     struct err err = {0};
     if (recv(HELPER_CONTROL, &order, sizeof order, 0) != sizeof order) return 2;
-    int solver = *order.dns.provider ? lego_start(&order, &err) : HELPER_CONTROL;
+    int solver = *order.dns.provider ? lego_fork_dns_solver(&order, &err) : HELPER_CONTROL;
     explicit_bzero(order.dns.credentials, sizeof order.dns.credentials);
     int r = solver < 0 ? solver : confine(NULL, 0, &trust, &err);
     if (r == 0)
-        acme_get(&order, solver, &result);
+        acme_get_cert_or_renewal_info(&order, solver, &result);
     else
         (void) snprintf(result.refusal, sizeof result.refusal, "%s", err.text);
     _exit(send(HELPER_CONTROL, &result, sizeof result, MSG_NOSIGNAL) < 0);
@@ -121,7 +121,7 @@ int main(int argc, char *argv[]) {
         return helper_send(HELPER_CONTROL, &a, sizeof a, -1) < 0;
     }
     if (image.mode == FETCH_BUCKET)
-        bucket_serve(HELPER_CONTROL, &registry);
+        bucket_serve_multipart_upload(HELPER_CONTROL, &registry);
     else
         fetch_serve(HELPER_CONTROL, &registry, manifest, true);
     _exit(0); /* also ends the transfer threads */

@@ -12,13 +12,13 @@
 #include "runtime/image/limits.h"
 #include "runtime/image/platform.h"
 
-/* One header line, because some servers read only the first. */
+/* A single Accept header, because some servers read only the first. */
 static const char accepted[] = IMAGE_TYPE_INDEX
     ", " IMAGE_TYPE_MANIFEST ", application/vnd.docker.distribution.manifest.list.v2+json"
     ", application/vnd.docker.distribution.manifest.v2+json";
 
-static int on_document(void *ctx, const struct fetch_response *a, const char *data, size_t n,
-                       struct err *err) {
+static int append_manifest_bytes(void *ctx, const struct fetch_response *a, const char *data,
+                                 size_t n, struct err *err) {
     if (buf_add(ctx, data, n) == 0) return 0;
     return err_say(err, -EFBIG, "%s returned a manifest of more than %d MiB", a->host,
                    IMAGE_JSON_MAX >> 20);
@@ -29,7 +29,7 @@ static bool digest_is_unchanged(struct registry_conn *l, const char *what) {
     const char *known = l->registry->image->known;
     struct http_call call = {.accept = accepted, .head = true};
     struct err err;
-    if (!*known || registry_request(l, what, &call, &err) < 0) return false;
+    if (!*known || registry_request_with_fallback(l, what, &call, &err) < 0) return false;
     return str_starts(l->answer.digest, "sha256:") && str_eq(l->answer.digest + 7, known);
 }
 
@@ -53,10 +53,10 @@ static int fetch_document(struct registry_conn *l, const char *what, const char 
     int r;
     l->tries = 0;
     do {
-        struct http_call call = {.accept = accepted, .take = on_document, .ctx = text};
+        struct http_call call = {.accept = accepted, .take = append_manifest_bytes, .ctx = text};
         buf_reset(text);
-        r = registry_request(l, what, &call, err);
-    } while (r < 0 && registry_retry(l, r, err) == 0);
+        r = registry_request_with_fallback(l, what, &call, err);
+    } while (r < 0 && registry_wait_before_retry(l, r, err) == 0);
     return r < 0 ? r : verify_document(l, text, want, ret_hex, err);
 }
 
@@ -69,18 +69,18 @@ static int choose_platform(const struct fetch_image *i, const struct buf *text,
     if (r == 0) r = image__index_parse(buf_str(text), text->len, "image index", &doc, err);
     if (r < 0) return r;
     const struct image_descriptor *best = image__platform_choose(&doc, &p);
-    image__platform_list(&doc, available, sizeof available);
+    image__platform_format_list(&doc, available, sizeof available);
     if (best) {
         *ret = *best;
         ret->name = NULL;
     } else
-        r = image__platform_refuse(&p, available, -ENOEXEC, err);
+        r = image__platform_mismatch_error(&p, available, -ENOEXEC, err);
     image__index_doc_fini(&doc);
     return r;
 }
 
-static int write_document(int fd, const struct buf *text, struct fetch_reply *ret, size_t i,
-                          struct err *err) {
+static int write_document_and_record_size(int fd, const struct buf *text, struct fetch_reply *ret,
+                                          size_t i, struct err *err) {
     int r = fd_write_all(fd, buf_str(text), text->len);
     if (r < 0) return err_set(err, r, "cannot write a manifest");
     ret->sizes[i] = text->len;
@@ -88,13 +88,13 @@ static int write_document(int fd, const struct buf *text, struct fetch_reply *re
 }
 
 /* Follows indexes, which can be nested, down to the manifest. */
-static int resolve_indexes(struct registry_conn *l, int fd, struct buf *text,
-                           struct fetch_reply *ret, struct err *err) {
+static int follow_indexes_to_manifest(struct registry_conn *l, int fd, struct buf *text,
+                                      struct fetch_reply *ret, struct err *err) {
     for (size_t i = 0; i < FETCH_DOCUMENTS_MAX; i++) {
         enum image_media media;
         struct image_descriptor d = {0};
         char what[96], hex[IMAGE_HEX_MAX];
-        int r = write_document(fd, text, ret, i, err);
+        int r = write_document_and_record_size(fd, text, ret, i, err);
         if (r == 0 && l->registry->image->foreign) /* apply the agent's limit before parsing */
             r = image__json_admit(buf_str(text), text->len, "index or manifest", err);
         if (r == 0) r = image__document_kind(buf_str(text), text->len, "manifest", &media, err);
@@ -120,7 +120,7 @@ static int resolve_manifest(struct registry_conn *l, int fd, struct buf *text,
                     *i->hex ? i->hex : i->tag);
     if (digest_is_unchanged(l, what)) return 0;
     int r = fetch_document(l, what, i->hex, text, hex, err);
-    if (r == 0) r = resolve_indexes(l, fd, text, ret, err);
+    if (r == 0) r = follow_indexes_to_manifest(l, fd, text, ret, err);
     if (r == 0) r = image__manifest_parse(buf_str(text), text->len, "manifest", &m, err);
     image__manifest_fini(&m);
     return r;

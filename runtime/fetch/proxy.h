@@ -8,6 +8,6 @@
 #include <stdbool.h>
 
 /* LIST is separated by commas or spaces, and may be NULL. An IPv6 HOST is in brackets. */
-bool fetch_goes_direct(const char *list, const char *host, const char *port);
+bool fetch_no_proxy_matches(const char *list, const char *host, const char *port);
 
 #endif

@@ -33,22 +33,23 @@ static void on_sent(void *ctx, uint64_t bytes) {
 
 static int response_error(const struct push *p, struct err *err) {
     const struct fetch_login *l = &p->line->registry->image->login;
-    return registry_error_push(&p->line->answer, p->line->registry->image,
+    return registry_push_error(&p->line->answer, p->line->registry->image,
                                *l->user || *l->token ? CAUSE_LOGIN : CAUSE_NO_LOGIN, err);
 }
 
 /* Each response may change the upload URL. Without a Location header it stays the same. */
-static int follow_location(struct push *p, struct err *err) {
+static int update_upload_url(struct push *p, struct err *err) {
     const char *to = p->line->answer.location;
-    int r = *to ? http_follow(p->url, to) : 0;
+    int r = *to ? http_resolve_location(p->url, to) : 0;
     return r < 0 ? err_say(err, r, "%s returned an invalid upload location", p->line->answer.host)
                  : 0;
 }
 
 /* Accepts any 2xx. The specification prescribes a status for each step, but registries deviate:
  * Amazon's returns 201 for data that is not committed yet. */
-static int send_step(struct push *p, const char *url, struct http_call *call, struct err *err) {
-    int r = registry_send(p->line, url, call, err);
+static int send_and_require_2xx(struct push *p, const char *url, struct http_call *call,
+                                struct err *err) {
+    int r = registry_send_to_current_endpoint(p->line, url, call, err);
     if (r < 0) return r;
     return http_is_success(p->line->answer.status) ? 0 : response_error(p, err);
 }
@@ -60,11 +61,11 @@ static int start_upload(struct push *p, const char *query, struct err *err) {
     if ((size_t) snprintf(p->url, sizeof p->url, "%s/v2/%s/blobs/uploads/%s", base,
                           r->image->repository, query) >= sizeof p->url)
         return err_say(err, -EINVAL, "the image's name is too long");
-    int e = send_step(p, p->url, &post, err);
+    int e = send_and_require_2xx(p, p->url, &post, err);
     if (e < 0 || (*query && p->line->answer.status == 201)) return e;
     if (!*p->line->answer.location)
         return err_say(err, -EBADMSG, "%s returned no upload location", p->line->answer.host);
-    return follow_location(p, err);
+    return update_upload_url(p, err);
 }
 
 /* 201 means that the blob was mounted. A registry that declines either starts an upload instead, or
@@ -89,8 +90,8 @@ static int upload_data(struct push *p, struct err *err) {
                               .large = true,
                               .sent = on_sent,
                               .ctx = p};
-    int r = send_step(p, p->url, &patch, err);
-    return r < 0 ? r : follow_location(p, err);
+    int r = send_and_require_2xx(p, p->url, &patch, err);
+    return r < 0 ? r : update_upload_url(p, err);
 }
 
 /* This can be slow, because a registry may copy the whole blob to its storage now. */
@@ -98,14 +99,15 @@ static int commit_upload(struct push *p, struct err *err) {
     struct http_call put = {.method = "PUT", .large = true};
     auto_free char *url = mem_printf("%s%cdigest=sha256%%3A%s", p->url,
                                      strchr(p->url, '?') ? '&' : '?', p->blob->hex);
-    return url ? send_step(p, url, &put, err) : err_set(err, -ENOMEM, "cannot push a layer");
+    return url ? send_and_require_2xx(p, url, &put, err)
+               : err_set(err, -ENOMEM, "cannot push a layer");
 }
 
 static int push_layer(struct push *p, bool *ret_was_there, struct err *err) {
     struct http_call probe = {.head = true};
     char what[96];
     snprintf(what, sizeof what, "blobs/sha256:%s", p->blob->hex);
-    int r = registry_send(p->line, what, &probe, err);
+    int r = registry_send_to_current_endpoint(p->line, what, &probe, err);
     *ret_was_there = r == 0 && p->line->answer.status == 200;
     if (r < 0 || *ret_was_there) return r;
     r = mount_or_start_upload(p, ret_was_there, err);
@@ -119,12 +121,12 @@ static int put_manifest(struct push *p, struct http_call *put, struct err *err) 
     snprintf(what, sizeof what, "manifests/%s%s", p->blob->below ? "sha256:" : "",
              p->blob->below ? p->blob->hex : p->line->registry->image->tag);
     put->method = "PUT";
-    return send_step(p, what, put, err);
+    return send_and_require_2xx(p, what, put, err);
 }
 
 /* Old registries accept only Docker media types. A manifest inside an index cannot be converted,
  * because its digest must not change. */
-static bool refuses_oci(const struct push *p) {
+static bool registry_rejected_oci_manifest(const struct push *p) {
     static const char *const words[] = {"MANIFEST_INVALID", "TAG_INVALID", "UNSUPPORTED"};
     const struct fetch_response *a = &p->line->answer;
     bool refuses = a->status == 415;
@@ -151,10 +153,10 @@ static int push_as_docker(struct push *p, struct err *err) {
 static int push_manifest(struct push *p, struct err *err) {
     struct http_call put = {.type = p->blob->type, .body = p->fd, .size = p->blob->size};
     int r = put_manifest(p, &put, err);
-    if (r == 0 || !refuses_oci(p) || p->blob->size > IMAGE_JSON_MAX) return r;
+    if (r == 0 || !registry_rejected_oci_manifest(p) || p->blob->size > IMAGE_JSON_MAX) return r;
     struct err why = {0};
     int again = push_as_docker(p, &why);
-    if (again == -ENOTSUP) return r; /* there is no Docker equivalent */
+    if (again == -ENOTSUP) return r; /* the manifest has no Docker equivalent */
     if (err) *err = why;
     return again;
 }
@@ -167,6 +169,6 @@ int push_blob(struct registry_conn *l, struct fetch_blob *b, int fd,
     *p = (struct push){.line = l, .blob = b, .fd = fd, .say = say, .ctx = ctx};
     for (;;) {
         int r = *b->type ? push_manifest(p, err) : push_layer(p, ret_was_there, err);
-        if (r == 0 || registry_retry(l, r, err) < 0) return r;
+        if (r == 0 || registry_wait_before_retry(l, r, err) < 0) return r;
     }
 }

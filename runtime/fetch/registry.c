@@ -46,11 +46,11 @@ void registry_conn_fini(struct registry_conn *l) {
 
 /* --- one endpoint ---------------------------------------------------------------------------- */
 
-static bool has_content(const struct fetch_response *a) {
+static bool status_is_200_or_206(const struct fetch_response *a) {
     return a->status == 200 || a->status == 206;
 }
 
-static enum cause_login login_of(const struct registry *r, size_t i) {
+static enum cause_login credential_state(const struct registry *r, size_t i) {
     const struct fetch_login *l = r->auth[i].login;
     if (!l || (!*l->user && !*l->token)) return CAUSE_NO_LOGIN;
     return r->auth[i].login_refused ? CAUSE_LOGIN_REFUSED : CAUSE_LOGIN;
@@ -58,11 +58,12 @@ static enum cause_login login_of(const struct registry *r, size_t i) {
 
 /* Records that the endpoint works. An error from a mirror does not count, nor the 400 with which a
  * TLS port rejects plain HTTP. */
-static void record_contact(struct registry *r, size_t i, const struct fetch_response *a) {
+static void record_endpoint_responded(struct registry *r, size_t i,
+                                      const struct fetch_response *a) {
     const struct fetch_endpoint *e = &r->endpoints[i];
     bool expects_tls =
         a->status == 400 && !strstr(a->type, "json") && str_starts(e->url, "http://");
-    if (a->status && !a->elsewhere && !expects_tls && (!e->mirror || has_content(a)))
+    if (a->status && !a->elsewhere && !expects_tls && (!e->mirror || status_is_200_or_206(a)))
         atomic_store(&r->spoke[i], true);
 }
 
@@ -72,14 +73,14 @@ static int request_with_auth(struct registry_conn *l, size_t at, struct http_cal
     for (int i = 0;; i++) {
         char *value = NULL;
         unsigned number = 0;
-        int r = auth_value(auth, &value, &number);
+        int r = auth_copy_header_value(auth, &value, &number);
         if (r < 0) return err_set(err, r, "cannot send a registry request");
         call->authorization = value;
-        r = http_do(l->http, call, &l->answer, err);
+        r = http_request_with_redirects(l->http, call, &l->answer, err);
         call->authorization = NULL;
         if (value) explicit_bzero(value, strlen(value));
         mem_free(value);
-        record_contact(l->registry, at, &l->answer);
+        record_endpoint_responded(l->registry, at, &l->answer);
         /* Ignore challenges from redirect targets: they must not choose where credentials go. */
         if (r < 0 || l->answer.status != 401 || l->answer.elsewhere || i == LOGINS_MAX) return r;
         auto_free struct fetch_response *refusal = mem_dup(&l->answer, sizeof l->answer);
@@ -113,10 +114,10 @@ static int request_endpoint(struct registry_conn *l, size_t i, const char *what,
     *err = (struct err){0};
     int code = request_with_auth(l, i, call, err);
     call->url = NULL;
-    if (code < 0 || has_content(&l->answer)) return code;
+    if (code < 0 || status_is_200_or_206(&l->answer)) return code;
     return r->image->mode == FETCH_PULL
-               ? registry_error(&l->answer, r->image, login_of(r, i), err)
-               : registry_error_push(&l->answer, r->image, login_of(r, i), err);
+               ? registry_error(&l->answer, r->image, credential_state(r, i), err)
+               : registry_push_error(&l->answer, r->image, credential_state(r, i), err);
 }
 
 /* --- fallback and retries -------------------------------------------------------------------- */
@@ -132,12 +133,12 @@ static bool should_fall_back(const struct registry *r, size_t i, int code,
                              const struct fetch_response *a) {
     if (i + 1 >= r->n || code == -ENOMEM) return false;
     /* After a 200 or 206, data may have been consumed. */
-    if (r->endpoints[i].mirror) return !has_content(a);
+    if (r->endpoints[i].mirror) return !status_is_200_or_206(a);
     return got_no_response(code, a) && !atomic_load(&r->spoke[i]);
 }
 
-int registry_request(struct registry_conn *l, const char *what, struct http_call *call,
-                     struct err *err) {
+int registry_request_with_fallback(struct registry_conn *l, const char *what,
+                                   struct http_call *call, struct err *err) {
     struct registry *r = l->registry;
     struct err own, over_tls = {0};
     if (!err) err = &own;
@@ -155,21 +156,21 @@ int registry_request(struct registry_conn *l, const char *what, struct http_call
     }
 }
 
-static bool has_responded(const struct registry *r) {
+static bool any_endpoint_responded(const struct registry *r) {
     for (size_t i = 0; i < r->n; i++)
         if (atomic_load(&r->spoke[i])) return true;
     return false;
 }
 
-int registry_retry(struct registry_conn *l, int code, const struct err *err) {
+int registry_wait_before_retry(struct registry_conn *l, int code, const struct err *err) {
     struct registry *r = l->registry;
     bool refused = l->answer.status >= 400;
     /* Blob URLs expire after minutes, so an error from a redirect target is retried to get a new
      * one. */
     long status = refused && l->answer.elsewhere ? 500 : l->answer.status;
-    if (code == -ECONNREFUSED && !has_responded(r)) return code;
-    int64_t pause = fetch_pause_ms(&r->patience, ++l->tries, refused ? 0 : code, status,
-                                   l->answer.retry_after_s);
+    if (code == -ECONNREFUSED && !any_endpoint_responded(r)) return code;
+    int64_t pause = fetch_retry_delay_ms(&r->patience, ++l->tries, refused ? 0 : code, status,
+                                         l->answer.retry_after_s);
     if (pause < 0) return code;
     if (r->waiting) r->waiting(r->ctx, err->text);
     (void) poll(NULL, 0, (int) pause);
@@ -179,8 +180,8 @@ int registry_retry(struct registry_conn *l, int code, const struct err *err) {
 
 /* --- writing --------------------------------------------------------------------------------- */
 
-static int send_to(struct registry_conn *l, size_t i, const char *url, struct http_call *call,
-                   struct err *err) {
+static int send_to_absolute_url(struct registry_conn *l, size_t i, const char *url,
+                                struct http_call *call, struct err *err) {
     struct registry *r = l->registry;
     const struct fetch_endpoint *e = &r->endpoints[i];
     bool own = http_same_origin(url, e->url);
@@ -188,7 +189,8 @@ static int send_to(struct registry_conn *l, size_t i, const char *url, struct ht
     call->url = url;
     *err = (struct err){0};
     /* An upload URL at another origin is presigned, and gets no credentials. */
-    int code = own ? request_with_auth(l, i, call, err) : http_do(l->http, call, &l->answer, err);
+    int code = own ? request_with_auth(l, i, call, err)
+                   : http_request_with_redirects(l->http, call, &l->answer, err);
     call->url = NULL;
     return code;
 }
@@ -199,27 +201,27 @@ int registry_ping(struct registry_conn *l, struct err *err) {
     l->tries = 0;
     do {
         struct http_call call = {0};
-        code = registry_request(l, NULL, &call, err);
+        code = registry_request_with_fallback(l, NULL, &call, err);
         for (size_t i = 0; i < r->n; i++)
             if (r->auth[i].login_refused)
                 return err_say(err, -EACCES,
                                "%s rejected the credentials: user or password is wrong",
                                r->image->registry);
-        if (code == 0 || !has_responded(r))
+        if (code == 0 || !any_endpoint_responded(r))
             /* Fail fast if nothing responds: the user is waiting, and may have mistyped the
              * host. */
             return code;
-    } while (registry_retry(l, code, err) == 0);
+    } while (registry_wait_before_retry(l, code, err) == 0);
     return code;
 }
 
-int registry_send(struct registry_conn *l, const char *url, struct http_call *call,
-                  struct err *err) {
+int registry_send_to_current_endpoint(struct registry_conn *l, const char *url,
+                                      struct http_call *call, struct err *err) {
     struct registry *r = l->registry;
     size_t i = atomic_load(&r->at);
-    if (strstr(url, "://")) return send_to(l, i, url, call, err);
+    if (strstr(url, "://")) return send_to_absolute_url(l, i, url, call, err);
     auto_free char *full =
         mem_printf("%s/v2/%s/%s", r->endpoints[i].url, r->image->repository, url);
-    return full ? send_to(l, i, full, call, err)
+    return full ? send_to_absolute_url(l, i, full, call, err)
                 : err_set(err, -ENOMEM, "cannot send a registry request");
 }

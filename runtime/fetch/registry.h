@@ -43,17 +43,17 @@ must_use int registry_conn_init(struct registry_conn *l, struct registry *r);
 void registry_conn_fini(struct registry_conn *l);
 
 /* GET or HEAD /v2/REPOSITORY/WHAT; sets the url and authorization of CALL. Returns 0 for status 200 or 206. After an
- * error, registry_retry decides whether to retry. */
-must_use int registry_request(struct registry_conn *l, const char *what, struct http_call *call,
-                              struct err *err);
+ * error, registry_wait_before_retry decides whether to retry. */
+must_use int registry_request_with_fallback(struct registry_conn *l, const char *what,
+                                            struct http_call *call, struct err *err);
 
 /* Finds the endpoint for pushes and verifies the credentials. */
 must_use int registry_ping(struct registry_conn *l, struct err *err);
 /* Sends CALL to URL, absolute or relative to that endpoint's /v2/REPOSITORY/. Returns 0 for any HTTP status. */
-must_use int registry_send(struct registry_conn *l, const char *url, struct http_call *call,
-                           struct err *err);
+must_use int registry_send_to_current_endpoint(struct registry_conn *l, const char *url,
+                                               struct http_call *call, struct err *err);
 
 /* Given the last failure, sleeps and returns 0 if the caller should retry; otherwise returns CODE. */
-must_use int registry_retry(struct registry_conn *l, int code, const struct err *err);
+must_use int registry_wait_before_retry(struct registry_conn *l, int code, const struct err *err);
 
 #endif

@@ -91,7 +91,7 @@ int registry_error(const struct fetch_response *a, const struct fetch_image *i,
     return err_say(err, -EIO, "%s returned HTTP %ld%s", a->host, a->status, why);
 }
 
-int registry_error_push(const struct fetch_response *a, const struct fetch_image *i,
+int registry_push_error(const struct fetch_response *a, const struct fetch_image *i,
                         enum cause_login login, struct err *err) {
     char why[MESSAGE_MAX];
     bool refused = a->status == 401 || (a->status == 403 && !str_starts(a->type, "text/html"));

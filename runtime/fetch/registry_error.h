@@ -14,7 +14,7 @@ int registry_error(const struct fetch_response *a, const struct fetch_image *i,
                    enum cause_login login, struct err *err);
 
 /* The same for a push. */
-int registry_error_push(const struct fetch_response *a, const struct fetch_image *i,
+int registry_push_error(const struct fetch_response *a, const struct fetch_image *i,
                         enum cause_login login, struct err *err);
 
 #endif

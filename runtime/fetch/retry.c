@@ -20,8 +20,8 @@ static bool is_transient(int code, long status) {
     return code == -ETIMEDOUT || code == -ECONNRESET || code == -ECONNREFUSED;
 }
 
-int64_t fetch_pause_ms(const struct fetch_retry *p, unsigned tries, int code, long status,
-                       int64_t retry_after_s) {
+int64_t fetch_retry_delay_ms(const struct fetch_retry *p, unsigned tries, int code, long status,
+                             int64_t retry_after_s) {
     if (!is_transient(code, status) || tries >= p->tries) return -1;
     if (retry_after_s > p->wait_ms / 1000) return -1;
     if (retry_after_s > 0) return retry_after_s * 1000;

@@ -19,7 +19,7 @@ extern const struct fetch_retry fetch_retry_default;
 
 /* Returns the delay after TRIES consecutive failures, the last with CODE (negative errno) or HTTP STATUS, or -1 to
  * give up. RETRY_AFTER_S is 0 if not given. */
-int64_t fetch_pause_ms(const struct fetch_retry *p, unsigned tries, int code, long status,
-                       int64_t retry_after_s);
+int64_t fetch_retry_delay_ms(const struct fetch_retry *p, unsigned tries, int code, long status,
+                             int64_t retry_after_s);
 
 #endif

@@ -40,7 +40,7 @@ static void send_failure(const struct server *s, const char *hex, int code, cons
     send_reply(s, &a);
 }
 
-static void on_waiting(void *ctx, const char *why) {
+static void report_retry_wait(void *ctx, const char *why) {
     struct fetch_reply a = {.kind = FETCH_WAITING};
     (void) snprintf(a.err.text, sizeof a.err.text, "%s", why);
     send_reply(ctx, &a);
@@ -48,7 +48,7 @@ static void on_waiting(void *ctx, const char *why) {
 
 /* --- blobs ----------------------------------------------------------------------------------- */
 
-static void on_bytes(void *ctx, uint64_t bytes) {
+static void report_transfer_progress(void *ctx, uint64_t bytes) {
     const struct job *j = ctx;
     struct fetch_reply a = {.kind = FETCH_BYTES, .bytes = bytes};
     memcpy(a.hex, j->blob.hex, sizeof a.hex);
@@ -73,8 +73,9 @@ static void *transfer_thread(void *ctx) {
     if (r < 0) (void) err_set(&err, r, "cannot transfer a layer");
     bool push = j->server->registry->image->mode == FETCH_PUSH, was_there = false;
     if (r == 0)
-        r = push ? push_blob(&j->line, &j->blob, j->fd, on_bytes, j, &was_there, &err)
-                 : fetch_blob(&j->line, &j->blob, j->fd, on_bytes, j, &err);
+        r = push ? push_blob(&j->line, &j->blob, j->fd, report_transfer_progress, j, &was_there,
+                             &err)
+                 : fetch_blob(&j->line, &j->blob, j->fd, report_transfer_progress, j, &err);
     if (r < 0)
         send_failure(j->server, j->blob.hex, r, &err);
     else {
@@ -86,7 +87,7 @@ static void *transfer_thread(void *ctx) {
     return NULL;
 }
 
-static int start_transfer(struct server *s, const struct fetch_blob *b, int fd) {
+static int start_registry_transfer(struct server *s, const struct fetch_blob *b, int fd) {
     pthread_t thread;
     struct job *j = mem_zalloc(sizeof *j);
     if (!j) return -ENOMEM;
@@ -107,7 +108,7 @@ static void serve_blob_requests(struct server *s) {
     struct err err = {0};
     int fd;
     while (helper_recv(s->control, &b, sizeof b, &fd) > 0) {
-        int r = fd < 0 ? -EPROTO : start_transfer(s, &b, fd);
+        int r = fd < 0 ? -EPROTO : start_registry_transfer(s, &b, fd);
         if (r < 0) send_failure(s, b.hex, r, (err_set(&err, r, "cannot transfer a layer"), &err));
     }
 }
@@ -122,8 +123,8 @@ static void wait_for_threads(struct server *s) {
 
 /* --- the manifest ---------------------------------------------------------------------------- */
 
-static int resolve_or_ping(struct server *s, int manifest, struct fetch_reply *ret,
-                           struct err *err) {
+static int fetch_manifest_or_ping(struct server *s, int manifest, struct fetch_reply *ret,
+                                  struct err *err) {
     auto_free struct registry_conn *l = mem_zalloc(sizeof *l);
     int r = l ? registry_conn_init(l, s->registry) : -ENOMEM;
     if (r < 0) return err_set(err, r, "cannot send a registry request");
@@ -140,9 +141,9 @@ void fetch_serve(int control, struct registry *r, int manifest, bool abandon) {
     struct err err = {0};
     pthread_mutex_init(&s.mutex, NULL); /* these cannot fail with default attributes */
     pthread_cond_init(&s.less, NULL);
-    r->waiting = on_waiting;
+    r->waiting = report_retry_wait;
     r->ctx = &s;
-    int e = resolve_or_ping(&s, manifest, &found, &err);
+    int e = fetch_manifest_or_ping(&s, manifest, &found, &err);
     if (e < 0)
         send_failure(&s, "", e, &err);
     else

@@ -27,7 +27,7 @@ void fetch_settings_fini(struct fetch_settings *s) {
 }
 
 /* Strips surrounding whitespace and a trailing "/". The caller frees the result. */
-static char *trim(const char *one) {
+static char *trim_space_and_trailing_slash(const char *one) {
     one += strspn(one, " \t\r\n");
     size_t n = strlen(one);
     while (n && strchr(" \t\r\n", one[n - 1])) n--;
@@ -51,7 +51,7 @@ static int add_mirrors(struct fetch_settings *s, const char *registry, const jso
     struct strv all = {0};
     int r = image__json_strv(obj, key, &all, err);
     for (size_t i = 0; r == 0 && i < all.n; i++) {
-        auto_free char *one = trim(all.v[i]);
+        auto_free char *one = trim_space_and_trailing_slash(all.v[i]);
         r = one ? check_mirror(one, err) : err_set(err, -ENOMEM, "mirrors");
         if (r == 0 && (strv_add(&s->mirrors, one) < 0 || strv_add(&s->mirrored, registry) < 0))
             r = err_set(err, -ENOMEM, "mirrors");
@@ -80,7 +80,7 @@ static int read_mirrors(struct fetch_settings *s, const json_t *doc, struct err 
 /* --- insecure registries --------------------------------------------------------------------- */
 
 /* "host", "host:5000", "[::1]:5000" */
-static bool is_host(const char *one) {
+static bool is_valid_host_and_port(const char *one) {
     static const char letters[] =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_";
     const char *end = *one == '[' ? strchr(one, ']') : one + strspn(one, letters);
@@ -96,12 +96,12 @@ static int read_insecure(struct fetch_settings *s, const json_t *doc, struct err
     struct strv all = {0};
     int r = image__json_strv(doc, "insecure-registries", &all, err);
     for (size_t i = 0; r == 0 && i < all.n; i++) {
-        auto_free char *one = trim(all.v[i]);
+        auto_free char *one = trim_space_and_trailing_slash(all.v[i]);
         if (!one) r = err_set(err, -ENOMEM, "insecure-registries");
         if (r < 0 || !*one) continue;
         const char *scheme = strstr(one, "://"),
                    *host = scheme ? scheme + 3 : one; /* Docker also accepts a scheme */
-        if (!is_host(host) && fetch_network_has(host, "") < 0)
+        if (!is_valid_host_and_port(host) && fetch_cidr_contains_host(host, "") < 0)
             r = err_set(err, -EINVAL,
                         "insecure-registries: \"%.80s\" is invalid: use \"host\", \"host:5000\" or "
                         "\"10.0.0.0/8\"",
@@ -149,10 +149,11 @@ static int read_logins(struct fetch_settings *s, const json_t *doc, struct err *
     return 0;
 }
 
-static int read_shared(struct fetch_settings *s, const json_t *doc, struct err *err) {
+static int read_hosts_shared_with_tenants(struct fetch_settings *s, const json_t *doc,
+                                          struct err *err) {
     int r = image__json_strv(doc, "share-with-tenants", &s->shared, err);
     for (size_t i = 0; r == 0 && i < s->shared.n; i++)
-        if (!is_host(s->shared.v[i]))
+        if (!is_valid_host_and_port(s->shared.v[i]))
             r = err_set(err, -EINVAL,
                         "share-with-tenants: \"%.80s\" is invalid: use \"host\" or \"host:5000\"",
                         s->shared.v[i]);
@@ -162,7 +163,7 @@ static int read_shared(struct fetch_settings *s, const json_t *doc, struct err *
 /* --- the file -------------------------------------------------------------------------------- */
 
 /* An unknown key may be a typo that leaves a registry without its mirror. */
-static int check_keys(json_t *doc, struct err *err) {
+static int reject_unknown_keys(json_t *doc, struct err *err) {
     static const char *const known[] = {"registry-mirrors", "insecure-registries", "mirrors",
                                         "auths", "share-with-tenants"};
     const char *key;
@@ -180,11 +181,11 @@ static int check_keys(json_t *doc, struct err *err) {
     return 0;
 }
 
-static int read_all(struct fetch_settings *s, json_t *doc, struct err *err) {
-    int r = check_keys(doc, err);
+static int parse_settings_object(struct fetch_settings *s, json_t *doc, struct err *err) {
+    int r = reject_unknown_keys(doc, err);
     if (r == 0) r = read_mirrors(s, doc, err);
     if (r == 0) r = read_insecure(s, doc, err);
-    if (r == 0) r = read_shared(s, doc, err);
+    if (r == 0) r = read_hosts_shared_with_tenants(s, doc, err);
     return r < 0 ? r : read_logins(s, doc, err);
 }
 
@@ -198,7 +199,7 @@ int fetch_settings_parse(char **text, size_t n, const char *path, struct fetch_s
     if (!doc) /* do not quote the file: it may contain passwords */
         return err_set(err, -EINVAL, "%s is not valid JSON: see line %d, column %d", path, e.line,
                        e.column);
-    int r = json_is_null(doc) ? 0 : read_all(&s, doc, err);
+    int r = json_is_null(doc) ? 0 : parse_settings_object(&s, doc, err);
     if (r < 0) {
         fetch_settings_fini(&s);
         return err_wrap(err, r, "%s", path);

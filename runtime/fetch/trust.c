@@ -35,7 +35,7 @@ static int append_file(int dir, const char *from, int root, const char *to, stru
 }
 
 /* X.cert goes with X.key. */
-static int copy_client_pair(int dir, const char *cert, int root, struct err *err) {
+static int copy_client_cert_and_key(int dir, const char *cert, int root, struct err *err) {
     size_t n = strlen(cert) - strlen(".cert");
     auto_free char *key = mem_printf("%.*s.key", (int) n, cert);
     if (!key) return err_set(err, -ENOMEM, "certificates");
@@ -54,7 +54,7 @@ static int copy_ca(int dir, const char *path, const char *name, int root, struct
     auto_fd int fd =
         r < 0 ? r
               : openat(root, &FETCH_CA_FILE[1], O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
-    if (r == 0) r = fd < 0 ? -errno : fetch_certificates(&text, n, fd);
+    if (r == 0) r = fd < 0 ? -errno : fetch_write_valid_certs_as_pem(&text, n, fd);
     if (r == 0) (void) snprintf(t->empty_ca, sizeof t->empty_ca, "%.170s/%.80s", path, name);
     return r < 0 ? err_set(err, r, "cannot read %s/%s", path, name) : 0;
 }
@@ -68,7 +68,7 @@ static int copy_certificates(DIR *d, const char *path, const struct fetch_endpoi
             r = copy_ca(dirfd(d), path, e->d_name, root, t, err);
         else if (str_ends(e->d_name, ".cert") && !*t->client_host && !to->withheld) {
             memcpy(t->client_host, to->host, strlen(to->host) + 1);
-            r = copy_client_pair(dirfd(d), e->d_name, root, err);
+            r = copy_client_cert_and_key(dirfd(d), e->d_name, root, err);
         }
     }
     return r;
@@ -92,8 +92,8 @@ static int scan_certs_dirs(const struct fetch_endpoint *e, int root, struct fetc
     return r;
 }
 
-int fetch_populate_root(int root, const struct fetch_endpoint *e, size_t n, struct fetch_trust *ret,
-                        struct err *err) {
+int fetch_copy_dns_and_tls_files(int root, const struct fetch_endpoint *e, size_t n,
+                                 struct fetch_trust *ret, struct err *err) {
     static const char *const names[] = {"etc/hosts", "etc/resolv.conf", "etc/nsswitch.conf",
                                         "etc/gai.conf"};
     if (mkdirat(root, "etc", 0755) < 0)

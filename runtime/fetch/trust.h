@@ -20,7 +20,7 @@ struct fetch_trust {
 };
 
 /* Populates ROOT for the N endpoints E. */
-must_use int fetch_populate_root(int root, const struct fetch_endpoint *e, size_t n,
-                                 struct fetch_trust *ret, struct err *err);
+must_use int fetch_copy_dns_and_tls_files(int root, const struct fetch_endpoint *e, size_t n,
+                                          struct fetch_trust *ret, struct err *err);
 
 #endif

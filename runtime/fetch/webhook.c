@@ -18,7 +18,7 @@ static void post_once(struct http *h, const struct webhook_post *p, struct webho
                                    .size = strlen(p->body),
                                    .headers = headers,
                                    .stays = true};
-    int r = http_do(h, &call, &answer, &ret->err);
+    int r = http_request_with_redirects(h, &call, &answer, &ret->err);
     if (r == -EPROTO) /* replace the registry-specific advice */
         (void) err_say(&ret->err, r, "TLS handshake with %s failed", answer.host);
     if (r < 0) return;

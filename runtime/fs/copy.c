@@ -10,7 +10,7 @@
 #include "proto/platform/sys.h"
 #include "tree.h"
 
-const char *tree_name_of(const char *path, char buf[static TREE_NAME_MAX]) {
+const char *tree_base_name(const char *path, char buf[static TREE_NAME_MAX]) {
     size_t len = strlen(path);
     while (len > 0 && path[len - 1] == '/') len--;
     size_t at = len;
@@ -19,15 +19,15 @@ const char *tree_name_of(const char *path, char buf[static TREE_NAME_MAX]) {
     return !*buf || str_eq(buf, "..") ? "." : buf;
 }
 
-static int read_files(const struct tree_copy *c, int root, int tar, size_t *ret_left_out,
-                      struct err *err) {
+static int pack_path_to_tar(const struct tree_copy *c, int root, int tar, size_t *ret_left_out,
+                            struct err *err) {
     char name[TREE_NAME_MAX];
     bool itself = !c->follow && !str_ends(c->path, "/");
     auto_fd int top =
         sys_open_in_root(root, c->path, OS_OPEN_HANDLE | O_CLOEXEC | (itself ? O_NOFOLLOW : 0), 0);
     if (top < 0) return err_set(err, top, "cannot open %s", c->path);
     const struct tree_pack how = {.top = top,
-                                  .name = c->name ? c->name : tree_name_of(c->path, name),
+                                  .name = c->name ? c->name : tree_base_name(c->path, name),
                                   .one_mount = c->one_mount,
                                   .out = tar,
                                   .first_id = c->first_id};
@@ -35,7 +35,7 @@ static int read_files(const struct tree_copy *c, int root, int tar, size_t *ret_
 }
 
 int tree_copy(const struct tree_copy *c, int root, int tar, size_t *ret_left_out, struct err *err) {
-    if (!c->write) return read_files(c, root, tar, ret_left_out, err);
+    if (!c->write) return pack_path_to_tar(c, root, tar, ret_left_out, err);
     const struct tree_unpack how = {.in = tar,
                                     .root = root,
                                     .to = c->path,

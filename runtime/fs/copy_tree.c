@@ -46,14 +46,14 @@ struct level {
 
 /* ---- attributes ---- */
 
-static uint32_t disk_id(const struct copier *c, uint32_t id) {
+static uint32_t host_to_container_id(const struct copier *c, uint32_t id) {
     return userns_from_host(c->first_id, id);
 }
 
-static void translate_id_at(struct copier *c, size_t offset) {
+static void translate_xattr_id_at(struct copier *c, size_t offset) {
     uint32_t id;
     memcpy(&id, c->value + offset, sizeof id);
-    if (id != (uint32_t) ACL_UNDEFINED_ID) id = htole32(disk_id(c, le32toh(id)));
+    if (id != (uint32_t) ACL_UNDEFINED_ID) id = htole32(host_to_container_id(c, le32toh(id)));
     memcpy(c->value + offset, &id, sizeof id);
 }
 
@@ -61,10 +61,10 @@ static void translate_id_at(struct copier *c, size_t offset) {
 static void translate_xattr(struct copier *c, const char *name, size_t len) {
     const size_t entry = sizeof(struct posix_acl_xattr_entry);
     if (str_eq(name, "security.capability") && len == XATTR_CAPS_SZ_3)
-        translate_id_at(c, offsetof(struct vfs_ns_cap_data, rootid));
+        translate_xattr_id_at(c, offsetof(struct vfs_ns_cap_data, rootid));
     if (!str_starts(name, "system.posix_acl_")) return;
     for (size_t at = sizeof(struct posix_acl_xattr_header); at + entry <= len; at += entry)
-        translate_id_at(c, at + offsetof(struct posix_acl_xattr_entry, e_id));
+        translate_xattr_id_at(c, at + offsetof(struct posix_acl_xattr_entry, e_id));
 }
 
 /* FROM and TO may be handles, which flistxattr and the like reject. */
@@ -87,7 +87,7 @@ static int copy_xattrs(struct copier *c, int from, int to) {
 /* Owner before mode: chown clears the set-id bits. */
 static int copy_attributes(struct copier *c, int from, int to, const struct stat *st) {
     const struct timespec times[2] = {st->st_atim, st->st_mtim};
-    if (fchown(to, disk_id(c, st->st_uid), disk_id(c, st->st_gid)) < 0 ||
+    if (fchown(to, host_to_container_id(c, st->st_uid), host_to_container_id(c, st->st_gid)) < 0 ||
         fchmod(to, st->st_mode & 07777) < 0)
         return -errno;
     int r = copy_xattrs(c, from, to);
@@ -137,8 +137,8 @@ static int copy_symlink(const struct level *l, const struct walk_entry *e) {
     if (n < 0) return -errno;
     target[n] = 0;
     if (symlinkat(target, l->dir, e->name) < 0) return -errno;
-    return fchownat(l->dir, e->name, disk_id(l->copier, e->st.st_uid),
-                    disk_id(l->copier, e->st.st_gid), AT_SYMLINK_NOFOLLOW) < 0
+    return fchownat(l->dir, e->name, host_to_container_id(l->copier, e->st.st_uid),
+                    host_to_container_id(l->copier, e->st.st_gid), AT_SYMLINK_NOFOLLOW) < 0
                ? -errno
                : 0;
 }
@@ -154,7 +154,8 @@ static int copy_fifo(const struct level *l, const struct walk_entry *e) {
     if (to < 0 || fstat(to, &created) < 0) return -errno;
     if (!S_ISFIFO(created.st_mode)) return -EEXIST; /* replaced concurrently */
     snprintf(path, sizeof path, OS_FD_PATH, to);
-    if (chown(path, disk_id(l->copier, e->st.st_uid), disk_id(l->copier, e->st.st_gid)) < 0 ||
+    if (chown(path, host_to_container_id(l->copier, e->st.st_uid),
+              host_to_container_id(l->copier, e->st.st_gid)) < 0 ||
         chmod(path, e->st.st_mode & 07777) < 0 || utimensat(AT_FDCWD, path, times, 0) < 0)
         return -errno;
     return copy_xattrs(l->copier, e->handle, to);
@@ -169,7 +170,7 @@ static int copy_inode(const struct level *l, const struct walk_entry *e) {
 /* ---- hard links ---- */
 
 /* A container that shares the volume may have replaced any component of FIRST. */
-static bool link_to(const struct level *l, const char *first, const char *name) {
+static bool hard_link_to_first_copy(const struct level *l, const char *first, const char *name) {
     char path[32];
     auto_fd int fd = sys_openat2(l->copier->top, first, O_PATH | O_NOFOLLOW | O_CLOEXEC, 0,
                                  RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_XDEV);
@@ -183,7 +184,7 @@ static int link_or_copy(const struct level *l, const struct walk_entry *e) {
     char key[KEY_MAX];
     snprintf(key, sizeof key, "%jx:%jx", (uintmax_t) e->st.st_dev, (uintmax_t) e->st.st_ino);
     const char *first = map_get(&c->links, key);
-    if (first && link_to(l, first, e->name)) return 0;
+    if (first && hard_link_to_first_copy(l, first, e->name)) return 0;
     int r = copy_inode(l, e);
     if (r < 0 || first || c->links_bytes > LINKS_BYTES_MAX) return r;
     c->links_bytes += strlen(c->path) + LINK_OVERHEAD;
@@ -223,7 +224,7 @@ static int copy_entries(struct copier *c, int from, int to) {
     return r;
 }
 
-int copy_folder(int root, const char *path, int to, struct err *err) {
+int copy_image_directory(int root, const char *path, int to, struct err *err) {
     auto_fd int from = sys_open_in_root(root, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC, 0);
     if (from == -ENOENT || from == -ENOTDIR || from == -ELOOP) return 0;
     if (from < 0) return err_set(err, from, "cannot open %s of the image", path);
@@ -237,13 +238,13 @@ int copy_folder(int root, const char *path, int to, struct err *err) {
     return r < 0 ? err_set(err, r, "cannot set the owner and mode of %s", path) : 0;
 }
 
-bool copy_is_empty(const char *folder) {
+bool copy_directory_is_empty(const char *folder) {
     auto_fd int fd = open(folder, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     return fd >= 0 && fd_is_empty_dir(fd);
 }
 
-int copy_into_empty(int root, const char *path, const char *to, struct err *err) {
+int copy_image_dir_if_volume_empty(int root, const char *path, const char *to, struct err *err) {
     auto_fd int data = open(to, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (data < 0) return err_set(err, -errno, "cannot open volume %s", to);
-    return root >= 0 && fd_is_empty_dir(data) ? copy_folder(root, path, data, err) : 0;
+    return root >= 0 && fd_is_empty_dir(data) ? copy_image_directory(root, path, data, err) : 0;
 }

@@ -31,7 +31,7 @@ struct tree_filter *tree_filter_new(const char *path) {
     char name[TREE_NAME_MAX];
     struct tree_filter *s = mem_zalloc(sizeof *s);
     if (!s) return NULL;
-    snprintf(s->name, sizeof s->name, "%s", tree_name_of(path, name));
+    snprintf(s->name, sizeof s->name, "%s", tree_base_name(path, name));
     s->want = TAR_BLOCK;
     return s;
 }
@@ -59,7 +59,7 @@ static bool is_expected_path(const struct tree_filter *s, size_t at, size_t end)
            strncmp(s->dir, s->m.path, at) == 0;
 }
 
-static int filter_member(struct tree_filter *s, struct buf *out, struct err *err) {
+static int validate_and_forward_member(struct tree_filter *s, struct buf *out, struct err *err) {
     const struct tar_member *m = &s->m;
     char key[24];
     bool is_dir = m->type == '5', slash = str_ends(m->path, "/");
@@ -77,14 +77,14 @@ static int filter_member(struct tree_filter *s, struct buf *out, struct err *err
     int r = m->type == '2' ? map_set(&s->links, key, s) : 0;
     if (s->strip_root)
         memmove(s->m.path, m->path + 2, len - 1); /* is_expected_path checked the prefix */
-    if (r == 0 && *m->path) r = tar_put(out, m);
+    if (r == 0 && *m->path) r = tar_append_header(out, m);
     return r < 0 ? err_set(err, r, "cannot forward the tar archive") : 0;
 }
 
 /* Called when HEAD has WANT bytes. */
 static int parse_header(struct tree_filter *s, struct buf *out, struct err *err) {
     static const char end[2 * TAR_BLOCK];
-    int r = tar_get((const uint8_t *) s->head, &s->m, err);
+    int r = tar_parse_header((const uint8_t *) s->head, &s->m, err);
     if (r < 0) return r;
     if (r == 0) {
         s->ended = true;
@@ -100,13 +100,14 @@ static int parse_header(struct tree_filter *s, struct buf *out, struct err *err)
     s->have = 0;
     s->want = TAR_BLOCK;
     s->head[TAR_BLOCK + len] = 0;
-    if (is_extra) return tar_parse_extra(&s->extra, s->m.type, s->head + TAR_BLOCK, len, err);
-    tar_apply(&s->extra, &s->m);
-    return filter_member(s, out, err);
+    if (is_extra)
+        return tar_parse_extended_header(&s->extra, s->m.type, s->head + TAR_BLOCK, len, err);
+    tar_apply_extended_header(&s->extra, &s->m);
+    return validate_and_forward_member(s, out, err);
 }
 
-int tree_filter_add(struct tree_filter *s, const void *data, size_t n, struct buf *out,
-                    struct err *err) {
+int tree_filter_feed(struct tree_filter *s, const void *data, size_t n, struct buf *out,
+                     struct err *err) {
     for (size_t at = 0, len; at < n && !s->ended; at += len) {
         const char *from = (const char *) data + at;
         uint64_t most = s->content ? s->content : s->want - s->have;
@@ -136,14 +137,14 @@ static int filter_stream(struct tree_filter *s, int in, int out, struct buf *pas
         if (n < 0) return err_set(err, -errno, "cannot read the tar archive");
         if (n == 0) return s->ended ? 0 : err_say(err, -ENODATA, "the tar archive is truncated");
         buf_reset(passed);
-        int r = tree_filter_add(s, chunk, (size_t) n, passed, err);
+        int r = tree_filter_feed(s, chunk, (size_t) n, passed, err);
         if (r < 0) return r;
         r = fd_write_all(out, buf_str(passed), passed->len);
         if (r < 0) return err_set(err, r, "cannot forward the tar archive");
     }
 }
 
-int tree_pass(int in, int out, const char *path, struct err *err) {
+int tree_forward_validated_tar(int in, int out, const char *path, struct err *err) {
     struct tree_filter *s = tree_filter_new(path);
     struct buf passed;
     buf_init(&passed, 8 * CHUNK);

@@ -16,7 +16,7 @@ void tree_filter_free(struct tree_filter *s); /* NULL allowed */
 /* For the path "/": omits the entry "./", and that prefix of the other names. */
 void tree_filter_strip_root(struct tree_filter *s);
 /* Filters N more bytes into OUT. Returns 1 at the end of the archive. -EBADMSG is fatal. */
-must_use int tree_filter_add(struct tree_filter *s, const void *data, size_t n, struct buf *out,
-                             struct err *err);
+must_use int tree_filter_feed(struct tree_filter *s, const void *data, size_t n, struct buf *out,
+                              struct err *err);
 
 #endif

@@ -36,7 +36,7 @@ static int put_header(struct packer *p, const struct stat *st, char type, uint64
     p->m.size = size;
     p->m.mtime = st->st_mtim.tv_sec;
     buf_reset(&p->header);
-    int r = tar_put(&p->header, &p->m);
+    int r = tar_append_header(&p->header, &p->m);
     if (r == 0) r = fd_write_all(p->how->out, p->header.data, p->header.len);
     return r < 0 ? fail_on_member(p, r, "send") : 0;
 }

@@ -33,7 +33,7 @@ static void put_octal(uint8_t *field, size_t len, uint64_t v) {
     field[len - 1] = 0;
 }
 
-static bool fits(uint64_t v, size_t len) {
+static bool fits_octal_field(uint64_t v, size_t len) {
     return v >> (3 * (len - 1)) == 0;
 }
 
@@ -48,11 +48,11 @@ static void put_fields(uint8_t h[static TAR_BLOCK], const struct tar_member *m) 
     memcpy(h + NAME, m->path, strnlen(m->path, NAME_LEN));
     memcpy(h + LINK, m->link, strnlen(m->link, LINK_LEN));
     put_octal(h + MODE, 8, m->mode & 07777);
-    put_octal(h + UID, 8, fits(m->uid, 8) ? m->uid : 0);
-    put_octal(h + GID, 8, fits(m->gid, 8) ? m->gid : 0);
-    put_octal(h + SIZE, 12, fits(m->size, 12) ? m->size : 0);
+    put_octal(h + UID, 8, fits_octal_field(m->uid, 8) ? m->uid : 0);
+    put_octal(h + GID, 8, fits_octal_field(m->gid, 8) ? m->gid : 0);
+    put_octal(h + SIZE, 12, fits_octal_field(m->size, 12) ? m->size : 0);
     put_octal(h + MTIME, 12,
-              m->mtime > 0 && fits((uint64_t) m->mtime, 12) ? (uint64_t) m->mtime : 0);
+              m->mtime > 0 && fits_octal_field((uint64_t) m->mtime, 12) ? (uint64_t) m->mtime : 0);
     h[TYPE] = (uint8_t) m->type;
     memcpy(h + MAGIC, "ustar\00000", 8);
 }
@@ -62,7 +62,7 @@ static void put_checksum(uint8_t h[static TAR_BLOCK]) {
     h[SUM + 7] = ' ';
 }
 
-static int put_block(struct buf *b, const struct tar_member *m) {
+static int append_header_block(struct buf *b, const struct tar_member *m) {
     uint8_t h[TAR_BLOCK];
     put_fields(h, m);
     put_checksum(h);
@@ -73,7 +73,7 @@ void tar_file_header(uint8_t ret[static TAR_BLOCK], const char *name, uint64_t s
     struct tar_member m = {.type = '0', .mode = 0644, .size = size};
     snprintf(m.path, NAME_LEN, "%s", name);
     put_fields(ret, &m);
-    if (!fits(size, 12)) {
+    if (!fits_octal_field(size, 12)) {
         ret[SIZE] = 0x80;
         for (size_t i = 11; i > 0; i--, size >>= 8) ret[SIZE + i] = (uint8_t) size;
     }
@@ -81,44 +81,44 @@ void tar_file_header(uint8_t ret[static TAR_BLOCK], const char *name, uint64_t s
 }
 
 /* "LEN KEY=VALUE\n", where LEN counts itself. */
-static void put_record(struct buf *b, const char *key, const char *value) {
+static void put_pax_record(struct buf *b, const char *key, const char *value) {
     size_t rest = strlen(key) + strlen(value) + 3, len = rest + 1;
     char digits[24];
     while ((size_t) snprintf(digits, sizeof digits, "%zu", len) + rest != len) len++;
     buf_printf(b, "%zu %s=%s\n", len, key, value);
 }
 
-static void put_number(struct buf *b, const char *key, uint64_t v) {
+static void put_pax_number(struct buf *b, const char *key, uint64_t v) {
     char text[24];
     snprintf(text, sizeof text, "%llu", (unsigned long long) v);
-    put_record(b, key, text);
+    put_pax_record(b, key, text);
 }
 
-int tar_put(struct buf *b, const struct tar_member *m) {
+int tar_append_header(struct buf *b, const struct tar_member *m) {
     struct buf more;
     buf_init(&more, TAR_EXTRA_MAX);
-    if (strlen(m->path) > NAME_LEN) put_record(&more, "path", m->path);
-    if (strlen(m->link) > LINK_LEN) put_record(&more, "linkpath", m->link);
-    if (!fits(m->size, 12)) put_number(&more, "size", m->size);
-    if (!fits(m->uid, 8)) put_number(&more, "uid", m->uid);
-    if (!fits(m->gid, 8)) put_number(&more, "gid", m->gid);
+    if (strlen(m->path) > NAME_LEN) put_pax_record(&more, "path", m->path);
+    if (strlen(m->link) > LINK_LEN) put_pax_record(&more, "linkpath", m->link);
+    if (!fits_octal_field(m->size, 12)) put_pax_number(&more, "size", m->size);
+    if (!fits_octal_field(m->uid, 8)) put_pax_number(&more, "uid", m->uid);
+    if (!fits_octal_field(m->gid, 8)) put_pax_number(&more, "gid", m->gid);
     int r = buf_error(&more);
     if (r == 0 && more.len) {
         static const char zeros[TAR_BLOCK];
         struct tar_member x = {.type = 'x', .mode = 0644, .size = more.len};
         snprintf(x.path, sizeof x.path, "PaxHeaders/%.80s", m->path);
-        r = put_block(b, &x);
+        r = append_header_block(b, &x);
         if (r == 0) r = buf_add(b, more.data, more.len);
         if (r == 0) r = buf_add(b, zeros, tar_padding(more.len));
     }
     buf_fini(&more);
-    return r < 0 ? r : put_block(b, m);
+    return r < 0 ? r : append_header_block(b, m);
 }
 
 /* --- reading ---------------------------------------------------------------------------------- */
 
 /* Parses octal, or GNU's base-256 encoding if the top bit is set. */
-static bool get_number(const uint8_t *field, size_t len, uint64_t *ret) {
+static bool parse_numeric_field(const uint8_t *field, size_t len, uint64_t *ret) {
     uint64_t v = 0;
     size_t i = 0;
     if (field[0] & 0x80) {
@@ -137,7 +137,7 @@ static bool get_number(const uint8_t *field, size_t len, uint64_t *ret) {
 
 static bool get_id(const uint8_t *field, uint32_t *ret) {
     uint64_t v;
-    if (!get_number(field, 8, &v) || v >= UINT32_MAX) return false;
+    if (!parse_numeric_field(field, 8, &v) || v >= UINT32_MAX) return false;
     *ret = (uint32_t) v;
     return true;
 }
@@ -153,22 +153,24 @@ static void get_path(const uint8_t *h, struct tar_member *m) {
     m->path[prefix + n] = 0;
 }
 
-int tar_get(const uint8_t block[static TAR_BLOCK], struct tar_member *ret, struct err *err) {
+int tar_parse_header(const uint8_t block[static TAR_BLOCK], struct tar_member *ret,
+                     struct err *err) {
     static const uint8_t zeros[TAR_BLOCK];
     uint64_t sum, mode, mtime;
     if (memcmp(block, zeros, sizeof zeros) == 0) return 0;
-    if (!get_number(block + SUM, 8, &sum) || sum != header_checksum(block))
+    if (!parse_numeric_field(block + SUM, 8, &sum) || sum != header_checksum(block))
         return err_say(err, -EBADMSG, "invalid or damaged tar archive");
     *ret = (struct tar_member){.type = (char) block[TYPE]};
     if (!ret->type || ret->type == '7') ret->type = '0';
     get_path(block, ret);
     memcpy(ret->link, block + LINK, LINK_LEN);
-    if (!get_number(block + MODE, 8, &mode) || !get_id(block + UID, &ret->uid) ||
-        !get_id(block + GID, &ret->gid) || !get_number(block + SIZE, 12, &ret->size) ||
+    if (!parse_numeric_field(block + MODE, 8, &mode) || !get_id(block + UID, &ret->uid) ||
+        !get_id(block + GID, &ret->gid) || !parse_numeric_field(block + SIZE, 12, &ret->size) ||
         ret->size > INT64_MAX / 2)
         return err_say(err, -EBADMSG, "a number in the header of '%.200s' is damaged", ret->path);
     ret->mode = (uint32_t) mode & 07777;
-    ret->mtime = get_number(block + MTIME, 12, &mtime) && mtime < INT64_MAX ? (int64_t) mtime : 0;
+    ret->mtime =
+        parse_numeric_field(block + MTIME, 12, &mtime) && mtime < INT64_MAX ? (int64_t) mtime : 0;
     return 1;
 }
 
@@ -242,7 +244,8 @@ static bool parse_pax_records(struct tar_extra *x, const char *data, size_t len)
     return true;
 }
 
-int tar_parse_extra(struct tar_extra *x, char type, const char *data, size_t len, struct err *err) {
+int tar_parse_extended_header(struct tar_extra *x, char type, const char *data, size_t len,
+                              struct err *err) {
     bool ok = true;
     if (type == 'L') ok = parse_path(x->path, &x->has_path, data, strnlen(data, len));
     if (type == 'K') ok = parse_path(x->link, &x->has_link, data, strnlen(data, len));
@@ -251,7 +254,7 @@ int tar_parse_extra(struct tar_extra *x, char type, const char *data, size_t len
               : err_say(err, -EBADMSG, "an extended header is damaged, or describes a sparse file");
 }
 
-void tar_apply(struct tar_extra *x, struct tar_member *m) {
+void tar_apply_extended_header(struct tar_extra *x, struct tar_member *m) {
     if (x->has_path) memcpy(m->path, x->path, sizeof m->path);
     if (x->has_link) memcpy(m->link, x->link, sizeof m->link);
     if (x->has_size) m->size = x->size;

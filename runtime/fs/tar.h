@@ -22,7 +22,7 @@ struct tar_member {
 };
 
 /* Appends the header of M, preceded by a pax header if needed. */
-must_use int tar_put(struct buf *b, const struct tar_member *m);
+must_use int tar_append_header(struct buf *b, const struct tar_member *m);
 /* The header of a regular file with mode 0644, owner root and time 0. It is always one block: NAME must be shorter
  * than 100 bytes, and sizes from 8 GiB use GNU's base-256 form. */
 void tar_file_header(uint8_t ret[static TAR_BLOCK], const char *name, uint64_t size);
@@ -41,12 +41,12 @@ struct tar_extra {
 };
 
 /* Decodes one header. Returns 1, 0 for the empty block at the end, or -EBADMSG. */
-must_use int tar_get(const uint8_t block[static TAR_BLOCK], struct tar_member *ret,
-                     struct err *err);
+must_use int tar_parse_header(const uint8_t block[static TAR_BLOCK], struct tar_member *ret,
+                              struct err *err);
 /* Parses the NUL-terminated content of an extended header of type x, g, L or K. */
-must_use int tar_parse_extra(struct tar_extra *x, char type, const char *data, size_t len,
-                             struct err *err);
+must_use int tar_parse_extended_header(struct tar_extra *x, char type, const char *data, size_t len,
+                                       struct err *err);
 /* Applies X to M and resets X. */
-void tar_apply(struct tar_extra *x, struct tar_member *m);
+void tar_apply_extended_header(struct tar_extra *x, struct tar_member *m);
 
 #endif

@@ -28,7 +28,7 @@ struct tree_unpack {
     int in;   /* the tar, to its end; borrowed */
     int root; /* container root for TO; -1: TO is local, and symlinks below it are not followed */
     const char *to;    /* an existing directory to extract into, or the new name */
-    const char *name;  /* the only top-level name allowed (tree_name_of); NULL, ".": any */
+    const char *name;  /* the only top-level name allowed (tree_base_name); NULL, ".": any */
     bool into;         /* TO must be an existing directory */
     bool changes;      /* apply whiteouts: DIR/.wh.NAME removes NAME recursively */
     bool owners;       /* preserve owners and setuid bits */
@@ -40,12 +40,12 @@ struct tree_unpack {
 must_use int tree_unpack(const struct tree_unpack *u, size_t *ret_left_out, struct err *err);
 
 /* Copies the archive of PATH from IN to OUT, both borrowed, through the filter in filter.h. */
-must_use int tree_pass(int in, int out, const char *path, struct err *err);
+must_use int tree_forward_validated_tar(int in, int out, const char *path, struct err *err);
 
 /* Returns the archive name of PATH: "b" for "/a/b" and "/a/b/"; "." (only the contents) for the root or a path
  * ending in "/.". The result is BUF or a constant. */
 enum { TREE_NAME_MAX = 256 };
-const char *tree_name_of(const char *path, char buf[static TREE_NAME_MAX]);
+const char *tree_base_name(const char *path, char buf[static TREE_NAME_MAX]);
 
 /* A `cp` request for a container. */
 struct tree_copy {

@@ -56,7 +56,7 @@ static bool normalize_path(const char *path, char ret[static TAR_PATH_MAX]) {
     return true;
 }
 
-static int open_at(const struct unpacker *u, const char *path, int flags) {
+static int open_in_root_or_host(const struct unpacker *u, const char *path, int flags) {
     if (u->how->root >= 0) return sys_open_in_root(u->how->root, path, (uint64_t) flags, 0);
     int fd = open(path, flags | O_CLOEXEC);
     return fd < 0 ? -errno : fd;
@@ -77,7 +77,7 @@ static int set_renamed_destination(struct unpacker *u, const char *to) {
     memcpy(u->base, to, at);
     u->base[at] = 0;
     if (!at) memcpy(u->base, ".", 2);
-    u->dir = open_at(u, u->base, OS_OPEN_HANDLE | O_DIRECTORY);
+    u->dir = open_in_root_or_host(u, u->base, OS_OPEN_HANDLE | O_DIRECTORY);
     return u->dir < 0 ? err_set(u->err, u->dir, "cannot open directory %s", u->base) : 0;
 }
 
@@ -87,7 +87,7 @@ static int resolve_destination(struct unpacker *u) {
     const char *to = u->how->to;
     bool folder = u->m.type == '5', slash = str_ends(to, "/");
     u->placed = true;
-    auto_fd int fd = open_at(u, to, OS_OPEN_HANDLE);
+    auto_fd int fd = open_in_root_or_host(u, to, OS_OPEN_HANDLE);
     struct stat st = {0};
     if (fd < 0 && fd != -ENOENT) return err_set(u->err, fd, "cannot open %s", to);
     if (fd >= 0 && fstat(fd, &st) < 0) return err_set(u->err, -errno, "cannot stat %s", to);
@@ -133,7 +133,7 @@ static int open_destination_dir(const struct unpacker *u, const char *path, int 
                        RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_MAGICLINKS);
 }
 
-static bool is_refused(const struct unpacker *u, int dir) {
+static bool is_forbidden_memory_fs(const struct unpacker *u, int dir) {
     return u->how->disks_only && os_is_memory_fs(dir);
 }
 
@@ -144,7 +144,7 @@ static int make_parents(const struct unpacker *u, const char *path, int len) {
         char name[NAME_MAX + 1];
         n = (int) strcspn(path + at, "/");
         if (snprintf(name, sizeof name, "%.*s", n, path + at) > NAME_MAX) return -ENAMETOOLONG;
-        if (is_refused(u, fd)) return -EMEDIUMTYPE;
+        if (is_forbidden_memory_fs(u, fd)) return -EMEDIUMTYPE;
         if (mkdirat(fd, name, 0755) < 0 && errno != EEXIST) return -errno;
         fd_close(&fd);
         fd = open_destination_dir(u, path, at + n);
@@ -159,7 +159,7 @@ static int open_parent(struct unpacker *u, const char *path, bool make, const ch
     *ret_name = slash ? slash + 1 : path;
     int fd = open_destination_dir(u, path, len);
     if (fd == -ENOENT && make) fd = make_parents(u, path, len);
-    if (fd == -EMEDIUMTYPE || (fd >= 0 && is_refused(u, fd))) {
+    if (fd == -EMEDIUMTYPE || (fd >= 0 && is_forbidden_memory_fs(u, fd))) {
         if (fd >= 0) fd_close(&fd);
         return err_say(u->err, -EPERM,
                        "cannot copy %s into a tmpfs of a tenant's container: pipe it to `orlop "
@@ -175,7 +175,7 @@ static int fail_on_member(struct unpacker *u, int code, const char *what) {
     return err_set(u->err, code, "cannot %s %s", what, u->path);
 }
 
-static int read_all(struct unpacker *u, void *to, size_t n) {
+static int read_archive_exact(struct unpacker *u, void *to, size_t n) {
     ssize_t got = fd_read_full(u->how->in, to, n);
     if (got < 0) return err_set(u->err, (int) got, "cannot read the tar archive");
     return (size_t) got == n ? 0 : err_say(u->err, -ENODATA, "the tar archive is truncated");
@@ -186,22 +186,22 @@ static int copy_content(struct unpacker *u, int out) {
     uint64_t left = u->m.size;
     while (left > 0) {
         size_t n = left < CHUNK ? (size_t) left : CHUNK;
-        int r = read_all(u, u->chunk, n);
+        int r = read_archive_exact(u, u->chunk, n);
         if (r == 0 && out >= 0 && (r = fd_write_all(out, u->chunk, n)) < 0)
             r = fail_on_member(u, r, "write");
         if (r < 0) return r;
         left -= n;
     }
     size_t padding = tar_padding(u->m.size);
-    return padding ? read_all(u, u->chunk, padding) : 0;
+    return padding ? read_archive_exact(u, u->chunk, padding) : 0;
 }
 
-static uint32_t tree_id(const struct unpacker *u, uint32_t id) {
+static uint32_t container_to_host_id(const struct unpacker *u, uint32_t id) {
     return userns_to_host(u->how->first_id, id);
 }
 
 /* A container must not be able to give a user of the host a setuid file. */
-static uint32_t mode_of(const struct unpacker *u) {
+static uint32_t permitted_member_mode(const struct unpacker *u) {
     bool all = u->how->owners || u->m.type == '5' || (u->how->root >= 0 && !u->how->first_id);
     return u->m.mode & (all ? 07777 : 01777);
 }
@@ -209,9 +209,11 @@ static uint32_t mode_of(const struct unpacker *u) {
 static int set_file_attributes(struct unpacker *u, int fd) {
     const struct timespec times[2] = {{.tv_nsec = UTIME_OMIT},
                                       {.tv_sec = u->m.mtime, .tv_nsec = u->m.mtime_ns}};
-    if (u->how->owners && fchown(fd, tree_id(u, u->m.uid), tree_id(u, u->m.gid)) < 0)
+    if (u->how->owners &&
+        fchown(fd, container_to_host_id(u, u->m.uid), container_to_host_id(u, u->m.gid)) < 0)
         return fail_on_member(u, -errno, "set the owner of");
-    if (fchmod(fd, mode_of(u)) < 0) return fail_on_member(u, -errno, "set the mode of");
+    if (fchmod(fd, permitted_member_mode(u)) < 0)
+        return fail_on_member(u, -errno, "set the mode of");
     if (u->m.mtime) (void) futimens(fd, times); /* best effort */
     return 0;
 }
@@ -228,8 +230,8 @@ static int make_file(struct unpacker *u, int folder, const char *name) {
     return r < 0 ? r : set_file_attributes(u, fd);
 }
 
-static int defer_mode(struct unpacker *u) {
-    auto_free char *entry = mem_printf("%o %s", (unsigned) mode_of(u), u->path);
+static int defer_directory_mode(struct unpacker *u) {
+    auto_free char *entry = mem_printf("%o %s", (unsigned) permitted_member_mode(u), u->path);
     u->late_bytes += strlen(u->path) + 64;
     if (u->late_bytes > LATE_MODES_BYTES)
         return err_say(u->err, -E2BIG, "the archive has too many read-only directories");
@@ -239,7 +241,7 @@ static int defer_mode(struct unpacker *u) {
 }
 
 /* In reverse order, so that each parent is still accessible. */
-static int set_late_modes(struct unpacker *u) {
+static int apply_deferred_directory_modes(struct unpacker *u) {
     for (size_t i = u->late_modes.n; i--;) {
         char *space;
         const char *name;
@@ -259,27 +261,28 @@ static int make_directory(struct unpacker *u, int folder, const char *name) {
     bool made = mkdirat(folder, name, 0700) == 0;
     if (!made && errno != EEXIST) return fail_on_member(u, -errno, "create directory");
     auto_fd int fd = openat(folder, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    if (fd < 0 && u->how->root >= 0 && !made) return 0; /* may be a symlink; checked on use */
+    if (fd < 0 && u->how->root >= 0 && !made) return 0; /* NAME may be a symlink; checked on use */
     if (fd < 0) return fail_on_member(u, -errno, "open directory");
-    if (u->how->owners && fchown(fd, tree_id(u, u->m.uid), tree_id(u, u->m.gid)) < 0)
+    if (u->how->owners &&
+        fchown(fd, container_to_host_id(u, u->m.uid), container_to_host_id(u, u->m.gid)) < 0)
         return fail_on_member(u, -errno, "set the owner of");
     bool ours = made || u->how->owners;
-    if (ours && fchmod(fd, mode_of(u) | 0700) < 0)
+    if (ours && fchmod(fd, permitted_member_mode(u) | 0700) < 0)
         return fail_on_member(u, -errno, "set the mode of");
-    return ours && (mode_of(u) & 0700) != 0700 ? defer_mode(u) : 0;
+    return ours && (permitted_member_mode(u) & 0700) != 0700 ? defer_directory_mode(u) : 0;
 }
 
 static int make_symlink(struct unpacker *u, int folder, const char *name) {
     (void) unlinkat(folder, name, 0);
     if (symlinkat(u->m.link, folder, name) < 0) return fail_on_member(u, -errno, "create symlink");
-    if (u->how->owners &&
-        fchownat(folder, name, tree_id(u, u->m.uid), tree_id(u, u->m.gid), AT_SYMLINK_NOFOLLOW) < 0)
+    if (u->how->owners && fchownat(folder, name, container_to_host_id(u, u->m.uid),
+                                   container_to_host_id(u, u->m.gid), AT_SYMLINK_NOFOLLOW) < 0)
         return fail_on_member(u, -errno, "set the owner of");
     return 0;
 }
 
 /* Hard-links to an earlier member. The target's path gets the same checks as any other. */
-static int make_link(struct unpacker *u, int folder, const char *name) {
+static int make_hard_link(struct unpacker *u, int folder, const char *name) {
     char path[TAR_PATH_MAX];
     const char *of;
     struct stat there, old;
@@ -331,7 +334,7 @@ static int extract_member(struct unpacker *u) {
     if (u->m.type != '5' && !*name) return err_say(u->err, -EBADMSG, "a file has no name");
     if (u->m.type != '5' && (r = check_not_mounted(u, folder, name)) < 0) return r;
     if (u->m.type == '0') return make_file(u, folder, name);
-    if (u->m.type == '1') r = make_link(u, folder, name);
+    if (u->m.type == '1') r = make_hard_link(u, folder, name);
     if (u->m.type == '2') r = make_symlink(u, folder, name);
     return r < 0 ? r : copy_content(u, -1);
 }
@@ -339,14 +342,14 @@ static int extract_member(struct unpacker *u) {
 static int read_extended_header(struct unpacker *u) {
     if (u->m.size > TAR_EXTRA_MAX) return err_say(u->err, -EBADMSG, "a tar header is too long");
     size_t n = (size_t) u->m.size;
-    int r = read_all(u, u->chunk, n + tar_padding(n));
+    int r = read_archive_exact(u, u->chunk, n + tar_padding(n));
     u->chunk[n] = 0;
-    return r < 0 ? r : tar_parse_extra(&u->extra, u->m.type, u->chunk, n, u->err);
+    return r < 0 ? r : tar_parse_extended_header(&u->extra, u->m.type, u->chunk, n, u->err);
 }
 
 /* The sender may be an untrusted guest or a compromised node, so it may write only below the
  * requested name. */
-static int check_requested(struct unpacker *u, const char *path) {
+static int check_below_requested_name(struct unpacker *u, const char *path) {
     const char *name = u->how->name;
     char own[TAR_PATH_MAX];
     if (!name || str_eq(name, ".")) return 0;
@@ -356,8 +359,8 @@ static int check_requested(struct unpacker *u, const char *path) {
 }
 
 static int check_and_extract(struct unpacker *u) {
-    int r = check_requested(u, u->m.path);
-    if (r == 0 && u->m.type == '1') r = check_requested(u, u->m.link);
+    int r = check_below_requested_name(u, u->m.path);
+    if (r == 0 && u->m.type == '1') r = check_below_requested_name(u, u->m.link);
     return r < 0 ? r : extract_member(u);
 }
 
@@ -369,12 +372,12 @@ static int extract_next(struct unpacker *u) {
     if (n == 0 && !u->placed) return err_say(u->err, -ENODATA, "the tar archive is empty");
     if (r == 0 && (size_t) n < sizeof block)
         r = err_say(u->err, -ENODATA, "the tar archive is truncated");
-    if (r == 0) r = tar_get(block, &u->m, u->err);
+    if (r == 0) r = tar_parse_header(block, &u->m, u->err);
     if (r <= 0) return r;
     if (strchr("xgLK", u->m.type)) {
         r = read_extended_header(u);
     } else {
-        tar_apply(&u->extra, &u->m);
+        tar_apply_extended_header(&u->extra, &u->m);
         r = check_and_extract(u);
     }
     return r < 0 ? r : 1;
@@ -389,7 +392,7 @@ int tree_unpack(const struct tree_unpack *how, size_t *ret_left_out, struct err 
     int r;
     while ((r = extract_next(u)) > 0) continue;
     while (r == 0 && read(how->in, u->chunk, CHUNK) > 0) continue; /* drain the sender */
-    if (r == 0) r = set_late_modes(u);
+    if (r == 0) r = apply_deferred_directory_modes(u);
     strv_fini(&u->late_modes);
     *ret_left_out = u->left_out;
     fd_close(&u->dir);

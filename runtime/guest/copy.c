@@ -32,7 +32,7 @@ static int run_copy(const Orlop__KeeperCopy *c) {
     return r < 0;
 }
 
-/* Closes the pipes of other processes, and the other ends of its own. */
+/* The child keeps only its stdio and the root descriptor, so that it holds no other pipe open. */
 _Noreturn static void run_child(const Orlop__KeeperCopy *c, int root, const int stdio[static 3]) {
     bool ready = true;
     for (int i = 0; i < ROOT; i++) ready = ready && dup2(stdio[i], i) == i;
@@ -41,8 +41,8 @@ _Noreturn static void run_child(const Orlop__KeeperCopy *c, int root, const int 
     _exit(!ready ? 1 : c->sync ? 0 : run_copy(c));
 }
 
-int copy_begin(const Orlop__KeeperCopy *c, pid_t workload, const int stdio[static 3],
-               struct container_process *ret, struct err *err) {
+int copy_spawn_process(const Orlop__KeeperCopy *c, pid_t workload, const int stdio[static 3],
+                       struct container_process *ret, struct err *err) {
     char path[48];
     snprintf(path, sizeof path, "/proc/%d/root", workload);
     auto_fd int root = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
@@ -53,7 +53,7 @@ int copy_begin(const Orlop__KeeperCopy *c, pid_t workload, const int stdio[stati
     pid_t pid = fork();
     if (pid == 0) run_child(c, root, stdio);
     if (pid < 0) return err_set(err, -errno, "cannot fork");
-    int pidfd = sys_pidfd_open(pid, 0); /* nobody else reaps it */
+    int pidfd = sys_pidfd_open(pid, 0); /* only this process reaps the child */
     if (pidfd < 0) {
         (void) kill(pid, SIGKILL);
         (void) !waitpid(pid, NULL, 0);

@@ -7,7 +7,8 @@
 #include "runtime/container/container.h"
 
 /* WORKLOAD is the container's init. STDIO is borrowed. */
-must_use int copy_begin(const Orlop__KeeperCopy *c, pid_t workload, const int stdio[static 3],
-                        struct container_process *ret, struct err *err);
+must_use int copy_spawn_process(const Orlop__KeeperCopy *c, pid_t workload,
+                                const int stdio[static 3], struct container_process *ret,
+                                struct err *err);
 
 #endif

@@ -15,8 +15,8 @@
 
 enum { SAMPLE_MS = 100, BUSY_US = 10000, STAT_BYTES = 1 << 20 };
 
-/* The table lists listeners first. A connection between two of the guest's own sockets is no client. */
-static bool has_client(pid_t pid, const char *table) {
+/* The table lists listeners first. Connections within the guest do not count. */
+static bool has_inbound_tcp_connection(pid_t pid, const char *table) {
     uint8_t listening[(UINT16_MAX + 1) / 8] = {0};
     char line[256], local[33], remote[33];
     bool found = false;
@@ -38,7 +38,7 @@ static bool has_client(pid_t pid, const char *table) {
 }
 
 /* Whether a process other than the caller is runnable or waits for a disk. */
-static bool has_load(void) {
+static bool has_runnable_or_blocked_process(void) {
     auto_free char *text = NULL;
     return fd_read_file(AT_FDCWD, "/proc/stat", STAT_BYTES, &text, NULL) < 0 ||
            !strstr(text, "\nprocs_running 1\nprocs_blocked 0\n");
@@ -52,8 +52,9 @@ static bool uses_cpu(const struct guest_workload *w) {
     return after.cpu_usec - before.cpu_usec > BUSY_US;
 }
 
-bool idle_check(const struct guest_workload *w, pid_t pid) {
-    if (has_client(pid, "tcp") || has_client(pid, "tcp6") || uses_cpu(w) || has_load())
+bool idle_check_and_sync(const struct guest_workload *w, pid_t pid) {
+    if (has_inbound_tcp_connection(pid, "tcp") || has_inbound_tcp_connection(pid, "tcp6") ||
+        uses_cpu(w) || has_runnable_or_blocked_process())
         return false;
     sync();
     return true;

@@ -7,6 +7,6 @@
 
 /* Returns whether W, whose first process is PID, has no TCP client and uses little CPU time and no disk. If so, it
  * syncs the file systems, because a suspended guest writes nothing back. Blocks for at least 100 ms. */
-bool idle_check(const struct guest_workload *w, pid_t pid);
+bool idle_check_and_sync(const struct guest_workload *w, pid_t pid);
 
 #endif

@@ -36,13 +36,13 @@ static int load_module(int modules, const char *name, struct err *err) {
 }
 
 /* Matches the disk and network drivers, such as "04-virtio_blk.ko". */
-static bool is_for_workload(const char *name) {
+static bool is_disk_or_network_module(const char *name) {
     const char *dash = strchr(name, '-');
     return dash && (str_starts(dash + 1, "virtio_blk.") || str_starts(dash + 1, "virtio_net."));
 }
 
 /* A kernel with all drivers built in needs no /modules. */
-static int load_some(bool for_workload, struct err *err) {
+static int load_module_group(bool for_workload, struct err *err) {
     struct dirent **all;
     auto_fd int modules = open("/modules", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (modules < 0) return errno == ENOENT ? 0 : err_set(err, -errno, "cannot open /modules");
@@ -50,7 +50,7 @@ static int load_some(bool for_workload, struct err *err) {
     if (n < 0) return err_set(err, -errno, "cannot read /modules");
     for (int i = 0; i < n; i++) {
         const char *name = all[i]->d_name;
-        if (r == 0 && *name != '.' && is_for_workload(name) == for_workload)
+        if (r == 0 && *name != '.' && is_disk_or_network_module(name) == for_workload)
             r = load_module(modules, name, err);
         free(all[i]);
     }
@@ -58,7 +58,7 @@ static int load_some(bool for_workload, struct err *err) {
     return r;
 }
 
-static int write_bus_file(const char *file, const char *text, struct err *err) {
+static int write_virtio_bus_file(const char *file, const char *text, struct err *err) {
     char path[320];
     snprintf(path, sizeof path, "/sys/bus/virtio/%s", file);
     auto_fd int fd = open(path, O_WRONLY | O_CLOEXEC);
@@ -83,22 +83,22 @@ static int unbind_device(const char *name, struct err *err) {
     const char *last = n > 0 ? strrchr(driver, '/') : NULL;
     if (!last || (!str_eq(last, "/virtio_blk") && !str_eq(last, "/virtio_net"))) return 0;
     snprintf(path, sizeof path, "drivers%s/unbind", last);
-    return write_bus_file(path, name, err);
+    return write_virtio_bus_file(path, name, err);
 }
 
 static int load_modules(struct err *err) {
-    int r = load_some(false, err);
-    if (r == 0) r = write_bus_file("drivers_autoprobe", "0", err);
-    if (r == 0) r = load_some(true, err);
+    int r = load_module_group(false, err);
+    if (r == 0) r = write_virtio_bus_file("drivers_autoprobe", "0", err);
+    if (r == 0) r = load_module_group(true, err);
     return r == 0 ? each_device(unbind_device, err) : r;
 }
 
-static int probe(const char *name, struct err *err) {
-    return write_bus_file("drivers_probe", name, err);
+static int probe_virtio_device(const char *name, struct err *err) {
+    return write_virtio_bus_file("drivers_probe", name, err);
 }
 
-int machine_find_devices(struct err *err) {
-    return each_device(probe, err);
+int machine_probe_virtio_devices(struct err *err) {
+    return each_device(probe_virtio_device, err);
 }
 
 /* --- boot --- */
@@ -137,7 +137,7 @@ static int mount_all(struct err *err) {
 }
 
 /* The workload's limits cannot exceed those of this process. */
-static int raise_limits(struct err *err) {
+static int raise_open_file_limit(struct err *err) {
     const struct rlimit files = {FILES_MAX, FILES_MAX};
     return setrlimit(RLIMIT_NOFILE, &files) < 0
                ? err_set(err, -errno, "cannot set the limit of open files")
@@ -148,7 +148,7 @@ int machine_boot(struct err *err) {
     (void) umask(022);
     int r = switch_root(err);
     if (r == 0) r = mount_all(err);
-    if (r == 0) r = raise_limits(err);
+    if (r == 0) r = raise_open_file_limit(err);
     return r < 0 ? r : load_modules(err);
 }
 
@@ -181,7 +181,7 @@ static int find_by_attribute(const char *directory, const char *file, const char
     return r;
 }
 
-/* Agreed with vm/qemu.c: disk i has the serial number "disk<i>", and link i the address 02:4f:00:00:00:<i> until its
+/* As set in vm/qemu.c: disk i has the serial number "disk<i>", and NIC i the MAC address 02:4f:00:00:00:<i> until its
  * own is set. */
 int machine_find_disk(unsigned index, char ret[static MACHINE_DISK_MAX], struct err *err) {
     char serial[16], name[MACHINE_DISK_MAX - sizeof "/dev/"];
@@ -192,7 +192,7 @@ int machine_find_disk(unsigned index, char ret[static MACHINE_DISK_MAX], struct 
     return 0;
 }
 
-int machine_find_link(unsigned index, char ret[static IF_NAMESIZE], struct err *err) {
+int machine_find_network_device(unsigned index, char ret[static IF_NAMESIZE], struct err *err) {
     char mac[24];
     snprintf(mac, sizeof mac, "02:4f:00:00:00:%02x", index & 0xff);
     int r = find_by_attribute("/sys/class/net", "address", mac, ret, IF_NAMESIZE);
@@ -201,7 +201,7 @@ int machine_find_link(unsigned index, char ret[static IF_NAMESIZE], struct err *
 
 /* --- the channel --- */
 
-bool machine_wait_port(int port) {
+bool machine_wait_for_host_connect(int port) {
     int64_t deadline = clock_mono_ms() + PORT_TIMEOUT_MS;
     do {
         struct pollfd p = {.fd = port, .events = POLLOUT};
@@ -212,7 +212,7 @@ bool machine_wait_port(int port) {
 }
 
 /* The port's name appears shortly after its driver has loaded. */
-int machine_open_port(struct err *err) {
+int machine_open_control_port(struct err *err) {
     char name[24], path[32];
     int64_t deadline = clock_mono_ms() + PORT_TIMEOUT_MS;
     int r;
@@ -224,11 +224,12 @@ int machine_open_port(struct err *err) {
     snprintf(path, sizeof path, "/dev/%s", name);
     auto_fd int fd = open(path, O_RDWR | O_NONBLOCK | O_CLOEXEC);
     if (fd < 0) return err_set(err, -errno, "cannot open %s", path);
-    return machine_wait_port(fd) ? steal_fd(&fd)
-                                 : err_say(err, -ETIMEDOUT, "the host did not connect to %s", path);
+    return machine_wait_for_host_connect(fd)
+               ? steal_fd(&fd)
+               : err_say(err, -ETIMEDOUT, "the host did not connect to %s", path);
 }
 
-void machine_linger(int port) {
+void machine_wait_for_host_hangup(int port) {
     struct pollfd p = {.fd = port};
     (void) poll(&p, 1, LINGER_MS);
 }

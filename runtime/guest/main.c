@@ -19,23 +19,23 @@
 
 static const struct guest_ops ops = {
     .start = start_workload,
-    .renew = renew_machine,
-    .ended = root_release,
-    .lost = machine_wait_port,
+    .renew = renew_clock_and_entropy,
+    .ended = root_sync_and_unmount_disks,
+    .lost = machine_wait_for_host_connect,
     .folder = "",
-    .freeze = start_freeze,
+    .freeze = start_set_workload_frozen,
     .resume = resume_workload,
 };
 
 static int boot_and_serve(struct err *err) {
     int r = machine_boot(err);
-    if (r == 0) r = memory_watch(err);
-    if (r == 0) r = start_prewarm(err);
+    if (r == 0) r = memory_start_pressure_killer(err);
+    if (r == 0) r = start_prewarm_cgroup_and_netns(err);
     if (r < 0) return r;
-    auto_fd int port = machine_open_port(err);
+    auto_fd int port = machine_open_control_port(err);
     if (port < 0) return port;
     r = guest_serve(port, &ops, err);
-    machine_linger(port);
+    machine_wait_for_host_hangup(port);
     return r;
 }
 

@@ -21,7 +21,7 @@ _Noreturn static void kill_on_pressure(int pressure) {
     }
 }
 
-int memory_watch(struct err *err) {
+int memory_start_pressure_killer(struct err *err) {
     auto_fd int pressure = open("/proc/pressure/memory", O_RDWR | O_NONBLOCK | O_CLOEXEC);
     if (pressure < 0) return 0; /* the kernel lacks PSI */
     if (write(pressure, trigger, sizeof trigger) < 0)

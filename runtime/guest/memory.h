@@ -6,6 +6,6 @@
 
 #include "proto/base/err.h"
 
-must_use int memory_watch(struct err *err);
+must_use int memory_start_pressure_killer(struct err *err);
 
 #endif

@@ -13,7 +13,7 @@
 #include "proto/base/fd.h"
 #include "proto/model/sandbox.h"
 
-enum { HANDSHAKE_MS = 100 }; /* on loopback it has completed already, unless the backlog is full */
+enum { HANDSHAKE_MS = 100 }; /* a loopback connect completes at once, unless the backlog is full */
 
 static struct sockaddr_un unix_address(const char *path) {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
@@ -21,7 +21,7 @@ static struct sockaddr_un unix_address(const char *path) {
     return address;
 }
 
-int port_listen(const char *path, struct err *err) {
+int port_listen_unix_socket(const char *path, struct err *err) {
     const struct sockaddr_un address = unix_address(path);
     auto_fd int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd < 0 || bind(fd, (const void *) &address, sizeof address) < 0 ||

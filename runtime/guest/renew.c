@@ -46,7 +46,7 @@ static int set_clock(int64_t unix_ns) {
     return clock_settime(CLOCK_REALTIME, &now);
 }
 
-int renew_machine(const Orlop__GuestRenew *r, struct err *err) {
+int renew_clock_and_entropy(const Orlop__GuestRenew *r, struct err *err) {
     if (r->unix_ns > 0 && set_clock(r->unix_ns) < 0)
         return err_set(err, -errno, "cannot set the clock");
     return add_entropy(&r->entropy, err);
@@ -54,15 +54,15 @@ int renew_machine(const Orlop__GuestRenew *r, struct err *err) {
 
 /* The workload may have created a device node for one of the VM's disks at PATH, and no device
  * cgroup restricts this process. */
-static bool is_special(int root, const char *path) {
+static bool is_non_regular_file(int root, const char *path) {
     struct stat st;
     auto_fd int fd = sys_open_in_root(root, path, O_PATH, 0);
     return fd >= 0 && fstat(fd, &st) == 0 && !S_ISREG(st.st_mode);
 }
 
-int renew_id(int root, const char *id, struct err *err) {
+int renew_write_machine_id(int root, const char *id, struct err *err) {
     char line[40];
-    if (str_empty(id) || is_special(root, "etc/machine-id")) return 0;
+    if (str_empty(id) || is_non_regular_file(root, "etc/machine-id")) return 0;
     if (strlen(id) > 32) return err_say(err, -EINVAL, "invalid machine-id: it must have 32 digits");
     int n = snprintf(line, sizeof line, "%s\n", id);
     auto_fd int fd =

@@ -6,8 +6,8 @@
 #include "guest.pb-c.h"
 #include "proto/base/err.h"
 
-must_use int renew_machine(const Orlop__GuestRenew *r, struct err *err);
+must_use int renew_clock_and_entropy(const Orlop__GuestRenew *r, struct err *err);
 /* Writes /etc/machine-id under ROOT, and D-Bus's copy if present. Skips an image without /etc. */
-must_use int renew_id(int root, const char *id, struct err *err);
+must_use int renew_write_machine_id(int root, const char *id, struct err *err);
 
 #endif

@@ -31,7 +31,7 @@ union address {
     struct sockaddr_in6 in6;
 };
 
-static int read_addresses(struct addresses *a, struct err *err) {
+static int read_old_interface_addresses(struct addresses *a, struct err *err) {
     auto_fd int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (a->spec->n_links > LIMIT_NETWORKS)
         return err_say(err, -E2BIG, "the micro-VM has too many networks");
@@ -49,7 +49,7 @@ static int read_addresses(struct addresses *a, struct err *err) {
 /* --- sockets --- */
 
 /* Returns 0 if the socket has no IPv4 address. */
-static uint32_t own_address(int fd) {
+static uint32_t socket_local_ipv4(int fd) {
     union address a = {.in6 = {0}};
     socklen_t len = sizeof a;
     if (getsockname(fd, &a.any, &len) < 0) return 0;
@@ -58,35 +58,35 @@ static uint32_t own_address(int fd) {
     return mapped ? ntohl(a.in6.sin6_addr.s6_addr32[3]) : 0;
 }
 
-static int option_of(int fd, int name) {
+static int get_socket_option(int fd, int name) {
     int value = 0;
     return getsockopt(fd, SOL_SOCKET, name, &value, &(socklen_t){sizeof value}) < 0 ? 0 : value;
 }
 
 /* Resets TCP connections, and reconnects datagram sockets from the new address. */
-static int renew_socket(const struct addresses *a, int fd, struct err *err) {
+static int reset_or_reconnect_socket(const struct addresses *a, int fd, struct err *err) {
     static const struct sockaddr disconnect = {.sa_family = AF_UNSPEC};
     union address peer;
     socklen_t len = sizeof peer;
-    uint32_t own = own_address(fd);
+    uint32_t own = socket_local_ipv4(fd);
     size_t i = 0;
     while (i < a->spec->n_links && a->old[i] != own) i++;
     if (i == a->spec->n_links) return 0;
-    bool stream = option_of(fd, SO_TYPE) == SOCK_STREAM;
-    if (stream && !option_of(fd, SO_ACCEPTCONN))
+    bool stream = get_socket_option(fd, SO_TYPE) == SOCK_STREAM;
+    if (stream && !get_socket_option(fd, SO_ACCEPTCONN))
         return connect(fd, &disconnect, sizeof disconnect) < 0
                    ? err_set(err, -errno, "cannot reset a connection")
                    : 0;
     if (a->spec->links[i]->address == own) return 0;
     if (!stream && getpeername(fd, &peer.any, &len) == 0 &&
         connect(fd, &disconnect, sizeof disconnect) == 0 && connect(fd, &peer.any, len) == 0 &&
-        own_address(fd) != own)
+        socket_local_ipv4(fd) != own)
         return 0;
     return err_say(err, -EADDRNOTAVAIL, "the workload listens on its previous address, %s",
                    inet_ntoa((struct in_addr){htonl(own)}));
 }
 
-static int renew_sockets_of(const struct addresses *a, pid_t pid, struct err *err) {
+static int reset_process_sockets(const struct addresses *a, pid_t pid, struct err *err) {
     char path[32];
     snprintf(path, sizeof path, "/proc/%d/fd", pid);
     auto_fd int pidfd = sys_pidfd_open(pid, 0);
@@ -98,17 +98,17 @@ static int renew_sockets_of(const struct addresses *a, pid_t pid, struct err *er
             memcmp(kind, "socket:", sizeof kind) != 0)
             continue;
         auto_fd int fd = sys_pidfd_getfd(pidfd, (int) strtol(e->d_name, NULL, 10));
-        if (fd >= 0) r = renew_socket(a, fd, err);
+        if (fd >= 0) r = reset_or_reconnect_socket(a, fd, err);
     }
     return r;
 }
 
-static int renew_sockets(const struct addresses *a, struct err *err) {
+static int reset_sockets_of_all_processes(const struct addresses *a, struct err *err) {
     auto_dir DIR *d = opendir("/proc");
     int r = d ? 0 : err_set(err, -errno, "/proc");
     for (struct dirent *e; r == 0 && (e = fd_next_entry(d));) {
         pid_t pid = (pid_t) strtol(e->d_name, NULL, 10);
-        if (pid > 1) r = renew_sockets_of(a, pid, err);
+        if (pid > 1) r = reset_process_sockets(a, pid, err);
     }
     return r;
 }
@@ -119,13 +119,13 @@ static int renew_sockets(const struct addresses *a, struct err *err) {
 int resume_workload(const Orlop__GuestStart *s, int pidfd, struct err *err) {
     const Orlop__SandboxSpec *spec = s->spec;
     struct addresses a = {.spec = spec};
-    int r = s->renew ? renew_machine(s->renew, err) : 0;
+    int r = s->renew ? renew_clock_and_entropy(s->renew, err) : 0;
     for (size_t i = 0; r == 0 && i < s->n_files; i++) r = root_rewrite_file(s->files[i], i, err);
     if (r < 0) return r;
     if (setns(pidfd, CLONE_NEWNET | CLONE_NEWUTS) < 0 ||
         sethostname(spec->hostname, strlen(spec->hostname)) < 0)
         return err_set(err, -errno, "cannot set the host name");
-    r = read_addresses(&a, err);
+    r = read_old_interface_addresses(&a, err);
     if (r == 0) r = attach_readdress(spec->links, spec->n_links, err);
-    return r < 0 ? r : renew_sockets(&a, err);
+    return r < 0 ? r : reset_sockets_of_all_processes(&a, err);
 }

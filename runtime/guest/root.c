@@ -42,7 +42,8 @@ static int mount_disk(const Orlop__GuestDisk *d, const char *target, bool read_o
     return r < 0 ? err_wrap(err, r, "volume at %s", d->target) : 0;
 }
 
-static const Orlop__GuestDisk *find_use(const Orlop__GuestStart *s, Orlop__GuestDisk__Use use) {
+static const Orlop__GuestDisk *find_disk_by_use(const Orlop__GuestStart *s,
+                                                Orlop__GuestDisk__Use use) {
     for (size_t i = 0; i < s->n_disks; i++)
         if (s->disks[i]->use == use) return s->disks[i];
     return NULL;
@@ -50,7 +51,7 @@ static const Orlop__GuestDisk *find_use(const Orlop__GuestStart *s, Orlop__Guest
 
 /* --- the root --- */
 
-static int mount_memory(uint64_t bytes, struct err *err) {
+static int mount_tmpfs_writable_layer(uint64_t bytes, struct err *err) {
     char options[40] = "size=100%";
     if (bytes) snprintf(options, sizeof options, "size=%ju", (uintmax_t) bytes);
     int r = make_directory(writes, err);
@@ -61,7 +62,7 @@ static int mount_memory(uint64_t bytes, struct err *err) {
 
 /* An overlay's root has the owner and mode of the upper directory, which may already exist on a
  * disk. */
-static int make_upper(struct err *err) {
+static int create_overlay_upper_dir(struct err *err) {
     struct stat st;
     if (access("/writes/upper", F_OK) == 0) return 0;
     if (stat(image, &st) < 0) return err_set(err, -errno, "the image");
@@ -74,14 +75,15 @@ static int make_upper(struct err *err) {
     return 0;
 }
 
-int root_make(const Orlop__GuestStart *s, struct err *err) {
-    const Orlop__GuestDisk *own = find_use(s, ORLOP__GUEST_DISK__USE__ROOT),
-                           *upper = find_use(s, ORLOP__GUEST_DISK__USE__ROOT_WRITES);
+int root_mount_overlay(const Orlop__GuestStart *s, struct err *err) {
+    const Orlop__GuestDisk *own = find_disk_by_use(s, ORLOP__GUEST_DISK__USE__ROOT),
+                           *upper = find_disk_by_use(s, ORLOP__GUEST_DISK__USE__ROOT_WRITES);
     if (!own) return err_say(err, -EINVAL, "no root disk specified");
     int r = mount_disk(own, image, true, err);
     if (r == 0)
-        r = upper ? mount_disk(upper, writes, false, err) : mount_memory(s->root_bytes, err);
-    if (r == 0) r = make_upper(err);
+        r = upper ? mount_disk(upper, writes, false, err)
+                  : mount_tmpfs_writable_layer(s->root_bytes, err);
+    if (r == 0) r = create_overlay_upper_dir(err);
     if (r == 0) r = make_directory(root, err);
     if (r < 0) return r;
     r = sys_mount("none", root, "overlay", 0,
@@ -124,7 +126,7 @@ static int populate_volume(int volume, const char *target, int image_root, struc
     if (!begun && !fd_is_empty_dir(volume)) return 0;
     int r = begun ? clear_volume(volume) : mkdirat(volume, unfinished, 0700) < 0 ? -errno : 0;
     if (r < 0) return err_set(err, r, "cannot initialize the volume at %s", target);
-    r = copy_folder(image_root, target, volume, err);
+    r = copy_image_directory(image_root, target, volume, err);
     if (r == 0 && (syncfs(volume) < 0 || unlinkat(volume, unfinished, AT_REMOVEDIR) < 0))
         r = err_set(err, -errno, "cannot finish the volume at %s", target);
     return r;
@@ -141,7 +143,7 @@ static int prepare_volume(const Orlop__GuestDisk *d, const char *path, int image
 }
 
 /* One disk may be mounted at several places: its file system is mounted once. */
-int root_volume(const Orlop__GuestDisk *d, int image_root, struct err *err) {
+int root_create_volume_mount(const Orlop__GuestDisk *d, int image_root, struct err *err) {
     char path[PATH_LEN];
     if (d->index >= DISKS_MAX)
         return err_say(err, -EINVAL, "the micro-VM has more than %d disks", DISKS_MAX);
@@ -157,7 +159,7 @@ int root_volume(const Orlop__GuestDisk *d, int image_root, struct err *err) {
                    : clone_mount(sub, "", d->read_only, err);
 }
 
-int root_file(const Orlop__GuestFile *f, size_t n, struct err *err) {
+int root_create_file_mount(const Orlop__GuestFile *f, size_t n, struct err *err) {
     char path[PATH_LEN];
     int r = make_directory(files, err);
     if (r < 0) return r;
@@ -171,7 +173,7 @@ int root_file(const Orlop__GuestFile *f, size_t n, struct err *err) {
     return clone_mount(AT_FDCWD, path, true, err);
 }
 
-int root_own_program(struct err *err) {
+int root_clone_init_binary_mount(struct err *err) {
     return clone_mount(AT_FDCWD, "/init", true, err);
 }
 
@@ -186,7 +188,7 @@ int root_rewrite_file(const Orlop__GuestFile *f, size_t n, struct err *err) {
 }
 
 /* A busy mount stays mounted, but sync(2) and the journal keep it consistent. */
-void root_release(void) {
+void root_sync_and_unmount_disks(void) {
     char path[PATH_LEN];
     sync();
     for (unsigned i = 0; i < DISKS_MAX; i++) {

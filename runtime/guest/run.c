@@ -49,7 +49,7 @@ static void release_run(struct run *r) {
     r->state = RUN_NONE;
 }
 
-void run_drop(struct run *r) {
+void run_kill_and_release(struct run *r) {
     if (r->state == RUN_NONE) return;
     if (!r->reaped) container_exec_undo(&r->process);
     release_run(r);
@@ -57,10 +57,10 @@ void run_drop(struct run *r) {
 
 /* --- messages --- */
 
-int run_send(struct run_line *l, const Orlop__GuestUp *m) {
+int run_queue_message_to_host(struct run_line *l, const Orlop__GuestUp *m) {
     struct err err;
-    ensure(guest_session_up(&l->session, m, &err) == 0);
-    return guest_channel_add(&l->channel, &m->base);
+    ensure(guest_session_check_guest_frame(&l->session, m, &err) == 0);
+    return guest_channel_queue_frame(&l->channel, &m->base);
 }
 
 int run_send_failed(struct run_line *l, uint64_t number, int error, const char *phase,
@@ -78,11 +78,11 @@ int run_send_failed(struct run_line *l, uint64_t number, int error, const char *
     m.process = number;
     m.what_case = ORLOP__GUEST_UP__WHAT_FAILED;
     m.failed = &f;
-    return run_send(l, &m);
+    return run_queue_message_to_host(l, &m);
 }
 
-static int send_number(struct run_line *l, uint64_t process, Orlop__GuestUp__WhatCase what,
-                       uint32_t number) {
+static int send_started_or_credit(struct run_line *l, uint64_t process,
+                                  Orlop__GuestUp__WhatCase what, uint32_t number) {
     Orlop__GuestUp m = ORLOP__GUEST_UP__INIT;
     m.process = process;
     m.what_case = what;
@@ -90,7 +90,7 @@ static int send_number(struct run_line *l, uint64_t process, Orlop__GuestUp__Wha
         m.started = number;
     else
         m.credit = number;
-    return run_send(l, &m);
+    return run_queue_message_to_host(l, &m);
 }
 
 int run_begin_connection(struct run *r, struct run_line *l, uint64_t number, int socket) {
@@ -98,7 +98,7 @@ int run_begin_connection(struct run *r, struct run_line *l, uint64_t number, int
     run_begin(r, number, &none, -1, fcntl(socket, F_DUPFD_CLOEXEC, 3), (const int[2]){socket, -1});
     r->state = RUN_RUNNING;
     r->connection = r->reaped = true;
-    return send_number(l, number, ORLOP__GUEST_UP__WHAT_STARTED, (uint32_t) getpid());
+    return send_started_or_credit(l, number, ORLOP__GUEST_UP__WHAT_STARTED, (uint32_t) getpid());
 }
 
 int run_send_ended(struct run *r, struct run_line *l, bool out_of_memory) {
@@ -110,7 +110,7 @@ int run_send_ended(struct run *r, struct run_line *l, bool out_of_memory) {
     m.what_case = ORLOP__GUEST_UP__WHAT_ENDED;
     m.ended = &e;
     release_run(r);
-    return run_send(l, &m);
+    return run_queue_message_to_host(l, &m);
 }
 
 /* --- process lifecycle --- */
@@ -124,8 +124,8 @@ static void reap(struct run *r) {
     r->reaped = true;
 }
 
-/* Returns 1 for a failure report, 0 at EOF (it has exec'ed or was killed), or -EAGAIN. */
-static int read_report(const struct run *r, struct container_report *ret) {
+/* Returns 1 for a failure report, 0 at EOF (the process has exec'ed or was killed), or -EAGAIN. */
+static int read_startup_failure(const struct run *r, struct container_report *ret) {
     ssize_t n = read(r->process.status_fd, ret, sizeof *ret);
     if (n < 0 && (errno == EAGAIN || errno == EINTR)) return -EAGAIN;
     if (n != sizeof *ret) return 0;
@@ -136,7 +136,7 @@ static int read_report(const struct run *r, struct container_report *ret) {
 
 static int fail_start(struct run *r, struct run_line *l, const struct container_report *why) {
     uint64_t number = r->number;
-    run_drop(r);
+    run_kill_and_release(r);
     return run_send_failed(l, number, why->error, why->phase, why->text);
 }
 
@@ -145,7 +145,7 @@ static int adopt_exec_child(struct run *r, struct run_line *l) {
     struct container_report why;
     r->reaped = !container_exec_next(&r->process);
     if (!r->reaped) return 0;
-    if (read_report(r, &why) != 1)
+    if (read_startup_failure(r, &why) != 1)
         why = (struct container_report){
             .error = ESRCH, .phase = "exec", .text = "the process was killed during startup"};
     return fail_start(r, l, &why);
@@ -153,23 +153,25 @@ static int adopt_exec_child(struct run *r, struct run_line *l) {
 
 static int check_started(struct run *r, struct run_line *l) {
     struct container_report why;
-    int report = read_report(r, &why);
+    int report = read_startup_failure(r, &why);
     if (report == 1) return fail_start(r, l, &why);
     if (report < 0) return 0;
     fd_close(&r->process.status_fd);
     r->state = RUN_RUNNING;
-    return send_number(l, r->number, ORLOP__GUEST_UP__WHAT_STARTED, (uint32_t) r->process.pid);
+    return send_started_or_credit(l, r->number, ORLOP__GUEST_UP__WHAT_STARTED,
+                                  (uint32_t) r->process.pid);
 }
 
-int run_resume(struct run *r, struct run_line *l) {
+int run_report_resumed(struct run *r, struct run_line *l) {
     buf_reset(&r->unread);
     r->taken = 0;
-    return send_number(l, r->number, ORLOP__GUEST_UP__WHAT_STARTED, (uint32_t) r->process.pid);
+    return send_started_or_credit(l, r->number, ORLOP__GUEST_UP__WHAT_STARTED,
+                                  (uint32_t) r->process.pid);
 }
 
 /* --- streams --- */
 
-int run_take_input(struct run *r, const void *data, size_t n) {
+int run_queue_stdin(struct run *r, const void *data, size_t n) {
     r->input_ends = n == 0;
     if (r->input < 0) r->taken += (uint32_t) n; /* stdin is closed: discard the data */
     return r->input < 0 ? 0 : buf_add(&r->unread, data, n);
@@ -188,11 +190,11 @@ static void write_input(struct run *r) {
     if (r->input_ends && !r->terminal) fd_close(&r->input);
 }
 
-static int give_credit(struct run *r, struct run_line *l) {
+static int send_stdin_credit(struct run *r, struct run_line *l) {
     uint32_t n = r->taken;
     if (n < CREDIT_BATCH || r->input_ends) return 0;
     r->taken = 0;
-    return send_number(l, r->number, ORLOP__GUEST_UP__WHAT_CREDIT, n);
+    return send_started_or_credit(l, r->number, ORLOP__GUEST_UP__WHAT_CREDIT, n);
 }
 
 static size_t output_window(const struct run *r, const struct run_line *l) {
@@ -202,7 +204,7 @@ static size_t output_window(const struct run *r, const struct run_line *l) {
 }
 
 /* Returns 1 if output was sent or is pending, and 0 if there is none. */
-static int move_output(struct run *r, struct run_line *l, int stream) {
+static int forward_output_to_host(struct run *r, struct run_line *l, int stream) {
     static uint8_t data[GUEST_DATA_MAX];
     size_t size = output_window(r, l);
     struct pollfd p = {.fd = r->output[stream], .events = POLLIN};
@@ -220,16 +222,17 @@ static int move_output(struct run *r, struct run_line *l, int stream) {
         m.errors = bytes;
     else
         m.output = bytes;
-    int e = run_send(l, &m);
+    int e = run_queue_message_to_host(l, &m);
     return e < 0 ? e : 1;
 }
 
 /* Returns 1 when done, or 0 if the window is full. The rounds are bounded, because children of the
  * exited process may write forever; they cover the pipe's capacity. */
-static int drain(struct run *r, struct run_line *l) {
+static int drain_output(struct run *r, struct run_line *l) {
     enum { ROUNDS = 64 };
     for (int i = 0; i < ROUNDS; i++) {
-        int out = move_output(r, l, 0), errors = out < 0 ? out : move_output(r, l, 1);
+        int out = forward_output_to_host(r, l, 0),
+            errors = out < 0 ? out : forward_output_to_host(r, l, 1);
         if (errors < 0) return errors;
         if (out == 0 && errors == 0) break;
         if (output_window(r, l) == 0) return 0;
@@ -237,21 +240,22 @@ static int drain(struct run *r, struct run_line *l) {
     return 1;
 }
 
-int run_turn(struct run *r, struct run_line *l) {
+int run_pump_io_and_reap(struct run *r, struct run_line *l) {
     int e = 0;
     reap(r);
     if (r->reaped && r->process.handover) e = adopt_exec_child(r, l);
     if (r->state == RUN_STARTING && !r->process.handover && e == 0) e = check_started(r, l);
     if (e < 0 || r->state == RUN_NONE || r->state == RUN_STARTING) return e;
-    if (r->reaped && !r->connection) return drain(r, l);
+    if (r->reaped && !r->connection) return drain_output(r, l);
     write_input(r);
-    e = give_credit(r, l);
-    if (e == 0) e = move_output(r, l, 0);
-    if (e >= 0) e = move_output(r, l, 1);
+    e = send_stdin_credit(r, l);
+    if (e == 0) e = forward_output_to_host(r, l, 0);
+    if (e >= 0) e = forward_output_to_host(r, l, 1);
     return e < 0 ? e : r->connection && r->output[0] < 0;
 }
 
-size_t run_wants(const struct run *r, const struct run_line *l, struct pollfd p[static RUN_POLLS]) {
+size_t run_fill_pollfds(const struct run *r, const struct run_line *l,
+                        struct pollfd p[static RUN_POLLS]) {
     size_t n = 0;
     bool starting = r->state == RUN_STARTING;
     if (starting && !r->process.handover)

@@ -37,24 +37,25 @@ void run_begin(struct run *r, uint64_t number, const struct container_process *p
                int input, const int output[static 2]);
 /* TAKES the connected SOCKET. The run ends when the peer has closed it, or at any signal. */
 must_use int run_begin_connection(struct run *r, struct run_line *l, uint64_t number, int socket);
-void run_drop(struct run *r); /* in any state */
+void run_kill_and_release(struct run *r); /* in any state */
 
 /* Validates M against the session and queues it. */
-must_use int run_send(struct run_line *l, const Orlop__GuestUp *m);
+must_use int run_queue_message_to_host(struct run_line *l, const Orlop__GuestUp *m);
 must_use int run_send_failed(struct run_line *l, uint64_t number, int error, const char *phase,
                              const char *text);
 
 /* Reports the process as running to a new host session. */
-must_use int run_resume(struct run *r, struct run_line *l);
+must_use int run_report_resumed(struct run *r, struct run_line *l);
 
-must_use int run_take_input(struct run *r, const void *data, size_t n);
+must_use int run_queue_stdin(struct run *r, const void *data, size_t n);
 void run_signal(struct run *r, int signal);
 void run_resize(struct run *r, unsigned rows, unsigned cols);
 
 /* Does all non-blocking work. Returns 1 once the process has exited and its output is sent; then call run_send_ended. */
-must_use int run_turn(struct run *r, struct run_line *l);
+must_use int run_pump_io_and_reap(struct run *r, struct run_line *l);
 must_use int run_send_ended(struct run *r, struct run_line *l, bool out_of_memory);
 /* Fills P for poll(2) and returns the count. */
-size_t run_wants(const struct run *r, const struct run_line *l, struct pollfd p[static RUN_POLLS]);
+size_t run_fill_pollfds(const struct run *r, const struct run_line *l,
+                        struct pollfd p[static RUN_POLLS]);
 
 #endif

@@ -22,7 +22,7 @@ struct guest {
     struct run_line line;
     struct run runs[GUEST_PROCESSES_MAX];
     struct guest_workload workload;
-    /* The workload's output. Created before the hello, so that templates include them. */
+    /* The workload's output FIFOs. Created before the hello message, so that VM templates include them. */
     char fifo[2][128];
     int output[2];
     bool over;  /* the workload's exit was reported */
@@ -36,7 +36,7 @@ static struct run *find_run(struct guest *g, uint64_t number) {
 }
 
 /* The session limits the number of processes, so a slot is always free. */
-static struct run *find_free(struct guest *g) {
+static struct run *find_free_run_slot(struct guest *g) {
     size_t i = 0;
     while (g->runs[i].state != RUN_NONE) i++;
     return &g->runs[i];
@@ -51,7 +51,7 @@ static int open_fifo(const char *path, struct err *err) {
     return fd < 0 ? err_set(err, -errno, "cannot open %s", path) : fd;
 }
 
-static int open_output(struct guest *g, struct err *err) {
+static int create_output_fifos(struct guest *g, struct err *err) {
     for (int i = 0; i < 2; i++) {
         snprintf(g->fifo[i], sizeof g->fifo[i], "%s/output%d", g->ops->folder, i);
         g->output[i] = open_fifo(g->fifo[i], err);
@@ -70,9 +70,9 @@ static int handle_start(struct guest *g, const Orlop__GuestStart *s, struct aren
         return run_send_failed(&g->line, 0, -r, phase, err.text);
     }
     struct container_process *p = &g->workload.process;
-    (void) !write(p->go_fd, "g", 1); /* EPIPE: it has failed, and its report says why */
+    (void) !write(p->go_fd, "g", 1); /* EPIPE: the child has failed, and reports the cause */
     fd_close(&p->go_fd);
-    run_begin(find_free(g), 0, p, p->master, steal_fd(&g->workload.input), g->output);
+    run_begin(find_free_run_slot(g), 0, p, p->master, steal_fd(&g->workload.input), g->output);
     g->output[0] = g->output[1] = -1;
     return 0;
 }
@@ -103,7 +103,7 @@ static int spawn_exec(struct guest *g, const Orlop__KeeperExec *e, struct pipes 
     struct run *first = find_run(g, 0);
     if (!first) return err_say(err, -ESRCH, "the workload has exited");
     const int stdio[] = {p->in[0], p->out[1], p->err[1]};
-    if (e->copy) return copy_begin(e->copy, first->process.pid, stdio, ret, err);
+    if (e->copy) return copy_spawn_process(e->copy, first->process.pid, stdio, ret, err);
     struct container_exec where = {.target_pidfd = first->process.pidfd,
                                    .target_pid = first->process.pid,
                                    .cgroup_parent = w->cgroup_parent,
@@ -121,24 +121,24 @@ static int spawn_exec(struct guest *g, const Orlop__KeeperExec *e, struct pipes 
     return r;
 }
 
-static int begin_connection(struct guest *g, uint64_t number, uint32_t port) {
+static int connect_to_workload_port(struct guest *g, uint64_t number, uint32_t port) {
     const struct run *first = find_run(g, 0);
     struct err err = {0};
     int fd = first ? port_connect(first->process.pidfd, g->workload.daemon_socket, port, &err)
                    : err_say(&err, -ESRCH, "the workload has exited");
     return fd < 0 ? run_send_failed(&g->line, number, -fd, "exec", err.text)
-                  : run_begin_connection(find_free(g), &g->line, number, fd);
+                  : run_begin_connection(find_free_run_slot(g), &g->line, number, fd);
 }
 
 static int begin_exec(struct guest *g, uint64_t number, const Orlop__KeeperExec *e) {
-    if (e->port) return begin_connection(g, number, e->port);
+    if (e->port) return connect_to_workload_port(g, number, e->port);
     struct pipes p = {{-1, -1}, {-1, -1}, {-1, -1}};
     struct container_process process;
     struct err err = {0};
     int master = -1, r = e->tty && !e->copy ? 0 : open_pipes(&p, &err);
     if (r == 0) r = spawn_exec(g, e, &p, &master, &process, &err);
     if (r == 0)
-        run_begin(find_free(g), number, &process, master, steal_fd(&p.in[1]),
+        run_begin(find_free_run_slot(g), number, &process, master, steal_fd(&p.in[1]),
                   (const int[2]){steal_fd(&p.out[0]), steal_fd(&p.err[0])});
     close_pipes(&p);
     return r < 0 ? run_send_failed(&g->line, number, -r, "exec", err.text) : 0;
@@ -150,8 +150,8 @@ static int report_idle(struct guest *g) {
     const struct run *first = find_run(g, 0);
     Orlop__GuestUp m = ORLOP__GUEST_UP__INIT;
     m.what_case = ORLOP__GUEST_UP__WHAT_IDLE;
-    m.idle = first && idle_check(&g->workload, first->process.pid);
-    return run_send(&g->line, &m);
+    m.idle = first && idle_check_and_sync(&g->workload, first->process.pid);
+    return run_queue_message_to_host(&g->line, &m);
 }
 
 static int handle_freeze(struct guest *g) {
@@ -159,7 +159,7 @@ static int handle_freeze(struct guest *g) {
     g->still = true;
     m.what_case = ORLOP__GUEST_UP__WHAT_STILL;
     m.still = g->ops->freeze(true);
-    return run_send(&g->line, &m);
+    return run_queue_message_to_host(&g->line, &m);
 }
 
 /* The clients of saved execs and of the workload's stdin no longer exist. */
@@ -167,11 +167,11 @@ static int handle_resume(struct guest *g, const Orlop__GuestStart *s) {
     struct run *first = find_run(g, 0);
     struct err err = {0};
     for (size_t i = 0; i < array_len(g->runs); i++)
-        if (&g->runs[i] != first) run_drop(&g->runs[i]);
+        if (&g->runs[i] != first) run_kill_and_release(&g->runs[i]);
     int r = first && g->still ? g->ops->resume(s, first->process.pidfd, &err)
                               : err_say(&err, -ESRCH, "the saved workload was not frozen");
-    if (r == 0) return run_resume(first, &g->line);
-    if (first) run_drop(first);
+    if (r == 0) return run_report_resumed(first, &g->line);
+    if (first) run_kill_and_release(first);
     g->over = true;
     return run_send_failed(&g->line, 0, -r, "vm", err.text);
 }
@@ -187,7 +187,7 @@ static int send_hello(struct guest *g) {
     h.kernel = name.release;
     m.what_case = ORLOP__GUEST_UP__WHAT_HELLO;
     m.hello = &h;
-    int r = run_send(&g->line, &m);
+    int r = run_queue_message_to_host(&g->line, &m);
     return r < 0 ? r : guest_channel_flush(&g->line.channel);
 }
 
@@ -203,7 +203,7 @@ static int dispatch_message(struct guest *g, const Orlop__GuestDown *m, struct a
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_RENEW) return g->ops->renew(m->renew, err);
     if (!r) return 0;
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_INPUT)
-        return run_take_input(r, m->input.data, m->input.len);
+        return run_queue_stdin(r, m->input.data, m->input.len);
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_SIGNAL) run_signal(r, (int) m->signal);
     if (m->what_case == ORLOP__GUEST_DOWN__WHAT_RESIZE)
         run_resize(r, m->resize->rows, m->resize->cols);
@@ -217,7 +217,7 @@ static int handle_next_frame(struct guest *g, struct err *err) {
     arena_init(&a, GUEST_DOWN_BUDGET);
     int r = guest_channel_next(&g->line.channel, &orlop__guest_down__descriptor, &a, &m, err);
     if (r == 1) {
-        r = guest_session_down(&g->line.session, m, err);
+        r = guest_session_check_host_frame(&g->line.session, m, err);
         if (r == 0) r = dispatch_message(g, m, &a, err);
         if (g->still &&
             m->what_case != ORLOP__GUEST_DOWN__WHAT_STILL) { /* thaw after the clock update */
@@ -255,12 +255,12 @@ static int report_exit(struct guest *g, struct run *r) {
     return run_send_ended(r, &g->line, u.oom_kills > 0);
 }
 
-static int service_processes(struct guest *g, struct err *err) {
+static int pump_processes_and_flush(struct guest *g, struct err *err) {
     for (size_t i = 0; !g->still && i < array_len(g->runs); i++) {
         struct run *r = &g->runs[i];
         if (r->state == RUN_NONE) continue;
         bool first = r->number == 0;
-        int e = run_turn(r, &g->line);
+        int e = run_pump_io_and_reap(r, &g->line);
         if (e == 1) e = report_exit(g, r);
         if (e < 0) return err_set(err, e, "cannot answer the host");
         if (first && r->state == RUN_NONE) g->over = true;
@@ -276,7 +276,7 @@ static void wait_for_events(struct guest *g) {
     p[0] = (struct pollfd){.fd = g->line.channel.fd,
                            .events = (short) (POLLIN | (rest ? POLLOUT : 0))};
     for (size_t i = 0; !g->still && i < array_len(g->runs); i++)
-        if (g->runs[i].state != RUN_NONE) n += run_wants(&g->runs[i], &g->line, p + n);
+        if (g->runs[i].state != RUN_NONE) n += run_fill_pollfds(&g->runs[i], &g->line, p + n);
     (void) poll(p, n, -1);
 }
 
@@ -286,15 +286,15 @@ int guest_serve(int channel, const struct guest_ops *ops, struct err *err) {
     g->ops = ops;
     g->workload.filter = g->workload.input = g->output[0] = g->output[1] = -1;
     guest_channel_init(&g->line.channel, channel, GUEST_DOWN_MAX);
-    int r = open_output(g, err);
+    int r = create_output_fifos(g, err);
     if (r == 0 && (r = send_hello(g)) < 0)
         (void) err_set(err, r, "cannot send the hello message to the host");
     while (r == 0 && !(g->over && guest_channel_pending(&g->line.channel) == 0)) {
         wait_for_events(g);
         r = handle_frames(g, err);
-        if (r == 0) r = service_processes(g, err);
+        if (r == 0) r = pump_processes_and_flush(g, err);
     }
-    for (size_t i = 0; i < array_len(g->runs); i++) run_drop(&g->runs[i]);
+    for (size_t i = 0; i < array_len(g->runs); i++) run_kill_and_release(&g->runs[i]);
     fd_close(&g->output[0]);
     fd_close(&g->output[1]);
     fd_close(&g->workload.filter);

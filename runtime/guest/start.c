@@ -42,7 +42,7 @@ static void close_fds(struct request *q) {
     for (size_t i = 0; i < q->n_fds; i++) fd_close(&q->fds[i]);
 }
 
-/* The agent rejects these earlier, with a message in Compose terms. */
+/* The agent rejects these settings earlier, with a message in Compose terms. */
 static int reject_host_features(const Orlop__SandboxSpec *s, struct err *err) {
     bool host = s->host_network || s->host_pid || s->host_ipc || s->host_uts || s->host_cgroup,
          joins = *s->join_network || *s->join_pid || *s->join_ipc;
@@ -68,7 +68,7 @@ static void insert_by_depth(struct request *q, Orlop__SandboxMount *m) {
 }
 
 /* Takes ownership of FD, which may be a negative errno from opening it. */
-static int add_detached(struct request *q, int fd, char *target, bool file, struct err *err) {
+static int add_detached_mount(struct request *q, int fd, char *target, bool file, struct err *err) {
     if (fd < 0) return err_wrap(err, fd, "mount %s", target);
     Orlop__SandboxMount *m = arena_alloc(q->arena, sizeof *m);
     if (!m) {
@@ -87,9 +87,9 @@ static int add_detached(struct request *q, int fd, char *target, bool file, stru
 static int add_volume(struct request *q, const Orlop__GuestDisk *d, struct err *err) {
     struct stat st;
     if (d->use != ORLOP__GUEST_DISK__USE__VOLUME) return 0;
-    int fd = root_volume(d, q->fds[q->spec->fd_root], err);
+    int fd = root_create_volume_mount(d, q->fds[q->spec->fd_root], err);
     bool file = fd >= 0 && fstat(fd, &st) == 0 && !S_ISDIR(st.st_mode);
-    return add_detached(q, fd, d->target, file, err);
+    return add_detached_mount(q, fd, d->target, file, err);
 }
 
 static int add_mounts(struct request *q, const Orlop__GuestStart *s, struct err *err) {
@@ -109,8 +109,10 @@ static int add_mounts(struct request *q, const Orlop__GuestStart *s, struct err 
     }
     for (size_t i = 0; r == 0 && i < s->n_disks; i++) r = add_volume(q, s->disks[i], err);
     for (size_t i = 0; r == 0 && i < s->n_files; i++)
-        r = add_detached(q, root_file(s->files[i], i, err), s->files[i]->target, true, err);
-    if (r == 0 && s->sandbox) r = add_detached(q, root_own_program(err), daemon, true, err);
+        r = add_detached_mount(q, root_create_file_mount(s->files[i], i, err), s->files[i]->target,
+                               true, err);
+    if (r == 0 && s->sandbox)
+        r = add_detached_mount(q, root_clone_init_binary_mount(err), daemon, true, err);
     spec->mounts = q->mounts;
     spec->n_mounts = q->n_mounts;
     return r;
@@ -119,13 +121,13 @@ static int add_mounts(struct request *q, const Orlop__GuestStart *s, struct err 
 /* --- the rest --- */
 
 static int add_root(struct request *q, const Orlop__GuestStart *s, struct err *err) {
-    int root = root_make(s, err);
+    int root = root_mount_overlay(s, err);
     if (root < 0) return root;
     q->spec->fd_root = add_fd(q, root);
-    return s->renew ? renew_id(root, s->renew->machine_id, err) : 0;
+    return s->renew ? renew_write_machine_id(root, s->renew->machine_id, err) : 0;
 }
 
-static int add_filter(struct request *q, const Orlop__GuestStart *s, struct err *err) {
+static int add_seccomp_filter(struct request *q, const Orlop__GuestStart *s, struct err *err) {
     q->spec->fd_seccomp = -1;
     if (s->seccomp.len == 0) return 0;
     auto_fd int fd = sys_memfd_create("seccomp", 0);
@@ -148,7 +150,7 @@ static int set_stdin(struct request *q, int fd, struct err *err) {
 }
 
 /* An open stdin is a pipe that is fed from the control channel. */
-static int add_input(struct request *q, int *ret_input, struct err *err) {
+static int add_stdin_pipe(struct request *q, int *ret_input, struct err *err) {
     const Orlop__SandboxStreams *asked = q->spec->attached;
     int ends[2];
     bool wanted = q->spec->stdin_open || (asked && asked->fd_stdin >= 0);
@@ -159,17 +161,18 @@ static int add_input(struct request *q, int *ret_input, struct err *err) {
     return set_stdin(q, ends[0], err);
 }
 
-/* The daemon's stdin is its listener. So connections need not wait for it, and its commands cannot reach it. */
+/* The daemon gets its listening socket as stdin, so clients can connect before it starts, and the commands that it
+ * runs cannot reach the socket. */
 static int add_daemon_listener(struct request *q, struct guest_workload *w, struct err *err) {
-    int fd = port_listen(daemon_socket, err);
+    int fd = port_listen_unix_socket(daemon_socket, err);
     w->daemon_socket = daemon_socket;
     return fd < 0 ? fd : set_stdin(q, fd, err);
 }
 
-static int find_links(struct request *q, struct err *err) {
+static int assign_network_devices(struct request *q, struct err *err) {
     for (size_t i = 0; i < q->spec->n_links; i++) {
         char name[IF_NAMESIZE];
-        int r = machine_find_link((unsigned) i, name, err);
+        int r = machine_find_network_device((unsigned) i, name, err);
         if (r < 0) return r;
         q->spec->links[i]->host_name = arena_strdup(q->arena, name);
         if (!q->spec->links[i]->host_name) return err_set(err, -ENOMEM, "links");
@@ -178,7 +181,7 @@ static int find_links(struct request *q, struct err *err) {
     return 0;
 }
 
-/* Used for the device list and the OOM kill count. The host's cgroup limits CPU and memory. */
+/* This cgroup restricts devices and counts OOM kills. The host's cgroup limits CPU and memory. */
 static int make_cgroup(uint64_t pids, bool privileged, struct err *err) {
     static const struct cgroup_device any = {'a', -1, -1, "rwm"};
     const struct cgroup_limits limits = {.pids = pids, .devices = &any, .n_devices = privileged};
@@ -187,13 +190,14 @@ static int make_cgroup(uint64_t pids, bool privileged, struct err *err) {
 
 static int network; /* a network namespace prepared for the workload */
 
-int start_prewarm(struct err *err) {
+int start_prewarm_cgroup_and_netns(struct err *err) {
     int r = make_cgroup(0, false, err);
     return r < 0 ? r : container_prewarm(&network, err);
 }
 
 /* The prewarmed cgroup has the default limits. */
-static int choose_cgroup(struct request *q, const Orlop__GuestStart *s, struct err *err) {
+static int configure_workload_cgroup(struct request *q, const Orlop__GuestStart *s,
+                                     struct err *err) {
     q->spec->cgroup = arena_strdup(q->arena, group);
     if (!q->spec->cgroup) return err_set(err, -ENOMEM, "cgroup");
     return s->pids || q->spec->privileged ? make_cgroup(s->pids, q->spec->privileged, err) : 0;
@@ -203,19 +207,19 @@ static int prepare_request(struct request *q, const Orlop__GuestStart *s, const 
                            struct err *err) {
     *phase = "vm";
     int r = reject_host_features(q->spec, err);
-    if (r == 0) r = machine_find_devices(err);
-    if (r == 0 && s->renew) r = renew_machine(s->renew, err);
+    if (r == 0) r = machine_probe_virtio_devices(err);
+    if (r == 0 && s->renew) r = renew_clock_and_entropy(s->renew, err);
     if (r < 0) return r;
     *phase = "root";
     if ((r = add_root(q, s, err)) < 0) return r;
     *phase = "mounts";
     if ((r = add_mounts(q, s, err)) < 0) return r;
     *phase = "network";
-    if ((r = find_links(q, err)) < 0) return r;
+    if ((r = assign_network_devices(q, err)) < 0) return r;
     *phase = "cgroup";
-    if ((r = choose_cgroup(q, s, err)) < 0) return r;
+    if ((r = configure_workload_cgroup(q, s, err)) < 0) return r;
     *phase = "seccomp";
-    return add_filter(q, s, err);
+    return add_seccomp_filter(q, s, err);
 }
 
 int start_workload(const Orlop__GuestStart *s, struct arena *a, const char *const fifo[static 2],
@@ -225,7 +229,7 @@ int start_workload(const Orlop__GuestStart *s, struct arena *a, const char *cons
     int r = prepare_request(&q, s, phase, err);
     if (r == 0) {
         *phase = "clone";
-        r = s->sandbox ? add_daemon_listener(&q, ret, err) : add_input(&q, &ret->input, err);
+        r = s->sandbox ? add_daemon_listener(&q, ret, err) : add_stdin_pipe(&q, &ret->input, err);
     }
     if (r == 0)
         r = container_spawn(q.spec, q.fds, q.n_fds, &host, fifo[0], fifo[1], &ret->process, err);
@@ -238,6 +242,6 @@ int start_workload(const Orlop__GuestStart *s, struct arena *a, const char *cons
 }
 
 /* No need to wait for the freeze to complete: no process returns to user space after this. */
-bool start_freeze(bool frozen) {
+bool start_set_workload_frozen(bool frozen) {
     return cgroup_freeze(parent, group, frozen, NULL) >= 0;
 }

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-const struct image_entry *image__alias_find(const struct image_index *x, const char *hex) {
+const struct image_entry *image__find_by_repo_digest(const struct image_index *x, const char *hex) {
     static const char digest[] = "@sha256:";
     for (size_t i = 0; i < x->n; i++) {
         const char *at = x->v[i].name ? strchr(x->v[i].name, '@') : NULL;
@@ -12,8 +12,8 @@ const struct image_entry *image__alias_find(const struct image_index *x, const c
     return NULL;
 }
 
-void image__alias_known(const struct image_index *x, const char *full,
-                        char ret_hex[static IMAGE_HEX_MAX]) {
+void image__known_registry_digest(const struct image_index *x, const char *full,
+                                  char ret_hex[static IMAGE_HEX_MAX]) {
     const struct image_entry *e = image__index_by_name(x, full);
     const char *colon = strrchr(full, ':');
     size_t repository = colon ? (size_t) (colon - full) : strlen(full);

@@ -17,9 +17,9 @@ static inline bool image__is_shared_name(const char *name) {
 }
 
 /* The image of the index HEX; NULL: none is known. */
-const struct image_entry *image__alias_find(const struct image_index *x, const char *hex);
+const struct image_entry *image__find_by_repo_digest(const struct image_index *x, const char *hex);
 /* Returns the digest that the name FULL resolved to at its last pull, or "". */
-void image__alias_known(const struct image_index *x, const char *full,
-                        char ret_hex[static IMAGE_HEX_MAX]);
+void image__known_registry_digest(const struct image_index *x, const char *full,
+                                  char ret_hex[static IMAGE_HEX_MAX]);
 
 #endif

@@ -15,7 +15,7 @@ struct walk {
     struct map seen; /* keyed by hex digest */
 };
 
-static int add_piece(struct walk *w, const struct image_piece *p, struct err *err) {
+static int append_blob(struct walk *w, const struct image_piece *p, struct err *err) {
     struct image_pieces *all = &w->pieces;
     if (all->n == IMAGE_PIECES_MAX)
         return err_say(err, -EFBIG, "the index has more than %d manifests and layers",
@@ -30,10 +30,11 @@ static int mark_seen(struct walk *w, const char *hex, struct err *err) {
     return r < 0 ? err_set(err, r, "cannot list an image") : 1;
 }
 
-static int visit(struct walk *w, const struct image_descriptor *d, bool document, int depth,
-                 struct err *err);
+static int collect_blob_and_children(struct walk *w, const struct image_descriptor *d,
+                                     bool document, int depth, struct err *err);
 
-static int visit_children(struct walk *w, struct image_piece *p, int depth, struct err *err) {
+static int collect_referenced_blobs(struct walk *w, struct image_piece *p, int depth,
+                                    struct err *err) {
     auto_free char *text = NULL;
     size_t n = 0;
     struct image_document doc = {0};
@@ -46,20 +47,20 @@ static int visit_children(struct walk *w, struct image_piece *p, int depth, stru
     if (doc.is_index && depth == IMAGE_INDEX_DEPTH_MAX)
         r = err_say(err, -EINVAL, "indexes are nested deeper than %d", IMAGE_INDEX_DEPTH_MAX);
     for (size_t i = 0; r == 0 && i < doc.n; i++)
-        r = visit(w, &doc.v[i], doc.is_index, depth + 1, err);
+        r = collect_blob_and_children(w, &doc.v[i], doc.is_index, depth + 1, err);
     image__document_fini(&doc);
     return r;
 }
 
-static int visit(struct walk *w, const struct image_descriptor *d, bool document, int depth,
-                 struct err *err) {
+static int collect_blob_and_children(struct walk *w, const struct image_descriptor *d,
+                                     bool document, int depth, struct err *err) {
     struct image_piece p = {.size = d->size, .document = document};
     memcpy(p.hex, d->hex, sizeof p.hex);
     memcpy(p.type, d->type, sizeof p.type);
     int r = mark_seen(w, d->hex, err);
     if (r <= 0) return r;
-    r = document ? visit_children(w, &p, depth, err) : 0;
-    return r < 0 ? r : add_piece(w, &p, err);
+    r = document ? collect_referenced_blobs(w, &p, depth, err) : 0;
+    return r < 0 ? r : append_blob(w, &p, err);
 }
 
 int image__blobs_list(struct image_store *s, const char *hex, struct image_pieces *ret,
@@ -67,7 +68,7 @@ int image__blobs_list(struct image_store *s, const char *hex, struct image_piece
     struct walk w = {.store = s};
     struct image_descriptor root = {0};
     (void) snprintf(root.hex, sizeof root.hex, "%s", hex);
-    int r = visit(&w, &root, true, 0, err);
+    int r = collect_blob_and_children(&w, &root, true, 0, err);
     map_fini(&w.seen);
     if (r < 0)
         image__blobs_fini(&w.pieces);

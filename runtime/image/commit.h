@@ -10,7 +10,7 @@ must_use int image__import_commit(struct image_stage *g, const struct image_inde
                                   struct image_info *ret, struct err *err);
 
 /* Adds names to existing images. Returns -ENOENT, without a message, if one was removed. */
-must_use int image__import_names(struct image_store *s, const struct image_index *found,
-                                 struct err *err);
+must_use int image__add_names_if_stored(struct image_store *s, const struct image_index *found,
+                                        struct err *err);
 
 #endif

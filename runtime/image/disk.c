@@ -47,7 +47,7 @@ static int hash_bytes(int fd, off_t size, struct image_hash *h) {
 }
 
 /* Computes the digest trailer for the first SIZE bytes of FD. */
-static int make_seal(int fd, off_t size, struct seal *ret) {
+static int compute_digest_trailer(int fd, off_t size, struct seal *ret) {
     struct image_hash h = {0};
     char hex[IMAGE_HEX_MAX];
     int r = image__hash_init(&h);
@@ -63,18 +63,18 @@ static int make_seal(int fd, off_t size, struct seal *ret) {
 static int seal(int fd) {
     struct seal own;
     off_t size = lseek(fd, 0, SEEK_END); /* also positions the write below */
-    int r = size < 0 ? -errno : make_seal(fd, size, &own);
+    int r = size < 0 ? -errno : compute_digest_trailer(fd, size, &own);
     return r < 0 ? r : fd_write_all(fd, &own, sizeof own);
 }
 
 /* Returns -EBADMSG if the disk is corrupt. */
-static int check_seal(int fd) {
+static int verify_digest_trailer(int fd) {
     struct seal own, stored;
     struct stat st;
     if (fstat(fd, &st) < 0) return -errno;
     off_t size = st.st_size - SEAL_BYTES;
     if (size <= 0 || pread(fd, &stored, sizeof stored, size) != sizeof stored) return -EBADMSG;
-    int r = make_seal(fd, size, &own);
+    int r = compute_digest_trailer(fd, size, &own);
     if (r < 0) return r == -EIO ? -EBADMSG : r; /* treat a read error as corruption */
     return memcmp(&own, &stored, sizeof own) == 0 ? 0 : -EBADMSG;
 }
@@ -89,8 +89,8 @@ static int build_disk(struct image_store *s, const char *hex, int root,
     auto_fd int all =
         openat(root, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC); /* ROOT may be O_PATH */
     if (r == 0 && all < 0) r = err_set(err, -errno, "cannot open the image's files");
-    if (r == 0 && share) r = image__quota_evict_disks(s, share, hex, err);
-    if (r == 0 && (r = image__quota_disk_limit(s, hex, &g.room)) < 0)
+    if (r == 0 && share) r = image__quota_evict_vm_disks(s, share, hex, err);
+    if (r == 0 && (r = image__quota_max_vm_disk_bytes(s, hex, &g.room)) < 0)
         (void) err_set(err, r, "cannot measure the image");
     if (r == 0) r = image__make_disk(&g, all, err);
     if (r == -EDQUOT && g.room)
@@ -111,14 +111,14 @@ static int build_disk(struct image_store *s, const char *hex, int root,
     return r;
 }
 
-static bool is_checked(struct image_store *s, const char *hex) {
+static bool disk_was_verified(struct image_store *s, const char *hex) {
     pthread_mutex_lock(&s->mutex);
     bool verified = strv_has(&s->checked, hex);
     pthread_mutex_unlock(&s->mutex);
     return verified;
 }
 
-static int note_checked(struct image_store *s, const char *hex) {
+static int record_disk_verified(struct image_store *s, const char *hex) {
     pthread_mutex_lock(&s->mutex);
     int r = strv_has(&s->checked, hex) ? 0 : strv_add(&s->checked, hex);
     pthread_mutex_unlock(&s->mutex);
@@ -126,14 +126,14 @@ static int note_checked(struct image_store *s, const char *hex) {
 }
 
 /* Ensures that the disk exists and is intact. */
-static int check_or_make(struct image_store *s, const char *hex, int root,
-                         const struct image_quota *share, struct err *err) {
+static int verify_or_build_disk(struct image_store *s, const char *hex, int root,
+                                const struct image_quota *share, struct err *err) {
     auto_fd int fd = open_disk(s, hex);
-    int r = fd < 0 ? fd : is_checked(s, hex) ? 0 : check_seal(fd);
+    int r = fd < 0 ? fd : disk_was_verified(s, hex) ? 0 : verify_digest_trailer(fd);
     if (r == -EBADMSG)
         log_warn("image.disk", "image=%s err=\"checksum mismatch\" next=\"rebuild\"", hex);
     if (r == -ENOENT || r == -EBADMSG) r = build_disk(s, hex, root, share, err);
-    if (r == 0) r = note_checked(s, hex);
+    if (r == 0) r = record_disk_verified(s, hex);
     return r < 0 && !err->code ? err_set(err, r, "cannot verify the image's disk") : r;
 }
 
@@ -144,20 +144,20 @@ struct image_maker {
     const char *hex;
 };
 
-static bool is_being_made(const struct image_store *s, const char *hex) {
+static bool disk_build_in_progress(const struct image_store *s, const char *hex) {
     list_each (it, &s->makers)
         if (str_eq(list_entry(it, struct image_maker, node)->hex, hex)) return true;
     return false;
 }
 
-static int check_or_make_exclusively(struct image_store *s, const char *hex, int root,
-                                     const struct image_quota *share, struct err *err) {
+static int verify_or_build_disk_exclusively(struct image_store *s, const char *hex, int root,
+                                            const struct image_quota *share, struct err *err) {
     struct image_maker self = {.hex = hex};
     pthread_mutex_lock(&s->mutex);
-    while (is_being_made(s, hex)) pthread_cond_wait(&s->made, &s->mutex);
+    while (disk_build_in_progress(s, hex)) pthread_cond_wait(&s->made, &s->mutex);
     list_add_tail(&s->makers, &self.node);
     pthread_mutex_unlock(&s->mutex);
-    int r = check_or_make(s, hex, root, share, err);
+    int r = verify_or_build_disk(s, hex, root, share, err);
     pthread_mutex_lock(&s->mutex);
     list_del(&self.node);
     pthread_cond_broadcast(&s->made);
@@ -165,33 +165,33 @@ static int check_or_make_exclusively(struct image_store *s, const char *hex, int
     return r;
 }
 
-static int open_or_make(struct image_store *s, const char *hex, int root,
-                        const struct image_quota *share, struct err *err) {
-    int fd = is_checked(s, hex) ? open_disk(s, hex) : -ENOENT;
+static int open_or_build_disk(struct image_store *s, const char *hex, int root,
+                              const struct image_quota *share, struct err *err) {
+    int fd = disk_was_verified(s, hex) ? open_disk(s, hex) : -ENOENT;
     if (fd != -ENOENT) return fd < 0 ? err_set(err, fd, "cannot open the image's disk") : fd;
     char held[IMAGE_DIGEST_MAX];
     (void) snprintf(held, sizeof held, "sha256:%s", hex);
     int r = image_hold(s, held, err);
     if (r < 0) return r;
-    fd = check_or_make_exclusively(s, hex, root, share, err);
+    fd = verify_or_build_disk_exclusively(s, hex, root, share, err);
     if (fd == 0) fd = open_disk(s, hex);
     image_release(s, held);
     return fd < 0 ? err_wrap(err, fd, "the image's disk") : fd;
 }
 
-int image_disk(struct image_store *s, const char *digest, int root, const struct image_quota *share,
-               struct err *err) {
+int image_open_vm_root_disk(struct image_store *s, const char *digest, int root,
+                            const struct image_quota *share, struct err *err) {
     struct image_entry e = {0};
     int r = image__store_find(s, digest, &e, NULL, err);
     if (r < 0) return r;
-    bool is_new = share && share->bytes && !image__quota_has_disk(s, share, e.hex);
+    bool is_new = share && share->bytes && !image__quota_uses_vm_disk(s, share, e.hex);
     /* An existing disk counts towards the quota just like a new one. */
     if (is_new && faccessat(s->disks, e.hex, F_OK, AT_SYMLINK_NOFOLLOW) == 0)
-        r = image__quota_evict_disks(s, share, e.hex, err);
-    auto_fd int fd = r < 0 ? r : open_or_make(s, e.hex, root, share, err);
+        r = image__quota_evict_vm_disks(s, share, e.hex, err);
+    auto_fd int fd = r < 0 ? r : open_or_build_disk(s, e.hex, root, share, err);
     if (fd < 0 || !is_new) return steal_fd(&fd);
     pthread_mutex_lock(&s->mutex);
-    r = image__user_add(s, e.hex, share->tenant, true);
+    r = image__add_tenant_use(s, e.hex, share->tenant, true);
     pthread_mutex_unlock(&s->mutex);
     return r < 0 ? err_set(err, r, "cannot record the use of the image's disk") : steal_fd(&fd);
 }

@@ -9,7 +9,7 @@ enum {
     DEFAULT_IDLE_MS = 7 * 24 * 3600 * 1000,
 };
 
-size_t image__evict_next(const struct garbage_image *v, size_t n) {
+size_t image__pick_eviction_victim(const struct garbage_image *v, size_t n) {
     size_t oldest = n;
     for (size_t i = 0; i < n; i++) {
         if (v[i].used || !v[i].pulled || v[i].idle_ms < MIN_IDLE_MS) continue;
@@ -18,12 +18,12 @@ size_t image__evict_next(const struct garbage_image *v, size_t n) {
     return oldest;
 }
 
-uint64_t image__evict_excess(uint64_t total, uint64_t available) {
+uint64_t image__bytes_above_disk_limit(uint64_t total, uint64_t available) {
     const uint64_t used = total > available ? total - available : 0;
     const uint64_t limit = total / 100 * FULL_PERCENT;
     return used > limit ? used - limit : 0;
 }
 
-uint64_t image_garbage_ms(uint64_t excess_bytes) {
+uint64_t image_gc_min_idle_ms(uint64_t excess_bytes) {
     return excess_bytes ? MIN_IDLE_MS : DEFAULT_IDLE_MS;
 }

@@ -14,9 +14,9 @@ struct garbage_image {
 };
 
 /* Returns the least recently used evictable image, or N if there is none. */
-size_t image__evict_next(const struct garbage_image *v, size_t n);
+size_t image__pick_eviction_victim(const struct garbage_image *v, size_t n);
 
 /* Returns the bytes to free to get below the disk usage threshold. */
-uint64_t image__evict_excess(uint64_t total, uint64_t available);
+uint64_t image__bytes_above_disk_limit(uint64_t total, uint64_t available);
 
 #endif

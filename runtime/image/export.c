@@ -37,16 +37,16 @@ struct image_export {
 
 /* ---- reading ---- */
 
-static const char *text_of(const struct image_export *e) {
+static const char *current_document_text(const struct image_export *e) {
     return e->at < e->n_documents ? buf_str(&e->documents[e->at]) : NULL;
 }
 
-static int open_part(struct image_export *e, struct err *err) {
+static int begin_tar_member(struct image_export *e, struct err *err) {
     const struct part *p = &e->parts[e->at];
     char blob[sizeof "blobs/sha256/" + IMAGE_HEX_MAX];
     snprintf(blob, sizeof blob, "blobs/sha256/%s", p->hex);
-    tar_file_header(e->header, text_of(e) ? document_names[e->at] : blob, p->size);
-    if (text_of(e)) return 0;
+    tar_file_header(e->header, current_document_text(e) ? document_names[e->at] : blob, p->size);
+    if (current_document_text(e)) return 0;
     e->fd = image__blob_open(e->store, p->hex, err);
     return e->fd < 0 ? e->fd : 0;
 }
@@ -54,7 +54,7 @@ static int open_part(struct image_export *e, struct err *err) {
 /* AT is an offset in the current part's content. */
 static ssize_t read_content(const struct image_export *e, void *buf, size_t n, uint64_t at,
                             struct err *err) {
-    const char *text = text_of(e);
+    const char *text = current_document_text(e);
     if (text) {
         memcpy(buf, text + at, n);
         return (ssize_t) n;
@@ -66,13 +66,13 @@ static ssize_t read_content(const struct image_export *e, void *buf, size_t n, u
 }
 
 /* Returns the part's size in the archive, including header and padding. */
-static uint64_t part_end(const struct part *p) {
+static uint64_t padded_member_size(const struct part *p) {
     return TAR_BLOCK + p->size + tar_padding(p->size);
 }
 
 /* The next piece of the present part: header, content or padding. */
-static ssize_t read_part(struct image_export *e, uint8_t *buf, size_t n, struct err *err) {
-    uint64_t size = e->parts[e->at].size, end = part_end(&e->parts[e->at]);
+static ssize_t read_tar_member(struct image_export *e, uint8_t *buf, size_t n, struct err *err) {
+    uint64_t size = e->parts[e->at].size, end = padded_member_size(&e->parts[e->at]);
     uint64_t at = e->done, to = at < TAR_BLOCK          ? TAR_BLOCK
                                 : at < TAR_BLOCK + size ? TAR_BLOCK + size
                                                         : end;
@@ -94,7 +94,7 @@ static ssize_t read_part(struct image_export *e, uint8_t *buf, size_t n, struct 
 }
 
 /* Reads the end-of-archive marker, two empty blocks. */
-static ssize_t read_end(struct image_export *e, uint8_t *buf, size_t n) {
+static ssize_t read_end_of_archive(struct image_export *e, uint8_t *buf, size_t n) {
     if (n > 2 * TAR_BLOCK - e->done) n = 2 * TAR_BLOCK - (size_t) e->done;
     memset(buf, 0, n);
     e->done += n;
@@ -105,11 +105,12 @@ ssize_t image_export_read(struct image_export *e, void *buf, size_t n, struct er
     size_t have = 0;
     while (have < n) {
         if (e->at < e->n && e->done == 0) {
-            int r = open_part(e, err);
+            int r = begin_tar_member(e, err);
             if (r < 0) return r;
         }
         uint8_t *to = (uint8_t *) buf + have;
-        ssize_t got = e->at < e->n ? read_part(e, to, n - have, err) : read_end(e, to, n - have);
+        ssize_t got = e->at < e->n ? read_tar_member(e, to, n - have, err)
+                                   : read_end_of_archive(e, to, n - have);
         if (got < 0) return got;
         if (got == 0) break;
         have += (size_t) got;
@@ -147,8 +148,8 @@ static void add_index_entry(struct image_export *e, const struct image_piece *m,
     buf_putc(b, '}');
 }
 
-static void add_docker_entry(struct image_export *e, const struct image_manifest *m,
-                             const char *name) {
+static void add_manifest_json_entry(struct image_export *e, const struct image_manifest *m,
+                                    const char *name) {
     struct buf *b = &e->documents[2];
     add_separator(b);
     buf_printf(b, "{\"Config\":\"blobs/sha256/%s\",\"RepoTags\":[", m->config.hex);
@@ -161,7 +162,8 @@ static void add_docker_entry(struct image_export *e, const struct image_manifest
 
 /* Adds ROOT and all blobs that it refers to. For a transfer between nodes ROOT is a manifest, so
  * other platforms are omitted. */
-static int add_pieces(struct image_export *e, const char *root, const char *name, struct err *err) {
+static int add_manifest_and_blobs(struct image_export *e, const char *root, const char *name,
+                                  struct err *err) {
     struct image_pieces p = {0};
     int r = image__blobs_list(e->store, root, &p, err);
     if (r < 0) return r;
@@ -189,9 +191,10 @@ static int add_image(struct image_export *e, const char *text, bool named, struc
     }
     if (r == 0) r = image__store_manifest(e->store, entry.hex, &m, err);
     if (r < 0) return r;
-    if (named) add_docker_entry(e, &m, full);
+    if (named) add_manifest_json_entry(e, &m, full);
     image__manifest_fini(&m);
-    r = add_pieces(e, named ? image__root_of(&entry) : entry.hex, named ? full : NULL, err);
+    r = add_manifest_and_blobs(e, named ? image__root_of(&entry) : entry.hex, named ? full : NULL,
+                               err);
     return r;
 }
 
@@ -207,8 +210,8 @@ static int finish_documents(struct image_export *e, struct err *err) {
     return r < 0 ? err_set(err, r, "cannot export the image") : 0;
 }
 
-static int open_all(struct image_store *s, char *const *names, size_t n, bool named,
-                    struct image_export **ret, struct err *err) {
+static int create_export(struct image_store *s, char *const *names, size_t n, bool named,
+                         struct image_export **ret, struct err *err) {
     struct image_export *e = mem_zalloc(sizeof *e);
     if (!e) return err_set(err, -ENOMEM, "cannot export the image");
     e->store = s;
@@ -230,11 +233,11 @@ static int open_all(struct image_store *s, char *const *names, size_t n, bool na
 
 /* Resumes at offset FROM. The earlier bytes may have come from another node's store. */
 static int seek_to(struct image_export *e, uint64_t from, struct err *err) {
-    for (; e->at < e->n && from >= part_end(&e->parts[e->at]); e->at++)
-        from -= part_end(&e->parts[e->at]);
+    for (; e->at < e->n && from >= padded_member_size(&e->parts[e->at]); e->at++)
+        from -= padded_member_size(&e->parts[e->at]);
     if (e->at == e->n && from > 2 * TAR_BLOCK)
         return err_set(err, -ERANGE, "the resume offset is beyond the end of the image");
-    int r = from && e->at < e->n ? open_part(e, err) : 0;
+    int r = from && e->at < e->n ? begin_tar_member(e, err) : 0;
     e->done = from;
     return r;
 }
@@ -244,7 +247,7 @@ int image_export_open(struct image_store *s, const char *digest, uint64_t from,
     struct image_export *e;
     char copy[IMAGE_DIGEST_MAX], *names[] = {copy};
     snprintf(copy, sizeof copy, "%s", digest);
-    int r = open_all(s, names, 1, false, &e, err);
+    int r = create_export(s, names, 1, false, &e, err);
     if (r < 0) return r;
     r = seek_to(e, from, err);
     if (r < 0)
@@ -254,9 +257,9 @@ int image_export_open(struct image_store *s, const char *digest, uint64_t from,
     return r;
 }
 
-int image_export_save(struct image_store *s, char *const *names, size_t n,
-                      struct image_export **ret, struct err *err) {
-    return open_all(s, names, n, true, ret, err);
+int image_export_open_named(struct image_store *s, char *const *names, size_t n,
+                            struct image_export **ret, struct err *err) {
+    return create_export(s, names, n, true, ret, err);
 }
 
 void image_export_close(struct image_export *e) {

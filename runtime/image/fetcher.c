@@ -28,8 +28,8 @@ static int split_name(const char *full, struct fetch_image *ret, struct err *err
     return copy_field(ret->tag, sizeof ret->tag, colon + 1, "tag", err);
 }
 
-int image__fetcher_name(const struct image_pull_request *q, struct fetch_image *ret,
-                        char **ret_full, struct err *err) {
+int image__fetcher_build_request(const struct image_pull_request *q, struct fetch_image *ret,
+                                 char **ret_full, struct err *err) {
     auto_free char *full = NULL;
     struct fetch_login *l = &ret->login;
     memset(ret, 0, sizeof *ret);
@@ -56,8 +56,8 @@ int image__fetcher_start(const struct fetch_image *i, int manifest, struct helpe
     return err_set(err, r, "cannot send to %s", program_name);
 }
 
-int image__fetcher_load(const struct helper *f, const struct fetch_blob *b, int fd,
-                        struct err *err) {
+int image__fetcher_request_transfer(const struct helper *f, const struct fetch_blob *b, int fd,
+                                    struct err *err) {
     int r = helper_send(f->control, b, sizeof *b, fd);
     return r < 0 ? err_set(err, r, "cannot send to %s", program_name) : 0;
 }

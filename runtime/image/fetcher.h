@@ -9,13 +9,14 @@
 #include "runtime/image/image.h"
 
 /* Splits Q's image name into RET, or returns -EINVAL. *ret_full (mem_free) is the full name with its tag. */
-must_use int image__fetcher_name(const struct image_pull_request *q, struct fetch_image *ret,
-                                 char **ret_full, struct err *err);
+must_use int image__fetcher_build_request(const struct image_pull_request *q,
+                                          struct fetch_image *ret, char **ret_full,
+                                          struct err *err);
 /* MANIFEST is a borrowed output file. The caller must wipe the credentials in I. */
 must_use int image__fetcher_start(const struct fetch_image *i, int manifest, struct helper *ret,
                                   struct err *err);
-must_use int image__fetcher_load(const struct helper *f, const struct fetch_blob *b, int fd,
-                                 struct err *err);
+must_use int image__fetcher_request_transfer(const struct helper *f, const struct fetch_blob *b,
+                                             int fd, struct err *err);
 /* Waits. FETCH_FAILED is an error here, too, with *ret filled. */
 must_use int image__fetcher_recv(const struct helper *f, struct fetch_reply *ret, struct err *err);
 

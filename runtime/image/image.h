@@ -67,11 +67,11 @@ struct image_quota {
 must_use int image_quota_charge(struct image_store *s, const struct image_quota *share,
                                 const struct strv *digests, bool force, struct err *err);
 /* Registers that TENANT used DIGEST before the store was opened (AS_DISK: in a micro-VM). -ENOMEM. */
-must_use int image_quota_restore(struct image_store *s, const char *tenant, const char *digest,
-                                 bool as_disk);
+must_use int image_quota_restore_tenant_use(struct image_store *s, const char *tenant,
+                                            const char *digest, bool as_disk);
 /* Appends the least recently used idle images that the tenant added beyond its quota. */
-must_use int image_quota_excess(struct image_store *s, const struct image_quota *share,
-                                struct strv *ret);
+must_use int image_quota_list_over_quota(struct image_store *s, const struct image_quota *share,
+                                         struct strv *ret);
 /* Stops charging the tenant for EXCESS and for other tenants' images, unless IN_USE or taken since TAKES. Appends to
  * RET the images to prune: charged to no tenant and not in STARTED. -ENOMEM. */
 must_use int image_quota_release(struct image_store *s, const struct image_quota *share,
@@ -83,10 +83,10 @@ struct image_taken {
     struct map tenants; /* "<tenant>@" -> uint64_t, bytes */
     struct map layers;  /* directory -> bytes (cache) */
 };
-must_use int image_taken_measure(struct image_store *s, struct image_taken *use);
-void image_taken_fini(struct image_taken *use);
+must_use int image_tenant_usage_measure(struct image_store *s, struct image_taken *use);
+void image_tenant_usage_fini(struct image_taken *use);
 /* A counter that increases when usage may have changed. Does not block. */
-uint64_t image_taken_changes(const struct image_store *s);
+uint64_t image_tenant_usage_generation(const struct image_store *s);
 
 /* Import what FD (a pipe or file) holds: a tar of an OCI layout, of `docker save`, or of a root
  * file system (told apart by what is in it; also compressed by gzip or zstd). NAME "" = the names
@@ -124,8 +124,8 @@ struct image_export;
 must_use int image_export_open(struct image_store *s, const char *digest, uint64_t from,
                                struct image_export **ret, struct err *err);
 /* The images NAMES (or digests) with their names, for `docker load` as well. */
-must_use int image_export_save(struct image_store *s, char *const *names, size_t n,
-                               struct image_export **ret, struct err *err);
+must_use int image_export_open_named(struct image_store *s, char *const *names, size_t n,
+                                     struct image_export **ret, struct err *err);
 /* Reads N bytes, or fewer at the end. Returns 0 at EOF. */
 must_use ssize_t image_export_read(struct image_export *e, void *buf, size_t n, struct err *err);
 void image_export_close(struct image_export *e); /* NULL allowed */
@@ -195,8 +195,8 @@ must_use int image_layers(struct image_store *s, const char *digest, struct strv
 /* Opens the image's EROFS disk for a micro-VM. A sandboxed helper builds it from the merged ROOT on first use, or if
  * it fails verification after the store is opened. It is in use while the descriptor is open. With SHARE (optional;
  * IN_USE is ignored), evicts the tenant's unused disks, or returns -EDQUOT. */
-must_use int image_disk(struct image_store *s, const char *digest, int root,
-                        const struct image_quota *share, struct err *err);
+must_use int image_open_vm_root_disk(struct image_store *s, const char *digest, int root,
+                                     const struct image_quota *share, struct err *err);
 /* The manifest of the image DIGEST, as it was hashed. *RET is the caller's. */
 must_use int image_read_manifest(struct image_store *s, const char *digest, char **ret,
                                  size_t *ret_n, struct err *err);
@@ -239,16 +239,17 @@ struct image_prune {
     bool all;
     uint64_t unused_ms;
     uint64_t excess_bytes; /* also evict named, pulled images until this much is freed */
-    bool while_low;        /* also go on while image_disk_is_low */
+    bool while_low;        /* also go on while image_store_is_low_on_space */
 };
 must_use int image_prune(struct image_store *s, const struct image_prune *p,
                          struct image_removed *ret, struct err *err);
 
 /* Returns the retention time of unused, unnamed images, which is shorter under disk pressure. */
-uint64_t image_garbage_ms(uint64_t excess_bytes);
+uint64_t image_gc_min_idle_ms(uint64_t excess_bytes);
 /* Returns the bytes to free to get below the disk usage threshold, or 0. */
-uint64_t image_disk_excess(const struct image_store *s);
-bool image_disk_is_low(const struct image_store *s); /* on bytes or inodes: proto/base/disk.h */
+uint64_t image_store_bytes_to_free(const struct image_store *s);
+bool image_store_is_low_on_space(
+    const struct image_store *s); /* on bytes or inodes: proto/base/disk.h */
 /* Updates the image's last-used time. */
 void image_use(struct image_store *s, const char *digest);
 

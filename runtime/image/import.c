@@ -94,7 +94,7 @@ static int check_received(struct import *im, struct image_stage *g, const char *
     }
     image__config_doc_fini(&c);
     image__manifest_fini(&m);
-    if (r == -EDQUOT && g->room) return image__quota_exceeded(&im->share, g->room, err);
+    if (r == -EDQUOT && g->room) return image__quota_exceeded_error(&im->share, g->room, err);
     return r < 0 ? err_set(err, r, "cannot check the received image") : 0;
 }
 
@@ -136,10 +136,10 @@ static int import(struct image_store *s, int fd, const char *name, const char *d
     if (r < 0) return r;
     r = image__stage_open(s, &g, err);
     g.foreign = im.share.tenant != NULL;
-    if (r == 0) r = image__quota_left(s, &im.share, &g.room, err);
+    if (r == 0) r = image__quota_remaining_bytes(s, &im.share, &g.room, err);
     if (r == 0 && im.staged) im.staged(im.ctx, g.dir);
     if (r == 0) r = image__read_archive(&g, fd, full, on_arrived, &im, err);
-    if (r == -EDQUOT && g.room) r = image__quota_exceeded(&im.share, g.room, err);
+    if (r == -EDQUOT && g.room) r = image__quota_exceeded_error(&im.share, g.room, err);
     if (r == 0) r = image__stage_index(&g, &found, err);
     for (size_t i = 0; i < found.n; i++) { /* whatever its reader says */
         found.v[i].pulled = false;
@@ -153,7 +153,7 @@ static int import(struct image_store *s, int fd, const char *name, const char *d
     if (r == 0 && im.fetched) r = check_received(&im, &g, found.v[0].hex, err);
     if (r == -ENOENT && im.fetched)
         r = err_say(err, -EAGAIN, "part of the image was removed during the import");
-    if (r == 0) r = image__quota_commit(&g, &im.share, &found, ret, err);
+    if (r == 0) r = image__quota_commit_import(&g, &im.share, &found, ret, err);
     if (r == 0 && (r = say_names(&found, ret, err)) < 0) image_info_fini(ret);
     if (r == 0 && strchr(found.v[0].platforms, ',')) /* of one alone nothing was left behind */
         memcpy(ret->platforms, found.v[0].platforms, sizeof ret->platforms);

@@ -44,13 +44,13 @@ int image_tag(struct image_store *s, const char *name, const char *to, bool pull
     if (r == 0) r = image__store_swap(s, &x, err);
     pthread_mutex_unlock(&s->mutex);
     image__index_fini(&x);
-    if (r == 0 && !image_name_is_of_tenant(full)) image__quota_adopt(s, e.hex);
+    if (r == 0 && !image_name_is_of_tenant(full)) image__quota_make_shared(s, e.hex);
     return r;
 }
 
 /* ---- prune ---- */
 
-/* A request, with its lists as sets. */
+/* A prune request, with its lists of images converted to sets. */
 struct prune {
     const struct image_prune *asked;
     struct map kept, only;
@@ -63,7 +63,8 @@ static int prune_init(struct prune *p, const struct image_prune *asked) {
     return r == 0 && asked->only ? image__set_add(&p->only, asked->only->v, asked->only->n) : r;
 }
 
-static bool is_kept(const struct image_store *s, const struct prune *p, const char *hex) {
+static bool is_exempt_from_prune(const struct image_store *s, const struct prune *p,
+                                 const char *hex) {
     char digest[IMAGE_DIGEST_MAX];
     (void) snprintf(digest, sizeof digest, "sha256:%s", hex);
     return (p->asked->only && !map_get(&p->only, digest)) ||
@@ -82,7 +83,7 @@ static uint64_t unused_ms(struct image_store *s, const char *hex) {
     return now > at ? (uint64_t) (now - at) : 0;
 }
 
-static bool is_named(const struct image_index *x, const char *hex) {
+static bool image_has_tag(const struct image_index *x, const char *hex) {
     for (size_t i = 0; i < x->n; i++)
         if (x->v[i].name && !image__is_alias(x->v[i].name) && str_eq(x->v[i].hex, hex)) return true;
     return false;
@@ -108,7 +109,7 @@ static int drop_unused(struct image_store *s, const struct prune *p, struct imag
         char hex[IMAGE_HEX_MAX];
         if (i >= x->n) continue; /* the last removal dropped several names */
         memcpy(hex, x->v[i].hex, sizeof hex);
-        if (is_kept(s, p, hex) || (!p->asked->all && is_named(x, hex))) continue;
+        if (is_exempt_from_prune(s, p, hex) || (!p->asked->all && image_has_tag(x, hex))) continue;
         if (p->asked->unused_ms && unused_ms(s, hex) < p->asked->unused_ms) continue;
         r = drop_image(x, hex, out);
     }
@@ -121,11 +122,11 @@ static int drop_oldest(struct image_store *s, const struct prune *p, struct imag
     if (!v) return -ENOMEM;
     for (size_t i = 0; i < x->n; i++) {
         const char *hex = x->v[i].hex;
-        v[i] = (struct garbage_image){.used = is_kept(s, p, hex),
+        v[i] = (struct garbage_image){.used = is_exempt_from_prune(s, p, hex),
                                       .pulled = image__index_is_pulled(x, hex)};
         if (!v[i].used && v[i].pulled) v[i].idle_ms = unused_ms(s, hex);
     }
-    size_t i = image__evict_next(v, x->n);
+    size_t i = image__pick_eviction_victim(v, x->n);
     if (i == x->n) return 0;
     char hex[IMAGE_HEX_MAX];
     memcpy(hex, x->v[i].hex, sizeof hex);
@@ -137,8 +138,8 @@ typedef int choose_fn(struct image_store *s, const struct prune *p, struct image
 
 /* Removes the images that CHOSEN drops from the index. The caller holds `ingest`. Returns 1 if any
  * was removed. */
-static int remove_some(struct image_store *s, const struct prune *p, choose_fn *chosen,
-                       struct image_removed *out, struct err *err) {
+static int remove_selected_images(struct image_store *s, const struct prune *p, choose_fn *chosen,
+                                  struct image_removed *out, struct err *err) {
     const size_t before = out->deleted.n;
     struct image_index x = {0};
     uint64_t freed = 0;
@@ -155,7 +156,7 @@ static int remove_some(struct image_store *s, const struct prune *p, choose_fn *
     return r < 0 ? r : 1;
 }
 
-bool image_disk_is_low(const struct image_store *s) {
+bool image_store_is_low_on_space(const struct image_store *s) {
     struct disk_space d;
     return disk_space_read(s->path, &d) == 0 && disk_level(&d) != DISK_OK;
 }
@@ -167,11 +168,12 @@ int image_prune(struct image_store *s, const struct image_prune *p, struct image
     int r = prune_init(&sets, p);
     pthread_mutex_lock(&s->ingest);
     r = r < 0 ? err_set(err, r, "cannot remove images")
-              : remove_some(s, &sets, drop_unused, &out, err);
+              : remove_selected_images(s, &sets, drop_unused, &out, err);
     /* Remove one at a time: with shared layers, the freed space is known only afterwards. */
     bool more = r >= 0;
-    while (more && (out.freed_bytes < p->excess_bytes || (p->while_low && image_disk_is_low(s)))) {
-        r = remove_some(s, &sets, drop_oldest, &out, err);
+    while (more && (out.freed_bytes < p->excess_bytes ||
+                    (p->while_low && image_store_is_low_on_space(s)))) {
+        r = remove_selected_images(s, &sets, drop_oldest, &out, err);
         more = r > 0;
     }
     pthread_mutex_unlock(&s->ingest);
@@ -184,11 +186,11 @@ int image_prune(struct image_store *s, const struct image_prune *p, struct image
     return r < 0 ? r : 0;
 }
 
-uint64_t image_disk_excess(const struct image_store *s) {
+uint64_t image_store_bytes_to_free(const struct image_store *s) {
     struct statvfs v;
     if (fstatvfs(s->dir, &v) < 0) return 0;
-    return image__evict_excess((uint64_t) v.f_blocks * v.f_frsize,
-                               (uint64_t) v.f_bavail * v.f_frsize);
+    return image__bytes_above_disk_limit((uint64_t) v.f_blocks * v.f_frsize,
+                                         (uint64_t) v.f_bavail * v.f_frsize);
 }
 
 /* ---- usage ---- */
@@ -229,8 +231,9 @@ static int count_reference(struct map *objects, const struct image_usage *u, con
 }
 
 /* The first pass (ADD_TO is NULL) counts references. The second adds the size to ADD_TO. */
-static int account_object(struct image_store *s, const struct image_usage *u, struct map *objects,
-                          struct image_usage *add_to, bool layer, const char *hex) {
+static int account_blob_or_layer(struct image_store *s, const struct image_usage *u,
+                                 struct map *objects, struct image_usage *add_to, bool layer,
+                                 const char *hex) {
     char key[IMAGE_HEX_MAX + 2];
     snprintf(key, sizeof key, "%s%s", layer ? "l" : "b", hex);
     if (!add_to) return count_reference(objects, u, key, hex, layer ? layer_bytes : blob_bytes, s);
@@ -248,7 +251,7 @@ static int account_blobs(struct image_store *s, const struct image_usage *u, str
     int r = image__blobs_list(s, root, &p, NULL);
     if (r < 0) return r == -ENOMEM ? r : 0; /* a damaged image counts as empty */
     for (size_t i = 0; r == 0 && i < p.n; i++)
-        r = account_object(s, u, objects, add_to, false, p.v[i].hex);
+        r = account_blob_or_layer(s, u, objects, add_to, false, p.v[i].hex);
     image__blobs_fini(&p);
     return r;
 }
@@ -266,7 +269,7 @@ static int account_image(struct image_store *s, const struct image_index *x,
         if (str_eq(x->v[i].hex, hex) && *x->v[i].index)
             r = account_blobs(s, u, objects, add_to, x->v[i].index);
     for (size_t i = 0; r == 0 && i < c.diff_ids.n; i++)
-        r = account_object(s, u, objects, add_to, true, c.diff_ids.v[i] + PREFIX_LEN);
+        r = account_blob_or_layer(s, u, objects, add_to, true, c.diff_ids.v[i] + PREFIX_LEN);
     image__manifest_fini(&m);
     image__config_doc_fini(&c);
     return r;
@@ -277,7 +280,7 @@ void image_usage_free(struct image_usage *u, size_t n) {
     mem_free(u);
 }
 
-static uint64_t sum_of(struct map *objects) {
+static uint64_t sum_bytes_and_reset(struct map *objects) {
     uint64_t sum = 0;
     void *t;
     for (size_t i = 0; map_next(objects, &i, NULL, &t);) {
@@ -307,7 +310,7 @@ int image_usage(struct image_store *s, struct image_usage **ret, size_t *ret_n, 
         list[i].names = (struct strv){0};
         r = account_image(s, &x, &u[i], &objects, NULL);
     }
-    uint64_t bytes = sum_of(&objects);
+    uint64_t bytes = sum_bytes_and_reset(&objects);
     for (size_t i = 0; r == 0 && i < n; i++) r = account_image(s, &x, &u[i], &objects, &u[i]);
     for (size_t i = 0; map_next(&objects, &i, NULL, &t);) mem_free(t);
     map_fini(&objects);

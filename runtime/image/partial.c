@@ -19,8 +19,8 @@ enum {
     TENANT_DIGITS = 8, /* the prefix that a tenant's sources share */
 };
 
-int image__part_source(const char *tenant, const char *registry,
-                       char ret[static IMAGE_SOURCE_MAX]) {
+int image__partial_source_hash(const char *tenant, const char *registry,
+                               char ret[static IMAGE_SOURCE_MAX]) {
     char hex[IMAGE_HEX_MAX];
     auto_free char *text = mem_printf("%s %s", tenant, registry);
     int r = text ? image__hash_bytes(text, strlen(text), hex) : -ENOMEM;
@@ -30,37 +30,38 @@ int image__part_source(const char *tenant, const char *registry,
     return r;
 }
 
-static const char *name_of(struct image_part p, char buf[static PART_NAME_MAX]) {
+static const char *partial_file_name(struct image_part p, char buf[static PART_NAME_MAX]) {
     (void) snprintf(buf, PART_NAME_MAX, "%s.%s", p.hex, p.source);
     return buf;
 }
 
-static int open_dir(const struct image_store *s) {
+static int open_partials_dir(const struct image_store *s) {
     int fd = openat(s->tmp, IMAGE_PARTS_NAME, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     return fd < 0 ? -errno : fd;
 }
 
 /* Also removes the directory if it is now empty. */
-static void remove_part(const struct image_store *s, const char *name) {
-    auto_fd int dir = open_dir(s);
-    if (dir >= 0) (void) unlinkat(dir, name, 0); /* on failure, it expires later */
+static void remove_partial_file(const struct image_store *s, const char *name) {
+    auto_fd int dir = open_partials_dir(s);
+    if (dir >= 0) (void) unlinkat(dir, name, 0); /* on failure, the file expires later */
     (void) unlinkat(s->tmp, IMAGE_PARTS_NAME, AT_REMOVEDIR);
 }
 
-static int open_part(const struct image_store *s, const char *name) {
+static int open_partial_file(const struct image_store *s, const char *name) {
     if (mkdirat(s->tmp, IMAGE_PARTS_NAME, 0700) < 0 && errno != EEXIST) return -errno;
-    auto_fd int dir = open_dir(s);
+    auto_fd int dir = open_partials_dir(s);
     if (dir < 0) return dir;
     int fd = openat(dir, name, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
     return fd < 0 ? -errno : fd;
 }
 
-int image__part_take(struct image_store *s, struct image_part p, int *ret_fd, struct err *err) {
+int image__partial_acquire(struct image_store *s, struct image_part p, int *ret_fd,
+                           struct err *err) {
     char buf[PART_NAME_MAX];
-    const char *name = name_of(p, buf);
+    const char *name = partial_file_name(p, buf);
     pthread_mutex_lock(&s->mutex);
     int r = strv_has(&s->loading, name) ? -EBUSY : strv_add(&s->loading, name);
-    int fd = r < 0 ? r : open_part(s, name);
+    int fd = r < 0 ? r : open_partial_file(s, name);
     if (r == 0 && fd < 0) mem_free(s->loading.v[--s->loading.n]);
     if (r == 0 && fd < 0) s->loading.v[s->loading.n] = NULL;
     pthread_mutex_unlock(&s->mutex);
@@ -70,9 +71,9 @@ int image__part_take(struct image_store *s, struct image_part p, int *ret_fd, st
     return 0;
 }
 
-void image__part_give(struct image_store *s, struct image_part p, int *fd, bool keep) {
+void image__partial_release(struct image_store *s, struct image_part p, int *fd, bool keep) {
     char buf[PART_NAME_MAX];
-    const char *name = name_of(p, buf);
+    const char *name = partial_file_name(p, buf);
     struct strv *l = &s->loading;
     struct stat st;
     size_t i = 0;
@@ -82,25 +83,26 @@ void image__part_give(struct image_store *s, struct image_part p, int *fd, bool 
     mem_free(l->v[i]);
     l->v[i] = l->v[--l->n];
     l->v[l->n] = NULL;
-    if (!keep || (fstat(*fd, &st) == 0 && st.st_size == 0)) remove_part(s, name);
+    if (!keep || (fstat(*fd, &st) == 0 && st.st_size == 0)) remove_partial_file(s, name);
     pthread_mutex_unlock(&s->mutex);
     fd_close(fd);
 }
 
-void image__part_drop(struct image_store *s, struct image_part p) {
+void image__partial_remove_if_idle(struct image_store *s, struct image_part p) {
     char buf[PART_NAME_MAX];
-    const char *name = name_of(p, buf);
+    const char *name = partial_file_name(p, buf);
     pthread_mutex_lock(&s->mutex);
-    if (!strv_has(&s->loading, name)) remove_part(s, name);
+    if (!strv_has(&s->loading, name)) remove_partial_file(s, name);
     pthread_mutex_unlock(&s->mutex);
 }
 
 /* Removes the partial downloads that are not in progress and match SHOULD_REMOVE. */
-static void sweep(struct image_store *s,
-                  bool (*should_remove)(void *ctx, int dir, const char *name), void *ctx) {
-    auto_fd int dir = open_dir(s);
+static void remove_matching_partials(struct image_store *s,
+                                     bool (*should_remove)(void *ctx, int dir, const char *name),
+                                     void *ctx) {
+    auto_fd int dir = open_partials_dir(s);
     auto_dir DIR *d = dir < 0 ? NULL : fd_entries(dir);
-    if (!d) return; /* there are none */
+    if (!d) return; /* no partial downloads */
     pthread_mutex_lock(&s->mutex);
     for (struct dirent *e; (e = fd_next_entry(d)) != NULL;) {
         if (strv_has(&s->loading, e->d_name)) continue;
@@ -117,8 +119,8 @@ static bool is_expired(void *ctx, int dir, const char *name) {
            clock_unix_ms() / 1000 - st.st_mtime > (int64_t) IMAGE_PARTS_DAYS * DAY_S;
 }
 
-void image__parts_expire(struct image_store *s) {
-    sweep(s, is_expired, NULL);
+void image__partials_remove_expired(struct image_store *s) {
+    remove_matching_partials(s, is_expired, NULL);
 }
 
 struct leaving {
@@ -127,7 +129,7 @@ struct leaving {
     void *ctx;
 };
 
-static bool is_abandoned(void *ctx, int dir, const char *name) {
+static bool is_unneeded_tenant_partial(void *ctx, int dir, const char *name) {
     const struct leaving *l = ctx;
     const char *dot = strchr(name, '.');
     struct stat st;
@@ -136,7 +138,8 @@ static bool is_abandoned(void *ctx, int dir, const char *name) {
            !l->wanted(l->ctx, name, (uint64_t) st.st_size);
 }
 
-void image__parts_leave(struct image_store *s, const char *source,
-                        bool (*wanted)(void *ctx, const char *name, uint64_t bytes), void *ctx) {
-    sweep(s, is_abandoned, &(struct leaving){source, wanted, ctx});
+void image__partials_prune_tenant(struct image_store *s, const char *source,
+                                  bool (*wanted)(void *ctx, const char *name, uint64_t bytes),
+                                  void *ctx) {
+    remove_matching_partials(s, is_unneeded_tenant_partial, &(struct leaving){source, wanted, ctx});
 }

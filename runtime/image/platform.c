@@ -9,7 +9,7 @@
 enum { ANY_PLATFORM = 1, ARM_USUAL = 7 };
 
 #ifdef __x86_64__
-static int own_level(void) {
+static int host_cpu_variant_level(void) {
     __builtin_cpu_init();
     if (!__builtin_cpu_supports("sse4.2") || !__builtin_cpu_supports("ssse3") ||
         !__builtin_cpu_supports("popcnt"))
@@ -24,20 +24,20 @@ static int own_level(void) {
 }
 #else
 /* Parses a machine name such as "armv6l". */
-static int own_level(void) {
+static int host_cpu_variant_level(void) {
     struct utsname u;
     bool arm = uname(&u) == 0 && str_starts(u.machine, "armv");
     return arm && u.machine[4] >= '5' && u.machine[4] <= '8' ? u.machine[4] - '0' : 0;
 }
 #endif
 
-void image__platform_own(struct image_platform *ret) {
-    *ret = (struct image_platform){.os = "linux", .level = own_level()};
+void image__platform_of_host(struct image_platform *ret) {
+    *ret = (struct image_platform){.os = "linux", .level = host_cpu_variant_level()};
     (void) snprintf(ret->arch, sizeof ret->arch, "%s", image__arch());
 }
 
 /* Returns 3 for "v3", the architecture's default for "", and -1 for anything else. */
-static int level_of(const char *arch, const char *variant) {
+static int parse_variant_level(const char *arch, const char *variant) {
     bool arm = str_eq(arch, "arm");
     if (!arm && !str_eq(arch, "amd64")) return -1;
     if (!*variant) return arm ? ARM_USUAL : 1;
@@ -58,7 +58,7 @@ static int read_component(const char **at, char *ret, size_t size) {
 int image__platform_parse(const char *text, struct image_platform *ret, struct err *err) {
     struct image_platform own, p = {0};
     const char *at = text;
-    image__platform_own(&own);
+    image__platform_of_host(&own);
     if (!*text) {
         *ret = own;
         return 0;
@@ -69,17 +69,17 @@ int image__platform_parse(const char *text, struct image_platform *ret, struct e
         return err_set(err, -EINVAL, "invalid platform \"%.60s\" (example: linux/arm64)", text);
     if (str_eq(p.arch, "x86_64")) memcpy(p.arch, "amd64", sizeof "amd64");
     if (str_eq(p.arch, "aarch64")) memcpy(p.arch, "arm64", sizeof "arm64");
-    p.level = level_of(p.arch, p.variant);
+    p.level = parse_variant_level(p.arch, p.variant);
     if (!*p.variant && str_eq(p.arch, own.arch)) p.level = own.level;
     *ret = p;
     return 0;
 }
 
 /* Returns 0 if D cannot run on P. A higher score is a better match. */
-static int score(const struct image_descriptor *d, const struct image_platform *p) {
+static int platform_match_score(const struct image_descriptor *d, const struct image_platform *p) {
     if (!d->has_platform) return ANY_PLATFORM;
     if (!str_eq(d->os, p->os) || !str_eq(d->arch, p->arch)) return 0;
-    int level = level_of(d->arch, d->variant);
+    int level = parse_variant_level(d->arch, d->variant);
     if (level > 0) return level <= p->level ? ANY_PLATFORM + level : 0;
     bool usual = !*d->variant || (str_eq(d->arch, "arm64") && str_eq(d->variant, "v8"));
     if (*p->variant && str_eq(d->variant, p->variant)) return ANY_PLATFORM + 2;
@@ -91,7 +91,7 @@ const struct image_descriptor *image__platform_choose(const struct image_index_d
     const struct image_descriptor *best = NULL;
     int best_score = 0;
     for (size_t i = 0; i < d->n; i++) {
-        int s = score(&d->entries[i], p);
+        int s = platform_match_score(&d->entries[i], p);
         if (s <= best_score) continue;
         best_score = s;
         best = &d->entries[i];
@@ -109,7 +109,7 @@ static bool is_duplicate(const struct image_index_doc *d, size_t i) {
 }
 
 /* Entries with the OS "unknown" are build attestations. */
-void image__platform_list(const struct image_index_doc *d, char *ret, size_t size) {
+void image__platform_format_list(const struct image_index_doc *d, char *ret, size_t size) {
     size_t at = 0;
     *ret = 0;
     for (size_t i = 0; i < d->n && at < size; i++) {
@@ -136,8 +136,8 @@ static bool has_32bit_variant(const struct image_platform *p, const char *availa
 /* Docker falls back to the 32-bit image. Here seccomp would kill it at its first system call:
  * 32-bit calls have different numbers, and some, such as socketcall, hide their arguments from the
  * filter. */
-int image__platform_refuse(const struct image_platform *p, const char *available, int code,
-                           struct err *err) {
+int image__platform_mismatch_error(const struct image_platform *p, const char *available, int code,
+                                   struct err *err) {
     return err_say(err, code, "there is no image for %s/%s, only for %s%s", p->os, p->arch,
                    *available ? available : "unknown platforms",
                    has_32bit_variant(p, available)
@@ -151,5 +151,5 @@ int image__platform_check(const struct image_platform *p, const char *os, const 
     if (str_eq(os, p->os) && str_eq(arch, p->arch)) return 0;
     (void) snprintf(available, sizeof available, "%.15s/%.15s", os, arch);
     str_make_printable(available, "");
-    return image__platform_refuse(p, available, code, err);
+    return image__platform_mismatch_error(p, available, code, err);
 }

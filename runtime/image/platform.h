@@ -12,7 +12,7 @@ struct image_platform {
     char variant[16];
 };
 
-void image__platform_own(struct image_platform *ret);
+void image__platform_of_host(struct image_platform *ret);
 /* "linux/arm64/v8"; "" is this machine's. -EINVAL. */
 must_use int image__platform_parse(const char *text, struct image_platform *ret, struct err *err);
 
@@ -21,13 +21,13 @@ const struct image_descriptor *image__platform_choose(const struct image_index_d
                                                       const struct image_platform *p);
 
 /* "linux/arm64, linux/s390x": those that D is for, each once. */
-void image__platform_list(const struct image_index_doc *d, char *ret, size_t size);
+void image__platform_format_list(const struct image_index_doc *d, char *ret, size_t size);
 
-/* Returns 0 if OS and ARCH match P, or fails like image__platform_refuse. */
+/* Returns 0 if OS and ARCH match P, or fails like image__platform_mismatch_error. */
 must_use int image__platform_check(const struct image_platform *p, const char *os, const char *arch,
                                    int code, struct err *err);
 /* Sets a "no image for P" error that lists the available platforms THERE. Returns CODE. */
-int image__platform_refuse(const struct image_platform *p, const char *there, int code,
-                           struct err *err);
+int image__platform_mismatch_error(const struct image_platform *p, const char *there, int code,
+                                   struct err *err);
 
 #endif

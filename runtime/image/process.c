@@ -9,8 +9,8 @@
 
 static const char program_name[] = "orlop-import";
 
-int image__process_start(struct image_stage *g, const char *verb, const char *what, int in,
-                         struct helper *ret, struct err *err) {
+int image__import_helper_start(struct image_stage *g, const char *verb, const char *what, int in,
+                               struct helper *ret, struct err *err) {
     char room[24];
     (void) snprintf(room, sizeof room, "%llu", (unsigned long long) g->room);
     const char *argv[] = {program_name, g->store->path,        g->name, verb,
@@ -18,7 +18,7 @@ int image__process_start(struct image_stage *g, const char *verb, const char *wh
     return helper_start(ret, argv, in, err);
 }
 
-int image__process_recv(const struct helper *p, struct image_worker_message *ret) {
+int image__import_helper_recv(const struct helper *p, struct image_worker_message *ret) {
     if (recv(p->control, ret, sizeof *ret, 0) != sizeof *ret) return 0;
     ret->err.text[sizeof ret->err.text - 1] = 0;
     return 1;
@@ -33,7 +33,7 @@ static int exit_status_error(int status, struct err *err) {
                    code == 128 + SIGKILL ? " (possibly low on memory)" : "");
 }
 
-int image__process_end(struct helper *p, int r, bool done, struct err *err) {
+int image__import_helper_stop(struct helper *p, int r, bool done, struct err *err) {
     int status = helper_stop(p, r < 0 || done ? SIGTERM : 0);
     bool ended = status >= 0 && WIFEXITED(status); /* if killed, its child may still be running */
     return r < 0 || (done && ended) ? r : exit_status_error(status, err);

@@ -52,15 +52,16 @@ static bool index_contains(const char *text, size_t n, const char *hex,
     bool found = false;
     if (image__index_parse(text, n, "image index", &d, NULL) < 0) return false;
     for (size_t i = 0; i < d.n; i++) found |= str_eq(d.entries[i].hex, hex);
-    if (found && !*ret) image__platform_list(&d, ret, IMAGE_PLATFORMS_MAX);
+    if (found && !*ret) image__platform_format_list(&d, ret, IMAGE_PLATFORMS_MAX);
     image__index_doc_fini(&d);
     return found;
 }
 
 /* Verifies the chain from the requested digest, if any, to the manifest: each document must list
  * the next. */
-static int check_documents(int fd, const struct fetch_reply *a, const struct fetch_image *image,
-                           struct found *ret, struct err *err) {
+static int read_and_verify_manifest_chain(int fd, const struct fetch_reply *a,
+                                          const struct fetch_image *image, struct found *ret,
+                                          struct err *err) {
     auto_free char *before = NULL;
     size_t n_before = 0;
     for (size_t i = 0; i < FETCH_DOCUMENTS_MAX && a->sizes[i]; i++) {
@@ -89,7 +90,7 @@ static int check_documents(int fd, const struct fetch_reply *a, const struct fet
     return 0;
 }
 
-static void report_waiting(const struct image_pull_request *q, const char *why) {
+static void report_retry_wait(const struct image_pull_request *q, const char *why) {
     struct image_pull_event n = {0};
     if (!q->say) return;
     (void) snprintf(n.waiting, sizeof n.waiting, "%s", *why ? why : " ");
@@ -114,7 +115,7 @@ static int await_manifest(const struct image_pull_request *q, const struct helpe
         if (r < 0) return r;
         if (!p.revents) continue;
         if (ret->kind == FETCH_FOUND) return 0;
-        if (ret->kind == FETCH_WAITING) report_waiting(q, ret->err.text);
+        if (ret->kind == FETCH_WAITING) report_retry_wait(q, ret->err.text);
         end = clock_mono_ms() + FETCH_SILENT_MS;
     }
     return err_say(err, -ETIMEDOUT, "timed out waiting for the manifest");
@@ -134,13 +135,13 @@ static int resolve_manifest(const struct image_pull_request *q, const struct fet
         return 0;
     }
     if (lseek(fd, 0, SEEK_SET) < 0) return err_set(err, -errno, "cannot read a manifest");
-    return check_documents(fd, &a, i, ret, err);
+    return read_and_verify_manifest_chain(fd, &a, i, ret, err);
 }
 
 /* --- blobs ----------------------------------------------------------------------------------- */
 
-int pull__add(struct pull *p, const struct image_descriptor *d, enum pull_kind kind,
-              struct err *err) {
+int pull__add_blob(struct pull *p, const struct image_descriptor *d, enum pull_kind kind,
+                   struct err *err) {
     bool read = kind == PULL_CONFIG || kind == PULL_DOCUMENT;
     for (size_t i = 0; i < p->n; i++) {
         if (!str_eq(p->blobs[i].hex, d->hex)) continue;
@@ -162,27 +163,27 @@ int pull__add(struct pull *p, const struct image_descriptor *d, enum pull_kind k
         (struct pull_blob){.kind = kind, .size = d->size, .state = IMAGE_LAYER_WAITING, .part = -1};
     memcpy(b->hex, d->hex, sizeof b->hex);
     if (kind == PULL_DOCUMENT) memcpy(b->type, d->type, sizeof b->type);
-    pull__report(p, b, 0);
+    pull__report_layer_progress(p, b, 0);
     return 0;
 }
 
-static int list_blobs(struct pull *p, const struct found *f, struct err *err) {
+static int add_config_and_layer_blobs(struct pull *p, const struct found *f, struct err *err) {
     int r = image__manifest_parse(f->text, f->n, "manifest", &p->manifest, err);
     if (r < 0) return r;
-    r = pull__add(p, &p->manifest.config, PULL_CONFIG, err);
+    r = pull__add_blob(p, &p->manifest.config, PULL_CONFIG, err);
     for (size_t i = 0; r == 0 && i < p->manifest.n_layers; i++)
-        r = pull__add(p, &p->manifest.layers[i], PULL_LAYER, err);
+        r = pull__add_blob(p, &p->manifest.layers[i], PULL_LAYER, err);
     return r;
 }
 
-/* Fails before a long download would. The space for unpacking is checked as it is used. */
+/* Fails early if the blobs would not fit on the disk. The space for unpacking is checked as it is used. */
 int pull__check_space(const struct pull *p, struct err *err) {
     const struct image_store *s = p->store;
     uint64_t need = 0;
     struct statvfs v;
     for (size_t i = 0; i < p->n; i++) {
         bool there = p->blobs[i].state != IMAGE_LAYER_WAITING ||
-                     (pull__may_skip(p, &p->blobs[i], "") &&
+                     (pull__may_reuse_stored_blob(p, &p->blobs[i], "") &&
                       faccessat(s->blobs, p->blobs[i].hex, F_OK, AT_SYMLINK_NOFOLLOW) == 0);
         if (!there && p->blobs[i].size > UINT64_MAX / 2 - need)
             return err_say(err, -EFBIG, "the manifest has invalid layer sizes");
@@ -200,16 +201,17 @@ int pull__check_space(const struct pull *p, struct err *err) {
                    (unsigned long long) (room >> 20));
 }
 
-int pull__charge(struct pull *p, uint64_t bytes, struct err *err) {
+int pull__charge_tenant_quota(struct pull *p, uint64_t bytes, struct err *err) {
     if (!p->room) return 0;
-    if (bytes >= p->stage.room) return image__quota_exceeded(&p->request->share, p->room, err);
+    if (bytes >= p->stage.room)
+        return image__quota_exceeded_error(&p->request->share, p->room, err);
     p->stage.room -= bytes;
     return 0;
 }
 
 /* A partial download that exceeds its charged size is dropped now, since the pull may fail before
  * it reaches that blob. */
-static bool is_wanted(void *ctx, const char *hex, uint64_t bytes) {
+static bool partial_is_needed(void *ctx, const char *hex, uint64_t bytes) {
     const struct pull *p = ctx;
     for (size_t i = 0; i < p->n; i++)
         if (str_starts(hex, p->blobs[i].hex)) return bytes <= p->blobs[i].size;
@@ -218,15 +220,16 @@ static bool is_wanted(void *ctx, const char *hex, uint64_t bytes) {
 
 /* Blobs are charged up front, and layers one at a time as they are unpacked. Partial downloads of
  * the tenant's earlier pulls are not charged, so they are removed. */
-static int charge_blobs(struct pull *p, struct err *err) {
+static int charge_blobs_to_quota(struct pull *p, struct err *err) {
     const struct image_quota *share = &p->request->share;
     p->stage.foreign = share->tenant != NULL;
-    int r = image__quota_left(p->store, share, &p->room, err);
+    int r = image__quota_remaining_bytes(p->store, share, &p->room, err);
     if (r < 0 || !p->room) return r;
     p->stage.room = p->room;
     p->processes_max = 1;
-    image__parts_leave(p->store, p->source, is_wanted, p);
-    for (size_t i = 0; r == 0 && i < p->n; i++) r = pull__charge(p, p->blobs[i].size, err);
+    image__partials_prune_tenant(p->store, p->source, partial_is_needed, p);
+    for (size_t i = 0; r == 0 && i < p->n; i++)
+        r = pull__charge_tenant_quota(p, p->blobs[i].size, err);
     return r;
 }
 
@@ -244,16 +247,16 @@ static int handle_fetcher_reply(struct pull *p, struct err *err) {
     int r = image__fetcher_recv(&p->fetcher, &a, err);
     struct pull_blob *b = find_loading_blob(p, a.hex);
     p->heard_ms = clock_mono_ms();
-    if (r < 0 && b) pull__stop(p, b, false); /* discard the corrupt download */
+    if (r < 0 && b) pull__abort_blob(p, b, false); /* discard the corrupt download */
     if (r < 0) return r;
-    if (a.kind == FETCH_WAITING) report_waiting(p->request, a.err.text);
-    if (a.kind == FETCH_BYTES && b) pull__report(p, b, a.bytes);
-    return a.kind == FETCH_LOADED && b ? pull__loaded(p, b, err) : 0;
+    if (a.kind == FETCH_WAITING) report_retry_wait(p->request, a.err.text);
+    if (a.kind == FETCH_BYTES && b) pull__report_layer_progress(p, b, a.bytes);
+    return a.kind == FETCH_LOADED && b ? pull__finish_download(p, b, err) : 0;
 }
 
 /* A malicious registry may have compromised orlop-fetch, so sizes and timeouts are enforced here
  * too. */
-static int supervise_fetcher(const struct pull *p, struct err *err) {
+static int enforce_download_limits(const struct pull *p, struct err *err) {
     bool waits = false;
     struct stat st;
     for (size_t i = 0; i < p->n; i++) {
@@ -278,10 +281,10 @@ static int process_events(struct pull *p, struct err *err) {
         of[n++] = &p->blobs[i];
     }
     int r = poll_unless_cancelled(p->request, fds, n, err);
-    if (r >= 0) r = supervise_fetcher(p, err);
+    if (r >= 0) r = enforce_download_limits(p, err);
     if (r == 0 && fds[0].revents) r = handle_fetcher_reply(p, err);
     for (nfds_t i = 1; r == 0 && i < n; i++)
-        if (fds[i].revents) r = pull__unpacked(p, of[i], err);
+        if (fds[i].revents) r = pull__finish_unpack(p, of[i], err);
     return r;
 }
 
@@ -296,7 +299,7 @@ static int complete_all_blobs(struct pull *p, struct err *err) {
     p->heard_ms = clock_mono_ms();
     for (;;) {
         int r = 0;
-        for (size_t i = 0; r == 0 && i < p->n; i++) r = pull__advance(p, &p->blobs[i], err);
+        for (size_t i = 0; r == 0 && i < p->n; i++) r = pull__advance_blob(p, &p->blobs[i], err);
         if (r < 0 || is_done(p)) return r;
         r = process_events(p, err);
         if (r < 0) return r;
@@ -317,7 +320,8 @@ static bool tag_names_other_image(struct image_store *s, const struct image_pull
 }
 
 /* Records the multi-platform index, if this pull or an earlier one stored all of its blobs. */
-static void mark_index(const struct pull *p, const struct found *f, struct image_index *x) {
+static void record_multi_platform_index(const struct pull *p, const struct found *f,
+                                        struct image_index *x) {
     for (size_t i = 0; f->index && i < x->n; i++) {
         memcpy(x->v[i].index, f->first, sizeof x->v[i].index);
         x->v[i].if_known = !p->request->all_platforms;
@@ -326,15 +330,15 @@ static void mark_index(const struct pull *p, const struct found *f, struct image
 
 static bool is_own_platform(const char *text) {
     struct image_platform own, p;
-    image__platform_own(&own);
+    image__platform_of_host(&own);
     return image__platform_parse(text, &p, NULL) == 0 && str_eq(p.os, own.os) &&
            str_eq(p.arch, own.arch);
 }
 
 /* Also adds the alias "repository@index-digest", so that a later request for that digest finds this
  * image. An image for another platform gets no alias. */
-static int add_names(const struct pull *p, const struct fetch_image *i, const char *full,
-                     const struct found *f, struct image_index *ret) {
+static int build_index_entries(const struct pull *p, const struct fetch_image *i, const char *full,
+                               const struct found *f, struct image_index *ret) {
     bool by_digest = strchr(p->request->name, '@') != NULL;
     bool unnamed = p->request->unnamed || by_digest ||
                    tag_names_other_image(p->store, p->request, full, f->hex);
@@ -351,13 +355,13 @@ static int add_names(const struct pull *p, const struct fetch_image *i, const ch
     struct image_entry from = {.name = own ? alias : (char *) (uintptr_t) name};
     memcpy(from.platforms, f->platforms, sizeof from.platforms);
     if (r == 0) image__index_mark(ret, &from);
-    if (r == 0) mark_index(p, f, ret);
+    if (r == 0) record_multi_platform_index(p, f, ret);
     return r;
 }
 
 /* A concurrent removal may have deleted a layer that existed earlier. Such layers are reset to be
  * unpacked again, and false is returned. */
-static bool recheck_layers(struct pull *p) {
+static bool requeue_missing_layers(struct pull *p) {
     bool all = true;
     for (size_t i = 0; i < p->n; i++) {
         if (p->blobs[i].kind != PULL_LAYER) continue;
@@ -375,8 +379,8 @@ static int complete_and_commit(struct pull *p, const struct image_index *x, stru
         int r = complete_all_blobs(p, err);
         if (r < 0) return r;
         pthread_mutex_lock(&p->store->ingest);
-        bool all = recheck_layers(p);
-        if (all) r = image__quota_commit(&p->stage, &p->request->share, x, ret, err);
+        bool all = requeue_missing_layers(p);
+        if (all) r = image__quota_commit_import(&p->stage, &p->request->share, x, ret, err);
         pthread_mutex_unlock(&p->store->ingest);
         if (all) return r;
     }
@@ -385,12 +389,12 @@ static int complete_and_commit(struct pull *p, const struct image_index *x, stru
 
 /* The index and this platform's manifest are already downloaded. Reading them queues the other
  * blobs. */
-static int stage_index(struct pull *p, const struct found *f, struct err *err) {
+static int stage_multi_platform_index(struct pull *p, const struct found *f, struct err *err) {
     struct image_descriptor index = {.size = f->n_index}, own = {.size = f->n};
     int r = image__stage_document(&p->stage, f->index, f->n_index, index.hex, err);
     memcpy(own.hex, f->hex, sizeof own.hex);
-    if (r == 0) r = pull__add(p, &own, PULL_DOCUMENT, err);
-    if (r == 0) r = pull__add(p, &index, PULL_DOCUMENT, err);
+    if (r == 0) r = pull__add_blob(p, &own, PULL_DOCUMENT, err);
+    if (r == 0) r = pull__add_blob(p, &index, PULL_DOCUMENT, err);
     for (size_t i = p->n - 2; r == 0 && i < p->n; i++) p->blobs[i].state = IMAGE_LAYER_LOADED;
     return r;
 }
@@ -401,16 +405,16 @@ static int download_image(struct pull *p, const struct found *f, const struct im
     long cpus = sysconf(_SC_NPROCESSORS_ONLN);
     p->processes_max = cpus < 1 ? 1 : cpus > PROCESSES_MAX ? PROCESSES_MAX : (unsigned) cpus;
     const struct image_quota *share = &p->request->share;
-    int r = share->tenant ? image__quota_layers(p->store, share, &p->own_layers) : 0;
+    int r = share->tenant ? image__quota_list_pulled_layers(p->store, share, &p->own_layers) : 0;
     r = r < 0 ? err_set(err, r, "cannot list the tenant's layers") : pull__check_space(p, err);
     if (r == 0) r = image__stage_open(p->store, &p->stage, err);
-    if (r == 0) r = charge_blobs(p, err);
+    if (r == 0) r = charge_blobs_to_quota(p, err);
     if (r == 0) r = image__stage_document(&p->stage, f->text, f->n, hex, err);
-    if (r == 0 && p->request->all_platforms && f->index) r = stage_index(p, f, err);
+    if (r == 0 && p->request->all_platforms && f->index) r = stage_multi_platform_index(p, f, err);
     if (r == 0) r = complete_and_commit(p, x, ret, err);
     /* Stop the fetcher before releasing the partial files, to which it can still write. */
     (void) helper_stop(&p->fetcher, SIGTERM);
-    for (size_t i = 0; i < p->n; i++) pull__stop(p, &p->blobs[i], true);
+    for (size_t i = 0; i < p->n; i++) pull__abort_blob(p, &p->blobs[i], true);
     image__stage_discard(&p->stage);
     return r;
 }
@@ -434,14 +438,15 @@ static int use_stored_image(const struct pull *p, const char *hex, const struct 
     struct image_store *s = p->store;
     struct image_info known = {0};
     int r = 0;
-    if (image__info(s, hex, false, &known, NULL) == 0) /* it may be for another platform */
+    if (image__info(s, hex, false, &known, NULL) == 0) /* the image may be for another platform */
         r = image__platform_check(&p->platform, known.os, known.arch, -ENOEXEC, err);
     image_info_fini(&known);
-    if (r == 0) r = image__import_names(s, x, err);
+    if (r == 0) r = image__add_names_if_stored(s, x, err);
     if (r == 0) r = image__info(s, hex, false, ret, err);
-    if (r == 0 && p->request->share.tenant) image__quota_keep(s, &p->request->share, ret->digest);
+    if (r == 0 && p->request->share.tenant)
+        image__quota_try_charge(s, &p->request->share, ret->digest);
     if (r < 0 || p->request->share.tenant) return r;
-    image__quota_adopt(s, hex);
+    image__quota_make_shared(s, hex);
     (void) utimensat(s->blobs, hex, NULL, 0); /* for image_age_ms(); a failure is harmless */
     return 0;
 }
@@ -450,8 +455,9 @@ static int obtain_image(struct pull *p, const struct fetch_image *i, const char 
                         const struct found *f, struct image_info *ret, struct err *err) {
     struct image_index x = {0};
     report_digest(p, f->hex);
-    int r = list_blobs(p, f, err);
-    if (r == 0 && (r = add_names(p, i, full, f, &x)) < 0) (void) err_set(err, r, "image name");
+    int r = add_config_and_layer_blobs(p, f, err);
+    if (r == 0 && (r = build_index_entries(p, i, full, f, &x)) < 0)
+        (void) err_set(err, r, "image name");
     if (r == 0) {
         struct err why = {0};
         r = p->request->all_platforms && f->index ? -ENOENT
@@ -464,7 +470,7 @@ static int obtain_image(struct pull *p, const struct fetch_image *i, const char 
     /* Also for a stored image: the pull that fetched it may have been killed before this
      * cleanup. */
     for (size_t k = 0; r == 0 && k < p->n; k++)
-        image__part_drop(p->store, pull__part(p, &p->blobs[k]));
+        image__partial_remove_if_idle(p->store, pull__partial_download_key(p, &p->blobs[k]));
     image__index_fini(&x);
     return r;
 }
@@ -476,14 +482,14 @@ int image_pull(struct image_store *s, const struct image_pull_request *q, struct
     auto_free char *full = NULL;
     auto_free struct fetch_image *i = mem_zalloc(sizeof *i);
     if (!i) return err_set(err, -ENOMEM, "cannot pull the image");
-    image__parts_expire(s);
-    int r = image__fetcher_name(q, i, &full, err);
+    image__partials_remove_expired(s);
+    int r = image__fetcher_build_request(q, i, &full, err);
     if (r == 0) r = image__platform_parse(i->platform, &p.platform, err);
     if (r == 0 && q->share.tenant && q->all_platforms)
         r = err_say(err, -EPERM,
                     "tenants can pull only this node's platform: omit --all-platforms");
-    if (r == 0 &&
-        (r = image__part_source(q->share.tenant ? q->share.tenant : "", i->registry, p.source)) < 0)
+    if (r == 0 && (r = image__partial_source_hash(q->share.tenant ? q->share.tenant : "",
+                                                  i->registry, p.source)) < 0)
         (void) err_set(err, r, "cannot pull the image");
     if (r == 0) r = resolve_manifest(q, i, &p.fetcher, &f, err);
     explicit_bzero(&i->login, sizeof i->login);
@@ -505,23 +511,24 @@ static void find_local_digest(struct image_store *s, const char *full, struct fe
     pthread_mutex_lock(&s->mutex);
     const struct image_entry *e = image__index_by_name(&s->index, full);
     if (e) memcpy(here, e->hex, IMAGE_HEX_MAX);
-    image__alias_known(&s->index, full, i->known);
+    image__known_registry_digest(&s->index, full, i->known);
     pthread_mutex_unlock(&s->mutex);
 }
 
 /* Moves the tag if its new image is already in the store. */
-static int move_name(struct image_store *s, const struct image_pull_request *q,
-                     const struct fetch_image *i, const char *full, const struct found *f,
-                     struct err *err) {
+static int retag_if_image_stored(struct image_store *s, const struct image_pull_request *q,
+                                 const struct fetch_image *i, const char *full,
+                                 const struct found *f, struct err *err) {
     struct pull p = {.store = s, .request = q};
     struct image_index x = {0};
     if (!has_image(s, f->hex)) return 0;
     int r = image__manifest_parse(f->text, f->n, "manifest", &p.manifest, err);
-    if (r == 0 && (r = add_names(&p, i, full, f, &x)) < 0) (void) err_set(err, r, "image name");
-    if (r == 0) r = image__import_names(s, &x, err);
+    if (r == 0 && (r = build_index_entries(&p, i, full, f, &x)) < 0)
+        (void) err_set(err, r, "image name");
+    if (r == 0) r = image__add_names_if_stored(s, &x, err);
     image__manifest_fini(&p.manifest);
     image__index_fini(&x);
-    return r == -ENOENT ? 0 : r; /* removed just now */
+    return r == -ENOENT ? 0 : r; /* the image was removed concurrently */
 }
 
 int image_resolve_remote(struct image_store *s, const struct image_pull_request *q,
@@ -532,13 +539,13 @@ int image_resolve_remote(struct image_store *s, const struct image_pull_request 
     auto_free char *full = NULL;
     auto_free struct fetch_image *i = mem_zalloc(sizeof *i);
     if (!i) return err_set(err, -ENOMEM, "cannot query a registry");
-    int r = image__fetcher_name(q, i, &full, err);
+    int r = image__fetcher_build_request(q, i, &full, err);
     if (r == 0) find_local_digest(s, full, i, here);
     if (r == 0) r = resolve_manifest(q, i, &fetcher, &f, err);
     explicit_bzero(&i->login, sizeof i->login);
     (void) helper_stop(&fetcher, SIGTERM);
     if (r == 0 && !f.text) memcpy(f.hex, here, sizeof f.hex);
-    if (r == 0 && f.text && !q->keep_name) r = move_name(s, q, i, full, &f, err);
+    if (r == 0 && f.text && !q->keep_name) r = retag_if_image_stored(s, q, i, full, &f, err);
     if (r == 0) (void) snprintf(ret, IMAGE_DIGEST_MAX, "sha256:%s", f.hex);
     /* Refresh the age of a stored image. A tenant's registry proves nothing about other users'
      * tags. */

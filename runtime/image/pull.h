@@ -44,25 +44,25 @@ struct pull {
 };
 
 /* Adds D to the pull unless present. -EFBIG if a limit is exceeded. */
-must_use int pull__add(struct pull *p, const struct image_descriptor *d, enum pull_kind kind,
-                       struct err *err);
+must_use int pull__add_blob(struct pull *p, const struct image_descriptor *d, enum pull_kind kind,
+                            struct err *err);
 /* True if the pull may reuse the store's layer DIFF, or blob B if DIFF is "". */
-bool pull__may_skip(const struct pull *p, const struct pull_blob *b, const char *diff);
+bool pull__may_reuse_stored_blob(const struct pull *p, const struct pull_blob *b, const char *diff);
 /* Checks that the remaining blobs fit on the disk. */
 must_use int pull__check_space(const struct pull *p, struct err *err);
 
 /* Charges BYTES to the tenant's quota. -EDQUOT. */
-must_use int pull__charge(struct pull *p, uint64_t bytes, struct err *err);
+must_use int pull__charge_tenant_quota(struct pull *p, uint64_t bytes, struct err *err);
 
 /* Advances B as far as possible without blocking. */
-must_use int pull__advance(struct pull *p, struct pull_blob *b, struct err *err);
+must_use int pull__advance_blob(struct pull *p, struct pull_blob *b, struct err *err);
 /* Handles a message from B's unpacker. */
-must_use int pull__unpacked(struct pull *p, struct pull_blob *b, struct err *err);
+must_use int pull__finish_unpack(struct pull *p, struct pull_blob *b, struct err *err);
 /* Handles the end of B's download. */
-must_use int pull__loaded(struct pull *p, struct pull_blob *b, struct err *err);
+must_use int pull__finish_download(struct pull *p, struct pull_blob *b, struct err *err);
 /* Cancels B. KEEP preserves its partial download. */
-void pull__stop(struct pull *p, struct pull_blob *b, bool keep);
-struct image_part pull__part(const struct pull *p, const struct pull_blob *b);
-void pull__report(const struct pull *p, const struct pull_blob *b, uint64_t bytes);
+void pull__abort_blob(struct pull *p, struct pull_blob *b, bool keep);
+struct image_part pull__partial_download_key(const struct pull *p, const struct pull_blob *b);
+void pull__report_layer_progress(const struct pull *p, const struct pull_blob *b, uint64_t bytes);
 
 #endif

@@ -20,7 +20,7 @@
 #include "runtime/image/platform.h"
 #include "runtime/image/pull.h"
 
-void pull__report(const struct pull *p, const struct pull_blob *b, uint64_t bytes) {
+void pull__report_layer_progress(const struct pull *p, const struct pull_blob *b, uint64_t bytes) {
     struct image_pull_event n = {.layer = {.state = b->state, .bytes = bytes, .total = b->size}};
     bool shown = b->kind == PULL_LAYER || b->kind == PULL_KEPT; /* progress shows only layers */
     if (!shown || !p->request->say) return;
@@ -28,13 +28,13 @@ void pull__report(const struct pull *p, const struct pull_blob *b, uint64_t byte
     p->request->say(p->request->ctx, &n);
 }
 
-struct image_part pull__part(const struct pull *p, const struct pull_blob *b) {
+struct image_part pull__partial_download_key(const struct pull *p, const struct pull_blob *b) {
     return (struct image_part){.hex = b->hex, .source = p->source};
 }
 
 static void set_state(struct pull *p, struct pull_blob *b, enum image_layer_state state) {
     b->state = state;
-    pull__report(p, b, state == IMAGE_LAYER_LOADING ? 0 : b->size);
+    pull__report_layer_progress(p, b, state == IMAGE_LAYER_LOADING ? 0 : b->size);
 }
 
 static unsigned count_in_state(const struct pull *p, enum image_layer_state state) {
@@ -46,7 +46,7 @@ static unsigned count_in_state(const struct pull *p, enum image_layer_state stat
 /* --- loading --------------------------------------------------------------------------------- */
 
 /* Checks only JSON blobs. Layers are verified when they are unpacked. */
-static bool is_damaged(const struct pull *p, const struct pull_blob *b) {
+static bool stored_json_blob_is_damaged(const struct pull *p, const struct pull_blob *b) {
     auto_free char *text = NULL;
     size_t n;
     bool read = b->kind == PULL_CONFIG || b->kind == PULL_DOCUMENT;
@@ -56,7 +56,8 @@ static bool is_damaged(const struct pull *p, const struct pull_blob *b) {
 /* Knowing a digest must not grant access: a tenant reuses only its own layers, and downloads the
  * rest from its registry. Other pulls may run on a tenant's behalf, so they reuse no private
  * blobs. */
-bool pull__may_skip(const struct pull *p, const struct pull_blob *b, const char *diff) {
+bool pull__may_reuse_stored_blob(const struct pull *p, const struct pull_blob *b,
+                                 const char *diff) {
     char pair[2 * IMAGE_HEX_MAX];
     (void) snprintf(pair, sizeof pair, "%s/%s", b->hex, diff);
     for (size_t i = 0; i < p->own_layers.n; i++)
@@ -67,29 +68,29 @@ bool pull__may_skip(const struct pull *p, const struct pull_blob *b, const char 
 }
 
 /* Also links the blob into the stage, which protects it from garbage collection. */
-static bool is_in_store(struct pull *p, const struct pull_blob *b) {
-    if (!pull__may_skip(p, b, "")) return false;
+static bool link_stored_blob_into_stage(struct pull *p, const struct pull_blob *b) {
+    if (!pull__may_reuse_stored_blob(p, b, "")) return false;
     auto_fd int fd = openat(p->store->blobs, b->hex, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     struct stat st;
     return fd >= 0 && fstat(fd, &st) == 0 && (uint64_t) st.st_size == b->size &&
-           !is_damaged(p, b) && image__stage_link(&p->stage, fd, b->hex) == 0;
+           !stored_json_blob_is_damaged(p, b) && image__stage_link(&p->stage, fd, b->hex) == 0;
 }
 
 /* The file is hard-linked into a stage or the store, so it must never be written again. It is
  * discarded if its size is wrong. */
 static int reuse_linked_file(struct pull *p, struct pull_blob *b, uint64_t size, struct err *err) {
-    if (size == b->size) return pull__loaded(p, b, err);
-    image__part_give(p->store, pull__part(p, b), &b->part, false);
+    if (size == b->size) return pull__finish_download(p, b, err);
+    image__partial_release(p->store, pull__partial_download_key(p, b), &b->part, false);
     return 0;
 }
 
 static int start_download(struct pull *p, struct pull_blob *b, struct err *err) {
     if (count_in_state(p, IMAGE_LAYER_LOADING) >= FETCH_AT_ONCE) return 0;
-    int r = image__part_take(p->store, pull__part(p, b), &b->part, err);
+    int r = image__partial_acquire(p->store, pull__partial_download_key(p, b), &b->part, err);
     if (r == -EBUSY) return 0; /* another pull is downloading it */
     if (r < 0) return r;
-    if (is_in_store(p, b)) { /* another pull has just stored it */
-        image__part_give(p->store, pull__part(p, b), &b->part, false);
+    if (link_stored_blob_into_stage(p, b)) { /* another pull has just stored it */
+        image__partial_release(p->store, pull__partial_download_key(p, b), &b->part, false);
         set_state(p, b, IMAGE_LAYER_LOADED);
         return 0;
     }
@@ -103,10 +104,10 @@ static int start_download(struct pull *p, struct pull_blob *b, struct err *err) 
     struct fetch_blob order = {.size = b->size};
     memcpy(order.hex, b->hex, sizeof order.hex);
     memcpy(order.type, b->type, sizeof order.type);
-    return image__fetcher_load(&p->fetcher, &order, b->part, err);
+    return image__fetcher_request_transfer(&p->fetcher, &order, b->part, err);
 }
 
-int pull__loaded(struct pull *p, struct pull_blob *b, struct err *err) {
+int pull__finish_download(struct pull *p, struct pull_blob *b, struct err *err) {
     struct stat st;
     if (fstat(b->part, &st) < 0) return err_set(err, -errno, "cannot stat a layer");
     if ((uint64_t) st.st_size != b->size)
@@ -114,7 +115,7 @@ int pull__loaded(struct pull *p, struct pull_blob *b, struct err *err) {
                        b->hex);
     int r = image__stage_link(&p->stage, b->part, b->hex);
     if (r < 0) return err_set(err, r, "cannot store a layer");
-    image__part_give(p->store, pull__part(p, b), &b->part, true);
+    image__partial_release(p->store, pull__partial_download_key(p, b), &b->part, true);
     set_state(p, b, IMAGE_LAYER_LOADED);
     return 0;
 }
@@ -132,7 +133,8 @@ static int check_config(const struct pull *p, const struct image_config_doc *c, 
 
 /* A blob that is listed twice must have the same diff ID both times. An unverified diff ID would
  * give the image access to any layer in the store. */
-static int set_diffs(struct pull *p, const struct image_config_doc *c, struct err *err) {
+static int assign_layer_diff_ids(struct pull *p, const struct image_config_doc *c,
+                                 struct err *err) {
     for (size_t i = 0; i < p->manifest.n_layers; i++) {
         const char *diff = c->diff_ids.v[i] + sizeof "sha256:" - 1;
         struct pull_blob *b = p->blobs;
@@ -169,7 +171,7 @@ static int read_config(struct pull *p, struct pull_blob *b, struct err *err) {
     if (p->request->share.tenant) r = image__json_admit(text, b->size, "config", err);
     if (r == 0) r = image__config_parse(text, b->size, "image config", &c, err);
     if (r == 0) r = check_config(p, &c, err);
-    if (r == 0) r = set_diffs(p, &c, err);
+    if (r == 0) r = assign_layer_diff_ids(p, &c, err);
     if (r == 0) set_state(p, b, IMAGE_LAYER_DONE);
     image__config_doc_fini(&c);
     return r;
@@ -177,8 +179,8 @@ static int read_config(struct pull *p, struct pull_blob *b, struct err *err) {
 
 /* --- other platforms ------------------------------------------------------------------------- */
 
-/* Invalidates B, because pull__add() may move the array. */
-static int read_document(struct pull *p, struct pull_blob *b, struct err *err) {
+/* Invalidates B, because pull__add_blob() may move the array. */
+static int queue_blobs_of_document(struct pull *p, struct pull_blob *b, struct err *err) {
     auto_free char *text = NULL;
     struct image_document d = {0};
     int r = read_verified(p, b, "manifest for another platform", &text, err);
@@ -186,13 +188,13 @@ static int read_document(struct pull *p, struct pull_blob *b, struct err *err) {
     if (r < 0) return r;
     set_state(p, b, IMAGE_LAYER_DONE);
     enum pull_kind kind = d.is_index ? PULL_DOCUMENT : PULL_KEPT;
-    for (size_t i = 0; r == 0 && i < d.n; i++) r = pull__add(p, &d.v[i], kind, err);
+    for (size_t i = 0; r == 0 && i < d.n; i++) r = pull__add_blob(p, &d.v[i], kind, err);
     image__document_fini(&d);
     return r < 0 ? r : pull__check_space(p, err);
 }
 
 /* This blob is never unpacked, so its digest is verified here. */
-static int verify_other_platform(struct pull *p, struct pull_blob *b, struct err *err) {
+static int verify_other_platform_blob(struct pull *p, struct pull_blob *b, struct err *err) {
     int r = b->new ? image__stage_check(&p->stage, b->hex) : 0;
     if (r < 0) return err_set(err, r, "layer sha256:%.12s", b->hex);
     set_state(p, b, b->new ? IMAGE_LAYER_DONE : IMAGE_LAYER_WAS_HERE);
@@ -211,19 +213,20 @@ static bool is_unpacking(const struct pull *p, const char *diff) {
 static int begin_unpack(struct pull *p, struct pull_blob *b, struct err *err) {
     char what[2 * IMAGE_HEX_MAX];
     if (!p->configured || is_unpacking(p, b->diff)) return 0;
-    if (!b->new &&pull__may_skip(p, b, b->diff) && image__stage_has_layer(&p->stage, b->diff)) {
+    if (!b->new &&pull__may_reuse_stored_blob(p, b, b->diff) &&
+        image__stage_has_layer(&p->stage, b->diff)) {
         set_state(p, b, IMAGE_LAYER_WAS_HERE);
         return 0;
     }
     if (count_in_state(p, IMAGE_LAYER_UNPACKING) >= p->processes_max) return 0;
     (void) snprintf(what, sizeof what, "%s/%s", b->hex, b->diff);
-    int r = image__process_start(&p->stage, "layer", what, STDIN_FILENO, &b->process, err);
+    int r = image__import_helper_start(&p->stage, "layer", what, STDIN_FILENO, &b->process, err);
     if (r == 0) set_state(p, b, IMAGE_LAYER_UNPACKING);
     return r;
 }
 
 /* A layer that another user pulled is charged too. The tenant's own layers are already charged. */
-static uint64_t layer_bytes(struct pull *p, const char *diff) {
+static uint64_t chargeable_layer_bytes(struct pull *p, const char *diff) {
     uint64_t staged = image__stage_layer_bytes(&p->stage, diff);
     if (staged) return staged;
     for (size_t i = 0; i < p->own_layers.n; i++)
@@ -232,14 +235,15 @@ static uint64_t layer_bytes(struct pull *p, const char *diff) {
     return fd < 0 ? 0 : image__tree_bytes(fd, IMAGE_ENTRY_BYTES);
 }
 
-int pull__unpacked(struct pull *p, struct pull_blob *b, struct err *err) {
+int pull__finish_unpack(struct pull *p, struct pull_blob *b, struct err *err) {
     struct image_worker_message m;
-    bool done = image__process_recv(&b->process, &m) > 0;
+    bool done = image__import_helper_recv(&b->process, &m) > 0;
     int r = done && m.err.code < 0 ? err_say(err, m.err.code, "%s", m.err.text) : 0;
     b->state = IMAGE_LAYER_LOADED; /* there is no process to stop any more */
-    r = image__process_end(&b->process, r, done, err);
-    if (p->room && r == -EDQUOT) r = pull__charge(p, UINT64_MAX, err);
-    if (p->room && r == 0) r = pull__charge(p, layer_bytes(p, b->diff), err);
+    r = image__import_helper_stop(&b->process, r, done, err);
+    if (p->room && r == -EDQUOT) r = pull__charge_tenant_quota(p, UINT64_MAX, err);
+    if (p->room && r == 0)
+        r = pull__charge_tenant_quota(p, chargeable_layer_bytes(p, b->diff), err);
     if (r < 0) return r;
     b->new = false;
     set_state(p, b, IMAGE_LAYER_DONE);
@@ -255,19 +259,19 @@ static int process_downloaded(struct pull *p, struct pull_blob *b, struct err *e
     case PULL_LAYER:
         return begin_unpack(p, b, err);
     case PULL_DOCUMENT:
-        return read_document(p, b, err);
+        return queue_blobs_of_document(p, b, err);
     case PULL_KEPT:
         break;
     }
-    return verify_other_platform(p, b, err);
+    return verify_other_platform_blob(p, b, err);
 }
 
-int pull__advance(struct pull *p, struct pull_blob *b, struct err *err) {
+int pull__advance_blob(struct pull *p, struct pull_blob *b, struct err *err) {
     switch (b->state) {
     case IMAGE_LAYER_WAITING:
-        if (!is_in_store(p, b)) return start_download(p, b, err);
+        if (!link_stored_blob_into_stage(p, b)) return start_download(p, b, err);
         b->state = IMAGE_LAYER_LOADED;
-        return pull__advance(p, b, err);
+        return pull__advance_blob(p, b, err);
     case IMAGE_LAYER_LOADED:
         return process_downloaded(p, b, err);
     case IMAGE_LAYER_LOADING:
@@ -279,9 +283,10 @@ int pull__advance(struct pull *p, struct pull_blob *b, struct err *err) {
     return 0;
 }
 
-void pull__stop(struct pull *p, struct pull_blob *b, bool keep) {
-    if (b->part >= 0) image__part_give(p->store, pull__part(p, b), &b->part, keep);
+void pull__abort_blob(struct pull *p, struct pull_blob *b, bool keep) {
+    if (b->part >= 0)
+        image__partial_release(p->store, pull__partial_download_key(p, b), &b->part, keep);
     if (b->state == IMAGE_LAYER_UNPACKING)
-        (void) image__process_end(&b->process, -ECANCELED, false, NULL);
+        (void) image__import_helper_stop(&b->process, -ECANCELED, false, NULL);
     b->state = IMAGE_LAYER_WAITING;
 }

@@ -59,7 +59,7 @@ static int receive_reply(struct push *p, struct fetch_reply *ret, struct err *er
 
 /* --- cross-repository mounts ------------------------------------------------------------------ */
 
-/* The part between registry and tag or digest; its length is 0 for an image of another registry. */
+/* Returns NAME's repository. *RET receives its length, or 0 for an image of another registry. */
 static const char *repository_of(const char *name, const char *registry, size_t *ret) {
     size_t n = strlen(registry);
     *ret = 0;
@@ -69,7 +69,7 @@ static const char *repository_of(const char *name, const char *registry, size_t 
     return from;
 }
 
-static uint64_t common_bytes(const struct push *p, const char *hex) {
+static uint64_t shared_layer_bytes(const struct push *p, const char *hex) {
     struct image_manifest m = {0};
     uint64_t sum = 0;
     if (image__store_manifest(p->store, hex, &m, NULL) < 0) return 0;
@@ -85,7 +85,7 @@ static uint64_t common_bytes(const struct push *p, const char *hex) {
 
 /* Among the images pulled from this registry, such as a build's base, picks the repository that
  * shares the most layer bytes. */
-static void choose_mount_source(const struct push *p, struct fetch_image *i) {
+static void choose_cross_repo_mount_source(const struct push *p, struct fetch_image *i) {
     struct image_index x = {0};
     uint64_t best_bytes = 0;
     pthread_mutex_lock(&p->store->mutex);
@@ -97,7 +97,7 @@ static void choose_mount_source(const struct push *p, struct fetch_image *i) {
         const char *from = repository_of(x.v[k].name, i->registry, &n);
         if (!n || n >= sizeof i->from) continue;
         if (strlen(i->repository) == n && strncmp(from, i->repository, n) == 0) continue;
-        uint64_t bytes = common_bytes(p, x.v[k].hex);
+        uint64_t bytes = shared_layer_bytes(p, x.v[k].hex);
         if (bytes <= best_bytes) continue;
         best_bytes = bytes;
         (void) snprintf(i->from, sizeof i->from, "%.*s", (int) n, from);
@@ -126,7 +126,7 @@ static int start_upload(struct push *p, const struct image_piece *piece, struct 
     auto_fd int fd = image__blob_open(p->store, b.hex, err);
     if (fd < 0) return fd;
     if (!piece->document) report_progress(p, b.hex, IMAGE_LAYER_WAITING, 0);
-    return image__fetcher_load(&p->fetcher, &b, fd, err);
+    return image__fetcher_request_transfer(&p->fetcher, &b, fd, err);
 }
 
 /* Waits until any one upload completes. */
@@ -158,7 +158,8 @@ static int push_blobs(struct push *p, struct err *err) {
 
 /* Each document is pushed after those that it refers to. RET receives the last one's digest in the
  * registry. */
-static int push_documents(struct push *p, char ret[static IMAGE_HEX_MAX], struct err *err) {
+static int push_manifests_and_indexes(struct push *p, char ret[static IMAGE_HEX_MAX],
+                                      struct err *err) {
     int r = 0;
     for (size_t i = 0; r == 0 && i < p->pieces.n; i++) {
         struct fetch_reply a = {0};
@@ -170,13 +171,14 @@ static int push_documents(struct push *p, char ret[static IMAGE_HEX_MAX], struct
     return r;
 }
 
-static int push_held(struct push *p, const struct image_entry *e, struct fetch_image *i,
-                     char ret[static IMAGE_HEX_MAX], struct err *err) {
+static int push_blobs_then_manifests(struct push *p, const struct image_entry *e,
+                                     struct fetch_image *i, char ret[static IMAGE_HEX_MAX],
+                                     struct err *err) {
     int r = image__blobs_list(p->store, image__root_of(e), &p->pieces, err);
-    if (r == 0) choose_mount_source(p, i);
+    if (r == 0) choose_cross_repo_mount_source(p, i);
     if (r == 0) r = connect_registry(p, i, FETCH_PUSH, err);
     if (r == 0) r = push_blobs(p, err);
-    return r < 0 ? r : push_documents(p, ret, err);
+    return r < 0 ? r : push_manifests_and_indexes(p, ret, err);
 }
 
 int image_push(struct image_store *s, const struct image_pull_request *q, struct image_info *ret,
@@ -187,14 +189,14 @@ int image_push(struct image_store *s, const struct image_pull_request *q, struct
     auto_free char *full = NULL;
     auto_free struct fetch_image *i = mem_zalloc(sizeof *i);
     if (!i) return err_set(err, -ENOMEM, "cannot push the image");
-    int r = image__fetcher_name(q, i, &full, err);
+    int r = image__fetcher_build_request(q, i, &full, err);
     if (r == 0 && *i->hex) r = err_say(err, -EINVAL, "cannot push by digest: specify a tag");
     if (r == 0) r = image__store_find(s, q->name, &e, NULL, err);
     (void) snprintf(digest, sizeof digest, "sha256:%s", e.hex);
     if (r == 0) r = image_hold(s, digest, err);
     if (r == 0) {
         char remote_hex[IMAGE_HEX_MAX];
-        r = push_held(&p, &e, i, remote_hex, err);
+        r = push_blobs_then_manifests(&p, &e, i, remote_hex, err);
         if (r == 0) r = image_inspect(s, digest, ret, err);
         if (r == 0) (void) snprintf(ret->digest, sizeof ret->digest, "sha256:%s", remote_hex);
         if (r == 0) ret->all_platforms = *e.index;
@@ -211,7 +213,7 @@ int image_try_login(const struct image_pull_request *q, struct err *err) {
     auto_free char *full = NULL;
     auto_free struct fetch_image *i = mem_zalloc(sizeof *i);
     if (!i) return err_set(err, -ENOMEM, "login");
-    int r = image__fetcher_name(q, i, &full, err);
+    int r = image__fetcher_build_request(q, i, &full, err);
     *i->repository = 0;
     if (r == 0) r = connect_registry(&p, i, FETCH_LOGIN, err);
     explicit_bzero(&i->login, sizeof i->login);

@@ -35,7 +35,7 @@ static int find_locked(struct image_store *s, const char *text, const char *full
     size_t n = strlen(prefix);
     if (*hex) {
         *ret = image__index_by_hex(&s->index, hex);
-        if (!*ret) *ret = image__alias_find(&s->index, hex);
+        if (!*ret) *ret = image__find_by_repo_digest(&s->index, hex);
         return *ret ? 0 : -ENOENT;
     }
     *ret = full && !image_name_is_digest(text) ? image__index_by_name(&s->index, full) : NULL;

@@ -40,7 +40,7 @@ static int clear_tmp(struct image_store *s, struct err *err) {
     if (r == 0 && !d) r = -errno;
     for (struct dirent *e; r == 0 && (e = fd_next_entry(d)) != NULL;)
         if (!str_eq(e->d_name, IMAGE_PARTS_NAME)) r = fd_remove_tree(s->tmp, e->d_name);
-    image__parts_expire(s);
+    image__partials_remove_expired(s);
     return r < 0 ? err_set(err, r, "cannot clear %s/tmp", s->path) : 0;
 }
 
@@ -92,7 +92,7 @@ int image_store_open(const char *dir, struct image_store **ret, struct err *err)
 void image_store_free(struct image_store *s) {
     if (!s) return;
     image__index_fini(&s->index);
-    image__users_trim(s);
+    image__drop_uses_of_removed(s);
     map_fini(&s->users);
     strv_fini(&s->held);
     strv_fini(&s->checked);
@@ -115,12 +115,12 @@ void image__store_set_limits(struct image_store *s, const struct image_limits *l
 }
 
 int image__store_swap(struct image_store *s, struct image_index *x, struct err *err) {
-    if (x->n < s->index.n) reserve_draw(RESERVE_FOR_REMOVAL);
+    if (x->n < s->index.n) reserve_release_space_if_full(RESERVE_FOR_REMOVAL);
     int r = image__index_save(s->dir, x, err);
     if (r < 0) return r;
     image__index_fini(&s->index);
     s->index = *x;
-    image__users_trim(s);
+    image__drop_uses_of_removed(s);
     s->changes++;
     *x = (struct image_index){0};
     return 0;

@@ -7,16 +7,17 @@
 
 struct users {
     struct map tenants;
-    bool is_here; /* scratch flag of image__users_trim() */
+    bool is_here; /* scratch flag of image__drop_uses_of_removed() */
 };
 
-const struct map *image__users(const struct image_store *s, const char *hex) {
+const struct map *image__tenants_using(const struct image_store *s, const char *hex) {
     const struct users *users = map_get(&s->users, hex);
     return users && map_len(&users->tenants) ? &users->tenants : NULL;
 }
 
-struct image_user *image__user(const struct image_store *s, const char *hex, const char *tenant) {
-    const struct map *users = image__users(s, hex);
+struct image_user *image__find_tenant_use(const struct image_store *s, const char *hex,
+                                          const char *tenant) {
+    const struct map *users = image__tenants_using(s, hex);
     return users ? map_get(users, tenant) : NULL;
 }
 
@@ -28,7 +29,8 @@ static void *get_or_add(struct map *m, const char *key, size_t size) {
     return NULL;
 }
 
-int image__user_add(struct image_store *s, const char *hex, const char *tenant, bool as_disk) {
+int image__add_tenant_use(struct image_store *s, const char *hex, const char *tenant,
+                          bool as_disk) {
     if (!image__note_take(s, hex)) return -ENOENT;
     struct users *users = get_or_add(&s->users, hex, sizeof *users);
     struct image_user *u = users ? get_or_add(&users->tenants, tenant, sizeof *u) : NULL;
@@ -39,7 +41,7 @@ int image__user_add(struct image_store *s, const char *hex, const char *tenant, 
     return 0;
 }
 
-bool image__user_drop(struct image_store *s, const char *hex, const char *tenant) {
+bool image__drop_tenant_use(struct image_store *s, const char *hex, const char *tenant) {
     struct users *users = map_get(&s->users, hex);
     auto_free struct image_user *u = users ? map_del(&users->tenants, tenant) : NULL;
     void *other;
@@ -50,7 +52,7 @@ bool image__user_drop(struct image_store *s, const char *hex, const char *tenant
     return u->as_disk;
 }
 
-void image__users_trim(struct image_store *s) {
+void image__drop_uses_of_removed(struct image_store *s) {
     const char *hex;
     void *value, *u;
     for (size_t i = 0; i < s->index.n; i++) {

@@ -31,7 +31,7 @@ static int await(struct image_store *s, int control, int minutes, struct err *er
 static int receive(struct image_store *s, const struct helper *p, int minutes,
                    struct image_worker_message *m, struct err *err) {
     int r = await(s, p->control, minutes, err);
-    return r < 0 ? r : image__process_recv(p, m);
+    return r < 0 ? r : image__import_helper_recv(p, m);
 }
 
 static int converse(struct image_store *s, const struct helper *p,
@@ -56,10 +56,10 @@ static int run(struct image_stage *g, const char *verb, const char *what, int in
                int (*arrived)(void *ctx, struct err *err), void *ctx, struct err *err) {
     struct helper p;
     bool done = false;
-    int r = image__process_start(g, verb, what, in, &p, err);
+    int r = image__import_helper_start(g, verb, what, in, &p, err);
     if (r < 0) return r;
     r = converse(g->store, &p, arrived, ctx, &done, err);
-    return image__process_end(&p, r, done, err);
+    return image__import_helper_stop(&p, r, done, err);
 }
 
 int image__read_archive(struct image_stage *g, int fd, const char *name,

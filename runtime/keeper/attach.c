@@ -12,21 +12,21 @@
 #include "keeper.h"
 #include "proto/base/fd.h"
 
-void keeper__tap_close(struct stream *s) {
+void keeper__attach_pipe_close(struct stream *s) {
     if (!s->tap.pipe.ready) return;
     loop_remove(&s->owner->task->keeper->pump.loop, &s->tap.pipe);
     s->owner->task->keeper->n_taps--;
     s->tap.seen = 0;
 }
 
-static void on_pipe(struct loop_source *source, uint32_t events) {
+static void on_attach_pipe_event(struct loop_source *source, uint32_t events) {
     struct stream *s = container_of(source, struct stream, tap.pipe);
-    if (events & (EPOLLERR | EPOLLHUP)) keeper__tap_close(s);
+    if (events & (EPOLLERR | EPOLLHUP)) keeper__attach_pipe_close(s);
     keeper__stream_wake(s->owner->task->keeper, s);
 }
 
 /* FD is borrowed. */
-static int open_tap(struct keeper *k, struct stream *s, int fd, struct err *err) {
+static int open_attach_pipe(struct keeper *k, struct stream *s, int fd, struct err *err) {
     struct stat st;
     if (fstat(fd, &st) < 0 || !S_ISFIFO(st.st_mode))
         return err_say(err, -EINVAL, "the attach descriptor is not a pipe");
@@ -34,7 +34,7 @@ static int open_tap(struct keeper *k, struct stream *s, int fd, struct err *err)
         return err_say(err, -EBUSY, "another client is already attached: use `orlop logs -f`");
     int own = fcntl(fd, F_DUPFD_CLOEXEC, 0);
     if (own < 0) return err_set(err, -errno, "attach");
-    int r = loop_add(&k->pump.loop, &s->tap.pipe, own, EPOLLOUT | EPOLLET, on_pipe);
+    int r = loop_add(&k->pump.loop, &s->tap.pipe, own, EPOLLOUT | EPOLLET, on_attach_pipe_event);
     if (r < 0) {
         fd_close(&own);
         return err_set(err, r, "attach");
@@ -43,42 +43,43 @@ static int open_tap(struct keeper *k, struct stream *s, int fd, struct err *err)
     return 0;
 }
 
-int keeper__taps_open(struct keeper *k, struct attempt *a, const int fds[static 2],
-                      struct err *err) {
+int keeper__attach_pipes_open(struct keeper *k, struct attempt *a, const int fds[static 2],
+                              struct err *err) {
     int r = 0;
     for (int i = 0; i < 2 && r == 0; i++)
-        if (fds[i] >= 0) r = open_tap(k, &a->out[i], fds[i], err);
+        if (fds[i] >= 0) r = open_attach_pipe(k, &a->out[i], fds[i], err);
     return r;
 }
 
-int64_t keeper__tap_show(struct stream *s) {
+int64_t keeper__attach_tee_output(struct stream *s) {
     if (!s->tap.pipe.ready) return STREAM_STEP;
     if (s->tap.seen > 0) return s->tap.seen; /* already copied, but not logged yet */
     ssize_t n = tee(s->source.fd, s->tap.pipe.fd, STREAM_STEP, SPLICE_F_NONBLOCK);
-    if (n < 0 && errno == EAGAIN) return 0; /* on_pipe() resumes the stream */
-    if (n < 0) keeper__tap_close(s);
+    if (n < 0 && errno == EAGAIN) return 0; /* on_attach_pipe_event() resumes the stream */
+    if (n < 0) keeper__attach_pipe_close(s);
     if (n <= 0) return STREAM_STEP;
     s->tap.seen = n;
     return n;
 }
 
-void keeper__tap_moved(struct stream *s, int64_t n) {
+void keeper__attach_note_logged(struct stream *s, int64_t n) {
     s->tap.seen = n < s->tap.seen ? s->tap.seen - n : 0;
 }
 
-static int pick(const int *fds, int32_t index) {
+static int fd_at_index(const int *fds, int32_t index) {
     return index >= 0 ? fds[index] : -1;
 }
 
-int keeper__taps_start(struct keeper *k, struct attempt *a, const Orlop__SandboxSpec *s,
-                       const int *fds, struct err *err) {
+int keeper__attach_pipes_from_spec(struct keeper *k, struct attempt *a, const Orlop__SandboxSpec *s,
+                                   const int *fds, struct err *err) {
     if (!s->attached) return 0;
-    const int pipes[2] = {pick(fds, s->attached->fd_stdout), pick(fds, s->attached->fd_stderr)};
-    return keeper__taps_open(k, a, pipes, err);
+    const int pipes[2] = {fd_at_index(fds, s->attached->fd_stdout),
+                          fd_at_index(fds, s->attached->fd_stderr)};
+    return keeper__attach_pipes_open(k, a, pipes, err);
 }
 
 /* Opens the write side of the container's stdin: the terminal master or the FIFO. */
-static int open_input(const struct keeper *k, const struct attempt *a) {
+static int open_container_stdin(const struct keeper *k, const struct attempt *a) {
     char path[PATHS_FULL_MAX];
     if (a->terminal.master.ready) return fcntl(a->terminal.master.fd, F_DUPFD_CLOEXEC, 0);
     return open(keeper__stdin_path(k, a, path), O_WRONLY | O_NONBLOCK | O_CLOEXEC | O_NOFOLLOW);
@@ -94,14 +95,14 @@ void keeper__attach(struct keeper *k, struct peer *p, const Orlop__KeeperRequest
         return;
     }
     struct err err = {0};
-    const int pipes[2] = {pick(fds, x->fd_stdout), pick(fds, x->fd_stderr)};
-    int r = keeper__taps_open(k, a, pipes, &err);
+    const int pipes[2] = {fd_at_index(fds, x->fd_stdout), fd_at_index(fds, x->fd_stderr)};
+    int r = keeper__attach_pipes_open(k, a, pipes, &err);
     if (r < 0) {
         keeper__send_failed(p, req->id, r, "keeper", err.text);
         return;
     }
     fifo_watchdog_enter(&k->paths, a->start.cgroup);
-    int input = open_input(k, a); /* fails for a container without stdin */
+    int input = open_container_stdin(k, a); /* fails for a container without stdin */
     Orlop__KeeperMessage m = ORLOP__KEEPER_MESSAGE__INIT;
     Orlop__KeeperExecStarted s = ORLOP__KEEPER_EXEC_STARTED__INIT;
     s.pid = a->start.pid;

@@ -183,7 +183,7 @@ static int prepare_relay(int stdio[static 3], struct relay *relay, struct err *e
     for (int i = 0; i < 3; i++) {
         if (fstat(stdio[i], &st[i]) < 0 || !S_ISFIFO(st[i].st_mode)) continue;
         bool shared = i == 2 && st[2].st_dev == st[1].st_dev && st[2].st_ino == st[1].st_ino;
-        int r = shared ? 0 : relay_add(relay, i, err);
+        int r = shared ? 0 : relay_add_pipe(relay, i, err);
         if (r < 0) return r;
         relay->outer[i] = stdio[i];
         stdio[i] = relay->far[shared ? 1 : i];
@@ -275,7 +275,7 @@ void keeper__exec(struct keeper *k, struct peer *p, const Orlop__KeeperRequest *
     }
     fd_close(&where.devpts_fd);
     if (r == 0) {
-        relay_swap_terminal(&relay, &master);
+        relay_interpose_on_pty_master(&relay, &master);
         r = exec_add(p, req, a->start.pid, &proc, master, &relay);
         if (r < 0) err_set(&err, r, "cannot watch the process");
     }

@@ -43,7 +43,7 @@ static uint64_t wait_for_section_after(uint64_t last) {
     return section;
 }
 
-static bool is_still_in(uint64_t section, struct target *ret) {
+static bool section_is_still_active(uint64_t section, struct target *ret) {
     (void) pthread_mutex_lock(&guard.lock);
     bool inside = guard.depth > 0 && guard.section == section;
     if (inside) {
@@ -55,7 +55,7 @@ static bool is_still_in(uint64_t section, struct target *ret) {
     return inside;
 }
 
-/* In uninterruptible sleep, rather than waiting for a CPU. */
+/* Whether the main thread is in uninterruptible sleep, rather than waiting for a CPU. */
 static bool main_thread_is_blocked(void) {
     char text[64] = "";
     auto_fd int fd = open("/proc/self/stat", O_RDONLY | O_CLOEXEC);
@@ -63,7 +63,7 @@ static bool main_thread_is_blocked(void) {
 }
 
 /* If this fails, the caller retries. */
-static void run_unblock(struct target *t, bool wide) {
+static void run_unblock_helper(struct target *t, bool wide) {
     char program[] = "orlop-keeper", role[] = UNBLOCK_ROLE, flag[] = UNBLOCK_WIDE;
     char *argv[] = {program, role, t->fifo_dir, t->cgroup_parent, t->cgroup, wide ? flag : NULL,
                     NULL};
@@ -72,15 +72,15 @@ static void run_unblock(struct target *t, bool wide) {
         (void) program_wait(pid); /* the main thread may reap it first */
 }
 
-static void watch_section(uint64_t section) {
+static void unblock_until_section_ends(uint64_t section) {
     struct target target;
     unsigned attempts = 0;
     for (int pause_ms = 0;; pause_ms -= pause_ms > 0 ? CHECK_INTERVAL_MS : 0) {
         (void) poll(NULL, 0, CHECK_INTERVAL_MS);
-        if (!is_still_in(section, &target)) return;
+        if (!section_is_still_active(section, &target)) return;
         if (pause_ms > 0 || !main_thread_is_blocked()) continue;
         bool wide = ++attempts > NARROW_ATTEMPTS;
-        run_unblock(&target, wide);
+        run_unblock_helper(&target, wide);
         if (wide) pause_ms = WIDE_INTERVAL_MS;
     }
 }
@@ -89,7 +89,7 @@ _Noreturn static void *watchdog_thread(void *unused) {
     (void) unused;
     for (uint64_t section = 0;;) {
         section = wait_for_section_after(section);
-        watch_section(section);
+        unblock_until_section_ends(section);
     }
 }
 

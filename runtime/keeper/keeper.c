@@ -110,10 +110,10 @@ static int run(struct keeper *k) {
             return r;
         }
         keeper__await_turn(k);
-        keeper__orphans_turn(k);
+        keeper__reap_orphans_if_due(k);
         keeper__pump_turn(k);
         keeper__hold_turn(k);
-        keeper__lease_turn(k);
+        keeper__enforce_lease(k);
         keeper__upgrade_turn(k);
     }
     return 0;

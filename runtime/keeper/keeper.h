@@ -308,16 +308,17 @@ must_use int keeper__fifo_mount(const struct paths *p, struct err *err);
 void keeper__fifo_unmount(const struct paths *p);
 
 /* attach.c: attach. FDS are borrowed pipes for stdout and stderr; -1 = none. */
-must_use int keeper__taps_open(struct keeper *k, struct attempt *a, const int fds[static 2],
-                               struct err *err);
-must_use int keeper__taps_start(struct keeper *k, struct attempt *a, const Orlop__SandboxSpec *s,
-                                const int *fds, struct err *err);
+must_use int keeper__attach_pipes_open(struct keeper *k, struct attempt *a, const int fds[static 2],
+                                       struct err *err);
+must_use int keeper__attach_pipes_from_spec(struct keeper *k, struct attempt *a,
+                                            const Orlop__SandboxSpec *s, const int *fds,
+                                            struct err *err);
 void keeper__attach(struct keeper *k, struct peer *p, const Orlop__KeeperRequest *req,
                     const int *fds);
 /* Copies to S's tap and returns the bytes that may now be logged; 0 if the tap is full. */
-int64_t keeper__tap_show(struct stream *s);
-void keeper__tap_moved(struct stream *s, int64_t n); /* N bytes were moved to the log */
-void keeper__tap_close(struct stream *s);
+int64_t keeper__attach_tee_output(struct stream *s);
+void keeper__attach_note_logged(struct stream *s, int64_t n); /* N bytes were moved to the log */
+void keeper__attach_pipe_close(struct stream *s);
 
 /* terminal.c: bytes of a terminal -> FIFO. */
 must_use int keeper__terminal_open(struct keeper *k, struct attempt *a, int master,
@@ -342,17 +343,17 @@ void keeper__hold_turn(struct keeper *k); /* no anchor: start one */
 /* recover.c */
 must_use int keeper__recover(struct keeper *k, struct err *err);
 
-/* lease_watchdog.c. keeper__lease_watchdog ensures that the watchdog for EXTRA_MS runs. RET_INIT is a borrowed pidfd
+/* lease_watchdog.c. keeper__ensure_lease_watchdog ensures that the watchdog for EXTRA_MS runs. RET_INIT is a borrowed pidfd
  * of the init of its PID namespace. -EBUSY: the lease has expired. */
-must_use int keeper__lease_watchdog(struct keeper *k, uint32_t extra_ms, int *ret_init,
-                                    struct err *err);
+must_use int keeper__ensure_lease_watchdog(struct keeper *k, uint32_t extra_ms, int *ret_init,
+                                           struct err *err);
 void keeper__lease_recover(struct keeper *k);
-void keeper__lease_turn(struct keeper *k);
+void keeper__enforce_lease(struct keeper *k);
 int64_t keeper__lease_deadline_ms(const struct keeper *k); /* INT64_MAX = none */
 
 /* orphans.c */
 must_use int keeper__orphans_init(struct keeper *k);
-void keeper__orphans_turn(struct keeper *k);
+void keeper__reap_orphans_if_due(struct keeper *k);
 
 /* upgrade.c */
 void keeper__upgrade_turn(struct keeper *k);

@@ -20,7 +20,7 @@ static int read_boot_hash(uint64_t *ret) {
     return r;
 }
 
-void lease_set_inherit(struct lease *l, bool yes) {
+void lease_set_mapped_after_fork(struct lease *l, bool yes) {
     ensure(madvise(l, sizeof *l, yes ? MADV_DOFORK : MADV_DONTFORK) == 0); /* a whole mapping */
 }
 
@@ -34,7 +34,7 @@ int lease_open(const char *path, struct lease **ret, struct err *err) {
     void *page = mmap(NULL, sizeof **ret, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
     if (page == MAP_FAILED) return err_set(err, -errno, "cannot map %s", path);
     struct lease *l = page;
-    lease_set_inherit(l, false);
+    lease_set_mapped_after_fork(l, false);
     if (l->boot != boot) {
         atomic_store(&l->until_ms, 0);
         l->boot = boot;

@@ -23,7 +23,7 @@ struct lease {
 /* RUN/lease, made when missing; emptied when it is of another boot. Mapped for good. */
 must_use int lease_open(const char *path, struct lease **ret, struct err *err);
 /* Sets whether forks inherit the mapping. Off by default, since a workload can write to forks in its container. */
-void lease_set_inherit(struct lease *l, bool yes);
+void lease_set_mapped_after_fork(struct lease *l, bool yes);
 int64_t lease_left_ms(const struct lease *l); /* 0: expired; INT64_MAX: not needed */
 
 /* Returns until_ms with an extension, which does not apply before the first lease of a boot. */

@@ -30,7 +30,7 @@ struct lease_watchdog {
     uint32_t extra_ms;
     int conn;  /* socket that keeps the watchdog alive */
     int first; /* pidfd of the init of the PID namespace that dies with it */
-    bool used; /* marked by check_leased */
+    bool used; /* a leased container still needs this watchdog */
 };
 
 /* ---- the watchdog process ---- */
@@ -43,7 +43,7 @@ _Noreturn static void run_namespace_init(int fuse) {
     _exit(0);
 }
 
-static void arm_timer(int timer, const struct lease *l, uint32_t extra_ms) {
+static void arm_self_kill_timer(int timer, const struct lease *l, uint32_t extra_ms) {
     int64_t until = lease_until_extended_ms(l, extra_ms);
     struct itimerspec at = {0}; /* LEASE_NONE disarms the timer */
     if (until != LEASE_NONE) {
@@ -54,7 +54,7 @@ static void arm_timer(int timer, const struct lease *l, uint32_t extra_ms) {
 }
 
 /* Inherited descriptors would keep the keeper's pipes open. */
-static void close_others(int a, int b) {
+static void close_fds_except(int a, int b) {
     int low = a < b ? a : b, high = a < b ? b : a;
     if (low > 0) (void) sys_close_range(0, (unsigned) low - 1, 0);
     if (high > low + 1) (void) sys_close_range((unsigned) low + 1, (unsigned) high - 1, 0);
@@ -65,7 +65,7 @@ static pid_t clone_namespace_init(int pair[2]) {
     struct clone_args args = {.flags = CLONE_NEWPID, .exit_signal = SIGCHLD};
     pid_t pid = sys_clone3(&args, sizeof args);
     if (pid != 0) return pid;
-    close_others(pair[1], pair[1]);
+    close_fds_except(pair[1], pair[1]);
     run_namespace_init(pair[1]);
 }
 
@@ -76,16 +76,16 @@ _Noreturn static void run_watchdog(const struct lease *l, uint32_t extra_ms, int
     (void) prctl(PR_SET_NAME, "orlop-fuse");
     (void) setsid();
     if (syscall(SYS_timer_create, CLOCK_BOOTTIME, &kill_us, &timer) < 0) _exit(1);
-    arm_timer(timer, l, extra_ms);
+    arm_self_kill_timer(timer, l, extra_ms);
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0) _exit(1);
     pid_t first = clone_namespace_init(pair);
     if (first < 0 || read(pair[0], &byte, 1) != 1) _exit(1);
     (void) !write(keeper, &first, sizeof first);
-    close_others(pair[0], keeper);
+    close_fds_except(pair[0], keeper);
     struct pollfd fds[] = {{.fd = pair[0], .events = POLLIN}, {.fd = keeper, .events = POLLIN}};
     for (bool left = false;;) {
         (void) poll(fds, left ? 1 : 2, RENEW_MS);
-        arm_timer(timer, l, extra_ms);
+        arm_self_kill_timer(timer, l, extra_ms);
         if (fds[0].revents) _exit(0); /* the namespace's init has exited */
         left = left || fds[1].revents;
         if (left) (void) !write(pair[0], &byte, 1);
@@ -112,10 +112,10 @@ static int start_watchdog(struct keeper *k, struct lease_watchdog *w, struct err
     keeper__hide_memory(k, true);
     /* CLONE_PARENT: a keeper that is re-executed or restarted need not reap the watchdog. */
     struct clone_args args = {.flags = CLONE_PARENT};
-    lease_set_inherit(k->lease, true);
+    lease_set_mapped_after_fork(k->lease, true);
     pid_t pid = sys_clone3(&args, sizeof args);
     if (pid == 0) run_watchdog(l, extra_ms, pair[1]);
-    lease_set_inherit(k->lease, false);
+    lease_set_mapped_after_fork(k->lease, false);
     fd_close(&pair[1]);
     int r = pid < 0 ? pid : 0;
     struct pollfd answer = {.fd = w->conn, .events = POLLIN};
@@ -141,7 +141,8 @@ static struct lease_watchdog *find_watchdog(const struct keeper *k, uint32_t ext
     return NULL;
 }
 
-int keeper__lease_watchdog(struct keeper *k, uint32_t extra_ms, int *ret_init, struct err *err) {
+int keeper__ensure_lease_watchdog(struct keeper *k, uint32_t extra_ms, int *ret_init,
+                                  struct err *err) {
     char path[PATHS_FULL_MAX];
     int r = k->lease ? 0 : lease_open(paths_run(&k->paths, "lease", path), &k->lease, err);
     if (r < 0) return r;
@@ -179,7 +180,7 @@ void keeper__lease_recover(struct keeper *k) {
 }
 
 /* Kills the containers whose lease has expired, marks the watchdogs in use, and sets the time of the next check. */
-static void check_leased(struct keeper *k) {
+static void kill_containers_past_lease(struct keeper *k) {
     struct attempt_cursor cursor = {0};
     int64_t next_ms = RENEW_MS;
     size_t killed = 0;
@@ -208,10 +209,10 @@ int64_t keeper__lease_deadline_ms(const struct keeper *k) {
     return left > 0 ? k->now_ms + left : k->leased_look_ms;
 }
 
-void keeper__lease_turn(struct keeper *k) {
+void keeper__enforce_lease(struct keeper *k) {
     if (!k->leased || !k->lease) return;
     if (lease_left_ms(k->lease) > 0 && k->now_ms < k->leased_look_ms) return;
-    check_leased(k);
+    kill_containers_past_lease(k);
     list_each_safe (it, &k->lease_watchdogs) {
         struct lease_watchdog *w = list_entry(it, struct lease_watchdog, link);
         if (w->used)

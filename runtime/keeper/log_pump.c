@@ -110,7 +110,8 @@ static int finish_earlier(struct keeper *k, struct task *t, struct err *err) {
     if (!t->log_writer_open) return 0;
     list_each (it, &t->attempts) {
         struct attempt *a = list_entry(it, struct attempt, in_task);
-        for (int i = 0; i < 2 && a->state == ATTEMPT_ENDED; i++) keeper__tap_close(&a->out[i]);
+        for (int i = 0; i < 2 && a->state == ATTEMPT_ENDED; i++)
+            keeper__attach_pipe_close(&a->out[i]);
         if (a->state == ATTEMPT_ENDED) keeper__streams_finish(k, a);
     }
     if (!t->log_writer_open) return 0;
@@ -200,11 +201,11 @@ static void stall(struct keeper *k, struct stream *s, int64_t why) {
 
 /* -EAGAIN: first who is attached has to take what is there. */
 static int64_t move_some(struct stream *s) {
-    int64_t most = keeper__tap_show(s);
+    int64_t most = keeper__attach_tee_output(s);
     if (most == 0) return -EAGAIN;
     int64_t n = log_writer_move(&s->owner->task->sink, s->source.fd, s->number, (uint64_t) most,
                                 clock_unix_ns());
-    if (n > 0) keeper__tap_moved(s, n);
+    if (n > 0) keeper__attach_note_logged(s, n);
     return n;
 }
 
@@ -277,7 +278,7 @@ int64_t keeper__pump_deadline_ms(const struct keeper *k) {
 
 static void close_stream(struct keeper *k, struct stream *s) {
     list_del(&s->queue);
-    keeper__tap_close(s);
+    keeper__attach_pipe_close(s);
     int64_t left = s->source.ready && s->stalled ? waiting_bytes(s) : 0;
     if (left > 0)
         log_error("log.lost", "task=%s bytes=%lld why=\"its disk stayed full\"", s->owner->task->id,

@@ -70,8 +70,8 @@ must_use int log_reader_open(const char *dir, int64_t since_unix_ns, int64_t tai
  * writer could keep the reader busy forever. */
 void log_reader_stop_here(struct log_reader *r);
 /* For a newly opened reader: get the number of tail lines; skip the first N. */
-int64_t log_reader_tail(const struct log_reader *r);
-void log_reader_skip(struct log_reader *r, int64_t n);
+int64_t log_reader_tail_line_count(const struct log_reader *r);
+void log_reader_skip_lines(struct log_reader *r, int64_t n);
 /* The next line. Per-stream order is exact; the two streams come in the order in which their
  * lines became whole. A line that a new attempt cut off is whole without a newline. 1 = a line;
  * 0 = nothing more for now (call again when something in the directory has changed); FLUSH: hand

@@ -12,7 +12,8 @@ enum { TRIES = 16 };
 
 /* Returns the offset at which the last WANTED lines of the open file start. If it has fewer,
  * returns 0 with their number in *RET_FOUND. */
-static uint64_t seek_back(struct log_reader *r, uint64_t wanted, uint64_t *ret_found) {
+static uint64_t find_last_lines_in_file(struct log_reader *r, uint64_t wanted,
+                                        uint64_t *ret_found) {
     uint64_t found = 0;
     for (uint64_t end = r->size; end > 0;) {
         size_t n = end < BLOCK ? (size_t) end : BLOCK;
@@ -33,8 +34,8 @@ static uint64_t seek_back(struct log_reader *r, uint64_t wanted, uint64_t *ret_f
 }
 
 /* Finds a position that is followed by at least WANTED lines, or else the start of the log. */
-static void seek_lines(struct log_reader *r, uint64_t wanted, uint32_t *ret_number,
-                       uint64_t *ret_pos) {
+static void find_last_lines_in_log(struct log_reader *r, uint64_t wanted, uint32_t *ret_number,
+                                   uint64_t *ret_pos) {
     uint32_t highest = 0, lowest = logfile__next_number(r, 0, &highest);
     *ret_number = lowest;
     *ret_pos = 0;
@@ -42,7 +43,7 @@ static void seek_lines(struct log_reader *r, uint64_t wanted, uint32_t *ret_numb
         if (logfile__open_number(r, n) < 0) continue;
         (void) logfile__refresh(r);
         uint64_t found;
-        uint64_t pos = seek_back(r, wanted, &found);
+        uint64_t pos = find_last_lines_in_file(r, wanted, &found);
         if (found >= wanted || n == lowest) {
             *ret_number = n;
             *ret_pos = pos;
@@ -89,7 +90,7 @@ static int count_lines(struct log_reader *r, int64_t *ret) {
 }
 
 /* Like logfile__stand_at, but returns -ESTALE if the file was rotated away. */
-static int seek_checked(struct log_reader *r, uint32_t number, uint64_t pos) {
+static int seek_unless_rotated_away(struct log_reader *r, uint32_t number, uint64_t pos) {
     int e = logfile__stand_at(r, number, pos);
     bool gone = r->number != number || (!number && r->stop_number);
     return e == 0 && gone ? -ESTALE : e;
@@ -105,15 +106,15 @@ static int seek_tail(struct log_reader *r, int64_t tail) {
         int64_t total = 0;
         r->stops = true; /* the log may grow as fast as it is counted */
         r->completes = false;
-        seek_lines(r, back, &number, &pos);
-        e = seek_checked(r, number, pos);
+        find_last_lines_in_log(r, back, &number, &pos);
+        e = seek_unless_rotated_away(r, number, pos);
         if (e == 0) e = count_lines(r, &total);
         r->skip = total > tail ? total - tail : 0;
         r->tail = total - r->skip;
         if (e < 0 || starts_on_line_boundaries(r, number, pos)) break;
     }
     r->stops = r->completes = false;
-    return e < 0 ? e : seek_checked(r, number, pos);
+    return e < 0 ? e : seek_unless_rotated_away(r, number, pos);
 }
 
 int logfile__seek_tail(struct log_reader *r, int64_t tail) {
@@ -127,10 +128,10 @@ int logfile__seek_tail(struct log_reader *r, int64_t tail) {
     return 0;
 }
 
-int64_t log_reader_tail(const struct log_reader *r) {
+int64_t log_reader_tail_line_count(const struct log_reader *r) {
     return r->tail;
 }
 
-void log_reader_skip(struct log_reader *r, int64_t n) {
+void log_reader_skip_lines(struct log_reader *r, int64_t n) {
     r->skip += n;
 }

@@ -39,29 +39,29 @@ int keeper__orphans_init(struct keeper *k) {
     return r;
 }
 
-static bool is_of_exec(const struct exec *e, pid_t pid) {
+static bool pid_belongs_to_exec(const struct exec *e, pid_t pid) {
     const struct container_process *p = &e->process;
     return (e->pidfd.ready && p->pid == pid) || (p->handover && p->handover->pid == pid) ||
            (e->relay.ready && e->relay_pid == pid);
 }
 
-static bool is_watched(struct keeper *k, pid_t pid) {
+static bool pid_has_exit_handler(struct keeper *k, pid_t pid) {
     for (size_t i = 0; i < array_len(k->execs); i++)
         list_each (it, &k->execs[i])
-            if (is_of_exec(list_entry(it, struct exec, place.node), pid)) return true;
+            if (pid_belongs_to_exec(list_entry(it, struct exec, place.node), pid)) return true;
     return keeper__pid_lives(k, pid) || (k->hold.child_pidfd.ready && k->hold.child == pid);
 }
 
-/* A watched zombie is left to its own handler. Until then it hides the zombies queued after it. */
-static int reap_stray(void *ctx, const struct reaped *dead) {
-    if (is_watched(ctx, dead->pid)) return -EBUSY;
+/* A zombie with its own exit handler is left to that handler. Until it is reaped, waitid() reports no later zombie. */
+static int reap_unless_watched(void *ctx, const struct reaped *dead) {
+    if (pid_has_exit_handler(ctx, dead->pid)) return -EBUSY;
     reap_plain(dead->pid);
     return 0;
 }
 
-void keeper__orphans_turn(struct keeper *k) {
+void keeper__reap_orphans_if_due(struct keeper *k) {
     if (k->now_ms < k->strays_ms) return;
-    if (reap_all(reap_stray, k) < 0) {
+    if (reap_all(reap_unless_watched, k) < 0) {
         schedule_reap(k);
         return;
     }

@@ -45,7 +45,7 @@ static int bind_one(struct port *port, struct port_socket *s, const union addres
     int r = prepare(fd, tcp, v6);
     if (r < 0) return r;
     if (!v6 && a->v4.sin_addr.s_addr == INADDR_ANY && ntohs(a->v4.sin_port) == DNS_PORT_NUMBER)
-        dns_port_share(fd);
+        dns_port_enable_reuseport(fd);
     if (bind(fd, &a->any, v6 ? sizeof a->v6 : sizeof a->v4) < 0) return -errno;
     if (tcp && listen(fd, BACKLOG) < 0) return -errno;
     s->port = port;

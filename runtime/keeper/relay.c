@@ -25,7 +25,7 @@ enum { FD_PATH_MAX = 32, UNREAD_POLL_MS = 1000 };
 /* ---- the relay ---- */
 
 struct relay_half {
-    int from, to; /* -1: it has ended */
+    int from, to; /* -1 after the stream has ended */
     int left;     /* bytes that are still to be read; -1: until the end */
     size_t at, end;
     char *bytes;
@@ -37,13 +37,13 @@ static bool is_empty(const struct relay_half *l) {
 
 /* Closes the destination first, which for output is the keeper's side: closing the container's pipe
  * can block on its lock. */
-static void end_lane(struct relay_half *l) {
+static void close_half(struct relay_half *l) {
     fd_close(&l->to);
     fd_close(&l->from);
 }
 
 /* Returns false at the end of the input. */
-static bool read_lane(struct relay_half *l) {
+static bool read_half(struct relay_half *l) {
     size_t most = l->left >= 0 && l->left < LANE_BYTES ? (size_t) l->left : LANE_BYTES;
     ssize_t n = read(l->from, l->bytes, most);
     if (n <= 0) return n < 0 && errno == EAGAIN && l->left < 0;
@@ -54,7 +54,7 @@ static bool read_lane(struct relay_half *l) {
 }
 
 /* Returns false if the reader is gone. */
-static bool write_lane(struct relay_half *l) {
+static bool write_half(struct relay_half *l) {
     ssize_t n = write(l->to, l->bytes + l->at, l->end - l->at);
     if (n > 0) l->at += (size_t) n;
     return n >= 0 || errno == EAGAIN;
@@ -62,12 +62,12 @@ static bool write_lane(struct relay_half *l) {
 
 /* Data is dropped after POLLHUP: a full terminal that nobody has open returns no write error, and
  * poll would spin. */
-static void pump_lane(struct relay_half *l, const struct pollfd *seen) {
-    if ((is_empty(l) && !read_lane(l)) || !write_lane(l)) end_lane(l);
+static void pump_half(struct relay_half *l, const struct pollfd *seen) {
+    if ((is_empty(l) && !read_half(l)) || !write_half(l)) close_half(l);
     if (seen->events == POLLOUT && seen->revents & POLLHUP) l->at = l->end;
 }
 
-static struct pollfd lane_pollfd(const struct relay_half *l) {
+static struct pollfd half_pollfd(const struct relay_half *l) {
     if (is_empty(l) && l->left < 0) return (struct pollfd){.fd = l->from, .events = POLLIN};
     return (struct pollfd){.fd = l->to, .events = POLLOUT};
 }
@@ -80,7 +80,7 @@ static void begin_drain(struct relay_half lanes[static LANES], struct relay *r) 
         if (ioctl(lanes[i].from, FIONREAD, &lanes[i].left) < 0) lanes[i].left = 0;
     }
     if (r->slave >= 0) lanes[1].left = TERMINAL_BYTES;
-    end_lane(&lanes[0]);
+    close_half(&lanes[0]);
 }
 
 /* Unread input is charged to the relay's cgroup, and a surviving process may hold the pipe, so it
@@ -88,7 +88,7 @@ static void begin_drain(struct relay_half lanes[static LANES], struct relay *r) 
  * reader nor writer. "" if there is no pipe. */
 static char input_path[FD_PATH_MAX];
 
-static int unread_input(bool discard) {
+static int count_or_discard_unread_input(bool discard) {
     static char scratch[LANE_BYTES];
     int n = 0, fd = open(input_path, O_RDONLY | O_NONBLOCK);
     if (fd < 0) return 0;
@@ -101,18 +101,18 @@ static int unread_input(bool discard) {
 
 _Noreturn static void discard_input_and_exit(int signal) {
     (void) signal;
-    (void) unread_input(true);
+    (void) count_or_discard_unread_input(true);
     _exit(0);
 }
 
 /* A process that has closed its output may still read. This polls, because OVER never fires if the
  * keeper has died. */
 static void wait_for_input_read(int over) {
-    while (over >= 0 && unread_input(false) > 0)
+    while (over >= 0 && count_or_discard_unread_input(false) > 0)
         if (poll(&(struct pollfd){.fd = over, .events = POLLIN}, 1, UNREAD_POLL_MS) > 0) return;
 }
 
-static void close_others(const int *keep, size_t n) {
+static void close_fds_except(const int *keep, size_t n) {
     for (int from = 0, next; from < INT_MAX; from = next < INT_MAX ? next + 1 : next) {
         next = INT_MAX;
         for (size_t i = 0; i < n; i++)
@@ -122,7 +122,7 @@ static void close_others(const int *keep, size_t n) {
 }
 
 /* Waits until the keeper has closed its copies of the descriptors that the container can reach. */
-static void wait_for_gate(struct relay *r, int gate, int over) {
+static void wait_for_keeper_to_close_fds(struct relay *r, int gate, int over) {
     enum { SINGLES = 6 };
     int keep[SINGLES + 3 * LANES] = {gate, over, r->slave, r->readers[0], r->readers[1], r->input};
     char none;
@@ -132,7 +132,7 @@ static void wait_for_gate(struct relay *r, int gate, int over) {
         keep[SINGLES + LANES + i] = r->near[i];
         keep[SINGLES + 2 * LANES + i] = r->far[i];
     }
-    close_others(keep, array_len(keep));
+    close_fds_except(keep, array_len(keep));
     while (read(gate, &none, 1) < 0 && errno == EINTR) continue;
     fd_close(&gate);
     for (int i = 0; i < LANES; i++) fd_close(&r->far[i]);
@@ -146,7 +146,7 @@ static void copy_window_size(const struct relay_half *input) {
 
 /* Makes the outer pty the controlling terminal, and returns a signalfd for its resizes and hangup.
  * STAYS holds the container's pty open, so that output does not end when the process closes it. */
-static int take_terminal(struct relay *r, bool stays) {
+static int acquire_controlling_terminal(struct relay *r, bool stays) {
     sigset_t mask;
     sigemptyset(&mask);
     sigaddset(&mask, SIGWINCH);
@@ -169,13 +169,13 @@ static void handle_terminal_signal(int signals, const struct relay_half *input) 
 }
 
 _Noreturn static void run_relay(struct relay r, int gate, int over, bool sibling) {
-    static char bytes[LANES][LANE_BYTES]; /* the keeper never touches it */
+    static char bytes[LANES][LANE_BYTES]; /* only the relay process uses these pages */
     struct relay_half lanes[LANES];
     (void) prctl(PR_SET_NAME, "orlop-relay");
     (void) setsid();
-    wait_for_gate(&r, gate, over);
+    wait_for_keeper_to_close_fds(&r, gate, over);
     (void) sigaction(RELAY_LEAVE, &(struct sigaction){.sa_handler = discard_input_and_exit}, NULL);
-    int signals = r.slave < 0 ? -1 : take_terminal(&r, sibling);
+    int signals = r.slave < 0 ? -1 : acquire_controlling_terminal(&r, sibling);
     for (int i = 0; i < LANES; i++) {
         lanes[i] = (struct relay_half){.from = i ? r.near[i] : r.outer[i],
                                        .to = i ? r.outer[i] : r.near[i],
@@ -184,16 +184,16 @@ _Noreturn static void run_relay(struct relay r, int gate, int over, bool sibling
         (void) fcntl(r.near[i], F_SETFL, O_NONBLOCK);
         (void) fcntl(r.outer[i], F_SETFL, O_NONBLOCK);
     }
-    if (signals >= 0) copy_window_size(&lanes[0]); /* it may have changed already */
+    if (signals >= 0) copy_window_size(&lanes[0]); /* the size may have changed already */
     int alive = sibling ? dup(lanes[1].to) : -1;   /* outlive the container's streams */
     while (alive >= 0 || lanes[0].to >= 0 || lanes[1].to >= 0 || lanes[2].to >= 0) {
-        struct pollfd p[] = {lane_pollfd(&lanes[0]), lane_pollfd(&lanes[1]), lane_pollfd(&lanes[2]),
+        struct pollfd p[] = {half_pollfd(&lanes[0]), half_pollfd(&lanes[1]), half_pollfd(&lanes[2]),
                              (struct pollfd){.fd = over, .events = POLLIN},
                              (struct pollfd){.fd = signals, .events = POLLIN}};
         if (poll(p, array_len(p), -1) < 0) continue;
         if (p[LANES + 1].revents) handle_terminal_signal(signals, &lanes[0]);
         for (int i = 0; i < LANES; i++)
-            if (p[i].revents) pump_lane(&lanes[i], &p[i]);
+            if (p[i].revents) pump_half(&lanes[i], &p[i]);
         if (!p[LANES].revents) continue;
         fd_close(&over);
         fd_close(&alive);
@@ -205,7 +205,7 @@ _Noreturn static void run_relay(struct relay r, int gate, int over, bool sibling
 
 /* ---- the keeper's side ---- */
 
-int relay_add(struct relay *r, int stream, struct err *err) {
+int relay_add_pipe(struct relay *r, int stream, struct err *err) {
     int ends[2];
     if (pipe2(ends, O_CLOEXEC) < 0) return err_set(err, -errno, "cannot make a pipe");
     r->far[stream] = ends[stream ? 1 : 0];
@@ -226,13 +226,13 @@ int relay_add_terminal(struct relay *r, uint32_t rows, uint32_t cols, struct err
                                                   : 0;
 }
 
-void relay_swap_terminal(struct relay *r, int *master) {
+void relay_interpose_on_pty_master(struct relay *r, int *master) {
     if (r->master < 0) return;
     r->near[0] = *master;
     *master = steal_fd(&r->master);
 }
 
-static int open_input_handle(struct relay *r) {
+static int open_stdin_pipe_path_fd(struct relay *r) {
     *input_path = 0;
     if (r->slave >= 0 || r->near[0] < 0) return 0;
     snprintf(input_path, sizeof input_path, "/proc/self/fd/%d", r->near[0]);
@@ -242,7 +242,7 @@ static int open_input_handle(struct relay *r) {
 }
 
 pid_t relay_start(struct relay *r, int over, bool sibling, struct err *err) {
-    int gate[2], named = open_input_handle(r);
+    int gate[2], named = open_stdin_pipe_path_fd(r);
     if (named < 0) return err_set(err, named, "cannot open the container's stdin pipe");
     if (pipe2(gate, O_CLOEXEC) < 0) return err_set(err, -errno, "cannot make a pipe");
     r->gate = gate[1];

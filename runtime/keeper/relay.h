@@ -34,10 +34,10 @@ static inline bool relay_is_wanted(const struct relay *r) {
     return r->near[0] >= 0 || r->near[1] >= 0 || r->near[2] >= 0;
 }
 
-must_use int relay_add(struct relay *r, int stream, struct err *err); /* FAR and NEAR */
+must_use int relay_add_pipe(struct relay *r, int stream, struct err *err); /* FAR and NEAR */
 must_use int relay_add_terminal(struct relay *r, uint32_t rows, uint32_t cols, struct err *err);
 /* If R has a terminal, takes the process's *MASTER and replaces it with the relay's. */
-void relay_swap_terminal(struct relay *r, int *master);
+void relay_interpose_on_pty_master(struct relay *r, int *master);
 /* Starts the relay and returns its pid. It flushes and exits once OVER is readable. With SIBLING it is a child of
  * the caller's parent, so an upgraded keeper need not track it. */
 must_use pid_t relay_start(struct relay *r, int over, bool sibling, struct err *err);

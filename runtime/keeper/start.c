@@ -157,7 +157,7 @@ static int prepare_relay(const Orlop__SandboxSpec *s, const int *fds, struct rel
     if (s->attached && s->attached->fd_stdin >= 0) relay->outer[0] = fds[s->attached->fd_stdin];
     int r = 0;
     for (int i = relay->outer[0] >= 0 || s->stdin_open ? 0 : 1; r == 0 && i < 3; i++)
-        r = relay_add(relay, i, err);
+        r = relay_add_pipe(relay, i, err);
     return r;
 }
 
@@ -186,8 +186,8 @@ static void adopt_child(struct keeper *k, struct attempt *a, struct container_pr
                         const Orlop__SandboxSpec *spec, const int *fds, struct relay *relay) {
     struct err err = {0};
     int log = keeper__streams_open(k, a, &err);
-    if (log == 0) log = keeper__taps_start(k, a, spec, fds, &err);
-    relay_swap_terminal(relay, &p->master);
+    if (log == 0) log = keeper__attach_pipes_from_spec(k, a, spec, fds, &err);
+    relay_interpose_on_pty_master(relay, &p->master);
     if (log == 0 && relay_is_wanted(relay)) log = start_relay(k, a, relay, p->pidfd, &err);
     relay_close(relay); /* before anything of it runs */
     if (p->master >= 0 && log == 0)
@@ -277,7 +277,7 @@ static int spawn(struct keeper *k, struct attempt *a, Orlop__SandboxSpec *spec, 
     if (r == 0) r = find_joined(k, spec->join_ipc, &joins.ipc, err);
     int lease_init = 0;
     if (r == 0 && spec->lease)
-        r = keeper__lease_watchdog(k, spec->lease_extra_ms, &lease_init, err);
+        r = keeper__ensure_lease_watchdog(k, spec->lease_extra_ms, &lease_init, err);
     if (r < 0) return r;
     struct relay relay = RELAY_NONE;
     bool own_pids = !spec->host_pid && !*spec->join_pid;

@@ -30,7 +30,7 @@ struct search {
     bool wide;
 };
 
-/* 0: the end of the directory. */
+/* Returns 0 at the end of the directory. */
 static pid_t next_pid(DIR *d) {
     uint32_t pid;
     for (const struct dirent *e; (e = readdir(d));)
@@ -38,7 +38,7 @@ static pid_t next_pid(DIR *d) {
     return 0;
 }
 
-/* NULL: the thread has ended. */
+/* Returns NULL if the thread has exited. */
 static char *read_proc(pid_t tid, const char *name) {
     char path[PROC_PATH_MAX], *text = NULL;
     snprintf(path, sizeof path, "/proc/%d/%s", (int) tid, name);
@@ -60,7 +60,7 @@ static bool is_splicing(pid_t tid, unsigned ret_fds[static 2]) {
 }
 
 /* AT_STATX_DONT_SYNC: the descriptor may be on a hung network file system. */
-static bool is_our_fifo(const struct search *s, pid_t tid, unsigned fd) {
+static bool is_container_stdio_fifo(const struct search *s, pid_t tid, unsigned fd) {
     char path[PROC_PATH_MAX];
     struct statx st;
     snprintf(path, sizeof path, "/proc/%d/fd/%u", (int) tid, fd);
@@ -70,14 +70,14 @@ static bool is_our_fifo(const struct search *s, pid_t tid, unsigned fd) {
 }
 
 /* A thread that has a tracer already cannot be seized, but any signal interrupts it, even one that it ignores. */
-static void interrupt(pid_t pid, pid_t tid) {
+static void interrupt_thread_syscall(pid_t pid, pid_t tid) {
     if (ptrace(PTRACE_SEIZE, tid, NULL, NULL) == 0)
         (void) ptrace(PTRACE_INTERRUPT, tid, NULL, NULL);
     else
         (void) tgkill(pid, tid, SIGCONT);
 }
 
-static void search_process(const struct search *s, pid_t pid) {
+static void interrupt_fifo_splices(const struct search *s, pid_t pid) {
     char path[PROC_PATH_MAX];
     auto_free char *cgroups = *s->cgroup ? read_proc(pid, "cgroup") : NULL;
     bool inside = cgroups && cgroup_text_is_within(cgroups, s->cgroup_parent, s->cgroup);
@@ -88,8 +88,9 @@ static void search_process(const struct search *s, pid_t pid) {
     for (pid_t tid; (tid = next_pid(threads));) {
         unsigned fds[2];
         if (!is_splicing(tid, fds)) continue;
-        if ((inside && s->wide) || is_our_fifo(s, tid, fds[0]) || is_our_fifo(s, tid, fds[1]))
-            interrupt(pid, tid);
+        if ((inside && s->wide) || is_container_stdio_fifo(s, tid, fds[0]) ||
+            is_container_stdio_fifo(s, tid, fds[1]))
+            interrupt_thread_syscall(pid, tid);
     }
     closedir(threads);
 }
@@ -99,13 +100,13 @@ int unblock_main(int argc, char **argv) {
     struct search s = {.cgroup_parent = argv[1],
                        .cgroup = argv[2],
                        .wide = argc > 3 && str_eq(argv[3], UNBLOCK_WIDE)};
-    const pid_t caller = getppid(); /* it may be blocked in a splice of its own */
+    const pid_t caller = getppid(); /* skipped: the keeper may itself be blocked in a splice */
     (void) alarm(TIMEOUT_S);
     if (statx(AT_FDCWD, argv[0], 0, STATX_TYPE, &s.fifo_dir) < 0) return EXIT_FAILURE;
     DIR *processes = opendir("/proc");
     if (!processes) return EXIT_FAILURE;
     for (pid_t pid; (pid = next_pid(processes));)
-        if (pid != caller) search_process(&s, pid);
+        if (pid != caller) interrupt_fifo_splices(&s, pid);
     closedir(processes);
     (void) poll(NULL, 0, HOLD_MS);
     return EXIT_SUCCESS;

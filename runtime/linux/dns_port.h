@@ -8,6 +8,6 @@
 enum { DNS_PORT_NUMBER = 53, DNS_PORT_OWNER = 65535 /* (uint16_t) -1: no account has it */ };
 
 /* Works before or after bind(2). If it fails, the port stays exclusive, and the second bind reports that. */
-void dns_port_share(int fd);
+void dns_port_enable_reuseport(int fd);
 
 #endif

@@ -29,24 +29,24 @@ static const char *file_path(int number, char buf[static FILE_PATH_MAX]) {
 }
 
 /* statvfs does not tell how much root may still write, so a trial allocation decides. */
-static bool lacks_bytes(const struct disk_space *d) {
+static bool disk_is_full_for_root(const struct disk_space *d) {
     if (disk_bytes_level(d) != DISK_FULL) return false;
     auto_fd int fd = open(directory, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
     return fd < 0 ? d->free_bytes < DRAW_BYTES : posix_fallocate(fd, 0, DRAW_BYTES / 2) != 0;
 }
 
-static int files_to_delete(unsigned needed) {
+static int count_files_to_delete(unsigned needed) {
     struct disk_space d;
     if (!*directory || disk_space_read(directory, &d) < 0) return 0;
     int inodes = d.inodes && d.free_inodes < needed ? (int) (needed - d.free_inodes) : 0;
-    int bytes = lacks_bytes(&d) ? DRAW_BYTES / FILE_BYTES : 0;
+    int bytes = disk_is_full_for_root(&d) ? DRAW_BYTES / FILE_BYTES : 0;
     return inodes > bytes ? inodes : bytes;
 }
 
-void reserve_draw(enum reserve_use use) {
+void reserve_release_space_if_full(enum reserve_use use) {
     char path[FILE_PATH_MAX];
     bool start = use == RESERVE_FOR_START;
-    int wanted = files_to_delete(start ? START_INODES : REMOVAL_INODES);
+    int wanted = count_files_to_delete(start ? START_INODES : REMOVAL_INODES);
     int deleted = 0, kept = start ? KEPT_FOR_REMOVALS : 0;
     for (int i = FILES - 1; i >= kept && deleted < wanted; i--)
         deleted += unlink(file_path(i, path)) == 0;
@@ -56,11 +56,11 @@ void reserve_draw(enum reserve_use use) {
     if (dir >= 0) (void) fsync(dir); /* a journal frees the blocks only when it commits */
 }
 
-bool reserve_claim_fill(void) {
+bool reserve_take_refill_flag(void) {
     return atomic_exchange(&needs_fill, false);
 }
 
-int reserve_fill(void) {
+int reserve_preallocate_files(void) {
     char path[FILE_PATH_MAX];
     struct stat st;
     int r = mkdir(directory, 0700) < 0 && errno != EEXIST ? -errno : 0;

@@ -18,10 +18,10 @@ enum reserve_use {
 void reserve_init(const struct paths *p);
 
 /* Frees enough for a few small files, unless the disk has that much or the reserve is used up. Blocks. */
-void reserve_draw(enum reserve_use use);
+void reserve_release_space_if_full(enum reserve_use use);
 
-/* True once after reserve_init, and once after files were deleted: the caller then runs reserve_fill. */
-bool reserve_claim_fill(void);
-must_use int reserve_fill(void); /* blocks */
+/* True once after reserve_init, and once after files were deleted: the caller then runs reserve_preallocate_files. */
+bool reserve_take_refill_flag(void);
+must_use int reserve_preallocate_files(void); /* blocks */
 
 #endif

@@ -17,7 +17,7 @@
 #include "proto/base/mem.h"
 #include "proto/platform/sys.h"
 
-int userns_open(int proc, uint32_t *ret_first) {
+int userns_open_outermost(int proc, uint32_t *ret_first) {
     auto_fd int below = -1;
     auto_fd int at = openat(proc, "ns/user", O_RDONLY | O_CLOEXEC);
     if (at < 0) return errno == ENOENT ? -ESRCH : -errno;
@@ -33,7 +33,7 @@ int userns_open(int proc, uint32_t *ret_first) {
     return steal_fd(&below);
 }
 
-int userns_map_mount(int mount, int userns, struct err *err) {
+int userns_idmap_mount(int mount, int userns, struct err *err) {
     const struct mount_attr a = {.attr_set = MOUNT_ATTR_IDMAP, .userns_fd = (unsigned) userns};
     int r = sys_mount_setattr(mount, "", AT_EMPTY_PATH | AT_RECURSIVE, &a);
     if (r == -EINVAL)
@@ -64,6 +64,6 @@ void userns_create_files_as(uint32_t id) {
     ensure(switch_ids(id, false) == 0); /* no container starts without CAP_SETPCAP */
 }
 
-int userns_act_as(uint32_t id) {
+int userns_set_effective_ids(uint32_t id) {
     return switch_ids(id, true);
 }

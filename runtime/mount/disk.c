@@ -33,7 +33,7 @@ static int append_checksum(int disk) {
     return n < 0 ? (int) n : fd_write_all(disk, block, sizeof block);
 }
 
-static int write_disk(int source, const char *dir, struct err *err) {
+static int write_temporary_erofs_disk(int source, const char *dir, struct err *err) {
     struct image_limits limits = image__limits_default;
     struct image_budget budget;
     auto_fd int disk = open(dir, O_RDWR | O_TMPFILE | O_CLOEXEC, 0400);
@@ -41,7 +41,7 @@ static int write_disk(int source, const char *dir, struct err *err) {
     limits.bytes = (uint64_t) MOUNT_DISK_GIB << 30;
     limits.entries = MOUNT_DISK_FILES;
     image__budget_init(&budget, &limits, disk);
-    int r = image__write_erofs_entry(source, MOUNT_DISK_ENTRY, disk, &budget, err);
+    int r = image__write_erofs_single_entry(source, MOUNT_DISK_ENTRY, disk, &budget, err);
     if (r == -EFBIG)
         return err_say(err, r, "it exceeds %d GiB or %d files: use an image or a volume",
                        MOUNT_DISK_GIB, MOUNT_DISK_FILES);
@@ -57,7 +57,7 @@ static int open_source(int tree, struct err *err) {
     return err_say(err, -EINVAL, "it is not a regular file or a directory");
 }
 
-int mount_make_disk(const struct mount_how *how, struct err *err) {
+int mount_copy_to_erofs_disk(const struct mount_how *how, struct err *err) {
     /* NODEV: a container that can write to the source could replace a file with a device while it is copied. */
     const struct prepare_bind bind = {.source = how->source,
                                       .recursive = how->recursive,
@@ -67,6 +67,6 @@ int mount_make_disk(const struct mount_how *how, struct err *err) {
     auto_fd int tree = prepare_bind_as(&bind, &file, err);
     if (tree < 0) return tree;
     auto_fd int source = open_source(tree, err);
-    int disk = source < 0 ? source : write_disk(source, how->disk_dir, err);
+    int disk = source < 0 ? source : write_temporary_erofs_disk(source, how->disk_dir, err);
     return disk < 0 ? err_wrap(err, disk, "cannot copy %s into the micro-VM", how->source) : disk;
 }

@@ -10,6 +10,6 @@
 enum { MOUNT_DISK_GIB = 4, MOUNT_DISK_FILES = 1000000 };
 
 /* Returns a read-only descriptor of an unlinked file in HOW->disk_dir. -EFBIG: the source exceeds the limits. */
-must_use int mount_make_disk(const struct mount_how *how, struct err *err);
+must_use int mount_copy_to_erofs_disk(const struct mount_how *how, struct err *err);
 
 #endif

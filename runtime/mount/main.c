@@ -25,7 +25,7 @@ int main(int argc, char *argv[]) {
     }
     (void) umask(022);
     mount_unpack(&q, &how);
-    int fd = mount_make(&how, root, &a.file, &a.err);
+    int fd = mount_create_detached(&how, root, &a.file, &a.err);
     a.err.code = fd < 0 ? fd : 0;
     return helper_send(HELPER_CONTROL, &a, sizeof a, fd) < 0;
 }

@@ -21,7 +21,7 @@ struct propagation_query {
     bool propagates;
 };
 
-static void check_mount(const struct mountinfo *m, void *ctx) {
+static void record_mount_propagation(const struct mountinfo *m, void *ctx) {
     struct propagation_query *q = ctx;
     if (m->id == q->mount_id) q->propagates = m->shared || m->slave;
 }
@@ -30,7 +30,8 @@ static bool is_shared_or_slave(const char *path) {
     struct statx sx;
     if (statx(AT_FDCWD, path, 0, STATX_MNT_ID, &sx) < 0) return false;
     struct propagation_query q = {.mount_id = sx.stx_mnt_id};
-    return mountinfo_each("/proc/self/mountinfo", check_mount, &q) == 0 && q.propagates;
+    return mountinfo_each("/proc/self/mountinfo", record_mount_propagation, &q) == 0 &&
+           q.propagates;
 }
 
 static int propagation_of(const struct mount_how *how, unsigned long *ret, struct err *err) {
@@ -58,7 +59,7 @@ static int ensure_bind_source(const struct mount_how *how, struct err *err) {
 
 /* /proc/mounts, /proc/net and /etc/mtab resolve through /proc/self, which disappears when this process exits. The host's
  * view is that of PID 1. Returns SOURCE or BUFFER. */
-static const char *without_proc_self(const char *source, char buffer[static PATH_MAX]) {
+static const char *replace_proc_self_with_pid1(const char *source, char buffer[static PATH_MAX]) {
     char real[PATH_MAX], self[PATH_MAX];
     if (!realpath(source, real) || !realpath("/proc/self", self) || !str_starts(real, self) ||
         real[strlen(self)] != '/')
@@ -67,19 +68,20 @@ static const char *without_proc_self(const char *source, char buffer[static PATH
     return buffer;
 }
 
-int mount_make(const struct mount_how *how, int root, bool *ret_file, struct err *err) {
+int mount_create_detached(const struct mount_how *how, int root, bool *ret_file, struct err *err) {
     *ret_file = false;
     if (*how->type)
         return prepare_filesystem(how->type, how->source, how->options, how->read_only, err);
     char path[PATH_MAX];
-    struct prepare_bind bind = {.source = without_proc_self(how->source, path),
+    struct prepare_bind bind = {.source = replace_proc_self_with_pid1(how->source, path),
                                 .subpath = how->subpath,
                                 .recursive = how->recursive,
                                 .writable_below = how->writable_below,
                                 .read_only = how->read_only};
-    int r = how->volume ? copy_into_empty(how->fills ? root : -1, how->target, how->source, err)
+    int r = how->volume ? copy_image_dir_if_volume_empty(how->fills ? root : -1, how->target,
+                                                         how->source, err)
                         : ensure_bind_source(how, err);
-    if (r == 0 && !str_empty(how->disk_dir)) return mount_make_disk(how, err);
+    if (r == 0 && !str_empty(how->disk_dir)) return mount_copy_to_erofs_disk(how, err);
     if (r == 0) r = propagation_of(how, &bind.propagation, err);
     return r < 0 ? r : prepare_bind_as(&bind, ret_file, err);
 }

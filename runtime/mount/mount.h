@@ -52,6 +52,7 @@ must_use int mount_pack(const struct mount_how *how, struct mount_request *ret, 
 void mount_unpack(struct mount_request *q, struct mount_how *ret); /* borrows Q */
 
 /* Returns the mount or a negative errno; may block indefinitely. ROOT is the container's, or -1. */
-must_use int mount_make(const struct mount_how *how, int root, bool *ret_file, struct err *err);
+must_use int mount_create_detached(const struct mount_how *how, int root, bool *ret_file,
+                                   struct err *err);
 
 #endif

@@ -18,7 +18,7 @@
 #include "runtime/linux/userns.h"
 
 /* Each response is an errno, or 0 with a namespace. Returns whether the helper can continue. */
-static bool respond(int control, int result, const char *path) {
+static bool send_namespace_fd(int control, int result, const char *path) {
     auto_fd int fd = result < 0 ? -1 : open(path, O_RDONLY | O_CLOEXEC);
     int code = fd < 0 ? -errno : 0;
     return helper_send(control, &code, sizeof code, fd) == 0 && code == 0;
@@ -30,14 +30,14 @@ int namespaces_serve(int control) {
     int shared;
     if (helper_recv(control, &first, sizeof first, &shared) <= 0) return 2;
     /* The kernel charges the namespace's signals, inotify instances and message queues to its owner. */
-    int r = userns_act_as(first);
+    int r = userns_set_effective_ids(first);
     if (r < 0) return helper_send(control, &r, sizeof r, -1) < 0;
     int entered = shared >= 0 ? setns(shared, CLONE_NEWUSER) : unshare(CLONE_NEWUSER);
-    bool ok = respond(control, entered, "/proc/self/ns/user") &&
+    bool ok = send_namespace_fd(control, entered, "/proc/self/ns/user") &&
               read(control, &maps_written, 1) == 1 &&
-              respond(control, unshare(CLONE_NEWNET), "/proc/self/ns/net") &&
-              respond(control, unshare(CLONE_NEWIPC), "/proc/self/ns/ipc") &&
-              respond(control, unshare(CLONE_NEWUTS), "/proc/self/ns/uts");
+              send_namespace_fd(control, unshare(CLONE_NEWNET), "/proc/self/ns/net") &&
+              send_namespace_fd(control, unshare(CLONE_NEWIPC), "/proc/self/ns/ipc") &&
+              send_namespace_fd(control, unshare(CLONE_NEWUTS), "/proc/self/ns/uts");
     return !ok;
 }
 
@@ -47,7 +47,7 @@ static int receive_namespace(const struct helper *h) {
     return r < 0 ? r : code < 0 ? code : -EIO;
 }
 
-static int write_maps(pid_t pid, uint32_t first) {
+static int write_id_maps(pid_t pid, uint32_t first) {
     char path[32], map[40];
     snprintf(path, sizeof path, "/proc/%d", (int) pid);
     auto_fd int proc = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
@@ -65,18 +65,19 @@ static int create_user_namespace(struct helper *h, uint32_t first, int shared, s
     if (user == -ENOSPC)
         return err_say(err, user,
                        "cannot create a user namespace: raise the sysctl user.max_user_namespaces");
-    r = user >= 0 && shared < 0 ? write_maps(h->pid, first) : user;
+    r = user >= 0 && shared < 0 ? write_id_maps(h->pid, first) : user;
     return r < 0 ? err_set(err, r, "cannot create a user namespace") : steal_fd(&user);
 }
 
-int namespaces_begin(struct helper *h, uint32_t first, int shared, struct err *err) {
+int namespaces_create_userns(struct helper *h, uint32_t first, int shared, struct err *err) {
     int user = create_user_namespace(h, first, shared, err);
     if (user >= 0 && helper_send(h->control, "", 1, -1) < 0)
-        (void) kill(h->pid, SIGKILL); /* namespaces_finish then fails */
+        (void) kill(h->pid, SIGKILL); /* namespaces_receive_net_ipc_uts then fails */
     return user;
 }
 
-int namespaces_finish(const struct helper *h, int ret[static NAMESPACES], struct err *err) {
+int namespaces_receive_net_ipc_uts(const struct helper *h, int ret[static NAMESPACES],
+                                   struct err *err) {
     for (size_t i = 0; i < NAMESPACES; i++) {
         if ((ret[i] = receive_namespace(h)) >= 0) continue;
         for (size_t k = 0; k < i; k++) fd_close(&ret[k]);
@@ -85,7 +86,7 @@ int namespaces_finish(const struct helper *h, int ret[static NAMESPACES], struct
     return 0;
 }
 
-int namespaces_probe(const char *directory, struct err *err) {
+int namespaces_check_idmap_support(const char *directory, struct err *err) {
     struct utsname u;
     struct helper h;
     if (uname(&u) < 0 || strverscmp(u.release, "5.19") < 0)
@@ -95,6 +96,6 @@ int namespaces_probe(const char *directory, struct err *err) {
     if (user < 0) return user;
     auto_fd int clone = sys_open_tree(AT_FDCWD, directory, OPEN_TREE_CLONE);
     if (clone < 0) return err_set(err, clone, "cannot clone the mount of %s", directory);
-    int r = userns_map_mount(clone, user, err);
+    int r = userns_idmap_mount(clone, user, err);
     return r < 0 ? err_wrap(err, r, "%s", directory) : 0;
 }

@@ -302,7 +302,7 @@ int conntrack_scan(struct conntrack *c, struct net_connections *v, size_t n, str
     if (r >= 0 && !all && both)
         r = netlink_dump(&c->dump, begin_dump(buf, v->address, true), look_at_entry, &l);
     if (r == -E2BIG) r = 0; /* the rest is found by the next look */
-    if (c->fastpath) (void) fastpath_forget(c->fastpath, goes_or_counts, &l);
+    if (c->fastpath) (void) fastpath_delete_matching_flows(c->fastpath, goes_or_counts, &l);
     return r < 0 ? err_set(err, r, "cannot list conntrack entries") : 0;
 }
 
@@ -330,7 +330,8 @@ int conntrack_drop(struct conntrack *c, struct net_connections *v, size_t n, str
         return conntrack_scan(c, v, n, err);
     qsort(v, n, sizeof *v, by_address);
     if (c->fastpath)
-        (void) fastpath_forget(c->fastpath, goes_or_counts, &(struct look){.c = c, .v = v, .n = n});
+        (void) fastpath_delete_matching_flows(c->fastpath, goes_or_counts,
+                                              &(struct look){.c = c, .v = v, .n = n});
     return 0;
 }
 
@@ -359,7 +360,7 @@ int conntrack_forget(struct conntrack *c, conntrack_wrong_cb wrong, const void *
     struct search s = {.c = c, .wrong = wrong, .arg = arg};
     int r = netlink_dump(&c->dump, begin_dump_all(buf, c), forget_if_wrong, &s);
     if (r == -E2BIG) r = 0;
-    if (c->fastpath) s.deleted += fastpath_forget(c->fastpath, wrong, arg);
+    if (c->fastpath) s.deleted += fastpath_delete_matching_flows(c->fastpath, wrong, arg);
     return r < 0 ? err_set(err, r, "cannot delete conntrack entries") : s.deleted;
 }
 

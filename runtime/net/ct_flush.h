@@ -20,18 +20,20 @@ struct ct_flush {
 void ct_flush_fini(struct ct_flush *f);
 
 /* Deletes UDP entries that reached the host while their port had no backend. */
-void ct_flush_unserved(struct conntrack *c, const struct net__state *old,
-                       const struct net__state *new);
+void ct_flush_udp_without_dnat(struct conntrack *c, const struct net__state *old,
+                               const struct net__state *new);
 /* Deletes the entries of removed networks whose subnet may be reused, and those of released IPv6 addresses. */
-void ct_flush_networks(struct conntrack *c, const struct net_config *cfg,
-                       const struct net__state *old, const struct net__state *new);
+void ct_flush_removed_networks(struct conntrack *c, const struct net_config *cfg,
+                               const struct net__state *old, const struct net__state *new);
 /* Deletes the entries of all current and former networks, at teardown. */
 must_use int ct_flush_all(struct conntrack *c, const struct net_config *cfg,
                           const struct net__state *s, struct err *err);
 
 /* For remote tasks: record a change; get the next scan time (-1 = none); scan against the loaded state NOW. */
-void ct_flush_note(struct ct_flush *f, const struct net__state *old, const struct net__state *new);
-int64_t ct_flush_due(const struct ct_flush *f);
-void ct_flush_remote(struct ct_flush *f, struct conntrack *c, const struct net__state *now);
+void ct_flush_record_remote_changes(struct ct_flush *f, const struct net__state *old,
+                                    const struct net__state *new);
+int64_t ct_flush_deadline_ms(const struct ct_flush *f);
+void ct_flush_stale_remote_flows(struct ct_flush *f, struct conntrack *c,
+                                 const struct net__state *now);
 
 #endif

@@ -13,8 +13,8 @@
 #include "proto/base/map.h"
 #include "proto/base/mem.h"
 
-/* The nftables counts restart when the rules are replaced, so a tenant can exceed its share
- * innocently. SHARES allows for that. */
+/* The nftables counts restart when the rules are replaced, so a tenant can exceed its connection
+ * limit without abuse. Eviction therefore starts at SHARES times the limit. */
 enum { SHARES = 2, BUCKET_KEY_MAX = 32 };
 
 struct subnet {
@@ -28,7 +28,7 @@ struct tally {
     struct map *seen; /* bucket -> number of entries */
 };
 
-static int by_first(const void *a, const void *b) {
+static int by_first_address(const void *a, const void *b) {
     const struct subnet *x = a, *y = b;
     return (x->first > y->first) - (x->first < y->first);
 }
@@ -55,7 +55,7 @@ static int list_subnets(struct tally *t, const struct net__state *s) {
         new->owner = s->shares[k].owner;
         new->most = most < UINT32_MAX ? (uint32_t) most : UINT32_MAX;
     }
-    qsort(t->subnets, t->n, sizeof *t->subnets, by_first);
+    qsort(t->subnets, t->n, sizeof *t->subnets, by_first_address);
     return 0;
 }
 
@@ -66,8 +66,8 @@ static const struct subnet *subnet_of(const struct tally *t, uint32_t address) {
 /* Writes E's bucket key and returns the bucket's limit, or 0 for none. Closed connections and each
  * external client have their own buckets, so no client can evict another's connections. The host's
  * TCP connections are exempt, because they end with its sockets. */
-static uint32_t party_of(const struct tally *t, const struct conntrack_entry *e,
-                         char ret[static BUCKET_KEY_MAX]) {
+static uint32_t quota_bucket_and_limit(const struct tally *t, const struct conntrack_entry *e,
+                                       char ret[static BUCKET_KEY_MAX]) {
     const struct subnet *from = subnet_of(t, e->source);
     const struct subnet *s = from ? from : subnet_of(t, e->reply_source);
     if (!s) return 0;
@@ -84,10 +84,10 @@ static uint32_t party_of(const struct tally *t, const struct conntrack_entry *e,
 
 /* Skips unassured entries: the kernel evicts them when the table is full, and their source may be
  * forged. */
-static bool is_excess(const void *arg, const struct conntrack_entry *e) {
+static bool count_and_check_over_quota(const void *arg, const struct conntrack_entry *e) {
     const struct tally *t = arg;
     char bucket[BUCKET_KEY_MAX];
-    uint32_t most = e->status & IPS_ASSURED ? party_of(t, e, bucket) : 0;
+    uint32_t most = e->status & IPS_ASSURED ? quota_bucket_and_limit(t, e, bucket) : 0;
     if (!most) return false;
     uintptr_t seen = (uintptr_t) map_get(t->seen, bucket);
     if (seen >= most) return true;
@@ -99,7 +99,7 @@ static void evict_excess(struct conntrack *c, const struct net__state *s) {
     struct map seen = {0};
     struct tally t = {.seen = &seen};
     int r = list_subnets(&t, s);
-    if (r == 0) r = conntrack_forget(c, is_excess, &t, NULL);
+    if (r == 0) r = conntrack_forget(c, count_and_check_over_quota, &t, NULL);
     if (r < 0) log_debug("net.forget", "what=excess err=\"%s\"", err_text(r));
     if (r > 0)
         log_warn("net.excess", "forgotten=%d what=\"connections beyond their tenant's share\"", r);
@@ -107,11 +107,12 @@ static void evict_excess(struct conntrack *c, const struct net__state *s) {
     mem_free(t.subnets);
 }
 
-int64_t ct_quota_due(const struct ct_quota *x, const struct net__state *s) {
+int64_t ct_quota_deadline_ms(const struct ct_quota *x, const struct net__state *s) {
     return s->n_shares ? x->after_mono_ms : -1;
 }
 
-void ct_quota_check(struct ct_quota *x, struct conntrack *c, const struct net__state *s) {
+void ct_quota_evict_if_table_fills(struct ct_quota *x, struct conntrack *c,
+                                   const struct net__state *s) {
     if (!s->n_shares || clock_mono_ms() < x->after_mono_ms) return;
     uint32_t size = conntrack_size(), count = conntrack_count();
     if (count < x->fewest) x->fewest = count;

@@ -15,8 +15,9 @@ struct ct_quota {
     int64_t after_mono_ms;
 };
 
-int64_t ct_quota_due(const struct ct_quota *x,
-                     const struct net__state *s); /* -1: no tenant has a quota */
-void ct_quota_check(struct ct_quota *x, struct conntrack *c, const struct net__state *s);
+int64_t ct_quota_deadline_ms(const struct ct_quota *x,
+                             const struct net__state *s); /* -1: no tenant has a quota */
+void ct_quota_evict_if_table_fills(struct ct_quota *x, struct conntrack *c,
+                                   const struct net__state *s);
 
 #endif

@@ -320,7 +320,7 @@ int devices_ensure(struct devices *d, const struct net__state *want, struct buf 
     for (size_t i = 0; r == 0 && i < want->n_networks; i++)
         if (!want->networks[i].refused) r = ensure_gateway(d, &s, &want->networks[i], log, err);
     if (r == 0) ensure_gateways6(d, want, log);
-    if (r == 0) r = reinject_ensure(&d->rt, log, err);
+    if (r == 0) r = reinject_ensure_veth_pair(&d->rt, log, err);
     if (r == 0) ensure_task_routes(d, &s, want, log);
     if (r == 0) ensure_task_links(&s, log);
     if (r == 0) r = uplink_yield(d, err);

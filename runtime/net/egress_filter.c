@@ -27,7 +27,7 @@ struct source {
     uint64_t unreported;  /* denied packets */
     struct nft_element sample; /* the newest one */
     bool sample_is_v6;
-    bool stale; /* is removed unless the view being applied has it */
+    bool stale; /* the source is removed unless the view being applied lists it */
     char task[];
 };
 
@@ -42,7 +42,8 @@ struct reader {
     bool v6;
 };
 
-static int read_set(struct egress_filter *f, const char *name, nft_element_cb each) {
+static int list_nft_set_both_families(struct egress_filter *f, const char *name,
+                                      nft_element_cb each) {
     char name6[32];
     snprintf(name6, sizeof name6, "%s6", name);
     int r = nft_set_list(f->netfilter, name, each, &(struct reader){f, false});
@@ -52,14 +53,14 @@ static int read_set(struct egress_filter *f, const char *name, nft_element_cb ea
 }
 
 /* Reads an address from an element's key, and advances *KEY. */
-static struct cidr take_address(const uint32_t **key, bool v6) {
+static struct cidr parse_key_address(const uint32_t **key, bool v6) {
     const uint32_t *at = *key;
     *key += v6 ? 4 : 1;
     return v6 ? cidr_of_ipv6(at) : cidr_of_ipv4(ntohl(*at));
 }
 
-static struct source *take_source(const struct reader *r, const uint32_t **key) {
-    const struct cidr address = take_address(key, r->v6);
+static struct source *lookup_source_from_key(const struct reader *r, const uint32_t **key) {
+    const struct cidr address = parse_key_address(key, r->v6);
     char text[CIDR_TEXT_MAX];
     return map_get(r->v6 ? &r->filter->sources6 : &r->filter->sources, cidr_text(&address, text));
 }
@@ -97,14 +98,14 @@ static void release_policies(struct egress_filter *f, const struct egress__chain
 
 /* --- resolved addresses --- */
 
-static void drop_resolved(struct egress_filter *f, struct source *s, size_t i) {
+static void remove_resolved_address(struct egress_filter *f, struct source *s, size_t i) {
     struct resolved *r = &s->resolved.v[i];
-    egress__resolved(&f->pending, "delete", &s->chain, r->name, &r->address);
+    egress__write_resolved_element(&f->pending, "delete", &s->chain, r->name, &r->address);
     *r = s->resolved.v[--s->resolved.n];
 }
 
-static int add_resolved(struct egress_filter *f, struct source *s, uint32_t name,
-                        const struct cidr *address, uint32_t ttl_s) {
+static int allow_resolved_address(struct egress_filter *f, struct source *s, uint32_t name,
+                                  const struct cidr *address, uint32_t ttl_s) {
     if (ttl_s < EGRESS_TTL_MIN_S) ttl_s = EGRESS_TTL_MIN_S;
     if (ttl_s > EGRESS_TTL_MAX_S) ttl_s = EGRESS_TTL_MAX_S;
     int64_t expires = clock_mono_ms() + INT64_C(1000) * ttl_s;
@@ -117,65 +118,69 @@ static int add_resolved(struct egress_filter *f, struct source *s, uint32_t name
         }
         if (r->expires_mono_ms < s->resolved.v[first].expires_mono_ms) first = i;
     }
-    if (s->resolved.n == EGRESS_RESOLVED_MAX) drop_resolved(f, s, first);
+    if (s->resolved.n == EGRESS_RESOLVED_MAX) remove_resolved_address(f, s, first);
     if (vec_push(&s->resolved, (struct resolved){name, *address, expires}) < 0) return -ENOMEM;
-    egress__resolved(&f->pending, "add", &s->chain, name, address);
+    egress__write_resolved_element(&f->pending, "add", &s->chain, name, address);
     return 0;
 }
 
-static int allow_name(struct egress_filter *f, struct source *s, const char *name,
-                      const struct cidr *address, uint32_t ttl_s) {
+static int allow_address_if_name_matches(struct egress_filter *f, struct source *s,
+                                         const char *name, const struct cidr *address,
+                                         uint32_t ttl_s) {
     int r = 0;
     for (size_t i = 0; i < EGRESS_LEVELS; i++) {
         const struct egress__policy *p = s->chain.policies[i];
         if (!p) continue;
         const char *at = p->text;
-        for (struct egress_rule rule; r == 0 && egress_next(&at, &rule);)
+        for (struct egress_rule rule; r == 0 && egress_next_rule(&at, &rule);)
             if (egress_rule_matches(&rule, name))
-                r = add_resolved(f, s, egress__name_id(p->level, rule.name), address, ttl_s);
+                r = allow_resolved_address(f, s, egress__hash_domain_name(p->level, rule.name),
+                                           address, ttl_s);
     }
     return r;
 }
 
-int egress_filter_resolved(struct egress_filter *f, uint32_t source, const char *name,
-                           const struct cidr *address, uint32_t ttl_s) {
+int egress_filter_allow_dns_result(struct egress_filter *f, uint32_t source, const char *name,
+                                   const struct cidr *address, uint32_t ttl_s) {
     struct source *s = find_source(f, source);
     void *value;
     int r = 0;
     /* The owner of a name could otherwise point it into the private network (DNS rebinding). */
     if (!s || !cidr_is_public(address)) return 0;
-    if (!address->v6 || s->chain.address6.v6) return allow_name(f, s, name, address, ttl_s);
+    if (!address->v6 || s->chain.address6.v6)
+        return allow_address_if_name_matches(f, s, name, address, ttl_s);
     /* The query came through an IPv4-only network, so the task will connect through another one. */
     for (size_t at = 0; r == 0 && map_next(&f->sources6, &at, NULL, &value);)
         if (str_eq(((struct source *) value)->task, s->task))
-            r = allow_name(f, value, name, address, ttl_s);
+            r = allow_address_if_name_matches(f, value, name, address, ttl_s);
     return r;
 }
 
-void egress_filter_expire(struct egress_filter *f, int64_t now_mono_ms) {
+void egress_filter_expire_dns_results(struct egress_filter *f, int64_t now_mono_ms) {
     void *value;
     for (size_t at = 0; map_next(&f->sources, &at, NULL, &value);) {
         struct source *s = value;
         for (size_t i = s->resolved.n; i > 0; i--)
-            if (s->resolved.v[i - 1].expires_mono_ms <= now_mono_ms) drop_resolved(f, s, i - 1);
+            if (s->resolved.v[i - 1].expires_mono_ms <= now_mono_ms)
+                remove_resolved_address(f, s, i - 1);
     }
 }
 
-static void adopt_resolved(void *arg, const struct nft_element *e) {
+static void restore_resolved_address(void *arg, const struct nft_element *e) {
     const struct reader *r = arg;
     const uint32_t *key = e->key;
-    struct source *s = take_source(r, &key);
+    struct source *s = lookup_source_from_key(r, &key);
     uint32_t name = *key++;
-    const struct cidr destination = take_address(&key, r->v6);
-    /* Without memory, the task must resolve the name again. */
-    if (s) (void) add_resolved(r->filter, s, name, &destination, EGRESS_TTL_MIN_S);
+    const struct cidr destination = parse_key_address(&key, r->v6);
+    /* If allocation fails, the task must resolve the name again. */
+    if (s) (void) allow_resolved_address(r->filter, s, name, &destination, EGRESS_TTL_MIN_S);
 }
 
 /* Running tasks still use the addresses that the previous agent resolved for them. */
-static void adopt(struct egress_filter *f) {
+static void restore_resolved_from_kernel(struct egress_filter *f) {
     f->adopted = true;
     if (egress_filter_is_empty(f)) return;
-    int r = read_set(f, EGRESS__RESOLVED, adopt_resolved);
+    int r = list_nft_set_both_families(f, EGRESS__RESOLVED, restore_resolved_address);
     if (r < 0 && r != -ENOENT) log_warn("egress.adopt", "err=\"%s\"", err_text(r));
 }
 
@@ -183,10 +188,10 @@ static void adopt(struct egress_filter *f) {
 
 static void free_source(struct egress_filter *f, struct source *s) {
     char key[CIDR_TEXT_MAX];
-    while (s->resolved.n) drop_resolved(f, s, 0);
+    while (s->resolved.n) remove_resolved_address(f, s, 0);
     egress__delete_counters(&f->pending, &s->chain);
     if (s->chain.address6.v6) map_del(&f->sources6, cidr_text(&s->chain.address6, key));
-    egress__delete_chain(&f->pending, &s->chain);
+    egress__delete_task_chain(&f->pending, &s->chain);
     release_policies(f, &s->chain);
     mem_free(s->resolved.v);
     mem_free(s);
@@ -228,7 +233,7 @@ static bool same_rules(const struct egress__chain *a, const struct egress__chain
            a->policies[EGRESS_SERVICE] == b->policies[EGRESS_SERVICE];
 }
 
-static int put_source(struct egress_filter *f, const struct net_egress *want) {
+static int update_source_chain(struct egress_filter *f, const struct net_egress *want) {
     struct egress__chain c = {.address = want->address, .send_bytes = want->send_bytes};
     int r = acquire_policy(f, EGRESS_TENANT, want->tenant, &c.policies[EGRESS_TENANT]);
     if (r == 0) r = acquire_policy(f, EGRESS_SERVICE, want->service, &c.policies[EGRESS_SERVICE]);
@@ -239,22 +244,23 @@ static int put_source(struct egress_filter *f, const struct net_egress *want) {
         release_policies(f, &c);
         return r;
     }
-    if (s->chain.id) egress__delete_chain(&f->pending, &s->chain);
+    if (s->chain.id) egress__delete_task_chain(&f->pending, &s->chain);
     release_policies(f, &s->chain);
     c.id = ++f->last_id;
     s->chain = c;
-    egress__add_chain(&f->pending, &c);
+    egress__add_task_chain(&f->pending, &c);
     return r;
 }
 
-static int update(struct egress_filter *f, const struct net_egress *wanted, size_t n) {
+static int update_sources_and_drop_stale(struct egress_filter *f, const struct net_egress *wanted,
+                                         size_t n) {
     const char *key;
     void *value;
     int r = 0;
-    if (n && !f->has_base) egress__add_base(&f->pending, f->cfg);
+    if (n && !f->has_base) egress__add_shared_sets_and_chains(&f->pending, f->cfg);
     if (n && !f->has_hook) egress__add_hook(&f->pending, f->cfg);
     if (n) f->has_base = f->has_hook = true;
-    for (size_t i = 0; r == 0 && i < n; i++) r = put_source(f, &wanted[i]);
+    for (size_t i = 0; r == 0 && i < n; i++) r = update_source_chain(f, &wanted[i]);
     for (size_t at = 0; map_next(&f->sources, &at, &key, &value);) {
         struct source *s = value;
         if (s->stale && r == 0)
@@ -277,8 +283,8 @@ static void mark_all_stale(struct egress_filter *f) {
 
 int egress_filter_apply(struct egress_filter *f, const struct net_view *view) {
     mark_all_stale(f);
-    int r = update(f, view->egress, view->n_egress);
-    if (r == 0 && !f->adopted) adopt(f);
+    int r = update_sources_and_drop_stale(f, view->egress, view->n_egress);
+    if (r == 0 && !f->adopted) restore_resolved_from_kernel(f);
     return r;
 }
 
@@ -287,7 +293,7 @@ int egress_filter_change(struct egress_filter *f, const struct net_change *chang
         struct source *s = find_source(f, change->addresses[i]);
         if (s) s->stale = true;
     }
-    return update(f, change->egress, change->n_egress);
+    return update_sources_and_drop_stale(f, change->egress, change->n_egress);
 }
 
 /* --- output --- */
@@ -308,7 +314,7 @@ void egress_filter_write_all(struct egress_filter *f, struct buf *out) {
     drop_pending(f);
     f->has_base = f->has_hook = !egress_filter_is_empty(f);
     if (!f->has_base) return;
-    egress__add_base(out, f->cfg);
+    egress__add_shared_sets_and_chains(out, f->cfg);
     egress__add_hook(out, f->cfg);
     for (size_t i = 0; i < EGRESS_LEVELS; i++)
         for (size_t at = 0; map_next(&f->policies[i], &at, NULL, &value);)
@@ -316,42 +322,42 @@ void egress_filter_write_all(struct egress_filter *f, struct buf *out) {
     for (size_t at = 0; map_next(&f->sources, &at, NULL, &value);) {
         struct source *s = value;
         memset(s->counters, 0, sizeof s->counters);
-        egress__add_chain(out, &s->chain);
+        egress__add_task_chain(out, &s->chain);
         for (size_t i = 0; i < s->resolved.n; i++)
-            egress__resolved(out, "add", &s->chain, s->resolved.v[i].name,
-                             &s->resolved.v[i].address);
+            egress__write_resolved_element(out, "add", &s->chain, s->resolved.v[i].name,
+                                           &s->resolved.v[i].address);
     }
 }
 
 /* --- denials --- */
 
-static void read_counter(void *arg, const struct nft_element *e) {
+static void read_denied_counter(void *arg, const struct nft_element *e) {
     const struct reader *r = arg;
     const uint32_t *key = e->key;
-    struct source *s = take_source(r, &key);
+    struct source *s = lookup_source_from_key(r, &key);
     if (!s || e->packets <= s->counters[r->v6]) return;
     s->unreported += e->packets - s->counters[r->v6];
     s->counters[r->v6] = e->packets;
     s->sample = (struct nft_element){0};
 }
 
-static void read_sample(void *arg, const struct nft_element *e) {
+static void read_denied_sample(void *arg, const struct nft_element *e) {
     const struct reader *r = arg;
     const uint32_t *key = e->key;
-    struct source *s = take_source(r, &key);
+    struct source *s = lookup_source_from_key(r, &key);
     if (!s || e->expires_ms <= s->sample.expires_ms) return;
     s->sample = *e;
     s->sample_is_v6 = r->v6;
 }
 
-static const char *describe_sample(const struct source *s,
-                                   char buf[static EGRESS_DESTINATION_MAX]) {
+static const char *format_denied_destination(const struct source *s,
+                                             char buf[static EGRESS_DESTINATION_MAX]) {
     const uint32_t *key = s->sample.key;
     char ip[CIDR_TEXT_MAX];
     bool v6 = s->sample_is_v6;
     if (!s->sample.expires_ms) return "";
-    (void) take_address(&key, v6); /* the source */
-    const struct cidr destination = take_address(&key, v6);
+    (void) parse_key_address(&key, v6); /* the source */
+    const struct cidr destination = parse_key_address(&key, v6);
     uint32_t protocol = ntohl(key[0]) >> 24, port = ntohl(key[1]) >> 16;
     if (protocol != IPPROTO_TCP && protocol != IPPROTO_UDP) return cidr_text(&destination, buf);
     snprintf(buf, EGRESS_DESTINATION_MAX, v6 ? "[%s]:%u/%s" : "%s:%u/%s",
@@ -359,15 +365,16 @@ static const char *describe_sample(const struct source *s,
     return buf;
 }
 
-int egress_filter_denials(struct egress_filter *f, egress_denied_cb each, void *arg) {
+int egress_filter_report_denials(struct egress_filter *f, egress_denied_cb each, void *arg) {
     char destination[EGRESS_DESTINATION_MAX];
     void *value;
     if (egress_filter_is_empty(f)) return 0;
-    int r = read_set(f, EGRESS__DENIED, read_counter);
-    if (r == 0) r = read_set(f, EGRESS__SAMPLES, read_sample);
+    int r = list_nft_set_both_families(f, EGRESS__DENIED, read_denied_counter);
+    if (r == 0) r = list_nft_set_both_families(f, EGRESS__SAMPLES, read_denied_sample);
     for (size_t at = 0; r == 0 && map_next(&f->sources, &at, NULL, &value);) {
         struct source *s = value;
-        if (s->unreported) each(arg, s->task, s->unreported, describe_sample(s, destination));
+        if (s->unreported)
+            each(arg, s->task, s->unreported, format_denied_destination(s, destination));
         s->unreported = 0;
     }
     return r;

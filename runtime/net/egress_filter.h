@@ -44,14 +44,16 @@ void egress_filter_write_pending(struct egress_filter *f, struct buf *out);
 void egress_filter_write_all(struct egress_filter *f, struct buf *out);
 
 /* Records that NAME resolved to ADDRESS for SOURCE. Ignored unless a rule lists NAME and ADDRESS is public. -ENOMEM. */
-must_use int egress_filter_resolved(struct egress_filter *f, uint32_t source, const char *name,
-                                    const struct cidr *address, uint32_t ttl_s);
-void egress_filter_expire(struct egress_filter *f, int64_t now_mono_ms);
+must_use int egress_filter_allow_dns_result(struct egress_filter *f, uint32_t source,
+                                            const char *name, const struct cidr *address,
+                                            uint32_t ttl_s);
+void egress_filter_expire_dns_results(struct egress_filter *f, int64_t now_mono_ms);
 
 /* Calls EACH for the sources with PACKETS denied since the last call. DESTINATION is a recent one, or "". */
 typedef void (*egress_denied_cb)(void *arg, const char *task, uint64_t packets,
                                  const char *destination);
-must_use int egress_filter_denials(struct egress_filter *f, egress_denied_cb each, void *arg);
+must_use int egress_filter_report_denials(struct egress_filter *f, egress_denied_cb each,
+                                          void *arg);
 
 static inline bool egress_filter_is_empty(const struct egress_filter *f) {
     return map_len(&f->sources) == 0;

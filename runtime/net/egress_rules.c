@@ -18,14 +18,14 @@ enum {
 #define RATE_MAX (UINT64_C(16) << 30) /* the kernel's token arithmetic overflows soon above this */
 
 /* A tenant chooses its services' names, so their IDs must not be able to collide with the administrator's. */
-uint32_t egress__name_id(enum egress_level level, const char *name) {
+uint32_t egress__hash_domain_name(enum egress_level level, const char *name) {
     return (uint32_t) str_hash(name, strlen(name)) << 1 | (uint32_t) level;
 }
 
-static void put_non_public(struct buf *out, bool v6) {
+static void put_non_public_ranges(struct buf *out, bool v6) {
     char text[CIDR_TEXT_MAX];
     size_t n;
-    const struct cidr *ranges = cidr_non_public(&n);
+    const struct cidr *ranges = cidr_non_public_ranges(&n);
     for (size_t i = 0; i < n; i++)
         if (ranges[i].v6 == v6) buf_printf(out, "%s, ", cidr_text(&ranges[i], text));
 }
@@ -38,14 +38,14 @@ static void put_sets(struct buf *out) {
                   "  set " EGRESS__SAMPLES "$6 { type $addr . $addr . inet_proto . inet_service; "
                   "size 4096; flags dynamic,timeout; }\n"
                   "  set non_public$6 { type $addr; flags interval; elements = { ${");
-    put_non_public(out, false);
+    put_non_public_ranges(out, false);
     buf_puts(out, "|");
-    put_non_public(out, true);
+    put_non_public_ranges(out, true);
     buf_puts(out, "}}; }\n");
 }
 
 /* Chain `through` decides which VIPs and container addresses a task may reach. A gateway address is the host's. */
-void egress__add_base(struct buf *out, const struct net_config *cfg) {
+void egress__add_shared_sets_and_chains(struct buf *out, const struct net_config *cfg) {
     size_t start = out->len;
     char ip[STR_IPV4_MAX];
     for (size_t t = 0; t < array_len(tables); t++) {
@@ -126,7 +126,7 @@ static void put_rule(struct buf *out, const char *table, const struct egress__po
     case EGRESS_NAME: /* a lookup key cannot contain a constant, hence the mark */
         buf_printf(out,
                    "meta mark set 0x%x $ip saddr . meta mark . $ip daddr @" EGRESS__RESOLVED "$6",
-                   egress__name_id(p->level, r->name));
+                   egress__hash_domain_name(p->level, r->name));
         break;
     }
     buf_puts(out, " return\n");
@@ -138,7 +138,7 @@ void egress__add_policy(struct buf *out, const struct net_config *cfg,
     for (size_t t = 0; t < array_len(tables); t++) {
         const char *at = p->text;
         buf_printf(out, "add chain inet %s egress_p%u\n", tables[t], p->id);
-        for (struct egress_rule r; egress_next(&at, &r);) {
+        for (struct egress_rule r; egress_next_rule(&at, &r);) {
             if (r.kind == EGRESS_CIDR && r.cidr.v6 && !cfg->ipv6) continue;
             if (!r.first_port) put_rule(out, tables[t], p, &r, NULL);
             if (r.first_port && r.tcp) put_rule(out, tables[t], p, &r, "tcp");
@@ -158,19 +158,19 @@ void egress__delete_policy(struct buf *out, const struct egress__policy *p) {
 
 /* A connection must outlive the DNS response that allowed it, so it is marked with a hash of the policies that it
  * passed. Returns 0 if they have no name rules. */
-static uint32_t connection_mark(const struct egress__chain *c) {
+static uint32_t policy_conntrack_mark(const struct egress__chain *c) {
     uint64_t hashes[EGRESS_LEVELS] = {0};
     bool names = false;
     for (size_t i = 0; i < EGRESS_LEVELS; i++) {
         const char *text = c->policies[i] ? c->policies[i]->text : "";
         hashes[i] = str_hash(text, strlen(text));
-        names |= egress_has_names(text);
+        names |= egress_has_dns_name_rules(text);
     }
     return names ? MARK | (uint32_t) (str_hash(hashes, sizeof hashes) >> 40) : 0;
 }
 
-static void put_checks(struct buf *out, const char *table, const struct egress__chain *c) {
-    uint32_t mark = connection_mark(c);
+static void put_policy_jumps(struct buf *out, const char *table, const struct egress__chain *c) {
+    uint32_t mark = policy_conntrack_mark(c);
     if (mark) {
         begin_rule(out, table, 's', c->id);
         buf_printf(out, "ct mark 0x%x accept\n", mark);
@@ -191,14 +191,15 @@ static void put_checks(struct buf *out, const char *table, const struct egress__
 enum { SOURCE_TEXT_MAX = 2 * CIDR_TEXT_MAX };
 
 /* Returns C's addresses as a placeholder (rules_family.h). */
-static const char *source_text(const struct egress__chain *c, char ret[static SOURCE_TEXT_MAX]) {
+static const char *format_dual_stack_source(const struct egress__chain *c,
+                                            char ret[static SOURCE_TEXT_MAX]) {
     char ip[STR_IPV4_MAX], ip6[CIDR_TEXT_MAX];
     snprintf(ret, SOURCE_TEXT_MAX, "${%s|%s}", str_from_ipv4(c->address, ip),
              cidr_text(&c->address6, ip6));
     return ret;
 }
 
-void egress__add_chain(struct buf *out, const struct egress__chain *c) {
+void egress__add_task_chain(struct buf *out, const struct egress__chain *c) {
     char ip[SOURCE_TEXT_MAX];
     size_t start = out->len;
     for (size_t t = 0; t < array_len(tables); t++) {
@@ -209,19 +210,19 @@ void egress__add_chain(struct buf *out, const struct egress__chain *c) {
                        c->send_bytes < RATE_MAX ? c->send_bytes : RATE_MAX, BURST_BYTES);
         }
         if (c->policies[EGRESS_TENANT] || c->policies[EGRESS_SERVICE])
-            put_checks(out, tables[t], c);
+            put_policy_jumps(out, tables[t], c);
         buf_printf(out, "add element inet %s egress_sources$6 { %s : goto egress_s%u }\n",
-                   tables[t], source_text(c, ip), c->id);
+                   tables[t], format_dual_stack_source(c, ip), c->id);
     }
     rules_expand_families(out, start, c->address6.v6);
 }
 
-void egress__delete_chain(struct buf *out, const struct egress__chain *c) {
+void egress__delete_task_chain(struct buf *out, const struct egress__chain *c) {
     char ip[SOURCE_TEXT_MAX];
     size_t start = out->len;
     for (size_t t = 0; t < array_len(tables); t++) {
         buf_printf(out, "delete element inet %s egress_sources$6 { %s }\n", tables[t],
-                   source_text(c, ip));
+                   format_dual_stack_source(c, ip));
         delete_chain(out, tables[t], 's', c->id);
     }
     rules_expand_families(out, start, c->address6.v6);
@@ -231,7 +232,7 @@ void egress__delete_chain(struct buf *out, const struct egress__chain *c) {
 void egress__delete_counters(struct buf *out, const struct egress__chain *c) {
     char ip[SOURCE_TEXT_MAX];
     size_t start = out->len;
-    source_text(c, ip);
+    format_dual_stack_source(c, ip);
     buf_printf(out,
                "add element inet " TABLE " " EGRESS__DENIED "$6 { %s }\n"
                "delete element inet " TABLE " " EGRESS__DENIED "$6 { %s }\n",
@@ -239,8 +240,9 @@ void egress__delete_counters(struct buf *out, const struct egress__chain *c) {
     rules_expand_families(out, start, c->address6.v6);
 }
 
-void egress__resolved(struct buf *out, const char *verb, const struct egress__chain *c,
-                      uint32_t name, const struct cidr *destination) {
+void egress__write_resolved_element(struct buf *out, const char *verb,
+                                    const struct egress__chain *c, uint32_t name,
+                                    const struct cidr *destination) {
     const struct cidr source = destination->v6 ? c->address6 : cidr_of_ipv4(c->address);
     char from[CIDR_TEXT_MAX], to[CIDR_TEXT_MAX];
     for (size_t t = 0; t < array_len(tables); t++)

@@ -35,10 +35,10 @@ struct egress__chain {
 };
 
 /* Identifies a name rule in EGRESS__RESOLVED, across policy changes and agent restarts. */
-uint32_t egress__name_id(enum egress_level level, const char *name);
+uint32_t egress__hash_domain_name(enum egress_level level, const char *name);
 
 /* The sets and chains that the rest refers to. They cost nothing per packet without the hook. */
-void egress__add_base(struct buf *out, const struct net_config *cfg);
+void egress__add_shared_sets_and_chains(struct buf *out, const struct net_config *cfg);
 void egress__add_hook(struct buf *out, const struct net_config *cfg);
 void egress__delete_hook(struct buf *out);
 
@@ -46,12 +46,13 @@ void egress__add_policy(struct buf *out, const struct net_config *cfg,
                         const struct egress__policy *p);
 void egress__delete_policy(struct buf *out, const struct egress__policy *p);
 
-void egress__add_chain(struct buf *out, const struct egress__chain *c);
-void egress__delete_chain(struct buf *out, const struct egress__chain *c);
+void egress__add_task_chain(struct buf *out, const struct egress__chain *c);
+void egress__delete_task_chain(struct buf *out, const struct egress__chain *c);
 void egress__delete_counters(struct buf *out, const struct egress__chain *c);
 
 /* VERB is "add" or "delete". */
-void egress__resolved(struct buf *out, const char *verb, const struct egress__chain *c,
-                      uint32_t name, const struct cidr *destination);
+void egress__write_resolved_element(struct buf *out, const char *verb,
+                                    const struct egress__chain *c, uint32_t name,
+                                    const struct cidr *destination);
 
 #endif

@@ -175,12 +175,12 @@ inline int parse(struct __sk_buff *skb, struct packet *p) {
     return skb->protocol == bpf_htons(ETH_P_IPV6) && parse6(skb, p);
 }
 
-inline int tcp_at(const struct packet *p) {
+inline int tcp_header_offset(const struct packet *p) {
     return p->family ? TCP6_AT : TCP4_AT;
 }
 
 inline __u32 mss_for(const struct packet *p, const struct fastpath_way *w) {
-    return w->mss - (tcp_at(p) - TCP4_AT);
+    return w->mss - (tcp_header_offset(p) - TCP4_AT);
 }
 
 inline int has_prefix(const struct in6_addr *a, const __be32 prefix[3]) {
@@ -189,8 +189,8 @@ inline int has_prefix(const struct in6_addr *a, const __be32 prefix[3]) {
 }
 
 /* Checks what the tuple omits: the family, and the upper bits of IPv6 addresses. */
-inline int belongs_to(struct __sk_buff *skb, const struct packet *p,
-                      const struct fastpath_flow *f) {
+inline int family_and_prefix_match_flow(struct __sk_buff *skb, const struct packet *p,
+                                        const struct fastpath_flow *f) {
     if ((f->bits & FASTPATH_IPV6) != p->family) return 0;
     if (!p->family) return 1;
     const struct fastpath_prefixes *of = bpf_map_lookup_elem(&prefixes, &f->way.network);
@@ -224,7 +224,7 @@ inline int fib_lookup(struct __sk_buff *skb, struct bpf_fib_lookup *way,
 
 /* Prepares direct VXLAN encapsulation. The overlay device would send each frame through the host's
  * whole output path. */
-inline void find_uplink(const struct now *n, __be32 machine, struct fastpath_way *w) {
+inline void resolve_vxlan_uplink(const struct now *n, __be32 machine, struct fastpath_way *w) {
     __be32 *own = bpf_map_lookup_elem(&machines, &machine);
     struct bpf_fib_lookup way = {.l4_protocol = IPPROTO_UDP, .ipv4_dst = machine};
     if (!own) return;
@@ -254,7 +254,7 @@ inline int find_route(const struct now *n, __be32 address, struct fastpath_way *
     w->peer = *kind == FASTPATH_VETH;
     if (*kind == FASTPATH_OVERLAY) {
         w->mss = way.mtu_result - HEADERS;
-        find_uplink(n, way.ipv4_dst, w);
+        resolve_vxlan_uplink(n, way.ipv4_dst, w);
     }
     bpf_map_update_elem(&ways, &address, w, BPF_ANY);
     return 1;
@@ -273,8 +273,8 @@ inline __be32 choose_backend(__be32 address) {
 
 /* --- opening a connection --- */
 
-/* Whether the frame's source MAC address is that of MACHINE. */
-inline int is_from(struct __sk_buff *skb, const struct fastpath_way *machine) {
+/* Whether the frame's source MAC address is that of the node that the route MACHINE leads to. */
+inline int source_mac_matches_node(struct __sk_buff *skb, const struct fastpath_way *machine) {
     __u8 mac[ETH_ALEN];
     if (bpf_skb_load_bytes(skb, ETH_ALEN, mac, sizeof mac) < 0) return 0;
     for (int i = 0; i < ETH_ALEN; i++)
@@ -309,14 +309,14 @@ inline int open_flow(const struct now *n, const struct packet *p, struct fastpat
     if (!task || task == t->source || !find_route(n, t->source, &reply.way) ||
         !find_route(n, task, &request->way) || reply.way.network != request->way.network ||
         reply.way.device != from || request->way.device == from ||
-        (remote && !is_from(n->skb, &reply.way)))
+        (remote && !source_mac_matches_node(n->skb, &reply.way)))
         return 0;
     request->to = (struct fastpath_tuple){t->source, task, t->source_port, t->destination_port};
     request->bits = FASTPATH_ASKER | p->family;
     reply.bits = p->family;
-    if (p->family &&
-        (!belongs_to(n->skb, p, request) || bpf_map_lookup_elem(&statics, &request->to.source) ||
-         bpf_map_lookup_elem(&statics, &request->to.destination)))
+    if (p->family && (!family_and_prefix_match_flow(n->skb, p, request) ||
+                      bpf_map_lookup_elem(&statics, &request->to.source) ||
+                      bpf_map_lookup_elem(&statics, &request->to.destination)))
         return 0;
     request->from = from;
     reply.from = request->way.device;
@@ -354,7 +354,7 @@ inline void track_tcp_state(const struct packet *p, struct fastpath_flow *f) {
  * unanswered one tries another task. A flow whose SYN-ACK was lost must stay: both ends retransmit
  * after one second, so the client could accept the old task's SYN-ACK, continue with the new task,
  * and be reset. */
-inline int is_replaceable(const struct fastpath_flow *f) {
+inline int syn_may_replace_flow(const struct fastpath_flow *f) {
     const __u32 both = FASTPATH_ASKER_FINISHED | FASTPATH_ANSWERER_FINISHED;
     return (f->bits & FASTPATH_ASKER) &&
            (!(f->bits & (FASTPATH_ANSWERED | FASTPATH_WELCOMED)) || (f->bits & both) == both);
@@ -428,8 +428,8 @@ inline __u16 checksum(const struct iphdr *ip) {
 }
 
 /* Returns 0 if the overlay device must encapsulate the packet instead. */
-inline int send_frame(struct __sk_buff *skb, const struct packet *p, const struct fastpath_way *w,
-                      __be16 port) {
+inline int encapsulate_vxlan_and_redirect(struct __sk_buff *skb, const struct packet *p,
+                                          const struct fastpath_way *w, __be16 port) {
     enum { MORE = offsetof(struct frame, end) - offsetof(struct frame, ip), LONGEST = 65535 };
     __u32 len = skb->len - ETH_HLEN;
     if (len > LONGEST - MORE ||
@@ -475,20 +475,21 @@ inline int forward(struct __sk_buff *skb, const struct packet *p, const struct f
         rewrite_address(skb, IP_AT + offsetof(struct iphdr, daddr), old->destination,
                         new->destination);
     }
-    rewrite_port(skb, tcp_at(p), offsetof(struct tcphdr, source), old->source_port,
+    rewrite_port(skb, tcp_header_offset(p), offsetof(struct tcphdr, source), old->source_port,
                  new->source_port);
-    rewrite_port(skb, tcp_at(p), offsetof(struct tcphdr, dest), old->destination_port,
+    rewrite_port(skb, tcp_header_offset(p), offsetof(struct tcphdr, dest), old->destination_port,
                  new->destination_port);
     if (w->peer) return bpf_redirect_peer(w->device, 0);
-    if (p->syn && w->mss) clamp_mss(skb, tcp_at(p), mss_for(p, w));
-    int sent = w->machine ? send_frame(skb, p, w, f->port) : 0;
+    if (p->syn && w->mss) clamp_mss(skb, tcp_header_offset(p), mss_for(p, w));
+    int sent = w->machine ? encapsulate_vxlan_and_redirect(skb, p, w, f->port) : 0;
     if (sent) return sent;
     bpf_skb_store_bytes(skb, 0, &w->ethernet, sizeof w->ethernet, 0);
     return bpf_redirect(w->device, 0);
 }
 
 /* Updates the flow's ingress device after the task's link was recreated. */
-inline int has_moved(const struct now *n, const struct packet *p, struct fastpath_flow *f) {
+inline int update_flow_ingress_device(const struct now *n, const struct packet *p,
+                                      struct fastpath_flow *f) {
     struct fastpath_way way;
     if (!find_route(n, p->tuple.source, &way) || way.device != n->skb->ifindex) return 0;
     f->from = way.device;
@@ -497,11 +498,11 @@ inline int has_moved(const struct now *n, const struct packet *p, struct fastpat
 
 /* All nodes' traffic arrives on one device, so compare the sender with the reverse flow's next
  * hop. */
-inline int is_forged(const struct now *n, const struct fastpath_flow *f) {
+inline int is_from_wrong_node(const struct now *n, const struct fastpath_flow *f) {
     if (n->skb->ifindex != n->set->overlay) return 0;
     struct fastpath_tuple other = reverse(&f->to);
     const struct fastpath_flow *back = bpf_map_lookup_elem(&orlop_flows_1, &other);
-    return back && !is_from(n->skb, &back->way);
+    return back && !source_mac_matches_node(n->skb, &back->way);
 }
 
 /* Routes can change during a connection. Returns 0 if there is none now. */
@@ -515,7 +516,7 @@ inline int refresh_route(const struct now *n, struct fastpath_flow *f) {
 }
 
 /* Responds in the kernel, so that a stalled agent does not make its node's containers look unreachable. */
-inline int reflect_probe(const struct now *n) {
+inline int respond_to_overlay_probe(const struct now *n) {
     struct {
         struct ethhdr ethernet;
         __u8 type;
@@ -538,13 +539,14 @@ int fastpath(struct __sk_buff *skb) {
     __u32 first = 0;
     struct now n = {skb, bpf_map_lookup_elem(&settings, &first),
                     FASTPATH_TICKS(bpf_ktime_get_coarse_ns())};
-    if (n.set && skb->protocol == bpf_htons(PROBE_ETHERTYPE)) return reflect_probe(&n);
+    if (n.set && skb->protocol == bpf_htons(PROBE_ETHERTYPE)) return respond_to_overlay_probe(&n);
     if (!n.set || !parse(skb, &p)) return TC_ACT_OK;
     struct fastpath_flow *known = bpf_map_lookup_elem(&orlop_flows_1, &p.tuple), flow = {0};
-    if (known && !belongs_to(skb, &p, known)) return TC_ACT_OK;
-    if (known && known->from != skb->ifindex && !has_moved(&n, &p, known)) return TC_ACT_OK;
-    if (known && is_forged(&n, known)) return TC_ACT_SHOT;
-    if (known && p.syn && !p.ack && is_replaceable(known)) {
+    if (known && !family_and_prefix_match_flow(skb, &p, known)) return TC_ACT_OK;
+    if (known && known->from != skb->ifindex && !update_flow_ingress_device(&n, &p, known))
+        return TC_ACT_OK;
+    if (known && is_from_wrong_node(&n, known)) return TC_ACT_SHOT;
+    if (known && p.syn && !p.ack && syn_may_replace_flow(known)) {
         delete_flows(&p.tuple, &known->to);
         known = NULL;
     }

@@ -34,7 +34,7 @@ static void invalidate_routes(struct fastpath *f) {
     (void) bpf_map_update_elem(f->settings, &first, &set, BPF_ANY);
 }
 
-enum fastpath_link fastpath_kind(const struct netlink_link *l) {
+enum fastpath_link fastpath_classify_link(const struct netlink_link *l) {
     if (!l->up || l->group >> 16 != NET__GROUP_BASE >> 16) return 0;
     if (str_eq(l->name, OVERLAY_DEVICE)) return FASTPATH_OVERLAY;
     if (!ifname_is_task_link(l->name)) return 0;
@@ -81,10 +81,10 @@ struct links {
 static int on_link(const struct nlmsghdr *h, void *arg) {
     struct links *s = arg;
     struct netlink_link l;
-    if (netlink_parse_link(h, &l) < 0 || !fastpath_kind(&l)) return 0;
+    if (netlink_parse_link(h, &l) < 0 || !fastpath_classify_link(&l)) return 0;
     if (s->n == LINKS_MAX || vec_reserve(s, 1) < 0) return -ENOMEM;
     s->v[s->n].index = l.index;
-    s->v[s->n++].kind = fastpath_kind(&l);
+    s->v[s->n++].kind = fastpath_classify_link(&l);
     return 0;
 }
 
@@ -129,7 +129,7 @@ static void *scan_thread(void *arg) {
     return NULL;
 }
 
-void fastpath_scan(struct fastpath *f) {
+void fastpath_start_link_scan(struct fastpath *f) {
     if (!f->open || !f->told || f->looking) return;
     sigset_t all, before; /* signals are for other threads */
     sigfillset(&all);
@@ -140,47 +140,47 @@ void fastpath_scan(struct fastpath *f) {
     pthread_sigmask(SIG_SETMASK, &before, NULL);
 }
 
-bool fastpath_scanning(struct fastpath *f) {
-    if (f->looking && atomic_load(&f->looked)) fastpath__join(f);
+bool fastpath_link_scan_is_running(struct fastpath *f) {
+    if (f->looking && atomic_load(&f->looked)) fastpath__join_scan_thread(f);
     return f->looking;
 }
 
-void fastpath__join(struct fastpath *f) {
+void fastpath__join_scan_thread(struct fastpath *f) {
     if (f->looking) (void) pthread_join(f->thread, NULL);
     f->looking = false;
 }
 
 /* Registers all links that run the previous agent's program before replacing it on any. The
  * programs share the flow table, and replies between them would otherwise be lost meanwhile. */
-static void adopt_links(struct fastpath *f, struct netlink *rt) {
+static void replace_previous_program(struct fastpath *f, struct netlink *rt) {
     struct links s = {0};
     (void) list_links(rt, &s); /* a later scan adds missing links */
     for (size_t i = 0; i < s.n; i++) {
         uint32_t kind = s.v[i].kind;
-        if (fastpath__attached(rt, s.v[i].index))
+        if (fastpath__attached_program_id(rt, s.v[i].index))
             (void) bpf_map_update_elem(f->links, &s.v[i].index, &kind, BPF_ANY);
     }
     for (size_t i = 0; i < s.n; i++) attach_link(f, rt, s.v[i].index, s.v[i].kind);
     mem_free(s.v);
 }
 
-static int find_previous_table(struct netlink *rt) {
+static int find_previous_flow_map(struct netlink *rt) {
     struct links s = {0};
     int table = -1;
     (void) list_links(rt, &s);
     for (size_t i = 0; table < 0 && i < s.n; i++) {
-        uint32_t program = fastpath__attached(rt, s.v[i].index);
-        if (program) table = fastpath__table(program);
+        uint32_t program = fastpath__attached_program_id(rt, s.v[i].index);
+        if (program) table = fastpath__open_flow_map(program);
     }
     mem_free(s.v);
     return table;
 }
 
-/* --- from one state to the next --- */
+/* --- applying state changes --- */
 
 /* Returns true if it reuses the flow table of a previous agent. */
 static bool load_program(struct fastpath *f, struct netlink *rt) {
-    auto_fd int table = find_previous_table(rt);
+    auto_fd int table = find_previous_flow_map(rt);
     int r = fastpath__load(f, table);
     bool adopted = r == 0 && table >= 0;
     if (r < 0 && table >= 0) r = fastpath__load(f, -1);
@@ -202,11 +202,11 @@ void fastpath_apply(struct fastpath *f, struct netlink *rt, const struct net__st
     if (!wanted) want = &nothing;
     if (!told) old = &nothing;
     f->told = true;
-    fastpath__sync(f, old, want);
+    fastpath__sync_maps(f, old, want);
     f->told = wanted;
     if (adopted) {
         invalidate_routes(f);
-        adopt_links(f, rt);
+        replace_previous_program(f, rt);
     }
     if (!told) attach_all(f, rt);
     uint32_t overlay = want->own.number ? ifname_index(OVERLAY_DEVICE) : 0;

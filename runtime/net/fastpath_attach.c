@@ -20,7 +20,7 @@ enum { PROGRAMS_MAX = 64 };
 
 /* --- tcx --- */
 
-static bool is_ours(uint32_t id) {
+static bool is_fastpath_program(uint32_t id) {
     struct bpf_prog_info info = {0};
     uint32_t size = sizeof info;
     auto_fd int fd = bpf_prog_get_fd_by_id(id);
@@ -29,12 +29,12 @@ static bool is_ours(uint32_t id) {
 }
 
 /* Sets *RET to the ID of Orlop's program, or 0. Returns -EINVAL if the kernel lacks tcx. */
-static int find_tcx(uint32_t link, uint32_t *ret) {
+static int find_tcx_program_id(uint32_t link, uint32_t *ret) {
     uint32_t ids[PROGRAMS_MAX] = {0}, n = PROGRAMS_MAX;
     *ret = 0;
     if (bpf_prog_query((int) link, TCX_INGRESS, 0, NULL, ids, &n) < 0) return -errno;
     for (uint32_t i = 0; i < n && i < PROGRAMS_MAX && !*ret; i++)
-        if (is_ours(ids[i])) *ret = ids[i];
+        if (is_fastpath_program(ids[i])) *ret = ids[i];
     return 0;
 }
 
@@ -71,8 +71,8 @@ static int add_clsact(struct netlink *rt, uint32_t link) {
     return r == -EEXIST ? 0 : r;
 }
 
-static int put_filter_at(struct netlink *rt, uint32_t link, int program, uint32_t priority,
-                         uint16_t protocol) {
+static int set_tc_filter_at_priority(struct netlink *rt, uint32_t link, int program,
+                                     uint32_t priority, uint16_t protocol) {
     _Alignas(struct nlmsghdr) char buf[256];
     struct tcmsg *t;
     struct nlmsghdr *h = begin_tc_request(buf, RTM_NEWTFILTER, NLM_F_CREATE, link, &t);
@@ -89,16 +89,16 @@ static int put_filter_at(struct netlink *rt, uint32_t link, int program, uint32_
 }
 
 /* Up to release 0.3 the filter matched only IPv4. Its protocol cannot be changed, so a second one gets the rest. */
-static int put_filter(struct netlink *rt, uint32_t link, int program) {
+static int attach_as_tc_filter(struct netlink *rt, uint32_t link, int program) {
     int r = add_clsact(rt, link);
     if (r < 0) return r;
-    r = put_filter_at(rt, link, program, PRIORITY, ETH_P_ALL);
+    r = set_tc_filter_at_priority(rt, link, program, PRIORITY, ETH_P_ALL);
     if (r != -EINVAL) return r;
-    r = put_filter_at(rt, link, program, PRIORITY, ETH_P_IP);
-    return r < 0 ? r : put_filter_at(rt, link, program, PRIORITY + 1, ETH_P_ALL);
+    r = set_tc_filter_at_priority(rt, link, program, PRIORITY, ETH_P_IP);
+    return r < 0 ? r : set_tc_filter_at_priority(rt, link, program, PRIORITY + 1, ETH_P_ALL);
 }
 
-uint32_t fastpath__parse_filter(const struct nlmsghdr *h) {
+uint32_t fastpath__parse_filter_program_id(const struct nlmsghdr *h) {
     const struct nlattr *a, *option;
     uint32_t id = 0;
     char name[16] = "";
@@ -116,12 +116,12 @@ uint32_t fastpath__parse_filter(const struct nlmsghdr *h) {
 }
 
 static int on_filter(const struct nlmsghdr *h, void *arg) {
-    uint32_t *ret = arg, id = fastpath__parse_filter(h);
+    uint32_t *ret = arg, id = fastpath__parse_filter_program_id(h);
     if (id) *ret = id;
     return 0;
 }
 
-static uint32_t find_filter(struct netlink *rt, uint32_t link) {
+static uint32_t find_tc_filter_program_id(struct netlink *rt, uint32_t link) {
     _Alignas(struct nlmsghdr) char buf[256];
     struct tcmsg *t;
     uint32_t id = 0;
@@ -130,17 +130,17 @@ static uint32_t find_filter(struct netlink *rt, uint32_t link) {
     return netlink_dump(rt, h, on_filter, &id) < 0 ? 0 : id;
 }
 
-/* --- either --- */
+/* --- tcx, with tc as the fallback --- */
 
 int fastpath__attach(struct netlink *rt, uint32_t link, int program) {
     uint32_t old;
-    int r = find_tcx(link, &old);
-    return r == -EINVAL ? put_filter(rt, link, program)
+    int r = find_tcx_program_id(link, &old);
+    return r == -EINVAL ? attach_as_tc_filter(rt, link, program)
            : r < 0      ? r
                         : attach_tcx(link, program, old);
 }
 
-uint32_t fastpath__attached(struct netlink *rt, uint32_t link) {
+uint32_t fastpath__attached_program_id(struct netlink *rt, uint32_t link) {
     uint32_t id;
-    return find_tcx(link, &id) < 0 ? find_filter(rt, link) : id;
+    return find_tcx_program_id(link, &id) < 0 ? find_tc_filter_program_id(rt, link) : id;
 }

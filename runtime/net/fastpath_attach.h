@@ -11,9 +11,9 @@
 /* Replaces any earlier Orlop program. */
 must_use int fastpath__attach(struct netlink *rt, uint32_t link, int program);
 /* Returns the ID of the attached Orlop program, or 0. */
-uint32_t fastpath__attached(struct netlink *rt, uint32_t link);
+uint32_t fastpath__attached_program_id(struct netlink *rt, uint32_t link);
 
 /* One message: arbitrary input is safe (fuzzed). 0: it is of no program of ours. */
-uint32_t fastpath__parse_filter(const struct nlmsghdr *h);
+uint32_t fastpath__parse_filter_program_id(const struct nlmsghdr *h);
 
 #endif

@@ -22,21 +22,21 @@ enum {
     SILENT = 5 * 24 * 3600, /* as conntrack */
 };
 
-static int state_of(uint32_t bits) {
+static int tcp_state_from_flags(uint32_t bits) {
     bool asker = bits & FASTPATH_ASKER_FINISHED, answerer = bits & FASTPATH_ANSWERER_FINISHED;
     if (asker && answerer) return TCP_CONNTRACK_TIME_WAIT;
     if (asker || answerer) return TCP_CONNTRACK_FIN_WAIT;
     return bits & FASTPATH_ANSWERED ? TCP_CONNTRACK_ESTABLISHED : TCP_CONNTRACK_SYN_SENT;
 }
 
-static struct conntrack_entry entry_of(const struct fastpath_tuple *t,
-                                       const struct fastpath_flow *f) {
+static struct conntrack_entry flow_to_conntrack_entry(const struct fastpath_tuple *t,
+                                                      const struct fastpath_flow *f) {
     return (struct conntrack_entry){.source = ntohl(t->source),
                                     .destination = ntohl(t->destination),
                                     .reply_source = ntohl(f->to.destination),
                                     .port = ntohs(t->destination_port),
                                     .protocol = IPPROTO_TCP,
-                                    .tcp_state = state_of(f->bits),
+                                    .tcp_state = tcp_state_from_flags(f->bits),
                                     .asker_finished = f->bits & FASTPATH_ASKER_FIRST};
 }
 
@@ -84,11 +84,11 @@ static bool matches_predicate(const void *arg, const struct fastpath_tuple *t,
                               const struct fastpath_flow *f) {
     const struct question *q = arg;
     if (!(f->bits & FASTPATH_ASKER)) return false;
-    struct conntrack_entry e = entry_of(t, f);
+    struct conntrack_entry e = flow_to_conntrack_entry(t, f);
     return q->over(q->arg, &e);
 }
 
-int fastpath_forget(struct fastpath *f, conntrack_wrong_cb over, const void *arg) {
+int fastpath_delete_matching_flows(struct fastpath *f, conntrack_wrong_cb over, const void *arg) {
     return delete_matching(f, matches_predicate, &(struct question){over, arg});
 }
 
@@ -96,7 +96,7 @@ int fastpath_forget(struct fastpath *f, conntrack_wrong_cb over, const void *arg
 
 static uint32_t timeout_ticks(uint32_t bits) {
     if (!(bits & FASTPATH_ASKER)) return SILENT;
-    switch (state_of(bits)) {
+    switch (tcp_state_from_flags(bits)) {
     case TCP_CONNTRACK_TIME_WAIT:
         return FINISHED;
     case TCP_CONNTRACK_SYN_SENT:
@@ -115,17 +115,17 @@ static bool is_expired(const void *arg, const struct fastpath_tuple *t,
     return (int32_t) (*now - f->seen) > (int32_t) timeout_ticks(f->bits);
 }
 
-int64_t fastpath_due(const struct fastpath *f) {
+int64_t fastpath_next_sweep_ms(const struct fastpath *f) {
     return f->open ? f->sweep_mono_ms : -1;
 }
 
-uint32_t fastpath_tick(void) {
+uint32_t fastpath_current_tick(void) {
     struct timespec t;
     clock_gettime(CLOCK_MONOTONIC_COARSE, &t);
     return FASTPATH_TICKS((uint64_t) t.tv_sec * 1000000000 + (uint64_t) t.tv_nsec);
 }
 
-void fastpath_sweep(struct fastpath *f, uint32_t tick) {
+void fastpath_delete_expired_flows(struct fastpath *f, uint32_t tick) {
     (void) delete_matching(f, is_expired, &tick);
     f->sweep_mono_ms = clock_mono_ms() + SWEEP_MS;
 }

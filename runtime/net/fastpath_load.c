@@ -30,7 +30,7 @@ __asm__(".pushsection .rodata\n"
 
 /* The descriptors that outlive the bpf_object: the program, then the maps in the order of
  * map_names. */
-static void list_fds(struct fastpath *f, int *ret[static FDS]) {
+static void collect_fd_pointers(struct fastpath *f, int *ret[static FDS]) {
     int *const fds[FDS] = {&f->program, &f->flows,    &f->networks, &f->vips,     &f->slots,
                            &f->links,   &f->machines, &f->settings, &f->prefixes, &f->statics};
     memcpy(ret, fds, sizeof fds);
@@ -40,13 +40,13 @@ static const char *const map_names[FDS] = {[1] = FLOWS, "networks", "vips",     
 
 void fastpath_close(struct fastpath *f) {
     int *fds[FDS];
-    fastpath__join(f);
-    list_fds(f, fds);
+    fastpath__join_scan_thread(f);
+    collect_fd_pointers(f, fds);
     for (size_t i = 0; f->open && i < FDS; i++) fd_close(fds[i]);
     f->open = f->told = false;
 }
 
-int fastpath__table(uint32_t program) {
+int fastpath__open_flow_map(uint32_t program) {
     uint32_t maps[MAPS_MAX] = {0}, size = sizeof(struct bpf_prog_info);
     struct bpf_prog_info info = {.nr_map_ids = MAPS_MAX, .map_ids = (uintptr_t) maps};
     auto_fd int fd = bpf_prog_get_fd_by_id(program);
@@ -72,7 +72,7 @@ static int discard_libbpf_log(enum libbpf_print_level level, const char *format,
 
 static int dup_descriptors(struct fastpath *f, const struct bpf_object *object, int program) {
     int *fds[FDS], r = 0;
-    list_fds(f, fds);
+    collect_fd_pointers(f, fds);
     f->open = true;
     for (size_t i = 0; i < FDS; i++) {
         int fd = i ? bpf_object__find_map_fd_by_name(object, map_names[i]) : program;

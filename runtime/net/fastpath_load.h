@@ -6,11 +6,11 @@
 #include "fastpath.h"
 
 /* The table of connections that PROGRAM, which an earlier agent loaded, works with; -1 = none. */
-must_use int fastpath__table(uint32_t program);
+must_use int fastpath__open_flow_map(uint32_t program);
 /* Loads the program, reusing the flow TABLE unless it is -1. */
 must_use int fastpath__load(struct fastpath *f, int table);
 
-void fastpath__join(
+void fastpath__join_scan_thread(
     struct fastpath *f); /* waits for the scan thread; call before closing the maps */
 
 #endif

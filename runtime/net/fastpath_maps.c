@@ -9,7 +9,7 @@
 
 /* --- networks --- */
 
-static void put_network(struct fastpath *f, const struct net__network *n, bool present) {
+static void set_or_delete_network(struct fastpath *f, const struct net__network *n, bool present) {
     struct fastpath_subnet key = {n->prefix_len, htonl(n->subnet)};
     if (present && !n->isolated) /* only nftables enforces the isolation */
         (void) bpf_map_update_elem(f->networks, &key, &n->id, BPF_ANY);
@@ -25,26 +25,28 @@ static bool has_network(const struct net__state *s, const struct net__network *n
 static void sync_networks(struct fastpath *f, const struct net__state *old,
                           const struct net__state *want) {
     for (size_t i = 0; i < old->n_networks; i++)
-        if (!has_network(want, &old->networks[i])) put_network(f, &old->networks[i], false);
+        if (!has_network(want, &old->networks[i]))
+            set_or_delete_network(f, &old->networks[i], false);
     for (size_t i = 0; i < want->n_networks; i++)
         if (!want->networks[i].refused && !has_network(old, &want->networks[i]))
-            put_network(f, &want->networks[i], true);
+            set_or_delete_network(f, &want->networks[i], true);
 }
 
 /* --- IPv6 --- */
 
 /* True if the IPv4 address and its automatic IPv6 address do not belong to the same task. */
-static bool is_exception(const struct ipv6_map *m, uint32_t ipv4) {
+static bool has_non_automatic_ipv6(const struct ipv6_map *m, uint32_t ipv4) {
     const struct ipv6_map_network *n = ipv6_map_network(m, ipv4);
     struct cidr actual;
     if (!n || !ipv6_map_to_ipv6(m, ipv4, &actual)) return false;
-    const struct cidr automatic = ipv6_automatic(&n->v6, ipv4);
+    const struct cidr automatic = ipv6_derive_from_ipv4(&n->v6, ipv4);
     return cidr_compare(&actual, &automatic) != 0 || ipv6_map_to_ipv4(m, &automatic) != ipv4;
 }
 
-static void update_exception(struct fastpath *f, const struct ipv6_map *want, uint32_t ipv4) {
+static void update_static_ipv6_entry(struct fastpath *f, const struct ipv6_map *want,
+                                     uint32_t ipv4) {
     __be32 key = htonl(ipv4);
-    if (is_exception(want, ipv4))
+    if (has_non_automatic_ipv6(want, ipv4))
         (void) bpf_map_update_elem(f->statics, &key, &key, BPF_ANY);
     else
         (void) bpf_map_delete_elem(f->statics, &key);
@@ -68,19 +70,19 @@ static void update_prefixes(struct fastpath *f, const struct ipv6_map *want,
 static void update_ipv6(struct fastpath *f, const struct ipv6_map *keys,
                         const struct ipv6_map *want) {
     for (size_t i = 0; keys && i < keys->n_statics; i++) {
-        update_exception(f, want, keys->statics[i].ipv4);
-        update_exception(f, want, ipv6_low_bits(&keys->statics[i].address));
+        update_static_ipv6_entry(f, want, keys->statics[i].ipv4);
+        update_static_ipv6_entry(f, want, ipv6_low_bits(&keys->statics[i].address));
     }
     for (size_t i = 0; keys && i < keys->n_networks; i++) {
-        update_exception(f, want, ipv6_low_bits(&keys->networks[i].v6.gateway));
+        update_static_ipv6_entry(f, want, ipv6_low_bits(&keys->networks[i].v6.gateway));
         update_prefixes(f, want, &keys->networks[i]);
     }
 }
 
-/* --- machines --- */
+/* --- peer nodes --- */
 
 /* Whether the BPF program encapsulates frames for P itself: only for unencrypted IPv4. */
-static bool is_plain(const struct net__peer *p) {
+static bool is_unencrypted_ipv4_peer(const struct net__peer *p) {
     return !net__is_encrypted(p) && !host_is_v6(&p->address);
 }
 
@@ -89,10 +91,10 @@ static int by_number(const void *a, const void *b) {
     return (x->number > y->number) - (x->number < y->number);
 }
 
-static bool has_plain(const struct net__state *s, const struct net__peer *p) {
+static bool has_unencrypted_ipv4_peer(const struct net__state *s, const struct net__peer *p) {
     const struct net__peer *found =
         s->n_peers ? bsearch(p, s->peers, s->n_peers, sizeof *p, by_number) : NULL;
-    return found && found->hop == p->hop && is_plain(found);
+    return found && found->hop == p->hop && is_unencrypted_ipv4_peer(found);
 }
 
 static void sync_peers(struct fastpath *f, const struct net__state *old,
@@ -101,12 +103,14 @@ static void sync_peers(struct fastpath *f, const struct net__state *old,
     bool moved = memcmp(&old->own, &want->own, sizeof old->own) != 0;
     for (size_t i = 0; i < old->n_peers; i++) {
         __be32 hop = htonl(old->peers[i].hop);
-        if (is_plain(&old->peers[i]) && (moved || !has_plain(want, &old->peers[i])))
+        if (is_unencrypted_ipv4_peer(&old->peers[i]) &&
+            (moved || !has_unencrypted_ipv4_peer(want, &old->peers[i])))
             (void) bpf_map_delete_elem(f->machines, &hop);
     }
     for (size_t i = 0; i < want->n_peers; i++) {
         __be32 hop = htonl(want->peers[i].hop);
-        if (is_plain(&want->peers[i]) && (moved || !has_plain(old, &want->peers[i])))
+        if (is_unencrypted_ipv4_peer(&want->peers[i]) &&
+            (moved || !has_unencrypted_ipv4_peer(old, &want->peers[i])))
             (void) bpf_map_update_elem(f->machines, &hop, &own, BPF_ANY);
     }
 }
@@ -118,15 +122,15 @@ static bool is_ipv4_vip(const struct net__forward *v) {
     return v->key.kind == NET__VIP && !v->key.address6.v6;
 }
 
-static uint32_t live(const struct net__forward *v) {
+static uint32_t live_backend_count(const struct net__forward *v) {
     return v ? v->n_live : 0;
 }
 
 /* The two maps are not updated atomically. A packet that misses in either one goes through
  * nftables, as does a VIP that does not fit. */
-static void put_vip(struct fastpath *f, uint32_t address, const struct net__forward *old,
-                    const struct net__forward *new) {
-    uint32_t had = live(old), n = live(new);
+static void update_vip_backends(struct fastpath *f, uint32_t address,
+                                const struct net__forward *old, const struct net__forward *new) {
+    uint32_t had = live_backend_count(old), n = live_backend_count(new);
     __be32 vip = htonl(address);
     int r = 0;
     if (n < had || n == 0) (void) bpf_map_delete_elem(f->vips, &vip);
@@ -141,28 +145,28 @@ static void put_vip(struct fastpath *f, uint32_t address, const struct net__forw
         (void) bpf_map_delete_elem(f->slots, &(struct fastpath_slot){vip, i});
 }
 
-void fastpath_services(struct fastpath *f, const struct net__state *old,
-                       const struct net__state *want) {
+void fastpath_sync_vip_maps(struct fastpath *f, const struct net__state *old,
+                            const struct net__state *want) {
     if (!f->told) return;
     for (size_t i = 0; i < old->n_forwards; i++) {
         const struct net__forward *was = &old->forwards[i];
         if (is_ipv4_vip(was) && !net__state_find(want, &was->key))
-            put_vip(f, was->key.address, was, NULL);
+            update_vip_backends(f, was->key.address, was, NULL);
     }
     for (size_t i = 0; i < want->n_forwards; i++) {
         const struct net__forward *is = &want->forwards[i], *was = net__state_find(old, &is->key);
         if (!is_ipv4_vip(is)) continue;
-        if (live(was) != is->n_live ||
+        if (live_backend_count(was) != is->n_live ||
             (is->n_live && memcmp(was->slots, is->slots, is->n_live * sizeof *is->slots) != 0))
-            put_vip(f, is->key.address, was, is);
+            update_vip_backends(f, is->key.address, was, is);
     }
 }
 
-void fastpath__sync(struct fastpath *f, const struct net__state *old,
-                    const struct net__state *want) {
+void fastpath__sync_maps(struct fastpath *f, const struct net__state *old,
+                         const struct net__state *want) {
     update_ipv6(f, old->ipv6, want->ipv6);
     update_ipv6(f, want->ipv6, want->ipv6);
-    fastpath_services(f, old, want);
+    fastpath_sync_vip_maps(f, old, want);
     sync_networks(f, old, want);
     sync_peers(f, old, want);
 }

@@ -6,7 +6,7 @@
 #include "fastpath.h"
 
 /* Applies the difference. Entries that do not fit fall back to nftables. */
-void fastpath__sync(struct fastpath *f, const struct net__state *old,
-                    const struct net__state *want);
+void fastpath__sync_maps(struct fastpath *f, const struct net__state *old,
+                         const struct net__state *want);
 
 #endif

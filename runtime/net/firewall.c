@@ -35,7 +35,8 @@ static const struct {
     [NF_INET_LOCAL_OUT] = {{0, 1, 2}, {TO_US, FRAMES}},
 };
 
-void firewall__rule(struct firewall_chain *c, const void *rule, size_t size, uint64_t handle) {
+void firewall__record_scanned_rule(struct firewall_chain *c, const void *rule, size_t size,
+                                   uint64_t handle) {
     uint32_t place = c->n_rules++;
     c->ufw = c->ufw || memmem(rule, size, "ufw-", 4);
     for (uint32_t i = 0; i < RULES && c->n_ours < FIREWALL_OURS_MAX; i++) {
@@ -45,7 +46,7 @@ void firewall__rule(struct firewall_chain *c, const void *rule, size_t size, uin
     }
 }
 
-static bool may_block(const struct firewall_chain *c) {
+static bool chain_may_drop_packets(const struct firewall_chain *c) {
     return c->drops || c->n_rules > c->n_ours;
 }
 
@@ -56,9 +57,9 @@ static bool has_wanted_rules(const struct firewall_chain *c, size_t n_wanted) {
     return true;
 }
 
-bool firewall_lets_through(const struct firewall_chain *c, enum firewall_mode wish) {
+bool firewall_allows_orlop_traffic(const struct firewall_chain *c, enum firewall_mode wish) {
     if (c->tool == FIREWALL_FIREWALLD) return c->n_ours > 0;
-    if (!may_block(c)) return true;
+    if (!chain_may_drop_packets(c)) return true;
     for (size_t i = 0, k; i < wanted_in[c->hook].n[wish]; i++) {
         for (k = 0; k < c->n_ours && c->ours[k].what != wanted_in[c->hook].rules[i]; k++) {
         }
@@ -72,7 +73,7 @@ static const char *family_name(const struct firewall_chain *c) {
 }
 
 /* Deletes by handle, since handles are never reused. */
-static void plan_nft(const struct firewall_chain *c, size_t n_wanted, struct buf *out) {
+static void write_nft_commands(const struct firewall_chain *c, size_t n_wanted, struct buf *out) {
     const char *family = family_name(c);
     for (size_t i = 0; i < c->n_ours; i++)
         buf_printf(out, "delete rule %s %s %s handle %llu\n", family, c->table, c->name,
@@ -85,7 +86,8 @@ static void plan_nft(const struct firewall_chain *c, size_t n_wanted, struct buf
 }
 
 /* Deletes by specification, since rule numbers may have shifted by then. */
-static void plan_iptables(const struct firewall_chain *c, size_t n_wanted, struct buf *out) {
+static void write_iptables_commands(const struct firewall_chain *c, size_t n_wanted,
+                                    struct buf *out) {
     static const char rule[] = "%s %s %s -m comment --comment %s -j ACCEPT\n";
     buf_printf(out, "*%s\n", c->table);
     for (size_t i = 0; i < c->n_ours; i++) {
@@ -99,7 +101,7 @@ static void plan_iptables(const struct firewall_chain *c, size_t n_wanted, struc
     buf_puts(out, "COMMIT\n");
 }
 
-bool firewall_stops_frames(const struct firewall *f) {
+bool firewall_blocks_overlay_port(const struct firewall *f) {
     bool open = false, firewalld = false;
     for (size_t i = 0; i < f->n_open; i++) open = open || f->open[i] == DEFAULT_OVERLAY_PORT;
     for (size_t i = 0; i < f->n; i++)
@@ -107,18 +109,19 @@ bool firewall_stops_frames(const struct firewall *f) {
     return firewalld && !open;
 }
 
-void firewall_plan(const struct firewall_chain *c, enum firewall_mode wish, struct buf *out) {
+void firewall_write_update_commands(const struct firewall_chain *c, enum firewall_mode wish,
+                                    struct buf *out) {
     bool wanted = wish != FIREWALL_NOTHING;
-    size_t n = may_block(c) ? wanted_in[c->hook].n[wish] : 0;
+    size_t n = chain_may_drop_packets(c) ? wanted_in[c->hook].n[wish] : 0;
     if (c->tool == FIREWALL_FIREWALLD) {
         if (wanted != (c->n_ours > 0))
             buf_puts(out, wanted ? "--add-interface" : "--remove-interface");
     } else if (has_wanted_rules(c, n)) {
         return;
     } else if (c->tool == FIREWALL_NFT) {
-        plan_nft(c, n, out);
+        write_nft_commands(c, n, out);
     } else {
-        plan_iptables(c, n, out);
+        write_iptables_commands(c, n, out);
     }
 }
 

@@ -2,7 +2,7 @@
 /* Allows Orlop's traffic through other firewalls (Docker, ufw, firewalld), whose chains run even after an `accept`
  * in Orlop's tables.
  * firewall_scan() reads up to FIREWALL_CHAINS_MAX forward, input and output chains, on the event loop. The pure
- * firewall_plan() emits commands for the owner's own tool, since rules from another tool would break it. Orlop's
+ * firewall_write_update_commands() emits commands for the owner's own tool, since rules from another tool would break it. Orlop's
  * tables still filter this traffic. agent/network/firewall.h runs the commands. */
 #ifndef ORLOP_NET_FIREWALL_H
 #define ORLOP_NET_FIREWALL_H
@@ -68,22 +68,24 @@ struct firewall_closer {
 must_use int firewall_scan(struct firewall *ret, struct err *err);
 
 /* Appends the commands for C->tool that correct C, if any. */
-void firewall_plan(const struct firewall_chain *c, enum firewall_mode wish, struct buf *out);
+void firewall_write_update_commands(const struct firewall_chain *c, enum firewall_mode wish,
+                                    struct buf *out);
 
 /* True if all of Orlop's rules are present, in any position. */
-bool firewall_lets_through(const struct firewall_chain *c, enum firewall_mode wish);
+bool firewall_allows_orlop_traffic(const struct firewall_chain *c, enum firewall_mode wish);
 /* True if the administrator must open the overlay port in firewalld. */
-bool firewall_stops_frames(const struct firewall *f);
+bool firewall_blocks_overlay_port(const struct firewall *f);
 
 /* Returns false if no firewall blocks incoming ports. */
 bool firewall_closer(const struct firewall *f, struct firewall_closer *ret);
 
 /* One message of nftables: arbitrary input is safe (fuzzed). */
-void firewall__chain_message(struct firewall *f, const struct nlmsghdr *h);
-void firewall__rule_message(struct firewall_chain *c, const struct nlmsghdr *h);
-void firewall__port_message(struct firewall *f, const struct nlmsghdr *h);
+void firewall__parse_chain(struct firewall *f, const struct nlmsghdr *h);
+void firewall__parse_rule(struct firewall_chain *c, const struct nlmsghdr *h);
+void firewall__parse_accepted_port(struct firewall *f, const struct nlmsghdr *h);
 /* A rule of C, the next one, is SIZE bytes of the kernel's: note whether it is ours. */
-void firewall__rule(struct firewall_chain *c, const void *rule, size_t size, uint64_t handle);
+void firewall__record_scanned_rule(struct firewall_chain *c, const void *rule, size_t size,
+                                   uint64_t handle);
 /* Add the chains of iptables-legacy. */
 must_use int firewall__scan_legacy(struct firewall *f, struct err *err);
 

@@ -38,7 +38,7 @@ static void add_legacy_chain(struct firewall *f, const struct ipt_getinfo *info,
     const struct ipt_entry *e;
     for (; at < end; at += e->next_offset) {
         e = (const void *) (entries + at);
-        firewall__rule(c, e, e->next_offset, 0);
+        firewall__record_scanned_rule(c, e, e->next_offset, 0);
     }
     e = (const void *) (entries + end);
     const struct xt_standard_target *t = (const void *) ((const char *) e + e->target_offset);

@@ -12,7 +12,7 @@
 #include "proto/base/str.h"
 
 enum {
-    /* Earlier chains set marks and the like. They are not used for filtering, and an accept rule
+    /* Chains with a lower priority set packet marks and the like. They are not used for filtering, and an accept rule
      * there would skip their work. */
     PRIORITY_MIN = -100,
     SCAN_TRIES = 8,
@@ -38,7 +38,7 @@ static void read_hook(const struct nlattr *nest, uint32_t *hook, int32_t *priori
     }
 }
 
-static enum firewall_tool tool_of(const struct firewall_chain *c) {
+static enum firewall_tool detect_managing_tool(const struct firewall_chain *c) {
     if (str_eq(c->table, "firewalld")) return FIREWALL_FIREWALLD;
     bool iptables =
         c->family != NFPROTO_INET && str_eq(c->table, "filter") &&
@@ -47,7 +47,7 @@ static enum firewall_tool tool_of(const struct firewall_chain *c) {
     return c->family == NFPROTO_IPV6 ? FIREWALL_IP6TABLES : FIREWALL_IPTABLES;
 }
 
-void firewall__chain_message(struct firewall *f, const struct nlmsghdr *h) {
+void firewall__parse_chain(struct firewall *f, const struct nlmsghdr *h) {
     if (mnl_nlmsg_get_payload_len(h) < sizeof(struct nfgenmsg) || f->n == FIREWALL_CHAINS_MAX)
         return;
     struct firewall_chain c = {
@@ -72,7 +72,7 @@ void firewall__chain_message(struct firewall *f, const struct nlmsghdr *h) {
     if (str_starts(c.table, "firewalld_")) return; /* exists only during a reload */
     c.hook = hook;
     c.drops = ntohl(policy) == NF_DROP;
-    c.tool = tool_of(&c);
+    c.tool = detect_managing_tool(&c);
     if (c.family != NFPROTO_INET && c.tool == FIREWALL_NFT && str_eq(c.table, "security")) return;
     /* One chain represents firewalld. */
     if (c.tool == FIREWALL_FIREWALLD && hook != NF_INET_FORWARD) return;
@@ -106,7 +106,7 @@ static void read_verdict(const struct nlattr *data, struct meaning *m) {
 }
 
 /* nft, and iptables since 1.8.8, match a port with a two-byte comparison. */
-static void read_comparison(const struct nlattr *data, struct meaning *m) {
+static void read_compared_port(const struct nlattr *data, struct meaning *m) {
     const struct nlattr *a, *b;
     netlink_nested(a, data) {
         if (mnl_attr_get_type(a) != NFTA_CMP_DATA) continue;
@@ -120,7 +120,7 @@ static void read_comparison(const struct nlattr *data, struct meaning *m) {
 }
 
 /* Reads an xtables extension: a match or a target. */
-static void read_extension(const struct nlattr *data, bool match, struct meaning *m) {
+static void read_xtables_extension(const struct nlattr *data, bool match, struct meaning *m) {
     const struct nlattr *a;
     char name[32] = "";
     uint16_t ports[4]; /* source range, destination range */
@@ -148,9 +148,9 @@ static void read_expression(const struct nlattr *expression, struct meaning *m) 
     if (str_eq(name, "reject")) m->refuses = true;
     if (!data) return;
     if (str_eq(name, "immediate")) read_verdict(data, m);
-    if (str_eq(name, "cmp")) read_comparison(data, m);
+    if (str_eq(name, "cmp")) read_compared_port(data, m);
     if (str_eq(name, "match") || str_eq(name, "target"))
-        read_extension(data, str_eq(name, "match"), m);
+        read_xtables_extension(data, str_eq(name, "match"), m);
 }
 
 static struct meaning read_rule(const struct nlmsghdr *h) {
@@ -163,14 +163,14 @@ static struct meaning read_rule(const struct nlmsghdr *h) {
     return m;
 }
 
-void firewall__port_message(struct firewall *f, const struct nlmsghdr *h) {
+void firewall__parse_accepted_port(struct firewall *f, const struct nlmsghdr *h) {
     if (mnl_nlmsg_get_payload_len(h) < sizeof(struct nfgenmsg)) return;
     struct meaning m = read_rule(h);
     if (m.accepts && m.port && f->n_open < FIREWALL_OPEN_MAX)
         f->open[f->n_open++] = (uint16_t) m.port;
 }
 
-void firewall__rule_message(struct firewall_chain *c, const struct nlmsghdr *h) {
+void firewall__parse_rule(struct firewall_chain *c, const struct nlmsghdr *h) {
     const struct nlattr *a;
     uint64_t handle = 0;
     if (mnl_nlmsg_get_payload_len(h) < sizeof(struct nfgenmsg)) return;
@@ -182,7 +182,7 @@ void firewall__rule_message(struct firewall_chain *c, const struct nlmsghdr *h) 
     if (c->tool != FIREWALL_FIREWALLD) {
         struct meaning m = read_rule(h);
         if (m.refuses && !m.asks) c->drops = true; /* unconditional, so it acts as the policy */
-        firewall__rule(c, h, h->nlmsg_len, handle);
+        firewall__record_scanned_rule(c, h, h->nlmsg_len, handle);
         return;
     }
     /* firewalld's rules for the interface "ol+" compare the first two bytes of the name. */
@@ -195,12 +195,12 @@ void firewall__rule_message(struct firewall_chain *c, const struct nlmsghdr *h) 
 }
 
 static int on_chain(const struct nlmsghdr *h, void *arg) {
-    firewall__chain_message(arg, h);
+    firewall__parse_chain(arg, h);
     return 0;
 }
 
 static int on_rule(const struct nlmsghdr *h, void *arg) {
-    firewall__rule_message(arg, h);
+    firewall__parse_rule(arg, h);
     return 0;
 }
 
@@ -214,9 +214,9 @@ static int list_chains(struct netlink *n, struct firewall *f) {
         on_chain, f);
 }
 
-static int on_port(const struct nlmsghdr *h, void *arg) {
+static int collect_accepted_port(const struct nlmsghdr *h, void *arg) {
     /* Skip Orlop's own rules. */
-    if (!memmem(h, h->nlmsg_len, "orlop:", 6)) firewall__port_message(arg, h);
+    if (!memmem(h, h->nlmsg_len, "orlop:", 6)) firewall__parse_accepted_port(arg, h);
     return 0;
 }
 
@@ -237,7 +237,7 @@ static int list_rules(struct netlink *n, struct firewall *f, struct firewall_cha
     bool firewalld = c->tool == FIREWALL_FIREWALLD;
     int r = dump_rules(n, c, firewalld, on_rule, c);
     if (r == 0 && (firewalld || (c->hook == NF_INET_LOCAL_IN && c->drops)))
-        r = dump_rules(n, c, true, on_port, f);
+        r = dump_rules(n, c, true, collect_accepted_port, f);
     return r;
 }
 

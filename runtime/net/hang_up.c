@@ -9,8 +9,8 @@
 
 #include "attach_netlink.h"
 
-static void add_tuple(struct attach_batch *b, const struct sockaddr_in *from,
-                      const struct sockaddr_in *to) {
+static void add_udp_conntrack_tuple(struct attach_batch *b, const struct sockaddr_in *from,
+                                    const struct sockaddr_in *to) {
     const uint8_t udp = IPPROTO_UDP;
     size_t tuple = attach_nest(b, CTA_TUPLE_ORIG), part = attach_nest(b, CTA_TUPLE_IP);
     attach_attr_u32(b, CTA_IP_V4_SRC, from->sin_addr.s_addr);
@@ -37,6 +37,6 @@ void hang_up(int *netlink, int fd) {
     attach_batch_init(&b);
     attach_batch_add(&b, "delete a conntrack entry",
                      NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_DELETE, 0, &head, sizeof head);
-    add_tuple(&b, &own, &peer);
-    (void) !attach_batch_run(&b, *netlink, NULL); /* there may be none */
+    add_udp_conntrack_tuple(&b, &own, &peer);
+    (void) !attach_batch_run(&b, *netlink, NULL); /* the entry may not exist */
 }

@@ -16,10 +16,10 @@
 bool ipv6_is_enabled(void);
 
 /* Sets CFG's `ipv6` and `no_ipv6_transit` from the previous agent's record. */
-void ipv6_forwarding_recall(struct net_config *cfg);
+void ipv6_forwarding_load_record(struct net_config *cfg);
 /* Updates and records them for VIEW (may be NULL). Returns 1 if they changed, so that the rules must be reloaded. */
-must_use int ipv6_forwarding_plan(struct net_config *cfg, const struct net_view *view,
-                                  struct err *err);
+must_use int ipv6_forwarding_record_owner(struct net_config *cfg, const struct net_view *view,
+                                          struct err *err);
 /* Call once the rules for CFG are loaded. */
 must_use int ipv6_forwarding_enable(const struct net_config *cfg, struct err *err);
 /* Call before the rules are removed. */

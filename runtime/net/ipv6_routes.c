@@ -41,8 +41,8 @@ static void put_next_hop(struct nlmsghdr *h, uint16_t type, uint32_t number) {
     mnl_attr_put(h, type, sizeof address, address);
 }
 
-int ipv6_next_hop(struct netlink *rt, bool add, uint32_t link, uint32_t number,
-                  const uint8_t mac[static 6]) {
+int ipv6_change_next_hop_neighbour(struct netlink *rt, bool add, uint32_t link, uint32_t number,
+                                   const uint8_t mac[static 6]) {
     _Alignas(struct nlmsghdr) char buf[256];
     struct ndmsg *nd;
     struct nlmsghdr *h = netlink_begin(buf, add ? RTM_NEWNEIGH : RTM_DELNEIGH,
@@ -134,7 +134,7 @@ static int list_routes(struct netlink *rt, netlink_each_cb each, void *arg) {
     return netlink_list_family(rt, AF_INET6, RTM_GETROUTE, sizeof(struct rtmsg), each, arg);
 }
 
-static int collect_ours(const struct nlmsghdr *h, void *arg) {
+static int collect_orlop_route(const struct nlmsghdr *h, void *arg) {
     struct routes *found = arg;
     struct route r;
     return parse_route(h, &r) && r.protocol == IPV6_ROUTE_PROTOCOL ? vec_push(found, r) : 0;
@@ -155,7 +155,7 @@ static int find_conflict(const struct nlmsghdr *h, void *arg) {
     return 0;
 }
 
-int ipv6_check_free(struct netlink *rt, const struct cidr *subnet, struct err *err) {
+int ipv6_check_subnet_unused(struct netlink *rt, const struct cidr *subnet, struct err *err) {
     struct conflict c = {.subnet = subnet};
     char ours[CIDR_TEXT_MAX], theirs[CIDR_TEXT_MAX];
     int r = list_routes(rt, find_conflict, &c);
@@ -189,7 +189,7 @@ static void plan_via_peer(struct plan *p, uint32_t table, const struct cidr *to,
                                  .to = *to});
 }
 
-static bool is_accepted(const struct net__state *s, const struct ipv6_map_network *dual) {
+static bool network_is_accepted(const struct net__state *s, const struct ipv6_map_network *dual) {
     const struct net__network *n = dual ? net__state_network(s, dual->id) : NULL;
     return n && !n->refused;
 }
@@ -201,20 +201,20 @@ static void plan_overlay(struct plan *p) {
     for (size_t i = 0; i < s->n_peers; i++)
         plan_via_peer(p, OVERLAY_TABLE + s->peers[i].number, &everything, s->peers[i].number);
     for (size_t i = 0; i < s->n_remotes; i++)
-        if (ipv6_map_block(s->ipv6, s->remotes[i].subnet, s->remotes[i].prefix_len, &to))
+        if (ipv6_map_subnet_to_ipv6(s->ipv6, s->remotes[i].subnet, s->remotes[i].prefix_len, &to))
             plan_via_peer(p, RT_TABLE_MAIN, &to, s->remotes[i].number);
     for (size_t i = 0; i < s->n_statics; i++)
-        if (is_accepted(s, ipv6_map_network(s->ipv6, s->statics[i].address)) &&
+        if (network_is_accepted(s, ipv6_map_network(s->ipv6, s->statics[i].address)) &&
             ipv6_map_to_ipv6(s->ipv6, s->statics[i].address, &to))
             plan_via_peer(p, RT_TABLE_MAIN, &to, s->statics[i].number);
 }
 
-static void plan_local(struct plan *p, uint32_t reinject) {
+static void plan_local_routes(struct plan *p, uint32_t reinject) {
     const struct ipv6_map *m = p->state->ipv6;
     struct route hop = {.table = RT_TABLE_MAIN, .link = reinject, .via = REINJECT_NUMBER};
     if (reinject && ipv6_parse(REINJECT_HOP6, &hop.to)) plan_route(p, hop);
     for (size_t i = 0; m && i < m->n_networks; i++)
-        if (is_accepted(p->state, &m->networks[i]))
+        if (network_is_accepted(p->state, &m->networks[i]))
             plan_route(p, (struct route){.table = RT_TABLE_MAIN, .to = m->networks[i].v6.subnet});
 }
 
@@ -223,7 +223,8 @@ static int compare_routes(const void *a, const void *b) {
 }
 
 /* Adds or deletes the routes of A that B lacks. One failure does not stop the others. */
-static int change_missing(struct netlink *rt, bool add, const struct routes *a, struct routes *b) {
+static int apply_route_difference(struct netlink *rt, bool add, const struct routes *a,
+                                  struct routes *b) {
     int first = 0;
     if (b->n) qsort(b->v, b->n, sizeof *b->v, compare_routes);
     for (size_t i = 0; i < a->n; i++) {
@@ -240,12 +241,13 @@ int ipv6_routes_ensure(struct netlink *rt, const struct net__state *want, uint32
         .state = want, .overlay = ifname_index(OVERLAY_DEVICE), .encrypted_mtu = encrypted_mtu};
     struct routes found = {0};
     uint32_t reinject = ifname_index(REINJECT_OUT);
-    plan_local(&p, reinject);
+    plan_local_routes(&p, reinject);
     if (p.overlay) plan_overlay(&p);
-    int r = p.error ? p.error : list_routes(rt, collect_ours, &found);
-    if (r == 0 && reinject) r = ipv6_next_hop(rt, true, reinject, REINJECT_NUMBER, reinject_in_mac);
-    if (r == 0) r = change_missing(rt, false, &found, &p.routes);
-    if (r == 0) r = change_missing(rt, true, &p.routes, &found);
+    int r = p.error ? p.error : list_routes(rt, collect_orlop_route, &found);
+    if (r == 0 && reinject)
+        r = ipv6_change_next_hop_neighbour(rt, true, reinject, REINJECT_NUMBER, reinject_in_mac);
+    if (r == 0) r = apply_route_difference(rt, false, &found, &p.routes);
+    if (r == 0) r = apply_route_difference(rt, true, &p.routes, &found);
     mem_free(found.v);
     mem_free(p.routes.v);
     return r < 0 ? err_set(err, r, "cannot update the IPv6 routes") : 0;

@@ -18,11 +18,12 @@ must_use int ipv6_routes_ensure(struct netlink *rt, const struct net__state *wan
 must_use int ipv6_add_address(struct netlink *rt, uint32_t link, const struct cidr *address);
 must_use int ipv6_add_task_route(struct netlink *rt, uint32_t link, const struct cidr *address);
 /* Adds or deletes the next hop for node NUMBER. */
-must_use int ipv6_next_hop(struct netlink *rt, bool add, uint32_t link, uint32_t number,
-                           const uint8_t mac[static 6]);
+must_use int ipv6_change_next_hop_neighbour(struct netlink *rt, bool add, uint32_t link,
+                                            uint32_t number, const uint8_t mac[static 6]);
 
 /* Returns -EADDRINUSE if the host has an address or route inside SUBNET. A wider route is no conflict: a subnet is often
  * a part of the host's own /64. */
-must_use int ipv6_check_free(struct netlink *rt, const struct cidr *subnet, struct err *err);
+must_use int ipv6_check_subnet_unused(struct netlink *rt, const struct cidr *subnet,
+                                      struct err *err);
 
 #endif

@@ -42,7 +42,7 @@ static void *removal_thread(void *arg) {
     return NULL;
 }
 
-/* Signals are for other threads. */
+/* The new thread blocks all signals. */
 static int start_thread(struct removal *r) {
     pthread_t thread;
     sigset_t all, before;
@@ -87,7 +87,7 @@ int link_remove(uint32_t index) {
 }
 
 /* The kernel holds the RTNL lock until the link is unregistered, so a second request waits just that long. */
-int link_remove_fully(uint32_t index) {
+int link_remove_and_await_cleanup(uint32_t index) {
     struct netlink rt = {0};
     int r = netlink_open(&rt, NETLINK_ROUTE, NULL);
     if (r == 0) r = link_remove(index);

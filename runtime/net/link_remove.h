@@ -13,6 +13,6 @@ must_use int link_delete(struct netlink *rt, uint32_t index);
 /* Returns once the link and its IP routes are gone. Its addresses follow shortly. */
 must_use int link_remove(uint32_t index);
 /* Like link_remove, but also waits for its addresses and /sys entries, and those of a veth's peer. */
-must_use int link_remove_fully(uint32_t index);
+must_use int link_remove_and_await_cleanup(uint32_t index);
 
 #endif

@@ -12,7 +12,7 @@
 
 #include "proto/base/fd.h"
 
-/* What listens on ::ffff:127.0.0.1 is on IPv4's loopback. */
+/* An IPv4-mapped address such as ::ffff:127.0.0.1 counts as loopback too. */
 static bool is_loopback(uint8_t family, const __be32 *address) {
     struct in6_addr v6;
     memcpy(&v6, address, sizeof v6);
@@ -45,7 +45,7 @@ static int on_socket(const struct nlmsghdr *h, void *arg) {
     return r;
 }
 
-static int dump(struct netlink *n, uint8_t family, struct walk *w) {
+static int dump_listening_sockets(struct netlink *n, uint8_t family, struct walk *w) {
     _Alignas(struct nlmsghdr) char buf[256];
     struct inet_diag_req_v2 *want;
     struct nlmsghdr *request = netlink_begin(buf, SOCK_DIAG_BY_FAMILY, 0, sizeof *want, &want);
@@ -57,7 +57,7 @@ static int dump(struct netlink *n, uint8_t family, struct walk *w) {
 }
 
 /* A socket belongs to the namespace in which it was made. */
-static int open_in(int netns, struct netlink *ret, struct err *err) {
+static int open_sock_diag_in_netns(int netns, struct netlink *ret, struct err *err) {
     auto_fd int own = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
     if (own < 0) return err_set(err, -errno, "cannot open the network namespace of this thread");
     if (setns(netns, CLONE_NEWNET) < 0)
@@ -70,10 +70,10 @@ static int open_in(int netns, struct netlink *ret, struct err *err) {
 int listeners_list(int netns, listeners_each_cb each, void *arg, struct err *err) {
     struct walk w = {each, arg};
     struct netlink n;
-    int r = open_in(netns, &n, err);
+    int r = open_sock_diag_in_netns(netns, &n, err);
     if (r < 0) return r;
-    r = dump(&n, AF_INET, &w);
-    if (r == 0) r = dump(&n, AF_INET6, &w);
+    r = dump_listening_sockets(&n, AF_INET, &w);
+    if (r == 0) r = dump_listening_sockets(&n, AF_INET6, &w);
     netlink_close(&n);
     return r < 0 ? err_set(err, r, "cannot ask for listening sockets") : 0;
 }

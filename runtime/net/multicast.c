@@ -36,7 +36,7 @@ static int compare_numbers(const void *a, const void *b) {
     return (*x > *y) - (*x < *y);
 }
 
-static bool has_number(const uint32_t *sorted, size_t n, uint32_t number) {
+static bool sorted_array_contains(const uint32_t *sorted, size_t n, uint32_t number) {
     return n && bsearch(&number, sorted, n, sizeof number, compare_numbers);
 }
 
@@ -46,19 +46,20 @@ static int compare_members(const void *a, const void *b) {
     return order ? order : compare_numbers(&x->address, &y->address);
 }
 
-static uint32_t slot_in(const struct multicast_members *all, const struct multicast_member *m) {
+static uint32_t find_member_slot(const struct multicast_members *all,
+                                 const struct multicast_member *m) {
     const struct multicast_member *found =
         all->n ? bsearch(m, all->v, all->n, sizeof *m, compare_members) : NULL;
     return found ? found->slot : NO_SLOT;
 }
 
-/* V has the N members of one network. Those that the kernel knows keep their slots. */
+/* V has the N members of one network. Members that are already in nftables keep their slots. */
 static void assign_slots(struct multicast_member *v, size_t n,
                          const struct multicast_members *loaded) {
     bool used[NO_SLOT + 1] = {0};
     uint32_t next = 0;
     for (size_t i = 0; i < n; i++) {
-        v[i].slot = slot_in(loaded, &v[i]);
+        v[i].slot = find_member_slot(loaded, &v[i]);
         used[v[i].slot] = true;
     }
     for (size_t i = 0; i < n; i++) {
@@ -69,10 +70,10 @@ static void assign_slots(struct multicast_member *v, size_t n,
 
 static int add_members(struct multicast *m, const struct net_local *local, size_t n_local) {
     struct multicast_members *w = &m->wanted;
-    /* So that writing the commands cannot fail. */
+    /* Reserve memory now, so that multicast_write_pending() cannot fail. */
     if (vec_reserve(w, n_local) < 0 || vec_reserve(&m->loaded, w->n + n_local) < 0) return -ENOMEM;
     for (size_t i = 0; i < n_local; i++)
-        if (has_number(m->networks, m->n_networks, local[i].network))
+        if (sorted_array_contains(m->networks, m->n_networks, local[i].network))
             w->v[w->n++] = (struct multicast_member){local[i].network, local[i].address, NO_SLOT};
     if (w->n) qsort(w->v, w->n, sizeof *w->v, compare_members);
     size_t unique = 0; /* a task and its replacement can have the same static address */
@@ -106,7 +107,7 @@ int multicast_change(struct multicast *m, const struct net_change *change) {
     qsort(changed, change->n_addresses, sizeof *changed, compare_numbers);
     size_t kept = 0;
     for (size_t i = 0; i < m->wanted.n; i++)
-        if (!has_number(changed, change->n_addresses, m->wanted.v[i].address))
+        if (!sorted_array_contains(changed, change->n_addresses, m->wanted.v[i].address))
             m->wanted.v[kept++] = m->wanted.v[i];
     m->wanted.n = kept;
     return add_members(m, change->local, change->n_local);
@@ -115,13 +116,14 @@ int multicast_change(struct multicast *m, const struct net_change *change) {
 enum set { SENDERS, MEMBERS };
 
 /* Adds or deletes, with one command, the members of A that B lacks. */
-static void write_missing(struct buf *out, enum set set, bool add,
-                          const struct multicast_members *a, const struct multicast_members *b) {
+static void write_member_difference(struct buf *out, enum set set, bool add,
+                                    const struct multicast_members *a,
+                                    const struct multicast_members *b) {
     char ip[STR_IPV4_MAX];
     size_t written = 0;
     for (size_t i = 0; i < a->n; i++) {
         const struct multicast_member *x = &a->v[i];
-        if (x->slot == NO_SLOT || slot_in(b, x) == x->slot) continue;
+        if (x->slot == NO_SLOT || find_member_slot(b, x) == x->slot) continue;
         if (written++)
             buf_puts(out, ", ");
         else
@@ -144,8 +146,8 @@ void multicast_write_pending(struct multicast *m, struct buf *out) {
                    " copy meta mark set 0x%x dup to meta iifgroup . meta mark map @members\n",
                    MARK + m->n_rules);
     for (enum set set = SENDERS; set <= MEMBERS; set++) {
-        write_missing(out, set, false, &m->loaded, &m->wanted);
-        write_missing(out, set, true, &m->wanted, &m->loaded);
+        write_member_difference(out, set, false, &m->loaded, &m->wanted);
+        write_member_difference(out, set, true, &m->wanted, &m->loaded);
     }
     if (m->wanted.n) memcpy(m->loaded.v, m->wanted.v, m->wanted.n * sizeof *m->wanted.v);
     m->loaded.n = m->wanted.n;

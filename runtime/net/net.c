@@ -116,7 +116,8 @@ size_t net_over_quota(struct net *n, uint32_t ret[static NET_CROWDED_MAX]) {
 static int take_hold(struct net *n, struct err *err) {
     static const struct net_own alone;
     buf_reset(&n->text);
-    net__rules_hold(&n->text, &n->cfg, net_link_exists(OVERLAY_DEVICE) ? NULL : &alone);
+    net__rules_write_fallback_table(&n->text, &n->cfg,
+                                    net_link_exists(OVERLAY_DEVICE) ? NULL : &alone);
     struct err said = {0};
     int r = commit(n, NFT_REPLACE, &said);
     /* The orlop-nft of an agent that was just killed may still be exiting. */
@@ -137,7 +138,7 @@ static int take_hold(struct net *n, struct err *err) {
 }
 
 int net_public_key(struct net *n, uint8_t ret[static NET_KEY_BYTES], struct err *err) {
-    int r = wireguard_need_key(&n->wireguard, &n->devices.rt, err);
+    int r = wireguard_ensure_key_pair(&n->wireguard, &n->devices.rt, err);
     if (r < 0) return r;
     memcpy(ret, n->wireguard.public_key, NET_KEY_BYTES);
     if (!n->cfg.wireguard) n->new_key = true;
@@ -180,7 +181,7 @@ int net_open(const struct net_config *cfg, struct net **ret, struct err *err) {
     if (cfg->wireguard) n->key_path = mem_strdup(cfg->wireguard);
     n->cfg.record = n->record;
     n->cfg.ipv6_record = n->ipv6_record = cfg->ipv6_record ? mem_strdup(cfg->ipv6_record) : NULL;
-    ipv6_forwarding_recall(&n->cfg);
+    ipv6_forwarding_load_record(&n->cfg);
     n->cfg.wireguard = NULL; /* until there is a key */
     if (!n->loaded || (cfg->record && !n->record) || (cfg->ipv6_record && !n->ipv6_record) ||
         (cfg->wireguard && !n->key_path))
@@ -229,7 +230,7 @@ void net_free(struct net *n) {
 static int load_admit(struct net *n, struct err *err) {
     struct err cause = {0};
     buf_reset(&n->text);
-    net__rules_admit(&n->text, false);
+    net__rules_write_reinject_table(&n->text, false);
     multicast_write_all(&n->multicast, &n->text);
     int r = commit(n, NFT_REPLACE, &cause);
     if (r < 0 && r != -EIO) return err_say(err, r, "%s", cause.text);
@@ -244,7 +245,7 @@ static int load_admit(struct net *n, struct err *err) {
 static int load_admit6(struct net *n, struct err *err) {
     struct err cause = {0};
     buf_reset(&n->text);
-    net__rules_admit(&n->text, true);
+    net__rules_write_reinject_table(&n->text, true);
     int r = commit(n, NFT_REPLACE, &cause);
     if (r < 0 && r != -EIO) return err_say(err, r, "%s", cause.text);
     if (r < 0)
@@ -256,7 +257,7 @@ static int load_admit6(struct net *n, struct err *err) {
 static int replace_tables(struct net *n, struct net__state *s, struct err *err) {
     buf_reset(&n->text);
     net__rules_whole(&n->text, &n->cfg, s);
-    net__rules_encryption(&n->text, NULL, s);
+    net__rules_update_no_cleartext(&n->text, NULL, s);
     egress_filter_write_all(&n->egress, &n->text);
     return commit(n, NFT_REPLACE, err);
 }
@@ -283,7 +284,7 @@ static int load_whole(struct net *n, struct net__state *s, struct err *err) {
     net__state_trimmed(s, INT64_MAX);
     n->whole = false;
     static const struct net__state nothing;
-    ct_flush_unserved(&n->conntrack, &nothing, s);
+    ct_flush_udp_without_dnat(&n->conntrack, &nothing, s);
     return 0;
 }
 
@@ -293,13 +294,13 @@ static int load(struct net *n, struct net__state *wanted, struct err *err) {
         return load_whole(n, wanted, err);
     buf_reset(&n->text);
     net__rules_delta(&n->text, n->loaded, wanted);
-    net__rules_encryption(&n->text, n->loaded, wanted);
+    net__rules_update_no_cleartext(&n->text, n->loaded, wanted);
     if (!n->not_admitted) multicast_write_pending(&n->multicast, &n->text);
     egress_filter_write_pending(&n->egress, &n->text);
     struct err said = {0};
     int r = commit(n, NFT_UPDATE, &said);
     if (r == 0) {
-        ct_flush_unserved(&n->conntrack, n->loaded, wanted);
+        ct_flush_udp_without_dnat(&n->conntrack, n->loaded, wanted);
         return 0;
     }
     /* Somebody changed the tables and we have not heard of it yet, or a bug of ours: say which. */
@@ -332,7 +333,7 @@ static bool same_networks(const struct net__state *a, const struct net__state *b
 }
 
 static int plan_ipv6(struct net *n, const struct net_view *view, struct err *err) {
-    int r = ipv6_forwarding_plan(&n->cfg, view, err);
+    int r = ipv6_forwarding_record_owner(&n->cfg, view, err);
     if (r > 0) n->whole = true;
     n->watch.dual_stack = n->conntrack.dual_stack = n->cfg.ipv6;
     if (r < 0) return r;
@@ -357,7 +358,7 @@ static void settle_overlay(struct net *n, const struct net__state *want, struct 
     struct err err = {0};
     bool same = memcmp(&n->loaded->own, &want->own, sizeof want->own) == 0;
     bool known = same && !n->whole && !n->dirty.overlay && !n->new_key;
-    int r = known ? overlay_change(&n->devices.rt, &n->wireguard, n->loaded, want, &err)
+    int r = known ? overlay_apply_difference(&n->devices.rt, &n->wireguard, n->loaded, want, &err)
                   : overlay_ensure(&n->devices.rt, &n->wireguard, want, log, &err);
     int r6 = want->dual_stack ? ipv6_routes_ensure(&n->devices.rt, want, overlay_encrypted_mtu6(),
                                                    r ? NULL : &err)
@@ -375,8 +376,9 @@ static void copy_uplinks(struct net *n, struct net__state *s) {
 }
 
 static void forget_far_when_due(struct net *n) {
-    int64_t due = ct_flush_due(&n->forget);
-    if (due >= 0 && due <= clock_mono_ms()) ct_flush_remote(&n->forget, &n->conntrack, n->loaded);
+    int64_t due = ct_flush_deadline_ms(&n->forget);
+    if (due >= 0 && due <= clock_mono_ms())
+        ct_flush_stale_remote_flows(&n->forget, &n->conntrack, n->loaded);
 }
 
 static int replace(struct net *n, struct net__state *wanted, struct err *err) {
@@ -386,8 +388,8 @@ static int replace(struct net *n, struct net__state *wanted, struct err *err) {
     r = load(n, wanted, err);
     if (r < 0) return r;
     fastpath_apply(&n->fastpath, &n->devices.rt, n->loaded, wanted);
-    ct_flush_networks(&n->conntrack, &n->cfg, n->loaded, wanted);
-    ct_flush_note(&n->forget, n->loaded, wanted);
+    ct_flush_removed_networks(&n->conntrack, &n->cfg, n->loaded, wanted);
+    ct_flush_record_remote_changes(&n->forget, n->loaded, wanted);
     net__state_free(n->loaded);
     n->loaded = wanted;
     n->conntrack.ipv6 = wanted->ipv6;
@@ -414,7 +416,7 @@ int net_apply(struct net *n, const struct net_view *want, struct err *err) {
     struct net__state *wanted = NULL;
     int r = plan_ipv6(n, want, err);
     if (r == 0) r = net__state_from_view(&n->cfg, want, &wanted, err);
-    if (r == 0) r = subnet_refuse_taken(&n->devices.rt, &n->cfg, wanted, err);
+    if (r == 0) r = subnet_mark_host_conflicts(&n->devices.rt, &n->cfg, wanted, err);
     if (r < 0) {
         net__state_free(wanted);
         return r;
@@ -446,9 +448,9 @@ int net_apply_change(struct net *n, const struct net_change *c, struct err *err)
     if (!n->not_admitted) multicast_write_pending(&n->multicast, &n->text);
     egress_filter_write_pending(&n->egress, &n->text);
     int refused = commit(n, NFT_UPDATE, &said);
-    if (refused == 0) ct_flush_unserved(&n->conntrack, part.old, part.new);
-    fastpath_services(&n->fastpath, part.old, part.new);
-    ct_flush_note(&n->forget, part.old, part.new);
+    if (refused == 0) ct_flush_udp_without_dnat(&n->conntrack, part.old, part.new);
+    fastpath_sync_vip_maps(&n->fastpath, part.old, part.new);
+    ct_flush_record_remote_changes(&n->forget, part.old, part.new);
     r = net__state_merge(n->loaded, &part);
     net__part_fini(&part);
     if (r < 0) {
@@ -498,7 +500,7 @@ int net_check_refused(struct net *n, uint32_t network, struct err *err) {
 }
 
 int net_check_service(const struct net *n, uint64_t service, struct err *err) {
-    const char *why = net__state_left(n->loaded, service);
+    const char *why = net__state_service_rejection(n->loaded, service);
     return why ? err_say(err, -EADDRINUSE, "%s", why) : 0;
 }
 
@@ -593,11 +595,11 @@ static void settle_links(struct net *n) {
     int64_t now = clock_mono_ms();
     if (!noted || now < n->links_after_mono_ms) return;
     n->links_after_mono_ms = now + LINKS_MS;
-    if (fastpath_scanning(&n->fastpath)) return;
+    if (fastpath_link_scan_is_running(&n->fastpath)) return;
     for (; noted <= WATCH_LINKS && done < noted && clock_mono_ms() - now <= LINKS_MS; done++)
         fastpath_link(&n->fastpath, &n->devices.rt, n->dirty.new_links[done].index,
                       n->dirty.new_links[done].kind);
-    if (done < noted) fastpath_scan(&n->fastpath);
+    if (done < noted) fastpath_start_link_scan(&n->fastpath);
     n->dirty.n_new_links = 0;
     n->links_after_mono_ms = 0;
 }
@@ -617,9 +619,10 @@ void net_dispatch(struct net *n) {
     trim(n);
     settle_links(n);
     forget_far_when_due(n);
-    ct_quota_check(&n->excess, &n->conntrack, n->loaded);
-    int64_t sweep = fastpath_due(&n->fastpath), now = clock_mono_ms();
-    if (sweep >= 0 && sweep <= now) fastpath_sweep(&n->fastpath, fastpath_tick());
+    ct_quota_evict_if_table_fills(&n->excess, &n->conntrack, n->loaded);
+    int64_t sweep = fastpath_next_sweep_ms(&n->fastpath), now = clock_mono_ms();
+    if (sweep >= 0 && sweep <= now)
+        fastpath_delete_expired_flows(&n->fastpath, fastpath_current_tick());
     if (n->rest_mono_ms && n->rest_mono_ms <= now) {
         nft_stop_helper(n->nft);
         n->rest_mono_ms = 0;
@@ -634,11 +637,11 @@ int net_timeout_ms(const struct net *n, int64_t now_mono_ms) {
     int64_t due = net__state_trim_due(n->loaded);
     if (wants_repair(n) && (due < 0 || n->repair_after_mono_ms < due))
         due = n->repair_after_mono_ms;
-    int64_t forget = ct_flush_due(&n->forget);
+    int64_t forget = ct_flush_deadline_ms(&n->forget);
     if (forget >= 0 && (due < 0 || forget < due)) due = forget;
-    int64_t excess = ct_quota_due(&n->excess, n->loaded);
+    int64_t excess = ct_quota_deadline_ms(&n->excess, n->loaded);
     if (excess >= 0 && (due < 0 || excess < due)) due = excess;
-    int64_t sweep = fastpath_due(&n->fastpath);
+    int64_t sweep = fastpath_next_sweep_ms(&n->fastpath);
     if (sweep >= 0 && (due < 0 || sweep < due)) due = sweep;
     if (n->rest_mono_ms && (due < 0 || n->rest_mono_ms < due)) due = n->rest_mono_ms;
     if (sweep >= 0 && n->dirty.n_new_links && (due < 0 || n->links_after_mono_ms < due))

@@ -152,11 +152,11 @@ void net_dispatch(struct net *n);
 /* Milliseconds until net_dispatch is wanted anyway; -1 = never. */
 int net_timeout_ms(const struct net *n, int64_t now_mono_ms);
 
-/* Lists the net_owner() IDs of tenants that recently hit their connection quota, and returns the count. Runs an nft
+/* Lists the net_tenant_conn_limit_key() IDs of tenants that recently hit their connection quota, and returns the count. Runs an nft
  * command if any quota exists. */
 enum { NET_CROWDED_MAX = 64 };
-uint32_t
-net_owner(const Orlop__ViewNetwork *n); /* tenant ID of a network with a connection quota */
+uint32_t net_tenant_conn_limit_key(
+    const Orlop__ViewNetwork *n); /* tenant ID of a network with a connection quota */
 size_t net_over_quota(struct net *n, uint32_t ret[static NET_CROWDED_MAX]);
 
 /* Changes made through the filter (egress_filter.h) take effect with net_commit_egress. If that fails, net_dispatch

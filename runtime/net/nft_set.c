@@ -16,7 +16,7 @@ struct listing {
 };
 
 /* NEST may be NULL. */
-static const struct nlattr *child(const struct nlattr *nest, uint16_t type) {
+static const struct nlattr *find_nested_attribute(const struct nlattr *nest, uint16_t type) {
     const struct nlattr *a;
     if (!nest) return NULL;
     netlink_nested(a, nest) {
@@ -25,15 +25,18 @@ static const struct nlattr *child(const struct nlattr *nest, uint16_t type) {
     return NULL;
 }
 
-static uint64_t number(const struct nlattr *a) {
+static uint64_t read_be64_attribute(const struct nlattr *a) {
     return a && mnl_attr_get_payload_len(a) == sizeof(uint64_t) ? be64toh(mnl_attr_get_u64(a)) : 0;
 }
 
 static void read_element(const struct listing *l, const struct nlattr *a) {
-    const struct nlattr *key = child(child(a, NFTA_SET_ELEM_KEY), NFTA_DATA_VALUE);
-    const struct nlattr *counter = child(child(a, NFTA_SET_ELEM_EXPR), NFTA_EXPR_DATA);
-    struct nft_element e = {.packets = number(child(counter, NFTA_COUNTER_PACKETS)),
-                            .expires_ms = number(child(a, NFTA_SET_ELEM_EXPIRATION))};
+    const struct nlattr *key =
+        find_nested_attribute(find_nested_attribute(a, NFTA_SET_ELEM_KEY), NFTA_DATA_VALUE);
+    const struct nlattr *counter =
+        find_nested_attribute(find_nested_attribute(a, NFTA_SET_ELEM_EXPR), NFTA_EXPR_DATA);
+    struct nft_element e = {
+        .packets = read_be64_attribute(find_nested_attribute(counter, NFTA_COUNTER_PACKETS)),
+        .expires_ms = read_be64_attribute(find_nested_attribute(a, NFTA_SET_ELEM_EXPIRATION))};
     if (!key || mnl_attr_get_payload_len(key) > sizeof e.key) return;
     memcpy(e.key, mnl_attr_get_payload(key), mnl_attr_get_payload_len(key));
     l->each(l->arg, &e);

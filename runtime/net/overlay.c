@@ -98,17 +98,18 @@ static int ensure_device(struct netlink *rt, const struct net__state *want, int 
     const struct net_own *own = &want->own;
     struct overlay__device d;
     uint32_t wanted = device_mtu(want, mtu);
-    int r = overlay__query(rt, &d);
+    int r = overlay__query_device(rt, &d);
     if (r == 0 && d.index && !device_matches(&d, own)) {
         r = link_delete(rt, d.index);
         d.index = 0;
     }
     if (r == 0 && !d.index) {
-        r = overlay__make(rt, own, wanted);
+        r = overlay__create_vxlan_device(rt, own, wanted);
         if (r == 0) log_change(log, "device " OVERLAY_DEVICE);
     }
     if (r == 0)
-        r = overlay__configure(rt, OVERLAY_DEVICE, NET__GROUP_OVERLAY, wanted, want->dual_stack);
+        r = overlay__configure_device(rt, OVERLAY_DEVICE, NET__GROUP_OVERLAY, wanted,
+                                      want->dual_stack);
     if (r == 0 && net__hop(own->number, &own->address) == NET__HOPS + own->number)
         r = overlay__add_address(rt, OVERLAY_DEVICE, net__hop(own->number, &own->address));
     if (r == -EOPNOTSUPP)
@@ -134,7 +135,7 @@ static const struct overlay__rule frame_rules[] = {
     {.place = NO_PEER, .action = FR_ACT_UNREACHABLE},
 };
 
-static struct overlay__rule rule_of(const struct net__peer *p) {
+static struct overlay__rule peer_fwmark_rule(const struct net__peer *p) {
     return (struct overlay__rule){.place = PEERS,
                                   .action = FR_ACT_TO_TBL,
                                   .mark = OVERLAY_MARK + p->number,
@@ -151,13 +152,14 @@ struct change {
     bool dual_stack;
 };
 
-static struct overlay__route return_route(const struct change *c, const struct net__peer *p) {
+static struct overlay__route peer_default_route(const struct change *c, const struct net__peer *p) {
     return (struct overlay__route){.table = OVERLAY_TABLE + p->number,
                                    .via = p->hop,
                                    .mtu = net__is_encrypted(p) ? c->sealed_mtu : c->plain_mtu};
 }
 
-static struct overlay__route route_of(const struct change *c, const struct net__remote *p) {
+static struct overlay__route remote_subnet_route(const struct change *c,
+                                                 const struct net__remote *p) {
     return (struct overlay__route){.table = RT_TABLE_MAIN,
                                    .subnet = p->subnet,
                                    .prefix_len = p->prefix_len,
@@ -210,42 +212,42 @@ static int change_rule(struct change *c, bool add, struct overlay__rule rule) {
 static int change_next_hop6(const struct change *c, bool add, const struct net__peer *p) {
     uint8_t mac[6];
     overlay_mac(p->number, mac);
-    return c->dual_stack ? ipv6_next_hop(c->rt, add, c->link, p->number, mac) : 0;
+    return c->dual_stack ? ipv6_change_next_hop_neighbour(c->rt, add, c->link, p->number, mac) : 0;
 }
 
-static int put_peer(struct change *c, const struct net__peer *p) {
-    struct overlay__route back = return_route(c, p);
+static int add_peer_entries(struct change *c, const struct net__peer *p) {
+    struct overlay__route back = peer_default_route(c, p);
     if (net__is_encrypted(p) && !c->sealed_link) return -ENODEV; /* 0 would mean cleartext */
-    int r = overlay__forwarding_entry(c->rt, true, c->link, sealed_link(c, p), p);
-    if (r == 0) r = overlay__neighbour(c->rt, true, c->link, p);
+    int r = overlay__change_fdb_entry(c->rt, true, c->link, sealed_link(c, p), p);
+    if (r == 0) r = overlay__change_arp_entry(c->rt, true, c->link, p);
     if (r == 0) r = count_created(c, overlay__route(c->rt, true, c->link, c->source, &back));
-    if (r == 0) r = change_rule(c, true, rule_of(p));
+    if (r == 0) r = change_rule(c, true, peer_fwmark_rule(p));
     if (r == 0) r = change_next_hop6(c, true, p);
     return r;
 }
 
-static int drop_peer(struct change *c, const struct net__peer *p) {
-    struct overlay__route back = return_route(c, p);
-    int r = change_rule(c, false, rule_of(p));
+static int delete_peer_entries(struct change *c, const struct net__peer *p) {
+    struct overlay__route back = peer_default_route(c, p);
+    int r = change_rule(c, false, peer_fwmark_rule(p));
     if (r == 0) r = ignore_missing(overlay__route(c->rt, false, c->link, 0, &back));
-    if (r == 0) r = ignore_missing(overlay__neighbour(c->rt, false, c->link, p));
+    if (r == 0) r = ignore_missing(overlay__change_arp_entry(c->rt, false, c->link, p));
     if (r == 0)
-        r = ignore_missing(overlay__forwarding_entry(c->rt, false, c->link, sealed_link(c, p), p));
+        r = ignore_missing(overlay__change_fdb_entry(c->rt, false, c->link, sealed_link(c, p), p));
     if (r == 0) r = ignore_missing(change_next_hop6(c, false, p));
     return r;
 }
 
-static int put_remote(struct change *c, const struct net__remote *p) {
-    struct overlay__route route = route_of(c, p);
+static int add_remote_subnet_route(struct change *c, const struct net__remote *p) {
+    struct overlay__route route = remote_subnet_route(c, p);
     return count_created(c, overlay__route(c->rt, true, c->link, c->source, &route));
 }
 
-static int drop_remote(struct change *c, const struct net__remote *p) {
-    struct overlay__route route = route_of(c, p);
+static int delete_remote_subnet_route(struct change *c, const struct net__remote *p) {
+    struct overlay__route route = remote_subnet_route(c, p);
     return ignore_missing(overlay__route(c->rt, false, c->link, 0, &route));
 }
 
-/* --- from one state to the next --- */
+/* --- applying state changes --- */
 
 /* One peer's failure must not block the others. Nodes report their own addresses, and the kernel
  * rejects a route whose gateway is also a local address. */
@@ -253,7 +255,7 @@ static void keep_first_error(int *first, int r) {
     if (*first == 0) *first = r;
 }
 
-static int by_words(const void *a, const void *b) {
+static int by_first_two_u32(const void *a, const void *b) {
     const uint32_t *x = a, *y = b;
     int r = (x[0] > y[0]) - (x[0] < y[0]);
     return r ? r : (x[1] > y[1]) - (x[1] < y[1]);
@@ -261,38 +263,41 @@ static int by_words(const void *a, const void *b) {
 
 static bool has_peer(const struct net__state *s, const struct net__peer *p) {
     const struct net__peer *found =
-        s->n_peers ? bsearch(p, s->peers, s->n_peers, sizeof *p, by_words) : NULL;
+        s->n_peers ? bsearch(p, s->peers, s->n_peers, sizeof *p, by_first_two_u32) : NULL;
     return found && memcmp(found, p, sizeof *p) == 0;
 }
 
-static bool has_remote(const struct net__state *s, const struct net__remote *p) {
+static bool has_remote_subnet(const struct net__state *s, const struct net__remote *p) {
     const struct net__remote *found =
-        s->n_remotes ? bsearch(p, s->remotes, s->n_remotes, sizeof *p, by_words) : NULL;
+        s->n_remotes ? bsearch(p, s->remotes, s->n_remotes, sizeof *p, by_first_two_u32) : NULL;
     return found && found->peer == p->peer && found->sealed == p->sealed;
 }
 
-int overlay_change(struct netlink *rt, struct wireguard *wireguard, const struct net__state *old,
-                   const struct net__state *want, struct err *err) {
+int overlay_apply_difference(struct netlink *rt, struct wireguard *wireguard,
+                             const struct net__state *old, const struct net__state *want,
+                             struct err *err) {
     if (!old->own.number && !want->own.number) return 0;
     struct change c = init_change(rt, want);
-    int r = wireguard_change(wireguard, old, want);
+    int r = wireguard_update_peers(wireguard, old, want);
     for (size_t i = 0; i < old->n_remotes; i++)
-        if (!has_remote(want, &old->remotes[i]))
-            keep_first_error(&r, drop_remote(&c, &old->remotes[i]));
+        if (!has_remote_subnet(want, &old->remotes[i]))
+            keep_first_error(&r, delete_remote_subnet_route(&c, &old->remotes[i]));
     for (size_t i = 0; i < old->n_peers; i++)
-        if (!has_peer(want, &old->peers[i])) keep_first_error(&r, drop_peer(&c, &old->peers[i]));
+        if (!has_peer(want, &old->peers[i]))
+            keep_first_error(&r, delete_peer_entries(&c, &old->peers[i]));
     for (size_t i = 0; i < want->n_peers; i++)
-        if (!has_peer(old, &want->peers[i])) keep_first_error(&r, put_peer(&c, &want->peers[i]));
+        if (!has_peer(old, &want->peers[i]))
+            keep_first_error(&r, add_peer_entries(&c, &want->peers[i]));
     for (size_t i = 0; i < want->n_remotes; i++)
-        if (!has_remote(old, &want->remotes[i]))
-            keep_first_error(&r, put_remote(&c, &want->remotes[i]));
+        if (!has_remote_subnet(old, &want->remotes[i]))
+            keep_first_error(&r, add_remote_subnet_route(&c, &want->remotes[i]));
     return r < 0 ? err_set(err, r, "cannot update the IP routes to other nodes") : 0;
 }
 
 int overlay_restore_peer(struct netlink *rt, const struct net__state *s,
                          const struct net__peer *p) {
     struct change c = init_change(rt, s);
-    return put_peer(&c, p);
+    return add_peer_entries(&c, p);
 }
 
 /* --- full reconciliation --- */
@@ -305,13 +310,13 @@ struct strays {
     size_t n_routes, n_rules;
 };
 
-static const struct net__peer *peer_numbered(const struct net__state *s, uint32_t number) {
+static const struct net__peer *find_peer_by_number(const struct net__state *s, uint32_t number) {
     for (size_t i = 0; i < s->n_peers; i++)
         if (s->peers[i].number == number) return &s->peers[i];
     return NULL;
 }
 
-static int find_route(const struct nlmsghdr *h, void *arg) {
+static int collect_stale_route(const struct nlmsghdr *h, void *arg) {
     struct strays *s = arg;
     struct overlay__route r;
     if (overlay__parse_route(h, &r) < 0) return 0;
@@ -319,9 +324,9 @@ static int find_route(const struct nlmsghdr *h, void *arg) {
     if (r.table == RT_TABLE_MAIN) {
         struct net__remote p = {
             .subnet = r.subnet, .prefix_len = r.prefix_len, .peer = r.via, .sealed = sealed};
-        wanted = has_remote(s->want, &p);
+        wanted = has_remote_subnet(s->want, &p);
     } else {
-        const struct net__peer *p = peer_numbered(s->want, r.table - OVERLAY_TABLE);
+        const struct net__peer *p = find_peer_by_number(s->want, r.table - OVERLAY_TABLE);
         wanted = p && p->hop == r.via && net__is_encrypted(p) == sealed;
     }
     if (sealed && r.mtu != s->sealed_mtu) wanted = false;
@@ -329,18 +334,18 @@ static int find_route(const struct nlmsghdr *h, void *arg) {
     return 0;
 }
 
-static int find_rule(const struct nlmsghdr *h, void *arg) {
+static int collect_stale_rule(const struct nlmsghdr *h, void *arg) {
     struct strays *s = arg;
     struct overlay__rule r;
     if (overlay__parse_rule(h, &r) < 0) return 0;
-    bool wanted =
-        s->want->own.number && (r.place != PEERS || peer_numbered(s->want, r.mark - OVERLAY_MARK));
+    bool wanted = s->want->own.number &&
+                  (r.place != PEERS || find_peer_by_number(s->want, r.mark - OVERLAY_MARK));
     if (!wanted && s->n_rules < STRAYS_MAX) s->rules[s->n_rules++] = r;
     return 0;
 }
 
 /* A dump may list an entry twice, or one that is already gone. */
-static int remove_strays(struct netlink *rt, const struct net__state *want) {
+static int remove_stale_routes_and_rules(struct netlink *rt, const struct net__state *want) {
     auto_free struct strays *s = mem_alloc(sizeof *s);
     if (!s) return -ENOMEM;
     uint32_t link = ifname_index(OVERLAY_DEVICE);
@@ -351,9 +356,10 @@ static int remove_strays(struct netlink *rt, const struct net__state *want) {
     do {
         s->want = want;
         s->n_routes = s->n_rules = 0;
-        r = netlink_list_family(rt, AF_UNSPEC, RTM_GETRULE, sizeof(struct fib_rule_hdr), find_rule,
-                                s);
-        if (r == 0 && link) r = netlink_list(rt, RTM_GETROUTE, sizeof(struct rtmsg), find_route, s);
+        r = netlink_list_family(rt, AF_UNSPEC, RTM_GETRULE, sizeof(struct fib_rule_hdr),
+                                collect_stale_rule, s);
+        if (r == 0 && link)
+            r = netlink_list(rt, RTM_GETROUTE, sizeof(struct rtmsg), collect_stale_route, s);
         for (size_t i = 0; r == 0 && i < s->n_rules; i++)
             r = ignore_missing(overlay__rule(rt, false, &s->rules[i]));
         for (size_t i = 0; r == 0 && i < s->n_routes; i++)
@@ -365,23 +371,24 @@ static int remove_strays(struct netlink *rt, const struct net__state *want) {
 int overlay_remove(struct netlink *rt, struct err *err) {
     static const struct net__state nothing;
     struct overlay__device d;
-    int r = overlay__query(rt, &d);
+    int r = overlay__query_device(rt, &d);
     if (r == 0 && d.index) r = ignore_missing(link_delete(rt, d.index));
     if (r == 0) r = ignore_missing(wireguard_remove(rt));
-    if (r == 0) r = remove_strays(rt, &nothing);
+    if (r == 0) r = remove_stale_routes_and_rules(rt, &nothing);
     return r < 0 ? err_set(err, r, "cannot remove the device " OVERLAY_DEVICE) : 0;
 }
 
-static int put_all(struct change *c, const struct net__state *want) {
+static int add_all_rules_and_routes(struct change *c, const struct net__state *want) {
     int r = 0;
     for (size_t i = 0; i < array_len(frame_rules); i++)
         keep_first_error(&r, change_rule(c, true, frame_rules[i]));
     const struct cidr own = ipv6_of_node(want->own.number);
     if (c->dual_stack)
         keep_first_error(&r, count_created(c, ipv6_add_address(c->rt, c->link, &own)));
-    for (size_t i = 0; i < want->n_peers; i++) keep_first_error(&r, put_peer(c, &want->peers[i]));
+    for (size_t i = 0; i < want->n_peers; i++)
+        keep_first_error(&r, add_peer_entries(c, &want->peers[i]));
     for (size_t i = 0; i < want->n_remotes; i++)
-        keep_first_error(&r, put_remote(c, &want->remotes[i]));
+        keep_first_error(&r, add_remote_subnet_route(c, &want->remotes[i]));
     return r;
 }
 
@@ -389,7 +396,7 @@ bool overlay_mtu_is_stale(const struct net__state *s) {
     int mtu = s->own.number ? underlay_mtu(&s->host, NULL) : -1;
     if (mtu <= 0) return false;
     int wanted = (int) device_mtu(s, mtu);
-    /* At the minimum, the device does not show for which MTU the routes were made. */
+    /* A device clamped to MIN_MTU6 does not show which underlay MTU the routes were created for. */
     return mtu_of(OVERLAY_DEVICE) != wanted || (s->dual_stack && wanted == MIN_MTU6);
 }
 
@@ -403,8 +410,8 @@ int overlay_ensure(struct netlink *rt, struct wireguard *wireguard, const struct
         r = wireguard_ensure(wireguard, rt, (uint32_t) mtu - WIREGUARD_HEADERS, want, err);
     if (r < 0) return r;
     struct change c = init_change(rt, want);
-    r = remove_strays(rt, want);
-    if (r == 0) r = put_all(&c, want);
+    r = remove_stale_routes_and_rules(rt, want);
+    if (r == 0) r = add_all_rules_and_routes(&c, want);
     if (r < 0) return err_set(err, r, "cannot add the IP routes to other nodes");
     if (c.n_made) log_change(log, "routes to other nodes");
     return 0;

@@ -17,9 +17,9 @@
 must_use int overlay_ensure(struct netlink *rt, struct wireguard *wireguard,
                             const struct net__state *want, struct buf *log, struct err *err);
 /* Applies only the difference from the loaded state OLD. */
-must_use int overlay_change(struct netlink *rt, struct wireguard *wireguard,
-                            const struct net__state *old, const struct net__state *want,
-                            struct err *err);
+must_use int overlay_apply_difference(struct netlink *rt, struct wireguard *wireguard,
+                                      const struct net__state *old, const struct net__state *want,
+                                      struct err *err);
 /* Adds the entries of P, a peer in the loaded state S, again. */
 must_use int overlay_restore_peer(struct netlink *rt, const struct net__state *s,
                                   const struct net__peer *p);

@@ -40,7 +40,7 @@ static void put_vxlan(struct nlmsghdr *h, const struct net_own *own) {
     mnl_attr_nest_end(h, info);
 }
 
-int overlay__make(struct netlink *rt, const struct net_own *own, uint32_t mtu) {
+int overlay__create_vxlan_device(struct netlink *rt, const struct net_own *own, uint32_t mtu) {
     _Alignas(struct nlmsghdr) char buf[512];
     struct ifinfomsg *ifi;
     uint8_t mac[6];
@@ -57,7 +57,7 @@ int overlay__make(struct netlink *rt, const struct net_own *own, uint32_t mtu) {
     return netlink_talk(rt, h);
 }
 
-static int set_up(struct netlink *rt, uint32_t link, uint32_t group, uint32_t mtu) {
+static int set_link_up(struct netlink *rt, uint32_t link, uint32_t group, uint32_t mtu) {
     _Alignas(struct nlmsghdr) char buf[256];
     struct ifinfomsg *ifi;
     struct nlmsghdr *h = netlink_begin(buf, RTM_NEWLINK, 0, sizeof *ifi, &ifi);
@@ -94,12 +94,12 @@ static int set_sysctls(const char *device, bool v6) {
     return r == -ENOENT ? 0 : r; /* a host without IPv6 */
 }
 
-int overlay__configure(struct netlink *rt, const char *name, uint32_t group, uint32_t mtu,
-                       bool v6) {
+int overlay__configure_device(struct netlink *rt, const char *name, uint32_t group, uint32_t mtu,
+                              bool v6) {
     uint32_t link = ifname_index(name);
     if (!link) return -ENODEV;
     int r = set_sysctls(name, v6);
-    if (r == 0) r = set_up(rt, link, group, mtu);
+    if (r == 0) r = set_link_up(rt, link, group, mtu);
     /* A device whose MTU was too small for IPv6 has only now got its IPv6 settings. */
     if (r == 0 && v6) r = set_sysctls(name, v6);
     return r == 0 ? overlay__add_address(rt, name, ADDRESS) : r;
@@ -141,7 +141,7 @@ static int on_device(const struct nlmsghdr *h, void *arg) {
     return 0;
 }
 
-int overlay__query(struct netlink *rt, struct overlay__device *ret) {
+int overlay__query_device(struct netlink *rt, struct overlay__device *ret) {
     _Alignas(struct nlmsghdr) char buf[256];
     struct ifinfomsg *ifi;
     struct nlmsghdr *h = netlink_begin(buf, RTM_GETLINK, 0, sizeof *ifi, &ifi);
@@ -176,12 +176,13 @@ static int neighbour(struct netlink *rt, bool add, uint8_t family, uint32_t link
     return netlink_talk(rt, h);
 }
 
-int overlay__forwarding_entry(struct netlink *rt, bool add, uint32_t link, uint32_t through,
+int overlay__change_fdb_entry(struct netlink *rt, bool add, uint32_t link, uint32_t through,
                               const struct net__peer *p) {
     return neighbour(rt, add, AF_BRIDGE, link, through, p);
 }
 
-int overlay__neighbour(struct netlink *rt, bool add, uint32_t link, const struct net__peer *p) {
+int overlay__change_arp_entry(struct netlink *rt, bool add, uint32_t link,
+                              const struct net__peer *p) {
     return neighbour(rt, add, AF_INET, link, 0, p);
 }
 

@@ -7,10 +7,11 @@
 #include "state.h"
 
 /* The VXLAN device. -EEXIST: there is one of that name. */
-must_use int overlay__make(struct netlink *rt, const struct net_own *own, uint32_t mtu);
+must_use int overlay__create_vxlan_device(struct netlink *rt, const struct net_own *own,
+                                          uint32_t mtu);
 /* Configures and brings up the VXLAN or WireGuard device NAME. V6 also enables IPv6. */
-must_use int overlay__configure(struct netlink *rt, const char *name, uint32_t group, uint32_t mtu,
-                                bool v6);
+must_use int overlay__configure_device(struct netlink *rt, const char *name, uint32_t group,
+                                       uint32_t mtu, bool v6);
 must_use int overlay__add_address(struct netlink *rt, const char *name, uint32_t address);
 
 struct overlay__device {
@@ -20,14 +21,14 @@ struct overlay__device {
     uint16_t port;
     uint8_t mac[6];
 };
-must_use int overlay__query(struct netlink *rt, struct overlay__device *ret);
+must_use int overlay__query_device(struct netlink *rt, struct overlay__device *ret);
 
 /* These add or replace an entry (rules: -EEXIST), or delete it if ADD is false. THROUGH is the outgoing device; 0 =
  * normal routing. */
-must_use int overlay__forwarding_entry(struct netlink *rt, bool add, uint32_t link,
+must_use int overlay__change_fdb_entry(struct netlink *rt, bool add, uint32_t link,
                                        uint32_t through, const struct net__peer *p);
-must_use int overlay__neighbour(struct netlink *rt, bool add, uint32_t link,
-                                const struct net__peer *p);
+must_use int overlay__change_arp_entry(struct netlink *rt, bool add, uint32_t link,
+                                       const struct net__peer *p);
 
 struct overlay__route {
     uint32_t table, subnet, prefix_len, via;

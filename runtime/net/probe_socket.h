@@ -25,10 +25,10 @@ struct probe_packet {
 must_use int probe_socket_open(struct probe_socket *s);
 void probe_socket_close(struct probe_socket *s);
 /* Follows the overlay device, which may have been recreated or resized. */
-void probe_socket_refresh(struct probe_socket *s);
+void probe_socket_refresh_device(struct probe_socket *s);
 /* The payload of a full-size probe, and its size as an IP packet between the nodes. */
-uint32_t probe_socket_full_bytes(const struct probe_socket *s, bool encrypted);
-uint32_t probe_socket_wire_bytes(const struct probe_socket *s, bool encrypted, bool ipv6);
+uint32_t probe_socket_max_payload_bytes(const struct probe_socket *s, bool encrypted);
+uint32_t probe_socket_max_wire_bytes(const struct probe_socket *s, bool encrypted, bool ipv6);
 /* An error counts as a lost packet. */
 void probe_socket_send(const struct probe_socket *s, struct probe_packet p);
 /* False: no more packets. A malformed packet has node 0. */

@@ -35,7 +35,7 @@ static int create_unless_exists(struct netlink *rt, struct nlmsghdr *h, bool *re
     return r == -EEXIST ? 0 : r;
 }
 
-static void put_no_ipv6(struct nlmsghdr *h) {
+static void put_addr_gen_mode_none(struct nlmsghdr *h) {
     struct nlattr *spec = mnl_attr_nest_start(h, IFLA_AF_SPEC);
     struct nlattr *inet6 = mnl_attr_nest_start(h, AF_INET6);
     mnl_attr_put_u8(h, IFLA_INET6_ADDR_GEN_MODE, IN6_ADDR_GEN_MODE_NONE);
@@ -43,7 +43,7 @@ static void put_no_ipv6(struct nlmsghdr *h) {
     mnl_attr_nest_end(h, spec);
 }
 
-static int make_pair(struct netlink *rt, bool *ret_new) {
+static int create_veth_pair(struct netlink *rt, bool *ret_new) {
     _Alignas(struct nlmsghdr) char buf[1024];
     struct ifinfomsg *ifi;
     struct nlmsghdr *h =
@@ -76,12 +76,12 @@ static int bring_up(struct netlink *rt, const char *name) {
     return netlink_talk(rt, h);
 }
 
-static int keep_ipv6_off(struct netlink *rt, const char *name) {
+static int disable_ipv6_link_local(struct netlink *rt, const char *name) {
     _Alignas(struct nlmsghdr) char buf[256];
     struct ifinfomsg *ifi;
     struct nlmsghdr *h = netlink_begin(buf, RTM_SETLINK, 0, sizeof *ifi, &ifi);
     ifi->ifi_index = (int) ifname_index(name);
-    put_no_ipv6(h);
+    put_addr_gen_mode_none(h);
     int r = netlink_talk(rt, h);
     return r == -EAFNOSUPPORT || r == -EOPNOTSUPP ? 0 : r; /* a host without IPv6 */
 }
@@ -131,11 +131,11 @@ static int set_sysctls(void) {
     return fd_write_file(AT_FDCWD, "/proc/sys/net/ipv4/conf/" REINJECT_IN "/forwarding", "1");
 }
 
-int reinject_ensure(struct netlink *rt, struct buf *log, struct err *err) {
+int reinject_ensure_veth_pair(struct netlink *rt, struct buf *log, struct err *err) {
     bool is_new = false;
-    int r = make_pair(rt, &is_new);
-    if (r == 0 && is_new) r = keep_ipv6_off(rt, OUT);
-    if (r == 0 && is_new) r = keep_ipv6_off(rt, REINJECT_IN);
+    int r = create_veth_pair(rt, &is_new);
+    if (r == 0 && is_new) r = disable_ipv6_link_local(rt, OUT);
+    if (r == 0 && is_new) r = disable_ipv6_link_local(rt, REINJECT_IN);
     if (r == 0) r = set_sysctls();
     if (r == 0) r = bring_up(rt, OUT);
     if (r == 0) r = bring_up(rt, REINJECT_IN);

@@ -17,7 +17,7 @@
 enum { REINJECT_MARK = 0x4f000000 }; /* marks a first packet for the input chains */
 
 /* Make what is missing; noted in LOG. */
-must_use int reinject_ensure(struct netlink *rt, struct buf *log, struct err *err);
+must_use int reinject_ensure_veth_pair(struct netlink *rt, struct buf *log, struct err *err);
 extern const uint8_t reinject_in_mac[6];
 bool reinject_is_device(const char *name);
 

@@ -323,7 +323,7 @@ static void place_element(struct writer *w, const char *verb, const void *item) 
     const struct net__place *p = item;
     struct cidr first = cidr_of_ipv4(p->subnet);
     char ip[CIDR_TEXT_MAX];
-    if (w->v6 && !ipv6_map_block(w->ipv6, p->subnet, p->prefix_len, &first)) return;
+    if (w->v6 && !ipv6_map_subnet_to_ipv6(w->ipv6, p->subnet, p->prefix_len, &first)) return;
     if (w->v6) first.prefix_len = 128;
     source_element(w, verb, p->prefix_len == 32 ? "singles" : "blocks", p->number,
                    cidr_text(&first, ip));
@@ -474,8 +474,8 @@ static void sets(struct writer *w, const char *verb, const struct net__state *a,
 
 void net__rules_whole(struct buf *out, const struct net_config *cfg, struct net__state *s) {
     static const struct net__state nothing;
-    net__rules_hold(out, cfg, &s->own);
-    net__rules_chains(out, cfg, &s->own);
+    net__rules_write_fallback_table(out, cfg, &s->own);
+    net__rules_write_main_table(out, cfg, &s->own);
     memset(s->chains, 0, sizeof s->chains);
     struct writer w = {.out = out};
     share_chains(out, &nothing, s);

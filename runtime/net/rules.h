@@ -11,14 +11,15 @@ enum { NET__RULES_MAX = 64 * 1024 * 1024 };
 
 /* Creates an empty `orlop_hold`, keeping an earlier agent's tables. If OWN is NULL, only `orlop` filters traffic
  * from other nodes. */
-void net__rules_hold(struct buf *out, const struct net_config *cfg, const struct net_own *own);
+void net__rules_write_fallback_table(struct buf *out, const struct net_config *cfg,
+                                     const struct net_own *own);
 
 /* Everything of S but its stale slots. The chains that this makes are marked in S. */
 void net__rules_whole(struct buf *out, const struct net_config *cfg, struct net__state *s);
 
 /* The reinjection table (reinject.h). It is separate because a kernel without `dup` rejects it; the proxy then serves
  * the ports. */
-void net__rules_admit(struct buf *out, bool v6);
+void net__rules_write_reinject_table(struct buf *out, bool v6);
 
 /* From LOADED to WANTED, which net__state_settle() has put in order. Empty text: nothing to do. */
 void net__rules_delta(struct buf *out, const struct net__state *loaded, struct net__state *wanted);

@@ -42,7 +42,7 @@ static const char maps[] =
 
 enum { SUBNET_MAX = 2 * CIDR_TEXT_MAX };
 
-static void vip_pool(const struct net_config *cfg, char ret[static SUBNET_MAX]) {
+static void format_vip_pool(const struct net_config *cfg, char ret[static SUBNET_MAX]) {
     char ip[STR_IPV4_MAX];
     snprintf(ret, SUBNET_MAX, "${%s/%u|" IPV6_VIP_POOL "}", str_from_ipv4(cfg->vip_pool, ip),
              cfg->vip_pool_prefix & 63);
@@ -95,8 +95,8 @@ static const char *if_ipv6(const struct net_config *cfg, const char *rules) {
     return cfg->ipv6 ? rules : "";
 }
 
-/* Link-local and multicast addresses. Neighbours are static, so this excludes router advertisements and redirects
- * at no loss. A routing header would hide the real destination from the rules. */
+/* Drops link-local and multicast addresses. Neighbours are static, so router advertisements and redirects are not
+ * needed. A routing header would hide the real destination from the rules. */
 #define ONLY_ROUTABLE_IPV6                                                                         \
     "    ip6 saddr fe00::/7 drop\n    ip6 daddr fe00::/7 drop\n    meta nfproto ipv6 exthdr rt "   \
     "exists drop\n"
@@ -127,7 +127,7 @@ static const char far_maps[] =
 struct judge {
     const char *priority, *first, *last;
     const char *good;  /* the verdict for a valid source */
-    const char *zones; /* see guard_far */
+    const char *zones; /* see write_overlay_antispoof_chains */
 };
 #define JUDGED "0x4e800000"
 static const struct judge hold_judge = {"raw", "", "    meta mark set " JUDGED "\n",
@@ -138,7 +138,7 @@ static const struct judge own_judge = {
 
 /* Drops VXLAN packets from unknown senders, and leaves those of peers untracked. Comparing with
  * this node's address is cheaper than a lookup among the local ones. */
-static void frames_in(struct buf *out, const struct net_own *own) {
+static void write_vxlan_input_rules(struct buf *out, const struct net_own *own) {
     char ip[HOST_IP_MAX];
     const char *six = host_is_v6(&own->address) ? "6" : "";
     buf_printf(out,
@@ -150,8 +150,8 @@ static void frames_in(struct buf *out, const struct net_own *own) {
 /* A packet with a task's source address must come from that task's node. Other sources are clients
  * of published ports. A client may use one source port towards two nodes that forward to the same
  * task, so each node has a conntrack zone, and the task sees two ports. */
-static void guard_far(struct buf *out, const struct net_config *cfg, const struct net_own *own,
-                      const struct judge *j) {
+static void write_overlay_antispoof_chains(struct buf *out, const struct net_config *cfg,
+                                           const struct net_own *own, const struct judge *j) {
     buf_printf(out,
                "  chain plain {\n"
                "    notrack\n"
@@ -163,7 +163,7 @@ static void guard_far(struct buf *out, const struct net_config *cfg, const struc
                "  }\n"
                "  chain unsealed {\n",
                j->last);
-    frames_in(out, own);
+    write_vxlan_input_rules(out, own);
     buf_printf(out,
                "    drop\n"
                "  }\n"
@@ -187,12 +187,12 @@ static void guard_far(struct buf *out, const struct net_config *cfg, const struc
 /* Drops forbidden packets before conntrack sees them. This runs for every packet, so it tests the
  * link group with a mask instead of a set. It checks the source of every packet, because a forged
  * one could end another task's connection. */
-static void guard(struct buf *out, const struct net_config *cfg, const struct net_own *own,
-                  const struct judge *j) {
+static void write_antispoof_chains(struct buf *out, const struct net_config *cfg,
+                                   const struct net_own *own, const struct judge *j) {
     static const char dispatch[] = "    iifgroup vmap { " OVERLAY " : goto frame, " SEALED
                                    " : goto unsealed, " ADMITTED " : goto admitted }\n";
     bool others = own && own->number;
-    if (others) guard_far(out, cfg, own, j);
+    if (others) write_overlay_antispoof_chains(out, cfg, own, j);
     if (cfg->ipv6)
         buf_printf(out,
                    "  chain inside6 {\n" ONLY_ROUTABLE_IPV6
@@ -221,7 +221,7 @@ static void guard(struct buf *out, const struct net_config *cfg, const struct ne
                         "    iifgroup { " OVERLAY ", " SEALED " } accept\n",
                cfg->ipv6 ? "    meta nfproto ipv6 goto inside6\n" : NO_IPV6, j->last, j->priority,
                j->first, NET__GROUP_BASE);
-    if (others) frames_in(out, own);
+    if (others) write_vxlan_input_rules(out, own);
     /* The DNS server identifies a client by its source address, which a host on the LAN can
      * forge. */
     buf_puts(out, "    udp dport 53 iifname != \"lo\" ip saddr . ip daddr @samenet drop\n"
@@ -265,7 +265,7 @@ static void outbound_rules(struct buf *out, const struct net_config *cfg) {
  * arbitrary inner source and destination. */
 #define NO_FRAMES "udp dport " OWN_PORTS " drop\n"
 
-/* The same applies to a reply to that port, which passes as established. A peer's kernel never
+/* A reply to the VXLAN port could forge overlay traffic too, which passes as established. A peer's kernel never
  * sends from it, but its tasks can, by choice or through masquerading. */
 #define NO_FRAMES_AS_ANSWERS "    udp sport " PORT " $ip saddr @machines$6 drop\n"
 
@@ -303,10 +303,10 @@ struct passage {
     const char *refuse;
     const char *other_machines; /* blocks tenants' access to other nodes */
 };
-static void through(struct buf *out, const struct net_config *cfg, const struct net_own *own,
-                    const struct passage *t) {
+static void write_forward_chain(struct buf *out, const struct net_config *cfg,
+                                const struct net_own *own, const struct passage *t) {
     char vips[SUBNET_MAX];
-    vip_pool(cfg, vips);
+    format_vip_pool(cfg, vips);
     /* Traffic to a published port that entered at another node, or comes from that node. It is
      * never forwarded further. Misses are dropped, not rejected: after a stale forward or during a
      * reload, the TCP retransmission finds a task, whereas a reset would reach the client. */
@@ -347,8 +347,8 @@ static void through(struct buf *out, const struct net_config *cfg, const struct 
 /* Tasks may reach DNS on their own network's gateway. Unless the network is internal or a tenant's,
  * they may also reach the host's services, but not through another network's gateway. This runs in
  * the existing prerouting chain, because another base chain would slow every packet of the host. */
-static void to_host(struct buf *out, const struct net_config *cfg, const struct net_own *own,
-                    const char *refuse) {
+static void write_host_access_chain(struct buf *out, const struct net_config *cfg,
+                                    const struct net_own *own, const char *refuse) {
     buf_printf(
         out,
         "  chain refuse_host {\n%s  }\n"
@@ -375,7 +375,7 @@ static void to_host(struct buf *out, const struct net_config *cfg, const struct 
 static const char refusal[] = "    meta l4proto tcp reject with tcp reset\n"
                               "    reject with icmpx admin-prohibited\n";
 static const char silent[] = "    drop\n";
-/* Connections from local tasks are already counted: see vip_refused(). */
+/* Connections from local tasks are already counted, in chain `after_dnat`. */
 static const char counted[] = "    iifgroup != @ours oifgroup vmap @asked\n"
                               "    iifgroup " OVERLAY " oifgroup vmap @asked\n";
 
@@ -408,7 +408,7 @@ static const char no_machines[] =
 /* SNAT for three cases: a task in two networks, as in `cross`; a node whose connection is forwarded
  * back to one of its own tasks, and must not see its own address as the source; and a task that
  * connects to another network's published port, where it appears as this node. */
-static void nat_far(struct buf *out, const struct net_own *own) {
+static void write_overlay_snat_rules(struct buf *out, const struct net_own *own) {
     char ip[STR_IPV4_MAX], ip6[CIDR_TEXT_MAX];
     const struct cidr node = ipv6_of_node(own->number);
     str_from_ipv4(net__hop(own->number, &own->address), ip);
@@ -424,7 +424,7 @@ static void nat_far(struct buf *out, const struct net_own *own) {
 
 /* An unanswered SYN expires after a second, so its retransmission picks a task again. The first
  * task's node may have failed without being detected yet. */
-static void retry(struct buf *out, const struct net_config *cfg) {
+static void write_syn_timeout_chain(struct buf *out, const struct net_config *cfg) {
     if (!cfg->no_timeouts)
         buf_puts(
             out,
@@ -436,7 +436,7 @@ static void retry(struct buf *out, const struct net_config *cfg) {
 /* A tenant's closed connections no longer count against its limit, but would stay in the global
  * conntrack table for two minutes, so a few thousand per second could fill it. A connection has
  * only one timeout policy, so that for DNAT repeats the setting of `retry`. */
-static void closed_timeouts(struct buf *out, const struct net_config *cfg) {
+static void write_closed_tcp_timeout_chain(struct buf *out, const struct net_config *cfg) {
 #define ENDED "protocol tcp; l3proto ip; policy = { time_wait : 2, close : 2"
     if (!cfg->no_timeouts)
         buf_puts(out, "  ct timeout ended { " ENDED " }; }\n"
@@ -450,7 +450,7 @@ static void closed_timeouts(struct buf *out, const struct net_config *cfg) {
 
 /* Each DNS query has a conntrack entry, by default for 30 seconds. At 300 queries per second, those
  * alone would use up a tenant's connection limit. */
-static void ask_name(struct buf *out, const struct net_config *cfg) {
+static void write_dns_timeout_chain(struct buf *out, const struct net_config *cfg) {
     if (!cfg->no_timeouts)
         buf_puts(out, "  ct timeout names { protocol udp; l3proto ip; policy = { unreplied : 5, "
                       "replied : 5 }; }\n");
@@ -458,8 +458,8 @@ static void ask_name(struct buf *out, const struct net_config *cfg) {
                cfg->no_timeouts ? "" : "    meta l4proto udp ct timeout set \"names\"\n");
 }
 
-static void nat(struct buf *out, const struct net_config *cfg, const struct net_own *own,
-                const char *vips) {
+static void write_nat_chains(struct buf *out, const struct net_config *cfg,
+                             const struct net_own *own, const char *vips) {
     /* Link-local connections cannot be routed, so the proxy serves them. */
     const char *link_local =
         if_ipv6(cfg, "    ip6 saddr fe80::/10 accept\n    ip6 daddr fe80::/10 accept\n");
@@ -499,7 +499,7 @@ static void nat(struct buf *out, const struct net_config *cfg, const struct net_
                "    snat $ip to $ip saddr . $ip daddr map @self$6\n"
                "    snat ip to ip saddr . meta oifgroup map @cross\n",
                link_local);
-    if (*if_clustered(own, "x")) nat_far(out, own);
+    if (*if_clustered(own, "x")) write_overlay_snat_rules(out, own);
     /* Tenants get random source ports. Otherwise one could impersonate a host program or a
      * published port, and receive its traffic. */
     buf_puts(out,
@@ -515,7 +515,7 @@ static void nat(struct buf *out, const struct net_config *cfg, const struct net_
  * is a new connection to a task whose link has just gone. Packets of a task whose network was
  * removed are dropped, or they would be forwarded as unrelated traffic. Finally, the marks that
  * selected the slots are cleared. */
-static void vip_refused(struct buf *out, const struct net_own *own, const char *vips) {
+static void write_after_dnat_chains(struct buf *out, const struct net_own *own, const char *vips) {
     /* A reply returns through the node at which the connection entered. */
     static const char back[] =
         "    ct mark & 0xff000000 == 0x4f000000 ct direction reply meta mark set ct mark\n";
@@ -550,21 +550,22 @@ static void put_shared_sets(struct buf *out, const struct net_own *own) {
     buf_puts(out, if_clustered(own, far_sets));
 }
 
-void net__rules_hold(struct buf *out, const struct net_config *cfg, const struct net_own *own) {
+void net__rules_write_fallback_table(struct buf *out, const struct net_config *cfg,
+                                     const struct net_own *own) {
     char vips[SUBNET_MAX];
-    vip_pool(cfg, vips);
+    format_vip_pool(cfg, vips);
     size_t start = out->len;
     buf_puts(out, "table inet " HOLD " { flags owner; }\n"
                   "delete table inet " HOLD "\n"
                   "table inet " HOLD " { flags owner;\n");
     put_shared_sets(out, own);
-    guard(out, cfg, own, &hold_judge);
+    write_antispoof_chains(out, cfg, own, &hold_judge);
     /* Omits the large set of published ports, since this table is alone only until the other is
      * restored. */
-    through(out, cfg, own,
-            &(struct passage){"filter + 10", "", "", "    accept\n", silent,
-                              if_clustered(own, no_machines)});
-    to_host(out, cfg, own, silent);
+    write_forward_chain(out, cfg, own,
+                        &(struct passage){"filter + 10", "", "", "    accept\n", silent,
+                                          if_clustered(own, no_machines)});
+    write_host_access_chain(out, cfg, own, silent);
     /* A VIP gets here only while the other table is missing. Drop it, so that a retransmission
      * succeeds later. */
     buf_printf(out,
@@ -585,7 +586,7 @@ void net__rules_hold(struct buf *out, const struct net_config *cfg, const struct
 
 /* Runs after all other `input` chains; see reinject.h. A reinjected packet whose port is no longer
  * published must not loop. */
-void net__rules_admit(struct buf *out, bool v6) {
+void net__rules_write_reinject_table(struct buf *out, bool v6) {
     const char *family = v6 ? "ip6" : "ip";
     buf_printf(out,
                "table %s " TABLE "\n"
@@ -600,9 +601,10 @@ void net__rules_admit(struct buf *out, bool v6) {
                family, family, family, REINJECT_MARK, v6 ? REINJECT_HOP6 : REINJECT_HOP);
 }
 
-void net__rules_chains(struct buf *out, const struct net_config *cfg, const struct net_own *own) {
+void net__rules_write_main_table(struct buf *out, const struct net_config *cfg,
+                                 const struct net_own *own) {
     char vips[SUBNET_MAX];
-    vip_pool(cfg, vips);
+    format_vip_pool(cfg, vips);
     size_t start = out->len;
     buf_puts(out, "table inet " TABLE "\n"
                   "delete table inet " TABLE "\n"
@@ -610,20 +612,20 @@ void net__rules_chains(struct buf *out, const struct net_config *cfg, const stru
     put_shared_sets(out, own);
     buf_puts(out, maps);
     buf_puts(out, if_clustered(own, far_maps));
-    guard(out, cfg, own, &own_judge);
-    retry(out, cfg);
-    closed_timeouts(out, cfg);
-    ask_name(out, cfg);
-    nat(out, cfg, own, vips);
-    to_host(out, cfg, own, refusal);
-    vip_refused(out, own, vips);
+    write_antispoof_chains(out, cfg, own, &own_judge);
+    write_syn_timeout_chain(out, cfg);
+    write_closed_tcp_timeout_chain(out, cfg);
+    write_dns_timeout_chain(out, cfg);
+    write_nat_chains(out, cfg, own, vips);
+    write_host_access_chain(out, cfg, own, refusal);
+    write_after_dnat_chains(out, own, vips);
     buf_printf(
         out,
         "  chain over {\n    update @crowded { meta mark timeout 2m } meta mark set 0\n%s  }\n",
         refusal);
-    through(out, cfg, own,
-            &(struct passage){"filter", if_clustered(own, clamp_mss), counted, to_published,
-                              refusal, if_clustered(own, to_machines)});
+    write_forward_chain(out, cfg, own,
+                        &(struct passage){"filter", if_clustered(own, clamp_mss), counted,
+                                          to_published, refusal, if_clustered(own, to_machines)});
     buf_puts(out, if_clustered(own, frames_out));
     buf_puts(out, "}\n");
     rules_expand_families(out, start, cfg->ipv6);

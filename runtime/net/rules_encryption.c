@@ -23,7 +23,7 @@ static bool any_encrypted(const struct net__state *s) {
 
 /* The rules drop: VXLAN outside WireGuard; packets for remote containers outside VXLAN; and responses that must return
  * through the node where their connection entered. */
-static void add_chain(struct buf *out, const char *table, bool dual_stack) {
+static void add_no_cleartext_chain(struct buf *out, const char *table, bool dual_stack) {
     _Static_assert(NET__BLOCK == 28, "the mask below");
     buf_printf(
         out,
@@ -45,7 +45,7 @@ static void add_chain(struct buf *out, const char *table, bool dual_stack) {
         dual_stack ? "    ip6 daddr . ip6 daddr @samenet6 drop\n" : "", OVERLAY_MARK);
 }
 
-static void delete_chain(struct buf *out, const char *table) {
+static void delete_no_cleartext_chain(struct buf *out, const char *table) {
     static const char *const sets[] = {"encrypted_peers", "remote_blocks", "remote_singles"};
     buf_printf(out, "flush chain inet %s no_cleartext\ndelete chain inet %s no_cleartext\n", table,
                table);
@@ -67,7 +67,7 @@ static void begin_element(const struct difference *d, const char *set, size_t in
         buf_printf(d->out, "%s element inet %s %s { ", d->verb, d->table, set);
 }
 
-static void write_peers(const struct difference *d) {
+static void write_encrypted_peer_difference(const struct difference *d) {
     size_t n = 0;
     for (size_t i = 0; i < d->a->n_peers; i++) {
         const struct net__peer *p = &d->a->peers[i], *other = net__state_peer(d->b, p->number);
@@ -80,7 +80,8 @@ static void write_peers(const struct difference *d) {
     if (n) buf_puts(d->out, " }\n");
 }
 
-static void write_places(const struct difference *d, const char *set, uint32_t prefix_len) {
+static void write_remote_block_difference(const struct difference *d, const char *set,
+                                          uint32_t prefix_len) {
     size_t n = 0;
     for (size_t i = 0; i < d->a->n_places; i++) {
         const struct net__place *p = &d->a->places[i], *other = NULL;
@@ -96,20 +97,20 @@ static void write_places(const struct difference *d, const char *set, uint32_t p
 }
 
 static void write_difference(const struct difference *d) {
-    write_peers(d);
-    write_places(d, "remote_blocks", NET__BLOCK);
-    write_places(d, "remote_singles", 32);
+    write_encrypted_peer_difference(d);
+    write_remote_block_difference(d, "remote_blocks", NET__BLOCK);
+    write_remote_block_difference(d, "remote_singles", 32);
 }
 
-void net__rules_encryption(struct buf *out, const struct net__state *old,
-                           const struct net__state *want) {
+void net__rules_update_no_cleartext(struct buf *out, const struct net__state *old,
+                                    const struct net__state *want) {
     static const struct net__state empty;
     bool had = any_encrypted(old), has = any_encrypted(want);
     if (!had) old = &empty;
     for (size_t i = 0; i < array_len(tables); i++) {
-        if (had && !has) delete_chain(out, tables[i]);
+        if (had && !has) delete_no_cleartext_chain(out, tables[i]);
         if (!has) continue;
-        if (!had) add_chain(out, tables[i], want->dual_stack);
+        if (!had) add_no_cleartext_chain(out, tables[i], want->dual_stack);
         write_difference(&(struct difference){out, "delete", tables[i], old, want});
         write_difference(&(struct difference){out, "add", tables[i], want, old});
     }

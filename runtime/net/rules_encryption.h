@@ -9,7 +9,7 @@
 #include "state.h"
 
 /* Appends the commands that lead from OLD to WANT. OLD is NULL if the tables were just replaced. */
-void net__rules_encryption(struct buf *out, const struct net__state *old,
-                           const struct net__state *want);
+void net__rules_update_no_cleartext(struct buf *out, const struct net__state *old,
+                                    const struct net__state *want);
 
 #endif

@@ -15,6 +15,7 @@ enum { MARK = 0x4e000000 /* plus the backend slot number */ };
     "    fib daddr type anycast fib daddr oifname \"" OVERLAY_DEVICE "\" accept\n"
 
 /* Table `orlop` without what follows the view. */
-void net__rules_chains(struct buf *out, const struct net_config *cfg, const struct net_own *own);
+void net__rules_write_main_table(struct buf *out, const struct net_config *cfg,
+                                 const struct net_own *own);
 
 #endif

@@ -74,7 +74,7 @@ struct net__left { /* a rejected service */
 enum { NET__SHARE_PARTS = 16 };
 struct net__share { /* a conntrack quota */
     uint32_t network;
-    uint32_t owner; /* net_owner(); a tenant's networks share one quota */
+    uint32_t owner; /* net_tenant_conn_limit_key(); a tenant's networks share one quota */
     uint32_t each;  /* limit for each of the NET__SHARE_PARTS parts */
 };
 struct net__self { /* hairpin NAT: traffic to the task's own VIP comes from the gateway */
@@ -210,16 +210,16 @@ must_use int net__state_merge(struct net__state *loaded, struct net__part *part)
 void net__part_fini(struct net__part *part);
 
 /* Drops the remote blocks of rejected networks. Call after `refused` changes. */
-void net__state_drop_refused(struct net__state *s);
+void net__state_drop_refused_remotes(struct net__state *s);
 
 /* True if an IPv4 address translates differently in the two states, so that a delta would miss its IPv6 elements. */
 bool net__state_ipv6_remapped(const struct net__state *a, const struct net__state *b);
 
 const struct net__peer *net__state_peer(const struct net__state *s, uint32_t number);
 const struct net__network *net__state_network(const struct net__state *s, uint32_t id);
-const char *net__state_left(const struct net__state *s,
-                            uint64_t service);        /* the reason, or NULL if accepted */
-const char *net__refusal_text(enum net__refusal why); /* "its ..." */
+const char *net__state_service_rejection(const struct net__state *s,
+                                         uint64_t service); /* the reason, or NULL if accepted */
+const char *net__refusal_text(enum net__refusal why);       /* "its ..." */
 const struct net__forward *net__state_find(const struct net__state *s, const struct net__key *key);
 
 /* The earliest moment when stale slots may go; -1 = there are none. */

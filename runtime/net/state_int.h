@@ -21,7 +21,7 @@ must_use int net__state_add_peers(struct net__state *s, const struct net_config 
 must_use int net__state_add_ipv6(struct net__state *s, const struct net_view *view);
 must_use int net__state_add_ipv6_peers(struct net__state *s, const struct net_view *view);
 /* Ports of mode host lead to none but LOCAL tasks. */
-must_use int net__state_keep_here(struct net__state *s, const struct net_local *local,
-                                  size_t n_local, struct err *err);
+must_use int net__state_limit_host_mode_ports(struct net__state *s, const struct net_local *local,
+                                              size_t n_local, struct err *err);
 
 #endif

@@ -25,7 +25,7 @@ int net__state_add_ipv6(struct net__state *s, const struct net_view *view) {
     return 0;
 }
 
-static int add_machines(struct net__state *s, const struct net_view *view) {
+static int add_peer_ipv6_addresses(struct net__state *s, const struct net_view *view) {
     size_t n = 0;
     for (size_t i = 0; i < view->n_peers; i++) n += 1 + view->peers[i]->n_addresses6;
     struct cidr *v = s->machines6 = mem_array(n + 1, sizeof *v);
@@ -47,7 +47,7 @@ static int add_machines(struct net__state *s, const struct net_view *view) {
     return 0;
 }
 
-static int in_place(const void *key, const void *item) {
+static int compare_address_to_block(const void *key, const void *item) {
     const uint32_t *address = key;
     const struct net__place *p = item;
     if (value_subnets_overlap(*address, 32, p->subnet, p->prefix_len)) return 0;
@@ -60,14 +60,15 @@ int net__state_add_ipv6_peers(struct net__state *s, const struct net_view *view)
     if (!s->statics) return -ENOMEM;
     for (size_t i = 0; i < n; i++) {
         uint32_t address = s->ipv6->statics[i].ipv4;
-        const struct net__place *p = bsearch(&address, s->places, s->n_places, sizeof *p, in_place);
+        const struct net__place *p =
+            bsearch(&address, s->places, s->n_places, sizeof *p, compare_address_to_block);
         if (p) s->statics[s->n_statics++] = (struct net__static){address, p->number};
     }
-    return add_machines(s, view);
+    return add_peer_ipv6_addresses(s, view);
 }
 
 /* True if a dual-stack network that only A has uses the IPv4 addresses of a network in B. */
-static bool reuses_addresses(const struct net__state *a, const struct net__state *b) {
+static bool reuses_ipv4_subnet(const struct net__state *a, const struct net__state *b) {
     for (size_t i = 0; a->ipv6 && i < a->ipv6->n_networks; i++) {
         const struct ipv6_map_network *n = &a->ipv6->networks[i],
                                       *same = ipv6_map_network(b->ipv6, n->gateway);
@@ -81,6 +82,6 @@ static bool reuses_addresses(const struct net__state *a, const struct net__state
 }
 
 bool net__state_ipv6_remapped(const struct net__state *a, const struct net__state *b) {
-    return !ipv6_map_same_statics(a->ipv6, b->ipv6) || reuses_addresses(a, b) ||
-           reuses_addresses(b, a);
+    return !ipv6_map_same_statics(a->ipv6, b->ipv6) || reuses_ipv4_subnet(a, b) ||
+           reuses_ipv4_subnet(b, a);
 }

@@ -31,7 +31,8 @@ static const char *address_problem(const struct host_ip *own, const struct host_
 }
 
 /* A peer with an unusable address is skipped and reported, so that the others still work. */
-static bool is_usable(struct net__state *s, const struct path_end *own, const Orlop__ViewPeer *p) {
+static bool validate_peer(struct net__state *s, const struct path_end *own,
+                          const Orlop__ViewPeer *p) {
     char text[HOST_IP_MAX];
     const struct path_end peer = path_end_of_peer(p);
     const struct host_ip ip = peer.address;
@@ -56,7 +57,7 @@ const struct net__peer *net__state_peer(const struct net__state *s, uint32_t num
     return s->n_peers ? bsearch(&key, s->peers, s->n_peers, sizeof key, by_number) : NULL;
 }
 
-static struct net__peer peer_of(const struct path_end *own, const Orlop__ViewPeer *p) {
+static struct net__peer peer_from_view(const struct path_end *own, const Orlop__ViewPeer *p) {
     const struct path_end end = path_end_of_peer(p);
     struct net__peer peer = {.number = p->number, .address = end.address, .host_v4 = p->address};
     if (end.nat.shares_address) peer.address = tunnel_address(p->number);
@@ -78,7 +79,7 @@ static int by_address_proven_first(const void *a, const void *b) {
     return r ? r : compare_u32(&x->unproven, &y->unproven);
 }
 
-static struct net__machine machine_of(const Orlop__ViewPeer *p, uint32_t address) {
+static struct net__machine make_peer_address_entry(const Orlop__ViewPeer *p, uint32_t address) {
     struct net__machine m = {.address = address};
     for (size_t i = 0; i < p->n_unproven && !m.unproven; i++)
         m.unproven = p->unproven[i] == address;
@@ -86,8 +87,8 @@ static struct net__machine machine_of(const Orlop__ViewPeer *p, uint32_t address
 }
 
 /* Several nodes may report the same address, such as a container bridge's. A proven claim wins. */
-static int add_machines(struct net__state *s, const struct net_config *cfg,
-                        const struct net_view *view) {
+static int add_peer_host_addresses(struct net__state *s, const struct net_config *cfg,
+                                   const struct net_view *view) {
     size_t n = 0;
     for (size_t i = 0; i < view->n_peers; i++) n += 1 + view->peers[i]->n_addresses;
     struct net__machine *v = s->machines = mem_array(n + 1, sizeof *v);
@@ -95,8 +96,9 @@ static int add_machines(struct net__state *s, const struct net_config *cfg,
     n = 0;
     for (size_t i = 0; i < view->n_peers; i++) {
         const Orlop__ViewPeer *p = view->peers[i];
-        v[n++] = machine_of(p, p->address);
-        for (size_t k = 0; k < p->n_addresses; k++) v[n++] = machine_of(p, p->addresses[k]);
+        v[n++] = make_peer_address_entry(p, p->address);
+        for (size_t k = 0; k < p->n_addresses; k++)
+            v[n++] = make_peer_address_entry(p, p->addresses[k]);
     }
     if (n > 1) qsort(v, n, sizeof *v, by_address_proven_first);
     for (size_t i = 0; i < n; i++) {
@@ -130,7 +132,7 @@ static int by_address_and_number(const void *a, const void *b) {
 }
 
 /* Nodes report their own addresses. If two report the same one, the older node keeps it. */
-static void drop_same_address(struct net__state *s, const struct peers *peers) {
+static void drop_peers_with_same_address(struct net__state *s, const struct peers *peers) {
     size_t n = 0;
     if (s->n_peers < 2) return;
     qsort(s->peers, s->n_peers, sizeof *s->peers, by_address_and_number);
@@ -159,14 +161,14 @@ static int add_peers(struct net__state *s, const struct net_config *cfg,
     if (!s->peers || !ret->v) return err_set(err, -ENOMEM, "peers");
     for (size_t i = 0; i < view->n_peers; i++) {
         const Orlop__ViewPeer *p = view->peers[i];
-        if (p->down || !is_usable(s, &own, p)) continue;
+        if (p->down || !validate_peer(s, &own, p)) continue;
         if (s->n_peers == NET__PEERS_MAX) {
             snprintf(s->unreachable, sizeof s->unreachable,
                      "containers on %.60s are unreachable: there are more than %d other nodes",
                      p->node, NET__PEERS_MAX);
             break;
         }
-        s->peers[s->n_peers++] = peer_of(&own, p);
+        s->peers[s->n_peers++] = peer_from_view(&own, p);
         ret->v[ret->n++] = p;
     }
     if (s->n_peers > 1) qsort(s->peers, s->n_peers, sizeof *s->peers, by_number);
@@ -181,7 +183,7 @@ static int add_peers(struct net__state *s, const struct net_config *cfg,
                      s->peers[i].number);
     }
     s->n_peers = n;
-    drop_same_address(s, ret);
+    drop_peers_with_same_address(s, ret);
     return 0;
 }
 
@@ -198,8 +200,8 @@ static const struct net__peer *peer_named(const struct net__state *s, const stru
 
 enum { WIDEST_PART = 16 };
 
-static void add_routes(struct net__state *s, const Orlop__ViewNetwork *v,
-                       const struct peers *peers) {
+static void add_network_remote_blocks(struct net__state *s, const Orlop__ViewNetwork *v,
+                                      const struct peers *peers) {
     for (size_t i = 0; i < v->n_routes; i++) {
         const Orlop__ViewRoute *w = v->routes[i];
         if (w->prefix_len > 32 || w->prefix_len < v->prefix_len || w->prefix_len < WIDEST_PART ||
@@ -244,26 +246,27 @@ static void drop_duplicate_blocks(struct net__state *s) {
     s->n_remotes = n;
 }
 
-static uint32_t last_of(const struct net__remote *r) {
+static uint32_t last_address_of_range(const struct net__remote *r) {
     return r->subnet | (uint32_t) (UINT64_C(0xffffffff) >> r->prefix_len);
 }
 
 /* Whether ADDRESS is in any remote range from index FIRST on. */
-static bool is_in_part(const struct net__state *s, size_t first, uint32_t address) {
+static bool is_in_later_remote_range(const struct net__state *s, size_t first, uint32_t address) {
     for (size_t i = first; i < s->n_remotes && s->remotes[i].subnet <= address; i++)
-        if (last_of(&s->remotes[i]) >= address) return true;
+        if (last_address_of_range(&s->remotes[i]) >= address) return true;
     return false;
 }
 
 /* Splits remote range I into fixed-size blocks, or into single addresses where a block contains
  * another range. Returns their number, and stores them unless RET is NULL. */
-static size_t places_of(const struct net__state *s, size_t i, struct net__place *ret) {
+static size_t split_range_into_blocks(const struct net__state *s, size_t i,
+                                      struct net__place *ret) {
     enum { SIZE = 1 << (32 - NET__BLOCK) };
     const struct net__remote *r = &s->remotes[i];
-    uint64_t last = last_of(r);
+    uint64_t last = last_address_of_range(r);
     size_t n = 0, inner = i + 1; /* nested ranges sort after it */
     for (uint64_t a = r->subnet; a <= last; a += SIZE) {
-        while (inner < s->n_remotes && last_of(&s->remotes[inner]) < a) inner++;
+        while (inner < s->n_remotes && last_address_of_range(&s->remotes[inner]) < a) inner++;
         struct net__place p = {(uint32_t) a, NET__BLOCK, r->number};
         if (r->prefix_len <= NET__BLOCK &&
             (inner == s->n_remotes || s->remotes[inner].subnet >= a + SIZE)) {
@@ -274,7 +277,7 @@ static size_t places_of(const struct net__state *s, size_t i, struct net__place 
         p.prefix_len = 32;
         for (uint64_t x = a; x <= last && x < a + SIZE; x++) {
             p.subnet = (uint32_t) x;
-            if (is_in_part(s, inner, p.subnet)) continue;
+            if (is_in_later_remote_range(s, inner, p.subnet)) continue;
             if (ret) ret[n] = p;
             n++;
         }
@@ -282,33 +285,34 @@ static size_t places_of(const struct net__state *s, size_t i, struct net__place 
     return n;
 }
 
-static int by_place(const void *a, const void *b) {
+static int by_block_address(const void *a, const void *b) {
     const struct net__place *x = a, *y = b;
     return (x->subnet > y->subnet) - (x->subnet < y->subnet);
 }
 
-static int add_places(struct net__state *s) {
+static int add_fixed_size_blocks(struct net__state *s) {
     size_t n = 0;
-    for (size_t i = 0; i < s->n_remotes; i++) n += places_of(s, i, NULL);
+    for (size_t i = 0; i < s->n_remotes; i++) n += split_range_into_blocks(s, i, NULL);
     s->places = mem_array(n + 1, sizeof *s->places);
     if (!s->places) return -ENOMEM;
     for (size_t i = 0; i < s->n_remotes; i++)
-        s->n_places += places_of(s, i, &s->places[s->n_places]);
-    if (n > 1) qsort(s->places, n, sizeof *s->places, by_place);
+        s->n_places += split_range_into_blocks(s, i, &s->places[s->n_places]);
+    if (n > 1) qsort(s->places, n, sizeof *s->places, by_block_address);
     return 0;
 }
 
-static int add_remotes(struct net__state *s, const struct net_view *view, const struct peers *peers,
-                       struct err *err) {
+static int add_remote_address_blocks(struct net__state *s, const struct net_view *view,
+                                     const struct peers *peers, struct err *err) {
     size_t n = 0;
     for (size_t i = 0; i < view->n_networks; i++) n += view->networks[i]->n_routes;
     if (n > NET__REMOTES_MAX) n = NET__REMOTES_MAX;
     s->remotes = mem_array(n + 1, sizeof *s->remotes);
     if (!s->remotes) return err_set(err, -ENOMEM, "remote address blocks");
-    for (size_t i = 0; i < view->n_networks; i++) add_routes(s, view->networks[i], peers);
+    for (size_t i = 0; i < view->n_networks; i++)
+        add_network_remote_blocks(s, view->networks[i], peers);
     drop_duplicate_blocks(s);
-    net__state_drop_refused(s);
-    return add_places(s) < 0 ? err_set(err, -ENOMEM, "remote address blocks") : 0;
+    net__state_drop_refused_remotes(s);
+    return add_fixed_size_blocks(s) < 0 ? err_set(err, -ENOMEM, "remote address blocks") : 0;
 }
 
 int net__state_add_peers(struct net__state *s, const struct net_config *cfg,
@@ -323,15 +327,15 @@ int net__state_add_peers(struct net__state *s, const struct net_config *cfg,
     s->host = view->own.address;
     if (view->nat.shares_address) s->own.address = tunnel_address(s->own.number);
     int r = add_peers(s, cfg, view, &peers, err);
-    if (r == 0) r = add_remotes(s, view, &peers, err);
-    if (r == 0 && add_machines(s, cfg, view) < 0) r = err_set(err, -ENOMEM, "machines");
+    if (r == 0) r = add_remote_address_blocks(s, view, &peers, err);
+    if (r == 0 && add_peer_host_addresses(s, cfg, view) < 0) r = err_set(err, -ENOMEM, "machines");
     if (r == 0 && s->dual_stack && net__state_add_ipv6_peers(s, view) < 0)
         r = err_set(err, -ENOMEM, "machines");
     mem_free(peers.v);
     return r;
 }
 
-void net__state_drop_refused(struct net__state *s) {
+void net__state_drop_refused_remotes(struct net__state *s) {
     size_t n = 0;
     for (size_t i = 0; i < s->n_remotes; i++) {
         const struct net__network *w = net__state_network(s, s->remotes[i].network);
@@ -352,8 +356,8 @@ static void keep_local_backends(struct net__forward *f, const uint32_t *here, si
     f->n_live = f->n_loaded = n;
 }
 
-int net__state_keep_here(struct net__state *s, const struct net_local *local, size_t n_local,
-                         struct err *err) {
+int net__state_limit_host_mode_ports(struct net__state *s, const struct net_local *local,
+                                     size_t n_local, struct err *err) {
     auto_free uint32_t *here = mem_array(n_local + 1, sizeof *here);
     size_t n = 0;
     if (!here) return err_set(err, -ENOMEM, "task addresses");

@@ -18,7 +18,7 @@ static uint32_t mask(uint32_t prefix_len) {
     return prefix_len == 0 ? 0 : UINT32_MAX << (32 - prefix_len);
 }
 
-static bool inside(uint32_t address, uint32_t subnet, uint32_t prefix_len) {
+static bool address_in_subnet(uint32_t address, uint32_t subnet, uint32_t prefix_len) {
     return (address & mask(prefix_len)) == subnet;
 }
 
@@ -47,7 +47,8 @@ const char *net__refusal_text(enum net__refusal why) {
 }
 _Static_assert(NET__NETWORKS_MAX == 4096, "as the text");
 
-static enum net__refusal refusal_of(const struct net_config *cfg, const Orlop__ViewNetwork *v) {
+static enum net__refusal validate_network(const struct net_config *cfg,
+                                          const Orlop__ViewNetwork *v) {
     if ((v->id & 0xffff0000) != NET__GROUP_BASE) return NET__FOREIGN;
     if (v->prefix_len < 8 || v->prefix_len > 30 || (v->subnet & ~mask(v->prefix_len)) != 0)
         return NET__NO_SUBNET;
@@ -55,7 +56,7 @@ static enum net__refusal refusal_of(const struct net_config *cfg, const Orlop__V
         (v->prefix_len < cfg->task_pool_prefix &&
          value_subnets_overlap(v->subnet, v->prefix_len, cfg->task_pool, cfg->task_pool_prefix)))
         return NET__MEETS_POOL;
-    return inside(v->gateway, v->subnet, v->prefix_len) ? NET__WANTED : NET__NO_GATEWAY;
+    return address_in_subnet(v->gateway, v->subnet, v->prefix_len) ? NET__WANTED : NET__NO_GATEWAY;
 }
 
 static int by_subnet(const void *a, const void *b) {
@@ -102,7 +103,7 @@ static int add_networks(struct net__state *s, const struct net_config *cfg,
             .internal = v->internal ? 1 : 0,
             .isolated = v->isolated ? 1 : 0,
             .of_tenant = *v->tenant ? 1 : 0,
-            .refused = refusal_of(cfg, v),
+            .refused = validate_network(cfg, v),
         };
     }
     qsort(s->networks, view->n_networks, sizeof *s->networks, compare_u32);
@@ -118,24 +119,28 @@ static int add_networks(struct net__state *s, const struct net_config *cfg,
 
 /* A tenant's connection limit is split into parts, because the kernel scans all counted connections
  * before it adds one. This keeps each scan to a few hundred entries. */
-static uint32_t limit_per_part(uint32_t connections) {
+static uint32_t connection_limit_per_shard(uint32_t connections) {
     return (connections - 1) / NET__SHARE_PARTS + 1;
 }
 
 /* An existing kernel counter keeps its original limit, so the limit is part of the key. */
-uint32_t net_owner(const Orlop__ViewNetwork *n) {
-    uint64_t hash = str_hash(n->tenant, strlen(n->tenant)) + limit_per_part(n->connections);
+uint32_t net_tenant_conn_limit_key(const Orlop__ViewNetwork *n) {
+    uint64_t hash =
+        str_hash(n->tenant, strlen(n->tenant)) + connection_limit_per_shard(n->connections);
     return (uint32_t) (hash * NET__SHARE_PARTS);
 }
 
-static int add_shares(struct net__state *s, const struct net_view *view, struct err *err) {
+static int add_tenant_connection_limits(struct net__state *s, const struct net_view *view,
+                                        struct err *err) {
     s->shares = mem_array(view->n_networks + 1, sizeof *s->shares);
     if (!s->shares) return err_set(err, -ENOMEM, "networks");
     for (size_t i = 0; i < view->n_networks; i++) {
         const Orlop__ViewNetwork *v = view->networks[i];
         if (!v->connections || (v->id & 0xffff0000) != NET__GROUP_BASE) continue;
-        s->shares[s->n_shares++] = (struct net__share){
-            .network = v->id, .owner = net_owner(v), .each = limit_per_part(v->connections)};
+        s->shares[s->n_shares++] =
+            (struct net__share){.network = v->id,
+                                .owner = net_tenant_conn_limit_key(v),
+                                .each = connection_limit_per_shard(v->connections)};
     }
     if (s->n_shares) qsort(s->shares, s->n_shares, sizeof *s->shares, compare_u32);
     return 0;
@@ -160,10 +165,10 @@ static const char *service_error(const struct net__state *s, const struct net_co
     const char *wrong = NULL;
     if (!net) return "its network is unknown to this node";
     if (net->refused > NET__TAKEN) return "its network was rejected";
-    if (v->vip != 0 && !inside(v->vip, cfg->vip_pool, cfg->vip_pool_prefix))
+    if (v->vip != 0 && !address_in_subnet(v->vip, cfg->vip_pool, cfg->vip_pool_prefix))
         return "its virtual address is outside of the pool";
     for (size_t i = 0; i < v->n_endpoints; i++)
-        if (!inside(v->endpoints[i]->address, net->subnet, net->prefix_len))
+        if (!address_in_subnet(v->endpoints[i]->address, net->subnet, net->prefix_len))
             return "a replica's address is outside its network";
     for (size_t i = 0; !wrong && i < v->n_ports; i++) wrong = port_error(v->ports[i]);
     return wrong;
@@ -184,7 +189,7 @@ static uint32_t ip_protocol(const Orlop__Port *p) {
 
 /* Includes replicas that are not serving, because the node that picked one may have a newer or
  * older view. Fills RET unless it is NULL, and returns the count. */
-static size_t list_open_targets(const Orlop__ViewService *v, struct net__open *ret) {
+static size_t list_peer_reachable_targets(const Orlop__ViewService *v, struct net__open *ret) {
     size_t n = 0;
     for (size_t k = 0; k < v->n_route_ports; k++)
         for (size_t i = 0; i < v->n_endpoints; i++, n++)
@@ -210,7 +215,7 @@ static size_t list_open_targets(const Orlop__ViewService *v, struct net__open *r
 }
 
 static uint64_t count_targets(const struct net__state *s, const Orlop__ViewService *v) {
-    uint64_t serving = 0, n = 0, opens = s->own.number ? list_open_targets(v, NULL) : 0;
+    uint64_t serving = 0, n = 0, opens = s->own.number ? list_peer_reachable_targets(v, NULL) : 0;
     for (size_t i = 0; i < v->n_endpoints; i++) serving += v->endpoints[i]->serving ? 1 : 0;
     if (v->vip) n += serving;
     for (size_t i = 0; i < v->n_ports; i++)
@@ -231,7 +236,8 @@ static int by_index(const void *a, const void *b) {
 }
 
 /* Weights are per tenant, because a tenant could split its targets over many small services. */
-static int add_weights(struct load *loads, Orlop__ViewService *const *services, size_t n) {
+static int weigh_services_by_tenant(struct load *loads, Orlop__ViewService *const *services,
+                                    size_t n) {
     char tenant[TENANT_FULL_MAX];
     struct map firsts = {0}; /* tenant -> the load that holds its total */
     int r = 0;
@@ -249,11 +255,12 @@ static int add_weights(struct load *loads, Orlop__ViewService *const *services, 
 }
 
 /* Above NET__TARGETS_MAX, rejects the services with the highest weight first. */
-static int reject_largest(struct load *loads, Orlop__ViewService *const *services, size_t n) {
+static int reject_services_over_capacity(struct load *loads, Orlop__ViewService *const *services,
+                                         size_t n) {
     uint64_t all = 0;
     for (size_t i = 0; i < n; i++) all += loads[i].targets;
     if (all <= NET__TARGETS_MAX) return 0;
-    if (add_weights(loads, services, n) < 0) return -ENOMEM;
+    if (weigh_services_by_tenant(loads, services, n) < 0) return -ENOMEM;
     qsort(loads, n, sizeof *loads, by_weight);
     all = 0;
     for (size_t i = 0; i < n; i++) {
@@ -267,15 +274,16 @@ static int reject_largest(struct load *loads, Orlop__ViewService *const *service
     return 0;
 }
 
-static int compute_loads(const struct net__state *s, const struct net_config *cfg,
-                         Orlop__ViewService *const *services, size_t n, struct load **ret) {
+static int validate_and_size_services(const struct net__state *s, const struct net_config *cfg,
+                                      Orlop__ViewService *const *services, size_t n,
+                                      struct load **ret) {
     auto_free struct load *loads = mem_array(n + 1, sizeof *loads);
     if (!loads) return -ENOMEM;
     for (size_t i = 0; i < n; i++) {
         loads[i] = (struct load){.service = i, .wrong = service_error(s, cfg, services[i])};
         if (!loads[i].wrong) loads[i].targets = count_targets(s, services[i]);
     }
-    int r = reject_largest(loads, services, n);
+    int r = reject_services_over_capacity(loads, services, n);
     if (r == 0) *ret = steal_ptr(&loads);
     return r;
 }
@@ -318,7 +326,7 @@ static bool has_ipv6(const struct net__state *s, const Orlop__ViewService *v) {
 }
 
 /* False if P is not published in this family, or only on an address that the proxy serves. */
-static bool port_key(const Orlop__Port *p, bool v6, struct net__key *ret) {
+static bool published_port_key(const Orlop__Port *p, bool v6, struct net__key *ret) {
     static const struct cidr unroutable[] = {
         {{127}, 8, false}, {{[15] = 1}, 128, true}, {{0xfe, 0x80}, 10, true}};
     const struct cidr any = {.prefix_len = v6 ? 128 : 32, .v6 = v6};
@@ -337,8 +345,10 @@ static int add_port(struct net__state *s, const struct net_config *cfg, const Or
                     const Orlop__Port *p) {
     struct net__key key;
     if (p->published == 0 || (cfg->forwards && !cfg->forwards(cfg->arg, p))) return 0;
-    int r = port_key(p, false, &key) ? add_forward(s, &key, v, p) : 0;
-    return r == 0 && has_ipv6(s, v) && port_key(p, true, &key) ? add_forward(s, &key, v, p) : r;
+    int r = published_port_key(p, false, &key) ? add_forward(s, &key, v, p) : 0;
+    return r == 0 && has_ipv6(s, v) && published_port_key(p, true, &key)
+               ? add_forward(s, &key, v, p)
+               : r;
 }
 
 static int add_service(struct net__state *s, const struct net_config *cfg,
@@ -355,17 +365,17 @@ static int add_service(struct net__state *s, const struct net_config *cfg,
 }
 
 /* Lists the targets to which other nodes may forward clients. */
-static int add_opens(struct net__state *s, Orlop__ViewService *const *services, size_t n_services,
-                     const struct load *loads) {
+static int add_peer_reachable_targets(struct net__state *s, Orlop__ViewService *const *services,
+                                      size_t n_services, const struct load *loads) {
     size_t n = 0, kept = 0;
     if (!s->own.number) n_services = 0;
     for (size_t i = 0; i < n_services; i++)
-        n += loads[i].wrong ? 0 : list_open_targets(services[i], NULL);
+        n += loads[i].wrong ? 0 : list_peer_reachable_targets(services[i], NULL);
     s->opens = mem_array(n + 1, sizeof *s->opens);
     if (!s->opens) return -ENOMEM;
     n = 0;
     for (size_t i = 0; i < n_services; i++)
-        n += loads[i].wrong ? 0 : list_open_targets(services[i], &s->opens[n]);
+        n += loads[i].wrong ? 0 : list_peer_reachable_targets(services[i], &s->opens[n]);
     if (n > 1) qsort(s->opens, n, sizeof *s->opens, net__by_open);
     for (size_t i = 0; i < n; i++) /* published ports may share a target */
         if (kept == 0 || net__by_open(&s->opens[kept - 1], &s->opens[i]))
@@ -379,7 +389,7 @@ static int by_service(const void *a, const void *b) {
     return (x->service > y->service) - (x->service < y->service);
 }
 
-const char *net__state_left(const struct net__state *s, uint64_t service) {
+const char *net__state_service_rejection(const struct net__state *s, uint64_t service) {
     struct net__left probe = {.service = service};
     const struct net__left *found =
         s->n_left ? bsearch(&probe, s->left, s->n_left, sizeof probe, by_service) : NULL;
@@ -390,7 +400,7 @@ static int add_services(struct net__state *s, const struct net_config *cfg,
                         Orlop__ViewService *const *services, size_t n_services, struct err *err) {
     auto_free struct load *loads = NULL;
     size_t n = n_services, n_left = 0;
-    int r = compute_loads(s, cfg, services, n_services, &loads);
+    int r = validate_and_size_services(s, cfg, services, n_services, &loads);
     if (r < 0) return err_set(err, r, "services");
     for (size_t i = 0; i < n_services; i++) {
         n += services[i]->n_ports;
@@ -405,14 +415,14 @@ static int add_services(struct net__state *s, const struct net_config *cfg,
         else
             r = add_service(s, cfg, services[i]);
     }
-    if (r == 0) r = add_opens(s, services, n_services, loads);
+    if (r == 0) r = add_peer_reachable_targets(s, services, n_services, loads);
     if (s->n_left > 1) qsort(s->left, s->n_left, sizeof *s->left, by_service);
     return r < 0 ? err_set(err, r, "services") : 0;
 }
 
 /* The scheduler and the proxy's port reservation normally prevent two services from sharing a VIP
  * or a published port. If it still happens, one of them wins, so that the update does not fail. */
-static void drop_duplicates(struct net__state *s) {
+static void drop_duplicate_forwards(struct net__state *s) {
     size_t n = 0;
     for (size_t i = 0; i < s->n_forwards; i++) {
         if (n > 0 && net__by_key(&s->forwards[n - 1], &s->forwards[i]) == 0) {
@@ -429,7 +439,7 @@ static void drop_duplicates(struct net__state *s) {
 
 static void sort_forwards(struct net__state *s) {
     if (s->n_forwards > 1) qsort(s->forwards, s->n_forwards, sizeof *s->forwards, net__by_key);
-    drop_duplicates(s);
+    drop_duplicate_forwards(s);
 }
 
 /* --- tasks of this node --- */
@@ -440,21 +450,22 @@ static int by_task(const void *a, const void *b) {
     return r ? r : compare_u32(&(*x)->address, &(*y)->address);
 }
 
-static void add_self(struct net__state *s, uint32_t source, uint32_t destination,
-                     uint32_t gateway) {
+static void add_hairpin_snat(struct net__state *s, uint32_t source, uint32_t destination,
+                             uint32_t gateway) {
     s->selfs[s->n_selfs++] = (struct net__self){source, destination, gateway};
 }
 
 /* A task in several networks reaches a VIP of network B through its default route, with its link
  * and source address in network A. Allow that, and SNAT it to the task's address in B. */
-static void cross_pair(struct net__state *s, const struct net_local *a, const struct net_local *b) {
+static void add_cross_network_snat(struct net__state *s, const struct net_local *a,
+                                   const struct net_local *b) {
     const struct net__network *n = s->own.number ? net__state_network(s, b->network) : NULL;
     s->crosses[s->n_crosses++] = (struct net__cross){.source = a->address,
                                                      .group = b->network,
                                                      .address = b->address,
                                                      .subnet = n ? n->subnet : 0,
                                                      .prefix_len = n ? n->prefix_len : 0};
-    add_self(s, a->address, b->address, b->gateway);
+    add_hairpin_snat(s, a->address, b->address, b->gateway);
 }
 
 /* Counts the pairs from a task's default-route address to its other addresses, and adds them to
@@ -468,13 +479,13 @@ static size_t cross_network_pairs(const struct net_local *const *local, size_t n
             for (size_t b = i; b < end && local[a]->asks; b++) {
                 if (local[a]->network == local[b]->network) continue;
                 count++;
-                if (fill) cross_pair(fill, local[a], local[b]);
+                if (fill) add_cross_network_snat(fill, local[a], local[b]);
             }
     }
     return count;
 }
 
-static size_t unique_pairs(void *array, size_t n, size_t size) {
+static size_t sort_and_dedupe_pairs(void *array, size_t n, size_t size) {
     char *p = array;
     size_t kept = 0;
     if (n > 1) qsort(p, n, size, net__by_pair);
@@ -487,8 +498,8 @@ static size_t unique_pairs(void *array, size_t n, size_t size) {
 
 /* Pairs each local address with itself and with its task's other addresses. Addresses beyond
  * NET__LOCAL_MAX are omitted; see net_has_task(). */
-static int add_local(struct net__state *s, const struct net_local *local, size_t n_local,
-                     struct err *err) {
+static int add_local_task_snat(struct net__state *s, const struct net_local *local, size_t n_local,
+                               struct err *err) {
     auto_free const struct net_local **sorted = mem_array(n_local + 1, sizeof *sorted);
     if (!sorted) return err_set(err, -ENOMEM, "task addresses");
     for (size_t i = 0; i < n_local; i++) sorted[i] = &local[i];
@@ -499,10 +510,10 @@ static int add_local(struct net__state *s, const struct net_local *local, size_t
     s->selfs = mem_array(n_local + n + 1, sizeof *s->selfs);
     if (!s->selfs || !s->crosses) return err_set(err, -ENOMEM, "task addresses");
     for (size_t i = 0; i < n_local; i++)
-        add_self(s, sorted[i]->address, sorted[i]->address, sorted[i]->gateway);
+        add_hairpin_snat(s, sorted[i]->address, sorted[i]->address, sorted[i]->gateway);
     cross_network_pairs(sorted, n_local, s);
-    s->n_selfs = unique_pairs(s->selfs, s->n_selfs, sizeof *s->selfs);
-    s->n_crosses = unique_pairs(s->crosses, s->n_crosses, sizeof *s->crosses);
+    s->n_selfs = sort_and_dedupe_pairs(s->selfs, s->n_selfs, sizeof *s->selfs);
+    s->n_crosses = sort_and_dedupe_pairs(s->crosses, s->n_crosses, sizeof *s->crosses);
     return 0;
 }
 
@@ -515,12 +526,13 @@ int net__state_from_view(const struct net_config *cfg, const struct net_view *vi
     int r = add_networks(s, cfg, view, err);
     if (r == 0 && cfg->ipv6 && net__state_add_ipv6(s, view) < 0)
         r = err_set(err, -ENOMEM, "networks");
-    if (r == 0) r = add_shares(s, view, err);
+    if (r == 0) r = add_tenant_connection_limits(s, view, err);
     if (r == 0 && view->own.number) r = net__state_add_peers(s, cfg, view, err);
     if (r == 0) r = add_services(s, cfg, view->services, view->n_services, err);
-    if (r == 0 && view->own.number) r = net__state_keep_here(s, view->local, view->n_local, err);
+    if (r == 0 && view->own.number)
+        r = net__state_limit_host_mode_ports(s, view->local, view->n_local, err);
     if (r == 0) sort_forwards(s);
-    if (r == 0) r = add_local(s, view->local, view->n_local, err);
+    if (r == 0) r = add_local_task_snat(s, view->local, view->n_local, err);
     if (r < 0) {
         net__state_free(s);
         return r;
@@ -535,7 +547,7 @@ int net__state_from_change(const struct net_config *cfg, const struct net__state
                            struct err *err) {
     struct net__state *s = net__state_new();
     if (!s) return err_set(err, -ENOMEM, "network state");
-    s->networks = loaded->networks; /* borrowed while the rest is checked */
+    s->networks = loaded->networks; /* borrowed while the services are validated */
     s->n_networks = loaded->n_networks;
     s->own = loaded->own;
     s->dual_stack = loaded->dual_stack;
@@ -545,7 +557,7 @@ int net__state_from_change(const struct net_config *cfg, const struct net__state
     for (size_t i = 0; r == 0 && i < s->n_forwards; i++) /* Needs the full list of local tasks. */
         if (s->forwards[i].here && s->own.number) r = -EAGAIN;
     if (r == 0) sort_forwards(s);
-    if (r == 0) r = add_local(s, change->local, change->n_local, err);
+    if (r == 0) r = add_local_task_snat(s, change->local, change->n_local, err);
     s->networks = NULL;
     s->n_networks = 0;
     if (r < 0) {

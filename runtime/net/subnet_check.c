@@ -25,15 +25,15 @@ int subnet_check_free(struct netlink *rt, const struct net_config *cfg, const st
                       const struct net__network *n, struct err *err) {
     const struct ipv6_map_network *dual = ipv6_map_network(s->ipv6, n->subnet);
     bool pooled = net__in_pool(cfg, n->subnet);
-    int r = dual ? ipv6_check_free(rt, &dual->v6.subnet, err) : 0;
+    int r = dual ? ipv6_check_subnet_unused(rt, &dual->v6.subnet, err) : 0;
     if (r < 0 || (pooled && !cfg->pool_is_chosen)) return r;
     /* A route that covers more than the whole pool does not show that the subnet is in use. */
     return iproute_check_free(rt, n->subnet, n->prefix_len,
                               pooled ? cfg->task_pool_prefix : IPROUTE_WIDEST, err);
 }
 
-int subnet_refuse_taken(struct netlink *rt, const struct net_config *cfg, struct net__state *s,
-                        struct err *err) {
+int subnet_mark_host_conflicts(struct netlink *rt, const struct net_config *cfg,
+                               struct net__state *s, struct err *err) {
     for (size_t i = 0; i < s->n_networks; i++) {
         struct net__network *n = &s->networks[i];
         char gateway[IF_NAMESIZE];
@@ -43,6 +43,6 @@ int subnet_refuse_taken(struct netlink *rt, const struct net_config *cfg, struct
         if (r < 0 && r != -EADDRINUSE) return err_set(err, r, "cannot list the routes");
         if (r < 0) n->refused = NET__TAKEN;
     }
-    net__state_drop_refused(s);
+    net__state_drop_refused_remotes(s);
     return 0;
 }

@@ -178,8 +178,8 @@ static void about_link(const struct nlmsghdr *h, struct watch_events *ev) {
     if (!str_starts(l.name, "ol") && h->nlmsg_type == RTM_NEWLINK) ev->host_links = true;
     if (!ours || !ifname_is_task_link(l.name)) return;
     if (h->nlmsg_type == RTM_DELLINK) ev->links = true;
-    if (h->nlmsg_type == RTM_DELLINK || fastpath_kind(&l))
-        note_link(ev, l.index, h->nlmsg_type == RTM_DELLINK ? 0 : fastpath_kind(&l));
+    if (h->nlmsg_type == RTM_DELLINK || fastpath_classify_link(&l))
+        note_link(ev, l.index, h->nlmsg_type == RTM_DELLINK ? 0 : fastpath_classify_link(&l));
 }
 
 static void about_route(const struct nlmsghdr *h, uint32_t own_port, struct watch_events *ev) {

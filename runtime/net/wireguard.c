@@ -49,7 +49,7 @@ static int on_family(const struct nlmsghdr *h, void *arg) {
 }
 
 /* This request also loads the kernel module. */
-static int find_family(struct wireguard *w) {
+static int resolve_genl_family(struct wireguard *w) {
     _Alignas(struct nlmsghdr) char buf[256];
     struct nlmsghdr *h = genl_begin(buf, GENL_ID_CTRL, CTRL_CMD_GETFAMILY);
     mnl_attr_put_strz(h, CTRL_ATTR_FAMILY_NAME, WG_GENL_NAME);
@@ -62,7 +62,7 @@ static int find_family(struct wireguard *w) {
 
 /* Curve25519 key clamping. The kernel clamps too, but compares the unclamped input with its stored
  * key. A difference counts as a key change and forces a new handshake with every peer. */
-void wireguard__clamp(uint8_t key[static NET_KEY_BYTES]) {
+void wireguard__clamp_private_key(uint8_t key[static NET_KEY_BYTES]) {
     key[0] &= 248;
     key[NET_KEY_BYTES - 1] = (uint8_t) ((key[NET_KEY_BYTES - 1] & 127) | 64);
 }
@@ -74,7 +74,7 @@ static int read_key(const char *path, uint8_t ret[static NET_KEY_BYTES]) {
     if (r < 0) return r;
     if (n == NET_KEY_BYTES) {
         memcpy(ret, data, NET_KEY_BYTES);
-        wireguard__clamp(ret);
+        wireguard__clamp_private_key(ret);
     }
     explicit_bzero(data, n);
     return n == NET_KEY_BYTES ? 0 : -EBADMSG;
@@ -128,7 +128,7 @@ struct device_query {
     bool present[NET__PEERS_MAX]; /* by index in want->peers */
 };
 
-static void on_peer(void *arg, const uint8_t *key) {
+static void record_present_or_stale_peer(void *arg, const uint8_t *key) {
     struct device_query *l = arg;
     for (size_t i = 0; l->want && i < l->want->n_peers; i++) {
         if (memcmp(l->want->peers[i].key, key, NET_KEY_BYTES) != 0) continue;
@@ -138,8 +138,9 @@ static void on_peer(void *arg, const uint8_t *key) {
     if (l->want && l->n < STRAYS_MAX) memcpy(l->strays[l->n++], key, NET_KEY_BYTES);
 }
 
-void wireguard__parse(const struct nlmsghdr *h, uint8_t public_key[static NET_KEY_BYTES],
-                      void (*each)(void *arg, const uint8_t *key), void *arg) {
+void wireguard__parse_device_keys(const struct nlmsghdr *h,
+                                  uint8_t public_key[static NET_KEY_BYTES],
+                                  void (*each)(void *arg, const uint8_t *key), void *arg) {
     const struct nlattr *a, *peer, *b;
     if (mnl_nlmsg_get_payload_len(h) < sizeof(struct genlmsghdr)) return;
     netlink_attrs(a, h, sizeof(struct genlmsghdr)) {
@@ -159,7 +160,7 @@ void wireguard__parse(const struct nlmsghdr *h, uint8_t public_key[static NET_KE
 
 static int on_device(const struct nlmsghdr *h, void *arg) {
     struct device_query *l = arg;
-    wireguard__parse(h, l->public_key, on_peer, l);
+    wireguard__parse_device_keys(h, l->public_key, record_present_or_stale_peer, l);
     return 0;
 }
 
@@ -191,7 +192,7 @@ static void put_endpoint(struct nlmsghdr *h, const struct net__peer *p, enum end
         mnl_attr_put(h, WGPEER_A_ENDPOINT, sizeof v4, &v4);
 }
 
-static void put_allowed(struct nlmsghdr *h, const struct host_ip *ip) {
+static void put_allowed_ips(struct nlmsghdr *h, const struct host_ip *ip) {
     bool v6 = host_is_v6(ip);
     struct nlattr *ips = mnl_attr_nest_start(h, WGPEER_A_ALLOWEDIPS);
     struct nlattr *one = mnl_attr_nest_start(h, 0);
@@ -205,7 +206,7 @@ static void put_allowed(struct nlmsghdr *h, const struct host_ip *ip) {
     mnl_attr_nest_end(h, ips);
 }
 
-/* P NULL: removes the peer. */
+/* Removes the peer if P is NULL. */
 static int change_peer(struct wireguard *w, const void *key, const struct net__peer *p,
                        enum endpoint which) {
     _Alignas(struct nlmsghdr) char buf[512];
@@ -219,7 +220,7 @@ static int change_peer(struct wireguard *w, const void *key, const struct net__p
         if (which != ENDPOINT_KEEP) put_endpoint(h, p, which);
         mnl_attr_put_u16(h, WGPEER_A_PERSISTENT_KEEPALIVE_INTERVAL,
                          p->across_nat ? KEEPALIVE_S : 0);
-        put_allowed(h, &p->address);
+        put_allowed_ips(h, &p->address);
     }
     mnl_attr_nest_end(h, peer);
     mnl_attr_nest_end(h, peers);
@@ -235,22 +236,23 @@ static int remove_peer(struct wireguard *w, const void *key) {
 }
 
 /* Returns P's entry in S, unless its key or its own address differs. */
-static const struct net__peer *same_peer(const struct net__state *s, const struct net__peer *p) {
+static const struct net__peer *find_unchanged_peer(const struct net__state *s,
+                                                   const struct net__peer *p) {
     const struct net__peer *q = net__state_peer(s, p->number);
     bool same = q && memcmp(q->key, p->key, sizeof p->key) == 0 && q->host_v4 == p->host_v4 &&
                 memcmp(q->address.v6, p->address.v6, sizeof p->address.v6) == 0;
     return same ? q : NULL;
 }
 
-int wireguard_change(struct wireguard *w, const struct net__state *old,
-                     const struct net__state *want) {
+int wireguard_update_peers(struct wireguard *w, const struct net__state *old,
+                           const struct net__state *want) {
     int r = 0;
     for (size_t i = 0; r == 0 && i < old->n_peers; i++) {
         const struct net__peer *p = &old->peers[i];
-        if (net__is_encrypted(p) && !same_peer(want, p)) r = remove_peer(w, p->key);
+        if (net__is_encrypted(p) && !find_unchanged_peer(want, p)) r = remove_peer(w, p->key);
     }
     for (size_t i = 0; r == 0 && i < want->n_peers; i++) {
-        const struct net__peer *p = &want->peers[i], *before = same_peer(old, p);
+        const struct net__peer *p = &want->peers[i], *before = find_unchanged_peer(old, p);
         if (!before || memcmp(before, p, sizeof *p) != 0)
             r = put_peer(w, p, before ? ENDPOINT_KEEP : ENDPOINT_PREFERRED);
     }
@@ -299,7 +301,7 @@ int wireguard_remove(struct netlink *rt) {
     _Alignas(struct nlmsghdr) char buf[256];
     uint32_t link = ifname_index(WIREGUARD_DEVICE);
     if (!link) return 0;
-    (void) !netlink_talk(rt, build_ipv6_rule(buf, RTM_DELRULE, 0)); /* there may be none */
+    (void) !netlink_talk(rt, build_ipv6_rule(buf, RTM_DELRULE, 0)); /* the rule may not exist */
     return link_delete(rt, link);
 }
 
@@ -313,7 +315,7 @@ int wireguard_ensure(struct wireguard *w, struct netlink *rt, uint32_t mtu,
     int r = make_device(rt);
     if (r == 0) r = set_key(w);
     bool v6 = host_is_v6(&want->own.address);
-    if (r == 0) r = overlay__configure(rt, WIREGUARD_DEVICE, NET__GROUP_SEALED, mtu, v6);
+    if (r == 0) r = overlay__configure_device(rt, WIREGUARD_DEVICE, NET__GROUP_SEALED, mtu, v6);
     if (r == 0 && v6) r = add_ipv6_route(rt);
     do {
         if (r == 0) r = query_device(w, l);
@@ -324,13 +326,13 @@ int wireguard_ensure(struct wireguard *w, struct netlink *rt, uint32_t mtu,
     return r < 0 ? err_set(err, r, "cannot make the device " WIREGUARD_DEVICE) : 0;
 }
 
-int wireguard_need_key(struct wireguard *w, struct netlink *rt, struct err *err) {
+int wireguard_ensure_key_pair(struct wireguard *w, struct netlink *rt, struct err *err) {
     struct device_query l = {0};
     uint8_t key[NET_KEY_BYTES];
     if (w->family) return 0;
     if (!w->path) return err_set(err, -EOPNOTSUPP, "WireGuard");
     int r = w->genl.socket ? 0 : netlink_open(&w->genl, NETLINK_GENERIC, err);
-    if (r == 0) r = find_family(w);
+    if (r == 0) r = resolve_genl_family(w);
     if (r == 0) r = read_key(w->path, key);
     explicit_bzero(key, sizeof key);
     if (r == -ENOENT) r = make_key(w->path);

@@ -20,7 +20,7 @@ struct wireguard {
 void wireguard_init(struct wireguard *w, const char *path);
 void wireguard_fini(struct wireguard *w); /* leaves the device as it is */
 /* Loads or generates the key. -EOPNOTSUPP without kernel support. */
-must_use int wireguard_need_key(struct wireguard *w, struct netlink *rt, struct err *err);
+must_use int wireguard_ensure_key_pair(struct wireguard *w, struct netlink *rt, struct err *err);
 
 /* Creates the device and the missing peers, and removes unknown peers. Existing peers keep their endpoints,
  * which the kernel may have learned from their packets. */
@@ -28,16 +28,17 @@ must_use int wireguard_ensure(struct wireguard *w, struct netlink *rt, uint32_t 
                               const struct net__state *want, struct err *err);
 must_use int wireguard_remove(struct netlink *rt);
 /* Applies only the difference from the loaded state OLD. */
-must_use int wireguard_change(struct wireguard *w, const struct net__state *old,
-                              const struct net__state *want);
+must_use int wireguard_update_peers(struct wireguard *w, const struct net__state *old,
+                                    const struct net__state *want);
 /* See net_reconnect_peer. */
 must_use int wireguard_reconnect(struct wireguard *w, const struct net__peer *p, bool alternate);
 
 /* The bits that a private key has to have. */
-void wireguard__clamp(uint8_t key[static NET_KEY_BYTES]);
+void wireguard__clamp_private_key(uint8_t key[static NET_KEY_BYTES]);
 
 /* One message of the device: arbitrary input is safe (fuzzed). The keys of its peers go to EACH. */
-void wireguard__parse(const struct nlmsghdr *h, uint8_t public_key[static NET_KEY_BYTES],
-                      void (*each)(void *arg, const uint8_t *key), void *arg);
+void wireguard__parse_device_keys(const struct nlmsghdr *h,
+                                  uint8_t public_key[static NET_KEY_BYTES],
+                                  void (*each)(void *arg, const uint8_t *key), void *arg);
 
 #endif

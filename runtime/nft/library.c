@@ -44,7 +44,7 @@ struct callback {
     void *data;
 };
 
-static bool has_value(const struct nlattr *a, const char *text) {
+static bool attribute_equals_string(const struct nlattr *a, const char *text) {
     size_t size = strlen(text) + 1;
     return a->nla_len == sizeof *a + size && memcmp(a + 1, text, size) == 0;
 }
@@ -53,11 +53,11 @@ static bool has_value(const struct nlattr *a, const char *text) {
 static int check_table_name(const struct nlattr *a, void *data) {
     bool *ours = data;
     if (a->nla_type != NFTA_TABLE_NAME) return MNL_CB_OK;
-    *ours = has_value(a, "orlop") || has_value(a, "orlop_hold");
+    *ours = attribute_equals_string(a, "orlop") || attribute_equals_string(a, "orlop_hold");
     return MNL_CB_STOP;
 }
 
-static bool is_visible(const struct nlmsghdr *h) {
+static bool should_pass_to_libnftables(const struct nlmsghdr *h) {
     bool ours = false;
     if (NFNL_SUBSYS_ID(h->nlmsg_type) != NFNL_SUBSYS_NFTABLES ||
         NFNL_MSG_TYPE(h->nlmsg_type) == NFT_MSG_NEWGEN)
@@ -69,7 +69,7 @@ static bool is_visible(const struct nlmsghdr *h) {
 
 static int deliver_if_visible(const struct nlmsghdr *h, void *data) {
     const struct callback *c = data;
-    return c->fn && is_visible(h) ? c->fn(h, c->data) : MNL_CB_OK;
+    return c->fn && should_pass_to_libnftables(h) ? c->fn(h, c->data) : MNL_CB_OK;
 }
 
 /* Before each command the library parses every table of the host, and it can crash on a set that a newer
@@ -93,7 +93,8 @@ const char *library_load(void) {
     return uses_agent_socket ? NULL : "this libnftables does not open its socket through libmnl";
 }
 
-enum nft_result library_run(enum nft_mode mode, const char *commands, const char **ret_text) {
+enum nft_result library_run_nft_commands(enum nft_mode mode, const char *commands,
+                                         const char **ret_text) {
     current_mode = mode;
     int r = host_nft_run_cmd_from_buffer(context, commands);
     /* Reading a buffer also resets it. */

@@ -9,6 +9,7 @@
 const char *library_load(void);
 
 /* Runs COMMANDS as one transaction. *RET_TEXT is valid until the next call. */
-enum nft_result library_run(enum nft_mode mode, const char *commands, const char **ret_text);
+enum nft_result library_run_nft_commands(enum nft_mode mode, const char *commands,
+                                         const char **ret_text);
 
 #endif

@@ -39,7 +39,8 @@ int main(void) {
             printf("%c%s; install the package nftables", NFT_RESULT_ERROR, unusable);
         } else {
             const char *text;
-            enum nft_result result = library_run((enum nft_mode) request[0], request + 1, &text);
+            enum nft_result result =
+                library_run_nft_commands((enum nft_mode) request[0], request + 1, &text);
             printf("%c%s", (char) result, text);
         }
         if (putchar(0) == EOF || fflush(stdout) == EOF) break;

@@ -41,15 +41,15 @@ void account_fini(struct account *a) {
 
 /* --- paths --- */
 
-const char *account_directory(const struct account *a) {
+const char *account_default_cwd(const struct account *a) {
     struct stat st;
     return stat(a->id.home, &st) == 0 && S_ISDIR(st.st_mode) ? a->id.home : "/";
 }
 
-int account_resolve(const struct account *a, const char *path, char ret[static PATH_MAX],
-                    struct err *err) {
+int account_resolve_path(const struct account *a, const char *path, char ret[static PATH_MAX],
+                         struct err *err) {
     const bool in_home = *path == '~' && (!path[1] || path[1] == '/');
-    const char *base = in_home ? a->id.home : *path == '/' ? "" : account_directory(a);
+    const char *base = in_home ? a->id.home : *path == '/' ? "" : account_default_cwd(a);
     char whole[PATH_MAX], *rest = whole;
     size_t len = 0;
     if (snprintf(whole, sizeof whole, "/%s/%s", base, path + in_home) >= PATH_MAX)
@@ -101,8 +101,9 @@ static int set_variables(struct strv *env, json_t *object) {
 }
 
 int account_environment(const struct account *a, json_t *more, struct strv *ret, struct err *err) {
-    json_auto_t *own = json_pack("{s:o, s:o, s:o}", "HOME", json_of_name(a->id.home), "USER",
-                                 json_of_name(a->name), "LOGNAME", json_of_name(a->name));
+    json_auto_t *own =
+        json_pack("{s:o, s:o, s:o}", "HOME", json_string_sanitized(a->id.home), "USER",
+                  json_string_sanitized(a->name), "LOGNAME", json_string_sanitized(a->name));
     int r = 0;
     for (char **entry = environ; r == 0 && *entry; entry++) r = strv_add(ret, *entry);
     if (r == 0) r = set_variables(ret, own);

@@ -21,10 +21,10 @@ void account_fini(struct account *a);
 #define auto_account __attribute__((cleanup(account_fini)))
 
 /* Where commands start: the home directory if it exists. */
-const char *account_directory(const struct account *a);
+const char *account_default_cwd(const struct account *a);
 /* Makes PATH absolute, relative to that directory, and removes ".", ".." and repeated slashes. */
-must_use int account_resolve(const struct account *a, const char *path, char ret[static PATH_MAX],
-                             struct err *err);
+must_use int account_resolve_path(const struct account *a, const char *path,
+                                  char ret[static PATH_MAX], struct err *err);
 /* Creates the missing directories of the absolute PATH, except its last component. They belong to A. */
 must_use int account_make_parents(const struct account *a, const char *path, struct err *err);
 /* The image's variables, then those of A, of the sandbox, and of the object MORE (may be NULL). */

@@ -59,7 +59,7 @@ static int dispatch_request(struct request *q, struct err *err) {
         if (!str_eq(endpoints[i].method, q->method) || !str_eq(endpoints[i].path, q->path))
             continue;
         q->kind = endpoints[i].kind;
-        r = q->kind == REQUEST_PLAIN ? 0 : request_read_message(q, err);
+        r = q->kind == REQUEST_PLAIN ? 0 : request_read_json_body(q, err);
         return r < 0 ? r : endpoints[i].handler(q, err);
     }
     return err_say(err, -ENOSYS, "%.20s %.100s is not supported", q->method, q->path);
@@ -100,7 +100,7 @@ static int run_command(const char *user, char **argv) {
     struct strv env = {0};
     int r = account_load(user, &a, &err);
     if (r == 0) r = account_environment(&a, NULL, &env, &err);
-    if (r == 0) r = account_exec(&a, account_directory(&a), argv, env.v);
+    if (r == 0) r = account_exec(&a, account_default_cwd(&a), argv, env.v);
     dprintf(2, "orlop: %s: %s\n", argv[0], err.code ? err.text : err_text(r));
     return r == -ENOENT ? 127 : 126;
 }

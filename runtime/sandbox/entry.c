@@ -14,8 +14,8 @@
 
 enum { XATTR_BYTES = 4096 }; /* ext4 keeps all attributes of a file in one block */
 
-/* /etc/passwd and /etc/group both begin with NAME:PASSWORD:ID. */
-static void match_name(char *line, void *ctx) {
+/* Copies LINE's name if its ID is the wanted one. Lines of /etc/passwd and /etc/group begin with NAME:PASSWORD:ID. */
+static void copy_name_if_id_matches(char *line, void *ctx) {
     struct entry_name *wanted = ctx;
     const char *name = strsep(&line, ":");
     uint32_t id;
@@ -25,16 +25,16 @@ static void match_name(char *line, void *ctx) {
         snprintf(wanted->text, sizeof wanted->text, "%s", name);
 }
 
-static json_t *name_of(struct entry_name *last, const char *file, uint32_t id) {
+static json_t *cached_user_or_group_name(struct entry_name *last, const char *file, uint32_t id) {
     if (!*last->text || last->id != id) {
         *last = (struct entry_name){.id = id};
-        if (fd_each_line(file, match_name, last) < 0 || !*last->text)
+        if (fd_each_line(file, copy_name_if_id_matches, last) < 0 || !*last->text)
             snprintf(last->text, sizeof last->text, "%u", id);
     }
-    return json_of_name(last->text);
+    return json_string_sanitized(last->text);
 }
 
-static json_t *permissions_of(mode_t mode) {
+static json_t *format_mode_string(mode_t mode) {
     char text[] = "-rwxrwxrwx";
     if (S_ISDIR(mode)) *text = 'd';
     if (S_ISLNK(mode)) *text = 'L';
@@ -43,7 +43,7 @@ static json_t *permissions_of(mode_t mode) {
     return json_string(text);
 }
 
-static json_t *time_of(struct timespec t) {
+static json_t *format_rfc3339_json(struct timespec t) {
     const time_t end_of_year_9999 = 253402300799;
     char date[sizeof "1970-01-01T00:00:00"];
     struct tm tm;
@@ -55,13 +55,13 @@ static json_t *time_of(struct timespec t) {
 
 static json_t *link_target_of(const char *path) {
     char target[PATH_MAX] = "";
-    if (realpath(path, target)) return json_of_name(target);
+    if (realpath(path, target)) return json_string_sanitized(target);
     const ssize_t n = readlink(path, target, sizeof target - 1);
     target[n < 0 ? 0 : n] = 0;
-    return json_of_name(target);
+    return json_string_sanitized(target);
 }
 
-json_t *entry_metadata(const char *path) {
+json_t *entry_xattr_metadata_json(const char *path) {
     char names[XATTR_BYTES], value[XATTR_BYTES];
     json_t *all = json_object();
     const ssize_t len = listxattr(path, names, sizeof names);
@@ -75,19 +75,20 @@ json_t *entry_metadata(const char *path) {
     return all;
 }
 
-json_t *entry_describe(const char *path, struct entry_names *names) {
+json_t *entry_stat_to_json(const char *path, struct entry_names *names) {
     struct stat st;
     if (lstat(path, &st) < 0) return NULL;
     const char *type = S_ISDIR(st.st_mode)   ? "FILE_TYPE_DIRECTORY"
                        : S_ISLNK(st.st_mode) ? "FILE_TYPE_SYMLINK"
                                              : "FILE_TYPE_FILE";
     return json_pack("{s:o, s:s, s:o, s:o, s:i, s:o, s:o, s:o, s:o*, s:o*, s:o}", "name",
-                     json_of_name(path[1] ? strrchr(path, '/') + 1 : path), "type", type, "path",
-                     json_of_name(path), "size", json_sprintf("%jd", (intmax_t) st.st_size), "mode",
-                     (int) (st.st_mode & 0777), "permissions", permissions_of(st.st_mode), "owner",
-                     name_of(&names->owner, "/etc/passwd", st.st_uid), "group",
-                     name_of(&names->group, "/etc/group", st.st_gid), "modifiedTime",
-                     time_of(st.st_mtim), "symlinkTarget",
+                     json_string_sanitized(path[1] ? strrchr(path, '/') + 1 : path), "type", type,
+                     "path", json_string_sanitized(path), "size",
+                     json_sprintf("%jd", (intmax_t) st.st_size), "mode", (int) (st.st_mode & 0777),
+                     "permissions", format_mode_string(st.st_mode), "owner",
+                     cached_user_or_group_name(&names->owner, "/etc/passwd", st.st_uid), "group",
+                     cached_user_or_group_name(&names->group, "/etc/group", st.st_gid),
+                     "modifiedTime", format_rfc3339_json(st.st_mtim), "symlinkTarget",
                      S_ISLNK(st.st_mode) ? link_target_of(path) : NULL, "metadata",
-                     entry_metadata(path));
+                     entry_xattr_metadata_json(path));
 }

@@ -18,7 +18,7 @@ struct entry_names {
 };
 
 /* PATH is absolute. Returns NULL with errno if it does not exist. */
-json_t *entry_describe(const char *path, struct entry_names *names);
-json_t *entry_metadata(const char *path); /* an object */
+json_t *entry_stat_to_json(const char *path, struct entry_names *names);
+json_t *entry_xattr_metadata_json(const char *path); /* an object */
 
 #endif

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The file calls that transfer no contents. */
+/* The sandbox file API: stat, list, mkdir, move and remove. Downloads and uploads are in transfer.c. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -14,14 +14,15 @@
 
 enum { LIST_ENTRIES_MAX = 50000 };
 
-static int load_path(const struct request *q, const char *key, struct account *a,
-                     char path[static PATH_MAX], struct err *err) {
+static int load_account_and_resolve_path(const struct request *q, const char *key,
+                                         struct account *a, char path[static PATH_MAX],
+                                         struct err *err) {
     int r = account_load(q->user, a, err);
-    return r < 0 ? r : account_resolve(a, json_text(q->message, key), path, err);
+    return r < 0 ? r : account_resolve_path(a, json_text(q->message, key), path, err);
 }
 
 static int respond_with_entry(struct request *q, const char *path, struct err *err) {
-    json_t *entry = entry_describe(path, &(struct entry_names){0});
+    json_t *entry = entry_stat_to_json(path, &(struct entry_names){0});
     if (!entry) return err_set(err, errno == ENOTDIR ? -ENOENT : -errno, "%s", path);
     return response_send_json(q, json_pack("{s:o}", "entry", entry));
 }
@@ -29,7 +30,7 @@ static int respond_with_entry(struct request *q, const char *path, struct err *e
 int files_stat(struct request *q, struct err *err) {
     auto_account struct account a = {0};
     char path[PATH_MAX];
-    int r = load_path(q, "path", &a, path, err);
+    int r = load_account_and_resolve_path(q, "path", &a, path, err);
     return r < 0 ? r : respond_with_entry(q, path, err);
 }
 
@@ -39,7 +40,7 @@ struct listing {
     char path[PATH_MAX];
 };
 
-static int read_names(const char *path, struct strv *ret) {
+static int read_sorted_dir_names(const char *path, struct strv *ret) {
     auto_dir DIR *d = opendir(path);
     int r = d ? 0 : -errno;
     for (const struct dirent *e; r == 0 && (e = fd_next_entry(d)) != NULL;)
@@ -52,13 +53,13 @@ static int read_names(const char *path, struct strv *ret) {
 static int list_directory(struct listing *l, json_int_t depth) {
     const size_t len = l->path[1] ? strlen(l->path) : 0;
     struct strv names = {0};
-    int r = read_names(l->path, &names);
+    int r = read_sorted_dir_names(l->path, &names);
     for (size_t i = 0; r == 0 && i < names.n; i++) {
         if ((size_t) snprintf(l->path + len, PATH_MAX - len, "/%s", names.v[i]) >= PATH_MAX - len) {
             r = -ENAMETOOLONG;
             break;
         }
-        json_t *entry = entry_describe(l->path, &l->names);
+        json_t *entry = entry_stat_to_json(l->path, &l->names);
         const bool descend = depth > 1 && str_eq(json_text(entry, "type"), "FILE_TYPE_DIRECTORY");
         if (entry && json_array_append_new(l->entries, entry) < 0) r = -ENOMEM;
         if (json_array_size(l->entries) > LIST_ENTRIES_MAX) r = -E2BIG;
@@ -73,7 +74,7 @@ int files_list(struct request *q, struct err *err) {
     auto_account struct account a = {0};
     json_auto_t *entries = json_array();
     struct listing l = {.entries = entries};
-    int r = load_path(q, "path", &a, l.path, err);
+    int r = load_account_and_resolve_path(q, "path", &a, l.path, err);
     if (r < 0) return r;
     r = list_directory(&l, json_integer_value(json_object_get(q->message, "depth")));
     if (r == -E2BIG)
@@ -86,7 +87,7 @@ int files_make_dir(struct request *q, struct err *err) {
     auto_account struct account a = {0};
     char path[PATH_MAX];
     struct stat st;
-    int r = load_path(q, "path", &a, path, err);
+    int r = load_account_and_resolve_path(q, "path", &a, path, err);
     if (r == 0) r = account_make_parents(&a, path, err);
     if (r < 0) return r;
     if (mkdir(path, 0755) == 0 && chown(path, a.id.uid, a.id.gid) == 0)
@@ -99,8 +100,8 @@ int files_make_dir(struct request *q, struct err *err) {
 int files_move(struct request *q, struct err *err) {
     auto_account struct account a = {0};
     char from[PATH_MAX], to[PATH_MAX];
-    int r = load_path(q, "source", &a, from, err);
-    if (r == 0) r = account_resolve(&a, json_text(q->message, "destination"), to, err);
+    int r = load_account_and_resolve_path(q, "source", &a, from, err);
+    if (r == 0) r = account_resolve_path(&a, json_text(q->message, "destination"), to, err);
     if (r == 0 && faccessat(AT_FDCWD, from, F_OK, AT_SYMLINK_NOFOLLOW) < 0)
         r = err_set(err, -errno, "%s", from);
     if (r == 0) r = account_make_parents(&a, to, err);
@@ -116,7 +117,7 @@ int files_move(struct request *q, struct err *err) {
 int files_remove(struct request *q, struct err *err) {
     auto_account struct account a = {0};
     char path[PATH_MAX];
-    int r = load_path(q, "path", &a, path, err);
+    int r = load_account_and_resolve_path(q, "path", &a, path, err);
     if (r < 0) return r;
     if (!*json_text(q->message, "path") || !path[1])
         return err_say(err, -EINVAL, "the path to remove is empty or the root directory");

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The guest's own view of its usage during the last hour. Its users can falsify it, so nothing is billed by it. */
+/* The guest's own view of its usage during the last hour. Its users can falsify it, so billing does not use it. */
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>

@@ -9,7 +9,7 @@
 #include "proto/base/str.h"
 #include "proto/http/http1.h"
 
-/* Reads the token or quoted string at *AT, and advances *AT. False: it does not fit. */
+/* Reads the token or quoted string at *AT, and advances *AT. Returns false if the value does not fit in RET. */
 static bool read_value(const char **at, char *ret, size_t size) {
     const bool quoted = **at == '"';
     const char *from = *at + quoted;
@@ -63,7 +63,8 @@ static void unescape_file_name(char *name) {
     *name = 0;
 }
 
-/* These two return 1 if the state has changed. The head's first line is the rest of the delimiter's. */
+/* This function and read_part_data() return 1 if the parser's state has changed. The rest of the delimiter line
+ * is parsed as the head's first line. */
 static int read_part_head(struct multipart *m) {
     struct http1_head head;
     char name[PATH_MAX];

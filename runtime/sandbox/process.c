@@ -21,7 +21,7 @@
 
 enum { CLIENTS_MAX = 128, OUTPUT_BYTES = 12 << 10, TERMINAL_BUFFER_BYTES = 128 << 10 };
 
-/* It is on the stack of the thread that started it. Other threads use it only under LOCK, and only add clients. */
+/* Lives on the stack of the thread that started the command. Other threads use it only under LOCK. */
 struct process {
     struct list link;
     struct spawned s;
@@ -37,12 +37,12 @@ static struct list processes = {&processes, &processes};
 
 /* --- output --- */
 
-/* Also signals its children, unless they have left its process group. */
+/* Signals the command's whole process group. */
 static void signal_process(const struct process *p, int number) {
     (void) kill(-p->s.pid, number);
 }
 
-/* Returns how long a poll may wait. */
+/* Kills the command once its deadline has passed. Returns the timeout for the next poll, in ms. */
 static int enforce_deadline(struct process *p) {
     const int64_t left = p->timed_out ? INT64_MAX : p->deadline_ms - clock_mono_ms();
     if (left > 0) return left < STREAM_KEEPALIVE_MS ? (int) left : STREAM_KEEPALIVE_MS;
@@ -80,8 +80,8 @@ static void broadcast(struct process *p, struct buf *frames) {
     buf_reset(frames);
 }
 
-/* Returns how many bytes it has read. */
-static size_t read_output(struct process *p, int stream, struct buf *frames) {
+/* Returns the number of bytes read. */
+static size_t read_output_into_frame(struct process *p, int stream, struct buf *frames) {
     char data[OUTPUT_BYTES], before[48];
     const ssize_t n = read(p->s.output[stream], data, sizeof data);
     if (n <= 0) {
@@ -92,7 +92,7 @@ static size_t read_output(struct process *p, int stream, struct buf *frames) {
              p->s.terminal ? "pty"
              : stream      ? "stderr"
                            : "stdout");
-    frame_add_bytes(frames, before, data, (size_t) n, "\"}}}");
+    frame_add_base64(frames, before, data, (size_t) n, "\"}}}");
     return (size_t) n;
 }
 
@@ -101,20 +101,20 @@ static void relay_until_exit(struct process *p, struct buf *frames) {
         struct pollfd fds[] = {
             {p->s.output[0], POLLIN, 0}, {p->s.output[1], POLLIN, 0}, {p->s.pidfd, POLLIN, 0}};
         if (poll(fds, array_len(fds), enforce_deadline(p)) == 0)
-            frame_add(frames, json_pack("{s:{s:{}}}", "event", "keepalive"));
+            frame_add_json(frames, json_pack("{s:{s:{}}}", "event", "keepalive"));
         if (fds[2].revents) return;
         for (int i = 0; i < 2; i++)
-            if (fds[i].revents) (void) read_output(p, i, frames);
+            if (fds[i].revents) (void) read_output_into_frame(p, i, frames);
         broadcast(p, frames);
     }
 }
 
 /* Reads no more than the stream held at the exit, because a child may write forever. */
-static void relay_remaining(struct process *p, int stream, struct buf *frames) {
+static void relay_remaining_output(struct process *p, int stream, struct buf *frames) {
     int left = TERMINAL_BUFFER_BYTES;
     if (!p->s.terminal && ioctl(p->s.output[stream], FIONREAD, &left) < 0) return;
     while (left > 0 && poll(&(struct pollfd){p->s.output[stream], POLLIN, 0}, 1, 0) > 0) {
-        left -= (int) read_output(p, stream, frames);
+        left -= (int) read_output_into_frame(p, stream, frames);
         if (left > 0) broadcast(p, frames);
     }
 }
@@ -130,9 +130,9 @@ static void add_exit_frames(const struct process *p, struct buf *frames) {
     const bool exited = WIFEXITED(wait_status);
     snprintf(status, sizeof status, exited ? "exit status %d" : "killed by signal %d",
              exited ? WEXITSTATUS(wait_status) : WTERMSIG(wait_status));
-    frame_add(frames, json_pack("{s:{s:{s:i, s:b, s:s, s:s*}}}", "event", "end", "exitCode",
-                                exited ? WEXITSTATUS(wait_status) : -1, "exited", exited, "status",
-                                status, "error", wait_status ? status : NULL));
+    frame_add_json(frames, json_pack("{s:{s:{s:i, s:b, s:s, s:s*}}}", "event", "end", "exitCode",
+                                     exited ? WEXITSTATUS(wait_status) : -1, "exited", exited,
+                                     "status", status, "error", wait_status ? status : NULL));
     frame_add_end(frames, 0, "");
 }
 
@@ -155,7 +155,7 @@ static int attach_client(struct process *p, struct request *q, struct err *err) 
     if (p->n_clients == CLIENTS_MAX)
         return err_say(err, -EMFILE, "a command can have at most %d clients", CLIENTS_MAX);
     buf_init(&frame, HTTP1_HEAD_MAX);
-    frame_add(&frame, json_pack("{s:{s:{s:i}}}", "event", "start", "pid", (int) p->s.pid));
+    frame_add_json(&frame, json_pack("{s:{s:{s:i}}}", "event", "start", "pid", (int) p->s.pid));
     if (response_begin_stream(q) == 0 && fd_write_all(q->fd, frame.data, frame.len) == 0)
         p->clients[p->n_clients++] = steal_fd(&q->fd);
     buf_fini(&frame);
@@ -177,9 +177,9 @@ int process_start(struct request *q, struct err *err) {
     pthread_mutex_lock(&lock);
     list_del(&p.link);
     pthread_mutex_unlock(&lock);
-    for (int i = 0; i < 2; i++) relay_remaining(&p, i, &frames);
+    for (int i = 0; i < 2; i++) relay_remaining_output(&p, i, &frames);
     add_exit_frames(&p, &frames);
-    p.deadline_ms = INT64_MAX; /* its PID is free */
+    p.deadline_ms = INT64_MAX; /* the PID may be reused, so it must not be killed */
     broadcast(&p, &frames);
     buf_fini(&frames);
     for (size_t i = 0; i < p.n_clients; i++) fd_close(&p.clients[i]);
@@ -189,8 +189,8 @@ int process_start(struct request *q, struct err *err) {
     return 0;
 }
 
-/* Returns the process that Q selects, with the lock held; NULL without it. */
-static struct process *lock_process(const struct request *q, struct err *err) {
+/* Returns the process that Q selects, with the lock held. If there is none, returns NULL and unlocks. */
+static struct process *find_process_and_lock(const struct request *q, struct err *err) {
     const json_t *selector = json_object_get(q->message, "process");
     const json_int_t pid = json_integer_value(json_object_get(selector, "pid"));
     const char *tag = json_text(selector, "tag");
@@ -206,7 +206,7 @@ static struct process *lock_process(const struct request *q, struct err *err) {
 }
 
 int process_connect(struct request *q, struct err *err) {
-    struct process *p = lock_process(q, err);
+    struct process *p = find_process_and_lock(q, err);
     if (!p) return -ENOENT;
     int r = attach_client(p, q, err);
     pthread_mutex_unlock(&lock);
@@ -234,7 +234,7 @@ int process_send_input(struct request *q, struct err *err) {
     const json_t *input = json_object_get(q->message, "input");
     const bool to_terminal = json_object_get(input, "pty") != NULL;
     struct buf data;
-    const struct process *p = lock_process(q, err);
+    const struct process *p = find_process_and_lock(q, err);
     if (!p) return -ENOENT;
     const bool matches = to_terminal == p->s.terminal;
     auto_fd int fd = fcntl(p->s.input, F_DUPFD_CLOEXEC, 3); /* the write may block */
@@ -252,7 +252,7 @@ int process_send_input(struct request *q, struct err *err) {
 }
 
 int process_close_stdin(struct request *q, struct err *err) {
-    struct process *p = lock_process(q, err);
+    struct process *p = find_process_and_lock(q, err);
     if (!p) return -ENOENT;
     const bool terminal = p->s.terminal;
     if (!terminal) fd_close(&p->s.input);
@@ -268,7 +268,7 @@ int process_send_signal(struct request *q, struct err *err) {
     if (str_eq(name, "SIGNAL_SIGTERM")) number = SIGTERM;
     if (number != SIGKILL && number != SIGTERM)
         return err_say(err, -EINVAL, "the signal must be SIGNAL_SIGTERM or SIGNAL_SIGKILL");
-    const struct process *p = lock_process(q, err);
+    const struct process *p = find_process_and_lock(q, err);
     if (!p) return -ENOENT;
     signal_process(p, (int) number);
     pthread_mutex_unlock(&lock);
@@ -276,9 +276,9 @@ int process_send_signal(struct request *q, struct err *err) {
 }
 
 int process_resize(struct request *q, struct err *err) {
-    const struct process *p = lock_process(q, err);
+    const struct process *p = find_process_and_lock(q, err);
     if (!p) return -ENOENT;
-    int r = p->s.terminal ? spawn_resize(p->s.input, q->message) : -EINVAL;
+    int r = p->s.terminal ? spawn_resize_terminal(p->s.input, q->message) : -EINVAL;
     pthread_mutex_unlock(&lock);
     return r < 0 ? err_set(err, r, "cannot resize the process's terminal")
                  : response_send_json(q, json_object());

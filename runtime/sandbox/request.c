@@ -21,7 +21,7 @@ const char *json_text(const json_t *object, const char *key) {
     return text ? text : "";
 }
 
-json_t *json_of_name(const char *name) {
+json_t *json_string_sanitized(const char *name) {
     json_t *valid = json_string(name);
     auto_free char *copy = valid ? NULL : mem_strdup(name);
     if (copy) str_make_printable(copy, "");
@@ -123,7 +123,7 @@ const char *request_query(const struct request *q, const char *name) {
     return "";
 }
 
-ssize_t request_read(struct request *q, char **ret, struct err *err) {
+ssize_t request_read_body_chunk(struct request *q, char **ret, struct err *err) {
     size_t payload = 0;
     while (!payload && q->body.state != HTTP1_DONE) {
         if (q->start == q->end) {
@@ -152,12 +152,13 @@ static int parse_message(struct request *q, const struct buf *text, struct err *
                : err_say(err, -EINVAL, "the request must be a JSON object without NUL characters");
 }
 
-int request_read_message(struct request *q, struct err *err) {
+int request_read_json_body(struct request *q, struct err *err) {
     struct buf text;
     char *data;
     ssize_t n;
     buf_init(&text, REQUEST_MESSAGE_MAX);
-    while ((n = request_read(q, &data, err)) > 0 && buf_add(&text, data, (size_t) n) == 0) {
+    while ((n = request_read_body_chunk(q, &data, err)) > 0 &&
+           buf_add(&text, data, (size_t) n) == 0) {
     }
     int r = n < 0   ? (int) n
             : n > 0 ? err_say(err, -EINVAL, "a request can have at most %d MiB",
@@ -184,7 +185,7 @@ static void add_head(struct buf *to, unsigned status, const char *type, int64_t 
 }
 
 /* Frees TEXT. */
-static int send_text(struct request *q, struct buf *text) {
+static int send_and_free_buffer(struct request *q, struct buf *text) {
     int r = buf_error(text);
     if (r == 0) q->responded = true;
     if (r == 0) r = fd_write_all(q->fd, text->data, text->len);
@@ -196,7 +197,7 @@ int response_send_head(struct request *q, unsigned status, const char *type, int
     struct buf text;
     buf_init(&text, HTTP1_HEAD_MAX);
     add_head(&text, status, type, length);
-    return send_text(q, &text);
+    return send_and_free_buffer(q, &text);
 }
 
 static int send_json(struct request *q, unsigned status, json_t *value) {
@@ -207,7 +208,7 @@ static int send_json(struct request *q, unsigned status, json_t *value) {
     buf_init(&text, SIZE_MAX / 2);
     add_head(&text, status, "application/json", (int64_t) strlen(body));
     buf_puts(&text, body);
-    return send_text(q, &text);
+    return send_and_free_buffer(q, &text);
 }
 
 int response_send_json(struct request *q, json_t *value) {
@@ -241,7 +242,7 @@ static struct error_kind error_kind_of(int code) {
 
 static json_t *error_message(json_t *name, int code, const char *text) {
     return json_pack("{s:o, s:o}", "code", name, "message",
-                     json_of_name(*text ? text : err_text(code)));
+                     json_string_sanitized(*text ? text : err_text(code)));
 }
 
 void response_send_error(struct request *q, int code, const char *text) {
@@ -257,7 +258,7 @@ void response_send_error(struct request *q, int code, const char *text) {
     if (!q->responded && response_begin_stream(q) < 0) return;
     buf_init(&frame, REQUEST_MESSAGE_MAX);
     frame_add_end(&frame, code, text);
-    (void) send_text(q, &frame);
+    (void) send_and_free_buffer(q, &frame);
 }
 
 /* --- frames --- */
@@ -279,7 +280,7 @@ static void add_json_frame(struct buf *to, uint8_t flags, json_t *value) {
     buf_puts(to, text);
 }
 
-void frame_add(struct buf *to, json_t *value) {
+void frame_add_json(struct buf *to, json_t *value) {
     add_json_frame(to, 0, value);
 }
 
@@ -288,8 +289,8 @@ void frame_add_end(struct buf *to, int code, const char *text) {
     add_json_frame(to, FRAME_END, json_pack("{s:o*}", "error", error));
 }
 
-void frame_add_bytes(struct buf *to, const char *before, const void *data, size_t n,
-                     const char *after) {
+void frame_add_base64(struct buf *to, const char *before, const void *data, size_t n,
+                      const char *after) {
     add_frame_head(to, 0, strlen(before) + (n + 2) / 3 * 4 + strlen(after));
     buf_puts(to, before);
     base64_encode(data, n, to);

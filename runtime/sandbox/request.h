@@ -34,9 +34,9 @@ struct request {
 struct request *request_new(int fd); /* TAKES FD, also on failure */
 void request_free(struct request *q);
 must_use int request_read_head(struct request *q, struct err *err);
-must_use int request_read_message(struct request *q, struct err *err);
+must_use int request_read_json_body(struct request *q, struct err *err);
 /* Returns the length of the next part of the body, which is valid until the next call; 0 at its end. */
-must_use ssize_t request_read(struct request *q, char **ret, struct err *err);
+must_use ssize_t request_read_body_chunk(struct request *q, char **ret, struct err *err);
 const char *request_query(const struct request *q, const char *name); /* "": absent */
 /* The monotonic time at which the call expires; INT64_MAX: never. */
 int64_t request_deadline_ms(const struct request *q);
@@ -49,14 +49,14 @@ must_use int response_begin_stream(struct request *q);
 void response_send_error(struct request *q, int code, const char *text);
 
 /* These append a frame of a stream. They TAKE VALUE. CODE 0 ends the stream normally. */
-void frame_add(struct buf *to, json_t *value);
+void frame_add_json(struct buf *to, json_t *value);
 void frame_add_end(struct buf *to, int code, const char *text);
 /* The same for the JSON text BEFORE, the base64 of DATA, and AFTER. */
-void frame_add_bytes(struct buf *to, const char *before, const void *data, size_t n,
-                     const char *after);
+void frame_add_base64(struct buf *to, const char *before, const void *data, size_t n,
+                      const char *after);
 
 const char *json_text(const json_t *object, const char *key); /* "": absent */
-json_t *json_of_name(const char *name);                       /* replaces what is not UTF-8 */
+json_t *json_string_sanitized(const char *name);              /* replaces what is not UTF-8 */
 /* Appends what TEXT encodes in base64, with either alphabet. -EINVAL. */
 must_use int base64_decode(const char *text, struct buf *to);
 

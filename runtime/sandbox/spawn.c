@@ -21,12 +21,12 @@ struct command {
     int stdio[3];
 };
 
-static int read_command(const struct request *q, struct command *c, struct err *err) {
+static int parse_start_request(const struct request *q, struct command *c, struct err *err) {
     const json_t *process = json_object_get(q->message, "process"),
                  *args = json_object_get(process, "args");
     struct stat st;
     int r = account_load(q->user, &c->account, err);
-    if (r == 0) r = account_resolve(&c->account, json_text(process, "cwd"), c->directory, err);
+    if (r == 0) r = account_resolve_path(&c->account, json_text(process, "cwd"), c->directory, err);
     if (r == 0)
         r = account_environment(&c->account, json_object_get(process, "envs"), &c->env, err);
     if (r < 0) return r;
@@ -40,7 +40,7 @@ static int read_command(const struct request *q, struct command *c, struct err *
     return r < 0 ? err_set(err, r, "cannot read the arguments") : 0;
 }
 
-int spawn_resize(int master, const json_t *message) {
+int spawn_resize_terminal(int master, const json_t *message) {
     const json_t *size = json_object_get(json_object_get(message, "pty"), "size");
     const struct winsize w = {
         .ws_row = (unsigned short) json_integer_value(json_object_get(size, "rows")),
@@ -56,7 +56,7 @@ static int open_terminal(const json_t *message, struct command *c, struct spawne
         return -errno;
     for (int i = 0; i < 3; i++)
         if ((c->stdio[i] = ioctl(s->input, TIOCGPTPEER, flags)) < 0) return -errno;
-    return spawn_resize(s->input, message);
+    return spawn_resize_terminal(s->input, message);
 }
 
 static int open_pipes(const json_t *message, struct command *c, struct spawned *s) {
@@ -99,7 +99,7 @@ static int fork_command(const struct command *c, struct spawned *s) {
 int spawn_command(const struct request *q, struct spawned *ret, struct err *err) {
     struct command c = {.stdio = {-1, -1, -1}};
     *ret = (struct spawned){.pidfd = -1, .input = -1, .output = {-1, -1}};
-    int r = read_command(q, &c, err);
+    int r = parse_start_request(q, &c, err);
     if (r == 0) {
         r = json_is_object(json_object_get(q->message, "pty")) ? open_terminal(q->message, &c, ret)
                                                                : open_pipes(q->message, &c, ret);

@@ -16,6 +16,6 @@ struct spawned {
 must_use int spawn_command(const struct request *q, struct spawned *ret, struct err *err);
 void spawned_close(struct spawned *s);
 /* Applies the `pty.size` of MESSAGE to a terminal. */
-must_use int spawn_resize(int master, const json_t *message);
+must_use int spawn_resize_terminal(int master, const json_t *message);
 
 #endif

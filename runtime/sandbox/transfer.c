@@ -35,10 +35,10 @@ int transfer_download(struct request *q, struct err *err) {
     char path[PATH_MAX];
     struct stat st;
     int r = account_load(q->user, &a, err);
-    if (r == 0) r = account_resolve(&a, request_query(q, "path"), path, err);
+    if (r == 0) r = account_resolve_path(&a, request_query(q, "path"), path, err);
     auto_fd int fd = r < 0 ? r : open_regular(path, O_RDONLY, &st, err);
     if (fd < 0) return fd;
-    /* The files of /proc and /sys have no blocks, and their size says nothing. */
+    /* The files of /proc and /sys have no blocks, and their st_size is meaningless. */
     r = response_send_head(q, 200, "application/octet-stream", st.st_blocks ? st.st_size : -1);
     for (ssize_t n; r == 0 && (n = read(fd, q->buffer, sizeof q->buffer)) != 0;)
         r = n < 0 ? -errno : fd_write_all(q->fd, q->buffer, (size_t) n);
@@ -59,9 +59,9 @@ struct upload {
 };
 
 /* Replaces the metadata of an earlier upload. */
-static int write_metadata(const struct upload *u) {
+static int write_metadata_xattrs(const struct upload *u) {
     const struct http1_head *h = &u->request->head;
-    json_auto_t *old = entry_metadata(u->path);
+    json_auto_t *old = entry_xattr_metadata_json(u->path);
     char name[XATTR_NAME_MAX + 1];
     for (void *it = json_object_iter(old); it; it = json_object_iter_next(old, it)) {
         snprintf(name, sizeof name, ENTRY_METADATA_PREFIX "%s", json_object_iter_key(it));
@@ -79,7 +79,7 @@ static int write_metadata(const struct upload *u) {
     return 0;
 }
 
-/* It is not beside the file, where watchers would see it. */
+/* The staging file is not in the destination directory, where file watchers would see it. */
 static int open_staging_file(void) {
     char path[] = "/var/tmp/.upload-XXXXXX";
     const int fd = mkostemp(path, O_CLOEXEC);
@@ -88,7 +88,7 @@ static int open_staging_file(void) {
 }
 
 /* Writes in place, so that links and watchers keep working. The space is reserved first. */
-static int replace_content(const struct upload *u) {
+static int copy_staged_file_in_place(const struct upload *u) {
     const off_t size = lseek(u->staged, 0, SEEK_CUR);
     if (size > 0 && fallocate(u->fd, FALLOC_FL_KEEP_SIZE, 0, size) < 0 && errno != EOPNOTSUPP)
         return -errno;
@@ -103,7 +103,7 @@ static int open_upload(void *ctx, const char *file_name) {
     struct stat st = {0};
     if (*given ? json_array_size(u->written) != 0 : !*file_name)
         return err_say(u->err, -EINVAL, "each file of an upload needs its own path");
-    int r = account_resolve(&u->account, *given ? given : file_name, u->path, u->err);
+    int r = account_resolve_path(&u->account, *given ? given : file_name, u->path, u->err);
     if (r == 0) r = account_make_parents(&u->account, u->path, u->err);
     if (r == 0) r = u->fd = open_regular(u->path, O_WRONLY | O_CREAT, &st, u->err);
     if (r < 0) return r;
@@ -112,7 +112,7 @@ static int open_upload(void *ctx, const char *file_name) {
         return err_set(u->err, -errno, "cannot write %s", u->path);
     if (fchown(u->fd, u->account.id.uid, u->account.id.gid) < 0)
         return err_set(u->err, -errno, "cannot set the owner of %s", u->path);
-    r = write_metadata(u);
+    r = write_metadata_xattrs(u);
     return r < 0 ? err_set(u->err, r, "cannot set the metadata of %s", u->path) : 0;
 }
 
@@ -124,23 +124,24 @@ static int write_upload(void *ctx, const char *data, size_t n) {
 
 static int close_upload(void *ctx) {
     struct upload *u = ctx;
-    int r = u->staged < 0 ? 0 : replace_content(u);
+    int r = u->staged < 0 ? 0 : copy_staged_file_in_place(u);
     fd_close(&u->staged);
     fd_close(&u->fd);
     if (r < 0) return err_set(u->err, r, "cannot write %s", u->path);
     json_t *info =
-        json_pack("{s:o, s:s, s:o, s:o}", "name", json_of_name(strrchr(u->path, '/') + 1), "type",
-                  "file", "path", json_of_name(u->path), "metadata", entry_metadata(u->path));
+        json_pack("{s:o, s:s, s:o, s:o}", "name", json_string_sanitized(strrchr(u->path, '/') + 1),
+                  "type", "file", "path", json_string_sanitized(u->path), "metadata",
+                  entry_xattr_metadata_json(u->path));
     return json_array_append_new(u->written, info) < 0 ? -ENOMEM : 0;
 }
 
-static int take_decoded(struct upload *u, const char *data, size_t n) {
+static int write_decoded_body(struct upload *u, const char *data, size_t n) {
     int r = u->parts ? multipart_feed(u->parts, data, n) : write_upload(u, data, n);
     return r == -EBADMSG ? err_say(u->err, -EINVAL, "the multipart body is malformed") : r;
 }
 
 /* Returns 1 if a gzip member ends with DATA. */
-static int take_compressed(struct upload *u, z_stream *z, char *data, size_t n) {
+static int inflate_and_write_body(struct upload *u, z_stream *z, char *data, size_t n) {
     char out[8 << 10];
     int status;
     z->next_in = (Bytef *) data;
@@ -151,7 +152,7 @@ static int take_compressed(struct upload *u, z_stream *z, char *data, size_t n) 
         status = inflate(z, Z_NO_FLUSH);
         if (status != Z_OK && status != Z_STREAM_END && status != Z_BUF_ERROR)
             return err_say(u->err, -EINVAL, "the gzip body is damaged");
-        int r = take_decoded(u, out, sizeof out - z->avail_out);
+        int r = write_decoded_body(u, out, sizeof out - z->avail_out);
         if (r < 0) return r;
         if (status == Z_STREAM_END) (void) inflateReset(z);
     } while (z->avail_in || (!z->avail_out && status != Z_STREAM_END));
@@ -163,10 +164,10 @@ static int read_upload_body(struct upload *u, bool gzip) {
     char *data;
     int r = 0;
     if (gzip && inflateInit2(&z, GZIP_WINDOW_BITS) != Z_OK) return -ENOMEM;
-    for (ssize_t n; r >= 0 && (n = request_read(u->request, &data, u->err)) != 0;)
+    for (ssize_t n; r >= 0 && (n = request_read_body_chunk(u->request, &data, u->err)) != 0;)
         r = n < 0  ? (int) n
-            : gzip ? take_compressed(u, &z, data, (size_t) n)
-                   : take_decoded(u, data, (size_t) n);
+            : gzip ? inflate_and_write_body(u, &z, data, (size_t) n)
+                   : write_decoded_body(u, data, (size_t) n);
     if (gzip) (void) inflateEnd(&z);
     if (r >= 0 && ((gzip && r == 0) || (u->parts && u->parts->state != MULTIPART_DONE)))
         return err_say(u->err, -EINVAL, "the body is truncated");

@@ -47,7 +47,7 @@ static void free_watcher(struct watcher *w) {
 
 /* --- events --- */
 
-static char *path_in(const char *directory, const char *name) {
+static char *join_path(const char *directory, const char *name) {
     return mem_printf("%s/%s", directory[1] ? directory : "", name);
 }
 
@@ -55,14 +55,14 @@ static void add_event(struct watcher *w, json_t *events, const char *path, uint3
     const bool exists = !(mask & (IN_DELETE | IN_MOVED_FROM));
     for (size_t i = 0; events && i < array_len(event_types); i++) {
         if (!(mask & event_types[i].mask)) continue;
-        json_t *entry = w->with_entries && exists ? entry_describe(path, &w->names) : NULL;
-        (void) json_array_append_new(events, json_pack("{s:o, s:s, s:o*}", "name",
-                                                       json_of_name(path + w->root_len), "type",
-                                                       event_types[i].name, "entry", entry));
+        json_t *entry = w->with_entries && exists ? entry_stat_to_json(path, &w->names) : NULL;
+        (void) json_array_append_new(
+            events, json_pack("{s:o, s:s, s:o*}", "name", json_string_sanitized(path + w->root_len),
+                              "type", event_types[i].name, "entry", entry));
     }
 }
 
-/* What a new directory has already gets an event in EVENTS (may be NULL), since it was created before the watch. */
+/* Entries created before the watch began get a synthetic create event in EVENTS, unless that is NULL. */
 static int watch_directory(struct watcher *w, const char *path, json_t *events) {
     char key[ID_MAX];
     uint32_t mask = IN_ONLYDIR;
@@ -78,7 +78,7 @@ static int watch_directory(struct watcher *w, const char *path, json_t *events) 
     mem_free(before); /* the directory was renamed */
     auto_dir DIR *d = w->recursive ? opendir(path) : NULL;
     for (const struct dirent *e; (e = fd_next_entry(d)) != NULL;) {
-        auto_free char *below = path_in(path, e->d_name);
+        auto_free char *below = join_path(path, e->d_name);
         if (!below) return -ENOMEM;
         add_event(w, events, below, IN_CREATE);
         int r = e->d_type == DT_DIR ? watch_directory(w, below, events) : 0;
@@ -98,7 +98,7 @@ static int handle_event(struct watcher *w, const struct inotify_event *e, json_t
         mem_free(directory);
         return 0;
     }
-    auto_free char *path = directory && e->len ? path_in(directory, e->name) : NULL;
+    auto_free char *path = directory && e->len ? join_path(directory, e->name) : NULL;
     if (!path) return 0;
     add_event(w, events, path, e->mask);
     if (!w->recursive || !(e->mask & IN_ISDIR) || !(e->mask & (IN_CREATE | IN_MOVED_TO))) return 0;
@@ -119,12 +119,12 @@ static int read_events(struct watcher *w, json_t *events, struct err *err) {
     return 0;
 }
 
-/* *RET is the caller's, also after a failure. */
+/* The caller frees *RET, even after a failure. */
 static int new_watcher(const struct request *q, struct watcher **ret, struct err *err) {
     auto_account struct account a = {0};
     char path[PATH_MAX] = "";
     int r = account_load(q->user, &a, err);
-    if (r == 0) r = account_resolve(&a, json_text(q->message, "path"), path, err);
+    if (r == 0) r = account_resolve_path(&a, json_text(q->message, "path"), path, err);
     if (r < 0) return r;
     struct watcher *w = *ret = mem_alloc(sizeof *w);
     if (!w) return -ENOMEM;
@@ -138,7 +138,7 @@ static int new_watcher(const struct request *q, struct watcher **ret, struct err
 
 /* --- streams --- */
 
-/* Waits for events, and appends their frames. -EPIPE: the client has left. */
+/* Waits for events, and appends their frames. Returns -EPIPE if the client has disconnected. */
 static int await_frames(const struct request *q, struct watcher *w, int64_t deadline_ms,
                         struct buf *frames, struct err *err) {
     struct pollfd fds[] = {{w->fd, POLLIN, 0}, {q->fd, 0, 0}};
@@ -146,10 +146,10 @@ static int await_frames(const struct request *q, struct watcher *w, int64_t dead
     const int64_t left = deadline_ms - clock_mono_ms();
     if (left <= 0) return err_say(err, -ETIME, "the watch has timed out");
     if (!poll(fds, array_len(fds), left < STREAM_KEEPALIVE_MS ? (int) left : STREAM_KEEPALIVE_MS))
-        frame_add(frames, json_pack("{s:{}}", "keepalive"));
+        frame_add_json(frames, json_pack("{s:{}}", "keepalive"));
     int r = fds[1].revents ? -EPIPE : read_events(w, events, err);
     for (size_t i = 0; i < json_array_size(events); i++)
-        frame_add(frames, json_pack("{s:O}", "filesystem", json_array_get(events, i)));
+        frame_add_json(frames, json_pack("{s:O}", "filesystem", json_array_get(events, i)));
     return r < 0 ? r : buf_error(frames);
 }
 
@@ -158,7 +158,7 @@ int watch_stream(struct request *q, struct err *err) {
     struct watcher *w = NULL;
     struct buf frames;
     buf_init(&frames, REQUEST_MESSAGE_MAX);
-    frame_add(&frames, json_pack("{s:{}}", "start"));
+    frame_add_json(&frames, json_pack("{s:{}}", "start"));
     int r = new_watcher(q, &w, err);
     if (r == 0) r = response_begin_stream(q);
     while (r == 0 && (r = fd_write_all(q->fd, frames.data, frames.len)) == 0) {

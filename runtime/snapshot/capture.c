@@ -15,7 +15,7 @@
 
 enum {
     WARM_PASSES_MAX = 4,
-    WARM_ENOUGH_BYTES = 64 << 20, /* a pass that stored less leaves little to settle */
+    WARM_ENOUGH_BYTES = 64 << 20, /* a pass that stored less leaves little for the final pass */
     WARM_ENOUGH_MS = 10,          /* the same for a pass that made reflinks within this time */
     IDS_PER_JOB = 64,
     ALWAYS_COPY_BYTES = 64 << 20,
@@ -26,7 +26,7 @@ void snapstore_capture_free(struct snapstore_capture *c) {
     if (!c) return;
     thread_pool_free(c->crew);
     for (size_t i = 0; i < c->n_sources; i++) {
-        scan_forget(&c->sources[i]);
+        scan_clear_source(&c->sources[i]);
         *c->shelf.options.memory_bytes -= c->sources[i].memory_bytes;
         fd_close(&c->sources[i].folder);
         mem_free(c->sources[i].only);
@@ -41,7 +41,7 @@ void snapstore_capture_free(struct snapstore_capture *c) {
     mem_free(c);
 }
 
-static int run_pass(struct snapstore_capture *c, enum capture_step step, struct err *err) {
+static int scan_all_sources(struct snapstore_capture *c, enum capture_step step, struct err *err) {
     int r = 0;
     ensure(c->step <= CAPTURE_WARM);
     c->step = step;
@@ -67,52 +67,53 @@ static int add_source(struct snapstore_capture *c, const struct snapstore_source
     s->honest_times = fs.f_type == EXT4_SUPER_MAGIC || fs.f_type == XFS_SUPER_MAGIC ||
                       fs.f_type == BTRFS_SUPER_MAGIC;
     if (!from->only) return 0;
-    if (!listing_is_name(from->only)) return err_say(err, -EINVAL, "invalid file name");
+    if (!listing_is_valid_file_name(from->only)) return err_say(err, -EINVAL, "invalid file name");
     s->only = mem_strdup(from->only);
     return s->only ? 0 : err_set(err, -ENOMEM, "cannot open a directory");
 }
 
 static int estimate_space(struct snapstore_capture *c, struct err *err) {
-    int r = run_pass(c, CAPTURE_BEGIN, err);
+    int r = scan_all_sources(c, CAPTURE_BEGIN, err);
     for (size_t i = 0; r == 0 && i < c->n_sources; i++) {
         struct source *s = &c->sources[i];
         uint64_t before = stat_cache_load(c, s);
         c->room_bytes += s->listed_bytes;
         if (!c->shelf.options.forward && s->bytes > before) c->room_bytes += s->bytes - before;
-        r = scan_account(c, s, err);
+        r = scan_charge_memory(c, s, err);
     }
-    return r < 0 ? r : snapdir_fits(&c->shelf, c->shelf.top, c->room_bytes, err);
+    return r < 0 ? r : snapdir_check_free_space(&c->shelf, c->shelf.top, c->room_bytes, err);
 }
 
-/* Fails before the files in use would fill the disk. Any stored chunk may be one of theirs. */
+/* Fails if copies of the files being written would not fit. Assumes that they can reuse every stored chunk. */
 static int check_busy_files_fit(struct snapstore_capture *c, struct err *err) {
     const int64_t quiet_ms = c->shelf.options.quiet_ms;
     uint64_t busy = 0, stored = 0;
     /* A file that was written just before the capture would count as being in use. */
     (void) TEMP_FAILURE_RETRY(
         poll(NULL, 0, (quiet_ms > 0 ? (int) quiet_ms : CAPTURE_QUIET_MS) + CLOCK_TICK_MS));
-    int r = run_pass(c, CAPTURE_BEGIN, err);
+    int r = scan_all_sources(c, CAPTURE_BEGIN, err);
     if (r < 0) return r;
     for (size_t i = 0; i < c->n_sources; i++) busy += c->sources[i].busy_bytes;
     for (uint32_t i = 0; i < c->chunks->n; i++) stored += c->chunks->all[i].is.len;
     if (busy > stored) c->room_bytes += busy - stored;
-    r = snapdir_fits(&c->shelf, c->shelf.top, c->room_bytes, err);
+    r = snapdir_check_free_space(&c->shelf, c->shelf.top, c->room_bytes, err);
     return r < 0 && busy ? err_wrap(err, r, "cannot copy the files that are in use") : r;
 }
 
 /* Files that have changed since the last capture are likely to change again, so they are copied if they fit.
  * Without an earlier capture nothing tells them apart, and copying a large directory would mostly be wasted. */
-static int plan_references(struct snapstore_capture *c, struct err *err) {
+static int choose_copy_or_reference(struct snapstore_capture *c, struct err *err) {
     uint64_t before = 0, changed = 0;
     for (size_t i = 0; i < c->n_sources; i++) before += stat_cache_load(c, &c->sources[i]);
-    int r = run_pass(c, CAPTURE_BEGIN, err);
+    int r = scan_all_sources(c, CAPTURE_BEGIN, err);
     if (r < 0) return r;
     for (const struct source *s = c->sources; s < c->sources + c->n_sources; s++) {
         c->room_bytes += s->listed_bytes;
         changed += s->uncached_bytes;
     }
     const bool short_of_room =
-        snapdir_fits(&c->shelf, c->shelf.top, c->room_bytes + changed + changed / 4, NULL) < 0;
+        snapdir_check_free_space(&c->shelf, c->shelf.top, c->room_bytes + changed + changed / 4,
+                                 NULL) < 0;
     if (short_of_room) r = check_busy_files_fit(c, err);
     for (size_t i = 0; i < c->n_sources; i++)
         c->sources[i].reference_idle = short_of_room || (!before && changed > ALWAYS_COPY_BYTES);
@@ -131,7 +132,7 @@ int snapstore_begin(const struct snapstore *s, const struct snapstore_source *so
     for (size_t i = 0; r == 0 && i < n; i++) r = add_source(c, &sources[i], err);
     if (r == 0) r = chunks_open(&c->shelf, &c->chunks, err);
     if (r == 0) r = thread_pool_new(&c->shelf, false, &c->crew, err);
-    if (r == 0) r = s->references ? plan_references(c, err) : estimate_space(c, err);
+    if (r == 0) r = s->references ? choose_copy_or_reference(c, err) : estimate_space(c, err);
     if (r == 0) c->reflinks = snapdir_make_work_dir(&c->shelf, c->reflinks_name, err);
     if (r == 0 && c->reflinks < 0) r = c->reflinks;
     if (r < 0)
@@ -141,18 +142,18 @@ int snapstore_begin(const struct snapstore *s, const struct snapstore_source *so
     return r;
 }
 
-uint64_t snapstore_estimate(const struct snapstore_capture *c) {
+uint64_t snapstore_estimated_bytes(const struct snapstore_capture *c) {
     return c->room_bytes;
 }
 
 /* Pre-copy: each pass stores what was written during the previous one. Repeats while passes get
- * shorter, to minimise the work left for settle. */
-int snapstore_warm(struct snapstore_capture *c, struct err *err) {
+ * shorter, to minimise the work left for the final pass. */
+int snapstore_precopy(struct snapstore_capture *c, struct err *err) {
     int64_t before_ms = INT32_MAX;
     for (int pass = 0; pass < WARM_PASSES_MAX; pass++) {
         uint64_t had = c->chunks->new_bytes;
         int64_t began_ms = clock_mono_ms();
-        int r = run_pass(c, CAPTURE_WARM, err);
+        int r = scan_all_sources(c, CAPTURE_WARM, err);
         if (r < 0) return r;
         int64_t took_ms = clock_mono_ms() - began_ms;
         bool worth_repeating = c->chunks->new_bytes - had > WARM_ENOUGH_BYTES ||
@@ -163,11 +164,11 @@ int snapstore_warm(struct snapstore_capture *c, struct err *err) {
     return 0;
 }
 
-int snapstore_settle(struct snapstore_capture *c, struct err *err) {
-    return run_pass(c, CAPTURE_SETTLE, err);
+int snapstore_final_pass(struct snapstore_capture *c, struct err *err) {
+    return scan_all_sources(c, CAPTURE_SETTLE, err);
 }
 
-static bool has_active_source(const struct snapstore_capture *c) {
+static bool any_source_is_being_written(const struct snapstore_capture *c) {
     for (size_t i = 0; i < c->n_sources; i++)
         if (c->sources[i].active) return true;
     return false;
@@ -188,20 +189,20 @@ static uint64_t hash_last_pass(const struct snapstore_capture *c) {
     return hash;
 }
 
-/* If two passes see the same ctimes, and any change would have updated one, they show the instant between them. */
-int snapstore_settle_if_idle(struct snapstore_capture *c, struct err *err) {
+/* If two passes see the same ctimes, and any change would have updated one, the capture is already consistent. */
+int snapstore_final_pass_if_idle(struct snapstore_capture *c, struct err *err) {
     ensure(c->step == CAPTURE_WARM);
-    if (has_active_source(c)) return 0;
+    if (any_source_is_being_written(c)) return 0;
     const uint64_t before = hash_last_pass(c);
-    int r = run_pass(c, CAPTURE_WARM, err);
-    if (r < 0 || has_active_source(c) || hash_last_pass(c) != before) return r;
+    int r = scan_all_sources(c, CAPTURE_WARM, err);
+    if (r < 0 || any_source_is_being_written(c) || hash_last_pass(c) != before) return r;
     c->step = CAPTURE_SETTLE;
     return 1;
 }
 
 /* ---- seal ---- */
 
-static bool is_first_name(const struct source *s, uint32_t entry) {
+static bool is_first_hard_link(const struct source *s, uint32_t entry) {
     return s->found[entry].inode->entry == entry;
 }
 
@@ -209,12 +210,13 @@ static int read_reflinks(struct snapstore_capture *c, struct err *err) {
     int r = 0;
     for (const struct source *s = c->sources; s < c->sources + c->n_sources; s++)
         for (uint32_t k = 0; r == 0 && k < s->n_found; k++)
-            if (is_first_name(s, k) && s->found[k].inode->reflink.unread)
+            if (is_first_hard_link(s, k) && s->found[k].inode->reflink.unread)
                 r = content_read_reflink(c, s->found[k].inode, err);
     return r < 0 ? r : thread_pool_wait(c->crew, err);
 }
 
-static void mark_span(struct chunks *chunks, const struct span *span, struct snapstore_tree *t) {
+static void mark_span_chunks_used(struct chunks *chunks, const struct span *span,
+                                  struct snapstore_tree *t) {
     for (uint32_t k = 0; k < span->n; k++) {
         if (span->ids || span->chunk[k] == CHUNK_NONE) continue;
         struct chunk *chunk = &chunks->all[span->chunk[k]];
@@ -223,11 +225,13 @@ static void mark_span(struct chunks *chunks, const struct span *span, struct sna
     }
 }
 
-static void mark_source(struct chunks *chunks, const struct source *s, struct snapstore_tree *t) {
+static void mark_source_chunks_used(struct chunks *chunks, const struct source *s,
+                                    struct snapstore_tree *t) {
     *t = (struct snapstore_tree){.files = s->n_found};
     for (uint32_t k = 0; k < s->n_found; k++)
-        for (const struct span *p = s->found[k].inode->spans; p && is_first_name(s, k); p = p->next)
-            mark_span(chunks, p, t);
+        for (const struct span *p = s->found[k].inode->spans; p && is_first_hard_link(s, k);
+             p = p->next)
+            mark_span_chunks_used(chunks, p, t);
 }
 
 static int hash_chunk_range(const struct crew_job *job, struct chunk_io *h, struct err *err) {
@@ -235,7 +239,7 @@ static int hash_chunk_range(const struct crew_job *job, struct chunk_io *h, stru
     int r = 0;
     for (size_t k = job->from; r == 0 && k < job->to && k < chunks->n; k++)
         if (chunks->all[k].used && !chunks->all[k].has_id)
-            r = chunks_give_id(chunks, h, (uint32_t) k, err);
+            r = chunks_compute_id(chunks, h, (uint32_t) k, err);
     return r;
 }
 
@@ -249,13 +253,14 @@ static int hash_new_chunks(struct snapstore_capture *c, struct err *err) {
     return r < 0 ? r : thread_pool_wait(c->crew, err);
 }
 
-static void put_inode(const struct chunks *chunks, const struct found *f, struct buf *b) {
+static void append_listing_entry(const struct chunks *chunks, const struct found *f,
+                                 struct buf *b) {
     struct listing_head head = f->inode->head;
     size_t extra = (size_t) head.xattrs_len + head.data_len;
     for (const struct span *s = f->inode->spans; s; s = s->next)
         for (uint32_t k = 0; k < s->n; k++)
             if (s->chunk[k] != CHUNK_NONE) head.data_len += sizeof(struct listing_piece);
-    listing_put(b, f->depth, f->name, &head);
+    listing_append_entry(b, f->depth, f->name, &head);
     if (extra) buf_add(b, f->inode->extra, extra);
     for (const struct span *s = f->inode->spans; s; s = s->next)
         for (uint32_t k = 0; k < s->n; k++) {
@@ -266,17 +271,18 @@ static void put_inode(const struct chunks *chunks, const struct found *f, struct
         }
 }
 
-static int list_source(const struct chunks *chunks, const struct source *s, struct listing *ret,
-                       struct err *err) {
+static int build_source_listing(const struct chunks *chunks, const struct source *s,
+                                struct listing *ret, struct err *err) {
     struct buf b;
     buf_init(&b, LISTING_MAX);
     buf_puts(&b, LISTING_MAGIC);
     for (uint32_t k = 0; k < s->n_found; k++) {
         const struct found *f = &s->found[k];
-        if (is_first_name(s, k))
-            put_inode(chunks, f, &b);
+        if (is_first_hard_link(s, k))
+            append_listing_entry(chunks, f, &b);
         else
-            listing_put(&b, f->depth, f->name, &(struct listing_head){.size = f->inode->entry});
+            listing_append_entry(&b, f->depth, f->name,
+                                 &(struct listing_head){.size = f->inode->entry});
     }
     size_t len = b.len;
     /* Parse the listing now, so that no snapshot is stored that a restore would reject. */
@@ -289,14 +295,14 @@ static int list_source(const struct chunks *chunks, const struct source *s, stru
 static int write_tree(struct snapstore_capture *c, const struct source *s,
                       struct snapstore_tree *ret, struct err *err) {
     auto_listing struct listing l = {0};
-    int r = list_source(c->chunks, s, &l, err);
+    int r = build_source_listing(c->chunks, s, &l, err);
     if (r < 0) return r;
     ret->bytes = l.bytes;
     ret->listing_bytes = l.len;
     r = snapstore__digest(l.data, l.len, &ret->id);
     if (r < 0) return err_set(err, r, "cannot list the files in the snapshot");
     r = snapdir_put_tree(&c->shelf, &ret->id, l.data, l.len, err);
-    /* Other file systems are always copied. They may be on a server, for which a sweep must not wait. */
+    /* Other file systems are always copied. They may be remote, and must not block a sweep. */
     if (r == 0 && c->shelf.options.references && s->honest_times &&
         (r = references_set_source(&c->shelf, &ret->id, s->folder)) < 0)
         return err_set(err, r, "cannot write to the snapshot store");
@@ -304,12 +310,13 @@ static int write_tree(struct snapstore_capture *c, const struct source *s,
     return r;
 }
 
-int snapstore_seal(struct snapstore_capture *c, struct snapstore_tree *ret, struct err *err) {
+int snapstore_commit_capture(struct snapstore_capture *c, struct snapstore_tree *ret,
+                             struct err *err) {
     ensure(c->step == CAPTURE_SETTLE);
     c->step = CAPTURE_SEAL;
     int r = read_reflinks(c, err);
     for (size_t i = 0; r == 0 && i < c->n_sources; i++)
-        mark_source(c->chunks, &c->sources[i], &ret[i]);
+        mark_source_chunks_used(c->chunks, &c->sources[i], &ret[i]);
     if (r == 0) r = hash_new_chunks(c, err);
     if (r == 0) r = chunks_commit(c->chunks, err);
     if (r == 0 && c->shelf.options.references && (r = references_clear(&c->shelf)) < 0)

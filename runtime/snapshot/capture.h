@@ -83,19 +83,19 @@ struct snapstore_capture {
 
 /* scan.c: runs one pass. Thread pool jobs may still be running afterwards. */
 must_use int scan_source(struct snapstore_capture *c, struct source *s, struct err *err);
-must_use struct inode *scan_inode(struct source *s, uint64_t dev,
-                                  uint64_t ino); /* finds or creates */
+must_use struct inode *scan_find_or_add_inode(struct source *s, uint64_t dev,
+                                              uint64_t ino); /* finds or creates */
 /* Updates the memory accounting of S. -EDQUOT if all sources together exceed the limit. */
-must_use int scan_account(struct snapstore_capture *c, struct source *s, struct err *err);
-void scan_forget(struct source *s); /* frees its names and inodes */
+must_use int scan_charge_memory(struct snapstore_capture *c, struct source *s, struct err *err);
+void scan_clear_source(struct source *s); /* frees its names and inodes */
 
 /* content.c: captures the data of the file FD as the current step requires. */
-must_use int content_take(struct snapstore_capture *c, struct source *s, struct inode *i, int fd,
-                          struct err *err);
+must_use int content_capture_file(struct snapstore_capture *c, struct source *s, struct inode *i,
+                                  int fd, struct err *err);
 must_use int content_read_reflink(struct snapstore_capture *c, struct inode *i, struct err *err);
 must_use struct span *content_new_span(struct span ***tail, uint64_t place, uint32_t n,
                                        bool referenced);
-void content_forget(struct inode *i); /* frees its spans */
+void content_free_spans(struct inode *i); /* frees its spans */
 
 /* stat_cache.c: stat cache from a directory's previous capture. It can safely be lost at any time. */
 /* Returns the size of the directory's previous tree; 0 if unknown. */

@@ -32,8 +32,8 @@ void chunk_io_fini(struct chunk_io *h) {
     fd_close(&h->fd);
 }
 
-static const char *file_of(const struct chunks *c, uint32_t segment, const char *end,
-                           char buf[static FILE_NAME_MAX]) {
+static const char *segment_file_name(const struct chunks *c, uint32_t segment, const char *end,
+                                     char buf[static FILE_NAME_MAX]) {
     snprintf(buf, FILE_NAME_MAX, "%s.%s", c->segments.v[segment], end);
     return buf;
 }
@@ -67,7 +67,7 @@ static uint32_t *slot_by_fingerprint(const struct chunks *c,
 }
 
 /* Concurrent captures can store duplicates. Lookups find the first. */
-static void index_chunk(struct chunks *c, uint32_t number) {
+static void insert_into_hash_tables(struct chunks *c, uint32_t number) {
     uint32_t *p = slot_by_fingerprint(c, &c->all[number].is.print);
     if (*p == CHUNK_NONE) *p = number;
     if (!c->all[number].has_id) return;
@@ -87,7 +87,7 @@ static int grow_tables(struct chunks *c) {
     c->by_id = tables;
     c->by_print = tables + 2 * (size_t) room;
     c->room = room;
-    for (uint32_t i = 0; i < c->n; i++) index_chunk(c, i);
+    for (uint32_t i = 0; i < c->n; i++) insert_into_hash_tables(c, i);
     return 0;
 }
 
@@ -96,7 +96,7 @@ static int append_chunk(struct chunks *c, const struct chunk_record *is, bool ha
     if (r < 0) return r;
     c->all[c->n] =
         (struct chunk){.is = *is, .segment = (uint32_t) c->segments.n - 1, .has_id = has_id};
-    index_chunk(c, c->n++);
+    insert_into_hash_tables(c, c->n++);
     return 0;
 }
 
@@ -113,7 +113,7 @@ static int load_index(struct chunks *c, const char *file) {
     char name[SNAPDIR_NAME_MAX];
     struct chunk_record is;
     int r = fd_read_file(c->shelf->chunks, file, INDEX_MAX, &data, &len);
-    if (r == 0) r = snapstore__check_sum(data, len);
+    if (r == 0) r = snapstore__verify_checksum(data, len);
     if (r < 0) return r == -EBADMSG ? 0 : r;
     snprintf(name, sizeof name, "%.*s", (int) strcspn(file, "."), file);
     r = strv_add(&c->segments, name);
@@ -126,7 +126,7 @@ static int load_index(struct chunks *c, const char *file) {
 
 static int load_indexes(struct chunks *c) {
     struct strv names = {0};
-    int r = snapdir_names(c->shelf->chunks, SIZE_MAX, &names);
+    int r = snapdir_list_sorted_names(c->shelf->chunks, SIZE_MAX, &names);
     for (size_t i = 0; r == 0 && i < names.n; i++)
         if (str_ends(names.v[i], ".index")) r = load_index(c, names.v[i]);
     strv_fini(&names);
@@ -149,8 +149,8 @@ void chunks_free(struct chunks *c) {
     char file[FILE_NAME_MAX];
     if (!c) return;
     if (c->new_fd >= 0) /* uncommitted; a sweep removes it if this fails */
-        (void) unlinkat(c->shelf->chunks, file_of(c, (uint32_t) c->segments.n - 1, "data", file),
-                        0);
+        (void) unlinkat(c->shelf->chunks,
+                        segment_file_name(c, (uint32_t) c->segments.n - 1, "data", file), 0);
     fd_close(&c->new_fd);
     strv_fini(&c->segments);
     mem_free(c->all);
@@ -163,8 +163,8 @@ static int read_chunk(const struct chunks *c, struct chunk_io *h, const struct c
     if (h->fd < 0 || h->segment != k->segment) {
         fd_close(&h->fd);
         h->segment = k->segment;
-        h->fd =
-            openat(c->shelf->chunks, file_of(c, k->segment, "data", file), O_RDONLY | O_CLOEXEC);
+        h->fd = openat(c->shelf->chunks, segment_file_name(c, k->segment, "data", file),
+                       O_RDONLY | O_CLOEXEC);
         if (h->fd < 0) return errno == ENOENT ? -EBADMSG : -errno;
     }
     ssize_t n = snapdir_pread(h->fd, h->data, k->is.len, k->is.at);
@@ -193,11 +193,12 @@ int chunks_read(const struct chunks *c, struct chunk_io *h, uint32_t number, str
 
 static int begin_segment(struct chunks *c) {
     char name[SNAPDIR_NAME_MAX], file[FILE_NAME_MAX];
-    int r = snapdir_new_name(name);
+    int r = snapdir_random_name(name);
     if (r == 0) r = strv_add(&c->segments, name);
     if (r < 0) return r;
-    c->new_fd = openat(c->shelf->chunks, file_of(c, (uint32_t) c->segments.n - 1, "data", file),
-                       O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    c->new_fd =
+        openat(c->shelf->chunks, segment_file_name(c, (uint32_t) c->segments.n - 1, "data", file),
+               O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     return c->new_fd < 0 ? -errno : 0;
 }
 
@@ -221,7 +222,7 @@ static int write_chunk(const struct chunks *c, const struct chunk_io *h,
                        const struct chunk_record *is, bool hurry, struct err *err) {
     uint64_t stride = (is->at + is->len) / STRIDE_BYTES;
     bool crosses = stride != is->at / STRIDE_BYTES;
-    int r = crosses ? snapdir_fits(c->shelf, c->new_fd, STRIDE_BYTES, err) : 0;
+    int r = crosses ? snapdir_check_free_space(c->shelf, c->new_fd, STRIDE_BYTES, err) : 0;
     if (r < 0) return r;
     r = fd_pwrite_all(c->new_fd, h->data, is->len, is->at);
     if (r < 0) return err_set(err, r, "cannot write to the snapshot store");
@@ -257,7 +258,7 @@ int chunks_add(struct chunks *c, struct chunk_io *h, uint32_t len, bool hurry, u
     return o->forward ? 0 : write_chunk(c, h, &is, hurry, err);
 }
 
-int chunks_give_id(struct chunks *c, struct chunk_io *h, uint32_t number, struct err *err) {
+int chunks_compute_id(struct chunks *c, struct chunk_io *h, uint32_t number, struct err *err) {
     struct chunk *k = &c->all[number];
     int r = read_chunk(c, h, k);
     if (r == 0) r = snapstore__digest(h->data, k->is.len, &k->is.id);
@@ -265,8 +266,8 @@ int chunks_give_id(struct chunks *c, struct chunk_io *h, uint32_t number, struct
     return r < 0 ? err_set(err, r, "cannot read back from the snapshot store") : 0;
 }
 
-int chunks_expect(struct chunks *c, const struct snapstore_id *id, uint32_t len,
-                  uint32_t *ret_number, struct err *err) {
+int chunks_reserve_incoming(struct chunks *c, const struct snapstore_id *id, uint32_t len,
+                            uint32_t *ret_number, struct err *err) {
     struct chunk_record is = {.id = *id, .len = len};
     if (*slot_by_id(c, id) != CHUNK_NONE)
         return err_say(err, -EBADMSG, "the list of files gives one chunk two lengths");
@@ -274,7 +275,7 @@ int chunks_expect(struct chunks *c, const struct snapstore_id *id, uint32_t len,
     return reserve_chunk(c, &is, true, err);
 }
 
-int chunks_fill(struct chunks *c, struct chunk_io *h, uint32_t number, struct err *err) {
+int chunks_write_reserved(struct chunks *c, struct chunk_io *h, uint32_t number, struct err *err) {
     struct chunk_record *is = &c->all[number].is;
     int r = fingerprint_compute(&h->printer, h->data, is->len, &is->print);
     return r < 0 ? err_set(err, r, "cannot add to the snapshot store")
@@ -295,16 +296,17 @@ static int write_index(const struct chunks *c, uint32_t from, uint32_t to) {
     buf_init(&b, INDEX_MAX);
     for (uint32_t i = from; i < to; i++)
         if (c->all[i].used) buf_add(&b, &c->all[i].is, sizeof c->all[i].is);
-    int r = snapstore__add_sum(&b);
+    int r = snapstore__append_checksum(&b);
     if (r == 0)
-        r = snapdir_put(c->shelf, c->shelf->chunks, file_of(c, c->all[from].segment, "index", file),
-                        b.data, b.len);
+        r = snapdir_write_atomically(c->shelf, c->shelf->chunks,
+                                     segment_file_name(c, c->all[from].segment, "index", file),
+                                     b.data, b.len);
     buf_fini(&b);
     return r;
 }
 
 /* Punches old gaps too, because an earlier sweep may have been interrupted. */
-static int punch_gaps(const struct chunks *c, int fd, uint32_t from, uint32_t to) {
+static int punch_unused_chunks(const struct chunks *c, int fd, uint32_t from, uint32_t to) {
     uint64_t end = 0;
     for (uint32_t i = from; i < to; i++) {
         if (!c->all[i].used) continue;
@@ -326,7 +328,7 @@ static int check_small_chunk_limit(const struct chunks *c, uint64_t more, struct
     uint64_t most = c->shelf->options.most_small_chunks, n = more, bytes = 0;
     struct strv names = {0};
     if (!most) return 0;
-    int r = snapdir_names(c->shelf->chunks, SIZE_MAX, &names);
+    int r = snapdir_list_sorted_names(c->shelf->chunks, SIZE_MAX, &names);
     for (size_t i = 0; i < names.n; i++) {
         struct stat st;
         if (fstatat(c->shelf->chunks, names.v[i], &st, 0) < 0) continue; /* removed meanwhile */
@@ -347,7 +349,7 @@ int chunks_commit(struct chunks *c, struct err *err) {
     int r = 0;
     uint32_t used = count_used(c, c->first_new, c->n);
     if (used) {
-        r = punch_gaps(c, c->new_fd, c->first_new, c->n);
+        r = punch_unused_chunks(c, c->new_fd, c->first_new, c->n);
         if (r == 0 && (fsync(c->new_fd) < 0 || fsync(c->shelf->chunks) < 0)) r = -errno;
         if (r == 0 && (r = check_small_chunk_limit(c, used, err)) < 0) return r;
         if (r == 0) r = write_index(c, c->first_new, c->n);
@@ -385,7 +387,7 @@ static int remove_with_suffix(const struct chunks *c, const struct strv *names, 
 static int remove_unused_segments(struct chunks *c) {
     struct map kept = {0};
     struct strv names = {0};
-    int r = snapdir_names(c->shelf->chunks, SIZE_MAX, &names);
+    int r = snapdir_list_sorted_names(c->shelf->chunks, SIZE_MAX, &names);
     for (uint32_t from = 0, to; r == 0 && from < c->n; from = to) {
         to = end_of_segment(c, from);
         if (count_used(c, from, to)) r = map_set(&kept, c->segments.v[c->all[from].segment], c);
@@ -397,7 +399,8 @@ static int remove_unused_segments(struct chunks *c) {
     return r;
 }
 
-static bool has_slack(const struct chunks *c, const struct stat *st, uint32_t from, uint32_t to) {
+static bool has_reclaimable_space(const struct chunks *c, const struct stat *st, uint32_t from,
+                                  uint32_t to) {
     uint64_t bytes = 0;
     for (uint32_t i = from; i < to; i++) bytes += c->all[i].is.len;
     return (uint64_t) st->st_blocks * 512 > bytes + bytes / 16 + CHUNK_BYTES;
@@ -408,13 +411,14 @@ static int prune_segment(const struct chunks *c, uint32_t from, uint32_t to) {
     struct stat st;
     uint32_t used = count_used(c, from, to);
     if (!used) return 0;
-    auto_fd int fd = openat(c->shelf->chunks, file_of(c, c->all[from].segment, "data", file),
-                            O_WRONLY | O_CLOEXEC);
+    auto_fd int fd =
+        openat(c->shelf->chunks, segment_file_name(c, c->all[from].segment, "data", file),
+               O_WRONLY | O_CLOEXEC);
     if (fd < 0 || fstat(fd, &st) < 0) return errno == ENOENT ? 0 : -errno;
-    if (used == to - from && !has_slack(c, &st, from, to)) return 0;
+    if (used == to - from && !has_reclaimable_space(c, &st, from, to)) return 0;
     int r = write_index(c, from, to);
     if (r == 0 && fsync(c->shelf->chunks) < 0) r = -errno;
-    return r < 0 ? r : punch_gaps(c, fd, from, to);
+    return r < 0 ? r : punch_unused_chunks(c, fd, from, to);
 }
 
 int chunks_prune(struct chunks *c, struct err *err) {

@@ -63,15 +63,17 @@ uint32_t chunks_find(const struct chunks *c, const struct snapstore_id *id, uint
 must_use int chunks_read(const struct chunks *c, struct chunk_io *h, uint32_t number,
                          struct err *err);
 
-/* Stores H->data unless it is a duplicate. HURRY defers the SHA-256 to chunks_give_id. */
+/* Stores H->data unless it is a duplicate. HURRY defers the SHA-256 to chunks_compute_id. */
 must_use int chunks_add(struct chunks *c, struct chunk_io *h, uint32_t len, bool hurry,
                         uint32_t *ret_number, struct err *err);
 /* Thread-safe for distinct NUMBERs. The chunk is not added to the lookup table by ID. */
-must_use int chunks_give_id(struct chunks *c, struct chunk_io *h, uint32_t number, struct err *err);
+must_use int chunks_compute_id(struct chunks *c, struct chunk_io *h, uint32_t number,
+                               struct err *err);
 /* Reserve a chunk, then store its data, which the caller has verified. */
-must_use int chunks_expect(struct chunks *c, const struct snapstore_id *id, uint32_t len,
-                           uint32_t *ret_number, struct err *err);
-must_use int chunks_fill(struct chunks *c, struct chunk_io *h, uint32_t number, struct err *err);
+must_use int chunks_reserve_incoming(struct chunks *c, const struct snapstore_id *id, uint32_t len,
+                                     uint32_t *ret_number, struct err *err);
+must_use int chunks_write_reserved(struct chunks *c, struct chunk_io *h, uint32_t number,
+                                   struct err *err);
 
 /* Durably publishes the new chunks that are marked as used. Later chunks start a new segment. */
 must_use int chunks_commit(struct chunks *c, struct err *err);

@@ -34,7 +34,7 @@ struct span *content_new_span(struct span ***tail, uint64_t place, uint32_t n, b
     return s;
 }
 
-void content_forget(struct inode *i) {
+void content_free_spans(struct inode *i) {
     while (i->spans) {
         struct span *s = i->spans;
         i->spans = s->next;
@@ -42,7 +42,7 @@ void content_forget(struct inode *i) {
     }
 }
 
-static int write_back(int fd, uint64_t at, uint64_t len, struct err *err) {
+static int flush_dirty_pages(int fd, uint64_t at, uint64_t len, struct err *err) {
     if (sync_file_range(fd, (off_t) at, (off_t) len,
                         SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE |
                             SYNC_FILE_RANGE_WAIT_AFTER) == 0)
@@ -55,10 +55,10 @@ static bool is_zeros(const uint8_t *p, size_t n) {
 }
 
 /* JOB->from is the span's length in bytes. JOB->to is nonzero if it must be written back first. */
-static int read_span(const struct crew_job *job, struct chunk_io *h, struct err *err) {
+static int read_and_store_span(const struct crew_job *job, struct chunk_io *h, struct err *err) {
     struct snapstore_capture *c = job->ctx;
     struct span *s = job->what;
-    int r = job->to ? write_back(job->fd, s->place * CHUNK_BYTES, job->from, err) : 0;
+    int r = job->to ? flush_dirty_pages(job->fd, s->place * CHUNK_BYTES, job->from, err) : 0;
     for (uint32_t k = 0; r == 0 && k < s->n; k++) {
         uint32_t len = listing_piece_len(job->from, k);
         ssize_t n = snapdir_pread(job->fd, h->data, len, (s->place + k) * CHUNK_BYTES);
@@ -76,7 +76,7 @@ static int read_span(const struct crew_job *job, struct chunk_io *h, struct err 
 }
 
 /* Finds the next range of chunks with data, [*PLACE, *RET_END). Returns 0 if there is none. */
-static int next_data(int fd, uint64_t size, uint64_t *place, uint64_t *ret_end) {
+static int find_next_data_range(int fd, uint64_t size, uint64_t *place, uint64_t *ret_end) {
     if (*place * CHUNK_BYTES >= size) return 0;
     off_t from = lseek(fd, (off_t) (*place * CHUNK_BYTES), SEEK_DATA);
     off_t to = from < 0 ? -1 : lseek(fd, from, SEEK_HOLE);
@@ -89,18 +89,18 @@ static int next_data(int fd, uint64_t size, uint64_t *place, uint64_t *ret_end) 
 }
 
 /* Queues the reads in the thread pool. A pool thread passes its H, and reads directly. */
-static int read_file(struct snapstore_capture *c, struct inode *i, int fd, bool referenced,
-                     struct chunk_io *h, struct err *err) {
+static int capture_file_chunks(struct snapstore_capture *c, struct inode *i, int fd,
+                               bool referenced, struct chunk_io *h, struct err *err) {
     struct span **tail = &i->spans;
-    struct crew_job job = {.run = read_span, .ctx = c, .fd = fd, .to = i->stamp.trusted};
+    struct crew_job job = {.run = read_and_store_span, .ctx = c, .fd = fd, .to = i->stamp.trusted};
     for (uint64_t place = 0, end = 0, n;; place += n) {
-        int r = place < end ? 1 : next_data(fd, i->head.size, &place, &end);
+        int r = place < end ? 1 : find_next_data_range(fd, i->head.size, &place, &end);
         if (r <= 0) return r < 0 ? err_set(err, r, "cannot find the holes of a sparse file") : 0;
         n = end - place < SPAN_CHUNKS ? end - place : SPAN_CHUNKS;
         job.what = content_new_span(&tail, place, (uint32_t) n, referenced);
         if (!job.what) return err_set(err, -ENOMEM, "cannot read a file");
         job.from = (n - 1) * CHUNK_BYTES + listing_piece_len(i->head.size, place + n - 1);
-        r = h ? read_span(&job, h, err) : thread_pool_submit(c->crew, &job, err);
+        r = h ? read_and_store_span(&job, h, err) : thread_pool_submit(c->crew, &job, err);
         if (r == 0) r = snapdir_check_cancel(&c->shelf, err);
         if (r < 0) return r;
     }
@@ -112,7 +112,7 @@ static int open_reflink(const struct snapstore_capture *c, uint64_t number, int 
     return openat(c->reflinks, name, flags | O_CLOEXEC, 0600);
 }
 
-static bool has_reflinks(const struct snapstore_capture *c, struct source *s, int fd) {
+static bool probe_reflink_support(const struct snapstore_capture *c, struct source *s, int fd) {
     if (s->reflinks == REFLINKS_UNTRIED) {
         const struct file_clone_range first = {.src_fd = fd, .src_length = CHUNK_BYTES};
         auto_fd int trial = open_reflink(c, 0, O_WRONLY | O_CREAT | O_TRUNC);
@@ -127,18 +127,18 @@ static int reflink_file(const struct crew_job *job, struct chunk_io *h, struct e
     struct inode *i = job->what;
     bool again = c->step == CAPTURE_WARM;
     auto_fd int copy = open_reflink(c, i->reflink.number, O_RDWR | O_CREAT);
-    int r = copy < 0 ? -errno : reflink_follow(&i->reflink, copy, job->fd, again);
+    int r = copy < 0 ? -errno : reflink_update_copy(&i->reflink, copy, job->fd, again);
     if (r == -EIO) return err_set(err, r, "cannot write a file back to its disk");
     i->reflink.unread = r == 0 && !again;
     /* Fall back to reading: btrfs cannot reflink NOCOW files. */
-    return r < 0 ? read_file(c, i, job->fd, false, h, err) : 0;
+    return r < 0 ? capture_file_chunks(c, i, job->fd, false, h, err) : 0;
 }
 
-int content_take(struct snapstore_capture *c, struct source *s, struct inode *i, int fd,
-                 struct err *err) {
+int content_capture_file(struct snapstore_capture *c, struct source *s, struct inode *i, int fd,
+                         struct err *err) {
     const struct crew_job job = {.run = reflink_file, .ctx = c, .what = i, .fd = fd};
-    if (i->stamp.trusted || i->head.size < REFLINK_MIN_BYTES || !has_reflinks(c, s, fd))
-        return read_file(c, i, fd, i->stamp.trusted && s->reference_idle, NULL, err);
+    if (i->stamp.trusted || i->head.size < REFLINK_MIN_BYTES || !probe_reflink_support(c, s, fd))
+        return capture_file_chunks(c, i, fd, i->stamp.trusted && s->reference_idle, NULL, err);
     c->flushed = true;
     if (!i->reflink.number) i->reflink.number = ++c->n_reflinks;
     return thread_pool_submit(c->crew, &job, err);
@@ -147,5 +147,5 @@ int content_take(struct snapstore_capture *c, struct source *s, struct inode *i,
 int content_read_reflink(struct snapstore_capture *c, struct inode *i, struct err *err) {
     auto_fd int fd = open_reflink(c, i->reflink.number, O_RDONLY);
     return fd < 0 ? err_set(err, -errno, "cannot open a reflink")
-                  : read_file(c, i, fd, false, NULL, err);
+                  : capture_file_chunks(c, i, fd, false, NULL, err);
 }

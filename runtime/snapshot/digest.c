@@ -15,14 +15,14 @@ const char *snapstore_id_hex(const struct snapstore_id *id, char buf[static SNAP
     return buf;
 }
 
-static int value_of(char digit) {
+static int hex_digit_value(char digit) {
     return digit <= '9' ? digit - '0' : digit - 'a' + 10;
 }
 
 int snapstore_id_parse(const char *hex, struct snapstore_id *ret) {
     if (strspn(hex, digits) != SNAPSTORE_HEX_MAX - 1 || hex[SNAPSTORE_HEX_MAX - 1]) return -EINVAL;
     for (size_t i = 0; i < SNAPSTORE_ID_BYTES; i++)
-        ret->v[i] = (uint8_t) (value_of(hex[2 * i]) << 4 | value_of(hex[2 * i + 1]));
+        ret->v[i] = (uint8_t) (hex_digit_value(hex[2 * i]) << 4 | hex_digit_value(hex[2 * i + 1]));
     return 0;
 }
 
@@ -30,7 +30,7 @@ int snapstore__digest(const void *p, size_t n, struct snapstore_id *ret) {
     return EVP_Digest(p, n, ret->v, NULL, EVP_sha256(), NULL) == 1 ? 0 : -ENOMEM;
 }
 
-int snapstore__check_sum(const char *data, size_t len) {
+int snapstore__verify_checksum(const char *data, size_t len) {
     struct snapstore_id id;
     if (len < sizeof id) return -EBADMSG;
     int r = snapstore__digest(data, len - sizeof id, &id);
@@ -38,7 +38,7 @@ int snapstore__check_sum(const char *data, size_t len) {
     return memcmp(&id, data + len - sizeof id, sizeof id) == 0 ? 0 : -EBADMSG;
 }
 
-int snapstore__add_sum(struct buf *b) {
+int snapstore__append_checksum(struct buf *b) {
     struct snapstore_id id;
     int r = snapstore__digest(b->data, b->len, &id);
     return r < 0 ? r : buf_add(b, &id, sizeof id);

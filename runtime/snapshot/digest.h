@@ -22,8 +22,8 @@ struct fingerprint_ctx {
 
 must_use int snapstore__digest(const void *p, size_t n, struct snapstore_id *ret);
 /* Metadata files end with a checksum of their contents. */
-must_use int snapstore__add_sum(struct buf *b);
-must_use int snapstore__check_sum(const char *data, size_t len); /* -EBADMSG */
+must_use int snapstore__append_checksum(struct buf *b);
+must_use int snapstore__verify_checksum(const char *data, size_t len); /* -EBADMSG */
 
 must_use int fingerprint_init(struct fingerprint_ctx *p,
                               const uint8_t key[static FINGERPRINT_KEY_BYTES]);

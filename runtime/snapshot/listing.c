@@ -9,7 +9,8 @@
 #include "proto/base/str.h"
 #include "proto/base/vec.h"
 
-void listing_put(struct buf *b, unsigned depth, const char *name, const struct listing_head *h) {
+void listing_append_entry(struct buf *b, unsigned depth, const char *name,
+                          const struct listing_head *h) {
     buf_putc(b, (char) depth);
     buf_add(b, name, strlen(name) + 1);
     buf_add(b, h, sizeof *h);
@@ -21,7 +22,7 @@ void listing_put_xattr(struct buf *b, const char *name, const void *value, uint3
     buf_add(b, value, len);
 }
 
-bool listing_is_name(const char *name) {
+bool listing_is_valid_file_name(const char *name) {
     return *name && !str_eq(name, ".") && !str_eq(name, "..") && !strchr(name, '/');
 }
 
@@ -36,7 +37,7 @@ bool listing_keeps_xattr(const char *name) {
            str_starts(name, "security.") || str_starts(name, "system.posix_acl_");
 }
 
-const struct listing_piece *listing_pieces(const struct listing_head *h, size_t *ret_n) {
+const struct listing_piece *listing_file_chunks(const struct listing_head *h, size_t *ret_n) {
     *ret_n = S_ISREG(h->mode) ? h->data_len / sizeof(struct listing_piece) : 0;
     return (const struct listing_piece *) listing_data(h);
 }
@@ -54,11 +55,11 @@ bool listing_next_xattr(const struct listing_head *h, size_t *at, struct listing
     return true;
 }
 
-bool listing_next_piece(const struct listing *l, struct listing_cursor *k) {
+bool listing_next_chunk(const struct listing *l, struct listing_cursor *k) {
     for (; k->entry < l->n; k->entry++, k->next = 0) {
         const struct listing_head *h = l->entries[k->entry].head;
         size_t n;
-        const struct listing_piece *p = listing_pieces(h, &n);
+        const struct listing_piece *p = listing_file_chunks(h, &n);
         if (k->next == n) continue;
         k->id = &p[k->next].id;
         k->len = listing_piece_len(h->size, p[k->next++].place);
@@ -74,9 +75,9 @@ static bool xattrs_are_valid(const struct listing_head *h) {
     return at == h->xattrs_len && at <= LISTING_XATTRS_MAX;
 }
 
-static bool count_pieces(struct listing *l, const struct listing_head *h) {
+static bool validate_and_count_chunks(struct listing *l, const struct listing_head *h) {
     size_t n;
-    const struct listing_piece *p = listing_pieces(h, &n);
+    const struct listing_piece *p = listing_file_chunks(h, &n);
     if (h->size > INT64_MAX || h->data_len != n * sizeof *p) return false;
     uint64_t places = (h->size + CHUNK_BYTES - 1) / CHUNK_BYTES;
     for (size_t i = 0; i < n; i++) {
@@ -87,20 +88,20 @@ static bool count_pieces(struct listing *l, const struct listing_head *h) {
     return true;
 }
 
-static bool is_linkable(const struct listing *l, uint64_t number) {
+static bool is_valid_hard_link_target(const struct listing *l, uint64_t number) {
     return number < l->n && l->entries[number].head->mode &&
            !S_ISDIR(l->entries[number].head->mode);
 }
 
-static bool body_is_valid(struct listing *l, const struct listing_head *h) {
+static bool validate_entry_body(struct listing *l, const struct listing_head *h) {
     if (h->mode & ~(uint32_t) (S_IFMT | 07777) || h->mtime_ns > 999999999 || h->uid == UINT32_MAX ||
         h->gid == UINT32_MAX || !xattrs_are_valid(h))
         return false;
     switch (h->mode & S_IFMT) {
     case 0:
-        return !h->mode && !h->xattrs_len && !h->data_len && is_linkable(l, h->size);
+        return !h->mode && !h->xattrs_len && !h->data_len && is_valid_hard_link_target(l, h->size);
     case S_IFREG:
-        return count_pieces(l, h);
+        return validate_and_count_chunks(l, h);
     case S_IFLNK:
         return h->data_len > 1 && h->data_len <= PATH_MAX &&
                strnlen(listing_data(h), h->data_len) == h->data_len - 1;
@@ -127,12 +128,12 @@ static bool is_in_order(const struct parser *p, unsigned depth, const struct lis
     const struct listing_entry *all = p->l->entries;
     if (!p->l->n) return depth == 0 && str_eq(e->name, ".") && S_ISDIR(e->head->mode);
     if (!depth || depth > p->depth + 1 || depth > SNAPSTORE_DEPTH_MAX) return false;
-    if (!listing_is_name(e->name)) return false;
+    if (!listing_is_valid_file_name(e->name)) return false;
     return depth > p->depth ? S_ISDIR(all[p->last[p->depth]].head->mode)
                             : strcmp(all[p->last[depth]].name, e->name) < 0;
 }
 
-static void close_subtrees(struct parser *p, unsigned depth) {
+static void set_subtree_end_indexes(struct parser *p, unsigned depth) {
     for (unsigned d = depth; p->l->n && d <= p->depth; d++) p->l->entries[p->last[d]].end = p->l->n;
 }
 
@@ -149,10 +150,11 @@ static int parse_entry(struct parser *p) {
     if (name > NAME_MAX || len > left) return -EBADMSG;
     e.head = (const struct listing_head *) (e.name + name + 1);
     len += (size_t) e.head->xattrs_len + e.head->data_len;
-    if (len > left || !is_in_order(p, depth, &e) || !body_is_valid(l, e.head)) return -EBADMSG;
+    if (len > left || !is_in_order(p, depth, &e) || !validate_entry_body(l, e.head))
+        return -EBADMSG;
     int r = grow_entries(p);
     if (r < 0) return r;
-    close_subtrees(p, depth);
+    set_subtree_end_indexes(p, depth);
     e.parent = depth ? p->last[depth - 1] : 0;
     p->at += len;
     p->depth = depth;
@@ -171,7 +173,7 @@ int listing_parse(char *data, size_t len, struct listing *ret, struct err *err) 
         listing_fini(&l);
         return r;
     }
-    close_subtrees(&p, 0);
+    set_subtree_end_indexes(&p, 0);
     *ret = l;
     return 0;
 }
@@ -196,7 +198,7 @@ uint32_t listing_find(const struct listing *l, const char *path) {
     return at;
 }
 
-/* A hard link whose first name is outside the subtree takes its place. FIRST_NAMES maps old entries to new ones. */
+/* A hard link to a file outside the subtree becomes a full entry. FIRST_NAMES maps old entries to new ones. */
 static void put_subtree(const struct listing *l, uint32_t top, const char *name,
                         uint32_t *first_names, struct buf *b) {
     for (uint32_t i = top; i < l->entries[top].end; i++) {
@@ -206,14 +208,15 @@ static void put_subtree(const struct listing *l, uint32_t top, const char *name,
         const struct listing_head *h = link.size ? &link : l->entries[inode].head;
         unsigned depth = 1;
         for (uint32_t up = i; up != top; up = l->entries[up].parent) depth++;
-        listing_put(b, depth, i == top ? name : e->name, h);
+        listing_append_entry(b, depth, i == top ? name : e->name, h);
         if (link.size) continue;
         buf_add(b, listing_xattrs(h), (size_t) h->xattrs_len + h->data_len);
         first_names[inode] = i - top + 1;
     }
 }
 
-int listing_extract(struct listing *l, const char *path, const char *name, struct err *err) {
+int listing_narrow_to_subtree(struct listing *l, const char *path, const char *name,
+                              struct err *err) {
     const struct listing_head root = {
         .mode = S_IFDIR | 0700, .uid = l->entries[0].head->uid, .gid = l->entries[0].head->gid};
     const uint32_t top = listing_find(l, path);
@@ -223,7 +226,7 @@ int listing_extract(struct listing *l, const char *path, const char *name, struc
     if (!first_names) return err_set(err, -ENOMEM, "cannot read the list of files");
     buf_init(&b, LISTING_MAX);
     buf_puts(&b, LISTING_MAGIC);
-    listing_put(&b, 0, ".", &root);
+    listing_append_entry(&b, 0, ".", &root);
     put_subtree(l, top, name, first_names, &b);
     listing_fini(l);
     size_t len = b.len;

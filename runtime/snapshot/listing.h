@@ -65,13 +65,14 @@ static inline uint32_t listing_inode(const struct listing *l, uint32_t entry) {
 }
 
 /* Reduces L to a tree whose only entry, NAME, is what L has at PATH ("": its root). -ENOENT. */
-must_use int listing_extract(struct listing *l, const char *path, const char *name,
-                             struct err *err);
+must_use int listing_narrow_to_subtree(struct listing *l, const char *path, const char *name,
+                                       struct err *err);
 
 /* The caller appends the xattrs and data. */
-void listing_put(struct buf *b, unsigned depth, const char *name, const struct listing_head *h);
+void listing_append_entry(struct buf *b, unsigned depth, const char *name,
+                          const struct listing_head *h);
 void listing_put_xattr(struct buf *b, const char *name, const void *value, uint32_t len);
-bool listing_is_name(const char *name);
+bool listing_is_valid_file_name(const char *name);
 /* False for attributes that are specific to one file system or node. */
 bool listing_keeps_xattr(const char *name);
 
@@ -81,7 +82,7 @@ static inline const char *listing_xattrs(const struct listing_head *h) {
 static inline const char *listing_data(const struct listing_head *h) {
     return listing_xattrs(h) + h->xattrs_len;
 }
-const struct listing_piece *listing_pieces(const struct listing_head *h, size_t *ret_n);
+const struct listing_piece *listing_file_chunks(const struct listing_head *h, size_t *ret_n);
 static inline uint32_t listing_piece_len(uint64_t size, uint64_t place) {
     uint64_t left = size - place * CHUNK_BYTES;
     return left < CHUNK_BYTES ? (uint32_t) left : CHUNK_BYTES;
@@ -94,13 +95,13 @@ struct listing_xattr {
 /* for (size_t at = 0; listing_next_xattr(h, &at, &x);) */
 bool listing_next_xattr(const struct listing_head *h, size_t *at, struct listing_xattr *ret);
 
-/* All pieces of all files: for (struct listing_cursor k = {0}; listing_next_piece(l, &k);) */
+/* All pieces of all files: for (struct listing_cursor k = {0}; listing_next_chunk(l, &k);) */
 struct listing_cursor {
     const struct snapstore_id *id;
     uint32_t len;
     uint32_t entry;
     size_t next;
 };
-bool listing_next_piece(const struct listing *l, struct listing_cursor *k);
+bool listing_next_chunk(const struct listing *l, struct listing_cursor *k);
 
 #endif

@@ -19,7 +19,7 @@ struct live_sender {
     pthread_mutex_t lock;
 };
 
-static int forward_chunk(void *ctx, const void *data, uint32_t len, struct err *err) {
+static int send_chunk_or_padding(void *ctx, const void *data, uint32_t len, struct err *err) {
     static const uint8_t padding[PADDING_BYTES];
     struct live_sender *s = ctx;
     const uint32_t head = data ? len : LENGTH_OF_PADDING;
@@ -35,12 +35,12 @@ static int send_live_chunks(struct snapstore index, const struct snapstore_live 
                             struct snapstore_tree *ret, struct err *err) {
     struct live_sender sender = {&what->pipe, PTHREAD_MUTEX_INITIALIZER};
     struct snapstore_capture *c = NULL;
-    index.forward = forward_chunk;
+    index.forward = send_chunk_or_padding;
     index.forward_ctx = &sender;
     int r = snapstore_begin(&index, what->sources, what->n_sources, &c, err);
-    if (r == 0 && !what->at_rest) r = snapstore_warm(c, err);
-    if (r == 0) r = snapstore_settle(c, err);
-    if (r == 0) r = snapstore_seal(c, ret, err);
+    if (r == 0 && !what->at_rest) r = snapstore_precopy(c, err);
+    if (r == 0) r = snapstore_final_pass(c, err);
+    if (r == 0) r = snapstore_commit_capture(c, ret, err);
     snapstore_capture_free(c);
     return r;
 }
@@ -56,7 +56,7 @@ static int send_live_trees(const struct snapstore *index, const struct snapstore
     int r = pipe->write(pipe->ctx, end_and_count, sizeof end_and_count, err);
     if (r == 0) r = pipe->write(pipe->ctx, ids, n * sizeof *ids, err);
     if (r == 0) r = snapstore_send(index, &pack, err);
-    if (r == -EBADMSG) /* it has requested a chunk, and the index has no data */
+    if (r == -EBADMSG) /* the receiver has requested a chunk, and the index has no data */
         return err_say(err, -EAGAIN, "the receiver no longer has the files sent earlier");
     return r;
 }

@@ -44,7 +44,7 @@ int loose_lock(const struct snapdir *s, const struct snapstore_id *tree) {
 
 int loose_remove_locked(const struct snapdir *s, const struct snapstore_id *tree) {
     char path[LOOSE_PATH_MAX], name[SNAPDIR_NAME_MAX];
-    int r = snapdir_new_name(name);
+    int r = snapdir_random_name(name);
     if (r == 0 && renameat(s->top, loose_path(tree, path), s->work, name) < 0) r = -errno;
     if (r == 0) r = fd_remove_tree(s->work, name);
     return r < 0 ? r : sync_loose_dir(s);
@@ -64,10 +64,10 @@ int loose_publish(const struct snapdir *s, const struct snapstore_id *tree, cons
     return r < 0 ? r : sync_loose_dir(s);
 }
 
-void loose_free_range(const struct snapdir *s, int fd, uint64_t offset, uint64_t len) {
+void loose_punch_hole(const struct snapdir *s, int fd, uint64_t offset, uint64_t len) {
     /* ext4 counts the blocks as free only after a journal commit. */
     if (fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t) offset, (off_t) len) ==
             0 &&
-        len >= CHUNK_BYTES && snapdir_fits(s, s->top, LOOSE_MARGIN_BYTES, NULL) < 0)
+        len >= CHUNK_BYTES && snapdir_check_free_space(s, s->top, LOOSE_MARGIN_BYTES, NULL) < 0)
         (void) fsync(fd);
 }

@@ -20,6 +20,6 @@ must_use int loose_remove(const struct snapdir *s, const struct snapstore_id *tr
 must_use int loose_publish(const struct snapdir *s, const struct snapstore_id *tree,
                            const char *name);
 /* Frees a range of a file on the store's disk after it was copied, if the file system can. */
-void loose_free_range(const struct snapdir *s, int fd, uint64_t offset, uint64_t len);
+void loose_punch_hole(const struct snapdir *s, int fd, uint64_t offset, uint64_t len);
 
 #endif

@@ -52,11 +52,11 @@ static void packer_fini(struct packer *p) {
 }
 
 /* Each tree is self-contained, so that packs can be concatenated. */
-static void clear_marks(struct packer *p) {
+static void clear_used_chunk_flags(struct packer *p) {
     for (uint32_t i = 0; i < p->chunks->n; i++) p->chunks->all[i].used = false;
 }
 
-static size_t bits_len(const struct listing *l) {
+static size_t piece_bitmap_bytes(const struct listing *l) {
     return l->pieces / 8 + 1;
 }
 
@@ -72,18 +72,19 @@ static int send_loose_piece(struct packer *p, int loose, const struct listing *l
     char name[LOOSE_NAME_MAX];
     size_t n;
     auto_fd int fd = openat(loose, loose_name(k->entry, name), O_RDONLY | O_CLOEXEC);
-    int r = fd < 0 ? -errno
-                   : snapdir_read_piece(fd, h, &listing_pieces(h, &n)[k->next - 1], p->io.data);
+    int r = fd < 0
+                ? -errno
+                : snapdir_read_piece(fd, h, &listing_file_chunks(h, &n)[k->next - 1], p->io.data);
     if (r < 0) return err_set(p->err, r, "cannot read a downloaded file");
     return p->pipe->write(p->pipe->ctx, p->io.data, k->len, p->err);
 }
 
-/* WANTED is NULL without a dialogue. */
+/* WANTED is the receiver's bitmap of missing pieces, or NULL for a one-way stream. */
 static int send_chunks(struct packer *p, const struct snapstore_id *id, const struct listing *l,
                        const uint8_t *wanted) {
     auto_fd int loose = wanted ? loose_lock(&p->dir, id) : -1;
     size_t i = 0;
-    for (struct listing_cursor k = {0}; listing_next_piece(l, &k); i++) {
+    for (struct listing_cursor k = {0}; listing_next_chunk(l, &k); i++) {
         uint32_t number = chunks_find(p->chunks, k.id, k.len);
         if (wanted ? !has_bit(wanted, i) : number != CHUNK_NONE && p->chunks->all[number].used)
             continue;
@@ -102,16 +103,16 @@ static int send_chunks(struct packer *p, const struct snapstore_id *id, const st
 
 static int send_tree(struct packer *p, const struct snapstore_id *id) {
     auto_listing struct listing l = {0};
-    clear_marks(p);
+    clear_used_chunk_flags(p);
     int r = snapdir_read_tree(&p->dir, id, &l, p->err);
     const uint64_t len = l.len;
     if (r == 0) r = p->pipe->write(p->pipe->ctx, &len, sizeof len, p->err);
     if (r == 0) r = p->pipe->write(p->pipe->ctx, l.data, l.len, p->err);
     if (r < 0) return r;
     if (!p->pack->dialogue) return send_chunks(p, id, &l, NULL);
-    auto_free uint8_t *wanted = mem_alloc(bits_len(&l));
+    auto_free uint8_t *wanted = mem_alloc(piece_bitmap_bytes(&l));
     if (!wanted) return err_set(p->err, -ENOMEM, "cannot send the snapshot");
-    r = p->pipe->read(p->pipe->ctx, wanted, bits_len(&l), p->err);
+    r = p->pipe->read(p->pipe->ctx, wanted, piece_bitmap_bytes(&l), p->err);
     return r < 0 ? r : send_chunks(p, id, &l, wanted);
 }
 
@@ -155,13 +156,13 @@ static int receive_listing(struct packer *p, const struct snapstore_id *id, stru
 }
 
 /* Sets a bit in COMING for each piece that the sender will transmit. */
-static int plan_transfer(struct packer *p, const struct listing *l, uint8_t *coming) {
+static int select_incoming_pieces(struct packer *p, const struct listing *l, uint8_t *coming) {
     uint64_t lacking = 0;
     size_t i = 0;
-    for (struct listing_cursor k = {0}; listing_next_piece(l, &k); i++) {
+    for (struct listing_cursor k = {0}; listing_next_chunk(l, &k); i++) {
         uint32_t number = chunks_find(p->chunks, k.id, k.len);
         bool lacks = number == CHUNK_NONE;
-        int r = lacks ? chunks_expect(p->chunks, k.id, k.len, &number, p->err) : 0;
+        int r = lacks ? chunks_reserve_incoming(p->chunks, k.id, k.len, &number, p->err) : 0;
         if (r < 0) return r;
         if (lacks) lacking += k.len;
         if (p->pack->dialogue ? lacks : !p->chunks->all[number].used)
@@ -169,23 +170,24 @@ static int plan_transfer(struct packer *p, const struct listing *l, uint8_t *com
         p->chunks->all[number].used = true;
     }
     p->lacking_bytes += lacking;
-    return snapdir_fits(&p->dir, p->dir.top, lacking + l->len, p->err);
+    return snapdir_check_free_space(&p->dir, p->dir.top, lacking + l->len, p->err);
 }
 
 static int receive_chunks(struct packer *p, const struct listing *l) {
-    auto_free uint8_t *coming = mem_zalloc(bits_len(l));
-    int r = coming ? plan_transfer(p, l, coming)
+    auto_free uint8_t *coming = mem_zalloc(piece_bitmap_bytes(l));
+    int r = coming ? select_incoming_pieces(p, l, coming)
                    : err_set(p->err, -ENOMEM, "cannot receive the snapshot");
-    if (r == 0 && p->pack->dialogue) r = p->pipe->write(p->pipe->ctx, coming, bits_len(l), p->err);
+    if (r == 0 && p->pack->dialogue)
+        r = p->pipe->write(p->pipe->ctx, coming, piece_bitmap_bytes(l), p->err);
     size_t i = 0;
-    for (struct listing_cursor k = {0}; r == 0 && listing_next_piece(l, &k); i++) {
+    for (struct listing_cursor k = {0}; r == 0 && listing_next_chunk(l, &k); i++) {
         if (!has_bit(coming, i)) continue;
         uint32_t number = chunks_find(p->chunks, k.id, k.len);
         r = snapdir_check_cancel(&p->dir, p->err);
         if (r == 0) r = p->pipe->read(p->pipe->ctx, p->io.data, k.len, p->err);
         if (r == 0) r = check_digest(p, p->io.data, k.len, k.id);
         if (r == 0 && number >= p->chunks->first_new)
-            r = chunks_fill(p->chunks, &p->io, number, p->err);
+            r = chunks_write_reserved(p->chunks, &p->io, number, p->err);
     }
     return r;
 }
@@ -195,7 +197,7 @@ static int receive_chunks(struct packer *p, const struct listing *l) {
 static int receive_tree(struct packer *p, size_t i) {
     const struct snapstore_id *id = &p->pack->trees[i];
     auto_listing struct listing l = {0};
-    clear_marks(p);
+    clear_used_chunk_flags(p);
     int r = receive_listing(p, id, &l);
     if (r == 0 && p->pack->most_bytes && l.bytes > p->pack->most_bytes[i])
         r = err_say(p->err, -EBADMSG, "the snapshot is larger than its recorded size");

@@ -25,7 +25,7 @@ static const char *source_name(const struct snapstore_id *tree, char buf[static 
 int references_clear(const struct snapdir *s) {
     auto_strv struct strv names = {0};
     ensure(s->options.references);
-    int r = snapdir_names(s->trees, SIZE_MAX, &names);
+    int r = snapdir_list_sorted_names(s->trees, SIZE_MAX, &names);
     for (size_t i = 0; r == 0 && i < names.n; i++) r = fd_remove_tree(s->trees, names.v[i]);
     return r;
 }
@@ -48,8 +48,8 @@ static int find_in_source(int source, const struct listing *l, uint32_t entry) {
                        RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_XDEV);
 }
 
-int references_open(const struct snapdir *s, const struct snapstore_id *tree,
-                    const struct listing *l, uint32_t entry) {
+int references_open_source_file(const struct snapdir *s, const struct snapstore_id *tree,
+                                const struct listing *l, uint32_t entry) {
     char name[SOURCE_NAME_MAX];
     struct stat st;
     auto_fd int source = openat(s->trees, source_name(tree, name), O_PATH | O_CLOEXEC);
@@ -60,22 +60,22 @@ int references_open(const struct snapdir *s, const struct snapstore_id *tree,
     return changed ? -ETXTBSY : r;
 }
 
-int references_read(const struct snapdir *s, int fd, const struct listing_head *h,
-                    const struct listing_piece *p, uint8_t *data) {
+int references_read_piece(const struct snapdir *s, int fd, const struct listing_head *h,
+                          const struct listing_piece *p, uint8_t *data) {
     struct stat st;
     int r = snapdir_read_piece(fd, h, p, data);
     if (r != -EBADMSG) return r;
     if (fstat(fd, &st) < 0) return -errno;
-    /* If the times hide the change, the stat cache would make every later capture fail too. */
+    /* If the file changed but its mtime did not, the stat cache would make every later capture fail too. */
     bool hidden = st.st_mtim.tv_sec == h->mtime_s && st.st_mtim.tv_nsec == h->mtime_ns;
     r = hidden ? references_clear(s) : 0;
     return r < 0 ? r : -ETXTBSY;
 }
 
-static bool has_a_source(int all, const char *name) {
+static bool any_source_dir_exists(int all, const char *name) {
     auto_strv struct strv files = {0};
     auto_fd int dir = openat(all, name, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    if (dir < 0 || snapdir_names(dir, SIZE_MAX, &files) < 0) return false;
+    if (dir < 0 || snapdir_list_sorted_names(dir, SIZE_MAX, &files) < 0) return false;
     for (size_t i = 0; i < files.n; i++)
         if (str_ends(files.v[i], SOURCE_SUFFIX) && faccessat(dir, files.v[i], F_OK, 0) == 0)
             return true;
@@ -86,8 +86,8 @@ int references_sweep(const struct snapdir *s) {
     auto_strv struct strv names = {0};
     auto_fd int all = openat(s->top, REFERENCES_DIR, O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (all < 0) return errno == ENOENT ? 0 : -errno;
-    int r = snapdir_names(all, SIZE_MAX, &names);
+    int r = snapdir_list_sorted_names(all, SIZE_MAX, &names);
     for (size_t i = 0; r == 0 && i < names.n; i++)
-        if (!has_a_source(all, names.v[i])) r = fd_remove_tree(all, names.v[i]);
+        if (!any_source_dir_exists(all, names.v[i])) r = fd_remove_tree(all, names.v[i]);
     return r;
 }

@@ -48,14 +48,14 @@ struct walk {
     const struct extent *at, *end;
 };
 
-static struct walk walk_of(const struct buf *b) {
+static struct walk extent_cursor_of(const struct buf *b) {
     const struct extent *first = (const void *) b->data;
     return (struct walk){first, first ? first + b->len / sizeof *first : NULL};
 }
 
 /* Returns the shift at offset PLACE, or 2 for a hole. Lowers *UNTIL to the end of that extent or
  * hole. */
-static uint64_t shift_at(struct walk *w, uint64_t place, uint64_t *until) {
+static uint64_t physical_shift_at(struct walk *w, uint64_t place, uint64_t *until) {
     while (w->at != w->end && w->at->to <= place) w->at++;
     if (w->at == w->end) return 2;
     bool inside = w->at->from <= place;
@@ -71,14 +71,14 @@ static int clone_range(int copy, int file, uint64_t from, uint64_t to) {
 }
 
 static int clone_changed_ranges(int copy, const struct buf *had, int file, const struct buf *has) {
-    struct walk a = walk_of(had), b = walk_of(has);
+    struct walk a = extent_cursor_of(had), b = extent_cursor_of(has);
     struct stat st;
     uint64_t from = 0;
     if (fstat(file, &st) < 0 || ftruncate(copy, st.st_size) < 0) return -errno;
     for (uint64_t place = 0, until; place < (uint64_t) st.st_size; place = until) {
         until = (uint64_t) st.st_size;
-        uint64_t shift = shift_at(&a, place, &until);
-        if (shift != shift_at(&b, place, &until) || shift == 1) continue;
+        uint64_t shift = physical_shift_at(&a, place, &until);
+        if (shift != physical_shift_at(&b, place, &until) || shift == 1) continue;
         int r = clone_range(copy, file, from, place);
         if (r < 0) return r;
         from = until;
@@ -86,7 +86,7 @@ static int clone_changed_ranges(int copy, const struct buf *had, int file, const
     return clone_range(copy, file, from, (uint64_t) st.st_size);
 }
 
-static int catch_up(const struct reflink *l, int copy, int file) {
+static int reclone_changed_extents(const struct reflink *l, int copy, int file) {
     struct buf now = {0};
     int r = read_extents(file, &now);
     if (r == 0) r = clone_changed_ranges(copy, &l->extents, file, &now);
@@ -100,8 +100,8 @@ static bool has_stable_extents(int fd) {
     return fstatfs(fd, &fs) == 0 && fs.f_type == XFS_SUPER_MAGIC;
 }
 
-int reflink_follow(struct reflink *l, int copy, int file, bool again) {
-    int r = l->extents.len ? catch_up(l, copy, file) : -ENODATA;
+int reflink_update_copy(struct reflink *l, int copy, int file, bool again) {
+    int r = l->extents.len ? reclone_changed_extents(l, copy, file) : -ENODATA;
     buf_fini(&l->extents);
     if (r < 0 && r != -EIO)
         r = ftruncate(copy, 0) < 0 || ioctl(copy, FICLONE, file) < 0 ? -errno : 0;

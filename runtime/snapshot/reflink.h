@@ -17,6 +17,6 @@ struct reflink {
 };
 
 /* Updates COPY to match FILE, provided that FILE is not being written. AGAIN: another update will follow. */
-must_use int reflink_follow(struct reflink *l, int copy, int file, bool again);
+must_use int reflink_update_copy(struct reflink *l, int copy, int file, bool again);
 
 #endif

@@ -27,14 +27,14 @@ struct restore {
     struct listing to, from;
     bool *touched; /* for each entry of TO */
     size_t n_touched, n_made;
-    int top, disk;           /* the destination, and the result of open_disk */
+    int top, disk;           /* the destination, and the result of open_dir_for_space_checks */
     int loose;               /* the tree's loose files, or negative */
     uint32_t *loose_entries; /* for each entry of TO, its number in the whole tree */
     bool take_loose, short_of_room;
     struct err *err;
 };
 
-static int fail_on(const struct restore *t, int code, const char *name) {
+static int restore_file_error(const struct restore *t, int code, const char *name) {
     char shown[NAME_MAX + 1];
     snprintf(shown, sizeof shown, "%s", name);
     str_make_printable(shown, "");
@@ -57,7 +57,7 @@ static int write_pieces(const struct crew_job *job, struct chunk_io *h, struct e
     const struct restore *t = job->ctx;
     const struct listing_head *head = ((const struct listing_entry *) job->what)->head;
     size_t n;
-    const struct listing_piece *p = listing_pieces(head, &n);
+    const struct listing_piece *p = listing_file_chunks(head, &n);
     for (size_t k = job->from; k < job->to; k++) {
         uint32_t len = listing_piece_len(head->size, p[k].place);
         uint32_t number = chunks_find(t->chunks, &p[k].id, len);
@@ -74,10 +74,10 @@ static int write_pieces(const struct crew_job *job, struct chunk_io *h, struct e
     /* Start writeback early. The final sync reports errors. */
     (void) sync_file_range(job->fd, (off_t) (p[job->from].place * CHUNK_BYTES),
                            (off_t) PIECES_PER_JOB * CHUNK_BYTES, SYNC_FILE_RANGE_WRITE);
-    return snapdir_fits(&t->shelf, t->disk, 0, err);
+    return snapdir_check_free_space(&t->shelf, t->disk, 0, err);
 }
 
-static int punch(int fd, uint64_t place) {
+static int punch_chunk_hole(int fd, uint64_t place) {
     return fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t) (place * CHUNK_BYTES),
                      CHUNK_BYTES) < 0
                ? -errno
@@ -85,18 +85,19 @@ static int punch(int fd, uint64_t place) {
 }
 
 /* Queues a write for each run of pieces that differs from OLD, which may be NULL. */
-static int fill_file(struct restore *t, int fd, struct listing_entry *e,
-                     const struct listing_head *old) {
+static int queue_changed_pieces(struct restore *t, int fd, struct listing_entry *e,
+                                const struct listing_head *old) {
     size_t n, n_old = 0, o = 0;
-    const struct listing_piece *p = listing_pieces(e->head, &n);
-    const struct listing_piece *was = old ? listing_pieces(old, &n_old) : NULL;
+    const struct listing_piece *p = listing_file_chunks(e->head, &n);
+    const struct listing_piece *was = old ? listing_file_chunks(old, &n_old) : NULL;
     struct crew_job job = {.run = write_pieces, .ctx = t, .what = e, .fd = fd};
-    if (ftruncate(fd, (off_t) e->head->size) < 0) return fail_on(t, -errno, e->name);
+    if (ftruncate(fd, (off_t) e->head->size) < 0) return restore_file_error(t, -errno, e->name);
     for (size_t k = 0; k <= n; k++) {
         uint64_t place = k < n ? p[k].place : (e->head->size + CHUNK_BYTES - 1) / CHUNK_BYTES;
         int r = 0;
-        while (r == 0 && o < n_old && was[o].place < place) r = punch(fd, was[o++].place);
-        if (r < 0) return fail_on(t, r, e->name);
+        while (r == 0 && o < n_old && was[o].place < place)
+            r = punch_chunk_hole(fd, was[o++].place);
+        if (r < 0) return restore_file_error(t, r, e->name);
         bool there = k < n && o < n_old && was[o].place == place;
         bool skip = k == n || (there && snapstore_id_eq(&was[o].id, &p[k].id));
         o += there;
@@ -111,21 +112,21 @@ static int fill_file(struct restore *t, int fd, struct listing_entry *e,
 static int copy_loose(const struct restore *t, int from, int to, const struct listing_entry *e) {
     auto_free uint8_t *data = mem_alloc(CHUNK_BYTES);
     size_t n;
-    const struct listing_piece *p = listing_pieces(e->head, &n);
-    if (!data) return fail_on(t, -ENOMEM, e->name);
+    const struct listing_piece *p = listing_file_chunks(e->head, &n);
+    if (!data) return restore_file_error(t, -ENOMEM, e->name);
     for (size_t k = 0; k < n; k++) {
         const uint64_t offset = p[k].place * CHUNK_BYTES;
         int r = snapdir_read_piece(from, e->head, &p[k], data);
         if (r == 0)
             r = fd_pwrite_all(to, data, listing_piece_len(e->head->size, p[k].place), offset);
-        if (r < 0) return fail_on(t, r, e->name);
+        if (r < 0) return restore_file_error(t, r, e->name);
         if ((k + 1) % PIECES_PER_JOB && k + 1 < n) continue;
         if (t->short_of_room)
-            loose_free_range(&t->shelf, from, 0,
+            loose_punch_hole(&t->shelf, from, 0,
                              offset + listing_piece_len(e->head->size, p[k].place));
         if ((r = snapdir_check_cancel(&t->shelf, t->err)) < 0) return r;
     }
-    return ftruncate(to, (off_t) e->head->size) < 0 ? fail_on(t, -errno, e->name) : 0;
+    return ftruncate(to, (off_t) e->head->size) < 0 ? restore_file_error(t, -errno, e->name) : 0;
 }
 
 /* Creates ENTRY in DIR from its loose file. Returns 1 if it has none. */
@@ -136,10 +137,11 @@ static int restore_loose(const struct restore *t, int dir, uint32_t entry) {
     /* A link cannot cross mounts or quota projects. */
     if (t->take_loose && linkat(t->loose, name, dir, e->name, 0) == 0) return 0;
     auto_fd int from = open_below(t->loose, name, O_RDWR);
-    if (from < 0) return from == -ENOENT ? 1 : fail_on(t, from, e->name);
-    if (t->short_of_room && unlinkat(t->loose, name, 0) < 0) return fail_on(t, -errno, e->name);
+    if (from < 0) return from == -ENOENT ? 1 : restore_file_error(t, from, e->name);
+    if (t->short_of_room && unlinkat(t->loose, name, 0) < 0)
+        return restore_file_error(t, -errno, e->name);
     auto_fd int to = open_below(dir, e->name, O_WRONLY | O_CREAT | O_EXCL);
-    return to < 0 ? fail_on(t, to, e->name) : copy_loose(t, from, to, e);
+    return to < 0 ? restore_file_error(t, to, e->name) : copy_loose(t, from, to, e);
 }
 
 /* ---- names ---- */
@@ -150,21 +152,22 @@ static int open_directory_entry(const struct restore *t, uint32_t entry) {
     return above < 0 ? above : open_below(above, t->to.entries[entry].name, O_PATH | O_DIRECTORY);
 }
 
-static int make_link(const struct restore *t, int dir, const struct listing_entry *e) {
+static int make_hard_link(const struct restore *t, int dir, const struct listing_entry *e) {
     const struct listing_entry *first = &t->to.entries[e->head->size];
     auto_fd int there = open_directory_entry(t, first->parent);
     if (there < 0) return there;
     return linkat(there, first->name, dir, e->name, 0) < 0 ? -errno : 0;
 }
 
-static int make_special(const struct restore *t, int dir, const struct listing_entry *e) {
+static int make_link_or_special_file(const struct restore *t, int dir,
+                                     const struct listing_entry *e) {
     mode_t type = e->head->mode & S_IFMT;
-    if (!type) return make_link(t, dir, e);
+    if (!type) return make_hard_link(t, dir, e);
     if (type == S_IFLNK) return symlinkat(listing_data(e->head), dir, e->name) < 0 ? -errno : 0;
     return mknodat(dir, e->name, type, e->head->size) < 0 ? -errno : 0;
 }
 
-static bool is_same(const struct listing_head *a, const struct listing_head *b) {
+static bool entries_are_identical(const struct listing_head *a, const struct listing_head *b) {
     return !memcmp(a, b, sizeof *a) && !memcmp(a + 1, b + 1, (size_t) a->xattrs_len + a->data_len);
 }
 
@@ -172,7 +175,7 @@ static bool is_same(const struct listing_head *a, const struct listing_head *b) 
 static bool can_reuse(const struct listing_head *old, const struct listing_head *new) {
     if (S_ISDIR(old->mode) || S_ISREG(old->mode))
         return (old->mode & S_IFMT) == (new->mode &S_IFMT);
-    return old->mode && is_same(old, new);
+    return old->mode && entries_are_identical(old, new);
 }
 
 static int restore_directory(struct restore *t, int dir, uint32_t entry,
@@ -182,26 +185,28 @@ static int restore_directory(struct restore *t, int dir, uint32_t entry,
 static int restore_entry(struct restore *t, int dir, uint32_t entry,
                          const struct listing_entry *old) {
     struct listing_entry *e = &t->to.entries[entry];
-    bool same = old && is_same(old->head, e->head);
+    bool same = old && entries_are_identical(old->head, e->head);
     if (!same && e->head->mode) mark_touched(t, entry);
     if (!old) mark_touched(t, e->parent);
     int r = old || ++t->n_made % NAMES_PER_SPACE_CHECK
                 ? 0
-                : snapdir_fits(&t->shelf, t->disk, 0, t->err);
+                : snapdir_check_free_space(&t->shelf, t->disk, 0, t->err);
     if (r < 0) return r;
     if (S_ISDIR(e->head->mode)) {
-        if (!old && mkdirat(dir, e->name, 0700) < 0) return fail_on(t, -errno, e->name);
+        if (!old && mkdirat(dir, e->name, 0700) < 0) return restore_file_error(t, -errno, e->name);
         auto_fd int below = open_below(dir, e->name, O_PATH | O_DIRECTORY);
-        return below < 0 ? fail_on(t, below, e->name) : restore_directory(t, below, entry, old);
+        return below < 0 ? restore_file_error(t, below, e->name)
+                         : restore_directory(t, below, entry, old);
     }
     if (same) return 0;
     if (S_ISREG(e->head->mode)) {
         if (!old && t->loose >= 0 && (r = restore_loose(t, dir, entry)) <= 0) return r;
         auto_fd int fd = open_below(dir, e->name, O_WRONLY | (old ? O_NONBLOCK : O_CREAT | O_EXCL));
-        return fd < 0 ? fail_on(t, fd, e->name) : fill_file(t, fd, e, old ? old->head : NULL);
+        return fd < 0 ? restore_file_error(t, fd, e->name)
+                      : queue_changed_pieces(t, fd, e, old ? old->head : NULL);
     }
-    r = make_special(t, dir, e);
-    return r < 0 ? fail_on(t, r, e->name) : 0;
+    r = make_link_or_special_file(t, dir, e);
+    return r < 0 ? restore_file_error(t, r, e->name) : 0;
 }
 
 static int restore_directory(struct restore *t, int dir, uint32_t entry,
@@ -215,7 +220,7 @@ static int restore_directory(struct restore *t, int dir, uint32_t entry,
         if (order < 0 || (order == 0 && !can_reuse(from[a].head, to[b].head))) {
             mark_touched(t, entry);
             r = fd_remove_tree(dir, from[a].name);
-            if (r < 0) return fail_on(t, r, from[a].name);
+            if (r < 0) return restore_file_error(t, r, from[a].name);
         } else {
             r = restore_entry(t, dir, b, order == 0 ? &from[a] : NULL);
             b = to[b].end;
@@ -236,28 +241,29 @@ static int sync_entry(int dir, const struct listing_entry *e) {
 }
 
 /* Calls ACT in post-order for the touched entries at and below ENTRY, which is in DIR. */
-static int each_touched(const struct restore *t, int dir, uint32_t entry,
-                        int (*act)(int dir, const struct listing_entry *e)) {
+static int for_each_touched_entry(const struct restore *t, int dir, uint32_t entry,
+                                  int (*act)(int dir, const struct listing_entry *e)) {
     const struct listing_entry *e = &t->to.entries[entry];
     auto_fd int below = e->end > entry + 1 ? open_below(dir, e->name, O_PATH | O_DIRECTORY) : -1;
     int r = snapdir_check_cancel(&t->shelf, t->err);
     for (uint32_t k = entry + 1; r == 0 && k < e->end; k = t->to.entries[k].end)
-        r = below < 0 ? fail_on(t, below, e->name) : each_touched(t, below, k, act);
+        r = below < 0 ? restore_file_error(t, below, e->name)
+                      : for_each_touched_entry(t, below, k, act);
     if (r < 0 || !t->touched[entry]) return r;
     r = act(dir, e);
-    return r < 0 ? fail_on(t, r, e->name) : 0;
+    return r < 0 ? restore_file_error(t, r, e->name) : 0;
 }
 
 static int check_empty(const struct restore *t) {
     struct strv names = {0};
-    int r = snapdir_names(t->top, 0, &names);
+    int r = snapdir_list_sorted_names(t->top, 0, &names);
     strv_fini(&names);
     return r < 0 ? err_set(t->err, r == -EFBIG ? -ENOTEMPTY : r, "cannot restore into a directory")
                  : 0;
 }
 
-/* Precedes listing_extract, which puts the entries at the path below a new root. */
-static int find_loose(struct restore *t, const struct snapstore_restore *what) {
+/* Must run before listing_narrow_to_subtree, which renumbers the entries; loose files are named by the old numbers. */
+static int lock_and_index_loose_files(struct restore *t, const struct snapstore_restore *what) {
     const uint32_t top = what->path ? listing_find(&t->to, what->path) : 0;
     t->loose = loose_lock(&t->shelf, &what->tree);
     if (t->loose == -ENOENT) return 0;
@@ -271,13 +277,13 @@ static int find_loose(struct restore *t, const struct snapstore_restore *what) {
     return 0;
 }
 
-/* Loose files that move within one disk need no room. */
-static int check_room(struct restore *t, uint64_t bytes) {
+/* Loose files that move within one file system need no extra space. */
+static int check_free_space(struct restore *t, uint64_t bytes) {
     struct stat from, to;
     if (!t->take_loose || fstat(t->loose, &from) < 0 || fstat(t->top, &to) < 0 ||
         from.st_dev != to.st_dev)
-        return snapdir_fits(&t->shelf, t->disk, bytes, t->err);
-    t->short_of_room = snapdir_fits(&t->shelf, t->loose, bytes, NULL) < 0;
+        return snapdir_check_free_space(&t->shelf, t->disk, bytes, t->err);
+    t->short_of_room = snapdir_check_free_space(&t->shelf, t->loose, bytes, NULL) < 0;
     return 0;
 }
 
@@ -288,11 +294,12 @@ static int prepare_restore(struct restore *t, const struct snapstore *s,
     if (r == 0)
         r = what->from ? snapdir_read_tree(&t->shelf, what->from, &t->from, t->err)
                        : check_empty(t);
-    if (r == 0) r = find_loose(t, what);
-    if (r == 0 && what->path) r = listing_extract(&t->to, what->path, SNAPSTORE_ENTRY, t->err);
+    if (r == 0) r = lock_and_index_loose_files(t, what);
+    if (r == 0 && what->path)
+        r = listing_narrow_to_subtree(&t->to, what->path, SNAPSTORE_ENTRY, t->err);
     if (r == 0 && what->path && what->from)
-        r = listing_extract(&t->from, what->path, SNAPSTORE_ENTRY, t->err);
-    if (r == 0 && t->to.bytes > t->from.bytes) r = check_room(t, t->to.bytes - t->from.bytes);
+        r = listing_narrow_to_subtree(&t->from, what->path, SNAPSTORE_ENTRY, t->err);
+    if (r == 0 && t->to.bytes > t->from.bytes) r = check_free_space(t, t->to.bytes - t->from.bytes);
     if (r == 0) r = chunks_open(&t->shelf, &t->chunks, t->err);
     if (r == 0) r = thread_pool_new(&t->shelf, what->obey_quotas, &t->pool, t->err);
     if (r < 0) return r;
@@ -300,19 +307,19 @@ static int prepare_restore(struct restore *t, const struct snapstore *s,
     return t->touched ? 0 : err_set(t->err, -ENOMEM, "cannot restore a directory");
 }
 
-static int write_all(struct restore *t) {
+static int write_and_sync_tree(struct restore *t) {
     mark_touched(t, 0);
     int r = restore_directory(t, t->top, 0, t->from.entries);
     if (r == 0) r = thread_pool_wait(t->pool, t->err);
-    if (r == 0) r = each_touched(t, t->top, 0, restore_attrs);
+    if (r == 0) r = for_each_touched_entry(t, t->top, 0, restore_attrs);
     if (r < 0) return r;
-    if (t->n_touched <= SYNC_EACH_MAX) return each_touched(t, t->top, 0, sync_entry);
+    if (t->n_touched <= SYNC_EACH_MAX) return for_each_touched_entry(t, t->top, 0, sync_entry);
     return syncfs(t->top) < 0 ? err_set(t->err, -errno, "cannot sync what was restored") : 0;
 }
 
 /* Returns the descriptor for free space checks. It is TOP's parent, because a directory with a
  * project quota reports the quota instead of the disk. */
-static int open_disk(int top) {
+static int open_dir_for_space_checks(int top) {
     int above = sys_openat2(top, "..", O_PATH | O_CLOEXEC, 0, RESOLVE_NO_XDEV);
     return above == -EXDEV ? open_below(top, ".", O_PATH) : above;
 }
@@ -320,12 +327,12 @@ static int open_disk(int top) {
 int snapstore_restore(const struct snapstore *s, const struct snapstore_restore *what, int folder,
                       struct err *err) {
     auto_fd int top = open_below(folder, ".", O_RDONLY | O_DIRECTORY);
-    auto_fd int disk = top < 0 ? top : open_disk(top);
+    auto_fd int disk = top < 0 ? top : open_dir_for_space_checks(top);
     if (disk < 0) return err_set(err, disk, "cannot restore into a directory");
     struct restore t = {.shelf = SNAPDIR_CLOSED, .top = top, .disk = disk, .loose = -1, .err = err};
     int r = prepare_restore(&t, s, what);
     if (what->obey_quotas) sys_obey_quotas(true);
-    if (r == 0) r = write_all(&t);
+    if (r == 0) r = write_and_sync_tree(&t);
     if (what->obey_quotas) sys_obey_quotas(false);
     if (r == 0 && t.take_loose && (r = loose_remove_locked(&t.shelf, &what->tree)) < 0)
         err_set(err, r, "cannot remove the downloaded files");

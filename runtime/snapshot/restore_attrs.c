@@ -54,7 +54,7 @@ static int copy_kept_xattrs(int from, int to) {
     return len < 0 && errno != EOPNOTSUPP ? -errno : 0;
 }
 
-int restore_attrs_from(int from, int to) {
+int restore_attrs_copy_from_fd(int from, int to) {
     char path[40];
     struct stat st;
     snprintf(path, sizeof path, "/proc/self/fd/%d/.", to);

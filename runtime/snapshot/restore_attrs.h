@@ -8,6 +8,6 @@
 /* E must exist in DIR with the listed type. Unlisted extended attributes are removed. */
 must_use int restore_attrs(int dir, const struct listing_entry *e);
 /* Gives the directory TO the owner, mode and extended attributes of the directory FROM. */
-must_use int restore_attrs_from(int from, int to);
+must_use int restore_attrs_copy_from_fd(int from, int to);
 
 #endif

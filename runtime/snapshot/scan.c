@@ -29,14 +29,14 @@ struct scan {
     struct err *err;
 };
 
-static const char *key_of(uint64_t dev, uint64_t ino, char buf[static KEY_MAX]) {
+static const char *format_inode_key(uint64_t dev, uint64_t ino, char buf[static KEY_MAX]) {
     snprintf(buf, KEY_MAX, "%llx:%llx", (unsigned long long) dev, (unsigned long long) ino);
     return buf;
 }
 
-struct inode *scan_inode(struct source *s, uint64_t dev, uint64_t ino) {
+struct inode *scan_find_or_add_inode(struct source *s, uint64_t dev, uint64_t ino) {
     char key[KEY_MAX];
-    struct inode *i = map_get(&s->inodes, key_of(dev, ino, key));
+    struct inode *i = map_get(&s->inodes, format_inode_key(dev, ino, key));
     if (i) return i;
     i = mem_zalloc(sizeof *i);
     if (!i || map_set(&s->inodes, key, i) < 0) {
@@ -47,18 +47,18 @@ struct inode *scan_inode(struct source *s, uint64_t dev, uint64_t ino) {
     return i;
 }
 
-static void forget_names(struct source *s) {
+static void clear_scanned_entries(struct source *s) {
     while (s->n_found) mem_free(s->found[--s->n_found].name);
     s->bytes = s->listed_bytes = s->names_bytes = s->uncached_bytes = s->busy_bytes = 0;
     s->active = false;
 }
 
-void scan_forget(struct source *s) {
+void scan_clear_source(struct source *s) {
     void *value;
-    forget_names(s);
+    clear_scanned_entries(s);
     for (size_t at = 0; map_next(&s->inodes, &at, NULL, &value);) {
         struct inode *i = value;
-        content_forget(i);
+        content_free_spans(i);
         buf_fini(&i->reflink.extents);
         mem_free(i->extra);
         mem_free(i);
@@ -67,7 +67,7 @@ void scan_forget(struct source *s) {
     mem_free(steal_ptr(&s->found));
 }
 
-static int fail_at(const struct scan *w, int code, const char *name) {
+static int read_file_error(const struct scan *w, int code, const char *name) {
     char shown[NAME_MAX + 1];
     snprintf(shown, sizeof shown, "%s", name);
     str_make_printable(shown, "");
@@ -83,7 +83,7 @@ static int tenant_limit_error(struct err *err) {
     return err_say(err, -EDQUOT, "too many files on one node for a tenant's snapshots in progress");
 }
 
-int scan_account(struct snapstore_capture *c, struct source *s, struct err *err) {
+int scan_charge_memory(struct snapstore_capture *c, struct source *s, struct err *err) {
     uint64_t most = c->shelf.options.most_memory_bytes;
     uint64_t before = s->memory_bytes;
     s->memory_bytes = s->names_bytes + s->extra_bytes + map_len(&s->inodes) * INODE_COST;
@@ -91,32 +91,33 @@ int scan_account(struct snapstore_capture *c, struct source *s, struct err *err)
     return most && all > most ? tenant_limit_error(err) : 0;
 }
 
-static uint64_t bytes_in(const struct stat *st) {
+static uint64_t file_data_bytes(const struct stat *st) {
     uint64_t on_disk = (uint64_t) st->st_blocks * 512, size = (uint64_t) st->st_size;
     if (!S_ISREG(st->st_mode)) return 0;
     return on_disk < size ? on_disk : size;
 }
 
 /* ST is NULL for an additional hard link. */
-static int add_name(struct scan *w, const char *name, unsigned depth, struct inode *i,
-                    const struct stat *st) {
+static int add_scanned_entry(struct scan *w, const char *name, unsigned depth, struct inode *i,
+                             const struct stat *st) {
     struct source *s = w->source;
     s->listed_bytes += strlen(name) + 2 + sizeof i->head;
     if (st) {
-        s->bytes += bytes_in(st);
+        s->bytes += file_data_bytes(st);
         s->listed_bytes += i->head.xattrs_len + i->head.data_len +
-                           bytes_in(st) / CHUNK_BYTES * sizeof(struct listing_piece);
+                           file_data_bytes(st) / CHUNK_BYTES * sizeof(struct listing_piece);
         i->pass = w->capture->pass;
         i->entry = s->n_found;
     }
     if (s->n_found == LISTING_ENTRIES_MAX || s->listed_bytes > LISTING_MAX)
         return listing_limit_error(w);
-    if (array_grow(&s->found, &s->cap_found, s->n_found + 1) < 0) return fail_at(w, -ENOMEM, name);
+    if (array_grow(&s->found, &s->cap_found, s->n_found + 1) < 0)
+        return read_file_error(w, -ENOMEM, name);
     char *own = mem_strdup(name);
-    if (!own) return fail_at(w, -ENOMEM, name);
+    if (!own) return read_file_error(w, -ENOMEM, name);
     s->found[s->n_found++] = (struct found){.name = own, .inode = i, .depth = depth};
     s->names_bytes += strlen(name) + NAME_COST;
-    return scan_account(w->capture, s, w->err);
+    return scan_charge_memory(w->capture, s, w->err);
 }
 
 static int read_xattrs(const struct scan *w, int fd, struct buf *b) {
@@ -140,19 +141,19 @@ static int read_xattrs(const struct scan *w, int fd, struct buf *b) {
     return r < 0 ? r : buf_error(b);
 }
 
-static int read_target(const struct scan *w, int fd, struct buf *b) {
+static int read_symlink_target(const struct scan *w, int fd, struct buf *b) {
     ssize_t len = readlinkat(fd, "", w->value, PATH_MAX - 1);
     if (len < 0) return -errno;
     w->value[len] = 0;
     return buf_add(b, w->value, (size_t) len + 1);
 }
 
-static int read_extra(const struct scan *w, struct inode *i, int fd) {
+static int read_xattrs_and_target(const struct scan *w, struct inode *i, int fd) {
     struct buf b;
     buf_init(&b, LISTING_XATTRS_MAX);
     int r = read_xattrs(w, fd, &b);
     i->head.xattrs_len = (uint32_t) b.len;
-    if (r == 0 && S_ISLNK(i->head.mode)) r = read_target(w, fd, &b);
+    if (r == 0 && S_ISLNK(i->head.mode)) r = read_symlink_target(w, fd, &b);
     i->head.data_len = (uint32_t) b.len - i->head.xattrs_len;
     mem_free(i->extra);
     i->extra = b.len ? mem_dup(b.data, b.len) : NULL;
@@ -163,7 +164,7 @@ static int read_extra(const struct scan *w, struct inode *i, int fd) {
 
 /* Whether the ctime is old enough to rely on. A change within one clock tick does not alter it, and
  * a write updates it before the data arrives. */
-static bool is_quiet(const struct scan *w, const struct stat *st) {
+static bool ctime_is_old_enough(const struct scan *w, const struct stat *st) {
     int64_t quiet_ms = w->capture->shelf.options.quiet_ms;
     if (!quiet_ms) quiet_ms = CAPTURE_QUIET_MS;
     if (!st->st_ctim.tv_nsec) quiet_ms += 1000; /* the file system may store whole seconds */
@@ -172,7 +173,7 @@ static bool is_quiet(const struct scan *w, const struct stat *st) {
     return st->st_ctim.tv_nsec / 1000000 < until_ms % 1000;
 }
 
-static struct listing_head head_of(const struct stat *st) {
+static struct listing_head listing_head_from_stat(const struct stat *st) {
     struct listing_head h = {.mode = st->st_mode,
                              .uid = st->st_uid,
                              .gid = st->st_gid,
@@ -184,7 +185,7 @@ static struct listing_head head_of(const struct stat *st) {
 }
 
 static bool is_unchanged(const struct inode *i, const struct stat *st) {
-    const struct listing_head now = head_of(st);
+    const struct listing_head now = listing_head_from_stat(st);
     return i->stamp.trusted && i->stamp.ctime_s == st->st_ctim.tv_sec &&
            i->stamp.ctime_ns == st->st_ctim.tv_nsec &&
            !memcmp(&now, &i->head, offsetof(struct listing_head, xattrs_len));
@@ -194,48 +195,50 @@ static int capture_inode(struct scan *w, struct inode *i, int fd, const struct s
                          const char *name) {
     struct snapstore_capture *c = w->capture;
     if (c->step == CAPTURE_BEGIN) {
-        w->source->uncached_bytes += bytes_in(st);
-        if (!w->source->honest_times || !is_quiet(w, st)) w->source->busy_bytes += bytes_in(st);
+        w->source->uncached_bytes += file_data_bytes(st);
+        if (!w->source->honest_times || !ctime_is_old_enough(w, st))
+            w->source->busy_bytes += file_data_bytes(st);
         return 0;
     }
-    content_forget(i);
+    content_free_spans(i);
     if (i->extra) w->source->extra_bytes -= i->head.xattrs_len + i->head.data_len;
-    i->head = head_of(st);
+    i->head = listing_head_from_stat(st);
     i->stamp.ctime_s = st->st_ctim.tv_sec;
     i->stamp.ctime_ns = st->st_ctim.tv_nsec;
-    const bool idle = w->source->honest_times && is_quiet(w, st);
+    const bool idle = w->source->honest_times && ctime_is_old_enough(w, st);
     if (!idle) w->source->active = true;
     i->stamp.trusted = c->step == CAPTURE_WARM && idle && !S_ISDIR(st->st_mode);
-    int r = read_extra(w, i, fd);
-    if (r < 0) return fail_at(w, r, name);
+    int r = read_xattrs_and_target(w, i, fd);
+    if (r < 0) return read_file_error(w, r, name);
     w->source->extra_bytes += i->head.xattrs_len + i->head.data_len;
     if (!S_ISREG(st->st_mode) || !st->st_size) return 0;
     auto_fd int file = os_reopen_to_read(fd);
-    if (file >= 0) return content_take(c, w->source, i, file, w->err);
+    if (file >= 0) return content_capture_file(c, w->source, i, file, w->err);
     i->stamp.trusted = false;
     w->source->active = true;
-    return file == -EWOULDBLOCK && c->step == CAPTURE_WARM ? 0
-                                                           : fail_at(w, file, name); /* leased */
+    return file == -EWOULDBLOCK && c->step == CAPTURE_WARM
+               ? 0
+               : read_file_error(w, file, name); /* EWOULDBLOCK: a file lease */
 }
 
-bool snapstore_is_work_name(const char *name) {
+bool snapstore_is_temp_name(const char *name) {
     enum { DIGITS = 16 };
     if (!str_starts(name, SNAPSTORE_WORK_PREFIX)) return false;
     name += strlen(SNAPSTORE_WORK_PREFIX);
     return strspn(name, "0123456789abcdef") == DIGITS && !name[DIGITS];
 }
 
-static int scan_name(struct scan *w, int dir, const char *name, unsigned depth);
+static int scan_dir_entry(struct scan *w, int dir, const char *name, unsigned depth);
 
 static int scan_directory(struct scan *w, int dir, const char *name, unsigned depth) {
     struct strv names = {0};
-    if (!depth && w->source->only) return scan_name(w, dir, w->source->only, 1);
+    if (!depth && w->source->only) return scan_dir_entry(w, dir, w->source->only, 1);
     uint64_t most = w->capture->shelf.options.most_memory_bytes / (NAME_MAX + 1);
     bool is_capped = most && most < LISTING_ENTRIES_MAX;
-    int r = snapdir_names(dir, is_capped ? most : LISTING_ENTRIES_MAX, &names);
-    if (r == -ENOENT) r = 0; /* it was removed meanwhile */
+    int r = snapdir_list_sorted_names(dir, is_capped ? most : LISTING_ENTRIES_MAX, &names);
+    if (r == -ENOENT) r = 0; /* the directory was removed meanwhile */
     if (r < 0)
-        r = r != -EFBIG ? fail_at(w, r, name)
+        r = r != -EFBIG ? read_file_error(w, r, name)
             : is_capped ? tenant_limit_error(w->err)
                         : listing_limit_error(w);
     /* Pending names are accounted during the recursion, which bounds their total over all
@@ -245,8 +248,8 @@ static int scan_directory(struct scan *w, int dir, const char *name, unsigned de
     for (size_t k = 0; r == 0 && k < names.n; k++) {
         w->source->listed_bytes -= sizeof(struct listing_head);
         w->source->names_bytes -= strlen(names.v[k]) + NAME_COST;
-        if (depth || !snapstore_is_work_name(names.v[k]))
-            r = scan_name(w, dir, names.v[k], depth + 1);
+        if (depth || !snapstore_is_temp_name(names.v[k]))
+            r = scan_dir_entry(w, dir, names.v[k], depth + 1);
     }
     strv_fini(&names);
     return r;
@@ -254,17 +257,19 @@ static int scan_directory(struct scan *w, int dir, const char *name, unsigned de
 
 static int scan_opened(struct scan *w, int fd, const char *name, unsigned depth) {
     struct stat st;
-    if (fstat(fd, &st) < 0) return fail_at(w, -errno, name);
-    struct inode *i = scan_inode(w->source, st.st_dev, st.st_ino);
-    if (!i) return fail_at(w, -ENOMEM, name);
+    if (fstat(fd, &st) < 0) return read_file_error(w, -errno, name);
+    struct inode *i = scan_find_or_add_inode(w->source, st.st_dev, st.st_ino);
+    if (!i) return read_file_error(w, -ENOMEM, name);
     if (i->pass == w->capture->pass) /* seen already: a hard link, or a concurrent rename */
-        return S_ISDIR(i->head.mode) || S_ISDIR(st.st_mode) ? 0 : add_name(w, name, depth, i, NULL);
+        return S_ISDIR(i->head.mode) || S_ISDIR(st.st_mode)
+                   ? 0
+                   : add_scanned_entry(w, name, depth, i, NULL);
     int r = capture_inode(w, i, fd, &st, name);
-    if (r == 0) r = add_name(w, name, depth, i, &st);
+    if (r == 0) r = add_scanned_entry(w, name, depth, i, &st);
     return r == 0 && S_ISDIR(st.st_mode) ? scan_directory(w, fd, name, depth) : r;
 }
 
-static int scan_name(struct scan *w, int dir, const char *name, unsigned depth) {
+static int scan_dir_entry(struct scan *w, int dir, const char *name, unsigned depth) {
     struct stat st;
     char key[KEY_MAX];
     int r = snapdir_check_cancel(&w->capture->shelf, w->err);
@@ -273,14 +278,14 @@ static int scan_name(struct scan *w, int dir, const char *name, unsigned depth) 
         return err_say(w->err, -ELOOP, "directories are nested more than %d deep",
                        SNAPSTORE_DEPTH_MAX);
     if (fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT) == 0) {
-        struct inode *i = map_get(&w->source->inodes, key_of(st.st_dev, st.st_ino, key));
+        struct inode *i = map_get(&w->source->inodes, format_inode_key(st.st_dev, st.st_ino, key));
         if (i && is_unchanged(i, &st))
-            return add_name(w, name, depth, i, i->pass == w->capture->pass ? NULL : &st);
+            return add_scanned_entry(w, name, depth, i, i->pass == w->capture->pass ? NULL : &st);
     }
     auto_fd int fd = sys_openat2(dir, name, O_PATH | O_NOFOLLOW | O_CLOEXEC, 0,
                                  RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_XDEV);
     if (fd == -ENOENT || fd == -EXDEV) return 0;
-    return fd < 0 ? fail_at(w, fd, name) : scan_opened(w, fd, name, depth);
+    return fd < 0 ? read_file_error(w, fd, name) : scan_opened(w, fd, name, depth);
 }
 
 int scan_source(struct snapstore_capture *c, struct source *s, struct err *err) {
@@ -288,6 +293,6 @@ int scan_source(struct snapstore_capture *c, struct source *s, struct err *err) 
     if (!space) return err_set(err, -ENOMEM, "cannot read a directory");
     struct scan w = {
         .capture = c, .source = s, .names = space, .value = space + XATTR_LIST_MAX, .err = err};
-    forget_names(s);
+    clear_scanned_entries(s);
     return scan_opened(&w, s->folder, ".", 0);
 }

@@ -61,8 +61,8 @@ struct snapstore_tree {
 must_use int snapstore_stat(const struct snapstore *s, const struct snapstore_id *id,
                             struct snapstore_tree *ret, struct err *err);
 /* -ENOENT unless the tree has the relative PATH. */
-must_use int snapstore_check_path(const struct snapstore *s, const struct snapstore_id *id,
-                                  const char *path, struct err *err);
+must_use int snapstore_check_path_exists(const struct snapstore *s, const struct snapstore_id *id,
+                                         const char *path, struct err *err);
 
 /* ---- Capture: begin, warm, (freeze), settle, (thaw), seal, free. After a failure only free is left. */
 
@@ -74,7 +74,7 @@ struct snapstore_source {
 /* A restore into a mount point has its work directory there: this prefix and 16 hexadecimal digits. A capture skips such a name
  * at the top of a source. */
 #define SNAPSTORE_WORK_PREFIX ".orlop-restore-"
-bool snapstore_is_work_name(const char *name);
+bool snapstore_is_temp_name(const char *name);
 
 struct snapstore_capture;
 
@@ -83,17 +83,17 @@ struct snapstore_capture;
 must_use int snapstore_begin(const struct snapstore *s, const struct snapstore_source *sources,
                              size_t n, struct snapstore_capture **ret, struct err *err);
 /* Estimated space needed: the size of directories new to the store, plus the growth of the others. */
-uint64_t snapstore_estimate(const struct snapstore_capture *c);
+uint64_t snapstore_estimated_bytes(const struct snapstore_capture *c);
 /* Pre-copies data while the directories are in use. Optional and repeatable. */
-must_use int snapstore_warm(struct snapstore_capture *c, struct err *err);
+must_use int snapstore_precopy(struct snapstore_capture *c, struct err *err);
 /* Captures the final state. Writers must be frozen until it returns; the directories are not needed afterwards. */
-must_use int snapstore_settle(struct snapstore_capture *c, struct err *err);
-/* Tries to settle without a freeze, after snapstore_warm. Returns 1 if the directories were idle and the capture is
- * settled, or 0 if the caller must freeze and call snapstore_settle. */
-must_use int snapstore_settle_if_idle(struct snapstore_capture *c, struct err *err);
+must_use int snapstore_final_pass(struct snapstore_capture *c, struct err *err);
+/* Tries to settle without a freeze, after snapstore_precopy. Returns 1 if the directories were idle and the capture is
+ * settled, or 0 if the caller must freeze and call snapstore_final_pass. */
+must_use int snapstore_final_pass_if_idle(struct snapstore_capture *c, struct err *err);
 /* Commits the capture durably. RET receives N trees, in source order. */
-must_use int snapstore_seal(struct snapstore_capture *c, struct snapstore_tree *ret,
-                            struct err *err);
+must_use int snapstore_commit_capture(struct snapstore_capture *c, struct snapstore_tree *ret,
+                                      struct err *err);
 void snapstore_capture_free(struct snapstore_capture *c); /* at any step; NULL too */
 
 /* ---- Restore. Every chunk is verified. A successful restore is durable. */

@@ -26,7 +26,7 @@ static bool cache_file_name(int folder, const char *only, char ret[static KNOWN_
     return true;
 }
 
-static bool read_boot(struct known_head *h) {
+static bool read_boot_id(struct known_head *h) {
     auto_fd int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
     return fd >= 0 && fd_read_full(fd, h->boot, sizeof h->boot) > 0;
 }
@@ -36,11 +36,12 @@ void stat_cache_save(const struct snapdir *shelf, int folder, const char *only,
     struct known_head head = {.tree = *tree};
     char name[KNOWN_NAME_MAX];
     struct buf b;
-    if (!cache_file_name(folder, only, name) || !read_boot(&head)) return;
+    if (!cache_file_name(folder, only, name) || !read_boot_id(&head)) return;
     buf_init(&b, KNOWN_MAX);
     buf_add(&b, &head, sizeof head);
     for (uint32_t i = 0; i < n; i++) buf_add(&b, &found[i].inode->stamp, sizeof(struct stamp));
-    if (snapstore__add_sum(&b) == 0 && snapdir_put(shelf, shelf->known, name, b.data, b.len) < 0)
+    if (snapstore__append_checksum(&b) == 0 &&
+        snapdir_write_atomically(shelf, shelf->known, name, b.data, b.len) < 0)
         (void) unlinkat(shelf->known, name, 0); /* the cache is optional */
     buf_fini(&b);
 }
@@ -48,7 +49,7 @@ void stat_cache_save(const struct snapdir *shelf, int folder, const char *only,
 static bool load_cached_pieces(const struct chunks *chunks, struct inode *i,
                                const struct listing_head *h) {
     size_t n;
-    const struct listing_piece *p = listing_pieces(h, &n);
+    const struct listing_piece *p = listing_file_chunks(h, &n);
     struct span **tail = &i->spans;
     for (size_t from = 0, to; from < n; from = to) {
         for (to = from + 1; to < n && p[to].place == p[to - 1].place + 1;) to++;
@@ -68,7 +69,7 @@ static bool load_cached_pieces(const struct chunks *chunks, struct inode *i,
 
 static void load_cached_inode(const struct chunks *chunks, struct source *s,
                               const struct stamp *stamp, const struct listing_head *h) {
-    struct inode *i = scan_inode(s, stamp->dev, stamp->ino);
+    struct inode *i = scan_find_or_add_inode(s, stamp->dev, stamp->ino);
     if (!i || i->head.mode) return;
     i->head = *h;
     if (S_ISREG(h->mode)) i->head.data_len = 0;
@@ -87,11 +88,11 @@ uint64_t stat_cache_load(struct snapstore_capture *c, struct source *s) {
     size_t len;
     if (!cache_file_name(s->folder, s->only, name) ||
         fd_read_file(c->shelf.known, name, KNOWN_MAX, &data, &len) < 0 || len < sizeof head ||
-        snapstore__check_sum(data, len) < 0)
+        snapstore__verify_checksum(data, len) < 0)
         return 0;
     memcpy(&head, data, sizeof head);
     if (snapdir_read_tree(&c->shelf, &head.tree, &l, NULL) < 0) return 0;
-    if (len != sizeof head + l.n * sizeof stamp + SNAPSTORE_ID_BYTES || !read_boot(&now) ||
+    if (len != sizeof head + l.n * sizeof stamp + SNAPSTORE_ID_BYTES || !read_boot_id(&now) ||
         memcmp(now.boot, head.boot, sizeof now.boot) != 0)
         return l.bytes;
     for (uint32_t i = 0; i < l.n; i++) {
@@ -102,7 +103,7 @@ uint64_t stat_cache_load(struct snapstore_capture *c, struct source *s) {
     return l.bytes;
 }
 
-static bool has_its_tree(const struct snapdir *shelf, const char *name) {
+static bool cached_tree_exists(const struct snapdir *shelf, const char *name) {
     struct snapstore_id tree;
     char hex[SNAPSTORE_HEX_MAX];
     auto_fd int fd = openat(shelf->known, name, O_RDONLY | O_CLOEXEC);
@@ -112,9 +113,9 @@ static bool has_its_tree(const struct snapdir *shelf, const char *name) {
 
 int stat_cache_sweep(const struct snapdir *shelf) {
     struct strv names = {0};
-    int r = snapdir_names(shelf->known, SIZE_MAX, &names);
+    int r = snapdir_list_sorted_names(shelf->known, SIZE_MAX, &names);
     for (size_t i = 0; r == 0 && i < names.n; i++)
-        if (!has_its_tree(shelf, names.v[i]) && unlinkat(shelf->known, names.v[i], 0) < 0)
+        if (!cached_tree_exists(shelf, names.v[i]) && unlinkat(shelf->known, names.v[i], 0) < 0)
             r = -errno;
     strv_fini(&names);
     return r;

@@ -20,7 +20,7 @@ int snapdir_check_cancel(const struct snapdir *s, struct err *err) {
     return cancelled ? err_say(err, -ECANCELED, "the operation was cancelled") : 0;
 }
 
-int snapdir_fits(const struct snapdir *s, int fd, uint64_t bytes, struct err *err) {
+int snapdir_check_free_space(const struct snapdir *s, int fd, uint64_t bytes, struct err *err) {
     struct statvfs v;
     if (fstatvfs(fd, &v) < 0) return err_set(err, -errno, "cannot check free disk space");
     uint64_t free_bytes = (uint64_t) v.f_bavail * v.f_frsize, keep = s->options.keep_free_bytes;
@@ -32,14 +32,14 @@ int snapdir_fits(const struct snapdir *s, int fd, uint64_t bytes, struct err *er
         (unsigned long long) keep >> 20);
 }
 
-int snapdir_new_name(char ret[static SNAPDIR_NAME_MAX]) {
+int snapdir_random_name(char ret[static SNAPDIR_NAME_MAX]) {
     unsigned long long v[2];
     if (getrandom(v, sizeof v, 0) < 0) return -errno;
     snprintf(ret, SNAPDIR_NAME_MAX, "%016llx%016llx", v[0], v[1]);
     return 0;
 }
 
-int snapdir_names(int dir, size_t max, struct strv *ret) {
+int snapdir_list_sorted_names(int dir, size_t max, struct strv *ret) {
     auto_dir DIR *d = fd_entries(dir);
     int r = 0;
     for (const struct dirent *e; r == 0 && (e = fd_next_entry(d));)
@@ -71,10 +71,10 @@ int snapdir_read_piece(int fd, const struct listing_head *h, const struct listin
     return n == listing_piece_len(h->size, p->place) && snapstore_id_eq(&id, &p->id) ? 0 : -EBADMSG;
 }
 
-static int put_as(const struct snapdir *s, int dir, const char *name, const void *data, size_t len,
-                  unsigned rename_flags) {
+static int write_temp_and_rename(const struct snapdir *s, int dir, const char *name,
+                                 const void *data, size_t len, unsigned rename_flags) {
     char draft[SNAPDIR_NAME_MAX];
-    int r = snapdir_new_name(draft);
+    int r = snapdir_random_name(draft);
     if (r < 0) return r;
     auto_fd int fd = openat(s->work, draft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0) return -errno;
@@ -86,11 +86,12 @@ static int put_as(const struct snapdir *s, int dir, const char *name, const void
     return r;
 }
 
-int snapdir_put(const struct snapdir *s, int dir, const char *name, const void *data, size_t len) {
-    return put_as(s, dir, name, data, len, 0);
+int snapdir_write_atomically(const struct snapdir *s, int dir, const char *name, const void *data,
+                             size_t len) {
+    return write_temp_and_rename(s, dir, name, data, len, 0);
 }
 
-static int open_folder(int dir, const char *name, bool make, int *ret) {
+static int open_or_create_dir(int dir, const char *name, bool make, int *ret) {
     int r = make ? fd_mkdirs(dir, name, 0700) : 0;
     if (r < 0) return r;
     *ret = openat(dir, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -99,8 +100,8 @@ static int open_folder(int dir, const char *name, bool make, int *ret) {
 
 int snapdir_make_work_dir(const struct snapdir *s, char ret_name[static SNAPDIR_NAME_MAX],
                           struct err *err) {
-    int dir = -1, r = snapdir_new_name(ret_name);
-    if (r == 0) r = open_folder(s->work, ret_name, true, &dir);
+    int dir = -1, r = snapdir_random_name(ret_name);
+    if (r == 0) r = open_or_create_dir(s->work, ret_name, true, &dir);
     return r < 0 ? err_set(err, r, "cannot write to the snapshot store") : dir;
 }
 
@@ -108,29 +109,29 @@ int snapdir_make_work_dir(const struct snapdir *s, char ret_name[static SNAPDIR_
 static int sync_ancestors(int from) {
     auto_fd int dir = -1;
     struct stat here, below = {0};
-    for (int r = open_folder(from, ".", false, &dir); r == 0;) {
+    for (int r = open_or_create_dir(from, ".", false, &dir); r == 0;) {
         if (fstat(dir, &here) < 0) return -errno;
         if (below.st_ino && (here.st_dev != below.st_dev || here.st_ino == below.st_ino)) return 0;
         if (fsync(dir) < 0) return -errno;
         below = here;
         auto_fd int done = steal_fd(&dir);
-        r = open_folder(done, "..", false, &dir);
+        r = open_or_create_dir(done, "..", false, &dir);
     }
     return 0; /* an unreadable ancestor was not created by us */
 }
 
 /* The key is written last, so it marks the store as complete. */
-static int make_key(const struct snapdir *s) {
+static int ensure_fingerprint_key(const struct snapdir *s) {
     uint8_t key[FINGERPRINT_KEY_BYTES];
     if (faccessat(s->top, "key", F_OK, 0) == 0) return 0;
     if (getrandom(key, sizeof key, 0) < 0) return -errno;
     int r = sync_ancestors(s->top);
-    if (r == 0) r = put_as(s, s->top, "key", key, sizeof key, RENAME_NOREPLACE);
+    if (r == 0) r = write_temp_and_rename(s, s->top, "key", key, sizeof key, RENAME_NOREPLACE);
     if (r < 0 && r != -EEXIST) return r;
     return fsync(s->top) < 0 ? -errno : 0;
 }
 
-static int read_key(struct snapdir *s) {
+static int read_fingerprint_key(struct snapdir *s) {
     auto_fd int fd = openat(s->top, "key", O_RDONLY | O_CLOEXEC);
     ssize_t n = fd < 0 ? -errno : fd_read_full(fd, s->key, sizeof s->key);
     if (n < 0) return (int) n;
@@ -143,14 +144,16 @@ static int take_lock(int top, enum shelf_use use) {
     return 0;
 }
 
-static int open_references(struct snapdir *s, bool make) {
+static int switch_to_references_dir(struct snapdir *s, bool make) {
     const char *name = s->options.references;
     auto_fd int all = -1;
     fd_close(&s->trees);
     fd_close(&s->known);
-    int r = listing_is_name(name) ? open_folder(s->top, REFERENCES_DIR, make, &all) : -EINVAL;
-    if (r == 0) r = open_folder(all, name, make, &s->trees);
-    return r < 0 ? r : open_folder(all, name, false, &s->known);
+    int r = listing_is_valid_file_name(name)
+                ? open_or_create_dir(s->top, REFERENCES_DIR, make, &all)
+                : -EINVAL;
+    if (r == 0) r = open_or_create_dir(all, name, make, &s->trees);
+    return r < 0 ? r : open_or_create_dir(all, name, false, &s->known);
 }
 
 int snapdir_open(struct snapdir *s, const struct snapstore *options, enum shelf_use use,
@@ -158,15 +161,15 @@ int snapdir_open(struct snapdir *s, const struct snapstore *options, enum shelf_
     bool make = use == SNAPDIR_WRITE;
     s->options = *options;
     s->options.path = NULL;
-    int r = open_folder(AT_FDCWD, options->path, make, &s->top);
+    int r = open_or_create_dir(AT_FDCWD, options->path, make, &s->top);
     if (r == 0) r = take_lock(s->top, use);
-    if (r == 0) r = open_folder(s->top, "trees", make, &s->trees);
-    if (r == 0) r = open_folder(s->top, "chunks", make, &s->chunks);
-    if (r == 0) r = open_folder(s->top, "known", make, &s->known);
-    if (r == 0) r = open_folder(s->top, "work", make, &s->work);
-    if (r == 0 && make) r = make_key(s);
-    if (r == 0) r = read_key(s);
-    if (r == 0 && options->references) r = open_references(s, make);
+    if (r == 0) r = open_or_create_dir(s->top, "trees", make, &s->trees);
+    if (r == 0) r = open_or_create_dir(s->top, "chunks", make, &s->chunks);
+    if (r == 0) r = open_or_create_dir(s->top, "known", make, &s->known);
+    if (r == 0) r = open_or_create_dir(s->top, "work", make, &s->work);
+    if (r == 0 && make) r = ensure_fingerprint_key(s);
+    if (r == 0) r = read_fingerprint_key(s);
+    if (r == 0 && options->references) r = switch_to_references_dir(s, make);
     return r < 0 ? err_set(err, r, "cannot open the snapshot store %s", options->path) : 0;
 }
 
@@ -198,20 +201,20 @@ int snapdir_put_tree(const struct snapdir *s, const struct snapstore_id *id, con
                      size_t len, struct err *err) {
     char hex[SNAPSTORE_HEX_MAX];
     struct timespec now[2];
-    int r = snapdir_put(s, s->trees, snapstore_id_hex(id, hex), data, len);
+    int r = snapdir_write_atomically(s, s->trees, snapstore_id_hex(id, hex), data, len);
     clock_gettime(CLOCK_REALTIME, &now[0]); /* the file system's own time lags */
     now[1] = now[0];
     if (r == 0 && (utimensat(s->trees, hex, now, 0) < 0 || fsync(s->trees) < 0)) r = -errno;
     return r < 0 ? err_set(err, r, "cannot write the list of files in the snapshot") : 0;
 }
 
-int snapstore_check_path(const struct snapstore *s, const struct snapstore_id *id, const char *path,
-                         struct err *err) {
+int snapstore_check_path_exists(const struct snapstore *s, const struct snapstore_id *id,
+                                const char *path, struct err *err) {
     auto_snapdir struct snapdir dir = SNAPDIR_CLOSED;
     auto_listing struct listing l = {0};
     int r = snapdir_open(&dir, s, SNAPDIR_READ, err);
     if (r == 0) r = snapdir_read_tree(&dir, id, &l, err);
-    return r < 0 ? r : listing_extract(&l, path, SNAPSTORE_ENTRY, err);
+    return r < 0 ? r : listing_narrow_to_subtree(&l, path, SNAPSTORE_ENTRY, err);
 }
 
 int snapstore_stat(const struct snapstore *s, const struct snapstore_id *id,

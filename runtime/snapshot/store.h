@@ -38,18 +38,19 @@ void snapdir_close(struct snapdir *s);
 
 must_use int snapdir_check_cancel(const struct snapdir *s, struct err *err); /* -ECANCELED */
 /* Do BYTES more fit the file system of FD? -ENOSPC */
-must_use int snapdir_fits(const struct snapdir *s, int fd, uint64_t bytes, struct err *err);
+must_use int snapdir_check_free_space(const struct snapdir *s, int fd, uint64_t bytes,
+                                      struct err *err);
 /* Generates a unique name of 32 characters. */
-must_use int snapdir_new_name(char ret[static SNAPDIR_NAME_MAX]);
+must_use int snapdir_random_name(char ret[static SNAPDIR_NAME_MAX]);
 /* Creates and opens a directory in work/. */
 must_use int snapdir_make_work_dir(const struct snapdir *s, char ret_name[static SNAPDIR_NAME_MAX],
                                    struct err *err);
 /* Atomically replaces NAME in DIR. Durable once DIR is synced. */
-must_use int snapdir_put(const struct snapdir *s, int dir, const char *name, const void *data,
-                         size_t len);
+must_use int snapdir_write_atomically(const struct snapdir *s, int dir, const char *name,
+                                      const void *data, size_t len);
 
 /* Lists DIR, sorted. -EFBIG: more than MAX names. The caller frees RET, even after a failure. */
-must_use int snapdir_names(int dir, size_t max, struct strv *ret);
+must_use int snapdir_list_sorted_names(int dir, size_t max, struct strv *ret);
 must_use ssize_t snapdir_pread(int fd, void *data, size_t len, uint64_t at); /* short only at EOF */
 /* Reads piece P of the file H from its place in FD into DATA. -EBADMSG: its digest differs. */
 must_use int snapdir_read_piece(int fd, const struct listing_head *h, const struct listing_piece *p,

@@ -10,7 +10,7 @@
 #include "runtime/snapshot/loose.h"
 #include "runtime/snapshot/references.h"
 
-static bool is_root(const struct snapstore_sweep *what, const struct snapstore_id *id) {
+static bool is_gc_root(const struct snapstore_sweep *what, const struct snapstore_id *id) {
     for (size_t i = 0; i < what->n_roots; i++)
         if (snapstore_id_eq(&what->roots[i], id)) return true;
     return false;
@@ -21,18 +21,18 @@ static int sweep_loose(const struct snapdir *s, const struct snapstore_id *id, s
     return r < 0 ? err_set(err, r, "cannot remove downloaded files") : 0;
 }
 
-static int mark_tree(const struct snapdir *s, struct chunks *chunks, const struct snapstore_id *id,
-                     struct err *err) {
+static int mark_tree_chunks_used(const struct snapdir *s, struct chunks *chunks,
+                                 const struct snapstore_id *id, struct err *err) {
     auto_listing struct listing l = {0};
     bool complete = true;
     int r = snapdir_read_tree(s, id, &l, err);
     if (r == -EBADMSG) return 0; /* a corrupt tree keeps no chunks alive */
-    for (struct listing_cursor k = {0}; r == 0 && listing_next_piece(&l, &k);) {
+    for (struct listing_cursor k = {0}; r == 0 && listing_next_chunk(&l, &k);) {
         uint32_t number = chunks_find(chunks, k.id, k.len);
         if (number != CHUNK_NONE) chunks->all[number].used = true;
         complete = complete && number != CHUNK_NONE;
     }
-    /* A lasting snapshot may have the same tree as an abandoned download. */
+    /* If the store has all chunks of the tree, the loose files of an abandoned download are redundant. */
     return r == 0 && complete ? sweep_loose(s, id, err) : r;
 }
 
@@ -42,7 +42,7 @@ static int mark_or_remove_tree(struct chunks *chunks, const struct snapstore_swe
     struct snapstore_id id;
     struct stat st;
     if (snapstore_id_parse(name, &id) < 0) return 0;
-    if (is_root(what, &id)) return mark_tree(s, chunks, &id, err);
+    if (is_gc_root(what, &id)) return mark_tree_chunks_used(s, chunks, &id, err);
     if (fstatat(s->trees, name, &st, 0) < 0) return err_set(err, -errno, "cannot stat %s", name);
     int64_t ms =
         st.st_mtim.tv_sec * 1000 + (st.st_mtim.tv_nsec ? st.st_mtim.tv_nsec / 1000000 : 999);
@@ -51,7 +51,7 @@ static int mark_or_remove_tree(struct chunks *chunks, const struct snapstore_swe
         if (st.st_mtim.tv_sec > clock_unix_ms() / 1000 && utimensat(s->trees, name, NULL, 0) < 0)
             return err_set(err, -errno, "cannot set the time of %s", name);
         swept->spared++;
-        return mark_tree(s, chunks, &id, err);
+        return mark_tree_chunks_used(s, chunks, &id, err);
     }
     int r = sweep_loose(s, &id, err);
     if (r < 0) return r;
@@ -62,7 +62,7 @@ static int sweep_trees(struct chunks *chunks, const struct snapstore_sweep *what
                        struct snapstore_swept *swept, struct err *err) {
     const struct snapdir *s = chunks->shelf;
     struct strv names = {0};
-    int r = snapdir_names(s->trees, SIZE_MAX, &names);
+    int r = snapdir_list_sorted_names(s->trees, SIZE_MAX, &names);
     if (r < 0) err_set(err, r, "cannot read the snapshot store");
     for (size_t i = 0; r == 0 && i < names.n; i++) {
         r = snapdir_check_cancel(s, err);
@@ -76,7 +76,7 @@ static int sweep_trees(struct chunks *chunks, const struct snapstore_sweep *what
 
 static int sweep_leftovers(const struct snapdir *s, struct err *err) {
     struct strv names = {0};
-    int r = snapdir_names(s->work, SIZE_MAX, &names);
+    int r = snapdir_list_sorted_names(s->work, SIZE_MAX, &names);
     for (size_t i = 0; r == 0 && i < names.n; i++) r = fd_remove_tree(s->work, names.v[i]);
     strv_fini(&names);
     if (r == 0) r = stat_cache_sweep(s);

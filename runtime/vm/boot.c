@@ -20,8 +20,8 @@ static int open_file(const char *directory, const char *name, struct err *err) {
 }
 
 /* "VERSION KERNEL INITRD", as orlop-vm-boot prints it. */
-static int open_files(const char *directory, const char *line, struct vm_boot *ret,
-                      struct err *err) {
+static int open_kernel_and_initrd(const char *directory, const char *line, struct vm_boot *ret,
+                                  struct err *err) {
     char kernel[96], initrd[96];
     struct vm_boot b = {.kernel = -1, .initrd = -1};
     if (sscanf(line, "%64s %95s %95s", b.version, kernel, initrd) != 3)
@@ -57,7 +57,7 @@ int vm_boot_open(const char *directory, const char *kernel, struct vm_boot *ret,
     output[strcspn(output, "\n")] = 0;
     if (r < 0) return err_set(err, r, "cannot run %s", program);
     if (r > 0) return err_say(err, -ENOENT, "%s", *output ? output : "orlop-vm-boot failed");
-    r = open_files(directory, output, ret, err);
+    r = open_kernel_and_initrd(directory, output, ret, err);
     if (r == 0) ret->reads_disks = reads_disks;
     return r;
 }

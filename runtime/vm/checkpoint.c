@@ -23,8 +23,8 @@ struct facts {
     } v[FACTS_MAX];
 };
 
-static printf_like(3, 4) void add_fact(struct facts *f, const char *otherwise, const char *fmt,
-                                       ...) {
+static printf_like(3, 4) void add_compatibility_fact(struct facts *f, const char *otherwise,
+                                                     const char *fmt, ...) {
     va_list args;
     ensure(f->n < FACTS_MAX);
     va_start(args, fmt);
@@ -47,52 +47,54 @@ static uint64_t hash_processor(void) {
 /* The guest caches disk contents in memory, and would corrupt a disk that has changed. An image
  * disk is identified by its digest trailer, and other disks by their mtime, which snapshots
  * preserve. */
-static int add_disk(struct facts *f, const Orlop__VmDisk *d) {
+static int add_disk_identity_fact(struct facts *f, const Orlop__VmDisk *d) {
     char seal[IMAGE_SEAL_BYTES];
     struct stat st;
     if (fstat(d->fd, &st) < 0) return -errno;
     if (!d->read_only) {
-        add_fact(f, "a disk has changed since the snapshot", "disk %jd %jd.%09ld",
-                 (intmax_t) st.st_size, (intmax_t) st.st_mtim.tv_sec, st.st_mtim.tv_nsec);
+        add_compatibility_fact(f, "a disk has changed since the snapshot", "disk %jd %jd.%09ld",
+                               (intmax_t) st.st_size, (intmax_t) st.st_mtim.tv_sec,
+                               st.st_mtim.tv_nsec);
         return 0;
     }
     if (pread(d->fd, seal, sizeof seal, st.st_size - IMAGE_SEAL_BYTES) != sizeof seal) return -EIO;
-    add_fact(f, "the image disk has changed since the snapshot", "image %016jx",
-             (uintmax_t) str_hash(seal, sizeof seal));
+    add_compatibility_fact(f, "the image disk has changed since the snapshot", "image %016jx",
+                           (uintmax_t) str_hash(seal, sizeof seal));
     return 0;
 }
 
-static int collect_facts(const struct saved_machine *m, struct facts *f, struct err *err) {
+static int collect_compatibility_facts(const struct saved_machine *m, struct facts *f,
+                                       struct err *err) {
     const Orlop__VmOrder *o = m->order;
     int r = 0;
     f->n = 0;
-    add_fact(f, "its memory was saved with another kernel or Orlop release", "boot %s",
-             o->boot_key);
-    add_fact(f, "its memory was saved with another version of QEMU", "monitor %s",
-             m->monitor->version);
-    add_fact(f, "its memory was saved on another CPU type", "processor %d %016jx", o->emulated,
-             (uintmax_t) hash_processor());
-    add_fact(f, "its memory was saved from a micro-VM of another size", "size %u %ju", o->cpus,
-             (uintmax_t) o->memory_bytes);
-    add_fact(f, "its memory was saved with other disks, networks or secrets", "devices %zu %zu %zu",
-             o->n_disks, o->n_taps, o->start->n_files);
-    for (size_t i = 0; r == 0 && i < o->n_disks; i++) r = add_disk(f, o->disks[i]);
+    add_compatibility_fact(f, "its memory was saved with another kernel or Orlop release",
+                           "boot %s", o->boot_key);
+    add_compatibility_fact(f, "its memory was saved with another version of QEMU", "monitor %s",
+                           m->monitor->version);
+    add_compatibility_fact(f, "its memory was saved on another CPU type", "processor %d %016jx",
+                           o->emulated, (uintmax_t) hash_processor());
+    add_compatibility_fact(f, "its memory was saved from a micro-VM of another size", "size %u %ju",
+                           o->cpus, (uintmax_t) o->memory_bytes);
+    add_compatibility_fact(f, "its memory was saved with other disks, networks or secrets",
+                           "devices %zu %zu %zu", o->n_disks, o->n_taps, o->start->n_files);
+    for (size_t i = 0; r == 0 && i < o->n_disks; i++) r = add_disk_identity_fact(f, o->disks[i]);
     return r < 0 ? err_set(err, r, "cannot inspect the disks") : 0;
 }
 
-static int write_facts(const struct saved_machine *m, int fd, struct err *err) {
+static int write_compatibility_facts(const struct saved_machine *m, int fd, struct err *err) {
     struct facts f;
-    int r = collect_facts(m, &f, err);
+    int r = collect_compatibility_facts(m, &f, err);
     for (size_t i = 0; r == 0 && i < f.n; i++)
         if (dprintf(fd, "%s\n", f.v[i].line) < 0)
             r = err_set(err, -errno, "cannot write the micro-VM's memory checkpoint");
     return r;
 }
 
-static int check_facts(const struct saved_machine *m, struct err *err) {
+static int check_checkpoint_compatible(const struct saved_machine *m, struct err *err) {
     struct facts f;
     off_t at = 0;
-    int r = collect_facts(m, &f, err);
+    int r = collect_compatibility_facts(m, &f, err);
     for (size_t i = 0; r == 0 && i < f.n; i++) {
         char saved[FACT_MAX];
         size_t n = strlen(f.v[i].line);
@@ -110,18 +112,19 @@ int vm_checkpoint_write(const struct saved_machine *m, const int files[static VM
     const struct vmm_save how = {files[VM_SAVED_STATE], vm_checkpoint_state_max(m), asker};
     int r = m->vmm->save(m->monitor, &how, err);
     if (r < 0) return r;
-    if (m->memory >= 0) r = template_copy_data(m->memory, files[VM_SAVED_MEMORY], (off_t) bytes);
+    if (m->memory >= 0)
+        r = template_copy_sparse_file(m->memory, files[VM_SAVED_MEMORY], (off_t) bytes);
     return r < 0 ? err_set(err, r, "cannot write the micro-VM's memory checkpoint")
-                 : write_facts(m, files[VM_SAVED_FACTS], err);
+                 : write_compatibility_facts(m, files[VM_SAVED_FACTS], err);
 }
 
 int vm_checkpoint_load(const struct saved_machine *m, struct err *err) {
     const Orlop__VmSaved *s = m->order->saved;
     int r = m->vmm->await(m->monitor, err);
-    if (r == 0) r = check_facts(m, err);
+    if (r == 0) r = check_checkpoint_compatible(m, err);
     if (r < 0) return r;
     if (m->memory >= 0)
-        r = template_copy_data(s->fd_memory, m->memory, (off_t) m->order->memory_bytes);
+        r = template_copy_sparse_file(s->fd_memory, m->memory, (off_t) m->order->memory_bytes);
     if (r < 0) return err_set(err, r, "cannot read the micro-VM's memory checkpoint");
     r = m->vmm->load(m->monitor, s->fd_state, err);
     return r < 0 ? r : m->vmm->go_on(m->monitor, err);

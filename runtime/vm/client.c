@@ -74,7 +74,7 @@ static int connect_with_retry(const char *path) {
     return r;
 }
 
-int client_run(const char *path) {
+int client_run_exec(const char *path) {
     static const int fds[] = {VM_SPEC_FD, 0, 1, 2};
     const struct exec_packet first = {.kind = EXEC_UNSET};
     struct termios t;

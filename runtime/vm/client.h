@@ -4,6 +4,6 @@
 #define ORLOP_VM_CLIENT_H
 
 /* Returns the process's exit code, or 126 or 127 if it could not start. */
-int client_run(const char *socket);
+int client_run_exec(const char *socket);
 
 #endif

@@ -155,7 +155,8 @@ static int read_client_packet(struct link *l, struct exec *x, struct err *err) {
 
 /* --- the loop --- */
 
-static int kill_process(struct link *l, const struct exec *x, uint32_t sig, struct err *err) {
+static int signal_guest_process(struct link *l, const struct exec *x, uint32_t sig,
+                                struct err *err) {
     const struct exec_packet p = {.kind = EXEC_SIGNAL, .value = {sig}};
     return x->relay.process && !x->over ? forward_to_guest(l, x, &p, err) : 0;
 }
@@ -166,14 +167,14 @@ static int service_exec(struct execs *e, struct link *l, struct exec *x, struct 
     do r = read_client_packet(l, x, err);
     while (r == 1);
     if (r == -EPIPE) {
-        r = kill_process(l, x, SIGKILL, err);
+        r = signal_guest_process(l, x, SIGKILL, err);
         return r < 0 ? r : 1;
     }
     start_when_ready(e, l, x);
-    if (r == 0 && x->relay.process) r = link_relay(l, &x->relay, err);
+    if (r == 0 && x->relay.process) r = link_relay_stdio(l, &x->relay, err);
     if (r == 0 && x->relay.broken && !x->told_broken) {
         x->told_broken = true;
-        r = kill_process(l, x, SIGPIPE, err);
+        r = signal_guest_process(l, x, SIGPIPE, err);
     }
     if (r < 0 || !x->over || !relay_done(&x->relay)) return r;
     /* The client may be gone. */
@@ -181,7 +182,7 @@ static int service_exec(struct execs *e, struct link *l, struct exec *x, struct 
     return 1;
 }
 
-int execs_turn(struct execs *e, struct link *l, struct err *err) {
+int execs_process_io(struct execs *e, struct link *l, struct err *err) {
     accept_all(e);
     list_each_safe (it, &e->all) {
         struct exec *x = list_entry(it, struct exec, node);
@@ -193,12 +194,12 @@ int execs_turn(struct execs *e, struct link *l, struct err *err) {
     return 0;
 }
 
-void execs_watch(const struct execs *e, const struct link *l, struct watches *w) {
+void execs_add_poll_fds(const struct execs *e, const struct link *l, struct watches *w) {
     if (e->n < GUEST_PROCESSES_MAX) watch(w, e->listener, POLLIN);
     list_each (it, &e->all) {
         const struct exec *x = list_entry(it, struct exec, node);
         watch(w, x->client, POLLIN);
-        if (x->relay.process) link_watch_relay(l, &x->relay, w);
+        if (x->relay.process) link_add_relay_poll_fds(l, &x->relay, w);
     }
 }
 
@@ -213,15 +214,15 @@ static struct exec *find_exec(struct execs *e, uint64_t process) {
     return NULL;
 }
 
-int execs_take(struct execs *e, const Orlop__GuestUp *m, struct err *err) {
+int execs_handle_guest_message(struct execs *e, const Orlop__GuestUp *m, struct err *err) {
     static const struct exec_packet connected = {.kind = EXEC_CONNECTED};
     struct exec *x = find_exec(e, m->process);
     int r = 0;
     if (!x) return 0;
     if (m->what_case == ORLOP__GUEST_UP__WHAT_OUTPUT)
-        r = relay_take(&x->relay, RELAY_OUTPUT, m->output.data, m->output.len);
+        r = relay_buffer_output(&x->relay, RELAY_OUTPUT, m->output.data, m->output.len);
     else if (m->what_case == ORLOP__GUEST_UP__WHAT_ERRORS)
-        r = relay_take(&x->relay, RELAY_ERRORS, m->errors.data, m->errors.len);
+        r = relay_buffer_output(&x->relay, RELAY_ERRORS, m->errors.data, m->errors.len);
     else if (m->what_case == ORLOP__GUEST_UP__WHAT_ENDED)
         set_result(x, EXEC_ENDED, m->ended->wait_status, "");
     else if (m->what_case == ORLOP__GUEST_UP__WHAT_FAILED)

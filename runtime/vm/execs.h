@@ -18,10 +18,10 @@ struct execs {
 must_use int execs_init(struct execs *e, const char *path, struct err *err);
 void execs_fini(struct execs *e); /* disconnects all clients */
 
-void execs_watch(const struct execs *e, const struct link *l, struct watches *w);
+void execs_add_poll_fds(const struct execs *e, const struct link *l, struct watches *w);
 /* Does all non-blocking work. An error means that the guest misbehaved. */
-must_use int execs_turn(struct execs *e, struct link *l, struct err *err);
+must_use int execs_process_io(struct execs *e, struct link *l, struct err *err);
 /* Handles a validated message about an exec. */
-must_use int execs_take(struct execs *e, const Orlop__GuestUp *m, struct err *err);
+must_use int execs_handle_guest_message(struct execs *e, const Orlop__GuestUp *m, struct err *err);
 
 #endif

@@ -58,7 +58,7 @@ static int add_libraries(char *output, struct strv *ret, struct err *err) {
     return r < 0 ? err_set(err, r, "the libraries of %s", qemu) : 0;
 }
 
-int vm_jail_files(struct strv *ret, struct err *err) {
+int vm_list_qemu_jail_files(struct strv *ret, struct err *err) {
     if (access(qemu, X_OK) < 0 || access(firmware, R_OK) < 0)
         return err_say(err, -ENOENT, "QEMU is missing on this node: install qemu-system-x86");
     auto_free char *output = mem_zalloc(OUTPUT_MAX);

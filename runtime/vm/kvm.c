@@ -118,7 +118,7 @@ static int run_probe(struct probe *p) {
                    p->run->exit_reason);
 }
 
-int vm_kvm_runs(struct err *err) {
+int vm_check_kvm_works(struct err *err) {
     struct probe p = {.vm = -1, .cpu = -1, .err = err};
     p.kvm = open("/dev/kvm", O_RDWR | O_CLOEXEC);
     if (p.kvm < 0)
@@ -135,7 +135,7 @@ int vm_kvm_runs(struct err *err) {
 
 #else
 
-int vm_kvm_runs(struct err *err) {
+int vm_check_kvm_works(struct err *err) {
     return err_say(err, -ENOTSUP, "micro-VMs need an x86-64 processor");
 }
 

@@ -7,6 +7,6 @@
 #include "proto/base/err.h"
 
 /* 0: it can. -ENOENT, -EACCES, -ENOTSUP: ERR says why not. */
-must_use int vm_kvm_runs(struct err *err);
+must_use int vm_check_kvm_works(struct err *err);
 
 #endif

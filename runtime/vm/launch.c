@@ -93,7 +93,7 @@ _Noreturn static void run_nbd_server(int socket, int file, uint64_t size) {
     _exit(ready && nbd_serve(0, 1, size) == 0 ? 0 : VM_EXIT_FAILED);
 }
 
-static int start_server(int file, uint64_t size, pid_t *ret, int *ret_socket) {
+static int start_nbd_server(int file, uint64_t size, pid_t *ret, int *ret_socket) {
     int pair[2], r = open_pair(pair, 0);
     if (r < 0) return r;
     auto_fd int server = pair[OURS];
@@ -120,7 +120,7 @@ static int prepare_disks(const Orlop__VmOrder *o, struct disks *d, struct launch
     }
     for (size_t i = 0; o->fixed_disk_sizes && i < o->n_disks; i++) {
         if (o->disks[i]->read_only || sizes[i] == d->largest) continue;
-        int r = start_server(o->disks[i]->fd, sizes[i], &l->servers[i], &d->nbd[i]);
+        int r = start_nbd_server(o->disks[i]->fd, sizes[i], &l->servers[i], &d->nbd[i]);
         if (r < 0) return err_set(err, r, "cannot start a disk server");
     }
     return 0;
@@ -210,7 +210,7 @@ void launch_stop(struct launched *l) {
     fd_close(&l->memory);
 }
 
-bool launch_forget_server(struct launched *l, pid_t pid) {
+bool launch_forget_nbd_server(struct launched *l, pid_t pid) {
     for (size_t i = 0; i < array_len(l->servers); i++)
         if (l->servers[i] == pid) {
             l->servers[i] = 0;

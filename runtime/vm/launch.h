@@ -24,6 +24,6 @@ must_use int launch(const struct vmm_ops *vmm, const Orlop__VmOrder *order, stru
 void launch_stop(struct launched *l);
 
 /* Call for each reaped child. Returns whether it was a disk server. */
-bool launch_forget_server(struct launched *l, pid_t pid);
+bool launch_forget_nbd_server(struct launched *l, pid_t pid);
 
 #endif

@@ -16,10 +16,10 @@ void link_fini(struct link *l) {
 }
 
 int link_send(struct link *l, const Orlop__GuestDown *m, struct err *err) {
-    int r = guest_session_down(&l->session, m, err);
+    int r = guest_session_check_host_frame(&l->session, m, err);
     if (r == -ESRCH && m->what_case != ORLOP__GUEST_DOWN__WHAT_EXEC) return 0;
     if (r < 0) return r;
-    r = guest_channel_add(&l->channel, &m->base);
+    r = guest_channel_queue_frame(&l->channel, &m->base);
     if (r == -ENOBUFS) return err_say(err, r, "the guest is not reading its control channel");
     return r < 0 ? err_set(err, r, "cannot send to the guest") : 0;
 }
@@ -33,7 +33,7 @@ static int relay_input(struct link *l, struct relay *r, struct err *err) {
     uint8_t bytes[GUEST_DATA_MAX / 4];
     uint32_t credit = input_credit(l, r);
     if (!credit) return 0;
-    int n = relay_read(r, bytes, credit < sizeof bytes ? credit : sizeof bytes);
+    int n = relay_read_stdin(r, bytes, credit < sizeof bytes ? credit : sizeof bytes);
     if (n < 0) return 0;
     if (r->process == 0) l->used = true;
     Orlop__GuestDown m = ORLOP__GUEST_DOWN__INIT;
@@ -44,8 +44,8 @@ static int relay_input(struct link *l, struct relay *r, struct err *err) {
 }
 
 static int relay_output(struct link *l, struct relay *r, struct err *err) {
-    relay_write(r);
-    uint32_t credit = relay_credit(r);
+    relay_flush_output(r);
+    uint32_t credit = relay_take_output_credit(r);
     if (!credit) return 0;
     Orlop__GuestDown m = ORLOP__GUEST_DOWN__INIT;
     m.process = r->process;
@@ -54,7 +54,7 @@ static int relay_output(struct link *l, struct relay *r, struct err *err) {
     return link_send(l, &m, err);
 }
 
-int link_relay(struct link *l, struct relay *r, struct err *err) {
+int link_relay_stdio(struct link *l, struct relay *r, struct err *err) {
     int e = relay_input(l, r, err);
     return e < 0 ? e : relay_output(l, r, err);
 }
@@ -70,7 +70,7 @@ void link_watch(const struct link *l, struct watches *w) {
     watch(w, l->channel.fd, events);
 }
 
-void link_watch_relay(const struct link *l, const struct relay *r, struct watches *w) {
+void link_add_relay_poll_fds(const struct link *l, const struct relay *r, struct watches *w) {
     if (input_credit(l, r)) watch(w, r->input, POLLIN);
     for (int i = 0; i < RELAY__STREAMS; i++)
         if (relay_waits(r, (enum relay_stream) i)) watch(w, r->out[i], POLLOUT);

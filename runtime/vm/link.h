@@ -24,7 +24,7 @@ void link_fini(struct link *l);
 must_use int link_send(struct link *l, const Orlop__GuestDown *m, struct err *err);
 
 /* Move what can be moved of R's streams, both ways. */
-must_use int link_relay(struct link *l, struct relay *r, struct err *err);
+must_use int link_relay_stdio(struct link *l, struct relay *r, struct err *err);
 
 /* What orlop-vm waits for. */
 enum { WATCHES_MAX = 4 * GUEST_PROCESSES_MAX + 16 };
@@ -34,6 +34,6 @@ struct watches {
 };
 void watch(struct watches *w, int fd, short events); /* -1: nothing */
 void link_watch(const struct link *l, struct watches *w);
-void link_watch_relay(const struct link *l, const struct relay *r, struct watches *w);
+void link_add_relay_poll_fds(const struct link *l, const struct relay *r, struct watches *w);
 
 #endif

@@ -57,13 +57,13 @@ struct machine {
     struct relay workload;
     struct execs execs;
     int saves;   /* listens for checkpoint requests */
-    bool frozen; /* the guest's last answer to `still` */
+    bool frozen; /* whether the guest's last freeze (`still`) succeeded */
     int signals; /* signalfd */
     int code;    /* this process's exit code */
     char why[ERR_TEXT_MAX];
     Orlop__VmReport report;
     struct suspend suspend;
-    bool idle; /* the guest has confirmed it in this loop iteration */
+    bool idle; /* the guest reported being idle in this loop iteration */
     struct err suspend_error;
 };
 
@@ -71,7 +71,7 @@ struct machine {
 
 static void record_failure(struct machine *m, int error, const char *phase, const char *text) {
     snprintf(m->why, sizeof m->why, "%s", text);
-    m->code = vm_spec_fail(m->order->fd_report, &m->report, error, phase, text);
+    m->code = vm_spec_report_failure(m->order->fd_report, &m->report, error, phase, text);
 }
 
 static void enter_phase(struct machine *m, enum phase next) {
@@ -82,14 +82,14 @@ static void enter_phase(struct machine *m, enum phase next) {
     m->deadline_ms = clock_mono_ms() + ms[next];
 }
 
-/* --- the monitor's process --- */
+/* --- the VMM (QEMU) process --- */
 
-static void kill_monitor(struct machine *m) {
-    if (m->process.pid > 0) (void) kill(m->process.pid, SIGKILL); /* it may have exited */
+static void kill_vmm(struct machine *m) {
+    if (m->process.pid > 0) (void) kill(m->process.pid, SIGKILL); /* QEMU may have exited */
 }
 
-/* These two replace the control socket, but keep the session with the guest. */
-static int start_monitor(struct machine *m, const Orlop__VmOrder *spec, struct err *err) {
+/* Stopping and starting the VMM replaces the control socket, but keeps the session with the guest. */
+static int start_vmm(struct machine *m, const Orlop__VmOrder *spec, struct err *err) {
     int r = launch(m->vmm, spec, &m->process, err);
     if (r < 0) return r;
     m->monitor = (struct vmm_monitor){.fd = steal_fd(&m->process.monitor)};
@@ -98,7 +98,7 @@ static int start_monitor(struct machine *m, const Orlop__VmOrder *spec, struct e
     return 0;
 }
 
-static void stop_monitor(struct machine *m) {
+static void stop_vmm(struct machine *m) {
     launch_stop(&m->process);
     fd_close(&m->monitor.fd);
     buf_fini(&m->monitor.in);
@@ -108,15 +108,15 @@ static void stop_monitor(struct machine *m) {
 
 /* Call when the guest violates the protocol or times out. */
 static void abort_vm(struct machine *m, int error, const char *text) {
-    kill_monitor(m);
+    kill_vmm(m);
     if (m->phase >= LEAVING) return;
     record_failure(m, error, "vm", text);
     enter_phase(m, LEAVING);
 }
 
-static void explain_exit(struct machine *m, int wait_status) {
+static void record_unexpected_exit(struct machine *m, int wait_status) {
     char last_line[ERR_TEXT_MAX], text[ERR_TEXT_MAX + 64];
-    tail_line(&m->console, last_line);
+    tail_panic_or_last_line(&m->console, last_line);
     if (m->monitor.end == VMM_END_RESET) {
         snprintf(text, sizeof text, "the guest kernel panicked: %s", last_line);
     } else if (m->monitor.end == VMM_END_OFF) {
@@ -126,7 +126,7 @@ static void explain_exit(struct machine *m, int wait_status) {
                  WTERMSIG(wait_status),
                  WTERMSIG(wait_status) == SIGKILL ? " (the node may be low on memory)" : "");
     } else {
-        tail_line(&m->errors, last_line);
+        tail_panic_or_last_line(&m->errors, last_line);
         snprintf(text, sizeof text, "the virtual machine exited with code %d%s%s",
                  WEXITSTATUS(wait_status), *last_line ? ": " : "", last_line);
     }
@@ -134,7 +134,7 @@ static void explain_exit(struct machine *m, int wait_status) {
 }
 
 /* Returns true if it read any data. */
-static bool read_tail(int *fd, struct tail *t) {
+static bool read_into_tail_buffer(int *fd, struct tail *t) {
     char bytes[TAIL_BYTES];
     ssize_t n = *fd < 0 ? -1 : read(*fd, bytes, sizeof bytes);
     if (n > 0) tail_add(t, bytes, (size_t) n);
@@ -145,15 +145,15 @@ static bool read_tail(int *fd, struct tail *t) {
 /* A QEMU that cannot load a state prints the reason and exits. */
 static void explain_load_failure(struct machine *m, int error, struct err *err) {
     char last_line[ERR_TEXT_MAX];
-    while (read_tail(&m->process.errors, &m->errors)) {
+    while (read_into_tail_buffer(&m->process.errors, &m->errors)) {
     }
-    tail_line(&m->errors, last_line);
+    tail_panic_or_last_line(&m->errors, last_line);
     if (*last_line || !*err->text)
         err_say(err, error, "its memory cannot be loaded: %s",
                 *last_line ? last_line : err_text(error));
 }
 
-static void read_monitor(struct machine *m) {
+static void read_qmp_messages(struct machine *m) {
     struct err err = {0};
     int r = m->monitor.fd < 0 ? 0 : m->vmm->hear(&m->monitor, &err);
     if (r == -EPIPE) fd_close(&m->monitor.fd);
@@ -163,18 +163,18 @@ static void read_monitor(struct machine *m) {
 static int handle_frames(struct machine *m, struct err *err);
 
 /* Reads all remaining output first, because it may explain the exit. */
-static void monitor_ended(struct machine *m, int wait_status) {
+static void handle_vmm_exit(struct machine *m, int wait_status) {
     struct err err = {0};
     m->process.pid = 0;
-    while (m->monitor.fd >= 0) read_monitor(m);
-    while (read_tail(&m->process.console, &m->console)) {
+    while (m->monitor.fd >= 0) read_qmp_messages(m);
+    while (read_into_tail_buffer(&m->process.console, &m->console)) {
     }
-    while (read_tail(&m->process.errors, &m->errors)) {
+    while (read_into_tail_buffer(&m->process.errors, &m->errors)) {
     }
     int r = 0;
     while (r == 0) r = handle_frames(m, &err); /* until -EPIPE */
     if (r != -EPIPE && r != -EAGAIN) abort_vm(m, -r, err.text);
-    if (m->phase < LEAVING) explain_exit(m, wait_status);
+    if (m->phase < LEAVING) record_unexpected_exit(m, wait_status);
     enter_phase(m, GONE);
 }
 
@@ -183,8 +183,8 @@ static void reap(struct machine *m) {
     int status;
     for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;)
         if (pid == m->process.pid)
-            monitor_ended(m, status);
-        else if (launch_forget_server(&m->process, pid) && status != 0)
+            handle_vmm_exit(m, status);
+        else if (launch_forget_nbd_server(&m->process, pid) && status != 0)
             abort_vm(m, EIO, "the server of one of its disks failed");
 }
 
@@ -200,7 +200,7 @@ static int start_workload(struct machine *m, struct err *err) {
     d.what_case = ORLOP__GUEST_DOWN__WHAT_START;
     d.start = m->order->start;
     enter_phase(m, STARTING);
-    int r = renew_fill(d.start->renew, err);
+    int r = renew_set_time_entropy_and_id(d.start->renew, err);
     return r < 0 ? r : link_send(&m->link, &d, err);
 }
 
@@ -230,14 +230,14 @@ static void workload_ended(struct machine *m, const Orlop__GuestEnd *end) {
     int status = end->wait_status;
     m->code = WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
     m->report.out_of_memory = end->out_of_memory;
-    if (end->out_of_memory) vm_spec_report(m->order->fd_report, &m->report);
+    if (end->out_of_memory) vm_spec_write_report(m->order->fd_report, &m->report);
     enter_phase(m, LEAVING);
-    kill_monitor(m);
+    kill_vmm(m);
 }
 
 /* The agent may delete a template or checkpoint at any time. If it stayed open here, it would use
  * space that nothing accounts for. */
-static void close_origin(const Orlop__VmOrder *o) {
+static void close_template_and_checkpoint(const Orlop__VmOrder *o) {
     if (o->template_) {
         (void) close(o->template_->fd_memory);
         (void) close(o->template_->fd_state);
@@ -253,23 +253,23 @@ static int handle_workload_message(struct machine *m, const Orlop__GuestUp *u, s
     int r = 0;
     if (u->what_case == ORLOP__GUEST_UP__WHAT_HELLO) return start_workload(m, err);
     if (u->what_case == ORLOP__GUEST_UP__WHAT_OUTPUT)
-        r = relay_take(&m->workload, RELAY_OUTPUT, u->output.data, u->output.len);
+        r = relay_buffer_output(&m->workload, RELAY_OUTPUT, u->output.data, u->output.len);
     if (u->what_case == ORLOP__GUEST_UP__WHAT_ERRORS)
-        r = relay_take(&m->workload, RELAY_ERRORS, u->errors.data, u->errors.len);
+        r = relay_buffer_output(&m->workload, RELAY_ERRORS, u->errors.data, u->errors.len);
     if (r < 0) return err_set(err, r, "output of the workload");
     if (u->what_case == ORLOP__GUEST_UP__WHAT_ENDED) workload_ended(m, u->ended);
     if (u->what_case == ORLOP__GUEST_UP__WHAT_FAILED) {
         record_failure(m, u->failed->error, u->failed->phase, u->failed->text);
         enter_phase(m, LEAVING);
-        kill_monitor(m);
+        kill_vmm(m);
     }
     if (u->what_case != ORLOP__GUEST_UP__WHAT_STARTED) return 0;
     enter_phase(m, RUNNING);
-    close_origin(m->order);
+    close_template_and_checkpoint(m->order);
     m->report.running = true;
     m->report.limits_disk_rate = m->order->disk_rate_bytes != 0;
     m->report.resumed = m->order->saved != NULL;
-    vm_spec_report(m->order->fd_report, &m->report);
+    vm_spec_write_report(m->order->fd_report, &m->report);
     return send_terminal_size(m, err);
 }
 
@@ -279,14 +279,15 @@ static int handle_frame(struct machine *m, struct err *err) {
     arena_init(&a, GUEST_UP_BUDGET);
     int r = guest_channel_next(&m->link.channel, &orlop__guest_up__descriptor, &a, &u, err);
     if (r == 1) {
-        int e = guest_session_up(&m->link.session, u, err);
+        int e = guest_session_check_guest_frame(&m->link.session, u, err);
         if (e == 0 && u->what_case == ORLOP__GUEST_UP__WHAT_STILL) m->frozen = u->still;
         if (e == 0 && u->what_case == ORLOP__GUEST_UP__WHAT_IDLE) {
             m->idle = u->idle;
             if (!u->idle) suspend_note_activity(&m->suspend);
         }
         if (e == 0)
-            e = u->process ? execs_take(&m->execs, u, err) : handle_workload_message(m, u, err);
+            e = u->process ? execs_handle_guest_message(&m->execs, u, err)
+                           : handle_workload_message(m, u, err);
         if (e < 0) r = e;
     }
     arena_fini(&a);
@@ -303,7 +304,7 @@ static int handle_frames(struct machine *m, struct err *err) {
 }
 
 /* Ignores a closed socket, because QEMU's last frames still have to be read. */
-static int flush(struct machine *m) {
+static int flush_guest_channel(struct machine *m) {
     int r = m->link.channel.fd < 0 ? 0 : guest_channel_flush(&m->link.channel);
     return r == -EPIPE || r == -ECONNRESET ? 0 : r;
 }
@@ -320,7 +321,7 @@ static int pass_signal(struct machine *m, int sig, struct err *err) {
     if (sig != SIGTERM && sig != SIGINT && sig != SIGQUIT && sig != VM_SIGNAL_KILL) return 0;
     m->code = 128 + (int) d.signal;
     enter_phase(m, LEAVING);
-    kill_monitor(m);
+    kill_vmm(m);
     return 0;
 }
 
@@ -343,11 +344,11 @@ static int handle_signals(struct machine *m, struct err *err) {
 
 /* --- checkpoints (vm.h). The loop does not run meanwhile --- */
 
-static struct saved_machine as_saved(struct machine *m) {
+static struct saved_machine checkpoint_context_of(struct machine *m) {
     return (struct saved_machine){m->vmm, &m->monitor, m->order, m->process.memory};
 }
 
-static void respond_to_saver(int saver, int code, const struct err *why) {
+static void send_save_response(int saver, int code, const struct err *why) {
     struct vm_save_response a = {.failed = code < 0};
     if (code < 0) snprintf(a.why, sizeof a.why, "%s", *why->text ? why->text : err_text(code));
     (void) !packet_send(saver, &a, sizeof a, NULL, 0); /* the saver may be gone */
@@ -367,7 +368,7 @@ static int quiesce_guest(struct machine *m, int cancel, struct err *err) {
         link_watch(&m->link, &w);
         (void) poll(w.fds, w.n, -1); /* all I/O below is non-blocking */
         if (w.fds[0].revents) return 0;
-        r = flush(m);
+        r = flush_guest_channel(m);
         if (r == 0) r = handle_frames(m, err);
         if (r == -EPIPE) return 0;
         if (r == -EAGAIN) r = 0;
@@ -375,19 +376,19 @@ static int quiesce_guest(struct machine *m, int cancel, struct err *err) {
     return r < 0 ? r : m->phase == RUNNING && m->frozen;
 }
 
-static void await_saver(int saver) {
+static void wait_for_save_client(int saver) {
     while (poll(&(struct pollfd){saver, POLLIN, 0}, 1, -1) < 1) {
     }
 }
 
-/* The loop reports a QEMU that has exited. One that is blocked on a disk executes the command later. */
+/* Ignores EPIPE, since the main loop reports QEMU's exit, and ETIMEDOUT, since a QEMU blocked on I/O resumes later. */
 static int unpause(struct machine *m, struct err *err) {
     int r = m->vmm->go_on(&m->monitor, err);
     return r == -EPIPE || r == -ETIMEDOUT ? 0 : r;
 }
 
 /* Returns false if the workload was killed meanwhile. Its disk is saved, so it need not run to be synced. */
-static bool hold_after_save(struct machine *m) {
+static bool stay_paused_after_save(struct machine *m) {
     struct pollfd events[] = {
         {m->signals, POLLIN, 0}, {m->execs.listener, POLLIN, 0}, {m->saves, POLLIN, 0}};
     sigset_t pending;
@@ -395,25 +396,25 @@ static bool hold_after_save(struct machine *m) {
     if (sigpending(&pending) < 0 || !sigismember(&pending, VM_SIGNAL_KILL)) return true;
     m->code = 128 + SIGKILL;
     enter_phase(m, LEAVING);
-    kill_monitor(m);
+    kill_vmm(m);
     return false;
 }
 
 /* A failed save is reported to SAVER. Returns an error only if the VM cannot continue. */
-static int save_for(struct machine *m, int saver, struct err *err) {
-    const struct saved_machine saved = as_saved(m);
+static int write_requested_checkpoint(struct machine *m, int saver, struct err *err) {
+    const struct saved_machine saved = checkpoint_context_of(m);
     struct err why = {0};
     int files[LIMIT_PACKET_FDS];
     size_t n;
     char mode = 0;
-    await_saver(saver);
+    wait_for_save_client(saver);
     bool asked = packet_receive(saver, &mode, 1, files, &n) == 1 && n == VM_SAVED__COUNT;
     int r = asked ? vm_checkpoint_write(&saved, files, saver, &why) : 0;
     for (size_t i = 0; i < n; i++) fd_close(&files[i]);
     if (!asked) return 0;
-    respond_to_saver(saver, r, &why);
-    if (r == 0) await_saver(saver);
-    if (r == 0 && mode == VM_SAVE_HOLD && !hold_after_save(m)) return 0;
+    send_save_response(saver, r, &why);
+    if (r == 0) wait_for_save_client(saver);
+    if (r == 0 && mode == VM_SAVE_HOLD && !stay_paused_after_save(m)) return 0;
     return unpause(m, err);
 }
 
@@ -423,8 +424,8 @@ static int serve_save_request(struct machine *m, struct err *err) {
     auto_fd int saver = m->phase == RUNNING ? accept4(m->saves, NULL, NULL, SOCK_CLOEXEC) : -1;
     if (saver < 0) return 0;
     int r = quiesce_guest(m, saver, err);
-    respond_to_saver(saver, r == 1 ? 0 : cannot_freeze.code, &cannot_freeze);
-    if (r == 1) r = save_for(m, saver, err);
+    send_save_response(saver, r == 1 ? 0 : cannot_freeze.code, &cannot_freeze);
+    if (r == 1) r = write_requested_checkpoint(m, saver, err);
     return r < 0 || m->phase != RUNNING ? r : send_time(m, err); /* also thaws the workload */
 }
 
@@ -434,18 +435,18 @@ static void report_suspension(struct machine *m, bool suspending, bool suspended
     m->report.suspending = suspending;
     m->report.suspended = suspended;
     m->report.suspend_error = m->suspend_error.text;
-    vm_spec_report(m->order->fd_report, &m->report);
+    vm_spec_write_report(m->order->fd_report, &m->report);
 }
 
-static int sleep_and_reload(struct machine *m, int wakeup, struct err *err) {
+static int stop_vmm_until_wakeup(struct machine *m, int wakeup, struct err *err) {
     Orlop__VmSaved files;
     const Orlop__VmOrder spec = suspend_resume_spec(&m->suspend, &files);
-    stop_monitor(m);
+    stop_vmm(m);
     m->suspend_error = (struct err){0};
     report_suspension(m, false, true);
-    suspend_sleep(wakeup);
-    int r = start_monitor(m, &spec, err);
-    const struct saved_machine saved = as_saved(m);
+    suspend_wait_for_wakeup(wakeup);
+    int r = start_vmm(m, &spec, err);
+    const struct saved_machine saved = checkpoint_context_of(m);
     if (r == 0) r = suspend_load(&saved, err);
     if (r == 0) return 0;
     explain_load_failure(m, r, err);
@@ -453,13 +454,13 @@ static int sleep_and_reload(struct machine *m, int wakeup, struct err *err) {
 }
 
 /* A failed save is only reported: the VM keeps running. */
-static int suspend_frozen(struct machine *m, int wakeup, struct err *err) {
-    const struct saved_machine saved = as_saved(m);
+static int save_and_suspend_frozen_vm(struct machine *m, int wakeup, struct err *err) {
+    const struct saved_machine saved = checkpoint_context_of(m);
     struct err why = {0};
     report_suspension(m, true, false);
     int r = suspend_save(&m->suspend, &saved, wakeup, &why);
     if (r < 0 && r != -ECANCELED) m->suspend_error = why;
-    r = r < 0 ? 0 : sleep_and_reload(m, wakeup, err);
+    r = r < 0 ? 0 : stop_vmm_until_wakeup(m, wakeup, err);
     return r < 0 ? r : unpause(m, err);
 }
 
@@ -467,17 +468,17 @@ static int suspend_until_needed(struct machine *m, struct err *err) {
     struct watches w = {.n = 0};
     watch(&w, m->signals, POLLIN);
     watch(&w, m->saves, POLLIN);
-    execs_watch(&m->execs, &m->link, &w);
-    link_watch_relay(&m->link, &m->workload, &w);
-    auto_fd int wakeup = suspend_open_wakeup(&m->suspend, &w, &m->suspend_error);
+    execs_add_poll_fds(&m->execs, &m->link, &w);
+    link_add_relay_poll_fds(&m->link, &m->workload, &w);
+    auto_fd int wakeup = suspend_open_wakeup_epoll(&m->suspend, &w, &m->suspend_error);
     int r = wakeup < 0 ? 0 : quiesce_guest(m, wakeup, err);
-    relay_write(&m->workload);
-    if (r == 1) r = relay_done(&m->workload) ? suspend_frozen(m, wakeup, err) : 0;
+    relay_flush_output(&m->workload);
+    if (r == 1) r = relay_done(&m->workload) ? save_and_suspend_frozen_vm(m, wakeup, err) : 0;
     if (r < 0 || m->phase != RUNNING) return r;
     report_suspension(m, false, false);
     suspend_note_packet(&m->suspend);
-    (void) suspend_turn(&m->suspend); /* sets the timer */
-    return send_time(m, err);         /* also thaws the workload */
+    (void) suspend_update_idle_timer(&m->suspend); /* sets the timer */
+    return send_time(m, err);                      /* also thaws the workload */
 }
 
 static int suspend_if_idle(struct machine *m, struct err *err) {
@@ -485,7 +486,8 @@ static int suspend_if_idle(struct machine *m, struct err *err) {
     bool confirmed = m->idle;
     if (m->link.used) suspend_note_activity(&m->suspend);
     m->idle = m->link.used = false;
-    if (!suspend_turn(&m->suspend) || m->execs.n || !relay_done(&m->workload)) return 0;
+    if (!suspend_update_idle_timer(&m->suspend) || m->execs.n || !relay_done(&m->workload))
+        return 0;
     if (confirmed) return suspend_until_needed(m, err);
     d.what_case = ORLOP__GUEST_DOWN__WHAT_CHECK_IDLE;
     d.check_idle = true;
@@ -499,13 +501,13 @@ static int service_channels(struct machine *m, struct err *err) {
     if (r == -EPIPE) fd_close(&m->link.channel.fd); /* SIGCHLD reports QEMU's exit soon */
     if (r == -EPIPE || r == -EAGAIN) r = 0;
     if (r == 0) r = serve_save_request(m, err);
-    if (r == 0) r = link_relay(&m->link, &m->workload, err);
-    if (r == 0) r = execs_turn(&m->execs, &m->link, err);
+    if (r == 0) r = link_relay_stdio(&m->link, &m->workload, err);
+    if (r == 0) r = execs_process_io(&m->execs, &m->link, err);
     if (r == 0 && m->phase == RUNNING) r = suspend_if_idle(m, err);
-    return r < 0 ? r : flush(m);
+    return r < 0 ? r : flush_guest_channel(m);
 }
 
-static bool is_over(const struct machine *m) {
+static bool vm_has_finished(const struct machine *m) {
     return m->phase == GONE && (relay_done(&m->workload) || clock_mono_ms() >= m->deadline_ms);
 }
 
@@ -520,8 +522,8 @@ static void wait_for_work(const struct machine *m) {
     watch(&w, m->process.console, POLLIN);
     watch(&w, m->process.errors, POLLIN);
     link_watch(&m->link, &w);
-    link_watch_relay(&m->link, &m->workload, &w);
-    execs_watch(&m->execs, &m->link, &w);
+    link_add_relay_poll_fds(&m->link, &m->workload, &w);
+    execs_add_poll_fds(&m->execs, &m->link, &w);
     (void) poll(w.fds, w.n, left < 0 ? 0 : (int) left); /* the loop tries all sources */
 }
 
@@ -532,7 +534,7 @@ static void check_deadline(struct machine *m) {
     struct err err = {0};
     if (clock_mono_ms() < m->deadline_ms) return;
     if (m->phase < RUNNING) {
-        tail_line(&m->console, last_line);
+        tail_panic_or_last_line(&m->console, last_line);
         snprintf(text, sizeof text, "%s%s%s", texts[m->phase], *last_line ? "; its console: " : "",
                  last_line);
         abort_vm(m, ETIMEDOUT, text);
@@ -544,12 +546,12 @@ static void check_deadline(struct machine *m) {
 }
 
 static void run_loop(struct machine *m) {
-    while (!is_over(m)) {
+    while (!vm_has_finished(m)) {
         struct err err = {0};
         wait_for_work(m);
-        read_monitor(m);
-        (void) read_tail(&m->process.console, &m->console);
-        (void) read_tail(&m->process.errors, &m->errors);
+        read_qmp_messages(m);
+        (void) read_into_tail_buffer(&m->process.console, &m->console);
+        (void) read_into_tail_buffer(&m->process.errors, &m->errors);
         int r = handle_signals(m, &err);
         if (r == 0) r = service_channels(m, &err);
         if (r < 0) abort_vm(m, -r, err.text);
@@ -565,7 +567,7 @@ static int open_signals(void) {
 }
 
 /* The guest's terminal does the line processing. */
-static void make_raw(const Orlop__VmOrder *order) {
+static void set_terminal_raw(const Orlop__VmOrder *order) {
     struct termios t;
     if (!order->start->spec->tty || tcgetattr(0, &t) < 0) return;
     cfmakeraw(&t);
@@ -577,12 +579,12 @@ static int restore_template(struct machine *m, struct err *err) {
     Orlop__GuestDown d = ORLOP__GUEST_DOWN__INIT;
     d.what_case = ORLOP__GUEST_DOWN__WHAT_GREET;
     d.greet = true;
-    int r = template_use(m->vmm, &m->monitor, m->order->template_, m->process.memory, err);
+    int r = template_restore_vm(m->vmm, &m->monitor, m->order->template_, m->process.memory, err);
     return r < 0 ? r : link_send(&m->link, &d, err);
 }
 
 static int restore_checkpoint(struct machine *m, struct err *err) {
-    const struct saved_machine saved = as_saved(m);
+    const struct saved_machine saved = checkpoint_context_of(m);
     Orlop__GuestDown d = ORLOP__GUEST_DOWN__INIT;
     int r = vm_checkpoint_load(&saved, err);
     if (r < 0 && r != -ESTALE) explain_load_failure(m, r, err);
@@ -590,7 +592,7 @@ static int restore_checkpoint(struct machine *m, struct err *err) {
     d.what_case = ORLOP__GUEST_DOWN__WHAT_RESUME;
     d.resume = m->order->start;
     enter_phase(m, STARTING);
-    r = renew_fill(d.resume->renew, err);
+    r = renew_set_time_entropy_and_id(d.resume->renew, err);
     return r < 0 ? r : link_send(&m->link, &d, err);
 }
 
@@ -598,7 +600,7 @@ static int start_vm(struct machine *m, struct err *err) {
     const Orlop__VmTemplate *t = m->order->template_;
     m->copy = t && !t->make;
     link_init(&m->link, -1);
-    int r = start_monitor(m, m->order, err);
+    int r = start_vmm(m, m->order, err);
     if (r < 0) return r;
     enter_phase(m, BOOTING);
     return m->order->saved ? restore_checkpoint(m, err) : m->copy ? restore_template(m, err) : 0;
@@ -609,9 +611,9 @@ static int start_vm(struct machine *m, struct err *err) {
  * case its disks are as after a power failure. */
 static int fall_back_to_cold_boot(struct machine *m, struct err *err) {
     static Orlop__VmOrder cold;
-    stop_monitor(m);
+    stop_vmm(m);
     if (m->copy) template_invalidate(m->order->template_);
-    close_origin(m->order);
+    close_template_and_checkpoint(m->order);
     cold = *m->order;
     cold.template_ = NULL;
     cold.saved = NULL;
@@ -619,11 +621,11 @@ static int fall_back_to_cold_boot(struct machine *m, struct err *err) {
     m->code = 0;
     m->console = m->errors = (struct tail){0};
     m->report.booted_because = m->why;
-    vm_spec_report(m->order->fd_report, &m->report);
+    vm_spec_write_report(m->order->fd_report, &m->report);
     return start_vm(m, err);
 }
 
-static int run_with_fallback(struct machine *m, struct err *err) {
+static int run_with_cold_boot_fallback(struct machine *m, struct err *err) {
     int r = start_vm(m, err);
     if (r == 0) run_loop(m);
     bool awake = m->order->saved ? m->report.running : !m->copy || m->link.session.greeted;
@@ -650,11 +652,11 @@ int machine_run(const struct vmm_ops *vmm, const Orlop__VmOrder *order, const ch
     if (m.signals < 0) err_set(&err, -errno, "cannot receive signals");
     if (!err.code) (void) !execs_init(&m.execs, socket, &err);
     if (!err.code) m.saves = packet_listen(save_socket, &err);
-    make_raw(order);
+    set_terminal_raw(order);
     relay_init(&m.workload, 0, 0, 1, 2);
-    int r = err.code ? err.code : run_with_fallback(&m, &err);
-    if (r < 0) return vm_spec_fail(order->fd_report, &m.report, -r, "vm", err.text);
-    kill_monitor(&m);
+    int r = err.code ? err.code : run_with_cold_boot_fallback(&m, &err);
+    if (r < 0) return vm_spec_report_failure(order->fd_report, &m.report, -r, "vm", err.text);
+    kill_vmm(&m);
     execs_fini(&m.execs);
     return m.code;
 }

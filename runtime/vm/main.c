@@ -16,7 +16,7 @@
 #include "spec.h"
 #include "vm.h"
 
-/* The jail's root is built for QEMU, so there is no choice of monitor. */
+/* The jail's root is built for QEMU, so QEMU is the only possible VMM. */
 static int run(void) {
     struct err err = {0};
     struct arena a;
@@ -25,7 +25,7 @@ static int run(void) {
     arena_init(&a, GUEST_DOWN_BUDGET);
     int r = vm_spec_read(VM_SPEC_FD, &a, &order, &err);
     if (r == 0) return machine_run(&vmm_qemu, order, EXECS_SOCKET, VM_SAVE_SOCKET);
-    return vm_spec_fail(order ? order->fd_report : -1, &report, -r, "vm", err.text);
+    return vm_spec_report_failure(order ? order->fd_report : -1, &report, -r, "vm", err.text);
 }
 
 int main(int argc, char **argv) {
@@ -34,7 +34,7 @@ int main(int argc, char **argv) {
     if (prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) < 0 || sys_close_range(3, ~0U, CLOSE_RANGE_CLOEXEC) < 0)
         return VM_EXIT_FAILED;
     if (argc == 1) return run();
-    if (argc == 2 && str_eq(argv[1], "exec")) return client_run(EXECS_SOCKET);
+    if (argc == 2 && str_eq(argv[1], "exec")) return client_run_exec(EXECS_SOCKET);
     fputs("usage: orlop-vm [exec]: started by the keeper\n", stderr);
     return 2;
 }

@@ -52,7 +52,7 @@ static int add_virtio(struct strv *to, const Orlop__VmOrder *o, const char *what
 }
 
 /* The guest's control channel. */
-static int add_port(struct strv *to, const Orlop__VmOrder *o) {
+static int add_control_serial_port(struct strv *to, const Orlop__VmOrder *o) {
     int r = add_virtio(to, o, "serial", ",id=ports,max_ports=2");
     if (r < 0) return r;
     return add_option(to, "-device",
@@ -71,7 +71,7 @@ static int add_sockets(struct strv *to, const struct vmm_ends *e) {
 /* rtc: without one, Linux polls for it for over a second at each boot. A VM that uses or creates a template has its
  * memory in a file, aligned so that KVM can map huge pages.
  * mem-merge: on a host with KSM, the time of a write would tell a guest whether another tenant has the same page. */
-static int add_machine(struct strv *to, const Orlop__VmOrder *o, int memory) {
+static int add_machine_type_options(struct strv *to, const Orlop__VmOrder *o, int memory) {
     const char *machine =
         o->emulated ? "q35,sata=off,smbus=off,usb=off,vmport=off,hpet=off,i8042=off,mem-merge=off"
                     : "microvm,isa-serial=on,rtc=on,mem-merge=off";
@@ -83,7 +83,7 @@ static int add_machine(struct strv *to, const Orlop__VmOrder *o, int memory) {
     return r < 0 ? r : add_option(to, "-M", mem_printf("%s,memory-backend=memory", machine));
 }
 
-static bool starts_from_state(const Orlop__VmOrder *o) {
+static bool starts_from_saved_state(const Orlop__VmOrder *o) {
     return o->saved || (o->template_ && !o->template_->make);
 }
 
@@ -94,7 +94,7 @@ static int add_kernel(struct strv *to, const Orlop__VmOrder *o) {
     int r = add_option(to, "-kernel", mem_printf("/proc/self/fd/%d", o->fd_kernel));
     if (r == 0) r = add_option(to, "-initrd", mem_printf("/proc/self/fd/%d", o->fd_initrd));
     if (r < 0) return r;
-    bool copy = starts_from_state(o); /* a restored kernel does not read its command line */
+    bool copy = starts_from_saved_state(o); /* a restored kernel does not read its command line */
     return add_option(
         to, "-append",
         o->emulated && !copy
@@ -155,10 +155,10 @@ static int build_arguments(const Orlop__VmOrder *o, const struct vmm_ends *ends,
     int r = strv_add(ret, fixed[0]);
     if (r == 0) r = add_sockets(ret, ends); /* before the devices that use them */
     for (size_t i = 1; r == 0 && i < array_len(fixed); i++) r = strv_add(ret, fixed[i]);
-    if (r == 0) r = add_port(ret, o);
+    if (r == 0) r = add_control_serial_port(ret, o);
     if (r == 0) r = add_virtio(ret, o, "balloon", ",free-page-reporting=on");
-    if (r == 0) r = add_machine(ret, o, ends->memory);
-    if (r == 0 && starts_from_state(o)) r = add_option(ret, "-incoming", mem_strdup("defer"));
+    if (r == 0) r = add_machine_type_options(ret, o, ends->memory);
+    if (r == 0 && starts_from_saved_state(o)) r = add_option(ret, "-incoming", mem_strdup("defer"));
     if (r == 0) r = add_processor(ret, o);
     if (r == 0) r = add_kernel(ret, o);
     for (size_t i = 0; r == 0 && i < o->n_disks; i++)
@@ -172,7 +172,7 @@ const struct vmm_ops vmm_qemu = {
     .boot_ms = 60000,
     .arguments = build_arguments,
     .hear = qmp_receive,
-    .await = qmp_await,
+    .await = qmp_wait_for_greeting,
     .save = qmp_save,
     .load = qmp_load,
     .go_on = qmp_resume,

@@ -56,7 +56,7 @@ static void handle_response(struct vmm_monitor *m, const json_t *line) {
     snprintf(m->text, sizeof m->text, "%s", text ? text : "");
 }
 
-int qmp_take_line(struct vmm_monitor *m, const char *line, size_t n, struct err *err) {
+int qmp_handle_line(struct vmm_monitor *m, const char *line, size_t n, struct err *err) {
     auto_json json_t *j = NULL;
     int r = image__json_load(line, n, "QEMU's monitor", &j, err);
     if (r < 0) return r == -ENOMEM ? r : -EPROTO;
@@ -75,7 +75,7 @@ int qmp_receive(struct vmm_monitor *m, struct err *err) {
         return err_say(err, -EPROTO, "QEMU's monitor: a line of more than %d bytes", VMM_LINE_MAX);
     for (char *end; (end = memchr(m->in.data, '\n', m->in.len));) {
         size_t length = (size_t) (end - m->in.data);
-        int r = qmp_take_line(m, m->in.data, length, err);
+        int r = qmp_handle_line(m, m->in.data, length, err);
         if (r < 0) return r;
         buf_consume(&m->in, length + 1);
         if (!m->in.len) return 0;

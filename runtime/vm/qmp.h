@@ -8,12 +8,12 @@
 
 /* These implement struct vmm_ops. */
 int qmp_receive(struct vmm_monitor *m, struct err *err);
-int qmp_await(struct vmm_monitor *m, struct err *err);
+int qmp_wait_for_greeting(struct vmm_monitor *m, struct err *err);
 int qmp_save(struct vmm_monitor *m, const struct vmm_save *how, struct err *err);
 int qmp_load(struct vmm_monitor *m, int in, struct err *err);
 int qmp_resume(struct vmm_monitor *m, struct err *err);
 
 /* One line, without its end. 0; -EPROTO. */
-must_use int qmp_take_line(struct vmm_monitor *m, const char *line, size_t n, struct err *err);
+must_use int qmp_handle_line(struct vmm_monitor *m, const char *line, size_t n, struct err *err);
 
 #endif

@@ -49,7 +49,8 @@ struct flow {
     uint64_t max_bytes; /* limit on the saved state */
 };
 
-static int flow_open(struct flow *f, int file, bool out, int *ret_other, struct err *err) {
+static int state_transfer_open(struct flow *f, int file, bool out, int *ret_other,
+                               struct err *err) {
     int pair[2];
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
         return err_set(err, -errno, "cannot create a socket for the VM state");
@@ -59,7 +60,7 @@ static int flow_open(struct flow *f, int file, bool out, int *ret_other, struct 
 }
 
 /* Transfers a bounded amount of data without blocking. */
-static int flow_move(struct flow *f, struct err *err) {
+static int state_transfer_pump(struct flow *f, struct err *err) {
     static char bytes[64 << 10];
     for (int i = 0; f->socket >= 0 && i < PIECES_AT_ONCE; i++) {
         ssize_t n = f->out ? recv(f->socket, bytes, sizeof bytes, MSG_DONTWAIT)
@@ -77,70 +78,71 @@ static int flow_move(struct flow *f, struct err *err) {
     return 0;
 }
 
-static struct pollfd flow_poll(const struct flow *f) {
+static struct pollfd state_transfer_pollfd(const struct flow *f) {
     return (struct pollfd){f ? f->socket : -1, f && f->out ? POLLIN : POLLOUT, 0};
 }
 
 /* Waits up to MS for the socket, then transfers data. */
-static int flow_wait(struct flow *f, int ms, struct err *err) {
-    struct pollfd p = flow_poll(f);
-    return poll(&p, 1, ms) > 0 ? flow_move(f, err) : 0;
+static int state_transfer_wait_and_pump(struct flow *f, int ms, struct err *err) {
+    struct pollfd p = state_transfer_pollfd(f);
+    return poll(&p, 1, ms) > 0 ? state_transfer_pump(f, err) : 0;
 }
 
 /* --- commands --- */
 
 /* Waits for QEMU's greeting or response, and keeps F moving because QEMU may be blocked on it. Time
  * is counted in slices, so that freezing the jail causes no timeout. */
-static int wait_for(struct vmm_monitor *m, bool greeting, struct flow *f, struct err *err) {
+static int wait_for_qmp_message(struct vmm_monitor *m, bool greeting, struct flow *f,
+                                struct err *err) {
     int64_t left = RESPONSE_TIMEOUT_MS;
     while (greeting ? !m->greeted : m->answer == 0) {
-        struct pollfd p[] = {{m->fd, POLLIN, 0}, flow_poll(f)};
+        struct pollfd p[] = {{m->fd, POLLIN, 0}, state_transfer_pollfd(f)};
         int64_t before = clock_mono_ms();
         if (left <= 0) return err_say(err, -ETIMEDOUT, "QEMU's monitor does not respond");
         (void) poll(p, 2, SLICE_MS); /* an error leaves revents at 0 */
         int64_t took = clock_mono_ms() - before;
         if (!p[1].revents) left -= took < SLICE_MS ? took : SLICE_MS;
-        int r = p[1].revents ? flow_move(f, err) : 0;
+        int r = p[1].revents ? state_transfer_pump(f, err) : 0;
         if (r == 0 && p[0].revents) r = qmp_receive(m, err);
         if (r < 0) return r;
     }
     return 0;
 }
 
-static int execute_with_flow(struct vmm_monitor *m, const char *command, int fd, struct flow *f,
-                             struct err *err) {
-    int r = wait_for(m, true, f, err);
+static int execute_and_pump_state(struct vmm_monitor *m, const char *command, int fd,
+                                  struct flow *f, struct err *err) {
+    int r = wait_for_qmp_message(m, true, f, err);
     if (r < 0) return r;
     m->answer = 0;
     r = send_command(m->fd, command, fd);
-    if (r == 0) r = wait_for(m, false, f, err);
+    if (r == 0) r = wait_for_qmp_message(m, false, f, err);
     if (r < 0) return r;
     return m->answer < 0 ? err_say(err, m->answer, "QEMU's monitor: %s", m->text) : 0;
 }
 
 static int execute(struct vmm_monitor *m, const char *command, int fd, struct err *err) {
-    return execute_with_flow(m, command, fd, NULL, err);
+    return execute_and_pump_state(m, command, fd, NULL, err);
 }
 
 /* --- save and load --- */
 
-int qmp_await(struct vmm_monitor *m, struct err *err) {
-    return wait_for(m, true, NULL, err);
+int qmp_wait_for_greeting(struct vmm_monitor *m, struct err *err) {
+    return wait_for_qmp_message(m, true, NULL, err);
 }
 
 static int migrate_out(struct vmm_monitor *m, struct flow *f, int cancel_fd, struct err *err) {
-    int r = execute_with_flow(m, migrate, -1, f, err);
+    int r = execute_and_pump_state(m, migrate, -1, f, err);
     while (r == 0) {
-        r = execute_with_flow(m, query_migrate, -1, f, err);
+        r = execute_and_pump_state(m, query_migrate, -1, f, err);
         if (r < 0 || str_eq(m->text, "completed")) break;
         if (str_eq(m->text, "failed")) return err_say(err, -EIO, "QEMU cannot save the VM");
         if (poll(&(struct pollfd){cancel_fd, POLLIN, 0}, 1, 0) > 0)
             return err_say(err, -ECANCELED, "the save was cancelled");
-        r = flow_wait(f, POLL_INTERVAL_MS, err);
+        r = state_transfer_wait_and_pump(f, POLL_INTERVAL_MS, err);
     }
     int64_t deadline = clock_mono_ms() + RESPONSE_TIMEOUT_MS;
     while (r == 0 && f->socket >= 0 && clock_mono_ms() < deadline)
-        r = flow_wait(f, POLL_INTERVAL_MS, err);
+        r = state_transfer_wait_and_pump(f, POLL_INTERVAL_MS, err);
     return r == 0 && f->socket >= 0 ? err_say(err, -ETIMEDOUT, "timed out reading the VM state")
                                     : r;
 }
@@ -162,7 +164,7 @@ int qmp_save(struct vmm_monitor *m, const struct vmm_save *how, struct err *err)
     if (r == 0) r = execute(m, at_full_speed, -1, err);
     if (r == 0) m->stop_requested = true;
     if (r == 0) r = execute(m, stop, -1, err);
-    if (r == 0) r = flow_open(&f, how->out, true, &other, err);
+    if (r == 0) r = state_transfer_open(&f, how->out, true, &other, err);
     f.max_bytes = how->max_bytes;
     if (r == 0) r = execute(m, get_fd, other, err);
     fd_close(&other); /* otherwise the flow never sees EOF */
@@ -176,14 +178,14 @@ int qmp_load(struct vmm_monitor *m, int in, struct err *err) {
     struct flow f = {.socket = -1};
     auto_fd int other = -1;
     int r = execute(m, capabilities, -1, err);
-    if (r == 0) r = flow_open(&f, in, false, &other, err);
+    if (r == 0) r = state_transfer_open(&f, in, false, &other, err);
     if (r == 0) r = execute(m, get_fd, other, err);
     fd_close(&other);
-    if (r == 0) r = execute_with_flow(m, incoming, -1, &f, err);
+    if (r == 0) r = execute_and_pump_state(m, incoming, -1, &f, err);
     while (r == 0) {
-        r = execute_with_flow(m, query_status, -1, &f, err); /* QEMU exits if the load fails */
+        r = execute_and_pump_state(m, query_status, -1, &f, err); /* QEMU exits if the load fails */
         if (r < 0 || !str_eq(m->text, "inmigrate")) break;
-        r = flow_wait(&f, POLL_INTERVAL_MS, err);
+        r = state_transfer_wait_and_pump(&f, POLL_INTERVAL_MS, err);
     }
     fd_close(&f.socket);
     return r;

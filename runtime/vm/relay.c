@@ -30,7 +30,7 @@ void relay_fini(struct relay *r) {
     }
 }
 
-int relay_take(struct relay *r, enum relay_stream stream, const void *data, size_t n) {
+int relay_buffer_output(struct relay *r, enum relay_stream stream, const void *data, size_t n) {
     return buf_add(&r->waiting[stream], data, n);
 }
 
@@ -43,7 +43,7 @@ static ssize_t write_some(struct relay *r, int fd, const struct buf *b) {
     return (ssize_t) b->len;
 }
 
-void relay_write(struct relay *r) {
+void relay_flush_output(struct relay *r) {
     for (int i = 0; i < RELAY__STREAMS; i++) {
         struct buf *b = &r->waiting[i];
         if (!b->len) continue;
@@ -53,14 +53,14 @@ void relay_write(struct relay *r) {
     }
 }
 
-uint32_t relay_credit(struct relay *r) {
+uint32_t relay_take_output_credit(struct relay *r) {
     uint32_t n = r->written;
     if (n < GUEST_WINDOW / 4) return 0;
     r->written = 0;
     return n;
 }
 
-int relay_read(struct relay *r, void *data, size_t size) {
+int relay_read_stdin(struct relay *r, void *data, size_t size) {
     ssize_t n = read(r->input, data, size);
     if (n < 0 && (errno == EAGAIN || errno == EINTR)) return -EAGAIN;
     if (n > 0) return (int) n;

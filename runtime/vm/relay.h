@@ -26,9 +26,10 @@ void relay_init(struct relay *r, uint64_t process, int input, int output, int er
 void relay_fini(struct relay *r);
 
 /* Output has come from the guest. */
-must_use int relay_take(struct relay *r, enum relay_stream stream, const void *data, size_t n);
+must_use int relay_buffer_output(struct relay *r, enum relay_stream stream, const void *data,
+                                 size_t n);
 /* Write what can be written now. */
-void relay_write(struct relay *r);
+void relay_flush_output(struct relay *r);
 static inline bool relay_waits(const struct relay *r, enum relay_stream stream) {
     return r->waiting[stream].len > 0;
 }
@@ -36,9 +37,9 @@ static inline bool relay_done(const struct relay *r) {
     return !relay_waits(r, RELAY_OUTPUT) && !relay_waits(r, RELAY_ERRORS);
 }
 /* Credit to give now; 0: it is not worth a frame yet. */
-uint32_t relay_credit(struct relay *r);
+uint32_t relay_take_output_credit(struct relay *r);
 
 /* Input, at most SIZE bytes. 0: its end; -EAGAIN: none now. */
-must_use int relay_read(struct relay *r, void *data, size_t size);
+must_use int relay_read_stdin(struct relay *r, void *data, size_t size);
 
 #endif

@@ -10,7 +10,7 @@
 
 enum { ENTROPY = 64 };
 
-int renew_fill(Orlop__GuestRenew *r, struct err *err) {
+int renew_set_time_entropy_and_id(Orlop__GuestRenew *r, struct err *err) {
     static uint8_t entropy[ENTROPY];
     static char id[MACHINE_ID_DIGITS + 1];
     if (getrandom(entropy, sizeof entropy, 0) != sizeof entropy)

@@ -7,6 +7,6 @@
 #include "proto/base/err.h"
 
 /* The time is now; entropy is new; the machine-id stays if there is one. What R points to is static. */
-must_use int renew_fill(Orlop__GuestRenew *r, struct err *err);
+must_use int renew_set_time_entropy_and_id(Orlop__GuestRenew *r, struct err *err);
 
 #endif

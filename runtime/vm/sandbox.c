@@ -177,30 +177,31 @@ static void emit_load(struct vm_sandbox *c, size_t offset) {
     emit(c, (struct sock_filter) BPF_STMT(BPF_LD | BPF_W | BPF_ABS, (uint32_t) offset));
 }
 
-static void load_low(struct vm_sandbox *c, int argument) { /* the lower half: little-endian */
+static void emit_load_arg_low32(struct vm_sandbox *c,
+                                int argument) { /* the lower half: little-endian */
     emit_load(c, offsetof(struct seccomp_data, args) + sizeof(uint64_t) * (size_t) argument);
 }
 
 /* Skips the next COUNT instructions unless the system call is NR. */
-static void only_for(struct vm_sandbox *c, int nr, uint8_t count) {
+static void emit_skip_unless_syscall(struct vm_sandbox *c, int nr, uint8_t count) {
     emit(c, (struct sock_filter) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, (uint32_t) nr, 0, count));
 }
 
 static void allow(struct vm_sandbox *c, int nr) {
-    only_for(c, nr, 1);
+    emit_skip_unless_syscall(c, nr, 1);
     emit_return(c, SECCOMP_RET_ALLOW);
 }
 
 static void refuse(struct vm_sandbox *c, int nr) {
-    only_for(c, nr, 1);
+    emit_skip_unless_syscall(c, nr, 1);
     emit_return(c, DENY);
 }
 
 /* Allows NR if ARGUMENT & MASK equals one of the N VALUES. Otherwise it fails with ERROR. */
-static void allow_any(struct vm_sandbox *c, int nr, int argument, uint32_t mask,
-                      const uint32_t *values, uint8_t n, uint32_t error) {
-    only_for(c, nr, (uint8_t) (n + 4));
-    load_low(c, argument);
+static void allow_if_arg_in(struct vm_sandbox *c, int nr, int argument, uint32_t mask,
+                            const uint32_t *values, uint8_t n, uint32_t error) {
+    emit_skip_unless_syscall(c, nr, (uint8_t) (n + 4));
+    emit_load_arg_low32(c, argument);
     emit(c, (struct sock_filter) BPF_STMT(BPF_ALU | BPF_AND | BPF_K, mask));
     for (uint8_t i = 0; i < n; i++)
         emit(c, (struct sock_filter) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, values[i],
@@ -209,30 +210,31 @@ static void allow_any(struct vm_sandbox *c, int nr, int argument, uint32_t mask,
     emit_return(c, SECCOMP_RET_ALLOW);
 }
 
-static void allow_bits(struct vm_sandbox *c, int nr, int argument, uint32_t mask, uint32_t wanted) {
-    allow_any(c, nr, argument, mask, &wanted, 1, EPERM);
+static void allow_if_masked_arg_equals(struct vm_sandbox *c, int nr, int argument, uint32_t mask,
+                                       uint32_t wanted) {
+    allow_if_arg_in(c, nr, argument, mask, &wanted, 1, EPERM);
 }
 
 /* Other fallocate modes bypass RLIMIT_FSIZE, by reserving space past the end or inserting a range.
  * They fail as on a file system that lacks them. */
-static void allow_bounded_files(struct vm_sandbox *c) {
+static void allow_safe_fallocate_modes(struct vm_sandbox *c) {
     static const uint32_t modes[] = {0, FALLOC_FL_ZERO_RANGE,
                                      FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE};
-    allow_any(c, SYS_fallocate, 1, UINT32_MAX, modes, array_len(modes), EOPNOTSUPP);
+    allow_if_arg_in(c, SYS_fallocate, 1, UINT32_MAX, modes, array_len(modes), EOPNOTSUPP);
 }
 
-/* No memory limit counts the huge pages that the node has reserved. */
-static void allow_counted_memory(struct vm_sandbox *c) {
-    allow_bits(c, SYS_mmap, 3, MAP_HUGETLB, 0);
-    allow_bits(c, SYS_memfd_create, 1, MFD_HUGETLB, 0);
+/* Denies hugetlb memory, because no memory limit counts the node's reserved huge pages. */
+static void allow_memory_without_hugetlb(struct vm_sandbox *c) {
+    allow_if_masked_arg_equals(c, SYS_mmap, 3, MAP_HUGETLB, 0);
+    allow_if_masked_arg_equals(c, SYS_memfd_create, 1, MFD_HUGETLB, 0);
 }
 
 /* Byte-range locks use memory that no limit counts, and a lease would block others from opening a
  * disk. */
-static void allow_descriptor_flags(struct vm_sandbox *c) {
+static void allow_safe_fcntl_commands(struct vm_sandbox *c) {
     static const uint32_t commands[] = {F_DUPFD, F_DUPFD_CLOEXEC, F_GETFD,     F_SETFD,
                                         F_GETFL, F_SETFL,         F_GET_SEALS, F_ADD_SEALS};
-    allow_any(c, SYS_fcntl, 1, UINT32_MAX, commands, array_len(commands), EPERM);
+    allow_if_arg_in(c, SYS_fcntl, 1, UINT32_MAX, commands, array_len(commands), EPERM);
 }
 
 /* Allows KVM's ioctls and those listed. File system ioctls can reserve space, and others can make a
@@ -242,8 +244,8 @@ static void allow_ioctls(struct vm_sandbox *c) {
         FIONBIO,         TUNGETIFF,       TUNGETFEATURES, TUNSETOFFLOAD, TUNSETSNDBUF,
         TUNGETVNETHDRSZ, TUNSETVNETHDRSZ, TUNSETVNETLE,   TUNSETVNETBE,  TUNSETSTEERINGEBPF};
     const uint8_t n = array_len(named);
-    only_for(c, SYS_ioctl, n + 5);
-    load_low(c, 1);
+    emit_skip_unless_syscall(c, SYS_ioctl, n + 5);
+    emit_load_arg_low32(c, 1);
     for (uint8_t i = 0; i < n; i++)
         emit(c, (struct sock_filter) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, named[i],
                                               (uint8_t) (n - i + 2), 0));
@@ -258,23 +260,23 @@ static void allow_ioctls(struct vm_sandbox *c) {
 /* A starting QEMU resets a tap's header size, and reads one packet before it has loaded the size that the guest
  * negotiated. That would corrupt the packet that resumes a suspended VM, so the ioctl succeeds without effect. */
 static void keep_tap_header_size(struct vm_sandbox *c) {
-    only_for(c, SYS_ioctl, 4);
-    load_low(c, 1);
+    emit_skip_unless_syscall(c, SYS_ioctl, 4);
+    emit_load_arg_low32(c, 1);
     emit(c, (struct sock_filter) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, TUNSETVNETHDRSZ, 0, 1));
     emit_return(c, SECCOMP_RET_ERRNO | 0);
     emit_load(c, offsetof(struct seccomp_data, nr));
 }
 
-static void allow_own_settings(struct vm_sandbox *c) {
+static void allow_safe_prctl_options(struct vm_sandbox *c) {
     static const uint32_t options[] = {PR_SET_NAME, PR_GET_NAME, PR_SET_TIMERSLACK, PR_MCE_KILL,
                                        PR_CAPBSET_READ};
-    allow_any(c, SYS_prctl, 0, UINT32_MAX, options, array_len(options), EPERM);
+    allow_if_arg_in(c, SYS_prctl, 0, UINT32_MAX, options, array_len(options), EPERM);
 }
 
 /* Allows execve only with KEY in its unused arguments. BPF compares 32 bits at a time. */
-static void allow_exec(struct vm_sandbox *c, const struct vm_sandbox_key *key) {
+static void allow_execve_with_key(struct vm_sandbox *c, const struct vm_sandbox_key *key) {
     enum { HALVES = 6, FIRST_UNUSED = 3 };
-    only_for(c, SYS_execve, 2 * HALVES + 2);
+    emit_skip_unless_syscall(c, SYS_execve, 2 * HALVES + 2);
     for (int i = 0; i < HALVES; i++) {
         uint32_t half = (uint32_t) (key->words[i / 2] >> (i % 2 ? 32 : 0));
         emit_load(c, offsetof(struct seccomp_data, args) + sizeof(uint64_t) * FIRST_UNUSED +
@@ -296,23 +298,23 @@ static void build_filter(struct vm_sandbox *c, pid_t self, const struct vm_sandb
                                   SYS_ptrace, SYS_mount,      SYS_tkill,   SYS_creat};
     c->n = 0;
     emit_load(c, offsetof(struct seccomp_data, arch));
-    only_for(c, (int) AUDIT_ARCH_X86_64, 1);
+    emit_skip_unless_syscall(c, (int) AUDIT_ARCH_X86_64, 1);
     emit(c, (struct sock_filter) BPF_JUMP(BPF_JMP | BPF_JA, 1, 0, 0));
     emit_return(c, SECCOMP_RET_KILL_PROCESS);
     emit_load(c, offsetof(struct seccomp_data, nr));
     /* Each of these loads an argument only for its own system call, and then returns. */
-    allow_bits(c, SYS_clone, 0, CLONE_THREAD | NAMESPACES, CLONE_THREAD);
-    allow_bits(c, SYS_open, 1, changes, 0);
-    allow_bits(c, SYS_openat, 2, changes, 0);
-    allow_bits(c, SYS_kill, 0, UINT32_MAX, (uint32_t) self);
-    allow_bits(c, SYS_tgkill, 0, UINT32_MAX, (uint32_t) self);
-    allow_bounded_files(c);
-    allow_counted_memory(c);
-    allow_descriptor_flags(c);
+    allow_if_masked_arg_equals(c, SYS_clone, 0, CLONE_THREAD | NAMESPACES, CLONE_THREAD);
+    allow_if_masked_arg_equals(c, SYS_open, 1, changes, 0);
+    allow_if_masked_arg_equals(c, SYS_openat, 2, changes, 0);
+    allow_if_masked_arg_equals(c, SYS_kill, 0, UINT32_MAX, (uint32_t) self);
+    allow_if_masked_arg_equals(c, SYS_tgkill, 0, UINT32_MAX, (uint32_t) self);
+    allow_safe_fallocate_modes(c);
+    allow_memory_without_hugetlb(c);
+    allow_safe_fcntl_commands(c);
     if (o->taps_in_use) keep_tap_header_size(c);
     allow_ioctls(c);
-    allow_own_settings(c);
-    allow_exec(c, key);
+    allow_safe_prctl_options(c);
+    allow_execve_with_key(c, key);
     for (size_t i = 0; i < array_len(refused); i++) refuse(c, refused[i]);
     for (size_t i = 0; i < array_len(allowed); i++) allow(c, allowed[i]);
     emit_return(c, ABSENT);
@@ -328,7 +330,8 @@ static int set_rlimits(uint64_t file_bytes, struct err *err) {
     return 0;
 }
 
-static int enter(const struct vm_sandbox_options *o, struct vm_sandbox_key *ret, struct err *err) {
+static int apply_rlimits_and_seccomp(const struct vm_sandbox_options *o, struct vm_sandbox_key *ret,
+                                     struct err *err) {
     static struct vm_sandbox sandbox;
     int r = set_rlimits(o->file_bytes, err);
     if (r < 0) return r;
@@ -345,7 +348,7 @@ static int enter(const struct vm_sandbox_options *o, struct vm_sandbox_key *ret,
 
 int vm_sandbox_enter(const struct vm_sandbox_options *o, struct err *err) {
     struct vm_sandbox_key key;
-    int r = enter(o, &key, err);
+    int r = apply_rlimits_and_seccomp(o, &key, err);
     explicit_bzero(&key, sizeof key);
     return r;
 }
@@ -354,7 +357,7 @@ int vm_sandbox_exec(const char *program, char *const argv[], const struct vm_san
                     struct err *err) {
     static char *const no_environment[] = {NULL};
     struct vm_sandbox_key key = {{0}};
-    int r = enter(o, &key, err);
+    int r = apply_rlimits_and_seccomp(o, &key, err);
     if (r < 0) return r;
     syscall(SYS_execve, program, argv, no_environment, key.words[0], key.words[1], key.words[2]);
     return err_set(err, -errno, "%s", program);

@@ -68,7 +68,7 @@ int vm_spec_read(int fd, struct arena *a, const Orlop__VmOrder **ret, struct err
     return validate_spec(o, err);
 }
 
-void vm_spec_report(int fd, const Orlop__VmReport *report) {
+void vm_spec_write_report(int fd, const Orlop__VmReport *report) {
     uint8_t bytes[4 * ERR_TEXT_MAX]; /* the texts are shorter than ERR_TEXT_MAX */
     size_t n = protobuf_c_message_get_packed_size(&report->base);
     if (fd < 0 || n > sizeof bytes) return;
@@ -76,8 +76,8 @@ void vm_spec_report(int fd, const Orlop__VmReport *report) {
     if (pwrite(fd, bytes, n, 0) == (ssize_t) n) (void) !ftruncate(fd, (off_t) n);
 }
 
-int vm_spec_fail(int fd, const Orlop__VmReport *report, int error, const char *phase,
-                 const char *text) {
+int vm_spec_report_failure(int fd, const Orlop__VmReport *report, int error, const char *phase,
+                           const char *text) {
     char own_phase[32], own_text[ERR_TEXT_MAX];
     Orlop__KeeperFailure f = ORLOP__KEEPER_FAILURE__INIT;
     Orlop__VmReport r = *report;
@@ -87,6 +87,6 @@ int vm_spec_fail(int fd, const Orlop__VmReport *report, int error, const char *p
     f.phase = own_phase;
     f.text = own_text;
     r.failed = &f;
-    vm_spec_report(fd, &r);
+    vm_spec_write_report(fd, &r);
     return VM_EXIT_FAILED;
 }

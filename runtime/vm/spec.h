@@ -13,9 +13,9 @@ struct arena;
 must_use int vm_spec_read(int fd, struct arena *a, const Orlop__VmOrder **ret, struct err *err);
 
 /* Overwrites the report file FD, ignoring errors. */
-void vm_spec_report(int fd, const Orlop__VmReport *report);
+void vm_spec_write_report(int fd, const Orlop__VmReport *report);
 /* Reports a failure and returns the exit code. */
-int vm_spec_fail(int fd, const Orlop__VmReport *report, int error, const char *phase,
-                 const char *text);
+int vm_spec_report_failure(int fd, const Orlop__VmReport *report, int error, const char *phase,
+                           const char *text);
 
 #endif

@@ -22,7 +22,7 @@ enum {
 
 /* --- the idle timer --- */
 
-static void set_armed(struct suspend *s, bool armed) {
+static void set_tap_sigio(struct suspend *s, bool armed) {
     int on = armed;
     s->armed = armed;
     for (size_t i = 0; i < s->order->n_taps; i++)
@@ -30,7 +30,7 @@ static void set_armed(struct suspend *s, bool armed) {
     s->arm_ms = clock_mono_ms() + DISARMED_MS;
 }
 
-static void discard_files(struct suspend *s) {
+static void truncate_suspend_files(struct suspend *s) {
     const Orlop__VmSuspend *files = s->order->suspend;
     if (s->has_files)
         s->has_files = ftruncate(files->fd_memory, 0) < 0 || ftruncate(files->fd_state, 0) < 0;
@@ -41,7 +41,7 @@ void suspend_note_activity(struct suspend *s) {
 }
 
 void suspend_note_packet(struct suspend *s) {
-    if (s->armed) set_armed(s, false);
+    if (s->armed) set_tap_sigio(s, false);
 }
 
 /* A workload may sleep during its shutdown, and nothing would resume it before the stop timeout. */
@@ -51,12 +51,13 @@ void suspend_note_signal(struct suspend *s, int signal) {
     suspend_note_activity(s);
 }
 
-bool suspend_turn(struct suspend *s) {
+bool suspend_update_idle_timer(struct suspend *s) {
     if (!s->order->suspend) return false;
     int64_t now = clock_mono_ms();
     if (!s->armed && now >= s->arm_ms) {
-        discard_files(s); /* only now, so that it does not delay the first response */
-        set_armed(s, true);
+        truncate_suspend_files(
+            s); /* deferred, so that it does not delay the first response after a resume */
+        set_tap_sigio(s, true);
         suspend_note_activity(s); /* packets went unnoticed until now */
     }
     int64_t due = s->active_ms + (int64_t) s->order->suspend->after_ms;
@@ -67,7 +68,7 @@ bool suspend_turn(struct suspend *s) {
 
 /* --- wake-ups --- */
 
-int suspend_open_wakeup(const struct suspend *s, struct watches *w, struct err *err) {
+int suspend_open_wakeup_epoll(const struct suspend *s, struct watches *w, struct err *err) {
     auto_fd int fd = epoll_create1(EPOLL_CLOEXEC);
     int r = fd;
     for (size_t i = 0; i < s->order->n_taps; i++) watch(w, s->order->taps[i]->fd, POLLIN);
@@ -80,7 +81,7 @@ static bool is_woken(int wakeup, int timeout_ms) {
     return poll(&(struct pollfd){wakeup, POLLIN, 0}, 1, timeout_ms) > 0;
 }
 
-void suspend_sleep(int wakeup) {
+void suspend_wait_for_wakeup(int wakeup) {
     sigset_t child;
     sigemptyset(&child);
     sigaddset(&child, SIGCHLD);
@@ -93,7 +94,7 @@ void suspend_sleep(int wakeup) {
 /* --- saving --- */
 
 /* Writes FILE to disk in steps, each copied from SOURCE first unless that is -1. */
-static int write_out(int source, int file, int wakeup) {
+static int copy_and_sync_in_steps(int source, int file, int wakeup) {
     const unsigned and_wait =
         SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
     struct stat st;
@@ -110,13 +111,13 @@ static int write_out(int source, int file, int wakeup) {
     return 0;
 }
 
-static int write_files(const struct saved_machine *m, int wakeup, struct err *err) {
+static int write_state_and_memory(const struct saved_machine *m, int wakeup, struct err *err) {
     const Orlop__VmSuspend *files = m->order->suspend;
     const struct vmm_save how = {files->fd_state, vm_checkpoint_state_max(m), wakeup};
     int r = m->vmm->save(m->monitor, &how, err);
     if (r < 0) return r;
-    r = write_out(-1, files->fd_state, wakeup);
-    if (r == 0 && m->memory >= 0) r = write_out(m->memory, files->fd_memory, wakeup);
+    r = copy_and_sync_in_steps(-1, files->fd_state, wakeup);
+    if (r == 0 && m->memory >= 0) r = copy_and_sync_in_steps(m->memory, files->fd_memory, wakeup);
     if (r < 0) return err_set(err, r, "cannot write its memory to disk");
     for (size_t i = 0; i < m->order->n_disks; i++)
         if (!m->order->disks[i]->read_only) /* images are shared with other VMs */
@@ -130,19 +131,19 @@ static uint64_t allocated_bytes(int fd) {
 }
 
 /* Saves run at full speed. Their spacing keeps the average within the disk rate. */
-static int64_t pause_after_save_ms(const Orlop__VmOrder *o) {
+static int64_t min_delay_until_next_save_ms(const Orlop__VmOrder *o) {
     uint64_t bytes = allocated_bytes(o->suspend->fd_state) + allocated_bytes(o->suspend->fd_memory);
     return o->disk_rate_bytes ? (int64_t) (bytes * 1000 / o->disk_rate_bytes) : 0;
 }
 
 int suspend_save(struct suspend *s, const struct saved_machine *m, int wakeup, struct err *err) {
     int r = s->has_files ? err_say(err, -EIO, "cannot delete the memory that was saved before")
-                         : write_files(m, wakeup, err);
+                         : write_state_and_memory(m, wakeup, err);
     s->has_files = true;
-    s->not_before_ms = clock_mono_ms() + pause_after_save_ms(s->order);
+    s->not_before_ms = clock_mono_ms() + min_delay_until_next_save_ms(s->order);
     if (r < 0 && r != -ECANCELED) {
         s->not_before_ms += RETRY_MS;
-        discard_files(s);
+        truncate_suspend_files(s);
     }
     return r;
 }
@@ -164,7 +165,7 @@ int suspend_load(const struct saved_machine *m, struct err *err) {
     const Orlop__VmSuspend *files = m->order->suspend;
     int r = 0;
     if (m->memory >= 0)
-        r = template_copy_data(files->fd_memory, m->memory, (off_t) m->order->memory_bytes);
+        r = template_copy_sparse_file(files->fd_memory, m->memory, (off_t) m->order->memory_bytes);
     return r < 0 ? err_set(err, r, "cannot read its memory from disk")
                  : m->vmm->load(m->monitor, files->fd_state, err);
 }

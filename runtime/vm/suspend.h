@@ -7,7 +7,7 @@
  *
  * orlop-vm keeps the taps, disks and sockets open throughout, so packets and execs queue in the kernel, and neither
  * the agent nor the keeper takes part. QEMU reads the taps; orlop-vm learns of packets through SIGIO.
- * All functions but suspend_turn and suspend_note_* require order.suspend. Single-threaded. */
+ * All functions but suspend_update_idle_timer and suspend_note_* require order.suspend. Single-threaded. */
 #ifndef ORLOP_RUNTIME_VM_SUSPEND_H
 #define ORLOP_RUNTIME_VM_SUSPEND_H
 
@@ -22,7 +22,7 @@ struct suspend {
     int64_t arm_ms;        /* when to arm again */
     int64_t active_ms;     /* the last activity */
     int64_t not_before_ms; /* after an error, a stop signal, or to keep to the disk rate */
-    int64_t timer_ms;      /* when to call suspend_turn again; 0: only after an event */
+    int64_t timer_ms; /* when to call suspend_update_idle_timer again; 0: only after an event */
 };
 
 /* Each of these restarts the idle timer. */
@@ -31,17 +31,17 @@ void suspend_note_packet(struct suspend *s);
 void suspend_note_signal(struct suspend *s, int signal); /* sent to the workload */
 
 /* Call in each loop iteration while the workload runs. Returns whether the idle timer has expired. */
-bool suspend_turn(struct suspend *s);
+bool suspend_update_idle_timer(struct suspend *s);
 
 /* Returns a descriptor that is readable while one of W or a tap is. */
-must_use int suspend_open_wakeup(const struct suspend *s, struct watches *w, struct err *err);
+must_use int suspend_open_wakeup_epoll(const struct suspend *s, struct watches *w, struct err *err);
 
 /* Writes M to disk and drops its page cache. -ECANCELED: WAKEUP became readable. M stays paused in any case. */
 must_use int suspend_save(struct suspend *s, const struct saved_machine *m, int wakeup,
                           struct err *err);
 
 /* Blocks until WAKEUP is readable. Call after all children were reaped. */
-void suspend_sleep(int wakeup);
+void suspend_wait_for_wakeup(int wakeup);
 
 /* Returns the spec for the QEMU that resumes the VM. It points to FILES, which is filled in. */
 Orlop__VmOrder suspend_resume_spec(const struct suspend *s, Orlop__VmSaved *files);

@@ -18,14 +18,14 @@ void tail_add(struct tail *t, const char *text, size_t n) {
 }
 
 /* "[    0.764060] text" -> "text". */
-static const char *without_time(const char *line, const char *end) {
+static const char *skip_kernel_timestamp(const char *line, const char *end) {
     const char *close = *line == '[' ? memchr(line, ']', (size_t) (end - line)) : NULL;
     if (!close) return line;
     for (close++; close < end && *close == ' ';) close++;
     return close;
 }
 
-void tail_line(const struct tail *t, char ret[static ERR_TEXT_MAX]) {
+void tail_panic_or_last_line(const struct tail *t, char ret[static ERR_TEXT_MAX]) {
     static const char panic[] = "Kernel panic";
     const char *end = t->text + t->n;
     while (end > t->text && strchr("\r\n ", end[-1])) end--;
@@ -36,7 +36,7 @@ void tail_line(const struct tail *t, char ret[static ERR_TEXT_MAX]) {
     } else {
         at = memrchr(t->text, '\n', (size_t) (end - t->text));
         at = at ? at + 1 : t->text;
-        at = without_time(at, end);
+        at = skip_kernel_timestamp(at, end);
     }
     while (end > at && end[-1] == '\r') end--;
     snprintf(ret, ERR_TEXT_MAX, "%.*s", (int) (end - at), at);

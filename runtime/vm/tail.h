@@ -17,6 +17,6 @@ struct tail {
 void tail_add(struct tail *t, const char *text, size_t n);
 
 /* Returns the kernel panic line, or else the last line, sanitized and without its timestamp; "" if empty. */
-void tail_line(const struct tail *t, char ret[static ERR_TEXT_MAX]);
+void tail_panic_or_last_line(const struct tail *t, char ret[static ERR_TEXT_MAX]);
 
 #endif

@@ -27,7 +27,7 @@ static size_t page_run_length(const char *p, size_t n, bool full) {
 }
 
 /* Skips zero pages, which are a quarter of those that a kernel has touched. */
-static int write_pages(int to, const char *bytes, size_t n, off_t at) {
+static int write_nonzero_pages(int to, const char *bytes, size_t n, off_t at) {
     for (size_t i = page_run_length(bytes, n, false); i < n;
          i += page_run_length(bytes + i, n - i, false)) {
         size_t some = page_run_length(bytes + i, n - i, true);
@@ -48,14 +48,14 @@ int template_copy_range(int from, int to, off_t start, off_t end) {
         if (at >= end) break;
         size_t want = end - at < (off_t) sizeof bytes ? (size_t) (end - at) : sizeof bytes;
         ssize_t n = pread(from, bytes, want, at);
-        int r = n > 0 ? write_pages(to, bytes, (size_t) n, at) : -EIO;
+        int r = n > 0 ? write_nonzero_pages(to, bytes, (size_t) n, at) : -EIO;
         if (r < 0) return r;
         at += n;
     }
     return 0;
 }
 
-int template_copy_data(int from, int to, off_t size) {
+int template_copy_sparse_file(int from, int to, off_t size) {
     return ftruncate(to, size) < 0 ? -errno : template_copy_range(from, to, 0, size);
 }
 
@@ -88,8 +88,8 @@ static int save_template(const struct vmm_ops *vmm, struct vmm_monitor *monitor,
     if (r < 0) return r;
     if (fstat(state, &st) < 0 || fstat(memory, &all) < 0) return -errno;
     if (st.st_size <= 0 || st.st_size > VMM_STATE_MAX) return -EFBIG;
-    r = template_copy_data(memory, t->fd_memory, all.st_size);
-    if (r == 0) r = template_copy_data(state, t->fd_state, st.st_size);
+    r = template_copy_sparse_file(memory, t->fd_memory, all.st_size);
+    if (r == 0) r = template_copy_sparse_file(state, t->fd_state, st.st_size);
     if (r == 0) r = seal(t->fd_memory);
     return r == 0 ? seal(t->fd_state) : r;
 }
@@ -111,11 +111,12 @@ int template_make(const struct vmm_ops *vmm, struct vmm_monitor *monitor,
 
 /* --- using a template --- */
 
-int template_use(const struct vmm_ops *vmm, struct vmm_monitor *monitor, const Orlop__VmTemplate *t,
-                 int memory, struct err *err) {
+int template_restore_vm(const struct vmm_ops *vmm, struct vmm_monitor *monitor,
+                        const Orlop__VmTemplate *t, int memory, struct err *err) {
     char path[32];
     struct stat st;
-    int r = fstat(memory, &st) < 0 ? -errno : template_copy_data(t->fd_memory, memory, st.st_size);
+    int r = fstat(memory, &st) < 0 ? -errno
+                                   : template_copy_sparse_file(t->fd_memory, memory, st.st_size);
     if (r < 0) return err_set(err, r, "cannot set up memory for the guest");
     snprintf(path, sizeof path, "/proc/self/fd/%d", t->fd_state);
     auto_fd int state = open(path, O_RDONLY | O_CLOEXEC); /* for a private file offset */

@@ -17,11 +17,11 @@ must_use int template_make(const struct vmm_ops *vmm, struct vmm_monitor *monito
                            const Orlop__VmTemplate *t, int memory, struct err *err);
 
 /* Loads T into the VM and resumes it. QEMU may still be starting during the copy. */
-must_use int template_use(const struct vmm_ops *vmm, struct vmm_monitor *monitor,
-                          const Orlop__VmTemplate *t, int memory, struct err *err);
+must_use int template_restore_vm(const struct vmm_ops *vmm, struct vmm_monitor *monitor,
+                                 const Orlop__VmTemplate *t, int memory, struct err *err);
 
 /* Copies SIZE bytes to the empty file TO, preserving holes. */
-must_use int template_copy_data(int from, int to, off_t size);
+must_use int template_copy_sparse_file(int from, int to, off_t size);
 
 /* Copies the bytes from START to END, which must be a hole in TO. */
 must_use int template_copy_range(int from, int to, off_t start, off_t end);

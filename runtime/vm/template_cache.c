@@ -19,7 +19,7 @@ static void clear_entry(struct vm_template *t) {
     *t = (struct vm_template){.memory = -1, .state = -1};
 }
 
-static void write_key(const struct vm_kind *k, char ret[static TEMPLATES_KEY_MAX]) {
+static void format_cache_key(const struct vm_kind *k, char ret[static TEMPLATES_KEY_MAX]) {
     snprintf(ret, TEMPLATES_KEY_MAX, "%.32s/%jx/%x/%x/%x/%d", k->boot, (uintmax_t) k->memory_bytes,
              k->cpus, k->disks, k->taps, k->emulated);
 }
@@ -58,7 +58,7 @@ static void log_failure(struct vm_template *t) {
     t->told = true;
 }
 
-static enum vm_template_use create_files(struct vm_template *t, int64_t now_ms) {
+static enum vm_template_use create_template_memfds(struct vm_template *t, int64_t now_ms) {
     fd_close(&t->memory);
     fd_close(&t->state);
     t->made_ms = now_ms;
@@ -71,10 +71,10 @@ static enum vm_template_use create_files(struct vm_template *t, int64_t now_ms) 
 enum vm_template_use vm_templates_choose(struct vm_templates *all, const struct vm_kind *k,
                                          int64_t now_ms, int ret_fds[static 2]) {
     char key[TEMPLATES_KEY_MAX];
-    /* Such a kernel scans for partitions at boot, so a template would leak the first page of each
+    /* With virtio_blk built in, the kernel scans for partitions at boot. A template would leak the first page of each
      * disk to other VMs. */
     if (k->reads_disks) return VM_TEMPLATE_NONE;
-    write_key(k, key);
+    format_cache_key(k, key);
     struct vm_template *t = find(all, key);
     if (!t) {
         add_entry(all, key, now_ms);
@@ -86,7 +86,7 @@ enum vm_template_use vm_templates_choose(struct vm_templates *all, const struct 
     if (is_complete(t))
         use = VM_TEMPLATE_COPY;
     else if (t->memory < 0 || now_ms - t->made_ms >= MAKE_MS)
-        use = create_files(t, now_ms);
+        use = create_template_memfds(t, now_ms);
     ret_fds[0] = t->memory;
     ret_fds[1] = t->state;
     return use;

@@ -128,7 +128,7 @@ static void answer_request(struct sched *s, struct bus_stream *stream, const str
     struct arena arena;
     struct err why = {0};
     struct cpu_budget_work work;
-    if (check_places(s, q, &why) < 0 || scope_begin_work(s, q, &work, &why) < 0) {
+    if (check_places(s, q, &why) < 0 || scope_begin_cpu_budget(s, q, &work, &why) < 0) {
         bus_fail(stream, why.code, "%s", why.text);
         return;
     }
@@ -136,12 +136,12 @@ static void answer_request(struct sched *s, struct bus_stream *stream, const str
     ProtobufCMessage *req = arena_unpack(&arena, m->request, q->body, q->len);
     int r = req ? count_names(req, q->own, &why) : -EBADMSG;
     if (arena.over && q->own) r = arena_error(&arena, "a tenant's request", &why);
-    if (r == 0 && q->looks) redact_request(req);
-    if (r == 0) r = scope_fill(q->tenant, req, &arena, &why);
-    if (r == 0 && *q->task) r = socket_narrow(s, q, req, &arena, &why);
-    if (r == 0) caller_fill(&s->state, q, req);
+    if (r == 0 && q->looks) redact_request_set_flag(req);
+    if (r == 0) r = scope_apply_tenant(q->tenant, req, &arena, &why);
+    if (r == 0 && *q->task) r = socket_restrict_request(s, q, req, &arena, &why);
+    if (r == 0) caller_set_request_fields(&s->state, q, req);
     if (r == 0 && q->role == ROLE_DEPLOYER && m->need != NEED_NOTHING)
-        r = deployer_narrow(&s->state, q, req, &arena, &why);
+        r = deployer_restrict_request(&s->state, q, req, &arena, &why);
     feature_each (f, before_request)
         if (r == 0 && f->before_request(s, stream, m, q, req, &arena) < 0)
             r = err_say(&why, -ENOMEM, "out of memory");
@@ -200,7 +200,7 @@ static void read_later(struct sched *s, struct bus_stream *stream, const struct 
     *r = (struct read_call){.sched = s, .stream = stream, .method = m, .request = *q};
     if (q->len) memcpy(r->body, q->body, q->len);
     r->request.body = r->body;
-    int e = store_confirm(s->store, read_confirmed, r);
+    int e = store_confirm_leadership(s->store, read_confirmed, r);
     if (e == 0) {
         bus_stream_accept(stream, &ops, r);
         return;
@@ -227,7 +227,7 @@ static int let_in(const struct sched *s, const struct bus_peer *peer, struct sco
     const unsigned source_rights = deployer_source_rights(peer);
     if (r == 0 && peer->role == ROLE_DEPLOYER && m && m->need != NEED_NOTHING)
         r = deployer_check_method(q->method, source_rights, why);
-    if (r == 0) r = scope_open(s, peer, a, q, why);
+    if (r == 0) r = scope_resolve_tenant(s, peer, a, q, why);
     if (r == 0 && wrapped) {
         m = method_lookup(q->method);
         r = roles_check(s, peer, need_of(m, true), why);
@@ -248,7 +248,7 @@ static bool is_answered_here(const struct sched *s, const struct method *m) {
     /* After a restart, the state is empty until a leader says which entries are committed. Only
      * the status can report that as unknown. */
     return (map_len(&s->state.nodes) || m->number == ORLOP__PROBLEMS_METHOD__CLUSTER_STATUS) &&
-           cluster_lacks_leader(s->cluster);
+           cluster_has_lost_quorum(s->cluster);
 }
 
 /* Requests that diagnose the cluster also work while the link to the leader is down. */
@@ -268,28 +268,29 @@ static void pass_on(struct sched *s, struct bus_stream *stream, const struct met
     bool names_asker = is_member && cluster_leader_checks_callers(s->cluster);
     bool any_path = may_relay(m, q);
     if (names_asker) q = asked;
-    if (!names_asker && q->looks && redact_encoded_request(a, m->request, q) < 0)
+    if (!names_asker && q->looks && redact_encoded_request_set_flag(a, m->request, q) < 0)
         bus_fail(stream, -EBADMSG, "malformed request");
-    else if ((names_asker ? caller_wrap(a, peer, q) : caller_wrap_local(s, a, q)) < 0)
+    else if ((names_asker ? caller_wrap_with_identity(a, peer, q)
+                          : caller_wrap_with_local_user(s, a, q)) < 0)
         bus_fail(stream, -ENOMEM, "out of memory");
     else if (any_path)
-        cluster_forward_any_path(s->cluster, stream, q->method, q->body, q->len);
+        cluster_forward_allowing_relay(s->cluster, stream, q->method, q->body, q->len);
     else
-        cluster_forward(s->cluster, stream, q->method, q->body, q->len);
+        cluster_forward_to_leader(s->cluster, stream, q->method, q->body, q->len);
 }
 
 /* As it came: the leader looks the token up by itself. */
 static void pass_on_borne(struct sched *s, struct bus_stream *stream, const struct scope *came) {
-    cluster_forward(s->cluster, stream, came->method, came->body, came->len);
+    cluster_forward_to_leader(s->cluster, stream, came->method, came->body, came->len);
 }
 
 /* *ASKER: on entry who is at the other end; for whom that one asks, if it may, with Q taken out. */
 static int find_asker(struct sched *s, struct arena *a, struct bus_peer *asker, struct scope *q,
                       struct err *why) {
-    if (q->method == ORLOP__METHOD__FOR_MEMBER) return caller_unwrap(s, a, asker, q, why);
+    if (q->method == ORLOP__METHOD__FOR_MEMBER) return caller_unwrap_forwarded(s, a, asker, q, why);
     if (q->method != ORLOP__METHOD__FOR_BEARER) return 0;
     int r = asker->bears ? 0 : roles_check(s, asker, NEED_PEER, why); /* the API's worker, else */
-    return r < 0 ? r : bearer_unwrap(s, a, asker, q, why);
+    return r < 0 ? r : bearer_authenticate_request(s, a, asker, q, why);
 }
 
 static int admit(struct sched *s, const struct scope *q, bool writes, struct err *why) {
@@ -348,7 +349,7 @@ static void take(struct sched *s, struct bus_stream *stream, struct scope *q, st
         answer_request(s, stream, m, q);
     else if (!s->ready && may_relay(m, q) && (asker.bears || peer.role == ROLE_SCHEDULER))
         /* Unchanged, so that the leader authorizes the original caller. */
-        cluster_forward_any_path(s->cluster, stream, came.method, came.body, came.len);
+        cluster_forward_allowing_relay(s->cluster, stream, came.method, came.body, came.len);
     else if (!s->ready && asker.bears)
         pass_on_borne(s, stream, &came);
     else if (!s->ready)

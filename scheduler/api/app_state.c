@@ -11,7 +11,7 @@ static bool is_degraded(struct blockers *b, const struct service *svc,
     return st->failed || update_has_failed(svc) || *blocker_of_service(b, svc, st);
 }
 
-static const char *state_of_services(struct blockers *b, const struct app *a) {
+static const char *app_state_from_services(struct blockers *b, const struct app *a) {
     bool settled = true, rests = false, works = false, empty = true;
     void *value;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
@@ -31,7 +31,7 @@ static const char *state_of_services(struct blockers *b, const struct app *a) {
 
 const char *describe_app_state(struct describe *d, const struct app *a) {
     struct blockers b = {.d = d};
-    const char *state = a->removing ? "removing" : state_of_services(&b, a);
+    const char *state = a->removing ? "removing" : app_state_from_services(&b, a);
     blockers_fini(&b);
     return state;
 }

@@ -40,7 +40,7 @@ static int admit_app(const struct sched *s, const Orlop__App *app, char *const *
     if (!app) return 0;
     feature_each (f, admit_images) r = r ? r : f->admit_images(s, app, only, n_only, why);
     feature_each (f, prepare_app) r = r ? r : f->prepare_app(&s->state, app, a, why);
-    microvm_set_reservations(app, s->state.rules);
+    microvm_set_page_table_reservations(app, s->state.rules);
     return r;
 }
 
@@ -82,7 +82,7 @@ static char *skipped_canary(const struct service *svc, struct arena *a) {
     const struct app *app = svc->app;
     struct err warning = {0};
     const bool skips = app->n_history && app->spec->cause == SPEC_DEPLOY &&
-                       added_skips_canary(app->history[0], app->spec, svc->name, &warning);
+                       added_service_skips_canary(app->history[0], app->spec, svc->name, &warning);
     return skips ? arena_strdup(a, warning.text) : NULL;
 }
 
@@ -91,10 +91,11 @@ static char *replaced_vm_disk(const struct service *svc, struct arena *a) {
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
         if ((!rule_lives(t) && t->newer) || !data_update_replaces_vm_disk(t)) continue;
-        snprintf(text, sizeof text, "the update replaces the disk of micro-VM %s%s%s",
-                 state_task_name(t, name),
-                 rule_replicas(svc) > 1 ? " and of its other replicas" : "",
-                 unsaved_parts(t, true) & UNSAVED_DISK ? "; a snapshot keeps the old one" : "");
+        snprintf(
+            text, sizeof text, "the update replaces the disk of micro-VM %s%s%s",
+            state_task_name(t, name), rule_replicas(svc) > 1 ? " and of its other replicas" : "",
+            unsaved_data_kinds_of_task(t, true) & UNSAVED_DISK ? "; a snapshot keeps the old one"
+                                                               : "");
         return arena_strdup(a, text);
     }
     return NULL;
@@ -110,7 +111,7 @@ static char *removed_container_data(const struct service *svc, struct arena *a) 
             def &&
             (spec_is_global(def) ||
              t->slot <= (def->def->autoscale ? def->def->autoscale->max : def->def->replicas));
-        const bool saved = !stays && unsaved_parts(t, true);
+        const bool saved = !stays && unsaved_data_kinds_of_task(t, true);
         if (!saved && (stays || svc->oneoff || !unsaved_would_be_lost(t))) continue;
         snprintf(text, sizeof text, "%s is removed; %s", state_task_name(t, name),
                  saved ? "a snapshot keeps its data: see `orlop snapshot ls`"
@@ -188,10 +189,10 @@ void api__app_apply(struct sched *s, struct bus_stream *stream, const ProtobufCM
     }
     char key[TENANT_FULL_MAX];
     const struct app *a = r.app ? state_app(&s->state, state_app_key(&s->state, r.app, key)) : NULL;
-    if (a) order_as_before(&r, a->spec->app);
+    if (a) order_lists_like_old_manifest(&r, a->spec->app);
     /* A source runs on whichever node leads, and the app's host paths must not follow it. */
     r.origin = (char *) (uintptr_t) (here && !r.restricted && !r.commit ? here : nowhere);
-    api__write_app(s, stream, &r, answer_with_warnings);
+    api__propose_app_apply(s, stream, &r, answer_with_warnings);
 }
 
 void api__app_run(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
@@ -249,7 +250,7 @@ Orlop__AppSummary *api__app_summary(struct describe *d, const struct app *a) {
         list_each (it, &svc->tasks) {
             const struct task *t = list_entry(it, struct task, service_link);
             if (t->status.state == ORLOP__TASK_STATE__RUNNING && t->node && t->node->up &&
-                !task_report_of_backup(t))
+                !task_report_predates_restore(t))
                 m->tasks_running++;
         }
     }
@@ -320,7 +321,7 @@ static void answer_spec(struct sched *s, struct bus_stream *stream, const Orlop_
     Orlop__AppSpecAnswer m = ORLOP__APP_SPEC_ANSWER__INIT;
     auto_free uint64_t *kept = mem_array(a->n_history + 1, sizeof *kept);
     const bool rejected = r->as_accepted && !r->revision && app_history_is_rejected(a);
-    struct spec *accepted = kept && rejected ? accepted_release(a) : NULL;
+    struct spec *accepted = kept && rejected ? accepted_pin_combined_spec(a) : NULL;
     if (accepted) p = accepted;
     if (!kept || (rejected && !accepted)) {
         no_memory(stream);
@@ -333,10 +334,10 @@ static void answer_spec(struct sched *s, struct bus_stream *stream, const Orlop_
     arena_init(&arena, API_BUDGET_BYTES);
     m.app = &app;
     m.revision = p->revision;
-    m.passed_over = app_history_passes_over(a, p);
+    m.passed_over = app_history_rollback_skips(a, p);
     m.kept = kept;
     m.n_kept = a->n_history + 1;
-    m.failed = app_history_failures(a, p, true, &arena, &m.n_failed);
+    m.failed = app_history_list_failed_services(a, p, true, &arena, &m.n_failed);
     if (m.failed && shown(p->app, &arena, &app))
         bus_respond_pb(stream, &m.base);
     else
@@ -360,7 +361,7 @@ static bool listed(const struct state *s, const Orlop__TaskListRequest *r,
                    const struct names *names, const struct task *t) {
     const Orlop__OneOff *of = t->def->def->oneoff;
     if (rule_final(t) && !r->all) return false;
-    if (t->service->app->removing && leftovers_include(t)) return false;
+    if (t->service->app->removing && leftovers_is_task_on_dead_node(t)) return false;
     if (names_match(s, r->app, names, t)) return true;
     if (!names_app(r->app, t->service->app->name)) return false;
     if (!r->n_services) return !of || of->run || r->all;

@@ -38,9 +38,9 @@ static bool is_unreachable(const struct node *n) {
     return n && !n->up && !n->returning_idx;
 }
 
-/* RESOURCE is on N; "": there is none. T (may be NULL) uses it. */
-static char *node_is_down(struct describe *d, const struct node *n, const char *resource,
-                          const struct task *t) {
+/* RESOURCE names the data on N that T needs, or is "". T may be NULL. */
+static char *describe_down_node(struct describe *d, const struct node *n, const char *resource,
+                                const struct task *t) {
     char advice[ERR_TEXT_MAX];
     if (map_len(&d->s->nodes) == 1)
         return or_no_blocker(describe_printf(
@@ -83,17 +83,17 @@ static char *disk_blocker(struct describe *d, const struct node *n, bool needs_s
         n->name, disk_describe(&info.disk, space)));
 }
 
-char *blocker_of_node(struct blockers *b, const struct task *t) {
+char *blocker_of_task_node(struct blockers *b, const struct task *t) {
     char resource[LOCALITY_TEXT_MAX];
     if (!t->holds) return no_blocker;
     if (!is_unreachable(t->node))
         return disk_blocker(b->d, t->node,
                             rule_lives(t) && t->status.state < ORLOP__TASK_STATE__RUNNING);
-    return node_is_down(b->d, t->node, data_pins_task(t, resource) ? resource : "", t);
+    return describe_down_node(b->d, t->node, data_pins_task(t, resource) ? resource : "", t);
 }
 
-char *blocker_of_data(struct describe *d, const struct node *n, bool needs_space) {
-    if (is_unreachable(n)) return node_is_down(d, n, "data of the app", NULL);
+char *blocker_of_data_node(struct describe *d, const struct node *n, bool needs_space) {
+    if (is_unreachable(n)) return describe_down_node(d, n, "data of the app", NULL);
     return n ? disk_blocker(d, n, needs_space) : no_blocker;
 }
 
@@ -115,7 +115,7 @@ static bool may_be_unmet(const struct service *dep, const Orlop__Dependency *on)
     return !rule_current(newest) || !rule_started(newest);
 }
 
-static char *examine_dependency(struct blockers *b, const struct service *dep) {
+static char *describe_dependency_blocker(struct blockers *b, const struct service *dep) {
     const Orlop__ServiceStatus *st = describe_service(b->d, dep, false);
     if (!st || (st->ready && !st->awaited)) return no_blocker; /* one ready replica is enough */
     char *cause = blocker_of_service(b, dep, st);
@@ -137,7 +137,7 @@ static char *dependency_blocker(struct blockers *b, const struct service *svc,
             /* Stored first: the definitions of two revisions can form a cycle. */
             if (map_set(&b->dependencies, dep->name, no_blocker) < 0) break;
             b->depth++;
-            text = examine_dependency(b, dep);
+            text = describe_dependency_blocker(b, dep);
             b->depth--;
             if (map_set(&b->dependencies, dep->name, text) < 0) break;
         }
@@ -146,9 +146,9 @@ static char *dependency_blocker(struct blockers *b, const struct service *svc,
     return no_blocker;
 }
 
-/* NULL: the gate is open. */
-static char *gate_blocker(struct blockers *b, const struct service *svc,
-                          const struct spec_service *def) {
+/* Returns NULL if the start conditions of SVC, such as its dependencies, are met. */
+static char *start_condition_blocker(struct blockers *b, const struct service *svc,
+                                     const struct spec_service *def) {
     struct err why = {0};
     enum gate g = gate_check_with(&b->d->gates, b->d->s, svc, def, &why);
     if (g == GATE_OPEN) return NULL;
@@ -162,14 +162,14 @@ static char *gate_blocker(struct blockers *b, const struct service *svc,
 /* --- placement ------------------------------------------------------------------------------- */
 
 /* The planner's reason names a command if it knows a specific one. */
-static bool names_command(const struct err *why) {
+static bool mentions_orlop_command(const struct err *why) {
     return strstr(why->text, "`orlop ") != NULL;
 }
 
-static char *cannot_place(struct describe *d, const struct err *why) {
+static char *describe_placement_failure(struct describe *d, const struct err *why) {
     return or_no_blocker(describe_printf(
         d, "%s%s", why->text,
-        names_command(why)
+        mentions_orlop_command(why)
             ? ""
             : ". Change the service's requirements, or provide a node that meets them (`orlop node "
               "label`, `orlop join`, or `orlop scale` to free capacity)"));
@@ -187,31 +187,33 @@ static bool is_releasing_capacity(const struct service *svc) {
 static char *predecessor_blocker(struct blockers *b, const struct task *t) {
     char *text = no_blocker;
     for (const struct task *old = t->older; old && !*text; old = old->older)
-        if (!leftovers_include(old)) text = blocker_of_node(b, old);
+        if (!leftovers_is_task_on_dead_node(old)) text = blocker_of_task_node(b, old);
     return text;
 }
 
 static char *pending_blocker(struct blockers *b, const struct task *t) {
     char resource[LOCALITY_TEXT_MAX];
     struct err why;
-    const struct node *home = rule_home(b->d->s, t->service, t->spec, t->def, t->slot, resource);
+    const struct node *home =
+        rule_required_node(b->d->s, t->service, t->spec, t->def, t->slot, resource);
     if (spec_is_global(t->def)) home = state_node_numbered(b->d->s, t->slot);
-    if (is_unreachable(home)) return node_is_down(b->d, home, resource, t);
-    char *text = gate_blocker(b, t->service, t->def);
+    if (is_unreachable(home)) return describe_down_node(b->d, home, resource, t);
+    char *text = start_condition_blocker(b, t->service, t->def);
     if (text) return text;
     describe_trouble(b->d, t, &why);
     switch (why.code) {
     case -ENOSPC:
-        return is_releasing_capacity(t->service) ? no_blocker : cannot_place(b->d, &why);
+        return is_releasing_capacity(t->service) ? no_blocker
+                                                 : describe_placement_failure(b->d, &why);
     case -EHOSTDOWN:
         return or_no_blocker(
             describe_printf(b->d, "%s. `orlop node ls` shows which nodes to start", why.text));
     case -ENOENT:
         return or_no_blocker(
             describe_printf(b->d, "%s. Correct that, then run `orlop up`", why.text));
-    case -ENODATA: /* a volume is lost, or a swap has it */
-        return names_command(&why) ? cannot_place(b->d, &why)
-                                   : blocker_of_swap(b->d, t->service->app->name);
+    case -ENODATA: /* a volume is lost, or a rollback, clone or move is replacing it */
+        return mentions_orlop_command(&why) ? describe_placement_failure(b->d, &why)
+                                            : blocker_of_swap(b->d, t->service->app->name);
     case -EBUSY:
     case -EADDRINUSE:
         return predecessor_blocker(b, t);
@@ -223,11 +225,12 @@ static char *pending_blocker(struct blockers *b, const struct task *t) {
 /* T is outdated, and its replacement has not been created. */
 static char *replacement_blocker(struct blockers *b, const struct task *t) {
     struct err why = {0};
-    char *text = gate_blocker(b, t->service, rule_wanted(t->service));
+    char *text = start_condition_blocker(b, t->service, rule_wanted(t->service));
     if (text) return text;
     if (is_releasing_capacity(t->service) || !describe_may_search(t, &b->d->search_steps))
         return no_blocker;
-    return plan_successor(b->d->s, t, &why) == -ENOSPC ? cannot_place(b->d, &why) : no_blocker;
+    return plan_successor(b->d->s, t, &why) == -ENOSPC ? describe_placement_failure(b->d, &why)
+                                                       : no_blocker;
 }
 
 /* --- tasks and services ---------------------------------------------------------------------- */
@@ -235,15 +238,15 @@ static char *replacement_blocker(struct blockers *b, const struct task *t) {
 char *blocker_of_task(struct blockers *b, const struct task *t) {
     char name[STATE_NAME_MAX];
     struct err why = {0};
-    if (rule_abandoned(t) && map_len(&b->d->s->nodes) > 1 &&
+    if (rule_is_replaceable_on_down_node(t) && map_len(&b->d->s->nodes) > 1 &&
         describe_may_search(t, &b->d->search_steps) && plan_moves_to(b->d->s, t, &why) == -ENOSPC)
-        return or_no_blocker(describe_printf(b->d,
-                                             "node %s is down, and no other node can take over: %s",
-                                             t->node->name, cannot_place(b->d, &why)));
-    char *text = blocker_of_node(b, t);
+        return or_no_blocker(
+            describe_printf(b->d, "node %s is down, and no other node can take over: %s",
+                            t->node->name, describe_placement_failure(b->d, &why)));
+    char *text = blocker_of_task_node(b, t);
     if (*text || !rule_lives(t)) return text;
     if (!t->node) return pending_blocker(b, t);
-    if (reach_lost_by(t, &why))
+    if (reach_is_worse_than_predecessor(t, &why))
         return or_no_blocker(describe_printf(
             b->d, "the old container keeps serving, because %s. See `orlop status`", why.text));
     if (!rule_paused(t) || !rule_current(t)) return no_blocker;
@@ -252,8 +255,8 @@ char *blocker_of_task(struct blockers *b, const struct task *t) {
                                          name, t->node->name, name));
 }
 
-static char *unsaved_blocker(struct describe *d, const struct task *t) {
-    if (is_unreachable(t->node)) return node_is_down(d, t->node, "", t);
+static char *unsaved_data_blocker(struct describe *d, const struct task *t) {
+    if (is_unreachable(t->node)) return describe_down_node(d, t->node, "", t);
     feature_each (f, unsaved_blocker) {
         char *text = f->unsaved_blocker(d, t);
         if (text) return text;
@@ -264,14 +267,14 @@ static char *unsaved_blocker(struct describe *d, const struct task *t) {
 static char *removal_blocker(struct blockers *b, const struct service *svc) {
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        if (leftovers_include(t)) continue;
-        char *text = t->unsaved ? unsaved_blocker(b->d, t) : blocker_of_node(b, t);
+        if (leftovers_is_task_on_dead_node(t)) continue;
+        char *text = t->unsaved ? unsaved_data_blocker(b->d, t) : blocker_of_task_node(b, t);
         if (*text) return text;
     }
     return no_blocker;
 }
 
-/* Not only the next task of its slot: that one may have been lost with the same node. */
+/* Checks all newer tasks of T's slot, because the next one may have been lost with the same node. */
 static bool has_replacement(const struct task *t) {
     for (t = t->newer; t; t = t->newer)
         if (rule_lives(t)) return true;
@@ -295,14 +298,15 @@ char *blocker_of_service(struct blockers *b, const struct service *svc,
     if (st->settled || !rule_wanted(svc)) return no_blocker;
     if (svc->held) return blocker_of_swap(b->d, svc->app->name);
     if (describe_is_gated(b->d, svc))
-        return or_no_blocker(gate_blocker(b, svc, update_target(svc)));
+        return or_no_blocker(start_condition_blocker(b, svc, update_target(svc)));
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
         starting |= rule_lives(t) && has_replacement(t);
         if (!is_needed_to_settle(t) || (!t->node && ++pending > PENDING_EXAMINED_MAX)) continue;
         char *text = blocker_of_task(b, t);
         if (*text) return text;
-        if (!outdated && t->node && rule_lives(t) && !rule_current(t) && !rule_is_left(t))
+        if (!outdated && t->node && rule_lives(t) && !rule_current(t) &&
+            !rule_is_kept_by_paused_update(t))
             outdated = t;
     }
     return outdated && !starting ? replacement_blocker(b, outdated) : no_blocker;
@@ -322,7 +326,7 @@ int blocker_of_drain(const struct service *svc, struct err *why) {
     arena_init(&d.arena, DESCRIBE_BUDGET_BYTES);
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        if (!rule_lives(t) || !t->older || !rule_displaced(t->older)) continue;
+        if (!rule_lives(t) || !t->older || !rule_must_leave_node(t->older)) continue;
         const char *text = blocker_of_task(&b, t);
         if (*text)
             r = err_say(why, -EBUSY, "a replacement is blocked: %s", text);

@@ -11,7 +11,7 @@
 #include "scheduler/core/roles.h"
 #include "scheduler/state/users.h"
 
-static int wrap_for_member(struct arena *a, Orlop__ForMember *m, struct scope *q) {
+static int wrap_in_for_member_request(struct arena *a, Orlop__ForMember *m, struct scope *q) {
     m->method = q->method;
     m->body = (ProtobufCBinaryData){q->len, (uint8_t *) (uintptr_t) q->body};
     uint8_t *body = arena_alloc(a, protobuf_c_message_get_packed_size(&m->base));
@@ -22,24 +22,28 @@ static int wrap_for_member(struct arena *a, Orlop__ForMember *m, struct scope *q
     return 0;
 }
 
-int caller_wrap(struct arena *a, const struct bus_peer *peer, struct scope *q) {
+int caller_wrap_with_identity(struct arena *a, const struct bus_peer *peer, struct scope *q) {
     Orlop__ForMember m = ORLOP__FOR_MEMBER__INIT;
     m.name = (char *) (uintptr_t) peer->name;
     m.role = (char *) (uintptr_t) role_name(peer->role);
     m.id = peer->id;
     m.key = (ProtobufCBinaryData){sizeof peer->key, (uint8_t *) (uintptr_t) peer->key};
-    return wrap_for_member(a, &m, q);
+    return wrap_in_for_member_request(a, &m, q);
 }
 
-int caller_wrap_local(const struct sched *s, struct arena *a, struct scope *q) {
+int caller_wrap_with_local_user(const struct sched *s, struct arena *a, struct scope *q) {
     Orlop__ForMember m = ORLOP__FOR_MEMBER__INIT;
-    int r = scope_wrap(a, q);
+    int r = scope_wrap_for_tenant(a, q);
     m.local_user = q->local_user;
-    return r < 0 || !*m.local_user || s->state.rules < RULES_AUDIT ? r : wrap_for_member(a, &m, q);
+    return r < 0 || !*m.local_user || s->state.rules < RULES_AUDIT
+               ? r
+               : wrap_in_for_member_request(a, &m, q);
 }
 
-static void find_owner(const struct state *s, const struct bus_peer *peer, struct scope *q) {
-    const Orlop__StoredToken *t = peer->bears ? identities_bearer(s, peer->key, 0) : NULL;
+static void set_scope_user_from_peer(const struct state *s, const struct bus_peer *peer,
+                                     struct scope *q) {
+    const Orlop__StoredToken *t =
+        peer->bears ? identities_find_bearer_token(s, peer->key, 0) : NULL;
     const Orlop__StoredPrincipal *p = peer->bears ? NULL : identities_find(s, peer->name);
     q->source_rights = deployer_source_rights(peer);
     if (q->source_rights) {
@@ -53,7 +57,7 @@ static void find_owner(const struct state *s, const struct bus_peer *peer, struc
     }
 }
 
-static void bound_commit(Orlop__Commit *m) {
+static void sanitize_commit_info(Orlop__Commit *m) {
     enum { TEXT_MAX = 200 };
     char *const texts[] = {m->id, m->author, m->subject, m->ref};
     pb_forget_unknown(&m->base);
@@ -63,7 +67,8 @@ static void bound_commit(Orlop__Commit *m) {
     }
 }
 
-void caller_fill(const struct state *s, const struct scope *q, ProtobufCMessage *req) {
+void caller_set_request_fields(const struct state *s, const struct scope *q,
+                               ProtobufCMessage *req) {
     static char none[] = "";
     /* What a container or a token without an owner creates has no owner either. */
     char *user = (char *) (uintptr_t) (*q->user ? q->user : q->local_user);
@@ -75,7 +80,7 @@ void caller_fill(const struct state *s, const struct scope *q, ProtobufCMessage 
         Orlop__AppApplyRequest *r = (void *) req;
         r->restricted = false;
         if (!q->source_rights) r->commit = NULL;
-        if (r->commit) bound_commit(r->commit);
+        if (r->commit) sanitize_commit_info(r->commit);
     } else if (req->descriptor == &orlop__source_add_request__descriptor) {
         ((Orlop__SourceAddRequest *) (void *) req)->user = user;
     } else if (req->descriptor == &orlop__silence_add_request__descriptor) {
@@ -87,15 +92,15 @@ void caller_fill(const struct state *s, const struct scope *q, ProtobufCMessage 
 void caller_identify(const struct state *s, const struct bus_peer *peer, const struct method *m,
                      struct scope *q) {
     memcpy(q->caller, peer->name, sizeof q->caller);
-    if (!*q->task) find_owner(s, peer, q);
+    if (!*q->task) set_scope_user_from_peer(s, peer, q);
     q->role = peer->role;
     bool is_local = peer->uid != (uid_t) -1 && peer->role == ROLE_NONE && !peer->bears;
     if (is_local && !*q->task && m && m->effect == METHOD_WRITES && m->flow != FLOW_INTERNAL)
-        group_name_user(peer->uid, peer->pid, q->local_user, sizeof q->local_user);
+        group_get_caller_user_name(peer->uid, peer->pid, q->local_user, sizeof q->local_user);
 }
 
-int caller_unwrap(const struct sched *s, struct arena *a, struct bus_peer *peer, struct scope *q,
-                  struct err *why) {
+int caller_unwrap_forwarded(const struct sched *s, struct arena *a, struct bus_peer *peer,
+                            struct scope *q, struct err *why) {
     int r = roles_check(s, peer, NEED_PEER, why);
     if (r < 0) return r;
     const Orlop__ForMember *m = arena_unpack(a, &orlop__for_member__descriptor, q->body, q->len);

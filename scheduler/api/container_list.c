@@ -24,7 +24,7 @@ struct entry {
     const struct task *task;
 };
 
-static struct entry entry_of(const struct task *t) {
+static struct entry sort_entry_of_task(const struct task *t) {
     struct entry e = {.task = t};
     char *at;
     e.inc = strtoull(task_root(t), &at, 10);
@@ -53,14 +53,14 @@ static size_t select_tasks(const struct state *s, const Orlop__TaskListRequest *
     size_t n = 0;
     void *value;
     for (size_t i = 0; map_next(&s->tasks, &i, NULL, &value);)
-        if (matches_request(s, r, value)) ret[n++] = entry_of(value);
+        if (matches_request(s, r, value)) ret[n++] = sort_entry_of_task(value);
     qsort(ret, n, sizeof *ret, newest_first);
     return n;
 }
 
 /* --- describing a container ------------------------------------------------------------------- */
 
-static Orlop__Mount *mount_of(struct arena *a, const struct task *t, const Orlop__Mount *m) {
+static Orlop__Mount *describe_mount(struct arena *a, const struct task *t, const Orlop__Mount *m) {
     const Orlop__Volume *v =
         m->kind == ORLOP__MOUNT__KIND__VOLUME ? spec_volume(t->spec, m->source) : NULL;
     Orlop__Mount *out = arena_alloc(a, sizeof *out);
@@ -73,7 +73,7 @@ static Orlop__Mount *mount_of(struct arena *a, const struct task *t, const Orlop
     return out;
 }
 
-static Orlop__TaskPlaces *places_of(struct arena *a, const struct task *t) {
+static Orlop__TaskPlaces *describe_networks_and_mounts(struct arena *a, const struct task *t) {
     const Orlop__Service *def = t->def->def;
     Orlop__TaskPlaces *out = arena_alloc(a, sizeof *out);
     if (!out) return NULL;
@@ -90,23 +90,25 @@ static Orlop__TaskPlaces *places_of(struct arena *a, const struct task *t) {
         if (n) out->networks[out->n_networks++] = n->name;
     }
     for (; out->n_mounts < def->n_mounts; out->n_mounts++)
-        if (!(out->mounts[out->n_mounts] = mount_of(a, t, def->mounts[out->n_mounts]))) return NULL;
+        if (!(out->mounts[out->n_mounts] = describe_mount(a, t, def->mounts[out->n_mounts])))
+            return NULL;
     return out;
 }
 
-static size_t bytes_of_places(const Orlop__TaskPlaces *p) {
+static size_t estimate_mounts_and_ports_bytes(const Orlop__TaskPlaces *p) {
     size_t bytes = 2 * (p->n_mounts + p->n_expose);
     for (size_t i = 0; i < p->n_mounts; i++)
         bytes += strlen(p->mounts[i]->source) + strlen(p->mounts[i]->target);
     return bytes;
 }
 
-/* M must have room. On false, the caller should call describe_fail. */
+/* M->tasks must have a free element. On false, the caller should call describe_fail. */
 static bool add_container(struct describe *d, const struct task *t, Orlop__TaskListAnswer *m) {
     Orlop__TaskInfo *info = describe_task(d, t);
-    if (info) info->places = places_of(&d->arena, t);
+    if (info) info->places = describe_networks_and_mounts(&d->arena, t);
     m->tasks[m->n_tasks++] = info;
-    return info && info->places && describe_repeats(d, bytes_of_places(info->places));
+    return info && info->places &&
+           describe_repeats(d, estimate_mounts_and_ports_bytes(info->places));
 }
 
 /* --- single response -------------------------------------------------------------------------- */

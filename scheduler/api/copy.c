@@ -53,7 +53,7 @@ static void release_request(struct held *h) {
     free_if_finished(h);
 }
 
-static int send_input(const struct held *h, struct bus_stream *to) {
+static int send_buffered_input(const struct held *h, struct bus_stream *to) {
     int r = 0;
     for (size_t at = 0; at < h->input.len && !r;) {
         uint32_t len;
@@ -76,7 +76,7 @@ static void relay_to_node(struct held *h, const char *node) {
     struct bus_stream *to = NULL;
     int r = c ? bus_request_pb(c, ORLOP__METHOD__COPY, &h->request->base, &nobody, NULL, &to)
               : -ENOTCONN;
-    if (!r) r = send_input(h, to);
+    if (!r) r = send_buffered_input(h, to);
     if (r < 0) {
         if (to) bus_cancel(to);
         fail_request(h, r,
@@ -170,7 +170,7 @@ static int propose_placement(struct held *h, const struct task *t, const struct 
 }
 
 /* A lagging node keeps requests waiting, so one tenant may use at most half of the slots. */
-static bool has_room(const struct sched *s, const char *app) {
+static bool may_defer_another_request(const struct sched *s, const char *app) {
     size_t own = 0, tenants = 0, all = 0;
     list_each (it, &s->waiting) {
         struct sched_waiter *w = list_entry(it, struct sched_waiter, link);
@@ -188,7 +188,8 @@ static void defer_request(struct sched *s, struct bus_stream *stream, const stru
                           const Orlop__CopyRequest *req) {
     static const struct bus_stream_ops ops = {.data = on_data, .end = on_end, .closed = on_closed};
     const char *own = forward_local_node(s, stream);
-    struct held *h = has_room(s, sched_payer(s, req->app)) ? mem_zalloc(sizeof *h) : NULL;
+    struct held *h =
+        may_defer_another_request(s, sched_payer(s, req->app)) ? mem_zalloc(sizeof *h) : NULL;
     if (h) arena_init(&h->arena, API_BUDGET_BYTES);
     if (h) h->request = arena_copy(&h->arena, &req->base);
     if (!h || !h->request) {
@@ -212,22 +213,23 @@ static void defer_request(struct sched *s, struct bus_stream *stream, const stru
 /* --- container lookup ------------------------------------------------------------------------- */
 
 /* Falls back to an exited container, which still has its files. */
-static const struct task *last_task(const struct state *s, const struct service *svc,
-                                    uint32_t slot) {
-    const struct task *t = task_report_container(svc, slot);
+static const struct task *running_or_newest_task(const struct state *s, const struct service *svc,
+                                                 uint32_t slot) {
+    const struct task *t = task_report_find_running_task(svc, slot);
     return t ? t : rule_newest(s, svc, slot ? slot : 1);
 }
 
-void api__copy(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+void api__copy_container_files(struct sched *s, struct bus_stream *stream,
+                               const ProtobufCMessage *req) {
     Orlop__CopyRequest out = *(const Orlop__CopyRequest *) (const void *) req;
     const struct state *state = &s->state;
     const char *name = *out.task ? out.task : out.service;
     const struct service *svc = *out.task ? NULL : state_service(state, out.app, name);
-    const struct task *t =
-        svc ? last_task(state, svc, out.slot) : api__container(state, out.app, name);
+    const struct task *t = svc ? running_or_newest_task(state, svc, out.slot)
+                               : api__find_container_task(state, out.app, name);
     struct err err = {0};
     if (!t && !svc)
-        names_unknown(state, out.app, name, &err);
+        names_not_found_error(state, out.app, name, &err);
     else if (!t || (!t->node && !never_ran(t)))
         err_say(&err, -ENOENT, "%s has no files yet: it has never run", name);
     if (err.code) {

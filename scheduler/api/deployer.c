@@ -35,18 +35,18 @@ static int restrict_app(const struct deployer *d, char **app) {
 }
 
 /* For requests whose handlers look only within their `app`. */
-static int narrow_by_app(const struct deployer *d, void *req) {
+static int restrict_app_field(const struct deployer *d, void *req) {
     const ProtobufCMessage *m = req;
     const ProtobufCFieldDescriptor *f =
         protobuf_c_message_descriptor_get_field_by_name(m->descriptor, "app");
     return restrict_app(d, (char **) (void *) ((char *) req + f->offset));
 }
 
-static int narrow_why(const struct deployer *d, void *req) {
+static int restrict_why_request(const struct deployer *d, void *req) {
     Orlop__WhyRequest *r = req;
     const int e = restrict_app(d, &r->app);
     if (e < 0 || !*r->subject || state_service(d->state, d->name, r->subject)) return e;
-    const struct task *t = names_task(d->state, d->name, r->subject);
+    const struct task *t = names_find_task(d->state, d->name, r->subject);
     return t && t->service->app == d->app
                ? 0
                : err_say(d->why, -ENOENT, "no such service or container: %.64s", r->subject);
@@ -87,8 +87,8 @@ static int check_images(const struct deployer *d, const Orlop__App *app, const s
     return r;
 }
 
-static int narrow_manifest(const struct deployer *d, Orlop__App *app, const struct strv *only,
-                           bool is_run) {
+static int restrict_manifest(const struct deployer *d, Orlop__App *app, const struct strv *only,
+                             bool is_run) {
     if (!app) return err_say(d->why, -EINVAL, "the request has no app");
     int r = restrict_app(d, &app->name);
     if (r < 0) return r;
@@ -100,7 +100,7 @@ static int narrow_manifest(const struct deployer *d, Orlop__App *app, const stru
         return err_say(d->why, -EPERM, "a deploy token can only deploy Compose files");
     r = keep_project_directory(d, app);
     if (r < 0 || d->rights & DEPLOYER_APPROVED) return r;
-    /* Replacing that revision would lose the record of the access that it takes away. */
+    /* Replacing an administrator's unfinished release would lose the record of the access that it revokes. */
     if (d->app && d->app->spec->requested && !d->app->spec->restricted && !is_run)
         return err_say(d->why, -EBUSY,
                        "an administrator's release of %s is still rolling out; retry", d->name);
@@ -111,22 +111,22 @@ static int narrow_manifest(const struct deployer *d, Orlop__App *app, const stru
     return err_say(d->why, r, "%.210s%s", refusal.text, images ? "; an imported image" : "");
 }
 
-static int narrow_apply(const struct deployer *d, void *req) {
+static int restrict_apply_request(const struct deployer *d, void *req) {
     static char unchanged[] = "";
     Orlop__AppApplyRequest *r = req;
     r->files = unchanged;
     r->restricted = !(d->rights & DEPLOYER_APPROVED);
-    return narrow_manifest(d, r->app, &(struct strv){.v = r->only, .n = r->n_only}, false);
+    return restrict_manifest(d, r->app, &(struct strv){.v = r->only, .n = r->n_only}, false);
 }
 
-static int narrow_run(const struct deployer *d, void *req) {
-    return narrow_manifest(d, ((Orlop__AppRunRequest *) req)->app, &(struct strv){0}, true);
+static int restrict_run_request(const struct deployer *d, void *req) {
+    return restrict_manifest(d, ((Orlop__AppRunRequest *) req)->app, &(struct strv){0}, true);
 }
 
-static int narrow_dry_run(const struct deployer *d, void *req) {
+static int restrict_dry_run_request(const struct deployer *d, void *req) {
     const Orlop__DryRunRequest *r = req;
     int e = r->remove ? deployer_check_method(ORLOP__METHOD__APP_REMOVE, 0, d->why) : 0;
-    if (!e && r->apply) e = narrow_apply(d, r->apply);
+    if (!e && r->apply) e = restrict_apply_request(d, r->apply);
     if (!e && r->scale) e = restrict_app(d, &r->scale->app);
     return !e && r->life ? restrict_app(d, &r->life->app) : e;
 }
@@ -135,7 +135,7 @@ static int narrow_dry_run(const struct deployer *d, void *req) {
 
 /* A copy of bind-mounted files gets the app's name as its tag, so a deployer can neither read nor replace that of another
  * app. Returns 1 for such a NAME. */
-static int tag_bind_image(const struct deployer *d, char **name) {
+static int tag_bind_image_with_app(const struct deployer *d, char **name) {
     if (!str_starts(*name, BIND_IMAGE_PREFIX)) return 0;
     const int len = (int) strcspn(*name, ":@");
     auto_free char *tagged = mem_printf("%.*s:%s", len, *name, d->name);
@@ -143,9 +143,9 @@ static int tag_bind_image(const struct deployer *d, char **name) {
     return *name ? 1 : err_say(d->why, -ENOMEM, "out of memory");
 }
 
-static int narrow_import(const struct deployer *d, void *req) {
+static int restrict_import_request(const struct deployer *d, void *req) {
     Orlop__ImageImportRequest *r = req;
-    const int e = tag_bind_image(d, &r->name);
+    const int e = tag_bind_image_with_app(d, &r->name);
     if (e) return e < 0 ? e : 0;
     return err_say(d->why, -EPERM, "a deploy token cannot import images; push them to a registry");
 }
@@ -168,9 +168,9 @@ static int check_pull(const struct deployer *d, const char *image) {
     return r;
 }
 
-static int narrow_image_ref(const struct deployer *d, void *req) {
+static int restrict_image_ref_request(const struct deployer *d, void *req) {
     Orlop__ImageRef *r = req;
-    const int e = tag_bind_image(d, &r->name);
+    const int e = tag_bind_image_with_app(d, &r->name);
     r->without_values = true;
     r->with_manifest = false;
     if (e < 0 || !r->ask) return e < 0 ? e : 0;
@@ -178,7 +178,7 @@ static int narrow_image_ref(const struct deployer *d, void *req) {
     return r->keep_name ? 0 : check_pull(d, r->name);
 }
 
-static int narrow_pull(const struct deployer *d, void *req) {
+static int restrict_pull_request(const struct deployer *d, void *req) {
     Orlop__ImagePullRequest *r = req;
     add_stored_login(d, r->name, &r->login);
     return check_pull(d, r->name);
@@ -190,23 +190,23 @@ static const struct deployer_method {
     uint32_t method;
     int (*narrow)(const struct deployer *d, void *req);
 } methods[] = {
-    {ORLOP__METHOD__APP_APPLY, narrow_apply},
-    {ORLOP__METHOD__APP_RUN, narrow_run},
-    {ORLOP__METHOD__DRY_RUN, narrow_dry_run},
-    {ORLOP__METHOD__APP_SPEC, narrow_by_app},
-    {ORLOP__METHOD__APP_RESTART, narrow_by_app},
-    {ORLOP__HISTORY_METHOD__APP_HISTORY, narrow_by_app},
-    {ORLOP__HISTORY_METHOD__APP_DIFF, narrow_by_app},
-    {ORLOP__METHOD__JOB_RUN, narrow_by_app},
-    {ORLOP__METHOD__JOB_LIST, narrow_by_app},
-    {ORLOP__METHOD__ROUTE_LIST, narrow_by_app},
-    {ORLOP__TRAFFIC_METHOD__CANARY_LIST, narrow_by_app},
-    {ORLOP__TRAFFIC_METHOD__CANARY_DECIDE, narrow_by_app},
-    {ORLOP__METHOD__WHY, narrow_why},
-    {ORLOP__METHOD__IMAGE_IMPORT, narrow_import},
-    {ORLOP__METHOD__IMAGE_INSPECT, narrow_image_ref},
-    {ORLOP__METHOD__IMAGE_RESOLVE, narrow_image_ref},
-    {ORLOP__METHOD__IMAGE_PULL, narrow_pull},
+    {ORLOP__METHOD__APP_APPLY, restrict_apply_request},
+    {ORLOP__METHOD__APP_RUN, restrict_run_request},
+    {ORLOP__METHOD__DRY_RUN, restrict_dry_run_request},
+    {ORLOP__METHOD__APP_SPEC, restrict_app_field},
+    {ORLOP__METHOD__APP_RESTART, restrict_app_field},
+    {ORLOP__HISTORY_METHOD__APP_HISTORY, restrict_app_field},
+    {ORLOP__HISTORY_METHOD__APP_DIFF, restrict_app_field},
+    {ORLOP__METHOD__JOB_RUN, restrict_app_field},
+    {ORLOP__METHOD__JOB_LIST, restrict_app_field},
+    {ORLOP__METHOD__ROUTE_LIST, restrict_app_field},
+    {ORLOP__TRAFFIC_METHOD__CANARY_LIST, restrict_app_field},
+    {ORLOP__TRAFFIC_METHOD__CANARY_DECIDE, restrict_app_field},
+    {ORLOP__METHOD__WHY, restrict_why_request},
+    {ORLOP__METHOD__IMAGE_IMPORT, restrict_import_request},
+    {ORLOP__METHOD__IMAGE_INSPECT, restrict_image_ref_request},
+    {ORLOP__METHOD__IMAGE_RESOLVE, restrict_image_ref_request},
+    {ORLOP__METHOD__IMAGE_PULL, restrict_pull_request},
 };
 
 static const struct deployer_method *find_method(uint32_t method) {
@@ -215,23 +215,23 @@ static const struct deployer_method *find_method(uint32_t method) {
     return NULL;
 }
 
-static bool is_build(uint32_t method) {
+static bool is_build_method(uint32_t method) {
     return method == ORLOP__BUILD_METHOD__BUILD_NODE || method == ORLOP__BUILD_METHOD__BUILD_RUN ||
            method == ORLOP__METHOD__IMAGE_TAG;
 }
 
 int deployer_check_method(uint32_t method, unsigned rights, struct err *why) {
-    if (find_method(method) || socket__app_may(method)) return 0;
-    if (is_build(method) && rights & DEPLOYER_BUILDS) return 0;
+    if (find_method(method) || socket__app_allows_method(method)) return 0;
+    if (is_build_method(method) && rights & DEPLOYER_BUILDS) return 0;
     return err_say(why, -EPERM, "%s",
-                   is_build(method)
+                   is_build_method(method)
                        ? "a deploy token cannot build, because builds run as root on a node; push "
                          "the image to a registry"
                        : "a deploy token cannot do this; `orlop help team` says what it can");
 }
 
-int deployer_narrow(const struct state *s, const struct scope *q, ProtobufCMessage *req,
-                    struct arena *a, struct err *why) {
+int deployer_restrict_request(const struct state *s, const struct scope *q, ProtobufCMessage *req,
+                              struct arena *a, struct err *why) {
     const struct deployer d = {.state = s,
                                .name = arena_strdup(a, q->deploy_app),
                                .app = state_app(s, q->deploy_app),
@@ -242,6 +242,6 @@ int deployer_narrow(const struct state *s, const struct scope *q, ProtobufCMessa
     if (!d.name) return err_say(why, -ENOMEM, "out of memory");
     if (!*d.name) return err_say(why, -EPERM, "this deploy token names no app");
     if (m) return m->narrow(&d, req);
-    if (q->method == ORLOP__METHOD__VERSION || is_build(q->method)) return 0;
-    return socket__app_narrow(s, d.name, NULL, q->method, req, a, why);
+    if (q->method == ORLOP__METHOD__VERSION || is_build_method(q->method)) return 0;
+    return socket__app_restrict_request(s, d.name, NULL, q->method, req, a, why);
 }

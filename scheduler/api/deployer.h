@@ -21,7 +21,7 @@ static inline unsigned deployer_source_rights(const struct bus_peer *p) {
 /* -EPERM unless a deployer with the RIGHTS above may call METHOD. */
 must_use int deployer_check_method(uint32_t method, unsigned rights, struct err *why);
 /* Restricts REQ to Q's app, with memory from A. */
-must_use int deployer_narrow(const struct state *s, const struct scope *q, ProtobufCMessage *req,
-                             struct arena *a, struct err *why);
+must_use int deployer_restrict_request(const struct state *s, const struct scope *q,
+                                       ProtobufCMessage *req, struct arena *a, struct err *why);
 
 #endif

@@ -120,7 +120,8 @@ void describe_trouble(struct describe *d, const struct task *t, struct err *ret)
     const struct task_status *st = &t->status;
     char restarts[TASK_REPORT_TEXT_MAX];
     *ret = (struct err){0};
-    if (task_report_ended(t)) err_say(ret, -ENODATA, "exited with code 0 and is no longer running");
+    if (task_report_service_exited(t))
+        err_say(ret, -ENODATA, "exited with code 0 and is no longer running");
     if (st->state == ORLOP__TASK_STATE__COMPLETE) return;
     if (rule_final(t)) {
         trouble_of_end(t, ret);
@@ -128,7 +129,7 @@ void describe_trouble(struct describe *d, const struct task *t, struct err *ret)
         waiting_of(d, t, ret);
     } else if (t->node && !t->node->up) {
         trouble_of_node(d, t, ret);
-    } else if (t->node && task_report_of_backup(t)) {
+    } else if (t->node && task_report_predates_restore(t)) {
         err_say(ret, -EAGAIN, "its node %s has not reported since the restore", t->node->name);
     } else if (rule_paused(t)) {
         err_say(ret, -EAGAIN, "it is paused; resume it with `orlop unpause %s`", t->service->name);
@@ -182,7 +183,7 @@ static bool is_newest(const struct state *s, const struct task *t) {
 
 /* Its node has told the command, too. */
 static Orlop__TaskStatus *status_of(struct describe *d, const struct task *t) {
-    Orlop__TaskStatus *m = task_status_in(t, &d->arena);
+    Orlop__TaskStatus *m = task_status_to_message(t, &d->arena);
     if (!m || !d->without_values || !*m->command) return m;
     m->command = redact_command(&d->arena, m->command);
     return m->command ? m : NULL;
@@ -196,7 +197,7 @@ static size_t bytes_of_labels(Orlop__KeyValue *const *v, size_t n) {
 }
 
 static Orlop__TaskInfo__Removal removal_of(const struct task *t) {
-    if (unsaved_parts(t, true)) return ORLOP__TASK_INFO__REMOVAL__SAVED;
+    if (unsaved_data_kinds_of_task(t, true)) return ORLOP__TASK_INFO__REMOVAL__SAVED;
     if (!unsaved_would_be_lost(t)) return ORLOP__TASK_INFO__REMOVAL__NO_DATA;
     return t->service->oneoff ? ORLOP__TASK_INFO__REMOVAL__DELETED_ONE_OFF
                               : ORLOP__TASK_INFO__REMOVAL__DELETED_OLDER;
@@ -234,8 +235,9 @@ Orlop__TaskInfo *describe_task(struct describe *d, const struct task *t) {
     out->paused = rule_paused(t) && t->status.paused;
     out->pausing = rule_paused(t) && !t->status.paused;
     char unknown[TASK_REPORT_TEXT_MAX];
-    if (task_report_unknown(t, d->now_ms, unknown)) out->unknown = arena_strdup(&d->arena, unknown);
-    out->role = (char *) (uintptr_t) task_report_role(t);
+    if (task_report_state_unknown(t, d->now_ms, unknown))
+        out->unknown = arena_strdup(&d->arena, unknown);
+    out->role = (char *) (uintptr_t) task_report_role_in_update(t);
     if (!out->unknown) return NULL;
     numbers(out, t);
     out->current = rule_current(t) && !describe_is_gated(d, t->service);
@@ -264,13 +266,14 @@ static bool is_surplus(const struct task *t) {
 
 /* The next plan ends or replaces it, and a command's answer may come before that plan: its trouble is past. */
 static bool is_given_up(const struct task *t) {
-    return is_surplus(t) || (!rule_current(t) && !canary_keeps(t) && (!t->node || rule_final(t)));
+    return is_surplus(t) ||
+           (!rule_current(t) && !canary_keeps_old_replica(t) && (!t->node || rule_final(t)));
 }
 
 static bool hopeless(const struct task *t, int64_t now_ms) {
     if (!rule_current(t) || is_surplus(t) || t->want != ORLOP__WANT__WANT_RUN) return false;
     if (t->status.state == ORLOP__TASK_STATE__COMPLETE) /* the one before it serves, and stays */
-        return task_report_ended(t) && rule_beside(t->service, t->slot, t);
+        return task_report_service_exited(t) && rule_beside(t->service, t->slot, t);
     if (!rule_final(t))
         return (t->status.health == ORLOP__HEALTH__HEALTH_UNHEALTHY &&
                 !update_is_disturbed(t, now_ms, NULL)) ||
@@ -279,16 +282,17 @@ static bool hopeless(const struct task *t, int64_t now_ms) {
 }
 
 static void count(struct census *c, const struct describe *d, const struct task *t) {
-    if (accepted_repeat_failed(t) && !t->newer && !is_surplus(t)) {
+    if (accepted_migration_rerun_failed(t) && !t->newer && !is_surplus(t)) {
         c->ended += slots_add(&c->served, t->slot);
         return;
     }
     const struct task_status *st = &t->status;
     bool newest = is_newest(d->s, t), loops = task_report_crash_loop(t, d->now_ms);
-    bool known = !task_report_of_backup(t), ready = known && !loops && rule_ready(t);
+    bool known = !task_report_predates_restore(t), ready = known && !loops && rule_ready(t);
     if (st->state == ORLOP__TASK_STATE__RUNNING && t->node && t->node->up && known) c->running++;
-    bool wanted = (rule_current(t) && !describe_is_gated(d, t->service)) || rule_is_left(t);
-    bool ended = task_report_ended(t);
+    bool wanted =
+        (rule_current(t) && !describe_is_gated(d, t->service)) || rule_is_kept_by_paused_update(t);
+    bool ended = task_report_service_exited(t);
     bool counts = wanted && (newest || !rule_final(t)) && !is_surplus(t);
     if (counts && ended && t->want == ORLOP__WANT__WANT_RUN && slots_add(&c->served, t->slot))
         c->ended++;
@@ -296,7 +300,7 @@ static void count(struct census *c, const struct describe *d, const struct task 
     if (counts && rule_serving(t) && st->n_silent_ports &&
         !(c->silent && update_never_listened(c->silent, d->now_ms)))
         c->silent = t;
-    if (counts && ready && reach_lost_by(t, NULL)) c->isolated = t;
+    if (counts && ready && reach_is_worse_than_predecessor(t, NULL)) c->isolated = t;
     if (wanted && newest) c->restarts += st->restarts;
     if (!wanted && !rule_out(t)) {
         c->outdated++;
@@ -384,7 +388,7 @@ static const char *detail_of(struct describe *d, const struct service *svc, stru
         err_say(&why, -EAGAIN, "monitoring a new replica for %lld s before stopping the old one",
                 (long long) watched);
     if (!why.code && c->outdated) say_pace(svc, c->outdated, &why);
-    if (!why.code && c->ready && added_is_on_trial(svc))
+    if (!why.code && c->ready && added_service_is_on_probation(svc))
         err_say(&why, -EAGAIN, "%s",
                 c->silent ? "nothing listens on its port yet"
                           : "monitoring the new service before accepting the release");
@@ -405,7 +409,7 @@ static bool fill_notes(struct describe *d, const struct service *svc, Orlop__Ser
         break;
     }
     const struct task *first = state_newest(svc, 1);
-    if (first && accepted_repeat_failed(first)) {
+    if (first && accepted_migration_rerun_failed(first)) {
         out->notes[out->n_notes] = describe_printf(
             d,
             "it failed when repeated after a rollback, which is ignored because it had "
@@ -456,7 +460,7 @@ Orlop__ServiceStatus *describe_service(struct describe *d, const struct service 
     const struct spec_service *wanted = rule_wanted(svc);
     bool updating =
         (update_is_under_way(svc) && !canary_is_stopped(svc) && !staged_is_stopped(svc)) ||
-        describe_is_gated(d, svc) || added_is_on_trial(svc);
+        describe_is_gated(d, svc) || added_service_is_on_probation(svc);
     if (updating) c.hopeless = false; /* the update decides what follows */
     out->service = svc->name;
     out->replicas = wanted && spec_is_global(wanted) ? rule_active(svc) : rule_replicas(svc);
@@ -482,7 +486,7 @@ Orlop__ServiceStatus *describe_service(struct describe *d, const struct service 
     }
     if (svc->update.good && (!str_empty(out->update_text) || update_is_blocked(svc)))
         out->good_revision = svc->update.good->revision;
-    out->oneshot_done = wanted && state__has_fact(svc, wanted->hash);
+    out->oneshot_done = wanted && state__has_completed_hash(svc, wanted->hash);
     if (wanted) {
         out->ports = wanted->def->ports;
         out->n_ports = wanted->def->n_ports;

@@ -41,18 +41,19 @@ struct dry {
     char *difference;
 };
 
-static bool runs(const struct task *t) {
+static bool task_is_not_final(const struct task *t) {
     return t && !rule_final(t);
 }
 
 static Orlop__DryRunChange__What classify_change(const struct task *was, const struct task *is) {
     if (!is) return ORLOP__DRY_RUN_CHANGE__WHAT__REMOVED;
-    if (runs(is) && !is->node) return ORLOP__DRY_RUN_CHANGE__WHAT__WAITING;
+    if (task_is_not_final(is) && !is->node) return ORLOP__DRY_RUN_CHANGE__WHAT__WAITING;
     if (!was) return ORLOP__DRY_RUN_CHANGE__WHAT__CREATED;
-    if (runs(was) && !runs(is) && is->want == ORLOP__WANT__WANT_STOP)
+    if (task_is_not_final(was) && !task_is_not_final(is) && is->want == ORLOP__WANT__WANT_STOP)
         return ORLOP__DRY_RUN_CHANGE__WHAT__STOPPED;
     if (str_eq(was->id, is->id)) return ORLOP__DRY_RUN_CHANGE__WHAT__KEPT;
-    bool goes_on = !runs(was) && str_eq(task_root(was), task_root(is)); /* keeps its files */
+    bool goes_on =
+        !task_is_not_final(was) && str_eq(task_root(was), task_root(is)); /* keeps its files */
     return goes_on ? ORLOP__DRY_RUN_CHANGE__WHAT__STARTED : ORLOP__DRY_RUN_CHANGE__WHAT__RECREATED;
 }
 
@@ -69,7 +70,7 @@ static char *describe_difference(struct dry *y, const struct task *was, const st
 }
 
 /* Whether the real command would wait for SVC, and fail with it. */
-static bool is_deployed(const struct dry *y, const struct service *svc) {
+static bool request_deploys_service(const struct dry *y, const struct service *svc) {
     const Orlop__AppApplyRequest *q = y->apply;
     if (!q || q->create) return false;
     for (size_t i = 0; i < q->n_only; i++)
@@ -79,14 +80,14 @@ static bool is_deployed(const struct dry *y, const struct service *svc) {
     return !q->n_only;
 }
 
-/* What the change does to the data that is part of WAS, or NULL. */
+/* Describes what happens to the anonymous volumes or VM disk of the old task WAS, or returns NULL. */
 static const char *effect_on_data(const struct dry *y, const struct task *was,
                                   const struct task *is) {
     if (!was || (is && str_eq(task_root(was), task_root(is)))) return NULL;
-    const unsigned saved = y->deletes_volumes ? 0 : unsaved_parts(was, true);
+    const unsigned saved = y->deletes_volumes ? 0 : unsaved_data_kinds_of_task(was, true);
     if (is && !data_in_vm_disk(was))
         return is->more->orders.new_volumes && y->apply && y->apply->renew_volumes &&
-                       data_in_anonymous(was)
+                       data_in_anonymous_volumes(was)
                    ? "its anonymous volumes are deleted"
                    : NULL;
     if (is)
@@ -94,7 +95,7 @@ static const char *effect_on_data(const struct dry *y, const struct task *was,
                                     : "the disk of its micro-VM is deleted";
     if (saved) return "a snapshot keeps its data";
     if (data_in_vm_disk(was)) return "the disk of its micro-VM is deleted";
-    return data_in_anonymous(was) ? "its anonymous volumes are deleted" : NULL;
+    return data_in_anonymous_volumes(was) ? "its anonymous volumes are deleted" : NULL;
 }
 
 static int add_change(struct dry *y, const struct task *was, const struct task *is) {
@@ -113,12 +114,12 @@ static int add_change(struct dry *y, const struct task *was, const struct task *
         describe_trouble(&y->d, is, &why);
         c->text = arena_strdup(&y->d.arena, why.text);
         bool unschedulable = why.code == -ENOSPC || why.code == -EHOSTDOWN || why.code == -ENODATA;
-        if (unschedulable && is_deployed(y, is->service))
+        if (unschedulable && request_deploys_service(y, is->service))
             c->error = arena_strdup(&y->d.arena, "no node can run it");
     }
     /* An update that fits on no node leaves the container as it is. */
     if (is && update_has_failed(is->service) && is->service->update.reason &&
-        is_deployed(y, is->service))
+        request_deploys_service(y, is->service))
         c->error = arena_strdup(&y->d.arena, is->service->update.reason);
     if (c->what == ORLOP__DRY_RUN_CHANGE__WHAT__RECREATED)
         c->text = describe_difference(y, was, is);
@@ -134,25 +135,25 @@ static struct service *service_of(const struct app *a, const char *name) {
 }
 
 /* Whether T, a task of the simulated state, is preempted there but not in the real state S. */
-static bool is_victim(const struct state *s, const struct task *t) {
+static bool is_newly_preempted(const struct state *s, const struct task *t) {
     const struct task *was = t && t->node && preemption_left_for(t) ? state_task(s, t->id) : NULL;
     return was && !preemption_left_for(was);
 }
 
 /* After a rejected update, the task that serves is not the newest. SVC may be NULL. */
-static const struct task *replica_in(const struct service *svc, uint32_t slot) {
+static const struct task *live_or_newest_task_in_slot(const struct service *svc, uint32_t slot) {
     const struct task *newest = svc ? state_newest(svc, slot) : NULL;
     const struct task *live = newest && !rule_lives(newest) ? rule_beside(svc, slot, newest) : NULL;
     return live ? live : newest;
 }
 
-static int add_replicas(struct dry *y, const struct state *s, const char *name) {
+static int add_replica_changes(struct dry *y, const struct state *s, const char *name) {
     const struct service *was = service_of(y->before, name), *is = service_of(y->after, name);
     for (uint32_t slot = 1; slot <= SLOTS_MAX; slot++) {
-        const struct task *old = replica_in(was, slot);
-        const struct task *new = replica_in(is, slot);
-        if (old && y->after && is_victim(s, state_task(y->d.s, old->id)))
-            continue; /* reported by add_victims() */
+        const struct task *old = live_or_newest_task_in_slot(was, slot);
+        const struct task *new = live_or_newest_task_in_slot(is, slot);
+        if (old && y->after && is_newly_preempted(s, state_task(y->d.s, old->id)))
+            continue; /* reported by add_all_preempted_tasks() */
         if (old && old->forget) old = NULL;
         if (new && (new->forget || is->removed || slot > rule_replicas(is))) new = NULL;
         if (!old && !new &&slot > (was ? rule_replicas(was) : 0) &&
@@ -169,15 +170,17 @@ static const Orlop__Service *definition_in(const struct app *a, const char *name
 }
 
 /* The manifest that the deployment replaces for the job NAME. A rejected definition never ran. */
-static const Orlop__App *job_baseline(const struct dry *y, const char *name) {
+static const Orlop__App *previous_manifest_of_job(const struct dry *y, const char *name) {
     const struct service *job = service_of(y->before, name);
-    return (job && accepted_job(job) && is_deployed(y, job) ? accepted_job_spec(job)
-                                                            : y->before->spec)
+    return (job && accepted_scheduled_job_def(job) && request_deploys_service(y, job)
+                ? accepted_job_spec(job)
+                : y->before->spec)
         ->app;
 }
 
 /* A scheduled job has no replicas, so one entry stands for its future runs. */
-static int add_job(struct dry *y, const Orlop__Service *was, const Orlop__Service *is) {
+static int add_scheduled_job_change(struct dry *y, const Orlop__Service *was,
+                                    const Orlop__Service *is) {
     char list[SERVICE_DIFF_MAX];
     Orlop__DryRunChange *c = arena_alloc(&y->d.arena, sizeof *c);
     if (!c || y->m.n_changes == y->room) return -ENOMEM;
@@ -189,7 +192,8 @@ static int add_job(struct dry *y, const Orlop__Service *was, const Orlop__Servic
     } else if (!was || !was->schedule) {
         c->what = ORLOP__DRY_RUN_CHANGE__WHAT__CREATED;
         c->text = arena_strdup(&y->d.arena, "at each scheduled run");
-    } else if (service_diff(job_baseline(y, is->name), y->after->spec->app, is->name, list)) {
+    } else if (service_diff(previous_manifest_of_job(y, is->name), y->after->spec->app, is->name,
+                            list)) {
         c->what = ORLOP__DRY_RUN_CHANGE__WHAT__RECREATED;
         c->text = describe_printf(&y->d, "from the next scheduled run, %s changed", list);
     }
@@ -198,7 +202,7 @@ static int add_job(struct dry *y, const Orlop__Service *was, const Orlop__Servic
 }
 
 /* Some settings, such as routes, change without a new container. */
-static int note_settings(struct dry *y, Orlop__DryRunChange *c) {
+static int note_in_place_changes(struct dry *y, Orlop__DryRunChange *c) {
     char list[SERVICE_DIFF_MAX];
     if (c->what == ORLOP__DRY_RUN_CHANGE__WHAT__KEPT && !*c->error &&
         service_diff(y->before->spec->app, y->after->spec->app, c->service, list))
@@ -232,18 +236,19 @@ static int note_network_downtime(struct dry *y) {
     return append_warning(y, first, &warning);
 }
 
-static int add_service(struct dry *y, const struct state *s, const char *name) {
+static int add_service_changes(struct dry *y, const struct state *s, const char *name) {
     const Orlop__Service *was = definition_in(y->before, name), *is = definition_in(y->after, name);
     size_t first = y->m.n_changes;
-    int r = add_replicas(y, s, name);
+    int r = add_replica_changes(y, s, name);
     if (r < 0 || !y->apply || !y->before) return r;
-    if ((was && was->schedule) || (is && is->schedule)) return add_job(y, was, is);
+    if ((was && was->schedule) || (is && is->schedule)) return add_scheduled_job_change(y, was, is);
     struct err warning = {0};
     if (is && first < y->m.n_changes && !y->apply->skip_canary &&
-        added_skips_canary(y->before->spec, y->after->spec, name, &warning))
+        added_service_skips_canary(y->before->spec, y->after->spec, name, &warning))
         return append_warning(y, y->m.changes[first], &warning);
-    if (!was || !is || first == y->m.n_changes || revisions_equal(&was->base, &is->base)) return 0;
-    return note_settings(y, y->m.changes[first]);
+    if (!was || !is || first == y->m.n_changes || revisions_messages_equal(&was->base, &is->base))
+        return 0;
+    return note_in_place_changes(y, y->m.changes[first]);
 }
 
 /* T may be of any app. */
@@ -267,12 +272,12 @@ static int add_preempted(struct dry *y, const struct task *t) {
     return c->name && c->text ? 0 : -ENOMEM;
 }
 
-static int add_victims(struct dry *y, const struct state *s) {
+static int add_all_preempted_tasks(struct dry *y, const struct state *s) {
     void *value;
     int r = 0;
     for (size_t i = 0; !r && map_next(&y->d.s->tasks, &i, NULL, &value);) {
         const struct task *t = value;
-        if (!y->after || !is_victim(s, t)) continue;
+        if (!y->after || !is_newly_preempted(s, t)) continue;
         if (!y->after->owner.set || tenant_same(y->after->name, t->service->app->name))
             r = add_preempted(y, t);
     }
@@ -289,19 +294,20 @@ static int list_changes(struct dry *y, const struct state *s) {
     if (!y->m.changes) return -ENOMEM;
     for (size_t i = 0; y->after && !y->after->removing && !r && i < y->after->spec->app->n_services;
          i++)
-        r = add_service(y, s, y->after->spec->app->services[i]->name);
+        r = add_service_changes(y, s, y->after->spec->app->services[i]->name);
     for (size_t i = 0; y->before && !r && map_next(&y->before->services, &i, &name, NULL);)
         if (!y->after || y->after->removing || !spec_find(y->after->spec, name))
-            r = add_service(y, s, name);
+            r = add_service_changes(y, s, name);
     if (!r) r = note_network_downtime(y);
-    return r ? r : add_victims(y, s);
+    return r ? r : add_all_preempted_tasks(y, s);
 }
 
 /* Builds the log entry E for the request. Returns the app's name, or NULL if the request is
  * empty. */
-static const char *entry_of(struct sched *s, struct bus_stream *stream,
-                            const Orlop__DryRunRequest *r, Orlop__AppApplyRequest *apply,
-                            Orlop__Entry *e, char key[static TENANT_FULL_MAX]) {
+static const char *build_entry_from_request(struct sched *s, struct bus_stream *stream,
+                                            const Orlop__DryRunRequest *r,
+                                            Orlop__AppApplyRequest *apply, Orlop__Entry *e,
+                                            char key[static TENANT_FULL_MAX]) {
     static char nowhere[] = "";
     if (r->apply && r->apply->app) {
         const char *here = forward_local_node(s, stream);
@@ -311,7 +317,7 @@ static const char *entry_of(struct sched *s, struct bus_stream *stream,
         e->app_apply = apply;
         const char *name = state_app_key(&s->state, apply->app, key);
         const struct app *a = state_app(&s->state, name);
-        if (a) order_as_before(apply, a->spec->app);
+        if (a) order_lists_like_old_manifest(apply, a->spec->app);
         return name;
     }
     if (r->remove) {
@@ -329,7 +335,7 @@ static const char *entry_of(struct sched *s, struct bus_stream *stream,
     return r->life ? r->life->app : NULL;
 }
 
-static const ProtobufCMessage *write_of(const Orlop__Entry *e) {
+static const ProtobufCMessage *request_in_entry(const Orlop__Entry *e) {
     return (const void *) e->app_apply; /* all members of the union are pointers to messages */
 }
 
@@ -354,7 +360,7 @@ void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMes
     Orlop__AppApplyRequest apply;
     Orlop__Entry e = ORLOP__ENTRY__INIT;
     char key[TENANT_FULL_MAX];
-    const char *app = entry_of(s, stream, request, &apply, &e, key);
+    const char *app = build_entry_from_request(s, stream, request, &apply, &e, key);
     if (!app) {
         bus_fail(stream, -EINVAL, "the dry run request is empty");
         return;
@@ -371,8 +377,8 @@ void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMes
     int r = applies ? macvlan_admit_app(&s->state, &apply.app, &arena, &why) : 0;
     feature_each (f, prepare_app)
         r = r || !applies ? r : f->prepare_app(&s->state, apply.app, &arena, &why);
-    if (applies) microvm_set_reservations(apply.app, s->state.rules);
-    if (!r) r = apply_admits(&s->state, e.what_case, write_of(&e), &why);
+    if (applies) microvm_set_page_table_reservations(apply.app, s->state.rules);
+    if (!r) r = apply_admits(&s->state, e.what_case, request_in_entry(&e), &why);
     if (r < 0) {
         bus_fail(stream, r, "%s", r == -ENOMEM ? "out of memory" : why.text);
         return;
@@ -390,7 +396,7 @@ void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMes
         r = list_changes(&y, &s->state);
     }
     if (r == 0 && y.after && y.m.n_changes && request->preflight)
-        preflight_respond(s, stream, &copy, y.after, &y.m);
+        preflight_check_and_respond(s, stream, &copy, y.after, &y.m);
     else if (r == 0)
         bus_respond_pb(stream, &y.m.base);
     else

@@ -129,7 +129,7 @@ void api__events(struct sched *s, struct bus_stream *stream, const ProtobufCMess
         return;
     }
     *f = (struct follow){.sched = s, .stream = stream, .follow = r->follow};
-    f->since_ms = scope_since_ms(s, r->app);
+    f->since_ms = scope_tenant_start_ms(s, r->app);
     if (f->since_ms < r->since_unix_ms) f->since_ms = r->since_unix_ms;
     f->came = events_next(s->events);
     list_add_tail(&s->event_readers, &f->in_sched);

@@ -14,25 +14,28 @@
 #include "scheduler/state/names.h"
 #include "scheduler/state/rules.h"
 
-const struct task *api__container(const struct state *s, const char *app, const char *name) {
-    const struct task *t = names_task(s, app, name);
-    if (t && names_id_of(t, name)) return t;
-    const struct task *runs = t ? task_report_container(t->service, t->slot) : NULL;
+const struct task *api__find_container_task(const struct state *s, const char *app,
+                                            const char *name) {
+    const struct task *t = names_find_task(s, app, name);
+    if (t && names_matches_task_id(t, name)) return t;
+    const struct task *runs = t ? task_report_find_running_task(t->service, t->slot) : NULL;
     return runs ? runs : t;
 }
 
-const struct task *api__status_task(const struct state *s, const char *app, const char *name) {
-    const struct task *t = names_task(s, app, name);
+const struct task *api__find_task_to_inspect(const struct state *s, const char *app,
+                                             const char *name) {
+    const struct task *t = names_find_task(s, app, name);
     if (t && data_outlives_task(t)) return NULL;
-    return t && rule_final(t) ? api__container(s, app, name) : t;
+    return t && rule_final(t) ? api__find_container_task(s, app, name) : t;
 }
 
 static int resolve_running_task(const struct state *s, const Orlop__ExecRequest *r,
                                 const struct task **ret, struct err *err) {
     const char *name = *r->task ? r->task : r->service;
     const struct service *svc = *r->task ? NULL : state_service(s, r->app, name);
-    *ret = svc ? task_report_container(svc, r->slot) : api__container(s, r->app, name);
-    if (!*ret && !svc) return names_unknown(s, r->app, name, err);
+    *ret = svc ? task_report_find_running_task(svc, r->slot)
+               : api__find_container_task(s, r->app, name);
+    if (!*ret && !svc) return names_not_found_error(s, r->app, name, err);
     if (*ret && r->slot && (*ret)->slot != r->slot)
         return err_say(err, -ENOENT, "%s is a single container and has no replica %u", name,
                        r->slot);
@@ -70,7 +73,7 @@ void api__exec(struct sched *s, struct bus_stream *stream, const ProtobufCMessag
 }
 
 /* A container that was run or started in attached mode does not start until its client attaches. */
-static bool awaits_client(const struct task *t) {
+static bool awaits_client_attach(const struct task *t) {
     if (!t || !t->node || t->status.state != ORLOP__TASK_STATE__STARTING) return false;
     const Orlop__OneOff *of = t->def->def->oneoff;
     return of ? of->attached : t->more->orders.client != ORLOP__CLIENT__CLIENT_NONE;
@@ -84,8 +87,9 @@ void api__attach(struct sched *s, struct bus_stream *stream, const ProtobufCMess
     which.slot = out.slot;
     which.task = out.task;
     struct err err = {0};
-    const struct task *t = *out.task ? api__container(&s->state, out.app, out.task) : NULL;
-    if (!awaits_client(t) && resolve_running_task(&s->state, &which, &t, &err) < 0) {
+    const struct task *t =
+        *out.task ? api__find_container_task(&s->state, out.app, out.task) : NULL;
+    if (!awaits_client_attach(t) && resolve_running_task(&s->state, &which, &t, &err) < 0) {
         bus_fail(stream, err.code, "%s", err.text);
         return;
     }

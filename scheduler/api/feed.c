@@ -33,14 +33,16 @@ void feed_fini(struct change_feed *b) {
     for (size_t i = 0; i < FEED__KINDS; i++) map_fini(&b->rows[i]);
 }
 
-bool feed_keep(struct change_feed *b, enum feed_kind kind, const char *key, uint64_t mark) {
+bool feed_keep_row_if_unchanged(struct change_feed *b, enum feed_kind kind, const char *key,
+                                uint64_t mark) {
     struct board_row *r = map_get(&b->rows[kind], key);
     if (!r || r->gone || r->mark != mark) return false;
     r->pass = b->pass;
     return true;
 }
 
-static int write_row(struct change_feed *b, struct board_row *r, const Orlop__Overview *m) {
+static int update_row_if_changed(struct change_feed *b, struct board_row *r,
+                                 const Orlop__Overview *m) {
     size_t len;
     auto_free uint8_t *bytes = pb_pack(&m->base, &len);
     if (!bytes) return -ENOMEM;
@@ -73,10 +75,10 @@ int feed_put(struct change_feed *b, enum feed_kind kind, const char *key, uint64
         list_add_head(&b->order, &r->link); /* change number 0 sorts first */
     }
     r->mark = mark;
-    return write_row(b, r, row);
+    return update_row_if_changed(b, r, row);
 }
 
-static int write_gone(struct change_feed *b, struct board_row *r) {
+static int replace_row_with_tombstone(struct change_feed *b, struct board_row *r) {
     static const char *const names[FEED__KINDS] = {"app", "service", "node", "container",
                                                    "problem"};
     Orlop__OverviewGone gone = ORLOP__OVERVIEW_GONE__INIT, *list = &gone;
@@ -85,10 +87,10 @@ static int write_gone(struct change_feed *b, struct board_row *r) {
     gone.key = r->key;
     m.gone = &list;
     m.n_gone = 1;
-    return write_row(b, r, &m);
+    return update_row_if_changed(b, r, &m);
 }
 
-int feed_end_pass(struct change_feed *b, uint64_t read) {
+int feed_sweep_unseen_rows(struct change_feed *b, uint64_t read) {
     int e = 0;
     list_each_safe (it, &b->order) {
         struct board_row *r = list_entry(it, struct board_row, link);
@@ -97,7 +99,7 @@ int feed_end_pass(struct change_feed *b, uint64_t read) {
             b->n_gone--;
             drop_row(r);
         } else if (!e && !r->gone && r->pass != b->pass) {
-            e = write_gone(b, r);
+            e = replace_row_with_tombstone(b, r);
         }
     }
     b->pass++;

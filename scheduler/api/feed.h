@@ -26,12 +26,13 @@ void feed_init(struct change_feed *b);
 void feed_fini(struct change_feed *b);
 
 /* Keeps the row and returns true if MARK, a fingerprint of its content, is unchanged since feed_put(). */
-bool feed_keep(struct change_feed *b, enum feed_kind kind, const char *key, uint64_t mark);
+bool feed_keep_row_if_unchanged(struct change_feed *b, enum feed_kind kind, const char *key,
+                                uint64_t mark);
 /* Stores ROW; it counts as a change only if its encoding differs. -ENOMEM. */
 must_use int feed_put(struct change_feed *b, enum feed_kind kind, const char *key, uint64_t mark,
                       const Orlop__Overview *row);
 /* READ is the position of the slowest reader. -ENOMEM. */
-must_use int feed_end_pass(struct change_feed *b, uint64_t read);
+must_use int feed_sweep_unseen_rows(struct change_feed *b, uint64_t read);
 /* Appends the rows after position READ until TO has MOST bytes. Returns the new position. */
 uint64_t feed_read(const struct change_feed *b, uint64_t read, size_t most, struct buf *to);
 

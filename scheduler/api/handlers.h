@@ -26,18 +26,20 @@ method_handler api__events;
 method_handler api__logs;
 method_handler api__exec;
 method_handler api__attach;
-method_handler api__copy;
+method_handler api__copy_container_files;
 /* Resolves the container NAME relative to APP. During a replacement, two tasks share a name. */
-const struct task *api__container(const struct state *s, const char *app, const char *name);
+const struct task *api__find_container_task(const struct state *s, const char *app,
+                                            const char *name);
 /* The same for status queries: picks the newest task, but prefers a running one to a finished one. */
-const struct task *api__status_task(const struct state *s, const char *app, const char *name);
+const struct task *api__find_task_to_inspect(const struct state *s, const char *app,
+                                             const char *name);
 method_handler api__content_create;
 method_handler api__content_list;
 method_handler api__task_usage;
 method_handler api__volume_create;
 method_handler api__volume_list;
 method_handler api__volume_remove;
-method_handler api__pools;
+method_handler api__set_address_pools;
 method_handler api__network_list;
 method_handler api__token_list, api__user_list;
 method_handler api__principal_remove;
@@ -49,7 +51,7 @@ struct describe;
 Orlop__AppSummary *api__app_summary(struct describe *d, const struct app *a);
 must_use int api__node_info(const struct sched *s, const struct store_view *v, const struct node *n,
                             struct arena *a, Orlop__NodeInfo *m);
-void api__token_info(const struct state *s, const Orlop__StoredToken *t, char *id,
-                     Orlop__TokenInfo *m);
+void api__fill_token_info(const struct state *s, const Orlop__StoredToken *t, char *id,
+                          Orlop__TokenInfo *m);
 
 #endif

@@ -229,7 +229,7 @@ static bool is_gone(const struct logs *l) {
     const struct state *s = &l->sched->state;
     const Orlop__LogsRequest *r = l->req;
     for (size_t i = 0; i < r->n_services; i++)
-        if (names_has_log(s, r->app, r->services[i], l->in_app)) return false;
+        if (names_is_known_log_source(s, r->app, r->services[i], l->in_app)) return false;
     return r->n_services || !state_app(s, r->app);
 }
 
@@ -364,7 +364,7 @@ static void name_lines(struct source *src, struct batch *b) {
     size_t n = 0;
     for (size_t i = 0; i < m->n_lines; i++) {
         struct known *k = map_get(&src->logs->tasks, m->lines[i]->task);
-        if (!k) k = logs__retained_task(src, m->lines[i]);
+        if (!k) k = logs__find_or_add_retained(src, m->lines[i]);
         if (!k || k->source != src || was_read(k, m->lines[i]->time_unix_ns)) continue;
         if (k != last) name = arena_strdup(&b->arena, k->name);
         last = k;
@@ -613,9 +613,9 @@ void api__logs(struct sched *s, struct bus_stream *stream, const ProtobufCMessag
     const struct app *a = state_app(&s->state, r->app);
     if (!r->n_services && !a) err_say(&why, -ENOENT, "no such app: %s", tenant_bare(r->app));
     for (size_t i = 0; i < r->n_services && !why.code; i++) {
-        in_app = in_app && names_has_log(&s->state, r->app, r->services[i], true);
-        if (!in_app && !names_has_log(&s->state, r->app, r->services[i], false))
-            (void) names_unknown(&s->state, r->app, r->services[i], &why);
+        in_app = in_app && names_is_known_log_source(&s->state, r->app, r->services[i], true);
+        if (!in_app && !names_is_known_log_source(&s->state, r->app, r->services[i], false))
+            (void) names_not_found_error(&s->state, r->app, r->services[i], &why);
     }
     if (!why.code && a && in_app && r->revision > a->spec->revision)
         err_say(&why, -ENOENT, "app %s has no revision %llu", tenant_bare(a->name),

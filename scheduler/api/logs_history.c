@@ -15,7 +15,7 @@
 
 enum { TIME_TEXT_MAX = 32, NOTES_MAX = 3 };
 
-static bool may_retain(const struct node *n, const struct app *a) {
+static bool node_may_have_retained_logs(const struct node *n, const struct app *a) {
     if (app_history_has_logs_on(a, n)) return true;
     list_each (it, &n->tasks) {
         const struct task *t = list_entry(it, struct task, node_link);
@@ -25,10 +25,10 @@ static bool may_retain(const struct node *n, const struct app *a) {
 }
 
 /* NAME is "", a service of the request's app, or a container of any app. */
-static const struct app *app_of(const struct logs *l, const char *name) {
+static const struct app *app_of_service_or_container(const struct logs *l, const char *name) {
     const struct state *s = &l->sched->state;
     if (l->in_app || state_service(s, l->req->app, name)) return state_app(s, l->req->app);
-    const struct task *t = names_task(s, l->req->app, name);
+    const struct task *t = names_find_task(s, l->req->app, name);
     return t ? t->service->app : NULL;
 }
 
@@ -42,8 +42,8 @@ int logs__select_retained(struct logs *l, const struct node *n, bool connected, 
     for (size_t i = 0; i < count; i++) {
         orlop__app_instance__init(&v[i]);
         if (r->n_services) v[i].only = r->services[i];
-        const struct app *app = app_of(l, v[i].only);
-        if (!app || !may_retain(n, app)) continue;
+        const struct app *app = app_of_service_or_container(l, v[i].only);
+        if (!app || !node_may_have_retained_logs(n, app)) continue;
         v[i].app = app->name;
         v[i].instance = app->instance;
         r->retained[r->n_retained++] = &v[i];
@@ -55,7 +55,7 @@ int logs__select_retained(struct logs *l, const struct node *n, bool connected, 
 }
 
 /* Only a task's first line carries its name and revision. */
-struct known *logs__retained_task(struct source *src, const Orlop__LogLine *line) {
+struct known *logs__find_or_add_retained(struct source *src, const Orlop__LogLine *line) {
     struct known *k = map_get(&src->retained, line->task);
     if (k || !src->reads_history) return k;
     const struct task *t = state_task(&src->logs->sched->state, line->task);
@@ -91,7 +91,7 @@ static const char *time_text(int64_t unix_ns, char buf[static TIME_TEXT_MAX]) {
     return buf;
 }
 
-/* Without a time or revision, the client asks for whatever exists: that older logs have expired is no news. */
+/* Expired logs are only reported if the request has a time range or a revision. */
 int logs__report_gaps(struct logs *l) {
     const Orlop__LogsRequest *q = l->req;
     const struct log_gaps *g = &l->gaps;

@@ -71,7 +71,7 @@ struct logs {
 must_use int logs__select_retained(struct logs *l, const struct node *n, bool connected,
                                    struct arena *a, Orlop__LogsRequest *r);
 /* Returns the deleted task that LINE belongs to, or NULL to drop the line. */
-struct known *logs__retained_task(struct source *src, const Orlop__LogLine *line);
+struct known *logs__find_or_add_retained(struct source *src, const Orlop__LogLine *line);
 void logs__record_gaps(struct logs *l, const Orlop__LogBatch *from_node);
 /* Sends the recorded gaps as notes. -EAGAIN: call again when the client's stream is writable. */
 must_use int logs__report_gaps(struct logs *l);

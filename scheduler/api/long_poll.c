@@ -28,7 +28,7 @@ static void on_closed(void *ctx, struct bus_stream *stream, const struct err *er
     struct long_poll *p = ctx;
     (void) stream, (void) err;
     sched_drop_waiter(&p->waiter);
-    watch_limit_leave(&p->slot);
+    watch_limit_release(&p->slot);
     timer_stop(&p->timer);
     mem_free(p);
 }
@@ -38,7 +38,7 @@ void *long_poll_new(struct sched *s, struct bus_stream *stream, const char *app,
     static const struct bus_stream_ops stream_ops = {.closed = on_closed};
     struct err why = {.code = -ENOMEM, .text = "out of memory"};
     struct long_poll *p = mem_zalloc(ops->size);
-    if (!p || watch_limit_enter(s, &p->slot, app, &why) < 0) {
+    if (!p || watch_limit_acquire(s, &p->slot, app, &why) < 0) {
         mem_free(p);
         bus_fail(stream, why.code, "%s", why.text);
         return NULL;
@@ -46,7 +46,7 @@ void *long_poll_new(struct sched *s, struct bus_stream *stream, const char *app,
     p->ops = ops;
     p->sched = s;
     p->stream = stream;
-    snprintf(p->app, sizeof p->app, "%s", app); /* scope_fill has limited its length */
+    snprintf(p->app, sizeof p->app, "%s", app); /* scope_apply_tenant has limited its length */
     p->waiter = (struct sched_waiter){.turn = respond_if_due, .app = sched_payer(s, p->app)};
     sched_add_waiter(s, &p->waiter);
     bus_stream_accept(stream, &stream_ops, p);

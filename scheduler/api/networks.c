@@ -15,7 +15,8 @@
 #include "scheduler/state/network/net_ipv6.h"
 #include "write.h"
 
-void api__pools(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+void api__set_address_pools(struct sched *s, struct bus_stream *stream,
+                            const ProtobufCMessage *req) {
     const Orlop__PoolsRequest *r = (const void *) req;
     if (s->state.rules < RULES_POOLS_SET)
         bus_fail(stream, -ENOTSUP, "cannot change the address pools; upgrade all schedulers first");

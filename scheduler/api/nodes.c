@@ -131,7 +131,7 @@ int api__node_info(const struct sched *s, const struct store_view *v, const stru
     m->number = n->number;
     m->down_unix_ms = n->down_ms;
     m->network = (char *) (uintptr_t) network_of(s, n);
-    m->scheduler = (char *) (uintptr_t) cluster_role_on(s, v, n->name);
+    m->scheduler = (char *) (uintptr_t) cluster_raft_role_of_node(s, v, n->name);
     int r = add_stays(s, n, a, m);
     if (!r) r = add_notes(&s->state, n, a, m);
     return r < 0 ? r : state_encode_labels(a, n, &m->labels, &m->n_labels);
@@ -142,7 +142,7 @@ void api__node_rebalance(struct sched *s, struct bus_stream *stream, const Proto
     Orlop__NodeRebalanceRequest r = *(const Orlop__NodeRebalanceRequest *) (const void *) req;
     struct arena a;
     arena_init(&a, API_BUDGET_BYTES);
-    if (rebalance_find(&s->state, &a, &r.moves, &r.n_moves) < 0) {
+    if (rebalance_find_moves(&s->state, &a, &r.moves, &r.n_moves) < 0) {
         bus_fail(stream, -ENOMEM, "out of memory");
     } else if (r.dry_run) {
         Orlop__NodeRebalanceAnswer m = ORLOP__NODE_REBALANCE_ANSWER__INIT;
@@ -164,10 +164,10 @@ void api__node_list(struct sched *s, struct bus_stream *stream, const ProtobufCM
     struct store_view v = {0};
     char note[256];
     Orlop__Placing placing;
-    place_policy_put(&s->state.placing, &placing);
+    place_policy_to_message(&s->state.placing, &placing);
     m.placing = &placing;
-    store_get_view(s->store, &v);
-    m.note = (char *) (uintptr_t) cluster_note(&v, note, sizeof note);
+    store_get_membership_status(s->store, &v);
+    m.note = (char *) (uintptr_t) cluster_quorum_warning(&v, note, sizeof note);
     Orlop__NodeInfo *infos = arena_alloc(&a, (n + 1) * sizeof *infos);
     m.nodes = arena_alloc(&a, (n + 1) * sizeof *m.nodes);
     int r = infos && m.nodes ? 0 : -ENOMEM;
@@ -220,7 +220,7 @@ static int add_links(const struct sched *s, const struct node *n, struct arena *
         l->endpoint = arena_strdup(a, node_path_endpoint(&from, &to, text));
         for (size_t k = 0; k < n_faults; k++)
             if (faults[k].number == peer->number)
-                l->fault = arena_strdup(a, node_path_describe(&from, &to, &faults[k], text));
+                l->fault = arena_strdup(a, node_path_describe_fault(&from, &to, &faults[k], text));
         if (!l->endpoint || !l->fault) return -ENOMEM;
         m->links[m->n_links++] = l;
     }
@@ -237,7 +237,7 @@ void api__node_inspect(struct sched *s, struct bus_stream *stream, const Protobu
     Orlop__NodeInfo info;
     struct store_view v = {0};
     struct arena a;
-    store_get_view(s->store, &v);
+    store_get_membership_status(s->store, &v);
     arena_init(&a, API_BUDGET_BYTES);
     if (api__node_info(s, &v, n, &a, &info) < 0 || add_only_copies(n, &a, &info) < 0 ||
         add_links(s, n, &a, &info) < 0)

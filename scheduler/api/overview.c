@@ -100,9 +100,9 @@ static int put_container(struct change_feed *b, struct describe *d, const struct
     fill_container(d->s, t, &m);
     describe_trouble(d, t, &trouble);
     if (!m.stopped) m.trouble = trouble.text;
-    m.unknown = task_report_unknown(t, d->now_ms, unknown);
+    m.unknown = task_report_state_unknown(t, d->now_ms, unknown);
     uint64_t mark = container_fingerprint(t, &m);
-    if (feed_keep(b, FEED_CONTAINER, t->id, mark)) return 0;
+    if (feed_keep_row_if_unchanged(b, FEED_CONTAINER, t->id, mark)) return 0;
     m.name = (char *) (uintptr_t) state_task_name(t, name);
     if (of_tenant) m.tenant = t->spec->app->tenant;
     row.containers = row.tenant_containers = &list;
@@ -149,7 +149,7 @@ static int put_nodes(struct change_feed *b, struct sched *s, struct arena *a) {
     struct store_view v = {0};
     void *value;
     int r = 0;
-    store_get_view(s->store, &v);
+    store_get_membership_status(s->store, &v);
     row.nodes = &list;
     row.n_nodes = 1;
     for (size_t i = 0; !r && map_next(&s->state.nodes, &i, NULL, &value);) {
@@ -176,7 +176,7 @@ static int put_problems(struct overview *o) {
     return r;
 }
 
-/* For the pages of nodes. Sandboxes come and go too fast for the feed, and have a page of their own. */
+/* For the dashboard's node pages. Sandboxes are omitted: they change too fast, and have their own page. */
 static int put_tenant_containers(struct change_feed *b, struct describe *d, const struct app *a) {
     void *value;
     int r = 0;
@@ -215,7 +215,7 @@ static int update_feed(struct overview *o) {
     if (!r) r = put_problems(o);
     arena_fini(&d.arena);
     o->idx = s->state.applied_idx;
-    return r < 0 ? r : feed_end_pass(&o->board, min_read_position(o));
+    return r < 0 ? r : feed_sweep_unseen_rows(&o->board, min_read_position(o));
 }
 
 /* --- readers --------------------------------------------------------------------------------- */
@@ -273,7 +273,7 @@ static void on_refresh_timer(void *ctx) {
 }
 
 static void refresh_overview(struct overview *o) {
-    int64_t began_ns = cpu_budget_now_ns();
+    int64_t began_ns = cpu_budget_thread_cpu_ns();
     int e = o->sched->ready ? update_feed(o) : 0;
     list_each_safe (it, &o->readers) {
         struct overview_reader *r = list_entry(it, struct overview_reader, link);
@@ -282,8 +282,8 @@ static void refresh_overview(struct overview *o) {
         else if (api__leads(o->sched, r->stream))
             serve_reader(r, r->stream);
     }
-    if (list_empty(&o->readers)) return; /* it is being closed */
-    int64_t rest_ms = (cpu_budget_now_ns() - began_ns) * OVERVIEW_REST_TIMES / 1000000;
+    if (list_empty(&o->readers)) return; /* the overview is being freed */
+    int64_t rest_ms = (cpu_budget_thread_cpu_ns() - began_ns) * OVERVIEW_REST_TIMES / 1000000;
     if (rest_ms < OVERVIEW_REST_MS) rest_ms = OVERVIEW_REST_MS;
     o->rests_until_ms = clock_mono_ms() + rest_ms;
     timer_start(&o->timer, o->sched->loop, rest_ms + OVERVIEW_QUIET_MS, on_refresh_timer, o);
@@ -308,7 +308,7 @@ static void reader_closed(void *ctx, struct bus_stream *stream, const struct err
     struct overview_reader *r = ctx;
     struct overview *o = r->of;
     (void) stream, (void) err;
-    watch_limit_leave(&r->place);
+    watch_limit_release(&r->place);
     list_del(&r->link);
     mem_free(r);
     if (!list_empty(&o->readers)) return;
@@ -320,7 +320,7 @@ static void reader_closed(void *ctx, struct bus_stream *stream, const struct err
 }
 
 /* Returns NULL if memory runs out. */
-static struct overview *overview_of(struct sched *s, const char *whose) {
+static struct overview *find_or_create_overview(struct sched *s, const char *whose) {
     struct overview *o = map_get(&s->boards, whose);
     if (o) return o;
     o = mem_zalloc(sizeof *o);
@@ -344,10 +344,11 @@ void api__overview(struct sched *s, struct bus_stream *stream, const ProtobufCMe
     char whose[TENANT_FULL_MAX];
     struct err why = {0};
     struct overview_reader *r = mem_zalloc(sizeof *r);
-    int e = r ? watch_limit_enter(s, &r->place, tenant_full(q->tenant, "", whose), &why) : -ENOMEM;
-    struct overview *o = e == 0 ? overview_of(s, whose) : NULL;
+    int e =
+        r ? watch_limit_acquire(s, &r->place, tenant_full(q->tenant, "", whose), &why) : -ENOMEM;
+    struct overview *o = e == 0 ? find_or_create_overview(s, whose) : NULL;
     if (!o) {
-        if (r) watch_limit_leave(&r->place);
+        if (r) watch_limit_release(&r->place);
         mem_free(r);
         bus_fail(stream, e ? e : -ENOMEM, "%s", why.code ? why.text : "out of memory");
         return;
@@ -358,7 +359,7 @@ void api__overview(struct sched *s, struct bus_stream *stream, const ProtobufCMe
     list_add_tail(&o->readers, &r->link);
     bus_stream_accept(stream, &ops, r);
     if (!o->idx ||
-        (!r->follow && o->idx != s->state.applied_idx)) /* followers get the next refresh */
+        (!r->follow && o->idx != s->state.applied_idx)) /* streaming clients get the next refresh */
         refresh_overview(o);
     else
         serve_reader(r, stream);

@@ -16,8 +16,8 @@ static bool is_open(const struct agents_firewall *f, uint32_t port) {
     return false;
 }
 
-static const struct agents_firewall *firewall_of(const struct describe *d,
-                                                 const struct service *svc) {
+static const struct agents_firewall *first_firewall_of_service_nodes(const struct describe *d,
+                                                                     const struct service *svc) {
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
         const struct agents_firewall *f =
@@ -28,8 +28,8 @@ static const struct agents_firewall *firewall_of(const struct describe *d,
 }
 
 /* Replaces the placeholders PORT and PROTOCOL in COMMAND. */
-static void expand_command(const char *command, uint32_t port, const char *protocol, char *ret,
-                           size_t size) {
+static void expand_firewall_command(const char *command, uint32_t port, const char *protocol,
+                                    char *ret, size_t size) {
     size_t n = 0;
     *ret = 0;
     while (*command && n + 16 < size) {
@@ -50,7 +50,7 @@ char *describe_closed_port(struct describe *d, const char *node, uint32_t port) 
     const struct agents_firewall *f = d->agents ? agents_firewall_of(d->agents, node) : NULL;
     char command[256];
     if (!f || is_open(f, port)) return NULL;
-    expand_command(f->command, port, "tcp", command, sizeof command);
+    expand_firewall_command(f->command, port, "tcp", command, sizeof command);
     return describe_printf(d, "its firewall (%s) closes port %u to other machines; to open it: %s",
                            f->name, port, command);
 }
@@ -58,14 +58,15 @@ char *describe_closed_port(struct describe *d, const char *node, uint32_t port) 
 bool describe_closed_ports(struct describe *d, const struct service *svc, char **notes,
                            size_t *n_notes) {
     const struct spec_service *wanted = rule_wanted(svc);
-    const struct agents_firewall *f = wanted && d->agents ? firewall_of(d, svc) : NULL;
+    const struct agents_firewall *f =
+        wanted && d->agents ? first_firewall_of_service_nodes(d, svc) : NULL;
     for (size_t i = 0; f && i < wanted->def->n_ports; i++) {
         const Orlop__Port *p = wanted->def->ports[i];
         const char *protocol = p->protocol == ORLOP__PORT__PROTOCOL__UDP ? "udp" : "tcp";
         char command[256];
         if (!p->published || is_open(f, p->published)) continue;
         if (str_starts(p->host_ip, "127.") || str_eq(p->host_ip, "::1")) continue;
-        expand_command(f->command, p->published, protocol, command, sizeof command);
+        expand_firewall_command(f->command, p->published, protocol, command, sizeof command);
         char *line = describe_printf(
             d, "port %u/%s is closed to other machines by the node's firewall (%s); to open it: %s",
             p->published, protocol, f->name, command);

@@ -71,7 +71,7 @@ static char *copy_sanitized(struct preflight *p, const char *text) {
     return copy ? copy : no_memory;
 }
 
-static void set_unchecked(const struct node_check *n, const char *reason) {
+static void mark_node_changes_unchecked(const struct node_check *n, const char *reason) {
     char *text = copy_sanitized(n->of, reason);
     for (size_t i = 0; i < n->of->plan->n_changes; i++) {
         Orlop__DryRunChange *c = n->of->plan->changes[i];
@@ -80,7 +80,8 @@ static void set_unchecked(const struct node_check *n, const char *reason) {
     }
 }
 
-static void set_error(const struct node_check *n, const char *service, const char *error) {
+static void set_service_error_on_node(const struct node_check *n, const char *service,
+                                      const char *error) {
     char *text = copy_sanitized(n->of, error);
     for (size_t i = 0; i < n->of->plan->n_changes; i++) {
         Orlop__DryRunChange *c = n->of->plan->changes[i];
@@ -89,8 +90,8 @@ static void set_error(const struct node_check *n, const char *service, const cha
     }
 }
 
-/* The container would still start, so this is a remark, as it is for `up`. One node is named. */
-static void note_port(const struct node_check *n, const char *service, const char *error) {
+/* A port conflict does not stop the container, so it is a warning, as in `up`. Only one node is reported. */
+static void note_port_conflict(const struct node_check *n, const char *service, const char *error) {
     struct err note;
     (void) err_say(&note, -EADDRINUSE, "not reachable through node %s, where %s", n->node, error);
     for (size_t i = 0; i < n->of->plan->n_changes; i++) {
@@ -108,16 +109,17 @@ static void on_response(void *ctx, struct node_call *call, const void *message) 
     n->responded = m && m->n_errors == n->services.n;
     for (size_t i = 0; n->responded && i < n->services.n; i++)
         if (*m->errors[i])
-            (i < n->n_placed ? set_error : note_port)(n, n->services.v[i], m->errors[i]);
+            (i < n->n_placed ? set_service_error_on_node : note_port_conflict)(n, n->services.v[i],
+                                                                               m->errors[i]);
 }
 
 static void on_done(void *ctx, const struct node_call *call, const struct err *err) {
     struct node_check *n = ctx;
     if (!n->responded)
-        set_unchecked(n, call->timed_out        ? "the node did not respond"
-                         : err->code == -ENOSYS ? "the node runs an older release"
-                         : err->code            ? err->text
-                                                : "the node's response is invalid");
+        mark_node_changes_unchecked(n, call->timed_out        ? "the node did not respond"
+                                       : err->code == -ENOSYS ? "the node runs an older release"
+                                       : err->code            ? err->text
+                                                              : "the node's response is invalid");
     if (--n->of->pending == 0) respond_and_free(n->of);
 }
 
@@ -128,7 +130,7 @@ static bool is_within(const char *path, const char *dir) {
 }
 
 /* The rule of runtime/container/mounts.c, except for symlinks in the image. */
-static bool covers_kernel_fs(const Orlop__Service *s, const Orlop__Mount *m, bool of_tenant) {
+static bool mounts_over_kernel_fs(const Orlop__Service *s, const Orlop__Mount *m, bool of_tenant) {
     bool sys_allowed = m->kind != ORLOP__MOUNT__KIND__TMPFS && (!of_tenant || microvm_wanted(s));
     bool covers = is_within(m->target, "/proc") || is_within(m->target, "/dev/pts") ||
                   (is_within(m->target, "/sys") && !sys_allowed);
@@ -143,7 +145,7 @@ static void check_mount_targets(struct preflight *p, const struct spec *spec,
     const Orlop__Service *s = spec_find(spec, c->service)->def;
     struct err finding;
     for (size_t i = 0; !*c->error && i < s->n_mounts; i++) {
-        if (!covers_kernel_fs(s, s->mounts[i], *spec->app->tenant)) continue;
+        if (!mounts_over_kernel_fs(s, s->mounts[i], *spec->app->tenant)) continue;
         (void) err_say(
             &finding, -EPERM,
             "cannot mount on %s: it is a kernel file system; choose a target below /host",
@@ -152,8 +154,8 @@ static void check_mount_targets(struct preflight *p, const struct spec *spec,
     }
 }
 
-static void note_unread_labels(struct preflight *p, const Orlop__Service *s,
-                               Orlop__DryRunChange *c) {
+static void note_ignored_traefik_labels(struct preflight *p, const Orlop__Service *s,
+                                        Orlop__DryRunChange *c) {
     if (!*s->unread_labels) return;
     auto_free char *note = mem_printf("%s%sits Traefik labels get no route: %s", c->text,
                                       *c->text ? "; " : "", s->unread_labels);
@@ -178,9 +180,9 @@ static char *host_path(const struct spec *spec, const Orlop__Service *s, const O
     return str_empty(type) || str_eq(type, "none") ? volume_option(v, "device") : NULL;
 }
 
-/* Only what the node checks: it may never run the service, so it gets no environment or mount options. */
-static Orlop__Service *reduce_service(const struct spec *spec, const Orlop__Service *from,
-                                      struct arena *a) {
+/* Copies only the fields that the node checks. It may never run the service, so it gets no environment. */
+static Orlop__Service *copy_fields_for_node_check(const struct spec *spec,
+                                                  const Orlop__Service *from, struct arena *a) {
     Orlop__Service *s = arena_alloc(a, sizeof *s);
     Orlop__Mount *mounts = arena_alloc(a, (from->n_mounts + 1) * sizeof *mounts);
     Orlop__Mount **list = arena_alloc(a, (from->n_mounts + 1) * sizeof *list);
@@ -209,18 +211,18 @@ static Orlop__Service *reduce_service(const struct spec *spec, const Orlop__Serv
     return s;
 }
 
-static bool is_on_every_node(const Orlop__Port *p) {
+static bool is_published_on_every_node(const Orlop__Port *p) {
     return p->published && !p->host && (!*p->host_ip || str_eq(p->host_ip, "0.0.0.0"));
 }
 
-static Orlop__Service *ports_of(const Orlop__Service *from, struct arena *a) {
+static Orlop__Service *copy_with_only_cluster_ports(const Orlop__Service *from, struct arena *a) {
     Orlop__Service *s = arena_alloc(a, sizeof *s);
     if (!s) return NULL;
     orlop__service__init(s);
     s->name = from->name;
     s->ports = arena_alloc(a, (from->n_ports + 1) * sizeof *s->ports);
     for (size_t i = 0; s->ports && i < from->n_ports; i++)
-        if (is_on_every_node(from->ports[i])) s->ports[s->n_ports++] = from->ports[i];
+        if (is_published_on_every_node(from->ports[i])) s->ports[s->n_ports++] = from->ports[i];
     return s->ports ? s : NULL;
 }
 
@@ -256,8 +258,9 @@ static int send_request(struct sched *s, const struct state *after, const struct
     int r = q.services ? add_networks(after, app->spec, &q, &a) : -ENOMEM;
     for (size_t i = 0; r == 0 && i < n->services.n; i++) {
         const Orlop__Service *def = spec_find(app->spec, n->services.v[i])->def;
-        q.services[q.n_services++] =
-            i < n->n_placed ? reduce_service(app->spec, def, &a) : ports_of(def, &a);
+        q.services[q.n_services++] = i < n->n_placed
+                                         ? copy_fields_for_node_check(app->spec, def, &a)
+                                         : copy_with_only_cluster_ports(def, &a);
         if (!q.services[i]) r = -ENOMEM;
     }
     if (r == 0)
@@ -278,11 +281,11 @@ static struct node_check *add_check(struct preflight *p, const char *node, const
     return strv_has(&n->services, service) || strv_add(&n->services, service) == 0 ? n : NULL;
 }
 
-static void add_publishers(struct preflight *p, const struct state *after,
-                           const Orlop__Service *s) {
+static void add_port_checks_on_all_nodes(struct preflight *p, const struct state *after,
+                                         const Orlop__Service *s) {
     bool publishes = false;
     void *value;
-    for (size_t i = 0; i < s->n_ports; i++) publishes |= is_on_every_node(s->ports[i]);
+    for (size_t i = 0; i < s->n_ports; i++) publishes |= is_published_on_every_node(s->ports[i]);
     for (size_t i = 0; publishes && map_next(&after->nodes, &i, NULL, &value);) {
         const struct node *n = value;
         if (n->up && !add_check(p, n->name, s->name)) return;
@@ -307,13 +310,14 @@ static void choose_checks(struct preflight *p, const struct state *after, const 
             continue;
         previous = c->service;
         check_mount_targets(p, spec, p->plan->changes[i]);
-        note_unread_labels(p, spec_find(spec, c->service)->def, p->plan->changes[i]);
-        add_publishers(p, after, spec_find(spec, c->service)->def);
+        note_ignored_traefik_labels(p, spec_find(spec, c->service)->def, p->plan->changes[i]);
+        add_port_checks_on_all_nodes(p, after, spec_find(spec, c->service)->def);
     }
 }
 
-void preflight_respond(struct sched *s, struct bus_stream *stream, const struct state *after,
-                       const struct app *app, const Orlop__DryRunAnswer *plan) {
+void preflight_check_and_respond(struct sched *s, struct bus_stream *stream,
+                                 const struct state *after, const struct app *app,
+                                 const Orlop__DryRunAnswer *plan) {
     static const struct bus_stream_ops client_ops = {.closed = on_client_closed};
     size_t len;
     auto_free uint8_t *packed = pb_pack(&plan->base, &len);
@@ -335,7 +339,8 @@ void preflight_respond(struct sched *s, struct bus_stream *stream, const struct 
         if (r == 0)
             p->pending++;
         else
-            set_unchecked(&p->nodes[i], r == -ENOTCONN ? "the node is not connected" : err_text(r));
+            mark_node_changes_unchecked(&p->nodes[i],
+                                        r == -ENOTCONN ? "the node is not connected" : err_text(r));
     }
     if (!p->pending) respond_and_free(p);
 }

@@ -7,7 +7,8 @@
 
 /* Responds on STREAM with PLAN and the nodes' findings. APP is of the predicted state AFTER; all three are borrowed
  * only during the call. */
-void preflight_respond(struct sched *s, struct bus_stream *stream, const struct state *after,
-                       const struct app *app, const Orlop__DryRunAnswer *plan);
+void preflight_check_and_respond(struct sched *s, struct bus_stream *stream,
+                                 const struct state *after, const struct app *app,
+                                 const Orlop__DryRunAnswer *plan);
 
 #endif

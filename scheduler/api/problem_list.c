@@ -20,14 +20,16 @@ enum {
     STATUS_PROBLEMS_MAX = 1000,
 };
 
-static const Orlop__ServiceStatus *service_fact(struct describe *d, const struct service *svc) {
-    const struct agents *agents = steal_ptr(&d->agents); /* leaves ports to blocked_port_fact */
+static const Orlop__ServiceStatus *service_status_without_ports(struct describe *d,
+                                                                const struct service *svc) {
+    const struct agents *agents =
+        steal_ptr(&d->agents); /* leaves ports to first_blocked_port_warning */
     const Orlop__ServiceStatus *st = describe_service(d, svc, false);
     d->agents = agents;
     return st;
 }
 
-static const char *blocked_port_fact(struct describe *d, const struct service *svc) {
+static const char *first_blocked_port_warning(struct describe *d, const struct service *svc) {
     const size_t n_ports = rule_wanted(svc)->def->n_ports;
     char **notes = n_ports ? arena_alloc(&d->arena, n_ports * sizeof *notes) : NULL;
     size_t n = 0;
@@ -36,17 +38,17 @@ static const char *blocked_port_fact(struct describe *d, const struct service *s
     return n ? notes[0] : NULL;
 }
 
-struct app_facts problem_list_facts(struct describe *d) {
-    return (struct app_facts){.service = service_fact,
+struct app_facts problem_list_app_callbacks(struct describe *d) {
+    return (struct app_facts){.service = service_status_without_ports,
                               .trouble = describe_trouble,
                               .crash_loops = task_report_crash_loop,
-                              .blocked_port = blocked_port_fact,
+                              .blocked_port = first_blocked_port_warning,
                               .agents = d->agents,
                               .ctx = d};
 }
 
-static void refresh_with(struct sched *s, struct describe *d, const struct app *a) {
-    struct app_facts facts = problem_list_facts(d);
+static void refresh_app_problems(struct sched *s, struct describe *d, const struct app *a) {
+    struct app_facts facts = problem_list_app_callbacks(d);
     facts.sched = s;
     d->sched = NULL;
     d->without_values = true;
@@ -57,7 +59,7 @@ static void refresh_with(struct sched *s, struct describe *d, const struct app *
 void problem_list_refresh_app(struct sched *s, const struct app *a) {
     struct describe d;
     describe_init(&d, s);
-    refresh_with(s, &d, a);
+    refresh_app_problems(s, &d, a);
     arena_fini(&d.arena);
 }
 
@@ -67,8 +69,8 @@ static bool is_visible(const char *tenant, const char *owner) {
 }
 
 /* Refreshes apps from position AT for one time slice. Returns where to continue, or 0 at the end. */
-static size_t refresh_apps(struct sched *s, const char *tenant, size_t at) {
-    int64_t until_ns = cpu_budget_now_ns() + SCAN_SLICE_NS;
+static size_t refresh_apps_for_time_slice(struct sched *s, const char *tenant, size_t at) {
+    int64_t until_ns = cpu_budget_thread_cpu_ns() + SCAN_SLICE_NS;
     struct describe d;
     bool expired = false;
     void *value;
@@ -76,14 +78,14 @@ static size_t refresh_apps(struct sched *s, const char *tenant, size_t at) {
     while (!expired && map_next(&s->state.apps, &at, NULL, &value)) {
         const struct app *a = value;
         if (!is_visible(tenant, a->spec->app->tenant)) continue;
-        refresh_with(s, &d, a);
-        expired = cpu_budget_now_ns() >= until_ns;
+        refresh_app_problems(s, &d, a);
+        expired = cpu_budget_thread_cpu_ns() >= until_ns;
     }
     arena_fini(&d.arena);
     return expired ? at : 0;
 }
 
-static void scan_apps(struct sched *s) {
+static void continue_background_scan(struct sched *s) {
     struct problem_scan *scan = &s->problems->scan;
     int64_t now_ms = clock_mono_ms();
     if (now_ms < scan->paused_until_ms) return;
@@ -93,15 +95,16 @@ static void scan_apps(struct sched *s) {
         scan->idx = s->state.applied_idx;
         scan->started_ms = now_ms;
     }
-    int64_t began_ns = cpu_budget_now_ns();
-    scan->next_app = refresh_apps(s, "", scan->next_app);
-    scan->paused_until_ms = now_ms + (cpu_budget_now_ns() - began_ns) * SCAN_PAUSE_FACTOR / 1000000;
+    int64_t began_ns = cpu_budget_thread_cpu_ns();
+    scan->next_app = refresh_apps_for_time_slice(s, "", scan->next_app);
+    scan->paused_until_ms =
+        now_ms + (cpu_budget_thread_cpu_ns() - began_ns) * SCAN_PAUSE_FACTOR / 1000000;
 }
 
 void problem_list_tick(struct sched *s) {
-    problems_refresh_cluster(s, s->ready || !s->cluster || !cluster_lacks_leader(s->cluster));
+    problems_refresh_cluster(s, s->ready || !s->cluster || !cluster_has_lost_quorum(s->cluster));
     if (!s->ready) return;
-    scan_apps(s);
+    continue_background_scan(s);
     problems_replicate(s);
 }
 
@@ -112,7 +115,7 @@ static bool is_critical(const Orlop__Problem *m) {
 }
 
 /* Likely causes first: the cluster, then nodes, then services. */
-static int rank_of(const Orlop__Problem *m) {
+static int problem_sort_rank(const Orlop__Problem *m) {
     return (is_critical(m) ? 0 : 3) + (*m->app ? 2 : *m->node ? 1 : 0);
 }
 
@@ -120,7 +123,8 @@ static int by_urgency(const void *left, const void *right) {
     const Orlop__Problem *a = *(Orlop__Problem *const *) left,
                          *b = *(Orlop__Problem *const *) right;
     char key_a[PROBLEM_KEY_MAX], key_b[PROBLEM_KEY_MAX];
-    if (rank_of(a) != rank_of(b)) return rank_of(a) - rank_of(b);
+    if (problem_sort_rank(a) != problem_sort_rank(b))
+        return problem_sort_rank(a) - problem_sort_rank(b);
     if (a->since_unix_ms != b->since_unix_ms) return a->since_unix_ms < b->since_unix_ms ? -1 : 1;
     return strcmp(problem_key(a, key_a), problem_key(b, key_b));
 }
@@ -167,7 +171,9 @@ void api__cluster_status(struct sched *s, struct bus_stream *stream, const Proto
     const Orlop__ClusterStatusRequest *q = (const void *) req;
     Orlop__ClusterStatus m = ORLOP__CLUSTER_STATUS__INIT;
     if (!*q->tenant) problems_refresh_cluster(s, s->ready);
-    if (s->ready) (void) refresh_apps(s, q->tenant, 0); /* the background scan covers the rest */
+    if (s->ready)
+        (void) refresh_apps_for_time_slice(s, q->tenant,
+                                           0); /* the background scan covers the rest */
     fill_counts(s, q->tenant, &m);
     SCOPED_ARENA(a, DESCRIBE_BUDGET_BYTES);
     int r = fill_problems(s, q->tenant, &m);

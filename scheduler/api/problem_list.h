@@ -8,7 +8,7 @@
 #include "describe.h"
 #include "scheduler/problems/problems.h"
 
-struct app_facts problem_list_facts(struct describe *d);
+struct app_facts problem_list_app_callbacks(struct describe *d);
 void problem_list_tick(struct sched *s); /* once a second */
 void problem_list_refresh_app(struct sched *s, const struct app *a);
 void api__cluster_status(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);

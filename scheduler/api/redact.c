@@ -8,21 +8,22 @@
 
 static char nothing[] = "";
 
-static const ProtobufCFieldDescriptor *redaction_field(const ProtobufCMessageDescriptor *desc) {
+static const ProtobufCFieldDescriptor *
+find_without_values_field(const ProtobufCMessageDescriptor *desc) {
     return protobuf_c_message_descriptor_get_field_by_name(desc, "without_values");
 }
 
-void redact_request(ProtobufCMessage *m) {
-    const ProtobufCFieldDescriptor *f = redaction_field(m->descriptor);
+void redact_request_set_flag(ProtobufCMessage *m) {
+    const ProtobufCFieldDescriptor *f = find_without_values_field(m->descriptor);
     if (f) *(protobuf_c_boolean *) (void *) ((char *) m + f->offset) = 1;
 }
 
-int redact_encoded_request(struct arena *a, const ProtobufCMessageDescriptor *desc,
-                           struct scope *q) {
-    if (!redaction_field(desc)) return 0;
+int redact_encoded_request_set_flag(struct arena *a, const ProtobufCMessageDescriptor *desc,
+                                    struct scope *q) {
+    if (!find_without_values_field(desc)) return 0;
     ProtobufCMessage *m = arena_unpack(a, desc, q->body, q->len);
     if (!m) return -EBADMSG;
-    redact_request(m);
+    redact_request_set_flag(m);
     size_t len = protobuf_c_message_get_packed_size(m);
     uint8_t *body = arena_alloc(a, len);
     if (!body) return -ENOMEM;
@@ -71,7 +72,7 @@ Orlop__Service *redact_service(struct arena *a, const Orlop__Service *def) {
 }
 
 /* Omits the digest too: a short password could be brute-forced from it. */
-static Orlop__Content *blank_content(struct arena *a, const Orlop__Content *c) {
+static Orlop__Content *redact_secret_or_config(struct arena *a, const Orlop__Content *c) {
     Orlop__Content *ret = arena_alloc(a, sizeof *ret);
     if (!ret) return NULL;
     orlop__content__init(ret);
@@ -99,9 +100,9 @@ bool redact_app(const Orlop__App *app, struct arena *a, Orlop__App *ret) {
     for (size_t i = 0; ok && i < app->n_volumes; i++)
         ok = (ret->volumes[i] = blank_volume(a, app->volumes[i])) != NULL;
     for (size_t i = 0; ok && i < app->n_secrets; i++)
-        ok = (ret->secrets[i] = blank_content(a, app->secrets[i])) != NULL;
+        ok = (ret->secrets[i] = redact_secret_or_config(a, app->secrets[i])) != NULL;
     for (size_t i = 0; ok && i < app->n_configs; i++)
-        ok = (ret->configs[i] = blank_content(a, app->configs[i])) != NULL;
+        ok = (ret->configs[i] = redact_secret_or_config(a, app->configs[i])) != NULL;
     return ok;
 }
 

@@ -9,10 +9,11 @@
 #include "scope.h"
 
 /* Sets `without_values` in request M, if it has that field. */
-void redact_request(ProtobufCMessage *m);
+void redact_request_set_flag(ProtobufCMessage *m);
 /* The same for the encoded request Q of type DESC. -EBADMSG, -ENOMEM. */
-must_use int redact_encoded_request(struct arena *a, const ProtobufCMessageDescriptor *desc,
-                                    struct scope *q);
+must_use int redact_encoded_request_set_flag(struct arena *a,
+                                             const ProtobufCMessageDescriptor *desc,
+                                             struct scope *q);
 
 /* Returns a redacted copy of DEF in A, or NULL if out of memory. */
 Orlop__Service *redact_service(struct arena *a, const Orlop__Service *def);

@@ -18,9 +18,9 @@
 static int tenant_name_of(const struct sched *s, const struct bus_peer *peer, const char **ret,
                           struct err *why) {
     bool of_tenant = peer->role == ROLE_TENANT || peer->role == ROLE_TENANT_VIEWER;
-    const Orlop__StoredPrincipal *row = identities_row(&s->state, peer->name);
+    const Orlop__StoredPrincipal *row = identities_find_including_removed(&s->state, peer->name);
     const Orlop__StoredToken *token =
-        peer->bears ? identities_bearer(&s->state, peer->key, 0) : NULL;
+        peer->bears ? identities_find_bearer_token(&s->state, peer->key, 0) : NULL;
     *ret = token ? token->tenant : row && !peer->bears ? row->tenant : "";
     if (!of_tenant || **ret) return 0;
     return err_say(why, s->ready ? -EKEYREVOKED : -EAGAIN, "%s is not known to this scheduler",
@@ -40,8 +40,8 @@ static int unwrap_for_tenant(struct arena *a, struct scope *ret, struct err *why
     return 0;
 }
 
-int scope_open(const struct sched *s, const struct bus_peer *peer, struct arena *a,
-               struct scope *ret, struct err *why) {
+int scope_resolve_tenant(const struct sched *s, const struct bus_peer *peer, struct arena *a,
+                         struct scope *ret, struct err *why) {
     const char *own;
     int r = tenant_name_of(s, peer, &own, why);
     if (!r && ret->method == ORLOP__METHOD__FOR_TENANT) r = unwrap_for_tenant(a, ret, why);
@@ -80,13 +80,13 @@ static char **string_field(ProtobufCMessage *m, const char *name) {
 }
 
 /* An empty request names no resource, so it needs no tenant scope. */
-static bool is_nobodys(const ProtobufCMessage *m) {
+static bool is_empty_request(const ProtobufCMessage *m) {
     return m->descriptor == &orlop__empty__descriptor;
 }
 
 /* Bounds the input early, because some quadratic comparisons of services and mounts run before
  * check_app. */
-static int check_counts(const Orlop__App *app, struct err *why) {
+static int check_service_and_mount_limits(const Orlop__App *app, struct err *why) {
     size_t all = 0, most = 0;
     for (size_t i = 0; i < app->n_services; i++) {
         int r = value_service(app->services[i]->name, why);
@@ -103,7 +103,8 @@ static int check_counts(const Orlop__App *app, struct err *why) {
         app->tenant, CHECK_SERVICES_MAX, LIMIT_SERVICE_MOUNTS, CHECK_TENANT_MENTIONS);
 }
 
-static int fill_manifest(const char *tenant, Orlop__App *app, struct arena *a, struct err *why) {
+static int set_manifest_tenant(const char *tenant, Orlop__App *app, struct arena *a,
+                               struct err *why) {
     if (!app) return 0; /* reported by the handler */
     if (*app->tenant && !str_eq(app->tenant, tenant))
         return err_say(why, -EPERM,
@@ -111,24 +112,25 @@ static int fill_manifest(const char *tenant, Orlop__App *app, struct arena *a, s
                        app->tenant);
     app->tenant = arena_strdup(a, tenant);
     if (!app->tenant) return -ENOMEM;
-    return *tenant ? check_counts(app, why) : 0;
+    return *tenant ? check_service_and_mount_limits(app, why) : 0;
 }
 
 /* Qualifies the service name too. An older scheduler then finds no such service, instead of running
  * it outside the tenant. */
-static int fill_run(const char *tenant, Orlop__AppRunRequest *r, struct arena *a, struct err *why) {
+static int set_run_request_tenant(const char *tenant, Orlop__AppRunRequest *r, struct arena *a,
+                                  struct err *why) {
     char full[TENANT_FULL_MAX];
     r->service = arena_strdup(a, tenant_full(tenant, r->service, full));
-    return r->service ? fill_manifest(tenant, r->app, a, why) : -ENOMEM;
+    return r->service ? set_manifest_tenant(tenant, r->app, a, why) : -ENOMEM;
 }
 
-static int scope_request(const char *tenant, ProtobufCMessage *req, struct arena *a,
-                         struct err *why) {
+static int qualify_request_with_tenant(const char *tenant, ProtobufCMessage *req, struct arena *a,
+                                       struct err *why) {
     char full[TENANT_FULL_MAX];
     if (req->descriptor == &orlop__app_run_request__descriptor)
-        return fill_run(tenant, (void *) req, a, why);
+        return set_run_request_tenant(tenant, (void *) req, a, why);
     char **whose = string_field(req, "tenant"), **app = string_field(req, "app");
-    if (*tenant && !whose && !app && !is_nobodys(req)) /* cannot be scoped to a tenant */
+    if (*tenant && !whose && !app && !is_empty_request(req)) /* cannot be scoped to a tenant */
         return err_say(why, -EPERM, "this operation applies to the whole cluster, not to tenant %s",
                        tenant);
     if (app && strlen(*app) >= TENANT_FULL_MAX) /* long polls store the name */
@@ -137,26 +139,27 @@ static int scope_request(const char *tenant, ProtobufCMessage *req, struct arena
     if (app && *tenant && !(*app = arena_strdup(a, tenant_full(tenant, *app, full))))
         return -ENOMEM;
     if (req->descriptor != &orlop__app_apply_request__descriptor) return 0;
-    return fill_manifest(tenant, ((Orlop__AppApplyRequest *) (void *) req)->app, a, why);
+    return set_manifest_tenant(tenant, ((Orlop__AppApplyRequest *) (void *) req)->app, a, why);
 }
 
-int scope_fill(const char *tenant, ProtobufCMessage *req, struct arena *a, struct err *why) {
+int scope_apply_tenant(const char *tenant, ProtobufCMessage *req, struct arena *a,
+                       struct err *why) {
     if (req->descriptor != &orlop__dry_run_request__descriptor)
-        return scope_request(tenant, req, a, why);
+        return qualify_request_with_tenant(tenant, req, a, why);
     const Orlop__DryRunRequest *m = (void *) req; /* wraps another request */
     void *const parts[] = {m->apply, m->remove, m->scale, m->life};
     int r = 0;
     for (size_t i = 0; i < array_len(parts) && !r; i++)
-        if (parts[i]) r = scope_request(tenant, parts[i], a, why);
+        if (parts[i]) r = qualify_request_with_tenant(tenant, parts[i], a, why);
     return r;
 }
 
-int64_t scope_since_ms(const struct sched *s, const char *app) {
+int64_t scope_tenant_start_ms(const struct sched *s, const char *app) {
     const Orlop__Tenant *t = state_tenant(&s->state, tenant_of(sched_payer(s, app)).name);
     return t ? t->created_unix_ms + 1 : 0;
 }
 
-int scope_wrap(struct arena *a, struct scope *ret) {
+int scope_wrap_for_tenant(struct arena *a, struct scope *ret) {
     if (!*ret->tenant) return 0;
     Orlop__ForTenant m = ORLOP__FOR_TENANT__INIT;
     m.tenant = ret->tenant;
@@ -173,8 +176,8 @@ int scope_wrap(struct arena *a, struct scope *ret) {
     return 0;
 }
 
-int scope_begin_work(struct sched *s, const struct scope *q, struct cpu_budget_work *w,
-                     struct err *why) {
+int scope_begin_cpu_budget(struct sched *s, const struct scope *q, struct cpu_budget_work *w,
+                           struct err *why) {
     char of[TENANT_FULL_MAX];
     tenant_full(q->own ? q->tenant : "", "", of);
     int64_t wait_ms = cpu_budget_wait_ms(s, of, CPU_BUDGET_REQUESTS);

@@ -30,19 +30,19 @@ struct scope {
 };
 
 /* RET holds the request on entry, and the unwrapped request on success. -EPERM, -ESRCH (no such tenant), -EAGAIN. */
-must_use int scope_open(const struct sched *s, const struct bus_peer *peer, struct arena *a,
-                        struct scope *ret, struct err *why);
+must_use int scope_resolve_tenant(const struct sched *s, const struct bus_peer *peer,
+                                  struct arena *a, struct scope *ret, struct err *why);
 /* Scopes REQ to TENANT before its handler runs. -EPERM: it names another tenant; -EINVAL: its app's lists or names
  * are too long. */
-must_use int scope_fill(const char *tenant, ProtobufCMessage *req, struct arena *a,
-                        struct err *why);
+must_use int scope_apply_tenant(const char *tenant, ProtobufCMessage *req, struct arena *a,
+                                struct err *why);
 /* History of APP before this time belongs to a removed tenant of the same name, and must be hidden. 0: no
  * restriction. */
-int64_t scope_since_ms(const struct sched *s, const char *app);
+int64_t scope_tenant_start_ms(const struct sched *s, const char *app);
 /* Wraps the request for forwarding to the leader. */
-must_use int scope_wrap(struct arena *a, struct scope *ret);
+must_use int scope_wrap_for_tenant(struct arena *a, struct scope *ret);
 /* Call just before the handler, and cpu_budget_end after it. -EAGAIN: the tenant's CPU budget is used up. */
-must_use int scope_begin_work(struct sched *s, const struct scope *q, struct cpu_budget_work *w,
-                              struct err *why);
+must_use int scope_begin_cpu_budget(struct sched *s, const struct scope *q,
+                                    struct cpu_budget_work *w, struct err *why);
 
 #endif

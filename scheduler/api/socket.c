@@ -18,7 +18,7 @@ static const char ended[] = "the calling container has exited, or has no docker.
 /* --- authorized tasks ------------------------------------------------------------------------- */
 
 /* Access ends after the stop timeout, even if the node never reports the container's exit. */
-static bool is_overdue(const struct task *t, int64_t now_ms) {
+static bool is_past_stop_timeout(const struct task *t, int64_t now_ms) {
     const Orlop__Service *d = t->def->def;
     uint64_t grace_ms = t->more->orders.has_timeout ? t->more->orders.timeout_ms
                         : d->has_stop_grace         ? d->stop_grace_ms
@@ -29,7 +29,7 @@ static bool is_overdue(const struct task *t, int64_t now_ms) {
 
 static const struct task *authorized_task(const struct state *s, const char *id) {
     const struct task *t = state_task(s, id);
-    if (!t || !t->node || rule_final(t) || is_overdue(t, s->now_ms)) return NULL;
+    if (!t || !t->node || rule_final(t) || is_past_stop_timeout(t, s->now_ms)) return NULL;
     return docker_socket_wanted(t->def->def) ? t : NULL;
 }
 
@@ -52,8 +52,8 @@ static void grant_free(void *ctx) {
     mem_free(g);
 }
 
-static int track_grant(struct sched *s, struct bus_stream *stream, const char *task,
-                       struct err *why) {
+static int revoke_stream_when_task_ends(struct sched *s, struct bus_stream *stream,
+                                        const char *task, struct err *why) {
     struct grant *g = mem_zalloc(sizeof *g);
     if (!g) return err_say(why, -ENOMEM, "out of memory");
     *g = (struct grant){.waiter.turn = revoke_if_ended, .state = &s->state, .stream = stream};
@@ -70,7 +70,7 @@ static int check_method(const struct task *t, const struct method *m, struct err
     const char *app = t->service->app->name;
     if (m->need != NEED_READ && m->need != NEED_WRITE)
         return err_say(why, -EPERM, "containers cannot call this method");
-    if (has == ORLOP__SERVICE__DOCKER_API__APP && !socket__app_may(m->number))
+    if (has == ORLOP__SERVICE__DOCKER_API__APP && !socket__app_allows_method(m->number))
         return err_say(why, -EPERM,
                        "service %s has `docker_api: app`: it may only inspect, start, stop, scale "
                        "and exec into the containers of app %s",
@@ -101,7 +101,7 @@ static void respond_not_found(struct sched *s, struct bus_stream *stream,
     bus_fail(stream, -ENOENT, "no such object");
 }
 
-const struct method *socket_stub_method(uint32_t method) {
+const struct method *socket_stub_for_denied_method(uint32_t method) {
     static const struct method none = {.effect = METHOD_READS_LOCAL,
                                        .by = BY_THIS,
                                        .request = &orlop__empty__descriptor,
@@ -124,19 +124,19 @@ const struct method *socket_stub_method(uint32_t method) {
     }
 }
 
-static int find_method(const struct task *t, struct scope *q, struct arena *a,
-                       const struct method **ret, struct err *why) {
+static int find_and_authorize_method(const struct task *t, struct scope *q, struct arena *a,
+                                     const struct method **ret, struct err *why) {
     bool sees_values = t->def->def->docker_api == ORLOP__SERVICE__DOCKER_API__ALL;
     if (!sees_values && q->method == ORLOP__METHOD__APP_SPEC)
         q->method = ORLOP__METHOD__APP_OUTLINE;
     const struct method *m = method_lookup(q->method);
     if (!m) return err_say(why, -ENOSYS, "the scheduler does not support method %u", q->method);
     int r = check_method(t, m, why);
-    if (r < 0 && (*ret = socket_stub_method(q->method))) {
+    if (r < 0 && (*ret = socket_stub_for_denied_method(q->method))) {
         *why = (struct err){0};
         return 0;
     }
-    if (r == 0 && !sees_values && (r = redact_encoded_request(a, m->request, q)) < 0)
+    if (r == 0 && !sees_values && (r = redact_encoded_request_set_flag(a, m->request, q)) < 0)
         return err_say(why, r, "malformed request");
     *ret = m;
     return r;
@@ -150,7 +150,7 @@ int socket_authorize(struct sched *s, struct bus_stream *stream, const struct bu
     const Orlop__ForTask *m = arena_unpack(a, &orlop__for_task__descriptor, q->body, q->len);
     if (!m) return err_say(why, -EBADMSG, "malformed request");
     const struct task *t = authorized_task(&s->state, m->task);
-    if (!t || !roles_speaks_for(peer, t->node->name)) return err_say(why, -EPERM, "%s", ended);
+    if (!t || !roles_may_act_as_node(peer, t->node->name)) return err_say(why, -EPERM, "%s", ended);
     /* The node was demoted, or an older release placed the task there. */
     if (t->def->for_managers && roles_check(s, peer, NEED_WRITE, NULL) < 0)
         return err_say(why, -EPERM,
@@ -162,8 +162,8 @@ int socket_authorize(struct sched *s, struct bus_stream *stream, const struct bu
         .own = owner->set, .method = m->method, .body = m->body.data, .len = m->body.len};
     memcpy(q->tenant, owner->name, sizeof q->tenant - 1);
     snprintf(q->task, sizeof q->task, "%s", t->id);
-    r = find_method(t, q, a, ret, why);
-    return r < 0 ? r : track_grant(s, stream, t->id, why);
+    r = find_and_authorize_method(t, q, a, ret, why);
+    return r < 0 ? r : revoke_stream_when_task_ends(s, stream, t->id, why);
 }
 
 /* --- allowed objects -------------------------------------------------------------------------- */
@@ -172,19 +172,20 @@ int socket_authorize(struct sched *s, struct bus_stream *stream, const struct bu
  * later resolve to another container. */
 static void unredact_own_task(const struct state *s, const struct task *own,
                               Orlop__TaskInspectRequest *r) {
-    const struct task *t = r->hold_ms ? NULL : api__status_task(s, r->app, r->task);
+    const struct task *t = r->hold_ms ? NULL : api__find_task_to_inspect(s, r->app, r->task);
     if (!t || t->def != own->def) return;
     r->task = t->id;
     r->without_values = false;
 }
 
-int socket_narrow(const struct sched *s, const struct scope *q, ProtobufCMessage *req,
-                  struct arena *a, struct err *why) {
+int socket_restrict_request(const struct sched *s, const struct scope *q, ProtobufCMessage *req,
+                            struct arena *a, struct err *why) {
     const struct task *own = authorized_task(&s->state, q->task);
     if (!own) return err_say(why, -EPERM, "%s", ended);
-    if (req->descriptor == &orlop__empty__descriptor) return 0; /* it names nothing */
+    if (req->descriptor == &orlop__empty__descriptor) return 0; /* the request names no object */
     if (own->def->def->docker_api == ORLOP__SERVICE__DOCKER_API__APP)
-        return socket__app_narrow(&s->state, own->service->app->name, own, q->method, req, a, why);
+        return socket__app_restrict_request(&s->state, own->service->app->name, own, q->method, req,
+                                            a, why);
     if (q->method == ORLOP__METHOD__TASK_INSPECT) unredact_own_task(&s->state, own, (void *) req);
     return 0;
 }

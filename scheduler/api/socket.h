@@ -18,18 +18,18 @@ enum { SOCKET_LATE_MS = 60000 }; /* access after a stopping container's grace pe
 must_use int socket_authorize(struct sched *s, struct bus_stream *stream,
                               const struct bus_peer *peer, struct scope *q, struct arena *a,
                               const struct method **ret, struct err *why);
-/* Resolves and restricts the names in REQ. Call after scope_fill, just before the handler. */
-must_use int socket_narrow(const struct sched *s, const struct scope *q, ProtobufCMessage *req,
-                           struct arena *a, struct err *why);
+/* Resolves and restricts the names in REQ. Call after scope_apply_tenant, just before the handler. */
+must_use int socket_restrict_request(const struct sched *s, const struct scope *q,
+                                     ProtobufCMessage *req, struct arena *a, struct err *why);
 
 /* Docker clients query nodes and images first. Returns a stub that reports none, for callers that may not see them;
  * NULL for other methods. */
-const struct method *socket_stub_method(uint32_t method);
+const struct method *socket_stub_for_denied_method(uint32_t method);
 
 /* socket_app.c, for APP. OWN is the calling task. */
-bool socket__app_may(uint32_t method);
-must_use int socket__app_narrow(const struct state *s, char *app, const struct task *own,
-                                uint32_t method, ProtobufCMessage *req, struct arena *a,
-                                struct err *why);
+bool socket__app_allows_method(uint32_t method);
+must_use int socket__app_restrict_request(const struct state *s, char *app, const struct task *own,
+                                          uint32_t method, ProtobufCMessage *req, struct arena *a,
+                                          struct err *why);
 
 #endif

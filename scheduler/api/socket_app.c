@@ -24,7 +24,7 @@ struct asker {
 
 /* --- services with access outside the app ----------------------------------------------------- */
 
-static bool has_outside_volume(const Orlop__App *app, const Orlop__Service *d) {
+static bool has_external_or_driver_volume(const Orlop__App *app, const Orlop__Service *d) {
     for (size_t i = 0; i < d->n_mounts; i++)
         for (size_t k = 0; d->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME && k < app->n_volumes;
              k++)
@@ -35,18 +35,18 @@ static bool has_outside_volume(const Orlop__App *app, const Orlop__Service *d) {
 }
 
 /* Describes the setting that gives D access outside its app, or returns NULL. */
-static const char *direct_outside_access(const Orlop__App *app, const Orlop__Service *d) {
+static const char *setting_with_outside_access(const Orlop__App *app, const Orlop__Service *d) {
     const char *what = check_opens_node(d);
     if (what) return what;
     if (docker_socket_wanted(d) && d->docker_api != ORLOP__SERVICE__DOCKER_API__APP)
         return "a docker.sock with wider access";
-    return has_outside_volume(app, d) ? "a volume that is not the app's own" : NULL;
+    return has_external_or_driver_volume(app, d) ? "a volume that is not the app's own" : NULL;
 }
 
 /* If O joins D's PID namespace, processes in D can reach O's mounts through /proc/PID/root. */
-static bool gains_access_through(const Orlop__Service *d, const Orlop__App *app,
-                                 const Orlop__Service *o) {
-    return str_eq(o->pid_of, d->name) && direct_outside_access(app, o);
+static bool gains_access_by_shared_pid_ns(const Orlop__Service *d, const Orlop__App *app,
+                                          const Orlop__Service *o) {
+    return str_eq(o->pid_of, d->name) && setting_with_outside_access(app, o);
 }
 
 /* Whether a container with outside access shares T's PID namespace, or is defined to. */
@@ -54,7 +54,7 @@ static bool has_outside_access_by_pid(const struct task *t) {
     const Orlop__App *now = t->service->app->spec->app;
     char id[STATE_CONTAINER_MAX];
     for (size_t i = 0; i < now->n_services; i++)
-        if (gains_access_through(t->def->def, now, now->services[i])) return true;
+        if (gains_access_by_shared_pid_ns(t->def->def, now, now->services[i])) return true;
     if (!t->node) return false;
     list_each (it, &t->node->tasks) {
         const struct task *o = list_entry(it, struct task, node_link);
@@ -62,21 +62,21 @@ static bool has_outside_access_by_pid(const struct task *t) {
         if (rule_final(o)) continue;
         if (joined && str_eq(joined, task_container(t, id))) return true;
         if (o->service->app == t->service->app &&
-            gains_access_through(t->def->def, o->spec->app, o->def->def))
+            gains_access_by_shared_pid_ns(t->def->def, o->spec->app, o->def->def))
             return true;
     }
     return false;
 }
 
-static const char *outside_access(const Orlop__App *app, const Orlop__Service *d) {
-    const char *what = direct_outside_access(app, d);
+static const char *describe_outside_access(const Orlop__App *app, const Orlop__Service *d) {
+    const char *what = setting_with_outside_access(app, d);
     bool joins = *d->pid_of || *d->network_of || *d->ipc_of;
     return !what && joins ? "another service's namespace" : what;
 }
 
-static int check_confined(const struct asker *k, const Orlop__App *app, const Orlop__Service *d,
-                          struct err *why) {
-    const char *what = outside_access(app, d);
+static int check_no_access_outside_app(const struct asker *k, const Orlop__App *app,
+                                       const Orlop__Service *d, struct err *why) {
+    const char *what = describe_outside_access(app, d);
     if (!what) return 0;
     return err_say(why, -EPERM,
                    "service %s has `docker_api: app`, but %s has access outside the app through %s",
@@ -86,12 +86,12 @@ static int check_confined(const struct asker *k, const Orlop__App *app, const Or
 /* The caller gains no access from a container with its own definition. */
 static int check_no_escalation(const struct asker *k, const Orlop__App *app,
                                const Orlop__Service *d, struct err *why) {
-    return !k->own || d == k->own->def->def ? 0 : check_confined(k, app, d, why);
+    return !k->own || d == k->own->def->def ? 0 : check_no_access_outside_app(k, app, d, why);
 }
 
 /* --- names ----------------------------------------------------------------------------------- */
 
-static bool is_own(const struct asker *k, const struct task *t) {
+static bool task_is_in_caller_app(const struct asker *k, const struct task *t) {
     return t && str_eq(t->service->app->name, k->app);
 }
 
@@ -117,8 +117,8 @@ static int restrict_names(const struct asker *k, char **app, char **names, size_
     int r = restrict_to_app(k, app);
     for (size_t i = 0; i < n && !r; i++) {
         if (state_service(k->state, k->app, names[i])) continue;
-        const struct task *t = names_task(k->state, k->app, names[i]);
-        if (!is_own(k, t))
+        const struct task *t = names_find_task(k->state, k->app, names[i]);
+        if (!task_is_in_caller_app(k, t))
             r = no_such_container(k, names[i]);
         else if (!str_eq(names[i], t->id))
             r = set_text(k, &names[i], task_container(t, id));
@@ -129,14 +129,14 @@ static int restrict_names(const struct asker *k, char **app, char **names, size_
 /* For exec, attach and copy. A replica of the caller's own service is checked too if it is on
  * another node, because it could give access to that node. */
 static int restrict_container(const struct asker *k, char **app, const char *service, char **task) {
-    const bool by_service = !k->own && !**task; /* as the CLI asks */
+    const bool by_service = !k->own && !**task; /* the CLI sends a service name */
     const char *name = by_service ? service : *task;
     if (by_service && state_service(k->state, k->app, name)) return restrict_to_app(k, app);
-    const struct task *t = api__container(k->state, k->app, name);
-    if (!is_own(k, t)) return no_such_container(k, name);
+    const struct task *t = api__find_container_task(k->state, k->app, name);
+    if (!task_is_in_caller_app(k, t)) return no_such_container(k, name);
     int r = !k->own || t->node == k->own->node
                 ? check_no_escalation(k, t->spec->app, t->def->def, k->why)
-                : check_confined(k, t->spec->app, t->def->def, k->why);
+                : check_no_access_outside_app(k, t->spec->app, t->def->def, k->why);
     if (r == 0 && k->own && t != k->own && has_outside_access_by_pid(t))
         r = err_say(k->why, -EPERM,
                     "service %s has `docker_api: app`, but %s has access outside the app through a "
@@ -154,50 +154,50 @@ static int refuse(const struct asker *k, const char *what) {
 
 /* --- the methods ----------------------------------------------------------------------------- */
 
-static int narrow_app_list(const struct asker *k, void *req) {
+static int restrict_app_list_request(const struct asker *k, void *req) {
     Orlop__AppListRequest *r = req;
     r->everybody = false;
     return restrict_to_app(k, &r->app);
 }
 
-static int narrow_status(const struct asker *k, void *req) {
+static int restrict_status_request(const struct asker *k, void *req) {
     return restrict_to_app(k, &((Orlop__AppStatusRequest *) req)->app);
 }
 
-static int narrow_outline(const struct asker *k, void *req) {
+static int restrict_outline_request(const struct asker *k, void *req) {
     return restrict_to_app(k, &((Orlop__AppSpecRequest *) req)->app);
 }
 
-static int narrow_events(const struct asker *k, void *req) {
+static int restrict_events_request(const struct asker *k, void *req) {
     return restrict_to_app(k, &((Orlop__EventsRequest *) req)->app);
 }
 
-static int narrow_task_list(const struct asker *k, void *req) {
+static int restrict_task_list_request(const struct asker *k, void *req) {
     Orlop__TaskListRequest *r = req;
     return restrict_names(k, &r->app, r->services, r->n_services);
 }
 
-static int narrow_logs(const struct asker *k, void *req) {
+static int restrict_logs_request(const struct asker *k, void *req) {
     Orlop__LogsRequest *r = req;
     return restrict_names(k, &r->app, r->services, r->n_services);
 }
 
-static int narrow_network_list(const struct asker *k, void *req) {
+static int restrict_network_list_request(const struct asker *k, void *req) {
     ((Orlop__NetworkListRequest *) req)->of_app = k->app;
     return 0;
 }
 
-static int narrow_volume_list(const struct asker *k, void *req) {
+static int restrict_volume_list_request(const struct asker *k, void *req) {
     ((Orlop__VolumeListRequest *) req)->of_app = k->app;
     return 0;
 }
 
 /* Values are only shown for containers that give the caller no additional access. */
-static int narrow_inspect(const struct asker *k, void *req) {
+static int restrict_inspect_request(const struct asker *k, void *req) {
     Orlop__TaskInspectRequest *r = req;
     char id[STATE_CONTAINER_MAX];
-    const struct task *t = api__status_task(k->state, k->app, r->task);
-    if (!is_own(k, t)) return no_such_container(k, r->task);
+    const struct task *t = api__find_task_to_inspect(k->state, k->app, r->task);
+    if (!task_is_in_caller_app(k, t)) return no_such_container(k, r->task);
     r->app = k->app;
     r->without_values = r->hold_ms || check_no_escalation(k, t->spec->app, t->def->def, NULL) < 0;
     r->any_beginning = false;
@@ -206,11 +206,11 @@ static int narrow_inspect(const struct asker *k, void *req) {
 }
 
 /* Changed files are only listed for containers that give the caller no additional access. */
-static int narrow_usage(const struct asker *k, void *req) {
+static int restrict_usage_request(const struct asker *k, void *req) {
     Orlop__TaskUsageRequest *r = req;
     for (size_t i = 0; i < r->n_tasks; i++) {
         const struct task *t = state_task(k->state, r->tasks[i]);
-        if (!is_own(k, t)) return no_such_container(k, r->tasks[i]);
+        if (!task_is_in_caller_app(k, t)) return no_such_container(k, r->tasks[i]);
         int e = r->changes ? check_no_escalation(k, t->spec->app, t->def->def, k->why) : 0;
         if (e < 0) return e;
     }
@@ -220,14 +220,14 @@ static int narrow_usage(const struct asker *k, void *req) {
 
 /* Renaming is refused: container names are tenant-wide, and another app may be waiting for that
  * name. */
-static int narrow_lifecycle(const struct asker *k, void *req) {
+static int restrict_lifecycle_request(const struct asker *k, void *req) {
     Orlop__AppLifeRequest *r = req;
     if (r->verb == ORLOP__LIFE_VERB__LIFE_RENAME) return refuse(k, "containers cannot be renamed");
     return restrict_to_app(k, &r->app); /* names are resolved only within the app */
 }
 
 /* Scaling a service with outside access would extend that access to more nodes. */
-static int narrow_scale(const struct asker *k, void *req) {
+static int restrict_scale_request(const struct asker *k, void *req) {
     Orlop__AppScaleRequest *r = req;
     int e = restrict_to_app(k, &r->app);
     for (size_t i = 0; k->own && i < r->n_services && !e; i++) {
@@ -238,18 +238,18 @@ static int narrow_scale(const struct asker *k, void *req) {
     return e;
 }
 
-static int narrow_exec(const struct asker *k, void *req) {
+static int restrict_exec_request(const struct asker *k, void *req) {
     Orlop__ExecRequest *r = req;
     if (r->privileged) return refuse(k, "privileged exec is not allowed");
     return restrict_container(k, &r->app, r->service, &r->task);
 }
 
-static int narrow_attach(const struct asker *k, void *req) {
+static int restrict_attach_request(const struct asker *k, void *req) {
     Orlop__AttachRequest *r = req;
     return restrict_container(k, &r->app, r->service, &r->task);
 }
 
-static int narrow_copy(const struct asker *k, void *req) {
+static int restrict_copy_request(const struct asker *k, void *req) {
     Orlop__CopyRequest *r = req;
     return restrict_container(k, &r->app, r->service, &r->task);
 }
@@ -259,37 +259,38 @@ static const struct narrowing {
     uint32_t method;
     int (*narrow)(const struct asker *k, void *req);
 } narrowings[] = {
-    {ORLOP__METHOD__APP_LIST, narrow_app_list},
-    {ORLOP__METHOD__APP_STATUS, narrow_status},
-    {ORLOP__METHOD__APP_OUTLINE, narrow_outline},
-    {ORLOP__METHOD__EVENTS, narrow_events},
-    {ORLOP__METHOD__TASK_LIST, narrow_task_list},
-    {ORLOP__METHOD__LOGS, narrow_logs},
-    {ORLOP__METHOD__NETWORK_LIST, narrow_network_list},
-    {ORLOP__METHOD__VOLUME_LIST, narrow_volume_list},
-    {ORLOP__METHOD__TASK_INSPECT, narrow_inspect},
-    {ORLOP__METHOD__TASK_USAGE, narrow_usage},
-    {ORLOP__METHOD__APP_LIFE, narrow_lifecycle},
-    {ORLOP__METHOD__APP_SCALE, narrow_scale},
-    {ORLOP__METHOD__EXEC, narrow_exec},
-    {ORLOP__METHOD__ATTACH, narrow_attach},
-    {ORLOP__METHOD__COPY, narrow_copy},
+    {ORLOP__METHOD__APP_LIST, restrict_app_list_request},
+    {ORLOP__METHOD__APP_STATUS, restrict_status_request},
+    {ORLOP__METHOD__APP_OUTLINE, restrict_outline_request},
+    {ORLOP__METHOD__EVENTS, restrict_events_request},
+    {ORLOP__METHOD__TASK_LIST, restrict_task_list_request},
+    {ORLOP__METHOD__LOGS, restrict_logs_request},
+    {ORLOP__METHOD__NETWORK_LIST, restrict_network_list_request},
+    {ORLOP__METHOD__VOLUME_LIST, restrict_volume_list_request},
+    {ORLOP__METHOD__TASK_INSPECT, restrict_inspect_request},
+    {ORLOP__METHOD__TASK_USAGE, restrict_usage_request},
+    {ORLOP__METHOD__APP_LIFE, restrict_lifecycle_request},
+    {ORLOP__METHOD__APP_SCALE, restrict_scale_request},
+    {ORLOP__METHOD__EXEC, restrict_exec_request},
+    {ORLOP__METHOD__ATTACH, restrict_attach_request},
+    {ORLOP__METHOD__COPY, restrict_copy_request},
 };
 
-static const struct narrowing *narrowing_of(uint32_t method) {
+static const struct narrowing *find_method_restriction(uint32_t method) {
     for (size_t i = 0; i < array_len(narrowings); i++)
         if (narrowings[i].method == method) return &narrowings[i];
     return NULL;
 }
 
-bool socket__app_may(uint32_t method) {
-    return method == ORLOP__METHOD__VERSION || narrowing_of(method);
+bool socket__app_allows_method(uint32_t method) {
+    return method == ORLOP__METHOD__VERSION || find_method_restriction(method);
 }
 
-int socket__app_narrow(const struct state *s, char *app, const struct task *own, uint32_t method,
-                       ProtobufCMessage *req, struct arena *a, struct err *why) {
+int socket__app_restrict_request(const struct state *s, char *app, const struct task *own,
+                                 uint32_t method, ProtobufCMessage *req, struct arena *a,
+                                 struct err *why) {
     const struct asker k = {.state = s, .own = own, .app = app, .arena = a, .why = why};
-    const struct narrowing *n = narrowing_of(method);
+    const struct narrowing *n = find_method_restriction(method);
     ensure(n);
     return n->narrow(&k, req);
 }

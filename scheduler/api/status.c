@@ -22,20 +22,21 @@ struct status_options {
     uint64_t written; /* the revision that the client deployed; 0: none */
 };
 
-/* An app's status, computed for a response or only for its mark. */
+/* An app's status, computed for a response or only for its hash. */
 struct app_status {
     struct describe d;
     struct blockers blockers;
     Orlop__Version version;
     Orlop__AppStatusAnswer m;
     struct status_options options;
-    bool accepting; /* the removals of its release are about to be deployed */
+    bool
+        accepting; /* the staged release is about to be accepted, which applies its deferred removals */
 };
 
 /* --- the status ------------------------------------------------------------------------------ */
 
 /* A deleted app is reported as existing until every node has removed its networks. */
-static bool still_on_nodes(const struct sched *s, const struct sched_deleted *d) {
+static bool deletion_is_unacknowledged(const struct sched *s, const struct sched_deleted *d) {
     return agents_acked_idx(s->agents) < d->idx;
 }
 
@@ -45,7 +46,7 @@ static bool same_service(const struct spec *a, const struct spec *b, const char 
 }
 
 /* Returns the revision that replaced SVC's definition of revision WRITTEN. 0: none did, or WRITTEN has left the history. */
-static uint64_t replaced_by(const struct service *svc, uint64_t written) {
+static uint64_t superseding_revision(const struct service *svc, uint64_t written) {
     const struct app *a = svc->app;
     const struct spec *first = a->spec, *mine = NULL;
     for (size_t i = 0; i < a->n_history && !mine; i++)
@@ -61,7 +62,7 @@ static void add_blockers(struct app_status *l, const struct service *svc, Orlop_
     s->blocker = blocker_of_service(&l->blockers, svc, s);
     list_each (it, &svc->tasks)
         s->tasks[i++]->blocker =
-            blocker_of_node(&l->blockers, list_entry(it, struct task, service_link));
+            blocker_of_task_node(&l->blockers, list_entry(it, struct task, service_link));
 }
 
 /* A node closes connections to a published port until it has applied the service's endpoints. Only the nodes that run
@@ -86,14 +87,14 @@ static bool add_service(struct app_status *l, const struct service *svc, bool ta
     if (s) s->publishing = s->settled && (l->accepting || endpoints_pending(&l->d, svc));
     if (s && s->publishing) s->settled = false;
     if (s && tasks) add_blockers(l, svc, s);
-    if (s) s->replaced_by = replaced_by(svc, l->options.written);
+    if (s) s->replaced_by = superseding_revision(svc, l->options.written);
     if (s && svc->oneoff) s->service = spec_find(svc->oneoff, svc->name)->def->container_name;
     l->m.services[l->m.n_services++] = s;
     return s != NULL;
 }
 
 /* A deployment does not wait for the snapshot of a service that it has removed. */
-static bool is_only_unsaved(const struct service *svc) {
+static bool all_tasks_await_snapshot(const struct service *svc) {
     list_each (it, &svc->tasks)
         if (!list_entry(it, struct task, service_link)->unsaved) return false;
     return !list_empty(&svc->tasks);
@@ -103,7 +104,7 @@ static bool is_only_unsaved(const struct service *svc) {
 static bool add_services(struct app_status *l, const struct app *a, bool tasks) {
     l->m.services = arena_alloc(&l->d.arena, (map_len(&a->services) + 1) * sizeof(void *));
     if (!l->m.services) return false;
-    l->accepting = staged_is_due(a);
+    l->accepting = staged_is_ready_to_accept(a);
     for (size_t i = 0; i < a->spec->app->n_services; i++) {
         const struct service *svc = map_get(&a->services, a->spec->app->services[i]->name);
         if (svc && !svc->removed && !add_service(l, svc, tasks)) return false;
@@ -111,15 +112,15 @@ static bool add_services(struct app_status *l, const struct app *a, bool tasks) 
     void *value;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;
-        bool shown =
-            svc->oneoff ? a->removing : svc->removed && (a->removing || !is_only_unsaved(svc));
+        bool shown = svc->oneoff ? a->removing
+                                 : svc->removed && (a->removing || !all_tasks_await_snapshot(svc));
         if (shown && !add_service(l, svc, tasks)) return false;
     }
     return true;
 }
 
 /* A hash of the fields that clients wait for. It omits replica counts, or 500 starting replicas would cause 500 responses. */
-static uint64_t mark_of(const Orlop__AppStatusAnswer *m) {
+static uint64_t status_hash(const Orlop__AppStatusAnswer *m) {
     uint64_t mark = m->exists ? 1 : 0;
     if (m->removing) mark += 2;
     for (size_t i = 0; i < m->n_services; i++) {
@@ -144,7 +145,8 @@ static bool report_as_removed(struct app_status *l, const struct app *a,
     l->m.revision = 0;
     l->m.volumes_kept = describe_printf(
         &l->d, "%s%snode %s is down: it removes its containers of %s when it returns",
-        early ? early->volumes_kept : "", early ? "; " : "", leftovers_node(a)->name, l->m.app);
+        early ? early->volumes_kept : "", early ? "; " : "",
+        leftovers_node_if_only_leftovers(a)->name, l->m.app);
     return l->m.volumes_kept != NULL;
 }
 
@@ -169,14 +171,14 @@ static bool compute_status(struct app_status *l, struct sched *s, char *app, boo
     l->m.removing_volumes = l->m.removing && a->remove_volumes;
     const struct sched_deleted *deleted = a ? NULL : sched_deleted(s, app);
     if (deleted) {
-        l->m.exists = l->m.removing = still_on_nodes(s, deleted);
+        l->m.exists = l->m.removing = deletion_is_unacknowledged(s, deleted);
         l->m.removing_volumes = l->m.removing && deleted->volumes;
         l->m.volumes_kept = (char *) (uintptr_t) deleted->volumes_kept;
     }
     if (a && !(leftovers_only(a) ? report_as_removed(l, a, sched_deleted(s, app))
                                  : add_services(l, a, tasks)))
         return false;
-    l->m.mark = mark_of(&l->m);
+    l->m.mark = status_hash(&l->m);
     return true;
 }
 
@@ -204,7 +206,7 @@ struct app_watch {
 };
 
 /* Cached for one pass over the long polls, because many clients can wait for the same app. 0: out of memory. */
-static uint64_t mark_now(struct sched *s, const char *app, bool last_good) {
+static uint64_t current_status_hash(struct sched *s, const char *app, bool last_good) {
     struct app_status l;
     char key[TENANT_FULL_MAX + 2];
     snprintf(key, sizeof key, "%d%s", last_good, app);
@@ -221,7 +223,7 @@ static uint64_t mark_now(struct sched *s, const char *app, bool last_good) {
 static bool app_changed(const struct long_poll *p) {
     const struct app_watch *w = (const void *) p;
     if (p->quiet_over && p->sched->state.applied_idx != w->seen_idx) return true;
-    return mark_now(p->sched, p->app, w->options.last_good) != w->seen_mark;
+    return current_status_hash(p->sched, p->app, w->options.last_good) != w->seen_mark;
 }
 
 static void respond_to_watch(const struct long_poll *p) {

@@ -11,14 +11,14 @@ static int merge_usage_of_tasks(struct arena *a, struct map *seen, ProtobufCMess
     Orlop__TaskUsageAnswer *all = (void *) into, *m = (void *) one;
     (void) seen;
     (void) node;
-    all->tasks = fanout_grow(a, all->tasks, all->n_tasks, m->n_tasks);
+    all->tasks = fanout_grow_array(a, all->tasks, all->n_tasks, m->n_tasks);
     if (!all->tasks) return -ENOMEM;
     for (size_t i = 0; i < m->n_tasks; i++) all->tasks[all->n_tasks++] = m->tasks[i];
     return 0;
 }
 
-static void filter_usage(const struct sched *s, const ProtobufCMessage *req, ProtobufCMessage *one,
-                         const char *node) {
+static void keep_requested_tasks_of_node(const struct sched *s, const ProtobufCMessage *req,
+                                         ProtobufCMessage *one, const char *node) {
     const Orlop__TaskUsageRequest *r = (const void *) req;
     Orlop__TaskUsageAnswer *m = (void *) one;
     struct map asked = {0};
@@ -48,7 +48,7 @@ static bool all_belong_to_tenant(const struct state *s, const Orlop__TaskUsageRe
 void api__task_usage(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     static const struct fanout_ops kind = {.answer = &orlop__task_usage_answer__descriptor,
                                            .merge = merge_usage_of_tasks,
-                                           .sift = filter_usage};
+                                           .sift = keep_requested_tasks_of_node};
     const Orlop__TaskUsageRequest *r = (const void *) req;
     if (*r->tenant && !all_belong_to_tenant(&s->state, r)) {
         bus_fail(stream, -ENOENT, "one of the requested containers does not exist");

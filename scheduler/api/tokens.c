@@ -21,8 +21,8 @@ void api__principal_remove(struct sched *s, struct bus_stream *stream,
         api__write(s, stream, ORLOP__ENTRY__WHAT_PRINCIPAL_REMOVE, req, r->request);
 }
 
-void api__token_info(const struct state *s, const Orlop__StoredToken *t, char *id,
-                     Orlop__TokenInfo *m) {
+void api__fill_token_info(const struct state *s, const Orlop__StoredToken *t, char *id,
+                          Orlop__TokenInfo *m) {
     orlop__token_info__init(m);
     m->id = (char *) (uintptr_t) token_id(t->hash.data, id);
     m->role = t->role;
@@ -43,7 +43,7 @@ static Orlop__TokenInfo *describe_token(const struct state *s, struct arena *a,
     Orlop__TokenInfo *m = arena_alloc(a, sizeof *m);
     char *id = arena_alloc(a, TOKEN_ID_MAX);
     if (!m || !id) return NULL;
-    api__token_info(s, t, id, m);
+    api__fill_token_info(s, t, id, m);
     return m;
 }
 
@@ -80,7 +80,7 @@ static void *append(struct arena *a, void *list, size_t *n, void *item) {
     return to;
 }
 
-static void list_credential(void *ctx, const Orlop__UserCredential *c, const char *creator) {
+static void add_credential_to_user(void *ctx, const Orlop__UserCredential *c, const char *creator) {
     struct user_listing *l = ctx;
     Orlop__UserInfo *user = map_get(&l->by_name, c->user);
     (void) creator;
@@ -100,7 +100,7 @@ void api__user_list(struct sched *s, struct bus_stream *stream, const ProtobufCM
     struct user_listing l = {.m = ORLOP__USER_LIST__INIT};
     (void) req;
     arena_init(&l.arena, 64 << 20);
-    users_each_credential(&s->state, sched_now_ms(s), list_credential, &l);
+    users_each_credential(&s->state, sched_now_ms(s), add_credential_to_user, &l);
     if (l.arena.exhausted)
         bus_fail(stream, -ENOMEM, "out of memory");
     else

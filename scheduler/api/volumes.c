@@ -16,9 +16,9 @@
 #include "scheduler/state/state_feature.h"
 #include "scheduler/state/swap_locks.h"
 
-/* Tasks that mount VOLUME are placed on NODE. Best effort: the first such task records the home
+/* Tasks that mount VOLUME are placed on NODE. Best effort: the first such task records the node
  * too. */
-static void record_home(struct sched *s, const char *volume, const char *node) {
+static void propose_volume_node(struct sched *s, const char *volume, const char *node) {
     Orlop__EntryVolume e = ORLOP__ENTRY_VOLUME__INIT;
     e.volume = (char *) (uintptr_t) volume;
     e.node = (char *) (uintptr_t) node;
@@ -48,7 +48,7 @@ static int merge_volumes(struct arena *a, struct map *seen, ProtobufCMessage *in
                          ProtobufCMessage *one, const char *node) {
     Orlop__VolumeListAnswer *all = (void *) into, *m = (void *) one;
     (void) seen;
-    all->volumes = fanout_grow(a, all->volumes, all->n_volumes, m->n_volumes);
+    all->volumes = fanout_grow_array(a, all->volumes, all->n_volumes, m->n_volumes);
     if (!all->volumes) return -ENOMEM;
     for (size_t i = 0; i < m->n_volumes; i++) {
         m->volumes[i]->node = (char *) (uintptr_t) node;
@@ -59,7 +59,7 @@ static int merge_volumes(struct arena *a, struct map *seen, ProtobufCMessage *in
 
 static void emit_volume_event(struct sched *s, const char *kind, const char *name) {
     events_emit(s->events, kind, sched_now_ms(s), name, tenant_bare(name), "");
-    sched__soon(s);
+    sched__wake_loop(s);
 }
 
 static void on_volume_created(struct sched *s, const ProtobufCMessage *req,
@@ -67,7 +67,7 @@ static void on_volume_created(struct sched *s, const ProtobufCMessage *req,
     (void) one;
     const char *name = ((const Orlop__VolumeCreateRequest *) (const void *) req)->name;
     if (!locality_node(&s->state, name)) emit_volume_event(s, "volume.created", name);
-    record_home(s, name, node);
+    propose_volume_node(s, name, node);
 }
 
 /* Compose creates every volume that it does not find. An empty one would take the place of data that can still be recovered. */
@@ -78,7 +78,7 @@ static int check_may_create(const struct state *s, const char *volume, struct er
     if ((!n || !n->up) && STATE_FEATURES_CALL(find_standby, s, volume, advice))
         return err_say(why, -EBUSY, "only a standby has volume %s: %s", tenant_bare(volume),
                        advice);
-    return locality_check_volume(s, volume, why);
+    return locality_check_volume_not_lost(s, volume, why);
 }
 
 void api__volume_create(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
@@ -103,7 +103,7 @@ static void keep_volumes_of(const char *app, Orlop__VolumeListAnswer *m) {
 
 /* Keeps only the caller's volumes, strips the tenant prefix, and redacts what the caller may not
  * see. */
-static void narrow_volumes(const ProtobufCMessage *req, ProtobufCMessage *one) {
+static void filter_and_redact_volumes(const ProtobufCMessage *req, ProtobufCMessage *one) {
     const Orlop__VolumeListRequest *r = (const void *) req;
     Orlop__VolumeListAnswer *m = (void *) one;
     for (size_t i = 0; r->without_values && i < m->n_volumes; i++)
@@ -132,13 +132,13 @@ void api__volume_list(struct sched *s, struct bus_stream *stream, const Protobuf
                                    some = {.answer = &orlop__volume_list_answer__descriptor,
                                            .merge = merge_volumes,
                                            .sift = drop_invalid_volumes,
-                                           .narrow = narrow_volumes};
+                                           .narrow = filter_and_redact_volumes};
     const Orlop__VolumeListRequest *r = (const void *) req;
     bool narrow = *r->tenant || r->without_values || *r->of_app;
     fanout_all(s, stream, ORLOP__METHOD__VOLUME_LIST, req, narrow ? &some : &all);
 }
 
-static bool names_lost(const struct state *s, const Orlop__VolumeRef *r) {
+static bool refers_to_lost_volume(const struct state *s, const Orlop__VolumeRef *r) {
     return locality_is_lost(s, r->name) &&
            (!*r->node || str_eq(r->node, locality_node(s, r->name)));
 }
@@ -178,7 +178,7 @@ static bool remove_lost_volume(struct sched *s, struct bus_stream *stream,
     static const struct bus_stream_ops ops = {.closed = on_client_closed};
     const Orlop__VolumeRef *r = (const void *) req;
     Orlop__EntryVolume e = ORLOP__ENTRY_VOLUME__INIT;
-    if (why->code != -ENOENT || !names_lost(&s->state, r)) return false;
+    if (why->code != -ENOENT || !refers_to_lost_volume(&s->state, r)) return false;
     struct giving_up *g = mem_alloc(sizeof *g + strlen(r->name) + 1);
     e.volume = r->name;
     if (!g || sched_propose_one(s, ORLOP__ENTRY__WHAT_VOLUME, &e, on_record_removed, g) < 0) {
@@ -199,15 +199,17 @@ static void on_volume_removed(struct sched *s, const ProtobufCMessage *req,
     const char *home = locality_node(&s->state, r->name);
     char copy[LOCALITY_COPY_MAX];
     emit_volume_event(s, "volume.removed", r->name);
-    if (home && (str_eq(home, node) || names_lost(&s->state, r))) record_home(s, r->name, "");
+    if (home && (str_eq(home, node) || refers_to_lost_volume(&s->state, r)))
+        propose_volume_node(s, r->name, "");
     if (locality_node(&s->state, locality_copy_key(r->name, node, copy)) ||
         data_records_has_volume(&s->state, r->name, node))
-        record_home(s, copy, "");
+        propose_volume_node(s, copy, "");
 }
 
 /* A volume is recorded when its task is placed, but the task may stop before the node creates it.
  * The record must still be removable, or it would count against the tenant's quota forever. */
-static bool was_never_made(const struct sched *s, const ProtobufCMessage *req, const char *node) {
+static bool volume_exists_only_as_record(const struct sched *s, const ProtobufCMessage *req,
+                                         const char *node) {
     const char *name = ((const Orlop__VolumeRef *) (const void *) req)->name;
     const char *home = locality_node(&s->state, name);
     char copy[LOCALITY_COPY_MAX];
@@ -220,17 +222,18 @@ static bool was_never_made(const struct sched *s, const ProtobufCMessage *req, c
 
 /* Returns a node on which VOLUME is in use, or NULL. Checked first, because nodes act
  * independently: the others would delete their copies although this one refuses. */
-static const struct node *node_using(const struct state *s, const char *volume) {
+static const struct node *find_node_using_volume(const struct state *s, const char *volume) {
     void *value;
     for (size_t i = 0; map_len(&s->nodes) > 1 && map_next(&s->tasks, &i, NULL, &value);) {
         const struct task *t = value;
-        if (t->node && t->holds && !rule_final(t) && volname_of_task(t, volume)) return t->node;
+        if (t->node && t->holds && !rule_final(t) && volname_is_mounted_by_task(t, volume))
+            return t->node;
     }
     return NULL;
 }
 
 /* The node that has the volume, if it is down. The others would report that there is no such volume. */
-static const struct node *unreachable_home(const struct state *s, const Orlop__VolumeRef *r) {
+static const struct node *volume_node_if_down(const struct state *s, const Orlop__VolumeRef *r) {
     const char *home = *r->node || locality_is_lost(s, r->name) ? NULL : locality_node(s, r->name);
     const struct node *n = home ? state_node(s, home) : NULL;
     return n && !n->up ? n : NULL;
@@ -239,14 +242,14 @@ static const struct node *unreachable_home(const struct state *s, const Orlop__V
 void api__volume_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     static const struct fanout_ops kind = {.answer = &orlop__empty__descriptor,
                                            .done = on_volume_removed,
-                                           .lacks = was_never_made,
+                                           .lacks = volume_exists_only_as_record,
                                            .nobody = remove_lost_volume};
     Orlop__VolumeRef r = *(const Orlop__VolumeRef *) (const void *) req;
     char full[TENANT_FULL_MAX];
     if (*r.tenant) r.name = (char *) (uintptr_t) tenant_full(r.tenant, r.name, full);
     const struct app *user = r.unless_named ? volname_user(&s->state, r.name, NULL) : NULL;
-    const struct node *busy = user || *r.node ? NULL : node_using(&s->state, r.name);
-    const struct node *down = unreachable_home(&s->state, &r);
+    const struct node *busy = user || *r.node ? NULL : find_node_using_volume(&s->state, r.name);
+    const struct node *down = volume_node_if_down(&s->state, &r);
     struct err why;
     if (swaps_check_volume(&s->state, r.name, &why) < 0)
         bus_fail(stream, why.code, "%s", why.text);

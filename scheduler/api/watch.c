@@ -33,7 +33,7 @@ static uint64_t task_fingerprint(const struct task *t) {
 
 static void send_task_info(struct sched *s, struct bus_stream *stream, const char *app,
                            const char *name, bool without_values) {
-    const struct task *t = api__status_task(&s->state, app, name);
+    const struct task *t = api__find_task_to_inspect(&s->state, app, name);
     if (!t) {
         bus_fail(stream, -ENOENT, "no such container: %s", name);
         return;
@@ -41,7 +41,7 @@ static void send_task_info(struct sched *s, struct bus_stream *stream, const cha
     struct describe d;
     describe_init(&d, s);
     d.without_values = without_values;
-    d.last_good = true; /* clients follow a start or a restart with this */
+    d.last_good = true; /* clients use this request to wait for a start or restart */
     Orlop__TaskInspectAnswer m = ORLOP__TASK_INSPECT_ANSWER__INIT;
     m.info = describe_task(&d, t);
     m.spec = without_values ? redact_service(&d.arena, t->def->def)
@@ -59,7 +59,7 @@ static void send_task_info(struct sched *s, struct bus_stream *stream, const cha
 
 static bool task_changed(const struct long_poll *p) {
     const struct task_watch *w = (const void *) p;
-    const struct task *t = api__status_task(&p->sched->state, p->app, w->name);
+    const struct task *t = api__find_task_to_inspect(&p->sched->state, p->app, w->name);
     return (t ? task_fingerprint(t) : ABSENT) != w->seen_mark;
 }
 
@@ -82,8 +82,8 @@ static void start_watch(struct sched *s, struct bus_stream *stream,
 
 void api__task_inspect(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__TaskInspectRequest *r = (const void *) req;
-    const struct task *t = r->any_beginning && !names_task(&s->state, r->app, r->task)
-                               ? names_container(&s->state, r->app, r->task)
+    const struct task *t = r->any_beginning && !names_find_task(&s->state, r->app, r->task)
+                               ? names_find_by_container_id(&s->state, r->app, r->task)
                                : NULL;
     if (t)
         send_task_info(s, stream, r->app, t->id, r->without_values);

@@ -6,7 +6,7 @@
 #include "api.h"
 #include "scheduler/state/shares.h"
 
-int watch_limit_enter(struct sched *s, struct watch_slot *p, const char *app, struct err *why) {
+int watch_limit_acquire(struct sched *s, struct watch_slot *p, const char *app, struct err *why) {
     size_t own = 0, tenants = 0, all = 0;
     p->tenant = tenant_of(sched_payer(s, app));
     list_each (it, &s->held) {
@@ -28,6 +28,6 @@ int watch_limit_enter(struct sched *s, struct watch_slot *p, const char *app, st
     return 0;
 }
 
-void watch_limit_leave(struct watch_slot *p) {
+void watch_limit_release(struct watch_slot *p) {
     list_del(&p->link);
 }

@@ -13,8 +13,8 @@ struct watch_slot {
 };
 
 /* Registers a watch on APP, a full name. -EAGAIN: too many are open. */
-must_use int watch_limit_enter(struct sched *s, struct watch_slot *p, const char *app,
-                               struct err *why);
-void watch_limit_leave(struct watch_slot *p);
+must_use int watch_limit_acquire(struct sched *s, struct watch_slot *p, const char *app,
+                                 struct err *why);
+void watch_limit_release(struct watch_slot *p);
 
 #endif

@@ -220,7 +220,9 @@ static void explain_outdated(struct why *w, const struct service *svc, uint32_t 
     struct err why = {0};
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        if (!how->start_first || !rule_lives(t) || rule_current(t) || rule_is_left(t)) continue;
+        if (!how->start_first || !rule_lives(t) || rule_current(t) ||
+            rule_is_kept_by_paused_update(t))
+            continue;
         if (update_can_overlap(t, &why)) order = "each once its replacement is stable";
     }
     why_printf(w, "%s: %u replica%s of an older revision to be replaced, %u at a time, %s",
@@ -348,10 +350,10 @@ static void explain_service(struct why *w, const struct service *svc, unsigned d
         explain_dependencies(w, svc, update_target(svc), depth);
         explain_lost(w, svc, depth);
     }
-    why_egress(w, svc, NULL);
+    why_egress_denials(w, svc, NULL);
     if (!jobs_schedule(svc, NULL)) explain_own(w, svc);
     explain_network_faults(w, svc);
-    if (scale_def(svc)) explain_scale(w, svc);
+    if (scale_def_if_autoscaled(svc)) explain_scale(w, svc);
     feature_each (f, why_service) f->why_service(w, svc);
     explain_problems(w, svc);
 }
@@ -432,7 +434,7 @@ static void explain_node_problems(struct why *w, const struct app *a, const stru
 static void add_tenant_to_hints(struct why *w, const char *tenant) {
     char text[2048];
     for (size_t i = 0; i < w->n; i++) {
-        tenant_hint_add(w->lines[i], tenant, text, sizeof text);
+        tenant_hint_insert_option(w->lines[i], tenant, text, sizeof text);
         char *line = arena_strdup(&w->d.arena, text);
         if (line) w->lines[i] = line;
     }
@@ -441,7 +443,7 @@ static void add_tenant_to_hints(struct why *w, const char *tenant) {
 static bool explain(struct why *w, const Orlop__WhyRequest *r) {
     const struct state *s = w->d.s;
     const struct service *svc = *r->app ? state_service(s, r->app, r->subject) : NULL;
-    const struct task *t = api__status_task(s, r->app, r->subject);
+    const struct task *t = api__find_task_to_inspect(s, r->app, r->subject);
     char full[TENANT_FULL_MAX];
     const struct app *a =
         state_app(s, *r->subject ? tenant_beside(r->app, r->subject, full) : r->app);
@@ -457,7 +459,7 @@ static bool explain(struct why *w, const Orlop__WhyRequest *r) {
         if (t->status.state == ORLOP__TASK_STATE__PENDING && wanted)
             explain_dependencies(w, t->service, wanted, 0);
         if (rule_lives(t)) explain_lost(w, t->service, 0);
-        why_egress(w, t->service, t);
+        why_egress_denials(w, t->service, t);
         explain_task(w, t);
     } else {
         explain_app(w, a);
@@ -493,7 +495,7 @@ void api__why(struct sched *s, struct bus_stream *stream, const ProtobufCMessage
         bus_fail(stream, -ENOENT, "no such app: %s", tenant_bare(r->app));
     } else {
         struct err why;
-        (void) names_unknown(&s->state, r->app, r->subject, &why);
+        (void) names_not_found_error(&s->state, r->app, r->subject, &why);
         bus_fail(stream, -ENOENT, "%s", why.text);
     }
     map_fini(&w.seen);

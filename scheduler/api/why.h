@@ -26,6 +26,6 @@ void why_attach_log(struct why *w, const struct task *t, int64_t ended_unix_ms);
 /* Adds a line about T's restarts, if there were any. */
 void why_restarts(struct why *w, const struct task *t, const char *name);
 /* Adds lines about the egress denials of SVC's tasks, or of ONLY unless it is NULL. */
-void why_egress(struct why *w, const struct service *svc, const struct task *only);
+void why_egress_denials(struct why *w, const struct service *svc, const struct task *only);
 
 #endif

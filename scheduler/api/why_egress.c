@@ -31,7 +31,7 @@ static void explain_policies(struct why *w, const struct task *t) {
                    tenant->egress);
 }
 
-void why_egress(struct why *w, const struct service *svc, const struct task *only) {
+void why_egress_denials(struct why *w, const struct service *svc, const struct task *only) {
     const struct task *last = NULL;
     unsigned n = 0;
     list_each (it, &svc->tasks) {

@@ -32,7 +32,7 @@ struct write_call {
     int64_t tenant_created_ms;
 };
 
-static void write_free(struct write_call *w) {
+static void free_write_if_finished(struct write_call *w) {
     if (!w->stream && !w->proposed) mem_free(w);
 }
 
@@ -44,9 +44,9 @@ static void write_closed(void *ctx, struct bus_stream *stream, const struct err 
     if (w->entry) {
         list_del(&w->link);
         mem_free(w->entry);
-        cpu_budget_write_end(w->sched, w->whose);
+        cpu_budget_release_write_slot(w->sched, w->whose);
     }
-    write_free(w);
+    free_write_if_finished(w);
 }
 
 /* Apply stores each client's last response, so a retry gets the same one. */
@@ -71,8 +71,8 @@ static bool is_applied(const struct write_call *w) {
     return c && c->number == w->number;
 }
 
-/* The state has this request or a later one of its client, so it needs no entry. */
-static bool is_settled(const struct write_call *w) {
+/* Whether this request, or a later one from its client, was already applied, so that no log entry is needed. */
+static bool is_applied_or_superseded(const struct write_call *w) {
     const struct client *c = state_client(&w->sched->state, w->client);
     return c && c->number >= w->number;
 }
@@ -82,12 +82,12 @@ static void write_applied(void *ctx, int status, uint64_t idx) {
     struct cpu_budget_work work;
     (void) idx;
     w->proposed = false;
-    cpu_budget_write_end(w->sched, w->whose);
+    cpu_budget_release_write_slot(w->sched, w->whose);
     /* This runs right after the entry was applied. Rejected and no-op entries are charged too. */
     if (status == 0)
         cpu_budget_charge(w->sched, w->whose, CPU_BUDGET_REQUESTS, w->sched->applied_ns);
     cpu_budget_begin(&work, w->whose); /* warnings may need placement searches */
-    if (w->stream && (status == 0 ? is_settled(w) : is_applied(w)))
+    if (w->stream && (status == 0 ? is_applied_or_superseded(w) : is_applied(w)))
         send_stored_response(w);
     else if (w->stream && status == -ENOSPC)
         bus_fail(w->stream, status,
@@ -96,11 +96,11 @@ static void write_applied(void *ctx, int status, uint64_t idx) {
     else if (w->stream) /* aborted, or admitted for another index; a retry is idempotent */
         bus_fail(w->stream, -EAGAIN, WRITE_OUTCOME_TEXT);
     cpu_budget_end(w->sched, &work, CPU_BUDGET_REQUESTS);
-    write_free(w);
+    free_write_if_finished(w);
 }
 
 static void reject_write(struct write_call *w, int code, const char *text) {
-    cpu_budget_write_end(w->sched, w->whose);
+    cpu_budget_release_write_slot(w->sched, w->whose);
     bus_fail(w->stream, code, "%s", code == -ENOMEM ? "out of memory" : text);
 }
 
@@ -155,8 +155,8 @@ static void admit_write(struct write_call *w, uint64_t idx) {
     } else if (w->inc != s->state.inc || w->tenant_created_ms != tenant_created_ms(w)) {
         reject_write(w, -EAGAIN,
                      "the tenant was removed or restored while the request waited; retry");
-    } else if (is_settled(w)) {
-        cpu_budget_write_end(s, w->whose);
+    } else if (is_applied_or_superseded(w)) {
+        cpu_budget_release_write_slot(s, w->whose);
         send_stored_response(w);
     } else {
         e->admitted_idx = idx;
@@ -180,7 +180,7 @@ static struct write_call *dequeue_fairly(struct list *queue) {
     return first;
 }
 
-static void on_drained(void *ctx, uint64_t next_idx) {
+static void admit_next_queued_write(void *ctx, uint64_t next_idx) {
     struct sched *s = ctx;
     struct cpu_budget_work work;
     if (list_empty(&s->admission)) return;
@@ -188,7 +188,7 @@ static void on_drained(void *ctx, uint64_t next_idx) {
     cpu_budget_begin(&work, w->whose);
     admit_write(w, next_idx);
     cpu_budget_end(s, &work, CPU_BUDGET_REQUESTS);
-    if (!list_empty(&s->admission)) store_when_drained(s->store, on_drained, s);
+    if (!list_empty(&s->admission)) store_when_drained(s->store, admit_next_queued_write, s);
 }
 
 /* A write that needs no admission may overtake a queued one. A queued write is dropped if its client disconnects. */
@@ -203,7 +203,7 @@ static void enqueue_write(struct write_call *w, const Orlop__Entry *e) {
     w->inc = s->state.inc;
     w->tenant_created_ms = tenant_created_ms(w);
     list_add_tail(&s->admission, &w->link);
-    store_when_drained(s->store, on_drained, s);
+    store_when_drained(s->store, admit_next_queued_write, s);
 }
 
 /* --- requests -------------------------------------------------------------------------------- */
@@ -217,7 +217,7 @@ static void submit_write(struct write_call *w, Orlop__Entry__WhatCase what,
     e.audit = audit;
     e.app_apply = (void *) (uintptr_t) req; /* all members of the union are pointers to messages */
     const char *tenant = apply_tenant_of(&e, buf);
-    if (!cpu_budget_write_begin(s, tenant_full(tenant, "", w->whose)))
+    if (!cpu_budget_acquire_write_slot(s, tenant_full(tenant, "", w->whose)))
         bus_fail(w->stream, -EAGAIN, "%d changes of tenant %s are already in progress; retry",
                  CPU_BUDGET_CHANGES_MAX, tenant);
     else if (*tenant && s->state.rules >= RULES_LEADER_ADMITS && uses_quota(&e))
@@ -246,7 +246,7 @@ static void start_write(struct sched *s, struct bus_stream *stream, Orlop__Entry
     bus_stream_accept(stream, &ops, w);
     const ProtobufCBinaryData audit = s->audit;
     s->audit = (ProtobufCBinaryData){0};
-    if (is_settled(w))
+    if (is_applied_or_superseded(w))
         send_stored_response(w);
     else
         submit_write(w, what, req, audit);
@@ -258,7 +258,7 @@ void api__write(struct sched *s, struct bus_stream *stream, Orlop__Entry__WhatCa
     start_write(s, stream, what, req, id, NULL);
 }
 
-void api__write_app(struct sched *s, struct bus_stream *stream, const Orlop__AppApplyRequest *req,
-                    write_amend amend) {
+void api__propose_app_apply(struct sched *s, struct bus_stream *stream,
+                            const Orlop__AppApplyRequest *req, write_amend amend) {
     start_write(s, stream, ORLOP__ENTRY__WHAT_APP_APPLY, &req->base, req->request, amend);
 }

@@ -18,7 +18,7 @@ void api__write(struct sched *s, struct bus_stream *stream, Orlop__Entry__WhatCa
 typedef bool (*write_amend)(const struct state *s, const char *app, const struct client *c,
                             struct bus_stream *stream);
 /* As api__write, for APP_APPLY. */
-void api__write_app(struct sched *s, struct bus_stream *stream, const Orlop__AppApplyRequest *req,
-                    write_amend amend);
+void api__propose_app_apply(struct sched *s, struct bus_stream *stream,
+                            const Orlop__AppApplyRequest *req, write_amend amend);
 
 #endif

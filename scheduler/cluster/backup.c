@@ -48,12 +48,12 @@ static void backup_closed(void *ctx, struct bus_stream *stream, const struct err
 }
 
 /* Snapshot copies in object stores cannot be decrypted without these keys. */
-static int collect_keys(struct sched *s, struct arena *a, ProtobufCBinaryData *keys) {
+static int collect_encryption_keys(struct sched *s, struct arena *a, ProtobufCBinaryData *keys) {
     size_t others_len;
-    const uint8_t *others = seal_others(s->seal, &others_len);
+    const uint8_t *others = seal_other_keys(s->seal, &others_len);
     const size_t own_len = SEAL_KEY_LEN + others_len;
     uint8_t *all = arena_alloc(a, own_len + keys->len);
-    int r = all ? seal_key(s->seal, all, NULL) : -ENOMEM;
+    int r = all ? seal_get_or_create_key(s->seal, all, NULL) : -ENOMEM;
     if (r < 0) return r;
     memcpy(all + SEAL_KEY_LEN, others, others_len);
     size_t len = own_len;
@@ -70,7 +70,7 @@ static int collect_keys(struct sched *s, struct arena *a, ProtobufCBinaryData *k
 static int encode_with_keys(struct sched *s, uint8_t **ret, size_t *ret_len) {
     const ProtobufCBinaryData restored = s->state.snapshot_keys;
     SCOPED_ARENA(a, BACKUP_MAX);
-    int r = collect_keys(s, &a, &s->state.snapshot_keys);
+    int r = collect_encryption_keys(s, &a, &s->state.snapshot_keys);
     if (!r) r = state_encode(&s->state, ret, ret_len);
     s->state.snapshot_keys = restored;
     return r;
@@ -93,7 +93,8 @@ int cluster_backup_make(struct sched *s, uint8_t **ret, size_t *ret_len) {
     return 0;
 }
 
-void cluster_backup(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+void cluster_backup_stream(struct sched *s, struct bus_stream *stream,
+                           const ProtobufCMessage *req) {
     static const struct bus_stream_ops ops = {.writable = backup_pump, .closed = backup_closed};
     (void) req;
     struct backup *b = mem_zalloc(sizeof *b);
@@ -117,7 +118,7 @@ struct restore {
     bool force, proposed;
 };
 
-static void restore_free(struct restore *r) {
+static void free_restore_if_finished(struct restore *r) {
     if (r->stream || r->proposed) return;
     buf_fini(&r->data);
     mem_free(r);
@@ -128,10 +129,11 @@ static void restore_closed(void *ctx, struct bus_stream *stream, const struct er
     (void) stream;
     (void) err;
     r->stream = NULL;
-    restore_free(r);
+    free_restore_if_finished(r);
 }
 
-static void restore_data(void *ctx, struct bus_stream *stream, const uint8_t *data, size_t len) {
+static void on_restore_upload_data(void *ctx, struct bus_stream *stream, const uint8_t *data,
+                                   size_t len) {
     struct restore *r = ctx;
     if (buf_add(&r->data, data, len) < 0)
         bus_fail(stream, -EFBIG, "the backup exceeds the limit of %d MiB", BACKUP_MAX >> 20);
@@ -154,10 +156,10 @@ static void restore_applied(void *ctx, int status, uint64_t idx) {
                  status < 0
                      ? "the result of the restore is unknown; check 'orlop app ls', then retry"
                      : "the backup cannot be used: nothing was changed");
-    restore_free(r);
+    free_restore_if_finished(r);
 }
 
-int cluster_backup_open(const uint8_t *p, size_t len, ProtobufCBinaryData *ret, struct err *why) {
+int cluster_backup_parse(const uint8_t *p, size_t len, ProtobufCBinaryData *ret, struct err *why) {
     struct snapshot_frame frame;
     if (len < sizeof head || memcmp(p, head, sizeof head - 3) != 0)
         return err_say(why, -EINVAL, "the file is not an Orlop backup");
@@ -172,8 +174,8 @@ int cluster_backup_open(const uint8_t *p, size_t len, ProtobufCBinaryData *ret, 
 
 /* Apps that are down leave volumes and snapshots, so a cluster without apps can still lose data. So can a new one,
  * when the nodes of the backup rejoin it. */
-static int check_data_is_kept(const struct state *s, const ProtobufCBinaryData *data,
-                              struct err *why) {
+static int check_restore_loses_no_data(const struct state *s, const ProtobufCBinaryData *data,
+                                       struct err *why) {
     auto_free struct state *backup = mem_zalloc(sizeof *backup);
     if (!backup) return err_set(why, -ENOMEM, "restore");
     state_init(backup);
@@ -183,12 +185,12 @@ static int check_data_is_kept(const struct state *s, const ProtobufCBinaryData *
     return r == -ENOMEM ? err_set(why, r, "restore") : r;
 }
 
-static void restore_end(void *ctx, struct bus_stream *stream) {
+static void on_restore_upload_end(void *ctx, struct bus_stream *stream) {
     struct restore *r = ctx;
     struct err why = {0};
     Orlop__EntryRestore e = ORLOP__ENTRY_RESTORE__INIT;
-    int c = cluster_backup_open((const uint8_t *) r->data.data, r->data.len, &e.snapshot, &why);
-    if (!c && !r->force) c = check_data_is_kept(&r->sched->state, &e.snapshot, &why);
+    int c = cluster_backup_parse((const uint8_t *) r->data.data, r->data.len, &e.snapshot, &why);
+    if (!c && !r->force) c = check_restore_loses_no_data(&r->sched->state, &e.snapshot, &why);
     if (c < 0) {
         bus_fail(stream, c, "%s", why.text);
         return;
@@ -202,7 +204,7 @@ static void restore_end(void *ctx, struct bus_stream *stream) {
 
 void cluster_restore(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     static const struct bus_stream_ops ops = {
-        .data = restore_data, .end = restore_end, .closed = restore_closed};
+        .data = on_restore_upload_data, .end = on_restore_upload_end, .closed = restore_closed};
     const Orlop__RestoreRequest *q = (const void *) req;
     size_t apps = map_len(&s->state.apps);
     if (apps && !q->force) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* `orlop init` logs the CA and this scheduler, writes its certificate to STATE/cluster, then opens the port. If
+/* `orlop init` commits the CA and this scheduler to Raft, saves its certificate in STATE/cluster, then listens. If
  * interrupted, it resumes when run again. */
 #include "ca.h"
 
@@ -29,7 +29,7 @@
 
 /* --- cluster information ---------------------------------------------------------------------- */
 
-static unsigned count_ca_users(const struct state *s, const char *ca) {
+static unsigned count_principals_using_ca(const struct state *s, const char *ca) {
     const Orlop__StoredPrincipal *p;
     unsigned n = 0;
     for (size_t i = 0; (p = identities_next(&s->identities.principals, &i));)
@@ -47,7 +47,7 @@ static int fill_cas(const struct state *s, struct arena *a, Orlop__Cluster *m) {
         orlop__cluster_ca__init(out);
         out->name = ca->name;
         out->created_unix_ms = ca->created_unix_ms;
-        out->in_use = count_ca_users(s, ca->name);
+        out->in_use = count_principals_using_ca(s, ca->name);
     }
     return 0;
 }
@@ -69,21 +69,21 @@ static int fill_principals(const struct state *s, struct arena *a, Orlop__Cluste
         out->tenant = p->tenant;
         out->user = users_of_principal(p);
         out->deploy_app = p->deploy_app;
-        out->keeps_key = identities_keeps_key(p);
+        out->keeps_key = identities_has_pinned_key(p);
     }
     return 0;
 }
 
-static void answer_cluster(struct sched *s, struct bus_stream *stream, bool was_there) {
+static void respond_with_cluster_info(struct sched *s, struct bus_stream *stream, bool was_there) {
     Orlop__Cluster m = ORLOP__CLUSTER__INIT;
     uint8_t pin[CERT_PIN_LEN];
     struct arena a;
     struct err err = {0};
     arena_init(&a, 64 << 20);
-    int r = cert_pin(identities_ca(&s->state)->cert, pin, &err);
+    int r = cert_pem_fingerprint(identities_ca(&s->state)->cert, pin, &err);
     m.pin = (ProtobufCBinaryData){sizeof pin, pin};
     m.was_there = was_there;
-    const Orlop__Members *members = member_list_get(s->cluster, &a);
+    const Orlop__Members *members = member_list_to_message(s->cluster, &a);
     if (!r && !members) r = -ENOMEM;
     if (!r) r = fill_cas(&s->state, &a, &m);
     if (!r) r = fill_principals(&s->state, &a, &m);
@@ -97,10 +97,11 @@ static void answer_cluster(struct sched *s, struct bus_stream *stream, bool was_
     arena_fini(&a);
 }
 
-void ca_show(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+void ca_handle_cluster_show(struct sched *s, struct bus_stream *stream,
+                            const ProtobufCMessage *req) {
     (void) req;
     if (identities_ca(&s->state))
-        answer_cluster(s, stream, true);
+        respond_with_cluster_info(s, stream, true);
     else
         bus_fail(stream, -ENOENT, "the cluster is not initialized; run 'orlop init' first");
 }
@@ -116,7 +117,7 @@ struct new_ca {
 static void new_ca_fini(struct new_ca *c) {
     mem_free(c->cert);
     mem_free(c->joined);
-    cert_forget_key(c->key);
+    cert_wipe_and_free_key(c->key);
 }
 
 /* OLD is the CA being replaced, which cross-signs the new one, or NULL. */
@@ -146,7 +147,7 @@ struct init_call {
     bool proposed, again;
 };
 
-static void init_free(struct init_call *c) {
+static void free_init_if_finished(struct init_call *c) {
     if (!c->stream && !c->proposed) mem_free(c);
 }
 
@@ -155,11 +156,11 @@ static void init_closed(void *ctx, struct bus_stream *stream, const struct err *
     (void) stream;
     (void) err;
     c->stream = NULL;
-    init_free(c);
+    free_init_if_finished(c);
 }
 
 /* Uses this machine's existing node name, or else its host name. */
-static void find_name(const struct sched *s, char ret[static CERT_NAME_MAX + 1]) {
+static void choose_own_node_name(const struct sched *s, char ret[static CERT_NAME_MAX + 1]) {
     void *value;
     *ret = 0;
     for (size_t i = 0; map_next(&s->state.nodes, &i, NULL, &value);) {
@@ -184,45 +185,48 @@ static int save_members(const struct init_call *c, const char *dir, struct err *
 /* Issues SELF's next certificate into STATE/cluster. The key is reused because the log records it:
  * if all certificates expired during an outage, no new key could be committed before they are
  * renewed. */
-static int sign_own(const struct cluster *c, const Orlop__StoredPrincipal *self, struct err *err) {
+static int issue_and_save_own_cert(const struct cluster *c, const Orlop__StoredPrincipal *self,
+                                   struct err *err) {
     const struct state *s = &c->sched->state;
-    auto_free char *cas = sign_trusted(s), *request = NULL, *cert = NULL;
+    auto_free char *cas = sign_trusted_ca_bundle(s), *request = NULL, *cert = NULL;
     if (!cas) return err_set(err, -ENOMEM, "cannot write STATE/cluster");
     char *key = NULL;
-    int r = c->identity ? identity_key(c->identity, &key, err) : cert_new_key(&key, err);
-    if (!r) r = cert_request(key, &request, err);
-    if (!r) r = sign_issue(s, self, request, &cert, err);
+    int r = c->identity ? identity_export_key_pem(c->identity, &key, err) : cert_new_key(&key, err);
+    if (!r) r = cert_create_csr(key, &request, err);
+    if (!r) r = sign_issue_certificate(s, self, request, &cert, err);
     if (!r) r = identity_save(c->dir, cas, cert, key, err);
-    cert_forget_key(key);
+    cert_wipe_and_free_key(key);
     return r;
 }
 
-static int write_files(struct init_call *c, struct err *err) {
+static int save_members_and_own_cert(struct init_call *c, struct err *err) {
     const struct cluster *cluster = c->sched->cluster;
     const Orlop__StoredPrincipal *self = identities_find(&c->sched->state, c->node);
     if (!self) return err_say(err, -EIO, "%s is missing from the cluster state", c->node);
     int r = save_members(c, cluster->dir, err);
-    return r < 0 ? r : sign_own(cluster, self, err);
+    return r < 0 ? r : issue_and_save_own_cert(cluster, self, err);
 }
 
 /* Advertises the corrected address from now on. */
 static void adopt_address(struct init_call *c) {
     struct cluster *cluster = c->sched->cluster;
     snprintf(cluster->address, sizeof cluster->address, "%s", c->address);
-    cluster__follow_table(cluster);
-    if (c->stream) answer_cluster(c->sched, c->stream, false);
+    cluster__sync_member_list(cluster);
+    if (c->stream) respond_with_cluster_info(c->sched, c->stream, false);
 }
 
 static void finish_init(struct init_call *c) {
     struct err err = {0};
-    int r = write_files(c, &err);
-    if (!r) r = cluster_load(c->sched->cluster, &err);
-    if (!r) ca_turn(c->sched->cluster); /* records this scheduler's key in the log */
+    int r = save_members_and_own_cert(c, &err);
+    if (!r) r = cluster_load_identity_and_listen(c->sched->cluster, &err);
+    if (!r)
+        ca_renew_and_continue_rotation(
+            c->sched->cluster); /* records this scheduler's key in the log */
     if (r < 0) log_error("cluster.init", "error=\"%s\"", err.text);
     if (c->stream && r < 0)
         bus_fail(c->stream, r, "%s", err.text);
     else if (c->stream)
-        answer_cluster(c->sched, c->stream, false);
+        respond_with_cluster_info(c->sched, c->stream, false);
 }
 
 static void init_applied(void *ctx, int status, uint64_t idx) {
@@ -235,7 +239,7 @@ static void init_applied(void *ctx, int status, uint64_t idx) {
         finish_init(c);
     else if (c->stream)
         bus_fail(c->stream, status, "cannot write to the Raft log now; retry");
-    init_free(c);
+    free_init_if_finished(c);
 }
 
 /* The first scheduler joins without a token, so its join key is all zeros. */
@@ -292,12 +296,13 @@ static int propose_address(struct init_call *c, struct err *err) {
                  : 0;
 }
 
-void ca_init(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+void ca_handle_cluster_init(struct sched *s, struct bus_stream *stream,
+                            const ProtobufCMessage *req) {
     static const struct bus_stream_ops ops = {.closed = init_closed};
     const Orlop__ClusterInitRequest *q = (const void *) req;
     struct err err = {0};
     if (s->cluster->identity && !is_address_correction(s, q)) {
-        answer_cluster(s, stream, true);
+        respond_with_cluster_info(s, stream, true);
         return;
     }
     struct init_call *c = mem_zalloc(sizeof *c);
@@ -317,12 +322,12 @@ void ca_init(struct sched *s, struct bus_stream *stream, const ProtobufCMessage 
         return;
     }
     if (identities_ca(&s->state)) { /* an interrupted init, or a restored backup */
-        const Orlop__StoredPrincipal *first = identities_scheduler(&s->state);
+        const Orlop__StoredPrincipal *first = identities_first_scheduler(&s->state);
         snprintf(c->node, sizeof c->node, "%s", first ? first->name : "");
         finish_init(c);
         return;
     }
-    find_name(s, c->node);
+    choose_own_node_name(s, c->node);
     int r = propose_init(c, &err);
     if (r < 0) bus_fail(stream, r, "%s", err.text);
 }
@@ -331,7 +336,7 @@ void ca_init(struct sched *s, struct bus_stream *stream, const ProtobufCMessage 
 
 /* After a start the state is that of the last Raft snapshot, which may be from before a rotation. A certificate signed
  * from it would be of a CA that the others have dropped, or would make us trust that CA again. */
-static bool state_is_behind_files(const struct cluster *c) {
+static bool state_predates_own_cert(const struct cluster *c) {
     const struct state *s = &c->sched->state;
     const char *issuer = identity_info(c->identity)->issuer;
     if (c->sched->ready) return false;
@@ -351,18 +356,18 @@ static bool renewal_is_due(const struct cluster *c) {
 
 static bool is_peer_known(void *ctx, const struct bus_peer *p) {
     const Orlop__StoredPrincipal *row;
-    return !*p->name || roles_find(ctx, p, &row, NULL) != -EAGAIN;
+    return !*p->name || roles_find_valid_principal(ctx, p, &row, NULL) != -EAGAIN;
 }
 
-void ca_hang_up_unknown(struct cluster *c) {
+void ca_disconnect_unknown_peers(struct cluster *c) {
     bus_disconnect_unless(c->sched->bus, is_peer_known, c->sched);
 }
 
-static void renew_own(struct cluster *c, const Orlop__StoredPrincipal *self) {
+static void renew_own_cert(struct cluster *c, const Orlop__StoredPrincipal *self) {
     struct err err = {0};
-    int r = sign_own(c, self, &err);
-    if (!r) r = cluster_load(c, &err);
-    if (!r) ca_hang_up_unknown(c);
+    int r = issue_and_save_own_cert(c, self, &err);
+    if (!r) r = cluster_load_identity_and_listen(c, &err);
+    if (!r) ca_disconnect_unknown_peers(c);
     if (!r) c->renewed = true;
     if (r < 0)
         log_warn("identity.renew", "error=\"%s\" next=\"retry in a minute\"", err.text);
@@ -382,23 +387,23 @@ static void drop_unused_ca(struct cluster *c) {
     size_t i = 0;
     if (map_len(&s->identities.cas) < 2 || !c->sched->ready || c->dropping) return;
     const Orlop__StoredCa *oldest = identities_next(&s->identities.cas, &i);
-    if (identities_need_ca(s, oldest->name)) return;
+    if (identities_ca_still_in_use(s, oldest->name)) return;
     Orlop__EntryCa e = ORLOP__ENTRY_CA__INIT;
     e.drop = oldest->name;
     c->dropping = sched_propose_one(c->sched, ORLOP__ENTRY__WHAT_CA, &e, ca_dropped, c) == 0;
 }
 
-void ca_turn(struct cluster *c) {
+void ca_renew_and_continue_rotation(struct cluster *c) {
     struct sched *s = c->sched;
     if (!c->identity || !identities_ca(&s->state)) return;
     const struct cert_info *own = identity_info(c->identity);
     const Orlop__StoredPrincipal *self = identities_find(&s->state, own->name);
     if (own->role != ROLE_SCHEDULER || !self || self->id != own->id) return;
-    if (renewal_is_due(c) && !state_is_behind_files(c)) renew_own(c, self);
+    if (renewal_is_due(c) && !state_predates_own_cert(c)) renew_own_cert(c, self);
     own = identity_info(c->identity);
-    renew_note(s, self, own->issuer, own->key, true);
+    renew_record_ca_and_key(s, self, own->issuer, own->key, true);
     drop_unused_ca(c);
-    rekey_turn(c);
+    rekey_advance_rotation(c);
 }
 
 /* --- rotation -------------------------------------------------------------------------------- */
@@ -409,7 +414,7 @@ struct rotate_call {
     bool proposed;
 };
 
-static void rotate_free(struct rotate_call *c) {
+static void free_rotate_if_finished(struct rotate_call *c) {
     if (!c->stream && !c->proposed) mem_free(c);
 }
 
@@ -418,10 +423,10 @@ static void rotate_closed(void *ctx, struct bus_stream *stream, const struct err
     (void) stream;
     (void) err;
     c->stream = NULL;
-    rotate_free(c);
+    free_rotate_if_finished(c);
 }
 
-/* Otherwise the nodes would notice the new CA only after several minutes. */
+/* Tells the nodes to renew now. Otherwise they would notice the new CA only after several minutes. */
 static void request_node_renewals(struct sched *s) {
     static const struct bus_stream_ops no_callbacks = {0};
     const char *name;
@@ -439,10 +444,10 @@ static void rotate_applied(void *ctx, int status, uint64_t idx) {
     c->proposed = false;
     if (status == 0) request_node_renewals(c->sched);
     if (c->stream && status == 0)
-        answer_cluster(c->sched, c->stream, false);
+        respond_with_cluster_info(c->sched, c->stream, false);
     else if (c->stream)
         bus_fail(c->stream, status, "cannot write to the Raft log now; check 'orlop ca ls'");
-    rotate_free(c);
+    free_rotate_if_finished(c);
 }
 
 static int propose_rotation(struct rotate_call *c, struct err *err) {
@@ -467,7 +472,7 @@ void ca_rotate(struct sched *s, struct bus_stream *stream, const ProtobufCMessag
     struct err err = {0};
     (void) req;
     if (!identities_ca(&s->state) || map_len(&s->state.identities.cas) == IDENTITIES_CAS_MAX) {
-        ca_show(s, stream, req); /* a rotation is in progress, or there is no CA */
+        ca_handle_cluster_show(s, stream, req); /* a rotation is in progress, or there is no CA */
         return;
     }
     struct rotate_call *c = mem_zalloc(sizeof *c);

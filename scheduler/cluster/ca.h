@@ -8,14 +8,16 @@
 
 /* Renews this scheduler's certificate when it is old or the CA has changed. The leader also retires unused CAs. Call
  * after entries are applied, and every minute. */
-void ca_turn(struct cluster *c);
+void ca_renew_and_continue_rotation(struct cluster *c);
 
 /* Makes peers that a follower does not know authenticate again: they may be new, or forged with a retired CA. */
-void ca_hang_up_unknown(struct cluster *c);
+void ca_disconnect_unknown_peers(struct cluster *c);
 
 /* API handlers. */
-void ca_init(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
-void ca_show(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void ca_handle_cluster_init(struct sched *s, struct bus_stream *stream,
+                            const ProtobufCMessage *req);
+void ca_handle_cluster_show(struct sched *s, struct bus_stream *stream,
+                            const ProtobufCMessage *req);
 void ca_rotate(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 
 #endif

@@ -14,7 +14,7 @@ enum { CLOCK_TOLERANCE_MS = 10000 };
 static const int64_t earliest_plausible_ms = INT64_C(1735689600000);
 
 /* One leader whose clock is behind must not make expired tokens valid again. */
-static bool schedulers_agree(const struct sched *s) {
+static bool majority_of_clocks_agree(const struct sched *s) {
     size_t up = 1, agreeing = 1;
     for (size_t i = 0; i < s->state.n_members; i++) {
         const struct member *m = &s->state.members[i];
@@ -36,7 +36,7 @@ static void on_clock_set(void *ctx, int status, uint64_t idx) {
     int64_t unix_ns = clock_unix_ns(), offset_ms = (unix_ns - clock_mono_ns()) / 1000000;
     log_warn("clock.set", "back_ms=%lld", (long long) (s->clock_offset_ms - offset_ms));
     s->clock_offset_ms = offset_ms;
-    sched_plan_all(s); /* their wake-up times are in the old time */
+    sched_replan_all_apps(s); /* the planned wake-up times are based on the old clock */
 }
 
 void clock_sync_tick(struct sched *s) {
@@ -45,7 +45,7 @@ void clock_sync_tick(struct sched *s) {
     int64_t cluster_ms = sched_now_ms(s);
     e.time_unix_ms = clock_unix_ms();
     if (cluster_ms - e.time_unix_ms <= CLOCK_TOLERANCE_MS ||
-        e.time_unix_ms < earliest_plausible_ms || !schedulers_agree(s))
+        e.time_unix_ms < earliest_plausible_ms || !majority_of_clocks_agree(s))
         return;
     s->setting_clock = sched_propose_one(s, ORLOP__ENTRY__WHAT_CLOCK_SET, &e, on_clock_set, s) == 0;
 }

@@ -18,41 +18,46 @@
 #include "scheduler/session/agents.h"
 #include "worker_stub.h"
 
-static void on_turn(struct sched_waiter *w) {
+static void reconcile_membership(struct sched_waiter *w) {
     struct cluster *c = container_of(w, struct cluster, waiter);
     if (!c->identity || c->closing) return;
-    cluster__follow_table(c);
-    peers_follow(c);
-    members_turn(c);
-    ca_turn(c);
+    cluster__sync_member_list(c);
+    peers_redial_former_leader(c);
+    members_reconcile_raft_config(c);
+    ca_renew_and_continue_rotation(c);
 }
 
 /* After a demotion the agent installs a node certificate. The scheduler then exits, and restarts as
  * a worker stub. */
 static void on_minute(void *ctx) {
     struct cluster *c = ctx;
-    if (c->renewed) ca_hang_up_unknown(c); /* peers that were mid-handshake at the renewal */
+    if (c->renewed)
+        ca_disconnect_unknown_peers(c); /* peers that were mid-handshake at the renewal */
     c->renewed = false;
     if (worker_stub_needed(&c->sched->paths))
         (void) kill(getpid(), SIGTERM);
     else
-        ca_turn(c);
+        ca_renew_and_continue_rotation(c);
 }
 
-static void on_peer_beat(struct cluster *c, const struct member *other, struct bus_conn *conn) {
-    if (member_list_is_joining(c) || members_have_moved(c)) members_greet(c, other, conn);
+static void resend_hello_if_needed(struct cluster *c, const struct member *other,
+                                   struct bus_conn *conn) {
+    if (member_list_self_is_joining(c) || members_own_address_changed(c))
+        members_send_hello(c, other, conn);
 }
 
-static const struct cluster_ops ops = {
-    .peer_up = members_greet, .peer_beat = on_peer_beat, .beat = members_turn, .minute = on_minute};
+static const struct cluster_ops ops = {.peer_up = members_send_hello,
+                                       .peer_beat = resend_hello_if_needed,
+                                       .beat = members_reconcile_raft_config,
+                                       .minute = on_minute};
 
 static const Orlop__Members *members_for_agents(void *ctx, struct arena *a) {
-    return member_list_get(ctx, a);
+    return member_list_to_message(ctx, a);
 }
 
 /* The saved member list is ahead of the state while the log is replayed: after a join, and after a
  * restart until there is a leader. */
-static bool joined_later(const struct sched *s, const char *name) {
+static bool join_is_not_yet_applied(const struct sched *s, const char *name) {
     const struct member *m = member_list_find(s->cluster, 0, name);
     return m && m->id >= s->state.next_member;
 }
@@ -61,9 +66,9 @@ static bool joined_later(const struct sched *s, const char *name) {
 
 /* Reports a missing log key at startup. In a multi-member cluster the log is not read until a
  * leader is elected. */
-static int expect_key(const struct cluster *c, struct err *err) {
+static int check_log_key_exists(const struct cluster *c, struct err *err) {
     bool member = c->identity && identity_info(c->identity)->role == ROLE_SCHEDULER;
-    int r = member && c->sched->seal ? seal_expect_key(c->sched->seal, err) : 0;
+    int r = member && c->sched->seal ? seal_check_key_exists(c->sched->seal, err) : 0;
     return r < 0 ? err_wrap(err, r, "cannot read the log") : 0;
 }
 
@@ -76,12 +81,12 @@ int cluster_new(struct sched *s, const struct bus_conn_ops *port_ops, struct clu
     c->port_ops = port_ops;
     agents_know_members(s->agents, members_for_agents, c);
     paths_state(&s->paths, "cluster", c->dir);
-    c->waiter.turn = on_turn;
+    c->waiter.turn = reconcile_membership;
     sched_add_waiter(s, &c->waiter);
     *ret = c;
-    s->joined_later = joined_later;
-    int r = cluster_load(c, err);
-    return r < 0 ? r : expect_key(c, err);
+    s->joined_later = join_is_not_yet_applied;
+    int r = cluster_load_identity_and_listen(c, err);
+    return r < 0 ? r : check_log_key_exists(c, err);
 }
 
 const struct member *cluster_members(const struct cluster *c, size_t *ret_n) {
@@ -107,8 +112,9 @@ void cluster_free(struct cluster *c) {
     mem_free(c);
 }
 
-bool cluster_joins(struct cluster *c, const char *dir, void (*done)(void *ctx), void *ctx) {
-    const struct member *self = member_list_find(c, 0, member_list_self(c));
+bool cluster_start_join_if_needed(struct cluster *c, const char *dir, void (*done)(void *ctx),
+                                  void *ctx) {
+    const struct member *self = member_list_find(c, 0, member_list_own_name(c));
     bool scheduler = c->identity && identity_info(c->identity)->role == ROLE_SCHEDULER;
     if (!scheduler || !self || self->id || c->n_book < 2) return false;
     snprintf(c->log_dir, sizeof c->log_dir, "%s", dir);
@@ -121,7 +127,8 @@ bool cluster_joins(struct cluster *c, const char *dir, void (*done)(void *ctx), 
 /* --- requests between schedulers -------------------------------------------------------------- */
 
 /* The claimed Raft ID must match the member list's entry for the name in the peer's certificate. */
-void cluster_raft(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+void cluster_accept_raft_stream(struct sched *s, struct bus_stream *stream,
+                                const ProtobufCMessage *req) {
     const Orlop__RaftOpen *open = (const void *) req;
     const struct cluster *c = s->cluster;
     const struct bus_peer peer = bus_conn_peer(bus_stream_conn(stream));

@@ -50,10 +50,10 @@ static void fail_no_leader(const struct cluster *c, struct bus_stream *stream,
                  heard, voters, voters / 2 + 1);
 }
 
-bool cluster_lacks_leader(const struct cluster *c) {
+bool cluster_has_lost_quorum(const struct cluster *c) {
     struct store_view v = {0};
     if (c->removed || !c->identity || !c->sched->store) return false;
-    store_get_view(c->sched->store, &v);
+    store_get_membership_status(c->sched->store, &v);
     return cluster_lacks_quorum(&v);
 }
 
@@ -61,7 +61,7 @@ bool cluster_lacks_leader(const struct cluster *c) {
  * be pending. */
 bool cluster_leader_checks_callers(const struct cluster *c) {
     struct store_view v = {0};
-    if (c->sched->store) store_get_view(c->sched->store, &v);
+    if (c->sched->store) store_get_membership_status(c->sched->store, &v);
     return c->sched->state.rules >= RULES_ASKERS || peers_checks_callers(c, v.leader);
 }
 
@@ -77,7 +77,8 @@ static bool passes_rate_limit(struct cluster *c, const struct bus_conn *from, ui
                       method != ORLOP__METHOD__TOKEN_EXCHANGE && method != ORLOP__METHOD__TOKEN_END;
     if (needs_role || peer.bears || peer.uid != (uid_t) -1) return true;
     if (len > BUS_ANON_FRAME_MAX) return false;
-    if (method == ORLOP__METHOD__JOIN && join_is_invited(c->sched, body, len)) return true;
+    if (method == ORLOP__METHOD__JOIN && join_has_valid_cluster_token(c->sched, body, len))
+        return true;
     memset(ip.v6 + sizeof ip.v6 / 2, 0, sizeof ip.v6 / 2);
     return cert_limit_admits(&c->strangers, host_from_ip(&ip, who), clock_mono_ns());
 }
@@ -94,13 +95,13 @@ static bool is_from_scheduler(struct bus_stream *stream) {
 }
 
 /* A scheduler that may still reach the leader. The choice varies, so that retries try the others. */
-static struct bus_conn *find_relay(const struct cluster *c, const struct store_view *v) {
+static struct bus_conn *find_relay_to_leader(const struct cluster *c, const struct store_view *v) {
     if (c->removed || v->leader == v->self || cluster_lacks_quorum(v) || !unreachable_voter(c, v))
         return NULL;
     size_t first = (size_t) clock_mono_ms();
     for (size_t i = 0; i < v->n; i++) {
         const struct store_member *m = &v->members[(first + i) % v->n];
-        struct bus_conn *conn = m->heard && m->id != v->self ? peers_conn(c, m->id) : NULL;
+        struct bus_conn *conn = m->heard && m->id != v->self ? peers_request_conn(c, m->id) : NULL;
         if (conn) return conn;
     }
     return NULL;
@@ -111,9 +112,10 @@ static void forward_request(struct cluster *c, struct bus_stream *stream, uint32
     static const struct bus_stream_ops no_callbacks = {0};
     struct store_view v = {0};
     struct bus_stream *out;
-    if (c->sched->store) store_get_view(c->sched->store, &v);
-    struct bus_conn *leader = v.leader && v.leader != v.self ? peers_conn(c, v.leader) : NULL;
-    if (!leader && may_relay) leader = find_relay(c, &v);
+    if (c->sched->store) store_get_membership_status(c->sched->store, &v);
+    struct bus_conn *leader =
+        v.leader && v.leader != v.self ? peers_request_conn(c, v.leader) : NULL;
+    if (!leader && may_relay) leader = find_relay_to_leader(c, &v);
     if (!leader) {
         fail_no_leader(c, stream, &v);
         return;
@@ -128,21 +130,21 @@ static void forward_request(struct cluster *c, struct bus_stream *stream, uint32
     bus_relay(stream, out);
 }
 
-void cluster_forward(struct cluster *c, struct bus_stream *stream, uint32_t method,
-                     const uint8_t *body, size_t len) {
-    if (is_from_scheduler(stream)) /* the sender took us for the leader */
+void cluster_forward_to_leader(struct cluster *c, struct bus_stream *stream, uint32_t method,
+                               const uint8_t *body, size_t len) {
+    if (is_from_scheduler(stream)) /* the sender assumed that we are the leader */
         bus_fail(stream, -EAGAIN, "this scheduler is not the leader");
     else
         forward_request(c, stream, method, body, len, false);
 }
 
 /* Only the first scheduler chooses a relay. Each later hop leads to the leader of a newer term, so there is no loop. */
-void cluster_forward_any_path(struct cluster *c, struct bus_stream *stream, uint32_t method,
-                              const uint8_t *body, size_t len) {
+void cluster_forward_allowing_relay(struct cluster *c, struct bus_stream *stream, uint32_t method,
+                                    const uint8_t *body, size_t len) {
     forward_request(c, stream, method, body, len, !is_from_scheduler(stream));
 }
 
-void cluster_hand_over(struct cluster *c, void (*done)(void *ctx), void *ctx) {
+void cluster_transfer_leadership(struct cluster *c, void (*done)(void *ctx), void *ctx) {
     struct store *s = c->sched->store;
-    if (!s || store_transfer(s, done, ctx) < 0) done(ctx);
+    if (!s || store_transfer_leadership(s, done, ctx) < 0) done(ctx);
 }

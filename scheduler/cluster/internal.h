@@ -50,7 +50,7 @@ struct cluster {
     uint64_t book_idx; /* log index of that list */
     struct peer peers[STATE_MEMBERS_MAX];
     struct timer beat;   /* runs while there are peers */
-    struct timer minute; /* ca_turn, in a cluster */
+    struct timer minute; /* ca_renew_and_continue_rotation, in a cluster */
     struct sched_waiter waiter;
     uint64_t leader;                   /* the leader's Raft ID at the last check */
     bool closing, proposing, dropping; /* dropping: removal of the old CA is proposed */

@@ -22,7 +22,7 @@ enum { SUFFIX_MAX = 5 /* "-1000" */, TRIES_MAX = 20 };
 
 /* --- names ----------------------------------------------------------------------------------- */
 
-static bool is_free(const struct state *s, const char *name) {
+static bool is_name_unused(const struct state *s, const char *name) {
     return !identities_find(s, name) && !state_node(s, name);
 }
 
@@ -38,9 +38,10 @@ static size_t sanitize_name(const char *wanted, char ret[static CERT_NAME_MAX + 
     return n;
 }
 
-bool join_name(const struct state *s, const char *wanted, char ret[static CERT_NAME_MAX + 1]) {
+bool join_choose_unique_name(const struct state *s, const char *wanted,
+                             char ret[static CERT_NAME_MAX + 1]) {
     size_t n = sanitize_name(wanted, ret);
-    for (unsigned i = 2; !is_free(s, ret); i++) {
+    for (unsigned i = 2; !is_name_unused(s, ret); i++) {
         if (i > JOIN_NAMES_MAX) return false;
         snprintf(ret + n, SUFFIX_MAX + 1, "-%u", i);
     }
@@ -59,7 +60,7 @@ struct join_call {
     char request[CERT_PEM_MAX];
 };
 
-static void join_free(struct join_call *c) {
+static void free_join_if_finished(struct join_call *c) {
     if (!c->stream && !c->proposed) mem_free(c);
 }
 
@@ -68,7 +69,7 @@ static void join_closed(void *ctx, struct bus_stream *stream, const struct err *
     (void) stream;
     (void) err;
     c->stream = NULL;
-    join_free(c);
+    free_join_if_finished(c);
 }
 
 /* Sends P its certificate, the CAs and the member list. A scheduler also gets the log's encryption
@@ -80,14 +81,14 @@ static void send_join_response(struct join_call *c, const Orlop__StoredPrincipal
     struct arena a;
     struct err err = {0};
     arena_init(&a, 1 << 20);
-    auto_free char *cert = NULL, *cas = sign_trusted(&s->state);
-    m.members = (Orlop__Members *) (uintptr_t) member_list_get(s->cluster, &a);
+    auto_free char *cert = NULL, *cas = sign_trusted_ca_bundle(&s->state);
+    m.members = (Orlop__Members *) (uintptr_t) member_list_to_message(s->cluster, &a);
     int r = cas && m.members ? 0 : err_set(&err, -ENOMEM, "cannot respond to a join request");
-    if (!r) r = sign_issue(&s->state, p, c->request, &cert, &err);
+    if (!r) r = sign_issue_certificate(&s->state, p, c->request, &cert, &err);
     if (!r && role_of_name(p->role) == ROLE_SCHEDULER) {
-        r = seal_key(s->seal, key, &err);
+        r = seal_get_or_create_key(s->seal, key, &err);
         m.key = (ProtobufCBinaryData){sizeof key, key};
-        m.more_keys.data = (uint8_t *) (uintptr_t) seal_others(s->seal, &m.more_keys.len);
+        m.more_keys.data = (uint8_t *) (uintptr_t) seal_other_keys(s->seal, &m.more_keys.len);
     }
     m.name = p->name;
     m.role = p->role;
@@ -95,7 +96,7 @@ static void send_join_response(struct join_call *c, const Orlop__StoredPrincipal
     m.cas = cas;
     m.time_unix_ms = clock_unix_ms();
     Orlop__Pools pools;
-    pools_put(&s->state.pools, &pools);
+    pools_to_pb(&s->state.pools, &pools);
     if (s->state.pools.chosen) m.pools = &pools;
     if (r == 0)
         bus_respond_pb(c->stream, &m.base);
@@ -115,14 +116,14 @@ static void join_applied(void *ctx, int status, uint64_t idx) {
         bus_fail(c->stream, -EAGAIN, "cannot write to the Raft log now; retry");
     else if (c->stream)
         try_join(c);
-    join_free(c);
+    free_join_if_finished(c);
 }
 
 static int propose_principal(struct join_call *c) {
     char name[CERT_NAME_MAX + 1];
     Orlop__StoredPrincipal p = ORLOP__STORED_PRINCIPAL__INIT;
     Orlop__EntryPrincipal e = ORLOP__ENTRY_PRINCIPAL__INIT;
-    if (!join_name(&c->sched->state, c->wanted, name)) return -ENOSPC;
+    if (!join_choose_unique_name(&c->sched->state, c->wanted, name)) return -ENOSPC;
     if (getrandom(&p.id, sizeof p.id, 0) != sizeof p.id) return -EIO;
     p.name = name;
     p.role = (char *) (uintptr_t) role_name(ROLE_NODE); /* apply uses the token's role */
@@ -143,8 +144,8 @@ static int propose_principal(struct join_call *c) {
 
 /* Anyone who has seen a certificate request can replay it. The certificate is useless without the
  * private key, but a scheduler's response also has the log key, so it needs a scheduler token. */
-static int may_repeat(const Orlop__StoredPrincipal *p, const Orlop__StoredToken *t,
-                      struct err *why) {
+static int check_may_repeat_join(const Orlop__StoredPrincipal *p, const Orlop__StoredToken *t,
+                                 struct err *why) {
     if (role_of_name(p->role) != ROLE_SCHEDULER || role_of_name(t->role) == ROLE_SCHEDULER)
         return 0;
     return err_say(
@@ -162,12 +163,12 @@ static void try_join(struct join_call *c) {
     const Orlop__StoredPrincipal *p =
         identities_find_key(s, (ProtobufCBinaryData){sizeof c->key, c->key});
     ProtobufCBinaryData hash = {sizeof c->hash, c->hash};
-    int r = identities_admit(s, hash, sched_now_ms(c->sched), &t, &err);
-    if (p && t && (r = may_repeat(p, t, &err)) == 0) {
+    int r = identities_check_join_token(s, hash, sched_now_ms(c->sched), &t, &err);
+    if (p && t && (r = check_may_repeat_join(p, t, &err)) == 0) {
         send_join_response(c, p);
         return;
     }
-    if (!r) r = identities_have_room(s, t->tenant, &err);
+    if (!r) r = identities_check_member_limit(s, t->tenant, &err);
     if (!r && ++c->tries > TRIES_MAX)
         r = err_say(&err, -EAGAIN, "too many concurrent joins, or the cluster is full; retry");
     if (!r && (r = propose_principal(c)) < 0)
@@ -179,11 +180,11 @@ static void try_join(struct join_call *c) {
 static int find_token(struct sched *s, const uint8_t *secret, uint8_t hash[static TOKEN_HASH_LEN],
                       const Orlop__StoredToken **ret, struct err *why) {
     token_hash(secret, hash);
-    return identities_admit(&s->state, (ProtobufCBinaryData){TOKEN_HASH_LEN, hash}, sched_now_ms(s),
-                            ret, why);
+    return identities_check_join_token(&s->state, (ProtobufCBinaryData){TOKEN_HASH_LEN, hash},
+                                       sched_now_ms(s), ret, why);
 }
 
-bool join_is_invited(struct sched *s, const uint8_t *body, size_t len) {
+bool join_has_valid_cluster_token(struct sched *s, const uint8_t *body, size_t len) {
     uint8_t hash[TOKEN_HASH_LEN];
     const Orlop__StoredToken *t;
     struct arena a;
@@ -204,7 +205,7 @@ static bool passes_rate_limit(struct sched *s, const Orlop__StoredToken *t, bool
     return cert_limit_admits(&s->cluster->strangers, who, clock_mono_ns());
 }
 
-void join_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+void join_handle_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     static const struct bus_stream_ops ops = {.closed = join_closed};
     const Orlop__JoinRequest *q = (const void *) req;
     struct err err = {0};
@@ -229,7 +230,7 @@ void join_request(struct sched *s, struct bus_stream *stream, const ProtobufCMes
         bus_fail(stream, r, "%s", err.text);
     else if (!passes_rate_limit(s, t, r < 0))
         bus_fail(stream, -EAGAIN, "too many join requests with this kind of token; retry");
-    else if (cert_request_key(c->request, c->key, &err) < 0)
+    else if (cert_csr_key_hash(c->request, c->key, &err) < 0)
         bus_fail(stream, -EBADMSG, "%s", err.text);
     else
         try_join(c);

@@ -9,12 +9,13 @@
 
 enum { JOIN_NAMES_MAX = 1000 };
 
-void join_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void join_handle_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 
 /* Whether BODY is a join request whose token is exempt from rate limits. */
-bool join_is_invited(struct sched *s, const uint8_t *body, size_t len);
+bool join_has_valid_cluster_token(struct sched *s, const uint8_t *body, size_t len);
 
 /* Derives a valid, unused host name from WANTED. False: all candidates are taken. */
-bool join_name(const struct state *s, const char *wanted, char ret[static CERT_NAME_MAX + 1]);
+bool join_choose_unique_name(const struct state *s, const char *wanted,
+                             char ret[static CERT_NAME_MAX + 1]);
 
 #endif

@@ -12,7 +12,7 @@ enum { ANSWER_BYTES = 1 << 20 };
 
 static int fill_members(const struct cluster *c, const struct store_view *v, struct arena *a,
                         Orlop__MemberListAnswer *ret) {
-    const Orlop__Members *m = member_list_get(c, a);
+    const Orlop__Members *m = member_list_to_message(c, a);
     Orlop__MemberInfo *infos = arena_alloc(a, (STATE_MEMBERS_MAX + 1) * sizeof *infos);
     ret->members = arena_alloc(a, (STATE_MEMBERS_MAX + 1) * sizeof *ret->members);
     if (!m || !infos || !ret->members) return -ENOMEM;
@@ -30,15 +30,16 @@ static int fill_members(const struct cluster *c, const struct store_view *v, str
     return 0;
 }
 
-void cluster_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+void cluster_list_schedulers(struct sched *s, struct bus_stream *stream,
+                             const ProtobufCMessage *req) {
     Orlop__MemberListAnswer m = ORLOP__MEMBER_LIST_ANSWER__INIT;
     struct store_view v = {0};
     struct arena a;
     char text[256];
     (void) req;
     arena_init(&a, ANSWER_BYTES);
-    if (s->store) store_get_view(s->store, &v);
-    m.note = (char *) (uintptr_t) cluster_note(&v, text, sizeof text);
+    if (s->store) store_get_membership_status(s->store, &v);
+    m.note = (char *) (uintptr_t) cluster_quorum_warning(&v, text, sizeof text);
     if (fill_members(s->cluster, &v, &a, &m) < 0)
         bus_fail(stream, -ENOMEM, "out of memory");
     else
@@ -55,7 +56,7 @@ struct removal {
     bool proposed;
 };
 
-static void removal_free(struct removal *r) {
+static void free_removal_if_finished(struct removal *r) {
     if (!r->stream && !r->proposed) mem_free(r);
 }
 
@@ -64,7 +65,7 @@ static void removal_closed(void *ctx, struct bus_stream *stream, const struct er
     (void) stream;
     (void) err;
     r->stream = NULL;
-    removal_free(r);
+    free_removal_if_finished(r);
 }
 
 static void removal_applied(void *ctx, int status, uint64_t idx) {
@@ -81,10 +82,11 @@ static void removal_applied(void *ctx, int status, uint64_t idx) {
         bus_fail(r->stream, -EBUSY, "cannot remove the only scheduler; add another one first");
     else if (r->stream)
         bus_respond_pb(r->stream, &m.base);
-    removal_free(r);
+    free_removal_if_finished(r);
 }
 
-void cluster_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+void cluster_remove_scheduler(struct sched *s, struct bus_stream *stream,
+                              const ProtobufCMessage *req) {
     static const struct bus_stream_ops ops = {.closed = removal_closed};
     const Orlop__MemberRemoveRequest *q = (const void *) req;
     const struct member *old = state_member_on(&s->state, q->node);

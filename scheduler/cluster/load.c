@@ -14,7 +14,7 @@
 
 enum { MINUTE_MS = 60 * 1000 };
 
-void cluster__follow_table(struct cluster *c) {
+void cluster__sync_member_list(struct cluster *c) {
     const struct state *s = &c->sched->state;
     if (!s->n_members || s->members_idx <= c->book_idx) return;
     memcpy(c->book, s->members, sizeof c->book);
@@ -25,9 +25,9 @@ void cluster__follow_table(struct cluster *c) {
     agents_send_members(c->sched->agents);
 }
 
-static int open_port(struct cluster *c, struct err *err) {
+static int listen_on_scheduler_port(struct cluster *c, struct err *err) {
     char url[32];
-    const struct member *self = member_list_find(c, 0, member_list_self(c));
+    const struct member *self = member_list_find(c, 0, member_list_own_name(c));
     if (!self || !*self->address) return 0;
     snprintf(c->address, sizeof c->address, "%s", self->address);
     if (c->listener) return 0;
@@ -43,7 +43,7 @@ static int open_port(struct cluster *c, struct err *err) {
     return bus_listen(c->sched->bus, url, c->port_ops, c->sched, &c->listener, err);
 }
 
-int cluster_load(struct cluster *c, struct err *err) {
+int cluster_load_identity_and_listen(struct cluster *c, struct err *err) {
     struct identity *id;
     int r = identity_load(c->dir, &id, err);
     if (r == -ENOENT) return 0;
@@ -55,7 +55,7 @@ int cluster_load(struct cluster *c, struct err *err) {
     if (!c->closing)
         timer_repeat(&c->minute, c->sched->loop, MINUTE_MS, MINUTE_MS, c->ops->minute, c);
     member_list_load(c);
-    r = open_port(c, err);
+    r = listen_on_scheduler_port(c, err);
     if (r == 0) peers_sync(c);
     return r;
 }

@@ -6,8 +6,8 @@
 #include "internal.h"
 
 /* Reloads the identity and address from STATE/cluster. Does nothing without an identity. */
-must_use int cluster_load(struct cluster *c, struct err *err);
+must_use int cluster_load_identity_and_listen(struct cluster *c, struct err *err);
 /* Updates the member list from the replicated state. */
-void cluster__follow_table(struct cluster *c);
+void cluster__sync_member_list(struct cluster *c);
 
 #endif

@@ -10,7 +10,7 @@
 
 enum { BOOK_BUDGET = 1 << 20 };
 
-const char *member_list_self(const struct cluster *c) {
+const char *member_list_own_name(const struct cluster *c) {
     return c->identity ? identity_info(c->identity)->name : "";
 }
 
@@ -21,11 +21,11 @@ const struct member *member_list_find(const struct cluster *c, uint64_t id, cons
     return NULL;
 }
 
-bool member_list_is_joining(const struct cluster *c) {
+bool member_list_self_is_joining(const struct cluster *c) {
     return *c->log_dir != 0;
 }
 
-const Orlop__Members *member_list_get(const struct cluster *c, struct arena *a) {
+const Orlop__Members *member_list_to_message(const struct cluster *c, struct arena *a) {
     Orlop__Members *m = arena_alloc(a, sizeof *m);
     Orlop__Member *all = arena_alloc(a, (c->n_book + 1) * sizeof *all);
     Orlop__Member **list = arena_alloc(a, (c->n_book + 1) * sizeof *list);
@@ -42,7 +42,7 @@ const Orlop__Members *member_list_get(const struct cluster *c, struct arena *a) 
     m->members = list;
     m->n_members = c->n_book;
     struct store_view v = {0};
-    if (c->sched->store) store_get_view(c->sched->store, &v);
+    if (c->sched->store) store_get_membership_status(c->sched->store, &v);
     const struct member *leader = v.leader ? member_list_find(c, v.leader, NULL) : NULL;
     if (leader) m->leader = (char *) (uintptr_t) leader->node;
     return m;
@@ -52,7 +52,7 @@ void member_list_save(const struct cluster *c) {
     struct arena a;
     struct err err = {0};
     arena_init(&a, BOOK_BUDGET);
-    const Orlop__Members *m = member_list_get(c, &a);
+    const Orlop__Members *m = member_list_to_message(c, &a);
     if (!m || members_save(c->dir, m, &err) < 0)
         log_warn("cluster.members", "error=\"%s\"", m ? err.text : "out of memory");
     arena_fini(&a);

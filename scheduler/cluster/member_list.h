@@ -6,12 +6,12 @@
 
 #include "internal.h"
 
-const char *member_list_self(const struct cluster *c); /* this node's name */
+const char *member_list_own_name(const struct cluster *c); /* this node's name */
 const struct member *member_list_find(const struct cluster *c, uint64_t id, const char *node);
-bool member_list_is_joining(const struct cluster *c);
+bool member_list_self_is_joining(const struct cluster *c);
 void member_list_set(struct cluster *c, const Orlop__Members *m);
 /* Returns the list, allocated in A. NULL: out of memory. */
-must_use const Orlop__Members *member_list_get(const struct cluster *c, struct arena *a);
+must_use const Orlop__Members *member_list_to_message(const struct cluster *c, struct arena *a);
 
 /* Read and write STATE/cluster/members. Failures are logged and leave the list unchanged. */
 void member_list_load(struct cluster *c);

@@ -19,7 +19,7 @@
 
 /* --- the leader's part ----------------------------------------------------------------------- */
 
-static const struct store_member *in_raft(const struct store_view *v, uint64_t id) {
+static const struct store_member *find_raft_member(const struct store_view *v, uint64_t id) {
     for (size_t i = 0; i < v->n; i++)
         if (v->members[i].id == id) return &v->members[i];
     return NULL;
@@ -41,12 +41,12 @@ struct step {
     uint64_t id;
 };
 
-static struct step next_step(const struct state *s, const struct store_view *v) {
+static struct step next_raft_config_change(const struct state *s, const struct store_view *v) {
     for (size_t i = 0; i < v->n; i++)
         if (!state_member(s, v->members[i].id))
             return (struct step){STORE_REMOVE, v->members[i].id};
     for (size_t i = 0; i < s->n_members; i++) {
-        const struct store_member *m = in_raft(v, s->members[i].id);
+        const struct store_member *m = find_raft_member(v, s->members[i].id);
         if (!m) return (struct step){STORE_ADD, s->members[i].id};
         if (m->role == STORE_NEW) return (struct step){STORE_LEARN, m->id};
         if (m->role == STORE_LEARNER && m->heard && may_promote(v))
@@ -55,22 +55,22 @@ static struct step next_step(const struct state *s, const struct store_view *v) 
     return (struct step){0};
 }
 
-static void on_step(void *ctx, int status) {
+static void on_raft_config_changed(void *ctx, int status) {
     struct cluster *c = ctx;
     if (status < 0) log_info("cluster.change", "error=%d next=\"retry\"", status);
-    if (status == 0) members_turn(c);
+    if (status == 0) members_reconcile_raft_config(c);
 }
 
 static void ignore_transfer(void *ctx) {
     (void) ctx;
 }
 
-static void take_step(struct cluster *c, const struct step *step) {
+static void start_raft_config_change(struct cluster *c, const struct step *step) {
     static const char *const names[] = {"", "add", "learn", "promote", "remove"};
     struct store *s = c->sched->store;
     int r = step->what == STORE_REMOVE && step->id == store_id(s)
-                ? store_transfer(s, ignore_transfer, NULL)
-                : store_change(s, step->what, step->id, on_step, c);
+                ? store_transfer_leadership(s, ignore_transfer, NULL)
+                : store_change(s, step->what, step->id, on_raft_config_changed, c);
     if (r == 0)
         log_info("cluster.change", "member=%lu what=%s", (unsigned long) step->id,
                  names[step->what]);
@@ -84,28 +84,28 @@ static void on_proposed(void *ctx, int status, uint64_t idx) {
 }
 
 /* `orlop init` has made us the first scheduler of a cluster that others can join. */
-static void propose_self(struct cluster *c) {
+static void propose_self_as_first_member(struct cluster *c) {
     Orlop__Member m = ORLOP__MEMBER__INIT;
     Orlop__EntryMember e = ORLOP__ENTRY_MEMBER__INIT;
     if (c->proposing || !*c->address) return;
     m.id = store_id(c->sched->store);
-    m.node = (char *) (uintptr_t) member_list_self(c);
+    m.node = (char *) (uintptr_t) member_list_own_name(c);
     m.address = c->address;
     e.member = &m;
     c->proposing = sched_propose_one(c->sched, ORLOP__ENTRY__WHAT_MEMBER, &e, on_proposed, c) == 0;
 }
 
-void members_turn(struct cluster *c) {
+void members_reconcile_raft_config(struct cluster *c) {
     struct store_view v;
     if (c->closing || !c->sched->ready || !c->identity) return;
     if (c->sched->state.n_members == 0) {
-        propose_self(c);
+        propose_self_as_first_member(c);
         return;
     }
-    store_get_view(c->sched->store, &v);
+    store_get_membership_status(c->sched->store, &v);
     if (!v.leading || v.changing) return;
-    struct step step = next_step(&c->sched->state, &v);
-    if (step.what) take_step(c, &step);
+    struct step step = next_raft_config_change(&c->sched->state, &v);
+    if (step.what) start_raft_config_change(c, &step);
 }
 
 /* --- hello ----------------------------------------------------------------------------------- */
@@ -117,7 +117,7 @@ struct hello {
     bool proposed;
 };
 
-static void hello_free(struct hello *h) {
+static void free_hello_if_finished(struct hello *h) {
     if (!h->stream && !h->proposed) mem_free(h);
 }
 
@@ -126,7 +126,7 @@ static void hello_closed(void *ctx, struct bus_stream *stream, const struct err 
     (void) stream;
     (void) err;
     h->stream = NULL;
-    hello_free(h);
+    free_hello_if_finished(h);
 }
 
 static void send_welcome(struct cluster *c, struct bus_stream *stream, const struct member *m) {
@@ -135,7 +135,7 @@ static void send_welcome(struct cluster *c, struct bus_stream *stream, const str
     arena_init(&a, 1 << 20);
     w.id = m->id;
     w.hears_askers = true;
-    w.members = (Orlop__Members *) (uintptr_t) member_list_get(c, &a);
+    w.members = (Orlop__Members *) (uintptr_t) member_list_to_message(c, &a);
     bus_respond_pb(stream, &w.base);
     arena_fini(&a);
 }
@@ -152,11 +152,11 @@ static void hello_applied(void *ctx, int status, uint64_t idx) {
                  status < 0 ? "cannot update the member list now; retry"
                             : "%s was removed, or there are too many schedulers",
                  h->node);
-    hello_free(h);
+    free_hello_if_finished(h);
 }
 
-static void propose_hello(struct cluster *c, struct bus_stream *stream, const char *node,
-                          const Orlop__MemberHello *m) {
+static void propose_member_from_hello(struct cluster *c, struct bus_stream *stream,
+                                      const char *node, const Orlop__MemberHello *m) {
     static const struct bus_stream_ops ops = {.closed = hello_closed};
     Orlop__Member member = ORLOP__MEMBER__INIT;
     Orlop__EntryMember e = ORLOP__ENTRY_MEMBER__INIT;
@@ -199,7 +199,8 @@ static bool is_connected_elsewhere(const struct cluster *c, const char *node, co
     return false;
 }
 
-void members_hello(struct sched *sched, struct bus_stream *stream, const ProtobufCMessage *req) {
+void members_handle_hello(struct sched *sched, struct bus_stream *stream,
+                          const ProtobufCMessage *req) {
     const Orlop__MemberHello *m = (const void *) req;
     struct cluster *c = sched->cluster;
     struct bus_peer who = bus_conn_peer(bus_stream_conn(stream));
@@ -222,14 +223,14 @@ void members_hello(struct sched *sched, struct bus_stream *stream, const Protobu
     else if (!c->sched->ready || s->n_members == 0) /* the leader adds itself first */
         bus_fail(stream, -EAGAIN, "this scheduler is not the leader");
     else
-        propose_hello(c, stream, who.name, m);
+        propose_member_from_hello(c, stream, who.name, m);
 }
 
 /* --- our own hello --------------------------------------------------------------------------- */
 
 static void adopt_member_id(struct cluster *c, const Orlop__MemberWelcome *w) {
     struct err err = {0};
-    int r = store_join(c->log_dir, w->id, &err);
+    int r = store_init_joining_member(c->log_dir, w->id, &err);
     if (r == 0) r = members_save(c->dir, w->members, &err);
     if (r < 0) {
         log_error("cluster.join", "error=\"%s\"", err.text);
@@ -240,7 +241,7 @@ static void adopt_member_id(struct cluster *c, const Orlop__MemberWelcome *w) {
     member_list_set(c, w->members);
     peers_sync(c);
     c->joined(c->joined_ctx);
-    peers_connect(c);
+    peers_attach_to_raft(c);
 }
 
 static void on_welcome(void *ctx, struct bus_stream *stream, const uint8_t *data, size_t len) {
@@ -249,13 +250,14 @@ static void on_welcome(void *ctx, struct bus_stream *stream, const uint8_t *data
     arena_init(&a, 1 << 20);
     const Orlop__MemberWelcome *w = arena_unpack(&a, &orlop__member_welcome__descriptor, data, len);
     if (w && w->hears_askers) peers_set_checks_callers(c, bus_stream_conn(stream));
-    if (w && w->id && w->members && member_list_is_joining(c) && !c->closing) adopt_member_id(c, w);
+    if (w && w->id && w->members && member_list_self_is_joining(c) && !c->closing)
+        adopt_member_id(c, w);
     arena_fini(&a);
 }
 
 /* Also checks that the leader is reachable, because a non-voter never forgets the last one. */
 static bool has_live_leader(const struct store_view *v) {
-    const struct store_member *leader = in_raft(v, v->leader);
+    const struct store_member *leader = find_raft_member(v, v->leader);
     return leader && leader->heard;
 }
 
@@ -264,18 +266,18 @@ static bool has_live_leader(const struct store_view *v) {
 static void retire_if_leaderless(struct cluster *c, const char *why) {
     struct store_view v = {0};
     if (!c->sched->store || c->removed) return;
-    store_get_view(c->sched->store, &v);
+    store_get_membership_status(c->sched->store, &v);
     log_error("cluster.removed", "why=\"%s\" next=\"%s\"", why,
               has_live_leader(&v) ? "ignore it, as this scheduler has a leader"
                                   : "this scheduler stops participating");
     if (has_live_leader(&v)) return;
     c->removed = true;
-    store_retire(c->sched->store);
+    store_stop_participating(c->sched->store);
     peers_close(c);
     timer_stop(&c->beat);
 }
 
-static void greeting_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_own_hello_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
     struct cluster *c = ctx;
     (void) stream;
     if (err->code == -EKEYREVOKED)
@@ -292,7 +294,7 @@ static void update_own_address(struct cluster *c, const struct member *other) {
     const char *port;
     host_of(c->address, host, &port);
     host_of(other->address, there, NULL);
-    if (host_is_local(host) || !host_source_ip(there, &here)) return;
+    if (host_is_local(host) || !host_source_ip_toward(there, &here)) return;
     if (node_endpoint_load(c->dir).address) return; /* behind NAT, the address is never local */
     snprintf(moved, sizeof moved, host_is_v6(&here) ? "[%s]%s" : "%s%s", host_from_ip(&here, text),
              port);
@@ -300,8 +302,8 @@ static void update_own_address(struct cluster *c, const struct member *other) {
     snprintf(c->address, sizeof c->address, "%s", moved);
 }
 
-bool members_have_moved(const struct cluster *c) {
-    const struct member *self = member_list_find(c, 0, member_list_self(c));
+bool members_own_address_changed(const struct cluster *c) {
+    const struct member *self = member_list_find(c, 0, member_list_own_name(c));
     return self && !str_eq(self->address, c->address);
 }
 
@@ -310,25 +312,25 @@ static int send_hello(struct cluster *c, const struct member *other, struct bus_
     Orlop__MemberHello m = ORLOP__MEMBER_HELLO__INIT;
     struct bus_stream *stream;
     update_own_address(c, other);
-    m.id = member_list_is_joining(c) ? 0 : store_id(c->sched->store);
+    m.id = member_list_self_is_joining(c) ? 0 : store_id(c->sched->store);
     m.address = c->address;
     return bus_request_pb(conn, ORLOP__METHOD__MEMBER_HELLO, &m.base, ops, c, &stream);
 }
 
-static void request_id(struct cluster *c, size_t first_peer);
+static void request_member_id(struct cluster *c, size_t first_peer);
 
 static void id_request_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
     struct cluster *c = ctx;
     c->asking = false;
-    greeting_closed(c, stream, err);
-    request_id(c, c->asked_peer + 1);
+    on_own_hello_closed(c, stream, err);
+    request_member_id(c, c->asked_peer + 1);
 }
 
 /* Only the leader assigns an id, and a joining scheduler does not know the leader, so it asks every peer. It asks one at a
  * time, because a second id would invalidate the first. */
-static void request_id(struct cluster *c, size_t first_peer) {
+static void request_member_id(struct cluster *c, size_t first_peer) {
     static const struct bus_stream_ops ops = {.data = on_welcome, .closed = id_request_closed};
-    if (!member_list_is_joining(c) || c->closing) return;
+    if (!member_list_self_is_joining(c) || c->closing) return;
     for (size_t i = first_peer; i < STATE_MEMBERS_MAX && !c->asking; i++) {
         const struct peer *p = &c->peers[i];
         c->asked_peer = i;
@@ -336,10 +338,11 @@ static void request_id(struct cluster *c, size_t first_peer) {
     }
 }
 
-void members_greet(struct cluster *c, const struct member *other, struct bus_conn *conn) {
-    static const struct bus_stream_ops ops = {.data = on_welcome, .closed = greeting_closed};
-    if (member_list_is_joining(c))
-        request_id(c, 0);
+void members_send_hello(struct cluster *c, const struct member *other, struct bus_conn *conn) {
+    static const struct bus_stream_ops ops = {.data = on_welcome, .closed = on_own_hello_closed};
+    if (member_list_self_is_joining(c))
+        request_member_id(c, 0);
     else if (c->sched->store)
-        (void) send_hello(c, other, conn, &ops); /* the next connection sends it again */
+        (void) send_hello(c, other, conn,
+                          &ops); /* on failure, the next connection resends the hello */
 }

@@ -6,12 +6,13 @@
 
 #include "internal.h"
 
-void members_turn(struct cluster *c); /* on the leader: makes the next change */
+void members_reconcile_raft_config(struct cluster *c); /* on the leader: makes the next change */
 /* Announces this scheduler's ID and address to OTHER or, while joining, requests an ID. */
-void members_greet(struct cluster *c, const struct member *other, struct bus_conn *conn);
-bool members_have_moved(const struct cluster *c); /* our address differs from the listed one */
+void members_send_hello(struct cluster *c, const struct member *other, struct bus_conn *conn);
+bool members_own_address_changed(
+    const struct cluster *c); /* our address differs from the listed one */
 
 /* MEMBER_HELLO. */
-void members_hello(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void members_handle_hello(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 
 #endif

@@ -18,7 +18,7 @@ static struct peer *peer_of(struct cluster *c, const struct bus_conn *conn) {
     return NULL;
 }
 
-static void connect_store(struct cluster *c, const struct peer *p, struct bus_conn *conn) {
+static void set_raft_connection(struct cluster *c, const struct peer *p, struct bus_conn *conn) {
     if (c->sched->store && p->member.id) store_connect(c->sched->store, p->member.id, conn);
 }
 
@@ -27,7 +27,7 @@ static bool has_expected_identity(const struct peer *p, const struct bus_conn *c
     return bus_conn_is_up(conn) && who.role == ROLE_SCHEDULER && str_eq(who.name, p->member.node);
 }
 
-static bool takes_requests(const struct peer *p) {
+static bool request_conn_is_ready(const struct peer *p) {
     return p->up && p->requests && has_expected_identity(p, p->requests);
 }
 
@@ -45,7 +45,7 @@ static void on_up(void *ctx, struct bus_conn *conn) {
     p->hears_askers = false;
     p->since_ms = clock_mono_ms();
     log_info("cluster.peer", "node=\"%s\" up=1", p->member.node);
-    connect_store(c, p, conn);
+    set_raft_connection(c, p, conn);
     c->ops->peer_up(c, &p->member, conn);
 }
 
@@ -56,13 +56,13 @@ static void on_down(void *ctx, struct bus_conn *conn, const struct err *why) {
     if (p->up) log_info("cluster.peer", "node=\"%s\" up=0 why=\"%s\"", p->member.node, why->text);
     p->up = false;
     p->since_ms = clock_mono_ms();
-    connect_store(c, p, NULL);
+    set_raft_connection(c, p, NULL);
 }
 
 static const struct bus_conn_ops ops = {.up = on_up, .down = on_down};
 
-/* Returns NULL on failure. on_beat retries. */
-static struct bus_conn *dial_one(struct cluster *c, const struct peer *p) {
+/* Returns NULL on failure. redial_unresponsive_peers retries. */
+static struct bus_conn *open_peer_connection(struct cluster *c, const struct peer *p) {
     char url[sizeof p->member.address + 8];
     struct err err = {0};
     struct bus_conn *conn;
@@ -72,63 +72,63 @@ static struct bus_conn *dial_one(struct cluster *c, const struct peer *p) {
     return NULL;
 }
 
-static void close_requests(struct peer *p) {
+static void close_request_conn(struct peer *p) {
     if (p->requests) bus_conn_close(steal_ptr(&p->requests));
 }
 
-static void dial_requests(struct cluster *c, struct peer *p) {
-    close_requests(p);
+static void redial_request_conn(struct cluster *c, struct peer *p) {
+    close_request_conn(p);
     p->requests_ms = clock_mono_ms();
-    p->requests = dial_one(c, p);
+    p->requests = open_peer_connection(c, p);
 }
 
-static void dial(struct cluster *c, struct peer *p) {
+static void dial_raft_and_request_conns(struct cluster *c, struct peer *p) {
     p->up = false;
     p->since_ms = clock_mono_ms();
-    p->conn = dial_one(c, p);
-    dial_requests(c, p);
+    p->conn = open_peer_connection(c, p);
+    redial_request_conn(c, p);
 }
 
 static void disconnect_peer(struct cluster *c, struct peer *p) {
     struct bus_conn *conn = p->conn;
     p->conn = NULL; /* so that its remaining callbacks are ignored */
-    connect_store(c, p, NULL);
+    set_raft_connection(c, p, NULL);
     if (conn) bus_conn_close(conn);
-    close_requests(p);
+    close_request_conn(p);
 }
 
-static bool is_heard(const struct store_view *v, uint64_t id) {
+static bool is_reachable_or_not_in_raft(const struct store_view *v, uint64_t id) {
     for (size_t i = 0; i < v->n; i++)
         if (v->members[i].id == id) return v->members[i].heard;
     return true; /* not a Raft member yet, so silence is expected */
 }
 
-static void on_beat(void *ctx) {
+static void redial_unresponsive_peers(void *ctx) {
     struct cluster *c = ctx;
     struct store_view v = {0};
     int64_t now = clock_mono_ms();
-    if (c->sched->store) store_get_view(c->sched->store, &v);
+    if (c->sched->store) store_get_membership_status(c->sched->store, &v);
     for (size_t i = 0; i < STATE_MEMBERS_MAX; i++) {
         struct peer *p = &c->peers[i];
         if (!*p->member.node) continue;
         int64_t timeout_ms = p->up ? PEERS_DIAL_MS + STORE_SILENT_MS : PEERS_DIAL_MS;
         if (p->up) c->ops->peer_beat(c, &p->member, p->conn);
-        if (p->up && !takes_requests(p) && now - p->requests_ms >= PEERS_DIAL_MS)
-            dial_requests(c, p);
+        if (p->up && !request_conn_is_ready(p) && now - p->requests_ms >= PEERS_DIAL_MS)
+            redial_request_conn(c, p);
         if (p->conn && now - p->since_ms < timeout_ms) continue;
-        if (p->conn && p->up && is_heard(&v, p->member.id)) continue;
+        if (p->conn && p->up && is_reachable_or_not_in_raft(&v, p->member.id)) continue;
         disconnect_peer(c, p);
-        dial(c, p);
+        dial_raft_and_request_conns(c, p);
     }
     c->ops->beat(c);
 }
 
-static bool is_wanted(const struct cluster *c, const struct peer *p) {
+static bool matches_member_list(const struct cluster *c, const struct peer *p) {
     const struct member *m = member_list_find(c, 0, p->member.node);
     return m && m->id == p->member.id && str_eq(m->address, p->member.address);
 }
 
-static struct peer *free_slot(struct cluster *c, const struct member *m) {
+static struct peer *find_unused_peer_slot(struct cluster *c, const struct member *m) {
     struct peer *slot = NULL;
     for (size_t i = 0; i < STATE_MEMBERS_MAX; i++) {
         if (str_eq(c->peers[i].member.node, m->node)) return NULL; /* already has a slot */
@@ -141,28 +141,29 @@ void peers_sync(struct cluster *c) {
     bool any = false;
     for (size_t i = 0; i < STATE_MEMBERS_MAX; i++) {
         struct peer *p = &c->peers[i];
-        if (!*p->member.node || is_wanted(c, p)) continue;
+        if (!*p->member.node || matches_member_list(c, p)) continue;
         disconnect_peer(c, p);
         *p = (struct peer){0};
     }
     for (size_t i = 0; i < c->n_book; i++) {
         const struct member *m = &c->book[i];
-        if (!*m->address || str_eq(m->node, member_list_self(c))) continue;
+        if (!*m->address || str_eq(m->node, member_list_own_name(c))) continue;
         any = true;
-        struct peer *p = free_slot(c, m);
+        struct peer *p = find_unused_peer_slot(c, m);
         if (!p) continue;
         p->member = *m;
-        dial(c, p);
+        dial_raft_and_request_conns(c, p);
     }
     if (!any || c->closing)
         timer_stop(&c->beat);
     else if (!timer_active(&c->beat))
-        timer_repeat(&c->beat, c->sched->loop, PEERS_BEAT_MS, PEERS_BEAT_MS, on_beat, c);
+        timer_repeat(&c->beat, c->sched->loop, PEERS_BEAT_MS, PEERS_BEAT_MS,
+                     redial_unresponsive_peers, c);
 }
 
-void peers_follow(struct cluster *c) {
+void peers_redial_former_leader(struct cluster *c) {
     struct store_view v = {0};
-    if (c->sched->store) store_get_view(c->sched->store, &v);
+    if (c->sched->store) store_get_membership_status(c->sched->store, &v);
     if (!v.leader || v.leader == c->leader) return;
     uint64_t last = c->leader;
     c->leader = v.leader;
@@ -172,13 +173,13 @@ void peers_follow(struct cluster *c) {
             if (v.members[i].id != last || p->member.id != last || !p->up) continue;
             if (v.members[i].silent_ms < PEERS_LED_MS) continue;
             disconnect_peer(c, p);
-            dial(c, p);
+            dial_raft_and_request_conns(c, p);
         }
 }
 
-void peers_connect(struct cluster *c) {
+void peers_attach_to_raft(struct cluster *c) {
     for (size_t i = 0; i < STATE_MEMBERS_MAX; i++)
-        if (c->peers[i].up) connect_store(c, &c->peers[i], c->peers[i].conn);
+        if (c->peers[i].up) set_raft_connection(c, &c->peers[i], c->peers[i].conn);
 }
 
 void peers_close(struct cluster *c) {
@@ -196,9 +197,9 @@ bool peers_checks_callers(const struct cluster *c, uint64_t id) {
     return false;
 }
 
-struct bus_conn *peers_conn(const struct cluster *c, uint64_t id) {
+struct bus_conn *peers_request_conn(const struct cluster *c, uint64_t id) {
     for (size_t i = 0; i < STATE_MEMBERS_MAX; i++)
-        if (takes_requests(&c->peers[i]) && c->peers[i].member.id == id)
+        if (request_conn_is_ready(&c->peers[i]) && c->peers[i].member.id == id)
             return c->peers[i].requests;
     return NULL;
 }

@@ -7,11 +7,12 @@
 
 void peers_sync(struct cluster *c); /* connects and disconnects to match the member list */
 /* After a leader change: makes clients retry requests forwarded to an unreachable former leader. */
-void peers_follow(struct cluster *c);
-void peers_connect(struct cluster *c); /* hands the connections to Raft once the log is open */
+void peers_redial_former_leader(struct cluster *c);
+void peers_attach_to_raft(
+    struct cluster *c); /* hands the connections to Raft once the log is open */
 void peers_close(struct cluster *c);
 /* The connection for non-Raft requests; NULL if it is down. */
-struct bus_conn *peers_conn(const struct cluster *c, uint64_t id);
+struct bus_conn *peers_request_conn(const struct cluster *c, uint64_t id);
 void peers_set_checks_callers(struct cluster *c, const struct bus_conn *conn);
 bool peers_checks_callers(const struct cluster *c, uint64_t id);
 

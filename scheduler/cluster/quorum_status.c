@@ -5,7 +5,7 @@
 #include "cluster.h"
 #include "scheduler/state/members.h"
 
-static unsigned count_votes(const struct store_view *v, bool heard) {
+static unsigned count_voters(const struct store_view *v, bool heard) {
     unsigned n = 0;
     for (size_t i = 0; i < v->n; i++)
         n += v->members[i].role == STORE_VOTER && (!heard || v->members[i].heard);
@@ -13,18 +13,18 @@ static unsigned count_votes(const struct store_view *v, bool heard) {
 }
 
 bool cluster_lacks_quorum(const struct store_view *v) {
-    unsigned voters = count_votes(v, false);
-    return !v->leading && !v->leader && voters > 1 && count_votes(v, true) <= voters / 2;
+    unsigned voters = count_voters(v, false);
+    return !v->leading && !v->leader && voters > 1 && count_voters(v, true) <= voters / 2;
 }
 
-const char *cluster_note(const struct store_view *v, char *buf, size_t size) {
-    unsigned voters = count_votes(v, false), learners = (unsigned) v->n - voters;
+const char *cluster_quorum_warning(const struct store_view *v, char *buf, size_t size) {
+    unsigned voters = count_voters(v, false), learners = (unsigned) v->n - voters;
     *buf = 0;
     if (cluster_lacks_quorum(v))
         snprintf(buf, size,
                  "the cluster has no leader: %u of %u schedulers are reachable, %u are needed. "
                  "This is the last known state; containers keep running",
-                 count_votes(v, true), voters, voters / 2 + 1);
+                 count_voters(v, true), voters, voters / 2 + 1);
     else if (voters == 2)
         snprintf(buf, size,
                  "2 schedulers vote: losing either one blocks all changes; add a third to tolerate "
@@ -41,7 +41,8 @@ const char *cluster_note(const struct store_view *v, char *buf, size_t size) {
     return buf;
 }
 
-const char *cluster_role_on(const struct sched *s, const struct store_view *v, const char *node) {
+const char *cluster_raft_role_of_node(const struct sched *s, const struct store_view *v,
+                                      const char *node) {
     const struct member *m = state_member_on(&s->state, node);
     for (size_t i = 0; m && i < v->n; i++) {
         if (v->members[i].id != m->id) continue;

@@ -19,10 +19,10 @@
 #include "scheduler/core/roles.h"
 #include "scheduler/raft/store.h"
 
-static void propose_key_name(struct cluster *c) {
+static void propose_switch_to_new_key(struct cluster *c) {
     uint8_t name[SEAL_NAME_LEN];
     Orlop__EntryCa e = ORLOP__ENTRY_CA__INIT;
-    seal_name(c->rekey.key, name);
+    seal_key_id(c->rekey.key, name);
     e.log_key = (ProtobufCBinaryData){sizeof name, name};
     e.log_key_of = c->rekey.ca;
     int r = sched_propose_one(c->sched, ORLOP__ENTRY__WHAT_CA, &e, NULL, NULL);
@@ -38,17 +38,17 @@ static void on_key_sent(void *ctx, struct bus_stream *stream, const struct err *
         c->rekey.told = err->code;
     }
     if (--c->rekey.open || c->closing) return;
-    if (!c->rekey.failed && c->sched->ready) propose_key_name(c);
+    if (!c->rekey.failed && c->sched->ready) propose_switch_to_new_key(c);
 }
 
 /* A holder of the old CA's key can forge any name, so the peer's key is checked against the log. */
-static struct bus_conn *conn_of(const struct cluster *c, const char *node) {
+static struct bus_conn *verified_conn_to_scheduler(const struct cluster *c, const char *node) {
     const struct member *m = member_list_find(c, 0, node);
-    struct bus_conn *conn = m ? peers_conn(c, m->id) : NULL;
+    struct bus_conn *conn = m ? peers_request_conn(c, m->id) : NULL;
     const Orlop__StoredPrincipal *row;
     if (!conn) return NULL;
     struct bus_peer peer = bus_conn_peer(conn);
-    return roles_find(c->sched, &peer, &row, NULL) == 0 ? conn : NULL;
+    return roles_find_valid_principal(c->sched, &peer, &row, NULL) == 0 ? conn : NULL;
 }
 
 /* Schedulers that have joined and are not in Raft yet count, too: they will read the log. */
@@ -56,7 +56,7 @@ static const Orlop__StoredPrincipal *next_other_scheduler(const struct cluster *
     const Orlop__StoredPrincipal *p;
     while ((p = identities_next(&c->sched->state.identities.principals, i)))
         if (!p->removed_unix_ms && role_of_name(p->role) == ROLE_SCHEDULER &&
-            !str_eq(p->name, member_list_self(c)))
+            !str_eq(p->name, member_list_own_name(c)))
             return p;
     return NULL;
 }
@@ -66,7 +66,7 @@ static int make_key(struct cluster *c, const char *ca, struct err *err) {
     if (!str_eq(c->rekey.ca, ca) && getrandom(c->rekey.key, SEAL_KEY_LEN, 0) != SEAL_KEY_LEN)
         return err_set(err, -EIO, "cannot generate a key");
     snprintf(c->rekey.ca, sizeof c->rekey.ca, "%s", ca);
-    return seal_add(c->sched->seal, c->rekey.key, err);
+    return seal_add_key(c->sched->seal, c->rekey.key, err);
 }
 
 static void send_key_to_all(struct cluster *c) {
@@ -77,28 +77,29 @@ static void send_key_to_all(struct cluster *c) {
     m.key = (ProtobufCBinaryData){SEAL_KEY_LEN, c->rekey.key};
     c->rekey.failed = false;
     for (size_t i = 0; (p = next_other_scheduler(c, &i));) {
-        struct bus_conn *conn = conn_of(c, p->name);
+        struct bus_conn *conn = verified_conn_to_scheduler(c, p->name);
         int r = conn ? bus_request_pb(conn, ORLOP__METHOD__LOG_KEY, &m.base, &ops, c, &out) : -1;
         c->rekey.open += r == 0;
         c->rekey.failed = c->rekey.failed || r < 0;
     }
-    if (!c->rekey.open && !c->rekey.failed) propose_key_name(c); /* this is the only scheduler */
+    if (!c->rekey.open && !c->rekey.failed)
+        propose_switch_to_new_key(c); /* this is the only scheduler */
 }
 
 static bool all_connected(const struct cluster *c) {
     const Orlop__StoredPrincipal *p;
     for (size_t i = 0; (p = next_other_scheduler(c, &i));)
-        if (!conn_of(c, p->name)) return false;
+        if (!verified_conn_to_scheduler(c, p->name)) return false;
     return true;
 }
 
-void rekey_turn(struct cluster *c) {
+void rekey_advance_rotation(struct cluster *c) {
     const Orlop__StoredCa *ca = identities_ca(&c->sched->state);
     struct err err = {0};
     int r = 0;
     if (!c->sched->seal) return;
     if (ca->log_key.len == SEAL_NAME_LEN) { /* ENOKEY after restoring another cluster's backup */
-        r = seal_use(c->sched->seal, ca->log_key.data, &err);
+        r = seal_activate_key(c->sched->seal, ca->log_key.data, &err);
         if (r < 0 && r != -ENOKEY) log_warn("log.key", "error=\"%s\"", err.text);
         return;
     }
@@ -112,15 +113,16 @@ void rekey_turn(struct cluster *c) {
 
 /* Unlike Raft traffic, this requires a scheduler that the local state knows. A forged one could
  * fill the disk with keys. */
-void rekey_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+void rekey_handle_new_key(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__LogKey *m = (const void *) req;
     const Orlop__Empty yes = ORLOP__EMPTY__INIT;
     struct err err = {0};
     const struct bus_peer peer = bus_conn_peer(bus_stream_conn(stream));
     const Orlop__StoredPrincipal *row;
-    int r = roles_find(s, &peer, &row, &err);
+    int r = roles_find_valid_principal(s, &peer, &row, &err);
     if (!r)
-        r = m->key.len == SEAL_KEY_LEN && s->seal ? seal_add(s->seal, m->key.data, &err) : -EINVAL;
+        r = m->key.len == SEAL_KEY_LEN && s->seal ? seal_add_key(s->seal, m->key.data, &err)
+                                                  : -EINVAL;
     if (r < 0)
         bus_fail(stream, r, "%s",
                  err.code ? err.text : "the Raft log encryption key must be 32 bytes");

@@ -6,9 +6,9 @@
 #include "internal.h"
 
 /* Advances the rotation. Call after entries are applied, and every minute. */
-void rekey_turn(struct cluster *c);
+void rekey_advance_rotation(struct cluster *c);
 
 /* LOG_KEY: stores a decryption key from another scheduler. */
-void rekey_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void rekey_handle_new_key(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 
 #endif

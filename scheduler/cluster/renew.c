@@ -34,8 +34,8 @@ static bool keys_are_tracked(const struct sched *s) {
 
 /* --- recording a member's CA and keys in the log ---------------------------------------------- */
 
-static int propose_note(struct sched *s, const Orlop__StoredPrincipal *p, const struct note *n,
-                        sched_cb cb, void *ctx) {
+static int propose_principal_update(struct sched *s, const Orlop__StoredPrincipal *p,
+                                    const struct note *n, sched_cb cb, void *ctx) {
     Orlop__StoredPrincipal m = *p;
     Orlop__EntryPrincipal e = ORLOP__ENTRY_PRINCIPAL__INIT;
     m.ca = (char *) (uintptr_t) n->ca;
@@ -47,13 +47,14 @@ static int propose_note(struct sched *s, const Orlop__StoredPrincipal *p, const 
 }
 
 /* Returns -EAGAIN if no leader is known or connected. */
-static int send_note_to_leader(const struct sched *s, const Orlop__StoredPrincipal *p,
-                               const struct note *n, const struct bus_stream_ops *ops, void *ctx) {
+static int send_principal_update_to_leader(const struct sched *s, const Orlop__StoredPrincipal *p,
+                                           const struct note *n, const struct bus_stream_ops *ops,
+                                           void *ctx) {
     struct store_view v = {0};
     struct bus_stream *out;
     Orlop__RenewRequest q = ORLOP__RENEW_REQUEST__INIT;
-    if (s->store) store_get_view(s->store, &v);
-    struct bus_conn *leader = v.leader ? peers_conn(s->cluster, v.leader) : NULL;
+    if (s->store) store_get_membership_status(s->store, &v);
+    struct bus_conn *leader = v.leader ? peers_request_conn(s->cluster, v.leader) : NULL;
     q.name = p->name;
     q.ca = (char *) (uintptr_t) n->ca;
     q.keys = (ProtobufCBinaryData *) (uintptr_t) n->keys;
@@ -62,30 +63,31 @@ static int send_note_to_leader(const struct sched *s, const Orlop__StoredPrincip
     return leader ? bus_request_pb(leader, ORLOP__METHOD__RENEW, &q.base, ops, ctx, &out) : -EAGAIN;
 }
 
-/* An uncommitted note. It is tracked so that the member's further requests do not propose it
+/* An uncommitted update of a member's CA or keys. It is tracked so that the member's further requests do not propose it
  * again. */
 struct open_note {
     struct cluster *cluster;
     char what[CERT_NAME_MAX + sizeof " 111"]; /* the member's name and the kind of note */
 };
 
-static void note_free(struct open_note *o) {
+static void free_pending_update(struct open_note *o) {
     (void) map_del(&o->cluster->notes, o->what);
     mem_free(o);
 }
 
-static void note_applied(void *ctx, int status, uint64_t idx) {
+static void on_principal_update_applied(void *ctx, int status, uint64_t idx) {
     (void) status, (void) idx;
-    note_free(ctx);
+    free_pending_update(ctx);
 }
 
-static void on_note_sent(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_principal_update_sent(void *ctx, struct bus_stream *stream, const struct err *err) {
     (void) stream, (void) err;
-    note_free(ctx);
+    free_pending_update(ctx);
 }
 
-static int note_once(struct sched *s, const Orlop__StoredPrincipal *p, const struct note *n) {
-    static const struct bus_stream_ops ops = {.closed = on_note_sent};
+static int submit_update_unless_pending(struct sched *s, const Orlop__StoredPrincipal *p,
+                                        const struct note *n) {
+    static const struct bus_stream_ops ops = {.closed = on_principal_update_sent};
     struct open_note now = {.cluster = s->cluster};
     snprintf(now.what, sizeof now.what, "%s %d%d%d", p->name, *n->ca != 0, n->n_keys > 0, n->keeps);
     if (map_get(&s->cluster->notes, now.what)) return 0;
@@ -93,39 +95,41 @@ static int note_once(struct sched *s, const Orlop__StoredPrincipal *p, const str
     if (!o) return -ENOMEM;
     int r = map_set(&s->cluster->notes, o->what, o);
     if (!r)
-        r = s->ready ? propose_note(s, p, n, note_applied, o)
-                     : send_note_to_leader(s, p, n, &ops, o);
-    if (r < 0) note_free(o);
+        r = s->ready ? propose_principal_update(s, p, n, on_principal_update_applied, o)
+                     : send_principal_update_to_leader(s, p, n, &ops, o);
+    if (r < 0) free_pending_update(o);
     return r;
 }
 
-/* When all have moved to the newest CA, the older one can go. */
-void renew_note(struct sched *s, const Orlop__StoredPrincipal *p, const char *ca,
-                const uint8_t key[static CERT_KEY_LEN], bool keeps) {
+/* Records P's CA and key in the Raft log. The old CA is removed once all members use the newest. */
+void renew_record_ca_and_key(struct sched *s, const Orlop__StoredPrincipal *p, const char *ca,
+                             const uint8_t key[static CERT_KEY_LEN], bool keeps) {
     struct note n = {.ca = "", .keeps = keeps && s->state.rules >= RULES_ONE_KEY};
-    if (identities_keeps_key(p)) n.keeps = false;
+    if (identities_has_pinned_key(p)) n.keeps = false;
     if (!str_eq(p->ca, ca) && str_eq(identities_ca(&s->state)->name, ca)) n.ca = ca;
     if (n.keeps || (keys_are_tracked(s) && !p->only_key.len && !identities_has_key(p, key)))
         n.keys[n.n_keys++] = (ProtobufCBinaryData){CERT_KEY_LEN, (uint8_t *) (uintptr_t) key};
     if (!*n.ca && !n.n_keys) return;
-    int r = note_once(s, p, &n);
+    int r = submit_update_unless_pending(s, p, &n);
     if (r < 0) log_debug("identity.note", "name=\"%s\" error=%d", p->name, r);
 }
 
 void renew_record_key(struct sched *s, const struct bus_peer *peer) {
     if (peer->role == ROLE_NONE || !keys_are_tracked(s)) return;
     const Orlop__StoredPrincipal *p = identities_find(&s->state, peer->name);
-    if (p && p->id == peer->id && !identities_knows_keys(p)) renew_note(s, p, "", peer->key, false);
+    if (p && p->id == peer->id && !identities_has_recorded_keys(p))
+        renew_record_ca_and_key(s, p, "", peer->key, false);
 }
 
 /* --- certificates ---------------------------------------------------------------------------- */
 
 /* Refuses a certificate for a key that would be rejected, because the caller discards its working
  * certificate. */
-static int check_request(const Orlop__StoredPrincipal *p, const char *request, struct err *why) {
+static int check_csr_key_allowed(const Orlop__StoredPrincipal *p, const char *request,
+                                 struct err *why) {
     uint8_t key[CERT_KEY_LEN];
     if (!p->only_key.len) return 0;
-    int r = cert_request_key(request, key, why);
+    int r = cert_csr_key_hash(request, key, why);
     if (r < 0 || identities_has_key(p, key)) return r;
     return err_say(
         why, -EPERM,
@@ -138,10 +142,10 @@ static void send_response(const struct sched *s, struct bus_stream *stream,
                           const Orlop__StoredPrincipal *p, const char *request) {
     Orlop__RenewAnswer m = ORLOP__RENEW_ANSWER__INIT;
     struct err err = {0};
-    auto_free char *cert = NULL, *cas = sign_trusted(&s->state);
+    auto_free char *cert = NULL, *cas = sign_trusted_ca_bundle(&s->state);
     int r = cas ? 0 : err_set(&err, -ENOMEM, "cannot renew a certificate");
-    if (!r && *request) r = check_request(p, request, &err);
-    if (!r && *request) r = sign_issue(&s->state, p, request, &cert, &err);
+    if (!r && *request) r = check_csr_key_allowed(p, request, &err);
+    if (!r && *request) r = sign_issue_certificate(&s->state, p, request, &cert, &err);
     if (r < 0) {
         bus_fail(stream, r, "%s", err.text);
         return;
@@ -164,7 +168,7 @@ struct renewal {
     char request[CERT_PEM_MAX];
 };
 
-static void renewal_free(struct renewal *c) {
+static void free_renewal_if_finished(struct renewal *c) {
     if (!c->stream && !c->pending) mem_free(c);
 }
 
@@ -173,7 +177,7 @@ static void renewal_closed(void *ctx, struct bus_stream *stream, const struct er
     (void) stream;
     (void) err;
     c->stream = NULL;
-    renewal_free(c);
+    free_renewal_if_finished(c);
 }
 
 static void finish_renewal(struct renewal *c, int status) {
@@ -185,7 +189,7 @@ static void finish_renewal(struct renewal *c, int status) {
         bus_fail(c->stream, -EKEYREVOKED, "%s was removed from this cluster", c->name);
     else if (c->stream)
         send_response(c->sched, c->stream, p, c->request);
-    renewal_free(c);
+    free_renewal_if_finished(c);
 }
 
 static void on_renewal_applied(void *ctx, int status, uint64_t idx) {
@@ -198,7 +202,7 @@ static void on_renewal_forwarded(void *ctx, struct bus_stream *stream, const str
     finish_renewal(ctx, err->code);
 }
 
-/* Commits note N about P, then responds to REQUEST. */
+/* Commits N, an update of P's CA or keys, then responds to REQUEST. */
 static void respond_after_commit(struct sched *s, struct bus_stream *stream,
                                  const Orlop__StoredPrincipal *p, const struct note *n,
                                  const char *request) {
@@ -215,8 +219,8 @@ static void respond_after_commit(struct sched *s, struct bus_stream *stream,
     snprintf(c->name, sizeof c->name, "%s", p->name);
     snprintf(c->request, sizeof c->request, "%s", request);
     bus_stream_accept(stream, &ops, c);
-    int r = s->ready ? propose_note(s, p, n, on_renewal_applied, c)
-                     : send_note_to_leader(s, p, n, &forward_ops, c);
+    int r = s->ready ? propose_principal_update(s, p, n, on_renewal_applied, c)
+                     : send_principal_update_to_leader(s, p, n, &forward_ops, c);
     c->pending = r == 0;
     if (r < 0) bus_fail(stream, -EAGAIN, "the cluster has no leader yet; retry");
 }
@@ -225,8 +229,9 @@ static void respond_after_commit(struct sched *s, struct bus_stream *stream,
 
 /* Another scheduler reports a member's CA or keys. It can sign certificates itself, so none is
  * issued. */
-static void handle_peer_note(struct sched *s, struct bus_stream *stream,
-                             const struct bus_peer *peer, const Orlop__RenewRequest *q) {
+static void handle_peer_principal_update(struct sched *s, struct bus_stream *stream,
+                                         const struct bus_peer *peer,
+                                         const Orlop__RenewRequest *q) {
     struct note n = {.ca = q->ca, .n_keys = q->n_keys, .keeps = q->keeps_key && q->n_keys};
     struct err why = {0};
     const Orlop__StoredPrincipal *p = identities_find(&s->state, q->name);
@@ -256,24 +261,24 @@ static int check_rate_limit(struct sched *s, const Orlop__StoredPrincipal *p, st
                    "too many certificate renewals; the current certificate stays in use");
 }
 
-void renew_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+void renew_handle_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__RenewRequest *q = (const void *) req;
     struct bus_peer peer = bus_conn_peer(bus_stream_conn(stream));
     const Orlop__StoredPrincipal *p;
     struct err why = {0};
     uint8_t key[CERT_KEY_LEN];
     if (*q->name) {
-        handle_peer_note(s, stream, &peer, q);
+        handle_peer_principal_update(s, stream, &peer, q);
         return;
     }
-    int r = roles_find(s, &peer, &p, &why);
+    int r = roles_find_valid_principal(s, &peer, &p, &why);
     if (!r && *q->request) r = check_rate_limit(s, p, &why);
-    if (!r && *q->request) r = cert_request_key(q->request, key, &why);
+    if (!r && *q->request) r = cert_csr_key_hash(q->request, key, &why);
     if (r < 0) {
         bus_fail(stream, r, "%s", why.text);
         return;
     }
-    renew_note(s, p, q->ca, peer.key, q->keeps_key);
+    renew_record_ca_and_key(s, p, q->ca, peer.key, q->keeps_key);
     struct note n = {
         .ca = "", .keys = {{sizeof peer.key, peer.key}, {sizeof key, key}}, .n_keys = 2};
     if (*q->request && keys_are_tracked(s) && !p->only_key.len && !identities_has_key(p, key))

@@ -8,12 +8,12 @@
 #include "proto/identity/cert.h"
 #include "scheduler/core/sched.h"
 
-void renew_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void renew_handle_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 
 /* Records, through the leader, that P has a certificate from CA with KEY. KEEPS: the key is permanent. Best effort;
  * repeated later. */
-void renew_note(struct sched *s, const Orlop__StoredPrincipal *p, const char *ca,
-                const uint8_t key[static CERT_KEY_LEN], bool keeps);
+void renew_record_ca_and_key(struct sched *s, const Orlop__StoredPrincipal *p, const char *ca,
+                             const uint8_t key[static CERT_KEY_LEN], bool keeps);
 
 /* Records the key of an authorized PEER whose record, from an older release, lacks one. */
 void renew_record_key(struct sched *s, const struct bus_peer *peer);

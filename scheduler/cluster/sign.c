@@ -12,8 +12,8 @@ enum { TRUSTED_MAX = IDENTITIES_CAS_MAX * CERT_PEM_MAX };
 
 /* Uses the wall clock, because the state's time advances only with writes. After idle months it
  * would issue expired certificates, and no write could succeed without valid ones. */
-int sign_issue(const struct state *s, const Orlop__StoredPrincipal *p, const char *request,
-               char **ret, struct err *err) {
+int sign_issue_certificate(const struct state *s, const Orlop__StoredPrincipal *p,
+                           const char *request, char **ret, struct err *err) {
     const Orlop__StoredCa *ca = identities_ca(s);
     if (!ca) return err_say(err, -ENOENT, "this cluster has no CA");
     struct cert_grant grant = {.role = role_of_name(p->role),
@@ -28,7 +28,7 @@ int sign_issue(const struct state *s, const Orlop__StoredPrincipal *p, const cha
     return *ret ? 0 : err_set(err, -ENOMEM, "cannot sign a certificate");
 }
 
-char *sign_trusted(const struct state *s) {
+char *sign_trusted_ca_bundle(const struct state *s) {
     struct buf b;
     const Orlop__StoredCa *ca;
     buf_init(&b, TRUSTED_MAX);

@@ -6,9 +6,9 @@
 #include "scheduler/state/state.h"
 
 /* Issues P's certificate, followed by the cross-signed chain to an older CA. Free *ret with mem_free. */
-must_use int sign_issue(const struct state *s, const Orlop__StoredPrincipal *p, const char *request,
-                        char **ret, struct err *err);
+must_use int sign_issue_certificate(const struct state *s, const Orlop__StoredPrincipal *p,
+                                    const char *request, char **ret, struct err *err);
 /* All CAs that are trusted, PEM. NULL: out of memory. */
-must_use char *sign_trusted(const struct state *s);
+must_use char *sign_trusted_ca_bundle(const struct state *s);
 
 #endif

@@ -86,7 +86,7 @@ int worker_stub_run(uv_loop_t *loop, const struct paths *paths, struct err *err)
     if (r < 0) return err_set(err, r, "cannot start the RPC transport");
     r = bus_listen(b.bus, url, &ops, &b, NULL, err);
     if (r < 0) return r; /* fatal, so nothing is cleaned up */
-    group_grant_access(paths);
+    group_grant_api_socket_access(paths);
     log_info("scheduler.bystander", "state=\"%s\"", paths->state);
     return uv_run(loop, UV_RUN_DEFAULT);
 }

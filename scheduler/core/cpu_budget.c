@@ -13,7 +13,7 @@ struct row {
     unsigned changes; /* writes in progress */
 };
 
-int64_t cpu_budget_now_ns(void) {
+int64_t cpu_budget_thread_cpu_ns(void) {
     return clock__ns(CLOCK_THREAD_CPUTIME_ID);
 }
 
@@ -23,9 +23,10 @@ static bool is_limited(const struct sched *s, const struct tenant_id *id) {
 }
 
 /* NULL: no limit applies, or out of memory. */
-static struct row *row_of(struct sched *s, struct tenant_id id) {
-    return is_limited(s, &id) ? tenant_limit_row(s, &s->tenants_times, id.name, sizeof(struct row))
-                              : NULL;
+static struct row *find_or_add_tenant_budget(struct sched *s, struct tenant_id id) {
+    return is_limited(s, &id)
+               ? tenant_limit_find_or_add_row(s, &s->tenants_times, id.name, sizeof(struct row))
+               : NULL;
 }
 
 static const char *const texts[CPU_BUDGET__COUNT] = {
@@ -40,7 +41,7 @@ int64_t cpu_budget_wait_ms(struct sched *s, const char *of, enum cpu_budget_kind
     const struct tenant_id id = tenant_of(of);
     struct row *r = is_limited(s, &id) ? map_get(&s->tenants_times, id.name) : NULL;
     int64_t wait_ns = r ? ratelimit_delay(&r->of[kind], BURST_NS, clock_mono_ns()) : 0;
-    if (wait_ns) tenant_limit_report(s, &r->events, id.name, texts[kind]);
+    if (wait_ns) tenant_limit_emit_event(s, &r->events, id.name, texts[kind]);
     return (wait_ns + 999999) / 1000000;
 }
 
@@ -55,29 +56,31 @@ static void charge(struct sched *s, struct row *r, enum cpu_budget_kind kind, in
 
 void cpu_budget_charge(struct sched *s, const char *of, enum cpu_budget_kind kind,
                        int64_t spent_ns) {
-    charge(s, row_of(s, tenant_of(of)), kind, spent_ns);
+    charge(s, find_or_add_tenant_budget(s, tenant_of(of)), kind, spent_ns);
 }
 
-bool cpu_budget_write_begin(struct sched *s, const char *of) {
-    struct row *r = row_of(s, tenant_of(of));
+bool cpu_budget_acquire_write_slot(struct sched *s, const char *of) {
+    struct row *r = find_or_add_tenant_budget(s, tenant_of(of));
     if (r && r->changes == CPU_BUDGET_CHANGES_MAX) return false;
     if (r) r->changes++;
     return true;
 }
 
 /* The tenant or its limit may have been added or removed since the write began. */
-void cpu_budget_write_end(struct sched *s, const char *of) {
+void cpu_budget_release_write_slot(struct sched *s, const char *of) {
     struct row *r = map_get(&s->tenants_times, tenant_of(of).name);
     if (r && r->changes) r->changes--;
 }
 
 void cpu_budget_begin(struct cpu_budget_work *w, const char *of) {
     w->tenant = tenant_of(of);
-    w->began_ns = w->tenant.set ? cpu_budget_now_ns() : 0;
+    w->began_ns = w->tenant.set ? cpu_budget_thread_cpu_ns() : 0;
 }
 
 void cpu_budget_end(struct sched *s, const struct cpu_budget_work *w, enum cpu_budget_kind kind) {
-    if (w->tenant.set) charge(s, row_of(s, w->tenant), kind, cpu_budget_now_ns() - w->began_ns);
+    if (w->tenant.set)
+        charge(s, find_or_add_tenant_budget(s, w->tenant), kind,
+               cpu_budget_thread_cpu_ns() - w->began_ns);
 }
 
 void cpu_budget_fini(struct sched *s) {

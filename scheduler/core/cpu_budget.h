@@ -23,10 +23,10 @@ void cpu_budget_charge(struct sched *s, const char *of, enum cpu_budget_kind kin
                        int64_t spent_ns);
 
 /* Limits writes in flight, since their cost is only known once applied. False: at the limit. After true, call
- * cpu_budget_write_end. */
+ * cpu_budget_release_write_slot. */
 enum { CPU_BUDGET_CHANGES_MAX = 8 };
-must_use bool cpu_budget_write_begin(struct sched *s, const char *of);
-void cpu_budget_write_end(struct sched *s, const char *of);
+must_use bool cpu_budget_acquire_write_slot(struct sched *s, const char *of);
+void cpu_budget_release_write_slot(struct sched *s, const char *of);
 
 /* Measures a piece of work, which may free OF. */
 struct cpu_budget_work {
@@ -36,7 +36,7 @@ struct cpu_budget_work {
 void cpu_budget_begin(struct cpu_budget_work *w, const char *of);
 void cpu_budget_end(struct sched *s, const struct cpu_budget_work *w, enum cpu_budget_kind kind);
 
-int64_t cpu_budget_now_ns(void); /* this thread's CPU time */
+int64_t cpu_budget_thread_cpu_ns(void); /* this thread's CPU time */
 void cpu_budget_fini(struct sched *s);
 
 #endif

@@ -40,7 +40,7 @@ void fairness_run_waiters(struct sched *s) {
 }
 
 void fairness_run_waiter(struct sched *s, struct sched_waiter *w) {
-    if (run_within_budget(s, w)) sched__soon(s);
+    if (run_within_budget(s, w)) sched__wake_loop(s);
 }
 
 /* Checks all budgets before planning any app. Otherwise a tenant's first app could starve its
@@ -57,7 +57,8 @@ static void defer_throttled_apps(struct sched *s, int64_t now_ms) {
     }
 }
 
-static void plan_one(struct sched *s, struct plan *p, const char *name, struct app_work *w) {
+static void plan_app_and_charge_cpu(struct sched *s, struct plan *p, const char *name,
+                                    struct app_work *w) {
     const struct app *a = state_app(&s->state, name);
     struct cpu_budget_work work;
     size_t before = p->n;
@@ -74,20 +75,20 @@ static void plan_one(struct sched *s, struct plan *p, const char *name, struct a
 }
 
 /* Plans the dirty apps at map positions after FROM, up to TO. */
-static void plan_between(struct sched *s, struct plan *p, size_t from, size_t to) {
+static void plan_dirty_apps_in_range(struct sched *s, struct plan *p, size_t from, size_t to) {
     const char *name;
     void *value;
     for (size_t i = from; !plan_is_over(p) && map_next(&s->apps, &i, &name, &value) && i <= to;) {
-        if (((struct app_work *) value)->dirty) plan_one(s, p, name, value);
+        if (((struct app_work *) value)->dirty) plan_app_and_charge_cpu(s, p, name, value);
         if (plan_is_over(p)) s->plan_from = i;
     }
 }
 
-void fairness_plan(struct sched *s, struct plan *p) {
+void fairness_plan_dirty_apps(struct sched *s, struct plan *p) {
     size_t from = s->plan_from;
     s->plan_from = 0;
     defer_throttled_apps(s, p->now_ms);
-    plan_between(s, p, from, SIZE_MAX);
-    plan_between(s, p, 0, from);
+    plan_dirty_apps_in_range(s, p, from, SIZE_MAX);
+    plan_dirty_apps_in_range(s, p, 0, from);
     if (!map_len(&s->apps)) map_fini(&s->apps); /* frees the slots of deleted entries */
 }

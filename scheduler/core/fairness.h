@@ -13,6 +13,6 @@ void fairness_run_waiters(struct sched *s);
 /* Runs only W: now, or as soon as its budget allows. */
 void fairness_run_waiter(struct sched *s, struct sched_waiter *w);
 /* Plans the dirty apps. Those that do not fit into P stay dirty; deferred ones get a wake-up time. */
-void fairness_plan(struct sched *s, struct plan *p);
+void fairness_plan_dirty_apps(struct sched *s, struct plan *p);
 
 #endif

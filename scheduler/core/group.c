@@ -34,7 +34,7 @@ static const char *nth_field(const char *line, int n) {
     return line;
 }
 
-static const char *find_group(const char *group) {
+static const char *find_orlop_group_line(const char *group) {
     while (*group && !str_starts(group, group_line)) group = next_line(group);
     return *group ? group : NULL;
 }
@@ -48,7 +48,7 @@ static long parse_id(const char *at) {
 }
 
 long group_parse_id(const char *group) {
-    const char *line = find_group(group);
+    const char *line = find_orlop_group_line(group);
     return line ? parse_id(nth_field(line, 2)) : -1;
 }
 
@@ -61,8 +61,8 @@ static bool list_contains(const char *names, const char *name, size_t len) {
     return false;
 }
 
-bool group_parse_member(const char *group, const char *passwd, uid_t uid) {
-    const char *line = find_group(group), *names = line ? nth_field(line, 3) : NULL;
+bool group_text_has_member(const char *group, const char *passwd, uid_t uid) {
+    const char *line = find_orlop_group_line(group), *names = line ? nth_field(line, 3) : NULL;
     long gid = group_parse_id(group);
     for (const char *user = passwd; names && gid >= 0 && *user; user = next_line(user))
         if (parse_id(nth_field(user, 2)) == (long) uid &&
@@ -78,10 +78,10 @@ static char *read_text(const char *path) {
     return fd_read_file(AT_FDCWD, path, TEXT_MAX, &text, NULL) == 0 ? text : NULL;
 }
 
-bool group_has(uid_t uid) {
+bool group_orlop_has_uid(uid_t uid) {
     auto_free char *group = read_text("/etc/group");
     auto_free char *passwd = read_text("/etc/passwd");
-    return group && passwd && group_parse_member(group, passwd, uid);
+    return group && passwd && group_text_has_member(group, passwd, uid);
 }
 
 /* Also true if the process has exited. After an upgrade, the link ends in " (deleted)". */
@@ -95,7 +95,7 @@ static bool is_orlop_service(pid_t pid) {
 }
 
 /* Root can forge this, as it can the audit log itself. */
-static void name_root(pid_t pid, char *ret, size_t size) {
+static void get_sudo_user_or_root(pid_t pid, char *ret, size_t size) {
     static const char variable[] = "SUDO_USER=";
     char path[48];
     auto_free char *env = NULL;
@@ -108,7 +108,7 @@ static void name_root(pid_t pid, char *ret, size_t size) {
     if (!*ret) snprintf(ret, size, "root");
 }
 
-static void name_uid(uid_t uid, char *ret, size_t size) {
+static void get_user_name_of_uid(uid_t uid, char *ret, size_t size) {
     auto_free char *passwd = read_text("/etc/passwd");
     const char *user = passwd ? passwd : "";
     while (*user && parse_id(nth_field(user, 2)) != (long) uid) user = next_line(user);
@@ -118,15 +118,15 @@ static void name_uid(uid_t uid, char *ret, size_t size) {
         snprintf(ret, size, "%u", uid);
 }
 
-void group_name_user(uid_t uid, pid_t pid, char *ret, size_t size) {
+void group_get_caller_user_name(uid_t uid, pid_t pid, char *ret, size_t size) {
     if (uid == 0)
-        name_root(pid, ret, size);
+        get_sudo_user_or_root(pid, ret, size);
     else
-        name_uid(uid, ret, size);
+        get_user_name_of_uid(uid, ret, size);
     str_make_printable(ret, "");
 }
 
-void group_grant_access(const struct paths *p) {
+void group_grant_api_socket_access(const struct paths *p) {
     char path[PATHS_FULL_MAX];
     auto_free char *group = read_text("/etc/group");
     long gid = group ? group_parse_id(group) : -1;

@@ -20,7 +20,7 @@ struct method {
     const ProtobufCMessageDescriptor *request;
     enum flow flow;
     const ProtobufCMessageDescriptor *answer; /* NULL: bytes, or it is not for clients */
-    method_handler *stub;                     /* only in the substitutes from socket_stub_method */
+    method_handler *stub; /* only in the substitutes from socket_stub_for_denied_method */
 };
 
 struct method_binding {

@@ -10,11 +10,12 @@
 
 /* Root, the scheduler's user, or a member of the group orlop. The socket's mode enforces the same,
  * but an administrator could change it. */
-static bool is_local(const struct bus_peer *p) {
-    return p->uid == 0 || p->uid == geteuid() || (p->uid != (uid_t) -1 && group_has(p->uid));
+static bool is_authorized_local_user(const struct bus_peer *p) {
+    return p->uid == 0 || p->uid == geteuid() ||
+           (p->uid != (uid_t) -1 && group_orlop_has_uid(p->uid));
 }
 
-static bool role_has(enum role role, enum roles_need need) {
+static bool role_has_permission(enum role role, enum roles_need need) {
     enum { ALL = 1 << NEED_READ | 1 << NEED_WRITE | 1 << NEED_TENANT };
     static const unsigned has[ROLE__COUNT] = {
         [ROLE_NODE] = 1 << NEED_NODE,
@@ -30,22 +31,22 @@ static bool role_has(enum role role, enum roles_need need) {
 
 /* ROW is of an earlier member with P's name. P must not be rejected as removed: the entries that admit it may have to come
  * from P, or need its vote to be committed. */
-static bool is_successor(const struct sched *s, const struct bus_peer *p,
-                         const Orlop__StoredPrincipal *row) {
+static bool is_rejoined_scheduler(const struct sched *s, const struct bus_peer *p,
+                                  const Orlop__StoredPrincipal *row) {
     return row && row->id != p->id && p->role == ROLE_SCHEDULER && !s->ready && s->joined_later &&
            s->joined_later(s, p->name);
 }
 
-int roles_find(const struct sched *s, const struct bus_peer *p, const Orlop__StoredPrincipal **ret,
-               struct err *why) {
-    const Orlop__StoredPrincipal *row = identities_row(&s->state, p->name);
-    if ((!row && !s->ready) || is_successor(s, p, row))
+int roles_find_valid_principal(const struct sched *s, const struct bus_peer *p,
+                               const Orlop__StoredPrincipal **ret, struct err *why) {
+    const Orlop__StoredPrincipal *row = identities_find_including_removed(&s->state, p->name);
+    if ((!row && !s->ready) || is_rejoined_scheduler(s, p, row))
         return err_say(why, -EAGAIN, "%s is not known to this scheduler yet", p->name);
     if (!row || row->removed_unix_ms || row->id != p->id)
         return err_say(why, -EKEYREVOKED,
                        "%s was removed from this cluster; rejoin with a new token",
                        *p->name ? p->name : "a client without a certificate");
-    if (identities_knows_keys(row) && !identities_has_key(row, p->key))
+    if (identities_has_recorded_keys(row) && !identities_has_key(row, p->key))
         return s->ready ? err_say(why, -EKEYREVOKED,
                                   "the certificate of %s was not issued by this cluster; rejoin "
                                   "with a new token",
@@ -59,7 +60,8 @@ int roles_find(const struct sched *s, const struct bus_peer *p, const Orlop__Sto
 bool roles_is_member(const struct sched *s, const struct bus_peer *p) {
     const Orlop__StoredPrincipal *row;
     if (p->expired) return false;
-    return !identities_ca(&s->state) || roles_find(s, p, &row, NULL) != -EKEYREVOKED;
+    return !identities_ca(&s->state) ||
+           roles_find_valid_principal(s, p, &row, NULL) != -EKEYREVOKED;
 }
 
 /* The peer cannot be checked against the state: the log is still empty, or this follower has not
@@ -76,13 +78,13 @@ static int check_unverifiable_peer(const struct sched *s, const struct bus_peer 
 
 /* Sets *ROLE from the stored principal. Fails if the peer was removed, or has rejoined with a new
  * identity. */
-static int check_row(const struct sched *s, const struct bus_peer *p, enum roles_need need,
-                     enum role *role, struct err *why) {
-    const Orlop__StoredPrincipal *row = identities_row(&s->state, p->name);
+static int check_stored_principal(const struct sched *s, const struct bus_peer *p,
+                                  enum roles_need need, enum role *role, struct err *why) {
+    const Orlop__StoredPrincipal *row = identities_find_including_removed(&s->state, p->name);
     if (!identities_ca(&s->state) || (!row && !s->ready && p->role == ROLE_SCHEDULER))
         return check_unverifiable_peer(s, p, need, why);
-    if (need == NEED_PEER && is_successor(s, p, row)) return 0;
-    int r = roles_find(s, p, &row, why);
+    if (need == NEED_PEER && is_rejoined_scheduler(s, p, row)) return 0;
+    int r = roles_find_valid_principal(s, p, &row, why);
     if (r == 0) *role = role_of_name(row->role);
     return r;
 }
@@ -97,21 +99,23 @@ static const char *required_role_name(enum roles_need need) {
 
 int roles_check(const struct sched *s, const struct bus_peer *p, enum roles_need need,
                 struct err *why) {
-    if (need == NEED_NOTHING || (need != NEED_PEER && is_local(p))) return 0;
+    if (need == NEED_NOTHING || (need != NEED_PEER && is_authorized_local_user(p))) return 0;
     if (p->expired) return err_say(why, -EKEYEXPIRED, "the certificate of %s has expired", p->name);
     if (p->role == ROLE_NONE)
         return err_say(
             why, -EPERM,
             "access requires a cluster certificate, root, or membership of the group orlop");
     enum role role = p->role;
-    int r = p->bears ? 0 : check_row(s, p, need, &role, why); /* its token was just looked up */
-    if (r < 0 || role_has(role, need)) return r;
+    int r = p->bears ? 0
+                     : check_stored_principal(s, p, need, &role,
+                                              why); /* a bearer token was just looked up */
+    if (r < 0 || role_has_permission(role, need)) return r;
     if (need == NEED_PEER && p->role == ROLE_SCHEDULER)
         return err_say(why, -EKEYREVOKED, "%s is no longer a scheduler", p->name);
     return err_say(why, -EPERM, "%s has the role %s; this needs %s", p->name, role_name(role),
                    required_role_name(need));
 }
 
-bool roles_speaks_for(const struct bus_peer *p, const char *node) {
-    return is_local(p) || str_eq(p->name, node);
+bool roles_may_act_as_node(const struct bus_peer *p, const char *node) {
+    return is_authorized_local_user(p) || str_eq(p->name, node);
 }

@@ -11,11 +11,11 @@
 must_use int roles_check(const struct sched *s, const struct bus_peer *p, enum roles_need need,
                          struct err *why);
 /* Finds the peer's record. -EKEYREVOKED: it was removed, or has the wrong key; -EAGAIN: not known here yet. */
-must_use int roles_find(const struct sched *s, const struct bus_peer *p,
-                        const Orlop__StoredPrincipal **ret, struct err *why);
+must_use int roles_find_valid_principal(const struct sched *s, const struct bus_peer *p,
+                                        const Orlop__StoredPrincipal **ret, struct err *why);
 /* Whether the peer's certificate is valid according to the local state. */
 bool roles_is_member(const struct sched *s, const struct bus_peer *p);
 /* Whether the peer may act as NODE. */
-bool roles_speaks_for(const struct bus_peer *p, const char *node);
+bool roles_may_act_as_node(const struct bus_peer *p, const char *node);
 
 #endif

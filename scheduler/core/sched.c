@@ -16,7 +16,7 @@ _Noreturn void sched_die(const char *why) {
     exit(1);
 }
 
-/* On the leader it runs with CLOCK_MONOTONIC and follows the wall clock forward; only an EntryClockSet takes it back.
+/* Cluster time. The leader's follows CLOCK_MONOTONIC and forward wall clock steps; only an EntryClockSet sets it back.
  * A follower keeps no offset of its own, which would undo that entry when it becomes the leader. */
 int64_t sched_now_ms(struct sched *s) {
     /* The offset only grows. Reading in this order, and rounding it down, keeps it from drifting ahead. */
@@ -33,7 +33,7 @@ int64_t sched_now_ms(struct sched *s) {
 /* --- proposals ------------------------------------------------------------------------------- */
 
 /* Encrypts log data with STATE/cluster/key. -EIO: the key cannot be created; the data is unchanged. */
-int sched__seal(struct sched *s, uint8_t **data, size_t *len) {
+int sched__encrypt_log_data(struct sched *s, uint8_t **data, size_t *len) {
     struct err err = {0};
     int r = s->seal ? seal_encrypt(s->seal, data, len, &err) : 0;
     if (r < 0) log_warn("log.seal", "error=\"%s\"", err.text);
@@ -58,12 +58,13 @@ int sched_propose(struct sched *s, Orlop__Entry *const *entries, size_t n, sched
     auto_free uint8_t *data = pb_pack(&b.base, &len);
     if (!data) return -ENOMEM;
     (void) sanitize_strings(b.base.descriptor, data, len);
-    int r = sched__seal(s, &data, &len);
+    int r = sched__encrypt_log_data(s, &data, &len);
     if (r == -EIO && may_stay_unencrypted(&s->state, entries, n)) r = 0;
     if (r < 0) return r;
     enum urgency u = urgency_of(&s->state, entries, n);
-    bool vital = u == URGENCY_VITAL || (u == URGENCY_ROUTINE && !store_reserve_is_low(s->store));
-    return vital ? store_propose_vital(s->store, data, len, cb, ctx)
+    bool vital =
+        u == URGENCY_VITAL || (u == URGENCY_ROUTINE && !store_disk_reserve_is_low(s->store));
+    return vital ? store_propose_using_disk_reserve(s->store, data, len, cb, ctx)
                  : store_propose(s->store, data, len, cb, ctx);
 }
 
@@ -77,11 +78,11 @@ int sched_propose_one(struct sched *s, Orlop__Entry__WhatCase what, void *body, 
 
 /* --- the next loop iteration ------------------------------------------------------------------ */
 
-void sched__soon(struct sched *s) {
+void sched__wake_loop(struct sched *s) {
     if (!s->closing) ensure(uv_idle_start(&s->soon, s->turn) == 0);
 }
 
-struct app_work *sched__work_of(struct sched *s, const char *app) {
+struct app_work *sched__app_planning_state(struct sched *s, const char *app) {
     struct app_work *w = map_get(&s->apps, app);
     if (w) return w;
     w = mem_zalloc(sizeof *w);
@@ -90,15 +91,15 @@ struct app_work *sched__work_of(struct sched *s, const char *app) {
     return w;
 }
 
-void sched_plan_all(struct sched *s) {
+void sched_replan_all_apps(struct sched *s) {
     const char *name;
     for (size_t i = 0; map_next(&s->state.apps, &i, &name, NULL);)
-        sched__work_of(s, name)->dirty = true;
-    sched__soon(s);
+        sched__app_planning_state(s, name)->dirty = true;
+    sched__wake_loop(s);
 }
 
 void sched_acks_changed(struct sched *s) {
-    sched__soon(s);
+    sched__wake_loop(s);
 }
 
 void sched_add_waiter(struct sched *s, struct sched_waiter *w) {

@@ -96,7 +96,7 @@ struct sched {
     struct map tenants_times;      /* tenant -> CPU budget: cpu_budget.h */
     struct ratelimit tenants_time; /* budget of all tenants together */
     int64_t
-        applying_ns; /* cpu_budget_now_ns at the last change of the entry that is being applied; 0: not measured */
+        applying_ns; /* cpu_budget_thread_cpu_ns at the last change of the entry that is being applied; 0: not measured */
     int64_t applied_ns;        /* CPU time of the last entry after its last change */
     struct list event_readers; /* api/events.c */
     struct list gatherings;    /* struct fair_share: running metrics requests */
@@ -131,7 +131,7 @@ must_use int sched_propose_one(struct sched *s, Orlop__Entry__WhatCase what, voi
 
 /* Wakes plans that wait for nodes to acknowledge, connect or disconnect. */
 void sched_acks_changed(struct sched *s);
-void sched_plan_all(struct sched *s);
+void sched_replan_all_apps(struct sched *s);
 
 /* Record of a recently deleted app. sched_deleted returns NULL if there is none. */
 struct sched_deleted {
@@ -153,8 +153,9 @@ struct app_work {
     bool planned;    /* has entries in the plan that is in the log */
     int64_t wake_ms; /* INT64_MAX = only when something changes */
 };
-struct app_work *sched__work_of(struct sched *s, const char *app); /* created on demand */
-void sched__soon(struct sched *s);                                 /* schedules a `turn` callback */
-must_use int sched__seal(struct sched *s, uint8_t **data, size_t *len);
+struct app_work *sched__app_planning_state(struct sched *s,
+                                           const char *app); /* created on demand */
+void sched__wake_loop(struct sched *s);                      /* schedules a `turn` callback */
+must_use int sched__encrypt_log_data(struct sched *s, uint8_t **data, size_t *len);
 
 #endif

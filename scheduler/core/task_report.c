@@ -26,7 +26,8 @@ static const char *format_duration(int64_t ms, char ret[static SPAN_MAX]) {
     return ret;
 }
 
-bool task_report_down(const struct node *n, int64_t now_ms, char ret[static TASK_REPORT_TEXT_MAX]) {
+bool task_report_node_down(const struct node *n, int64_t now_ms,
+                           char ret[static TASK_REPORT_TEXT_MAX]) {
     char since[SPAN_MAX];
     *ret = 0;
     if (n->up) return false;
@@ -40,21 +41,21 @@ bool task_report_down(const struct node *n, int64_t now_ms, char ret[static TASK
     return true;
 }
 
-bool task_report_of_backup(const struct task *t) {
+bool task_report_predates_restore(const struct task *t) {
     const struct state *s = t->service->app->state;
     return s->restored && t->node && !rule_final(t) && t->node->synced_inc != s->inc;
 }
 
-bool task_report_unknown(const struct task *t, int64_t now_ms,
-                         char ret[static TASK_REPORT_TEXT_MAX]) {
+bool task_report_state_unknown(const struct task *t, int64_t now_ms,
+                               char ret[static TASK_REPORT_TEXT_MAX]) {
     *ret = 0;
-    if (t->node && !rule_final(t) && task_report_down(t->node, now_ms, ret)) return true;
-    if (!t->node || !task_report_of_backup(t)) return false;
+    if (t->node && !rule_final(t) && task_report_node_down(t->node, now_ms, ret)) return true;
+    if (!t->node || !task_report_predates_restore(t)) return false;
     snprintf(ret, TASK_REPORT_TEXT_MAX, "%s has not reported since the restore", t->node->name);
     return true;
 }
 
-bool task_report_ended(const struct task *t) {
+bool task_report_service_exited(const struct task *t) {
     return t->status.state == ORLOP__TASK_STATE__COMPLETE && !rule_is_oneshot(t->service);
 }
 
@@ -78,7 +79,7 @@ bool task_report_unreachable(const struct task *t, int64_t now_ms,
 
 const char *task_report_port_wait(const struct task *t, char ret[static TASK_REPORT_TEXT_MAX]) {
     char heard[REACH_PORTS_TEXT_MAX];
-    size_t n = reach_other_ports(t, heard);
+    size_t n = reach_format_listening_ports(t, heard);
     int len =
         snprintf(ret, TASK_REPORT_TEXT_MAX, "nothing listens on port %u of the new replica yet%s%s",
                  t->more->silent_ports[0], n ? "; it listens on " : "", heard);
@@ -88,7 +89,7 @@ const char *task_report_port_wait(const struct task *t, char ret[static TASK_REP
     return ret;
 }
 
-const char *task_report_cause(const char *text) {
+const char *task_report_strip_failed_prefix(const char *text) {
     static const char prefix[] = "failed: ";
     return str_starts(text, prefix) ? text + strlen(prefix) : text;
 }
@@ -115,7 +116,7 @@ bool task_report_restarts(const struct task *t, int64_t now_ms,
     return true;
 }
 
-const struct task *task_report_container(const struct service *svc, uint32_t slot) {
+const struct task *task_report_find_running_task(const struct service *svc, uint32_t slot) {
     const struct task *best = NULL;
     list_each (it, &svc->tasks) { /* oldest first */
         const struct task *t = list_entry(it, struct task, service_link);
@@ -126,7 +127,7 @@ const struct task *task_report_container(const struct service *svc, uint32_t slo
     return best;
 }
 
-const char *task_report_role(const struct task *t) {
+const char *task_report_role_in_update(const struct task *t) {
     const struct task *other = rule_final(t) ? NULL : rule_beside(t->service, t->slot, t);
     if (!other) return "";
     if (t->want != ORLOP__WANT__WANT_RUN) return TASK_ROLE_STOPPING;

@@ -13,15 +13,16 @@ enum {
 };
 
 /* "node2 has been down for 8 s" */
-bool task_report_down(const struct node *n, int64_t now_ms, char ret[static TASK_REPORT_TEXT_MAX]);
+bool task_report_node_down(const struct node *n, int64_t now_ms,
+                           char ret[static TASK_REPORT_TEXT_MAX]);
 /* T's status comes from a restored backup, and its node has not reported since. */
-bool task_report_of_backup(const struct task *t);
+bool task_report_predates_restore(const struct task *t);
 /* T's status is unknown, for that reason or because its node is down. RET says which. */
-bool task_report_unknown(const struct task *t, int64_t now_ms,
-                         char ret[static TASK_REPORT_TEXT_MAX]);
+bool task_report_state_unknown(const struct task *t, int64_t now_ms,
+                               char ret[static TASK_REPORT_TEXT_MAX]);
 
 /* T exited with code 0 without being stopped, which is not a failure. */
-bool task_report_ended(const struct task *t);
+bool task_report_service_exited(const struct task *t);
 
 /* Reports that T is ready but unreachable (state/reach.h): "nothing listens on 8080 in shop-web-1; it listens on 80". */
 bool task_report_unreachable(const struct task *t, int64_t now_ms,
@@ -39,11 +40,11 @@ bool task_report_restarts(const struct task *t, int64_t now_ms,
 
 /* The task that `exec` and similar commands use. During a replacement it is the new one, once that runs. SLOT 0: the
  * first running replica. NULL: none runs. */
-const struct task *task_report_container(const struct service *svc, uint32_t slot);
+const struct task *task_report_find_running_task(const struct service *svc, uint32_t slot);
 /* T's role in a replacement; "" if there is none. */
-const char *task_report_role(const struct task *t);
+const char *task_report_role_in_update(const struct task *t);
 
 /* TEXT without a leading "failed: ", for a message that already says so. */
-const char *task_report_cause(const char *text);
+const char *task_report_strip_failed_prefix(const char *text);
 
 #endif

@@ -7,8 +7,8 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 
-/* Commands for the whole cluster refuse the option. */
-static bool needs_tenant(const char *command) {
+/* Cluster-wide commands reject --tenant. */
+static bool command_needs_tenant_option(const char *command) {
     static const char *const exempt[] = {"--tenant", "doctor",      "join",      "node ",
                                          "recover",  "route retry", "route set", "status",
                                          "system ",  "tenant "};
@@ -17,12 +17,12 @@ static bool needs_tenant(const char *command) {
     return !str_starts(command, "backup ") || str_starts(command, "backup verify");
 }
 
-void tenant_hint_add(const char *text, const char *tenant, char *to, size_t size) {
+void tenant_hint_insert_option(const char *text, const char *tenant, char *to, size_t size) {
     static const char program[] = "`orlop ";
     size_t len = 0;
     for (const char *at = text; *tenant && len < size && (at = strstr(at, program));) {
         at += strlen(program);
-        if (!needs_tenant(at)) continue;
+        if (!command_needs_tenant_option(at)) continue;
         len += (size_t) snprintf(to + len, size - len, "%.*s--tenant %s ", (int) (at - text), text,
                                  tenant);
         text = at;

@@ -7,6 +7,6 @@
 #include <stddef.h>
 
 /* Copies TEXT to TO, truncating it if necessary. TENANT may be "". */
-void tenant_hint_add(const char *text, const char *tenant, char *to, size_t size);
+void tenant_hint_insert_option(const char *text, const char *tenant, char *to, size_t size);
 
 #endif

@@ -6,7 +6,8 @@
 #include "proto/base/mem.h"
 #include "scheduler/state/policy.h"
 
-void *tenant_limit_row(const struct sched *s, struct map *table, const char *tenant, size_t size) {
+void *tenant_limit_find_or_add_row(const struct sched *s, struct map *table, const char *tenant,
+                                   size_t size) {
     void *row = map_get(table, tenant);
     const char *name;
     if (row) return row;
@@ -24,8 +25,8 @@ void tenant_limit_fini(struct map *table) {
     map_fini(table);
 }
 
-void tenant_limit_report(struct sched *s, struct ratelimit *events, const char *tenant,
-                         const char *text) {
+void tenant_limit_emit_event(struct sched *s, struct ratelimit *events, const char *tenant,
+                             const char *text) {
     enum { INTERVAL_MS = 60000 };
     if (!ratelimit_try(events, INTERVAL_MS, INTERVAL_MS, clock_mono_ms())) return;
     const struct change c = {

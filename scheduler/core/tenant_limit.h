@@ -7,11 +7,12 @@
 
 /* Finds TENANT's row, or adds a zeroed one of SIZE bytes. NULL: out of memory. Rows of removed
  * tenants stay until the table is full. */
-void *tenant_limit_row(const struct sched *s, struct map *table, const char *tenant, size_t size);
+void *tenant_limit_find_or_add_row(const struct sched *s, struct map *table, const char *tenant,
+                                   size_t size);
 void tenant_limit_fini(struct map *table);
 
 /* Emits the event that TENANT has reached the limit TEXT, at most once a minute per EVENTS. */
-void tenant_limit_report(struct sched *s, struct ratelimit *events, const char *tenant,
-                         const char *text);
+void tenant_limit_emit_event(struct sched *s, struct ratelimit *events, const char *tenant,
+                             const char *text);
 
 #endif

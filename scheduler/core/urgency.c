@@ -5,7 +5,7 @@
 #include "scheduler/state/apply.h"
 #include "scheduler/state/rules.h"
 
-static bool reports_an_end(const Orlop__EntryTaskStatus *e) {
+static bool reports_ended_task(const Orlop__EntryTaskStatus *e) {
     for (size_t i = 0; i < e->n_tasks; i++)
         if (e->tasks[i]->gone || e->tasks[i]->state >= ORLOP__TASK_STATE__COMPLETE) return true;
     return false;
@@ -19,13 +19,13 @@ static bool scales_down(const struct state *s, const Orlop__AppScaleRequest *q) 
     return true;
 }
 
-static enum urgency urgency_of_verb(Orlop__LifeVerb verb) {
+static enum urgency urgency_of_lifecycle_command(Orlop__LifeVerb verb) {
     switch ((int) verb) {
     case ORLOP__LIFE_VERB__LIFE_STOP:
     case ORLOP__LIFE_VERB__LIFE_KILL:
     case ORLOP__LIFE_VERB__LIFE_REMOVE:
         return URGENCY_VITAL;
-    case ORLOP__LIFE_VERB__LIFE_PAUSE: /* like the status reports that these two wait for */
+    case ORLOP__LIFE_VERB__LIFE_PAUSE: /* same urgency as the status reports that they wait for */
     case ORLOP__LIFE_VERB__LIFE_UNPAUSE:
         return URGENCY_ROUTINE;
     default:
@@ -76,13 +76,13 @@ static enum urgency urgency_of_entry(const struct state *s, const Orlop__Entry *
     case ORLOP__ENTRY__WHAT_TENANT_TAG:
         return URGENCY_ROUTINE;
     case ORLOP__ENTRY__WHAT_TASK_STATUS:
-        return reports_an_end(e->task_status) ? URGENCY_VITAL : URGENCY_ROUTINE;
+        return reports_ended_task(e->task_status) ? URGENCY_VITAL : URGENCY_ROUTINE;
     case ORLOP__ENTRY__WHAT_VOLUME:
         return *e->volume->node ? URGENCY_ROUTINE : URGENCY_VITAL;
     case ORLOP__ENTRY__WHAT_IMAGE_NAME:
         return *e->image_name->digest ? URGENCY_ROUTINE : URGENCY_VITAL;
     case ORLOP__ENTRY__WHAT_APP_LIFE:
-        return urgency_of_verb(e->app_life->verb);
+        return urgency_of_lifecycle_command(e->app_life->verb);
     case ORLOP__ENTRY__WHAT_SANDBOX:
         return urgency_of_sandbox(e->sandbox);
     case ORLOP__ENTRY__WHAT_APP_SCALE:
@@ -97,7 +97,7 @@ enum urgency urgency_of(const struct state *s, Orlop__Entry *const *entries, siz
     enum urgency most = URGENCY_NONE;
     for (size_t i = 0; i < n && most != URGENCY_VITAL; i++) {
         enum urgency u = urgency_of_entry(s, entries[i]);
-        /* A tenant that repeats requests must not use up what the administrator needs. */
+        /* A tenant that repeats requests must not use up the disk reserve that the administrator needs. */
         if (u == URGENCY_VITAL && *apply_tenant_of(entries[i], tenant)) u = URGENCY_ROUTINE;
         if (u > most) most = u;
     }

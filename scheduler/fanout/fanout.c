@@ -58,18 +58,18 @@ static void fail_without_nodes(const struct sched *s, struct bus_stream *stream,
 
 /* --- one node -------------------------------------------------------------------------------- */
 
-bool forward_is_trusted(const struct sched *s, const char *node) {
+bool forward_is_scheduler_node(const struct sched *s, const char *node) {
     const char *own = agents_own_node(s->agents);
     return (own && str_eq(own, node)) || state_member_on(&s->state, node);
 }
 
 /* Prefers the leader's node, then that of another scheduler. Unless TRUSTED is set, a worker node is the last resort. */
-static const char *any_node(const struct sched *s, bool trusted) {
+static const char *pick_connected_node(const struct sched *s, bool trusted) {
     const char *best = agents_own_node(s->agents);
     void *value;
     for (size_t i = 0; !best && map_next(&s->state.nodes, &i, NULL, &value);) {
         const char *name = ((const struct node *) value)->name;
-        if (agents_conn(s->agents, name) && forward_is_trusted(s, name)) best = name;
+        if (agents_conn(s->agents, name) && forward_is_scheduler_node(s, name)) best = name;
     }
     for (size_t i = 0; !best && !trusted && map_next(&s->state.nodes, &i, NULL, &value);) {
         const char *name = ((const struct node *) value)->name;
@@ -78,8 +78,8 @@ static const char *any_node(const struct sched *s, bool trusted) {
     return best;
 }
 
-const char *forward_trusted_node(const struct sched *s) {
-    return any_node(s, true);
+const char *forward_pick_scheduler_node(const struct sched *s) {
+    return pick_connected_node(s, true);
 }
 
 /* Returns NODE or, for "", the client's node or any other. Fails STREAM and returns NULL if it is not connected. */
@@ -89,7 +89,7 @@ static const char *choose_node(const struct sched *s, struct bus_stream *stream,
     if (*node) {
         const struct node *n = state_node(&s->state, node);
         char down[TASK_REPORT_TEXT_MAX];
-        if (n && task_report_down(n, clock_unix_ms(), down))
+        if (n && task_report_node_down(n, clock_unix_ms(), down))
             bus_fail(stream, disconnected_error(n, method),
                      "node %s, so its containers and files are unreachable. Start the node; `orlop "
                      "status` shows what to do if it is lost",
@@ -102,7 +102,7 @@ static const char *choose_node(const struct sched *s, struct bus_stream *stream,
     }
     const char *own = forward_local_node(s, stream);
     if (!own || !agents_conn(s->agents, own))
-        own = any_node(s, node_method(method)->by == BY_TRUSTED_NODE);
+        own = pick_connected_node(s, node_method(method)->by == BY_TRUSTED_NODE);
     if (!own) fail_without_nodes(s, stream, method);
     return own;
 }
@@ -112,7 +112,7 @@ static struct bus_stream *relay_to_node(struct sched *s, struct bus_stream *stre
                                         const char *node, uint32_t method,
                                         const ProtobufCMessage *req) {
     struct bus_stream *out = NULL;
-    int r = node ? node_call_splice(s, node, method, req, stream, &out) : 0;
+    int r = node ? node_call_relay_client(s, node, method, req, stream, &out) : 0;
     if (r < 0) bus_fail(stream, r, "too many open requests to the node; retry");
     return out;
 }
@@ -178,7 +178,7 @@ struct kept {
 
 struct round {
     struct sched *sched;
-    struct bus_stream *client; /* NULL once it has left or has its response */
+    struct bus_stream *client; /* NULL once the client has disconnected or has its response */
     bool all;                  /* false if the client selected a node */
     uint32_t method;
     const struct fanout_ops *kind;
@@ -212,7 +212,7 @@ static char **string_field(const ProtobufCMessage *m, const char *name) {
     return is ? (char **) ((uintptr_t) m + f->offset) : NULL;
 }
 
-static void release_charges(struct round *r) {
+static void release_response_memory(struct round *r) {
     struct map *all = &r->sched->rounds_bytes;
     for (const struct kept *k = r->kept; k; k = k->next) {
         uintptr_t left = (uintptr_t) map_get(all, k->key) - k->bytes;
@@ -228,7 +228,7 @@ static void release_charges(struct round *r) {
 static void round_free(struct round *r) {
     node_calls_cancel(r->calls, FANOUT_CONCURRENCY);
     fair_share_release(&r->share);
-    release_charges(r);
+    release_response_memory(r);
     map_fini(&r->seen);
     arena_fini(&r->arena);
     mem_free(r);
@@ -236,30 +236,30 @@ static void round_free(struct round *r) {
 
 /* Whether NODE is a worker node that the client did not select. It may be compromised. */
 static bool is_untrusted(const struct round *r, const char *node) {
-    return r->all && !forward_is_trusted(r->sched, node);
+    return r->all && !forward_is_scheduler_node(r->sched, node);
 }
 
 /* The node lacks the object, or has disconnected. */
-static bool is_absent(int code) {
+static bool is_not_found_or_disconnected(int code) {
     return code == -ENOENT || code == -ECONNRESET || code == -ENOTCONN;
 }
 
 /* Any other error takes precedence over "not found". */
-static void note_error(struct round *r, const struct err *err) {
-    if (!err->code || (r->err.code && is_absent(err->code))) return;
-    if (!r->err.code || is_absent(r->err.code)) r->err = *err;
+static void keep_most_relevant_error(struct round *r, const struct err *err) {
+    if (!err->code || (r->err.code && is_not_found_or_disconnected(err->code))) return;
+    if (!r->err.code || is_not_found_or_disconnected(r->err.code)) r->err = *err;
 }
 
 /* A worker node's error fails a write, which is then incomplete. A read returns the other nodes' results. */
-static void note_error_of(struct round *r, const char *node, const struct err *err) {
+static void record_node_error(struct round *r, const char *node, const struct err *err) {
     struct err named = {0};
-    if (!err->code || is_absent(err->code) || !is_untrusted(r, node)) {
-        note_error(r, err);
+    if (!err->code || is_not_found_or_disconnected(err->code) || !is_untrusted(r, node)) {
+        keep_most_relevant_error(r, err);
         return;
     }
     (void) err_say(&named, err->code, "node %s: %s", node, err->text);
     if (node_method(r->method)->effect == METHOD_WRITES) {
-        note_error(r, &named);
+        keep_most_relevant_error(r, &named);
         return;
     }
     log_warn("route.left_out", "node=\"%s\" method=%u error=%d", node, r->method, err->code);
@@ -267,7 +267,7 @@ static void note_error_of(struct round *r, const char *node, const struct err *e
 }
 
 /* Recorded at once, because the node can reconnect before the other nodes have responded. */
-static int note_missed(struct round *r, const char *node) {
+static int record_disconnected_node(struct round *r, const char *node) {
     const struct node *n = state_node(&r->sched->state, node);
     if (!r->all || r->missed || !n || !n->up) return 0;
     r->missed = arena_strdup(&r->arena, node);
@@ -275,8 +275,9 @@ static int note_missed(struct round *r, const char *node) {
 }
 
 /* A false "not found" would make the client pull an image, possibly a newer one, that a node already has. */
-static bool wait_for_others(struct round *r) {
-    if (!r->missed || r->answers || (r->err.code && !is_absent(r->err.code))) return false;
+static bool fail_if_node_missing(struct round *r) {
+    if (!r->missed || r->answers || (r->err.code && !is_not_found_or_disconnected(r->err.code)))
+        return false;
     (void) err_say(&r->err, -EAGAIN,
                    "not found on any connected node, and %s has not reconnected yet; retry",
                    r->missed);
@@ -299,14 +300,14 @@ static void explain_missing_nodes(struct round *r) {
                        r->silent);
 }
 
-void *fanout_grow(struct arena *a, const void *list, size_t n, size_t n_more) {
+void *fanout_grow_array(struct arena *a, const void *list, size_t n, size_t n_more) {
     void **v = arena_alloc(a, (n + n_more + 1) * sizeof *v);
     if (v && n) memcpy(v, list, n * sizeof *v);
     return v;
 }
 
 /* An upper bound after merging, which may add the node's name to each row. */
-static size_t merged_bytes(const ProtobufCMessage *one, const char *node) {
+static size_t max_bytes_after_merge(const ProtobufCMessage *one, const char *node) {
     enum { AROUND_NAME = 8 };
     size_t rows = 0;
     for (unsigned i = 0; i < one->descriptor->n_fields; i++) {
@@ -323,7 +324,7 @@ static int by_bytes(const void *a, const void *b) {
 }
 
 /* Merges the smallest first, and omits large parts that no longer fit. Too many small ones fail the whole list. */
-static int merge_parts(struct round *r) {
+static int merge_worker_responses(struct round *r) {
     int e = 0;
     qsort(r->parts, r->n_parts, sizeof *r->parts, by_bytes);
     for (const struct part *p = r->parts; !e && p < r->parts + r->n_parts; p++) {
@@ -331,21 +332,21 @@ static int merge_parts(struct round *r) {
             protobuf_c_message_get_packed_size(r->sum) + p->bytes <= LIST_BYTES)
             e = r->kind->merge(&r->arena, &r->seen, r->sum, p->one, p->node);
         else
-            note_error_of(
+            record_node_error(
                 r, p->node,
                 &(struct err){.code = -EFBIG, .text = "its response is too large to list"});
     }
     return e;
 }
 
-static void respond_with_sum(struct round *r, struct bus_stream *client) {
+static void respond_with_merged_result(struct round *r, struct bus_stream *client) {
     char **left_out = string_field(r->sum, "left_out");
-    if (merge_parts(r) < 0) (void) err_say(&r->err, -ENOMEM, "out of memory");
+    if (merge_worker_responses(r) < 0) (void) err_say(&r->err, -ENOMEM, "out of memory");
     if (left_out) *left_out = r->left_out.text;
     explain_missing_nodes(r);
-    bool failed = r->err.code && (!is_absent(r->err.code) || !r->answers);
-    bool absent = failed && is_absent(r->err.code);
-    if (wait_for_others(r)) failed = true;
+    bool failed = r->err.code && (!is_not_found_or_disconnected(r->err.code) || !r->answers);
+    bool absent = failed && is_not_found_or_disconnected(r->err.code);
+    if (fail_if_node_missing(r)) failed = true;
     if (absent && r->kind->nobody && r->kind->nobody(r->sched, client, r->req, &r->err)) return;
     int e = !failed && r->kind->finish ? r->kind->finish(r->sched, &r->arena, r->sum) : 0;
     if (!failed && e >= 0 && r->kind->mark) e = r->kind->mark(r->sched, r->sum);
@@ -362,8 +363,8 @@ static void finish_round(struct round *r) {
     r->client = NULL;
     bus_stream_accept(client, &no_callbacks, NULL);
     if (!r->then) {
-        respond_with_sum(r, client);
-    } else if (r->kind->first && wait_for_others(r)) {
+        respond_with_merged_result(r, client);
+    } else if (r->kind->first && fail_if_node_missing(r)) {
         bus_fail(client, r->err.code, "%s", r->err.text);
         r->then(r->ctx, NULL, &(struct fanout_result){0});
     } else {
@@ -402,9 +403,9 @@ static int charge_response(struct round *r, const char *node, const uint8_t *bod
 static void add_response(struct round *r, const char *node, const uint8_t *body, size_t len) {
     bool untrusted = is_untrusted(r, node);
     struct err why = {0};
-    if (len && !forward_is_trusted(r->sched, node) &&
+    if (len && !forward_is_scheduler_node(r->sched, node) &&
         charge_response(r, node, body, len, &why) < 0) {
-        note_error_of(r, node, &why);
+        record_node_error(r, node, &why);
         return;
     }
     node = arena_strdup(&r->arena, node); /* the merged response refers to it */
@@ -413,7 +414,7 @@ static void add_response(struct round *r, const char *node, const uint8_t *body,
     if (one && r->kind->counts && !r->kind->counts(r->sched, r->req, one, node)) {
         struct err none = {0};
         (void) err_say(&none, -ENOENT, "the response of %s contradicts the cluster state", node);
-        note_error(r, &none);
+        keep_most_relevant_error(r, &none);
         return;
     }
     if (one && untrusted && r->kind->sift) r->kind->sift(r->sched, r->req, one, node);
@@ -421,11 +422,11 @@ static void add_response(struct round *r, const char *node, const uint8_t *body,
     if (one && r->kind->first)
         r->sum = one;
     else if (one && r->kind->merge && untrusted && node_method(r->method)->effect != METHOD_WRITES)
-        r->parts[r->n_parts++] = (struct part){one, node, merged_bytes(one, node)};
+        r->parts[r->n_parts++] = (struct part){one, node, max_bytes_after_merge(one, node)};
     else if (one && r->kind->merge)
         e = r->kind->merge(&r->arena, &r->seen, r->sum, one, node);
     r->answers++;
-    if (!r->by || (!untrusted && !forward_is_trusted(r->sched, r->by))) r->by = node;
+    if (!r->by || (!untrusted && !forward_is_scheduler_node(r->sched, r->by))) r->by = node;
     if (!e && r->kind->done) r->kind->done(r->sched, r->req, one, node);
     if (e) (void) err_say(&r->err, e, "out of memory");
     if (r->kind->first || e) {
@@ -444,25 +445,26 @@ static void on_response(void *ctx, struct node_call *call, const uint8_t *body, 
     if (!r->client) round_free(r);
 }
 
-static bool is_quick(const struct round *r) {
+static bool method_has_short_timeout(const struct round *r) {
     return node_method(r->method)->node == NODE_QUICK;
 }
 
 /* A timeout of a quick method counts as a disconnection. For a slow one, the client must learn that
  * the work may not be done. */
-static void add_error(struct round *r, const struct node_call *call, const struct err *err) {
+static void handle_failed_node_call(struct round *r, const struct node_call *call,
+                                    const struct err *err) {
     /* A worker node could respond with ECONNRESET for ever, and so block all pulls. */
     if (!agents_conn(r->sched->agents, call->node) ||
         (err->code == -ECONNRESET && !is_untrusted(r, call->node)))
-        (void) note_missed(r, call->node);
-    if (call->timed_out && is_quick(r)) {
+        (void) record_disconnected_node(r, call->node);
+    if (call->timed_out && method_has_short_timeout(r)) {
         snprintf(r->silent, sizeof r->silent, "%s", call->node);
     } else if (err->code == -ENOENT && r->kind->lacks &&
                r->kind->lacks(r->sched, r->req, call->node)) {
         r->answers++;
         r->kind->done(r->sched, r->req, NULL, call->node);
     } else if (!call->timed_out || !call->responses) {
-        note_error_of(r, call->node, err);
+        record_node_error(r, call->node, err);
     }
 }
 
@@ -471,7 +473,7 @@ static node_calls_next call_next_node;
 /* May free R. If one response suffices, the first node is queried alone. */
 static void advance_round(struct round *r) {
     if (r->kind->first && !r->next && call_next_node(r, &r->calls[0]) && r->calls[0]) return;
-    if (node_calls_fill(r->calls, FANOUT_CONCURRENCY, call_next_node, r)) return;
+    if (node_calls_start_in_free_slots(r->calls, FANOUT_CONCURRENCY, call_next_node, r)) return;
     if (r->client) finish_round(r);
     round_free(r);
 }
@@ -480,7 +482,7 @@ static void on_node_done(void *ctx, const struct node_call *call, const struct e
     struct round *r = ctx;
     struct sched *s = r->sched;
     struct cpu_budget_work work;
-    if (r->client && err->code != -ECANCELED) add_error(r, call, err);
+    if (r->client && err->code != -ECANCELED) handle_failed_node_call(r, call, err);
     cpu_budget_begin(&work, r->share.app);
     advance_round(r);
     cpu_budget_end(s, &work, CPU_BUDGET_REQUESTS);
@@ -492,14 +494,15 @@ static bool call_next_node(void *ctx, struct node_call **handle) {
     if (!r->client || r->next == r->n) return false;
     const char *node = r->nodes[r->next++];
     int e = node_call_start(r->sched, node, r->method, r->req, &ops, r, handle);
-    if (e == 0 && r->has_timeouts && (is_quick(r) || is_untrusted(r, node)))
-        node_call_set_timeout(r->sched, *handle, is_quick(r) ? FANOUT_QUICK_MS : FANOUT_SLOW_MS);
+    if (e == 0 && r->has_timeouts && (method_has_short_timeout(r) || is_untrusted(r, node)))
+        node_call_set_timeout(r->sched, *handle,
+                              method_has_short_timeout(r) ? FANOUT_QUICK_MS : FANOUT_SLOW_MS);
     if (e == -ENOTCONN)
-        (void) note_missed(r, node);
+        (void) record_disconnected_node(r, node);
     else if (e < 0)
-        note_error_of(r, node,
-                      &(struct err){.code = e == -EFBIG ? e : -EAGAIN,
-                                    .text = "the request cannot be sent to the node"});
+        record_node_error(r, node,
+                          &(struct err){.code = e == -EFBIG ? e : -EAGAIN,
+                                        .text = "the request cannot be sent to the node"});
     return true;
 }
 
@@ -526,7 +529,7 @@ static int list_nodes(struct round *r, const char *only, const char *here) {
         if (here && str_eq(name, here)) continue;
         if (agents_conn(r->sched->agents, name))
             r->nodes[r->n++] = arena_strdup(&r->arena, name);
-        else if (note_missed(r, name) < 0)
+        else if (record_disconnected_node(r, name) < 0)
             return -ENOMEM;
     }
     for (size_t i = 0; i < r->n; i++)
@@ -558,10 +561,10 @@ static bool admit_tenant(const struct sched *s, struct bus_stream *stream,
     return false;
 }
 
-/* The same for viewers and non-tenant containers. RET receives the name of their shared limit. */
+/* Applies the limits of viewers and non-tenant containers. RET receives the name of their shared limit. */
 static bool admit_viewer(const struct round *how, struct bus_stream *stream,
                          char ret[static TENANT_NAME_MAX]) {
-    bool quick = is_quick(how);
+    bool quick = method_has_short_timeout(how);
     size_t most = quick ? FANOUT_VIEWER_QUICK : FANOUT_VIEWER_SLOW;
     snprintf(ret, TENANT_NAME_MAX, "%s", quick ? "quick" : "slow");
     if (fair_share_count(&how->sched->rounds, ret).app < most) return true;
@@ -604,8 +607,9 @@ static void start_round(const struct round *how, struct bus_stream *stream,
     advance_round(r);
 }
 
-void fanout_all_from(struct sched *s, struct bus_stream *stream, const char *node, uint32_t method,
-                     const ProtobufCMessage *req, const struct fanout_ops *kind) {
+void fanout_all_starting_with(struct sched *s, struct bus_stream *stream, const char *node,
+                              uint32_t method, const ProtobufCMessage *req,
+                              const struct fanout_ops *kind) {
     struct round how = {.sched = s, .all = true, .method = method, .kind = kind};
     bool alone = map_len(&s->state.nodes) <= 1 && !kind->done && !kind->narrow;
     how.unmerged = (struct fanout_ops){.answer = kind->answer, .first = true, .mark = kind->mark};
@@ -613,7 +617,7 @@ void fanout_all_from(struct sched *s, struct bus_stream *stream, const char *nod
     if (alone && !kind->mark &&
         !s->for_onlooker) /* a relayed stream would escape the viewers' limit */
         forward_to_node(s, stream, "", method, req);
-    else if (any_node(s, false))
+    else if (pick_connected_node(s, false))
         start_round(&how, stream, req, NULL, node);
     else
         fail_without_nodes(s, stream, method);
@@ -621,7 +625,7 @@ void fanout_all_from(struct sched *s, struct bus_stream *stream, const char *nod
 
 void fanout_all(struct sched *s, struct bus_stream *stream, uint32_t method,
                 const ProtobufCMessage *req, const struct fanout_ops *kind) {
-    fanout_all_from(s, stream, NULL, method, req, kind);
+    fanout_all_starting_with(s, stream, NULL, method, req, kind);
 }
 
 void fanout_one(struct sched *s, struct bus_stream *stream, const char *node, uint32_t method,
@@ -631,12 +635,12 @@ void fanout_one(struct sched *s, struct bus_stream *stream, const char *node, ui
     if (node) start_round(&how, stream, req, node, NULL);
 }
 
-void fanout_then(struct sched *s, struct bus_stream *stream, const char *only, uint32_t method,
-                 const ProtobufCMessage *req, const struct fanout_ops *kind, fanout_cb then,
-                 void *ctx) {
+void fanout_with_callback(struct sched *s, struct bus_stream *stream, const char *only,
+                          uint32_t method, const ProtobufCMessage *req,
+                          const struct fanout_ops *kind, fanout_cb then, void *ctx) {
     const struct round how = {
         .sched = s, .all = !only, .method = method, .kind = kind, .then = then, .ctx = ctx};
-    if (any_node(s, false))
+    if (pick_connected_node(s, false))
         start_round(&how, stream, req, only, NULL);
     else
         then(ctx, stream, &(struct fanout_result){0});

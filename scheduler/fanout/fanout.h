@@ -22,10 +22,10 @@ enum { FANOUT_VIEWER_QUICK = 256, FANOUT_VIEWER_SLOW = 4 };
 const char *forward_local_node(const struct sched *s, struct bus_stream *stream);
 
 /* Whether NODE also runs a scheduler, and so already controls the cluster. */
-bool forward_is_trusted(const struct sched *s, const char *node);
+bool forward_is_scheduler_node(const struct sched *s, const char *node);
 
 /* A connected trusted node, preferably the leader's; NULL if there is none. */
-const char *forward_trusted_node(const struct sched *s);
+const char *forward_pick_scheduler_node(const struct sched *s);
 
 /* Splices STREAM to NODE. "" selects the client's node, else a trusted one, else any node if the method allows that. */
 void forward_to_node(struct sched *s, struct bus_stream *stream, const char *node, uint32_t method,
@@ -64,13 +64,13 @@ struct fanout_ops {
     /* No node has the object. True: the callback responds on STREAM instead of the error WHY. */
     bool (*nobody)(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req,
                    const struct err *why);
-    /* For image_names_request, with nothing else set: called instead of forwarding if NODE is a worker node. */
+    /* For image_names_route_request, with nothing else set: called instead of forwarding if NODE is a worker node. */
     void (*plain)(struct sched *s, struct bus_stream *stream, const char *node,
                   const ProtobufCMessage *req);
 };
 
 /* For `merge`: copies LIST, an array of N pointers, with room for N_MORE. NULL: out of memory. */
-void *fanout_grow(struct arena *a, const void *list, size_t n, size_t n_more);
+void *fanout_grow_array(struct arena *a, const void *list, size_t n, size_t n_more);
 
 /* Like forward_to_node, with KIND's callbacks. */
 void fanout_one(struct sched *s, struct bus_stream *stream, const char *node, uint32_t method,
@@ -81,10 +81,11 @@ void fanout_one(struct sched *s, struct bus_stream *stream, const char *node, ui
 void fanout_all(struct sched *s, struct bus_stream *stream, uint32_t method,
                 const ProtobufCMessage *req, const struct fanout_ops *kind);
 /* The same, starting with NODE (if NULL or disconnected, with the client's node). */
-void fanout_all_from(struct sched *s, struct bus_stream *stream, const char *node, uint32_t method,
-                     const ProtobufCMessage *req, const struct fanout_ops *kind);
+void fanout_all_starting_with(struct sched *s, struct bus_stream *stream, const char *node,
+                              uint32_t method, const ProtobufCMessage *req,
+                              const struct fanout_ops *kind);
 
-/* fanout_then does not respond, but passes STREAM to THEN once; NULL if the client has left. */
+/* fanout_with_callback does not respond, but passes STREAM to THEN once; NULL if the client has left. */
 struct fanout_result {
     const char *node;               /* the first to succeed, preferably trusted; NULL: none */
     const ProtobufCMessage *answer; /* its response, with fanout_ops.first */
@@ -92,8 +93,8 @@ struct fanout_result {
 };
 typedef void (*fanout_cb)(void *ctx, struct bus_stream *stream, const struct fanout_result *r);
 /* ONLY: that node; NULL: all. */
-void fanout_then(struct sched *s, struct bus_stream *stream, const char *only, uint32_t method,
-                 const ProtobufCMessage *req, const struct fanout_ops *kind, fanout_cb then,
-                 void *ctx);
+void fanout_with_callback(struct sched *s, struct bus_stream *stream, const char *only,
+                          uint32_t method, const ProtobufCMessage *req,
+                          const struct fanout_ops *kind, fanout_cb then, void *ctx);
 
 #endif

@@ -74,7 +74,7 @@ static void finish_gather(struct gathering *x) {
         on_client_writable(x, NULL);
 }
 
-static void report_node(struct gathering *x, const char *node, const void *m) {
+static void deliver_node_response(struct gathering *x, const char *node, const void *m) {
     if (!x->g.arena.exhausted) x->ops->heard(&x->g, node, m);
 }
 
@@ -84,20 +84,21 @@ static void on_metrics(void *ctx, struct node_call *call, const uint8_t *body, s
     SCOPED_ARENA(a, GATHER_ANSWER_BYTES);
     if (!has_memory_budget(x->g.sched, x->share.owner, x->viewer)) x->g.arena.exhausted = true;
     cpu_budget_begin(&work, x->share.app);
-    report_node(x, call->node, arena_unpack(&a, x->answer, body, len));
+    deliver_node_response(x, call->node, arena_unpack(&a, x->answer, body, len));
     cpu_budget_end(x->g.sched, &work, CPU_BUDGET_REQUESTS);
 }
 
-static node_calls_next gather_next;
+static node_calls_next call_next_node;
 
 static void on_metrics_done(void *ctx, const struct node_call *call, const struct err *err) {
     struct gathering *x = ctx;
     (void) err;
-    if (!call->responses) report_node(x, call->node, NULL);
-    if (!node_calls_fill(x->calls, GATHER_AT_ONCE, gather_next, x)) finish_gather(x);
+    if (!call->responses) deliver_node_response(x, call->node, NULL);
+    if (!node_calls_start_in_free_slots(x->calls, GATHER_AT_ONCE, call_next_node, x))
+        finish_gather(x);
 }
 
-static bool gather_next(void *ctx, struct node_call **handle) {
+static bool call_next_node(void *ctx, struct node_call **handle) {
     static const struct node_call_ops ops = {.encoded = on_metrics, .done = on_metrics_done};
     struct gathering *x = ctx;
     struct sched *s = x->g.sched;
@@ -107,7 +108,7 @@ static bool gather_next(void *ctx, struct node_call **handle) {
     if (left_ms > 0 && node_call_start(s, node, x->method, x->req, &ops, x, handle) == 0)
         node_call_set_timeout(s, *handle, left_ms < GATHER_NODE_MS ? left_ms : GATHER_NODE_MS);
     else
-        report_node(x, node, NULL);
+        deliver_node_response(x, node, NULL);
     return true;
 }
 
@@ -135,7 +136,7 @@ struct gather *gather_open(struct sched *s, struct bus_stream *stream, const cha
     return NULL;
 }
 
-void gather_add(struct gather *g, const char *node) {
+void gather_add_node(struct gather *g, const char *node) {
     if (strv_add(&container_of(g, struct gathering, g)->nodes, node) < 0) g->arena.exhausted = true;
 }
 
@@ -146,5 +147,6 @@ void gather_send(struct gather *g, uint32_t method, const ProtobufCMessage *req,
     x->req = req;
     x->answer = answer;
     x->deadline_ms = clock_mono_ms() + GATHER_ALL_MS;
-    if (!node_calls_fill(x->calls, GATHER_AT_ONCE, gather_next, x)) finish_gather(x);
+    if (!node_calls_start_in_free_slots(x->calls, GATHER_AT_ONCE, call_next_node, x))
+        finish_gather(x);
 }

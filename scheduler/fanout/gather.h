@@ -41,7 +41,7 @@ struct gather {
 struct gather *gather_open(struct sched *s, struct bus_stream *stream, const char *of,
                            const struct gather_ops *ops);
 /* Adds NODE to the targets. An allocation failure marks the arena exhausted. */
-void gather_add(struct gather *g, const char *node);
+void gather_add_node(struct gather *g, const char *node);
 /* Sends REQ, which must outlive G. The client gets an error if the arena ends up exhausted. */
 void gather_send(struct gather *g, uint32_t method, const ProtobufCMessage *req,
                  const ProtobufCMessageDescriptor *answer);

@@ -82,9 +82,9 @@ void node_call_cancel(struct node_call *c) {
     if (c) bus_cancel(c->stream);
 }
 
-int node_call_splice(struct sched *s, const char *node, uint32_t method,
-                     const ProtobufCMessage *request, struct bus_stream *client,
-                     struct bus_stream **ret) {
+int node_call_relay_client(struct sched *s, const char *node, uint32_t method,
+                           const ProtobufCMessage *request, struct bus_stream *client,
+                           struct bus_stream **ret) {
     static const struct bus_stream_ops no_callbacks = {0};
     struct bus_conn *conn = agents_conn(s->agents, node);
     struct bus_stream *out = NULL;
@@ -96,8 +96,8 @@ int node_call_splice(struct sched *s, const char *node, uint32_t method,
     return 0;
 }
 
-bool node_call_address(const struct sched *s, const char *client, const char *node, uint32_t port,
-                       char ret[static HOST_MAX]) {
+bool node_call_peer_address(const struct sched *s, const char *client, const char *node,
+                            uint32_t port, char ret[static HOST_MAX]) {
     const struct node *n = state_node(&s->state, node), *from = state_node(&s->state, client);
     char text[HOST_IP_MAX];
     *ret = 0;
@@ -112,7 +112,8 @@ bool node_call_address(const struct sched *s, const char *client, const char *no
     return true;
 }
 
-bool node_calls_fill(struct node_call **calls, size_t width, node_calls_next *next, void *ctx) {
+bool node_calls_start_in_free_slots(struct node_call **calls, size_t width, node_calls_next *next,
+                                    void *ctx) {
     bool more = true, pending = false;
     for (size_t i = 0; i < width; i++) {
         while (more && !calls[i]) more = next(ctx, &calls[i]);

@@ -46,20 +46,20 @@ void node_call_cancel(struct node_call *c);
 void node_call_detach(struct node_call *c);
 
 /* Splices CLIENT to a new request to NODE; it loses its callbacks. RET may be NULL. */
-must_use int node_call_splice(struct sched *s, const char *node, uint32_t method,
-                              const ProtobufCMessage *request, struct bus_stream *client,
-                              struct bus_stream **ret);
+must_use int node_call_relay_client(struct sched *s, const char *node, uint32_t method,
+                                    const ProtobufCMessage *request, struct bus_stream *client,
+                                    struct bus_stream **ret);
 
 /* Formats the address at which the node CLIENT reaches PORT on NODE. False, and "": there is none. */
-bool node_call_address(const struct sched *s, const char *client, const char *node, uint32_t port,
-                       char ret[static HOST_MAX]);
+bool node_call_peer_address(const struct sched *s, const char *client, const char *node,
+                            uint32_t port, char ret[static HOST_MAX]);
 
-/* A fan-out is an array of WIDTH handles, which bounds its concurrency. node_calls_fill passes free
+/* A fan-out is an array of WIDTH handles, which bounds its concurrency. node_calls_start_in_free_slots passes free
  * handles to NEXT, which tries to start a call to one more node, or returns false if none is left.
  * Call it to begin, and from each DONE. It returns false when the fan-out is complete. */
 typedef bool node_calls_next(void *ctx, struct node_call **handle);
-must_use bool node_calls_fill(struct node_call **calls, size_t width, node_calls_next *next,
-                              void *ctx);
+must_use bool node_calls_start_in_free_slots(struct node_call **calls, size_t width,
+                                             node_calls_next *next, void *ctx);
 void node_calls_cancel(struct node_call **calls, size_t width);
 
 #endif

@@ -4,7 +4,7 @@
 #include "proto/base/mem.h"
 #include "proto/model/write_outcome.h"
 
-static void release_client(struct operation *op, const struct err *result) {
+static void end_client_stream(struct operation *op, const struct err *result) {
     static const struct bus_stream_ops none = {0};
     struct bus_stream *client = steal_ptr(&op->client);
     if (!client) return;
@@ -20,7 +20,7 @@ static void end_op(struct operation *op) {
     timer_stop(&op->timer);
     node_call_cancel(op->call);
     if (op->kind->finish) op->kind->finish(op);
-    release_client(op, &op->err);
+    end_client_stream(op, &op->err);
     arena_fini(&op->arena);
     mem_free(op);
 }
@@ -85,9 +85,9 @@ void op_client_closed(void *ctx, struct bus_stream *stream, const struct err *er
     if (!op->detached) op_cancel(op, -ECANCELED, "cancelled by the client");
 }
 
-void op_attach(struct operation *op, struct bus_stream *client) {
+void op_attach_client(struct operation *op, struct bus_stream *client) {
     static const struct bus_stream_ops ops = {.closed = op_client_closed};
-    release_client(op, &(struct err){-EBUSY, "another client now shows the progress"});
+    end_client_stream(op, &(struct err){-EBUSY, "another client now shows the progress"});
     op->client = client;
     bus_stream_accept(client, &ops, op);
 }
@@ -102,7 +102,7 @@ void *op_new(struct sched *s, const struct op_kind *kind, struct bus_stream *cli
                              .restores = s->restores};
     arena_init(&op->arena, kind->arena_bytes);
     list_add_tail(&s->operations, &op->link);
-    if (client) op_attach(op, client);
+    if (client) op_attach_client(op, client);
     return op;
 }
 

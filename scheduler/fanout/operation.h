@@ -53,7 +53,7 @@ void *op_new(struct sched *s, const struct op_kind *kind, struct bus_stream *cli
 /* Runs the first step now. OP may be freed when this returns. */
 void op_run(struct operation *op, op_step *step);
 /* Replaces the client of a detached operation. */
-void op_attach(struct operation *op, struct bus_stream *client);
+void op_attach_client(struct operation *op, struct bus_stream *client);
 /* The `closed` callback, for an operation that sets other callbacks on its client. CTX is the operation. */
 void op_client_closed(void *ctx, struct bus_stream *stream, const struct err *err);
 /* Not from OP's own steps. OP may be freed when this returns. */

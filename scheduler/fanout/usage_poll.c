@@ -43,7 +43,7 @@ static void on_closed(void *ctx, const struct node_call *call, const struct err 
     query_free(ctx);
 }
 
-static struct usage_query *query_for(struct measure *m, const char *node) {
+static struct usage_query *find_or_add_node_query(struct measure *m, const char *node) {
     size_t len = strlen(node) + 1;
     struct usage_query *q = map_get(&m->asked, node);
     if (q || !(q = mem_zalloc(sizeof *q + len))) return q;
@@ -54,12 +54,12 @@ static struct usage_query *query_for(struct measure *m, const char *node) {
     return NULL;
 }
 
-static void add_service(struct measure *m, const struct service *svc) {
-    const Orlop__Service *def = scale_def(svc);
+static void queue_autoscaled_tasks_if_due(struct measure *m, const struct service *svc) {
+    const Orlop__Service *def = scale_def_if_autoscaled(svc);
     if (!def || m->seconds % (uint64_t) (samples_period_ms(def->autoscale) / 1000)) return;
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        struct usage_query *q = rule_serving(t) ? query_for(m, t->node->name) : NULL;
+        struct usage_query *q = rule_serving(t) ? find_or_add_node_query(m, t->node->name) : NULL;
         if (q && !q->call && strv_add(&q->tasks, t->id) == 0)
             q->accepted |= def->autoscale->requests != 0;
     }
@@ -88,7 +88,7 @@ void usage_poll_tick(struct measure *m) {
     for (size_t i = 0; map_next(&m->sched->state.apps, &i, NULL, &value);) {
         const struct app *a = value;
         for (size_t k = 0; a->spec->scales && map_next(&a->services, &k, NULL, &svc);)
-            add_service(m, svc);
+            queue_autoscaled_tasks_if_due(m, svc);
     }
     for (size_t i = 0; map_next(&m->asked, &i, NULL, &value);) {
         struct usage_query *q = value;

@@ -57,7 +57,7 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *stream,
                        const uint8_t *body, size_t len) {
     struct sched *s = ctx;
     enum role role = bus_conn_peer(c).role;
-    const struct method *m = method_lookup(method), *none = socket_stub_method(method);
+    const struct method *m = method_lookup(method), *none = socket_stub_for_denied_method(method);
     bool of_tenant = role == ROLE_TENANT || role == ROLE_TENANT_VIEWER;
     if (method == ORLOP__METHOD__APP_SPEC && (role == ROLE_VIEWER || role == ROLE_TENANT_VIEWER))
         method = ORLOP__METHOD__APP_OUTLINE;
@@ -75,8 +75,8 @@ static bool is_same_peer(const struct bus_peer *a, const struct bus_peer *b) {
 }
 
 /* Returns WHO's slot or a free one, or NULL if a limit is reached. */
-static struct slot *find_slot(struct docker_port *p, const struct bus_peer *who,
-                              const char *tenant) {
+static struct slot *find_worker_slot(struct docker_port *p, const struct bus_peer *who,
+                                     const char *tenant) {
     struct slot *free_one = NULL;
     size_t of_tenants = 0, of_own = 0;
     for (struct slot *t = p->slots; t < p->slots + DOCKER_PORT_MEMBERS; t++) {
@@ -89,7 +89,7 @@ static struct slot *find_slot(struct docker_port *p, const struct bus_peer *who,
     return *tenant && full ? NULL : free_one;
 }
 
-static int open_slot(struct docker_port *p, struct slot *t, struct err *err) {
+static int start_slot_worker(struct docker_port *p, struct slot *t, struct err *err) {
     static const struct bus_conn_ops ops = {.request = on_request};
     struct sched *s = p->sched;
     char name[32], dir[PATHS_FULL_MAX];
@@ -107,21 +107,21 @@ static int open_slot(struct docker_port *p, struct slot *t, struct err *err) {
     return http_worker_open(&c, &t->worker, err);
 }
 
-static int acquire_slot(struct docker_port *p, const struct bus_peer *who, struct slot **ret,
-                        struct err *err) {
+static int authorize_and_get_worker(struct docker_port *p, const struct bus_peer *who,
+                                    struct slot **ret, struct err *err) {
     const Orlop__StoredPrincipal *row = NULL;
     int r = roles_check(p->sched, who, NEED_READ, err);
     if (r == 0 && who->role == ROLE_SCHEDULER)
         r = err_say(err, -EPERM, "the Docker API requires a user's certificate");
-    if (r == 0) r = roles_find(p->sched, who, &row, err);
+    if (r == 0) r = roles_find_valid_principal(p->sched, who, &row, err);
     if (r < 0) return r;
-    struct slot *t = *ret = find_slot(p, who, row->tenant);
+    struct slot *t = *ret = find_worker_slot(p, who, row->tenant);
     if (!t || t->clients >= DOCKER_PORT_CLIENTS)
         return err_say(err, -EBUSY, "too many Docker API clients; retry later");
     if (t->worker) return 0;
     t->who = *who;
     snprintf(t->tenant, sizeof t->tenant, "%s", row->tenant);
-    return open_slot(p, t, err);
+    return start_slot_worker(p, t, err);
 }
 
 /* --- clients --------------------------------------------------------------------------------- */
@@ -146,7 +146,7 @@ static int on_handshake(void *ctx, const struct bus_peer *who) {
     struct port_client *k = ctx;
     struct err why = {0};
     struct slot *t = NULL;
-    if (acquire_slot(k->port, who, &t, &why) < 0) return error_response_socket(&why);
+    if (authorize_and_get_worker(k->port, who, &t, &why) < 0) return error_response_socket(&why);
     k->port->unauthenticated--;
     k->slot = t;
     t->clients++;
@@ -177,7 +177,7 @@ static void on_sweep(void *ctx) {
         if (k->slot ? !roles_is_member(p->sched, &k->slot->who) : late) end_client(k);
     }
     for (struct slot *t = p->slots; t < p->slots + DOCKER_PORT_MEMBERS; t++) {
-        if (t->worker && !t->clients && !http_worker_has_worker(t->worker))
+        if (t->worker && !t->clients && !http_worker_is_running(t->worker))
             http_worker_close(steal_ptr(&t->worker), false);
         busy |= t->worker != NULL;
     }
@@ -192,7 +192,7 @@ static void evict_unauthenticated(struct docker_port *p) {
         const struct port_client *k = list_entry(it, struct port_client, link);
         if (!k->slot) pipes[n++] = k->pipe;
     }
-    end_client(tls_pipe_victim(pipes, n));
+    end_client(tls_pipe_choose_to_evict(pipes, n));
 }
 
 static int add_client(struct docker_port *p, int accepted, struct err *err) {
@@ -232,9 +232,9 @@ static void on_connection(uv_poll_t *h, int status, int events) {
 
 /* --- the port -------------------------------------------------------------------------------- */
 
-static int set_up(struct docker_port *p, const char *wish, struct err *err) {
+static int init_cert_and_listener(struct docker_port *p, const char *wish, struct err *err) {
     uint16_t port;
-    const char *names = listen_parse(wish, &port);
+    const char *names = listen_parse_port(wish, &port);
     if (!names)
         return err_say(err, -EINVAL, "ORLOP_DOCKER_TLS must be PORT[,NAME...], for example 2376");
     int r = server_cert_init(&p->cert, "ORLOP_DOCKER_TLS", names, err);
@@ -256,7 +256,7 @@ struct docker_port *docker_port_open(struct sched *s, const char *wish) {
     if (str_empty(wish)) return NULL;
     struct docker_port *p = mem_zalloc(sizeof *p);
     if (p) *p = (struct docker_port){.sched = s, .listener = -1};
-    if (!p || set_up(p, wish, &err) < 0) {
+    if (!p || init_cert_and_listener(p, wish, &err) < 0) {
         log_error("docker.port", "err=\"%s\" next=\"continue without this port\"",
                   p ? err.text : "out of memory");
         port_free(p);

@@ -50,11 +50,11 @@ struct http_port {
     size_t n_handshaking, n_clients;
 };
 
-static void on_watch(void *ctx);
+static void on_sweep_timer(void *ctx);
 
-static void start_watch_timer(struct http_port *p) {
+static void start_sweep_timer(struct http_port *p) {
     if (!timer_active(&p->watch))
-        timer_repeat(&p->watch, p->sched->loop, WATCH_MS, WATCH_MS, on_watch, p);
+        timer_repeat(&p->watch, p->sched->loop, WATCH_MS, WATCH_MS, on_sweep_timer, p);
 }
 
 /* --- requests from workers -------------------------------------------------------------------- */
@@ -73,34 +73,34 @@ static void lease_free(void *ctx) {
     mem_free(l);
 }
 
-static void check_leases(struct http_port *p) {
+static void end_streams_of_invalid_tokens(struct http_port *p) {
     struct sched *s = p->sched;
     int64_t now_ms = sched_now_ms(s);
     list_each (it, &p->leases) {
         struct lease *l = list_entry(it, struct lease, link);
-        if (identities_bearer(&s->state, l->hash, now_ms))
+        if (identities_find_bearer_token(&s->state, l->hash, now_ms))
             l->grace_until_ms = 0;
         else if (s->ready || clock_mono_ms() > l->grace_until_ms)
             bus_fail(l->stream, -ENOKEY, BEARER_UNKNOWN);
     }
 }
 
-static int add_lease(struct http_port *p, struct bus_stream *stream, const uint8_t *body,
-                     size_t len) {
+static int track_stream_token(struct http_port *p, struct bus_stream *stream, const uint8_t *body,
+                              size_t len) {
     struct scope q = {.body = body, .len = len};
     struct bus_peer who;
     struct arena a;
     struct lease *l = mem_zalloc(sizeof *l);
     if (!l) return -ENOMEM;
     arena_init(&a, 2 * BUS_FRAME_MAX);
-    if (bearer_unwrap(p->sched, &a, &who, &q, NULL) < 0)
+    if (bearer_authenticate_request(p->sched, &a, &who, &q, NULL) < 0)
         l->grace_until_ms = clock_mono_ms() + REPLICATION_GRACE_MS;
     arena_fini(&a);
     memcpy(l->hash, who.key, sizeof l->hash);
     l->stream = stream;
     list_add_tail(&p->leases, &l->link);
     bus_stream_on_free(stream, lease_free, l);
-    start_watch_timer(p);
+    start_sweep_timer(p);
     return 0;
 }
 
@@ -113,7 +113,7 @@ static void on_worker_request(void *ctx, struct bus_conn *c, struct bus_stream *
         method != ORLOP__SANDBOX_METHOD__SANDBOX_OPEN &&
         method != ORLOP__SOURCE_METHOD__SOURCE_HOOK)
         bus_fail(stream, -ENOKEY, "an API token is required");
-    else if (has_token && add_lease(p, stream, body, len) < 0)
+    else if (has_token && track_stream_token(p, stream, body, len) < 0)
         bus_fail(stream, -ENOMEM, "out of memory");
     else
         api_conn_ops.request(p->sched, c, stream, method, body, len);
@@ -149,7 +149,7 @@ static int listen_on_saved_port(const char *dir, uint16_t *ret_port) {
     size_t len;
     snprintf(file, sizeof file, "%s/port", dir);
     if (fd_read_file(AT_FDCWD, file, sizeof number, &text, &len) < 0 ||
-        !listen_parse(text, ret_port) || *ret_port > HTTP_PORT_DEFAULT)
+        !listen_parse_port(text, ret_port) || *ret_port > HTTP_PORT_DEFAULT)
         *ret_port = HTTP_PORT_DEFAULT;
     int fd = listen_on_loopback(*ret_port);
     for (uint16_t next = HTTP_PORT_DEFAULT; fd == -EADDRINUSE && next >= HTTP_PORT_LOWEST; next--)
@@ -164,7 +164,7 @@ static int listen_plain(struct http_port *p, struct err *err) {
     char dir[PATHS_FULL_MAX];
     uint16_t port = 0;
     if (!str_empty(setting) && str_eq(setting, "off")) return 0;
-    if (!str_empty(setting)) rest = listen_parse(setting, &port);
+    if (!str_empty(setting)) rest = listen_parse_port(setting, &port);
     if (!rest || *rest) return err_say(err, -EINVAL, "ORLOP_HTTP must be a port number or 'off'");
     int r = fd_mkdirs(AT_FDCWD, paths_run(&p->sched->paths, "http", dir), 0700);
     if (r < 0) return err_set(err, r, "cannot create %s", dir);
@@ -187,8 +187,8 @@ static void open_plain(struct http_port *p) {
     if (!p->plain && listen_plain(p, &p->plain_error) < 0) log_port_error(&p->plain_error);
 }
 
-/* A source may get webhooks. */
-static bool has_http_clients(const struct state *s) {
+/* A Git source needs the port to receive webhooks. */
+static bool needs_http_port(const struct state *s) {
     const Orlop__StoredToken *t;
     if (map_len(&s->sources)) return true;
     for (size_t i = 0; (t = identities_next(&s->identities.tokens, &i));)
@@ -196,10 +196,10 @@ static bool has_http_clients(const struct state *s) {
     return false;
 }
 
-static void on_entries(struct sched_waiter *w) {
+static void on_state_changed(struct sched_waiter *w) {
     struct http_port *p = container_of(w, struct http_port, waiter);
-    if (!p->tried && has_http_clients(&p->sched->state)) open_plain(p);
-    if (!list_empty(&p->leases)) check_leases(p);
+    if (!p->tried && needs_http_port(&p->sched->state)) open_plain(p);
+    if (!list_empty(&p->leases)) end_streams_of_invalid_tokens(p);
 }
 
 /* --- HTTPS ------------------------------------------------------------------------------------ */
@@ -231,7 +231,7 @@ static void end_tls_client(void *ctx) {
     mem_free(k);
 }
 
-static uint64_t file_stamp(const char *path) {
+static uint64_t hash_file_metadata(const char *path) {
     struct stat st = {0};
     (void) stat(path, &st); /* reading the file reports the error */
     const int64_t parts[] = {(int64_t) st.st_ino, st.st_size, st.st_ctim.tv_sec,
@@ -247,8 +247,8 @@ static int load_cert_files(const struct http_port *p, struct tls_contexts *ret, 
     if (r < 0) return err_set(err, r, "cannot read %s", p->cert_file);
     r = fd_read_file(AT_FDCWD, p->key_file, PEM_MAX, &key, &len);
     if (r < 0) return err_set(err, r, "cannot read %s", p->key_file);
-    r = tls_contexts_init_public(ret, chain, key, err);
-    cert_forget_key(key);
+    r = tls_contexts_init_from_pem(ret, chain, key, err);
+    cert_wipe_and_free_key(key);
     return r < 0 ? err_wrap(err, r, "cannot use %s", p->cert_file) : 0;
 }
 
@@ -256,7 +256,7 @@ static int load_cert_files(const struct http_port *p, struct tls_contexts *ret, 
  * mismatched. */
 static int reload_cert_files(struct http_port *p, struct err *err) {
     struct tls_contexts next;
-    uint64_t mark = file_stamp(p->cert_file) * 3 + file_stamp(p->key_file);
+    uint64_t mark = hash_file_metadata(p->cert_file) * 3 + hash_file_metadata(p->key_file);
     if (p->certificate.tls.listen && mark == p->certificate.mark) return 0;
     p->certificate.mark = mark;
     int r = load_cert_files(p, &next, err);
@@ -283,7 +283,7 @@ static void evict_handshake(struct http_port *p) {
     struct tls_pipe *pipes[HTTP_PORT_HANDSHAKES];
     size_t n = 0;
     list_each (it, &p->handshaking) pipes[n++] = list_entry(it, struct tls_client, link)->pipe;
-    end_tls_client(tls_pipe_victim(pipes, n));
+    end_tls_client(tls_pipe_choose_to_evict(pipes, n));
 }
 
 static int add_tls_client(struct http_port *p, int accepted, struct err *err) {
@@ -315,7 +315,7 @@ static void on_tls_connection(uv_poll_t *h, int status, int events) {
     (void) status, (void) events;
     int fd = accept4(p->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
     if (fd < 0 && (errno == EAGAIN || errno == ECONNABORTED)) return;
-    start_watch_timer(p);
+    start_sweep_timer(p);
     if ((fd < 0 ? err_set(&err, -errno, "cannot accept a connection")
                 : add_tls_client(p, fd, &err)) == 0)
         return;
@@ -340,7 +340,7 @@ static int choose_certificate(struct http_port *p, const char *names, struct err
 static int listen_secure(struct http_port *p, const char *setting, struct err *err) {
     char dir[PATHS_FULL_MAX];
     uint16_t port;
-    const char *names = listen_parse(setting, &port);
+    const char *names = listen_parse_port(setting, &port);
     if (!names)
         return err_say(err, -EINVAL, "ORLOP_HTTPS must be PORT[,NAME...], for example 7443");
     int r = choose_certificate(p, names, err);
@@ -362,9 +362,9 @@ static int listen_secure(struct http_port *p, const char *setting, struct err *e
 /* --- both ports ------------------------------------------------------------------------------- */
 
 /* Ends streams of expired tokens and timed-out handshakes. Resumes accepting after an error. */
-static void on_watch(void *ctx) {
+static void on_sweep_timer(void *ctx) {
     struct http_port *p = ctx;
-    check_leases(p);
+    end_streams_of_invalid_tokens(p);
     list_each_safe (it, &p->handshaking) {
         struct tls_client *k = list_entry(it, struct tls_client, link);
         if (clock_mono_ms() - k->accepted_ms > HTTP_PORT_HANDSHAKE_MS) end_tls_client(k);
@@ -377,19 +377,20 @@ struct http_port *http_port_new(struct sched *s) {
     const char *secure = getenv("ORLOP_HTTPS");
     struct http_port *p = mem_alloc(sizeof *p);
     if (!p) return NULL;
-    *p = (struct http_port){.sched = s, .waiter.turn = on_entries, .listener = -1};
+    *p = (struct http_port){.sched = s, .waiter.turn = on_state_changed, .listener = -1};
     list_init(&p->leases);
     list_init(&p->handshaking);
     list_init(&p->shaken);
     p->accept_poll.data = p;
     sched_add_waiter(s, &p->waiter);
-    if (!str_empty(getenv("ORLOP_HTTP")) || has_http_clients(&s->state)) open_plain(p);
+    if (!str_empty(getenv("ORLOP_HTTP")) || needs_http_port(&s->state)) open_plain(p);
     if (!str_empty(secure) && listen_secure(p, secure, &p->secure_error) < 0)
         log_port_error(&p->secure_error);
     return p;
 }
 
-void http_port_answer(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+void http_port_handle_open(struct sched *s, struct bus_stream *stream,
+                           const ProtobufCMessage *req) {
     Orlop__HttpOpenAnswer m = ORLOP__HTTP_OPEN_ANSWER__INIT;
     struct http_port *p = s->http;
     (void) req;

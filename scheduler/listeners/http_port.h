@@ -18,6 +18,6 @@ enum { HTTP_PORT_HANDSHAKES = 128, HTTP_PORT_HANDSHAKE_MS = 5000, HTTP_PORT_CLIE
 struct http_port *http_port_new(struct sched *s); /* NULL: out of memory */
 void http_port_close(struct http_port *p);        /* NULL allowed; before the bus */
 /* HTTP_OPEN */
-void http_port_answer(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void http_port_handle_open(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 
 #endif

@@ -12,7 +12,7 @@
 
 enum { BACKLOG = 1024 };
 
-const char *listen_parse(const char *wish, uint16_t *ret_port) {
+const char *listen_parse_port(const char *wish, uint16_t *ret_port) {
     char number[8];
     uint32_t port = 0;
     size_t n = strcspn(wish, ",");

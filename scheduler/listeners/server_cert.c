@@ -16,7 +16,7 @@
 enum { NAMES_MAX = 4096, DAY_S = 86400 };
 
 /* False: HOST is neither a name nor an address. */
-static bool add_name(struct buf *b, const char *host) {
+static bool add_subject_alt_name(struct buf *b, const char *host) {
     struct in6_addr parsed;
     bool ip = inet_pton(AF_INET, host, &parsed) == 1 || inet_pton(AF_INET6, host, &parsed) == 1;
     const char *name = host + (str_starts(host, "*.") ? strlen("*.") : 0);
@@ -35,7 +35,7 @@ int server_cert_init(struct server_cert *f, const char *setting, const char *nam
     buf_puts(&b, "DNS:localhost");
     for (const char *at = names; good && *at; at += 1 + strcspn(at + 1, ",")) {
         snprintf(host, sizeof host, "%.*s", (int) strcspn(at + 1, ","), at + 1);
-        good = add_name(&b, host);
+        good = add_subject_alt_name(&b, host);
     }
     *f = (struct server_cert){.more = buf_take(&b)};
     if (!good) return err_say(err, -EINVAL, "%s: invalid host name '%.64s'", setting, host);
@@ -49,18 +49,18 @@ static void add_own_address(struct buf *b, int fd) {
     char text[INET6_ADDRSTRLEN] = "";
     if (getsockname(fd, (struct sockaddr *) &a, &len) == 0)
         (void) uv_ip_name((const struct sockaddr *) &a, text, sizeof text); /* "" on failure */
-    (void) add_name(b, str_starts(text, "::ffff:") ? text + strlen("::ffff:") : text);
+    (void) add_subject_alt_name(b, str_starts(text, "::ffff:") ? text + strlen("::ffff:") : text);
 }
 
-static char *names_for(const struct server_cert *f, const struct state *s, int fd) {
+static char *build_subject_alt_names(const struct server_cert *f, const struct state *s, int fd) {
     struct buf b;
     char host[HOST_MAX] = "";
     buf_init(&b, NAMES_MAX);
     buf_puts(&b, f->more);
     add_own_address(&b, fd);
-    if (gethostname(host, sizeof host - 1) == 0) (void) add_name(&b, host);
+    if (gethostname(host, sizeof host - 1) == 0) (void) add_subject_alt_name(&b, host);
     for (size_t i = 0; i < s->n_members; i++)
-        (void) add_name(&b, host_of(s->members[i].address, host, NULL));
+        (void) add_subject_alt_name(&b, host_of(s->members[i].address, host, NULL));
     return buf_take(&b);
 }
 
@@ -76,10 +76,10 @@ static int issue_certificate(const Orlop__StoredCa *ca, const char *trusted, con
         r = err_set(err, -ENOMEM, "cannot sign a certificate");
     if (r == 0 && !public) r = identity_new(trusted, chain, key, &id, err);
     if (r == 0)
-        r = public ? tls_contexts_init_public(ret, chain, key, err)
+        r = public ? tls_contexts_init_from_pem(ret, chain, key, err)
                    : tls_contexts_init(ret, id, err);
     identity_free(id);
-    cert_forget_key(key);
+    cert_wipe_and_free_key(key);
     return r;
 }
 
@@ -87,7 +87,7 @@ int server_cert_update(struct server_cert *f, const struct state *s, int fd, str
     const Orlop__StoredCa *ca = identities_ca(s);
     struct tls_contexts next;
     if (!ca) return err_say(err, -ENOKEY, "the cluster has no CA; run 'orlop init' first");
-    auto_free char *trusted = sign_trusted(s), *names = names_for(f, s, fd);
+    auto_free char *trusted = sign_trusted_ca_bundle(s), *names = build_subject_alt_names(f, s, fd);
     if (!trusted || !names) return err_set(err, -ENOMEM, "cannot sign a certificate");
     const uint64_t parts[] = {str_hash(trusted, strlen(trusted)), str_hash(names, strlen(names)),
                               (uint64_t) (clock_unix_ms() / 1000 / DAY_S)};

@@ -42,29 +42,29 @@ struct picked {
     uint16_t owner; /* the new owner; 0 if the block already had one */
 };
 
-static struct picked picked_of(const struct search *x, uint32_t block) {
+static struct picked planned_block_changes(const struct search *x, uint32_t block) {
     uintptr_t v = (uintptr_t) index_get(&x->p->picked, index_pair(x->n->id, block));
     return (struct picked){(uint16_t) v, (uint16_t) (v >> 16)};
 }
 
 /* The node that owns BLOCK, including assignments in this plan. */
-static uint32_t owner_of(const struct search *x, uint32_t block) {
+static uint32_t block_owner_node(const struct search *x, uint32_t block) {
     const struct block *b = blocks_of(x->n, block);
-    return b ? b->owner : picked_of(x, block).owner;
+    return b ? b->owner : planned_block_changes(x, block).owner;
 }
 
 /* A bit for each of the aux_addresses in BLOCK. */
-static uint32_t aux_of(const struct search *x, uint32_t block) {
+static uint32_t aux_address_mask(const struct search *x, uint32_t block) {
     return (uint32_t) (uintptr_t) index_get(&x->p->aux, index_pair(x->n->id, block));
 }
 
 /* A bit for each address of BLOCK that is in use, allocated by this plan, or reserved. */
-static uint32_t taken_of(const struct search *x, uint32_t block) {
+static uint32_t taken_address_mask(const struct search *x, uint32_t block) {
     const struct block *b = blocks_of(x->n, block);
-    return (b ? b->held : 0U) | picked_of(x, block).bits | aux_of(x, block);
+    return (b ? b->held : 0U) | planned_block_changes(x, block).bits | aux_address_mask(x, block);
 }
 
-/* ADDRESS must not be taken. USED also allows a released address that is ready for reuse. */
+/* ADDRESS must not be taken. With USED, this also allows a released address that is ready for reuse. */
 static bool is_usable(const struct search *x, uint32_t address, bool used) {
     const struct network *n = x->n;
     if (address - x->first >= x->hosts || index_get(&n->reserved, address)) return false;
@@ -75,7 +75,7 @@ static bool is_usable(const struct search *x, uint32_t address, bool used) {
 }
 
 static uint32_t find_in_block(const struct search *x, uint32_t block, bool used) {
-    uint32_t taken = taken_of(x, block);
+    uint32_t taken = taken_address_mask(x, block);
     for (uint32_t i = 0; i < BLOCK_SIZE; i++)
         if (!(taken >> i & 1) && is_usable(x, block + i, used)) return block + i;
     return 0;
@@ -88,7 +88,7 @@ static int by_value(const void *a, const void *b) {
 
 /* A counting sort, because this runs for each network in each plan, and most buckets have at most
  * one block. */
-static void list_owned(const struct network *n, struct owned *o) {
+static void sort_blocks_by_owner(const struct network *n, struct owned *o) {
     const struct block *b;
     for (struct blocks_walk w = {0}; (b = blocks_next(n, &w));)
         o->ends[b->owner & o->mask] += b->held != UINT16_MAX;
@@ -105,10 +105,10 @@ static void list_owned(const struct network *n, struct owned *o) {
             qsort(&o->blocks[begin], o->ends[i] - begin, sizeof *o->blocks, by_value);
 }
 
-static const struct owned *owned_of(struct search *x) {
+static const struct owned *get_blocks_by_owner(struct search *x) {
     struct owned *o = &x->owned;
     if (o->blocks) return o;
-    size_t most = blocks_most(x->n), parts = 1;
+    size_t most = blocks_count_upper_bound(x->n), parts = 1;
     while (parts < 4 * most && parts <= STATE_NODES_MAX) parts *= 2;
     o->blocks = arena_alloc(&x->p->arena, most * sizeof *o->blocks + parts * sizeof *o->ends);
     if (!o->blocks) {
@@ -117,12 +117,12 @@ static const struct owned *owned_of(struct search *x) {
     }
     o->mask = (uint32_t) parts - 1;
     o->ends = (uint32_t *) (o->blocks + most);
-    list_owned(x->n, o);
+    sort_blocks_by_owner(x->n, o);
     return o;
 }
 
 static uint32_t find_in_owned_blocks(struct search *x, bool used) {
-    const struct owned *o = owned_of(x);
+    const struct owned *o = get_blocks_by_owner(x);
     if (!o) return 0;
     uint32_t address = 0, number = x->node, part = number & o->mask;
     for (uint32_t i = part ? o->ends[part - 1] : 0; !address && i < o->ends[part]; i++)
@@ -130,18 +130,18 @@ static uint32_t find_in_owned_blocks(struct search *x, bool used) {
     return address;
 }
 
-static uint64_t given_key(const struct search *x) {
+static uint64_t network_node_key(const struct search *x) {
     return index_pair(x->n->id, x->node);
 }
 
 /* Tries the block that this plan last assigned to the node, then the next unowned one. Skipped
  * blocks cannot become free during a plan, so the search resumes where it stopped. */
 static uint32_t find_in_new_block(struct search *x) {
-    uintptr_t given = (uintptr_t) index_get(&x->p->given, given_key(x));
+    uintptr_t given = (uintptr_t) index_get(&x->p->given, network_node_key(x));
     uint32_t address = given ? find_in_block(x, (uint32_t) given, true) : 0;
     while (!address && x->passed < x->hosts) {
         uint32_t block = blocks_first(x->first + (x->n->next_host + x->passed) % x->hosts);
-        if (!owner_of(x, block)) address = find_in_block(x, block, true);
+        if (!block_owner_node(x, block)) address = find_in_block(x, block, true);
         if (!address) x->passed += BLOCK_SIZE;
     }
     return address;
@@ -153,7 +153,7 @@ static uint32_t find_anywhere(const struct search *x) {
     for (uint32_t i = 0; i < x->hosts; i++) {
         uint32_t address = x->first + (x->next_host + i) % x->hosts;
         uint32_t block = blocks_first(address);
-        if (!(taken_of(x, block) >> (address - block) & 1) && is_usable(x, address, true))
+        if (!(taken_address_mask(x, block) >> (address - block) & 1) && is_usable(x, address, true))
             return address;
     }
     return 0;
@@ -162,12 +162,13 @@ static uint32_t find_anywhere(const struct search *x) {
 static int record_allocation(struct search *x, uint32_t address) {
     struct plan *p = x->p;
     uint32_t block = blocks_first(address);
-    struct picked was = picked_of(x, block);
+    struct picked was = planned_block_changes(x, block);
     bool is_new = !was.owner && !blocks_of(x->n, block);
     uintptr_t now = (is_new ? x->node : was.owner) << 16 | was.bits | 1U << (address - block);
     x->next_host = (address & ~net_mask(x->n->prefix_len)) + 1;
     int r = index_set(&p->picked, index_pair(x->n->id, block), (void *) now);
-    return r < 0 || !is_new ? r : index_set(&p->given, given_key(x), (void *) (uintptr_t) block);
+    return r < 0 || !is_new ? r
+                            : index_set(&p->given, network_node_key(x), (void *) (uintptr_t) block);
 }
 
 static struct search init_search(struct plan *p, const struct network *n) {
@@ -185,7 +186,7 @@ static struct search init_search(struct plan *p, const struct network *n) {
 
 static int reserve_address(const struct search *x, uint32_t address) {
     uint32_t block = blocks_first(address);
-    uintptr_t bits = aux_of(x, block) | 1U << (address - block);
+    uintptr_t bits = aux_address_mask(x, block) | 1U << (address - block);
     return index_set(&x->p->aux, index_pair(x->n->id, block), (void *) bits);
 }
 
@@ -196,7 +197,7 @@ static int reserve_static_ipv6(const struct search *x) {
     for (size_t i = 0; i < app->n_services; i++)
         for (size_t k = 0; k < app->services[i]->n_networks; k++) {
             uint32_t owner =
-                net_ipv6_automatic_owner(x->n, app->services[i]->networks[k]->ipv6_address);
+                net_ipv6_automatic_to_ipv4(x->n, app->services[i]->networks[k]->ipv6_address);
             if (owner && reserve_address(x, owner) < 0) return -ENOMEM;
         }
     return 0;
@@ -212,7 +213,7 @@ static int reserve_aux_addresses(const struct search *x) {
 }
 
 /* Returns NULL if memory runs out. */
-static struct search *search_in(struct plan *p, const struct network *n) {
+static struct search *get_network_search(struct plan *p, const struct network *n) {
     struct search *x = index_get(&p->networks, n->id);
     if (x) return x;
     x = arena_alloc(&p->arena, sizeof *x);
@@ -221,12 +222,12 @@ static struct search *search_in(struct plan *p, const struct network *n) {
     return reserve_aux_addresses(x) < 0 ? NULL : x;
 }
 
-int address_none(struct plan *p, const struct network *n, struct err *why) {
+int address_explain_exhaustion(struct plan *p, const struct network *n, struct err *why) {
     uint32_t room = 0;
     if (!why) return -ENOSPC;
     const struct search x = init_search(p, n);
     for (uint32_t at = x.first; at - x.first < x.hosts; at++) {
-        bool is_aux = aux_of(&x, blocks_first(at)) >> at % BLOCK_SIZE & 1;
+        bool is_aux = aux_address_mask(&x, blocks_first(at)) >> at % BLOCK_SIZE & 1;
         room += blocks_holder(n, at) || state_holding(p->s, n->id, at) ||
                 (!is_aux && is_usable(&x, at, true));
     }
@@ -244,9 +245,9 @@ int address_none(struct plan *p, const struct network *n, struct err *why) {
                    x.prefix_len > n->prefix_len ? "ip_range" : "subnet");
 }
 
-uint32_t address_take(struct plan *p, const struct network *n, uint32_t node,
-                      const struct service *svc) {
-    struct search *x = search_in(p, n);
+uint32_t address_allocate(struct plan *p, const struct network *n, uint32_t node,
+                          const struct service *svc) {
+    struct search *x = get_network_search(p, n);
     uint32_t address = 0;
     if (!x) {
         p->error = -ENOMEM;

@@ -8,10 +8,10 @@
 #include "plan.h"
 
 /* Reserves an address in the plan for a task of SVC on node number NODE. Returns 0 if none is free. */
-uint32_t address_take(struct plan *p, const struct network *n, uint32_t node,
-                      const struct service *svc);
+uint32_t address_allocate(struct plan *p, const struct network *n, uint32_t node,
+                          const struct service *svc);
 
-/* Explains why address_take() failed, with the network's capacity. Returns -ENOSPC. */
-int address_none(struct plan *p, const struct network *n, struct err *why);
+/* Explains why address_allocate() failed, with the network's capacity. Returns -ENOSPC. */
+int address_explain_exhaustion(struct plan *p, const struct network *n, struct err *why);
 
 #endif

@@ -28,7 +28,7 @@
 /* What still holds the slot of T besides T; NULL = nothing. */
 static const struct task *predecessor(const struct task *t) {
     for (const struct task *o = t->older; o; o = o->older)
-        if (rule_blocks(o)) return o;
+        if (rule_must_stop_before_successor(o)) return o;
     return NULL;
 }
 
@@ -39,8 +39,8 @@ static int address_in(struct plan *p, const struct task *t, uint32_t node, size_
     int r = 0;
     if (str_to_ipv4(use->ipv4_address, ret) == 0)
         r = net_address_free(p->s, n, *ret, t->service, why);
-    else if (!(*ret = address_take(p, n, node, t->service)))
-        r = address_none(p, n, why);
+    else if (!(*ret = address_allocate(p, n, node, t->service)))
+        r = address_explain_exhaustion(p, n, why);
     return r < 0 ? r : net_ipv6_check_free(n, *ret, use, why);
 }
 
@@ -62,7 +62,7 @@ static const struct node *home(const struct task *t) {
 }
 
 static struct place place_of(struct plan *p, const struct task *t) {
-    swap_holds_apply(p, t->service);
+    swap_holds_reserve_capacity(p, t->service);
     return (struct place){.s = p->s,
                           .svc = t->service,
                           .spec = t->spec,
@@ -84,9 +84,9 @@ static int place_for(struct plan *p, const struct task *t, struct place *ret, st
             own->name, ret->only->name);
     if (spec_is_global(t->def)) ret->only = own;
     const char *id = shared_ns_any_container(t->def->def);
-    const struct task *joined = id ? names_task(p->s, t->service->app->name, id) : NULL;
+    const struct task *joined = id ? names_find_task(p->s, t->service->app->name, id) : NULL;
     if (joined && !ret->only) ret->only = joined->node;
-    if (old && rule_displaced(old)) ret->but = old->node;
+    if (old && rule_must_leave_node(old)) ret->but = old->node;
     return r;
 }
 
@@ -113,7 +113,8 @@ static const struct node *keep_connected(const struct place *x, const struct tas
     if (!x->s->links || !t->older || x->only || x->but) return best;
     const struct task *old = rule_beside(t->service, t->slot, t);
     if (!old) old = t->older;
-    return old->node && reach_separates(best, old) ? prefer_node(x, old->node, best) : best;
+    return old->node && reach_move_cuts_dependency(best, old) ? prefer_node(x, old->node, best)
+                                                              : best;
 }
 
 /* Where room is kept for it, or back to its files, where that is possible: on another node it begins anew. */
@@ -122,7 +123,7 @@ static int choose_node(struct plan *p, const struct task *t, const struct node *
     struct place x;
     int r = place_for(p, t, &x, why);
     if (!r) r = locality_check_volumes(t, why);
-    if (!r) r = locality_check_removals(t, p->acked_idx, why);
+    if (!r) r = locality_check_removals_acked(t, p->acked_idx, why);
     if (r < 0) return r;
     struct place back = x;
     back.only = preemption_claim(t) ? preemption_claim(t)->node : home(t);
@@ -140,7 +141,7 @@ static int pick_replacement(const struct place *x, const struct task *old, const
     int r = place_pick(x, ret, why);
     if (r < 0 || !x->s->links) return r;
     struct err link;
-    if (!reach_lost_on(*ret, old, &link)) return 0;
+    if (!reach_is_worse_on_node(*ret, old, &link)) return 0;
     if (link.code == -ENOLINK)
         return err_say(why, -ENOSPC, "on node %s it would be %s; see `orlop status`", (*ret)->name,
                        link.text);
@@ -148,11 +149,11 @@ static int pick_replacement(const struct place *x, const struct task *old, const
                    (*ret)->name, link.text);
 }
 
-/* preempt_would(), with the same condition. */
+/* preempt_find_node(), with the same condition. */
 static int preempt_for_replacement(struct plan *p, const struct place *x, const struct task *old,
                                    const struct node **ret) {
-    int r = preempt_would(p, x, ret);
-    return r == 0 && reach_lost_on(*ret, old, NULL) ? -ENOSPC : r;
+    int r = preempt_find_node(p, x, ret);
+    return r == 0 && reach_is_worse_on_node(*ret, old, NULL) ? -ENOSPC : r;
 }
 
 /* The node for what is to follow T, which cannot stay where it is. */
@@ -207,7 +208,7 @@ enum room plan__room(struct plan *p, const struct task *t, struct err *why) {
     }
     /* Of two that can overlap the one that leaves is not counted among the replicas anyway. */
     const struct service *svc = both ? NULL : t->service;
-    if (loads_take(&p->loads, t->node, svc, t->def) < 0) p->error = -ENOMEM;
+    if (loads_subtract(&p->loads, t->node, svc, t->def) < 0) p->error = -ENOMEM;
     /* Nobody had room: nobody but its own node has any more of it. */
     int r = next_place(p, t, both && !why && t->node->up ? t->node : NULL, why != NULL, &n, why);
     if (loads_add(&p->loads, t->node, svc, t->def) < 0) p->error = -ENOMEM;
@@ -217,9 +218,9 @@ enum room plan__room(struct plan *p, const struct task *t, struct err *why) {
 
 int plan__check_images(struct plan *p, const struct task *t, struct err *why) {
     const struct node *n = NULL;
-    if (!p->check_images || (rule_current(t) && !rule_displaced(t))) return 0;
-    if (loads_take(&p->loads, t->node, t->service, t->def) < 0) p->error = -ENOMEM;
-    int r = next_place(p, t, rule_continues(t) ? t->node : NULL, true, &n, NULL);
+    if (!p->check_images || (rule_current(t) && !rule_must_leave_node(t))) return 0;
+    if (loads_subtract(&p->loads, t->node, t->service, t->def) < 0) p->error = -ENOMEM;
+    int r = next_place(p, t, rule_successor_reuses_files(t) ? t->node : NULL, true, &n, NULL);
     if (loads_add(&p->loads, t->node, t->service, t->def) < 0) p->error = -ENOMEM;
     r = p->check_images(p->ctx, t, r == 0 && n ? n : t->node, why);
     /* A container that only changes its node waits for a retry, and fails no update. */
@@ -245,7 +246,7 @@ void plan__elsewhere(struct plan *p, const struct task *t, const struct task *re
 static bool has_slot_constraints(struct plan *p, const struct task *t) {
     struct place x;
     return spec_is_global(t->def) || place_for(p, t, &x, NULL) < 0 || x.only || x.but ||
-           place__home(&x, place__is_joined(&x));
+           place__required_node(&x, place__has_namespace_sharers(&x));
 }
 
 /* Node and addresses for T; the entry itself is the caller's. */
@@ -279,7 +280,7 @@ static bool would_pile_up(struct plan *p, const struct task *t) {
 
 bool plan__assign(struct plan *p, const struct task *t) {
     if (would_pile_up(p, t)) {
-        preempt_give_up(p, t);
+        preempt_drop_claim(p, t);
         plan__wake(p, p->now_ms + PLAN_ROOM_MS); /* another of its apps may make room */
         return true;
     }
@@ -288,11 +289,11 @@ bool plan__assign(struct plan *p, const struct task *t) {
     Orlop__TaskAddress **addresses;
     int r = choose(p, t, &n, &addresses, NULL);
     if (r == -ENOSPC && !n && place_for(p, t, &x, NULL) == 0) {
-        if (preempt_for(p, &x, t)) return true;
+        if (preempt_claim_capacity(p, &x, t)) return true;
     } else if (r < 0) {
-        preempt_give_up(p, t);
+        preempt_drop_claim(p, t);
     } else {
-        preempt_release(p, t);
+        preempt_subtract_claimed_load(p, t);
         r = loads_add(&p->loads, n, t->service, t->def);
     }
     if (r == -ENOMEM) p->error = r;
@@ -345,7 +346,7 @@ static int choose_addresses(struct plan *p, const struct task *t, Orlop__EntryTa
     }
     while (e->n_slots > e->n_nodes) {
         const struct node *n = p->loads.steps[first + --e->n_slots].node;
-        if (loads_take(&p->loads, n, t->service, t->def) < 0) r = -ENOMEM;
+        if (loads_subtract(&p->loads, n, t->service, t->def) < 0) r = -ENOMEM;
     }
     e->n_addresses = e->n_nodes * e->n_networks;
     return r;

@@ -61,12 +61,13 @@ static int direction(uint32_t from, uint32_t to) {
     return (to > from) - (to < from);
 }
 
-static int64_t left_ms(const struct trend *t, const Orlop__Autoscale *a, int64_t now_ms) {
+static int64_t window_remaining_ms(const struct trend *t, const Orlop__Autoscale *a,
+                                   int64_t now_ms) {
     return t->since_ms + (int64_t) (t->to > t->from ? a->up_after_ms : a->down_after_ms) - now_ms;
 }
 
-bool autoscaler_follow(struct trend *t, const Orlop__Autoscale *a, uint32_t replicas,
-                       const struct advice *advice, int64_t now_ms) {
+bool autoscaler_update_trend(struct trend *t, const Orlop__Autoscale *a, uint32_t replicas,
+                             const struct advice *advice, int64_t now_ms) {
     int way = direction(replicas, advice->replicas);
     bool goes_on = t->from == replicas && direction(t->from, t->to) == way &&
                    now_ms - t->seen_ms <= SAMPLES_FRESH * samples_period_ms(a);
@@ -77,12 +78,12 @@ bool autoscaler_follow(struct trend *t, const Orlop__Autoscale *a, uint32_t repl
     }
     t->from = replicas;
     t->seen_ms = now_ms;
-    return way && left_ms(t, a, now_ms) <= 0;
+    return way && window_remaining_ms(t, a, now_ms) <= 0;
 }
 
 /* --- the plan -------------------------------------------------------------------------------- */
 
-static void add_step(struct plan *p, const struct service *svc, const struct trend *t) {
+static void add_autoscale_entry(struct plan *p, const struct service *svc, const struct trend *t) {
     Orlop__EntryAutoscale *e =
         plan__add(p, ORLOP__ENTRY__WHAT_AUTOSCALE, &orlop__entry_autoscale__descriptor);
     if (!e) return;
@@ -95,18 +96,18 @@ static void add_step(struct plan *p, const struct service *svc, const struct tre
 }
 
 static int plan_service_scaling(struct plan *p, const struct service *svc, struct samples *f) {
-    const Orlop__Service *def = scale_def(svc);
+    const Orlop__Service *def = scale_def_if_autoscaled(svc);
     struct trend *t = samples_trend(f, svc);
     if (!t) return -ENOMEM;
     uint32_t replicas = rule_replicas(svc);
-    struct demand l = samples_demand(f, svc, p->now_ms);
+    struct demand l = samples_sum_service_usage(f, svc, p->now_ms);
     struct advice advice;
     autoscaler_advise(def, replicas, &l, &advice);
     /* Samples taken during an update, or while replicas are stopped, reset the window. */
     if (scale_may_step(svc, replicas, NULL) < 0) advice.replicas = replicas;
-    if (!autoscaler_follow(t, def->autoscale, replicas, &advice, p->now_ms)) return 0;
+    if (!autoscaler_update_trend(t, def->autoscale, replicas, &advice, p->now_ms)) return 0;
     t->to = autoscale_within(def, t->to); /* a new revision may have changed the limits */
-    if (t->to != replicas && scale_may_step(svc, t->to, NULL) == 0) add_step(p, svc, t);
+    if (t->to != replicas && scale_may_step(svc, t->to, NULL) == 0) add_autoscale_entry(p, svc, t);
     return p->error;
 }
 
@@ -114,22 +115,22 @@ int autoscaler_plan(struct plan *p, const struct app *a, struct samples *f) {
     int r = 0;
     for (size_t i = 0; a->spec->scales && !r && i < a->spec->app->n_services; i++) {
         const struct service *svc = map_get(&a->services, a->spec->app->services[i]->name);
-        if (svc && scale_def(svc)) r = plan_service_scaling(p, svc, f);
+        if (svc && scale_def_if_autoscaled(svc)) r = plan_service_scaling(p, svc, f);
     }
     return r;
 }
 
 void autoscaler_describe(const struct samples *f, const struct service *svc, int64_t now_ms,
                          char ret[static AUTOSCALER_TEXT_MAX]) {
-    const Orlop__Service *def = scale_def(svc);
+    const Orlop__Service *def = scale_def_if_autoscaled(svc);
     const struct trend *t = samples_trend_peek(f, svc);
     uint32_t replicas = rule_replicas(svc);
-    struct demand l = samples_demand(f, svc, now_ms);
+    struct demand l = samples_sum_service_usage(f, svc, now_ms);
     struct advice advice;
     struct err why = {0};
     char then[ERR_TEXT_MAX + 32] = "";
     autoscaler_advise(def, replicas, &l, &advice);
-    int64_t wait_ms = t && t->from == replicas ? left_ms(t, def->autoscale, now_ms) : 0;
+    int64_t wait_ms = t && t->from == replicas ? window_remaining_ms(t, def->autoscale, now_ms) : 0;
     if (scale_may_step(svc, advice.replicas, &why) < 0)
         snprintf(then, sizeof then, "; scaling is on hold: %s", why.text);
     else if (t && advice.replicas != replicas &&

@@ -20,8 +20,8 @@ struct advice {
 void autoscaler_advise(const Orlop__Service *def, uint32_t replicas, const struct demand *l,
                        struct advice *ret);
 /* Adds ADVICE to T. Returns true when the window has elapsed and the step to T->to is due. */
-bool autoscaler_follow(struct trend *t, const Orlop__Autoscale *a, uint32_t replicas,
-                       const struct advice *advice, int64_t now_ms);
+bool autoscaler_update_trend(struct trend *t, const Orlop__Autoscale *a, uint32_t replicas,
+                             const struct advice *advice, int64_t now_ms);
 
 /* Call once a second; it sets no wake-up time. Returns 0 or -ENOMEM. */
 must_use int autoscaler_plan(struct plan *p, const struct app *a, struct samples *f);

@@ -22,7 +22,7 @@ struct local {
     int16_t near;        /* affinity penalty, relative to PLACE_NEUTRAL */
 };
 
-/* A class in its heap. */
+/* A heap entry for one class of equivalent nodes. */
 struct head {
     uint32_t mates, class; /* mates: replicas in its zone of the second spread */
     uint64_t key;
@@ -58,7 +58,7 @@ struct fit {
     uint32_t *zone_mates[SPREADS_MAX]; /* by zone */
 
     uint32_t surprises; /* leaves whose true key was worse than the stored one */
-    uint16_t *scanned;  /* by class: the turn in which all of its leaves were looked at */
+    uint16_t *scanned;  /* by class: the turn in which all of its leaves were scanned */
 
     bool asked;  /* a pick was already attempted for this service */
     bool heaped; /* the heaps are built, and their keys are valid lower bounds */
@@ -104,7 +104,7 @@ static int create_index(struct state *s) {
 
 /* --- replica counts by node and zone ---------------------------------------------------------- */
 
-static inline struct local look_up(const struct fit *f, uint32_t row) {
+static inline struct local look_up_replica_counts(const struct fit *f, uint32_t row) {
     uint32_t number = f->nodes.number_of[row];
     int near = 0;
     for (size_t i = 0; i < f->n_avoided; i++)
@@ -114,19 +114,19 @@ static inline struct local look_up(const struct fit *f, uint32_t row) {
                           .near = (int16_t) near};
 }
 
-static inline struct local local_of(const struct fit *f, uint32_t row) {
+static inline struct local replica_counts_on(const struct fit *f, uint32_t row) {
     if (f->locals[row].turn == f->turn) return f->locals[row];
-    return f->is_new ? (struct local){.turn = f->turn} : look_up(f, row);
+    return f->is_new ? (struct local){.turn = f->turn} : look_up_replica_counts(f, row);
 }
 
 /* Returns KEY with its affinity and replica count fields replaced. */
-static inline uint64_t key_with(uint64_t key, int near, uint16_t mates) {
+static inline uint64_t key_with_penalties(uint64_t key, int near, uint16_t mates) {
     return (uint64_t) (uint8_t) (PLACE_NEUTRAL + near) << FIT_NEAR_SHIFT |
            (uint64_t) (mates & INT16_MAX) << FIT_MATES_SHIFT |
            (key & ((UINT64_C(1) << FIT_MATES_SHIFT) - 1));
 }
 
-/* Not inline, so that true_key() stays small for services without GPUs. */
+/* Not inline, so that penalized_key() stays small for services without GPUs. */
 __attribute__((noinline)) static int gpu_sharing_on(const struct fit *f, uint32_t row) {
     const struct fit_row *r = &f->nodes.rows[row];
     if (f->one.gpus == 1) return f->nodes.gpu_sharing[row];
@@ -134,15 +134,16 @@ __attribute__((noinline)) static int gpu_sharing_on(const struct fit *f, uint32_
 }
 
 /* Adds the current service's penalties to a leaf's KEY. */
-__attribute__((always_inline)) static inline uint64_t true_key(const struct fit *f, uint64_t key) {
-    const struct local l = local_of(f, fit_row_in(key));
+__attribute__((always_inline)) static inline uint64_t penalized_key(const struct fit *f,
+                                                                    uint64_t key) {
+    const struct local l = replica_counts_on(f, fit_row_in(key));
     int sharing = f->one.gpus ? gpu_sharing_on(f, fit_row_in(key)) : 0;
-    return key_with(key, l.near + sharing, f->leanings.apart ? (uint16_t) l.mates : 0);
+    return key_with_penalties(key, l.near + sharing, f->leanings.apart ? (uint16_t) l.mates : 0);
 }
 
-static uint64_t key_of(const struct fit *f, uint32_t row) {
+static uint64_t penalized_key_of_row(const struct fit *f, uint32_t row) {
     uint64_t plain = fit_plain_key(&f->nodes, row);
-    return plain == FIT_OUT ? plain : true_key(f, plain);
+    return plain == FIT_OUT ? plain : penalized_key(f, plain);
 }
 
 static uint32_t zone_of(const struct fit *f, size_t spread, uint32_t class) {
@@ -150,7 +151,7 @@ static uint32_t zone_of(const struct fit *f, size_t spread, uint32_t class) {
     return a ? a->of_class[class] : 0;
 }
 
-static uint32_t mates_around(const struct fit *f, size_t spread, uint32_t class) {
+static uint32_t replicas_in_zone(const struct fit *f, size_t spread, uint32_t class) {
     return f->zone_mates[spread][zone_of(f, spread, class)];
 }
 
@@ -159,8 +160,8 @@ static void count_in_zones(struct fit *f, uint32_t class, uint32_t by) {
         f->zone_mates[i][zone_of(f, i, class)] += by;
 }
 
-static void count_step(struct fit *f, uint32_t row, int32_t by) {
-    struct local l = local_of(f, row);
+static void adjust_replica_count(struct fit *f, uint32_t row, int32_t by) {
+    struct local l = replica_counts_on(f, row);
     l.mates = (int16_t) (l.mates + by);
     l.more = (int16_t) (l.more + by);
     f->locals[row] = l;
@@ -170,7 +171,7 @@ static void count_step(struct fit *f, uint32_t row, int32_t by) {
 
 /* Replicas on nodes that are down count for no zone. The service caches its counts per class if
  * that is smaller than its hash table. */
-static int count_zones(struct fit *f, struct service *svc) {
+static int count_replicas_per_zone(struct fit *f, struct service *svc) {
     const struct fit_nodes *x = &f->nodes;
     const struct mates *m = &svc->mates;
     for (size_t i = 0; i < SPREADS_MAX; i++) {
@@ -179,7 +180,7 @@ static int count_zones(struct fit *f, struct service *svc) {
     }
     if (!f->answers[FIT_ZONE]) return 0;
     if (x->n_classes <= m->mask) {
-        if (derived_mates_by_class(svc, x->n_classes + 1) < 0) return -ENOMEM;
+        if (derived_count_replicas_by_class(svc, x->n_classes + 1) < 0) return -ENOMEM;
         for (size_t i = 0; i < SPREADS_MAX && f->answers[FIT_ZONE + i]; i++) {
             const uint16_t *zone = f->answers[FIT_ZONE + i]->of_class;
             for (uint32_t c = 0, n = x->n_classes; c < n; c++)
@@ -196,11 +197,13 @@ static int count_zones(struct fit *f, struct service *svc) {
 /* An avoided service only makes a node worse than its stored key, so the penalty can wait until the
  * node reaches the top of the heap. */
 static bool can_look_up_lazily(const struct fit *f, const struct loads *l, size_t leaning) {
-    return f->leanings.services[leaning].avoid && !loads_last(l, f->leanings.services[leaning].svc);
+    return f->leanings.services[leaning].avoid &&
+           !loads_last_step_of(l, f->leanings.services[leaning].svc);
 }
 
-static int count_mates(struct fit *f, const struct loads *l, struct service *svc) {
-    if (derived_mates(svc) < 0 || count_zones(f, svc) < 0) return -ENOMEM;
+static int init_replica_counts(struct fit *f, const struct loads *l, struct service *svc) {
+    if (derived_build_replica_counts(svc) < 0 || count_replicas_per_zone(f, svc) < 0)
+        return -ENOMEM;
     if (!++f->turn) {
         memset(f->locals, 0, f->nodes.n_rows * sizeof *f->locals);
         f->turn++;
@@ -209,27 +212,28 @@ static int count_mates(struct fit *f, const struct loads *l, struct service *svc
     f->n_avoided = 0;
     for (size_t i = 0; i < f->leanings.n_services; i++) {
         struct service *other = f->leanings.services[i].svc;
-        if (derived_mates(other) < 0) return -ENOMEM;
+        if (derived_build_replica_counts(other) < 0) return -ENOMEM;
         if (can_look_up_lazily(f, l, i)) f->avoided[f->n_avoided++] = &other->mates;
     }
     f->is_new = !svc->mates.used && !f->n_avoided;
-    for (uint32_t i = loads_last(l, svc); i; i = l->steps[i - 1].before)
-        count_step(f, f->nodes.row_of[l->steps[i - 1].node->number], l->steps[i - 1].by);
+    for (uint32_t i = loads_last_step_of(l, svc); i; i = l->steps[i - 1].before)
+        adjust_replica_count(f, f->nodes.row_of[l->steps[i - 1].node->number], l->steps[i - 1].by);
     return 0;
 }
 
 /* A preferred service makes a node better than its stored key, so the leaf must be updated at
  * once. */
-static void count_neighbour(struct fit *f, uint32_t row, bool avoid) {
-    struct local here = local_of(f, row);
+static void apply_affinity_to_row(struct fit *f, uint32_t row, bool avoid) {
+    struct local here = replica_counts_on(f, row);
     here.near = (int16_t) (here.near + (avoid ? 1 : -1));
     f->locals[row] = here;
     f->has_locals = true;
-    if (here.near < 0 || f->nodes.rows[row].marked) fit_nodes_mark(&f->nodes, row, key_of(f, row));
+    if (here.near < 0 || f->nodes.rows[row].marked)
+        fit_nodes_override_key(&f->nodes, row, penalized_key_of_row(f, row));
 }
 
-static void count_neighbours(struct fit *f, const struct loads *l, const struct service *svc,
-                             bool avoid) {
+static void apply_service_affinity(struct fit *f, const struct loads *l, const struct service *svc,
+                                   bool avoid) {
     enum { NOTED = 1 << 30 }; /* added to the count of each row listed in ROWS */
     const struct fit_nodes *x = &f->nodes;
     const struct mates *m = &svc->mates;
@@ -237,13 +241,13 @@ static void count_neighbours(struct fit *f, const struct loads *l, const struct 
     memset(of_row, 0, x->n_rows * sizeof *of_row);
     for (const struct mate *at = m->table; at <= m->table + m->mask; at++)
         if (at->count) of_row[rows[n++] = x->row_of[at->node]] = NOTED + at->count;
-    for (uint32_t i = loads_last(l, svc); i; i = l->steps[i - 1].before) {
+    for (uint32_t i = loads_last_step_of(l, svc); i; i = l->steps[i - 1].before) {
         uint32_t row = x->row_of[l->steps[i - 1].node->number];
         if (!of_row[row]) of_row[rows[n++] = row] = NOTED;
         of_row[row] += (uint32_t) l->steps[i - 1].by;
     }
     for (uint32_t i = 0; i < n; i++)
-        if (of_row[rows[i]] != NOTED) count_neighbour(f, rows[i], avoid);
+        if (of_row[rows[i]] != NOTED) apply_affinity_to_row(f, rows[i], avoid);
 }
 
 static bool has_host_port(const Orlop__Service *def) {
@@ -259,12 +263,12 @@ static int select_service(struct fit *f, const struct place *p, bool joined) {
     f->svc = p->svc;
     f->one = load_of(p->def);
     int r = fit_query(&f->nodes, p, l, f->answers);
-    if (!r) r = count_mates(f, p->loads, (struct service *) (uintptr_t) p->svc);
+    if (!r) r = init_replica_counts(f, p->loads, (struct service *) (uintptr_t) p->svc);
     if (r < 0) return r;
-    fit_nodes_unmark(&f->nodes);
+    fit_nodes_reset_keys(&f->nodes);
     for (size_t i = 0; i < l->n_services; i++)
         if (!can_look_up_lazily(f, p->loads, i))
-            count_neighbours(f, p->loads, l->services[i].svc, l->services[i].avoid);
+            apply_service_affinity(f, p->loads, l->services[i].svc, l->services[i].avoid);
     f->def = p->def;
     f->reserves = devices_reserves(def);
     f->most = def->placement ? def->placement->max_replicas_per_node : 0;
@@ -272,7 +276,8 @@ static int select_service(struct fit *f, const struct place *p, bool joined) {
     f->of_tenant = p->svc->app->owner.set;
     f->has_ports = has_host_port(def);
     f->may_have_home = joined || def->n_mounts || def->n_devices || def->n_device_requests ||
-                       data_may_be_in_tasks(p->svc, p->def) || snaps_swap(p->s, p->svc->app->name);
+                       data_may_be_in_tasks(p->svc, p->def) ||
+                       snaps_find_app_swap(p->s, p->svc->app->name);
     f->surprises = 0;
     f->asked = f->heaped = false;
     return 0;
@@ -302,19 +307,19 @@ static bool group_less(const struct group *a, const struct group *b) {
 SINK(sink_head, struct head, head_less)
 SINK(sink_group, struct group, group_less)
 
-static uint64_t root_of(const struct fit *f, uint32_t class) {
+static uint64_t best_key_if_allowed(const struct fit *f, uint32_t class) {
     const struct fit_results *allows = f->answers[FIT_ALLOWS];
     if (allows && !allows->of_class[class]) return FIT_OUT;
     return fit_root(&f->nodes, class);
 }
 
-static inline uint64_t worth_of(const struct fit *f, uint32_t class) {
+static inline uint64_t tier_and_zone_cost(const struct fit *f, uint32_t class) {
     const struct fit_results *tiers = f->answers[FIT_TIER];
-    return index_pair(tiers ? tiers->of_class[class] : 0, mates_around(f, 0, class));
+    return index_pair(tiers ? tiers->of_class[class] : 0, replicas_in_zone(f, 0, class));
 }
 
 /* RET receives each class's group index plus 1, or 0 if the class has no eligible node. */
-static void make_groups(struct fit *f, uint32_t *ret) {
+static void group_classes_by_tier_zone(struct fit *f, uint32_t *ret) {
     const struct fit_results *zones = f->answers[FIT_ZONE];
     uint32_t *of_zone = ret + f->nodes.n_rows + 1,
              *next = of_zone + f->nodes.n_rows + 1; /* as RET */
@@ -322,9 +327,9 @@ static void make_groups(struct fit *f, uint32_t *ret) {
     f->n_groups = 0;
     for (uint32_t c = 0; c < f->nodes.n_classes; c++) {
         ret[c] = 0;
-        if (root_of(f, c) == FIT_OUT) continue;
+        if (best_key_if_allowed(f, c) == FIT_OUT) continue;
         uint32_t zone = zone_of(f, 0, c), g = of_zone[zone];
-        uint64_t worth = worth_of(f, c);
+        uint64_t worth = tier_and_zone_cost(f, c);
         while (g && f->groups[g - 1].worth != worth) g = next[g];
         if (!g) {
             f->groups[f->n_groups] = (struct group){.worth = worth, .zone = zone};
@@ -342,14 +347,14 @@ static void prefetch_row(const struct fit *f, uint64_t key) {
     expect(&f->locals[fit_row_in(key)]);
 }
 
-static void order_heads(struct fit *f, struct group *g) {
+static void heapify_group(struct fit *f, struct group *g) {
     for (uint32_t k = g->n / 2u; k--;) sink_head(&f->heads[g->first], g->n, k);
     g->best = f->heads[g->first];
 }
 
 static void make_heaps(struct fit *f) {
     uint32_t *group_of = f->scratch, first = 0;
-    make_groups(f, group_of);
+    group_classes_by_tier_zone(f, group_of);
     for (uint32_t i = 0; i < f->n_groups; i++) {
         f->groups[i].first = (uint16_t) first;
         first += f->groups[i].n;
@@ -358,16 +363,18 @@ static void make_heaps(struct fit *f) {
     for (uint32_t c = 0; c < f->nodes.n_classes; c++) {
         if (!group_of[c]) continue;
         struct group *g = &f->groups[group_of[c] - 1];
-        f->heads[g->first + g->n++] = (struct head){mates_around(f, 1, c), c, root_of(f, c)};
-        prefetch_row(f, root_of(f, c));
+        f->heads[g->first + g->n++] =
+            (struct head){replicas_in_zone(f, 1, c), c, best_key_if_allowed(f, c)};
+        prefetch_row(f, best_key_if_allowed(f, c));
     }
-    for (uint32_t i = 0; i < f->n_groups; i++) order_heads(f, &f->groups[i]);
+    for (uint32_t i = 0; i < f->n_groups; i++) heapify_group(f, &f->groups[i]);
     for (uint32_t i = f->n_groups / 2; i--;) sink_group(f->groups, f->n_groups, i);
     f->heaped = true;
 }
 
 /* scan() in the usual case: only the service's own replicas count. */
-static inline uint64_t scan_own(const struct fit *f, const struct fit_class *c, uint64_t best) {
+static inline uint64_t scan_class_own_replicas(const struct fit *f, const struct fit_class *c,
+                                               uint64_t best) {
     const struct fit_vertex *leaves = &f->nodes.twigs[c->tree + c->n], least = fit_least(&f->one);
     const struct mates own = f->svc->mates;
     for (const struct fit_vertex *t = leaves; t < leaves + c->n; t++) {
@@ -379,32 +386,33 @@ static inline uint64_t scan_own(const struct fit *f, const struct fit_class *c, 
     return best;
 }
 
-static uint64_t scan_any(const struct fit *f, const struct fit_class *c, uint64_t best) {
+static uint64_t scan_class_all_penalties(const struct fit *f, const struct fit_class *c,
+                                         uint64_t best) {
     const struct fit_vertex *leaves = &f->nodes.twigs[c->tree + c->n], least = fit_least(&f->one);
-    /* A lower bound, unless a preferred service makes up for it. */
+    /* The GPU sharing penalty gives a lower bound of the key, unless a preferred service offsets it. */
     const uint8_t *sharing = f->one.gpus && !f->has_locals ? f->nodes.gpu_sharing : NULL;
     for (const struct fit_vertex *t = leaves; t < leaves + c->n; t++) {
         uint64_t key = t->key;
         if (key >= best) continue;
-        if (sharing) key = key_with(key, sharing[fit_row_in(key)], 0);
+        if (sharing) key = key_with_penalties(key, sharing[fit_row_in(key)], 0);
         if (key >= best || fit_lacks(t, &least)) continue;
-        key = true_key(f, t->key);
+        key = penalized_key(f, t->key);
         best = key < best ? key : best;
     }
     return best;
 }
 
-/* The lowest true key of the leaves of CLASS that may have room, or BEST if that is lower; they stay as they are. */
-static inline uint64_t scan(const struct fit *f, uint32_t class, uint64_t best) {
+/* The lowest true key of the leaves of CLASS that may have room, or BEST if that is lower. Changes no leaf. */
+static inline uint64_t scan_class_for_best_key(const struct fit *f, uint32_t class, uint64_t best) {
     const struct fit_class *c = &f->nodes.classes[class];
     bool own_alone = f->leanings.apart && !f->n_avoided && !f->has_locals && !f->one.gpus;
-    return own_alone ? scan_own(f, c, best) : scan_any(f, c, best);
+    return own_alone ? scan_class_own_replicas(f, c, best) : scan_class_all_penalties(f, c, best);
 }
 
 /* If nearly every node has replicas, marking each leaf is too expensive for a few placements. So
  * each class is scanned once before marking continues. */
 static bool is_worth_a_scan(struct fit *f, const struct head *h) {
-    if (h->key != fit_root(&f->nodes, h->class) || true_key(f, h->key) == h->key) return false;
+    if (h->key != fit_root(&f->nodes, h->class) || penalized_key(f, h->key) == h->key) return false;
     if (++f->surprises <= f->nodes.classes[h->class].n / LEAVES_A_MARK ||
         f->scanned[h->class] == f->turn)
         return false;
@@ -416,11 +424,11 @@ static bool is_worth_a_scan(struct fit *f, const struct head *h) {
 static uint64_t refresh_key(struct fit *f, const struct head *h) {
     struct fit_nodes *x = &f->nodes;
     uint32_t row = fit_row_in(h->key);
-    if (is_worth_a_scan(f, h)) return scan(f, h->class, FIT_OUT);
+    if (is_worth_a_scan(f, h)) return scan_class_for_best_key(f, h->class, FIT_OUT);
     if (!fit_has_room(&x->rows[row], &f->one)) return fit_nodes_search(x, h->class, &f->one);
-    uint64_t leaf = fit_leaf(x, row), key = leaf == FIT_OUT ? leaf : true_key(f, leaf);
+    uint64_t leaf = fit_leaf(x, row), key = leaf == FIT_OUT ? leaf : penalized_key(f, leaf);
     if (key == h->key) return key;
-    if (leaf == h->key) fit_nodes_mark(x, row, key);
+    if (leaf == h->key) fit_nodes_override_key(x, row, key);
     return fit_root(x, h->class);
 }
 
@@ -428,7 +436,8 @@ static uint64_t refresh_key(struct fit *f, const struct head *h) {
 static bool refine_top_group(struct fit *f) {
     struct group *g = &f->groups[0];
     struct head *heap = &f->heads[g->first];
-    const struct head now = {mates_around(f, 1, heap->class), heap->class, refresh_key(f, heap)};
+    const struct head now = {replicas_in_zone(f, 1, heap->class), heap->class,
+                             refresh_key(f, heap)};
     uint64_t worth = index_pair((uint32_t) (g->worth >> 32), f->zone_mates[0][g->zone]);
     if (now.key == heap->key && now.mates == heap->mates && worth == g->worth) return true;
     if (now.key != FIT_OUT) prefetch_row(f, now.key);
@@ -447,7 +456,7 @@ static bool refine_top_group(struct fit *f) {
 /* --- without heaps --------------------------------------------------------------------------- */
 
 /* Lists the classes that the service may use. Returns their number. */
-static uint32_t list_allowed(const struct fit *f, uint32_t *restrict ret) {
+static uint32_t list_allowed_classes(const struct fit *f, uint32_t *restrict ret) {
     const struct fit_results *allows = f->answers[FIT_ALLOWS];
     uint32_t n = 0;
     for (uint32_t c = 0, all = f->nodes.n_classes; c < all; c++) {
@@ -459,8 +468,8 @@ static uint32_t list_allowed(const struct fit *f, uint32_t *restrict ret) {
 
 /* Keeps those of the N CLASSES whose result of the query BY (NULL: all) has the lowest cost. COSTS NULL: the
  * result is the cost. */
-static uint32_t keep_lowest(uint32_t *restrict classes, uint32_t n, const struct fit_results *by,
-                            const uint32_t *costs) {
+static uint32_t keep_lowest_cost_classes(uint32_t *restrict classes, uint32_t n,
+                                         const struct fit_results *by, const uint32_t *costs) {
     uint32_t lowest = UINT32_MAX, kept = 0;
     if (!by) return n;
     for (uint32_t i = 0; i < n; i++) {
@@ -476,7 +485,7 @@ static uint32_t keep_lowest(uint32_t *restrict classes, uint32_t n, const struct
 
 /* Whether the service and those that it avoids are on so many nodes that copying their hash tables into an array costs
  * less than the lookups for N classes would. */
-static bool is_dense(const struct fit *f, uint32_t n) {
+static bool prefers_dense_scan(const struct fit *f, uint32_t n) {
     const struct fit_nodes *x = &f->nodes;
     uint64_t buckets = f->svc->mates.mask, leaves = (uint64_t) x->n_rows * n / x->n_classes;
     if (!x->columns || !f->leanings.apart || f->has_locals || f->one.gpus) return false;
@@ -529,7 +538,7 @@ static inline uint64_t scan_block(const struct fit *f, size_t at, uint32_t n,
     return best;
 }
 
-/* scan() of N CLASSES, in ascending order, if is_dense(). Unlike hash probes, it has no unpredictable branch per leaf. */
+/* scan() of N CLASSES, in ascending order, if prefers_dense_scan(). Unlike hash probes, it has no unpredictable branch per leaf. */
 static uint64_t scan_dense(struct fit *f, const uint32_t *classes, uint32_t n) {
     const struct fit_nodes *x = &f->nodes;
     struct fit_vertex least = fit_least(&f->one);
@@ -550,41 +559,42 @@ static uint64_t scan_dense(struct fit *f, const uint32_t *classes, uint32_t n) {
 
 /* If this holds for the lowest KEY of a class, a scan of the class would find nothing better. */
 static inline bool fits_without_penalty(const struct fit *f, uint64_t key) {
-    return true_key(f, key) == key && fit_has_room(&f->nodes.rows[fit_row_in(key)], &f->one);
+    return penalized_key(f, key) == key && fit_has_room(&f->nodes.rows[fit_row_in(key)], &f->one);
 }
 
 /* scan() of N CLASSES. FIRST, the most promising one, lets most others be skipped. */
 static uint64_t scan_sparse(const struct fit *f, const uint32_t *classes, uint32_t n,
                             uint32_t first) {
-    uint64_t best = scan(f, first, FIT_OUT);
+    uint64_t best = scan_class_for_best_key(f, first, FIT_OUT);
     for (uint32_t i = 0; i < n; i++) {
         uint64_t root = fit_root(&f->nodes, classes[i]);
         if (root >= best || classes[i] == first) continue;
-        best = fits_without_penalty(f, root) ? root : scan(f, classes[i], best);
+        best = fits_without_penalty(f, root) ? root : scan_class_for_best_key(f, classes[i], best);
     }
     return best;
 }
 
-/* One replica is not worth the heaps. Returns the best row that may have room in the best tier and zones, or NO_ROW. */
+/* Avoids building heaps for one replica. Returns the best row that may fit in the best tier and zones, or NO_ROW. */
 static uint32_t best_row(struct fit *f) {
     const struct fit_nodes *x = &f->nodes;
-    uint32_t *classes = f->scratch, n = list_allowed(f, classes);
+    uint32_t *classes = f->scratch, n = list_allowed_classes(f, classes);
     uint64_t best = FIT_OUT;
-    n = keep_lowest(classes, n, f->answers[FIT_TIER], NULL);
+    n = keep_lowest_cost_classes(classes, n, f->answers[FIT_TIER], NULL);
     for (size_t i = 0; i < SPREADS_MAX; i++)
-        n = keep_lowest(classes, n, f->answers[FIT_ZONE + i], f->zone_mates[i]);
+        n = keep_lowest_cost_classes(classes, n, f->answers[FIT_ZONE + i], f->zone_mates[i]);
     for (uint32_t i = 0; i < n; i++)
         best = fit_root(x, classes[i]) < best ? fit_root(x, classes[i]) : best;
     if (best == FIT_OUT) return NO_ROW;
     const struct fit_row *top = &x->rows[fit_row_in(best)];
     if (fits_without_penalty(f, best)) return fit_row_in(best);
-    best = is_dense(f, n) ? scan_dense(f, classes, n) : scan_sparse(f, classes, n, top->class);
+    best = prefers_dense_scan(f, n) ? scan_dense(f, classes, n)
+                                    : scan_sparse(f, classes, n, top->class);
     return best == FIT_OUT ? NO_ROW : fit_row_in(best);
 }
 
 /* --- the plan's steps ------------------------------------------------------------------------ */
 
-static bool is_neighbour(const struct fit *f, const struct service *svc) {
+static bool has_affinity_to(const struct fit *f, const struct service *svc) {
     for (size_t i = 0; i < f->leanings.n_services; i++)
         if (f->leanings.services[i].svc == svc) return true;
     return false;
@@ -599,12 +609,12 @@ static void apply_load_step(struct fit *f, const struct load_step *s) {
     uint32_t row = picked ? f->picked : x->row_of[s->node->number];
     const struct load one = own ? f->one : load_of_step(s);
     f->picked = NO_ROW;
-    fit_nodes_load(x, row, &one, s->by);
-    if (f->svc && is_neighbour(f, s->svc)) f->svc = NULL;
+    fit_nodes_add_load(x, row, &one, s->by);
+    if (f->svc && has_affinity_to(f, s->svc)) f->svc = NULL;
     if (!f->svc) return;
-    if (s->svc == f->svc) count_step(f, row, s->by);
-    uint64_t key = key_of(f, row);
-    fit_nodes_mark(x, row, key);
+    if (s->svc == f->svc) adjust_replica_count(f, row, s->by);
+    uint64_t key = penalized_key_of_row(f, row);
+    fit_nodes_override_key(x, row, key);
     f->heaped &= own && picked && s->by > 0;
     if (f->heaped && key < f->groups[0].best.key)
         f->groups[0].best.key = f->heads[f->groups[0].first].key = key;
@@ -630,16 +640,18 @@ static void sync_with_plan(struct fit *f, struct state *s, const struct place *p
 /* Checks the rules that depend on the node's tasks. `mates` is an upper bound of the replicas that
  * count towards max_replicas_per_node. */
 static bool passes_task_rules(const struct fit *f, const struct place *p, uint32_t row) {
-    if (f->of_tenant && place__has_share(p, f->nodes.rows[row].node, NULL) < 0) return false;
+    if (f->of_tenant && place__check_tenant_quota(p, f->nodes.rows[row].node, NULL) < 0)
+        return false;
     if (f->reserves &&
         loads_check_reservations(p->loads, f->nodes.rows[row].node, p->def, NULL) < 0)
         return false;
     if (!f->most && !f->has_ports && !f->joined) return true;
-    const struct local l = local_of(f, row);
+    const struct local l = replica_counts_on(f, row);
     bool full = f->most && l.mates >= (int64_t) f->most;
     if (full && l.mates == l.more) return false;
     if (!full && !f->has_ports && !f->joined) return true;
-    return place__belongs(p, f->nodes.rows[row].node, (uint32_t) l.more, f->joined, NULL) == 0;
+    return place__check_except_capacity(p, f->nodes.rows[row].node, (uint32_t) l.more, f->joined,
+                                        NULL) == 0;
 }
 
 /* Fast path: the best-ranked node usually accepts the task. Returns NULL if the heaps are
@@ -667,19 +679,19 @@ static const struct node *pick_best_node(struct fit *f, const struct place *p) {
         if (row != but && passes_task_rules(f, p, row))
             f->picked = row;
         else
-            fit_nodes_mark(x, row, FIT_OUT);
+            fit_nodes_override_key(x, row, FIT_OUT);
     }
     if (but != NO_ROW) { /* excluded for this pick only */
-        fit_nodes_mark(x, but, key_of(f, but));
+        fit_nodes_override_key(x, but, penalized_key_of_row(f, but));
         f->heaped = false;
     }
     return f->picked == NO_ROW ? NULL : x->rows[f->picked].node;
 }
 
-static int pick_sole(const struct place *p, const struct node *sole, bool joined) {
+static int check_only_candidate(const struct place *p, const struct node *sole, bool joined) {
     if ((p->only && p->only != sole) || p->but == sole || !sole->up) return -EAGAIN;
     if (loads_sum_up(p->loads) < 0) return -ENOMEM;
-    return place__takes(p, sole, joined, NULL) == 0 ? 0 : -ENOSPC;
+    return place__check_node(p, sole, joined, NULL) == 0 ? 0 : -ENOSPC;
 }
 
 static int prepare_index(struct state *s, const struct place *p, bool joined) {
@@ -691,17 +703,18 @@ static int prepare_index(struct state *s, const struct place *p, bool joined) {
 }
 
 /* Only P's resources and constraints decide where it fits, and the plan has not changed any node. */
-static bool is_plain_demand(const struct place *p) {
+static bool is_miss_cacheable(const struct place *p) {
     const Orlop__Service *def = p->def->def;
     return !p->loads->n && !p->only && !p->but && !p->claimant && !p->svc->app->owner.set &&
            !(def->placement && def->placement->max_replicas_per_node) && !has_host_port(def) &&
-           !place__is_joined(p) && !snaps_swap(p->s, p->svc->app->name) && !place__home(p, false);
+           !place__has_namespace_sharers(p) && !snaps_find_app_swap(p->s, p->svc->app->name) &&
+           !place__required_node(p, false);
 }
 
-struct fit_miss *fit_known_miss(const struct place *p) {
+struct fit_miss *fit_find_cached_failure(const struct place *p) {
     const struct derived *d = &p->s->derived;
     if (!d->fit || !map_len(&d->fit->misses) || !list_empty(&d->stirred)) return NULL;
-    return is_plain_demand(p) ? fit_misses_find(&d->fit->misses, p) : NULL;
+    return is_miss_cacheable(p) ? fit_misses_find(&d->fit->misses, p) : NULL;
 }
 
 /* Switching to another service is mostly cache misses. Prefetching lets them overlap. */
@@ -721,18 +734,18 @@ int fit_pick(const struct place *p, const struct node **ret) {
     const struct fit *f = s->derived.fit;
     bool same = f && f->plan == p->loads->plan && f->svc == p->svc && f->def == p->def;
     if (!same) prefetch_service(p);
-    bool joined = same ? f->joined : place__is_joined(p);
-    const struct node *home = same && !f->may_have_home ? NULL : place__home(p, joined);
+    bool joined = same ? f->joined : place__has_namespace_sharers(p);
+    const struct node *home = same && !f->may_have_home ? NULL : place__required_node(p, joined);
     *ret = home ? home : p->only;
-    if (*ret) return pick_sole(p, *ret, joined);
+    if (*ret) return check_only_candidate(p, *ret, joined);
     if (!map_len(&s->nodes)) return -EAGAIN;
-    if (f && map_len(&f->misses) && fit_known_miss(p)) return -ENOSPC;
+    if (f && map_len(&f->misses) && fit_find_cached_failure(p)) return -ENOSPC;
     int r = prepare_index(s, p, joined);
     if (r < 0) return r;
     *ret = pick_best_node(s->derived.fit, p);
     if (*ret) return 0;
     /* With fewer nodes, the explanation names a node instead of counting them. */
-    if (s->derived.fit->nodes.n_up > 2 && is_plain_demand(p))
+    if (s->derived.fit->nodes.n_up > 2 && is_miss_cacheable(p))
         fit_misses_add(&s->derived.fit->misses, p);
     return s->derived.fit->nodes.n_up > (p->but && p->but->up) ? -ENOSPC : -EAGAIN;
 }

@@ -14,6 +14,6 @@
 /* P must have loads. -ENOSPC: no node that is up fits; -EAGAIN: place_search() has the reason; -ENOMEM. */
 must_use int fit_pick(const struct place *p, const struct node **ret);
 /* The record that P fits on no node (fit_misses.h), or NULL. Valid until the next fit_pick() or apply. */
-struct fit_miss *fit_known_miss(const struct place *p);
+struct fit_miss *fit_find_cached_failure(const struct place *p);
 
 #endif

@@ -8,7 +8,7 @@
 
 struct fit_miss {
     uint64_t task_bytes;       /* a task with a smaller definition might fit */
-    struct place_tally *tally; /* cached by place__sum_up(); may be NULL */
+    struct place_tally *tally; /* cached by place__summarize_rejections(); may be NULL */
 };
 
 /* The entry of MISSES that shows that P fits nowhere, or NULL. */

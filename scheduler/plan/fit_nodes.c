@@ -52,7 +52,7 @@ static inline struct fit_vertex set_leaf(struct fit_nodes *x, const struct fit_r
     return leaf;
 }
 
-static void set_path(struct fit_nodes *x, const struct fit_row *r, uint64_t key) {
+static void update_leaf_and_ancestors(struct fit_nodes *x, const struct fit_row *r, uint64_t key) {
     struct fit_vertex *tree = &x->twigs[x->classes[r->class].tree], twig = set_leaf(x, r, key);
     for (uint32_t i = r->leaf; i > 1; i /= 2) {
         twig = merge_vertices(twig, tree[i ^ 1]);
@@ -70,18 +70,18 @@ static void rebuild_inner_vertices(struct fit_nodes *x) {
     }
 }
 
-static void note_marked(struct fit_nodes *x, uint32_t row) {
+static void add_to_marked_rows(struct fit_nodes *x, uint32_t row) {
     if (x->rows[row].marked) return;
     x->rows[row].marked = true;
     x->marked[x->n_marked++] = (uint16_t) row;
 }
 
-void fit_nodes_mark(struct fit_nodes *x, uint32_t row, uint64_t key) {
-    note_marked(x, row);
-    set_path(x, &x->rows[row], key);
+void fit_nodes_override_key(struct fit_nodes *x, uint32_t row, uint64_t key) {
+    add_to_marked_rows(x, row);
+    update_leaf_and_ancestors(x, &x->rows[row], key);
 }
 
-static void unmark(struct fit_nodes *x, bool all_trees) {
+static void reset_marked_keys(struct fit_nodes *x, bool all_trees) {
     for (uint32_t i = 0; i < x->n_marked; i++) {
         struct fit_row *r = &x->rows[x->marked[i]];
         uint64_t key = fit_plain_key(x, x->marked[i]);
@@ -90,14 +90,14 @@ static void unmark(struct fit_nodes *x, bool all_trees) {
         if (all_trees)
             set_leaf(x, r, key);
         else
-            set_path(x, r, key);
+            update_leaf_and_ancestors(x, r, key);
     }
     x->n_marked = 0;
     if (all_trees) rebuild_inner_vertices(x);
 }
 
-void fit_nodes_unmark(struct fit_nodes *x) {
-    unmark(x, x->n_marked > x->n_rows / MARKED_MANY);
+void fit_nodes_reset_keys(struct fit_nodes *x) {
+    reset_marked_keys(x, x->n_marked > x->n_rows / MARKED_MANY);
 }
 
 /* Branch and bound: visits the lower key first, and prunes subtrees that lack capacity or cannot
@@ -124,31 +124,31 @@ uint64_t fit_nodes_search(const struct fit_nodes *x, uint32_t class, const struc
 
 /* --- rows ------------------------------------------------------------------------------------ */
 
-static void note_class(struct fit_nodes *x, uint32_t row) {
+static void update_class_of_node(struct fit_nodes *x, uint32_t row) {
     uint16_t *at = &x->class_of[x->number_of[row]],
              class = x->rows[row].up ? x->rows[row].class : (uint16_t) x->n_classes;
     x->derived->division += *at != class;
     *at = class;
 }
 
-static void note_gpu_sharing(struct fit_nodes *x, uint32_t row) {
+static void update_gpu_sharing(struct fit_nodes *x, uint32_t row) {
     const struct fit_row *r = &x->rows[row];
     x->gpu_sharing[row] = (uint8_t) devices_gpu_sharing(r->filling.has.gpus + 1, r->n_gpus);
 }
 
-static void read_row(struct fit_nodes *x, uint32_t row) {
+static void refresh_row_from_node(struct fit_nodes *x, uint32_t row) {
     struct fit_row *r = &x->rows[row];
     const struct node *n = r->node;
     r->filling.has = place__has(n);
-    note_gpu_sharing(x, row);
+    update_gpu_sharing(x, row);
     r->rank = place__rank(&r->filling, x->pack);
     if (n->up != r->up) {
         x->n_up += (uint32_t) n->up - r->up;
         r->up = n->up;
-        note_class(x, row);
+        update_class_of_node(x, row);
     }
     r->takes = n->up && n->mode == ORLOP__NODE_MODE__NODE_ACTIVE;
-    note_marked(x, row);
+    add_to_marked_rows(x, row);
 }
 
 /* Prefetches a batch of loaded rows from FIRST on, so that their cache misses overlap. */
@@ -169,23 +169,23 @@ void fit_nodes_sync(struct fit_nodes *x, struct state *s) {
         if (i % (2 * AHEAD) == 0) prefetch_loaded(x, i);
         r->loaded = false;
         list_del(&r->node->stirred);
-        read_row(x, x->loaded[i]);
+        refresh_row_from_node(x, x->loaded[i]);
     }
     x->n_loaded = 0;
     list_each_safe (it, &s->derived.stirred) {
         list_del(it);
-        read_row(x, x->row_of[list_entry(it, struct node, stirred)->number]);
+        refresh_row_from_node(x, x->row_of[list_entry(it, struct node, stirred)->number]);
     }
 }
 
-void fit_nodes_load(struct fit_nodes *x, uint32_t row, const struct load *one, int32_t by) {
+void fit_nodes_add_load(struct fit_nodes *x, uint32_t row, const struct load *one, int32_t by) {
     struct fit_row *r = &x->rows[row];
     load_add(&r->filling.has, one, by);
-    if (one->gpus) note_gpu_sharing(x, row);
+    if (one->gpus) update_gpu_sharing(x, row);
     r->rank = place__rank(&r->filling, x->pack);
     if (!r->loaded) x->loaded[x->n_loaded++] = (uint16_t) row;
     r->loaded = true;
-    note_marked(x, row);
+    add_to_marked_rows(x, row);
 }
 
 /* --- classes --------------------------------------------------------------------------------- */
@@ -208,10 +208,10 @@ static void rebuild_trees(struct fit_nodes *x) {
         struct fit_row *r = &x->rows[i];
         r->leaf = (uint16_t) (r->leaf + x->classes[r->class].n);
         if (x->columns) x->columns->position_of[x->number_of[i]] = (uint16_t) position_of(x, r);
-        note_class(x, i);
-        note_marked(x, i);
+        update_class_of_node(x, i);
+        add_to_marked_rows(x, i);
     }
-    unmark(x, true);
+    reset_marked_keys(x, true);
 }
 
 static void clear_query_cache(struct fit_nodes *x) {
@@ -224,7 +224,7 @@ static void clear_query_cache(struct fit_nodes *x) {
     x->questions_bytes = 0;
 }
 
-void fit_nodes_make_room(struct fit_nodes *x) {
+void fit_nodes_reset_cache_if_full(struct fit_nodes *x) {
     if (map_len(&x->questions) < QUESTIONS_MAX && x->questions_bytes < QUESTIONS_BYTES &&
         x->n_classes < CLASSES_MAX)
         return;
@@ -234,7 +234,8 @@ void fit_nodes_make_room(struct fit_nodes *x) {
     rebuild_trees(x);
 }
 
-const struct fit_results *fit_nodes_results(const struct fit_nodes *x, const char *question) {
+const struct fit_results *fit_nodes_cached_results(const struct fit_nodes *x,
+                                                   const char *question) {
     return map_get(&x->questions, question);
 }
 
@@ -354,7 +355,7 @@ int fit_nodes_init(struct fit_nodes *x, struct state *s) {
     for (uint32_t i = 0; i < x->n_rows; i++) {
         x->number_of[i] = (uint16_t) x->rows[i].node->number;
         x->row_of[x->number_of[i]] = (uint16_t) i;
-        read_row(x, i);
+        refresh_row_from_node(x, i);
     }
     rebuild_trees(x);
     return 0;

@@ -2,7 +2,7 @@
 /* The persistent part of the placement index (fit.h): node classes, each with a tournament tree. Event loop only.
  * A class holds the nodes with equal results for all queries so far (constraints, affinities, spread labels), so a
  * new query can split classes. Leaves are nodes, ordered by size; inner vertices hold the lowest key and the most
- * free capacity below them. Callers override keys, and fit_nodes_unmark() restores the defaults. The query cache is
+ * free capacity below them. Callers override keys, and fit_nodes_reset_keys() restores the defaults. The query cache is
  * cleared when there are too many queries or classes. */
 #ifndef ORLOP_SCHEDULER_PLAN_FIT_NODES_H
 #define ORLOP_SCHEDULER_PLAN_FIT_NODES_H
@@ -82,16 +82,16 @@ struct fit_nodes {
 must_use int fit_nodes_init(struct fit_nodes *x, struct state *s);
 void fit_nodes_fini(struct fit_nodes *x);
 
-/* Syncs all rows with the state. After this or fit_nodes_load(), fit_nodes_unmark() updates the leaves. */
+/* Syncs all rows with the state. After this or fit_nodes_add_load(), fit_nodes_reset_keys() updates the leaves. */
 void fit_nodes_sync(struct fit_nodes *x, struct state *s);
-void fit_nodes_load(struct fit_nodes *x, uint32_t row, const struct load *one, int32_t by);
-void fit_nodes_mark(struct fit_nodes *x, uint32_t row, uint64_t key);
-void fit_nodes_unmark(struct fit_nodes *x);
+void fit_nodes_add_load(struct fit_nodes *x, uint32_t row, const struct load *one, int32_t by);
+void fit_nodes_override_key(struct fit_nodes *x, uint32_t row, uint64_t key);
+void fit_nodes_reset_keys(struct fit_nodes *x);
 
-/* Returns the cached results, valid until fit_nodes_make_room(), or NULL. */
-const struct fit_results *fit_nodes_results(const struct fit_nodes *x, const char *question);
+/* Returns the cached results, valid until fit_nodes_reset_cache_if_full(), or NULL. */
+const struct fit_results *fit_nodes_cached_results(const struct fit_nodes *x, const char *question);
 /* Clears the cache if it is too large. Call before adding queries. */
-void fit_nodes_make_room(struct fit_nodes *x);
+void fit_nodes_reset_cache_if_full(struct fit_nodes *x);
 /* Adds a query and resets keys. VALUES: by row, below N_VALUES. After -ENOMEM, only fit_nodes_fini() is valid. */
 must_use int fit_nodes_add_query(struct fit_nodes *x, const char *question, const uint16_t *values,
                                  uint32_t n_values);

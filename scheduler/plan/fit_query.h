@@ -9,7 +9,7 @@
 
 enum fit_query_kind {
     FIT_ALLOWS, /* 1: its constraints hold */
-    FIT_TIER,   /* lower is better: place__handicap(), then node affinity */
+    FIT_TIER,   /* lower is better: place__node_penalty(), then node affinity */
     FIT_ZONE,   /* one per spread; nodes without the label form a zone too */
     FIT_QUERIES = FIT_ZONE + SPREADS_MAX,
 };
@@ -18,6 +18,6 @@ enum fit_query_kind {
 must_use int fit_query(struct fit_nodes *x, const struct place *p, const struct affinities *l,
                        const struct fit_results *ret[static FIT_QUERIES]);
 /* Appends the text of the FIT_ALLOWS query, which includes the devices and generic_resources. */
-void fit_query_requirements(const struct place *p, struct buf *b);
+void fit_query_write_requirements(const struct place *p, struct buf *b);
 
 #endif

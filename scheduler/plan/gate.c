@@ -33,7 +33,7 @@ static struct gate_seen look(struct gate_memo *m, const struct state *s, const s
     list_each (it, &d->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
         n++;
-        if (!rule_current(t) && !rule_is_left(t)) continue;
+        if (!rule_current(t) && !rule_is_kept_by_paused_update(t)) continue;
         if (rule_final(t) && t->want == ORLOP__WANT__WANT_STOP) continue;
         v.newest = t;
         v.started |= rule_started(t);
@@ -86,7 +86,7 @@ static enum gate check_one(struct gate_memo *m, const struct state *s, const str
                            struct err *why) {
     struct gate_seen v = look(m, s, d);
     if (dep->condition == ORLOP__DEPENDENCY__CONDITION__COMPLETED) {
-        if (state__has_fact(d, wanted->hash)) return GATE_OPEN;
+        if (state__has_completed_hash(d, wanted->hash)) return GATE_OPEN;
         return shut(&v, d->name, "complete", why);
     }
     if (dep->condition == ORLOP__DEPENDENCY__CONDITION__HEALTHY) {
@@ -195,7 +195,7 @@ static enum gate across_releases(enum gate g, enum standing standing, const stru
 static bool is_unfinished_migration(const struct service *d, const struct spec_service *wanted,
                                     const Orlop__Dependency *dep) {
     if (dep->condition != ORLOP__DEPENDENCY__CONDITION__COMPLETED || dep->optional ||
-        !d->n_resting || state__has_fact(d, wanted->hash))
+        !d->n_resting || state__has_completed_hash(d, wanted->hash))
         return false;
     const struct task *t = state_newest(d, 1);
     if (!t || accepted_has_candidate(d)) return true;
@@ -235,9 +235,9 @@ enum gate gate_check(const struct state *s, const struct service *svc,
 
 enum gate gate_check_with(struct gate_memo *m, const struct state *s, const struct service *svc,
                           const struct spec_service *def, struct err *why) {
-    const Orlop__Swap *swap = svc->oneoff ? snaps_swap(s, svc->app->name) : NULL;
+    const Orlop__Swap *swap = svc->oneoff ? snaps_find_app_swap(s, svc->app->name) : NULL;
     if (snaps_swap_holds(swap)) {
-        err_say(why, -EAGAIN, "waits for the %s of its app", snaps_swap_word(swap));
+        err_say(why, -EAGAIN, "waits for the %s of its app", snaps_swap_kind_name(swap));
         return GATE_WAITS;
     }
     enum gate worst =

@@ -29,7 +29,7 @@ void loads_fini(struct loads *l) {
     *l = (struct loads){0};
 }
 
-uint32_t loads_last(const struct loads *l, const struct service *svc) {
+uint32_t loads_last_step_of(const struct loads *l, const struct service *svc) {
     if (l->n && l->steps[l->n - 1].svc == svc) return l->n;
     return (uint32_t) (uintptr_t) index_get(&l->last, (uintptr_t) svc);
 }
@@ -57,7 +57,8 @@ static int add_step(struct loads *l, const struct node *n, const struct service 
         return -ENOMEM;
     if (!of_claim && devices_reserves(def->def) && plan_reservation(l, n, def->def, by) < 0)
         return -ENOMEM;
-    l->steps[l->n] = (struct load_step){n, svc, def, by, loads_last(l, svc) & INT32_MAX, of_claim};
+    l->steps[l->n] =
+        (struct load_step){n, svc, def, by, loads_last_step_of(l, svc) & INT32_MAX, of_claim};
     l->n++;
     return 0;
 }
@@ -67,8 +68,8 @@ int loads_add(struct loads *l, const struct node *n, const struct service *svc,
     return add_step(l, n, svc, def, 1, false);
 }
 
-int loads_take(struct loads *l, const struct node *n, const struct service *svc,
-               const struct spec_service *def) {
+int loads_subtract(struct loads *l, const struct node *n, const struct service *svc,
+                   const struct spec_service *def) {
     return add_step(l, n, svc, def, -1, false);
 }
 
@@ -79,7 +80,7 @@ int loads_release_claim(struct loads *l, const struct node *n, const struct spec
 /* --- by node --------------------------------------------------------------------------------- */
 
 struct load load_of(const struct spec_service *def) {
-    const struct reservation room = rule_room(def);
+    const struct reservation room = rule_resource_reservation(def);
     return (struct load){room.cpu_millis,           room.memory_bytes,
                          def->task_bytes,           1,
                          spec_is_global(def),       rule_is_light(room.memory_bytes),
@@ -96,7 +97,8 @@ static uint64_t mates_key(const struct node *n, const struct service *svc) {
     return index_pair(n->number, (uint32_t) svc->id);
 }
 
-static uint32_t mates_of(const struct loads *l, const struct node *n, const struct service *svc) {
+static uint32_t planned_replica_delta(const struct loads *l, const struct node *n,
+                                      const struct service *svc) {
     uintptr_t v = (uintptr_t) index_get(&l->mates, mates_key(n, svc));
     return v ? (uint32_t) v - MATES_ZERO : 0;
 }
@@ -111,7 +113,7 @@ static int accumulate_step(struct loads *l, const struct load_step *s) {
         }
     }
     if (s->svc) {
-        uint32_t mates = mates_of(l, s->node, s->svc) + MATES_ZERO + (uint32_t) s->by;
+        uint32_t mates = planned_replica_delta(l, s->node, s->svc) + MATES_ZERO + (uint32_t) s->by;
         if (index_set(&l->mates, mates_key(s->node, s->svc), (void *) (uintptr_t) mates) < 0)
             return -ENOMEM;
     }
@@ -126,15 +128,16 @@ int loads_sum_up(struct loads *l) {
     return 0;
 }
 
-struct load loads_on(const struct loads *l, const struct node *n) {
+struct load loads_planned_on_node(const struct loads *l, const struct node *n) {
     ensure(!l || l->summed == l->n);
     const struct load *load = l ? index_get(&l->nodes, n->number) : NULL;
     return load ? *load : (struct load){0};
 }
 
-uint32_t loads_replicas(const struct loads *l, const struct node *n, const struct service *svc) {
+uint32_t loads_planned_replicas(const struct loads *l, const struct node *n,
+                                const struct service *svc) {
     ensure(!l || l->summed == l->n);
-    return l ? mates_of(l, n, svc) : 0;
+    return l ? planned_replica_delta(l, n, svc) : 0;
 }
 
 /* --- by tenant ------------------------------------------------------------------------------- */

@@ -42,12 +42,12 @@ struct load {
 void loads_fini(struct loads *l);
 must_use int loads_add(struct loads *l, const struct node *n, const struct service *svc,
                        const struct spec_service *def);
-must_use int loads_take(struct loads *l, const struct node *n, const struct service *svc,
-                        const struct spec_service *def); /* a task leaves N */
+must_use int loads_subtract(struct loads *l, const struct node *n, const struct service *svc,
+                            const struct spec_service *def); /* a task leaves N */
 must_use int loads_release_claim(struct loads *l, const struct node *n,
                                  const struct spec_service *def);
 /* 1 + the last step of SVC; 0: it has none. */
-uint32_t loads_last(const struct loads *l, const struct service *svc);
+uint32_t loads_last_step_of(const struct loads *l, const struct service *svc);
 
 /* Size of N's task specs, for A's tenant and all tenants, with the steps and one task of DEF. Leaving tasks still
  * count. L may be NULL. */
@@ -71,10 +71,11 @@ static inline void load_add(struct load *to, const struct load *one, int32_t by)
     to->gpus += (uint32_t) sign * one->gpus;
 }
 
-/* Call before loads_on() and loads_replicas(). L may be NULL in all three. -ENOMEM. */
+/* Call before loads_planned_on_node() and loads_planned_replicas(). L may be NULL in all three. -ENOMEM. */
 must_use int loads_sum_up(struct loads *l);
-struct load loads_on(const struct loads *l, const struct node *n);
+struct load loads_planned_on_node(const struct loads *l, const struct node *n);
 /* Replicas of SVC that the plan adds to N; wraps if negative. */
-uint32_t loads_replicas(const struct loads *l, const struct node *n, const struct service *svc);
+uint32_t loads_planned_replicas(const struct loads *l, const struct node *n,
+                                const struct service *svc);
 
 #endif

@@ -14,16 +14,16 @@
 /* --- score: lower is better ------------------------------------------------------------------ */
 
 static bool is_alike(const struct node *a, const struct node *b, const char *spread) {
-    const char *x = place__label(a, spread), *y = place__label(b, spread);
+    const char *x = place__spread_label_value(a, spread), *y = place__spread_label_value(b, spread);
     return a == b || (x && y && str_eq(x, y)) || (!x && !y);
 }
 
 /* Tasks of SVC on N, with those of the plan. */
 static uint32_t mates_on(const struct place *p, const struct service *svc, const struct node *n) {
-    uint32_t mates = loads_replicas(p->loads, n, svc);
+    uint32_t mates = loads_planned_replicas(p->loads, n, svc);
     list_each (it, &n->tasks) {
         const struct task *t = list_entry(it, struct task, node_link);
-        mates += t->service == svc && place__is_mate(t);
+        mates += t->service == svc && place__counts_as_replica(t);
     }
     return mates;
 }
@@ -33,11 +33,11 @@ static uint32_t mates_alike(const struct place *p, const struct node *n, const c
     uint32_t mates = 0; /* wraps until all are counted */
     list_each (it, &p->svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        mates += place__is_mate(t) && is_alike(t->node, n, spread);
+        mates += place__counts_as_replica(t) && is_alike(t->node, n, spread);
     }
     list_each (it, &p->s->nodes_changed) {
         const struct node *o = list_entry(it, struct node, changed);
-        if (is_alike(o, n, spread)) mates += loads_replicas(p->loads, o, p->svc);
+        if (is_alike(o, n, spread)) mates += loads_planned_replicas(p->loads, o, p->svc);
     }
     return mates;
 }
@@ -65,7 +65,7 @@ static uint32_t mates_in_zone(const struct place *p, const struct node *n, size_
 }
 
 static struct utilization filling_of(const struct place *p, const struct node *n) {
-    const struct load more = loads_on(p->loads, n);
+    const struct load more = loads_planned_on_node(p->loads, n);
     struct utilization f = place__utilization(n);
     load_add(&f.has, &more, 1);
     return f;
@@ -84,8 +84,8 @@ static void score(const struct place *p, const struct affinities *l, const struc
     const Orlop__Placement *how = p->def->def->placement;
     const struct utilization f = filling_of(p, n);
     uint32_t gpus = devices_gpu_load(p->def->def);
-    ret[HANDICAP] = place__handicap(p, n);
-    ret[MISSES] = place__misses(l, n);
+    ret[HANDICAP] = place__node_penalty(p, n);
+    ret[MISSES] = place__count_unmet_affinities(l, n);
     for (size_t i = 0; i < SPREADS_MAX; i++)
         ret[SPREAD + i] = how && i < how->n_spread ? mates_in_zone(p, n, i, zones) : 0;
     ret[NEAR] = affinity_score(p, l, n);
@@ -107,7 +107,7 @@ static bool is_better_filled(const struct place *p, const struct node *to,
                              const struct node *from) {
     const struct utilization a = filling_of(p, to), b = filling_of(p, from);
     if (p->s->placing.pack)
-        return place__is_open(place__rank(&a, true)) &&
+        return place__is_open_for_packing(place__rank(&a, true)) &&
                place__rank(&a, true) <= place__rank(&b, true) &&
                (place__permille(&a) != place__permille(&b) || a.has.tasks >= b.has.tasks);
     if (place__permille(&a) + WORTH_PERMILLE < place__permille(&b)) return true;
@@ -135,7 +135,7 @@ bool place_is_better(const struct place *p, const struct node *to, const struct 
 
 /* Replicas on N, without those that are leaving or being replaced. */
 static uint32_t mates_staying(const struct place *p, const struct node *n) {
-    uint32_t mates = loads_replicas(p->loads, n, p->svc);
+    uint32_t mates = loads_planned_replicas(p->loads, n, p->svc);
     list_each (it, &n->tasks) {
         const struct task *t = list_entry(it, struct task, node_link);
         if (t->service != p->svc || !rule_lives(t)) continue;
@@ -153,8 +153,8 @@ bool place_keeps_spread(const struct place *p, const struct task *old, const str
     struct affinities l;
     if (!n->up || rule_replicas(p->svc) < 2 || loads_sum_up(p->loads) < 0) return false;
     place__affinities(p, &l);
-    if (place__handicap(p, n) != place__handicap(p, other) ||
-        place__misses(&l, n) != place__misses(&l, other))
+    if (place__node_penalty(p, n) != place__node_penalty(p, other) ||
+        place__count_unmet_affinities(&l, n) != place__count_unmet_affinities(&l, other))
         return false;
     for (size_t i = 0; how && i < how->n_spread && i < SPREADS_MAX; i++)
         if (!is_alike(n, other, how->spread[i]))
@@ -165,13 +165,14 @@ bool place_keeps_spread(const struct place *p, const struct task *old, const str
 
 int place_search(const struct place *p, const struct node **ret, struct err *why) {
     char what[LOCALITY_TEXT_MAX];
-    const struct node *home = rule_home(p->s, p->svc, p->spec, p->def, p->slot, what), *best = NULL;
+    const struct node *home = rule_required_node(p->s, p->svc, p->spec, p->def, p->slot, what),
+                      *best = NULL;
     struct err last = {0};
     uint64_t lowest[SCORES] = {0}, now[SCORES];
     struct zones zones = {0};
     struct affinities l;
     size_t asked = 0;
-    bool joined = place__is_joined(p);
+    bool joined = place__has_namespace_sharers(p);
     void *value;
     if (loads_sum_up(p->loads) < 0) return err_say(why, -ENOMEM, "out of memory");
     if (home && !home->up) return place__refuse(p, home, what, &last, why);
@@ -180,7 +181,7 @@ int place_search(const struct place *p, const struct node **ret, struct err *why
         const struct node *n = value;
         if (!n->up || (home && home != n) || (p->only && p->only != n) || n == p->but) continue;
         asked++;
-        if (place__takes(p, n, joined, &last) < 0) continue;
+        if (place__check_node(p, n, joined, &last) < 0) continue;
         score(p, &l, n, false, &zones, now);
         if (best && !is_better(now, lowest)) continue;
         best = n;
@@ -188,7 +189,7 @@ int place_search(const struct place *p, const struct node **ret, struct err *why
     }
     if (!best && why &&
         asked > (devices_reserves(p->def->def) || p->def->def->n_device_requests ? 1 : 2))
-        place__sum_up(p, NULL, &last);
+        place__summarize_rejections(p, NULL, &last);
     if (!best) return place__refuse(p, home, what, &last, why);
     *ret = best;
     return 0;
@@ -197,9 +198,9 @@ int place_search(const struct place *p, const struct node **ret, struct err *why
 int place_pick(const struct place *p, const struct node **ret, struct err *why) {
     int r = p->loads ? fit_pick(p, ret) : -EAGAIN;
     if (r == 0 || (r == -ENOSPC && !why)) return r;
-    struct fit_miss *miss = r == -ENOSPC ? fit_known_miss(p) : NULL;
+    struct fit_miss *miss = r == -ENOSPC ? fit_find_cached_failure(p) : NULL;
     if (!miss) return place_search(p, ret, why); /* the index does not know the reason */
     struct err summary = {.code = -ENOSPC};
-    place__sum_up(p, &miss->tally, &summary);
+    place__summarize_rejections(p, &miss->tally, &summary);
     return place__refuse(p, NULL, "", &summary, why);
 }

@@ -37,22 +37,22 @@ enum {
     CROWD_LEAST = 64, /* minimum light tasks on a crowded node; also at least 16 per CPU */
 };
 
-static uint32_t at_most(uint64_t n, unsigned bits) {
+static uint32_t clamp_to_bits(uint64_t n, unsigned bits) {
     return n >> bits ? (1u << bits) - 1 : (uint32_t) n;
 }
 
 uint32_t place__rank(const struct utilization *f, bool pack) {
-    uint32_t tasks = at_most(f->has.tasks, TASKS_BITS);
+    uint32_t tasks = clamp_to_bits(f->has.tasks, TASKS_BITS);
     if (!pack) return place__permille(f) << TASKS_BITS | tasks;
     if (f->has.light >= CROWD_LEAST && f->has.light * UINT64_C(1000) / 16 >= f->cpu_millis)
         return RANK_CROWDED + tasks;
     if (f->has.tasks != f->has.global) return 1000 - place__permille(f);
     return RANK_CROWDED - 1 -
-           (at_most(f->cpu_millis / 250, SIZE_BITS) << SIZE_BITS |
-            at_most(f->memory_bytes >> 28, SIZE_BITS));
+           (clamp_to_bits(f->cpu_millis / 250, SIZE_BITS) << SIZE_BITS |
+            clamp_to_bits(f->memory_bytes >> 28, SIZE_BITS));
 }
 
-bool place__is_open(uint32_t packed_rank) {
+bool place__is_open_for_packing(uint32_t packed_rank) {
     return packed_rank < RANK_EMPTY;
 }
 
@@ -78,14 +78,14 @@ static void add_affinities(const struct place *p, char *const *list, size_t n, b
 }
 
 void place__affinities(const struct place *p, struct affinities *ret) {
-    const Orlop__Choice *c = preemption_choice(p->svc);
+    const Orlop__Choice *c = preemption_priority_and_affinity(p->svc);
     ret->n_nodes = ret->n_services = 0;
     ret->apart = !p->s->placing.pack;
     add_affinities(p, c->prefer, c->n_prefer, false, ret);
     add_affinities(p, c->avoid, c->n_avoid, true, ret);
 }
 
-uint32_t place__misses(const struct affinities *l, const struct node *n) {
+uint32_t place__count_unmet_affinities(const struct affinities *l, const struct node *n) {
     uint32_t misses = 0;
     for (size_t i = 0; i < l->n_nodes; i++)
         misses += rule_meets(n, l->nodes[i].constraint) == l->nodes[i].avoid;
@@ -94,42 +94,42 @@ uint32_t place__misses(const struct affinities *l, const struct node *n) {
 
 /* --- rules ----------------------------------------------------------------------------------- */
 
-struct node place__loaded(const struct place *p, const struct node *n) {
-    const struct load more = loads_on(p->loads, n);
-    struct node seen = rule_node_for(n, p->claimant);
+struct node place__node_with_planned_load(const struct place *p, const struct node *n) {
+    const struct load more = loads_planned_on_node(p->loads, n);
+    struct node seen = rule_node_without_own_claim(n, p->claimant);
     seen.cpu_reserved_millis += more.cpu_millis;
     seen.memory_reserved_bytes += more.memory_bytes;
     seen.told_bytes += more.told_bytes;
     return seen;
 }
 
-const char *place__label(const struct node *n, const char *spread) {
+const char *place__spread_label_value(const struct node *n, const char *spread) {
     static const char prefix[] = "node.labels.";
     return str_starts(spread, prefix) ? map_get(&n->labels, spread + sizeof prefix - 1) : NULL;
 }
 
-bool place__is_mate(const struct task *t) {
+bool place__counts_as_replica(const struct task *t) {
     return t->holds && !rule_final(t) && t->node->up;
 }
 
-static const struct spec_sharer *sharers_of(const struct service *svc) {
+static const struct spec_sharer *namespace_sharers_of(const struct service *svc) {
     const struct spec_service *now = state_def_in(svc->app->spec, svc);
     return now ? now->sharers : NULL;
 }
 
-bool place__is_joined(const struct place *p) {
-    return sharers_of(p->svc) != NULL;
+bool place__has_namespace_sharers(const struct place *p) {
+    return namespace_sharers_of(p->svc) != NULL;
 }
 
-/* Services that share its namespaces must be able to run on N too. */
+/* Services that share namespaces with P's service must be able to run on N too. */
 static int check_namespace_sharers(const struct place *p, const struct node *n, struct err *why) {
     const struct spec *spec = p->svc->app->spec;
     int r = 0;
-    for (const struct spec_sharer *o = sharers_of(p->svc); o && !r; o = o->next) {
+    for (const struct spec_sharer *o = namespace_sharers_of(p->svc); o && !r; o = o->next) {
         char what[LOCALITY_TEXT_MAX];
         const struct service *mate = map_get(&p->svc->app->services, o->def->def->name);
         if (!mate) continue;
-        const struct node *home = rule_home(p->s, mate, spec, o->def, p->slot, what);
+        const struct node *home = rule_required_node(p->s, mate, spec, o->def, p->slot, what);
         r = rule_allows(n, o->def, why);
         if (!r && home && home != n)
             r = err_say(why, -ENOSPC, "%s shares namespaces with %s, and %s is on node %s",
@@ -138,19 +138,19 @@ static int check_namespace_sharers(const struct place *p, const struct node *n, 
     return r;
 }
 
-const struct node *place__home(const struct place *p, bool joined) {
+const struct node *place__required_node(const struct place *p, bool joined) {
     char what[LOCALITY_TEXT_MAX];
-    const struct node *home = rule_home(p->s, p->svc, p->spec, p->def, p->slot, what);
+    const struct node *home = rule_required_node(p->s, p->svc, p->spec, p->def, p->slot, what);
     const struct spec *spec = p->svc->app->spec;
-    for (const struct spec_sharer *o = joined ? sharers_of(p->svc) : NULL; o && !home;
+    for (const struct spec_sharer *o = joined ? namespace_sharers_of(p->svc) : NULL; o && !home;
          o = o->next) {
         const struct service *mate = map_get(&p->svc->app->services, o->def->def->name);
-        if (mate) home = rule_home(p->s, mate, spec, o->def, p->slot, what);
+        if (mate) home = rule_required_node(p->s, mate, spec, o->def, p->slot, what);
     }
     return home;
 }
 
-int place__has_share(const struct place *p, const struct node *n, struct err *why) {
+int place__check_tenant_quota(const struct place *p, const struct node *n, struct err *why) {
     const struct app *a = p->svc->app;
     if (!a->owner.set || quota_nodes_has_room(loads_spec_bytes(p->loads, n, a, p->def))) return 0;
     return err_say(
@@ -160,41 +160,42 @@ int place__has_share(const struct place *p, const struct node *n, struct err *wh
         n->name, a->spec->app->tenant);
 }
 
-/* Checks the tenant's share, device reservations, volume copies and namespace sharers on N. */
-static int check_shares_and_sharers(const struct place *p, const struct node *n, bool joined,
-                                    struct err *why) {
-    int r = place__has_share(p, n, why);
+/* Checks the tenant's quota, device reservations, volume copies and namespace sharers on N. */
+static int check_quota_devices_data_sharers(const struct place *p, const struct node *n,
+                                            bool joined, struct err *why) {
+    int r = place__check_tenant_quota(p, n, why);
     if (!r) r = loads_check_reservations(p->loads, n, p->def, why);
-    if (!r) r = locality_check_copies(p->s, p->spec, p->def, p->slot, n, why);
+    if (!r) r = locality_check_no_second_copy(p->s, p->spec, p->def, p->slot, n, why);
     return !r && joined ? check_namespace_sharers(p, n, why) : r;
 }
 
-int place__belongs(const struct place *p, const struct node *n, uint32_t more, bool joined,
-                   struct err *why) {
-    int r = rule_belongs(n, p->svc, p->def, more, why);
-    return r ? r : check_shares_and_sharers(p, n, joined, why);
+int place__check_except_capacity(const struct place *p, const struct node *n, uint32_t more,
+                                 bool joined, struct err *why) {
+    int r = rule_check_node_constraints(n, p->svc, p->def, more, why);
+    return r ? r : check_quota_devices_data_sharers(p, n, joined, why);
 }
 
-int place__takes(const struct place *p, const struct node *n, bool joined, struct err *why) {
+int place__check_node(const struct place *p, const struct node *n, bool joined, struct err *why) {
     if (!n->up) return err_say(why, -EHOSTDOWN, "node %s is down", n->name);
-    const struct node shadow = place__loaded(p, n);
-    int r = rule_belongs(n, p->svc, p->def, loads_replicas(p->loads, n, p->svc), why);
+    const struct node shadow = place__node_with_planned_load(p, n);
+    int r = rule_check_node_constraints(n, p->svc, p->def,
+                                        loads_planned_replicas(p->loads, n, p->svc), why);
     if (!r) r = rule_fits(&shadow, p->def, why);
     if (!r) r = rule_spec_fits(&shadow, p->def, why);
-    return r ? r : check_shares_and_sharers(p, n, joined, why);
+    return r ? r : check_quota_devices_data_sharers(p, n, joined, why);
 }
 
 /* Whether N cannot enforce DEF's disk limits. Older nodes may support them without reporting it. Also true if DEF
  * needs devices, and those of N are unknown. */
-static bool lacks_limits(const struct node *n, const struct spec_service *def) {
+static bool lacks_disk_limit_or_device_info(const struct node *n, const struct spec_service *def) {
     const Orlop__Resources *r = def->def->resources;
     if (def->def->n_device_requests && !devices_are_known(n)) return true;
     return r && r->root_bytes && !microvm_wanted(def->def) && !n->inventory->limits_disk &&
            n->inventory->rules >= RULES_SHARES;
 }
 
-uint32_t place__handicap(const struct place *p, const struct node *n) {
-    bool isolated = p->s->links && reach_isolates(n, p->svc, p->def, NULL);
+uint32_t place__node_penalty(const struct place *p, const struct node *n) {
+    bool isolated = p->s->links && reach_is_node_isolated(n, p->svc, p->def, NULL);
     bool cut_off = p->s->links && reach_lacks_dependency(n, p->svc, p->def, NULL);
-    return (isolated ? 4u : 0u) + (cut_off ? 2u : 0u) + lacks_limits(n, p->def);
+    return (isolated ? 4u : 0u) + (cut_off ? 2u : 0u) + lacks_disk_limit_or_device_info(n, p->def);
 }

@@ -54,7 +54,7 @@ static inline uint32_t place__permille(const struct utilization *f) {
 enum { PLACE_RANK_BITS = 28 };
 uint32_t place__rank(const struct utilization *f, bool pack);
 /* Whether a node of this rank is in use and not crowded. */
-bool place__is_open(uint32_t packed_rank);
+bool place__is_open_for_packing(uint32_t packed_rank);
 
 /* --- prefer and avoid ------------------------------------------------------------------------ */
 
@@ -72,35 +72,36 @@ struct affinities {
 };
 void place__affinities(const struct place *p, struct affinities *ret);
 /* The number of node affinities that N violates. */
-uint32_t place__misses(const struct affinities *l, const struct node *n);
+uint32_t place__count_unmet_affinities(const struct affinities *l, const struct node *n);
 /* Base score for service affinity. Each preferred service on the node subtracts 1; each avoided one adds 1, as does
  * each container with which the task would share a GPU. */
 enum { PLACE_NEUTRAL = LIMIT_AFFINITIES };
 
 /* --- rules ----------------------------------------------------------------------------------- */
 
-/* A copy of N with the planned load, for rule_fits(). Like place__takes(), it needs loads_sum_up() first. */
-struct node place__loaded(const struct place *p, const struct node *n);
+/* A copy of N with the planned load, for rule_fits(). Like place__check_node(), it needs loads_sum_up() first. */
+struct node place__node_with_planned_load(const struct place *p, const struct node *n);
 /* Whether T counts when replicas are spread. */
-bool place__is_mate(const struct task *t);
+bool place__counts_as_replica(const struct task *t);
 /* The value of "node.labels.zone" for N; NULL: it has none. */
-const char *place__label(const struct node *n, const char *spread);
+const char *place__spread_label_value(const struct node *n, const char *spread);
 /* Above 0 if N is only a last resort: clients cannot reach it, it cannot reach a dependency, or it may not support the
  * service's limits. */
 enum { PLACE_HANDICAPS = 8 };
-uint32_t place__handicap(const struct place *p, const struct node *n);
+uint32_t place__node_penalty(const struct place *p, const struct node *n);
 
 /* Whether other services share this service's namespaces. */
-bool place__is_joined(const struct place *p);
+bool place__has_namespace_sharers(const struct place *p);
 /* The node that the task, or a service sharing its namespaces, is pinned to; NULL if none. */
-const struct node *place__home(const struct place *p, bool joined);
+const struct node *place__required_node(const struct place *p, bool joined);
 /* Checks the tenant's share of task spec bytes on N (state/quota_nodes.h). */
-must_use int place__has_share(const struct place *p, const struct node *n, struct err *why);
+must_use int place__check_tenant_quota(const struct place *p, const struct node *n,
+                                       struct err *why);
 /* Runs all filters except capacity. MORE: replicas that the plan adds to N. WHY may be NULL. */
-must_use int place__belongs(const struct place *p, const struct node *n, uint32_t more, bool joined,
-                            struct err *why);
+must_use int place__check_except_capacity(const struct place *p, const struct node *n,
+                                          uint32_t more, bool joined, struct err *why);
 /* Runs all filters. */
-must_use int place__takes(const struct place *p, const struct node *n, bool joined,
-                          struct err *why);
+must_use int place__check_node(const struct place *p, const struct node *n, bool joined,
+                               struct err *why);
 
 #endif

@@ -73,27 +73,30 @@ static uint64_t shortfall(uint64_t want, uint64_t reserved, uint64_t capacity) {
     return want > left ? want - left : 0;
 }
 
-static struct gap gap_of(const struct place *p, const struct node *n) {
-    const struct node has = place__loaded(p, n);
+static struct gap missing_resources(const struct place *p, const struct node *n) {
+    const struct node has = place__node_with_planned_load(p, n);
     const Orlop__Resources *r = p->def->def->resources;
-    return (struct gap){
-        shortfall(rule_memory(p->def->def), has.memory_reserved_bytes + has.memory_claimed_bytes,
-                  place_policy_memory_bytes(n)),
-        shortfall(r ? r->cpu_reservation_millis : 0,
-                  has.cpu_reserved_millis + has.cpu_claimed_millis, place_policy_cpu_millis(n))};
+    return (struct gap){shortfall(rule_reserved_memory_bytes(p->def->def),
+                                  has.memory_reserved_bytes + has.memory_claimed_bytes,
+                                  place_policy_memory_bytes(n)),
+                        shortfall(r ? r->cpu_reservation_millis : 0,
+                                  has.cpu_reserved_millis + has.cpu_claimed_millis,
+                                  place_policy_cpu_millis(n))};
 }
 
-static enum barrier barrier_of(const struct place *p, const struct node *n, const struct gap *gap) {
+static enum barrier rejection_reason(const struct place *p, const struct node *n,
+                                     const struct gap *gap) {
     if (!n->up) return DOWN;
     if (n->mode != ORLOP__NODE_MODE__NODE_ACTIVE) return MODE;
     if (node_support_check(n, p->def, NULL) < 0) return UNSUPPORTED;
     if (devices_check_present(n, p->def->def, NULL) < 0) return NO_DEVICE;
     if (rule_allows(n, p->def, NULL) < 0) return OTHER_KIND;
-    if (rule_belongs(n, p->svc, p->def, loads_replicas(p->loads, n, p->svc), NULL) < 0)
+    if (rule_check_node_constraints(n, p->svc, p->def, loads_planned_replicas(p->loads, n, p->svc),
+                                    NULL) < 0)
         return TAKEN;
     if (loads_check_reservations(p->loads, n, p->def, NULL) < 0) return RESERVED;
     if (gap->memory_bytes || gap->cpu_millis) return gap->memory_bytes ? MEMORY : CPU;
-    return place__has_share(p, n, NULL) < 0 ? TOLD : JOINED;
+    return place__check_tenant_quota(p, n, NULL) < 0 ? TOLD : JOINED;
 }
 
 /* Whether free CPU and memory alone cannot tell if a cordoned or down node would accept the
@@ -102,15 +105,16 @@ static bool depends_on_node_tasks(const struct place *p) {
     const Orlop__Service *def = p->def->def;
     for (size_t i = 0; i < def->n_ports; i++)
         if (def->ports[i]->host) return true;
-    return (def->placement && def->placement->max_replicas_per_node) || place__is_joined(p) ||
-           devices_reserves(def);
+    return (def->placement && def->placement->max_replicas_per_node) ||
+           place__has_namespace_sharers(p) || devices_reserves(def);
 }
 
-/* The part of what is wanted that is missing, in thousandths. */
-static uint64_t weight_of(const struct place *p, const struct gap *gap) {
+/* The missing fraction of the requested memory or CPU, whichever is larger, in thousandths. */
+static uint64_t missing_permille(const struct place *p, const struct gap *gap) {
     const Orlop__Resources *r = p->def->def->resources;
-    uint64_t memory =
-        gap->memory_bytes ? gap->memory_bytes / (rule_memory(p->def->def) / 1000 + 1) : 0;
+    uint64_t memory = gap->memory_bytes
+                          ? gap->memory_bytes / (rule_reserved_memory_bytes(p->def->def) / 1000 + 1)
+                          : 0;
     uint64_t cpu = gap->cpu_millis ? gap->cpu_millis * 1000 / r->cpu_reservation_millis : 0;
     return memory > cpu ? memory : cpu;
 }
@@ -127,8 +131,8 @@ static size_t device_relevance(const struct node *n) {
 }
 
 static void tally_node(const struct place *p, const struct node *n, struct place_tally *t) {
-    const struct gap gap = gap_of(p, n);
-    enum barrier b = barrier_of(p, n, &gap);
+    const struct gap gap = missing_resources(p, n);
+    enum barrier b = rejection_reason(p, n, &gap);
     bool has_room = !gap.memory_bytes && !gap.cpu_millis && !depends_on_node_tasks(p) &&
                     rule_allows(n, p->def, NULL) == 0;
     t->nodes[b]++;
@@ -138,7 +142,7 @@ static void tally_node(const struct place *p, const struct node *n, struct place
         (!t->lacks_device || device_relevance(n) > device_relevance(t->lacks_device)))
         t->lacks_device = n;
     if (b != MEMORY && b != CPU) return;
-    if (t->closest && weight_of(p, &gap) >= weight_of(p, &t->gap)) return;
+    if (t->closest && missing_permille(p, &gap) >= missing_permille(p, &t->gap)) return;
     t->closest = n;
     t->gap = gap;
 }
@@ -155,7 +159,8 @@ static const char *describe_exclusion(const struct place *p, char buf[static 64]
     return buf;
 }
 
-static void add_barriers(const struct place *p, const struct place_tally *t, struct buf *b) {
+static void append_rejection_counts(const struct place *p, const struct place_tally *t,
+                                    struct buf *b) {
     char kind[64];
     const Orlop__Placement *how = p->def->def->placement;
     bool most = how && how->max_replicas_per_node;
@@ -204,7 +209,8 @@ static void add_remedy(const struct place *p, const struct place_tally *t, struc
     if (t->down && !t->closed) buf_printf(b, "; %s has room, but is down", t->down->name);
 }
 
-void place__sum_up(const struct place *p, struct place_tally **cache, struct err *why) {
+void place__summarize_rejections(const struct place *p, struct place_tally **cache,
+                                 struct err *why) {
     const bool cached = cache && *cache;
     struct place_tally t = cached ? **cache : (struct place_tally){0};
     struct buf b;
@@ -214,7 +220,7 @@ void place__sum_up(const struct place *p, struct place_tally **cache, struct err
         if (value != p->but) tally_node(p, value, &t);
     if (cache && !cached) *cache = mem_dup(&t, sizeof t);
     buf_printf(&b, "cannot place %s on any of %zu nodes", p->def->def->name, map_len(&p->s->nodes));
-    add_barriers(p, &t, &b);
+    append_rejection_counts(p, &t, &b);
     add_remedy(p, &t, &b);
     if (buf_error(&b) == 0) err_say(why, why->code, "%s", buf_str(&b));
     buf_fini(&b);

@@ -12,6 +12,7 @@ must_use int place__refuse(const struct place *p, const struct node *home, const
                            const struct err *last, struct err *why);
 /* Sets WHY to the number of nodes that each filter rejected, and the smallest remedy.
  * CACHE (may be NULL) keeps the counts for equal demands; free it with mem_free(). */
-void place__sum_up(const struct place *p, struct place_tally **cache, struct err *why);
+void place__summarize_rejections(const struct place *p, struct place_tally **cache,
+                                 struct err *why);
 
 #endif

@@ -30,7 +30,7 @@ struct preempting {
     uint32_t found;       /* successful full searches for the current app */
     uint32_t in_vain;     /* failed full searches; tenants only */
     uint32_t all;         /* all searches, even of one node; tenants only */
-    /* The cached result of preempt_would(), and its key. */
+    /* The cached result of preempt_find_node(), and its key. */
     const struct node *node;
     const struct spec_service *def;
     uint32_t steps;

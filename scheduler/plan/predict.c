@@ -94,8 +94,8 @@ static Orlop__Entry *as_entry(struct report *r, const struct node *n) {
 }
 
 /* Applies a batch with one status entry per task. Returns 1 if any was accepted. */
-static int report_with(struct state *s, const struct app *a, int64_t now_ms, struct report *r,
-                       Orlop__Entry **list) {
+static int apply_simulated_statuses(struct state *s, const struct app *a, int64_t now_ms,
+                                    struct report *r, Orlop__Entry **list) {
     size_t n = 0;
     void *value;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
@@ -112,20 +112,20 @@ static int report_with(struct state *s, const struct app *a, int64_t now_ms, str
     return n ? apply_entries(s, now_ms, list, n, NULL) : 0;
 }
 
-int predict_report(struct state *s, const char *app, int64_t now_ms) {
+int predict_task_statuses(struct state *s, const char *app, int64_t now_ms) {
     const struct app *a = state_app(s, app);
     if (!a || !a->n_tasks) return 0;
     size_t most = a->n_tasks < REPORTS_MAX ? a->n_tasks : REPORTS_MAX;
     struct report *r = mem_array(most, sizeof *r);
     Orlop__Entry **list = mem_array(most, sizeof *list);
-    int e = r && list ? report_with(s, a, now_ms, r, list) : -ENOMEM;
+    int e = r && list ? apply_simulated_statuses(s, a, now_ms, r, list) : -ENOMEM;
     mem_free(list);
     mem_free(r);
     return e;
 }
 
 /* Adds the apps of tasks that P preempts to the simulation. */
-static int note_victims(const struct plan *p, struct map *apps) {
+static int add_preempted_apps(const struct plan *p, struct map *apps) {
     for (size_t i = 0; i < p->n; i++) {
         if (p->entries[i]->what_case != ORLOP__ENTRY__WHAT_TASK_CLAIM) continue;
         const Orlop__EntryTaskClaim *e = p->entries[i]->task_claim;
@@ -143,7 +143,7 @@ int predict_plan(struct state *s, const char *app, int64_t now_ms, struct map *a
     if (!p) return -ENOMEM;
     plan_init(p, s, now_ms, UINT64_MAX);
     int r = a ? plan_app(p, a) : 0;
-    if (r == 0) r = note_victims(p, apps);
+    if (r == 0) r = add_preempted_apps(p, apps);
     if (ret_wake_ms) *ret_wake_ms = p->wake_ms;
     if (r == 0 && p->n) r = apply_entries(s, now_ms, p->entries, p->n, NULL);
     plan_fini(p);
@@ -182,7 +182,7 @@ static int simulate_round(struct state *s, struct map *apps, int64_t now_ms, siz
         const struct app *a = state_app(s, app);
         if (a) *steps += round_cost(a);
         int planned = predict_plan(s, app, now_ms, apps, NULL);
-        int said = planned < 0 ? 0 : predict_report(s, app, now_ms);
+        int said = planned < 0 ? 0 : predict_task_statuses(s, app, now_ms);
         if (planned < 0 || said < 0) return planned < 0 ? planned : said;
         any |= planned | said;
     }

@@ -26,6 +26,6 @@ must_use int predict_write(struct state *s, int64_t now_ms, Orlop__Entry *write,
 must_use int predict_plan(struct state *s, const char *app, int64_t now_ms, struct map *apps,
                           int64_t *ret_wake_ms);
 /* Simulates the next successful status reports. Returns > 0 if there were any. */
-must_use int predict_report(struct state *s, const char *app, int64_t now_ms);
+must_use int predict_task_statuses(struct state *s, const char *app, int64_t now_ms);
 
 #endif

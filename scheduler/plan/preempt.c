@@ -60,13 +60,13 @@ static int large_first(const void *a, const void *b) {
     return compare_candidates(a, b, -1);
 }
 
-static void reserve(struct node *n, struct reservation room, int by) {
+static void adjust_reserved_resources(struct node *n, struct reservation room, int by) {
     n->cpu_reserved_millis += (uint64_t) (int64_t) by * room.cpu_millis;
     n->memory_reserved_bytes += (uint64_t) (int64_t) by * room.memory_bytes;
 }
 
 static struct candidate candidate_of(const struct search *s, const struct task *t) {
-    struct candidate c = {.task = t, .room = rule_room(t->def)};
+    struct candidate c = {.task = t, .room = rule_resource_reservation(t->def)};
     c.cost[PRIORITY] = preemption_rank(&s->who, t->service);
     c.cost[LASTING] = rule_replicas(t->service) == 1 || data_pins_task(t, NULL);
     c.cost[SERVING] = rule_serving(t);
@@ -89,12 +89,12 @@ static size_t list_candidates(const struct search *s, const struct node *n, stru
     size_t count = 0;
     list_each (it, &n->tasks) {
         const struct task *t = list_entry(it, struct task, node_link);
-        *mates += t->service == s->x.svc && place__is_mate(t);
+        *mates += t->service == s->x.svc && place__counts_as_replica(t);
         if (is_leaving(s, t)) {
-            reserve(then, rule_room(t->def), -1);
+            adjust_reserved_resources(then, rule_resource_reservation(t->def), -1);
         } else if (preemption_may_take(&s->who, t)) {
             ret[count] = candidate_of(s, t);
-            reserve(then, ret[count++].room, -1);
+            adjust_reserved_resources(then, ret[count++].room, -1);
         }
     }
     return count;
@@ -105,9 +105,9 @@ static size_t list_candidates(const struct search *s, const struct node *n, stru
 static void minimize_victims(struct search *s, struct node then, const struct candidate *v,
                              size_t n, struct eviction e) {
     for (size_t i = 0; i < n; i++) {
-        reserve(&then, v[i].room, 1);
+        adjust_reserved_resources(&then, v[i].room, 1);
         if (rule_fits(&then, s->x.def, NULL) == 0) continue;
-        reserve(&then, v[i].room, -1);
+        adjust_reserved_resources(&then, v[i].room, -1);
         if (e.cost[VICTIMS] == PREEMPTION_VICTIMS_MAX) return;
         e.victims[e.cost[VICTIMS]++] = v[i].task;
         if (v[i].cost[PRIORITY] > e.cost[PRIORITY]) e.cost[PRIORITY] = v[i].cost[PRIORITY];
@@ -120,7 +120,7 @@ static void minimize_victims(struct search *s, struct node then, const struct ca
 
 /* Counts the service's replicas that are planned for N or have a claim on it. */
 static uint32_t incoming_replicas(const struct search *s, const struct node *n) {
-    uint32_t more = loads_replicas(s->x.loads, n, s->x.svc);
+    uint32_t more = loads_planned_replicas(s->x.loads, n, s->x.svc);
     list_each (it, &n->claims) {
         const struct task *t = list_entry(it, struct preemption, link)->task;
         more += t->service == s->x.svc && t != s->x.claimant;
@@ -132,15 +132,15 @@ static uint32_t incoming_replicas(const struct search *s, const struct node *n) 
 static int evaluate_node(struct search *s, const struct node *n) {
     if (!n->up || n == s->x.but || (s->x.only && n != s->x.only)) return 0;
     struct eviction e = {.node = n, .cost[MATES] = incoming_replicas(s, n)};
-    struct node then = place__loaded(&s->x, n);
-    if (place__belongs(&s->x, n, (uint32_t) e.cost[MATES], s->joined, NULL) < 0 ||
+    struct node then = place__node_with_planned_load(&s->x, n);
+    if (place__check_except_capacity(&s->x, n, (uint32_t) e.cost[MATES], s->joined, NULL) < 0 ||
         rule_spec_fits(&then, s->x.def, NULL) < 0)
         return 0;
     auto_free struct candidate *v = mem_array(n->n_tasks + 1, sizeof *v);
     if (!v) return -ENOMEM;
     size_t count = list_candidates(s, n, &then, v, &e.cost[MATES]);
     if (rule_fits(&then, s->x.def, NULL) < 0) return 0;
-    e.cost[MISSES] = place__misses(&s->leanings, n);
+    e.cost[MISSES] = place__count_unmet_affinities(&s->leanings, n);
     /* Try both orders: one large victim may replace many small ones, or a small one may suffice. */
     qsort(v, count, sizeof *v, small_first);
     minimize_victims(s, then, v, count, e);
@@ -152,7 +152,8 @@ static int evaluate_node(struct search *s, const struct node *n) {
 /* --- all nodes ------------------------------------------------------------------------------- */
 
 static int search_nodes(struct search *s) {
-    const struct node *home = place__home(&s->x, s->joined), *sole = home ? home : s->x.only;
+    const struct node *home = place__required_node(&s->x, s->joined),
+                      *sole = home ? home : s->x.only;
     size_t found = 0;
     void *n;
     if (sole) return evaluate_node(s, sole);
@@ -171,13 +172,13 @@ static int search_nodes(struct search *s) {
 static bool find_eviction(struct plan *p, const struct place *x, const struct task *t,
                           struct eviction *ret) {
     const struct preemption *claim = t ? preemption_claim(t) : NULL;
-    struct search s = {.p = p, .x = *x, .joined = place__is_joined(x)};
+    struct search s = {.p = p, .x = *x, .joined = place__has_namespace_sharers(x)};
     s.x.claimant = t;
     p->preempting.all += x->svc->app->owner.set;
     place__affinities(x, &s.leanings);
     int r = loads_sum_up(x->loads);
     if (!r) r = preemption_claimant(x->svc, &s.who);
-    const struct node *home = claim ? place__home(x, s.joined) : NULL;
+    const struct node *home = claim ? place__required_node(x, s.joined) : NULL;
     if (!r && claim && (!home || home == claim->node)) r = evaluate_node(&s, claim->node);
     if (r >= 0 && (!s.best.node || s.best.cost[VICTIMS])) r = search_nodes(&s);
     preemption_claimant_fini(&s.who);
@@ -187,10 +188,11 @@ static bool find_eviction(struct plan *p, const struct place *x, const struct ta
 }
 
 static bool has_priority(const struct service *svc) {
-    return state_version_at_least(svc, RULES_CHOICE) && preemption_choice(svc)->priority;
+    return state_version_at_least(svc, RULES_CHOICE) &&
+           preemption_priority_and_affinity(svc)->priority;
 }
 
-bool preempt_is_spent(const struct plan *p, const struct service *svc) {
+bool preempt_search_limit_reached(const struct plan *p, const struct service *svc) {
     return p->preempting.all >= PREEMPT_TENANT_MAX && has_priority(svc);
 }
 
@@ -201,14 +203,14 @@ static bool may_search(struct plan *p) {
 }
 
 /* The result is cached, because this is called for every replica of a lost or drained node. */
-int preempt_would(struct plan *p, const struct place *x, const struct node **ret) {
+int preempt_find_node(struct plan *p, const struct place *x, const struct node **ret) {
     struct preempting *m = &p->preempting;
     struct eviction e;
     if (!has_priority(x->svc)) return -ENOSPC;
-    bool any = !x->only && !place__home(x, place__is_joined(x));
+    bool any = !x->only && !place__required_node(x, place__has_namespace_sharers(x));
     if (!any || m->def != x->def || (m->node && m->steps != x->loads->n)) {
         if (any && !may_search(p)) return -ENOSPC;
-        if (preempt_is_spent(p, x->svc)) return -EAGAIN;
+        if (preempt_search_limit_reached(p, x->svc)) return -EAGAIN;
         m->node = find_eviction(p, x, NULL, &e) ? e.node : NULL;
         m->def = any ? x->def : NULL;
         m->steps = x->loads->n;
@@ -220,27 +222,28 @@ int preempt_would(struct plan *p, const struct place *x, const struct node **ret
 
 /* --- entries --------------------------------------------------------------------------------- */
 
-void preempt_release(struct plan *p, const struct task *t) {
+void preempt_subtract_claimed_load(struct plan *p, const struct task *t) {
     const struct preemption *claim = preemption_claim(t);
     if (claim && loads_release_claim(&p->loads, claim->node, t->def) < 0) p->error = -ENOMEM;
 }
 
-static Orlop__EntryTaskClaim *add_entry(struct plan *p, const struct task *t) {
+static Orlop__EntryTaskClaim *add_claim_entry(struct plan *p, const struct task *t) {
     Orlop__EntryTaskClaim *e =
         plan__add(p, ORLOP__ENTRY__WHAT_TASK_CLAIM, &orlop__entry_task_claim__descriptor);
     if (!e) return NULL;
     e->task = (char *) (uintptr_t) t->id;
-    preempt_release(p, t);
+    preempt_subtract_claimed_load(p, t);
     return e;
 }
 
-void preempt_give_up(struct plan *p, const struct task *t) {
-    if (preemption_claim(t)) (void) add_entry(p, t); /* retried if the plan is full */
+void preempt_drop_claim(struct plan *p, const struct task *t) {
+    if (preemption_claim(t)) (void) add_claim_entry(p, t); /* retried if the plan is full */
 }
 
-static void claim_room(struct plan *p, const struct task *t, const struct eviction *from) {
+static void claim_node_and_evict(struct plan *p, const struct task *t,
+                                 const struct eviction *from) {
     char **ids = arena_alloc(&p->arena, (from->cost[VICTIMS] + 1) * sizeof *ids);
-    Orlop__EntryTaskClaim *e = ids ? add_entry(p, t) : NULL;
+    Orlop__EntryTaskClaim *e = ids ? add_claim_entry(p, t) : NULL;
     if (!ids) p->error = -ENOMEM;
     if (!e) return;
     e->node = from->node->name;
@@ -258,18 +261,18 @@ static bool claim_is_unchanged(const struct task *t, const struct eviction *e) {
     return preemption_claim(t) && preemption_claim(t)->node == e->node && !e->cost[VICTIMS];
 }
 
-bool preempt_for(struct plan *p, const struct place *x, const struct task *t) {
+bool preempt_claim_capacity(struct plan *p, const struct place *x, const struct task *t) {
     struct eviction e;
-    if (preempt_is_spent(p, t->service)) { /* a claim stays as it is */
+    if (preempt_search_limit_reached(p, t->service)) { /* a claim stays as it is */
         plan__wake(p, p->now_ms + PLAN_ROOM_MS);
         return preemption_claim(t) != NULL;
     }
     if (!has_priority(t->service) || !(preemption_claim(t) || may_search(p)) ||
         !find_eviction(p, x, t, &e)) {
-        preempt_give_up(p, t);
+        preempt_drop_claim(p, t);
         return false;
     }
-    if (!claim_is_unchanged(t, &e)) claim_room(p, t, &e);
+    if (!claim_is_unchanged(t, &e)) claim_node_and_evict(p, t, &e);
     plan__wake(p, p->now_ms + PREEMPT_POLL_MS);
     return true;
 }
@@ -279,7 +282,7 @@ bool preempt_for(struct plan *p, const struct place *x, const struct task *t) {
 int preempt_explain(struct plan *p, const struct place *x, const struct task *t, struct err *why) {
     struct eviction e;
     if (!why || !has_priority(t->service)) return -ENOSPC;
-    uint32_t priority = preemption_choice(t->service)->priority;
+    uint32_t priority = preemption_priority_and_affinity(t->service)->priority;
     const struct err without = *why;
     if (!find_eviction(p, x, t, &e))
         return err_say(why, -ENOSPC,

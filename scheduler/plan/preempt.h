@@ -19,15 +19,15 @@ enum {
 };
 
 /* Whether SVC has a priority and its app has used up its search budget in P. */
-bool preempt_is_spent(const struct plan *p, const struct service *svc);
+bool preempt_search_limit_reached(const struct plan *p, const struct service *svc);
 /* Finds the node where X would preempt, without adding entries. -ENOSPC: none; -EAGAIN: no search budget left. */
-must_use int preempt_would(struct plan *p, const struct place *x, const struct node **ret);
+must_use int preempt_find_node(struct plan *p, const struct place *x, const struct node **ret);
 /* Plans a preemption for pending task T, which fits nowhere. Returns true if capacity is claimed for it. */
-bool preempt_for(struct plan *p, const struct place *x, const struct task *t);
+bool preempt_claim_capacity(struct plan *p, const struct place *x, const struct task *t);
 /* Cancels T's claim, if any, because T cannot use it now. */
-void preempt_give_up(struct plan *p, const struct task *t);
+void preempt_drop_claim(struct plan *p, const struct task *t);
 /* Treats T's claim, if any, as free for the rest of the plan. */
-void preempt_release(struct plan *p, const struct task *t);
+void preempt_subtract_claimed_load(struct plan *p, const struct task *t);
 /* Updates the placement error in WHY with T's preemption status. Returns the error code. */
 must_use int preempt_explain(struct plan *p, const struct place *x, const struct task *t,
                              struct err *why);

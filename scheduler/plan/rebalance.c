@@ -9,7 +9,7 @@
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_move.h"
 
-static bool is_joined(const struct service *svc) {
+static bool shares_namespaces(const struct service *svc) {
     const struct spec_service *now = state_def_in(svc->app->spec, svc);
     const char *joined[SHARED_NS_MAX];
     return now && (now->sharers || shared_ns_services(now->def, joined));
@@ -47,7 +47,8 @@ static const struct node *find_better_node(const struct state *s, const struct t
     return place_pick(&x, &to, NULL) == 0 && place_is_better(&x, to, t->node) ? to : NULL;
 }
 
-int rebalance_find(const struct state *s, struct arena *a, Orlop__NodeMove ***ret, size_t *ret_n) {
+int rebalance_find_moves(const struct state *s, struct arena *a, Orlop__NodeMove ***ret,
+                         size_t *ret_n) {
     struct loads loads = {0};
     Orlop__NodeMove **v = arena_alloc(a, REBALANCE_MAX * sizeof *v);
     int r = v ? 0 : -ENOMEM;
@@ -56,10 +57,10 @@ int rebalance_find(const struct state *s, struct arena *a, Orlop__NodeMove ***re
     for (size_t i = 0; !r && *ret_n < REBALANCE_MAX && map_next(&s->tasks, &i, NULL, &value);) {
         const struct task *t = value;
         const struct node *to =
-            may_move(t) && !is_joined(t->service) ? find_better_node(s, t, &loads) : NULL;
+            may_move(t) && !shares_namespaces(t->service) ? find_better_node(s, t, &loads) : NULL;
         if (!to) continue;
         r = loads_add(&loads, to, t->service, t->def);
-        if (!r) r = loads_take(&loads, t->node, t->service, t->def);
+        if (!r) r = loads_subtract(&loads, t->node, t->service, t->def);
         if (!r && !(v[(*ret_n)++] = describe_move(a, t, to))) r = -ENOMEM;
     }
     loads_fini(&loads);

@@ -9,7 +9,7 @@
 enum { REBALANCE_MAX = 256 };
 
 /* Allocates *RET in A; its strings are borrowed from S. Returns 0 or -ENOMEM. */
-must_use int rebalance_find(const struct state *s, struct arena *a, Orlop__NodeMove ***ret,
-                            size_t *ret_n);
+must_use int rebalance_find_moves(const struct state *s, struct arena *a, Orlop__NodeMove ***ret,
+                                  size_t *ret_n);
 
 #endif

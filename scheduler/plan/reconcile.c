@@ -73,7 +73,8 @@ static bool has_successor(const struct slot *x) {
 static void ended(struct work *w, const struct slot *x) {
     const struct task *t = x->newest;
     if (rule_over(t)) return;
-    if (has_successor(x) || (x->beside && !rule_lets_in(x->beside))) return; /* rollout.c */
+    if (has_successor(x) || (x->beside && !rule_allows_start_first(x->beside)))
+        return; /* rollout.c */
     int64_t at = t->ended_ms + rule_backoff_ms(t);
     if (w->p->now_ms < at)
         plan__wake(w->p, at);
@@ -91,7 +92,7 @@ static bool goes_on_elsewhere(const struct task *t) {
             o->older->ended_ms >= t->created_ms)
             return has_run; /* those between were updates that failed */
     return has_run &&
-           (before->status.state == ORLOP__TASK_STATE__ORPHANED || rule_displaced(before));
+           (before->status.state == ORLOP__TASK_STATE__ORPHANED || rule_must_leave_node(before));
 }
 
 /* What has run waits for its dependencies, but not for ever: they may be on a node that is down. */
@@ -105,8 +106,9 @@ static bool waits_no_longer(const struct work *w, const struct task *t) {
 /* A task of the accepted definition is placed during a canary stage, unless the replica that it was to replace stays. */
 static bool is_wanted(const struct task *t, const struct slot *x) {
     if (rule_current(t)) return !rule_move_cancelled(t);
-    return canary_keeps(t) &&
-           (!x->beside || rule_abandoned(x->beside) || rule_displaced(x->beside));
+    return canary_keeps_old_replica(t) &&
+           (!x->beside || rule_is_replaceable_on_down_node(x->beside) ||
+            rule_must_leave_node(x->beside));
 }
 
 static void pending(struct work *w, const struct task *t) {
@@ -117,13 +119,13 @@ static void pending(struct work *w, const struct task *t) {
              (!w->stuck || t->more->preemption) && rule_joined_node(t, &joined, NULL) == 0)
         w->stuck |= !plan__assign(w->p, t);
     else
-        preempt_give_up(w->p, t);
+        preempt_drop_claim(w->p, t);
 }
 
 static void one_slot(struct work *w, uint32_t slot) {
     const struct slot *x = &w->slots[slot];
     if (x->idle || x->made || !rule_desires(&w->wish, slot)) return;
-    const struct task *t = x->newest, *kept = x->beside ? rule_kept_is_abandoned(t) : NULL;
+    const struct task *t = x->newest, *kept = x->beside ? rule_find_abandoned_older_task(t) : NULL;
     if (!t)
         plan__create(w->p, w->svc, slot, NULL);
     else if (kept)
@@ -134,7 +136,7 @@ static void one_slot(struct work *w, uint32_t slot) {
         finish_drain(w->p, t);
     else if (t->want == ORLOP__WANT__WANT_RUN && !t->node)
         pending(w, t);
-    else if (rule_abandoned(t) && !(x->beside && rule_settled(x->beside)))
+    else if (rule_is_replaceable_on_down_node(t) && !(x->beside && rule_settled(x->beside)))
         plan__elsewhere(w->p, t, t);
 }
 
@@ -160,16 +162,17 @@ static void fill_many(struct work *w) {
 static void survey_slot(struct work *w, struct slot *x, const struct task *newest) {
     x->newest = newest;
     for (const struct task *t = newest->older; t; t = t->older) {
-        x->held = x->held || rule_blocks(t);
+        x->held = x->held || rule_must_stop_before_successor(t);
         if (!x->beside && rule_lives(t)) x->beside = t;
         x->older_drain |= t->want == ORLOP__WANT__WANT_DRAIN;
     }
     x->idle = !x->beside && rule_lives(newest) && newest->node && newest->node->up &&
-              rule_is_as(newest, w->wish.def) && !rule_displaced(newest);
+              rule_is_as(newest, w->wish.def) && !rule_must_leave_node(newest);
     w->doubled += x->beside && rule_lives(newest) && newest->slot <= w->replicas;
     /* No event tells when its anonymous volumes stop pinning it. */
     const struct task *t = x->beside ? x->beside : newest;
-    if (data_in_anonymous(t) && rule_lives(t) && t->node->mode == ORLOP__NODE_MODE__NODE_DRAINING)
+    if (data_in_anonymous_volumes(t) && rule_lives(t) &&
+        t->node->mode == ORLOP__NODE_MODE__NODE_DRAINING)
         plan__wake(w->p, w->p->now_ms + PLAN_ROOM_MS);
 }
 
@@ -353,13 +356,13 @@ static int services(struct plan *p, const struct app *a, const struct map *neede
 int plan_app(struct plan *p, const struct app *a) {
     struct map needed = {0};
     struct release release = {0};
-    if (staged_is_due(a)) return plan__accept_release(p, a);
+    if (staged_is_ready_to_accept(a)) return plan__accept_release(p, a);
     plan__grow_networks(p, a);
     if (p->full) return p->error;
     int r = mark_needed(a, &needed);
     p->looked += a->n_tasks;
     p->preempting.found = p->preempting.in_vain = p->preempting.all = 0;
-    if (!r) r = release_survey(p, a, &release);
+    if (!r) r = release_collect_status(p, a, &release);
     if (!r) r = services(p, a, &needed, &release, true);
     if (!r) r = services(p, a, &needed, &release, false);
     release_fini(&release);

@@ -6,7 +6,7 @@
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 
-static uint64_t newest_release(const struct app *a) {
+static uint64_t newest_multi_service_release(const struct app *a) {
     uint64_t idx = 0;
     size_t updates = 0;
     void *value;
@@ -19,8 +19,8 @@ static uint64_t newest_release(const struct app *a) {
     return updates > 1 ? idx : 0;
 }
 
-/* An update that waits for a node or a dependency may wait for ever, so it holds up no peer. */
-static bool is_undecided(struct plan *p, const struct service *svc) {
+/* An update that waits for a node or a dependency may wait for ever, so it does not delay other services. */
+static bool is_update_outcome_pending(struct plan *p, const struct service *svc) {
     if (svc->update.phase != ORLOP__UPDATE_PHASE__UPDATE_ROLLING ||
         gate_check_with(&p->gates, p->s, svc, update_target(svc), NULL) != GATE_OPEN)
         return false;
@@ -36,8 +36,9 @@ static int note_dependencies(struct release *r, const Orlop__Service *def) {
     return 0;
 }
 
-int release_survey(struct plan *p, const struct app *a, struct release *ret) {
-    *ret = (struct release){.idx = p->s->rules >= RULES_LAST_GOOD ? newest_release(a) : 0};
+int release_collect_status(struct plan *p, const struct app *a, struct release *ret) {
+    *ret = (struct release){.idx = p->s->rules >= RULES_LAST_GOOD ? newest_multi_service_release(a)
+                                                                  : 0};
     for (size_t i = 0; ret->idx && i < a->spec->app->n_services; i++) {
         const Orlop__Service *def = a->spec->app->services[i];
         const struct service *svc = map_get(&a->services, def->name);
@@ -46,7 +47,7 @@ int release_survey(struct plan *p, const struct app *a, struct release *ret) {
         if (update_has_failed(svc) &&
             (!ret->failed || svc->update.since_ms < ret->failed->update.since_ms))
             ret->failed = svc;
-        ret->undecided = ret->undecided || is_undecided(p, svc);
+        ret->undecided = ret->undecided || is_update_outcome_pending(p, svc);
     }
     return 0;
 }
@@ -55,7 +56,7 @@ void release_fini(struct release *r) {
     map_fini(&r->dependencies);
 }
 
-bool release_has_follower(const struct release *r, const struct service *svc) {
+bool release_rolls_back_with_peers(const struct release *r, const struct service *svc) {
     if (!r->idx || svc->restarted_idx != r->idx ||
         svc->update.phase != ORLOP__UPDATE_PHASE__UPDATE_ROLLING ||
         map_get(&r->dependencies, svc->name))

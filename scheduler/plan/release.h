@@ -16,9 +16,9 @@ struct release {
 };
 
 /* 0 or -ENOMEM. Call release_fini() in both cases. */
-must_use int release_survey(struct plan *p, const struct app *a, struct release *ret);
+must_use int release_collect_status(struct plan *p, const struct app *a, struct release *ret);
 void release_fini(struct release *r);
 
-bool release_has_follower(const struct release *r, const struct service *svc);
+bool release_rolls_back_with_peers(const struct release *r, const struct service *svc);
 
 #endif

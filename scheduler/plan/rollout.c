@@ -36,7 +36,8 @@ static bool needs_replacement(const struct work *w) {
         const struct slot *x = &w->slots[slot];
         const struct task *t = x->beside ? x->beside : x->newest;
         if (!rule_desires(&w->wish, slot)) continue;
-        if (!t || !t->node || rule_replaceable(t) || rule_abandoned(t) || rule_displaced(t))
+        if (!t || !t->node || rule_replaceable(t) || rule_is_replaceable_on_down_node(t) ||
+            rule_must_leave_node(t))
             return true;
     }
     return false;
@@ -72,7 +73,7 @@ static bool revert_with(struct work *w, const struct service *failed) {
 /* An update usually waits for a failed dependency. It fails too if the release has already changed the running app. */
 static const struct service *rejecting_dependency(struct work *w) {
     const struct service *svc = w->svc;
-    const bool splits = network_change_reverts(svc);
+    const bool splits = network_change_needs_full_revert(svc);
     if (!splits && !svc->update.fallback) return NULL;
     const struct service *d = gate_failed_dependency(&w->p->gates, svc, update_target(svc));
     return d && (splits || (rule_is_oneshot(d) && release_settings_changed(svc))) ? d : NULL;
@@ -93,8 +94,9 @@ static bool is_changing_data(const struct app *a) {
 static bool decide_added(struct work *w) {
     const struct service *svc = w->svc;
     struct update_count c;
-    if (swaps_check_none(w->p->s, svc->app->name, NULL) < 0) return false;
-    const Orlop__UpdatePhase verdict = added_verdict(svc, w->p->now_ms, w->gate != GATE_OPEN, &c);
+    if (swaps_check_none_in_progress(w->p->s, svc->app->name, NULL) < 0) return false;
+    const Orlop__UpdatePhase verdict =
+        added_service_rollout_phase(svc, w->p->now_ms, w->gate != GATE_OPEN, &c);
     const struct service *dependency =
         gate_was_passed(svc) ? NULL : gate_failed_dependency(&w->p->gates, svc, w->wish.def);
     if (c.wake_ms != INT64_MAX) plan__wake(w->p, c.wake_ms);
@@ -107,7 +109,7 @@ static bool decide_added(struct work *w) {
 static bool waits_for_added(const struct service *svc) {
     void *other;
     for (size_t i = 0; map_next(&svc->app->services, &i, NULL, &other);)
-        if (added_is_on_trial(other))
+        if (added_service_is_on_probation(other))
             return svc->update.first_revision &&
                    svc->update.first_revision - 1 == accepted_spec_of(other)->revision &&
                    update_is_stateless(svc);
@@ -115,9 +117,9 @@ static bool waits_for_added(const struct service *svc) {
 }
 
 bool plan__update_step(struct work *w) {
-    if (added_is_candidate(w->svc)) return decide_added(w);
+    if (added_service_is_unaccepted(w->svc)) return decide_added(w);
     if (network_change_check_revert(w->svc, NULL) < 0) return false;
-    bool follows = release_has_follower(w->release, w->svc);
+    bool follows = release_rolls_back_with_peers(w->release, w->svc);
     if (follows && w->release->failed) return revert_with(w, w->release->failed);
     const struct service *dependency = rejecting_dependency(w);
     if (dependency) return revert_with(w, dependency);
@@ -146,14 +148,15 @@ int plan__accept_release(struct plan *p, const struct app *a) {
 /* Two live in the slot: one of them goes as soon as it is clear which. */
 static void settle_pair(struct work *w, const struct slot *x) {
     int64_t wake_ms = INT64_MAX;
-    const struct task *stays = rule_stays(x->beside, x->newest, w->p->now_ms, &wake_ms);
+    const struct task *stays =
+        rule_choose_task_to_keep(x->beside, x->newest, w->p->now_ms, &wake_ms);
     if (wake_ms != INT64_MAX) plan__wake(w->p, wake_ms);
     if (stays && !stays->node && w->gate != GATE_OPEN) return; /* it cannot take over yet */
     if (stays && !stays->node && !w->stuck && update_reverts_crashed(x->beside))
         return; /* this plan assigns it */
     /* A canary stage that waits for a dependency continues later, and still needs the accepted replica. */
     if (stays == x->newest && w->svc->update.fallback && canary_is_unproven(stays) &&
-        canary_lost_partner(stays))
+        canary_lost_old_replica(stays))
         return;
     const struct task *goes = !stays ? NULL : stays == x->newest ? x->beside : x->newest;
     if (goes && goes->node && rule_lives(goes)) plan__drain(w->p, goes);
@@ -164,21 +167,23 @@ static bool is_in_the_way(const struct work *w, const struct slot *x) {
     const struct task *t = x->newest, *old = x->beside;
     return t && old && t->want == ORLOP__WANT__WANT_RUN && rule_lives(t) && !t->node &&
            old->want == ORLOP__WANT__WANT_RUN &&
-           state_version_at_least(w->svc, RULES_SERVING_STAYS) && rule_blocks(old);
+           state_version_at_least(w->svc, RULES_SERVING_STAYS) &&
+           rule_must_stop_before_successor(old);
 }
 
 /* Its successor has ended, and no other one comes before it has left. */
 static bool is_alone_again(const struct slot *x) {
     const struct task *t = x->newest;
-    return rule_out(t) && (!plan__was_wanted(t) || (!rule_over(t) && !rule_lets_in(x->beside)));
+    return rule_out(t) &&
+           (!plan__was_wanted(t) || (!rule_over(t) && !rule_allows_start_first(x->beside)));
 }
 
 /* The task that has slot X to itself, if it is to be replaced, and can be. */
 static const struct task *victim(const struct work *w, const struct slot *x) {
     const struct task *t = x->idle ? NULL : x->newest;
     if (t && x->beside) t = is_alone_again(x) || is_in_the_way(w, x) ? x->beside : NULL;
-    if (!t || !rule_lives(t) || !t->node || rule_is_left(t)) return NULL;
-    bool moves = rule_displaced(t);
+    if (!t || !rule_lives(t) || !t->node || rule_is_kept_by_paused_update(t)) return NULL;
+    bool moves = rule_must_leave_node(t);
     if (!moves && rule_is_as(t, w->wish.def)) return NULL;
     bool waits =
         state_version_at_least(w->svc, RULES_SERVING_STAYS) && rule_healthy(t); /* and may serve */
@@ -209,7 +214,7 @@ static void count_moves(struct plan *p) {
         if (!n->has_moves && n->mode != ORLOP__NODE_MODE__NODE_DRAINING) continue;
         list_each (it, &n->tasks) {
             const struct task *t = list_entry(it, struct task, node_link);
-            if (t->newer && rule_lives(t->service->newest[t->slot]) && rule_displaced(t))
+            if (t->newer && rule_lives(t->service->newest[t->slot]) && rule_must_leave_node(t))
                 count_move(p, t);
         }
     }
@@ -240,7 +245,7 @@ static uint64_t *away_of(struct work *w) {
 
 /* An accepted replica that is not ready stays if the canary runs elsewhere, or if it is new and has not failed. */
 static bool may_finish_starting(const struct task *t, bool has_canary) {
-    return canary_keeps(t) &&
+    return canary_keeps_old_replica(t) &&
            (has_canary || (t->generation == t->service->generation && !t->status.failures &&
                            t->status.health != ORLOP__HEALTH__HEALTH_UNHEALTHY));
 }
@@ -268,7 +273,7 @@ static bool look_at_slots(struct work *w) {
             plan__create(w->p, w->svc, slot, x->newest);
         } else if (t && rule_ready(t)) {
             x->victim = t;
-        } else if (t && (rule_displaced(t) ||
+        } else if (t && (rule_must_leave_node(t) ||
                          (w->gate == GATE_OPEN && !may_finish_starting(t, has_canary) &&
                           replacement_can_run(w, t)))) {
             plan__drain(w->p, t);
@@ -325,7 +330,7 @@ static bool has_images(struct work *w, const struct task *t) {
 static enum room room_after(struct work *w, const struct task *t, struct err *why) {
     enum room room = plan__room(w->p, t, NULL);
     if (room == ROOM_BESIDE || room == ROOM_INSTEAD || w->nowhere) return room;
-    return preempt_is_spent(w->p, w->svc) ? ROOM_UNKNOWN : plan__room(w->p, t, why);
+    return preempt_search_limit_reached(w->p, w->svc) ? ROOM_UNKNOWN : plan__room(w->p, t, why);
 }
 
 /* T may only be restarting, for example after a reboot. Once it is stopped, a cordoned node accepts neither it nor a
@@ -378,7 +383,7 @@ static void replace(struct work *w, const struct task *t, const struct task *new
 
 void plan__roll(struct work *w) {
     if (!look_at_slots(w)) return;
-    int64_t at = rule_update_at_ms(w->svc);
+    int64_t at = rule_next_update_step_ms(w->svc);
     if (w->p->now_ms < at) {
         plan__wake(w->p, at);
         return;
@@ -388,7 +393,7 @@ void plan__roll(struct work *w) {
     for (uint32_t slot = 1; slot <= w->replicas; slot++) {
         const struct task *t = w->slots[slot].victim, *newest = w->slots[slot].newest;
         if (!t) continue;
-        bool moves = rule_displaced(t);
+        bool moves = rule_must_leave_node(t);
         if (moves ? !plan__has_room(w->p, t) : w->gate != GATE_OPEN)
             continue; /* others may have got it */
         if (is_in_the_way(w, &w->slots[slot])) {
@@ -396,7 +401,8 @@ void plan__roll(struct work *w) {
         } else if (moves && update_starts_first(t)) {
             if (w->doubled++ < most) move(w, t, newest);
         } else if (state_version_at_least(w->svc, RULES_SERVING_STAYS)) {
-            if (moves || !canary_complete || !canary_keeps(t)) replace(w, t, newest, most);
+            if (moves || !canary_complete || !canary_keeps_old_replica(t))
+                replace(w, t, newest, most);
         } else if (update_starts_first(t)) {
             if (w->doubled++ < most) plan__create(w->p, w->svc, slot, newest);
         } else if (*away_of(w) < most) {

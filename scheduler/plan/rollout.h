@@ -44,7 +44,7 @@ static inline bool plan__was_wanted(const struct task *t) {
 /* True: the update enters another phase; nothing else is planned for the service now. */
 bool plan__update_step(struct work *w);
 void plan__roll(struct work *w); /* plans the next replacements */
-/* Requires staged_is_due(). Returns p->error. */
+/* Requires staged_is_ready_to_accept(). Returns p->error. */
 int plan__accept_release(struct plan *p, const struct app *a);
 
 #endif

@@ -54,7 +54,7 @@ static bool can_compute_rates(const struct sample *was, const struct sample *is)
 int samples_record(struct samples *f, const struct state *s, const char *node,
                    const Orlop__TaskUsage *u, int64_t now_ms) {
     const struct task *t = state_task(s, u->task);
-    const Orlop__Service *def = t ? scale_def(t->service) : NULL;
+    const Orlop__Service *def = t ? scale_def_if_autoscaled(t->service) : NULL;
     if (!def || !t->node || !str_eq(t->node->name, node) || !u->time_usec) return 0;
     if (def->autoscale->requests && !u->has_accepted) return 0; /* an agent of an older release */
     struct sample *was = find_or_add(&f->tasks, t->id, sizeof *was);
@@ -89,8 +89,9 @@ void samples_expire(struct samples *f, int64_t now_ms) {
 
 /* Unplaced and finished replicas count as idle, not unknown. Otherwise unschedulable replicas would
  * block scaling down forever. */
-struct demand samples_demand(const struct samples *f, const struct service *svc, int64_t now_ms) {
-    int64_t fresh_ms = SAMPLES_FRESH * samples_period_ms(scale_def(svc)->autoscale);
+struct demand samples_sum_service_usage(const struct samples *f, const struct service *svc,
+                                        int64_t now_ms) {
+    int64_t fresh_ms = SAMPLES_FRESH * samples_period_ms(scale_def_if_autoscaled(svc)->autoscale);
     struct demand l = {0};
     for (uint32_t slot = rule_replicas(svc); slot > 0; slot--) {
         const struct task *t = rule_container(svc->app->state, svc, slot);

@@ -42,7 +42,8 @@ must_use int samples_record(struct samples *f, const struct state *s, const char
 void samples_expire(struct samples *f, int64_t now_ms);
 
 /* SVC must be autoscaled. */
-struct demand samples_demand(const struct samples *f, const struct service *svc, int64_t now_ms);
+struct demand samples_sum_service_usage(const struct samples *f, const struct service *svc,
+                                        int64_t now_ms);
 const struct trend *samples_trend_peek(const struct samples *f, const struct service *svc);
 struct trend *samples_trend(struct samples *f, const struct service *svc); /* NULL: out of memory */
 

@@ -29,15 +29,15 @@ static const struct task *stopped_task(const Orlop__Swap *w, const struct servic
 }
 
 /* Where a move, or its undo, starts the containers; otherwise NULL. */
-static const struct node *destination(const struct state *s, const Orlop__Swap *w) {
+static const struct node *move_destination_node(const struct state *s, const Orlop__Swap *w) {
     for (size_t i = 0; w->kind == ORLOP__SWAP__KIND__MOVE && i < w->n_fills; i++)
         if (!w->fills[i]->was_here == !w->back) return state_node(s, w->fills[i]->node);
     return NULL;
 }
 
-static void add_hold(struct plan *p, const Orlop__Swap *w, const struct task *t,
-                     const struct node *n) {
-    const struct reservation room = rule_room(t->def);
+static void add_capacity_hold(struct plan *p, const Orlop__Swap *w, const struct task *t,
+                              const struct node *n) {
+    const struct reservation room = rule_resource_reservation(t->def);
     if (!n->up || !(room.cpu_millis || room.memory_bytes || devices_reserves(t->def->def))) return;
     struct swap_hold *h = arena_alloc(&p->arena, sizeof *h);
     if (!h) {
@@ -48,41 +48,44 @@ static void add_hold(struct plan *p, const Orlop__Swap *w, const struct task *t,
     p->holds = h;
 }
 
-static void collect_holds(struct plan *p, const Orlop__Swap *w) {
+static void collect_capacity_holds(struct plan *p, const Orlop__Swap *w) {
     const int64_t limit_ms = snaps_swap_holds(w) ? HOLD_STOPPED_MS : HOLD_STARTING_MS;
     if (w->phase == ORLOP__SWAP__PHASE__STAGING || p->now_ms - w->since_unix_ms >= limit_ms) return;
-    const struct node *to = destination(p->s, w);
+    const struct node *to = move_destination_node(p->s, w);
     for (size_t i = 0; i < w->n_services; i++) {
         const struct service *svc = state_service(p->s, w->app, w->services[i]);
         for (uint32_t slot = 1; svc && slot < svc->n_slots; slot++) {
             const struct task *t = stopped_task(w, svc, slot);
             if (!t) continue;
-            add_hold(p, w, t, to ? to : t->node);
+            add_capacity_hold(p, w, t, to ? to : t->node);
             /* A move that fails returns to its source. */
-            if (to && to != t->node && svc->held && !w->back) add_hold(p, w, t, t->node);
+            if (to && to != t->node && svc->held && !w->back) add_capacity_hold(p, w, t, t->node);
         }
     }
 }
 
 /* The services that start together share their holds: a restored revision may divide the capacity
  * differently, or need it for a migration first. */
-static bool may_use(const struct swap_hold *h, const struct claimant *c) {
+static bool may_use_held_capacity(const struct swap_hold *h, const struct claimant *c) {
     const struct service *owner = h->stopped->service;
     if (c->priority > preemption_rank(c, owner)) return true;
     return c->svc->app == owner->app && !owner->held &&
-           (h->swap->kind != ORLOP__SWAP__KIND__MOVE || snaps_swap_is_of(h->swap, c->svc->name));
+           (h->swap->kind != ORLOP__SWAP__KIND__MOVE ||
+            snaps_swap_includes_service(h->swap, c->svc->name));
 }
 
-void swap_holds_apply(struct plan *p, const struct service *svc) {
+void swap_holds_reserve_capacity(struct plan *p, const struct service *svc) {
     if (!map_len(&p->s->swaps) || p->holds_for == svc) return;
     const Orlop__Swap *w;
-    for (size_t i = 0; !p->holds_for && (w = snaps_next_swap(p->s, &i));) collect_holds(p, w);
+    for (size_t i = 0; !p->holds_for && (w = snaps_next_swap(p->s, &i));)
+        collect_capacity_holds(p, w);
     p->holds_for = svc;
-    const struct claimant c = {.svc = svc, .priority = preemption_choice(svc)->priority};
+    const struct claimant c = {.svc = svc,
+                               .priority = preemption_priority_and_affinity(svc)->priority};
     for (struct swap_hold *h = p->holds; h; h = h->next) {
-        const bool counts = !h->released && !may_use(h, &c);
+        const bool counts = !h->released && !may_use_held_capacity(h, &c);
         if (counts == h->counted) continue;
-        if ((counts ? loads_add : loads_take)(&p->loads, h->node, NULL, h->stopped->def) < 0)
+        if ((counts ? loads_add : loads_subtract)(&p->loads, h->node, NULL, h->stopped->def) < 0)
             p->error = -ENOMEM;
         else
             h->counted = counts;

@@ -8,7 +8,7 @@
 #include "plan.h"
 
 /* Makes the plan's loads include exactly the holds that SVC must respect. Call before placing SVC. */
-void swap_holds_apply(struct plan *p, const struct service *svc);
+void swap_holds_reserve_capacity(struct plan *p, const struct service *svc);
 /* Ends the hold of T's slot, because the plan assigns T. */
 void swap_holds_release(struct plan *p, const struct task *t);
 

@@ -58,7 +58,7 @@ static struct group *group_of(struct audit_log *log, const char *name) {
 }
 
 /* Ties go by name, so that a scheduler that loaded a snapshot evicts the same record. */
-static void evict(struct audit_log *log) {
+static void evict_from_largest_group(struct audit_log *log) {
     struct group *largest = NULL;
     const char *name, *largest_name = "";
     void *value;
@@ -90,7 +90,7 @@ int audit_log_add(struct audit_log *log, const Orlop__AuditRecord *m) {
     list_add_tail(&log->rows, &row->link);
     list_add_tail(&g->rows, &row->group_link);
     g->n++;
-    if (++log->n > AUDIT_RECORDS_MAX) evict(log);
+    if (++log->n > AUDIT_RECORDS_MAX) evict_from_largest_group(log);
     return 0;
 }
 

@@ -46,10 +46,10 @@ void problem_report(const struct problem_sink *to, struct finding f, const char 
         m.app = (char *) (uintptr_t) tenant_bare(f.service->app->name);
         m.service = f.service->name;
     }
-    tenant_hint_add(draft, m.tenant, text, sizeof text);
+    tenant_hint_insert_option(draft, m.tenant, text, sizeof text);
     str_make_printable(text, ""); /* parts of it come from nodes and containers */
     expand_remedy(f.remedy ? f.remedy : def->remedy, &m, draft);
-    tenant_hint_add(draft, m.tenant, remedy, sizeof remedy);
+    tenant_hint_insert_option(draft, m.tenant, remedy, sizeof remedy);
     m.text = text;
     m.remedy = remedy;
     to->add(to->ctx, &m, f.delay_ms);

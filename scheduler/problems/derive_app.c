@@ -35,7 +35,7 @@ static struct finding finding_of(const struct subject *x, enum problem_kind kind
     return (struct finding){.kind = kind, .service = x->svc};
 }
 
-static struct finding after_startup(const struct subject *x, enum problem_kind kind) {
+static struct finding finding_with_startup_delay(const struct subject *x, enum problem_kind kind) {
     return (struct finding){.kind = kind, .service = x->svc, .delay_ms = PROBLEM_STARTUP_MS};
 }
 
@@ -92,7 +92,7 @@ static void check_containers(const struct subject *x, const struct replicas *r) 
                        "%s ran out of memory, and the kernel killed one of its processes",
                        state_task_name(r->oom, name));
     if (r->impaired)
-        problem_report(x->to, after_startup(x, PROBLEM_IMPAIRED), "%s: %s",
+        problem_report(x->to, finding_with_startup_delay(x, PROBLEM_IMPAIRED), "%s: %s",
                        state_task_name(r->impaired, name), r->impaired->status.reason);
 }
 
@@ -143,7 +143,8 @@ static void check_reachability(const struct subject *x) {
                        state_task_name(isolated, name),
                        link.code == -ENOLINK ? "" : "unreachable: ", link.text);
     if (serves && !closed) closed = x->facts->blocked_port(x->facts->ctx, x->svc);
-    if (closed) problem_report(x->to, after_startup(x, PROBLEM_PORT_CLOSED), "%s", closed);
+    if (closed)
+        problem_report(x->to, finding_with_startup_delay(x, PROBLEM_PORT_CLOSED), "%s", closed);
 }
 
 static void check_network_faults(const struct subject *x) {
@@ -193,12 +194,12 @@ static int check_service(const struct subject *x) {
     check_containers(x, &r);
     check_reachability(x);
     check_network_faults(x);
-    check_rollout(x, st, unplaced || (r.stranded && !rule_abandoned(r.stranded)));
+    check_rollout(x, st, unplaced || (r.stranded && !rule_is_replaceable_on_down_node(r.stranded)));
     if (!rule_is_oneshot(x->svc))
         check_availability(x, st, &r);
     else if (st->failed && !st->blocked && !unplaced)
         problem_report(x->to, finding_of(x, PROBLEM_JOB_FAILED), "%s",
-                       task_report_cause(st->detail));
+                       task_report_strip_failed_prefix(st->detail));
     return 0;
 }
 

@@ -44,7 +44,7 @@ static void check_clock(const struct problem_sink *to, const struct node *n, int
                    s < 0 ? "behind" : "ahead of");
 }
 
-/* A node that was off for long needs a moment to renew its certificate. */
+/* The report is delayed, because a node that was offline for long needs time to renew its certificate. */
 static void check_certificate(const struct problem_sink *to, const struct node *n,
                               int64_t until_s) {
     struct finding f = {
@@ -59,9 +59,9 @@ static void check_certificate(const struct problem_sink *to, const struct node *
 }
 
 /* One problem for each node and kind, which names the first peer. */
-static void check_paths(const struct problem_sink *to, const struct node *n,
-                        const struct node_facts *facts, Orlop__PathFault__Kind fault,
-                        enum problem_kind kind) {
+static void check_network_paths(const struct problem_sink *to, const struct node *n,
+                                const struct node_facts *facts, Orlop__PathFault__Kind fault,
+                                enum problem_kind kind) {
     const Orlop__PathFault *first = NULL;
     char text[NODE_PATH_TEXT_MAX];
     size_t count = 0;
@@ -75,7 +75,7 @@ static void check_paths(const struct problem_sink *to, const struct node *n,
                         .node = n->name,
                         .delay_ms = PATH_CONFIRM_MS,
                         .remedy = node_path_remedy(&a, &b, first)};
-    problem_report(to, f, "%s%s", node_path_describe(&a, &b, first, text),
+    problem_report(to, f, "%s%s", node_path_describe_fault(&a, &b, first, text),
                    count > 1 ? "; `orlop node inspect` lists more such links" : "");
 }
 
@@ -85,7 +85,7 @@ void problems_derive_node(const struct problem_sink *to, const struct node *n,
     if (!n->up) {
         struct finding f = {.kind = PROBLEM_NODE_DOWN, .node = n->name, .since_ms = n->down_ms};
         if (n->returning_idx || !n->down_ms) f.delay_ms = PROBLEM_STARTUP_MS; /* it is joining */
-        /* A service that could not leave it has a problem of its own. */
+        /* A service that could not leave the drained node is reported separately. */
         const bool drained = n->mode == ORLOP__NODE_MODE__NODE_DRAINING;
         if (drained) f.severity = PROBLEM_WARNING;
         problem_report(to, f, "node %s is %s%s", n->name, drained ? "drained and " : "",
@@ -97,7 +97,7 @@ void problems_derive_node(const struct problem_sink *to, const struct node *n,
                PROBLEM_INODES_LOW, PROBLEM_INODES_FULL);
     check_clock(to, n, facts->clock_skew_ms);
     check_certificate(to, n, facts->cert_until_s);
-    check_paths(to, n, facts, ORLOP__PATH_FAULT__KIND__NO_RESPONSE, PROBLEM_PATH_BLOCKED);
-    check_paths(to, n, facts, ORLOP__PATH_FAULT__KIND__ONE_WAY, PROBLEM_PATH_ONE_WAY);
-    check_paths(to, n, facts, ORLOP__PATH_FAULT__KIND__MTU, PROBLEM_PATH_MTU);
+    check_network_paths(to, n, facts, ORLOP__PATH_FAULT__KIND__NO_RESPONSE, PROBLEM_PATH_BLOCKED);
+    check_network_paths(to, n, facts, ORLOP__PATH_FAULT__KIND__ONE_WAY, PROBLEM_PATH_ONE_WAY);
+    check_network_paths(to, n, facts, ORLOP__PATH_FAULT__KIND__MTU, PROBLEM_PATH_MTU);
 }

@@ -19,8 +19,9 @@ static int add_event(struct arena *a, const struct events *e, uint64_t number, O
 }
 
 /* Lists up to MAX problems that are open in T, and that OTHER lacks or has with another start time. */
-static size_t difference(const struct problem_table *t, const struct problem_table *other,
-                         Orlop__Problem **to, size_t max) {
+static size_t list_problems_missing_from(const struct problem_table *t,
+                                         const struct problem_table *other, Orlop__Problem **to,
+                                         size_t max) {
     struct problem_cursor at = {0};
     size_t n = 0;
     for (struct problem *p; n < max && (p = problem_table_next(t, &at));) {
@@ -57,9 +58,9 @@ int journal_pack_entry(struct journal *j, const struct problem_table *live,
     m.origin = j->origin;
     m.next_event = at;
     m.opened = opened;
-    m.n_opened = difference(live, &j->logged, opened, JOURNAL_ENTRY_MAX);
+    m.n_opened = list_problems_missing_from(live, &j->logged, opened, JOURNAL_ENTRY_MAX);
     m.resolved = resolved;
-    m.n_resolved = difference(&j->logged, live, resolved, JOURNAL_ENTRY_MAX);
+    m.n_resolved = list_problems_missing_from(&j->logged, live, resolved, JOURNAL_ENTRY_MAX);
     if (!r) r = pack_journal(&m, ret);
     arena_fini(&a);
     return r;
@@ -82,7 +83,7 @@ static int fill_snapshot(const struct journal *j, struct arena *a, Orlop__Journa
     m->audit = audit_log_list(&j->audit, a);
     m->n_audit = j->audit.n;
     if (!m->opened || !m->events || !m->audit) return -ENOMEM;
-    m->n_opened = difference(&j->logged, &(struct problem_table){0}, m->opened, n);
+    m->n_opened = list_problems_missing_from(&j->logged, &(struct problem_table){0}, m->opened, n);
     for (uint64_t at = 0; events_seek(j->events, &at, &local); at++) {
         if (local && at >= j->next_event) continue; /* a later entry will carry it */
         if (add_event(a, j->events, at, m) < 0) return -ENOMEM;

@@ -11,7 +11,8 @@
 #include "scheduler/state/rules.h"
 
 /* Every node forwards published ports, and counts those connections too. */
-static const struct node *node_at_limit(const struct agents *agents, const struct task *t) {
+static const struct node *node_at_connection_limit(const struct agents *agents,
+                                                   const struct task *t) {
     const struct app *a = t->service->app;
     void *n;
     if (agents_at_connection_limit(agents, t->node, a->owner.name)) return t->node;
@@ -22,7 +23,7 @@ static const struct node *node_at_limit(const struct agents *agents, const struc
 
 static bool check_connection_limit(const struct agents *agents, const struct task *t,
                                    struct network_fault *ret) {
-    const struct node *n = t->service->app->owner.set ? node_at_limit(agents, t) : NULL;
+    const struct node *n = t->service->app->owner.set ? node_at_connection_limit(agents, t) : NULL;
     if (!n) return false;
     ret->finding.kind = PROBLEM_IMPAIRED;
     ret->finding.remedy =
@@ -57,7 +58,8 @@ static bool check_subnet_conflict(const struct agents *agents, const struct task
         snprintf(ret->text, sizeof ret->text,
                  "network %s contains %s, which node %s also reaches via %s: the addresses of "
                  "containers and of hosts there conflict",
-                 net->name, pools_cidr(m->subnet, m->prefix_len, cidr), t->node->name, m->by);
+                 net->name, pools_format_cidr(m->subnet, m->prefix_len, cidr), t->node->name,
+                 m->by);
         return true;
     }
     return false;

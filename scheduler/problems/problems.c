@@ -22,7 +22,7 @@ enum {
 static void on_transition(void *ctx, const Orlop__Problem *m, bool open) {
     struct sched *s = ctx;
     events_problem(s->events, m, open, sched_now_ms(s));
-    sched__soon(s); /* webhooks and event streams */
+    sched__wake_loop(s); /* webhooks and event streams */
 }
 
 int problems_new(struct sched *s, struct problems **ret) {
@@ -45,19 +45,19 @@ void problems_free(struct problems *p) {
     mem_free(p);
 }
 
-/* Without the usual delay, so that a later tenant of the same name cannot see the events. */
-static void resolve_app(struct problem_table *t, const char *app) {
+/* Resolves without the usual delay, so that a later tenant of the same name cannot see the events. */
+static void resolve_app_problems(struct problem_table *t, const char *app) {
     problem_table_end_pass(t, app, INT64_MAX);
 }
 
 static void resolve_deleted_apps(struct sched *s, struct problem_table *t) {
     const char *scope;
     for (size_t i = 0; map_next(&t->scopes, &i, &scope, NULL);)
-        if (*scope && !state_app(&s->state, scope)) resolve_app(t, scope);
+        if (*scope && !state_app(&s->state, scope)) resolve_app_problems(t, scope);
 }
 
 /* A new leader continues with the logged problems, so they keep their start times and do not open twice. */
-static struct problem_table *live_table(struct sched *s) {
+static struct problem_table *get_leader_problem_table(struct sched *s) {
     struct problems *p = s->problems;
     struct problem_cursor at = {0};
     if (p->started_idx == s->started_idx) return &p->live;
@@ -87,8 +87,9 @@ void problems_observe(struct sched *s, const struct change *c) {
         journal_apply(&s->problems->journal, c->journal, s->state.now_ms) < 0)
         sched_die("out of memory for the event journal");
     if (!s->ready) return;
-    if (c->kind == CHANGE_APP_DELETED) resolve_app(live_table(s), c->app->name);
-    if (c->kind == CHANGE_RESTORED) resolve_deleted_apps(s, live_table(s));
+    if (c->kind == CHANGE_APP_DELETED)
+        resolve_app_problems(get_leader_problem_table(s), c->app->name);
+    if (c->kind == CHANGE_RESTORED) resolve_deleted_apps(s, get_leader_problem_table(s));
 }
 
 static void add_finding(void *table, const Orlop__Problem *m, int64_t delay_ms) {
@@ -98,7 +99,7 @@ static void add_finding(void *table, const Orlop__Problem *m, int64_t delay_ms) 
 
 void problems_scheduler_facts(struct sched *s, struct scheduler_facts *ret) {
     struct store_view view = {0};
-    if (s->store) store_get_view(s->store, &view);
+    if (s->store) store_get_membership_status(s->store, &view);
     *ret = (struct scheduler_facts){.has_leader = s->ready, .leader = ""};
     size_t n = s->state.n_members;
     const struct member *members =
@@ -114,7 +115,7 @@ void problems_scheduler_facts(struct sched *s, struct scheduler_facts *ret) {
     }
 }
 
-static void derive_nodes(struct sched *s, const struct problem_sink *to) {
+static void derive_node_problems(struct sched *s, const struct problem_sink *to) {
     void *value;
     for (size_t i = 0; map_next(&s->state.nodes, &i, NULL, &value);) {
         const struct node *n = value;
@@ -131,8 +132,8 @@ static void derive_nodes(struct sched *s, const struct problem_sink *to) {
     }
 }
 
-/* Adds what the last leader had found, except about schedulers: this one has newer facts. */
-static void add_last_known(struct problems *p) {
+/* Adds the last leader's problems, except scheduler.down, for which this scheduler has newer data. */
+static void add_last_leader_problems(struct problems *p) {
     struct problem_cursor at = {0};
     for (const struct problem *old; (old = problem_table_next(&p->journal.logged, &at));)
         if (!str_eq(old->m.code, problem_defs[PROBLEM_SCHEDULER_DOWN].code))
@@ -144,21 +145,21 @@ void problems_refresh_cluster(struct sched *s, bool has_leader) {
     struct scheduler_facts facts;
     if (has_leader) problem_table_clear(&p->leaderless);
     if (has_leader && !s->ready) return;
-    struct problem_table *t = s->ready ? live_table(s) : &p->leaderless;
+    struct problem_table *t = s->ready ? get_leader_problem_table(s) : &p->leaderless;
     const struct problem_sink to = {add_finding, t, sched_now_ms(s)};
     problems_scheduler_facts(s, &facts);
     problems_derive_schedulers(&to, &facts);
     if (s->ready)
-        derive_nodes(s, &to);
+        derive_node_problems(s, &to);
     else
-        add_last_known(p);
+        add_last_leader_problems(p);
     feature_each (f, cluster_problems)
         if (s->ready) f->cluster_problems(s, &to);
     problem_table_end_pass(t, "", clock_mono_ms());
 }
 
 void problems_refresh_app(struct sched *s, const struct app *a, const struct app_facts *facts) {
-    const struct problem_sink to = {add_finding, live_table(s), sched_now_ms(s)};
+    const struct problem_sink to = {add_finding, get_leader_problem_table(s), sched_now_ms(s)};
     if (problems_derive_app(&to, a, facts) < 0)
         log_warn("problems.derive", "app=%s error=\"out of memory\"", a->name);
     else
@@ -176,7 +177,8 @@ void problems_replicate(struct sched *s) {
     struct problems *p = s->problems;
     Orlop__EntryJournal e = ORLOP__ENTRY_JOURNAL__INIT;
     if (p->proposing || s->state.rules < RULES_PROBLEMS || clock_mono_ms() < p->retry_ms) return;
-    if (journal_pack_entry(&p->journal, live_table(s), &e.data) < 0 || !e.data.len) return;
+    if (journal_pack_entry(&p->journal, get_leader_problem_table(s), &e.data) < 0 || !e.data.len)
+        return;
     p->proposing = true;
     int r = sched_propose_one(s, ORLOP__ENTRY__WHAT_JOURNAL, &e, on_replicated, p);
     if (r < 0) on_replicated(p, r, 0);
@@ -184,7 +186,8 @@ void problems_replicate(struct sched *s) {
 }
 
 const Orlop__Problem *problems_next(struct sched *s, struct problem_cursor *at) {
-    const struct problem_table *t = s->ready ? live_table(s) : &s->problems->leaderless;
+    const struct problem_table *t =
+        s->ready ? get_leader_problem_table(s) : &s->problems->leaderless;
     for (const struct problem *p; (p = problem_table_next(t, at));)
         if (p->open && p->present) return &p->m;
     return NULL;

@@ -92,8 +92,8 @@ static int add_change(struct conf_history *h, uint64_t index, struct raft_config
     return 0;
 }
 
-int conf_note_entries(struct conf_history *h, uint64_t first, const struct raft_entry *entries,
-                      size_t n) {
+int conf_record_entries(struct conf_history *h, uint64_t first, const struct raft_entry *entries,
+                        size_t n) {
     int r = 0;
     drop_changes_from(h, first);
     for (size_t i = 0; r == 0 && i < n; i++) {
@@ -105,7 +105,7 @@ int conf_note_entries(struct conf_history *h, uint64_t first, const struct raft_
     return r;
 }
 
-int conf_note_snapshot(struct conf_history *h, const struct raft_snapshot *s) {
+int conf_reset_from_snapshot(struct conf_history *h, const struct raft_snapshot *s) {
     struct raft_configuration conf;
     drop_changes_from(h, 0);
     int r = conf_copy(&s->configuration, &conf);

@@ -31,10 +31,10 @@ struct conf_history {
 };
 
 /* Replaces the history from index FIRST on. -EBADMSG, -ENOMEM. */
-must_use int conf_note_entries(struct conf_history *h, uint64_t first,
-                               const struct raft_entry *entries, size_t n);
+must_use int conf_record_entries(struct conf_history *h, uint64_t first,
+                                 const struct raft_entry *entries, size_t n);
 /* Replaces the whole history. -ENOMEM. */
-must_use int conf_note_snapshot(struct conf_history *h, const struct raft_snapshot *s);
+must_use int conf_reset_from_snapshot(struct conf_history *h, const struct raft_snapshot *s);
 /* The configuration after entry INDEX; NULL if there is none yet. */
 const struct conf_change *conf_at(const struct conf_history *h, uint64_t index);
 void conf_forget_before(struct conf_history *h,

@@ -17,7 +17,7 @@ void confirm_init(struct confirm *c) {
     list_init(&c->waiting);
 }
 
-int confirm_request(struct confirm *c, confirm_cb cb, void *ctx) {
+int confirm_queue_leader_check(struct confirm *c, confirm_cb cb, void *ctx) {
     struct question *q = mem_alloc(sizeof *q);
     if (!q) return -ENOMEM;
     *q = (struct question){.cb = cb, .ctx = ctx};
@@ -25,7 +25,7 @@ int confirm_request(struct confirm *c, confirm_cb cb, void *ctx) {
     return 0;
 }
 
-bool confirm_begin(struct confirm *c) {
+bool confirm_start_round(struct confirm *c) {
     if (confirm_is_open(c) || list_empty(&c->waiting)) return false;
     list_move_all(&c->asked, &c->waiting);
     c->round++;
@@ -33,14 +33,15 @@ bool confirm_begin(struct confirm *c) {
     return true;
 }
 
-bool confirm_has(const struct confirm *c, uint64_t id) {
+bool confirm_voter_has_acked(const struct confirm *c, uint64_t id) {
     for (size_t i = 0; i < c->n_said; i++)
         if (c->said[i] == id) return true;
     return false;
 }
 
-void confirm_note(struct confirm *c, uint64_t round, uint64_t id) {
-    if (round != c->round || confirm_has(c, id) || c->n_said == CONFIRM_VOTERS_MAX) return;
+void confirm_record_voter_ack(struct confirm *c, uint64_t round, uint64_t id) {
+    if (round != c->round || confirm_voter_has_acked(c, id) || c->n_said == CONFIRM_VOTERS_MAX)
+        return;
     c->said[c->n_said++] = id;
 }
 
@@ -57,11 +58,11 @@ static void run_callbacks(struct list *questions, int status) {
     }
 }
 
-void confirm_end(struct confirm *c, int status) {
+void confirm_finish_round(struct confirm *c, int status) {
     run_callbacks(&c->asked, status);
 }
 
 void confirm_end_all(struct confirm *c, int status) {
-    confirm_end(c, status);
+    confirm_finish_round(c, status);
     run_callbacks(&c->waiting, status);
 }

@@ -24,16 +24,16 @@ struct confirm {
 };
 
 void confirm_init(struct confirm *c);
-must_use int confirm_request(struct confirm *c, confirm_cb cb, void *ctx); /* -ENOMEM */
+must_use int confirm_queue_leader_check(struct confirm *c, confirm_cb cb, void *ctx); /* -ENOMEM */
 /* Starts a round if none is open and a request is waiting. True: send `round` to the voters. */
-bool confirm_begin(struct confirm *c);
+bool confirm_start_round(struct confirm *c);
 static inline bool confirm_is_open(const struct confirm *c) {
     return !list_empty(&c->asked);
 }
 /* Records the response of voter ID in ROUND. */
-void confirm_note(struct confirm *c, uint64_t round, uint64_t id);
-bool confirm_has(const struct confirm *c, uint64_t id);
-void confirm_end(struct confirm *c, int status); /* of this round */
+void confirm_record_voter_ack(struct confirm *c, uint64_t round, uint64_t id);
+bool confirm_voter_has_acked(const struct confirm *c, uint64_t id);
+void confirm_finish_round(struct confirm *c, int status); /* of this round */
 void confirm_end_all(struct confirm *c, int status);
 
 #endif

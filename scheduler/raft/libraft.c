@@ -16,7 +16,7 @@ int libraft_apply(struct raft *raft, struct raft_apply *reqs, const struct raft_
     return raft_apply(raft, reqs, bufs, n, cb);
 }
 
-void libraft_finish(struct raft *raft) {
+void libraft_run_completions(struct raft *raft) {
     (void) raft;
 }
 
@@ -56,7 +56,7 @@ int libraft_apply(struct raft *raft, struct raft_apply *reqs, const struct raft_
 
 /* Runs the callbacks of completed requests. C-Raft keeps them in a circular list of {next,
  * previous}. The type of a transfer has no public constant. */
-void libraft_finish(struct raft *raft) {
+void libraft_run_completions(struct raft *raft) {
     void **ring = raft->legacy.requests;
     while (ring[0] != (void *) ring) {
         void **first = ring[0], **second = first[0];

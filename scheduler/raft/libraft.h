@@ -15,7 +15,7 @@ int libraft_apply(struct raft *raft, struct raft_apply *reqs, const struct raft_
                   unsigned n, raft_apply_cb cb);
 
 /* Runs pending completion callbacks, which 0.22 defers to the loop. */
-void libraft_finish(struct raft *raft);
+void libraft_run_completions(struct raft *raft);
 
 /* Message fields that differ between the versions. */
 struct libraft_extra {

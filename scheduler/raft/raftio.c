@@ -55,7 +55,7 @@ static int read_snapshot(struct raftio *io) {
     q->base.conf.base = raft_malloc(b->conf.len);
     if (!q->base.conf.base) return -ENOMEM;
     memcpy(q->base.conf.base, b->conf.base, b->conf.len);
-    return raftlog_read(io->log.dirfd, b, &q->state);
+    return raftlog_read_snapshot(io->log.dirfd, b, &q->state);
 }
 
 /* This thread uses little CPU, but every write waits for it, and on a busy machine each wakeup
@@ -93,7 +93,7 @@ static void complete_appends(struct raftio *io) {
     }
 }
 
-static void end_save(struct raftio *io, int status) {
+static void end_snapshot_save(struct raftio *io, int status) {
     struct raftio_request *q = io->saving;
     raftlog_save_stop(&io->save);
     raft_free(io->save.base.conf.base); /* still set if the snapshot was not written */
@@ -107,7 +107,7 @@ static void end_save(struct raftio *io, int status) {
 /* On a full disk the snapshot is retried later, because C-Raft 0.22 cannot handle a failed one. */
 static void complete_save_step(struct raftio *io) {
     if (io->status == 0) {
-        end_save(io, 0);
+        end_snapshot_save(io, 0);
     } else if (io->status < 0) {
         if (!io->save_ms)
             log_warn("log.snapshot", "err=\"%s\" next=\"retry every second\"", io->err.text);
@@ -162,7 +162,7 @@ static void on_job_done(void *ctx) {
     if (job == WRITE) complete_appends(io);
     if (job == SAVE) complete_save_step(io);
     if (job == READ) complete_read(io);
-    io->busy = false; /* only now, so that requests from the callbacks were queued */
+    io->busy = false; /* cleared last, so that the callbacks' requests are only queued */
     schedule_next_job(io);
 }
 
@@ -175,7 +175,7 @@ static void start_job(struct raftio *io, enum job job) {
     work_thread_run(io->lane);
 }
 
-static void begin_save(struct raftio *io, struct raftio_request *q) {
+static void begin_snapshot_save(struct raftio *io, struct raftio_request *q) {
     ensure(!io->saving);
     io->saving = q;
     io->save = q->save;
@@ -216,7 +216,7 @@ static void cancel_request(struct raftio_request *q) {
     mem_free(q);
 }
 
-void raftio_abandon(struct raftio *io) {
+void raftio_close_now(struct raftio *io) {
     if (!io->lane) return;
     work_thread_close(io->lane);
     raftlog_close(&io->log);
@@ -226,13 +226,13 @@ void raftio_abandon(struct raftio *io) {
 static void finish_close(struct raftio *io) {
     void (*closed)(void *) = io->closed;
     io->busy = true; /* no further job may start */
-    if (io->saving) end_save(io, RAFT_CANCELED);
+    if (io->saving) end_snapshot_save(io, RAFT_CANCELED);
     while (!list_empty(&io->queue)) {
         struct list *n = io->queue.next;
         list_del(n);
         cancel_request(list_entry(n, struct raftio_request, node));
     }
-    raftio_abandon(io);
+    raftio_close_now(io);
     closed(io->closed_ctx);
 }
 
@@ -242,7 +242,7 @@ static void schedule_next_job(struct raftio *io) {
         list_empty(&io->queue) ? NULL : list_entry(io->queue.next, struct raftio_request, node);
     if (first && first->kind == INSTALL && !io->saving) {
         list_del(&first->node);
-        begin_save(io, first);
+        begin_snapshot_save(io, first);
         first = NULL;
     }
     if (first && (first->kind == INSTALL || is_installing(io))) first = NULL;
@@ -273,7 +273,7 @@ static int submit_request(struct raftio *io, const struct raftio_request *reques
     struct raftio_request *q = mem_dup(request, sizeof *request);
     if (!q) return RAFT_NOMEM;
     if (q->put && q->kind != INSTALL)
-        begin_save(io, q);
+        begin_snapshot_save(io, q);
     else
         list_add_tail(&io->queue, &q->node);
     schedule_next_job(io);
@@ -324,7 +324,8 @@ int raftio_put(struct raftio *io, unsigned trailing, struct raft_io_snapshot_put
     return 0;
 }
 
-int raftio_get(struct raft_io *face, struct raft_io_snapshot_get *req, raft_io_snapshot_get_cb cb) {
+int raftio_get_snapshot(struct raft_io *face, struct raft_io_snapshot_get *req,
+                        raft_io_snapshot_get_cb cb) {
     return submit_request(face->impl, &(struct raftio_request){.kind = GET, .get = req, .got = cb});
 }
 

@@ -58,10 +58,11 @@ int raftio_append(struct raftio *io, struct raft_io_append *req, const struct ra
 int raftio_truncate(struct raft_io *face, raft_index from);
 int raftio_put(struct raftio *io, unsigned trailing, struct raft_io_snapshot_put *req,
                const struct raft_snapshot *snapshot, raft_io_snapshot_put_cb cb);
-int raftio_get(struct raft_io *face, struct raft_io_snapshot_get *req, raft_io_snapshot_get_cb cb);
+int raftio_get_snapshot(struct raft_io *face, struct raft_io_snapshot_get *req,
+                        raft_io_snapshot_get_cb cb);
 void raftio_tick(struct raftio *io); /* call periodically */
 /* Closes IO before any request was made, or after a failed open. */
-void raftio_abandon(struct raftio *io);
+void raftio_close_now(struct raftio *io);
 /* Writes pending entries first, and abandons a pending snapshot. */
 void raftio_close(struct raftio *io, void (*closed)(void *ctx), void *ctx);
 

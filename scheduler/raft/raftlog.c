@@ -26,12 +26,13 @@ static const char new_snapshot[] = "snapshot.new";
 
 /* --- records --------------------------------------------------------------------------------- */
 
-int raftlog_begin(struct buf *record, uint64_t first) {
+int raftlog_encode_record_header(struct buf *record, uint64_t first) {
     const struct entries_head head = {.kind = RECORD_ENTRIES, .first = first};
     return buf_add(record, &head, sizeof head);
 }
 
-int raftlog_put(struct buf *record, uint64_t term, unsigned type, const void *data, size_t len) {
+int raftlog_encode_entry(struct buf *record, uint64_t term, unsigned type, const void *data,
+                         size_t len) {
     enum { HEADS = 4096 };
     if (len > STORELOG_RECORD_MAX - HEADS) return -EFBIG;
     const struct entry_head head = {term, type, (uint32_t) len};
@@ -52,7 +53,7 @@ void raftlog_snapshot_name(const struct raftlog_base *b, char ret[static 64]) {
 
 /* --- the file -------------------------------------------------------------------------------- */
 
-int raftlog_make(int dirfd, struct buf *records, struct err *err) {
+int raftlog_create_file(int dirfd, struct buf *records, struct err *err) {
     struct storelog file = {.dirfd = dirfd, .fd = -1, .name = raftlog_name};
     int r = buf_error(records);
     r = r < 0 ? err_set(err, r, "cannot write %s", raftlog_name)
@@ -104,9 +105,9 @@ static int add_entry(struct raftlog *l, uint64_t idx, const struct raft_entry *e
     if (r < 0) return r;
     if (!l->record.len) {
         l->first = idx;
-        r = raftlog_begin(&l->record, idx);
+        r = raftlog_encode_record_header(&l->record, idx);
     }
-    if (r == 0) r = raftlog_put(&l->record, e->term, e->type, e->buf.base, e->buf.len);
+    if (r == 0) r = raftlog_encode_entry(&l->record, e->term, e->type, e->buf.base, e->buf.len);
     if (r < 0) return err_set(err, r, "cannot write entry %" PRIu64, idx);
     l->next = idx + 1;
     return 0;
@@ -121,7 +122,7 @@ int raftlog_add(struct raftlog *l, uint64_t first, const struct raft_entry *entr
 
 /* --- snapshots ------------------------------------------------------------------------------- */
 
-int raftlog_read(int dirfd, const struct raftlog_base *b, struct raft_buffer *ret) {
+int raftlog_read_snapshot(int dirfd, const struct raftlog_base *b, struct raft_buffer *ret) {
     char name[64];
     struct stat st;
     struct snapshot_frame f;
@@ -162,7 +163,7 @@ static int write_snapshot_chunk(const struct raftlog *l, struct raftlog_save *s)
 }
 
 /* Returns the record at which to start reading to get IDX and all later entries. */
-static size_t record_with(const struct raftlog *l, uint64_t idx) {
+static size_t find_record_of_entry(const struct raftlog *l, uint64_t idx) {
     size_t i = l->n_marks;
     if (idx >= l->next) return i;
     while (i > 1 && l->marks[i - 1].first > idx) i--;
@@ -171,18 +172,18 @@ static size_t record_with(const struct raftlog *l, uint64_t idx) {
 
 /* Chooses the first record to keep. It prefers all entries since the previous snapshot, so that a
  * damaged new snapshot is recoverable, but keeps fewer if they exceed KEEP_BYTES. */
-static size_t first_kept(const struct raftlog *l, uint64_t idx, unsigned trailing) {
+static size_t first_record_to_keep(const struct raftlog *l, uint64_t idx, unsigned trailing) {
     uint64_t since = l->newest.index + 1, wanted = idx > trailing ? idx - trailing + 1 : 1;
     const uint64_t from[] = {since < wanted ? since : wanted, wanted, idx + 1};
     size_t i = 0;
     for (size_t k = 0; k < array_len(from); k++) {
-        i = record_with(l, from[k]);
+        i = find_record_of_entry(l, from[k]);
         if (i == l->n_marks || l->file.end - l->marks[i].at <= KEEP_BYTES) break;
     }
     return i;
 }
 
-static int add_base(struct buf *file, const struct raftlog_base *b) {
+static int append_base_record(struct buf *file, const struct raftlog_base *b) {
     struct buf record;
     buf_init(&record, STORELOG_RECORD_MAX);
     int r = raftlog_base_record(&record, b);
@@ -191,7 +192,7 @@ static int add_base(struct buf *file, const struct raftlog_base *b) {
     return r;
 }
 
-static int add_tail(const struct raftlog *l, uint64_t from, struct buf *file) {
+static int copy_log_tail(const struct raftlog *l, uint64_t from, struct buf *file) {
     size_t n = (size_t) (l->file.end - from);
     auto_free char *data = n ? mem_alloc(n) : NULL;
     if (!n) return 0;
@@ -208,16 +209,16 @@ static int add_tail(const struct raftlog *l, uint64_t from, struct buf *file) {
 /* Rewrites `log` with B as its base. This is the commit point of the snapshot. */
 static int compact_log(struct raftlog *l, struct raftlog_base *b, unsigned trailing,
                        struct err *err) {
-    size_t kept = trailing ? first_kept(l, b->index, trailing) : l->n_marks;
+    size_t kept = trailing ? first_record_to_keep(l, b->index, trailing) : l->n_marks;
     uint64_t start = kept < l->n_marks ? l->marks[kept].first : b->index + 1;
     uint64_t from = kept < l->n_marks ? l->marks[kept].at : l->file.end;
     bool older = l->newest.index && trailing && start <= l->newest.index + 1;
     struct buf file;
     buf_init(&file, STORELOG_FILE_MAX);
-    int r = older ? add_base(&file, &l->newest) : 0;
-    if (r == 0) r = add_base(&file, b);
+    int r = older ? append_base_record(&file, &l->newest) : 0;
+    if (r == 0) r = append_base_record(&file, b);
     size_t heads = file.len;
-    if (r == 0) r = add_tail(l, from, &file);
+    if (r == 0) r = copy_log_tail(l, from, &file);
     r = r < 0 ? err_set(err, r, "cannot rewrite %s", raftlog_name)
               : storelog_rewrite(&l->file, &file, err);
     buf_fini(&file);
@@ -245,6 +246,7 @@ int raftlog_save_step(struct raftlog *l, struct raftlog_save *s, struct err *err
               : compact_log(l, &s->base, s->trailing, err);
     raftlog_save_stop(s);
     if (r < 0) (void) unlinkat(l->dirfd, new_snapshot, 0); /* free the disk space */
-    if (r != -EIO) raftlog_sweep(l); /* after -EIO, `log` may refer to the new snapshot */
+    if (r != -EIO)
+        raftlog_delete_old_snapshots(l); /* after -EIO, `log` may refer to the new snapshot */
     return r;
 }

@@ -54,16 +54,16 @@ struct raftlog {
     uint64_t first;    /* from this one on */
 };
 
-/* --- creating a log: records for raftlog_make() */
+/* --- creating a log: records for raftlog_create_file() */
 static inline bool raftlog_is_entry(uint64_t term, unsigned type) {
     return term && type >= RAFT_COMMAND && type <= RAFT_CHANGE;
 }
-must_use int raftlog_begin(struct buf *record, uint64_t first);
-must_use int raftlog_put(struct buf *record, uint64_t term, unsigned type, const void *data,
-                         size_t len);
+must_use int raftlog_encode_record_header(struct buf *record, uint64_t first);
+must_use int raftlog_encode_entry(struct buf *record, uint64_t term, unsigned type,
+                                  const void *data, size_t len);
 must_use int raftlog_base_record(struct buf *record, const struct raftlog_base *b);
 /* Creates the file `log` from framed RECORDS. */
-must_use int raftlog_make(int dirfd, struct buf *records, struct err *err);
+must_use int raftlog_create_file(int dirfd, struct buf *records, struct err *err);
 bool raftlog_exists(int dirfd);
 void raftlog_snapshot_name(const struct raftlog_base *b, char ret[static 64]);
 
@@ -91,6 +91,7 @@ must_use int raftlog_save_step(struct raftlog *l, struct raftlog_save *s, struct
 void raftlog_save_stop(struct raftlog_save *s);
 
 /* The bytes of snapshot B. -EBADMSG: damaged. */
-must_use int raftlog_read(int dirfd, const struct raftlog_base *b, struct raft_buffer *ret);
+must_use int raftlog_read_snapshot(int dirfd, const struct raftlog_base *b,
+                                   struct raft_buffer *ret);
 
 #endif

@@ -19,7 +19,7 @@ struct load {
 };
 
 /* Drops the entries from position N on. A batch is freed with its first entry. */
-static void drop_from(struct raftlog_found *f, size_t n) {
+static void drop_entries_from(struct raftlog_found *f, size_t n) {
     for (; f->n > n; f->n--) {
         void *batch = f->entries[f->n - 1].batch;
         if (f->n == 1 || f->entries[f->n - 2].batch != batch) raft_free(batch);
@@ -27,13 +27,13 @@ static void drop_from(struct raftlog_found *f, size_t n) {
 }
 
 void raftlog_found_fini(struct raftlog_found *f) {
-    drop_from(f, 0);
+    drop_entries_from(f, 0);
     raft_free(f->entries);
     raft_free(f->state.base);
     *f = (struct raftlog_found){0};
 }
 
-static int load_base(struct load *x, const uint8_t *data, size_t len) {
+static int load_snapshot_base_record(struct load *x, const uint8_t *data, size_t len) {
     struct base_head h;
     if (len < sizeof h || x->found->start) return -EBADMSG;
     memcpy(&h, data, sizeof h);
@@ -66,7 +66,7 @@ static int load_entries(struct load *x, const uint8_t *data, size_t len) {
     memcpy(&h, data, sizeof h);
     if (!f->start) f->start = h.first;
     if (!h.first || h.first < f->start || h.first > f->start + f->n) return -EBADMSG;
-    drop_from(f, h.first - f->start);
+    drop_entries_from(f, h.first - f->start);
     uint8_t *batch = raft_malloc(len);
     if (!batch) return -ENOMEM;
     memcpy(batch, data, len);
@@ -92,7 +92,7 @@ static int load_record(void *ctx, const uint8_t *data, size_t len, struct err *e
     struct load *x = ctx;
     uint32_t kind = 0;
     if (len >= sizeof kind) memcpy(&kind, data, sizeof kind);
-    int r = kind == RECORD_BASE      ? load_base(x, data, len)
+    int r = kind == RECORD_BASE      ? load_snapshot_base_record(x, data, len)
             : kind == RECORD_ENTRIES ? load_entries(x, data, len)
                                      : -EBADMSG;
     x->at += storelog_size(len);
@@ -107,7 +107,7 @@ static int fall_back_to_previous_snapshot(struct raftlog *l, struct raftlog_foun
                                           const char *name, struct strv *said, struct err *err) {
     char aside[96];
     int r = f->n && f->start <= l->before.index + 1 ? 0 : -EBADMSG;
-    if (r == 0 && l->before.index) r = raftlog_read(l->dirfd, &l->before, &f->state);
+    if (r == 0 && l->before.index) r = raftlog_read_snapshot(l->dirfd, &l->before, &f->state);
     if (r < 0)
         return err_say(err, -EBADMSG, "%s is damaged or missing: checksum or length is wrong",
                        name);
@@ -128,7 +128,7 @@ static int load_snapshot(struct raftlog *l, struct raftlog_found *f, struct strv
     char name[64];
     if (!l->newest.index) return 0;
     raftlog_snapshot_name(&l->newest, name);
-    int r = raftlog_read(l->dirfd, &l->newest, &f->state);
+    int r = raftlog_read_snapshot(l->dirfd, &l->newest, &f->state);
     if (r == -EBADMSG || r == -ENOENT) return fall_back_to_previous_snapshot(l, f, name, said, err);
     return r < 0 ? err_set(err, r, "cannot read %s", name) : 0;
 }
@@ -172,22 +172,22 @@ int raftlog_open(struct raftlog *l, int dirfd, struct raftlog_found *ret, struct
         return r;
     }
     l->next = ret->start + ret->n;
-    raftlog_sweep(l);
+    raftlog_delete_old_snapshots(l);
     (void) !storelog_preallocate(&l->file, RAFTLOG_ROOM); /* best effort on a full disk */
     return 0;
 }
 
-static bool is_referenced(const struct raftlog *l, const char *file) {
+static bool is_snapshot_referenced(const struct raftlog *l, const char *file) {
     char newest[64], before[64];
     raftlog_snapshot_name(&l->newest, newest);
     raftlog_snapshot_name(&l->before, before);
     return str_eq(file, newest) || str_eq(file, before);
 }
 
-void raftlog_sweep(const struct raftlog *l) {
+void raftlog_delete_old_snapshots(const struct raftlog *l) {
     DIR *d = fd_entries(l->dirfd);
     for (struct dirent *e; d && (e = readdir(d));)
-        if (str_starts(e->d_name, "snapshot") && !is_referenced(l, e->d_name))
+        if (str_starts(e->d_name, "snapshot") && !is_snapshot_referenced(l, e->d_name))
             (void) unlinkat(l->dirfd, e->d_name, 0); /* the next sweep retries */
     if (d) closedir(d);
 }

@@ -28,6 +28,6 @@ struct entry_head {
 /* A record of the file begins at AT with entry FIRST. */
 must_use int raftlog_mark(struct raftlog *l, uint64_t first, uint64_t at);
 /* Deletes unreferenced and incomplete snapshots. */
-void raftlog_sweep(const struct raftlog *l);
+void raftlog_delete_old_snapshots(const struct raftlog *l);
 
 #endif

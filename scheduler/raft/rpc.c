@@ -78,9 +78,9 @@ static int encode_snapshot(const struct raft_install_snapshot *a, Orlop__RaftMes
     return r;
 }
 
-static int encode_appended(const struct raft_append_entries_result *a,
-                           const struct libraft_extra *extra, Orlop__RaftMessage *m,
-                           struct rpc_out *ret) {
+static int encode_append_response(const struct raft_append_entries_result *a,
+                                  const struct libraft_extra *extra, Orlop__RaftMessage *m,
+                                  struct rpc_out *ret) {
     Orlop__RaftAppended b = ORLOP__RAFT_APPENDED__INIT;
     b.rejected = a->rejected;
     b.last_index = a->last_log_index;
@@ -106,8 +106,9 @@ static int encode_vote(const struct raft_request_vote *a, Orlop__RaftMessage *m,
     return rpc_pack(m, ret);
 }
 
-static int encode_voted(const struct raft_request_vote_result *a, const struct libraft_extra *extra,
-                        Orlop__RaftMessage *m, struct rpc_out *ret) {
+static int encode_vote_response(const struct raft_request_vote_result *a,
+                                const struct libraft_extra *extra, Orlop__RaftMessage *m,
+                                struct rpc_out *ret) {
     Orlop__RaftVoted b = ORLOP__RAFT_VOTED__INIT;
     b.granted = a->vote_granted;
     b.pre_vote = extra->pre_vote;
@@ -138,11 +139,11 @@ int rpc_encode(const struct raft_message *a, struct rpc_out *ret) {
     case RPC_APPEND:
         return encode_append(&a->append_entries, &m, ret);
     case RPC_APPENDED:
-        return encode_appended(&a->append_entries_result, &extra, &m, ret);
+        return encode_append_response(&a->append_entries_result, &extra, &m, ret);
     case RPC_VOTE:
         return encode_vote(&a->request_vote, &m, ret);
     case RPC_VOTED:
-        return encode_voted(&a->request_vote_result, &extra, &m, ret);
+        return encode_vote_response(&a->request_vote_result, &extra, &m, ret);
     case RPC_SNAPSHOT:
         return encode_snapshot(&a->install_snapshot, &m, ret);
     case RPC_TIMEOUT_NOW:
@@ -153,7 +154,7 @@ int rpc_encode(const struct raft_message *a, struct rpc_out *ret) {
 }
 
 /* Piece 0 is the head, then come the entries, or the snapshot. */
-static bool piece_of(const struct rpc_out *o, const uint8_t **p, size_t *n) {
+static bool current_output_segment(const struct rpc_out *o, const uint8_t **p, size_t *n) {
     if (o->piece == 0) {
         *p = o->head;
         *n = o->head_len;
@@ -168,10 +169,10 @@ static bool piece_of(const struct rpc_out *o, const uint8_t **p, size_t *n) {
     return true;
 }
 
-size_t rpc_read(struct rpc_out *o, uint8_t *to, size_t n) {
+size_t rpc_copy_encoded_bytes(struct rpc_out *o, uint8_t *to, size_t n) {
     size_t done = 0, size;
     const uint8_t *p;
-    while (done < n && piece_of(o, &p, &size)) {
+    while (done < n && current_output_segment(o, &p, &size)) {
         size_t n_copy = size - o->at < n - done ? size - o->at : n - done;
         if (n_copy) memcpy(to + done, p + o->at, n_copy);
         done += n_copy;
@@ -242,7 +243,7 @@ static void copy_input(const uint8_t **data, size_t *len, uint8_t *to, size_t *h
     *len -= n;
 }
 
-static int begin_head(struct rpc_in *in) {
+static int alloc_header_buffer(struct rpc_in *in) {
     const uint8_t *p = in->prefix;
     in->head_size = (size_t) p[0] << 24 | (size_t) p[1] << 16 | (size_t) p[2] << 8 | p[3];
     if (in->head_size > RPC_HEAD_MAX) return -EMSGSIZE;
@@ -250,10 +251,10 @@ static int begin_head(struct rpc_in *in) {
     return in->head ? 0 : -ENOMEM;
 }
 
-static int take_head(struct rpc_in *in, const uint8_t **data, size_t *len) {
+static int parse_header_bytes(struct rpc_in *in, const uint8_t **data, size_t *len) {
     copy_input(data, len, in->prefix, &in->prefix_len, RPC_PREFIX);
     if (in->prefix_len < RPC_PREFIX) return 0;
-    int r = in->head ? 0 : begin_head(in);
+    int r = in->head ? 0 : alloc_header_buffer(in);
     if (r < 0) return r;
     copy_input(data, len, in->head, &in->head_len, in->head_size);
     if (in->head_len < in->head_size) return 0;
@@ -262,7 +263,7 @@ static int take_head(struct rpc_in *in, const uint8_t **data, size_t *len) {
     return in->message && message_ok(in->message) ? 0 : -EBADMSG;
 }
 
-static int grow(struct rpc_in *in, size_t want) {
+static int grow_payload_buffer(struct rpc_in *in, size_t want) {
     size_t cap = in->payload_cap ? in->payload_cap : PAYLOAD_MIN;
     while (cap < want) cap *= 2;
     if (cap > in->message->payload) cap = in->message->payload;
@@ -274,19 +275,19 @@ static int grow(struct rpc_in *in, size_t want) {
     return 0;
 }
 
-int rpc_take(struct rpc_in *in, const uint8_t **data, size_t *len) {
+int rpc_feed_input(struct rpc_in *in, const uint8_t **data, size_t *len) {
     if (!in->message) {
-        int r = take_head(in, data, len);
+        int r = parse_header_bytes(in, data, len);
         if (r < 0 || !in->message) return r;
     }
     size_t left = in->message->payload - in->payload_len;
     size_t n = left < *len ? left : *len;
-    if (n && grow(in, in->payload_len + n) < 0) return -ENOMEM;
+    if (n && grow_payload_buffer(in, in->payload_len + n) < 0) return -ENOMEM;
     copy_input(data, len, in->payload, &in->payload_len, in->payload_len + n);
     return in->payload_len == in->message->payload;
 }
 
-void rpc_bound_commit(struct raft_append_entries *a) {
+void rpc_clamp_commit_index(struct raft_append_entries *a) {
     raft_index last = a->prev_log_index + a->n_entries;
     if (a->leader_commit > last) a->leader_commit = last;
 }
@@ -299,7 +300,7 @@ static int decode_append(struct rpc_in *in, struct raft_append_entries *ret) {
                                         .prev_log_term = a->prev_term,
                                         .leader_commit = a->commit};
     ret->n_entries = (unsigned) a->n_terms;
-    rpc_bound_commit(ret);
+    rpc_clamp_commit_index(ret);
     if (a->n_terms == 0) return 0;
     ret->entries = raft_calloc(a->n_terms, sizeof *ret->entries);
     if (!ret->entries) return -ENOMEM;
@@ -332,7 +333,7 @@ static int decode_snapshot(struct rpc_in *in, struct raft_install_snapshot *ret)
     return 0;
 }
 
-static void decode_small(const Orlop__RaftMessage *m, struct raft_message *ret) {
+static void decode_without_payload(const Orlop__RaftMessage *m, struct raft_message *ret) {
     struct libraft_extra extra = {.version = m->version};
     if (m->what_case == ORLOP__RAFT_MESSAGE__WHAT_APPENDED) {
         ret->type = RPC_APPENDED;
@@ -380,7 +381,7 @@ int rpc_decode(struct rpc_in *in, uint64_t from, const char *address, struct raf
     case ORLOP__RAFT_MESSAGE__WHAT_VOTE:
     case ORLOP__RAFT_MESSAGE__WHAT_VOTED:
     case ORLOP__RAFT_MESSAGE__WHAT_TIMEOUT_NOW:
-        decode_small(m, ret);
+        decode_without_payload(m, ret);
         return 0;
     case ORLOP__RAFT_MESSAGE__WHAT__NOT_SET:
     case ORLOP__RAFT_MESSAGE__WHAT_CONFIRM:
@@ -406,5 +407,5 @@ void rpc_drop_entries(struct raft_message *m) {
     rpc_free(m);
     m->append_entries.entries = NULL;
     m->append_entries.n_entries = 0;
-    rpc_bound_commit(&m->append_entries);
+    rpc_clamp_commit_index(&m->append_entries);
 }

@@ -43,7 +43,7 @@ struct rpc_out {
 must_use int rpc_encode(const struct raft_message *m, struct rpc_out *ret);
 must_use int rpc_pack(Orlop__RaftMessage *m, struct rpc_out *ret); /* one without payload */
 /* The next N bytes, or as many as are left. */
-size_t rpc_read(struct rpc_out *o, uint8_t *to, size_t n);
+size_t rpc_copy_encoded_bytes(struct rpc_out *o, uint8_t *to, size_t n);
 void rpc_out_fini(struct rpc_out *o);
 
 /* --- in */
@@ -63,14 +63,14 @@ void rpc_in_init(struct rpc_in *in);
 void rpc_in_fini(struct rpc_in *in); /* ready for the next message */
 /* Consumes input from *DATA, *LEN. 1: a message is complete, and input may remain; 0: more is needed. -EBADMSG,
  * -EMSGSIZE, -ENOMEM: close the stream. */
-must_use int rpc_take(struct rpc_in *in, const uint8_t **data, size_t *len);
+must_use int rpc_feed_input(struct rpc_in *in, const uint8_t **data, size_t *len);
 /* Converts a complete message for C-Raft, which takes over its memory. ADDRESS is borrowed. -ENOMSG: it is an Orlop
  * extension. */
 must_use int rpc_decode(struct rpc_in *in, uint64_t from, const char *address,
                         struct raft_message *ret);
 /* Caps the commit index at the message's last entry, since later local entries may differ from the leader's.
  * Otherwise C-Raft 0.15 commits them on an empty message, which 0.22 often sends. rpc_decode calls this. */
-void rpc_bound_commit(struct raft_append_entries *a);
+void rpc_clamp_commit_index(struct raft_append_entries *a);
 void rpc_drop_entries(struct raft_message *m); /* it is a heartbeat then */
 /* Frees a decoded message that was not passed to C-Raft. */
 void rpc_free(struct raft_message *m);

@@ -25,7 +25,7 @@ static void reserve(struct store *s) {
 static int append(struct raft_io *io, struct raft_io_append *req, const struct raft_entry *entries,
                   unsigned n, raft_io_append_cb cb) {
     struct store *s = container_of(io, struct store, io);
-    if (conf_note_entries(&s->confs, s->disk.next, entries, n) < 0)
+    if (conf_record_entries(&s->confs, s->disk.next, entries, n) < 0)
         store__fail("cannot record the Raft configuration");
     return raftio_append(&s->disk, req, entries, n, cb);
 }
@@ -33,7 +33,7 @@ static int append(struct raft_io *io, struct raft_io_append *req, const struct r
 static int put_snapshot(struct raft_io *io, unsigned trailing, struct raft_io_snapshot_put *req,
                         const struct raft_snapshot *snapshot, raft_io_snapshot_put_cb cb) {
     struct store *s = container_of(io, struct store, io);
-    if (trailing == 0 && conf_note_snapshot(&s->confs, snapshot) < 0)
+    if (trailing == 0 && conf_reset_from_snapshot(&s->confs, snapshot) < 0)
         store__fail("cannot record the Raft configuration");
     conf_forget_before(&s->confs, snapshot->index);
     struct raft_snapshot right = *snapshot;
@@ -62,12 +62,12 @@ static void pace_snapshots(struct store *s) {
 
 static void on_watch(uv_check_t *h) {
     struct store *s = container_of(h, struct store, watch);
-    if (!s->closing) libraft_finish(&s->raft);
+    if (!s->closing) libraft_run_completions(&s->raft);
     if (s->closing) return;
     if (raft_state(&s->raft) == RAFT_UNAVAILABLE) store__fail(raft_errmsg(&s->raft));
-    store__note_entries(s);
+    store__record_log_not_empty(s);
     if (s->hurry != must_hurry(s)) pace_snapshots(s);
-    store__turn(s);
+    store__run_deferred_work(s);
     if (!s->reserved && raft_last_applied(&s->raft) > s->start_idx) reserve(s);
     store__next_batch(s);
     bool leading = raft_state(&s->raft) == RAFT_LEADER;
@@ -76,7 +76,7 @@ static void on_watch(uv_check_t *h) {
     if (!leading) {
         store__abort_proposals(s, &s->flight);
         store__abort_proposals(s, &s->queue);
-        store__follow(s);
+        store__on_leadership_lost(s);
     }
     s->ops->leading(s->ctx, leading, s->raft.current_term);
 }
@@ -89,7 +89,7 @@ static int raft_err(struct store *s, int r, const char *dir, const char *what, s
 }
 
 static int start(struct store *s, const char *dir, struct err *err) {
-    store__set_times(s);
+    store__set_raft_timeouts(s);
     raft_set_pre_vote(&s->raft, true);
     pace_snapshots(s);
     /* Not 0: so a snapshot says that the log behind it is void. */
@@ -176,9 +176,9 @@ static int load(struct raft_io *io, raft_term *term, raft_id *vote, struct raft_
     int r = raftio_load(&s->disk, snapshot, start, entries, n);
     if (r != 0) return r;
     size_t old = *snapshot ? (size_t) ((*snapshot)->index + 1 - *start) : 0;
-    r = *snapshot ? conf_note_snapshot(&s->confs, *snapshot) : 0;
+    r = *snapshot ? conf_reset_from_snapshot(&s->confs, *snapshot) : 0;
     if (r == 0 && *n > old)
-        r = conf_note_entries(&s->confs, *start + old, *entries + old, *n - old);
+        r = conf_record_entries(&s->confs, *start + old, *entries + old, *n - old);
     if (r < 0) store__fail("cannot record the Raft configuration");
     if (leads_learners(s)) (void) store__set_term(io, s->term.now.term + 1);
     *term = s->term.now.term;
@@ -201,7 +201,7 @@ static void init_raft_io(struct store *s) {
                              .append = append,
                              .truncate = raftio_truncate,
                              .snapshot_put = put_snapshot,
-                             .snapshot_get = raftio_get,
+                             .snapshot_get = raftio_get_snapshot,
                              .time = now};
     store__init_proposals(s);
     store__init_members(s);
@@ -239,7 +239,7 @@ int store_open(uv_loop_t *loop, const char *dir, const struct store_ops *ops, vo
         r = raft_err(s, r, dir, "init", err);
     if (r < 0) {
         term_close(&s->term);
-        raftio_abandon(&s->disk);
+        raftio_close_now(&s->disk);
         mem_free(s);
         return r;
     }

@@ -51,10 +51,10 @@ must_use int store_open(uv_loop_t *loop, const char *dir, const struct store_ops
 must_use int store_propose(struct store *s, const uint8_t *data, size_t len, store_cb cb,
                            void *cb_ctx);
 /* The same, but it may use STORE_RESERVE_BYTES, and then 1 MiB that the log has preallocated. */
-must_use int store_propose_vital(struct store *s, const uint8_t *data, size_t len, store_cb cb,
-                                 void *cb_ctx);
+must_use int store_propose_using_disk_reserve(struct store *s, const uint8_t *data, size_t len,
+                                              store_cb cb, void *cb_ctx);
 /* A quarter of that 1 MiB is used: the rest should go to entries that free the disk. */
-bool store_reserve_is_low(const struct store *s);
+bool store_disk_reserve_is_low(const struct store *s);
 /* Calls CB once, asynchronously, between two batches: every earlier batch is applied or aborted. What CB proposes
  * precedes all queued proposals, and gets NEXT_IDX unless the leader or the membership is changing. A second call
  * replaces the first. CB does not run after store_close(). */
@@ -65,19 +65,20 @@ uint64_t store_last_applied(const struct store *s);
 /* Confirms leadership for a linearizable read, without a disk write. CB runs asynchronously: with 0 once a quorum
  * reports no newer term, else with a negative errno. A confirmed leader that has applied an entry of its own term
  * has every write acknowledged before the call. On -EAGAIN (not the leader) or -ENOMEM, CB is not called. */
-must_use int store_confirm(struct store *s, void (*cb)(void *ctx, int status), void *ctx);
+must_use int store_confirm_leadership(struct store *s, void (*cb)(void *ctx, int status),
+                                      void *ctx);
 
 /* --- membership. The caller maps member IDs to names and addresses. */
 
 /* Initializes DIR for the joining member ID, before store_open. -EEXIST: it already has a log. */
-must_use int store_join(const char *dir, uint64_t id, struct err *err);
+must_use int store_init_joining_member(const char *dir, uint64_t id, struct err *err);
 uint64_t store_id(const struct store *s); /* 1 for the founding member */
 
 /* Makes this the only member at the next start, keeping uncommitted entries too. For permanent quorum loss. */
-must_use int store_recover(struct store *s, struct err *err);
-/* True from that start until store_recovered, even across restarts. */
+must_use int store_request_quorum_recovery(struct store *s, struct err *err);
+/* True from that start until store_finish_recovery, even across restarts. */
 bool store_is_recovering(const struct store *s);
-void store_recovered(struct store *s);
+void store_finish_recovery(struct store *s);
 
 /* CONN to member ID is up; NULL: down, or not wanted any more. */
 void store_connect(struct store *s, uint64_t id, struct bus_conn *conn);
@@ -97,10 +98,10 @@ struct store_view {
     size_t n;
     struct store_member members[STORE_MEMBERS_MAX]; /* as the log has them */
 };
-void store_get_view(struct store *s, struct store_view *ret);
+void store_get_membership_status(struct store *s, struct store_view *ret);
 
 /* Stops campaigning and voting, after removal from the cluster. */
-void store_retire(struct store *s);
+void store_stop_participating(struct store *s);
 
 /* The leader makes one membership change at a time. CB gets 0 (committed), -ETIMEDOUT (the member did not catch up)
  * or -ECONNABORTED (unknown). Fails with -EAGAIN (not the leader), -EBUSY (change in progress) or -EINVAL (no such
@@ -115,7 +116,7 @@ typedef void (*store_change_cb)(void *ctx, int status);
 must_use int store_change(struct store *s, enum store_change what, uint64_t id, store_change_cb cb,
                           void *ctx);
 /* Transfers leadership. CB runs on success or after an election timeout. -ENOENT: no other voter. */
-must_use int store_transfer(struct store *s, void (*cb)(void *ctx), void *ctx);
+must_use int store_transfer_leadership(struct store *s, void (*cb)(void *ctx), void *ctx);
 
 /* Waiting proposals get -ECONNABORTED; then DONE, and the store is freed. */
 void store_close(struct store *s, void (*done)(void *ctx), void *ctx);

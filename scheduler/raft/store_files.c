@@ -41,7 +41,7 @@ int store__set_vote(struct raft_io *io, raft_id id) {
 }
 
 /* Records that the log has entries, so that a later start rejects an empty log. */
-void store__note_entries(struct store *s) {
+void store__record_log_not_empty(struct store *s) {
     if (!s->no_entry || !s->disk.written_term) return;
     struct err err = {0};
     if (datadir_set_member(s->dirfd, &(struct datadir_member){s->id, false}, &err) < 0)
@@ -76,11 +76,11 @@ static int append_single_member_config(struct store *s, struct strv *said, struc
     return r;
 }
 
-static int make_empty(int dirfd, struct err *err) {
+static int create_empty_log_and_term(int dirfd, struct err *err) {
     struct buf none;
     buf_init(&none, STORELOG_RECORD_MAX);
     int r = term_make(dirfd, &(struct term){0}, err);
-    if (r == 0) r = raftlog_make(dirfd, &none, err);
+    if (r == 0) r = raftlog_create_file(dirfd, &none, err);
     buf_fini(&none);
     return r;
 }
@@ -109,7 +109,7 @@ int store__open_files(struct store *s, const char *dir, bool fresh, struct err *
     int r = 0;
     s->recovering = !fresh && datadir_is_recovering(s->dirfd);
     if (fresh)
-        r = make_empty(s->dirfd, err);
+        r = create_empty_log_and_term(s->dirfd, err);
     else if (!raftlog_exists(s->dirfd))
         r = convert_old_log(s->dirfd, s->no_entry, &said, err);
     if (r == 0) r = term_open(&s->term, s->dirfd, &said, err);
@@ -124,7 +124,7 @@ int store__open_files(struct store *s, const char *dir, bool fresh, struct err *
     return r < 0 ? err_wrap(err, r, "the log in %s", dir) : 0;
 }
 
-int store_recover(struct store *s, struct err *err) {
+int store_request_quorum_recovery(struct store *s, struct err *err) {
     return datadir_set_recover(s->dirfd, true, err);
 }
 
@@ -132,13 +132,13 @@ bool store_is_recovering(const struct store *s) {
     return s->recovering;
 }
 
-void store_recovered(struct store *s) {
+void store_finish_recovery(struct store *s) {
     struct err err = {0};
     s->recovering = false;
     if (datadir_set_recover(s->dirfd, false, &err) < 0) store__fail(err.text);
 }
 
-int store_join(const char *dir, uint64_t id, struct err *err) {
+int store_init_joining_member(const char *dir, uint64_t id, struct err *err) {
     bool fresh;
     auto_fd int dirfd = datadir_open(dir, &fresh, err);
     if (dirfd < 0) return dirfd;

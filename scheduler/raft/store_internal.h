@@ -61,7 +61,7 @@ struct store {
     size_t vital_left;   /* bytes that vital proposals may still take of a full disk */
     uint64_t flight_idx; /* index of the first of FLIGHT */
     uint64_t flight_term;
-    int64_t yield_ms;         /* when store__yield last began a transfer */
+    int64_t yield_ms;         /* when store__transfer_to_peer_with_space last began a transfer */
     unsigned yields;          /* leadership transfers since the last pause */
     bool yielding;            /* proposals wait: C-Raft takes none during a transfer */
     store_drained_cb drained; /* or NULL */
@@ -106,31 +106,32 @@ _Noreturn void store__fail(const char *why); /* exits after a failed write */
 must_use int store__open_files(struct store *s, const char *dir, bool fresh, struct err *err);
 int store__set_term(struct raft_io *io, raft_term term);
 int store__set_vote(struct raft_io *io, raft_id id);
-void store__note_entries(struct store *s);
+void store__record_log_not_empty(struct store *s);
 
 /* store_propose.c */
 void store__init_proposals(struct store *s);
 void store__next_batch(struct store *s); /* once per loop iteration */
 void store__abort_proposals(struct store *s, struct list *which);
-void store__wake(struct store *s); /* store__turn comes soon */
+void store__wake(struct store *s); /* store__run_deferred_work comes soon */
 
 /* store_members.c */
 /* No majority without a member whose disk is full: ordinary entries would use up its reserve. */
-bool store__needs_full_peer(struct store *s);
+bool store__quorum_needs_full_disk(struct store *s);
 /* Our disk is full. True: a transfer of the leadership to a member with room has begun. */
-bool store__yield(struct store *s);
+bool store__transfer_to_peer_with_space(struct store *s);
 void store__init_members(struct store *s);
-void store__set_times(struct store *s);
-void store__turn(struct store *s);   /* once per loop iteration */
-void store__follow(struct store *s); /* leadership was lost */
+void store__set_raft_timeouts(struct store *s);
+void store__run_deferred_work(struct store *s);  /* once per loop iteration */
+void store__on_leadership_lost(struct store *s); /* leadership was lost */
 void store__close_members(struct store *s);
-void store__take_confirm(struct store *s, uint64_t from, const Orlop__RaftMessage *m);
+void store__handle_confirm_message(struct store *s, uint64_t from, const Orlop__RaftMessage *m);
 
 /* store_messages.c */
-void store__deliver(void *ctx, uint64_t from, struct rpc_in *in);
+void store__handle_peer_message(void *ctx, uint64_t from, struct rpc_in *in);
 int store__send(struct raft_io *io, struct raft_io_send *req, const struct raft_message *m,
                 raft_io_send_cb cb);
-void store__settle(struct store *s);           /* call after C-Raft has run as a follower */
+void store__apply_snapshot_and_config(
+    struct store *s);                          /* call after C-Raft has run as a follower */
 bool store__is_writing(const struct store *s); /* a leader's entries or snapshot */
 
 #endif

@@ -42,7 +42,7 @@ static void request_confirmations(struct store *s) {
     m.confirm = s->confirm.round;
     for (unsigned i = 0; i < conf_of(s)->n; i++) {
         const struct raft_server *v = &conf_of(s)->servers[i];
-        if (v->role == RAFT_VOTER && v->id != s->id && !confirm_has(&s->confirm, v->id))
+        if (v->role == RAFT_VOTER && v->id != s->id && !confirm_voter_has_acked(&s->confirm, v->id))
             send_control_message(s, v->id, &m);
     }
 }
@@ -52,7 +52,8 @@ static size_t count_confirmations(const struct store *s) {
     size_t n = 0;
     for (unsigned i = 0; i < conf_of(s)->n; i++) {
         const struct raft_server *v = &conf_of(s)->servers[i];
-        n += v->role == RAFT_VOTER && (v->id == s->id || confirm_has(&s->confirm, v->id));
+        n += v->role == RAFT_VOTER &&
+             (v->id == s->id || confirm_voter_has_acked(&s->confirm, v->id));
     }
     return n;
 }
@@ -65,21 +66,21 @@ static bool still_leads(const struct store *s) {
 static void complete_confirmed_rounds(struct store *s) {
     while (still_leads(s) && confirm_is_open(&s->confirm) &&
            count_confirmations(s) > voters(s) / 2) {
-        confirm_end(&s->confirm, 0);
-        if (confirm_begin(&s->confirm)) request_confirmations(s);
+        confirm_finish_round(&s->confirm, 0);
+        if (confirm_start_round(&s->confirm)) request_confirmations(s);
     }
 }
 
-int store_confirm(struct store *s, confirm_cb cb, void *ctx) {
+int store_confirm_leadership(struct store *s, confirm_cb cb, void *ctx) {
     if (s->closing || !s->leading) return -EAGAIN;
-    int r = confirm_request(&s->confirm, cb, ctx);
+    int r = confirm_queue_leader_check(&s->confirm, cb, ctx);
     if (r < 0) return r;
-    if (confirm_begin(&s->confirm)) request_confirmations(s);
+    if (confirm_start_round(&s->confirm)) request_confirmations(s);
     store__wake(s); /* a single voter confirms in the next loop iteration */
     return 0;
 }
 
-void store__take_confirm(struct store *s, uint64_t from, const Orlop__RaftMessage *m) {
+void store__handle_confirm_message(struct store *s, uint64_t from, const Orlop__RaftMessage *m) {
     if (m->what_case == ORLOP__RAFT_MESSAGE__WHAT_CONFIRM) {
         Orlop__RaftMessage a = ORLOP__RAFT_MESSAGE__INIT;
         a.what_case = ORLOP__RAFT_MESSAGE__WHAT_CONFIRMED;
@@ -89,7 +90,7 @@ void store__take_confirm(struct store *s, uint64_t from, const Orlop__RaftMessag
         if (m->term > s->raft.current_term)
             confirm_end_all(&s->confirm, -EAGAIN);
         else
-            confirm_note(&s->confirm, m->confirmed, from);
+            confirm_record_voter_ack(&s->confirm, m->confirmed, from);
         complete_confirmed_rounds(s);
     }
 }
@@ -129,10 +130,10 @@ static void on_tick(void *ctx) {
     raftio_tick(&s->disk);
     if (s->retired) return;
     adapt_election_timeout(s);
-    store__settle(s);
+    store__apply_snapshot_and_config(s);
     /* C-Raft 0.15 would start an election with unwritten entries, and forget the pending write. */
     if (!store__is_writing(s)) s->on_tick(&s->io);
-    libraft_finish(&s->raft);
+    libraft_run_completions(&s->raft);
     if (s->closing) return; /* a callback closed the store */
     if (is_alone(s)) return;
     if (confirm_is_open(&s->confirm)) request_confirmations(s); /* a request may have been lost */
@@ -224,18 +225,18 @@ static int transfer(struct store *s, uint64_t to, void (*cb)(void *ctx), void *c
     return r == RAFT_NOTLEADER ? -EAGAIN : -ENOENT; /* also during another transfer */
 }
 
-int store_transfer(struct store *s, void (*cb)(void *ctx), void *ctx) {
+int store_transfer_leadership(struct store *s, void (*cb)(void *ctx), void *ctx) {
     return transfer(s, 0, cb, ctx);
 }
 
-bool store__needs_full_peer(struct store *s) {
+bool store__quorum_needs_full_disk(struct store *s) {
     unsigned voters = 0, full = 0, usable = 0;
     for (unsigned i = 0; i < conf_of(s)->n; i++) {
         const struct raft_server *v = &conf_of(s)->servers[i];
         if (v->role != RAFT_VOTER) continue;
         voters++;
         if (v->id != s->id && !transport_is_up(&s->links, v->id)) continue;
-        if (v->id == s->id || transport_has_room(&s->links, v->id))
+        if (v->id == s->id || transport_peer_has_disk_space(&s->links, v->id))
             usable++;
         else
             full++;
@@ -243,7 +244,7 @@ bool store__needs_full_peer(struct store *s) {
     return full && usable <= voters / 2;
 }
 
-static void on_yielded(void *ctx) {
+static void on_full_disk_transfer_done(void *ctx) {
     struct store *s = ctx;
     s->yielding = false;
     if (!s->closing) store__wake(s);
@@ -251,7 +252,7 @@ static void on_yielded(void *ctx) {
 
 /* A member that is still writing ignores the transfer, so it is tried twice. After that, the pause lets the
  * waiting proposals through. */
-bool store__yield(struct store *s) {
+bool store__transfer_to_peer_with_space(struct store *s) {
     enum { ATTEMPTS = 2, PAUSE_MS = 2 * STORE__ELECTION_MAX_MS };
     int64_t now = clock_mono_ms();
     if (now - s->yield_ms >= PAUSE_MS) s->yields = 0;
@@ -259,8 +260,9 @@ bool store__yield(struct store *s) {
     for (unsigned i = 0; i < conf_of(s)->n; i++) {
         const struct raft_server *v = &conf_of(s)->servers[i];
         if (v->role != RAFT_VOTER || v->id == s->id) continue;
-        if (!transport_is_up(&s->links, v->id) || !transport_has_room(&s->links, v->id)) continue;
-        if (transfer(s, v->id, on_yielded, s) < 0) continue;
+        if (!transport_is_up(&s->links, v->id) || !transport_peer_has_disk_space(&s->links, v->id))
+            continue;
+        if (transfer(s, v->id, on_full_disk_transfer_done, s) < 0) continue;
         s->yielding = true;
         s->yields++;
         s->yield_ms = now;
@@ -279,7 +281,7 @@ void store_accept(struct store *s, uint64_t from, struct bus_stream *stream) {
     transport_accept(&s->links, from, stream);
 }
 
-void store_get_view(struct store *s, struct store_view *ret) {
+void store_get_membership_status(struct store *s, struct store_view *ret) {
     raft_id leader = 0;
     const char *address;
     int64_t now = clock_mono_ms();
@@ -302,7 +304,7 @@ void store_get_view(struct store *s, struct store_view *ret) {
     }
 }
 
-void store_retire(struct store *s) {
+void store_stop_participating(struct store *s) {
     s->retired = true;
 }
 
@@ -313,14 +315,14 @@ uint64_t store_id(const struct store *s) {
 /* --- for store.c ----------------------------------------------------------------------------- */
 
 void store__init_members(struct store *s) {
-    transport_init(&s->links, s->id, store__deliver, s);
+    transport_init(&s->links, s->id, store__handle_peer_message, s);
     confirm_init(&s->confirm);
     s->io.start = io_start;
     s->io.send = store__send;
     s->io.random = random_between;
 }
 
-void store__set_times(struct store *s) {
+void store__set_raft_timeouts(struct store *s) {
     raft_set_heartbeat_timeout(&s->raft, STORE__HEARTBEAT_MS);
     s->election_ms = STORE__ELECTION_MS;
     s->led_ms = clock_mono_ms();
@@ -329,14 +331,14 @@ void store__set_times(struct store *s) {
     raft_set_max_catch_up_round_duration(&s->raft, SNAPSHOT_MS);
 }
 
-void store__turn(struct store *s) {
-    store__settle(s);
-    transport_turn(&s->links);
+void store__run_deferred_work(struct store *s) {
+    store__apply_snapshot_and_config(s);
+    transport_run_send_callbacks(&s->links);
     update_tick_interval(s);
     complete_confirmed_rounds(s);
 }
 
-void store__follow(struct store *s) {
+void store__on_leadership_lost(struct store *s) {
     confirm_end_all(&s->confirm, -EAGAIN);
 }
 

@@ -54,7 +54,7 @@ static void deliver_leader_message(struct store *s, struct raft_message *m, uint
 
 /* --- as a follower --------------------------------------------------------------------------- */
 
-static bool has_room_for(struct store *s, size_t bytes) {
+static bool try_reserve_disk_space(struct store *s, size_t bytes) {
     if (!datadir_is_full(s->dirfd, FOLLOWER_RESERVE_BYTES)) {
         s->vital_left = STORE__VITAL_BYTES;
         return true;
@@ -85,7 +85,7 @@ static void skip_what_the_snapshot_has(struct store *s, struct raft_message *m) 
 static void handle_append(struct store *s, struct raft_message *m, size_t bytes) {
     struct raft_append_entries *a = &m->append_entries;
     if (a->term >= s->raft.current_term) skip_what_the_snapshot_has(s, m);
-    if (a->n_entries && (s->disk.installing || s->held.type || !has_room_for(s, bytes)))
+    if (a->n_entries && (s->disk.installing || s->held.type || !try_reserve_disk_space(s, bytes)))
         rpc_drop_entries(m);
     if (s->disk.installing) a->leader_commit = 0; /* the snapshot is not restored yet */
     deliver_leader_message(s, m, a->term, a->prev_log_index + a->n_entries);
@@ -115,7 +115,7 @@ static void sync_configuration(struct store *s) {
     s->confs.changed = false;
 }
 
-void store__settle(struct store *s) {
+void store__apply_snapshot_and_config(struct store *s) {
     if (s->closing) return;
     install_held_snapshot(s);
     sync_configuration(s);
@@ -165,7 +165,7 @@ static void handle_append_response(struct store *s, struct raft_message *m) {
 
 /* --- in and out ------------------------------------------------------------------------------ */
 
-void store__deliver(void *ctx, uint64_t from, struct rpc_in *in) {
+void store__handle_peer_message(void *ctx, uint64_t from, struct rpc_in *in) {
     struct store *s = ctx;
     const Orlop__RaftMessage *w = in->message;
     struct raft_message m;
@@ -173,7 +173,7 @@ void store__deliver(void *ctx, uint64_t from, struct rpc_in *in) {
     if (s->closing || s->retired || !s->on_message) return;
     if (w->what_case == ORLOP__RAFT_MESSAGE__WHAT_VOTE && w->vote->candidate != from) return;
     int r = rpc_decode(in, from, address.text, &m);
-    if (r == -ENOMSG) store__take_confirm(s, from, w);
+    if (r == -ENOMSG) store__handle_confirm_message(s, from, w);
     if (r < 0) return;
     sync_configuration(s);
     switch ((int) m.type) {
@@ -194,7 +194,7 @@ void store__deliver(void *ctx, uint64_t from, struct rpc_in *in) {
     default:
         if ((int) m.type != RPC_TIMEOUT_NOW || !store__is_writing(s)) s->on_message(&s->io, &m);
     }
-    store__settle(s);
+    store__apply_snapshot_and_config(s);
 }
 
 int store__send(struct raft_io *io, struct raft_io_send *req, const struct raft_message *m,

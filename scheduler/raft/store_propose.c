@@ -17,7 +17,7 @@ enum {
     REFILL_BYTES = 4 * RAFTLOG_ROOM, /* with this much free, the log keeps preallocating */
 };
 
-static void complete_first(struct store *s, struct list *from, int status, uint64_t idx) {
+static void complete_first_proposal(struct store *s, struct list *from, int status, uint64_t idx) {
     struct proposal *p = list_entry(from->next, struct proposal, in_queue);
     list_del(&p->in_queue);
     s->queued--;
@@ -26,8 +26,8 @@ static void complete_first(struct store *s, struct list *from, int status, uint6
     mem_free(p);
 }
 
-static void complete_all(struct store *s, struct list *from, int status) {
-    while (!list_empty(from)) complete_first(s, from, status, 0);
+static void complete_all_proposals(struct store *s, struct list *from, int status) {
+    while (!list_empty(from)) complete_first_proposal(s, from, status, 0);
 }
 
 enum { WORD = 8 };
@@ -70,7 +70,7 @@ static int fsm_apply(struct raft_fsm *fsm, const struct raft_buffer *buf, void *
     if (is_in_flight(s, idx)) {
         ensure(idx == s->flight_idx);
         s->flight_idx++;
-        complete_first(s, &s->flight, 0, idx);
+        complete_first_proposal(s, &s->flight, 0, idx);
     }
     return 0;
 }
@@ -110,15 +110,15 @@ static int fsm_restore(struct raft_fsm *fsm, struct raft_buffer *buf) {
     return 0;
 }
 
-static void on_pump(uv_idle_t *h);
+static void on_idle_submit_batch(uv_idle_t *h);
 
-static void pump_later(struct store *s) {
+static void schedule_batch_submit(struct store *s) {
     if (!s->closing && !s->in_flight && !s->yielding && (s->drained || !list_empty(&s->queue)))
-        uv_idle_start(&s->pump, on_pump);
+        uv_idle_start(&s->pump, on_idle_submit_batch);
 }
 
 void store__wake(struct store *s) {
-    uv_idle_start(&s->pump, on_pump);
+    uv_idle_start(&s->pump, on_idle_submit_batch);
 }
 
 static void on_applied(struct raft_apply *req, int status, void *result) {
@@ -129,8 +129,8 @@ static void on_applied(struct raft_apply *req, int status, void *result) {
     if (status == 0) return;
     if (!s->closing && status != RAFT_LEADERSHIPLOST) store__fail(raft_strerror(status));
     s->in_flight = false;
-    complete_all(s, &s->flight, -ECONNABORTED);
-    pump_later(s);
+    complete_all_proposals(s, &s->flight, -ECONNABORTED);
+    schedule_batch_submit(s);
 }
 
 /* On a full disk, the log's preallocated space is reserved for vital proposals. */
@@ -140,7 +140,7 @@ static void reject_nonvital(struct store *s) {
     while (!list_empty(&s->queue)) {
         struct proposal *p = list_entry(s->queue.next, struct proposal, in_queue);
         if (!p->vital || p->len > s->vital_left) {
-            complete_first(s, &s->queue, -ENOSPC, 0);
+            complete_first_proposal(s, &s->queue, -ENOSPC, 0);
             continue;
         }
         s->vital_left -= p->len;
@@ -174,7 +174,7 @@ static void submit_batch(struct store *s) {
     struct raft_buffer bufs[STORE__BATCH_MAX];
     unsigned n = take_batch(s, bufs);
     if (n == 0) {
-        complete_all(s, &s->queue, -ENOMEM);
+        complete_all_proposals(s, &s->queue, -ENOMEM);
         return;
     }
     s->in_flight = true;
@@ -186,13 +186,13 @@ static void submit_batch(struct store *s) {
     if (r != RAFT_NOTLEADER) store__fail(raft_strerror(r));
     s->in_flight = false;
     for (unsigned i = 0; i < n; i++) raft_free(bufs[i].base);
-    complete_all(s, &s->flight, -ECONNABORTED);
+    complete_all_proposals(s, &s->flight, -ECONNABORTED);
 }
 
 void store_when_drained(struct store *s, store_drained_cb cb, void *ctx) {
     s->drained = cb;
     s->drained_ctx = ctx;
-    pump_later(s);
+    schedule_batch_submit(s);
 }
 
 static void call_drained(struct store *s) {
@@ -205,16 +205,17 @@ static void call_drained(struct store *s) {
     list_move_all(&s->queue, &queued);
 }
 
-static void on_pump(uv_idle_t *h) {
+static void on_idle_submit_batch(uv_idle_t *h) {
     struct store *s = container_of(h, struct store, pump);
     uv_idle_stop(h);
-    store__turn(s);
+    store__run_deferred_work(s);
     if (s->in_flight || s->yielding || s->closing) return;
     if (s->drained) call_drained(s);
     if (list_empty(&s->queue)) return;
     bool full = datadir_is_full(s->dirfd, STORE_RESERVE_BYTES);
-    if (full && store__yield(s)) return; /* the callers retry with the next leader */
-    bool peers_full = store__needs_full_peer(s);
+    if (full && store__transfer_to_peer_with_space(s))
+        return; /* the callers retry with the next leader */
+    bool peers_full = store__quorum_needs_full_disk(s);
     if (!peers_full && (!full || !datadir_is_full(s->dirfd, REFILL_BYTES)))
         s->vital_left = STORE__VITAL_BYTES;
     if (full || peers_full) reject_nonvital(s);
@@ -223,11 +224,11 @@ static void on_pump(uv_idle_t *h) {
 
 void store__next_batch(struct store *s) {
     if (list_empty(&s->flight)) s->in_flight = false; /* the batch is applied */
-    pump_later(s);
+    schedule_batch_submit(s);
 }
 
 void store__abort_proposals(struct store *s, struct list *which) {
-    complete_all(s, which, -ECONNABORTED);
+    complete_all_proposals(s, which, -ECONNABORTED);
 }
 
 void store__init_proposals(struct store *s) {
@@ -255,7 +256,7 @@ static int propose(struct store *s, bool vital, const uint8_t *data, size_t len,
     *p = (struct proposal){.data = copy, .len = len, .vital = vital, .cb = cb, .ctx = cb_ctx};
     list_add_tail(&s->queue, &p->in_queue);
     s->queued++;
-    pump_later(s);
+    schedule_batch_submit(s);
     return 0;
 }
 
@@ -263,11 +264,11 @@ int store_propose(struct store *s, const uint8_t *data, size_t len, store_cb cb,
     return propose(s, false, data, len, cb, cb_ctx);
 }
 
-bool store_reserve_is_low(const struct store *s) {
+bool store_disk_reserve_is_low(const struct store *s) {
     return s->vital_left < STORE__VITAL_BYTES / 4 * 3;
 }
 
-int store_propose_vital(struct store *s, const uint8_t *data, size_t len, store_cb cb,
-                        void *cb_ctx) {
+int store_propose_using_disk_reserve(struct store *s, const uint8_t *data, size_t len, store_cb cb,
+                                     void *cb_ctx) {
     return propose(s, true, data, len, cb, cb_ctx);
 }

@@ -102,12 +102,12 @@ static void close_outbound(struct way *w, int status) {
 }
 
 /* Sends as much of P as the stream accepts now. */
-static int send_first(struct way *w, struct parcel *p) {
+static int send_message_chunks(struct way *w, struct parcel *p) {
     static uint8_t chunk[CHUNK]; /* event loop only */
     while (p->left) {
         size_t n = p->left < sizeof chunk ? p->left : sizeof chunk;
         if (!bus_may_send(w->stream, n)) return -EAGAIN;
-        ensure(rpc_read(&p->out, chunk, n) == n);
+        ensure(rpc_copy_encoded_bytes(&p->out, chunk, n) == n);
         int r = bus_send(w->stream, chunk, n);
         if (r < 0) return r;
         p->left -= n;
@@ -118,7 +118,7 @@ static int send_first(struct way *w, struct parcel *p) {
 static void flush_queue(struct way *w) {
     while (w->stream && !list_empty(&w->queue)) {
         struct parcel *p = list_entry(w->queue.next, struct parcel, link);
-        int r = send_first(w, p);
+        int r = send_message_chunks(w, p);
         if (r == -EAGAIN) return;
         if (r < 0) {
             close_outbound(w, RAFT_NOCONNECTION);
@@ -189,7 +189,7 @@ void transport_send(struct links *l, uint64_t to, struct rpc_out *out, struct ra
     flush_queue(w);
 }
 
-void transport_turn(struct links *l) {
+void transport_run_send_callbacks(struct links *l) {
     struct list due;
     list_init(&due);
     list_move_all(&due, &l->done);
@@ -207,7 +207,7 @@ void transport_turn(struct links *l) {
 static void on_data(void *ctx, struct bus_stream *stream, const uint8_t *data, size_t len) {
     struct inlet *i = ctx;
     while (i->peer && len) {
-        int r = rpc_take(&i->in, &data, &len);
+        int r = rpc_feed_input(&i->in, &data, &len);
         if (r == 0) return;
         if (r < 0) {
             log_warn("raft.message", "member=%lu error=%d", (unsigned long) i->peer->id, r);
@@ -276,7 +276,7 @@ void transport_close(struct links *l) {
         list_del(&p->link);
         mem_free(p);
     }
-    while (!list_empty(&l->done)) transport_turn(l);
+    while (!list_empty(&l->done)) transport_run_send_callbacks(l);
 }
 
 bool transport_is_up(const struct links *l, uint64_t id) {
@@ -294,7 +294,7 @@ int64_t transport_last_seen_ms(const struct links *l, uint64_t id) {
     return p ? p->heard_ms : 0;
 }
 
-bool transport_has_room(const struct links *l, uint64_t id) {
+bool transport_peer_has_disk_space(const struct links *l, uint64_t id) {
     const struct peer *p = find_peer(l, id);
     return p && !p->no_room;
 }

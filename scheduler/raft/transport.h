@@ -31,14 +31,16 @@ void transport_connect(struct links *l, uint64_t id, struct bus_conn *conn);
 /* Member FROM has opened STREAM. */
 void transport_accept(struct links *l, uint64_t from, struct bus_stream *stream);
 
-/* TAKES out, also on failure. REQ (may be NULL) has its CB called by transport_turn, with 0 or a code of
+/* TAKES out, also on failure. REQ (may be NULL) has its CB called by transport_run_send_callbacks, with 0 or a code of
  * C-Raft. */
 void transport_send(struct links *l, uint64_t to, struct rpc_out *out, struct raft_io_send *req);
-void transport_turn(struct links *l); /* runs due callbacks; once per loop iteration */
+void transport_run_send_callbacks(
+    struct links *l); /* runs due callbacks; once per loop iteration */
 
 bool transport_is_up(const struct links *l, uint64_t id);
 bool transport_sends_snapshot(const struct links *l, uint64_t id);  /* until ID has all of it */
 int64_t transport_last_seen_ms(const struct links *l, uint64_t id); /* monotonic; 0 = never */
-bool transport_has_room(const struct links *l, uint64_t id); /* its last reported disk state */
+bool transport_peer_has_disk_space(const struct links *l,
+                                   uint64_t id); /* its last reported disk state */
 
 #endif

@@ -62,7 +62,7 @@ static bool is_from_v6(const Orlop__Inventory *inv, const struct host_ip *from) 
     return has_v6(inv) && memcmp(inv->address6.data, from->v6, sizeof from->v6) == 0;
 }
 
-void address_check(struct session *s) {
+void address_drop_conflicting(struct session *s) {
     Orlop__Inventory *inv = s->hello->inventory;
     struct host_ip from = source_address(s);
     const struct node *v4 = is_from_v4(inv, &from) ? NULL : find_address_owner(s, inv, same_v4);
@@ -76,7 +76,7 @@ void address_check(struct session *s) {
                  s->hello->node, v4 ? v4->name : v6->name);
 }
 
-void address_check_again(struct agents *a, const char *node) {
+void address_recheck_after_register(struct agents *a, const char *node) {
     const struct node *n = state_node(&a->sched->state, node);
     struct session *s = n ? session_of(a, n) : NULL;
     if (!s) return;
@@ -91,7 +91,7 @@ void address_check_again(struct agents *a, const char *node) {
         session_fail(s, -EAGAIN, "another node has this address");
 }
 
-void address_claim(struct session *s) {
+void address_end_conflicting_sessions(struct session *s) {
     const Orlop__Inventory *inv = s->hello->inventory;
     struct host_ip from = source_address(s);
     void *value;

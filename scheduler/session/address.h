@@ -8,11 +8,11 @@
 #include "session.h"
 
 /* Removes another node's address from the Hello of S. */
-void address_check(struct session *s);
+void address_drop_conflicting(struct session *s);
 /* Call when NODE's Hello is applied. Forces a reconnect if its address is now taken, or a later Hello superseded it. */
-void address_check_again(struct agents *a, const char *node);
+void address_recheck_after_register(struct agents *a, const char *node);
 /* If S has proven its address, forces nodes that claimed it without proof to reconnect. The same for a node
  * at another site that has the same private address and no tunnel address yet (nat.h). */
-void address_claim(struct session *s);
+void address_end_conflicting_sessions(struct session *s);
 
 #endif

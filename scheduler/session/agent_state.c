@@ -7,7 +7,7 @@
 #include "proto/base/mem.h"
 #include "scheduler/state/members.h"
 
-struct agent *agents__agent(struct agents *a, const char *node) {
+struct agent *agents__find_or_create(struct agents *a, const char *node) {
     struct agent *g = map_get(&a->by_node, node);
     if (g) return g;
     g = mem_zalloc(sizeof *g);
@@ -36,7 +36,7 @@ bool agents_within_rate(struct agents *a, const struct bus_peer *p, enum agents_
     };
     ensure(rates[what].bytes);
     if (!agents__is_worker(a, p)) return true;
-    struct agent *g = agents__agent(a, p->name);
+    struct agent *g = agents__find_or_create(a, p->name);
     const int64_t second_ns = 1000000000, burst_ns = 10 * second_ns;
     int64_t cost_ns = (1 + (int64_t) (len / rates[what].bytes)) * second_ns / rates[what].a_second;
     return g && ratelimit_try(&g->shares[what], cost_ns, burst_ns, clock_mono_ns());
@@ -51,11 +51,11 @@ bool agents_is_stuck(struct agents_lag *lag, uint64_t acked_idx, uint64_t newest
     return lag->since_ms && now_ms - lag->since_ms > AGENTS_VIEW_LAG_MS;
 }
 
-bool agents__keeps_lease(const struct agent *g, int64_t now) {
+bool agents__may_renew_lease(const struct agent *g, int64_t now) {
     return !g->lag.since_ms || now - g->lag.since_ms <= AGENTS_VIEW_LAG_MS - AGENTS_LEASE_MS;
 }
 
-void agents__renew_all(struct agents *a) {
+void agents__reset_lease_timers(struct agents *a) {
     int64_t now = clock_mono_ms();
     void *value;
     for (size_t i = 0; map_next(&a->by_node, &i, NULL, &value);) {
@@ -65,7 +65,7 @@ void agents__renew_all(struct agents *a) {
         g->lag = (struct agents_lag){0}; /* other leaders may have granted leases */
     }
     for (size_t i = 0; map_next(&a->sched->state.nodes, &i, NULL, &value);) {
-        struct agent *g = agents__agent(a, ((const struct node *) value)->name);
+        struct agent *g = agents__find_or_create(a, ((const struct node *) value)->name);
         if (g) g->heard_ms = g->leased_ms = now;
     }
 }

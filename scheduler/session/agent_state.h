@@ -117,15 +117,15 @@ struct agents {
     bool closing;
 };
 
-struct agent *agents__agent(struct agents *a, const char *node); /* created on demand */
+struct agent *agents__find_or_create(struct agents *a, const char *node); /* created on demand */
 /* Whether P is a worker node, which is not trusted beyond its own containers. */
 bool agents__is_worker(const struct agents *a, const struct bus_peer *p);
 /* Charges a message of LEN bytes to P's rate limit WHAT. False: over the limit. */
 bool agents_within_rate(struct agents *a, const struct bus_peer *p, enum agents_share what,
                         size_t len);
 /* False: the node lags so much that it may be marked down when a lease granted now expires. */
-bool agents__keeps_lease(const struct agent *g, int64_t now);
+bool agents__may_renew_lease(const struct agent *g, int64_t now);
 /* Restarts all leases. */
-void agents__renew_all(struct agents *a);
+void agents__reset_lease_timers(struct agents *a);
 
 #endif

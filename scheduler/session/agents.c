@@ -97,7 +97,7 @@ static int64_t lease_end(const struct agents *a, const struct agent *g) {
 
 /* A node with a lease; NULL: it has none, or loses it already. */
 static struct agent *leased(struct agents *a, const struct node *n) {
-    struct agent *g = n->up || n->returning_idx ? agents__agent(a, n->name) : NULL;
+    struct agent *g = n->up || n->returning_idx ? agents__find_or_create(a, n->name) : NULL;
     return g && !g->down_proposed ? g : NULL;
 }
 
@@ -216,8 +216,9 @@ void agents_accept(struct agents *a, struct bus_stream *stream) {
 }
 
 void agents_lead(struct agents *a) {
-    agents__renew_all(a);
-    list_each_safe (it, &a->sessions) session_lead(list_entry(it, struct session, link));
+    agents__reset_lease_timers(a);
+    list_each_safe (it, &a->sessions)
+        session_start_if_waiting(list_entry(it, struct session, link));
 }
 
 void agents_follow(struct agents *a) {
@@ -236,11 +237,11 @@ void agents_send_members(struct agents *a) {
 
 /* By a turn: a set without content counts as applied, for which plans may wait. */
 static void on_rounds(void *ctx) {
-    sched__soon(((struct agents *) ctx)->sched);
+    sched__wake_loop(((struct agents *) ctx)->sched);
 }
 
 void agents_push(struct agents *a, bool plans) {
-    if (push_serve(a, clock_mono_ms(), plans))
+    if (push_send_due_updates(a, clock_mono_ms(), plans))
         timer_start(&a->rounds, a->sched->loop, PUSH_AGAIN_MS, on_rounds, a);
 }
 

@@ -13,8 +13,8 @@
 /* --- host name and size ---------------------------------------------------------------------- */
 
 /* Case-insensitive, like placement constraints. */
-static const struct node *find_other_named(const struct state *s, const struct node *but,
-                                           const char *hostname) {
+static const struct node *find_other_node_by_hostname(const struct state *s, const struct node *but,
+                                                      const char *hostname) {
     void *value;
     for (size_t i = 0; map_next(&s->nodes, &i, NULL, &value);) {
         const struct node *n = value;
@@ -25,10 +25,10 @@ static const struct node *find_other_named(const struct state *s, const struct n
     return NULL;
 }
 
-static void check_hostname(const struct state *s, const struct node *n, struct arena *a,
-                           Orlop__Inventory *said) {
+static void revert_duplicate_hostname(const struct state *s, const struct node *n, struct arena *a,
+                                      Orlop__Inventory *said) {
     if (strcasecmp(n->inventory->hostname, said->hostname) == 0) return;
-    const struct node *other = find_other_named(s, n, said->hostname);
+    const struct node *other = find_other_node_by_hostname(s, n, said->hostname);
     if (!other) return;
     log_warn("session.claim",
              "node=\"%s\" what=\"it claims the host name of %s\" next=\"it keeps its own\"",
@@ -46,7 +46,7 @@ static uint64_t capacity_limit(uint64_t says, uint64_t said_before, uint64_t bel
     return says == most ? 0 : most;
 }
 
-static void check_size(const struct node *n, Orlop__Inventory *said) {
+static void cap_reported_capacity(const struct node *n, Orlop__Inventory *said) {
     const Orlop__Inventory *was = n->inventory;
     uint64_t memory =
                  capacity_limit(said->memory_bytes, was->memory_bytes, was->believed_memory_bytes),
@@ -61,14 +61,14 @@ static void check_size(const struct node *n, Orlop__Inventory *said) {
                  n->name);
 }
 
-void claims_check(const struct state *s, const char *node, bool trusted, struct arena *a,
-                  Orlop__Inventory *said) {
+void claims_sanitize_inventory(const struct state *s, const char *node, bool trusted,
+                               struct arena *a, Orlop__Inventory *said) {
     const struct node *n = state_node(s, node);
     said->believed_memory_bytes = said->believed_cpu_millis = 0;
     said->n_known_addresses = 0;
     if (!n || trusted) return;
-    check_hostname(s, n, a, said);
-    if (n->mode == ORLOP__NODE_MODE__NODE_ACTIVE) check_size(n, said);
+    revert_duplicate_hostname(s, n, a, said);
+    if (n->mode == ORLOP__NODE_MODE__NODE_ACTIVE) cap_reported_capacity(n, said);
 }
 
 /* --- the key for WireGuard ------------------------------------------------------------------- */
@@ -78,8 +78,8 @@ static bool has_key(const struct node *n, const Orlop__Inventory *inv) {
     return a->len && a->len == b->len && memcmp(a->data, b->data, a->len) == 0;
 }
 
-int claims_check_key(const struct state *s, const char *node, const Orlop__Inventory *said,
-                     struct err *why) {
+int claims_check_wireguard_key(const struct state *s, const char *node,
+                               const Orlop__Inventory *said, struct err *why) {
     const struct node *self = state_node(s, node);
     void *value;
     if (self && has_key(self, said)) return 0;
@@ -117,8 +117,8 @@ static size_t addresses_of(const Orlop__Inventory *inv, uint32_t *ret) {
 }
 
 /* Known addresses are never dropped, so they survive an interface going down. */
-int claims_know_addresses(const struct state *s, const char *node, uint32_t from, struct arena *a,
-                          Orlop__Inventory *inv) {
+int claims_update_known_addresses(const struct state *s, const char *node, uint32_t from,
+                                  struct arena *a, Orlop__Inventory *inv) {
     const struct node *self = state_node(s, node);
     const Orlop__Inventory *was = self ? self->inventory : inv;
     size_t n = was->n_known_addresses;
@@ -137,7 +137,8 @@ int claims_know_addresses(const struct state *s, const char *node, uint32_t from
     return 0;
 }
 
-int claims_unproven(const Orlop__Inventory *inv, struct arena *a, uint32_t **ret, size_t *ret_n) {
+int claims_list_unverified_addresses(const Orlop__Inventory *inv, struct arena *a, uint32_t **ret,
+                                     size_t *ret_n) {
     *ret_n = 0;
     if (!inv->n_known_addresses) return 0;
     uint32_t *v = *ret = arena_alloc(a, (inv->n_addresses + 1) * sizeof *v);

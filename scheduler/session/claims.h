@@ -9,17 +9,17 @@
 #include "scheduler/state/state.h"
 
 /* Sanitizes SAID, the inventory in NODE's Hello, which is allocated in A. TRUSTED: it is a scheduler node. */
-void claims_check(const struct state *s, const char *node, bool trusted, struct arena *a,
-                  Orlop__Inventory *said);
+void claims_sanitize_inventory(const struct state *s, const char *node, bool trusted,
+                               struct arena *a, Orlop__Inventory *said);
 /* Then adds a worker node's verified addresses to SAID: those it joined with or has connected from, including FROM
  * (0: not IPv4). -ENOMEM. */
-must_use int claims_know_addresses(const struct state *s, const char *node, uint32_t from,
-                                   struct arena *a, Orlop__Inventory *said);
+must_use int claims_update_known_addresses(const struct state *s, const char *node, uint32_t from,
+                                           struct arena *a, Orlop__Inventory *said);
 /* Returns INV's unverified addresses, in A. -ENOMEM. */
-must_use int claims_unproven(const Orlop__Inventory *inv, struct arena *a, uint32_t **ret,
-                             size_t *ret_n);
+must_use int claims_list_unverified_addresses(const Orlop__Inventory *inv, struct arena *a,
+                                              uint32_t **ret, size_t *ret_n);
 /* -EEXIST: SAID has the WireGuard key of another node, up or down, and would receive its traffic. */
-must_use int claims_check_key(const struct state *s, const char *node, const Orlop__Inventory *said,
-                              struct err *why);
+must_use int claims_check_wireguard_key(const struct state *s, const char *node,
+                                        const Orlop__Inventory *said, struct err *why);
 
 #endif

@@ -23,7 +23,7 @@ static void record_denials(struct agent *g, const struct state *s, const Orlop__
         d = mem_alloc(sizeof *d);
         if (!d || map_set(&g->denials, t->id, d) < 0) {
             mem_free(d);
-            return; /* the node repeats it */
+            return; /* the node reports it again */
         }
     }
     d->packets = m->packets;
@@ -34,7 +34,7 @@ static void record_denials(struct agent *g, const struct state *s, const Orlop__
     str_make_printable(d->name, "");
 }
 
-void denials_note(struct agent *g, const struct state *s, const Orlop__Heartbeat *h) {
+void denials_record_egress(struct agent *g, const struct state *s, const Orlop__Heartbeat *h) {
     for (size_t i = 0; i < h->n_egress_denials && i < REPORTS_MAX; i++)
         record_denials(g, s, h->egress_denials[i]);
 }

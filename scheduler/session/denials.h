@@ -12,7 +12,7 @@ struct denials {
 };
 
 /* Ignores reports on tasks of other nodes. */
-void denials_note(struct agent *g, const struct state *s, const Orlop__Heartbeat *h);
+void denials_record_egress(struct agent *g, const struct state *s, const Orlop__Heartbeat *h);
 void denials_fini(struct agent *g);
 /* Returns NULL if T's node has reported none. */
 const struct denials *denials_of(const struct agents *a, const struct task *t);

@@ -14,21 +14,21 @@ void session_dispatch(struct session *s, const Orlop__AgentUp *m) {
     if (session_over(s) || m->session != s->number || m->inc != s->agents->sched->state.inc) return;
     switch (m->what_case) {
     case ORLOP__AGENT_UP__WHAT_REPORT:
-        session_report(s, m->report);
+        session_handle_full_report(s, m->report);
         break;
     case ORLOP__AGENT_UP__WHAT_APPLIED:
-        session_applied(s, m->applied);
+        session_handle_applied_ack(s, m->applied);
         break;
     case ORLOP__AGENT_UP__WHAT_HEARTBEAT:
         session_heartbeat(s, m->heartbeat);
         break;
     case ORLOP__AGENT_UP__WHAT_STATUS:
-        session_statuses(s, m->status);
+        session_handle_status_batch(s, m->status);
         break;
     case ORLOP__AGENT_UP__WHAT_RESYNC:
         if (!session_within_rate(s, AGENTS_SHARE_VIEWS, 0)) break;
         s->want_full = true;
-        sched__soon(s->agents->sched);
+        sched__wake_loop(s->agents->sched);
         break;
     case ORLOP__AGENT_UP__WHAT_HELLO:
     case ORLOP__AGENT_UP__WHAT__NOT_SET:

@@ -21,11 +21,11 @@
 
 enum { CROWDED_MAX = 64, CROWDED_AGAIN_MS = 30000 }; /* agents report once a minute */
 
-void session_applied(struct session *s, const Orlop__Applied *a) {
+void session_handle_applied_ack(struct session *s, const Orlop__Applied *a) {
     if (s->stage != SESSION_SYNCED) return;
     if (a->idx > s->acked_idx && a->idx <= s->sent_idx) s->acked_idx = a->idx;
     if (s->acked_idx >= s->sent_idx) s->n_ahead = 0;
-    session_find_volumes(s);
+    session_search_lost_volumes(s);
     session_propose_up(s);
     sched_acks_changed(s->agents->sched);
 }
@@ -51,7 +51,7 @@ static bool is_firewall_command(const char *command) {
     return str_eq(command, "PROTOCOL dport PORT accept");
 }
 
-static void note_firewall(struct agents_firewall *f, const Orlop__Firewall *m) {
+static void record_firewall_status(struct agents_firewall *f, const Orlop__Firewall *m) {
     *f = (struct agents_firewall){0};
     if (!m) return; /* an agent of an older release */
     snprintf(f->name, sizeof f->name, "%s", m->name);
@@ -61,7 +61,7 @@ static void note_firewall(struct agents_firewall *f, const Orlop__Firewall *m) {
         f->open[f->n_open] = m->open[f->n_open];
 }
 
-static void note_taken(struct agents_taken *t, const Orlop__Heartbeat *h) {
+static void record_occupied_ports(struct agents_taken *t, const Orlop__Heartbeat *h) {
     t->n = h->n_taken < array_len(t->ports) ? h->n_taken : array_len(t->ports);
     for (size_t i = 0; i < t->n; i++) {
         t->ports[i].protocol = h->taken[i]->protocol;
@@ -70,14 +70,14 @@ static void note_taken(struct agents_taken *t, const Orlop__Heartbeat *h) {
 }
 
 /* The values are untrusted: the bounds keep arithmetic on them from overflowing. */
-static void note_dates(struct agent *g, const Orlop__Heartbeat *h) {
+static void record_clock_skew_and_cert_expiry(struct agent *g, const Orlop__Heartbeat *h) {
     g->clock_known = h->time_unix_ms > 0 && h->time_unix_ms / 1000 <= ZONE_LAST_S;
     g->clock_skew_ms = g->clock_known ? h->time_unix_ms - clock_unix_ms() : 0;
     bool expires = h->cert_until_unix_s > 0 && h->cert_until_unix_s <= ZONE_LAST_S;
     g->cert_until_s = expires ? h->cert_until_unix_s : 0;
 }
 
-static void note_proxy(struct agents_proxy *p, const Orlop__ProxyStatus *m) {
+static void record_proxy_status(struct agents_proxy *p, const Orlop__ProxyStatus *m) {
     p->idx = m ? m->idx : 0;
     snprintf(p->fault, sizeof p->fault, "%s", m ? m->fault : "");
     str_make_printable(p->fault, "");
@@ -85,7 +85,8 @@ static void note_proxy(struct agents_proxy *p, const Orlop__ProxyStatus *m) {
 
 /* Only existing tenants are recorded, which bounds the map. An allocation failure omits an
  * entry. */
-static void note_images(const struct state *s, struct agent *g, const Orlop__ImageUse *m) {
+static void record_tenant_image_usage(const struct state *s, struct agent *g,
+                                      const Orlop__ImageUse *m) {
     map_fini(&g->images);
     for (size_t i = 0; i < m->n_tenants; i++) {
         const Orlop__ImageUse__Of *of = m->tenants[i];
@@ -94,7 +95,8 @@ static void note_images(const struct state *s, struct agent *g, const Orlop__Ima
     }
 }
 
-static void note_ipv4_only(const struct state *s, struct agent *g, const Orlop__Heartbeat *h) {
+static void record_ipv4_only_ports(const struct state *s, struct agent *g,
+                                   const Orlop__Heartbeat *h) {
     enum { REPORTS_MAX = 64 };
     map_fini(&g->ipv4_only);
     for (size_t i = 0; i < h->n_ipv4_only && i < REPORTS_MAX; i++) {
@@ -125,7 +127,7 @@ static void report_connection_limits(struct session *s, const Orlop__Heartbeat *
     }
 }
 
-static void leased_applied(void *ctx, int status, uint64_t idx) {
+static void on_lease_entry_applied(void *ctx, int status, uint64_t idx) {
     struct session *s = ctx;
     (void) status, (void) idx; /* the next heartbeat retries */
     s->leased_proposed = false;
@@ -134,15 +136,15 @@ static void leased_applied(void *ctx, int status, uint64_t idx) {
 
 /* Records that the node now fences itself by a lease, so that its tasks may be replaced when it is
  * down. */
-static void propose_leased(struct session *s) {
+static void propose_node_uses_lease(struct session *s) {
     const struct node *n = state_node(&s->agents->sched->state, s->agent->name);
     if (s->leased_proposed) return;
     if (!n || !n->up || n->leased || map_len(&s->agents->sched->state.nodes) < 2) return;
     Orlop__EntryNodeUp e = ORLOP__ENTRY_NODE_UP__INIT;
     e.node = s->agent->name;
     e.leased = true;
-    s->leased_proposed =
-        sched_propose_one(s->agents->sched, ORLOP__ENTRY__WHAT_NODE_UP, &e, leased_applied, s) == 0;
+    s->leased_proposed = sched_propose_one(s->agents->sched, ORLOP__ENTRY__WHAT_NODE_UP, &e,
+                                           on_lease_entry_applied, s) == 0;
     if (s->leased_proposed) s->refs++;
 }
 
@@ -168,7 +170,7 @@ static void answer_heartbeat(void *ctx, int status) {
         a.fence = map_len(&sched->state.nodes) > 1; /* a single node needs no fencing */
         a.tenants = map_len(&sched->state.tenants) > 0;
         a.unleased = (!n->up && s->acked_idx < s->sync_idx) ||
-                     !agents__keeps_lease(s->agent, clock_mono_ms()); /* I14 */
+                     !agents__may_renew_lease(s->agent, clock_mono_ms()); /* I14 */
         if (!a.unleased) s->agent->leased_ms = clock_mono_ms();
         m.what_case = ORLOP__AGENT_DOWN__WHAT_ANSWER;
         m.answer = &a;
@@ -178,7 +180,7 @@ static void answer_heartbeat(void *ctx, int status) {
     session_unref(s);
 }
 
-static void relieve_disk(struct agents *a, struct agent *g) {
+static void request_cleanup_if_disk_low(struct agents *a, struct agent *g) {
     enum { NODE_INTERVAL_MS = 60000, CLUSTER_INTERVAL_MS = 100 };
     if (disk_level(&g->disk) == DISK_OK) return;
     if (g->heard_ms < g->collect_due_ms || g->heard_ms < a->collect_due_ms) return;
@@ -193,15 +195,15 @@ void session_heartbeat(struct session *s, const Orlop__Heartbeat *h) {
     g->cpu_permille = h->cpu_permille;
     g->memory_used_bytes = h->memory_used_bytes;
     g->disk = disk_space_from_pb(h->disk);
-    note_firewall(&g->firewall, h->firewall);
-    note_taken(&g->taken, h);
-    path_faults_note(g, h);
-    note_dates(g, h);
-    note_proxy(&g->proxy, h->proxy);
-    note_ipv4_only(&s->agents->sched->state, g, h);
+    record_firewall_status(&g->firewall, h->firewall);
+    record_occupied_ports(&g->taken, h);
+    path_faults_record(g, h);
+    record_clock_skew_and_cert_expiry(g, h);
+    record_proxy_status(&g->proxy, h->proxy);
+    record_ipv4_only_ports(&s->agents->sched->state, g, h);
     report_connection_limits(s, h);
-    denials_note(g, &s->agents->sched->state, h);
-    if (h->images) note_images(&s->agents->sched->state, g, h->images);
+    denials_record_egress(g, &s->agents->sched->state, h);
+    if (h->images) record_tenant_image_usage(&s->agents->sched->state, g, h->images);
     if (!s->agents->sched->ready || g->down_proposed || s->stage != SESSION_SYNCED) return;
     if (h->idx == s->sent_idx && h->idx > s->acked_idx) { /* its Applied was lost */
         s->acked_idx = h->idx;
@@ -209,17 +211,17 @@ void session_heartbeat(struct session *s, const Orlop__Heartbeat *h) {
     }
     if (s->n_ahead) { /* the next task set may fix what the agent cannot apply */
         s->n_ahead = 0;
-        sched__soon(s->agents->sched);
+        sched__wake_loop(s->agents->sched);
     }
-    session_find_volumes(s);
+    session_search_lost_volumes(s);
     session_propose_up(s);
-    relieve_disk(s->agents, g);
-    if (h->leased) propose_leased(s);
-    session_flush(s); /* retry statuses rejected by a full disk */
+    request_cleanup_if_disk_low(s->agents, g);
+    if (h->leased) propose_node_uses_lease(s);
+    session_propose_pending_statuses(s); /* retry statuses rejected by a full disk */
     struct beat *b = mem_zalloc(sizeof *b);
-    if (!b) return; /* the next one is answered */
+    if (!b) return; /* the next heartbeat gets a response */
     *b = (struct beat){s, h->n};
-    if (store_confirm(s->agents->sched->store, answer_heartbeat, b) == 0)
+    if (store_confirm_leadership(s->agents->sched->store, answer_heartbeat, b) == 0)
         s->refs++;
     else
         mem_free(b);

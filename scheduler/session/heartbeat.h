@@ -5,7 +5,7 @@
 
 #include "session.h"
 
-void session_applied(struct session *s, const Orlop__Applied *a);
+void session_handle_applied_ack(struct session *s, const Orlop__Applied *a);
 void session_heartbeat(struct session *s, const Orlop__Heartbeat *h);
 
 #endif

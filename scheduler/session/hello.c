@@ -28,10 +28,10 @@ static void send_welcome(struct session *s) {
     m.welcome = &w;
     s->stage = SESSION_WELCOMED;
     session_send(s, &m);
-    if (s->stream) address_claim(s);
+    if (s->stream) address_end_conflicting_sessions(s);
 }
 
-static bool is_registered(const struct session *s) {
+static bool is_registration_current(const struct session *s) {
     const struct node *n = state_node(&s->agents->sched->state, s->hello->node);
     if (!n || memcmp(n->store, s->hello->store.data, 16) != 0 || n->boot != s->hello->boot)
         return false;
@@ -44,7 +44,7 @@ static bool is_registered(const struct session *s) {
 static void register_applied(void *ctx, int status, uint64_t idx) {
     struct session *s = ctx;
     (void) idx;
-    if (status == 0) address_check_again(s->agents, s->hello->node);
+    if (status == 0) address_recheck_after_register(s->agents, s->hello->node);
     if (session_over(s)) {
         session_unref(s);
         return;
@@ -61,7 +61,7 @@ static void register_applied(void *ctx, int status, uint64_t idx) {
 
 /* A newer session voids the older one of the same node. */
 static int attach_to_agent(struct session *s) {
-    struct agent *g = agents__agent(s->agents, s->hello->node);
+    struct agent *g = agents__find_or_create(s->agents, s->hello->node);
     if (!g) return -ENOMEM;
     if (g->session && g->session != s)
         session_fail(g->session, -ECONNRESET, "replaced by a newer session of this node");
@@ -74,7 +74,7 @@ static int attach_to_agent(struct session *s) {
 /* Whether another machine is up under this name. Its store ID differs or, for a clone, its boot
  * number does while its session is still open. The new agent neither ends that session nor renews
  * the lease, so it is admitted soon after the other machine has gone. */
-static bool other_is_up(const struct session *s) {
+static bool is_duplicate_node_up(const struct session *s) {
     const struct node *n = state_node(&s->agents->sched->state, s->hello->node);
     const struct agent *g = map_get(&s->agents->by_node, s->hello->node);
     if (!n || !n->up) return false;
@@ -82,7 +82,7 @@ static bool other_is_up(const struct session *s) {
            (g && g->session && g->session->hello->boot != s->hello->boot);
 }
 
-static bool is_kept_down(const struct session *s) {
+static bool is_held_down_for_failover(const struct session *s) {
     const struct agent *g = map_get(&s->agents->by_node, s->hello->node);
     return g && clock_mono_ms() < g->refused_until_ms;
 }
@@ -101,12 +101,12 @@ static bool is_ahead_of_restore(const struct session *s) {
 static void on_incarnation_raised(void *ctx, int status, uint64_t idx) {
     struct session *s = ctx;
     struct agents *a = s->agents;
-    struct agent *g = agents__agent(a, s->hello->node);
+    struct agent *g = agents__find_or_create(a, s->hello->node);
     (void) idx;
     if (g && status == 0) g->raised_after = a->sched->restores;
     if (status == 0) { /* all agents must reconnect to the new incarnation */
         session_fail_all(a);
-        agents__renew_all(a);
+        agents__reset_lease_timers(a);
     } else {
         session_fail(s, status,
                      "cannot record a new state generation after the restore from backup");
@@ -150,7 +150,7 @@ static void raise_incarnation(struct session *s) {
 }
 
 /* Validates and normalizes S's inventory before it is logged. */
-static int check_claims(struct session *s, struct err *why) {
+static int validate_reported_inventory(struct session *s, struct err *why) {
     const struct state *st = &s->agents->sched->state;
     const struct bus_conn *c = bus_stream_conn(s->stream);
     const struct bus_peer peer = bus_conn_peer(c);
@@ -160,14 +160,14 @@ static int check_claims(struct session *s, struct err *why) {
     if (!state_node(st, node) && map_len(&st->nodes) >= NODE_PATH_NODES_MAX)
         return err_say(why, -ENOSPC, "the cluster has reached its limit of %d nodes",
                        NODE_PATH_NODES_MAX);
-    if (nat_complete(st, node, bus_conn_peer_ip(c).v4, &s->hello_arena, said) < 0)
+    if (nat_detect_public_address(st, node, bus_conn_peer_ip(c).v4, &s->hello_arena, said) < 0)
         return err_say(why, -ENOMEM, "out of memory");
-    address_check(s);
-    claims_check(st, node, !plain, &s->hello_arena, said);
+    address_drop_conflicting(s);
+    claims_sanitize_inventory(st, node, !plain, &s->hello_arena, said);
     if (!plain) return 0;
-    if (claims_know_addresses(st, node, bus_conn_peer_ip(c).v4, &s->hello_arena, said) < 0)
+    if (claims_update_known_addresses(st, node, bus_conn_peer_ip(c).v4, &s->hello_arena, said) < 0)
         return err_say(why, -ENOMEM, "out of memory");
-    return claims_check_key(st, node, said, why);
+    return claims_check_wireguard_key(st, node, said, why);
 }
 
 static void start_session(struct session *s) {
@@ -179,13 +179,13 @@ static void start_session(struct session *s) {
         session_fail(s, r, err.text);
         return;
     }
-    if (other_is_up(s)) {
+    if (is_duplicate_node_up(s)) {
         session_fail(s, -EEXIST,
                      "another node of this name is up; a cloned machine must join with its own "
                      "identity (orlop join --again)");
         return;
     }
-    if (is_kept_down(s)) {
+    if (is_held_down_for_failover(s)) {
         session_fail(s, -EAGAIN,
                      "this node has not applied its updates, and stays down for a failover");
         return;
@@ -194,7 +194,7 @@ static void start_session(struct session *s) {
         raise_incarnation(s);
         return;
     }
-    if ((r = check_claims(s, &err)) < 0) {
+    if ((r = validate_reported_inventory(s, &err)) < 0) {
         session_fail(s, r, err.text);
         return;
     }
@@ -208,7 +208,7 @@ static void start_session(struct session *s) {
     s->stage = SESSION_REGISTER;
     log_info("session.hello", "node=\"%s\" boot=%lu", s->agent->name,
              (unsigned long) s->hello->boot);
-    if (is_registered(s)) {
+    if (is_registration_current(s)) {
         send_welcome(s);
         return;
     }
@@ -224,12 +224,12 @@ static void start_session(struct session *s) {
         s->refs++;
 }
 
-void session_lead(struct session *s) {
+void session_start_if_waiting(struct session *s) {
     if (s->stage == SESSION_HELLO && s->hello) start_session(s);
 }
 
 /* A non-leader keeps these sessions until they disconnect, so their number is limited. */
-static size_t count_waiting(const struct agents *a, const char *node) {
+static size_t count_waiting_sessions(const struct agents *a, const char *node) {
     size_t n = 0;
     list_each (it, &a->sessions) {
         const struct session *o = list_entry(it, struct session, link);
@@ -246,19 +246,20 @@ void session_hello(struct session *s, const Orlop__Hello *h) {
     }
     struct bus_peer peer = bus_conn_peer(bus_stream_conn(s->stream));
     int r = check_hello(h, &err);
-    if (!r && !roles_speaks_for(&peer, h->node))
+    if (!r && !roles_may_act_as_node(&peer, h->node))
         r = err_say(&err, -EPERM,
                     "the certificate holder %s claims to be %s, which is another node", peer.name,
                     h->node);
-    if (!r && count_waiting(s->agents, h->node) >= WAITING_MAX)
+    if (!r && count_waiting_sessions(s->agents, h->node) >= WAITING_MAX)
         r = err_say(&err, -EBUSY, "node %s already has %d waiting sessions", h->node, WAITING_MAX);
     if (!r) s->hello = arena_copy(&s->hello_arena, &h->base);
     if (r < 0 || !s->hello) {
         session_fail(s, r < 0 ? r : -ENOMEM, r < 0 ? err.text : "out of memory");
         return;
     }
-    struct agent *g = agents__agent(s->agents, h->node);
+    struct agent *g = agents__find_or_create(s->agents, h->node);
     if (g) g->seen = true;
     session_send_members(s);
-    if (s->agents->sched->ready && s->stream) start_session(s); /* else session_lead starts it */
+    if (s->agents->sched->ready && s->stream)
+        start_session(s); /* else session_start_if_waiting starts it */
 }

@@ -5,7 +5,7 @@
 
 #include "session.h"
 
-void session_lead(struct session *s); /* resumes a session that waited for leadership */
+void session_start_if_waiting(struct session *s); /* resumes a session that waited for leadership */
 void session_hello(struct session *s, const Orlop__Hello *h);
 
 #endif

@@ -13,27 +13,28 @@ static bool is_translated(const Orlop__Inventory *inv, uint32_t source) {
     return source != inv->address && node_nat_is_valid(source, 0);
 }
 
-static bool crosses_nat(const Orlop__Inventory *inv) {
+static bool supports_nat_traversal(const Orlop__Inventory *inv) {
     return inv->answers_probes && inv->wireguard_key.len;
 }
 
 /* Whether a node at another site has ADDRESS too. Both then need tunnel addresses, which work only through WireGuard.
  * All nodes must support that, or a compromised node could disconnect another by claiming its address. */
-static bool has_twin(const struct state *s, const char *node, uint32_t address, uint32_t public) {
+static bool other_site_has_same_address(const struct state *s, const char *node, uint32_t address,
+                                        uint32_t public) {
     bool found = false;
     void *value;
     for (size_t i = 0; map_next(&s->nodes, &i, NULL, &value);) {
         const struct node *n = value;
         if (str_eq(n->name, node)) continue;
-        if (!crosses_nat(n->inventory)) return false;
+        if (!supports_nat_traversal(n->inventory)) return false;
         found |= n->inventory->address == address &&
                  node_nat_from_pb(n->inventory->nat).address != public;
     }
     return found;
 }
 
-int nat_complete(const struct state *s, const char *node, uint32_t source, struct arena *a,
-                 Orlop__Inventory *inv) {
+int nat_detect_public_address(const struct state *s, const char *node, uint32_t source,
+                              struct arena *a, Orlop__Inventory *inv) {
     const struct node *n = state_node(s, node);
     const Orlop__NodeNat *configured = inv->nat;
     const Orlop__NodeNat *before =
@@ -51,9 +52,10 @@ int nat_complete(const struct state *s, const char *node, uint32_t source, struc
         nat.address = before->address;
         nat.observed = true;
     }
-    /* Kept after the twin has left, because a change interrupts the node's traffic. */
-    nat.shares_address = crosses_nat(inv) && ((before && before->shares_address) ||
-                                              has_twin(s, node, inv->address, nat.address));
+    /* Stays set after the other node with this address has left, because a change interrupts traffic. */
+    nat.shares_address = supports_nat_traversal(inv) &&
+                         ((before && before->shares_address) ||
+                          other_site_has_same_address(s, node, inv->address, nat.address));
     if (!nat.address && !nat.shares_address) return 0;
     inv->nat = arena_copy(a, &nat.base);
     return inv->nat ? 0 : -ENOMEM;

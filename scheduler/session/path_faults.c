@@ -14,7 +14,7 @@ static int by_peer_number(const void *a, const void *b) {
     return (x->number > y->number) - (x->number < y->number);
 }
 
-void path_faults_note(struct agent *g, const Orlop__Heartbeat *h) {
+void path_faults_record(struct agent *g, const Orlop__Heartbeat *h) {
     size_t n = 0;
     for (size_t i = 0; i < h->n_path_faults && n < NODE_PATH_FAULTS_MAX; i++) {
         const Orlop__PathFault *f = h->path_faults[i];
@@ -27,7 +27,8 @@ void path_faults_note(struct agent *g, const Orlop__Heartbeat *h) {
 }
 
 /* Whether N is responsive and has applied the current addresses of both ends. */
-static bool is_current(const struct agent *g, const struct node *n, const struct node *other) {
+static bool has_current_addresses(const struct agent *g, const struct node *n,
+                                  const struct node *other) {
     const struct session *s = g ? g->session : NULL;
     return n->up && s && s->stage == SESSION_SYNCED && s->acked_idx >= n->ver &&
            s->acked_idx >= other->ver && clock_mono_ms() - g->heard_ms < HEARTBEAT_FRESH_MS;
@@ -49,7 +50,7 @@ size_t path_faults_of(const struct agents *a, const struct node *n,
         const struct node *peer = state_node_numbered(&a->sched->state, f->number);
         if (!peer || peer == n) continue;
         const struct agent *other = map_get(&a->by_node, peer->name);
-        if (!is_current(g, n, peer) || !is_current(other, peer, n)) continue;
+        if (!has_current_addresses(g, n, peer) || !has_current_addresses(other, peer, n)) continue;
         /* N's requests do arrive: the peer's report names the direction that fails. */
         if (f->kind == ORLOP__PATH_FAULT__KIND__NO_RESPONSE && reports_one_way(other, n->number))
             continue;

@@ -6,7 +6,7 @@
 #include "agent_state.h"
 #include "proto/model/node_path.h"
 
-void path_faults_note(struct agent *g, const Orlop__Heartbeat *h);
+void path_faults_record(struct agent *g, const Orlop__Heartbeat *h);
 /* Lists the faults that N has reported, by node number, and returns their count. Omits those explained by a node that
  * is down, stalled or behind with its network view. */
 size_t path_faults_of(const struct agents *a, const struct node *n,

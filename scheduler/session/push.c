@@ -16,7 +16,7 @@ static size_t unsent_bytes(const struct session *s, int64_t now_ms) {
     return counts ? bus_conn_queued(bus_stream_conn(s->stream)) : 0;
 }
 
-static bool is_due(struct session *s, enum view_news least) {
+static bool is_push_due(struct session *s, enum view_news least) {
     if (s->n_ahead >= PUSH_AHEAD && !s->want_full) return false;
     enum view_news news = session_news(s);
     return news >= least && (news == VIEW_NEWS_OWN || !s->n_ahead);
@@ -27,7 +27,7 @@ static bool is_due(struct session *s, enum view_news least) {
 static bool push_to_sessions(struct agents *a, struct turn *t, enum view_news least, size_t part) {
     list_each_safe (it, &a->sessions) {
         struct session *s = list_entry(it, struct session, link);
-        if (!is_due(s, least)) continue;
+        if (!is_push_due(s, least)) continue;
         if (t->work >= PUSH_SHORT_SETS / part || t->unsent_bytes >= PUSH_UNSENT_BYTES / part)
             return true;
         list_del(it);
@@ -47,11 +47,11 @@ static bool push_to_sessions(struct agents *a, struct turn *t, enum view_news le
 static bool waits_for_plan(struct agents *a, int64_t now_ms) {
     if (a->round_ms) return a->sched->planning && now_ms < a->round_ms;
     a->round_ms = now_ms + PUSH_COMMIT_MS;
-    sched__soon(a->sched); /* the plan may be empty */
+    sched__wake_loop(a->sched); /* the plan may be empty */
     return true;
 }
 
-bool push_serve(struct agents *a, int64_t now_ms, bool plans) {
+bool push_send_due_updates(struct agents *a, int64_t now_ms, bool plans) {
     struct turn t = {.now_ms = now_ms};
     enum view_news most = VIEW_NEWS_NONE;
     size_t n = 0;
@@ -61,7 +61,7 @@ bool push_serve(struct agents *a, int64_t now_ms, bool plans) {
     list_each (it, &a->sessions) {
         struct session *s = list_entry(it, struct session, link);
         t.unsent_bytes += unsent_bytes(s, now_ms);
-        if (most != VIEW_NEWS_OWN && is_due(s, most + 1)) most = session_news(s);
+        if (most != VIEW_NEWS_OWN && is_push_due(s, most + 1)) most = session_news(s);
         n++;
     }
     if (plans && n <= PUSH_SETS && most != VIEW_NEWS_NONE && waits_for_plan(a, now_ms)) return true;

@@ -27,6 +27,6 @@ enum {
 };
 
 /* PLANS: more entries will follow soon. True: call again, as more updates are ready. */
-bool push_serve(struct agents *a, int64_t now_ms, bool plans);
+bool push_send_due_updates(struct agents *a, int64_t now_ms, bool plans);
 
 #endif

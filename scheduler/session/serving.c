@@ -7,7 +7,7 @@
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_place.h"
 
-struct serving serving_of(const struct service *svc, const struct node *n) {
+struct serving serving_summarize_service(const struct service *svc, const struct node *n) {
     struct serving v = {n, SIZE_MAX};
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
@@ -17,7 +17,7 @@ struct serving serving_of(const struct service *svc, const struct node *n) {
     return v;
 }
 
-bool serving_leaves(const struct serving *v, const struct task *t) {
+bool serving_is_last_resort_task(const struct serving *v, const struct task *t) {
     return v->least_silent == SIZE_MAX && t->want != ORLOP__WANT__WANT_RUN && t->node &&
            (t->node->up || t->node == v->node) && !rule_paused(t) &&
            (t->status.state == ORLOP__TASK_STATE__RUNNING ||
@@ -39,15 +39,15 @@ static bool has_watched_ports(const struct task *t) {
 }
 
 /* Running is not enough: a program may need time before it accepts requests. */
-static bool is_known_to_answer(const struct task *t) {
+static bool is_known_to_accept_requests(const struct task *t) {
     return !t->status.failures && !t->status.n_silent_ports && !canary_is_unproven(t) &&
-           !reach_lost_by(t, NULL) &&
+           !reach_is_worse_than_predecessor(t, NULL) &&
            (t->status.health == ORLOP__HEALTH__HEALTH_HEALTHY || has_watched_ports(t));
 }
 
 enum { ANY_NETWORK = 0 };
 
-static bool is_on(const struct task *t, uint32_t network) {
+static bool is_on_network(const struct task *t, uint32_t network) {
     for (size_t i = 0; i < t->n_addresses; i++)
         if (t->addresses[i].network == network) return true;
     return network == ANY_NETWORK;
@@ -55,17 +55,17 @@ static bool is_on(const struct task *t, uint32_t network) {
 
 static bool can_serve(const struct serving *v, const struct task *t, uint32_t network) {
     return rule_serving_to(t, v->node) && t->status.n_silent_ports <= v->least_silent &&
-           is_on(t, network);
+           is_on_network(t, network);
 }
 
 /* A host-mode port only reaches tasks on the same node. */
-static bool can_stand_in(const struct task *t, const struct task *o) {
+static bool can_take_over_ports(const struct task *t, const struct task *o) {
     for (size_t i = 0; i < t->def->def->n_ports; i++)
         if (t->def->def->ports[i]->host && t->node != o->node) return false;
     return true;
 }
 
-/* The promotion of a later release says nothing about T. But T's own release may have passed its stage and replaced most
+/* A later release's promotion does not validate T. But T's own release may have passed its stage and replaced most
  * replicas, and the rest could not carry that load. */
 static bool is_superseded_minority(const struct serving *v, const struct task *t,
                                    uint32_t network) {
@@ -73,31 +73,35 @@ static bool is_superseded_minority(const struct serving *v, const struct task *t
     if (!canary_is_superseded(t)) return false;
     list_each (it, &t->service->tasks) {
         const struct task *o = list_entry(it, struct task, service_link);
-        if (can_serve(v, o, network) && can_stand_in(t, o))
+        if (can_serve(v, o, network) && can_take_over_ports(t, o))
             lead += canary_is_superseded(o) ? -1 : 1;
     }
     return lead >= 0;
 }
 
-/* A canary gets only its share of the routes' requests, also where no accepted replica is left in its own slot. */
-static bool yields_to_accepted(const struct serving *v, const struct task *t, uint32_t network) {
+/* A canary gets only its share of the routes' requests, even if no accepted replica is left in its own slot. */
+static bool canary_yields_to_accepted(const struct serving *v, const struct task *t,
+                                      uint32_t network) {
     if (!canary_is_unproven(t)) return is_superseded_minority(v, t, network);
-    if (t->service->held || canary_lost_partner(t)) return true;
+    if (t->service->held || canary_lost_old_replica(t)) return true;
     list_each (it, &t->service->tasks) {
         const struct task *o = list_entry(it, struct task, service_link);
-        if (can_serve(v, o, network) && !canary_is_unproven(o) && can_stand_in(t, o)) return true;
+        if (can_serve(v, o, network) && !canary_is_unproven(o) && can_take_over_ports(t, o))
+            return true;
     }
     return false;
 }
 
 /* A slot's older task gets the requests until the newer one is known to respond, so clients never
  * alternate between two versions of a replica. */
-bool serving_takes(const struct serving *v, const struct task *t, uint32_t network) {
-    if (!can_serve(v, t, network) || yields_to_accepted(v, t, network)) return false;
+bool serving_task_gets_requests(const struct serving *v, const struct task *t, uint32_t network) {
+    if (!can_serve(v, t, network) || canary_yields_to_accepted(v, t, network)) return false;
     for (const struct task *o = t->newer; o; o = o->newer)
-        if (can_serve(v, o, network) && is_known_to_answer(o) && can_stand_in(t, o)) return false;
-    for (const struct task *o = t->older; o && !is_known_to_answer(t); o = o->older)
-        if (can_serve(v, o, network) && can_stand_in(o, t) && !yields_to_accepted(v, o, network))
+        if (can_serve(v, o, network) && is_known_to_accept_requests(o) && can_take_over_ports(t, o))
+            return false;
+    for (const struct task *o = t->older; o && !is_known_to_accept_requests(t); o = o->older)
+        if (can_serve(v, o, network) && can_take_over_ports(o, t) &&
+            !canary_yields_to_accepted(v, o, network))
             return false;
     return true;
 }
@@ -123,7 +127,7 @@ static uint32_t first_routed_of_task(const struct task *t) {
     return 0;
 }
 
-uint32_t serving_entry_network(const struct service *svc, const struct node *n) {
+uint32_t serving_inbound_network(const struct service *svc, const struct node *n) {
     const struct spec_service *def = rule_wanted(svc);
     uint32_t wanted = def ? first_routed_in_spec(svc, state_spec_of(svc)) : 0, former = 0;
     if (!wanted) return 0;
@@ -131,12 +135,12 @@ uint32_t serving_entry_network(const struct service *svc, const struct node *n) 
     if (svc->n_vips <= def->def->n_networks &&
         (!svc->update.good || first_routed_in_spec(svc, svc->update.good) == wanted))
         return wanted;
-    const struct serving v = serving_of(svc, n);
+    const struct serving v = serving_summarize_service(svc, n);
     int64_t lead = 0;
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        uint32_t network = is_on(t, wanted) ? wanted : first_routed_of_task(t);
-        if (!network || !serving_takes(&v, t, ANY_NETWORK)) continue;
+        uint32_t network = is_on_network(t, wanted) ? wanted : first_routed_of_task(t);
+        if (!network || !serving_task_gets_requests(&v, t, ANY_NETWORK)) continue;
         if (t->node == n && rule_has_host_port(def)) return network;
         lead += network == wanted ? 1 : -1;
         if (network != wanted) former = network;
@@ -151,8 +155,8 @@ bool serving_endpoint(const struct serving *v, const struct task *t, uint32_t ne
         *ret = (Orlop__Endpoint) ORLOP__ENDPOINT__INIT;
         ret->task = t->id;
         ret->address = t->addresses[i].address;
-        ret->leaving = serving_leaves(v, t);
-        ret->serving = ret->leaving || serving_takes(v, t, network);
+        ret->leaving = serving_is_last_resort_task(v, t);
+        ret->serving = ret->leaving || serving_task_gets_requests(v, t, network);
         ret->slot = t->slot;
         return true;
     }

@@ -97,7 +97,7 @@ static void writable(void *ctx, struct bus_stream *stream) {
     (void) stream;
     struct session *s = ctx;
     pump(s);
-    sched__soon(s->agents->sched); /* for its next set */
+    sched__wake_loop(s->agents->sched); /* for its next set */
 }
 
 void session_send(struct session *s, Orlop__AgentDown *m) {

@@ -39,7 +39,7 @@ struct sync_call {
     struct session_batch batch; /* for Committed */
 };
 
-static void sync_applied(void *ctx, int status, uint64_t idx) {
+static void on_node_sync_applied(void *ctx, int status, uint64_t idx) {
     struct sync_call *c = ctx;
     struct session *s = c->session;
     if (!session_over(s) && status < 0)
@@ -53,7 +53,7 @@ static void sync_applied(void *ctx, int status, uint64_t idx) {
             s->acked_idx = s->hello->acked->idx;
         send_committed(s, c->batch.list, c->batch.n);
     }
-    session_flush(s);
+    session_propose_pending_statuses(s);
     session_batch_fini(&c->batch);
     mem_free(c);
     session_unref(s);
@@ -64,7 +64,7 @@ static int batch_add(struct session_batch *b, const Orlop__TaskStatus *st) {
     Orlop__TaskStatus *copy = arena_copy(&b->arena, &st->base);
     if (!copy) return -ENOMEM;
     if (place) {
-        b->list[place - 1] = copy; /* the stream is in order: the newest counts */
+        b->list[place - 1] = copy; /* the stream is in order: the newest status wins */
         return 0;
     }
     if (array_grow(&b->list, &b->cap, b->n + 1) < 0) return -ENOMEM;
@@ -73,7 +73,7 @@ static int batch_add(struct session_batch *b, const Orlop__TaskStatus *st) {
     return 0;
 }
 
-static bool is_own(const struct session *s, const Orlop__TaskStatus *st) {
+static bool is_task_on_session_node(const struct session *s, const Orlop__TaskStatus *st) {
     const struct task *t = state_task(&s->agents->sched->state, st->task);
     return t && t->node && str_eq(t->node->name, s->agent->name);
 }
@@ -81,11 +81,11 @@ static bool is_own(const struct session *s, const Orlop__TaskStatus *st) {
 /* Moves the statuses of tasks on S's node to the front, and returns their number. The others are
  * acknowledged but not logged, as they would change nothing. This invalidates B's index, so nothing
  * may be added afterwards. */
-static size_t partition_own(const struct session *s, struct session_batch *b) {
+static size_t partition_own_task_statuses(const struct session *s, struct session_batch *b) {
     size_t n = 0;
     for (size_t i = 0; i < b->n; i++) {
         Orlop__TaskStatus *st = b->list[i];
-        if (!is_own(s, st)) continue;
+        if (!is_task_on_session_node(s, st)) continue;
         b->list[i] = b->list[n];
         b->list[n++] = st;
     }
@@ -103,9 +103,10 @@ static int propose_sync(struct session *s, const Orlop__Report *report) {
     e.node = s->agent->name;
     e.acked = report->acked;
     e.tasks = c->batch.list;
-    e.n_tasks = partition_own(s, &c->batch);
+    e.n_tasks = partition_own_task_statuses(s, &c->batch);
     if (!r)
-        r = sched_propose_one(s->agents->sched, ORLOP__ENTRY__WHAT_NODE_SYNC, &e, sync_applied, c);
+        r = sched_propose_one(s->agents->sched, ORLOP__ENTRY__WHAT_NODE_SYNC, &e,
+                              on_node_sync_applied, c);
     if (r < 0) {
         session_batch_fini(&c->batch);
         mem_free(c);
@@ -115,7 +116,7 @@ static int propose_sync(struct session *s, const Orlop__Report *report) {
     return 0;
 }
 
-void session_report(struct session *s, const Orlop__Report *report) {
+void session_handle_full_report(struct session *s, const Orlop__Report *report) {
     struct err err = {0};
     if (s->stage != SESSION_WELCOMED) {
         session_fail(s, -EPROTO, "Report message received before Welcome");
@@ -151,7 +152,7 @@ static void status_applied(void *ctx, int status, uint64_t idx) {
     s->batch_in_flight = false;
     if (!session_over(s) && status == 0) send_committed(s, c->batch.list, c->batch.n);
     if (!session_over(s) && status < 0) requeue_statuses(s, &c->batch, status);
-    if (status == 0) session_flush(s); /* statuses that arrived meanwhile */
+    if (status == 0) session_propose_pending_statuses(s); /* statuses that arrived meanwhile */
     if (status == 0 && !session_over(s)) session_propose_up(s);
     session_batch_fini(&c->batch);
     mem_free(c);
@@ -159,7 +160,7 @@ static void status_applied(void *ctx, int status, uint64_t idx) {
 }
 
 /* At most one proposal is in flight; statuses that arrive meanwhile form the next batch. */
-void session_flush(struct session *s) {
+void session_propose_pending_statuses(struct session *s) {
     if (session_over(s) || s->stage != SESSION_SYNCED || !s->pending.n || s->batch_in_flight)
         return;
     struct status_call *c = mem_zalloc(sizeof *c);
@@ -175,7 +176,7 @@ void session_flush(struct session *s) {
     Orlop__EntryTaskStatus e = ORLOP__ENTRY_TASK_STATUS__INIT;
     e.node = s->agent->name;
     e.tasks = c->batch.list;
-    e.n_tasks = partition_own(s, &c->batch);
+    e.n_tasks = partition_own_task_statuses(s, &c->batch);
     int r =
         sched_propose_one(s->agents->sched, ORLOP__ENTRY__WHAT_TASK_STATUS, &e, status_applied, c);
     if (r < 0) {
@@ -188,7 +189,7 @@ void session_flush(struct session *s) {
     s->batch_in_flight = true;
 }
 
-void session_statuses(struct session *s, const Orlop__StatusBatch *b) {
+void session_handle_status_batch(struct session *s, const Orlop__StatusBatch *b) {
     struct err err = {0};
     if (s->stage < SESSION_SYNCING) return; /* the Report will include them */
     int r = check_statuses(b->tasks, b->n_tasks, &err);
@@ -198,5 +199,5 @@ void session_statuses(struct session *s, const Orlop__StatusBatch *b) {
         session_fail(s, r, err.code ? err.text : "the node sent too many statuses at once");
         return;
     }
-    session_flush(s);
+    session_propose_pending_statuses(s);
 }

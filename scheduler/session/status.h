@@ -5,8 +5,8 @@
 
 #include "session.h"
 
-void session_report(struct session *s, const Orlop__Report *report);
-void session_flush(struct session *s); /* proposes the pending statuses */
-void session_statuses(struct session *s, const Orlop__StatusBatch *b);
+void session_handle_full_report(struct session *s, const Orlop__Report *report);
+void session_propose_pending_statuses(struct session *s); /* proposes the pending statuses */
+void session_handle_status_batch(struct session *s, const Orlop__StatusBatch *b);
 
 #endif

@@ -3,7 +3,7 @@
 
 #include "proto/base/clock.h"
 
-static void up_applied(void *ctx, int status, uint64_t idx) {
+static void on_node_up_applied(void *ctx, int status, uint64_t idx) {
     struct session *s = ctx;
     (void) idx;
     if (status < 0) s->up_proposed = false;
@@ -29,7 +29,7 @@ void session_propose_up(struct session *s) {
     Orlop__EntryNodeUp e = ORLOP__ENTRY_NODE_UP__INIT;
     e.node = s->agent->name;
     e.acked_idx = s->acked_idx;
-    s->up_proposed =
-        sched_propose_one(s->agents->sched, ORLOP__ENTRY__WHAT_NODE_UP, &e, up_applied, s) == 0;
+    s->up_proposed = sched_propose_one(s->agents->sched, ORLOP__ENTRY__WHAT_NODE_UP, &e,
+                                       on_node_up_applied, s) == 0;
     if (s->up_proposed) s->refs++;
 }

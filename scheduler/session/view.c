@@ -52,7 +52,7 @@ static void open_part(struct build *b) {
     b->w.to = &b->to;
     b->w.full = b->first && b->r->full;
     b->w.number = map_len(&b->r->s->nodes) > 1 ? b->r->node->number : 0;
-    pools_put(&b->r->s->pools, &b->pools);
+    pools_to_pb(&b->r->s->pools, &b->pools);
     if (b->r->s->pools.chosen) b->w.pools = &b->pools;
     feature_each (f, view_node) {
         if (f->view_node(b->r->node, &b->arena, &b->w) < 0) b->error = -ENOMEM;
@@ -175,10 +175,10 @@ static void add_logins(struct build *b, Orlop__TaskSpec *out, const struct task 
     if (!rule_lives(t) || (!newest->n && !app->n_logins)) return;
     out->logins = arena_alloc(&b->arena, (newest->n + app->n_logins) * sizeof(void *));
     if (!out->logins) b->error = -ENOMEM;
-    uint64_t left = credentials_needed(newest->v, newest->n, t->def->def);
+    uint64_t left = credentials_needed_mask(newest->v, newest->n, t->def->def);
     for (size_t i = 0; left && out->logins; left >>= 1, i++)
         if (left & 1) out->logins[out->n_logins++] = newest->v[i];
-    left = credentials_needed(app->logins, app->n_logins, t->def->def);
+    left = credentials_needed_mask(app->logins, app->n_logins, t->def->def);
     for (size_t i = 0; left && out->logins; left >>= 1, i++)
         if (left & 1 && !credentials_find(newest->v, newest->n, app->logins[i]->registry))
             out->logins[out->n_logins++] = app->logins[i];
@@ -292,7 +292,7 @@ static void list_endpoints(struct build *b, Orlop__ViewService *out, const struc
     list_each (it, &svc->tasks) n++;
     out->endpoints = arena_alloc(&b->arena, (n + 1) * sizeof(void *));
     if (!out->endpoints) b->error = -ENOMEM;
-    const struct serving v = serving_of(svc, b->r->node);
+    const struct serving v = serving_summarize_service(svc, b->r->node);
     list_each (it, &svc->tasks) {
         Orlop__Endpoint e;
         if (!serving_endpoint(&v, list_entry(it, struct task, service_link), network, &e)) continue;
@@ -438,7 +438,7 @@ static void add_on_network(struct build *b, const struct service *svc, const str
         if (wanted && is_entry && f->view_service(svc, b->r->node, &b->arena, out) < 0)
             b->error = -ENOMEM;
     }
-    out->depends_done = wanted && state__has_fact(svc, wanted->hash);
+    out->depends_done = wanted && state__has_completed_hash(svc, wanted->hash);
     add_endpoints(b, out, svc, v->network);
     if (!b->error && index_set(&b->sent_services, out->id, b) < 0) b->error = -ENOMEM;
     b->bytes += orlop__view_service__get_packed_size(out);
@@ -451,7 +451,7 @@ static void add_fact(struct build *b, const struct service *svc) {
     char key[STATE_SLOT_KEY_MAX];
     state__slot_key(svc, 0, key);
     const struct spec_service *wanted = rule_wanted(svc);
-    bool done = wanted && state__has_fact(svc, wanted->hash);
+    bool done = wanted && state__has_completed_hash(svc, wanted->hash);
     bool sent = map_get(&b->r->sent->facts, key) != NULL;
     if (done == sent) return;
     make_room(b);
@@ -476,7 +476,7 @@ static void add_services(struct build *b) {
     }
     for (; it != head && !b->error; it = it->next) {
         const struct service *svc = list_entry(it, struct service, changed);
-        uint32_t entry = serving_entry_network(svc, b->r->node);
+        uint32_t entry = serving_inbound_network(svc, b->r->node);
         for (size_t i = 0; i < svc->n_vips; i++)
             add_on_network(b, svc, &svc->vips[i], svc->vips[i].network == entry);
         add_fact(b, svc);
@@ -500,7 +500,8 @@ static void add_addresses(struct build *b, Orlop__ViewPeer *out, const Orlop__In
             out->n_addresses++;
     out->addresses6 = inv->addresses6;
     out->n_addresses6 = inv->n_addresses6;
-    if (claims_unproven(inv, &b->arena, &out->unproven, &out->n_unproven) < 0) b->error = -ENOMEM;
+    if (claims_list_unverified_addresses(inv, &b->arena, &out->unproven, &out->n_unproven) < 0)
+        b->error = -ENOMEM;
 }
 
 /* I21: nothing leads to who is down until it is up again. */
@@ -548,7 +549,7 @@ static void add_tomb(struct build *b, const struct tomb *t) {
     case TOMB_SERVICE:
         if (index_get(&b->sent_services, t->id)) return; /* it is back */
         index_del(&b->r->sent->places, t->id);
-        view_shared_forget(b->r->shared, t->id);
+        view_shared_drop_endpoint_log(b->r->shared, t->id);
         make_room(b);
         PUSH(b, services_gone, n_services_gone, t->id);
         break;
@@ -606,7 +607,7 @@ int view_build(const struct view_request *r, struct list *parts, bool *ret_any) 
     struct build b = {
         .r = r, .parts = parts, .first = true, .any = features_changed(r->s, r->from)};
     if (r->full) view_sent_fini(r->sent);
-    if (r->full) view_shared_begin_full(r->shared);
+    if (r->full) view_shared_begin_full_sync(r->shared);
     arena_init(&b.arena, PART_BUDGET);
     open_part(&b);
     add_peers(&b);
@@ -615,7 +616,7 @@ int view_build(const struct view_request *r, struct list *parts, bool *ret_any) 
     add_tasks(&b);
     add_gone(&b);
     if (b.any || r->full) close_part(&b, false);
-    if (r->full && sees_as_others(r->node)) view_shared_end_full(r->shared);
+    if (r->full && sees_as_others(r->node)) view_shared_drop_unused_logs(r->shared);
     arena_fini(&b.arena);
     index_fini(&b.sent_services);
     if (b.error) view_free_parts(parts);

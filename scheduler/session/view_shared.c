@@ -49,7 +49,7 @@ static struct listing *list_endpoints(const struct service *svc, uint32_t networ
     list_each (it, &svc->tasks) n++;
     struct listing *all = mem_resize(NULL, n + 1, sizeof *all);
     if (!all) return NULL;
-    const struct serving v = serving_of(svc, NULL);
+    const struct serving v = serving_summarize_service(svc, NULL);
     n = 0;
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
@@ -63,32 +63,32 @@ static struct listing *list_endpoints(const struct service *svc, uint32_t networ
 /* Tasks keep their order and only become endpoints when assigned, so one pass matches the old
  * endpoints. Removals are written before additions, which may reuse the address. Returns false if
  * the change cannot be encoded as a delta. */
-static bool put_changes(struct log *l, const struct listing *now, size_t n) {
+static bool encode_endpoint_changes(struct log *l, const struct listing *now, size_t n) {
     struct endpoints_writer w = {.to = &l->changes};
     size_t at = 0;
     for (size_t i = 0; i < n; i++) {
         const Orlop__Endpoint *e = &now[i].e;
         if (now[i].is_new) continue;
         while (at < l->n_told && l->told[at].address != e->address)
-            endpoints_put_gone(&w, l->told[at++].address);
+            endpoints_encode_removed(&w, l->told[at++].address);
         if (at == l->n_told) return false;
         if (l->told[at].serving != e->serving || l->told[at].leaving != e->leaving)
-            endpoints_put_set(&w, e);
+            endpoints_encode_updated(&w, e);
         at++;
     }
-    while (at < l->n_told) endpoints_put_gone(&w, l->told[at++].address);
+    while (at < l->n_told) endpoints_encode_removed(&w, l->told[at++].address);
     for (size_t i = 0; i < n; i++)
-        if (now[i].is_new) endpoints_put_new(&w, &now[i].e);
+        if (now[i].is_new) endpoints_encode_added(&w, &now[i].e);
     return !buf_error(&l->changes);
 }
 
-static int update_log(struct view_shared *v, struct log *l, const struct service *svc,
-                      uint32_t network) {
+static int update_endpoint_log(struct view_shared *v, struct log *l, const struct service *svc,
+                               uint32_t network) {
     size_t n;
     auto_free struct listing *now = list_endpoints(svc, network, l->idx, &n);
     struct told *told = now ? mem_array(n, sizeof *told) : NULL;
     if (!told) return -ENOMEM;
-    if (!l->number || !put_changes(l, now, n) ||
+    if (!l->number || !encode_endpoint_changes(l, now, n) ||
         l->changes.len > LOG_SLACK_BYTES + 2 * ENDPOINT_BYTES * n) {
         buf_reset(&l->changes);
         l->number = ++v->n_logs;
@@ -105,18 +105,18 @@ static int update_log(struct view_shared *v, struct log *l, const struct service
 
 static int encode_all_endpoints(struct log *l, const struct service *svc, uint32_t network) {
     struct endpoints_writer w = {.to = &l->all};
-    const struct serving v = serving_of(svc, NULL);
+    const struct serving v = serving_summarize_service(svc, NULL);
     Orlop__Endpoint e;
     buf_init(&l->all, BYTES_MAX);
     list_each (it, &svc->tasks)
         if (serving_endpoint(&v, list_entry(it, struct task, service_link), network, &e))
-            endpoints_put_new(&w, &e);
+            endpoints_encode_added(&w, &e);
     if (!buf_error(&l->all)) return 0;
     buf_fini(&l->all);
     return -ENOMEM;
 }
 
-static struct log *log_of(struct view_shared *v, uint64_t id) {
+static struct log *get_endpoint_log(struct view_shared *v, uint64_t id) {
     struct log *l = index_get(&v->services, id);
     if (l) return l;
     l = mem_zalloc(sizeof *l);
@@ -131,12 +131,12 @@ static struct log *log_of(struct view_shared *v, uint64_t id) {
 
 int view_shared_endpoints(struct view_shared *v, const struct service *svc, uint32_t network,
                           uint64_t *place, Orlop__ViewService *out) {
-    struct log *l = log_of(v, state_view_id(svc, network));
+    struct log *l = get_endpoint_log(v, state_view_id(svc, network));
     if (!l) return -ENOMEM;
     l->full_set = v->full_sets;
     bool has_all = l->idx == svc->app->state->applied_idx ||
                    (l->number && l->idx >= svc->ver && *place >> PLACE_BITS == l->number);
-    int r = has_all ? 0 : update_log(v, l, svc, network);
+    int r = has_all ? 0 : update_endpoint_log(v, l, svc, network);
     out->keeps_endpoints = *place >> PLACE_BITS == l->number;
     if (!r && !out->keeps_endpoints && !l->all.len) r = encode_all_endpoints(l, svc, network);
     if (r < 0) return r;
@@ -148,19 +148,19 @@ int view_shared_endpoints(struct view_shared *v, const struct service *svc, uint
     return 0;
 }
 
-void view_shared_forget(struct view_shared *v, uint64_t id) {
+void view_shared_drop_endpoint_log(struct view_shared *v, uint64_t id) {
     free_log(index_del(&v->services, id));
 }
 
-void view_shared_begin_full(struct view_shared *v) {
+void view_shared_begin_full_sync(struct view_shared *v) {
     v->full_sets++;
 }
 
-void view_shared_end_full(struct view_shared *v) {
+void view_shared_drop_unused_logs(struct view_shared *v) {
     const struct log *l;
     for (size_t i = 0; (l = index_next(&v->services, &i));) {
         if (l->full_set == v->full_sets) continue;
-        view_shared_forget(v, l->id);
+        view_shared_drop_endpoint_log(v, l->id);
         i--; /* the deletion may have moved another entry here */
     }
 }
@@ -212,7 +212,7 @@ static const struct routes *routes_of(struct view_shared *v, const struct state 
     v->routes_idx = s->applied_idx;
     struct routes *r = index_get(&v->networks, n->id);
     if (r) return r;
-    r = mem_alloc(sizeof *r + blocks_most(n) * BLOCK_SIZE * sizeof r->each[0]);
+    r = mem_alloc(sizeof *r + blocks_count_upper_bound(n) * BLOCK_SIZE * sizeof r->each[0]);
     if (!r || index_set(&v->networks, n->id, r) < 0) {
         mem_free(r);
         return NULL;

@@ -24,10 +24,10 @@ void view_shared_fini(struct view_shared *v);
 must_use int view_shared_endpoints(struct view_shared *v, const struct service *svc,
                                    uint32_t network, uint64_t *place, Orlop__ViewService *out);
 /* The service of that view id is gone. */
-void view_shared_forget(struct view_shared *v, uint64_t id);
+void view_shared_drop_endpoint_log(struct view_shared *v, uint64_t id);
 /* Call around building a full view, to evict the services that it did not use. */
-void view_shared_begin_full(struct view_shared *v);
-void view_shared_end_full(struct view_shared *v);
+void view_shared_begin_full_sync(struct view_shared *v);
+void view_shared_drop_unused_logs(struct view_shared *v);
 
 /* Adds N's encoded IP routes to nodes other than SELF to OUT, in A. -ENOMEM. */
 must_use int view_shared_routes(struct view_shared *v, const struct state *s,

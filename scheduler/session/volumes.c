@@ -13,14 +13,14 @@ enum { VOLUMES_BUDGET_BYTES = 32 << 20 };
 _Static_assert((int) STATE_HOMES_MAX <= (int) APPLY_ENTRIES_MAX,
                "all lost volumes fit into one proposal");
 
-static void found_applied(void *ctx, int status, uint64_t idx) {
+static void on_found_volumes_applied(void *ctx, int status, uint64_t idx) {
     struct session *s = ctx;
     (void) idx;
     if (status < 0) s->volumes_asked = false;
     session_unref(s);
 }
 
-static Orlop__Entry *entry_for(struct session *s, char *volume, struct arena *a) {
+static Orlop__Entry *new_volume_found_entry(struct session *s, char *volume, struct arena *a) {
     Orlop__Entry *e = arena_alloc(a, sizeof *e);
     Orlop__EntryVolume *found = arena_alloc(a, sizeof *found);
     if (!e || !found) return NULL;
@@ -35,7 +35,8 @@ static Orlop__Entry *entry_for(struct session *s, char *volume, struct arena *a)
 }
 
 /* Deduplicated and sent as one proposal, so that a node cannot fill the shared proposal queue. */
-static int propose_found(struct session *s, const Orlop__VolumeListAnswer *m, struct arena *a) {
+static int propose_found_volumes(struct session *s, const Orlop__VolumeListAnswer *m,
+                                 struct arena *a) {
     struct sched *sched = s->agents->sched;
     struct map seen = {0};
     Orlop__Entry **list = arena_alloc(a, (m->n_volumes + 1) * sizeof *list);
@@ -46,12 +47,12 @@ static int propose_found(struct session *s, const Orlop__VolumeListAnswer *m, st
         if (!locality_is_lost(&sched->state, volume) || map_get(&seen, volume) ||
             !str_eq(locality_node(&sched->state, volume), s->agent->name))
             continue;
-        list[n] = entry_for(s, volume, a);
+        list[n] = new_volume_found_entry(s, volume, a);
         r = list[n++] ? map_set(&seen, volume, s) : -ENOMEM;
     }
     map_fini(&seen);
     if (r < 0 || !n) return r;
-    r = sched_propose(sched, list, n, found_applied, s);
+    r = sched_propose(sched, list, n, on_found_volumes_applied, s);
     if (r == 0) s->refs++;
     return r;
 }
@@ -64,7 +65,7 @@ static void on_volumes(void *ctx, struct bus_stream *stream, const uint8_t *body
     arena_init(&a, VOLUMES_BUDGET_BYTES);
     const Orlop__VolumeListAnswer *m =
         arena_unpack(&a, &orlop__volume_list_answer__descriptor, body, len);
-    if (!m || propose_found(s, m, &a) < 0) s->volumes_asked = false;
+    if (!m || propose_found_volumes(s, m, &a) < 0) s->volumes_asked = false;
     arena_fini(&a);
 }
 
@@ -76,7 +77,7 @@ static void on_volumes_closed(void *ctx, struct bus_stream *stream, const struct
     session_unref(s);
 }
 
-void session_find_volumes(struct session *s) {
+void session_search_lost_volumes(struct session *s) {
     static const struct bus_stream_ops ops = {.data = on_volumes, .closed = on_volumes_closed};
     static const Orlop__VolumeListRequest all = ORLOP__VOLUME_LIST_REQUEST__INIT;
     if (s->volumes_asked || s->volumes || session_over(s)) return;

@@ -8,6 +8,6 @@
 #include "session.h"
 
 /* For a synchronized session. The next call retries a failure. */
-void session_find_volumes(struct session *s);
+void session_search_lost_volumes(struct session *s);
 
 #endif

@@ -24,7 +24,7 @@ static enum trouble trouble_of(const struct task *t) {
     if (!t || !rule_lives(t)) return HEALTHY;
     if (!t->node) return PENDING;
     if (spec_is_global(t->def)) return HEALTHY;
-    return !t->node->up ? NODE_DOWN : rule_displaced(t) ? CANNOT_LEAVE : HEALTHY;
+    return !t->node->up ? NODE_DOWN : rule_must_leave_node(t) ? CANNOT_LEAVE : HEALTHY;
 }
 
 /* Returns false if SVC has no problem. */
@@ -52,7 +52,7 @@ bool sim__has_trouble(const struct simulation *m, const struct app *app) {
 }
 
 /* T is NULL for a failed update. */
-static void explain(const struct service *svc, const struct task *t, struct err *why) {
+static void explain_trouble(const struct service *svc, const struct task *t, struct err *why) {
     const struct state *s = svc->app->state;
     if (!t) {
         (void) err_say(why, -ECANCELED, "its update fails: %s",
@@ -66,7 +66,7 @@ static void explain(const struct service *svc, const struct task *t, struct err 
                         t->node->name);
 }
 
-static int add_service(struct simulation *m, const struct service *svc, struct arena *a) {
+static int add_service_troubles(struct simulation *m, const struct service *svc, struct arena *a) {
     struct troubles seen;
     if (!find_troubles(m, svc, &seen)) return 0;
     for (size_t kind = PENDING; kind < TROUBLES; kind++) {
@@ -74,7 +74,7 @@ static int add_service(struct simulation *m, const struct service *svc, struct a
         if (!seen.replicas[kind]) continue;
         Orlop__SimTrouble *t = arena_alloc(a, sizeof *t);
         if (!t) return -ENOMEM;
-        explain(svc, seen.first[kind], &why);
+        explain_trouble(svc, seen.first[kind], &why);
         orlop__sim_trouble__init(t);
         t->app = arena_strdup(a, svc->app->name);
         t->service = arena_strdup(a, svc->name);
@@ -98,12 +98,12 @@ static int add_troubles(struct simulation *m, struct arena *a) {
     for (size_t i = 0; !r && map_next(&m->open, &i, &name, NULL);) {
         app = state_app(&m->state, name);
         for (size_t k = 0; !r && app && map_next(&app->services, &k, NULL, &svc);)
-            r = add_service(m, svc, a);
+            r = add_service_troubles(m, svc, a);
     }
     return r;
 }
 
-int sim__sum_up(struct simulation *m, struct arena *a) {
+int sim__summarize_outcome(struct simulation *m, struct arena *a) {
     Orlop__SimOutcome *o = m->out;
     void *value;
     for (size_t i = 0; map_next(&m->state.nodes, &i, NULL, &value);) {
@@ -151,12 +151,12 @@ static int add_task(Orlop__SimNode *d, const struct task *t, struct arena *a) {
         d->services[d->n_services++] = s;
     }
     s->replicas++;
-    s->cpu_reserved_millis += rule_room(t->def).cpu_millis;
-    s->memory_reserved_bytes += rule_room(t->def).memory_bytes;
+    s->cpu_reserved_millis += rule_resource_reservation(t->def).cpu_millis;
+    s->memory_reserved_bytes += rule_resource_reservation(t->def).memory_bytes;
     return 0;
 }
 
-static int add_app(const struct app *app, const struct map *nodes, struct arena *a) {
+static int add_app_tasks_to_nodes(const struct app *app, const struct map *nodes, struct arena *a) {
     void *value;
     for (size_t i = 0; map_next(&app->services, &i, NULL, &value);) {
         const struct service *svc = value;
@@ -169,7 +169,7 @@ static int add_app(const struct app *app, const struct map *nodes, struct arena 
     return 0;
 }
 
-int sim__cluster(const struct simulation *m, struct arena *a, Orlop__SimCluster *ret) {
+int sim__describe_cluster(const struct simulation *m, struct arena *a, Orlop__SimCluster *ret) {
     struct map nodes = {0};
     const char *name;
     void *value;
@@ -182,7 +182,7 @@ int sim__cluster(const struct simulation *m, struct arena *a, Orlop__SimCluster 
         if (!r) ret->nodes[ret->n_nodes++] = d;
     }
     for (size_t i = 0; !r && map_next(&m->state.apps, &i, NULL, &value);)
-        r = add_app(value, &nodes, a);
+        r = add_app_tasks_to_nodes(value, &nodes, a);
     map_fini(&nodes);
     return r;
 }

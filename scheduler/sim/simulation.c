@@ -16,20 +16,20 @@ enum {
 
 static const int64_t begin_unix_ms = 1700000000000; /* fixed, for reproducible results */
 
-static void open_app(struct simulation *m, const char *name) {
+static void queue_app_for_planning(struct simulation *m, const char *name) {
     if (map_set(&m->open, name, m) < 0) m->error = -ENOMEM;
 }
 
-void sim__open_all(struct simulation *m) {
+void sim__queue_all_apps(struct simulation *m) {
     const char *name;
-    for (size_t i = 0; map_next(&m->state.apps, &i, &name, NULL);) open_app(m, name);
+    for (size_t i = 0; map_next(&m->state.apps, &i, &name, NULL);) queue_app_for_planning(m, name);
 }
 
 /* One-off tasks do not count as progress, or a scheduled job would keep the simulation running
  * forever. */
-static void observe(void *ctx, const struct change *c) {
+static void on_state_change(void *ctx, const struct change *c) {
     struct simulation *m = ctx;
-    if (c->app) open_app(m, c->app->name);
+    if (c->app) queue_app_for_planning(m, c->app->name);
     if (c->kind == CHANGE_UPDATE) m->moved = true;
     if (!c->task || c->task->service->oneoff) return;
     m->moved = true;
@@ -37,22 +37,24 @@ static void observe(void *ctx, const struct change *c) {
     if (c->kind == CHANGE_TASK_STOPPING && c->task->node && c->task->node->up) m->out->stopped++;
 }
 
-int sim__apply(struct simulation *m, Orlop__Entry__WhatCase what, void *body, struct err *why) {
+int sim__apply_entry(struct simulation *m, Orlop__Entry__WhatCase what, void *body,
+                     struct err *why) {
     Orlop__Entry e = ORLOP__ENTRY__INIT;
     e.what_case = what;
     e.app_apply = body; /* all members of the union are pointers to messages */
     return predict_write(&m->state, m->now_ms, &e, why);
 }
 
-int sim__write(struct simulation *m, Orlop__Entry__WhatCase what, ProtobufCMessage *request,
-               Orlop__RequestId **id, struct err *why) {
+int sim__admit_and_apply_request(struct simulation *m, Orlop__Entry__WhatCase what,
+                                 ProtobufCMessage *request, Orlop__RequestId **id,
+                                 struct err *why) {
     uint8_t client[16] = "orlop sim";
     Orlop__RequestId ours = ORLOP__REQUEST_ID__INIT;
     ours.client = (ProtobufCBinaryData){sizeof client, client};
     ours.number = ++m->requests;
     *id = &ours;
     int r = apply_admits(&m->state, what, request, why);
-    if (!r) r = sim__apply(m, what, request, why);
+    if (!r) r = sim__apply_entry(m, what, request, why);
     *id = NULL;
     return r;
 }
@@ -62,8 +64,8 @@ static int begin_empty(struct simulation *m, struct err *why) {
     Orlop__EntryRules rules = ORLOP__ENTRY_RULES__INIT;
     inc.inc = 1;
     rules.rules = RULES_NEWEST;
-    int r = sim__apply(m, ORLOP__ENTRY__WHAT_INCARNATION, &inc, why);
-    return r ? r : sim__apply(m, ORLOP__ENTRY__WHAT_RULES, &rules, why);
+    int r = sim__apply_entry(m, ORLOP__ENTRY__WHAT_INCARNATION, &inc, why);
+    return r ? r : sim__apply_entry(m, ORLOP__ENTRY__WHAT_RULES, &rules, why);
 }
 
 int sim__begin(struct simulation *m, const ProtobufCBinaryData *snapshot, struct err *why) {
@@ -73,8 +75,8 @@ int sim__begin(struct simulation *m, const ProtobufCBinaryData *snapshot, struct
                      : begin_empty(m, why);
     if (r < 0) return r;
     m->now_ms = m->state.now_ms;
-    state_observe(&m->state, observe, m);
-    sim__open_all(m);
+    state_observe(&m->state, on_state_change, m);
+    sim__queue_all_apps(m);
     return m->error;
 }
 
@@ -90,7 +92,7 @@ static int settle_app(struct simulation *m, const char *name, int64_t *wake_ms) 
     int r = 1;
     while (r > 0) {
         r = predict_plan(&m->state, name, m->now_ms, &m->open, &at);
-        if (r == 0) r = predict_report(&m->state, name, m->now_ms);
+        if (r == 0) r = predict_task_statuses(&m->state, name, m->now_ms);
     }
     const struct app *a = state_app(&m->state, name);
     if (!a || (at == INT64_MAX && !sim__has_trouble(m, a))) map_del(&m->open, name);

@@ -21,16 +21,17 @@ struct simulation {
 /* simulation.c */
 
 /* Applies one entry as its own batch. */
-must_use int sim__apply(struct simulation *m, Orlop__Entry__WhatCase what, void *body,
-                        struct err *why);
+must_use int sim__apply_entry(struct simulation *m, Orlop__Entry__WhatCase what, void *body,
+                              struct err *why);
 /* Applies a client's write after the usual admission checks. ID points to REQUEST's ID field. */
-must_use int sim__write(struct simulation *m, Orlop__Entry__WhatCase what,
-                        ProtobufCMessage *request, Orlop__RequestId **id, struct err *why);
+must_use int sim__admit_and_apply_request(struct simulation *m, Orlop__Entry__WhatCase what,
+                                          ProtobufCMessage *request, Orlop__RequestId **id,
+                                          struct err *why);
 /* SNAPSHOT is NULL for an empty cluster. Call sim__end even after a failure. */
 must_use int sim__begin(struct simulation *m, const ProtobufCBinaryData *snapshot, struct err *why);
 void sim__end(struct simulation *m);
 /* Marks all apps for planning. */
-void sim__open_all(struct simulation *m);
+void sim__queue_all_apps(struct simulation *m);
 /* Plans until there is no more progress. */
 must_use int sim__settle(struct simulation *m);
 
@@ -41,8 +42,9 @@ must_use int sim__step(struct simulation *m, Orlop__SimStep *step, struct arena 
 /* outcome.c */
 
 /* Writes totals and problems to m->out. */
-must_use int sim__sum_up(struct simulation *m, struct arena *a);
+must_use int sim__summarize_outcome(struct simulation *m, struct arena *a);
 bool sim__has_trouble(const struct simulation *m, const struct app *app);
-must_use int sim__cluster(const struct simulation *m, struct arena *a, Orlop__SimCluster *ret);
+must_use int sim__describe_cluster(const struct simulation *m, struct arena *a,
+                                   Orlop__SimCluster *ret);
 
 #endif

@@ -16,7 +16,7 @@ static void close_simulation(struct simulation *m) {
 static int open_simulation(const uint8_t *backup, size_t len, struct simulation **ret,
                            struct err *why) {
     ProtobufCBinaryData snapshot;
-    int r = backup ? cluster_backup_open(backup, len, &snapshot, why) : 0;
+    int r = backup ? cluster_backup_parse(backup, len, &snapshot, why) : 0;
     if (r < 0) return r;
     struct simulation *m = mem_alloc(sizeof *m);
     r = m ? sim__begin(m, backup ? &snapshot : NULL, why) : -ENOMEM;
@@ -33,9 +33,9 @@ static int run_step(struct simulation *m, Orlop__SimStep *what, struct arena *a,
     m->step_ms = m->now_ms;
     int r = sim__step(m, what, a, why);
     if (!r) r = sim__settle(m);
-    if (!r) r = sim__sum_up(m, a);
+    if (!r) r = sim__summarize_outcome(m, a);
     return r == -ENOMEM ? err_set(why, r, "simulate") : r;
 }
 
-const struct simulator scheduler_simulator = {open_simulation, run_step, sim__cluster,
+const struct simulator scheduler_simulator = {open_simulation, run_step, sim__describe_cluster,
                                               close_simulation};

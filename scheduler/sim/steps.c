@@ -28,7 +28,8 @@ static int label_node(struct simulation *m, char *node, const Orlop__SimNodes *n
         q.node = node;
         q.set = &set;
         q.n_set = 1;
-        r = sim__write(m, ORLOP__ENTRY__WHAT_NODE_LABEL, &q.base, &q.request, why);
+        r = sim__admit_and_apply_request(m, ORLOP__ENTRY__WHAT_NODE_LABEL, &q.base, &q.request,
+                                         why);
     }
     return r;
 }
@@ -65,11 +66,11 @@ static int add_node(struct simulation *m, const Orlop__SimNodes *n, uint32_t i, 
     registration.store = (ProtobufCBinaryData){sizeof store, store};
     registration.inventory = &node_inventory;
     up.acked_idx = UINT64_MAX;
-    int r = sim__apply(m, ORLOP__ENTRY__WHAT_NODE_REGISTER, &registration, why);
-    if (!r) r = sim__apply(m, ORLOP__ENTRY__WHAT_NODE_SYNC, &sync, why);
-    if (!r) r = sim__apply(m, ORLOP__ENTRY__WHAT_NODE_UP, &up, why);
+    int r = sim__apply_entry(m, ORLOP__ENTRY__WHAT_NODE_REGISTER, &registration, why);
+    if (!r) r = sim__apply_entry(m, ORLOP__ENTRY__WHAT_NODE_SYNC, &sync, why);
+    if (!r) r = sim__apply_entry(m, ORLOP__ENTRY__WHAT_NODE_UP, &up, why);
     up.leased = true;
-    if (!r) r = sim__apply(m, ORLOP__ENTRY__WHAT_NODE_UP, &up, why);
+    if (!r) r = sim__apply_entry(m, ORLOP__ENTRY__WHAT_NODE_UP, &up, why);
     return r ? r : label_node(m, name, n, i, why);
 }
 
@@ -86,14 +87,14 @@ static int lose_node(struct simulation *m, const struct node *n, struct err *why
     if (!n->up) return 0;
     list_each (it, &n->tasks) m->out->lost += rule_lives(list_entry(it, struct task, node_link));
     down.node = n->name;
-    return sim__apply(m, ORLOP__ENTRY__WHAT_NODE_DOWN, &down, why);
+    return sim__apply_entry(m, ORLOP__ENTRY__WHAT_NODE_DOWN, &down, why);
 }
 
 static int drain_node(struct simulation *m, const struct node *n, struct err *why) {
     Orlop__NodeModeRequest q = ORLOP__NODE_MODE_REQUEST__INIT;
     q.node = n->name;
     q.mode = ORLOP__NODE_MODE__NODE_DRAINING;
-    return sim__write(m, ORLOP__ENTRY__WHAT_NODE_MODE, &q.base, &q.request, why);
+    return sim__admit_and_apply_request(m, ORLOP__ENTRY__WHAT_NODE_MODE, &q.base, &q.request, why);
 }
 
 static int each_node(struct simulation *m, const Orlop__SimWhich *w,
@@ -137,7 +138,8 @@ static int up(struct simulation *m, Orlop__App *app, struct arena *a, struct err
     q.app = app;
     q.origin = arena_strdup(a, origin);
     q.remove_orphans = q.start = true;
-    return q.origin ? sim__write(m, ORLOP__ENTRY__WHAT_APP_APPLY, &q.base, &q.request, why)
+    return q.origin ? sim__admit_and_apply_request(m, ORLOP__ENTRY__WHAT_APP_APPLY, &q.base,
+                                                   &q.request, why)
                     : -ENOMEM;
 }
 
@@ -145,11 +147,12 @@ static int down(struct simulation *m, char *app, struct err *why) {
     Orlop__AppRemoveRequest q = ORLOP__APP_REMOVE_REQUEST__INIT;
     if (!state_app(&m->state, app)) return err_say(why, -ENOENT, "no such app: %s", app);
     q.app = app;
-    return sim__write(m, ORLOP__ENTRY__WHAT_APP_REMOVE, &q.base, &q.request, why);
+    return sim__admit_and_apply_request(m, ORLOP__ENTRY__WHAT_APP_REMOVE, &q.base, &q.request, why);
 }
 
 static int scale_app(struct simulation *m, Orlop__AppScaleRequest *q, struct err *why) {
-    return sim__write(m, ORLOP__ENTRY__WHAT_APP_SCALE, &q->base, &q->request, why);
+    return sim__admit_and_apply_request(m, ORLOP__ENTRY__WHAT_APP_SCALE, &q->base, &q->request,
+                                        why);
 }
 
 static int scale_by_factor(struct simulation *m, const Orlop__SimTimes *t, struct arena *a,
@@ -178,7 +181,8 @@ static int scale_by_factor(struct simulation *m, const Orlop__SimTimes *t, struc
 static int set_placement(struct simulation *m, Orlop__Placing *how, struct err *why) {
     Orlop__NodePlacementRequest q = ORLOP__NODE_PLACEMENT_REQUEST__INIT;
     q.placing = how;
-    return sim__write(m, ORLOP__ENTRY__WHAT_NODE_PLACEMENT, &q.base, &q.request, why);
+    return sim__admit_and_apply_request(m, ORLOP__ENTRY__WHAT_NODE_PLACEMENT, &q.base, &q.request,
+                                        why);
 }
 
 int sim__step(struct simulation *m, Orlop__SimStep *step, struct arena *a, struct err *why) {
@@ -192,16 +196,16 @@ int sim__step(struct simulation *m, Orlop__SimStep *step, struct arena *a, struc
     case ORLOP__SIM_STEP__WHAT_TIMES:
         return scale_by_factor(m, step->times, a, why);
     case ORLOP__SIM_STEP__WHAT_NODES:
-        sim__open_all(m);
+        sim__queue_all_apps(m);
         return add_nodes(m, step->nodes, why);
     case ORLOP__SIM_STEP__WHAT_LOSE:
-        sim__open_all(m);
+        sim__queue_all_apps(m);
         return each_node(m, step->lose, lose_node, why);
     case ORLOP__SIM_STEP__WHAT_DRAIN:
-        sim__open_all(m);
+        sim__queue_all_apps(m);
         return each_node(m, step->drain, drain_node, why);
     case ORLOP__SIM_STEP__WHAT_PLACING:
-        sim__open_all(m);
+        sim__queue_all_apps(m);
         return set_placement(m, step->placing, why);
     case ORLOP__SIM_STEP__WHAT__NOT_SET:
     case _ORLOP__SIM_STEP__WHAT__CASE_IS_INT_SIZE:

@@ -10,7 +10,7 @@
 #include "rules.h"
 #include "tables.h"
 
-const struct spec_service *accepted_job(const struct service *job) {
+const struct spec_service *accepted_scheduled_job_def(const struct service *job) {
     const struct spec_service *def = spec_find(accepted_job_spec(job), job->name);
     return def && def->def->schedule ? def : NULL;
 }
@@ -23,7 +23,7 @@ static bool has_started(const struct service *svc, const struct spec_service *de
     return svc->acceptance.proven;
 }
 
-const struct spec *accepted_before_migration(const struct service *svc) {
+const struct spec *accepted_spec_before_migration(const struct service *svc) {
     const struct spec_service *def =
         accepted_has_candidate(svc) ? NULL : state_def_in(svc->app->spec, svc);
     for (size_t i = 0; def && !def->def->schedule && i < def->def->n_depends_on; i++) {
@@ -37,33 +37,34 @@ const struct spec *accepted_before_migration(const struct service *svc) {
     return NULL;
 }
 
-bool accepted_repeat_failed(const struct task *t) {
+bool accepted_migration_rerun_failed(const struct task *t) {
     if (!t->service->acceptance.repeated || t->want != ORLOP__WANT__WANT_RUN || !rule_current(t))
         return false;
     return rule_final(t) ? t->status.state == ORLOP__TASK_STATE__FAILED && !rule_replaceable(t)
                          : t->status.failures > 0;
 }
 
-static bool same_times(const Orlop__Schedule *a, const Orlop__Schedule *b) {
+static bool same_schedule(const Orlop__Schedule *a, const Orlop__Schedule *b) {
     if (!a || !b) return a == b;
     return str_eq(a->text, b->text) &&
            str_eq(a->zone ? a->zone->name : "", b->zone ? b->zone->name : "");
 }
 
 /* BEFORE may be NULL. */
-static bool differs(const struct spec_service *before, const struct spec_service *now) {
+static bool definition_or_schedule_differs(const struct spec_service *before,
+                                           const struct spec_service *now) {
     return !before || !spec_is_alike(before, now) ||
-           !same_times(before->def->schedule, now->def->schedule);
+           !same_schedule(before->def->schedule, now->def->schedule);
 }
 
 static void accept_candidate(struct service *svc) {
     if (!svc->acceptance.spec) return;
-    const struct spec_service *before = accepted_job(svc);
+    const struct spec_service *before = accepted_scheduled_job_def(svc);
     spec_unref(svc->acceptance.spec);
     svc->acceptance.spec = NULL;
     svc->acceptance.withdrawn = false;
-    const struct spec_service *now = accepted_job(svc);
-    if (before && now && !same_times(before->def->schedule, now->def->schedule))
+    const struct spec_service *now = accepted_scheduled_job_def(svc);
+    if (before && now && !same_schedule(before->def->schedule, now->def->schedule))
         svc->job.last_s = 0;
 }
 
@@ -76,13 +77,13 @@ static bool succeeded_before(const struct app *a, const struct spec_service *def
     return false;
 }
 
-void accepted__revise(struct service *svc, struct spec *old) {
+void accepted__on_new_revision(struct service *svc, struct spec *old) {
     const struct app *a = svc->app;
     if (!old || !state_version_at_least(svc, RULES_ACCEPTED)) return;
     const struct spec_service *before = spec_find(old, svc->name);
     const struct spec_service *now = spec_find(a->spec, svc->name);
     struct acceptance *x = &svc->acceptance;
-    if (added_is_candidate(svc) && (a->spec->cause == SPEC_DEPLOY || a->spec->requested) &&
+    if (added_service_is_unaccepted(svc) && (a->spec->cause == SPEC_DEPLOY || a->spec->requested) &&
         before && !before->awaited && !before->def->schedule)
         return;
     if (a->removing || !now || !(now->awaited || now->def->schedule)) {
@@ -90,15 +91,16 @@ void accepted__revise(struct service *svc, struct spec *old) {
         x->repeated = false;
         return;
     }
-    if (!differs(before, now)) return;
+    if (!definition_or_schedule_differs(before, now)) return;
     x->repeated = now->awaited && a->spec->cause == SPEC_ROLLBACK && succeeded_before(a, now);
-    if (a->spec->cause != SPEC_DEPLOY || (x->spec && !differs(spec_find(x->spec, svc->name), now)))
+    if (a->spec->cause != SPEC_DEPLOY ||
+        (x->spec && !definition_or_schedule_differs(spec_find(x->spec, svc->name), now)))
         accept_candidate(svc);
     else if (!x->spec)
         x->spec = spec_ref(old);
 }
 
-void accepted__prove(const struct task *t) {
+void accepted__mark_known_good(const struct task *t) {
     struct service *svc = t->service;
     if (svc->acceptance.proven || !state_version_at_least(svc, RULES_ACCEPTED)) return;
     const struct spec_service *def = state_def_in(accepted_spec_of(svc), svc);
@@ -117,27 +119,29 @@ static bool waits_for_migration(const struct service *job) {
     return false;
 }
 
-/* No update of its release is unfinished or has failed. */
+/* Call only if no update of SVC's release is unfinished or has failed. */
 static void accept_if_job(struct service *svc) {
     if (svc->acceptance.spec && !svc->acceptance.withdrawn &&
         spec_find(svc->app->spec, svc->name)->def->schedule && !waits_for_migration(svc))
         accept_candidate(svc);
 }
 
-void accepted__settle(struct app *a) {
+void accepted__promote_ready_candidates(struct app *a) {
     bool updating = false;
     void *value;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
         struct service *svc = value;
         const struct spec_service *def =
             svc->acceptance.spec ? spec_find(a->spec, svc->name) : NULL;
-        updating |= (svc->update.phase && !staged_removes(svc)) || added_delays_jobs(svc);
-        if (def && def->awaited && (!def->def->replicas || state__has_fact(svc, def->hash)))
+        updating |= (svc->update.phase && !staged_will_remove_service(svc)) ||
+                    added_service_delays_jobs(svc);
+        if (def && def->awaited &&
+            (!def->def->replicas || state__has_completed_hash(svc, def->hash)))
             accept_candidate(svc);
     }
     if (!a->spec->has_jobs) return;
     for (size_t i = 0; !updating && map_next(&a->services, &i, NULL, &value);)
-        updating = accepted_before_migration(value) != NULL;
+        updating = accepted_spec_before_migration(value) != NULL;
     for (size_t i = 0; !updating && map_next(&a->services, &i, NULL, &value);) accept_if_job(value);
 }
 
@@ -151,7 +155,8 @@ static bool is_included(const Orlop__AppApplyRequest *r, const struct service *s
 static void accept_partial_release(struct app *a, const Orlop__AppApplyRequest *r) {
     for (size_t i = 0; i < r->n_only; i++) {
         const struct service *svc = map_get(&a->services, r->only[i]);
-        if (svc && (svc->update.phase || added_is_candidate(svc) || accepted_before_migration(svc)))
+        if (svc && (svc->update.phase || added_service_is_unaccepted(svc) ||
+                    accepted_spec_before_migration(svc)))
             return;
     }
     for (size_t i = 0; i < r->n_only; i++) {
@@ -161,18 +166,19 @@ static void accept_partial_release(struct app *a, const Orlop__AppApplyRequest *
 }
 
 /* R has made the newest revision. If it has restored only data, the pending release continues. */
-static bool restore_withdraws(const struct app *a, const Orlop__AppApplyRequest *r) {
+static bool restore_cancels_pending_release(const struct app *a, const Orlop__AppApplyRequest *r) {
     for (size_t i = 0; !a->spec->requested && a->n_history && i < r->n_only; i++) {
         const struct spec_service *now = spec_find(a->spec, r->only[i]);
-        if (now && differs(spec_find(a->history[0], r->only[i]), now)) return true;
+        if (now && definition_or_schedule_differs(spec_find(a->history[0], r->only[i]), now))
+            return true;
     }
     return false;
 }
 
-void accepted__submit(struct app *a, const Orlop__AppApplyRequest *r, bool changed) {
+void accepted__on_deploy_request(struct app *a, const Orlop__AppApplyRequest *r, bool changed) {
     const enum spec_cause cause = app_history_cause(a, r);
-    const bool goes_back =
-        cause == SPEC_RESTORE ? changed && restore_withdraws(a, r) : cause != SPEC_DEPLOY;
+    const bool goes_back = cause == SPEC_RESTORE ? changed && restore_cancels_pending_release(a, r)
+                                                 : cause != SPEC_DEPLOY;
     void *value;
     /* The user has asked for what a revert deployed, or retries removals that failed. */
     *a->spec->revert_reason = '\0';
@@ -182,7 +188,7 @@ void accepted__submit(struct app *a, const Orlop__AppApplyRequest *r, bool chang
             svc->acceptance.withdrawn =
                 !is_included(r, svc) && (goes_back || svc->acceptance.withdrawn);
     }
-    accepted__settle(a);
+    accepted__promote_ready_candidates(a);
     accept_partial_release(a, r);
 }
 
@@ -197,13 +203,13 @@ static void upgrade_app(struct app *a) {
         const struct spec_service *now = &a->spec->services[i];
         struct service *svc = map_get(&a->services, now->def->name);
         if (svc && !svc->acceptance.spec && (now->awaited || now->def->schedule) &&
-            differs(spec_find(oldest, svc->name), now))
+            definition_or_schedule_differs(spec_find(oldest, svc->name), now))
             svc->acceptance.spec = spec_ref(oldest);
     }
-    accepted__settle(a);
+    accepted__promote_ready_candidates(a);
 }
 
-void accepted__upgrade(struct state *s) {
+void accepted__init_on_version_upgrade(struct state *s) {
     void *app;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &app);) upgrade_app(app);
 }

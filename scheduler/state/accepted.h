@@ -16,14 +16,14 @@
 #include "release/accepted_spec.h"
 
 /* The accepted definition of a scheduled job; NULL if it has none yet. */
-const struct spec_service *accepted_job(const struct service *job);
+const struct spec_service *accepted_scheduled_job_def(const struct service *job);
 
 /* If SVC was changed without an update and still waits for a candidate migration: the revision before that. Else NULL. */
-const struct spec *accepted_before_migration(const struct service *svc);
+const struct spec *accepted_spec_before_migration(const struct service *svc);
 
 /* All accepted definitions and settings of A as one revision. Its number is that of its oldest part, which also decides
  * on ports, addresses and dependencies if the parts contradict each other. Call spec_unpin(). NULL: out of memory. */
-struct spec *accepted_release(const struct app *a);
+struct spec *accepted_pin_combined_spec(const struct app *a);
 /* Whether even that gave no valid app, so that RELEASE is the last revision that was accepted as a whole. */
 bool accepted_is_older_revision(const struct app *a, const struct spec *release);
 /* The accepted release as a shallow manifest in ARENA. With NETWORKS (may be NULL), the services use that revision's networks.
@@ -32,20 +32,20 @@ must_use int accepted_manifest(const struct app *a, const struct spec *networks,
                                struct arena *arena, Orlop__App *ret);
 
 /* Whether T is a migration that a rollback has repeated without success. It counts as completed. */
-bool accepted_repeat_failed(const struct task *t);
+bool accepted_migration_rerun_failed(const struct task *t);
 
 /* --- for apply; these do nothing before RULES_ACCEPTED ---------------------------------------- */
 
 /* The newest revision has replaced OLD. */
-void accepted__revise(struct service *svc, struct spec *old);
+void accepted__on_new_revision(struct service *svc, struct spec *old);
 /* T has worked, so its definition remains something to fall back to during an outage. */
-void accepted__prove(const struct task *t);
+void accepted__mark_known_good(const struct task *t);
 /* R has been applied to A. CHANGED: it made a revision. */
-void accepted__submit(struct app *a, const Orlop__AppApplyRequest *r, bool changed);
+void accepted__on_deploy_request(struct app *a, const Orlop__AppApplyRequest *r, bool changed);
 /* Accepts the migrations and jobs of A that wait for nothing any more. */
-void accepted__settle(struct app *a);
+void accepted__promote_ready_candidates(struct app *a);
 /* Derives the accepted jobs and migrations of a state of version 8 from its unfinished updates. */
-void accepted__upgrade(struct state *s);
+void accepted__init_on_version_upgrade(struct state *s);
 
 /* Raft snapshots. -EBADMSG. */
 void accepted_encode(const struct service *svc, Orlop__SnapshotService *out);

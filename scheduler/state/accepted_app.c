@@ -8,7 +8,8 @@
 #include "release/release_settings.h"
 #include "rules.h"
 
-static void put_attachments(struct draft *x, const struct spec *p, const Orlop__Service *def) {
+static void put_networks_and_volumes(struct draft *x, const struct spec *p,
+                                     const Orlop__Service *def) {
     for (size_t i = 0; i < def->n_networks; i++)
         draft_put(x, &x->networks, def->networks[i]->network,
                   spec_network(p, def->networks[i]->network));
@@ -18,7 +19,8 @@ static void put_attachments(struct draft *x, const struct spec *p, const Orlop__
                       spec_volume(p, def->mounts[i]->source));
 }
 
-static void put_contents(struct draft *x, const struct spec *p, const Orlop__Service *def) {
+static void put_secrets_and_configs(struct draft *x, const struct spec *p,
+                                    const Orlop__Service *def) {
     for (size_t i = 0; i < def->n_secrets; i++)
         draft_put(x, &x->secrets, def->secrets[i]->source, spec_secret(p, def->secrets[i]->source));
     for (size_t i = 0; i < def->n_configs; i++)
@@ -37,8 +39,9 @@ static bool is_added_and_waiting(const struct service *svc, const Orlop__Service
 }
 
 /* Replaces NEWEST in X with the accepted definition of SVC. */
-static void put_accepted(struct draft *x, const struct service *svc, const Orlop__Service *newest) {
-    const struct spec *p = accepted_before_migration(svc);
+static void put_accepted_definition(struct draft *x, const struct service *svc,
+                                    const Orlop__Service *newest) {
+    const struct spec *p = accepted_spec_before_migration(svc);
     if (!p) p = accepted_spec_of(svc);
     const struct spec_service *accepted = spec_find(p, svc->name);
     if (!accepted || is_added_and_waiting(svc, accepted->def)) {
@@ -49,11 +52,12 @@ static void put_accepted(struct draft *x, const struct service *svc, const Orlop
     if (!def) return;
     draft_add_definitions(x, p->app);
     draft_claim_routes(x, def);
-    put_attachments(x, p, def);
-    put_contents(x, p, def);
+    put_networks_and_volumes(x, p, def);
+    put_secrets_and_configs(x, p, def);
     /* `scale` changes only the newest revision. */
-    if (check_may_scale(def, NULL) == 0 && check_may_scale(newest, NULL) == 0 &&
-        def->mode == newest->mode && (newest->replicas <= 1 || !rule_allows_one_replica(def)))
+    if (check_manual_scaling_allowed(def, NULL) == 0 &&
+        check_manual_scaling_allowed(newest, NULL) == 0 && def->mode == newest->mode &&
+        (newest->replicas <= 1 || !rule_allows_one_replica(def)))
         def->replicas = newest->replicas;
 }
 
@@ -64,17 +68,17 @@ static void put_services(struct draft *x, const struct app *a) {
     for (size_t i = 0; i < newest->n_services; i++) {
         const struct service *svc = map_get(&a->services, newest->services[i]->name);
         const Orlop__Service *def = map_get(&x->services, newest->services[i]->name);
-        if (svc && def) put_accepted(x, svc, def);
+        if (svc && def) put_accepted_definition(x, svc, def);
     }
     for (size_t i = 0; i < newest->n_services; i++) {
         const struct service *svc = map_get(&a->services, newest->services[i]->name);
         if (svc && map_get(&x->services, svc->name) && !accepted_has_candidate(svc) &&
-            !accepted_before_migration(svc))
-            put_attachments(x, a->spec, newest->services[i]);
+            !accepted_spec_before_migration(svc))
+            put_networks_and_volumes(x, a->spec, newest->services[i]);
     }
 }
 
-static struct spec *oldest_part(const struct app *a) {
+static struct spec *oldest_accepted_spec(const struct app *a) {
     struct spec *oldest = a->spec;
     void *svc;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &svc);)
@@ -89,8 +93,8 @@ static bool collides_in(const Orlop__App *app, const Orlop__Service *def) {
     return false;
 }
 
-/* Takes what relates services to each other from the one revision P, in which it is consistent. */
-static void relate_as(struct draft *x, const struct spec *p) {
+/* Takes networks, ports, dependencies and container names from the one revision P, where they are consistent. */
+static void copy_ports_and_dependencies(struct draft *x, const struct spec *p) {
     static char none[] = "";
     void *value;
     draft_use_networks(x, p);
@@ -114,13 +118,14 @@ static void relate_as(struct draft *x, const struct spec *p) {
 }
 
 /* NETWORKS and RELATIONS may be NULL. */
-static int combine(const struct app *a, const struct spec *networks, const struct spec *relations,
-                   struct arena *arena, Orlop__App *ret) {
+static int build_accepted_manifest(const struct app *a, const struct spec *networks,
+                                   const struct spec *relations, struct arena *arena,
+                                   Orlop__App *ret) {
     struct draft x;
     draft_init(&x, a->spec->app, arena);
     release_settings_undo(&x, a, NULL);
     put_services(&x, a);
-    if (relations) relate_as(&x, relations);
+    if (relations) copy_ports_and_dependencies(&x, relations);
     if (networks) draft_use_networks(&x, networks);
     int r = draft_finish(&x, ret);
     for (size_t i = 0; !r && !relations && i < ret->n_services; i++)
@@ -130,12 +135,14 @@ static int combine(const struct app *a, const struct spec *networks, const struc
 
 int accepted_manifest(const struct app *a, const struct spec *networks, struct arena *arena,
                       Orlop__App *ret) {
-    int r = combine(a, networks, NULL, arena, ret);
-    return r < 0 && r != -ENOMEM ? combine(a, networks, oldest_part(a), arena, ret) : r;
+    int r = build_accepted_manifest(a, networks, NULL, arena, ret);
+    return r < 0 && r != -ENOMEM
+               ? build_accepted_manifest(a, networks, oldest_accepted_spec(a), arena, ret)
+               : r;
 }
 
-struct spec *accepted_release(const struct app *a) {
-    struct spec *oldest = oldest_part(a), *p;
+struct spec *accepted_pin_combined_spec(const struct app *a) {
+    struct spec *oldest = oldest_accepted_spec(a), *p;
     if (oldest == a->spec || a->state->rules < RULES_ACCEPTED) return spec_pin(a->spec);
     SCOPED_ARENA(arena, SPEC_BUDGET_BYTES);
     Orlop__App app;

@@ -85,7 +85,7 @@ static bool blocks_ca_removal(const struct state *s, const Orlop__StoredPrincipa
            s->now_ms - identities_ca(s)->created_unix_ms <= (CERT_DAYS + 1) * day_ms;
 }
 
-bool identities_need_ca(const struct state *s, const char *ca) {
+bool identities_ca_still_in_use(const struct state *s, const char *ca) {
     const Orlop__StoredPrincipal *p;
     for (size_t i = 0; (p = identities_next(&s->identities.principals, &i));)
         if (!p->removed_unix_ms && str_eq(p->ca, ca) && blocks_ca_removal(s, p)) return true;
@@ -118,7 +118,7 @@ int apply__ca(struct state *s, const Orlop__EntryCa *e, struct err *why) {
     const Orlop__StoredCa *last = identities_ca(s);
     if (!get_row(&s->identities.cas, e->drop) || str_eq(last->name, e->drop))
         return err_say(why, -ENOENT, "there is no older CA %s", e->drop);
-    if (identities_need_ca(s, e->drop))
+    if (identities_ca_still_in_use(s, e->drop))
         return err_say(why, -EBUSY, "%s has signed certificates that are in use", e->drop);
     free_row(map_del(&s->identities.cas, e->drop));
     return 0;
@@ -147,8 +147,8 @@ bool identities_token_is_valid(const struct state *s, const Orlop__StoredToken *
     return !is_token_spent(t, now_ms) && !identities_is_of_older_ca(s, t);
 }
 
-static int admit_of_any_ca(const struct state *s, ProtobufCBinaryData hash, int64_t now_ms,
-                           const Orlop__StoredToken **ret, struct err *why) {
+static int check_token_ignoring_ca(const struct state *s, ProtobufCBinaryData hash, int64_t now_ms,
+                                   const Orlop__StoredToken **ret, struct err *why) {
     const Orlop__StoredToken *t = *ret = find_token(s, hash);
     if (!t)
         return err_say(why, -EACCES,
@@ -161,9 +161,9 @@ static int admit_of_any_ca(const struct state *s, ProtobufCBinaryData hash, int6
     return 0;
 }
 
-int identities_admit(const struct state *s, ProtobufCBinaryData hash, int64_t now_ms,
-                     const Orlop__StoredToken **ret, struct err *why) {
-    int r = admit_of_any_ca(s, hash, now_ms, ret, why);
+int identities_check_join_token(const struct state *s, ProtobufCBinaryData hash, int64_t now_ms,
+                                const Orlop__StoredToken **ret, struct err *why) {
+    int r = check_token_ignoring_ca(s, hash, now_ms, ret, why);
     if (!*ret || !identities_is_of_older_ca(s, *ret)) return r;
     *ret = NULL;
     return err_say(why, -EACCES,
@@ -171,14 +171,14 @@ int identities_admit(const struct state *s, ProtobufCBinaryData hash, int64_t no
                    "scheduler for a new one");
 }
 
-const Orlop__StoredToken *identities_bearer(const struct state *s, const uint8_t *hash,
-                                            int64_t now_ms) {
+const Orlop__StoredToken *identities_find_bearer_token(const struct state *s, const uint8_t *hash,
+                                                       int64_t now_ms) {
     const Orlop__StoredToken *t =
         find_token(s, (ProtobufCBinaryData){TOKEN_HASH_LEN, (uint8_t *) (uintptr_t) hash});
     return t && t->kind && identities_token_is_valid(s, t, now_ms) ? t : NULL;
 }
 
-static bool is_of_browser(const Orlop__StoredToken *t) {
+static bool is_dashboard_token(const Orlop__StoredToken *t) {
     return t->kind == ORLOP__TOKEN_KIND__TOKEN_LINK || t->kind == ORLOP__TOKEN_KIND__TOKEN_SESSION;
 }
 
@@ -190,7 +190,8 @@ static void forget_token(struct state *s, const Orlop__StoredToken *t) {
 static void forget_old_tokens(struct state *s) {
     const Orlop__StoredToken *t;
     for (size_t i = 0; (t = identities_next(&s->identities.tokens, &i));)
-        if (s->now_ms > t->until_unix_ms + (is_of_browser(t) ? 0 : IDENTITIES_ENDED_DAYS * day_ms))
+        if (s->now_ms >
+            t->until_unix_ms + (is_dashboard_token(t) ? 0 : IDENTITIES_ENDED_DAYS * day_ms))
             forget_token(s, t);
 }
 
@@ -208,7 +209,7 @@ static int make_room_for_token(struct state *s, const Orlop__StoredToken *next, 
     for (size_t i = 0; (t = identities_next(&s->identities.tokens, &i));) {
         of_tenants += t->kind && *t->tenant;
         if (!shares_token_limit(s, t, next)) continue;
-        if (!evicted && is_of_browser(t)) evicted = t;
+        if (!evicted && is_dashboard_token(t)) evicted = t;
         n++;
     }
     const bool tenants_full =
@@ -223,8 +224,8 @@ static int make_room_for_token(struct state *s, const Orlop__StoredToken *next, 
                    tenants_full ? " for all tenants together" : "");
 }
 
-int identities_admit_token(const struct state *s, const Orlop__TokenCreateRequest *r,
-                           struct err *why) {
+int identities_admit_token_create(const struct state *s, const Orlop__TokenCreateRequest *r,
+                                  struct err *why) {
     const bool deploys = role_of_name(r->role) == ROLE_DEPLOYER;
     if ((*r->user || *r->deploy_app || deploys) && s->rules < RULES_USERS)
         return err_say(why, -ENOTSUP,
@@ -288,10 +289,10 @@ static int check_token(const struct state *s, const Orlop__TokenCreateRequest *r
 }
 
 /* Consumes the login link, and gives T its role, tenant and owner. */
-static int add_session(struct state *s, Orlop__StoredToken *t, ProtobufCBinaryData hash,
-                       struct err *why) {
+static int exchange_login_link_for_session(struct state *s, Orlop__StoredToken *t,
+                                           ProtobufCBinaryData hash, struct err *why) {
     const Orlop__StoredToken *link =
-        hash.len == TOKEN_HASH_LEN ? identities_bearer(s, hash.data, s->now_ms) : NULL;
+        hash.len == TOKEN_HASH_LEN ? identities_find_bearer_token(s, hash.data, s->now_ms) : NULL;
     char id[TOKEN_ID_MAX];
     if (!link || link->kind != ORLOP__TOKEN_KIND__TOKEN_LINK)
         return err_say(why, -ENOKEY, IDENTITIES_NO_LINK);
@@ -327,7 +328,8 @@ int apply__token_create(struct state *s, const Orlop__TokenCreateRequest *r, str
     t.uses = t.kind ? 0 : r->uses;
     t.created_unix_ms = s->now_ms;
     t.until_unix_ms = s->now_ms + r->ttl_ms;
-    if (t.kind == ORLOP__TOKEN_KIND__TOKEN_SESSION) return add_session(s, &t, r->link, why);
+    if (t.kind == ORLOP__TOKEN_KIND__TOKEN_SESSION)
+        return exchange_login_link_for_session(s, &t, r->link, why);
     e = make_room_for_token(s, &t, why);
     return e < 0 ? e : set_row(&s->identities.tokens, id, &t.base);
 }
@@ -341,12 +343,13 @@ int apply__token_remove(struct state *s, const Orlop__TokenRemoveRequest *r, str
 
 /* --- principals ------------------------------------------------------------------------------ */
 
-const Orlop__StoredPrincipal *identities_row(const struct state *s, const char *name) {
+const Orlop__StoredPrincipal *identities_find_including_removed(const struct state *s,
+                                                                const char *name) {
     return get_row(&s->identities.principals, name);
 }
 
 const Orlop__StoredPrincipal *identities_find(const struct state *s, const char *name) {
-    const Orlop__StoredPrincipal *p = identities_row(s, name);
+    const Orlop__StoredPrincipal *p = identities_find_including_removed(s, name);
     return p && !p->removed_unix_ms ? p : NULL;
 }
 
@@ -359,7 +362,7 @@ const Orlop__StoredPrincipal *identities_find_key(const struct state *s, Protobu
     return NULL;
 }
 
-const Orlop__StoredPrincipal *identities_scheduler(const struct state *s) {
+const Orlop__StoredPrincipal *identities_first_scheduler(const struct state *s) {
     const Orlop__StoredPrincipal *p;
     for (size_t i = 0; (p = identities_next(&s->identities.principals, &i));)
         if (!p->removed_unix_ms && role_of_name(p->role) == ROLE_SCHEDULER) return p;
@@ -377,7 +380,7 @@ static int check_principal(const struct state *s, const Orlop__StoredPrincipal *
     return 0;
 }
 
-int identities_have_room(const struct state *s, const char *tenant, struct err *why) {
+int identities_check_member_limit(const struct state *s, const char *tenant, struct err *why) {
     const Orlop__StoredPrincipal *p;
     size_t own = 0, tenants = 0;
     for (size_t i = 0; *tenant && (p = identities_next(&s->identities.principals, &i));) {
@@ -399,17 +402,17 @@ int identities_have_room(const struct state *s, const char *tenant, struct err *
     return 0;
 }
 
-bool identities_knows_keys(const Orlop__StoredPrincipal *p) {
+bool identities_has_recorded_keys(const Orlop__StoredPrincipal *p) {
     return p->only_key.len || p->n_keys;
 }
 
-bool identities_keeps_key(const Orlop__StoredPrincipal *p) {
+bool identities_has_pinned_key(const Orlop__StoredPrincipal *p) {
     return p->only_key.len && memcmp(p->only_key.data, placeholder_key, CERT_KEY_LEN) != 0;
 }
 
 bool identities_has_key(const Orlop__StoredPrincipal *p, const uint8_t key[static CERT_KEY_LEN]) {
     if (p->only_key.len)
-        return identities_keeps_key(p) && memcmp(p->only_key.data, key, CERT_KEY_LEN) == 0;
+        return identities_has_pinned_key(p) && memcmp(p->only_key.data, key, CERT_KEY_LEN) == 0;
     for (size_t i = 0; i < p->n_keys; i++)
         if (p->keys[i].len == CERT_KEY_LEN && memcmp(p->keys[i].data, key, CERT_KEY_LEN) == 0)
             return true;
@@ -435,7 +438,7 @@ static int update_principal(struct state *s, const Orlop__StoredPrincipal *p, st
     if (*p->ca) m.ca = p->ca;
     m.keys = keys;
     m.n_keys = 0;
-    if (s->rules >= RULES_ONE_KEY && p->only_key.len && !identities_keeps_key(old))
+    if (s->rules >= RULES_ONE_KEY && p->only_key.len && !identities_has_pinned_key(old))
         m.only_key = p->only_key;
     if (!m.only_key.len) {
         add_keys(&m, p);
@@ -456,7 +459,7 @@ static int add_principal(struct state *s, const Orlop__StoredPrincipal *p, const
     return r;
 }
 
-static int count_use(struct state *s, const Orlop__StoredToken *t) {
+static int count_token_use(struct state *s, const Orlop__StoredToken *t) {
     char id[TOKEN_ID_MAX];
     Orlop__StoredToken m = *t;
     m.used++;
@@ -467,8 +470,9 @@ static int count_use(struct state *s, const Orlop__StoredToken *t) {
 static int join_with_token(struct state *s, const Orlop__EntryPrincipal *e, struct err *why) {
     const Orlop__StoredToken *t = NULL;
     if (identities_find_key(s, e->principal->key)) return 0;
-    int r = s->rules >= RULES_TOKENS_END ? identities_admit(s, e->token, s->now_ms, &t, why)
-                                         : admit_of_any_ca(s, e->token, s->now_ms, &t, why);
+    int r = s->rules >= RULES_TOKENS_END
+                ? identities_check_join_token(s, e->token, s->now_ms, &t, why)
+                : check_token_ignoring_ca(s, e->token, s->now_ms, &t, why);
     if (r < 0) return r;
     if (identities_find(s, e->principal->name) || state_node(s, e->principal->name))
         return err_say(why, -EEXIST, "a node or user named %s already exists", e->principal->name);
@@ -477,7 +481,7 @@ static int join_with_token(struct state *s, const Orlop__EntryPrincipal *e, stru
     p.creator = t->creator;
     p.deploy_app = t->deploy_app;
     r = add_principal(s, &p, t->role, t->tenant);
-    return r < 0 ? r : count_use(s, t);
+    return r < 0 ? r : count_token_use(s, t);
 }
 
 int apply__principal(struct state *s, const Orlop__EntryPrincipal *e, struct err *why) {
@@ -496,7 +500,7 @@ int identities_demote(struct state *s, const char *name) {
     if (!p || role_of_name(p->role) != ROLE_SCHEDULER) return 0;
     Orlop__StoredPrincipal m = *p;
     m.role = (char *) (uintptr_t) role_name(ROLE_NODE);
-    derived_invalidate(s); /* it is no manager any more */
+    derived_invalidate(s); /* the node is no longer a manager */
     return set_row(&s->identities.principals, name, &m.base);
 }
 
@@ -511,15 +515,15 @@ int identities_forget_keys(struct state *s) {
     return r;
 }
 
-int identities_vacate(struct state *s) {
-    const Orlop__StoredPrincipal *p = identities_scheduler(s);
+int identities_unpin_scheduler_key(struct state *s) {
+    const Orlop__StoredPrincipal *p = identities_first_scheduler(s);
     if (!p || !p->only_key.len) return 0;
     Orlop__StoredPrincipal m = *p;
     m.only_key.data = (uint8_t *) (uintptr_t) placeholder_key;
     return set_row(&s->identities.principals, p->name, &m.base);
 }
 
-static void forget_removed(struct state *s) {
+static void purge_old_removed_principals(struct state *s) {
     const Orlop__StoredPrincipal *p;
     for (size_t i = 0; (p = identities_next(&s->identities.principals, &i));)
         if (p->removed_unix_ms && s->now_ms - p->removed_unix_ms > (CERT_DAYS + 1) * day_ms)
@@ -544,7 +548,7 @@ int identities_revoke_user(struct state *s, const char *user) {
     const Orlop__StoredPrincipal *p;
     int r = 0;
     forget_tokens_of(s, user);
-    forget_removed(s);
+    purge_old_removed_principals(s);
     for (size_t i = 0; !r && (p = identities_next(&s->identities.principals, &i));)
         if (!p->removed_unix_ms && str_eq(users_of_principal(p), user)) r = revoke_principal(s, p);
     return r;
@@ -554,8 +558,8 @@ int apply__principal_remove(struct state *s, const Orlop__PrincipalRemoveRequest
                             struct err *why) {
     const Orlop__StoredPrincipal *p = identities_find(s, r->name);
     if (!p) return err_say(why, -ENOENT, "%.64s has no certificate of this cluster", r->name);
-    forget_removed(s);
-    /* The certificate's holder could have created them. */
+    purge_old_removed_principals(s);
+    /* Also revokes the user's tokens, which the certificate's holder could have created. */
     if (s->rules >= RULES_USERS) forget_tokens_of(s, users_of_principal(p));
     return revoke_principal(s, p);
 }
@@ -583,7 +587,7 @@ void identities_clamp_times(struct state *s, int64_t back_ms) {
         if (t->created_unix_ms < s->now_ms) continue;
         /* The new time may be the wrong one, and must not permanently expire a token that programs depend on. */
         if (t->until_unix_ms - t->created_unix_ms <= SHORT_LIVED_MS) t->until_unix_ms -= back_ms;
-        /* A token that a rotation has ended must stay older than the CA. */
+        /* A token that a CA rotation has revoked must stay older than the CA. */
         t->created_unix_ms = identities_is_of_older_ca(s, t) ? s->now_ms - 1 : s->now_ms;
     }
     for (size_t i = 0; map_next(&s->identities.cas, &i, NULL, &row);) {
@@ -604,7 +608,7 @@ static int put_table(struct arena *a, const struct map *table, void *ret_list, s
     return 0;
 }
 
-int identities_put(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
+int identities_save_to_snapshot(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
     int r = put_table(a, &s->identities.cas, &out->cas, &out->n_cas);
     if (!r) r = put_table(a, &s->identities.tokens, &out->tokens, &out->n_tokens);
     if (!r) r = put_table(a, &s->identities.principals, &out->principals, &out->n_principals);

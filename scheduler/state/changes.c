@@ -16,7 +16,7 @@ void state__touch_service(struct state *s, struct service *svc) {
 
 void state__touch_task(struct state *s, struct task *t) {
     t->ver = s->applied_idx;
-    derived_task(t);
+    derived_update_replica_count(t);
     if (!t->node) return;
     list_del(&t->node_link);
     list_add_tail(&t->node->tasks, &t->node_link);
@@ -54,8 +54,8 @@ static int new_tomb(enum tomb_kind kind, const char *name, const char *node, str
     return 0;
 }
 
-int state__tomb(struct state *s, enum tomb_kind kind, uint64_t id, const char *name,
-                const char *node) {
+int state__add_tombstone(struct state *s, enum tomb_kind kind, uint64_t id, const char *name,
+                         const char *node) {
     struct tomb *t;
     if (new_tomb(kind, name, node, &t) < 0) return -ENOMEM;
     t->id = id;
@@ -71,7 +71,7 @@ int state__tomb(struct state *s, enum tomb_kind kind, uint64_t id, const char *n
     return 0;
 }
 
-void state__volume_back(struct state *s, const char *name) {
+void state__drop_volume_tombstone(struct state *s, const char *name) {
     list_each_safe (it, &s->volumes_gone) {
         struct tomb *t = list_entry(it, struct tomb, link);
         if (!str_eq(t->name, name)) continue;
@@ -87,7 +87,8 @@ struct gone {
     const struct tomb *oldest_own, *oldest_of_tenants;
 };
 
-static struct gone count_gone(const struct state *s, const char *name, uint64_t since) {
+static struct gone count_volume_tombstones(const struct state *s, const char *name,
+                                           uint64_t since) {
     struct gone g = {0};
     list_each (it, &s->volumes_gone) {
         const struct tomb *t = list_entry(it, struct tomb, link);
@@ -103,29 +104,29 @@ static struct gone count_gone(const struct state *s, const char *name, uint64_t 
 static const struct tomb *tomb_to_evict(const struct state *s, const char *name) {
     if (s->n_volumes_gone <= STATE_VOLUMES_GONE_MAX) return NULL;
     if (s->rules < RULES_SHARES_HOLD) return list_entry(s->volumes_gone.next, struct tomb, link);
-    const struct gone g = count_gone(s, name, 0);
+    const struct gone g = count_volume_tombstones(s, name, 0);
     if (g.own > STATE_VOLUMES_GONE_MAX) return g.oldest_own;
     if (g.tenants <= STATE_TENANTS_VOLUMES_GONE_MAX) return NULL;
     bool has_share = g.own > shares_one(STATE_TENANTS_VOLUMES_GONE_MAX);
     return has_share ? g.oldest_own : g.oldest_of_tenants;
 }
 
-bool state__volume_can_go(const struct state *s, const char *name) {
+bool state__can_add_volume_tombstone(const struct state *s, const char *name) {
     if (s->rules < RULES_SHARES_HOLD || !tenant_of(name).set) return true;
-    const struct gone now = count_gone(s, name, s->applied_idx);
+    const struct gone now = count_volume_tombstones(s, name, s->applied_idx);
     return now.own < shares_one(STATE_TENANTS_VOLUMES_GONE_MAX) &&
            now.tenants < STATE_TENANTS_VOLUMES_GONE_MAX;
 }
 
-int state__volume_gone(struct state *s, const char *name, uint64_t idx) {
-    state__volume_back(s, name);
+int state__add_volume_tombstone(struct state *s, const char *name, uint64_t idx) {
+    state__drop_volume_tombstone(s, name);
     struct tomb *t;
     if (new_tomb(TOMB_VOLUME, name, NULL, &t) < 0) return -ENOMEM;
     t->idx = idx;
     list_add_tail(&s->volumes_gone, &t->link);
     s->n_volumes_gone++;
     const struct tomb *out = tomb_to_evict(s, name);
-    if (out) state__volume_back(s, out->name);
+    if (out) state__drop_volume_tombstone(s, out->name);
     return 0;
 }
 

@@ -6,14 +6,14 @@
 
 #include "state.h"
 
-must_use int state__tomb(struct state *s, enum tomb_kind kind, uint64_t id, const char *name,
-                         const char *node);
+must_use int state__add_tombstone(struct state *s, enum tomb_kind kind, uint64_t id,
+                                  const char *name, const char *node);
 void state__free_tomb(struct tomb *t);
 /* Record that `down -v` removed a volume, or cancel that when an app declares it again. */
-must_use int state__volume_gone(struct state *s, const char *name, uint64_t idx);
-void state__volume_back(struct state *s, const char *name);
+must_use int state__add_volume_tombstone(struct state *s, const char *name, uint64_t idx);
+void state__drop_volume_tombstone(struct state *s, const char *name);
 /* False if this entry has removed so many of the tenant's volumes that another could evict an undelivered tombstone. */
-bool state__volume_can_go(const struct state *s, const char *name);
+bool state__can_add_volume_tombstone(const struct state *s, const char *name);
 
 /* Mark an object as changed at the current log index, so that the next deltas include it. */
 void state__touch_service(struct state *s, struct service *svc);

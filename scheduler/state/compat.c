@@ -15,7 +15,7 @@
 #include "proto/model/setting_versions.h"
 
 /* Version 2 reads fields that older schedulers left out of their snapshots, so the entry sets them everywhere. */
-static void agree_on_statuses(struct state *s, const Orlop__EntryRules *e) {
+static void reset_status_fields_for_v2(struct state *s, const Orlop__EntryRules *e) {
     void *value;
     for (size_t i = 0; map_next(&s->tasks, &i, NULL, &value);) {
         struct task *t = value;
@@ -34,23 +34,26 @@ int compat_upgrade(struct state *s, const Orlop__EntryRules *e, struct err *why)
         return err_say(why, -ENOTSUP, "the state version is newer than this scheduler supports");
     if (s->rules < RULES_ADDRESSES_COUNT && e->rules >= RULES_ADDRESSES_COUNT)
         net_clear_former_owners(s);
-    if (s->rules < RULES_SERVING_STAYS && e->rules >= RULES_SERVING_STAYS) agree_on_statuses(s, e);
-    if (s->rules < RULES_TASK_DATA && e->rules >= RULES_TASK_DATA) data__upgrade(s, e);
-    if (s->rules < RULES_ACCEPTED && e->rules >= RULES_ACCEPTED) accepted__upgrade(s);
+    if (s->rules < RULES_SERVING_STAYS && e->rules >= RULES_SERVING_STAYS)
+        reset_status_fields_for_v2(s, e);
+    if (s->rules < RULES_TASK_DATA && e->rules >= RULES_TASK_DATA)
+        data__init_on_version_upgrade(s, e);
+    if (s->rules < RULES_ACCEPTED && e->rules >= RULES_ACCEPTED)
+        accepted__init_on_version_upgrade(s);
     if (e->rules > s->rules) s->rules = e->rules;
     derived_invalidate(s); /* the version defines which nodes are managers */
     return 0;
 }
 
 int compat_admit_app(const struct state *s, const Orlop__App *a, struct err *why) {
-    const enum gated_setting newest = gated_newest_in(a);
+    const enum gated_setting newest = gated_newest_setting_in_app(a);
     if (newest != GATED__COUNT && gated_check_schedulers(newest, s->rules, why) < 0)
         return -ENOTSUP;
     return place_policy_admits(s, a, why);
 }
 
 /* An older scheduler would drop these limits. `tenant update` sends back the defaults, which count as unset. */
-static int admit_shares(const struct state *s, Orlop__Tenant *t, struct err *why) {
+static int admit_tenant_rate_limits(const struct state *s, Orlop__Tenant *t, struct err *why) {
     if (t->requests == DEFAULT_TENANT_REQUESTS) t->requests = 0;
     if (t->connections == DEFAULT_TENANT_CONNECTIONS) t->connections = 0;
     if (!t->disk_bytes && !t->requests && !t->connections && !t->link_bytes && !t->device_bytes)
@@ -73,5 +76,5 @@ int compat_admit_tenant(const struct state *s, const Orlop__TenantSetRequest *r,
         return -ENOTSUP;
     int e = admit_cpuset(s, r->wanted, why);
     if (e < 0) return e;
-    return s->rules < RULES_SHARES ? admit_shares(s, r->wanted, why) : 0;
+    return s->rules < RULES_SHARES ? admit_tenant_rate_limits(s, r->wanted, why) : 0;
 }

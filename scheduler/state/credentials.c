@@ -31,7 +31,8 @@ static uint64_t logins_for_image(Orlop__RegistryLogin *const *v, size_t n, const
 
 _Static_assert(CHECK_LOGINS_MAX <= 64, "a bit for each");
 
-uint64_t credentials_needed(Orlop__RegistryLogin *const *v, size_t n, const Orlop__Service *s) {
+uint64_t credentials_needed_mask(Orlop__RegistryLogin *const *v, size_t n,
+                                 const Orlop__Service *s) {
     uint64_t bits = logins_for_image(v, n, s->image);
     for (size_t i = 0; n && i < s->n_mounts; i++)
         if (s->mounts[i]->kind == ORLOP__MOUNT__KIND__IMAGE)
@@ -78,7 +79,7 @@ int credentials_merge(const struct credentials *old, Orlop__RegistryLogin *const
     return 0;
 }
 
-void credentials_take(struct credentials *l, struct credentials *merged) {
+void credentials_replace_with_merged(struct credentials *l, struct credentials *merged) {
     if (!merged->n) return;
     credentials_fini(l);
     *l = *merged;

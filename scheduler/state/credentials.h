@@ -22,13 +22,13 @@ struct credentials {
 must_use int credentials_merge(const struct credentials *old, Orlop__RegistryLogin *const *fresh,
                                size_t n, struct credentials *ret, struct err *why);
 /* Replaces L with MERGED, unless that is empty. */
-void credentials_take(struct credentials *l, struct credentials *merged);
+void credentials_replace_with_merged(struct credentials *l, struct credentials *merged);
 void credentials_fini(struct credentials *l);
 
 const Orlop__RegistryLogin *credentials_find(Orlop__RegistryLogin *const *v, size_t n,
                                              const char *registry);
 
 /* Returns a bit mask of the credentials in V that S may need to pull its images. */
-uint64_t credentials_needed(Orlop__RegistryLogin *const *v, size_t n, const Orlop__Service *s);
+uint64_t credentials_needed_mask(Orlop__RegistryLogin *const *v, size_t n, const Orlop__Service *s);
 
 #endif

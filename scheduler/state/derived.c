@@ -24,7 +24,7 @@ void derived_invalidate(struct state *s) {
     d->division++;
 }
 
-void derived_forget_heads(struct state *s) {
+void derived_drop_id_prefix_index(struct state *s) {
     struct derived_heads *h = &s->derived.heads;
     if (!h->asked) return;
     mem_free(h->tasks);
@@ -32,7 +32,7 @@ void derived_forget_heads(struct state *s) {
     *h = (struct derived_heads){0};
 }
 
-static void list_heads(const struct state *s, struct derived_heads *h) {
+static void build_id_prefix_index(const struct state *s, struct derived_heads *h) {
     auto_free struct task **tasks = mem_array(map_len(&s->tasks) + 1, sizeof(struct task *));
     auto_free uint32_t *ends = mem_array(HEADS, sizeof *ends);
     void *t;
@@ -48,16 +48,17 @@ static void list_heads(const struct state *s, struct derived_heads *h) {
     h->ends = steal_ptr(&ends);
 }
 
-struct task *const *derived_tasks_with_head(const struct state *s, uint16_t head, size_t *ret_n) {
+struct task *const *derived_tasks_with_id_prefix(const struct state *s, uint16_t head,
+                                                 size_t *ret_n) {
     struct derived_heads *h = (struct derived_heads *) (uintptr_t) &s->derived.heads;
-    if (!h->tasks && ++h->asked > HEADS_ASKED_BEFORE) list_heads(s, h);
+    if (!h->tasks && ++h->asked > HEADS_ASKED_BEFORE) build_id_prefix_index(s, h);
     if (!h->tasks) return NULL;
     uint32_t begin = head ? h->ends[head - 1] : 0;
     *ret_n = h->ends[head] - begin;
     return h->tasks + begin;
 }
 
-void derived_forget_names(struct state *s) {
+void derived_drop_container_name_index(struct state *s) {
     struct derived_names *x = &s->derived.names;
     void *app;
     for (size_t i = 0; map_next(&x->apps, &i, NULL, &app);) mem_free(app);
@@ -75,41 +76,42 @@ static bool add_name(const struct app *a, const char *name) {
     return added && map_len(&x->apps) < x->limit;
 }
 
-void derived_note_names(const struct app *a, const struct spec *p) {
+void derived_index_container_names(const struct app *a, const struct spec *p) {
     for (size_t i = 0; a->state->derived.names.limit && p && i < p->app->n_services; i++) {
         const char *name = p->app->services[i]->container_name;
-        if (*name && !add_name(a, name)) derived_forget_names(a->state);
+        if (*name && !add_name(a, name)) derived_drop_container_name_index(a->state);
     }
 }
 
-static void list_names(const struct state *s, struct derived_names *x) {
+static void build_container_name_index(const struct state *s, struct derived_names *x) {
     void *app, *svc;
     x->limit = SIZE_MAX;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &app);) {
         const struct app *a = app;
-        derived_note_names(a, a->spec);
+        derived_index_container_names(a, a->spec);
         for (size_t k = 0; map_next(&a->services, &k, NULL, &svc);)
-            derived_note_names(a, ((const struct service *) svc)->oneoff);
+            derived_index_container_names(a, ((const struct service *) svc)->oneoff);
     }
     if (x->limit) x->limit = 2 * map_len(&x->apps) + NAMES_SLACK;
 }
 
-bool derived_app_of_name(const struct state *s, const char *name, const struct app **ret) {
+bool derived_app_of_container_name(const struct state *s, const char *name,
+                                   const struct app **ret) {
     struct derived_names *x = (struct derived_names *) (uintptr_t) &s->derived.names;
-    if (!x->limit) list_names(s, x);
+    if (!x->limit) build_container_name_index(s, x);
     const char *app = map_get(&x->apps, name);
     *ret = app ? state_app(s, app) : NULL;
     return x->limit && (!app || *app);
 }
 
-void derived_forget_mates(struct service *svc) {
+void derived_drop_replica_counts(struct service *svc) {
     mem_free(svc->mates.table);
     mem_free(svc->mates.of_class);
     svc->mates = (struct mates){0};
 }
 
 /* Drops nodes without replicas, and sizes the table to be at most half full. */
-static int rehash_mates(struct mates *m) {
+static int rehash_replica_counts(struct mates *m) {
     struct mates next = *m;
     uint32_t cap = MATES_LEAST;
     next.used = 0;
@@ -129,10 +131,10 @@ static int adjust_count(struct mates *m, uint32_t number, int by) {
     struct mate *at = derived_mate(m, number);
     m->used += !at->node;
     *at = (struct mate){(uint16_t) number, (uint16_t) (at->count + by)};
-    return m->used > m->mask - m->mask / 4 ? rehash_mates(m) : 0;
+    return m->used > m->mask - m->mask / 4 ? rehash_replica_counts(m) : 0;
 }
 
-void derived_task(struct task *t) {
+void derived_update_replica_count(struct task *t) {
     const struct derived *d = &t->service->app->state->derived;
     struct mates *m = &t->service->mates;
     bool is = t->holds && !rule_final(t);
@@ -143,23 +145,23 @@ void derived_task(struct task *t) {
         uint16_t *around = &m->of_class[d->class_of[t->node->number]];
         *around = (uint16_t) (*around + (is ? 1 : -1));
     }
-    if (adjust_count(m, t->node->number, is ? 1 : -1) < 0) derived_forget_mates(t->service);
+    if (adjust_count(m, t->node->number, is ? 1 : -1) < 0) derived_drop_replica_counts(t->service);
 }
 
-int derived_mates(struct service *svc) {
+int derived_build_replica_counts(struct service *svc) {
     struct mates *m = &svc->mates;
     if (m->table) return 0;
-    if (rehash_mates(m) < 0) return -ENOMEM;
+    if (rehash_replica_counts(m) < 0) return -ENOMEM;
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
         if (!t->mate || adjust_count(m, t->node->number, 1) == 0) continue;
-        derived_forget_mates(svc);
+        derived_drop_replica_counts(svc);
         return -ENOMEM;
     }
     return 0;
 }
 
-int derived_mates_by_class(struct service *svc, uint32_t n) {
+int derived_count_replicas_by_class(struct service *svc, uint32_t n) {
     const struct derived *d = &svc->app->state->derived;
     struct mates *m = &svc->mates;
     if (m->of_class && m->division == d->division) return 0;

@@ -72,22 +72,24 @@ void derived_mark_dirty(struct node *n);
 /* Call when the set of nodes or their attributes change. */
 void derived_invalidate(struct state *s);
 /* Call when T may have been assigned or have ended. */
-void derived_task(struct task *t);
+void derived_update_replica_count(struct task *t);
 /* Returns the tasks whose task_head() is HEAD, valid until a task is added or deleted. NULL: the caller must scan
  * all tasks, which is faster for the first few lookups. */
-struct task *const *derived_tasks_with_head(const struct state *s, uint16_t head, size_t *ret_n);
-void derived_forget_heads(struct state *s); /* a task was added or deleted */
+struct task *const *derived_tasks_with_id_prefix(const struct state *s, uint16_t head,
+                                                 size_t *ret_n);
+void derived_drop_id_prefix_index(struct state *s); /* a task was added or deleted */
 /* Sets *RET to the only app that can have the container_name NAME, or to NULL if none can. False: the caller must scan
  * all apps. */
-must_use bool derived_app_of_name(const struct state *s, const char *name, const struct app **ret);
+must_use bool derived_app_of_container_name(const struct state *s, const char *name,
+                                            const struct app **ret);
 /* Call when P becomes the newest revision of A, or that of a one-off in A. */
-void derived_note_names(const struct app *a, const struct spec *p);
-void derived_forget_names(struct state *s);
+void derived_index_container_names(const struct app *a, const struct spec *p);
+void derived_drop_container_name_index(struct state *s);
 /* Builds svc->mates. -ENOMEM. */
-must_use int derived_mates(struct service *svc);
-void derived_forget_mates(struct service *svc);
-/* Builds mates.of_class for N classes, after derived_mates(). -ENOMEM. */
-must_use int derived_mates_by_class(struct service *svc, uint32_t n);
+must_use int derived_build_replica_counts(struct service *svc);
+void derived_drop_replica_counts(struct service *svc);
+/* Builds mates.of_class for N classes, after derived_build_replica_counts(). -ENOMEM. */
+must_use int derived_count_replicas_by_class(struct service *svc, uint32_t n);
 
 /* Returns a node's bucket, or the empty one that it would use. The odd multiplier scatters consecutive numbers,
  * without collisions in a table as large as the cluster. */

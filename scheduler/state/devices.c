@@ -107,7 +107,8 @@ static int refuse_device(const struct node *n, const char *kind, const char *nam
 
 static int check_request(const struct node *n, const Orlop__Service *def,
                          const Orlop__DeviceRequest *d, struct err *why) {
-    if (!devices_are_known(n) && !*d->resource) return 0; /* the node checks at the start */
+    if (!devices_are_known(n) && !*d->resource)
+        return 0; /* the node checks when the container starts */
     const char *gpu_kind = default_gpu_kind(n), *kind = requested_kind(d, gpu_kind);
     const char *error = n->inventory->device_error;
     if (!d->any)
@@ -145,8 +146,8 @@ static int64_t reserved_by(const Orlop__Service *def, const char *kind, const ch
     return count;
 }
 
-static int check_pool(const struct node *n, const Orlop__Service *def, const char *kind,
-                      const struct planned_reservation *planned, struct err *why) {
+static int check_device_kind_free(const struct node *n, const Orlop__Service *def, const char *kind,
+                                  const struct planned_reservation *planned, struct err *why) {
     const char *gpu_kind = default_gpu_kind(n);
     if (!*kind) kind = gpu_kind;
     uint32_t size = strchr(kind, '/') ? count_devices(n, kind) : count_in_label(n, kind);
@@ -171,10 +172,10 @@ int devices_check_free(const struct node *n, const Orlop__Service *def,
         const Orlop__DeviceRequest *d = def->device_requests[i];
         if (!*d->resource || (checked && str_eq(checked, d->kind))) continue;
         checked = d->kind;
-        r = check_pool(n, def, d->kind, planned, why);
+        r = check_device_kind_free(n, def, d->kind, planned, why);
     }
     for (size_t i = 0; !r && i < def->n_generic_resources; i++)
-        r = check_pool(n, def, def->generic_resources[i]->kind, planned, why);
+        r = check_device_kind_free(n, def, def->generic_resources[i]->kind, planned, why);
     return r;
 }
 
@@ -196,14 +197,14 @@ static void add_uses(struct device_use *use, const Orlop__Service *def, char *co
     }
 }
 
-/* Lower is better. A service that both reserves and requests a GPU means the same one. */
+/* Lower is better. A service that both reserves and requests a GPU gets the same one for both. */
 static uint64_t cost_of(struct device_use own, struct device_use others, bool reserves) {
     if (reserves ? own.reserved : own.shared) return UINT64_MAX;
     return own.reserved ? 0 : 1 + index_pair(others.reserved, others.shared);
 }
 
-static char *least_used(const struct node *n, const Orlop__Service *def, char *const *chosen,
-                        const Orlop__DeviceRequest *d) {
+static char *least_used_device(const struct node *n, const Orlop__Service *def, char *const *chosen,
+                               const Orlop__DeviceRequest *d) {
     const char *gpu_kind = default_gpu_kind(n), *kind = requested_kind(d, gpu_kind);
     uint64_t lowest = UINT64_MAX;
     char *best = d->name;
@@ -231,10 +232,10 @@ int devices__choose(struct task *t, const struct node *n) {
     if (!names) return -ENOMEM;
     for (size_t i = 0; i < count; i++) {
         if (!requests[i]->any) names[i] = requests[i]->name;
-        if (*requests[i]->resource) names[i] = least_used(n, def, names, requests[i]);
+        if (*requests[i]->resource) names[i] = least_used_device(n, def, names, requests[i]);
     }
     for (size_t i = 0; i < count; i++)
-        if (!names[i]) names[i] = least_used(n, def, names, requests[i]);
+        if (!names[i]) names[i] = least_used_device(n, def, names, requests[i]);
     return devices__set(t, names, count);
 }
 
@@ -246,7 +247,7 @@ int devices__set(struct task *t, char *const *names, size_t n) {
     if (!count && !def->n_generic_resources) return 0;
     for (size_t i = 0; i < count; i++)
         size += strlen(i < n ? names[i] : def->device_requests[i]->name) + 1;
-    struct task_more *more = task__more(t);
+    struct task_more *more = task__ensure_rare_fields(t);
     struct task_devices *d = more ? mem_zalloc(size) : NULL;
     if (!d) return -ENOMEM;
     char *text = (char *) &d->names[count];
@@ -260,7 +261,7 @@ int devices__set(struct task *t, char *const *names, size_t n) {
     return 0;
 }
 
-void devices__account(struct node *n, const struct task *t, int sign) {
+void devices__update_node_usage(struct node *n, const struct task *t, int sign) {
     struct task_devices *d = t->more->devices, **link = &n->device_users;
     n->gpu_load += (uint32_t) sign * devices_gpu_load(t->def->def);
     if (sign > 0) {

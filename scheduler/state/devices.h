@@ -56,10 +56,10 @@ static inline uint32_t devices_gpu_sharing(uint32_t load, uint32_t n_gpus) {
     return (uses - 1) / n_gpus < GPU_SHARING_MAX ? (uses - 1) / n_gpus : GPU_SHARING_MAX;
 }
 
-/* --- for apply and state_decode.c. Call the first two before state__place(). -ENOMEM. -------- */
+/* --- for apply and state_decode.c. Call the first two before state__assign_task_to_node(). -ENOMEM. -------- */
 
 must_use int devices__choose(struct task *t, const struct node *n);
 must_use int devices__set(struct task *t, char *const *names, size_t n);
-void devices__account(struct node *n, const struct task *t, int sign);
+void devices__update_node_usage(struct node *n, const struct task *t, int sign);
 
 #endif

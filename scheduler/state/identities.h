@@ -36,36 +36,39 @@ struct identities {
 };
 
 /* Whether a certificate signed by the older CA may still be in use. */
-bool identities_need_ca(const struct state *s, const char *ca);
+bool identities_ca_still_in_use(const struct state *s, const char *ca);
 /* Returns the signing CA; NULL before `orlop init`. */
 const Orlop__StoredCa *identities_ca(const struct state *s);
-const Orlop__StoredPrincipal *identities_row(const struct state *s, const char *name);
+const Orlop__StoredPrincipal *identities_find_including_removed(const struct state *s,
+                                                                const char *name);
 /* These skip removed principals. */
 const Orlop__StoredPrincipal *identities_find(const struct state *s, const char *name);
 const Orlop__StoredPrincipal *identities_find_key(const struct state *s, ProtobufCBinaryData key);
 /* False if P dates from an older release. Its key is then trusted on first use. */
-bool identities_knows_keys(const Orlop__StoredPrincipal *p);
+bool identities_has_recorded_keys(const Orlop__StoredPrincipal *p);
 /* Whether P is permanently bound to one key. */
-bool identities_keeps_key(const Orlop__StoredPrincipal *p);
+bool identities_has_pinned_key(const Orlop__StoredPrincipal *p);
 /* One of P's certificates has KEY. */
 bool identities_has_key(const Orlop__StoredPrincipal *p, const uint8_t key[static CERT_KEY_LEN]);
-const Orlop__StoredPrincipal *identities_scheduler(const struct state *s); /* the first one */
+const Orlop__StoredPrincipal *identities_first_scheduler(const struct state *s); /* the first one */
 /* Whether T predates `ca rotate`. It is then invalid, as its creator may have been removed. */
 bool identities_is_of_older_ca(const struct state *s, const Orlop__StoredToken *t);
 bool identities_token_is_valid(const struct state *s, const Orlop__StoredToken *t, int64_t now_ms);
 /* Validates a join token; -EACCES with the reason. Sets *RET even if the token is used up or expired, and to NULL if
  * it is unknown or from an older CA. */
-must_use int identities_admit(const struct state *s, ProtobufCBinaryData hash, int64_t now_ms,
-                              const Orlop__StoredToken **ret, struct err *why);
+must_use int identities_check_join_token(const struct state *s, ProtobufCBinaryData hash,
+                                         int64_t now_ms, const Orlop__StoredToken **ret,
+                                         struct err *why);
 /* Returns the API token, of any kind, with this hash if it is valid at NOW_MS; otherwise NULL. */
-const Orlop__StoredToken *identities_bearer(const struct state *s, const uint8_t *hash,
-                                            int64_t now_ms);
+const Orlop__StoredToken *identities_find_bearer_token(const struct state *s, const uint8_t *hash,
+                                                       int64_t now_ms);
 /* Admission: rejects API tokens while an older scheduler would treat them as join tokens. */
-must_use int identities_admit_token(const struct state *s, const Orlop__TokenCreateRequest *r,
-                                    struct err *why);
+must_use int identities_admit_token_create(const struct state *s,
+                                           const Orlop__TokenCreateRequest *r, struct err *why);
 /* Admission: checks the member limit for TENANT ("": none), counting removed members with unexpired certificates.
  * Leaves one row free, because apply cannot renew in a full table. */
-must_use int identities_have_room(const struct state *s, const char *tenant, struct err *why);
+must_use int identities_check_member_limit(const struct state *s, const char *tenant,
+                                           struct err *why);
 /* Iterates in order, with cursor *I; NULL at the end. */
 const void *identities_next(const struct map *table, size_t *i);
 
@@ -76,7 +79,7 @@ must_use int identities_revoke_user(struct state *s, const char *user);
 /* Forgets keys that may have been rotated since this state was saved, so that they are learned again. -ENOMEM. */
 must_use int identities_forget_keys(struct state *s);
 /* Frees the first scheduler's identity for a replacement node. It is unusable until that writes its key. -ENOMEM. */
-must_use int identities_vacate(struct state *s);
+must_use int identities_unpin_scheduler_key(struct state *s);
 /* Removes NAME's scheduler role; a no-op if it has no certificate. -ENOMEM. */
 must_use int identities_demote(struct state *s, const char *name);
 /* The time has gone back by BACK_MS (clock_set.h). A short-lived token from the future keeps the lifetime that it had left. */
@@ -90,7 +93,8 @@ int apply__token_create(struct state *s, const Orlop__TokenCreateRequest *r, str
 int apply__token_remove(struct state *s, const Orlop__TokenRemoveRequest *r, struct err *why);
 
 /* For snapshots; what is put is borrowed from S. */
-must_use int identities_put(struct arena *a, const struct state *s, Orlop__Snapshot *out);
+must_use int identities_save_to_snapshot(struct arena *a, const struct state *s,
+                                         Orlop__Snapshot *out);
 must_use int identities_restore(struct state *s, const Orlop__Snapshot *m, struct err *err);
 void identities_fini(struct identities *t);
 

@@ -10,7 +10,8 @@ const Orlop__Schedule *jobs_schedule(const struct service *svc, struct schedule 
     if (!svc->app->spec->has_jobs || svc->oneoff || svc->removed || svc->app->removing) return NULL;
     const struct spec_service *now = spec_find(svc->app->spec, svc->name);
     const Orlop__Schedule *def = now ? now->def->schedule : NULL;
-    const struct spec_service *accepted = def && svc->acceptance.spec ? accepted_job(svc) : NULL;
+    const struct spec_service *accepted =
+        def && svc->acceptance.spec ? accepted_scheduled_job_def(svc) : NULL;
     if (accepted) def = accepted->def->schedule;
     if (def && ret) ensure(schedule_parse(def->text, def->zone, ret, NULL) == 0); /* check_app */
     return def;
@@ -26,7 +27,7 @@ const char *jobs_service_name(const struct service *svc) {
     return of ? of->service : svc->name;
 }
 
-int jobs_put(struct arena *a, const struct service *svc, Orlop__SnapshotService *out) {
+int jobs_save_to_snapshot(struct arena *a, const struct service *svc, Orlop__SnapshotService *out) {
     const struct job *j = &svc->job;
     if (!j->last_s && !j->runs && !j->skipped && !j->stopped && !j->text) return 0;
     Orlop__SnapshotJob *m = out->job = arena_alloc(a, sizeof *m);
@@ -44,7 +45,7 @@ static bool is_time(int64_t s) {
     return s >= 0 && s <= ZONE_LAST_S;
 }
 
-int jobs_get(struct service *svc, const Orlop__SnapshotJob *m, struct err *err) {
+int jobs_load_from_snapshot(struct service *svc, const Orlop__SnapshotJob *m, struct err *err) {
     const Orlop__OneOff *of = jobs_run_of(svc);
     if ((m && !is_time(m->last_unix_s)) || (of && !is_time(of->for_unix_s)))
         return err_say(err, -EBADMSG, "Raft snapshot: job %s is damaged", svc->name);

@@ -14,7 +14,9 @@ const Orlop__OneOff *jobs_run_of(const struct service *svc);
 /* The service name shown to users: for a run, that of its job. */
 const char *jobs_service_name(const struct service *svc);
 
-must_use int jobs_put(struct arena *a, const struct service *svc, Orlop__SnapshotService *out);
-must_use int jobs_get(struct service *svc, const Orlop__SnapshotJob *m, struct err *err);
+must_use int jobs_save_to_snapshot(struct arena *a, const struct service *svc,
+                                   Orlop__SnapshotService *out);
+must_use int jobs_load_from_snapshot(struct service *svc, const Orlop__SnapshotJob *m,
+                                     struct err *err);
 
 #endif

@@ -16,21 +16,22 @@ bool names_app(const char *app, const char *name) {
     return *tenant_bare(app) ? str_eq(app, name) : tenant_same(app, name);
 }
 
-bool names_id_of(const struct task *t, const char *name) {
+bool names_matches_task_id(const struct task *t, const char *name) {
     char id[STATE_CONTAINER_MAX];
     return str_eq(t->id, name) ||
            (strlen(name) >= ID_MIN && str_starts(task_container(t, id), name));
 }
 
-struct task *names_container(const struct state *s, const char *app, const char *id) {
+struct task *names_find_by_container_id(const struct state *s, const char *app, const char *id) {
     struct task *found = NULL;
     char whole[STATE_CONTAINER_MAX];
     bool is_hex = *id && !id[strspn(id, "0123456789abcdef")];
-    int32_t head = task_head_of(id);
+    int32_t head = task_parse_id_prefix(id);
     size_t n = 0;
     void *value = NULL;
     if (!is_hex) return NULL;
-    struct task *const *few = head < 0 ? NULL : derived_tasks_with_head(s, (uint16_t) head, &n);
+    struct task *const *few =
+        head < 0 ? NULL : derived_tasks_with_id_prefix(s, (uint16_t) head, &n);
     for (size_t i = 0; few ? i < n : map_next(&s->tasks, &i, NULL, &value);) {
         struct task *t = few ? few[i++] : value;
         if ((head >= 0 && task_head(t) != head) || !tenant_same(app, t->service->app->name) ||
@@ -43,12 +44,12 @@ struct task *names_container(const struct state *s, const char *app, const char 
     return now && str_eq(task_root(now), task_root(found)) ? now : found;
 }
 
-struct task *names_task(const struct state *s, const char *app, const char *name) {
+struct task *names_find_task(const struct state *s, const char *app, const char *name) {
     char full[TENANT_FULL_MAX];
     struct task *t = state_task(s, name);
     if (t && tenant_same(app, t->service->app->name)) return t;
     t = tenant_of(name).set ? NULL : state_task_named(s, tenant_beside(app, name, full));
-    return t || strlen(name) < ID_MIN ? t : names_container(s, app, name);
+    return t || strlen(name) < ID_MIN ? t : names_find_by_container_id(s, app, name);
 }
 
 static const char *id_head(const char *id, char buf[static ID_MIN + 1]) {
@@ -105,16 +106,17 @@ bool names_match(const struct state *s, const char *app, const struct names *nam
            means_container(s, app, names, state_task_name(t, own));
 }
 
-bool names_has_log(const struct state *s, const char *app, const char *name, bool in_app) {
+bool names_is_known_log_source(const struct state *s, const char *app, const char *name,
+                               bool in_app) {
     if (state_service(s, app, name)) return true;
-    const struct task *t = names_task(s, app, name);
+    const struct task *t = names_find_task(s, app, name);
     return t && (!in_app || str_eq(t->service->app->name, app));
 }
 
 int names_check(const struct state *s, const char *app, const char *name, struct err *why) {
     if (state_service(s, app, name)) return 0;
-    const struct task *t = names_task(s, app, name);
-    return t && !t->forget ? 0 : names_unknown(s, app, name, why);
+    const struct task *t = names_find_task(s, app, name);
+    return t && !t->forget ? 0 : names_not_found_error(s, app, name, why);
 }
 
 /* --- suggestions for unknown names ------------------------------------------------------------ */
@@ -156,7 +158,8 @@ static void list_containers(struct listing *l, const struct state *s, const char
     }
 }
 
-int names_unknown(const struct state *s, const char *app, const char *name, struct err *why) {
+int names_not_found_error(const struct state *s, const char *app, const char *name,
+                          struct err *why) {
     const struct app *a = state_app(s, app);
     struct listing l = {0};
     if (a) {

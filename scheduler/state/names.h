@@ -9,9 +9,9 @@
 /* Whether APP matches NAME. Both are full names (proto/model/tenant.h); "" and "<tenant>@" match all apps of that owner. */
 bool names_app(const char *app, const char *name);
 /* Returns the newest task of the container NAME. Only containers of APP's tenant are visible. */
-struct task *names_task(const struct state *s, const char *app, const char *name);
+struct task *names_find_task(const struct state *s, const char *app, const char *name);
 /* Finds a container by an ID prefix of any length. NULL: no match, or ambiguous. */
-struct task *names_container(const struct state *s, const char *app, const char *id);
+struct task *names_find_by_container_id(const struct state *s, const char *app, const char *id);
 
 /* The set of names in a request. Matching a task against it takes constant time. */
 struct names {
@@ -28,12 +28,14 @@ bool names_match(const struct state *s, const char *app, const struct names *nam
                  const struct task *t);
 
 /* Is NAME an id of T, or of its container? */
-bool names_id_of(const struct task *t, const char *name);
+bool names_matches_task_id(const struct task *t, const char *name);
 /* Returns 0, or -ENOENT with a list of the valid names. Containers removed by `orlop rm` do not count. */
 int names_check(const struct state *s, const char *app, const char *name, struct err *why);
 /* Whether NAME is a service or container with logs, even one being removed. IN_APP: search only APP. */
-bool names_has_log(const struct state *s, const char *app, const char *name, bool in_app);
+bool names_is_known_log_source(const struct state *s, const char *app, const char *name,
+                               bool in_app);
 /* Sets the error of names_check(). Returns -ENOENT. */
-int names_unknown(const struct state *s, const char *app, const char *name, struct err *why);
+int names_not_found_error(const struct state *s, const char *app, const char *name,
+                          struct err *why);
 
 #endif

@@ -10,24 +10,25 @@
 
 /* A running micro-VM's routes cannot be changed. With a single non-internal network, its default
  * route covers the larger subnet. */
-static bool keeps_its_routes(const struct task *t, const struct network *n) {
+static bool is_vm_with_fixed_routes(const struct task *t, const struct network *n) {
     if (!t->holds || (t->n_addresses == 1 && !n->internal)) return false;
     for (size_t i = 0; i < t->n_addresses; i++)
         if (t->addresses[i].network == n->id) return microvm_wanted(t->def->def);
     return false;
 }
 
-static int check_tasks(const struct state *s, const struct network *n, struct err *why) {
+static int check_no_vm_blocks_growth(const struct state *s, const struct network *n,
+                                     struct err *why) {
     char name[STATE_NAME_MAX];
     void *t;
     for (size_t i = 0; map_next(&s->tasks, &i, NULL, &t);)
-        if (keeps_its_routes(t, n))
+        if (is_vm_with_fixed_routes(t, n))
             return err_say(why, -EBUSY, "the IP routes of micro-VM %s cannot change while it runs",
                            state_task_name(t, name));
     return 0;
 }
 
-static int check_nodes(const struct state *s, struct err *why) {
+static int check_nodes_support_growth(const struct state *s, struct err *why) {
     list_each (it, &s->nodes_changed) {
         const struct node *n = list_entry(it, struct node, changed);
         if (n->inventory->rules < RULES_NETWORKS_GROW)
@@ -44,8 +45,8 @@ int net_may_grow(const struct state *s, const struct network *n, uint32_t prefix
         prefix_len >= n->prefix_len || prefix_len < NET_LARGEST_PREFIX)
         return err_say(why, -ENOTSUP, "network %s cannot grow to /%u", n->name, prefix_len);
     int r = net_check_around(s, n, prefix_len, why);
-    if (!r) r = check_nodes(s, why);
-    return r < 0 ? r : check_tasks(s, n, why);
+    if (!r) r = check_nodes_support_growth(s, why);
+    return r < 0 ? r : check_no_vm_blocks_growth(s, n, why);
 }
 
 int apply__network_grow(struct state *s, const Orlop__EntryNetworkGrow *e, struct err *why) {
@@ -55,6 +56,6 @@ int apply__network_grow(struct state *s, const Orlop__EntryNetworkGrow *e, struc
     int r = net_may_grow(s, n, e->prefix_len, why);
     if (!r) r = net_widen(s, n, e->prefix_len);
     if (r < 0) return r;
-    net_emit(s, CHANGE_NETWORK_GROWN, n, pools_cidr(n->subnet, n->prefix_len, text));
+    net_emit(s, CHANGE_NETWORK_GROWN, n, pools_format_cidr(n->subnet, n->prefix_len, text));
     return 0;
 }

@@ -22,7 +22,7 @@ const Orlop__Network *net_definition(const struct network *n) {
 
 /* --- users of a network ----------------------------------------------------------------------- */
 
-static bool joins(const struct spec *p, const struct network *n) {
+static bool spec_joins_external_network(const struct spec *p, const struct network *n) {
     for (size_t i = 0; i < p->app->n_networks; i++)
         if (p->app->networks[i]->external && str_eq(p->app->networks[i]->name, n->name))
             return str_eq(p->app->tenant, n->tenant);
@@ -31,10 +31,10 @@ static bool joins(const struct spec *p, const struct network *n) {
 
 bool net_is_used(const struct network *n, const struct app *a) {
     void *value;
-    if (!a->removing && joins(a->spec, n)) return true;
+    if (!a->removing && spec_joins_external_network(a->spec, n)) return true;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;
-        if (svc->update.good && joins(svc->update.good, n)) return true;
+        if (svc->update.good && spec_joins_external_network(svc->update.good, n)) return true;
         for (size_t k = 0; k < svc->n_vips; k++)
             if (svc->vips[k].network == n->id)
                 return true; /* kept as long as its tasks are there */
@@ -42,7 +42,8 @@ bool net_is_used(const struct network *n, const struct app *a) {
     return false;
 }
 
-const struct app *net_user(const struct state *s, const struct network *n, const struct app *but) {
+const struct app *net_find_app_using(const struct state *s, const struct network *n,
+                                     const struct app *but) {
     void *value;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);)
         if (value != but && net_is_used(n, value)) return value;
@@ -117,7 +118,7 @@ int net_check_start(const struct state *s, const struct app *a, struct err *why)
     return 0;
 }
 
-int net_reattach(struct state *s, struct app *a) {
+int net_reattach_stopped_container(struct state *s, struct app *a) {
     struct service *svc = standalone_container(a);
     if (!svc || svc->n_vips >= a->spec->app->services[0]->n_networks) return 0;
     int r = net_reserve(s, svc);
@@ -138,7 +139,7 @@ void net_emit(struct state *s, enum change_kind kind, const struct network *n, c
 
 /* Counts the networks against the limit for TENANT. For administrators, tenants' networks only
  * count up to their share. */
-static size_t count_standing(const struct state *s, const char *tenant) {
+static size_t count_standalone_networks(const struct state *s, const char *tenant) {
     size_t all = 0, of_tenants = 0, share = shares_all(NET_STANDALONE_MAX);
     list_each (it, &s->standing) {
         all++;
@@ -148,10 +149,10 @@ static size_t count_standing(const struct state *s, const char *tenant) {
     return all - of_tenants + share;
 }
 
-static int check_room(const struct state *s, const char *tenant, const Orlop__Network *def,
-                      struct err *why) {
+static int check_limits_and_subnet(const struct state *s, const char *tenant,
+                                   const Orlop__Network *def, struct err *why) {
     uint32_t subnet, prefix_len;
-    size_t n = count_standing(s, tenant);
+    size_t n = count_standalone_networks(s, tenant);
     int r = s->admitted ? 0 : state_policy.check_network(s, tenant, why);
     if (r < 0) return r;
     if (n >= NET_STANDALONE_MAX)
@@ -177,7 +178,7 @@ static int check_new(const struct state *s, const char *tenant, const Orlop__Net
                        n->app ? ": it belongs to app " : "",
                        n->app ? tenant_bare(n->app->name) : "");
     r = net_ipv6_check_new(s, tenant, def, why);
-    return r < 0 ? r : check_room(s, tenant, def, why);
+    return r < 0 ? r : check_limits_and_subnet(s, tenant, def, why);
 }
 
 int net_may_create(const struct state *s, const Orlop__NetworkCreateRequest *r, struct err *why) {
@@ -243,7 +244,7 @@ static void move_network(struct state *s, struct network *n, struct list *to) {
     state__touch_network(s, n);
 }
 
-int net_leave(struct state *s, struct network *n) {
+int net_detach_from_app(struct state *s, struct network *n) {
     Orlop__Network bare = ORLOP__NETWORK__INIT; /* for a network that no revision defines */
     bare.key = n->key;
     bare.name = n->name;
@@ -254,13 +255,14 @@ int net_leave(struct state *s, struct network *n) {
     return r;
 }
 
-struct network *net_left(const struct state *s, const Orlop__App *a, const Orlop__Network *def) {
+struct network *net_find_left_by_app(const struct state *s, const Orlop__App *a,
+                                     const Orlop__Network *def) {
     struct network *n = state_network_named(s, a->tenant, def->name);
     bool its = n && !n->app && n->left_by && str_eq(n->left_by, a->name);
     return its && str_eq(n->key, def->key) ? n : NULL;
 }
 
-void net_take_back(struct state *s, struct app *a, struct network *n) {
+void net_return_to_app(struct state *s, struct app *a, struct network *n) {
     arena_fini(&n->arena);
     mem_free(n->left_by);
     n->def = NULL;

@@ -21,9 +21,9 @@ must_use int net_may_remove(const struct state *s, const Orlop__NetworkRemoveReq
                             struct err *why);
 
 /* As in Docker, a stopped standalone container does not keep its networks. Before A starts, net_check_start requires
- * that they exist, and net_reattach joins those that were created again. Both ignore other apps. */
+ * that they exist, and net_reattach_stopped_container joins those that were created again. Both ignore other apps. */
 must_use int net_check_start(const struct state *s, const struct app *a, struct err *why);
-must_use int net_reattach(struct state *s, struct app *a);
+must_use int net_reattach_stopped_container(struct state *s, struct app *a);
 
 /* N's own definition, or that in its app's newest revision. NULL if that revision lacks it. */
 const Orlop__Network *net_definition(const struct network *n);
@@ -34,13 +34,15 @@ void net_emit(struct state *s, enum change_kind kind, const struct network *n, c
 /* Whether A has tasks on N, or names it in the current revision or a rollback target. */
 bool net_is_used(const struct network *n, const struct app *a);
 /* An app, not BUT (may be NULL), that uses N; NULL = none. */
-const struct app *net_user(const struct state *s, const struct network *n, const struct app *but);
+const struct app *net_find_app_using(const struct state *s, const struct network *n,
+                                     const struct app *but);
 
 /* Keeps N for other apps when its own is removed. A retired network is deleted with its last user. */
-must_use int net_leave(struct state *s, struct network *n);
+must_use int net_detach_from_app(struct state *s, struct network *n);
 /* The network matching DEF that an earlier app with A's name left behind, or NULL. */
-struct network *net_left(const struct state *s, const Orlop__App *a, const Orlop__Network *def);
+struct network *net_find_left_by_app(const struct state *s, const Orlop__App *a,
+                                     const Orlop__Network *def);
 /* Makes A the owner of such a network again. */
-void net_take_back(struct state *s, struct app *a, struct network *n);
+void net_return_to_app(struct state *s, struct app *a, struct network *n);
 
 #endif

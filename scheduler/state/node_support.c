@@ -22,7 +22,7 @@ bool node_support_needs_egress(const struct state *s, const struct spec_service 
     return *def->def->egress || (t && *t->egress);
 }
 
-static bool joins(const Orlop__Service *def, const char *key) {
+static bool joins_network(const Orlop__Service *def, const char *key) {
     for (size_t i = 0; i < def->n_networks; i++)
         if (str_eq(def->networks[i]->network, key)) return true;
     return false;
@@ -31,7 +31,7 @@ static bool joins(const Orlop__Service *def, const char *key) {
 bool node_support_needs_ipv6(const struct state *s, const struct spec_service *def) {
     for (size_t i = 0; def->app && i < def->app->n_networks; i++) {
         const Orlop__Network *net = def->app->networks[i];
-        if ((!net->ipv6 && !net->external) || !joins(def->def, net->key)) continue;
+        if ((!net->ipv6 && !net->external) || !joins_network(def->def, net->key)) continue;
         if (!net->external) return true;
         const struct network *n = state_network_named(s, def->tenant, net->name);
         if (n && n->ipv6) return true;

@@ -7,7 +7,7 @@
 #include "changes.h"
 #include "proto/model/state_version.h"
 
-void place_policy_put(const struct placing *p, Orlop__Placing *ret) {
+void place_policy_to_message(const struct placing *p, Orlop__Placing *ret) {
     orlop__placing__init(ret);
     ret->strategy = p->pack ? ORLOP__PLACING__STRATEGY__PACK : ORLOP__PLACING__STRATEGY__SPREAD;
     ret->cpu_percent = p->cpu_percent;
@@ -18,7 +18,7 @@ static bool is_percent(uint32_t n) {
     return !n || (n >= LIMIT_OVERCOMMIT_LEAST_PERCENT && n <= LIMIT_OVERCOMMIT_PERCENT);
 }
 
-int place_policy_take(struct placing *p, const Orlop__Placing *m, struct err *why) {
+int place_policy_update_from_message(struct placing *p, const Orlop__Placing *m, struct err *why) {
     if (!m) return 0;
     if ((unsigned) m->strategy > ORLOP__PLACING__STRATEGY__PACK)
         return err_say(why, -EINVAL, "strategy %d of placement is not known", (int) m->strategy);
@@ -31,7 +31,7 @@ int place_policy_take(struct placing *p, const Orlop__Placing *m, struct err *wh
     return 0;
 }
 
-int place_policy_is_known(const struct state *s, const char *what, struct err *why) {
+int place_policy_check_state_version(const struct state *s, const char *what, struct err *why) {
     if (s->rules >= RULES_CHOICE) return 0;
     return err_say(why, -ENOTSUP, "some schedulers do not support %s: upgrade them all first",
                    what);
@@ -40,14 +40,14 @@ int place_policy_is_known(const struct state *s, const char *what, struct err *w
 int place_policy_admits(const struct state *s, const Orlop__App *a, struct err *why) {
     for (size_t i = 0; i < a->n_services; i++)
         if (a->services[i]->choice)
-            return place_policy_is_known(s, "priority, prefer and avoid", why);
+            return place_policy_check_state_version(s, "priority, prefer and avoid", why);
     return 0;
 }
 
 int apply__node_placement(struct state *s, const Orlop__NodePlacementRequest *r, struct err *why) {
     char text[96];
-    int e = place_policy_is_known(s, "`orlop node placement`", why);
-    if (!e) e = place_policy_take(&s->placing, r->placing, why);
+    int e = place_policy_check_state_version(s, "`orlop node placement`", why);
+    if (!e) e = place_policy_update_from_message(&s->placing, r->placing, why);
     if (e < 0) return e;
     derived_invalidate(s);
     snprintf(text, sizeof text, "%s; reservations up to %u%% of CPU, %u%% of memory",

@@ -22,13 +22,15 @@ static inline uint64_t place_policy_memory_bytes(const struct node *n) {
     return place_policy_share(n->inventory->memory_bytes, n->state->placing.memory_percent);
 }
 
-void place_policy_put(const struct placing *p, Orlop__Placing *ret);
+void place_policy_to_message(const struct placing *p, Orlop__Placing *ret);
 /* Merges M (may be NULL) into P. On -EINVAL, P is unchanged. */
-must_use int place_policy_take(struct placing *p, const Orlop__Placing *m, struct err *why);
+must_use int place_policy_update_from_message(struct placing *p, const Orlop__Placing *m,
+                                              struct err *why);
 must_use int apply__node_placement(struct state *s, const Orlop__NodePlacementRequest *r,
                                    struct err *why);
 /* Returns -ENOTSUP, naming the feature WHAT, until all schedulers support placement policies. */
-must_use int place_policy_is_known(const struct state *s, const char *what, struct err *why);
+must_use int place_policy_check_state_version(const struct state *s, const char *what,
+                                              struct err *why);
 /* The same if A uses priority, prefer or avoid. */
 must_use int place_policy_admits(const struct state *s, const Orlop__App *a, struct err *why);
 

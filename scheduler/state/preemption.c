@@ -13,7 +13,7 @@
 
 /* --- eligibility ------------------------------------------------------------------------------ */
 
-const Orlop__Choice *preemption_choice(const struct service *svc) {
+const Orlop__Choice *preemption_priority_and_affinity(const struct service *svc) {
     static const Orlop__Choice none = ORLOP__CHOICE__INIT;
     const struct spec_service *newest = state_def_in(state_newest_spec(svc), svc);
     return newest && newest->def->choice ? newest->def->choice : &none;
@@ -30,7 +30,8 @@ static int add_dependencies(const struct spec *spec, const Orlop__Service *def, 
 int preemption_claimant(const struct service *svc, struct claimant *ret) {
     const struct spec *spec = state_spec_of(svc);
     const struct spec_service *def = spec_find(spec, svc->name);
-    *ret = (struct claimant){.svc = svc, .priority = preemption_choice(svc)->priority};
+    *ret =
+        (struct claimant){.svc = svc, .priority = preemption_priority_and_affinity(svc)->priority};
     int r = def && ret->priority ? add_dependencies(spec, def->def, &ret->needs) : 0;
     void *next; /* the map is its own queue: it keeps the order, and nothing is deleted */
     for (size_t i = 0; !r && map_next(&ret->needs, &i, NULL, &next);)
@@ -48,18 +49,18 @@ static bool has_same_tenant(const struct service *a, const struct service *b) {
 }
 
 uint32_t preemption_rank(const struct claimant *c, const struct service *victim) {
-    if (has_same_tenant(c->svc, victim)) return preemption_choice(victim)->priority;
+    if (has_same_tenant(c->svc, victim)) return preemption_priority_and_affinity(victim)->priority;
     return c->svc->app->owner.set ? UINT32_MAX : 0;
 }
 
 /* Such a task would not be rescheduled, or only together with others. */
-static bool is_fixed(const struct task *t) {
+static bool is_unmovable(const struct task *t) {
     const char *joined[SHARED_NS_MAX];
     return t->service->oneoff || spec_is_global(t->def) || t->def->sharers ||
            shared_ns_services(t->def->def, joined);
 }
 
-/* Its service is being updated or restarted, or it is on its way to another node. */
+/* Whether T's service is being updated or restarted, or T is moving to another node. */
 static bool is_changing(const struct task *t) {
     return update_is_under_way(t->service) || !rule_settled(t) ||
            rule_beside(t->service, t->slot, t) || !rule_wants(t->service, t->slot);
@@ -70,7 +71,7 @@ bool preemption_may_take(const struct claimant *c, const struct task *victim) {
     if (!victim->holds || !rule_lives(victim) || preemption_rank(c, svc) >= c->priority)
         return false;
     if (svc->app == c->svc->app && map_get(&c->needs, svc->name)) return false;
-    return !is_fixed(victim) && !is_changing(victim);
+    return !is_unmovable(victim) && !is_changing(victim);
 }
 
 bool preemption_is_leaving(const struct claimant *c, const struct task *t) {
@@ -92,17 +93,17 @@ void preemption__free(struct task *t) {
         derived_mark_dirty(p->node);
     }
     mem_free(p);
-    task__more(t)->preemption = NULL; /* already allocated, so it cannot fail */
+    task__ensure_rare_fields(t)->preemption = NULL; /* already allocated, so it cannot fail */
 }
 
-void preemption__give_up(struct task *t) {
+void preemption__drop_claim(struct task *t) {
     if (preemption_claim(t)) preemption__free(t);
 }
 
-int preemption__mark(struct task *t, const char *left_for) {
+int preemption__mark_victim(struct task *t, const char *left_for) {
     size_t len = strlen(left_for) + 1;
     preemption__free(t);
-    struct task_more *more = task__more(t);
+    struct task_more *more = task__ensure_rare_fields(t);
     struct preemption *p = more ? mem_zalloc(sizeof *p + len) : NULL;
     if (!p) return -ENOMEM;
     p->task = t;
@@ -112,10 +113,10 @@ int preemption__mark(struct task *t, const char *left_for) {
 }
 
 int preemption__claim(struct task *t, struct node *n) {
-    if (preemption__mark(t, "") < 0) return -ENOMEM;
+    if (preemption__mark_victim(t, "") < 0) return -ENOMEM;
     struct preemption *p = t->more->preemption;
     p->node = n;
-    p->room = rule_room(t->def);
+    p->room = rule_resource_reservation(t->def);
     n->cpu_claimed_millis += p->room.cpu_millis;
     n->memory_claimed_bytes += p->room.memory_bytes;
     list_add_tail(&n->claims, &p->link);

@@ -28,7 +28,7 @@ static inline const char *preemption_left_for(const struct task *t) {
 }
 
 /* SVC's priority and affinities in the newest revision; never NULL. */
-const Orlop__Choice *preemption_choice(const struct service *svc);
+const Orlop__Choice *preemption_priority_and_affinity(const struct service *svc);
 
 /* A service that needs capacity. */
 struct claimant {
@@ -47,8 +47,8 @@ bool preemption_is_leaving(const struct claimant *c, const struct task *t);
 
 /* For apply and restore. -ENOMEM. */
 must_use int preemption__claim(struct task *t, struct node *n);
-must_use int preemption__mark(struct task *t, const char *left_for);
-void preemption__give_up(struct task *t); /* its claim, if it has one */
+must_use int preemption__mark_victim(struct task *t, const char *left_for);
+void preemption__drop_claim(struct task *t); /* its claim, if it has one */
 void preemption__free(struct task *t);
 
 #endif

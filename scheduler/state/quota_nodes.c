@@ -30,28 +30,29 @@ static void add_sizes(struct told *to, const struct told *more) {
 static uint64_t bytes_of_logins(const Orlop__Service *def, Orlop__RegistryLogin *const *v, size_t n,
                                 Orlop__RegistryLogin *const *newer, size_t n_newer) {
     uint64_t bytes = 0;
-    for (uint64_t left = credentials_needed(v, n, def), i = 0; left; left >>= 1, i++)
+    for (uint64_t left = credentials_needed_mask(v, n, def), i = 0; left; left >>= 1, i++)
         if (left & 1 && !credentials_find(newer, n_newer, v[i]->registry))
             bytes += protobuf_c_message_get_packed_size(&v[i]->base);
     return bytes;
 }
 
 /* The size of the registry logins that a task of DEF gets once Q is applied. */
-static uint64_t logins_of(const struct quota_nodes *q, const Orlop__Service *def) {
+static uint64_t login_bytes_for_task(const struct quota_nodes *q, const Orlop__Service *def) {
     uint64_t bytes = bytes_of_logins(def, q->logins, q->n_logins, NULL, 0);
     if (!q->app) return bytes;
     return bytes + bytes_of_logins(def, q->app->logins.v, q->app->logins.n, q->logins, q->n_logins);
 }
 
 /* Uses the replica count of WANTED and the sizes of SVC. */
-static struct told size_as(const struct state *s, const struct quota_nodes *q,
-                           const struct spec_service *wanted, const struct spec_service *svc) {
+static struct told size_with_replicas_of(const struct state *s, const struct quota_nodes *q,
+                                         const struct spec_service *wanted,
+                                         const struct spec_service *svc) {
     uint64_t n = wanted->def->replicas;
     if (!n) return (struct told){.view = svc->view_bytes};
     if (spec_is_global(wanted)) n = map_len(&s->nodes);
     return (struct told){
         .view = svc->view_bytes + n * svc->def->n_networks * WAY_BYTES,
-        .tasks = n * (svc->task_bytes + logins_of(q, svc->def) + TASK_BYTES),
+        .tasks = n * (svc->task_bytes + login_bytes_for_task(q, svc->def) + TASK_BYTES),
     };
 }
 
@@ -61,7 +62,8 @@ static struct told service_size(const struct state *s, const struct quota_nodes 
         q->app && *q->spec->app->tenant
             ? rule_reverted_def(map_get(&q->app->services, svc->def->name))
             : NULL;
-    struct told most = size_as(s, q, svc, svc), then = back ? size_as(s, q, svc, back) : most;
+    struct told most = size_with_replicas_of(s, q, svc, svc),
+                then = back ? size_with_replicas_of(s, q, svc, back) : most;
     if (then.view > most.view) most.view = then.view;
     if (then.tasks > most.tasks) most.tasks = then.tasks;
     return most;
@@ -91,7 +93,8 @@ static struct told sum_oneoffs(const struct state *s, const struct app *a) {
     return sum;
 }
 
-static int refuse_tasks(uint64_t bytes, uint64_t most, const char *whose, struct err *why) {
+static int task_bytes_limit_error(uint64_t bytes, uint64_t most, const char *whose,
+                                  struct err *why) {
     return err_say(
         why, *whose ? -EDQUOT : -ENOSPC,
         "there is no room for it on the nodes: the definitions of all containers%s%s, with their "
@@ -100,7 +103,8 @@ static int refuse_tasks(uint64_t bytes, uint64_t most, const char *whose, struct
         (unsigned long) (most >> 20));
 }
 
-static int refuse_view(uint64_t bytes, uint64_t most, const char *whose, struct err *why) {
+static int network_view_limit_error(uint64_t bytes, uint64_t most, const char *whose,
+                                    struct err *why) {
     return err_say(
         why, *whose ? -EDQUOT : -ENOSPC,
         "there is no room for it on the nodes: the names, links and addresses of all services%s%s "
@@ -114,8 +118,8 @@ static int check_limits(const struct state *s, const struct told *sum, unsigned 
                         const char *whose, struct err *why) {
     uint64_t nodes = map_len(&s->nodes) ? map_len(&s->nodes) : 1;
     uint64_t tasks = nodes * LIMIT_NODE_TASKS_BYTES / 4 * part, view = LIMIT_VIEW_BYTES / 4 * part;
-    if (sum->tasks > tasks) return refuse_tasks(sum->tasks, tasks, whose, why);
-    if (sum->view > view) return refuse_view(sum->view, view, whose, why);
+    if (sum->tasks > tasks) return task_bytes_limit_error(sum->tasks, tasks, whose, why);
+    if (sum->view > view) return network_view_limit_error(sum->view, view, whose, why);
     return 0;
 }
 
@@ -126,7 +130,7 @@ static struct told sum_app(const struct app *a) {
     return is;
 }
 
-void quota_nodes_all(const struct state *s, uint64_t *ret_view, uint64_t *ret_tasks) {
+void quota_nodes_total_bytes(const struct state *s, uint64_t *ret_view, uint64_t *ret_tasks) {
     struct told all = {0};
     void *value;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
@@ -139,7 +143,7 @@ void quota_nodes_all(const struct state *s, uint64_t *ret_view, uint64_t *ret_ta
 
 /* Updates the cached upper bound. A tenant's app invalidates it, because its size also changes when
  * an update rolls back. */
-void quota_nodes_note(const struct app *a) {
+void quota_nodes_add_to_cached_total(const struct app *a) {
     struct derived_most *m = &a->state->derived.most;
     m->has_told &= !*a->spec->app->tenant && m->nodes == map_len(&a->state->nodes);
     if (!m->has_told) return;
@@ -151,7 +155,8 @@ void quota_nodes_note(const struct app *a) {
 static bool is_far_from_full(const struct state *s, struct told next) {
     struct derived_most *m = (struct derived_most *) (uintptr_t) &s->derived.most;
     if (map_len(&s->tenants)) return false;
-    if (!m->has_told || m->nodes != map_len(&s->nodes)) quota_nodes_all(s, &m->view, &m->tasks);
+    if (!m->has_told || m->nodes != map_len(&s->nodes))
+        quota_nodes_total_bytes(s, &m->view, &m->tasks);
     m->nodes = map_len(&s->nodes);
     add_sizes(&next, &(struct told){m->view, m->tasks});
     m->has_told = check_limits(s, &next, 4, "", NULL) == 0; /* else recount next time */
@@ -196,12 +201,12 @@ static uint64_t cached_login_bytes(const struct quota_nodes *q, const struct spe
     if (!q->n_logins && !q->app->logins.n) return 0;
     uintptr_t more = known ? (uintptr_t) index_get(known, (uintptr_t) def) : 0;
     if (more) return more - 1;
-    more = logins_of(q, def->def) + 1;
+    more = login_bytes_for_task(q, def->def) + 1;
     if (known) (void) !index_set(known, (uintptr_t) def, (void *) more);
     return more - 1;
 }
 
-static uint64_t bytes_as(const struct task *t, const struct spec_service *def) {
+static uint64_t task_bytes_under_def(const struct task *t, const struct spec_service *def) {
     return !def ? 0 : rule_final(t) ? def->ended_bytes : def->task_bytes;
 }
 
@@ -215,8 +220,8 @@ static struct quota_spec_bytes node_spec_bytes(const struct node *n, const struc
         const struct quota_nodes present = {.app = t->service->app};
         if (!present.app->owner.set || rule_forgotten(t)) continue;
         bool along = q->takes_along && present.app == q->app;
-        uint64_t bytes = bytes_as(t, t->def);
-        uint64_t then = along ? bytes_as(t, spec_find(q->spec, t->service->name)) : 0;
+        uint64_t bytes = task_bytes_under_def(t, t->def);
+        uint64_t then = along ? task_bytes_under_def(t, spec_find(q->spec, t->service->name)) : 0;
         if (then > bytes) bytes = then;
         bytes += cached_login_bytes(present.app == q->app ? q : &present, t->def, logins);
         add_task_bytes(&told, q->app, present.app, bytes);
@@ -248,8 +253,8 @@ static int refuse_on_node(const char *what, const struct app *a, struct err *why
         what, tenant_bare(a->name));
 }
 
-static int check_on(const struct node *n, const struct quota_nodes *q, struct index *before,
-                    struct index *after, struct err *why) {
+static int check_node_spec_bytes(const struct node *n, const struct quota_nodes *q,
+                                 struct index *before, struct index *after, struct err *why) {
     const struct quota_spec_bytes then = node_spec_bytes(n, q, after);
     if (quota_nodes_has_room(then) || then.own <= quota_nodes_spec_bytes(n, q->app, before).own)
         return 0;
@@ -257,7 +262,7 @@ static int check_on(const struct node *n, const struct quota_nodes *q, struct in
 }
 
 /* Assigned tasks are not placed again, so their nodes must be checked here. */
-static int check_placed(const struct quota_nodes *q, struct err *why) {
+static int check_nodes_of_assigned_tasks(const struct quota_nodes *q, struct err *why) {
     struct index seen = {0}, before = {0}, after = {0};
     void *svc;
     int r = 0;
@@ -266,7 +271,7 @@ static int check_placed(const struct quota_nodes *q, struct err *why) {
             struct node *n = list_entry(it, struct task, service_link)->node;
             if (r < 0 || !n || index_get(&seen, n->number)) continue;
             r = index_set(&seen, n->number, n);
-            if (!r) r = check_on(n, q, &before, &after, why);
+            if (!r) r = check_node_spec_bytes(n, q, &before, &after, why);
         }
     index_fini(&seen);
     index_fini(&before);
@@ -274,7 +279,7 @@ static int check_placed(const struct quota_nodes *q, struct err *why) {
     return r;
 }
 
-int quota_nodes_check_place(const struct task *t, const struct node *n, struct err *why) {
+int quota_nodes_check_assignment(const struct task *t, const struct node *n, struct err *why) {
     const struct app *a = t->service->app;
     if (!a->owner.set || n->state->rules < RULES_SHARES_HOLD) return 0;
     struct quota_spec_bytes told = quota_nodes_spec_bytes(n, a, NULL);
@@ -290,8 +295,8 @@ void quota_tally_fini(struct quota_tally *y) {
     *y = (struct quota_tally){0};
 }
 
-int quota_tally_take(struct quota_tally *y, const struct task *t, const struct node *n,
-                     struct err *why) {
+int quota_tally_check_and_add(struct quota_tally *y, const struct task *t, const struct node *n,
+                              struct err *why) {
     const struct app *a = t->service->app;
     if (!a->owner.set || n->state->rules < RULES_SHARES_HOLD) return 0;
     if (!y->of || !tenant_eq(&y->of->owner, &a->owner)) {
@@ -335,15 +340,15 @@ int quota_nodes_check(const struct state *s, const struct quota_nodes *q, struct
     int r = check_task_sizes(q, why);
     if (!r) r = check_cluster_total(s, q, sum_spec(s, q), why);
     bool reaches_tasks = q->app && (q->n_logins || q->takes_along);
-    return !r && reaches_tasks && q->app->owner.set ? check_placed(q, why) : r;
+    return !r && reaches_tasks && q->app->owner.set ? check_nodes_of_assigned_tasks(q, why) : r;
 }
 
-int quota_nodes_check_back(const struct service *svc, struct err *why) {
+int quota_nodes_check_rollback(const struct service *svc, struct err *why) {
     const struct state *s = svc->app->state;
     const struct quota_nodes q = {.app = svc->app, .spec = svc->app->spec};
     const struct spec_service *wanted = spec_find(q.spec, svc->name);
     struct told next = sum_spec(s, &q), is = service_size(s, &q, wanted);
-    struct told then = size_as(s, &q, wanted, spec_find(svc->update.good, svc->name));
+    struct told then = size_with_replicas_of(s, &q, wanted, spec_find(svc->update.good, svc->name));
     if (then.view > is.view) next.view += then.view - is.view;
     if (then.tasks > is.tasks) next.tasks += then.tasks - is.tasks;
     return check_cluster_total(s, &q, next, why);

@@ -22,10 +22,11 @@ struct quota_nodes {
 /* -EDQUOT or -ENOSPC, unless usage does not increase. -EINVAL: a single task is too large. */
 must_use int quota_nodes_check(const struct state *s, const struct quota_nodes *q, struct err *why);
 /* The same for the rollback of SVC. */
-must_use int quota_nodes_check_back(const struct service *svc, struct err *why);
+must_use int quota_nodes_check_rollback(const struct service *svc, struct err *why);
 
 /* Checks that T, which ended unassigned, may be placed on N. -EDQUOT. */
-must_use int quota_nodes_check_place(const struct task *t, const struct node *n, struct err *why);
+must_use int quota_nodes_check_assignment(const struct task *t, const struct node *n,
+                                          struct err *why);
 
 /* Task spec bytes on one node, for one tenant and for all. The cluster totals do not bound this: replicas can share
  * a node, be slow to stop, and are retained after they exit. */
@@ -48,14 +49,14 @@ struct quota_tally {
     struct arena arena;
 };
 /* Accounts for T on N. -EDQUOT, -ENOMEM. */
-must_use int quota_tally_take(struct quota_tally *y, const struct task *t, const struct node *n,
-                              struct err *why);
+must_use int quota_tally_check_and_add(struct quota_tally *y, const struct task *t,
+                                       const struct node *n, struct err *why);
 /* Y remains usable. */
 void quota_tally_fini(struct quota_tally *y);
 
 /* Call after A gains a revision, a one-off or registry credentials. */
-void quota_nodes_note(const struct app *a);
+void quota_nodes_add_to_cached_total(const struct app *a);
 /* The total bytes of all apps in the network view and in task specs. */
-void quota_nodes_all(const struct state *s, uint64_t *ret_view, uint64_t *ret_tasks);
+void quota_nodes_total_bytes(const struct state *s, uint64_t *ret_view, uint64_t *ret_tasks);
 
 #endif

@@ -45,8 +45,8 @@ static bool is_link_blocked(const struct node *n, const struct node *peer, struc
 }
 
 /* All services of an app use the same flag, so that they gather on one side of a partition. */
-bool reach_isolates(const struct node *n, const struct service *svc, const struct spec_service *def,
-                    struct err *why) {
+bool reach_is_node_isolated(const struct node *n, const struct service *svc,
+                            const struct spec_service *def, struct err *why) {
     const Orlop__NodeLinks *m = links_of(n);
     if (!m || !def->def->n_networks) return false;
     if (!(svc->app->spec->has_routes ? m->isolated_for_routes : m->isolated)) return false;
@@ -90,7 +90,7 @@ static bool requires_service(const Orlop__Service *def, const char *name) {
     return false;
 }
 
-bool reach_separates(const struct node *n, const struct task *old) {
+bool reach_move_cuts_dependency(const struct node *n, const struct task *old) {
     const struct service *svc = old->service;
     void *value;
     if (!links_of(n) || !old->def->def->n_networks) return false;
@@ -111,7 +111,7 @@ static bool is_port_closed(const struct task *t, uint32_t port) {
     return contains(t->more->silent_ports, t->status.n_silent_ports, port);
 }
 
-size_t reach_other_ports(const struct task *t, char ret[static REACH_PORTS_TEXT_MAX]) {
+size_t reach_format_listening_ports(const struct task *t, char ret[static REACH_PORTS_TEXT_MAX]) {
     size_t len = 0, found = 0;
     *ret = 0;
     for (size_t i = 0; i < t->more->n_heard_ports; i++) {
@@ -126,7 +126,7 @@ size_t reach_other_ports(const struct task *t, char ret[static REACH_PORTS_TEXT_
 static enum reach reach_of_closed_port(const struct task *t, struct reach_query q,
                                        struct err *why) {
     char name[STATE_NAME_MAX], others[REACH_PORTS_TEXT_MAX];
-    size_t n = reach_other_ports(t, others);
+    size_t n = reach_format_listening_ports(t, others);
     bool loopback = contains(t->more->heard_ports, t->more->n_heard_ports, q.port);
     state_task_name(t, name);
     if (loopback)
@@ -149,12 +149,13 @@ enum reach reach_of(const struct task *t, struct reach_query q, struct err *why)
         err_say(why, -EAGAIN, "it is not ready");
         return REACH_NO;
     }
-    /* A node that the leader cannot hear may still serve clients. */
+    /* A node that the leader cannot reach may still serve clients. */
     if (!n->up || (n->state->restored && n->synced_inc != n->state->inc)) {
         err_say(why, -EHOSTDOWN, "node %s does not report", n->name);
         return REACH_UNKNOWN;
     }
-    if (q.from ? is_link_blocked(n, q.from, why) : reach_isolates(n, t->service, t->def, why))
+    if (q.from ? is_link_blocked(n, q.from, why)
+               : reach_is_node_isolated(n, t->service, t->def, why))
         return REACH_NO;
     if (!q.from && reach_lacks_dependency(n, t->service, t->def, why)) return REACH_NO;
     if (q.port && is_port_closed(t, q.port)) return reach_of_closed_port(t, q, why);
@@ -163,7 +164,7 @@ enum reach reach_of(const struct task *t, struct reach_query q, struct err *why)
     return REACH_UNKNOWN;
 }
 
-bool reach_lost_on(const struct node *n, const struct task *old, struct err *why) {
+bool reach_is_worse_on_node(const struct node *n, const struct task *old, struct err *why) {
     if (!n->state->links || !old) return false;
     struct err fault = {0};
     /* A hung container monitor is no reason to give up OLD's links. */
@@ -171,14 +172,14 @@ bool reach_lost_on(const struct node *n, const struct task *old, struct err *why
         reach_of(old, (struct reach_query){0}, &fault) == REACH_YES || fault.code == -ETIME;
     /* Without its dependency, OLD may still serve some requests. An isolated replica gets none. */
     if (!works && fault.code != -ENOLINK) return false;
-    return reach_isolates(n, old->service, old->def, why) ||
+    return reach_is_node_isolated(n, old->service, old->def, why) ||
            (works && reach_lacks_dependency(n, old->service, old->def, why));
 }
 
-bool reach_lost_by(const struct task *t, struct err *why) {
+bool reach_is_worse_than_predecessor(const struct task *t, struct err *why) {
     struct err fault;
     if (!t->service->app->state->links || !t->node || t->newer ||
-        !reach_lost_on(t->node, rule_beside(t->service, t->slot, t), &fault))
+        !reach_is_worse_on_node(t->node, rule_beside(t->service, t->slot, t), &fault))
         return false;
     err_say(why, fault.code, "%s%s", fault.code == -ENOLINK ? "the new replica is " : "",
             fault.text);

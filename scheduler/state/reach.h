@@ -32,19 +32,19 @@ struct reach_query {
 enum reach reach_of(const struct task *t, struct reach_query q, struct err *why);
 
 /* The part of reach_of() that is known before placement: whether blocked links isolate a replica of DEF on N. */
-bool reach_isolates(const struct node *n, const struct service *svc, const struct spec_service *def,
-                    struct err *why);
+bool reach_is_node_isolated(const struct node *n, const struct service *svc,
+                            const struct spec_service *def, struct err *why);
 /* Likewise: whether they separate it from all replicas of a service that `depends_on` requires. */
 bool reach_lacks_dependency(const struct node *n, const struct service *svc,
                             const struct spec_service *def, struct err *why);
 /* Whether N is cut off from a dependency or a dependent that the node of OLD reaches. */
-bool reach_separates(const struct node *n, const struct task *old);
+bool reach_move_cuts_dependency(const struct node *n, const struct task *old);
 /* Whether clients reach OLD (may be NULL), and its replacement on N would lose them or its dependencies. */
-bool reach_lost_on(const struct node *n, const struct task *old, struct err *why);
+bool reach_is_worse_on_node(const struct node *n, const struct task *old, struct err *why);
 /* The same for T and the older task that still runs in its slot. */
-bool reach_lost_by(const struct task *t, struct err *why);
+bool reach_is_worse_than_predecessor(const struct task *t, struct err *why);
 
 /* Lists the ports on which T accepts connections while an expected one is closed. Returns their count. */
-size_t reach_other_ports(const struct task *t, char ret[static REACH_PORTS_TEXT_MAX]);
+size_t reach_format_listening_ports(const struct task *t, char ret[static REACH_PORTS_TEXT_MAX]);
 
 #endif

@@ -71,7 +71,7 @@ uint32_t rule_replicas(const struct service *svc) {
 
 /* By its row, which a node cannot change. Without one it speaks by api.sock, as a single machine does. */
 static bool is_manager(const struct node *n) {
-    const Orlop__StoredPrincipal *p = identities_row(n->state, n->name);
+    const Orlop__StoredPrincipal *p = identities_find_including_removed(n->state, n->name);
     return !p || n->state->rules < RULES_MANAGERS || role_of_name(p->role) == ROLE_SCHEDULER;
 }
 
@@ -124,7 +124,7 @@ static bool wants_on(const struct service *svc, const struct spec_service *def, 
     if (!n || n->mode == ORLOP__NODE_MODE__NODE_DRAINING || rule_allows(n, def, NULL) < 0)
         return false;
     if ((n->up && n->mode == ORLOP__NODE_MODE__NODE_ACTIVE) || (t && t->node == n)) return true;
-    return t && n->up && swaps_restarts(svc, number) && swaps_last_assigned(t);
+    return t && n->up && swaps_will_restart_slot(svc, number) && swaps_last_assigned(t);
 }
 
 static struct wish wish_of_people(const struct service *svc) {

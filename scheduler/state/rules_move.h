@@ -6,13 +6,13 @@
 #include "rules.h"
 
 /* Whether T must move because of a node drain or a rebalance. */
-bool rule_displaced(const struct task *t);
+bool rule_must_leave_node(const struct task *t);
 static inline bool rule_settled(const struct task *t) {
-    return rule_current(t) && !rule_displaced(t);
+    return rule_current(t) && !rule_must_leave_node(t);
 }
 /* Whether T's node is down and T can be rescheduled, because nothing pins it there. */
-bool rule_abandoned(const struct task *t);
+bool rule_is_replaceable_on_down_node(const struct task *t);
 /* Whether OLD's replacement reuses its files. */
-bool rule_continues(const struct task *old);
+bool rule_successor_reuses_files(const struct task *old);
 
 #endif

@@ -23,17 +23,18 @@ static int fits(uint64_t want, uint64_t reserved, uint64_t capacity) {
     return want == 0 || (reserved <= capacity && want <= capacity - reserved);
 }
 
-uint64_t rule_memory(const Orlop__Service *s) {
-    if (microvm_wanted(s)) return microvm_bytes(s);
+uint64_t rule_reserved_memory_bytes(const Orlop__Service *s) {
+    if (microvm_wanted(s)) return microvm_total_memory_bytes(s);
     return s->resources ? s->resources->memory_reservation_bytes : 0;
 }
 
-struct reservation rule_room(const struct spec_service *def) {
+struct reservation rule_resource_reservation(const struct spec_service *def) {
     const Orlop__Resources *r = def->def->resources;
-    return (struct reservation){r ? r->cpu_reservation_millis : 0, rule_memory(def->def)};
+    return (struct reservation){r ? r->cpu_reservation_millis : 0,
+                                rule_reserved_memory_bytes(def->def)};
 }
 
-struct node rule_node_for(const struct node *n, const struct task *t) {
+struct node rule_node_without_own_claim(const struct node *n, const struct task *t) {
     const struct preemption *own = t ? preemption_claim(t) : NULL;
     const struct reservation less = own && own->node == n ? own->room : (struct reservation){0};
     return (struct node){.name = n->name,
@@ -46,12 +47,12 @@ struct node rule_node_for(const struct node *n, const struct task *t) {
                          .told_bytes = n->told_bytes};
 }
 
-static const char *kept_note(uint64_t claimed) {
+static const char *preemption_claim_suffix(uint64_t claimed) {
     return claimed ? ", or held for a higher priority" : "";
 }
 
 int rule_fits(const struct node *n, const struct spec_service *def, struct err *why) {
-    const struct reservation want = rule_room(def);
+    const struct reservation want = rule_resource_reservation(def);
     uint64_t memory = n->memory_reserved_bytes + n->memory_claimed_bytes;
     uint64_t cpu = n->cpu_reserved_millis + n->cpu_claimed_millis;
     if (!fits(want.memory_bytes, memory, place_policy_memory_bytes(n)))
@@ -59,12 +60,13 @@ int rule_fits(const struct node *n, const struct spec_service *def, struct err *
             why, -ENOSPC, "%s needs %lu MiB of memory; %lu of %lu MiB are reserved on node %s%s",
             def->def->name, (unsigned long) (want.memory_bytes >> 20),
             (unsigned long) (memory >> 20), (unsigned long) (place_policy_memory_bytes(n) >> 20),
-            n->name, kept_note(n->memory_claimed_bytes));
+            n->name, preemption_claim_suffix(n->memory_claimed_bytes));
     if (!fits(want.cpu_millis, cpu, place_policy_cpu_millis(n)))
-        return err_say(
-            why, -ENOSPC, "%s needs %.10g CPUs; %.10g of %.10g are reserved on node %s%s",
-            def->def->name, (double) want.cpu_millis / 1000, (double) cpu / 1000,
-            (double) place_policy_cpu_millis(n) / 1000, n->name, kept_note(n->cpu_claimed_millis));
+        return err_say(why, -ENOSPC,
+                       "%s needs %.10g CPUs; %.10g of %.10g are reserved on node %s%s",
+                       def->def->name, (double) want.cpu_millis / 1000, (double) cpu / 1000,
+                       (double) place_policy_cpu_millis(n) / 1000, n->name,
+                       preemption_claim_suffix(n->cpu_claimed_millis));
     return 0;
 }
 
@@ -79,8 +81,8 @@ int rule_spec_fits(const struct node *n, const struct spec_service *def, struct 
 }
 
 /* Counts SVC's tasks on N, except those that stop once their replacement has started. */
-static uint32_t count_on(const struct service *svc, const struct node *n,
-                         const struct task **ret_last) {
+static uint32_t count_replicas_on_node(const struct service *svc, const struct node *n,
+                                       const struct task **ret_last) {
     uint32_t here = 0;
     list_each (it, &n->tasks) {
         const struct task *t = list_entry(it, struct task, node_link);
@@ -92,10 +94,10 @@ static uint32_t count_on(const struct service *svc, const struct node *n,
     return here;
 }
 
-/* Fast check, without scanning the node's tasks, that count_on() plus MORE is below MOST. */
-static bool has_fewer(const struct service *svc, const struct node *n, uint32_t most,
-                      uint32_t more) {
-    return more < most && derived_mates((struct service *) (uintptr_t) svc) == 0 &&
+/* Fast check, without scanning the node's tasks, that count_replicas_on_node() plus MORE is below MOST. */
+static bool is_below_replica_limit(const struct service *svc, const struct node *n, uint32_t most,
+                                   uint32_t more) {
+    return more < most && derived_build_replica_counts((struct service *) (uintptr_t) svc) == 0 &&
            derived_mate(&svc->mates, n->number)->count < most - more;
 }
 
@@ -192,21 +194,23 @@ static bool restores_anonymous(const Orlop__Swap *w, const struct service *svc, 
 static bool is_restored_on(const struct node *n, const struct service *svc,
                            const struct spec_service *def) {
     const struct state *s = svc->app->state;
-    const Orlop__Swap *w = snaps_swap(s, svc->app->name);
+    const Orlop__Swap *w = snaps_find_app_swap(s, svc->app->name);
     char what[LOCALITY_TEXT_MAX];
-    if (!w || !snaps_swap_is_of(w, svc->name)) return false;
-    if (spec_is_global(def)) return swaps_restarts(svc, n->number) && rule_wants(svc, n->number);
+    if (!w || !snaps_swap_includes_service(w, svc->name)) return false;
+    if (spec_is_global(def))
+        return swaps_will_restart_slot(svc, n->number) && rule_wants(svc, n->number);
     for (uint32_t slot = 1; slot <= rule_replicas(svc); slot++) {
-        const struct node *home = restores_anonymous(w, svc, slot)
-                                      ? snaps_swap_node(s, svc, slot)
-                                      : data_home(s, svc, state_spec_of(svc), def, slot, what);
-        if (home == n && swaps_restarts(svc, slot)) return true;
+        const struct node *home =
+            restores_anonymous(w, svc, slot)
+                ? snaps_swap_node(s, svc, slot)
+                : data_required_node(s, svc, state_spec_of(svc), def, slot, what);
+        if (home == n && swaps_will_restart_slot(svc, slot)) return true;
     }
     return false;
 }
 
-int rule_belongs(const struct node *n, const struct service *svc, const struct spec_service *def,
-                 uint32_t more, struct err *why) {
+int rule_check_node_constraints(const struct node *n, const struct service *svc,
+                                const struct spec_service *def, uint32_t more, struct err *why) {
     const Orlop__Placement *p = def->def->placement;
     const struct task *holder = NULL;
     if (n->mode != ORLOP__NODE_MODE__NODE_ACTIVE && !is_restored_on(n, svc, def))
@@ -216,8 +220,8 @@ int rule_belongs(const struct node *n, const struct service *svc, const struct s
     int r = rule_allows(n, def, why);
     uint32_t most = p ? p->max_replicas_per_node : 0;
     if (r < 0 || (!most && !rule_has_host_port(def))) return r; /* avoid the slow count */
-    if (!rule_has_host_port(def) && has_fewer(svc, n, most, more)) return 0;
-    uint32_t here = count_on(svc, n, &holder) + more;
+    if (!rule_has_host_port(def) && is_below_replica_limit(svc, n, most, more)) return 0;
+    uint32_t here = count_replicas_on_node(svc, n, &holder) + more;
     r = check_host_ports(n, svc, def, here, holder, why);
     if (r < 0) return r;
     if (!most || here < most) return 0;
@@ -234,7 +238,7 @@ static bool is_still_moving(const Orlop__Swap *w, const struct task *t) {
 
 /* SLOT must wait for the node on which a swap has put its files, even if that node cannot run it. */
 static bool swaps_needs_node(const struct service *svc, uint32_t slot) {
-    const Orlop__Swap *w = snaps_swap(svc->app->state, svc->app->name);
+    const Orlop__Swap *w = snaps_find_app_swap(svc->app->state, svc->app->name);
     return w && (sandbox_is_app(svc->app->spec->app) || restores_anonymous(w, svc, slot) ||
                  is_still_moving(w, state_newest(svc, slot)));
 }
@@ -245,16 +249,18 @@ static const struct node *pinned_by_swap(const struct state *s, const struct ser
                                          const struct spec_service *def, uint32_t slot) {
     const struct node *n = spec_is_global(def) ? NULL : snaps_swap_node(s, svc, slot);
     if (!n || !state_version_at_least(svc, RULES_INDEPENDENT)) return n;
-    if (n->up && rule_belongs(n, svc, def, 0, NULL) == 0 && rule_fits(n, def, NULL) == 0) return n;
+    if (n->up && rule_check_node_constraints(n, svc, def, 0, NULL) == 0 &&
+        rule_fits(n, def, NULL) == 0)
+        return n;
     return swaps_needs_node(svc, slot) ? n : NULL;
 }
 
-const struct node *rule_home(const struct state *s, const struct service *svc,
-                             const struct spec *spec, const struct spec_service *def, uint32_t slot,
-                             char what[static LOCALITY_TEXT_MAX]) {
+const struct node *rule_required_node(const struct state *s, const struct service *svc,
+                                      const struct spec *spec, const struct spec_service *def,
+                                      uint32_t slot, char what[static LOCALITY_TEXT_MAX]) {
     const struct node *pinned = pinned_by_swap(s, svc, def, slot);
-    if (!pinned || locality_volume_home(s, spec, def, slot, what))
-        return data_home(s, svc, spec, def, slot, what);
+    if (!pinned || locality_node_of_volumes(s, spec, def, slot, what))
+        return data_required_node(s, svc, spec, def, slot, what);
     snprintf(what, LOCALITY_TEXT_MAX, "its restored data");
     return pinned;
 }
@@ -263,23 +269,24 @@ const struct node *rule_home(const struct state *s, const struct service *svc,
 static int check_required_node(const struct state *s, const struct task *t, const struct node *n,
                                struct err *why) {
     char what[LOCALITY_TEXT_MAX];
-    const struct node *home = rule_home(s, t->service, t->spec, t->def, t->slot, what);
+    const struct node *home = rule_required_node(s, t->service, t->spec, t->def, t->slot, what);
     if (home && home != n)
         return err_say(why, -ESTALE, "%s is on node %s, not on %s", what, home->name, n->name);
     if (spec_is_global(t->def) && n->number != t->slot)
         return err_say(why, -ESTALE, "replica %u does not belong on node %s", t->slot, n->name);
     int r = locality_check_volumes(t, why);
-    return r ? r : locality_check_copies(s, t->spec, t->def, t->slot, n, why);
+    return r ? r : locality_check_no_second_copy(s, t->spec, t->def, t->slot, n, why);
 }
 
 static int has_room_for(const struct node *n, const struct task *t, struct err *why) {
     if (!t->more->preemption) return rule_fits(n, t->def, why);
-    const struct node seen = rule_node_for(n, t);
+    const struct node seen = rule_node_without_own_claim(n, t);
     return rule_fits(&seen, t->def, why);
 }
 
-int rule_has_networks(const struct state *s, const struct spec *spec, const Orlop__Service *def,
-                      Orlop__TaskAddress *const *addresses, size_t n_addresses, struct err *why) {
+int rule_check_address_networks(const struct state *s, const struct spec *spec,
+                                const Orlop__Service *def, Orlop__TaskAddress *const *addresses,
+                                size_t n_addresses, struct err *why) {
     if (n_addresses != def->n_networks)
         return err_say(why, -EINVAL, "a task of %s needs one address for each network", def->name);
     for (size_t i = 0; i < n_addresses; i++) {
@@ -301,7 +308,7 @@ int rule_may_assign(const struct state *s, const struct task *t, const struct no
         r = err_say(why, -ESTALE, "task %s shares namespaces with a task on node %s", t->id,
                     joined->name);
     if (r == 0) r = check_required_node(s, t, n, why);
-    if (r == 0) r = rule_belongs(n, t->service, t->def, 0, why);
+    if (r == 0) r = rule_check_node_constraints(n, t->service, t->def, 0, why);
     if (r == 0) r = has_room_for(n, t, why);
     if (r == 0 && s->rules >= RULES_DEVICES) r = devices_check_free(n, t->def->def, NULL, why);
     for (size_t i = 0; i < n_addresses && r == 0; i++) {

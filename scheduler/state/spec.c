@@ -84,7 +84,7 @@ const Orlop__Volume *spec_volume(const struct spec *p, const char *key) {
 }
 
 uint64_t spec_hash_of(const char *name) {
-    return siphash_secret(name, strlen(name));
+    return siphash_with_process_key(name, strlen(name));
 }
 
 bool spec_has_volume(const struct spec *p, const char *name, uint64_t hash) {

@@ -74,7 +74,7 @@ static const struct service *scan_for_container_name(const struct state *s, cons
 static struct task *by_container_name(const struct state *s, const char *name) {
     const struct app *only;
     if (!*tenant_bare(name)) return NULL; /* most services have none */
-    const struct service *svc = derived_app_of_name(s, tenant_bare(name), &only)
+    const struct service *svc = derived_app_of_container_name(s, tenant_bare(name), &only)
                                     ? with_container_name(only, name)
                                     : scan_for_container_name(s, name);
     return svc ? state_newest(svc, 1) : NULL;

@@ -7,7 +7,7 @@
 #include "proto/model/state_version.h"
 #include "rows.h"
 
-const Orlop__Swap *snaps_swap(const struct state *s, const char *app) {
+const Orlop__Swap *snaps_find_app_swap(const struct state *s, const char *app) {
     return map_len(&s->swaps) ? map_get(&s->swaps, app) : NULL;
 }
 
@@ -19,24 +19,24 @@ const Orlop__Swap *snaps_swap_of_volume(const struct state *s, const char *volum
     return map_len(&s->locked_volumes) ? map_get(&s->locked_volumes, volume) : NULL;
 }
 
-bool snaps_swap_is_of(const Orlop__Swap *w, const char *service) {
+bool snaps_swap_includes_service(const Orlop__Swap *w, const char *service) {
     for (size_t i = 0; i < w->n_services; i++)
         if (str_eq(w->services[i], service)) return true;
     return false;
 }
 
-const char *snaps_swap_word(const Orlop__Swap *w) {
+const char *snaps_swap_kind_name(const Orlop__Swap *w) {
     if (w->failover) return "failover";
     return w->kind == ORLOP__SWAP__KIND__CLONE  ? "clone"
            : w->kind == ORLOP__SWAP__KIND__MOVE ? "move"
                                                 : "rollback";
 }
 
-const char *swaps_command(const struct state *s) {
+const char *swaps_cli_command_name(const struct state *s) {
     return s->rules >= RULES_KEEP_REPLACED ? "restore" : "app rollback";
 }
 
-bool swaps_undo_stops(const Orlop__Swap *w) {
+bool swaps_is_undo_stopping_tasks(const Orlop__Swap *w) {
     return w && w->back && w->phase == ORLOP__SWAP__PHASE__STOPPING;
 }
 
@@ -44,20 +44,21 @@ static int refuse_in_undo(const Orlop__Swap *w, struct err *why) {
     return err_say(why, -EBUSY,
                    "the %s of app %s is being undone: wait for its containers to end, or "
                    "`orlop kill` them",
-                   snaps_swap_word(w), tenant_bare(w->app));
+                   snaps_swap_kind_name(w), tenant_bare(w->app));
 }
 
-int swaps_check_none(const struct state *s, const char *app, struct err *why) {
-    const Orlop__Swap *w = snaps_swap(s, app);
+int swaps_check_none_in_progress(const struct state *s, const char *app, struct err *why) {
+    const Orlop__Swap *w = snaps_find_app_swap(s, app);
     if (!w || w->phase >= ORLOP__SWAP__PHASE__STARTING) return 0;
-    if (swaps_undo_stops(w)) return refuse_in_undo(w, why);
+    if (swaps_is_undo_stopping_tasks(w)) return refuse_in_undo(w, why);
     return err_say(why, -EBUSY, "a %s of app %s is under way: wait for it, or `orlop %s %s --undo`",
-                   snaps_swap_word(w), tenant_bare(app), swaps_command(s), tenant_bare(app));
+                   snaps_swap_kind_name(w), tenant_bare(app), swaps_cli_command_name(s),
+                   tenant_bare(app));
 }
 
 int swaps_check_removal(const struct state *s, const char *app, struct err *why) {
-    const Orlop__Swap *w = snaps_swap(s, app);
-    if (swaps_undo_stops(w)) return refuse_in_undo(w, why);
+    const Orlop__Swap *w = snaps_find_app_swap(s, app);
+    if (swaps_is_undo_stopping_tasks(w)) return refuse_in_undo(w, why);
     if (!w || w->phase != ORLOP__SWAP__PHASE__SWAPPING) return 0;
     return err_say(why, -EBUSY,
                    "the files of app %s are being swapped: `orlop why` says what that waits for",
@@ -70,12 +71,13 @@ int swaps_check_volume(const struct state *s, const char *volume, struct err *wh
     return err_say(why, -EBUSY,
                    "volume %s is kept for the %s of app %s until the app runs, or until `orlop %s "
                    "--accept` or `--undo`",
-                   tenant_bare(volume), snaps_swap_word(w), tenant_bare(w->app), swaps_command(s));
+                   tenant_bare(volume), snaps_swap_kind_name(w), tenant_bare(w->app),
+                   swaps_cli_command_name(s));
 }
 
 const struct node *snaps_swap_node(const struct state *s, const struct service *svc,
                                    uint32_t slot) {
-    const Orlop__Swap *w = snaps_swap(s, svc->app->name);
+    const Orlop__Swap *w = snaps_find_app_swap(s, svc->app->name);
     for (size_t i = 0; w && w->phase == ORLOP__SWAP__PHASE__STARTING && i < w->n_fills; i++) {
         const Orlop__SwapFill *f = w->fills[i];
         if (f->place->slot == slot && (w->back ? f->was_here : *f->tree || !f->was_here) &&
@@ -90,10 +92,11 @@ const struct task *swaps_last_assigned(const struct task *t) {
     return t && !t->forget ? t : NULL;
 }
 
-bool swaps_restarts(const struct service *svc, uint32_t slot) {
+bool swaps_will_restart_slot(const struct service *svc, uint32_t slot) {
     const struct state *s = svc->app->state;
-    const Orlop__Swap *w = snaps_swap(s, svc->app->name);
-    if (s->rules < RULES_RESTORE_CORDONED || !w || !snaps_swap_is_of(w, svc->name)) return false;
+    const Orlop__Swap *w = snaps_find_app_swap(s, svc->app->name);
+    if (s->rules < RULES_RESTORE_CORDONED || !w || !snaps_swap_includes_service(w, svc->name))
+        return false;
     if (w->phase == ORLOP__SWAP__PHASE__STARTING)
         return w->back || w->kind == ORLOP__SWAP__KIND__ROLLBACK;
     const struct task *t = swaps_last_assigned(state_newest(svc, slot));
@@ -105,11 +108,12 @@ bool swaps_has_anonymous(const struct task *t) {
     return t != NULL;
 }
 
-int swaps__order(const struct state *s, struct task *t) {
-    const Orlop__Swap *w = snaps_swap(s, t->service->app->name);
-    if (!w || w->phase != ORLOP__SWAP__PHASE__STARTING || !snaps_swap_is_of(w, t->service->name))
+int swaps__tag_task_with_swap(const struct state *s, struct task *t) {
+    const Orlop__Swap *w = snaps_find_app_swap(s, t->service->app->name);
+    if (!w || w->phase != ORLOP__SWAP__PHASE__STARTING ||
+        !snaps_swap_includes_service(w, t->service->name))
         return 0;
-    Orlop__TaskOrders *orders = task__orders(t);
+    Orlop__TaskOrders *orders = task__mutable_orders(t);
     if (!orders) return -ENOMEM;
     orders->swap = w->id;
     orders->swap_back = w->back;

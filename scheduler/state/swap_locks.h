@@ -8,7 +8,7 @@
 #include "state.h"
 
 /* The swap of APP, a qualified name, or NULL. */
-const Orlop__Swap *snaps_swap(const struct state *s, const char *app);
+const Orlop__Swap *snaps_find_app_swap(const struct state *s, const char *app);
 /* Iterates like map_next(), oldest first. */
 const Orlop__Swap *snaps_next_swap(const struct state *s, size_t *pos);
 
@@ -22,8 +22,8 @@ static inline bool snaps_swap_holds(const Orlop__Swap *w) {
            (w->phase == ORLOP__SWAP__PHASE__STOPPING || w->phase == ORLOP__SWAP__PHASE__SWAPPING);
 }
 
-bool snaps_swap_is_of(const Orlop__Swap *w, const char *service);
-const char *snaps_swap_word(const Orlop__Swap *w); /* "rollback", "clone" or "move" */
+bool snaps_swap_includes_service(const Orlop__Swap *w, const char *service);
+const char *snaps_swap_kind_name(const Orlop__Swap *w); /* "rollback", "clone" or "move" */
 
 /* --- locks --- */
 
@@ -32,11 +32,11 @@ const char *snaps_swap_word(const Orlop__Swap *w); /* "rollback", "clone" or "mo
 const Orlop__Swap *snaps_swap_of_volume(const struct state *s, const char *volume);
 /* Whether W (may be NULL) is being undone and waits for containers to stop. That is irrevocable, so they may be
  * killed. */
-bool swaps_undo_stops(const Orlop__Swap *w);
+bool swaps_is_undo_stopping_tasks(const Orlop__Swap *w);
 /* -EBUSY if a swap of APP has started and not yet installed its revision. */
-must_use int swaps_check_none(const struct state *s, const char *app, struct err *why);
+must_use int swaps_check_none_in_progress(const struct state *s, const char *app, struct err *why);
 /* The command with --undo and --accept, for messages. The state stores those, so old logs keep the old name. */
-const char *swaps_command(const struct state *s);
+const char *swaps_cli_command_name(const struct state *s);
 /* -EBUSY if a swap prevents the removal of APP. */
 must_use int swaps_check_removal(const struct state *s, const char *app, struct err *why);
 /* -EBUSY if an unfinished swap locks a tenant's VOLUME. */
@@ -48,11 +48,11 @@ must_use int swaps_check_volume(const struct state *s, const char *volume, struc
 const struct node *snaps_swap_node(const struct state *s, const struct service *svc, uint32_t slot);
 bool swaps_has_anonymous(const struct task *t); /* T or a predecessor has anonymous volumes */
 /* For apply: points the new task T at the files that a swap has prepared for it. */
-must_use int swaps__order(const struct state *s, struct task *t);
+must_use int swaps__tag_task_with_swap(const struct state *s, struct task *t);
 
 /* T or its last predecessor that has had a node; NULL: there is none, or a user has removed it. */
 const struct task *swaps_last_assigned(const struct task *t);
 /* SLOT is to start again after a restore, or after a swap that was undone or aborted. A cordon must not prevent that. */
-bool swaps_restarts(const struct service *svc, uint32_t slot);
+bool swaps_will_restart_slot(const struct service *svc, uint32_t slot);
 
 #endif

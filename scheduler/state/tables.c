@@ -24,7 +24,7 @@ static void free_service(struct service *svc) {
     update_end(svc);
     spec_unref(svc->acceptance.spec);
     spec_unref(svc->oneoff);
-    derived_forget_mates(svc);
+    derived_drop_replica_counts(svc);
     mem_free(svc->newest);
     mem_free(svc->job.text);
     mem_free(svc->scale.text);
@@ -46,8 +46,8 @@ static void free_node(struct node *n) {
 void state_fini(struct state *s) {
     void *value;
     derived_invalidate(s);
-    derived_forget_heads(s);
-    derived_forget_names(s);
+    derived_drop_id_prefix_index(s);
+    derived_drop_container_name_index(s);
     for (size_t i = 0; (value = index_next(&s->networks, &i));) net_free_network(value);
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
         struct app *a = value;
@@ -163,14 +163,14 @@ int state__delete_service(struct state *s, struct service *svc) {
     return 0;
 }
 
-bool state__has_fact(const struct service *svc, const char *hash) {
+bool state__has_completed_hash(const struct service *svc, const char *hash) {
     for (size_t i = 0; i < svc->n_facts; i++)
         if (str_eq(svc->facts[i], hash)) return true;
     return false;
 }
 
-void state__add_fact(struct service *svc, const char *hash) {
-    if (state__has_fact(svc, hash)) return;
+void state__record_completed_hash(struct service *svc, const char *hash) {
+    if (state__has_completed_hash(svc, hash)) return;
     if (svc->n_facts == STATE_FACTS_MAX) svc->n_facts--;
     memmove(svc->facts + 1, svc->facts, svc->n_facts * sizeof svc->facts[0]);
     snprintf(svc->facts[0], SPEC_HASH_MAX, "%s", hash);
@@ -185,12 +185,12 @@ static uint32_t next_free_number(struct state *s) {
     return number;
 }
 
-static void find_last_number(struct state *s, uint32_t given) {
+static void update_highest_node_number(struct state *s, uint32_t given) {
     if (given > s->last_number) s->last_number = given;
     while (s->last_number && !s->numbered[s->last_number]) s->last_number--;
 }
 
-int state__number_node(struct node *n, uint32_t number) {
+int state__set_node_number(struct node *n, uint32_t number) {
     struct state *s = n->state;
     if (number >= s->n_numbered) {
         uint32_t more = number + 1 + number / 4;
@@ -203,7 +203,7 @@ int state__number_node(struct node *n, uint32_t number) {
     if (s->numbered[n->number] == n) s->numbered[n->number] = NULL;
     n->number = number;
     s->numbered[number] = n;
-    find_last_number(s, number);
+    update_highest_node_number(s, number);
     return 0;
 }
 
@@ -221,7 +221,7 @@ int state__add_node(struct state *s, const char *name, struct node **ret) {
         free_node(n);
         return -ENOMEM;
     }
-    if (state__number_node(n, next_free_number(s)) < 0) return -ENOMEM;
+    if (state__set_node_number(n, next_free_number(s)) < 0) return -ENOMEM;
     state__touch_node(s, n);
     *ret = n;
     return 0;
@@ -230,11 +230,11 @@ int state__add_node(struct state *s, const char *name, struct node **ret) {
 void state__delete_node(struct state *s, struct node *n) {
     ensure(list_empty(&n->tasks));
     list_each_safe (it, &n->claims)
-        preemption__give_up(list_entry(it, struct preemption, link)->task);
+        preemption__drop_claim(list_entry(it, struct preemption, link)->task);
     derived_invalidate(s);
     map_del(&s->nodes, n->name);
     s->numbered[n->number] = NULL;
-    find_last_number(s, 0);
+    update_highest_node_number(s, 0);
     free_node(n);
 }
 
@@ -262,7 +262,7 @@ void state__delete_client(struct state *s, struct client *c) {
 
 /* --- tasks ------------------------------------------------------------------------------------ */
 
-static int make_slot(struct service *svc, uint32_t slot) {
+static int grow_slot_array(struct service *svc, uint32_t slot) {
     if (slot < svc->n_slots) return 0;
     uint32_t n = slot + 1 + slot / 4;
     struct task **v = mem_resize(svc->newest, n, sizeof *v);
@@ -277,13 +277,13 @@ int state__add_task(struct state *s, struct service *svc, const char *id, uint32
                     struct spec *spec, struct task **ret) {
     const struct spec_service *def = state_def_in(spec, svc);
     size_t before = map_len(&s->tasks);
-    struct task *t = def && make_slot(svc, slot) == 0 ? mem_alloc(sizeof *t) : NULL;
+    struct task *t = def && grow_slot_array(svc, slot) == 0 ? mem_alloc(sizeof *t) : NULL;
     if (!t || map_set(&s->tasks, id, t) < 0) {
         mem_free(t);
         return -ENOMEM;
     }
     ensure(map_len(&s->tasks) > before);
-    derived_forget_heads(s);
+    derived_drop_id_prefix_index(s);
     task__init(t, s->tasks.entries[s->tasks.n - 1].key);
     t->service = svc;
     t->slot = slot;
@@ -314,15 +314,15 @@ static void free_task(struct task *t) {
 }
 
 int state__delete_task(struct state *s, struct task *t) {
-    int r = state__release(s, t);
-    if (!r && t->node) r = state__tomb(s, TOMB_TASK, 0, t->id, t->node->name);
-    if (!r) r = app_history_record_deletion(t);
+    int r = state__release_task_resources(s, t);
+    if (!r && t->node) r = state__add_tombstone(s, TOMB_TASK, 0, t->id, t->node->name);
+    if (!r) r = app_history_record_log_node(t);
     if (r < 0) return r;
     if (!t->newer) t->service->newest[t->slot] = t->older; /* before the observer runs */
     state__emit(s, CHANGE_TASK_DELETED, t->service->app, t->service, t, NULL);
     map_del(&s->tasks, t->id);
     if (t->unsaved) map_del(&s->unsaved_tasks, t->id);
-    derived_forget_heads(s);
+    derived_drop_id_prefix_index(s);
     t->service->app->n_tasks--;
     struct app *a = t->service->app;
     free_task(t);
@@ -330,12 +330,12 @@ int state__delete_task(struct state *s, struct task *t) {
     return 0;
 }
 
-static void account(struct node *n, const struct task *t, int sign) {
+static void update_node_reservations(struct node *n, const struct task *t, int sign) {
     const Orlop__Resources *r = t->def->def->resources;
     uint64_t cpu = r ? r->cpu_reservation_millis : 0;
-    uint64_t memory = rule_memory(t->def->def);
+    uint64_t memory = rule_reserved_memory_bytes(t->def->def);
     derived_mark_dirty(n);
-    if (t->more->devices) devices__account(n, t, sign);
+    if (t->more->devices) devices__update_node_usage(n, t, sign);
     if (sign > 0) {
         n->n_tasks++;
         n->n_global += spec_is_global(t->def);
@@ -353,20 +353,20 @@ static void account(struct node *n, const struct task *t, int sign) {
     }
 }
 
-void state__place(struct task *t, struct node *n, bool holds) {
+void state__assign_task_to_node(struct task *t, struct node *n, bool holds) {
     t->node = n;
     t->holds = holds;
     n->has_moves |= t->move; /* when loading a snapshot */
     list_add_tail(&n->tasks, &t->node_link);
-    if (holds) account(n, t, +1);
-    preemption__give_up(t);
-    derived_task(t);
+    if (holds) update_node_reservations(n, t, +1);
+    preemption__drop_claim(t);
+    derived_update_replica_count(t);
 }
 
 /* What check_hello lets through (64 KiB packed) always fits, also when it is all unknown fields. */
 enum { INVENTORY_BUDGET_BYTES = 16 << 20 };
 
-int state__take_inventory(struct node *n, const Orlop__Inventory *inv) {
+int state__set_node_inventory(struct node *n, const Orlop__Inventory *inv) {
     static const Orlop__Inventory none = ORLOP__INVENTORY__INIT;
     derived_invalidate(n->state);
     arena_fini(&n->arena);
@@ -385,20 +385,20 @@ int state__set_label(struct node *n, const char *name, const char *value) {
     return 0;
 }
 
-void state__respec(struct task *t, struct spec *p) {
-    if (t->holds) account(t->node, t, -1);
+void state__set_task_spec(struct task *t, struct spec *p) {
+    if (t->holds) update_node_reservations(t->node, t, -1);
     spec_unref(t->spec);
     t->spec = spec_ref(p);
     t->def = spec_find(p, t->service->name);
-    preemption__give_up(t); /* its reservation may have changed */
-    if (t->holds) account(t->node, t, +1);
+    preemption__drop_claim(t); /* its reservation may have changed */
+    if (t->holds) update_node_reservations(t->node, t, +1);
 }
 
-int state__release(struct state *s, struct task *t) {
-    preemption__give_up(t);
+int state__release_task_resources(struct state *s, struct task *t) {
+    preemption__drop_claim(t);
     if (!t->holds) return 0;
     t->holds = false;
-    derived_task(t);
-    account(t->node, t, -1);
+    derived_update_replica_count(t);
+    update_node_reservations(t->node, t, -1);
     return net_release_task(s, t);
 }

@@ -13,8 +13,8 @@ must_use int state__add_service(struct state *s, struct app *a, const char *name
 must_use int state__add_task(struct state *s, struct service *svc, const char *id, uint32_t slot,
                              struct spec *spec, struct task **ret);
 must_use int state__add_node(struct state *s, const char *name, struct node **ret);
-must_use int state__number_node(struct node *n, uint32_t number); /* NUMBER must be unused */
-void state__delete_node(struct state *s, struct node *n);         /* N must have no tasks */
+must_use int state__set_node_number(struct node *n, uint32_t number); /* NUMBER must be unused */
+void state__delete_node(struct state *s, struct node *n);             /* N must have no tasks */
 must_use int state__add_client(struct state *s, const char *key, struct client **ret);
 
 void state__free_app(struct app *a); /* without its services and networks */
@@ -22,23 +22,24 @@ must_use int state__delete_service(struct state *s, struct service *svc);
 must_use int state__delete_task(struct state *s, struct task *t); /* leaves a tombstone */
 void state__delete_client(struct state *s, struct client *c);
 
-must_use int state__take_inventory(struct node *n, const Orlop__Inventory *inv); /* NULL: none */
+must_use int state__set_node_inventory(struct node *n,
+                                       const Orlop__Inventory *inv); /* NULL: none */
 
 /* A NULL VALUE removes the label. */
 must_use int state__set_label(struct node *n, const char *name, const char *value);
 
-/* Assigns T to N. If HOLDS, its resources count there until state__release(). */
-void state__place(struct task *t, struct node *n, bool holds);
+/* Assigns T to N. If HOLDS, its resources count there until state__release_task_resources(). */
+void state__assign_task_to_node(struct task *t, struct node *n, bool holds);
 /* Frees T's resources once its sandbox is gone, and starts the cooldown of its addresses. */
-must_use int state__release(struct state *s, struct task *t);
+must_use int state__release_task_resources(struct state *s, struct task *t);
 /* Moves T to revision P without replacing it. */
-void state__respec(struct task *t, struct spec *p);
+void state__set_task_spec(struct task *t, struct spec *p);
 
 must_use int state__push_history(struct app *a, struct spec *old); /* takes ownership of OLD */
 void state__trim_history(struct app *a);
 /* A fact records that a one-shot service has completed with the spec HASH. */
-bool state__has_fact(const struct service *svc, const char *hash);
-void state__add_fact(struct service *svc, const char *hash);
+bool state__has_completed_hash(const struct service *svc, const char *hash);
+void state__record_completed_hash(struct service *svc, const char *hash);
 
 static inline void state__bump(uint64_t *mod, uint64_t *before, uint64_t idx) {
     if (*mod != idx) *before = *mod;

@@ -20,7 +20,7 @@ static const struct task_more no_more = {.orders = ORLOP__TASK_ORDERS__INIT,
 enum { HEAD_DIGITS = 4 };
 static const char digits[] = "0123456789abcdef";
 
-int32_t task_head_of(const char *prefix) {
+int32_t task_parse_id_prefix(const char *prefix) {
     int32_t head = 0;
     if (strspn(prefix, digits) < HEAD_DIGITS) return -1;
     for (size_t i = 0; i < HEAD_DIGITS; i++)
@@ -29,7 +29,7 @@ int32_t task_head_of(const char *prefix) {
 }
 
 uint16_t task_head(struct task *t) {
-    if (!t->has_head) t->container_head = container_id_head(task_root(t));
+    if (!t->has_head) t->container_head = container_id_first_16_bits(task_root(t));
     t->has_head = true;
     return t->container_head;
 }
@@ -76,13 +76,13 @@ void task_export_status(const struct task *t, Orlop__TaskStatus *ret) {
     ret->last_ended_unix_ms = more->last_ended_unix_ms;
 }
 
-Orlop__TaskStatus *task_status_in(const struct task *t, struct arena *a) {
+Orlop__TaskStatus *task_status_to_message(const struct task *t, struct arena *a) {
     Orlop__TaskStatus *m = arena_alloc(a, sizeof *m);
     if (m) task_export_status(t, m);
     return m;
 }
 
-Orlop__TaskAddress **task_addresses_in(const struct task *t, struct arena *a) {
+Orlop__TaskAddress **task_addresses_to_messages(const struct task *t, struct arena *a) {
     Orlop__TaskAddress **v = arena_alloc(a, (t->n_addresses + 1U) * sizeof *v);
     for (size_t i = 0; v && i < t->n_addresses; i++) {
         v[i] = arena_alloc(a, sizeof **v);
@@ -109,7 +109,7 @@ static int set_text(char **at, const char *text) {
     return 0;
 }
 
-struct task_more *task__more(struct task *t) {
+struct task_more *task__ensure_rare_fields(struct task *t) {
     struct task_more *more = t->more == &no_more ? mem_dup(&no_more, sizeof no_more)
                                                  : (struct task_more *) (uintptr_t) t->more;
     if (more) t->more = more;
@@ -128,12 +128,12 @@ void task__fini(struct task *t) {
     free_text(t->more->last_end);
     free_text(t->more->not_resumed);
     mem_free(t->more->devices);
-    if (t->more != &no_more) mem_free(task__more(t));
+    if (t->more != &no_more) mem_free(task__ensure_rare_fields(t));
     if (t->addresses != &t->only_address) mem_free(t->addresses);
 }
 
-Orlop__TaskOrders *task__orders(struct task *t) {
-    struct task_more *more = task__more(t);
+Orlop__TaskOrders *task__mutable_orders(struct task *t) {
+    struct task_more *more = task__ensure_rare_fields(t);
     return more ? &more->orders : NULL;
 }
 
@@ -141,14 +141,14 @@ int task__set_orders(struct task *t, const Orlop__TaskOrders *orders) {
     Orlop__TaskOrders known = *orders;
     known.base = no_more.orders.base; /* drop unknown fields */
     if (t->more == &no_more && !orlop__task_orders__get_packed_size(&known)) return 0;
-    Orlop__TaskOrders *own = task__orders(t);
+    Orlop__TaskOrders *own = task__mutable_orders(t);
     if (own) *own = known;
     return own ? 0 : -ENOMEM;
 }
 
-int task__set_root(struct task *t, const char *root) {
+int task__set_first_task_id(struct task *t, const char *root) {
     if (str_eq(root, task_root(t))) return 0;
-    struct task_more *more = task__more(t);
+    struct task_more *more = task__ensure_rare_fields(t);
     if (!more) return -ENOMEM;
     snprintf(more->root, sizeof more->root, "%s", root);
     t->has_head = false;
@@ -168,9 +168,9 @@ static bool has_rare_fields(const Orlop__TaskStatus *m) {
            m->last_ended_unix_ms || m->resumed || !str_empty(m->not_resumed);
 }
 
-static int set_more(struct task *t, const Orlop__TaskStatus *from) {
+static int set_rare_fields(struct task *t, const Orlop__TaskStatus *from) {
     if (t->more == &no_more && !has_rare_fields(from)) return 0;
-    struct task_more *to = task__more(t);
+    struct task_more *to = task__ensure_rare_fields(t);
     if (!to) return -ENOMEM;
     to->signal = from->signal;
     to->last_exit_known = from->last_exit_known;
@@ -213,7 +213,7 @@ int task__set_status(struct task *t, const Orlop__TaskStatus *from) {
     int r = set_text(&to->reason, from->reason);
     /* The command never changes, and a restarted agent no longer reports it. */
     if (!r && !str_empty(from->command)) r = set_text(&to->command, from->command);
-    return r < 0 ? r : set_more(t, from);
+    return r < 0 ? r : set_rare_fields(t, from);
 }
 
 int task__set_reason(struct task *t, const char *reason) {

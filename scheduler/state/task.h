@@ -103,12 +103,12 @@ static inline const char *task_container(const struct task *t,
 /* The first four hex digits of T's container ID, computed on first use. */
 uint16_t task_head(struct task *t);
 /* The task_head() of IDs that start with PREFIX; -1 if there can be none. */
-int32_t task_head_of(const char *prefix);
+int32_t task_parse_id_prefix(const char *prefix);
 
 /* Convert to messages, which borrow strings and ports from T. NULL: out of memory. */
 void task_export_status(const struct task *t, Orlop__TaskStatus *ret);
-Orlop__TaskStatus *task_status_in(const struct task *t, struct arena *a);
-Orlop__TaskAddress **task_addresses_in(const struct task *t, struct arena *a);
+Orlop__TaskStatus *task_status_to_message(const struct task *t, struct arena *a);
+Orlop__TaskAddress **task_addresses_to_messages(const struct task *t, struct arena *a);
 
 /* For tables.c, apply*.c and persist/state_decode.c. */
 
@@ -116,11 +116,11 @@ Orlop__TaskAddress **task_addresses_in(const struct task *t, struct arena *a);
 void task__init(struct task *t, char *id);
 void task__fini(struct task *t);
 /* Return writable pointers. NULL: out of memory. */
-struct task_more *task__more(struct task *t);
-Orlop__TaskOrders *task__orders(struct task *t);
+struct task_more *task__ensure_rare_fields(struct task *t);
+Orlop__TaskOrders *task__mutable_orders(struct task *t);
 must_use int task__set_orders(struct task *t, const Orlop__TaskOrders *orders);
 /* See task_root(). */
-must_use int task__set_root(struct task *t, const char *root);
+must_use int task__set_first_task_id(struct task *t, const char *root);
 /* Copies all fields except `gone`. Keeps the command if FROM has none. */
 must_use int task__set_status(struct task *t, const Orlop__TaskStatus *from);
 /* The only way to set status.anonymous: it also maintains service.had_anonymous. */

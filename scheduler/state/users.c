@@ -74,7 +74,7 @@ struct revocation {
     Orlop__UserCredential *revoked[LISTED_MAX], *given[LISTED_MAX];
 };
 
-static void classify(void *ctx, const Orlop__UserCredential *c, const char *creator) {
+static void classify_credential(void *ctx, const Orlop__UserCredential *c, const char *creator) {
     struct revocation *v = ctx;
     Orlop__UserRevocation *m = &v->m;
     if (str_eq(c->user, v->user)) {
@@ -102,7 +102,7 @@ int apply__user_revoke(struct state *s, const Orlop__UserRevokeRequest *r, struc
     v.m.revoked = v.revoked;
     v.m.given = v.given;
     arena_init(&v.arena, RESPONSE_BUDGET_BYTES);
-    users_each_credential(s, s->now_ms, classify, &v);
+    users_each_credential(s, s->now_ms, classify_credential, &v);
     e = v.m.revoked_count || v.m.given_count
             ? revoke_listed(s, &v, response)
             : err_say(why, -ENOENT, "no certificate or token belongs to %.64s; see `orlop user ls`",

@@ -397,7 +397,7 @@ static void join(struct agent *a, struct token *t) {
     Orlop__JoinRequest q = ORLOP__JOIN_REQUEST__INIT;
     struct arena arena;
     char *key;
-    ensure(cert_new_key(&key, NULL) == 0 && cert_request(key, &q.request, NULL) == 0);
+    ensure(cert_new_key(&key, NULL) == 0 && cert_create_csr(key, &q.request, NULL) == 0);
     q.secret = (ProtobufCBinaryData){sizeof t->secret, t->secret};
     q.name = a->name;
     ask(ORLOP__METHOD__JOIN, &q.base);
@@ -406,7 +406,7 @@ static void join(struct agent *a, struct token *t) {
         arena_unpack(&arena, &orlop__join_answer__descriptor, answer.data, answer.len);
     ensure(in && identity_new(in->cas, in->cert, key, &a->identity, NULL) == 0);
     arena_fini(&arena);
-    cert_forget_key(key);
+    cert_wipe_and_free_key(key);
     mem_free(q.request);
 }
 
@@ -422,7 +422,7 @@ static void make_cluster(void) {
     buf_init(&answer, BUS_FRAME_MAX);
     snprintf(url, sizeof url, "ipc://%s/run/api.sock", dir);
     ensure(bus_new(&loop, &bus) == 0 && bus_dial(bus, url, &ops, NULL, &api, NULL) == 0);
-    ensure(turn(GIVE_UP_MS, api_is_up) && token_new(&t, NULL) == 0);
+    ensure(turn(GIVE_UP_MS, api_is_up) && token_generate_secret(&t, NULL) == 0);
     snprintf(address, sizeof address, "127.0.0.1:%d", PORT);
     init.address = address;
     ask(ORLOP__METHOD__CLUSTER_INIT, &init.base);

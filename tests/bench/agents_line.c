@@ -42,7 +42,7 @@ static void write_records(struct line *l) {
 static void flush(struct line *l) {
     if (l->reading) return;
     do {
-        if (bytes_left(&l->plain)) ensure(tls_seal(l->tls, &l->plain) >= 0);
+        if (bytes_left(&l->plain)) ensure(tls_encrypt_output(l->tls, &l->plain) >= 0);
         write_records(l);
     } while (bytes_left(&l->plain));
     l->plain.at = l->plain.len = 0;
@@ -52,7 +52,7 @@ static void flush(struct line *l) {
 static uint8_t *put(struct line *l, struct frame f) {
     uint8_t head[FRAME_HEAD_MAX];
     size_t n = frame_head(&f, head);
-    uint8_t *at = bytes_append(&l->plain, n + f.len);
+    uint8_t *at = bytes_append_uninitialized(&l->plain, n + f.len);
     ensure(at);
     return (uint8_t *) memcpy(at, head, n) + n;
 }
@@ -114,7 +114,7 @@ static void on_readable(uv_poll_t *poll, int status, int events) {
     struct tls *t = l->tls;
     struct err err = {0};
     (void) events;
-    ensure(status == 0 && bytes_make_room(&t->in, 0) == 0);
+    ensure(status == 0 && bytes_prepare_receive_buffer(&t->in, 0) == 0);
     ssize_t n = recv(l->fd, t->in.p + t->in.len, t->in.cap - t->in.len, 0);
     ensure(n > 0); /* else the scheduler has hung up on a node that reads */
     t->in.len += (size_t) n;
@@ -123,7 +123,8 @@ static void on_readable(uv_poll_t *poll, int status, int events) {
     if (!t->up) ensure(tls_handshake(t, &err) >= 0);
     if (t->up && !l->stream) line_open(l);
     while (t->up && !t->dry) {
-        ensure(bytes_make_room(&l->rx, l->need) == 0 && tls_open(t, &l->rx, &err) >= 0);
+        ensure(bytes_prepare_receive_buffer(&l->rx, l->need) == 0 &&
+               tls_decrypt_input(t, &l->rx, &err) >= 0);
         take_frames(l);
     }
     l->reading = false;

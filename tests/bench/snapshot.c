@@ -57,13 +57,13 @@ static void take(const struct snapstore *store, int folder, uint32_t pages_a_sec
     if (!writer) write_as_database(folder, pages_a_second);
     if (writer > 0) nanosleep(&(struct timespec){.tv_sec = 1}, NULL);
     must(snapstore_begin(store, &(struct snapstore_source){.folder = folder}, 1, &c, &err));
-    must(snapstore_warm(c, &err));
+    must(snapstore_precopy(c, &err));
     int64_t stopped_ns = clock_mono_ns();
     if (writer > 0) ensure(kill(writer, SIGSTOP) == 0 && waitpid(writer, NULL, WUNTRACED) > 0);
-    must(snapstore_settle(c, &err));
+    must(snapstore_final_pass(c, &err));
     stopped_ns = clock_mono_ns() - stopped_ns;
     if (writer > 0) kill(writer, SIGCONT);
-    must(snapstore_seal(c, &tree, &err));
+    must(snapstore_commit_capture(c, &tree, &err));
     snapstore_capture_free(c);
     if (writer > 0) {
         ensure(kill(writer, SIGKILL) == 0 && waitpid(writer, NULL, 0) > 0);

@@ -75,14 +75,14 @@ int __wrap_poll(struct pollfd *fds, nfds_t n, int ms) {
 }
 
 /* The token becomes part of a JSON text without escaping. */
-bool lego_publish(int solver, const char *token, char error[static ACME_REFUSAL_MAX]) {
+bool lego_publish_dns_record(int solver, const char *token, char error[static ACME_REFUSAL_MAX]) {
     (void) solver;
     ensure(strlen(token) < ACME_TOKEN_MAX && !strpbrk(token, "\"\\\n"));
     snprintf(error, ACME_REFUSAL_MAX, "the provider refuses");
     return *token != 'x';
 }
 
-void lego_remove(int solver) {
+void lego_remove_dns_record(int solver) {
     (void) solver;
 }
 
@@ -102,7 +102,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     *order.email = *data & 4 ? 'e' : 0;
     auto_free char *text = server.rest = mem_strndup((const char *) data + 1, size - 1);
     memset(&result, 0, sizeof result);
-    acme_get(&order, -1, &result);
+    acme_get_cert_or_renewal_info(&order, -1, &result);
     ensure(order.renewal_info || *result.pem || *result.refusal);
     ensure(result.retry_after_s <= ACME_RETRY_AFTER_MAX_S);
     return 0;

@@ -29,12 +29,12 @@ static void parse_range(char *text) {
 static void parse_egress_policy(const char *text) {
     struct egress_rule rule;
     size_t n = 0;
-    for (const char *at = text; egress_next(&at, &rule); n++)
+    for (const char *at = text; egress_next_rule(&at, &rule); n++)
         ensure(rule.first_port <= rule.last_port && rule.last_port <= UINT16_MAX);
-    if (egress_lists_name(text, "www.example.test")) ensure(egress_has_names(text));
+    if (egress_lists_name(text, "www.example.test")) ensure(egress_has_dns_name_rules(text));
     if (egress_check(text, NULL) < 0) return;
-    ensure(n <= EGRESS_RULES_MAX && egress_check_narrows(text, text, NULL) == 0);
-    ensure(!n || egress_check_narrows(EGRESS_NONE, text, NULL) < 0);
+    ensure(n <= EGRESS_RULES_MAX && egress_check_within_tenant_policy(text, text, NULL) == 0);
+    ensure(!n || egress_check_within_tenant_policy(EGRESS_NONE, text, NULL) < 0);
 }
 
 static void parse_ssh_url(const char *text) {

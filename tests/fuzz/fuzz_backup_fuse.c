@@ -46,7 +46,8 @@ static struct snapstore_id capture_files(const struct snapstore *store) {
     ensure(mkfifoat(dir, "fifo", 0600) == 0 && mkdirat(dir, "empty", 0700) == 0);
     ensure(snapstore_begin(store, &(struct snapstore_source){.folder = dir}, 1, &capture, NULL) ==
            0);
-    ensure(snapstore_settle(capture, NULL) == 0 && snapstore_seal(capture, &tree, NULL) == 0);
+    ensure(snapstore_final_pass(capture, NULL) == 0 &&
+           snapstore_commit_capture(capture, &tree, NULL) == 0);
     snapstore_capture_free(capture);
     return tree.id;
 }
@@ -55,7 +56,8 @@ static void list_nodes(void) {
     const char *name;
     for (size_t i = 0; i < n_nodes; i++) {
         if (!S_ISDIR(tree_view_stat(server.view, nodes[i]).st_mode)) continue;
-        for (uint64_t at = 0, child; (child = tree_view_next(server.view, nodes[i], &at, &name));) {
+        for (uint64_t at = 0, child;
+             (child = tree_view_readdir(server.view, nodes[i], &at, &name));) {
             ensure(n_nodes < NODES_MAX);
             nodes[n_nodes++] = child;
             if (str_eq(name, "plain")) plain_file = child;
@@ -113,7 +115,7 @@ static void run_operation(const struct operation *op) {
     if (!suits_type(op->opcode, st.st_mode)) return;
     if (op->opcode == FUSE_LOOKUP) request.read = (struct fuse_read_in){.fh = op->offset};
     ensure(write(kernel, &request, sizeof request) == sizeof request);
-    ensure(view_mount_serve(&server, NULL) == 0);
+    ensure(view_mount_serve_one_request(&server, NULL) == 0);
     check_response(op, node, (uint64_t) st.st_size);
 }
 

@@ -94,7 +94,7 @@ int wire_dialer_new(struct wire_pool *pool, const char *url, wire_made *made, vo
 void wire_dial(struct wire_dialer *d) {
     (void) d;
 }
-bool wire_dialer_is_reached(const struct wire_dialer *d) {
+bool wire_dialer_is_handshaking(const struct wire_dialer *d) {
     (void) d;
     return false;
 }

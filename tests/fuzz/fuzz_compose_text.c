@@ -47,7 +47,8 @@ static void moments(const char *text, const Orlop__Zone *zone, int64_t t) {
     int64_t next = schedule_next(&s, t);
     ensure(next > t);
     if (next == INT64_MAX) return;
-    ensure(schedule_last(&s, t, next) == next && !schedule_last(&s, t, next - 1));
+    ensure(schedule_last_run_between(&s, t, next) == next &&
+           !schedule_last_run_between(&s, t, next - 1));
     ensure(*zone_format(&s.zone, next, buf));
 }
 

@@ -51,7 +51,7 @@ static void criu(const uint8_t *data, size_t size) {
     struct strv outside = {0};
     char cause[64];
     if (!mounts || !log) return;
-    (void) !criu_parse_mounts(mounts, log, &outside, NULL);
+    (void) !criu_parse_external_mounts(mounts, log, &outside, NULL);
     for (size_t i = 0; i < outside.n; i++) ensure(!strchr(outside.v[i], ']'));
     strv_fini(&outside);
     criu_parse_error(log, cause, sizeof cause);

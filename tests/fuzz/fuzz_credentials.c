@@ -28,7 +28,7 @@ static void read_htpasswd(const uint8_t *data, size_t size) {
     const ProtobufCBinaryData file = {size, (uint8_t *) (uintptr_t) data};
     struct err err = {0};
     size_t count = 0;
-    ensure(route_read_users(file, check_user, &count, &err) == 0 ? count > 0 : *err.text != 0);
+    ensure(route_parse_htpasswd(file, check_user, &count, &err) == 0 ? count > 0 : *err.text != 0);
 }
 
 /* A passphrase that may encrypt a backup is the same when it is typed. */

@@ -35,11 +35,11 @@ static void migrate(json_t *found) {
     json_t *warnings = json_array();
     create_set(found, "Name", json_string("app"));
     if (schema_flag(found, "Stack"))
-        inventory_sort_stack(found, json_object_get(found, "All"),
-                             json_object_get(found, "AllTasks"));
+        inventory_select_stack_containers(found, json_object_get(found, "All"),
+                                          json_object_get(found, "AllTasks"));
     else
-        inventory_sort_project(found, json_object_get(found, "All"));
-    json_t *file = describe_app(found, &p.obstacles);
+        inventory_select_project_containers(found, json_object_get(found, "All"));
+    json_t *file = describe_app_as_compose_file(found, &p.obstacles);
     arena_init(&a, 64 << 20);
     if (create_load(&(struct create_file){.file = file, .app = "app", .service = " "}, &a, &app,
                     warnings, &err) == 0) {
@@ -67,7 +67,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct arena a;
     Orlop__App *app = NULL;
     arena_init(&a, 64 << 20);
-    int r = body ? docker_create(body, &wish, &a, &app, warnings, &err) : -EINVAL;
+    int r = body ? docker_create_request_to_app(body, &wish, &a, &app, warnings, &err) : -EINVAL;
     if (r == 0) ensure(check_app(app, &err) == 0);
     if (r == 0) show(app);
     if (r < 0 && body) ensure(err.text[0]);

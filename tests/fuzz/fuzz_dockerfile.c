@@ -26,7 +26,7 @@ static int find(void *ctx, const char *glob, struct strv *ret, struct err *err) 
     static const char *const files[] = {"[a]", "b"};
     (void) ctx, (void) err;
     for (size_t i = 0; i < array_len(files); i++)
-        if (ignore_glob(glob, files[i])) ensure(strv_add(ret, files[i]) == 0);
+        if (ignore_glob_matches(glob, files[i])) ensure(strv_add(ret, files[i]) == 0);
     return 0;
 }
 
@@ -75,27 +75,27 @@ static void dockerfile(const char *text, bool recent) {
     struct dockerfile d;
     struct err err = {0};
     auto_free char *needed = NULL;
-    bool pruned = dockerfile_needed(text, &asks, &needed, &err) == 0;
+    bool pruned = dockerfile_blank_unused_stages(text, &asks, &needed, &err) == 0;
     int r = dockerfile_translate(pruned ? needed : text, &asks, &d, &err);
     ensure(r < 0 ? *err.text != 0 : d.image != NULL);
     if (r < 0) return;
     struct build_progress progress = {.origins = origins};
-    mem_free(build_progress_line(&progress, "STEP 2/2: "));
-    mem_free(build_progress_line(&progress, text));
-    mem_free(build_progress_error(&progress, text));
+    mem_free(build_progress_rewrite_line(&progress, "STEP 2/2: "));
+    mem_free(build_progress_rewrite_line(&progress, text));
+    mem_free(build_progress_locate_error(&progress, text));
     dockerfile_fini(&d);
 }
 
 /* The first line is a path, the others are the file. What is left out as a folder is left out below it, unless
- * ignore_may_return says otherwise. */
+ * ignore_may_reinclude_below says otherwise. */
 static void ignore(char *text) {
     struct strv patterns = {0};
     char *rest = strchr(text, '\n');
     if (!rest) return;
     *rest++ = 0;
-    auto_free char *path = ignore_clean(text), *below = need(mem_printf("%s/x", path));
+    auto_free char *path = ignore_normalize_path(text), *below = need(mem_printf("%s/x", path));
     ignore_parse(rest, &patterns);
-    if (*path && ignore_matches(&patterns, path) && !ignore_may_return(&patterns, path))
+    if (*path && ignore_matches(&patterns, path) && !ignore_may_reinclude_below(&patterns, path))
         ensure(ignore_matches(&patterns, below));
     strv_fini(&patterns);
 }

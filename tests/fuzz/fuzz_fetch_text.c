@@ -19,13 +19,13 @@ static void read_index(const char *text, size_t n) {
     struct image_index_doc doc = {0};
     struct image_platform own;
     char there[160];
-    image__platform_own(&own);
+    image__platform_of_host(&own);
     if (image__document_kind(text, n, "index", &media, NULL) < 0 ||
         image__index_parse(text, n, "index", &doc, NULL) < 0)
         return;
     const struct image_descriptor *best = image__platform_choose(&doc, &own);
     ensure(!best || (best >= doc.entries && best < doc.entries + doc.n));
-    image__platform_list(&doc, there, sizeof there);
+    image__platform_format_list(&doc, there, sizeof there);
     image__index_doc_fini(&doc);
 }
 
@@ -44,7 +44,7 @@ static void read_files(const uint8_t *data, size_t n) {
         ensure(found && found <= FETCH_ENDPOINTS_MAX && !endpoints[found - 1].mirror);
     }
     fetch_settings_fini(&settings);
-    ensure(fetch_certificates(&certificates, n, nowhere) >= 0);
+    ensure(fetch_write_valid_certs_as_pem(&certificates, n, nowhere) >= 0);
     mem_free(text);
     mem_free(certificates);
 }
@@ -59,10 +59,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n) {
     if (!text || n > 64 << 10) return 0;
     read_files(data, n);
     n = strlen(text);
-    (void) fetch_goes_direct(text, "reg.lan", "5000");
+    (void) fetch_no_proxy_matches(text, "reg.lan", "5000");
     fetch_challenge_parse(text, &c);
     ensure(c.bearer || (!*c.realm && !*c.service));
-    (void) !auth_read_token(text, n, &token, NULL);
+    (void) !auth_parse_token_response(text, n, &token, NULL);
     if (image_name_parse(text, &full, hex, NULL) == 0)
         ensure(strchr(full, '/') && strrchr(full, ':'));
     (void) !image__platform_parse(text, &p, NULL);

@@ -23,7 +23,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         arena_init(&a, GUEST_DOWN_BUDGET);
         r = guest_channel_next(&c, &orlop__guest_down__descriptor, &a, &m, &err);
         bool none = r == 0;
-        if (r > 0) r = guest_session_down(&s, m, &err);
+        if (r > 0) r = guest_session_check_host_frame(&s, m, &err);
         if (r == 0 && !none && m->what_case == ORLOP__GUEST_DOWN__WHAT_START) {
             ensure(s.asked && guest_session_find(&s, 0));
             s.processes[0].started = true;

@@ -18,7 +18,7 @@ static void begin(struct guest_session *s) {
     start.spec = &spec;
     m.what_case = ORLOP__GUEST_DOWN__WHAT_START;
     m.start = &start;
-    ensure(guest_session_down(s, &m, NULL) == 0);
+    ensure(guest_session_check_host_frame(s, &m, NULL) == 0);
 }
 static void exec_once(struct guest_session *s) {
     Orlop__KeeperExec exec = ORLOP__KEEPER_EXEC__INIT;
@@ -26,7 +26,7 @@ static void exec_once(struct guest_session *s) {
     m.process = 1;
     m.what_case = ORLOP__GUEST_DOWN__WHAT_EXEC;
     m.exec = &exec;
-    if (s->last_exec == 0) (void) !guest_session_down(s, &m, NULL);
+    if (s->last_exec == 0) (void) !guest_session_check_host_frame(s, &m, NULL);
 }
 
 static void check(const struct guest_session *s, size_t output) {
@@ -49,7 +49,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         arena_init(&a, GUEST_UP_BUDGET);
         r = guest_channel_next(&c, &orlop__guest_up__descriptor, &a, &m, &err);
         bool none = r == 0, greeted = s.greeted;
-        if (r > 0) r = guest_session_up(&s, m, &err);
+        if (r > 0) r = guest_session_check_guest_frame(&s, m, &err);
         if (r == 0 && !none && m->what_case == ORLOP__GUEST_UP__WHAT_OUTPUT)
             output += m->output.len;
         arena_fini(&a);

@@ -21,7 +21,7 @@ static void path(const char *text) {
     static const char *const patterns[] = {"/info", "/containers/*/json", "/networks/*"};
     char name[ENDPOINT_NAME_MAX];
     struct err err = {0};
-    const char *rest = endpoint_path(text, &err);
+    const char *rest = endpoint_strip_api_version(text, &err);
     ensure(rest ? rest >= text && rest <= text + strlen(text) : err.code < 0);
     for (size_t i = 0; rest && i < array_len(patterns); i++)
         if (endpoint_matches(patterns[i], rest, name) && strchr(patterns[i], '*'))
@@ -30,12 +30,12 @@ static void path(const char *text) {
 
 static void filters(const char *text) {
     struct err err = {0};
-    json_t *f = endpoint_filters(text, ",id,label,name,status,", &err);
+    json_t *f = endpoint_parse_filters(text, ",id,label,name,status,", &err);
     ensure(f ? json_is_object(f) : err.code < 0);
     if (!f) return;
-    (void) endpoint_allows(f, "status", "running");
-    (void) endpoint_allows_part(f, "name", "/shop-web-1");
-    (void) endpoint_allows_labels(f, f); /* values are lists: none is a label's */
+    (void) endpoint_filter_equals(f, "status", "running");
+    (void) endpoint_filter_matches_regex(f, "name", "/shop-web-1");
+    (void) endpoint_filter_matches_labels(f, f); /* values are lists: none is a label's */
     json_decref(f);
 }
 
@@ -44,10 +44,10 @@ static void build(char *text) {
     struct strv query = {0};
     struct err err = {0};
     for (char *part; (part = strsep(&text, "&"));) ensure(strv_add(&query, part) == 0);
-    json_t *wish = docker_build_options(&query, NULL, "unnamed", &err),
+    json_t *wish = docker_build_parse_options(&query, NULL, "unnamed", &err),
            *again = wish ? schema_validate(wish, docker_build_schema, &err) : NULL;
     ensure(wish ? json_equal(wish, again) && !schema_flag(wish, "prune") : err.code < 0);
-    if (wish) mem_free(docker_build_file(wish, "context"));
+    if (wish) mem_free(docker_build_compose_file(wish, "context"));
     json_decref(again);
     json_decref(wish);
     strv_fini(&query);
@@ -58,8 +58,8 @@ static void keys(const char *text) {
     struct detach_keys k;
     struct buf passed;
     buf_init(&passed, 8192);
-    if (detach_keys_read(text, &k)) {
-        (void) detach_keys_pass(&k, text, strlen(text), &passed);
+    if (detach_keys_parse(text, &k)) {
+        (void) detach_keys_filter_input(&k, text, strlen(text), &passed);
         ensure(k.seen < k.n && passed.len <= strlen(text));
     }
     buf_fini(&passed);
@@ -71,7 +71,7 @@ static void ps(const char *text) {
     struct err err = {0};
     u.processes = all;
     u.n_processes = 1;
-    json_t *table = docker_ps(&u, text, &err);
+    json_t *table = docker_top_table(&u, text, &err);
     ensure(table || err.code < 0);
     json_decref(table);
 }
@@ -82,7 +82,7 @@ static void json(const char *text) {
         struct err err = {0};
         struct arena a;
         arena_init(&a, MESSAGE_BYTES);
-        const ProtobufCMessage *m = message_of_text(call->request, text, strlen(text), &a, &err);
+        const ProtobufCMessage *m = message_parse_json(call->request, text, strlen(text), &a, &err);
         ensure(m ? arena_copy(&a, m) != NULL : err.code < 0);
         arena_fini(&a);
     }

@@ -21,7 +21,7 @@ static void read_token(const char *text) {
     struct token t;
     char again[TOKEN_TEXT_MAX];
     if (token_parse(text, &t, NULL) < 0) return;
-    token_print(&t, again);
+    token_format(&t, again);
     const char *printed = again;
     if (strncmp(text, "\xef\xbb\xbf", 3) == 0) text += 3;
     for (; *text; text++) /* blanks and line breaks mean nothing */
@@ -33,16 +33,17 @@ static void read_pem(const char *text) {
     struct cert_info info;
     struct identity *id;
     uint8_t key[CERT_KEY_LEN], pin[CERT_PIN_LEN];
-    (void) !cert_request_key(text, key, NULL);
-    (void) !cert_pin(text, pin, NULL);
+    (void) !cert_csr_key_hash(text, key, NULL);
+    (void) !cert_pem_fingerprint(text, pin, NULL);
     struct site_times times;
     struct buf clean;
     buf_init(&clean, 1 << 20);
-    if (route_cert_read(text, strlen(text), "shop.test", &times, &clean, NULL) == 0)
+    if (route_cert_validate_and_normalize(text, strlen(text), "shop.test", &times, &clean, NULL) ==
+        0)
         ensure(!strstr(clean.data, "\n\n") && !strchr(clean.data, ';'));
     buf_fini(&clean);
     char renewal_id[ROUTE_CERT_ID_MAX];
-    route_cert_id(text, strlen(text), renewal_id);
+    route_cert_acme_renewal_id(text, strlen(text), renewal_id);
     ensure(!strpbrk(renewal_id, "/?#% \r\n")); /* it becomes part of a URL */
     struct err why = {0};
     ensure(route_cert_check_chain(text, strlen(text), 1800000000, true, &why) >= 0 || *why.text);
@@ -57,7 +58,8 @@ static void open_sealed(const uint8_t *data, size_t size) {
     uint8_t key[SEAL_KEY_LEN], *plain;
     size_t n;
     if (!s) {
-        ensure(mkdtemp(dir) && seal_new(dir, &s, NULL) == 0 && seal_key(s, key, NULL) == 0);
+        ensure(mkdtemp(dir) && seal_new(dir, &s, NULL) == 0 &&
+               seal_get_or_create_key(s, key, NULL) == 0);
         ensure(fd_remove_tree(AT_FDCWD, dir) == 0); /* it has read it */
     }
     int r = seal_decrypt(s, data, size, &plain, &n, NULL);
@@ -70,12 +72,13 @@ static void open_backup(const uint8_t *data, size_t size) {
     uint8_t *plain;
     size_t n;
     if (!who.n_keys)
-        ensure(age_add_private(&who,
-                               "AGE-SECRET-KEY-1WGPKPQ9DJA68HGFDEK0S6R0L2LSNNZ44JQ080WRNCG2W392LZ"
-                               "LTS70YRA9",
-                               NULL) == 0);
-    if (age_open(data, size, &who, &plain, &n, NULL) < 0) return;
-    ensure(n < size && age_detect(data, size) != AGE_OPEN);
+        ensure(
+            age_add_private_key(&who,
+                                "AGE-SECRET-KEY-1WGPKPQ9DJA68HGFDEK0S6R0L2LSNNZ44JQ080WRNCG2W392LZ"
+                                "LTS70YRA9",
+                                NULL) == 0);
+    if (age_decrypt(data, size, &who, &plain, &n, NULL) < 0) return;
+    ensure(n < size && age_detect_encryption(data, size) != AGE_OPEN);
     mem_free(plain);
 }
 

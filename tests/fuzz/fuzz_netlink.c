@@ -48,13 +48,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         (void) overlay__parse_route(h, &far_route);
         (void) overlay__parse_rule(h, &far_rule);
         overlay__parse_device(h, &far_device);
-        wireguard__parse(h, key, take_key, key);
-        (void) fastpath__parse_filter(h);
+        wireguard__parse_device_keys(h, key, take_key, key);
+        (void) fastpath__parse_filter_program_id(h);
         watch__nft_message(&w, h, &ev);
         watch__rt_message(&w, h, &ev);
-        firewall__chain_message(&firewall, h);
-        firewall__rule_message(&chain, h);
-        firewall__port_message(&firewall, h);
+        firewall__parse_chain(&firewall, h);
+        firewall__parse_rule(&chain, h);
+        firewall__parse_accepted_port(&firewall, h);
         ensure(chain.n_ours <= FIREWALL_OURS_MAX && firewall.n <= FIREWALL_CHAINS_MAX);
     }
     return 0;

@@ -42,12 +42,12 @@ static void receive_frame(struct probe_table *t) {
     ensure(probe_socket_receive(&(struct probe_socket){.fd = -1}, &packet));
     struct probe_peer *p = probe_table_find(t, packet.node);
     if (p && packet.type == PROBE_RESPONSE)
-        probe_table_response(t, p, packet.bytes > PROBE_SMALL_BYTES);
-    if (p && packet.type == PROBE_NOTICE) probe_table_notice(t, p);
+        probe_table_handle_response(t, p, packet.bytes > PROBE_SMALL_BYTES);
+    if (p && packet.type == PROBE_NOTICE) probe_table_handle_fault_notice(t, p);
 }
 
 static void run_rounds(struct probe_table *t, unsigned n) {
-    while (n--) (void) probe_table_round(t);
+    while (n--) (void) probe_table_run_round(t);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
@@ -66,7 +66,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     run_rounds(&t, ROUNDS_TO_FAIL);
     for (size_t i = 0; i < t.n; i++) {
         ensure(t.peers[i].fault);
-        probe_table_response(&t, &t.peers[i], true);
+        probe_table_handle_response(&t, &t.peers[i], true);
         ensure(!t.peers[i].fault);
     }
     ensure(t.n_confirmed == PEERS);

@@ -107,7 +107,7 @@ static void check_records(int at, const uint8_t *data, size_t size) {
         data += n + 1;
         size -= n + 1;
     }
-    ensure(raftlog_make(at, &file, NULL) == 0);
+    ensure(raftlog_create_file(at, &file, NULL) == 0);
     buf_fini(&file);
     if (open_log(at) == 0) ensure(open_log(at) == 0);
 }

@@ -20,11 +20,11 @@ static void check_way_back(const struct raft_message *m) {
     struct raft_message again;
     if (rpc_encode(m, &out) < 0) return; /* too many servers in it */
     auto_free uint8_t *bytes = mem_alloc(out.size);
-    ensure(bytes && rpc_read(&out, bytes, out.size) == out.size);
+    ensure(bytes && rpc_copy_encoded_bytes(&out, bytes, out.size) == out.size);
     const uint8_t *at = bytes;
     size_t left = out.size;
     rpc_in_init(&in);
-    ensure(rpc_take(&in, &at, &left) == 1 && left == 0);
+    ensure(rpc_feed_input(&in, &at, &left) == 1 && left == 0);
     ensure(rpc_decode(&in, 2, "2", &again) == 0 && again.type == m->type);
     rpc_free(&again);
     rpc_in_fini(&in);
@@ -41,7 +41,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     for (int r = 0; left && r >= 0;) {
         size_t piece = left < step ? left : step, rest = piece;
         const uint8_t *p = at;
-        while (rest && (r = rpc_take(&in, &p, &rest)) == 1) {
+        while (rest && (r = rpc_feed_input(&in, &p, &rest)) == 1) {
             struct raft_message m;
             int d = rpc_decode(&in, 2, "2", &m);
             ensure(d == 0 || d == -ENOMSG || d == -ENOMEM);

@@ -26,7 +26,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     if (registry_auths_find(&a, text, &l, &err) == 0) ensure(l.user && l.secret);
     registry_login_fini(&l);
     registry_auths_close(&a);
-    auto_free char *key = registry_key(text);
+    auto_free char *key = registry_canonical_key(text);
     ensure(key && *key);
     return 0;
 }

@@ -32,7 +32,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct backup_index index;
     struct err err = {0};
     SCOPED_ARENA(a, 16 << 20);
-    ensure(text && restic_explain(text, &err) < 0 && *err.text && !strpbrk(err.text, "\033\r\n"));
+    ensure(text && restic_output_to_error(text, &err) < 0 && *err.text &&
+           !strpbrk(err.text, "\033\r\n"));
     if (backup_index_parse(&a, text, &index, NULL) < 0 || !index.n_catalogs) return 0;
     for (size_t i = 1; i < index.n_catalogs; i++)
         ensure(index.catalogs[i - 1]->number <= index.catalogs[i]->number);

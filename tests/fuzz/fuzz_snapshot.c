@@ -18,9 +18,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 static void write_again(const struct listing *l, uint32_t entry, unsigned depth, struct buf *b) {
     const struct listing_entry *e = &l->entries[entry];
     struct listing_xattr x;
-    ensure(depth <= SNAPSTORE_DEPTH_MAX && (!entry || listing_is_name(e->name)));
+    ensure(depth <= SNAPSTORE_DEPTH_MAX && (!entry || listing_is_valid_file_name(e->name)));
     ensure(e->head->mode || e->head->size < entry);
-    listing_put(b, depth, e->name, e->head);
+    listing_append_entry(b, depth, e->name, e->head);
     for (size_t at = 0; listing_next_xattr(e->head, &at, &x);)
         listing_put_xattr(b, x.name, x.value, x.len);
     buf_add(b, listing_data(e->head), e->head->data_len);
@@ -40,7 +40,7 @@ static void as_listing(const uint8_t *data, size_t size) {
     write_again(&l, 0, 0, &b);
     ensure(b.len == size && !memcmp(b.data, data, size));
     buf_fini(&b);
-    for (struct listing_cursor k = {0}; listing_next_piece(&l, &k); bytes += k.len)
+    for (struct listing_cursor k = {0}; listing_next_chunk(&l, &k); bytes += k.len)
         ensure(k.len > 0 && k.len <= CHUNK_BYTES);
     ensure(bytes == l.bytes);
     /* A restore computes the offsets in sparse.tar from the listing, and may select one path. */
@@ -48,7 +48,7 @@ static void as_listing(const uint8_t *data, size_t size) {
     if (sparse_archive_init(&sparse, &l) == 0) ensure(sparse.size % TAR_BLOCK == 0);
     sparse_archive_fini(&sparse);
     auto_free char *path = mem_strdup(l.entries[l.n > 1].name);
-    if (listing_extract(&l, path, "selected", NULL) == 0)
+    if (listing_narrow_to_subtree(&l, path, "selected", NULL) == 0)
         ensure(l.n > 1 && l.entries[1].end == l.n);
 }
 
@@ -61,7 +61,8 @@ static void as_texts(const uint8_t *data, size_t size) {
     if (snap_bucket_parse(&a, data, size, &bucket, NULL) == 0)
         ensure(!strpbrk(bucket.url, "?#@% \r\n") && !strpbrk(bucket.region, ": \r\n"));
     const char *xml = size ? arena_strndup(&a, (const char *) data, size) : NULL;
-    if (xml && bucket_element(xml, "Code", id, sizeof id)) ensure(!strpbrk(id, "<\033\r\n"));
+    if (xml && bucket_xml_element_text(xml, "Code", id, sizeof id))
+        ensure(!strpbrk(id, "<\033\r\n"));
     arena_fini(&a);
 }
 

@@ -16,11 +16,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     if (size < TAR_BLOCK) {
         auto_free char *text = mem_zalloc(size + 1);
         if (size) memcpy(text, data, size);
-        for (const char *t = "xLKg"; *t; t++) (void) !tar_parse_extra(&x, *t, text, size, &err);
-    } else if (tar_get(data, &m, &err) != 1) {
+        for (const char *t = "xLKg"; *t; t++)
+            (void) !tar_parse_extended_header(&x, *t, text, size, &err);
+    } else if (tar_parse_header(data, &m, &err) != 1) {
         return 0;
     }
-    tar_apply(&x, &m);
+    tar_apply_extended_header(&x, &m);
     ensure(strnlen(m.path, sizeof m.path) < sizeof m.path);
     ensure(strnlen(m.link, sizeof m.link) < sizeof m.link);
     ensure(m.size <= INT64_MAX / 2 && m.mode <= 07777);

@@ -34,7 +34,7 @@ static void begin(void) {
 static bool carry(struct wire_bytes *from, struct wire_bytes *to) {
     size_t n = bytes_left(from);
     if (n == 0) return false;
-    uint8_t *p = bytes_append(to, n);
+    uint8_t *p = bytes_append_uninitialized(to, n);
     ensure(p);
     memcpy(p, from->p + from->at, n);
     from->at = from->len;
@@ -52,7 +52,7 @@ static void change(struct wire_bytes *b, const uint8_t *data, size_t size) {
 static void read_all(struct tls *t) {
     struct wire_bytes rx = {.p = mem_alloc(RX), .cap = RX};
     struct err err = {0};
-    while (tls_open(t, &rx, &err) > 0) rx.len = 0;
+    while (tls_decrypt_input(t, &rx, &err) > 0) rx.len = 0;
     mem_free(rx.p);
 }
 

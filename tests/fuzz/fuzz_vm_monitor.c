@@ -15,14 +15,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n) {
     const char *text = (const char *) data;
     if (null < 0) null = open("/dev/null", O_WRONLY | O_CLOEXEC);
     struct vmm_monitor m = {.fd = null};
-    if (qmp_take_line(&m, text, n, NULL) == 0) ensure(strlen(m.text) < sizeof m.text);
+    if (qmp_handle_line(&m, text, n, NULL) == 0) ensure(strlen(m.text) < sizeof m.text);
 
     struct tail t = {.n = 0};
     char line[ERR_TEXT_MAX];
     tail_add(&t, text, n / 2);
     tail_add(&t, text + n / 2, n - n / 2);
     ensure(t.n == (n < TAIL_BYTES ? n : TAIL_BYTES));
-    tail_line(&t, line);
+    tail_panic_or_last_line(&t, line);
     ensure(str_is_utf8(line, strlen(line)));
     return 0;
 }

@@ -8,7 +8,7 @@
 int main(int argc, char **argv) {
     char remedy[1024];
     for (size_t i = 0; argc == 2 && i < PROBLEM__KINDS; i++) {
-        tenant_hint_add(problem_defs[i].remedy, argv[1], remedy, sizeof remedy);
+        tenant_hint_insert_option(problem_defs[i].remedy, argv[1], remedy, sizeof remedy);
         printf("%s %s\n", problem_defs[i].code, remedy);
     }
     return argc == 2 ? 0 : 2;

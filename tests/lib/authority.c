@@ -10,7 +10,7 @@ void authority_init(struct authority *a) {
 }
 
 void authority_fini(struct authority *a) {
-    cert_forget_key(a->key);
+    cert_wipe_and_free_key(a->key);
     mem_free(a->cert);
     *a = (struct authority){0};
 }
@@ -29,7 +29,7 @@ char *authority_sign(const struct authority *a, enum role role, const char *name
 static char *issue(const struct authority *a, enum role role, const char *name, int64_t now_s,
                    char **ret_key) {
     auto_free char *request = NULL;
-    ensure(cert_new_key(ret_key, NULL) == 0 && cert_request(*ret_key, &request, NULL) == 0);
+    ensure(cert_new_key(ret_key, NULL) == 0 && cert_create_csr(*ret_key, &request, NULL) == 0);
     return authority_sign(a, role, name, now_s, request);
 }
 
@@ -39,7 +39,7 @@ struct identity *authority_issue(const struct authority *a, enum role role, cons
     auto_free char *cert = issue(a, role, name, now_s, &key);
     struct identity *id;
     ensure(identity_new(a->cert, cert, key, &id, NULL) == 0);
-    cert_forget_key(key);
+    cert_wipe_and_free_key(key);
     return id;
 }
 
@@ -48,7 +48,7 @@ void authority_install(const struct authority *a, enum role role, const char *na
     char *key;
     auto_free char *cert = issue(a, role, name, now_s, &key);
     ensure(identity_save(dir, a->cert, cert, key, NULL) == 0);
-    cert_forget_key(key);
+    cert_wipe_and_free_key(key);
 }
 
 struct identity *authority_stranger(const struct authority *a) {

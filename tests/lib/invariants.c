@@ -100,7 +100,7 @@ static void nodes_add_up(const struct state *s) {
             ensure(t->node == n);
             if (!t->holds) continue;
             tasks++;
-            memory += rule_memory(t->def->def);
+            memory += rule_reserved_memory_bytes(t->def->def);
         }
         ensure(tasks == n->n_tasks && memory == n->memory_reserved_bytes);
         ensure(memory <= place_policy_memory_bytes(n));
@@ -169,7 +169,7 @@ static void sums_are_no_less(const struct state *s) {
     uint64_t view, tasks;
     ensure(!m->has_bytes || m->rules != s->rules || m->bytes >= quota_bytes_all(s));
     if (!m->has_told || m->nodes != map_len(&s->nodes)) return;
-    quota_nodes_all(s, &view, &tasks);
+    quota_nodes_total_bytes(s, &view, &tasks);
     ensure(m->view >= view && m->tasks >= tasks);
 }
 
@@ -250,7 +250,7 @@ static int settled(const struct state *s, const struct service *svc, struct err 
         paused |= rule_paused(t) || lacks_room(s, t); /* an update waits for it */
         failed |= rule_current(t) && rule_final(t) && !rule_replaceable(t) && !rule_ready(t);
         failed |= rule_current(t) && t->status.failures >= UPDATE_FAILURES; /* again and again */
-        bool serves = rule_is_left(t) || (rule_current(t) && rule_ready(t));
+        bool serves = rule_is_kept_by_paused_update(t) || (rule_current(t) && rule_ready(t));
         if (serves && rule_wants(svc, t->slot) && slots_add(&seen, t->slot)) ready++;
     }
     if (update_is_under_way(svc) && !paused && !has_paused_peer(svc) &&
@@ -275,7 +275,7 @@ int invariants_at_rest(const struct state *s, struct err *why) {
                 svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING || svc->acceptance.spec;
         }
         if (a->spec->requested && !undecided && !*a->spec->revert_reason &&
-            swaps_check_none(s, a->name, NULL) == 0) /* I23 */
+            swaps_check_none_in_progress(s, a->name, NULL) == 0) /* I23 */
             return err_say(why, -EAGAIN, "the removals of %s are pending for no reason", a->name);
     }
     return 0;

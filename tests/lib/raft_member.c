@@ -143,7 +143,7 @@ static void call_closed(void *ctx, struct bus_stream *stream, const struct err *
 
 static void say(struct call *c, int status, uint64_t value) {
     struct store_view v;
-    store_get_view(me.store, &v);
+    store_get_membership_status(me.store, &v);
     struct raft_said said = {status, (uint32_t) v.leader, value};
     c->busy = false;
     if (c->stream && bus_send(c->stream, &said, sizeof said) == 0) bus_end(c->stream);
@@ -167,7 +167,7 @@ static void on_step(void *ctx, int status) {
 static int begin(struct call *c, const struct raft_op *op, const uint8_t *body, size_t len) {
     if (!me.ready) return -EAGAIN;
     if (op->kind == RAFT_PUT) return store_propose(me.store, body, len, on_written, c);
-    if (op->kind == RAFT_GET) return store_confirm(me.store, on_confirmed, c);
+    if (op->kind == RAFT_GET) return store_confirm_leadership(me.store, on_confirmed, c);
     if (op->kind == RAFT_STEP)
         return store_change(me.store, (enum store_change) op->key, op->value, on_step, c);
     return -ENOSYS;
@@ -221,7 +221,7 @@ int main(int argc, char **argv) {
     me.port = (unsigned) strtoul(argv[3], NULL, 10);
     uv_loop_init(&me.loop);
     bool fresh = stat(argv[1], &st) < 0;
-    int r = fresh && me.id > 1 ? store_join(argv[1], me.id, &err) : 0;
+    int r = fresh && me.id > 1 ? store_init_joining_member(argv[1], me.id, &err) : 0;
     if (!r) r = store_open(&me.loop, argv[1], &store_ops, NULL, &me.store, &err);
     if (!r) r = bus_new(&me.loop, &me.bus);
     snprintf(url, sizeof url, "tcp://127.0.0.1:%u", me.port + (unsigned) me.id);

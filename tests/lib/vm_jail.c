@@ -352,7 +352,7 @@ static int run_copies(void) {
 int main(int argc, char **argv) {
     struct err err = {0};
     const char *mode = argc > 1 && str_starts(argv[1], "--") ? argv[1] : "";
-    vm.emulated = vm_kvm_runs(&err) < 0;
+    vm.emulated = vm_check_kvm_works(&err) < 0;
     if (str_eq(mode, "--accelerator")) return puts(vm.emulated ? "tcg" : "kvm") < 0;
     vm.argv = argv + 1 + (*mode != 0);
     vm.argc = argc - 1 - (*mode != 0);
@@ -362,7 +362,7 @@ int main(int argc, char **argv) {
         fputs("usage: vm_jail [MODE] PROGRAM KERNEL INITRD ROOT FS MIB COMMAND...\n", stderr);
         return 2;
     }
-    if (vm_jail_files(&vm.files, &err) < 0) {
+    if (vm_list_qemu_jail_files(&vm.files, &err) < 0) {
         fprintf(stderr, "%s\n", err.text);
         return 99;
     }

@@ -83,7 +83,7 @@ static void check_stop(const struct core *c) {
 static void settled(void *ctx) {
     struct agent *a = ctx;
     actions_remove_volumes(a);
-    asession_poll(a->session);
+    asession_open_due_streams(a->session);
     check_stop(&a->core);
 }
 
@@ -100,7 +100,7 @@ static void start_parts(struct agent *a) {
     core_init(&a->core, &core_ops, a);
     ensure(alease_new(&a->core, &a->lease, NULL) == 0);
     ensure(net_thread_new(&a->core, a->net, NULL, NULL, &a->kernel) == 0);
-    ensure(wiring_new(a, &session_ops) == 0);
+    ensure(wiring_create_components(a, &session_ops) == 0);
     if (astore_info(a->core.store)->idx) aview_changed(a->view);
     for (unsigned i = 0; i < sim.schedulers; i++) sim_dial(SIM_AGENT, i, &conn_ops, a);
 }

@@ -455,7 +455,8 @@ int http_worker_open(const struct desk_config *c, struct http_worker **ret, stru
     return err_set(err, -ENOSYS, "listen in %s", c->dir);
 }
 
-void http_port_answer(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+void http_port_handle_open(struct sched *s, struct bus_stream *stream,
+                           const ProtobufCMessage *req) {
     (void) s, (void) req;
     bus_fail(stream, -ENOSYS, "the simulation has no ports");
 }

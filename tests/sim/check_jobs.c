@@ -62,7 +62,7 @@ void check_job_due(const Orlop__EntryJobDue *e) {
 }
 
 static uint32_t priority_of(const struct task *t) {
-    return preemption_choice(t->service)->priority;
+    return preemption_priority_and_affinity(t->service)->priority;
 }
 
 /* One of a higher priority than T waits for a node; NULL: none does. */

@@ -51,7 +51,9 @@ static void within_wanted(const struct change *c) {
     }
     if (!rule_beside(svc, c->task->slot, c->task)) return;
     const struct task *serves = rule_beside(svc, c->task->slot, c->task);
-    if (rule_displaced(serves) || rule_abandoned(serves) || update_reverts_crashed(serves)) return;
+    if (rule_must_leave_node(serves) || rule_is_replaceable_on_down_node(serves) ||
+        update_reverts_crashed(serves))
+        return;
     if (!update_starts_first(serves) ||
         doubled > update_budget(&check_truth, svc, check_truth.now_ms, NULL))
         sim_violated("I22", "task %s created beside another: %u of %s are", c->task->id, doubled,
@@ -73,7 +75,7 @@ static void created(const struct change *c) {
     t->alone = c->task->def->def->on_partition == ORLOP__SERVICE__ON_PARTITION__STOP ||
                c->task->def->def->lease_extra_ms;
     const struct task *beside = rule_beside(svc, c->task->slot, c->task);
-    t->moved = beside && rule_displaced(beside);
+    t->moved = beside && rule_must_leave_node(beside);
     t->service_id = svc->id;
     t->generation = c->task->generation;
     t->slot = c->task->slot;
@@ -106,7 +108,8 @@ static bool has_room_beside(const struct task *t) {
     if (!def || !update_can_overlap(t, NULL)) return false;
     for (size_t i = 0; map_next(&check_truth.nodes, &i, NULL, &value);) {
         const struct node *n = value;
-        if (n->up && rule_belongs(n, t->service, def, 0, NULL) == 0 && rule_fits(n, def, NULL) == 0)
+        if (n->up && rule_check_node_constraints(n, t->service, def, 0, NULL) == 0 &&
+            rule_fits(n, def, NULL) == 0)
             return true;
     }
     return false;
@@ -116,7 +119,7 @@ static bool has_room_beside(const struct task *t) {
 static void successor_stands(const struct task *t) {
     const struct task *next = rule_newest(&check_truth, t->service, t->slot);
     if (next == t) next = rule_beside(t->service, t->slot, t);
-    if (rule_current(t) || rule_displaced(t) || (next && rule_ready(next))) return;
+    if (rule_current(t) || rule_must_leave_node(t) || (next && rule_ready(next))) return;
     if (has_room_beside(t))
         sim_violated("I31", "task %s serves and is drained; what is to follow it does not serve",
                      t->id);

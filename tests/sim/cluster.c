@@ -11,8 +11,8 @@
 #include "scheduler/cluster/rekey.h"
 #include "scheduler/cluster/renew.h"
 
-void cluster_forward(struct cluster *c, struct bus_stream *stream, uint32_t method,
-                     const uint8_t *body, size_t len) {
+void cluster_forward_to_leader(struct cluster *c, struct bus_stream *stream, uint32_t method,
+                               const uint8_t *body, size_t len) {
     (void) c;
     (void) method;
     (void) body;
@@ -20,9 +20,9 @@ void cluster_forward(struct cluster *c, struct bus_stream *stream, uint32_t meth
     bus_fail(stream, -EAGAIN, "this scheduler does not lead");
 }
 
-void cluster_forward_any_path(struct cluster *c, struct bus_stream *stream, uint32_t method,
-                              const uint8_t *body, size_t len) {
-    cluster_forward(c, stream, method, body, len);
+void cluster_forward_allowing_relay(struct cluster *c, struct bus_stream *stream, uint32_t method,
+                                    const uint8_t *body, size_t len) {
+    cluster_forward_to_leader(c, stream, method, body, len);
 }
 
 const struct member *cluster_members(const struct cluster *c, size_t *ret_n) {
@@ -31,7 +31,7 @@ const struct member *cluster_members(const struct cluster *c, size_t *ret_n) {
     return NULL;
 }
 
-bool cluster_lacks_leader(const struct cluster *c) {
+bool cluster_has_lost_quorum(const struct cluster *c) {
     (void) c;
     return false;
 }
@@ -41,52 +41,57 @@ bool cluster_leader_checks_callers(const struct cluster *c) {
     return false;
 }
 
-void cluster_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+void cluster_list_schedulers(struct sched *s, struct bus_stream *stream,
+                             const ProtobufCMessage *req) {
     (void) req;
-    cluster_forward(s->cluster, stream, 0, NULL, 0);
+    cluster_forward_to_leader(s->cluster, stream, 0, NULL, 0);
 }
 
-void cluster_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    cluster_list(s, stream, req);
+void cluster_remove_scheduler(struct sched *s, struct bus_stream *stream,
+                              const ProtobufCMessage *req) {
+    cluster_list_schedulers(s, stream, req);
 }
 
-void cluster_raft(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    cluster_list(s, stream, req);
+void cluster_accept_raft_stream(struct sched *s, struct bus_stream *stream,
+                                const ProtobufCMessage *req) {
+    cluster_list_schedulers(s, stream, req);
 }
 
-void members_hello(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    cluster_list(s, stream, req);
+void members_handle_hello(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    cluster_list_schedulers(s, stream, req);
 }
 
 /* Nobody joins. */
-void ca_init(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    cluster_list(s, stream, req);
+void ca_handle_cluster_init(struct sched *s, struct bus_stream *stream,
+                            const ProtobufCMessage *req) {
+    cluster_list_schedulers(s, stream, req);
 }
 
-void ca_show(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    cluster_list(s, stream, req);
+void ca_handle_cluster_show(struct sched *s, struct bus_stream *stream,
+                            const ProtobufCMessage *req) {
+    cluster_list_schedulers(s, stream, req);
 }
 
 void ca_rotate(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    cluster_list(s, stream, req);
+    cluster_list_schedulers(s, stream, req);
 }
 
-void join_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    cluster_list(s, stream, req);
+void join_handle_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    cluster_list_schedulers(s, stream, req);
 }
 
-void rekey_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    cluster_list(s, stream, req);
+void rekey_handle_new_key(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    cluster_list_schedulers(s, stream, req);
 }
 
 void renew_record_key(struct sched *s, const struct bus_peer *peer) {
     (void) s, (void) peer;
 }
 
-void renew_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    cluster_list(s, stream, req);
+void renew_handle_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    cluster_list_schedulers(s, stream, req);
 }
 
 void cluster_recover(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    cluster_list(s, stream, req);
+    cluster_list_schedulers(s, stream, req);
 }

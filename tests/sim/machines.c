@@ -14,7 +14,7 @@ bool vm_startup_watch(struct core *core, struct task *t, const struct rec_entry 
     return false;
 }
 
-bool vm_startup_ended(struct core *core, struct task *t, const struct rec_entry *e) {
+bool vm_startup_report_failed_boot(struct core *core, struct task *t, const struct rec_entry *e) {
     (void) core;
     (void) t;
     (void) e;
@@ -40,8 +40,8 @@ void microvm_read_state(const struct paths *p, const char *task, struct microvm_
     *ret = (struct microvm_state){0};
 }
 
-int microvm_enter(const char *private_dir, const Orlop__KeeperExec *e, Orlop__KeeperExec *ret,
-                  char *user, size_t size) {
+int microvm_wrap_exec_request(const char *private_dir, const Orlop__KeeperExec *e,
+                              Orlop__KeeperExec *ret, char *user, size_t size) {
     (void) private_dir;
     (void) e;
     (void) ret;
@@ -50,8 +50,8 @@ int microvm_enter(const char *private_dir, const Orlop__KeeperExec *e, Orlop__Ke
     return -ESRCH;
 }
 
-const char *prepare_etc_file(const struct paths *p, const char *task, const char *target,
-                             char buf[static PREPARE_PATH_MAX + 16]) {
+const char *prepare_etc_file_path(const struct paths *p, const char *task, const char *target,
+                                  char buf[static PREPARE_PATH_MAX + 16]) {
     (void) target;
     return prepare_private_dir(p, task, buf);
 }

@@ -308,12 +308,13 @@ void store_when_drained(struct store *s, store_drained_cb cb, void *ctx) {
     ensure(tenants_are_simulated);
 }
 
-bool store_reserve_is_low(const struct store *s) {
+bool store_disk_reserve_is_low(const struct store *s) {
     (void) s;
     return false;
 }
 
-int store_propose_vital(struct store *s, const uint8_t *data, size_t len, store_cb cb, void *ctx) {
+int store_propose_using_disk_reserve(struct store *s, const uint8_t *data, size_t len, store_cb cb,
+                                     void *ctx) {
     return store_propose(s, data, len, cb, ctx);
 }
 
@@ -330,7 +331,7 @@ static void confirmed(void *arg) {
     mem_free(q);
 }
 
-int store_confirm(struct store *s, void (*cb)(void *ctx, int status), void *ctx) {
+int store_confirm_leadership(struct store *s, void (*cb)(void *ctx, int status), void *ctx) {
     if (!s->leading) return -EAGAIN;
     struct question *q = mem_alloc(sizeof *q);
     *q = (struct question){s, cb, ctx};
@@ -366,7 +367,7 @@ bool store_is_recovering(const struct store *s) {
     return false;
 }
 
-void store_recovered(struct store *s) {
+void store_finish_recovery(struct store *s) {
     (void) s;
 }
 
@@ -383,7 +384,7 @@ uint64_t store_last_applied(const struct store *s) {
     return s->applied;
 }
 
-void store_get_view(struct store *s, struct store_view *ret) {
+void store_get_membership_status(struct store *s, struct store_view *ret) {
     (void) s;
     *ret = (struct store_view){0};
 }

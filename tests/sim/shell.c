@@ -75,58 +75,61 @@ int prepare_task_run(const struct prepare_input *in, struct prepared **ret, bool
     return 0;
 }
 
-int snapdir_take_swapped(const struct paths *p, const struct task *t, struct err *err) {
+int snapdir_install_restored_parts(const struct paths *p, const struct task *t, struct err *err) {
     (void) p;
     (void) err;
     (void) t;
     return 0;
 }
 
-bool asnapshots_has_resumed(struct asnapshots *p, struct task *t) {
+bool asnapshots_finish_memory_resume(struct asnapshots *p, struct task *t) {
     (void) p;
     (void) t;
     return false;
 }
 
-void memory_container_before_start(const struct core *c, const struct task *t) {
+void memory_container_deny_unsafe_resume(const struct core *c, const struct task *t) {
     (void) c;
     (void) t;
 }
 
-bool memory_container_is_held(const struct paths *paths, const struct task *t) {
+bool memory_container_is_locked_by_criu(const struct paths *paths, const struct task *t) {
     (void) paths;
     (void) t;
     return false;
 }
 
-void prepare_memory_record(const struct paths *p, const char *task, const char *why_not) {
+void prepare_memory_save_resume_result(const struct paths *p, const char *task,
+                                       const char *why_not) {
     (void) p;
     (void) task;
     (void) why_not;
 }
 
-enum prepare_memory prepare_memory_read(const struct paths *p, const struct task *t,
-                                        char why_not[static ERR_TEXT_MAX]) {
+enum prepare_memory prepare_memory_read_resume_result(const struct paths *p, const struct task *t,
+                                                      char why_not[static ERR_TEXT_MAX]) {
     (void) p;
     (void) t;
     *why_not = 0;
     return PREPARE_MEMORY_UNKNOWN;
 }
 
-bool prepare_has_anonymous(const struct paths *p, const char *task) {
+bool prepare_has_anonymous_volumes(const struct paths *p, const char *task) {
     (void) p;
     (void) task;
     return false;
 }
 
-int prepare_inherit(const struct paths *p, const char *part, const char *from, const char *to) {
+int prepare_move_task_subdir(const struct paths *p, const char *part, const char *from,
+                             const char *to) {
     (void) p;
     if (sim_sandbox_lives(from))
         sim_violated("I17", "task %s lives and %s takes its files: %s", from, to, part);
     return sim_chance(25) ? -EIO : (int) sim_below(2);
 }
 
-int orphans_note_inherited(const struct paths *p, const Orlop__TaskSpec *task, struct err *err) {
+int orphans_record_volume_allowance(const struct paths *p, const Orlop__TaskSpec *task,
+                                    struct err *err) {
     (void) p;
     (void) task;
     (void) err;
@@ -156,13 +159,13 @@ Orlop__SandboxLink **prepare_task_links(struct arena *a, const char *sandbox,
     return NULL; /* nobody deletes links here */
 }
 
-void prepared_trim(struct prepared *p) {
+void prepared_release_fds_and_spec(struct prepared *p) {
     p->n_fds = 0;
 }
 
-void prepared_end(struct prepared *p) {
+void prepared_release_after_exit(struct prepared *p) {
     if (!p) return;
-    prepared_trim(p);
+    prepared_release_fds_and_spec(p);
     p->merged = (struct spec_merged){.stop_signal = p->merged.stop_signal};
 }
 
@@ -215,8 +218,8 @@ void mount_helper_mount(struct places *p, const struct prepared_mount *what, int
                  placed, x);
 }
 
-bool mount_helper_hang(struct places *p, const Orlop__TaskSpec *task,
-                       char text[static ERR_TEXT_MAX]) {
+bool mount_helper_find_hung_source(struct places *p, const Orlop__TaskSpec *task,
+                                   char text[static ERR_TEXT_MAX]) {
     (void) p;
     snprintf(text, ERR_TEXT_MAX, "a server does not answer");
     return task->spec->n_mounts && hangs();
@@ -224,8 +227,9 @@ bool mount_helper_hang(struct places *p, const Orlop__TaskSpec *task,
 
 /* --- cleanup --------------------------------------------------------------------------------- */
 
-const char *cgroup_name_of(const struct paths *p, const char *sandbox, const Orlop__TaskSpec *task,
-                           char buf[static CGROUP_NAME_MAX]) {
+const char *cgroup_name_find_existing(const struct paths *p, const char *sandbox,
+                                      const Orlop__TaskSpec *task,
+                                      char buf[static CGROUP_NAME_MAX]) {
     (void) p, (void) task;
     snprintf(buf, CGROUP_NAME_MAX, "%s", sandbox);
     return buf;
@@ -297,31 +301,32 @@ int cgroup_read_usage(const char *parent, const char *name, struct cgroup_usage 
     return 0;
 }
 
-void counters_carry_over(const struct paths *p, const Orlop__TaskSpec *spec, char *sandbox,
-                         const char *cgroup) {
+void counters_save_for_next_attempt(const struct paths *p, const Orlop__TaskSpec *spec,
+                                    char *sandbox, const char *cgroup) {
     (void) p, (void) spec, (void) sandbox, (void) cgroup;
 }
 
-uint64_t billing_take_relayed(struct billing *b, const char *tenant) {
+uint64_t billing_drain_relayed_bytes(struct billing *b, const char *tenant) {
     (void) b, (void) tenant;
     return 0;
 }
 
-void billing_attempt_ended(const struct billing *b, const Orlop__TaskSpec *spec, char *sandbox,
-                           const char *cgroup, uint64_t relayed_bytes) {
+void billing_record_final_usage(const struct billing *b, const Orlop__TaskSpec *spec, char *sandbox,
+                                const char *cgroup, uint64_t relayed_bytes) {
     (void) b, (void) spec, (void) sandbox, (void) cgroup, (void) relayed_bytes;
 }
 
-void port_forwards_end_pausing(const struct port_forwards *all) {
+void port_forwards_close_if_pausing(const struct port_forwards *all) {
     (void) all;
 }
 
-int disk_rates_add(struct disk_rates *d, const char *sandbox, const char *cgroup, uint64_t bytes) {
+int disk_rates_add_write_limit(struct disk_rates *d, const char *sandbox, const char *cgroup,
+                               uint64_t bytes) {
     (void) d, (void) sandbox, (void) cgroup, (void) bytes;
     return 0;
 }
 
-void disk_rates_drop(struct disk_rates *d, const char *sandbox) {
+void disk_rates_remove_write_limit(struct disk_rates *d, const char *sandbox) {
     (void) d, (void) sandbox;
 }
 
@@ -479,7 +484,7 @@ static void drained(void *arg) {
 }
 
 /* No other program's rules. */
-void afirewall_view(struct afirewall *f) {
+void afirewall_rescan_if_mode_changed(struct afirewall *f) {
     (void) f;
 }
 
@@ -633,14 +638,14 @@ uint32_t inventory_cpu_permille(void) {
     return 1;
 }
 
-void agent_images_make_room(struct agent_images *a, const char *app, uint64_t image_bytes) {
+void agent_images_enforce_quota(struct agent_images *a, const char *app, uint64_t image_bytes) {
     (void) a;
     (void) app;
     (void) image_bytes;
 }
 
-bool agent_images_want(struct agent_images *a, struct bus_conn *c,
-                       const struct agent_images_wanted *w, struct err *why) {
+bool agent_images_start_or_poll_fetch(struct agent_images *a, struct bus_conn *c,
+                                      const struct agent_images_wanted *w, struct err *why) {
     (void) a;
     (void) c;
     (void) w;
@@ -672,8 +677,8 @@ void listen_check_watch(struct core *core, struct task *t) {
     (void) t;
 }
 
-void listen_check_report(const struct core *core, struct listen_report *storage,
-                         Orlop__Heartbeat *h) {
+void listen_check_report_ipv4_only(const struct core *core, struct listen_report *storage,
+                                   Orlop__Heartbeat *h) {
     (void) core, (void) storage, (void) h;
 }
 
@@ -693,7 +698,7 @@ void aprobes_set_peers(struct aprobes *p, uint32_t own_number, Orlop__ViewPeer *
     (void) p, (void) own_number, (void) peers, (void) n;
 }
 
-void aprobes_report(struct aprobes *p, Orlop__Heartbeat *h) {
+void aprobes_add_faults_to_heartbeat(struct aprobes *p, Orlop__Heartbeat *h) {
     (void) p, (void) h;
 }
 

@@ -82,7 +82,7 @@ void check_failover(const struct change *c) {
     if (c->kind != CHANGE_SWAP) return;
     sim_say("log: %s", c->text);
     if (!str_starts(c->text, "failover of")) return;
-    const Orlop__Failover *f = snaps_swap(&check_truth, "one")->failover;
+    const Orlop__Failover *f = snaps_find_app_swap(&check_truth, "one")->failover;
     const unsigned from = machine_of(f->from);
     const int64_t kept_ms = machines[machine_of(f->to)].written_ms;
     const int64_t last_ms = last_write_ms(from) ? last_write_ms(from) : machines[from].set_aside_ms;

@@ -6,7 +6,7 @@
 
 int main(void) {
     struct err err = {0};
-    if (vm_kvm_runs(&err) == 0) return 0;
+    if (vm_check_kvm_works(&err) == 0) return 0;
     puts(err.text);
     return 1;
 }

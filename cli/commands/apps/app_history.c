@@ -87,7 +87,8 @@ static bool uses_image(const Orlop__RevisionInfo *m, const Orlop__RevisionImage 
 }
 
 /* The images that differ from BEFORE's. A tag that has moved is shown with the start of its digest. */
-static json_t *new_images(const Orlop__RevisionInfo *now, const Orlop__RevisionInfo *before) {
+static json_t *changed_image_names(const Orlop__RevisionInfo *now,
+                                   const Orlop__RevisionInfo *before) {
     auto_strv struct strv names = {0};
     json_t *list = need(json_array());
     for (size_t i = 0; i < now->n_images; i++) {
@@ -125,11 +126,11 @@ static json_t *show_time(json_t *value, const struct field_of *of) {
               : json_string("unknown");
 }
 
-static json_t *show_result(json_t *value, const struct field_of *of) {
+static json_t *format_deploy_result(json_t *value, const struct field_of *of) {
     size_t n = json_array_size(value);
     const char *cause = json_string_value(json_object_get(of->row, "cause"));
     if (!n) return json_string("-");
-    /* It still has the rejected definitions, which do not run. */
+    /* A revert's revision still has the rejected definitions, which do not run. */
     if (cause && str_eq(cause, "revert")) return json_string("reverted");
     if (json_array_size(json_object_get(of->row, "superseded"))) return json_string("superseded");
     return json_sprintf("%s%s failed", json_string_value(json_array_get(value, 0)),
@@ -154,7 +155,7 @@ static const struct field fields[] = {{"Revision", "revision", NULL, COLUMN, NUL
                                       {"User", "user", show_user, COLUMN, NULL},
                                       {"Services", "services", NULL, COLUMN, NULL},
                                       {"NewImages", "new_images", show_images, COLUMN, NULL},
-                                      {"Result", "failed", show_result, COLUMN, NULL},
+                                      {"Result", "failed", format_deploy_result, COLUMN, NULL},
                                       {"Changes", "changes", NULL, COLUMN, NULL},
                                       {"Commit", "commit", show_commit, COLUMN_OF_SEVERAL, NULL},
                                       {0}};
@@ -166,7 +167,7 @@ static json_t *history_rows(const Orlop__AppHistory *h) {
         const Orlop__RevisionInfo *before = i + 1 < h->n_revisions ? h->revisions[i + 1] : NULL;
         json_t *row = need(render_json_of(&m->base));
         ensure(json_object_set_new(row, "services", json_integer((json_int_t) m->n_images)) == 0);
-        ensure(json_object_set_new(row, "new_images", new_images(m, before)) == 0);
+        ensure(json_object_set_new(row, "new_images", changed_image_names(m, before)) == 0);
         ensure(json_array_append_new(all, row) == 0);
     }
     return all;
@@ -187,7 +188,7 @@ int app_history(struct cli *cli, int argc, char **argv) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__AppHistory history = ORLOP__APP_HISTORY__INIT;
     if (quiet) rows.only = "Revision";
-    r = rows_check(&history_usage, rows.format);
+    r = rows_check_format(&history_usage, rows.format);
     if (!r && !app) r = project_app(cli, false, &app);
     if (!r) r = client_open(cli, &c);
     if (!r) r = get_history(c, app, &a, &history);

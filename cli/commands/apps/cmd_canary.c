@@ -22,12 +22,12 @@ static const struct usage abort_usage = {
                "the old revision. A waiting 'orlop up' fails.",
     .max = 1};
 
-static json_t *show_share(json_t *value, const struct field_of *of) {
+static json_t *format_traffic_percent(json_t *value, const struct field_of *of) {
     (void) of;
     return need(json_sprintf("%lld%%", json_integer_value(value)));
 }
 
-static json_t *errors_of(json_t *counts, const char *errors, const char *requests) {
+static json_t *format_error_ratio(json_t *counts, const char *errors, const char *requests) {
     if (!json_is_object(counts)) return need(json_string("unknown"));
     return need(json_sprintf("%lld/%lld", json_integer_value(json_object_get(counts, errors)),
                              json_integer_value(json_object_get(counts, requests))));
@@ -35,15 +35,15 @@ static json_t *errors_of(json_t *counts, const char *errors, const char *request
 
 static json_t *show_new_errors(json_t *value, const struct field_of *of) {
     (void) of;
-    return errors_of(value, "new_errors", "new_requests");
+    return format_error_ratio(value, "new_errors", "new_requests");
 }
 
 static json_t *show_old_errors(json_t *value, const struct field_of *of) {
     (void) of;
-    return errors_of(value, "old_errors", "old_requests");
+    return format_error_ratio(value, "old_errors", "old_requests");
 }
 
-static json_t *show_remaining(json_t *value, const struct field_of *of) {
+static json_t *format_time_remaining(json_t *value, const struct field_of *of) {
     char text[DURATION_TEXT_MAX];
     int64_t ms = json_integer_value(value) - clock_unix_ms();
     (void) of;
@@ -55,10 +55,10 @@ static const struct field canary_fields[] = {
     {"Service", "service", NULL, COLUMN, NULL},
     {"Revision", "revision", NULL, COLUMN, NULL},
     {"OldRevision", "old_revision", NULL, COLUMN_NONE, NULL},
-    {"Share", "percent", show_share, COLUMN_NONE, NULL},
+    {"Share", "percent", format_traffic_percent, COLUMN_NONE, NULL},
     {"NewErrors", "counts", show_new_errors, COLUMN, "NEW 5XX"},
     {"OldErrors", "counts", show_old_errors, COLUMN, "OLD 5XX"},
-    {"Remaining", "until_unix_ms", show_remaining, COLUMN, NULL},
+    {"Remaining", "until_unix_ms", format_time_remaining, COLUMN, NULL},
     {"State", "state", NULL, COLUMN, NULL},
     {0}};
 
@@ -74,7 +74,8 @@ static int canary_ls(struct cli *cli, int argc, char **argv) {
     return list_run(cli, &verb, argc, argv);
 }
 
-static int decide(struct cli *cli, const struct usage *u, char *action, int argc, char **argv) {
+static int run_promote_or_abort(struct cli *cli, const struct usage *u, char *action, int argc,
+                                char **argv) {
     Orlop__CanaryDecideRequest q = ORLOP__CANARY_DECIDE_REQUEST__INIT;
     auto_args struct args args = {0};
     auto_free char *app = NULL;
@@ -91,11 +92,11 @@ static int decide(struct cli *cli, const struct usage *u, char *action, int argc
 }
 
 static int canary_promote(struct cli *cli, int argc, char **argv) {
-    return decide(cli, &promote_usage, (char[]){"promote"}, argc, argv);
+    return run_promote_or_abort(cli, &promote_usage, (char[]){"promote"}, argc, argv);
 }
 
 static int canary_abort(struct cli *cli, int argc, char **argv) {
-    return decide(cli, &abort_usage, (char[]){"abort"}, argc, argv);
+    return run_promote_or_abort(cli, &abort_usage, (char[]){"abort"}, argc, argv);
 }
 
 static const struct cli_command canary_verbs[] = {

@@ -220,7 +220,7 @@ static int print_to(const struct config *c, const struct compose_options *o,
     struct atomic_file f;
     struct err err = {0};
     if (!c->output) return print(c, o, p);
-    if (atomic_file_open_over(&f, c->output, &err) < 0)
+    if (atomic_file_open_in_place(&f, c->output, &err) < 0)
         return cli_fail(EXIT_FAILED, "%s", err.text);
     int code = dup2(f.fd, STDOUT_FILENO) < 0 ? -1 : print(c, o, p);
     if (code < 0 || fflush(stdout) != 0 || ferror(stdout))
@@ -257,9 +257,11 @@ static int pin_images(struct cli *cli, const struct config *c, struct compose_pr
             continue;
         }
         auto_free char *pinned = need(mem_printf("%s@%s", image, answer->digest));
-        if (compose_pin(p, services.v[i], pinned) < 0) r = cli_fail(EXIT_FAILED, "out of memory");
+        if (compose_pin_image(p, services.v[i], pinned) < 0)
+            r = cli_fail(EXIT_FAILED, "out of memory");
     }
-    if (!r && c->lock && compose_keep_images(p) < 0) r = cli_fail(EXIT_FAILED, "out of memory");
+    if (!r && c->lock && compose_reduce_to_images(p) < 0)
+        r = cli_fail(EXIT_FAILED, "out of memory");
     return r;
 }
 

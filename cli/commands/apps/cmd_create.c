@@ -16,12 +16,12 @@ struct create {
     struct strv scale;
 };
 
-static void add(char **argv, int *n, const char *option) {
+static void add_arg(char **argv, int *n, const char *option) {
     argv[(*n)++] = (char *) (uintptr_t) option;
 }
 
 /* CLI already holds the project and connection options. */
-static int up(struct cli *cli, const struct create *x, const struct args *args) {
+static int run_up_no_start(struct cli *cli, const struct create *x, const struct args *args) {
     const struct {
         bool wanted;
         const char *option;
@@ -37,17 +37,17 @@ static int up(struct cli *cli, const struct create *x, const struct args *args) 
     size_t most = array_len(flags) + 2 * x->scale.n + (size_t) args->n + 5;
     auto_free char **argv = need(mem_array(most, sizeof *argv));
     int n = 0;
-    add(argv, &n, "create");
+    add_arg(argv, &n, "create");
     for (size_t i = 0; i < array_len(flags); i++)
-        if (flags[i].wanted) add(argv, &n, flags[i].option);
-    if (x->pull) add(argv, &n, "--pull");
-    if (x->pull) add(argv, &n, x->pull);
+        if (flags[i].wanted) add_arg(argv, &n, flags[i].option);
+    if (x->pull) add_arg(argv, &n, "--pull");
+    if (x->pull) add_arg(argv, &n, x->pull);
     for (size_t i = 0; i < x->scale.n; i++) {
-        add(argv, &n, "--scale");
-        add(argv, &n, x->scale.v[i]);
+        add_arg(argv, &n, "--scale");
+        add_arg(argv, &n, x->scale.v[i]);
     }
-    add(argv, &n, "--");
-    for (int i = 0; i < args->n; i++) add(argv, &n, args->operands[i]);
+    add_arg(argv, &n, "--");
+    for (int i = 0; i < args->n; i++) add_arg(argv, &n, args->operands[i]);
     return cmd_up(cli, n, argv);
 }
 
@@ -70,7 +70,7 @@ int cmd_create(struct cli *cli, int argc, char **argv) {
     };
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
-    r = up(cli, &x, &args);
+    r = run_up_no_start(cli, &x, &args);
     strv_fini(&x.scale);
     return r;
 }

@@ -283,8 +283,8 @@ int cmd_down(struct cli *cli, int argc, char **argv) {
     auto_client struct client *c = NULL;
     r = project_app(cli, false, &app);
     if (!r) r = client_open(cli, &c);
-    if (!r && !d.volumes && data_loss_of_app(c, app, NULL, 0) && !cli->dry_run)
-        r = data_loss_pause(c);
+    if (!r && !d.volumes && data_loss_warn_app(c, app, NULL, 0) && !cli->dry_run)
+        r = data_loss_wait_for_ctrl_c(c);
     if (!r && stop.timeout && !cli->dry_run) r = lifecycle_run(cli, &usage, &stop, &args);
     if (r) return r;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);

@@ -31,12 +31,12 @@ static const struct usage run_usage = {
 
 /* --- lists ----------------------------------------------------------------------------------- */
 
-static json_t *show_next(json_t *value, const struct field_of *of) {
+static json_t *format_next_run(json_t *value, const struct field_of *of) {
     return json_is_true(json_object_get(of->row, "stopped")) ? json_string("stopped")
                                                              : json_incref(value);
 }
 
-static json_t *show_last(json_t *runs, const struct field_of *of) {
+static json_t *format_last_run_state(json_t *runs, const struct field_of *of) {
     json_t *state = json_object_get(json_array_get(runs, 0), "state");
     (void) of;
     return state ? json_incref(state) : json_string("");
@@ -46,7 +46,7 @@ static json_t *show_started(json_t *value, const struct field_of *of) {
     return json_integer_value(value) ? rows_age(value, of) : json_string("");
 }
 
-static json_t *show_took(json_t *ended, const struct field_of *of) {
+static json_t *format_run_duration(json_t *ended, const struct field_of *of) {
     json_int_t from = json_integer_value(json_object_get(of->row, "started_unix_ms"));
     json_int_t to = json_integer_value(ended);
     return from > 0 && to >= from ? json_sprintf("%.1f s", (double) (to - from) / 1000)
@@ -57,22 +57,23 @@ static const struct field job_fields[] = {{"App", "app", NULL, COLUMN_OF_SEVERAL
                                           {"Service", "service", NULL, COLUMN, NULL},
                                           {"Schedule", "schedule", NULL, COLUMN, NULL},
                                           {"Timezone", "timezone", NULL, COLUMN, NULL},
-                                          {"Next", "next", show_next, COLUMN, NULL},
+                                          {"Next", "next", format_next_run, COLUMN, NULL},
                                           {"Active", "active", NULL, COLUMN, NULL},
-                                          {"Last", "runs", show_last, COLUMN, NULL},
+                                          {"Last", "runs", format_last_run_state, COLUMN, NULL},
                                           {"Skipped", "skipped", NULL, COLUMN, NULL},
                                           {0}};
 static const struct field run_fields[] = {
     {"Name", "name", NULL, COLUMN, NULL},
     {"Due", "due", NULL, COLUMN, NULL},
     {"Started", "started_unix_ms", show_started, COLUMN, NULL},
-    {"Took", "ended_unix_ms", show_took, COLUMN, NULL},
+    {"Took", "ended_unix_ms", format_run_duration, COLUMN, NULL},
     {"Node", "node", NULL, COLUMN_NONE, NULL},
     {"State", "state", NULL, COLUMN, NULL},
     {"Detail", "detail", NULL, COLUMN, NULL},
     {0}};
 
-static int print(struct rows *rows, const Orlop__JobListRequest *q, const Orlop__JobListAnswer *a) {
+static int print_jobs_or_runs(struct rows *rows, const Orlop__JobListRequest *q,
+                              const Orlop__JobListAnswer *a) {
     rows->several = !*q->app;
     if (!*q->service || !a->n_jobs)
         return rows_print(rows, render_json_list(a->n_jobs, (ProtobufCMessage *const *) a->jobs));
@@ -81,7 +82,8 @@ static int print(struct rows *rows, const Orlop__JobListRequest *q, const Orlop_
 }
 
 /* Lists the jobs or, with an operand, the runs of one job. */
-static int list(struct cli *cli, struct rows *rows, const char *name, int argc, char **argv) {
+static int run_job_list_command(struct cli *cli, struct rows *rows, const char *name, int argc,
+                                char **argv) {
     bool quiet = false;
     auto_args struct args args = {0};
     const struct opt opts[] = {{'q', "quiet", NULL, OPT_FLAG, &quiet, "print only names"},
@@ -96,25 +98,25 @@ static int list(struct cli *cli, struct rows *rows, const char *name, int argc, 
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__JobListAnswer *answer;
-    r = rows_check(rows->usage, rows->format);
+    r = rows_check_format(rows->usage, rows->format);
     if (!r && args.n && !*q.service)
         r = args_error(rows->usage, "the name of the service is empty");
     if (!r) r = project_app(cli, !args.n, &app);
     if (app) q.app = app;
     if (!r) r = client_open(cli, &c);
     if (!r) r = client_call(c, ORLOP__METHOD__JOB_LIST, &q, &a, &answer);
-    if (!r) r = print(rows, &q, answer);
+    if (!r) r = print_jobs_or_runs(rows, &q, answer);
     return r;
 }
 
 static int job_ls(struct cli *cli, int argc, char **argv) {
-    return list(cli, &(struct rows){.usage = &ls_usage, .fields = job_fields}, "Service", argc,
-                argv);
+    return run_job_list_command(cli, &(struct rows){.usage = &ls_usage, .fields = job_fields},
+                                "Service", argc, argv);
 }
 
 static int job_history(struct cli *cli, int argc, char **argv) {
-    return list(cli, &(struct rows){.usage = &history_usage, .fields = run_fields}, "Name", argc,
-                argv);
+    return run_job_list_command(cli, &(struct rows){.usage = &history_usage, .fields = run_fields},
+                                "Name", argc, argv);
 }
 
 /* --- manual runs ------------------------------------------------------------------------------ */
@@ -125,7 +127,7 @@ static void print_failure_reason(struct client *c, char *app, char *name, struct
     q.app = app;
     q.subject = name;
     if (client_try(c, ORLOP__METHOD__WHY, &q, a, &answer, NULL) < 0) return;
-    exit_logs_add(c, answer, a);
+    exit_logs_append_last_lines(c, answer, a);
     const Orlop__WhyAnswer *why = answer;
     for (size_t i = 0; i < why->n_lines; i++) render_message("%s", why->lines[i]);
 }
@@ -137,7 +139,8 @@ static int exit_code(const Orlop__TaskInfo *t) {
     return s->exit_known && s->exit_code > 0 ? s->exit_code : EXIT_FAILED;
 }
 
-static int wait_for(struct client *c, char *app, char *name, uint32_t timeout_s, struct arena *a) {
+static int wait_for_job_run(struct client *c, char *app, char *name, uint32_t timeout_s,
+                            struct arena *a) {
     const Orlop__TaskInspectAnswer *now;
     struct err err = {0};
     uint64_t seen = CONTAINER_ABSENT;
@@ -188,7 +191,7 @@ static int job_run(struct cli *cli, int argc, char **argv) {
         str_make_printable(name, "");
         puts(name);
         fflush(stdout);
-        if (!detach) r = wait_for(c, app, name, timeout_s, &a);
+        if (!detach) r = wait_for_job_run(c, app, name, timeout_s, &a);
     }
     return r;
 }

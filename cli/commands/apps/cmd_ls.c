@@ -28,7 +28,8 @@ struct ls {
 };
 
 /* "exited(1), running(3)": how many containers are in which state. */
-static void count_states(const char *app, const Orlop__TaskListAnswer *tasks, struct buf *ret) {
+static void format_state_counts(const char *app, const Orlop__TaskListAnswer *tasks,
+                                struct buf *ret) {
     static const char *const states[] = {"created", "exited", "paused", "restarting", "running"};
     for (size_t k = 0; k < array_len(states); k++) {
         unsigned n = 0;
@@ -44,15 +45,15 @@ static const struct field fields[] = {{"Name", NULL, NULL, COLUMN, NULL},
                                       {"ConfigFiles", NULL, NULL, COLUMN, NULL},
                                       {0}};
 
-static int print(const struct ls *q, const Orlop__AppListAnswer *apps,
-                 const Orlop__TaskListAnswer *tasks) {
+static int print_app_rows(const struct ls *q, const Orlop__AppListAnswer *apps,
+                          const Orlop__TaskListAnswer *tasks) {
     json_t *list = need(json_array());
     for (size_t i = 0; i < apps->n_apps; i++) {
         const Orlop__AppSummary *s = apps->apps[i];
         struct buf status;
         if (q->filtered && regexec(&q->name, s->name, 0, NULL, 0) != 0) continue;
         buf_init(&status, STATUS_MAX);
-        count_states(s->name, tasks, &status);
+        format_state_counts(s->name, tasks, &status);
         if (status.len || q->all)
             ensure(json_array_append_new(list, json_pack("{s:s, s:s, s:s}", "Name", s->name,
                                                          "Status", buf_str(&status), "ConfigFiles",
@@ -72,13 +73,13 @@ static int list_apps(struct cli *cli, const struct ls *q) {
     int r = client_open(cli, &c);
     if (!r) r = client_call(c, ORLOP__METHOD__APP_LIST, &m, &a, &apps);
     if (!r) r = containers_list(c, &of, &a, &tasks);
-    if (!r) r = print(q, apps, tasks);
+    if (!r) r = print_app_rows(q, apps, tasks);
     if (!r && !q->rows.format && !q->rows.only)
         subcommand_mention_tenants(c, "'orlop app ls --all-tenants'");
     return r;
 }
 
-static int take_filter(struct ls *q, const char *text) {
+static int parse_name_filter(struct ls *q, const char *text) {
     static const char key[] = "name=";
     if (!text) return 0;
     if (!str_starts(text, key))
@@ -105,8 +106,8 @@ int cmd_ls(struct cli *cli, int argc, char **argv) {
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     if (quiet) q.rows.only = "Name";
-    r = rows_check(&usage, q.rows.format);
-    if (!r) r = take_filter(&q, filter);
+    r = rows_check_format(&usage, q.rows.format);
+    if (!r) r = parse_name_filter(&q, filter);
     if (!r) r = list_apps(cli, &q);
     if (q.filtered) regfree(&q.name);
     return r;

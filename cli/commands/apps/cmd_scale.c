@@ -95,7 +95,8 @@ int cmd_scale(struct cli *cli, int argc, char **argv) {
     if (!r) r = project_app(cli, false, &app);
     if (!r) r = client_open(cli, &c);
     const Orlop__App *before = r ? NULL : look_before(c, app, &a);
-    if (!r && data_loss_of_app(c, app, targets, n) && !cli->dry_run) r = data_loss_pause(c);
+    if (!r && data_loss_warn_app(c, app, targets, n) && !cli->dry_run)
+        r = data_loss_wait_for_ctrl_c(c);
     if (!r) r = scale(c, cli->dry_run, app, targets, n, &a);
     if (!r) say_shared_volumes(before, targets, n);
     if (!r && !cli->dry_run && (wait || !detach))

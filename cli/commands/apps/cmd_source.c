@@ -57,9 +57,9 @@ static const struct usage rm_usage = {
     .min = 1,
     .max = -1};
 
-int source_open(struct cli *cli, struct client **ret) {
+int source_open_client(struct cli *cli, struct client **ret) {
     const int r = client_open(cli, ret);
-    return r ? r : client_require(*ret, GATED_SOURCES);
+    return r ? r : client_require_feature(*ret, GATED_SOURCES);
 }
 
 /* --- sync, logs ------------------------------------------------------------------------------ */
@@ -119,11 +119,11 @@ static int source_sync(struct cli *cli, int argc, char **argv) {
     if (r) return args_exit(r);
     q.app = args.operands[0];
     q.redeploy = redeploy;
-    r = source_open(cli, &c);
+    r = source_open_client(cli, &c);
     return r ? r : source_sync_and_report(c, &q);
 }
 
-static void print_run(Orlop__SourceRun *m) {
+static void print_commit_deploy_log(Orlop__SourceRun *m) {
     char stamp[DURATION_STAMP_MAX];
     printf("Commit:  %s\nAuthor:  %s\nSubject: %s\n", render_printable(m->commit->id),
            render_printable(m->commit->author), render_printable(m->commit->subject));
@@ -147,14 +147,14 @@ static int source_logs(struct cli *cli, int argc, char **argv) {
     int r = args_parse(cli, &logs_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     q.app = args.operands[0];
-    r = source_open(cli, &c);
+    r = source_open_client(cli, &c);
     if (!r) r = client_call(c, ORLOP__SOURCE_METHOD__SOURCE_LOGS, &q, &a, &all);
     if (r) return r;
     for (size_t i = 0; i < all->n_runs; i++) {
         Orlop__SourceRun *m = all->runs[i];
         if (!m->commit || (revision && (m->revision != revision || !str_eq(m->result, "deployed"))))
             continue;
-        print_run(m);
+        print_commit_deploy_log(m);
         return EXIT_OK;
     }
     return cli_fail(EXIT_NOT_FOUND, "the source of %s has no log%s", q.app,
@@ -176,7 +176,8 @@ static int print_webhook(struct cli *cli, struct client *c, const char *app, Orl
     return EXIT_OK;
 }
 
-static int show_key(struct cli *cli, const struct usage *usage, int argc, char **argv) {
+static int print_age_key_or_webhook(struct cli *cli, const struct usage *usage, int argc,
+                                    char **argv) {
     Orlop__SourceKeyRequest q = ORLOP__SOURCE_KEY_REQUEST__INIT;
     auto_args struct args args = {0};
     auto_client struct client *c = NULL;
@@ -185,7 +186,7 @@ static int show_key(struct cli *cli, const struct usage *usage, int argc, char *
     int r = args_parse(cli, usage, NULL, false, argc, argv, &args);
     if (r) return args_exit(r);
     q.app = args.operands[0];
-    r = source_open(cli, &c);
+    r = source_open_client(cli, &c);
     if (!r) r = client_call(c, ORLOP__SOURCE_METHOD__SOURCE_KEY, &q, &a, &response);
     if (r) return r;
     if (usage == &webhook_usage) return print_webhook(cli, c, q.app, response);
@@ -196,11 +197,11 @@ static int show_key(struct cli *cli, const struct usage *usage, int argc, char *
 }
 
 static int source_key(struct cli *cli, int argc, char **argv) {
-    return show_key(cli, &key_usage, argc, argv);
+    return print_age_key_or_webhook(cli, &key_usage, argc, argv);
 }
 
 static int source_webhook(struct cli *cli, int argc, char **argv) {
-    return show_key(cli, &webhook_usage, argc, argv);
+    return print_age_key_or_webhook(cli, &webhook_usage, argc, argv);
 }
 
 /* --- ls, pause, resume, rm ------------------------------------------------------------------- */
@@ -211,19 +212,20 @@ static json_t *show_commit(json_t *value, const struct field_of *of) {
                                           : json_string("-"));
 }
 
-static json_t *show_checked(json_t *value, const struct field_of *of) {
+static json_t *format_last_poll_age(json_t *value, const struct field_of *of) {
     return json_integer_value(value) ? rows_age(value, of) : need(json_string("-"));
 }
 
-static const struct field fields[] = {{"Name", "app", NULL, COLUMN, "APP"},
-                                      {"URL", "settings.url", NULL, COLUMN, NULL},
-                                      {"Ref", "settings.ref", NULL, COLUMN, NULL},
-                                      {"State", "state", NULL, COLUMN, NULL},
-                                      {"Checked", "checked_unix_ms", show_checked, COLUMN, NULL},
-                                      {"Head", "head", show_commit, COLUMN, NULL},
-                                      {"Deployed", "deployed.id", show_commit, COLUMN, NULL},
-                                      {"Detail", "detail", NULL, COLUMN, NULL},
-                                      {0}};
+static const struct field fields[] = {
+    {"Name", "app", NULL, COLUMN, "APP"},
+    {"URL", "settings.url", NULL, COLUMN, NULL},
+    {"Ref", "settings.ref", NULL, COLUMN, NULL},
+    {"State", "state", NULL, COLUMN, NULL},
+    {"Checked", "checked_unix_ms", format_last_poll_age, COLUMN, NULL},
+    {"Head", "head", show_commit, COLUMN, NULL},
+    {"Deployed", "deployed.id", show_commit, COLUMN, NULL},
+    {"Detail", "detail", NULL, COLUMN, NULL},
+    {0}};
 
 static int source_ls(struct cli *cli, int argc, char **argv) {
     Orlop__SourceListRequest q = ORLOP__SOURCE_LIST_REQUEST__INIT;
@@ -235,8 +237,8 @@ static int source_ls(struct cli *cli, int argc, char **argv) {
     return list_run(cli, &verb, argc, argv);
 }
 
-static int change(struct cli *cli, const struct usage *usage, const char *action, int argc,
-                  char **argv) {
+static int run_source_action(struct cli *cli, const struct usage *usage, const char *action,
+                             int argc, char **argv) {
     Orlop__SourceChangeRequest q = ORLOP__SOURCE_CHANGE_REQUEST__INIT;
     struct remove_command each = {ORLOP__SOURCE_METHOD__SOURCE_CHANGE, &q.base, &q.app};
     q.action = (char *) (uintptr_t) action;
@@ -244,15 +246,15 @@ static int change(struct cli *cli, const struct usage *usage, const char *action
 }
 
 static int source_pause(struct cli *cli, int argc, char **argv) {
-    return change(cli, &pause_usage, "pause", argc, argv);
+    return run_source_action(cli, &pause_usage, "pause", argc, argv);
 }
 
 static int source_resume(struct cli *cli, int argc, char **argv) {
-    return change(cli, &resume_usage, "resume", argc, argv);
+    return run_source_action(cli, &resume_usage, "resume", argc, argv);
 }
 
 static int source_rm(struct cli *cli, int argc, char **argv) {
-    return change(cli, &rm_usage, "remove", argc, argv);
+    return run_source_action(cli, &rm_usage, "remove", argc, argv);
 }
 
 static const struct cli_command verbs[] = {

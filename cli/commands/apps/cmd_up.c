@@ -49,7 +49,8 @@ static int apply_scale(const struct strv *scale, Orlop__App *app) {
             return cli_fail(EXIT_NOT_FOUND, "no such service '%.*s' to start", (int) (eq - text),
                             text);
         struct err err;
-        if (check_may_scale(s, &err) < 0) return cli_fail(EXIT_USAGE, "--scale: %s", err.text);
+        if (check_manual_scaling_allowed(s, &err) < 0)
+            return cli_fail(EXIT_USAGE, "--scale: %s", err.text);
         s->replicas = n;
     }
     return 0;
@@ -78,7 +79,7 @@ static int provide_images(struct cli *cli, struct client *c, struct up *up,
     up->images.client = c;
     up->images.project = p;
     up->images.only = only;
-    return app_images_provide(&up->images, app, a);
+    return app_images_pull_or_build(&up->images, app, a);
 }
 
 static void say_shared_volumes(const struct up *up, const Orlop__App *app,
@@ -102,9 +103,9 @@ static int deploy_app(struct cli *cli, struct up *up, const struct args *args,
     int r = select_services(args, up->no_deps, p, &only);
     if (!r && compose_to_manifest(p, a, &app) < 0) r = EXIT_MANIFEST;
     compose_print_issues(p, stderr); /* warnings, too; those of the load have been printed */
-    if (!r) ensure(pre_start_select(app, &only) == 0);
+    if (!r) ensure(pre_start_add_to_selection(app, &only) == 0);
     if (!r) r = apply_scale(&up->scale, app);
-    if (!r) r = up_check_attached(up, app, &only);
+    if (!r) r = up_check_attach_options(up, app, &only);
     ensure(compose_inactive(p, &keep) == 0);
     if (!r) r = client_open(cli, &c);
     up->images.uncertain = &uncertain;
@@ -117,7 +118,7 @@ static int deploy_app(struct cli *cli, struct up *up, const struct args *args,
     if (!r && !cli->dry_run) r = up_follow(cli, c, up, p, args, app, &only, begin);
     client_close(c);
     if (!r && up->follow && !cli->dry_run) {
-        up_watch_go(&up->watcher);
+        up_watch_signal_start(&up->watcher);
         r = up_follow_logs(cli, p, app, &only, begin);
     }
     return r;
@@ -226,13 +227,13 @@ int cmd_up(struct cli *cli, int argc, char **argv) {
     struct compose_project *p = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     if (!r && up.watch && !cli->dry_run) project_freeze(cli, &extra.services);
-    if (!r && beside) r = up_watch_begin(cli, &args, &up.watcher);
+    if (!r && beside) r = up_watch_fork_watcher(cli, &args, &up.watcher);
     extra.only = args.n > 0;
     extra.alone = up.no_deps;
     if (!r) r = project_load(cli, &extra, &p);
     if (!r) r = deploy_app(cli, &up, &args, p, &a);
-    up_watch_end(&up.watcher);
-    if (up.watch && !beside && !cli->dry_run && (!r || up_watch_stays(r)))
+    up_watch_stop_watcher(&up.watcher);
+    if (up.watch && !beside && !cli->dry_run && (!r || up_watch_continues_after_error(r)))
         r = up_watch(cli, &args, !r || r == EXIT_DEPLOYMENT ? UP_WATCH_RUNS : UP_WATCH_UNBUILT);
     compose_project_free(p);
     strv_fini(&up.scale);

@@ -48,23 +48,23 @@ struct watch {
 static bool enters(void *ctx, const char *folder) {
     const struct watch *w = ctx;
     for (size_t i = 0; i < w->n; i++)
-        if (trigger_enters(&w->triggers[i], folder)) return true;
+        if (trigger_should_watch_dir(&w->triggers[i], folder)) return true;
     return false;
 }
 
 static bool wants(void *ctx, const char *path) {
     const struct watch *w = ctx;
     for (size_t i = 0; i < w->n; i++)
-        if (trigger_wants(&w->triggers[i], path)) return true;
+        if (trigger_matches_path(&w->triggers[i], path)) return true;
     return false;
 }
 
-static int add_service(struct watch *w, const char *service) {
+static int add_service_watch_rules(struct watch *w, const char *service) {
     const struct compose_watch *list;
     const struct compose_build *build = NULL;
     struct err err = {0};
     size_t n;
-    ensure(compose_watch_of(w->project, service, &list, &n) == 0);
+    ensure(compose_get_watch_rules(w->project, service, &list, &n) == 0);
     if (n && compose_build_of(w->project, service, &build) == -EINVAL) {
         compose_print_issues(w->project, stderr);
         return EXIT_MANIFEST;
@@ -81,7 +81,7 @@ static int add_service(struct watch *w, const char *service) {
     return 0;
 }
 
-static int add_services(struct watch *w, const struct args *only) {
+static int load_watch_rules(struct watch *w, const struct args *only) {
     struct strv all = {0};
     int r = 0;
     w->triggers = need(mem_array(TRIGGERS_MAX, sizeof *w->triggers));
@@ -93,7 +93,7 @@ static int add_services(struct watch *w, const struct args *only) {
     for (size_t i = 0; i < all.n && !r; i++) {
         bool wanted = only->n == 0;
         for (int k = 0; k < only->n; k++) wanted |= str_eq(only->operands[k], all.v[i]);
-        if (wanted) r = add_service(w, all.v[i]);
+        if (wanted) r = add_service_watch_rules(w, all.v[i]);
     }
     strv_fini(&all);
     if (!r && !w->n) r = cli_fail(EXIT_MANIFEST, "none of these services has a 'develop.watch'");
@@ -112,7 +112,7 @@ static int run_cli_command(struct watch *w, int (*run)(struct cli *, int, char *
 #define WORD(text) ((char *) (uintptr_t) (text)) /* commands do not modify argv */
 
 /* Deploys the watched services and their dependencies. */
-static int bring_up(struct watch *w) {
+static int run_up_for_watched_services(struct watch *w) {
     char **up = need(mem_array((size_t) w->args->n + 4, sizeof *up));
     up[0] = WORD("up");
     up[1] = WORD("--build");
@@ -140,7 +140,8 @@ static int restart(struct watch *w, const char *service) {
     return watch_restart(w->cli, WORD(compose_name(w->project)), WORD(service));
 }
 
-static int run_command(struct watch *w, const struct trigger *t, const struct strv *containers) {
+static int exec_in_containers(struct watch *w, const struct trigger *t,
+                              const struct strv *containers) {
     const struct compose_watch *what = t->what;
     size_t n = 0, most = 9;
     for (const char *const *s = what->exec; *s; s++) most++;
@@ -174,7 +175,7 @@ struct found {
 };
 
 /* A container that is waiting to restart cannot receive files, so it is stopped first. */
-static int add_container(struct watch *w, const Orlop__TaskInfo *t, struct found *ret) {
+static int add_sync_target_container(struct watch *w, const Orlop__TaskInfo *t, struct found *ret) {
     Orlop__TaskState state = t->status ? t->status->state : ORLOP__TASK_STATE__PENDING;
     bool between = state > ORLOP__TASK_STATE__ASSIGNED && state < ORLOP__TASK_STATE__RUNNING &&
                    (t->status->started_unix_ms || t->status->restarts);
@@ -183,7 +184,7 @@ static int add_container(struct watch *w, const Orlop__TaskInfo *t, struct found
     ret->failed |= failed && !t->stopped;
     ensure(strv_add(&ret->all, t->task) == 0);
     if (state == ORLOP__TASK_STATE__RUNNING) ensure(strv_add(&ret->running, t->task) == 0);
-    return between ? watch_stop(w->cli, WORD(compose_name(w->project)), t->name) : 0;
+    return between ? watch_stop_container(w->cli, WORD(compose_name(w->project)), t->name) : 0;
 }
 
 static int find_containers(struct watch *w, const char *service, struct found *ret) {
@@ -196,11 +197,13 @@ static int find_containers(struct watch *w, const char *service, struct found *r
     Orlop__TaskListAnswer *list;
     int r = client_open(w->cli, &c);
     if (!r) r = containers_list(c, &q, &a, &list);
-    for (size_t i = 0; !r && i < list->n_tasks; i++) r = add_container(w, list->tasks[i], ret);
+    for (size_t i = 0; !r && i < list->n_tasks; i++)
+        r = add_sync_target_container(w, list->tasks[i], ret);
     return r;
 }
 
-static void defer_files(const struct watch *w, const struct trigger *t, const struct strv *files) {
+static void queue_unsynced_files(const struct watch *w, const struct trigger *t,
+                                 const struct strv *files) {
     char more[32] = "";
     if (files->n > 1) snprintf(more, sizeof more, " and %zu more", files->n - 1);
     (void) cli_fail(EXIT_FAILED,
@@ -211,19 +214,20 @@ static void defer_files(const struct watch *w, const struct trigger *t, const st
         if (!strv_has(owed, files->v[i])) ensure(strv_add(owed, files->v[i]) == 0);
 }
 
-static void reset_found(struct found *f) {
+static void reset_container_lists(struct found *f) {
     strv_fini(&f->all);
     strv_fini(&f->running);
     f->failed = false;
 }
 
 /* Retries if a container exits during the copy. */
-static int copy_to_all(struct watch *w, const struct trigger *t, const struct strv *changed,
-                       struct found *found, size_t *ret_reached) {
+static int sync_to_service_containers(struct watch *w, const struct trigger *t,
+                                      const struct strv *changed, struct found *found,
+                                      size_t *ret_reached) {
     int r = 0;
     for (int tries = 0; tries < TRIES_MAX; tries++) {
         bool failed = found->failed;
-        reset_found(found);
+        reset_container_lists(found);
         if (tries) (void) poll(NULL, 0, TRY_MS);
         r = find_containers(w, t->service, found);
         found->failed |= failed;
@@ -236,19 +240,20 @@ static int copy_to_all(struct watch *w, const struct trigger *t, const struct st
 }
 
 /* Also syncs to stopped containers. Failed ones are restarted, because the change may fix them. */
-static int sync_trigger(struct watch *w, const struct trigger *t, const struct strv *changed) {
+static int sync_then_exec_or_restart(struct watch *w, const struct trigger *t,
+                                     const struct strv *changed) {
     struct found found = {0};
     size_t reached = 0;
-    int r = copy_to_all(w, t, changed, &found, &reached);
+    int r = sync_to_service_containers(w, t, changed, &found, &reached);
     if (reached)
         strv_fini(&w->owed[t - w->triggers]);
     else if (r != EXIT_INTERRUPTED)
-        defer_files(w, t, changed);
+        queue_unsynced_files(w, t, changed);
     if (reached && t->what->action == COMPOSE_WATCH_SYNC_EXEC)
-        r = run_command(w, t, &found.running);
+        r = exec_in_containers(w, t, &found.running);
     if (reached && (found.failed || t->what->action == COMPOSE_WATCH_SYNC_RESTART))
         r = restart(w, t->service);
-    reset_found(&found);
+    reset_container_lists(&found);
     return r;
 }
 
@@ -268,14 +273,14 @@ static void run_trigger(struct watch *w, const struct trigger *t, const struct s
     else if (t->what->action == COMPOSE_WATCH_RESTART)
         (void) restart(w, t->service);
     else
-        (void) sync_trigger(w, t, changed);
+        (void) sync_then_exec_or_restart(w, t, changed);
 }
 
 /* Returns whether trigger I has acted. */
 static bool run_if_matched(struct watch *w, size_t i, const struct strv *changed) {
     auto_strv struct strv own = {0};
     for (size_t k = 0; k < changed->n; k++)
-        if (trigger_wants(&w->triggers[i], changed->v[k]))
+        if (trigger_matches_path(&w->triggers[i], changed->v[k]))
             ensure(strv_add(&own, changed->v[k]) == 0);
     for (size_t k = 0; k < w->owed[i].n && own.n; k++)
         if (!strv_has(&own, w->owed[i].v[k])) ensure(strv_add(&own, w->owed[i].v[k]) == 0);
@@ -329,7 +334,7 @@ static void sync_newer_files(struct watch *w, const struct strv *files) {
         if (!*t->what->target) continue;
         int64_t made = t->what->initial_sync ? 0 : image_created_at(w, t->service);
         for (size_t k = 0; k < files->n; k++)
-            if (trigger_wants(t, files->v[k]) && lstat(files->v[k], &st) == 0 &&
+            if (trigger_matches_path(t, files->v[k]) && lstat(files->v[k], &st) == 0 &&
                 (st.st_mtim.tv_sec >= made || st.st_ctim.tv_sec >= made))
                 ensure(strv_add(&own, files->v[k]) == 0);
         if (own.n) run_trigger(w, t, &own);
@@ -337,7 +342,7 @@ static void sync_newer_files(struct watch *w, const struct strv *files) {
     }
 }
 
-static int list_all(struct watch *w, struct strv *files, struct err *err) {
+static int watch_and_list_all_paths(struct watch *w, struct strv *files, struct err *err) {
     int r = 0;
     w->tree.lost = false;
     for (size_t i = 0; i < w->n && r == 0; i++)
@@ -347,14 +352,14 @@ static int list_all(struct watch *w, struct strv *files, struct err *err) {
 
 static int initial_sync(struct watch *w, struct err *err) {
     auto_strv struct strv files = {0};
-    int r = list_all(w, &files, err);
+    int r = watch_and_list_all_paths(w, &files, err);
     if (r == 0 && !w->unbuilt) sync_newer_files(w, &files);
     return r;
 }
 
 /* Retries `up` while there are no containers to sync to. */
-static int build_again(struct watch *w, struct err *err) {
-    (void) bring_up(w); /* it prints its errors, and the next change retries */
+static int retry_up_and_initial_sync(struct watch *w, struct err *err) {
+    (void) run_up_for_watched_services(w); /* it prints its errors, and the next change retries */
     return w->unbuilt ? 0 : initial_sync(w, err);
 }
 
@@ -370,9 +375,10 @@ static int watch_loop(struct watch *w) {
         struct strv changed = {0};
         fflush(stdout);
         r = watch_tree_wait(&w->tree, QUIET_MS, &changed, &err);
-        if (r == 0 && w->tree.lost) r = list_all(w, &changed, &err); /* anything may have changed */
+        if (r == 0 && w->tree.lost)
+            r = watch_and_list_all_paths(w, &changed, &err); /* anything may have changed */
         if (r == 0 && changed.n && w->unbuilt)
-            r = build_again(w, &err);
+            r = retry_up_and_initial_sync(w, &err);
         else if (r == 0)
             run_triggers(w, &changed);
         strv_fini(&changed);
@@ -386,9 +392,11 @@ static int run(struct watch *w, enum up_watch from) {
     const struct compose_options some = {0};
     project_freeze(w->cli, &(struct strv){.v = w->args->operands, .n = (size_t) w->args->n});
     int r = project_load(w->cli, &some, &w->project);
-    if (!r) r = add_services(w, w->args);
+    if (!r) r = load_watch_rules(w, w->args);
     w->unbuilt = from == UP_WATCH_UNBUILT;
-    if (!r && from == UP_WATCH_FIRST && (r = bring_up(w)) && up_watch_stays(r)) r = 0;
+    if (!r && from == UP_WATCH_FIRST && (r = run_up_for_watched_services(w)) &&
+        up_watch_continues_after_error(r))
+        r = 0;
     if (!r) r = watch_loop(w);
     for (size_t i = 0; i < w->n; i++) {
         trigger_fini(&w->triggers[i]);

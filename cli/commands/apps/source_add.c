@@ -65,14 +65,14 @@ static bool is_paused(struct client *c, char *app) {
     return r == 0 && m->n_sources && str_eq(m->sources[0]->state, "paused");
 }
 
-static int send_source(struct cli *cli, Orlop__SourceAddRequest *q, bool waits,
-                       uint32_t timeout_s) {
+static int add_source_and_sync(struct cli *cli, Orlop__SourceAddRequest *q, bool waits,
+                               uint32_t timeout_s) {
     Orlop__SourceSyncRequest sync = ORLOP__SOURCE_SYNC_REQUEST__INIT;
     auto_client struct client *c = NULL;
     struct err why = {0};
     if (source_settings_check(q->settings, q->credentials, &why) < 0)
         return args_error(&usage, "%s", why.text);
-    int r = source_open(cli, &c);
+    int r = source_open_client(cli, &c);
     if (!r) r = client_write(c, ORLOP__SOURCE_METHOD__SOURCE_ADD, q);
     if (r) return r;
     warn_of_risks(q->settings, q->credentials);
@@ -135,5 +135,5 @@ int source_add(struct cli *cli, int argc, char **argv) {
     if (!r) r = read_credential(token, true, &a, &secrets.token);
     if (!r) r = read_credential(hosts, false, &a, &secrets.known_hosts);
     if (!r) r = read_credential(ca, false, &a, &secrets.ca);
-    return r ? r : send_source(cli, &q, !detach, timeout_s);
+    return r ? r : add_source_and_sync(cli, &q, !detach, timeout_s);
 }

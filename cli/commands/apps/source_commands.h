@@ -9,7 +9,7 @@
 int source_add(struct cli *cli, int argc, char **argv);
 
 /* Also checks that the cluster supports sources. */
-must_use int source_open(struct cli *cli, struct client **ret);
+must_use int source_open_client(struct cli *cli, struct client **ret);
 /* Has the source polled, and prints the result. */
 must_use int source_sync_and_report(struct client *c, const Orlop__SourceSyncRequest *q);
 

@@ -37,7 +37,7 @@ static int request_and_print(struct cli *cli, uint32_t method,
     return r;
 }
 
-static void print_principals(const Orlop__Cluster *m) {
+static void print_certificate_holders(const Orlop__Cluster *m) {
     static const char *const head[] = {"NAME", "ROLE", "JOINED", "KEY", "CA"};
     struct table_out t;
     char age[RENDER_AGE_MAX];
@@ -79,7 +79,7 @@ static int ca_ls(struct cli *cli, int argc, char **argv) {
              : request_and_print(cli, ORLOP__METHOD__CLUSTER_SHOW,
                                  quiet  ? print_names
                                  : json ? print_json
-                                        : print_principals);
+                                        : print_certificate_holders);
 }
 
 static void print_rotation(const Orlop__Cluster *m) {

@@ -57,7 +57,7 @@ static const struct usage import_usage = {
     .min = 1,
     .max = 1};
 
-static int find_dir(const char *name, char dir[static CONTEXT_PATH_MAX]) {
+static int get_context_dir(const char *name, char dir[static CONTEXT_PATH_MAX]) {
     if (context_path(name, dir)) return 0;
     return cli_fail(EXIT_FAILED,
                     "cannot locate the context directory: set HOME or ORLOP_CONFIG_DIR");
@@ -81,15 +81,15 @@ static void default_user_name(char ret[static CERT_NAME_MAX + 1]) {
 
 /* Puts HOST first: the addresses that schedulers use among themselves may be unreachable from
  * here. */
-static int save_members(const char *dir, const char *host, const Orlop__Members *all,
-                        struct err *err) {
+static int save_scheduler_addresses(const char *dir, const char *host, const Orlop__Members *all,
+                                    struct err *err) {
     char address[ADDRESS_MAX];
     Orlop__Members m = *all;
     Orlop__Member first = ORLOP__MEMBER__INIT;
     m.members = need(mem_array(all->n_members + 1, sizeof *m.members));
     m.members[0] = &first;
     m.n_members = 1;
-    first.address = (char *) (uintptr_t) address_full(host, address);
+    first.address = (char *) (uintptr_t) address_with_port(host, address);
     for (size_t i = 0; i < all->n_members; i++) {
         if (str_eq(all->members[i]->address, address))
             first = *all->members[i];
@@ -105,19 +105,20 @@ static int save_enrollment(const char *dir, const char *host, const struct admis
     struct err err = {0};
     enum role role = role_of_name(a->answer->role);
     if (role == ROLE_NONE || role == ROLE_NODE || role == ROLE_SCHEDULER) {
-        enroll_forget(dir);
+        enroll_delete_pending_key(dir);
         return cli_fail(EXIT_FAILED, "this token is for nodes (role %s): use it with 'orlop join'",
                         a->answer->role);
     }
-    if (!a->answer->members || save_members(dir, host, a->answer->members, &err) < 0)
+    if (!a->answer->members) return cli_fail(EXIT_FAILED, "the response lists no schedulers");
+    if (save_scheduler_addresses(dir, host, a->answer->members, &err) < 0)
         return cli_fail(EXIT_FAILED, "%s", err.text);
     return enroll_save(dir, a);
 }
 
-static int find_new_dir(const char *name, char dir[static CONTEXT_PATH_MAX]) {
+static int check_new_name_and_get_dir(const char *name, char dir[static CONTEXT_PATH_MAX]) {
     int r = context_check_name(name);
     if (!r && str_eq(name, "default")) r = cli_fail(EXIT_USAGE, "the name 'default' is reserved");
-    if (!r) r = find_dir(name, dir);
+    if (!r) r = get_context_dir(name, dir);
     if (r) return r;
     if (context_exists(name))
         return cli_fail(EXIT_FAILED, "context %s already exists; run 'orlop context rm %s' first",
@@ -131,7 +132,7 @@ static void print_how_to_use(const char *name) {
         name, name);
 }
 
-static int create_ssh(const char *name, const char *url) {
+static int create_ssh_context(const char *name, const char *url) {
     char dir[CONTEXT_PATH_MAX];
     const Orlop__Empty q = ORLOP__EMPTY__INIT;
     auto_strv struct strv urls = {0};
@@ -142,7 +143,7 @@ static int create_ssh(const char *name, const char *url) {
     const Orlop__VersionAnswer *version;
     const Orlop__MemberListAnswer *members;
     if (ssh_parse(url, &target, &err) < 0) return args_error(&create_usage, "%s", err.text);
-    int r = find_new_dir(name, dir);
+    int r = check_new_name_and_get_dir(name, dir);
     if (r) return r;
     ensure(strv_add(&urls, url) == 0);
     if (client_dial_ssh(&urls, NULL, name, &c, &err) < 0)
@@ -157,18 +158,19 @@ static int create_ssh(const char *name, const char *url) {
     (void) client_set_retry_ms(c, retry_ms);
     /* A worker node refuses this. */
     r = client_call(c, ORLOP__METHOD__MEMBER_LIST, &q, &a, &members);
-    if (!r) r = context_list_add(name, CONTEXT_SSH, url);
+    if (!r) r = context_add_to_list_file(name, CONTEXT_SSH, url);
     if (r) return r;
-    (void) context_check_host(c, name, url, &err); /* only records the identity */
+    (void) context_verify_and_prefer_host(c, name, url, &err); /* only records the identity */
     printf("%s: admin, through %s\n", name, url);
     print_how_to_use(name);
     return 0;
 }
 
-static int create(const char *name, const char *host, const char *token, const char *user) {
+static int create_context_with_token(const char *name, const char *host, const char *token,
+                                     const char *user) {
     char dir[CONTEXT_PATH_MAX], who[CERT_NAME_MAX + 1];
     struct admission a;
-    int r = find_new_dir(name, dir);
+    int r = check_new_name_and_get_dir(name, dir);
     if (r) return r;
     default_user_name(who);
     r = enroll_request(dir, host, token, user ? user : who, &a);
@@ -195,20 +197,20 @@ static int context_create(struct cli *cli, int argc, char **argv) {
     if (host && str_starts(host, SSH_SCHEME))
         return token || user
                    ? args_error(&create_usage, "an ssh:// host takes neither --token nor --user")
-                   : create_ssh(args.operands[0], host);
+                   : create_ssh_context(args.operands[0], host);
     char *own = NULL;
     r = host && token ? prompt_token(token, &own)
                       : args_error(&create_usage, "--host and --token are required");
-    if (!r) r = create(args.operands[0], host, own, user);
+    if (!r) r = create_context_with_token(args.operands[0], host, own, user);
     prompt_free_secret(own);
     return r;
 }
 
 /* --- deploy tokens --------------------------------------------------------------------------- */
 
-static int refuse_ssh(const char *name) {
+static int fail_if_ssh_context(const char *name) {
     auto_strv struct strv urls = {0};
-    context_list_read(name, CONTEXT_SSH, &urls);
+    context_read_list_file(name, CONTEXT_SSH, &urls);
     return urls.n ? cli_fail(EXIT_FAILED,
                              "context %s uses SSH and has no certificate to export; create a "
                              "context with a token",
@@ -221,9 +223,9 @@ static int export_token(const char *name) {
     auto_free char *token = NULL;
     struct err err = {0};
     int r = context_check_name(name);
-    if (!r) r = find_dir(name, dir);
+    if (!r) r = get_context_dir(name, dir);
     if (!r) r = check_exists(name);
-    if (!r) r = refuse_ssh(name);
+    if (!r) r = fail_if_ssh_context(name);
     if (r) return r;
     if (deploy_token_export(dir, &token, &err) < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
     puts(token);
@@ -234,7 +236,7 @@ static int import_token(const char *name) {
     char dir[CONTEXT_PATH_MAX];
     auto_free char *token = need(mem_zalloc(DEPLOY_TOKEN_MAX + 1));
     struct err err = {0};
-    int r = find_new_dir(name, dir);
+    int r = check_new_name_and_get_dir(name, dir);
     if (r) return r;
     ssize_t n = fd_read_full(STDIN_FILENO, token, DEPLOY_TOKEN_MAX);
     r = n < 0 ? err_set(&err, (int) n, "cannot read the standard input")
@@ -258,7 +260,8 @@ static char *docker_host_of(const char *dir, const char *port) {
     return ret;
 }
 
-static int export(struct cli *cli, const char *name, const char *as, const char *port) {
+static int export_to_docker_context(struct cli *cli, const char *name, const char *as,
+                                    const char *port) {
     char dir[CONTEXT_PATH_MAX], path[PATHS_FULL_MAX];
     bool here = str_eq(name, "default");
     struct err err = {0};
@@ -266,8 +269,8 @@ static int export(struct cli *cli, const char *name, const char *as, const char 
     int r = context_check_name(name);
     if (!r) r = context_check_name(as);
     if (!r && str_eq(as, "default")) r = cli_fail(EXIT_USAGE, "Docker reserves the name 'default'");
-    if (!r) r = refuse_ssh(name);
-    if (!r) r = here ? cli_paths(cli) : find_dir(name, dir);
+    if (!r) r = fail_if_ssh_context(name);
+    if (!r) r = here ? cli_paths(cli) : get_context_dir(name, dir);
     if (r) return r;
     auto_free char *host =
         here ? need(mem_printf("unix://%s", paths_run(&cli->paths, "docker.sock", path)))
@@ -296,7 +299,7 @@ static int context_export(struct cli *cli, int argc, char **argv) {
         return as ? args_error(&export_usage, "--token conflicts with --as")
                   : export_token(args.operands[0]);
     return str_to_u32(port, UINT16_MAX, &number) == 0 && number
-               ? export(cli, args.operands[0], as, port)
+               ? export_to_docker_context(cli, args.operands[0], as, port)
                : args_error(&export_usage, "--port must be between 1 and 65535");
 }
 
@@ -312,15 +315,15 @@ static int save_imported(const char *dir, const struct docker_context *c, const 
         return err_say(err, -EINVAL, "the Docker context has no Orlop user certificate");
     r = fd_mkdirs(AT_FDCWD, dir, 0700);
     if (r < 0) return err_set(err, r, "cannot create %s", dir);
-    r = save_members(dir, host ? host : host_of(c->host, its, NULL), &none, err);
+    r = save_scheduler_addresses(dir, host ? host : host_of(c->host, its, NULL), &none, err);
     return r < 0 ? r : identity_save(dir, c->cas, c->cert, c->key, err);
 }
 
-static int import(const char *name, const char *as, const char *host) {
+static int import_docker_context(const char *name, const char *as, const char *host) {
     char dir[CONTEXT_PATH_MAX];
     struct docker_context c;
     struct err err = {0};
-    int r = find_new_dir(as, dir);
+    int r = check_new_name_and_get_dir(as, dir);
     if (r) return r;
     r = docker_context_read(name, &c, &err);
     if (r == 0) r = save_imported(dir, &c, host, &err);
@@ -345,7 +348,7 @@ static int context_import(struct cli *cli, int argc, char **argv) {
     if (token)
         return as || host ? args_error(&import_usage, "--token conflicts with --as and --host")
                           : import_token(args.operands[0]);
-    return import(args.operands[0], as ? as : args.operands[0], host);
+    return import_docker_context(args.operands[0], as ? as : args.operands[0], host);
 }
 
 /* --- use, show ------------------------------------------------------------------------------- */
@@ -353,7 +356,7 @@ static int context_import(struct cli *cli, int argc, char **argv) {
 static int use(const char *name) {
     char dir[CONTEXT_PATH_MAX];
     int r = context_check_name(name);
-    if (!r) r = find_dir(name, dir);
+    if (!r) r = get_context_dir(name, dir);
     if (!r && !str_eq(name, "default")) r = check_exists(name);
     return r ? r : context_select(name);
 }
@@ -390,13 +393,13 @@ static json_t *row(const char *name, bool current, const char *role, const char 
 }
 
 /* Skips directories that are not contexts. */
-static void add_context(json_t *list, const char *name, bool current) {
+static void add_context_row(json_t *list, const char *name, bool current) {
     char dir[CONTEXT_PATH_MAX];
     struct identity *id;
     SCOPED_ARENA(a, 1 << 20);
     const Orlop__Members *m;
     auto_strv struct strv urls = {0};
-    context_list_read(name, CONTEXT_SSH, &urls);
+    context_read_list_file(name, CONTEXT_SSH, &urls);
     if (urls.n) {
         str_make_printable(urls.v[0], "");
         ensure(json_array_append_new(list, row(name, current, "admin", urls.v[0])) == 0);
@@ -422,8 +425,8 @@ static int context_ls(struct cli *cli, int argc, char **argv) {
     int r = args_parse(cli, &ls_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     if (quiet) rows.only = "Name";
-    r = rows_check(&ls_usage, rows.format);
-    if (!r) r = find_dir("", dir);
+    r = rows_check_format(&ls_usage, rows.format);
+    if (!r) r = get_context_dir("", dir);
     if (r) return r;
     bool other = context_current(cli, current);
     json_t *list = need(json_array());
@@ -432,7 +435,7 @@ static int context_ls(struct cli *cli, int argc, char **argv) {
     int n = scandir(dir, &names, NULL, alphasort);
     for (int i = 0; i < n; i++) {
         if (*names[i]->d_name != '.')
-            add_context(list, names[i]->d_name, other && str_eq(names[i]->d_name, current));
+            add_context_row(list, names[i]->d_name, other && str_eq(names[i]->d_name, current));
         mem_free(names[i]);
     }
     mem_free(names);
@@ -443,7 +446,8 @@ static int context_ls(struct cli *cli, int argc, char **argv) {
 static bool deselect_context(const char *name) {
     char file[CONTEXT_PATH_MAX];
     auto_free char *chosen = NULL;
-    if (!context_chosen(file) || fd_read_file(AT_FDCWD, file, CONTEXT_NAME_MAX, &chosen, NULL) < 0)
+    if (!context_default_file_path(file) ||
+        fd_read_file(AT_FDCWD, file, CONTEXT_NAME_MAX, &chosen, NULL) < 0)
         return false;
     if (!str_eq(chosen, name) || unlink(file) < 0) return false;
     fputs("orlop: removed the current context; now using 'default' (this machine)\n", stderr);
@@ -453,7 +457,7 @@ static bool deselect_context(const char *name) {
 static int remove_context(const char *name) {
     char dir[CONTEXT_PATH_MAX];
     int r = context_check_name(name);
-    if (!r) r = find_dir(name, dir);
+    if (!r) r = get_context_dir(name, dir);
     if (r) return r;
     /* A failed `create` leaves a directory with only a key. */
     bool there = context_exists(name);

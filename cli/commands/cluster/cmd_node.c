@@ -96,8 +96,8 @@ static const struct field fields[] = {
     {"Memory", "inventory.memory_bytes", memory, COLUMN, NULL},
     {"Kernel", "inventory.kernel", NULL, COLUMN, NULL},
     {"EngineVersion", "inventory.version", NULL, COLUMN, "VERSION"},
-    {"Labels", "labels", rows_labels, COLUMN_NONE, NULL},
-    {"Label", "labels", rows_label, COLUMN_NONE, NULL},
+    {"Labels", "labels", rows_labels_to_string, COLUMN_NONE, NULL},
+    {"Label", "labels", rows_labels_to_object, COLUMN_NONE, NULL},
     {0}};
 
 static json_t *by_name(json_t *list) {
@@ -119,7 +119,7 @@ static void say_note(const void *answer) {
                            a->nodes[i]->name, disk_level_name(disk_level(&d)),
                            disk_describe(&d, text));
     }
-    node_placement_note(a->placing);
+    node_placement_print_limits(a->placing);
 }
 
 static int node_ls(struct cli *cli, int argc, char **argv) {

@@ -20,7 +20,7 @@ static const struct usage usage = {
     .max = -1};
 
 /* The scheduler restarts to apply the recovery. */
-static int wait_until_it_leads(struct client *c) {
+static int wait_until_scheduler_leads(struct client *c) {
     Orlop__AppListRequest q = ORLOP__APP_LIST_REQUEST__INIT;
     struct arena a;
     Orlop__AppListAnswer *answer;
@@ -34,7 +34,7 @@ static int wait_until_it_leads(struct client *c) {
     return r;
 }
 
-static int recover(struct cli *cli, struct strv *lost) {
+static int recover_lost_quorum(struct cli *cli, struct strv *lost) {
     auto_client struct client *c = NULL;
     Orlop__MemberRecoverRequest q = ORLOP__MEMBER_RECOVER_REQUEST__INIT;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
@@ -43,7 +43,7 @@ static int recover(struct cli *cli, struct strv *lost) {
     q.n_lost = lost->n;
     int r = client_open(cli, &c);
     if (!r) r = client_call(c, ORLOP__METHOD__MEMBER_RECOVER, &q, &a, &answer);
-    if (!r) r = wait_until_it_leads(c);
+    if (!r) r = wait_until_scheduler_leads(c);
     return r;
 }
 
@@ -56,5 +56,5 @@ int cmd_recover(struct cli *cli, int argc, char **argv) {
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     for (int i = 0; i < args.n; i++) ensure(strv_add(&lost, args.operands[i]) == 0);
-    return recover(cli, &lost);
+    return recover_lost_quorum(cli, &lost);
 }

@@ -51,7 +51,7 @@ struct run {
 
 /* --- the initial cluster ---------------------------------------------------------------------- */
 
-static int collect(void *ctx, const uint8_t *data, size_t len) {
+static int append_chunk(void *ctx, const uint8_t *data, size_t len) {
     return buf_add(ctx, data, len);
 }
 
@@ -63,7 +63,7 @@ static int fetch_state(struct cli *cli, char **ret, size_t *ret_len) {
     int code = client_open(cli, &c);
     if (code) return code;
     buf_init(&data, BACKUP_MAX);
-    int r = client_stream(c, ORLOP__METHOD__BACKUP, &q.base, collect, &data, &err);
+    int r = client_stream(c, ORLOP__METHOD__BACKUP, &q.base, append_chunk, &data, &err);
     client_close(c);
     *ret_len = data.len;
     if (r == 0) *ret = need(buf_take(&data));
@@ -85,7 +85,7 @@ static int load_initial_state(struct run *r, const struct sim_options *w) {
                : w->backup     ? read_file(w->backup, BACKUP_MAX, &data, &len)
                                : 0;
     if (code) return code;
-    if (data && age_detect((const uint8_t *) data, len) != AGE_OPEN)
+    if (data && age_detect_encryption((const uint8_t *) data, len) != AGE_OPEN)
         return cli_fail(EXIT_FAILED,
                         "the backup is encrypted: age -d FILE | orlop sim --from-backup - ...");
     if (r->cli->simulator->open((const uint8_t *) data, len, &r->sim, &why) == 0) return 0;
@@ -119,7 +119,7 @@ static void percent_cell(struct table_out *t, uint64_t part, uint64_t all) {
     table_cell(t, "%.0f%%", all ? 100.0 * (double) part / (double) all : 0.0);
 }
 
-static void keep_outcome(struct run *r, const char *line) {
+static void record_step_outcome(struct run *r, const char *line) {
     const Orlop__SimOutcome *o = &r->last;
     if (r->steps) {
         json_t *j = need(json_pack("{s:s}", "step", line));
@@ -137,7 +137,7 @@ static void keep_outcome(struct run *r, const char *line) {
 }
 
 /* A NULL LINE reports the current state. WHERE prefixes error messages. */
-static int take_step(struct run *r, const char *line, const char *where) {
+static int run_sim_step(struct run *r, const char *line, const char *where) {
     struct step s = {.what = ORLOP__SIM_STEP__INIT};
     struct err why = {0};
     arena_fini(&r->arena);
@@ -152,16 +152,16 @@ static int take_step(struct run *r, const char *line, const char *where) {
         return cli_fail(cli_exit_of(e), "%s: %s%s", where, why.text,
                         e == -ENOENT && empty ? "; a simulation starts empty without --from-cluster"
                                               : "");
-    keep_outcome(r, line ? line : "(as it is)");
+    record_step_outcome(r, line ? line : "(as it is)");
     return 0;
 }
 
-static int take_argument(struct run *r, const char *line) {
+static int run_step_argument(struct run *r, const char *line) {
     auto_free char *where = need(mem_printf("step '%.*s'", SHOWN_BYTES, line));
-    return take_step(r, line, where);
+    return run_sim_step(r, line, where);
 }
 
-static int take_file(struct run *r, const char *path) {
+static int run_steps_from_file(struct run *r, const char *path) {
     auto_free char *text = NULL;
     size_t len = 0, number = 0;
     int code = read_file(path, STEPS_FILE_MAX, &text, &len);
@@ -173,25 +173,25 @@ static int take_file(struct run *r, const char *path) {
         auto_free char *where = need(mem_printf("%s:%zu", path, ++number));
         line += strspn(line, " \t");
         if (str_ends(line, "\r")) line[strlen(line) - 1] = '\0';
-        if (*line && *line != '#') code = take_step(r, line, where);
+        if (*line && *line != '#') code = run_sim_step(r, line, where);
     }
     return code;
 }
 
-static int take_all(struct run *r, const struct sim_options *w, const struct args *args) {
-    int code = w->from_cluster || w->backup ? take_step(r, NULL, "the cluster") : 0;
+static int run_all_steps(struct run *r, const struct sim_options *w, const struct args *args) {
+    int code = w->from_cluster || w->backup ? run_sim_step(r, NULL, "the cluster") : 0;
     if (!code && w->nodes) {
         auto_free char *line = need(mem_printf("nodes %s", w->nodes));
-        code = take_argument(r, line);
+        code = run_step_argument(r, line);
     }
-    if (!code && w->steps) code = take_file(r, w->steps);
-    for (int i = 0; !code && i < args->n; i++) code = take_argument(r, args->operands[i]);
-    return code || w->steps || args->n ? code : take_argument(r, "up");
+    if (!code && w->steps) code = run_steps_from_file(r, w->steps);
+    for (int i = 0; !code && i < args->n; i++) code = run_step_argument(r, args->operands[i]);
+    return code || w->steps || args->n ? code : run_step_argument(r, "up");
 }
 
 /* --- results ---------------------------------------------------------------------------------- */
 
-static void print_troubles(const Orlop__SimOutcome *o, FILE *out) {
+static void print_unplaced_replicas(const Orlop__SimOutcome *o, FILE *out) {
     for (size_t i = 0; i < o->n_troubles; i++) {
         const Orlop__SimTrouble *t = o->troubles[i];
         str_make_printable(t->why, "");
@@ -200,18 +200,18 @@ static void print_troubles(const Orlop__SimOutcome *o, FILE *out) {
     }
 }
 
-static int print(struct run *r, const char *format) {
+static int print_sim_results(struct run *r, const char *format) {
     Orlop__SimCluster cluster;
     if (str_eq(format, "table")) {
         table_print(&r->table);
         if (r->last.n_troubles) putchar('\n');
-        print_troubles(&r->last, stdout);
+        print_unplaced_replicas(&r->last, stdout);
         return 0;
     }
     ensure(r->cli->simulator->cluster(r->sim, &r->arena, &cluster) == 0);
     if (str_eq(format, "svg")) {
         svg_print(&cluster, stdout);
-        print_troubles(&r->last, stderr);
+        print_unplaced_replicas(&r->last, stderr);
         return 0;
     }
     json_t *j = need(json_pack("{s:O}", "steps", r->steps));
@@ -226,8 +226,8 @@ static int simulate(struct cli *cli, const struct sim_options *w, const struct a
     arena_init(&r.arena, SIZE_MAX / 2);
     table_begin(&r.table, head, array_len(head));
     int code = load_initial_state(&r, w);
-    if (!code) code = take_all(&r, w, args);
-    if (!code) code = print(&r, w->format);
+    if (!code) code = run_all_steps(&r, w, args);
+    if (!code) code = print_sim_results(&r, w->format);
     if (!code && r.last.n_troubles) code = EXIT_DEPLOYMENT;
     cli->simulator->close(r.sim);
     strv_fini(&r.table.cells);

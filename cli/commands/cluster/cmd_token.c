@@ -39,12 +39,13 @@ static const struct usage rm_usage = {
 /* --- create ---------------------------------------------------------------------------------- */
 
 /* The nodes of `dev --nodes` are reachable only through this host's loopback. */
-static const char *join_host(const struct cli *cli, const Orlop__Cluster *cluster,
-                             char buf[static ADDRESS_MAX]) {
+static const char *host_for_join_command(const struct cli *cli, const Orlop__Cluster *cluster,
+                                         char buf[static ADDRESS_MAX]) {
     char context[CONTEXT_NAME_MAX];
     if (!context_current(cli, context) && local_node_is_dev_cluster(&cli->paths))
         return "127.0.0.1";
-    return cluster->n_members ? address_short(cluster->members[0]->address, buf) : "HOST";
+    return cluster->n_members ? address_without_default_port(cluster->members[0]->address, buf)
+                              : "HOST";
 }
 
 /* Goes to stderr, so that scripts get only the token on stdout. */
@@ -52,7 +53,7 @@ static void print_usage_hint(const struct cli *cli, const Orlop__Cluster *cluste
                              const struct token_options *options, const char *token) {
     char buf[ADDRESS_MAX], left[DURATION_TEXT_MAX];
     const char *role = options->role;
-    const char *host = join_host(cli, cluster, buf), *tenant = cli->tenant;
+    const char *host = host_for_join_command(cli, cluster, buf), *tenant = cli->tenant;
     if (!tenant) tenant = getenv("ORLOP_TENANT");
     if (str_eq(role, "admin") || str_eq(role, "viewer") || options->app)
         fprintf(stderr,
@@ -64,7 +65,7 @@ static void print_usage_hint(const struct cli *cli, const Orlop__Cluster *cluste
     fprintf(stderr, "It is valid for %s.\n", duration_text(options->ttl_ms, left));
 }
 
-static int create(struct cli *cli, const struct token_options *options) {
+static int create_join_token(struct cli *cli, const struct token_options *options) {
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     char text[TOKEN_TEXT_MAX];
@@ -81,11 +82,11 @@ static int create(struct cli *cli, const struct token_options *options) {
     return r;
 }
 
-static int create_for_api(struct cli *cli, struct token_options *options) {
+static int create_api_token(struct cli *cli, struct token_options *options) {
     char left[DURATION_TEXT_MAX];
     struct dashboard d;
     options->kind = ORLOP__TOKEN_KIND__TOKEN_API;
-    int r = dashboard_open(cli, options, &d);
+    int r = dashboard_get_url_and_token(cli, options, &d);
     if (r) return r;
     puts(d.token);
     fflush(stdout);
@@ -132,12 +133,12 @@ static int token_create(struct cli *cli, int argc, char **argv) {
         return args_error(&create_usage, "--ttl: invalid duration '%s' (examples: 30m, 24h, 7d)",
                           ttl);
     options.ttl_ms = ns / 1000000;
-    return api ? create_for_api(cli, &options) : create(cli, &options);
+    return api ? create_api_token(cli, &options) : create_join_token(cli, &options);
 }
 
 /* --- ls, rm ---------------------------------------------------------------------------------- */
 
-static json_int_t number(const struct field_of *of, const char *key) {
+static json_int_t row_integer(const struct field_of *of, const char *key) {
     return json_integer_value(json_object_get(of->row, key));
 }
 
@@ -148,8 +149,8 @@ static json_t *role(json_t *value, const struct field_of *of) {
                              tenant ? tenant : ""));
 }
 
-static json_t *used(json_t *value, const struct field_of *of) {
-    long long n = json_integer_value(value), uses = number(of, "uses");
+static json_t *format_use_count(json_t *value, const struct field_of *of) {
+    long long n = json_integer_value(value), uses = row_integer(of, "uses");
     const char *kind = json_string_value(json_object_get(of->row, "kind"));
     if (str_starts(kind, "token_") && !str_eq(kind, "token_join")) /* uses are not counted */
         return need(json_sprintf("as %s", str_eq(kind, "token_api") ? "API token"
@@ -157,10 +158,10 @@ static json_t *used(json_t *value, const struct field_of *of) {
     return need(uses ? json_sprintf("%lld of %lld", n, uses) : json_sprintf("%lld", n));
 }
 
-static json_t *valid_for(json_t *value, const struct field_of *of) {
+static json_t *format_remaining_validity(json_t *value, const struct field_of *of) {
     char buf[DURATION_TEXT_MAX];
     int64_t left = json_integer_value(value) - clock_unix_ms();
-    bool used_up = number(of, "uses") && number(of, "used") >= number(of, "uses");
+    bool used_up = row_integer(of, "uses") && row_integer(of, "used") >= row_integer(of, "uses");
     bool is_void = json_is_true(json_object_get(of->row, "of_older_ca"));
     return need(json_string(is_void     ? "revoked by ca rotate"
                             : used_up   ? "used up"
@@ -168,19 +169,20 @@ static json_t *valid_for(json_t *value, const struct field_of *of) {
                                         : duration_text(left, buf)));
 }
 
-static json_t *owner(json_t *value, const struct field_of *of) {
+static json_t *format_owner(json_t *value, const struct field_of *of) {
     (void) of;
     return json_string_length(value) ? json_incref(value) : need(json_string("(no owner)"));
 }
 
-static const struct field fields[] = {{"ID", "id", NULL, COLUMN, NULL},
-                                      {"Role", "role", role, COLUMN, NULL},
-                                      {"Tenant", "tenant", NULL, COLUMN_NONE, NULL},
-                                      {"Used", "used", used, COLUMN, NULL},
-                                      {"ValidFor", "until_unix_ms", valid_for, COLUMN, NULL},
-                                      {"CreatedAt", "created_unix_ms", rows_age, COLUMN, "CREATED"},
-                                      {"User", "user", owner, COLUMN, NULL},
-                                      {0}};
+static const struct field fields[] = {
+    {"ID", "id", NULL, COLUMN, NULL},
+    {"Role", "role", role, COLUMN, NULL},
+    {"Tenant", "tenant", NULL, COLUMN_NONE, NULL},
+    {"Used", "used", format_use_count, COLUMN, NULL},
+    {"ValidFor", "until_unix_ms", format_remaining_validity, COLUMN, NULL},
+    {"CreatedAt", "created_unix_ms", rows_age, COLUMN, "CREATED"},
+    {"User", "user", format_owner, COLUMN, NULL},
+    {0}};
 
 static int token_ls(struct cli *cli, int argc, char **argv) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;

@@ -17,7 +17,7 @@ static const struct usage revoke_usage = {
     .min = 1,
     .max = 1};
 
-static json_t *one_row_each(json_t *users) {
+static json_t *flatten_user_credentials(json_t *users) {
     json_t *rows = need(json_array()), *user;
     size_t i;
     json_array_foreach(users, i, user)
@@ -46,11 +46,11 @@ static int user_ls(struct cli *cli, int argc, char **argv) {
                                       .request = &q.base,
                                       .fields = fields,
                                       .sorted = true,
-                                      .spread = one_row_each};
+                                      .spread = flatten_user_credentials};
     return list_run(cli, &verb, argc, argv);
 }
 
-static void print_given(Orlop__UserCredential *m) {
+static void print_credential_revoke_hint(Orlop__UserCredential *m) {
     const bool is_certificate = str_eq(m->kind, "certificate");
     const char *command = !is_certificate ? "token rm" : *m->user ? "ca revoke" : "node rm";
     printf("  %s %s (%s%s%s): orlop %s %s\n", render_printable(m->kind), render_printable(m->id),
@@ -65,7 +65,7 @@ static void print_revocation(const char *user, const Orlop__UserRevocation *m) {
     if (m->revoked_count > m->n_revoked)
         printf("revoked %zu more\n", m->revoked_count - m->n_revoked);
     if (m->n_given) printf("\nStill valid, but created by %s, who may have a copy:\n", user);
-    for (size_t i = 0; i < m->n_given; i++) print_given(m->given[i]);
+    for (size_t i = 0; i < m->n_given; i++) print_credential_revoke_hint(m->given[i]);
     if (m->given_count > m->n_given)
         printf("  and %zu more; run this command again to see them\n", m->given_count - m->n_given);
     if (m->unowned_tokens)
@@ -93,7 +93,7 @@ static int user_revoke(struct cli *cli, int argc, char **argv) {
     q.name = args.operands[0];
     r = args_format(&revoke_usage, format, &json);
     if (!r) r = client_open(cli, &c);
-    if (!r) r = client_require(c, GATED_USERS);
+    if (!r) r = client_require_feature(c, GATED_USERS);
     if (!r) r = client_call_write(c, ORLOP__TEAM_METHOD__USER_REVOKE, &q, &a, &response);
     if (r) return r;
     if (json) return render_json(render_json_of(&response->base));

@@ -57,7 +57,7 @@ static int choose_context(struct cli *cli, struct add *add, bool *ret_first) {
     }
     int r = context_check_name(add->context);
     if (r) return r;
-    context_list_read(add->context, CONTEXT_SSH, &urls);
+    context_read_list_file(add->context, CONTEXT_SSH, &urls);
     *ret_first = !context_exists(add->context) || (urls.n == 1 && str_eq(urls.v[0], add->host.url));
     if (*ret_first || !add->selects) return 0;
     return cli_fail(EXIT_USAGE,
@@ -92,14 +92,14 @@ static int check_microvm_host(const struct host *h) {
 }
 
 /* A distribution may lack a package, or have too old a version. */
-static int warn_about_features(struct client *c, const struct add *add) {
+static int warn_of_missing_node_features(struct client *c, const struct add *add) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     const char *name = add->host.identity.name;
     const Orlop__NodeListAnswer *nodes;
-    node_programs_warn(c, name, "");
+    node_programs_warn_missing(c, name, "");
     if (!add->microvm) return 0;
-    node_programs_warn(c, name, PROGRAMS_FOR_MICROVMS);
-    int r = membership_nodes(c, &a, &nodes);
+    node_programs_warn_missing(c, name, PROGRAMS_FOR_MICROVMS);
+    int r = membership_fetch_nodes(c, &a, &nodes);
     const Orlop__NodeInfo *n = r ? NULL : membership_find(nodes, name);
     if (!n || !n->inventory || *n->inventory->microvms) return r;
     str_make_printable(n->inventory->no_microvms, "");
@@ -109,10 +109,10 @@ static int warn_about_features(struct client *c, const struct add *add) {
 }
 
 /* A machine that has lost its disk must not replace the cluster that the context is for. */
-static int check_first(const struct add *add) {
+static int check_host_can_start_cluster(const struct add *add) {
     const struct host *h = &add->host;
     auto_strv struct strv hosts = {0};
-    context_list_read(add->context, CONTEXT_HOSTS, &hosts);
+    context_read_list_file(add->context, CONTEXT_HOSTS, &hosts);
     if (add->role && !str_eq(add->role, "scheduler"))
         return args_error(&usage, "the first node must be a scheduler");
     if (h->is_member && h->identity.role != ROLE_SCHEDULER)
@@ -129,34 +129,36 @@ static int check_first(const struct add *add) {
 static int start_cluster(struct cli *cli, struct add *add, struct client **ret) {
     struct host *h = &add->host;
     bool is_new = !context_exists(add->context);
-    int r = check_first(add);
+    int r = check_host_can_start_cluster(add);
     if (!r && h->is_member) {
-        r = host_run(h, (const char *[]){"start", NULL});
+        r = host_run_script_step(h, (const char *[]){"start", NULL});
     } else if (!r) {
         r = install_if_missing(add);
-        if (!r) host_report(h, "starting a new cluster");
+        if (!r) host_print_progress(h, "starting a new cluster");
         if (!r)
-            r = host_run(
+            r = host_run_script_step(
                 h, (const char *[]){"init", add->address ? "--address" : NULL, add->address, NULL});
         if (!r) r = host_probe(h);
     }
-    if (!r) r = context_list_add(add->context, CONTEXT_SSH, h->url);
+    if (!r) r = context_add_to_list_file(add->context, CONTEXT_SSH, h->url);
     if (!r && add->selects) r = context_select(add->context);
     if (r) return r;
     if (is_new)
-        host_report(h, "created the context %s%s", add->context,
-                    add->selects ? ", which is now the default" : "");
+        host_print_progress(h, "created the context %s%s", add->context,
+                            add->selects ? ", which is now the default" : "");
     if (is_new && !add->selects)
-        host_report(h,
-                    "the default context is unchanged: pass '--context %s' to each command, or run "
-                    "'orlop context use %s'",
-                    add->context, add->context);
+        host_print_progress(
+            h,
+            "the default context is unchanged: pass '--context %s' to each command, or run "
+            "'orlop context use %s'",
+            add->context, add->context);
     struct cli selected = *cli;
     selected.context = add->context;
     return client_open(&selected, ret);
 }
 
-static int join(struct client *c, struct add *add, const Orlop__Cluster *cluster, struct arena *a) {
+static int join_host_to_cluster(struct client *c, struct add *add, const Orlop__Cluster *cluster,
+                                struct arena *a) {
     struct token_options options = {.role = add->role, .ttl_ms = TOKEN_TTL_MS, .uses = 1};
     char token[TOKEN_TEXT_MAX];
     const char *leader = NULL;
@@ -170,15 +172,15 @@ static int join(struct client *c, struct add *add, const Orlop__Cluster *cluster
     if (!options.role) options.role = list->n_members < SCHEDULERS_WANTED ? "scheduler" : "node";
     r = client_create_token(c, cluster, &options, token);
     if (r) return r;
-    host_report(&add->host, "joining the cluster");
-    r = host_run(&add->host,
-                 (const char *[]){"join", token, leader, add->address ? "--address" : NULL,
-                                  add->address, NULL});
+    host_print_progress(&add->host, "joining the cluster");
+    r = host_run_script_step(&add->host, (const char *[]){"join", token, leader,
+                                                          add->address ? "--address" : NULL,
+                                                          add->address, NULL});
     return r ? r : host_probe(&add->host);
 }
 
 /* A join that was killed may have stored the certificate without restarting Orlop. */
-static int resume(struct client *c, struct add *add, struct arena *a) {
+static int resume_interrupted_join(struct client *c, struct add *add, struct arena *a) {
     const struct host *h = &add->host;
     const Orlop__NodeListAnswer *nodes;
     if (add->role && role_of_name(add->role) != h->identity.role)
@@ -187,16 +189,16 @@ static int resume(struct client *c, struct add *add, struct arena *a) {
             "%s already has the role %s; 'orlop help cluster' explains how to change it",
             h->identity.name, role_name(h->identity.role));
     for (int second = 0; second < RECONNECT_S; second++) {
-        int r = membership_nodes(c, a, &nodes);
+        int r = membership_fetch_nodes(c, a, &nodes);
         if (r || membership_is_ready(membership_find(nodes, h->identity.name))) return r;
         (void) client_wait(c, 1000);
     }
     if (!h->packaged && !*h->installed) return install_if_missing(add);
-    host_report(h, "restarting Orlop");
-    return host_run(h, (const char *[]){"restart", NULL});
+    host_print_progress(h, "restarting Orlop");
+    return host_run_script_step(h, (const char *[]){"restart", NULL});
 }
 
-static int extend_cluster(struct cli *cli, struct add *add, struct client **ret) {
+static int join_or_resume_host(struct cli *cli, struct add *add, struct client **ret) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     const Orlop__Cluster *cluster = NULL;
     int r = client_open(cli, ret);
@@ -205,33 +207,36 @@ static int extend_cluster(struct cli *cli, struct add *add, struct client **ret)
                         "cannot reach the cluster that %s would join; to start a new one, pass "
                         "--context with a new name",
                         host_label(&add->host));
-    if (!r) r = membership_cluster(*ret, &a, &cluster);
+    if (!r) r = membership_fetch_cluster(*ret, &a, &cluster);
     if (!r)
-        r = add->host.is_member ? membership_check(cluster, &add->host) : install_if_missing(add);
+        r = add->host.is_member ? membership_check_host_is_member(cluster, &add->host)
+                                : install_if_missing(add);
     if (r) return r;
-    return add->host.is_member ? resume(*ret, add, &a) : join(*ret, add, cluster, &a);
+    return add->host.is_member ? resume_interrupted_join(*ret, add, &a)
+                               : join_host_to_cluster(*ret, add, cluster, &a);
 }
 
-static int run(struct cli *cli, struct add *add) {
+static int add_node_over_ssh(struct cli *cli, struct add *add) {
     auto_client struct client *c = NULL;
     struct host *h = &add->host;
     bool first = false;
     int r = choose_context(cli, add, &first);
     if (!r) r = host_probe(h);
     if (!r && add->microvm) r = check_microvm_host(h);
-    if (!r) r = first ? start_cluster(cli, add, &c) : extend_cluster(cli, add, &c);
+    if (!r) r = first ? start_cluster(cli, add, &c) : join_or_resume_host(cli, add, &c);
     if (!r && add->microvm) r = install_if_missing(add); /* for an existing node */
-    if (!r) r = membership_await(c, h->identity.name, NULL, NODE_SETUP_TIMEOUT_S);
-    if (!r) r = membership_remember(add->context, h);
-    if (!r) r = warn_about_features(c, add);
+    if (!r) r = membership_wait_node_ready(c, h->identity.name, NULL, NODE_SETUP_TIMEOUT_S);
+    if (!r) r = membership_save_host_in_context(add->context, h);
+    if (!r) r = warn_of_missing_node_features(c, add);
     if (r) return r;
     if (!h->has_systemd)
         fprintf(
             stderr,
             "orlop: warning: %s has no systemd; arrange for 'orlop dev --detach' to run at boot\n",
             host_label(h));
-    host_report(h, "%s %s is up", h->identity.role == ROLE_SCHEDULER ? "scheduler" : "worker node",
-                h->identity.name);
+    host_print_progress(h, "%s %s is up",
+                        h->identity.role == ROLE_SCHEDULER ? "scheduler" : "worker node",
+                        h->identity.name);
     return 0;
 }
 
@@ -254,9 +259,9 @@ int node_add(struct cli *cli, int argc, char **argv) {
     if (r) return args_exit(r);
     if (add.role && !str_eq(add.role, "scheduler") && !str_eq(add.role, "node"))
         return args_error(&usage, "--role must be scheduler or node");
-    if (add.address && !*address_full(add.address, full))
+    if (add.address && !*address_with_port(add.address, full))
         return args_error(&usage, "--address: '%s' is not a valid HOST[:PORT]", add.address);
     r = host_init(&add.host, args.operands[0]);
     if (!r) r = cli_paths(cli);
-    return r ? r : run(cli, &add);
+    return r ? r : add_node_over_ssh(cli, &add);
 }

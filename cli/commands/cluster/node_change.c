@@ -94,12 +94,12 @@ struct drain {
     uint32_t tasks;      /* remaining on the node */
     int64_t progress_ms; /* when that number last changed */
     struct wait wait;
-    bool down; /* its tasks remain until it reconnects */
+    bool down; /* the node is down; its tasks remain until it reconnects */
 };
 
 /* True: the drain is blocked. The list of containers that cannot leave is truncated, and others may be queued
  * behind them, so one entry is enough once nothing leaves any more. */
-static bool note_progress(struct drain *d, const Orlop__NodeInfo *n) {
+static bool update_drain_and_check_blocked(struct drain *d, const Orlop__NodeInfo *n) {
     if (d->tasks != n->tasks) d->progress_ms = clock_mono_ms();
     d->tasks = n->tasks;
     d->down = !n->connected;
@@ -123,7 +123,7 @@ static int poll_drain(struct drain *d, struct client *c, char *name) {
     int r = client_call(c, ORLOP__METHOD__NODE_INSPECT, &q, &a, &n);
     if (!r) {
         print_new_blockers(d, name, n);
-        bool blocked = note_progress(d, n);
+        bool blocked = update_drain_and_check_blocked(d, n);
         bool stuck = wait_check(&d->wait, blocked, clock_mono_ms()) != WAIT_CONTINUE && blocked;
         r = !n->tasks ? (n->pending_copies ? -EAGAIN : 0) : stuck ? -EBUSY : -EAGAIN;
     }
@@ -133,7 +133,7 @@ static int poll_drain(struct drain *d, struct client *c, char *name) {
 static int drain_one(void *ctx, struct client *c, char *name, struct arena *a) {
     struct drain *d = ctx;
     struct node_failovers failovers = {0};
-    int r = d->detach ? 0 : node_failovers_list(c, name, a, &failovers);
+    int r = d->detach ? 0 : node_failovers_list_expected(c, name, a, &failovers);
     if (!r) r = set_mode(c, name, ORLOP__NODE_MODE__NODE_DRAINING, a);
     bool has_data = false;
     if (!r && !failovers.n) r = node_data_report(c, name, true, &has_data);
@@ -211,7 +211,8 @@ static int rm_one(void *ctx, struct client *c, char *name, struct arena *a) {
     (void) a;
     bool loses_data = false;
     int r = node_data_report(c, name, !rm->force, &loses_data);
-    if (!r && data_loss_of_snapshots(c, NULL, name, "") && !rm->force) r = data_loss_pause(c);
+    if (!r && data_loss_warn_snapshots(c, NULL, name, "") && !rm->force)
+        r = data_loss_wait_for_ctrl_c(c);
     if (r) return r;
     q.node = name;
     q.force = rm->force;

@@ -5,8 +5,8 @@
 #include "data.pb-c.h"
 #include "proto/base/str.h"
 
-/* An older scheduler lacks the method, and lists this data among the only copies. */
-static const Orlop__DataList *list_data(struct client *c, char *node, struct arena *a) {
+/* NULL on failure. An older scheduler lacks DATA_LIST, and reports this data in the node's `only_copies`. */
+static const Orlop__DataList *fetch_node_data_list(struct client *c, char *node, struct arena *a) {
     Orlop__DataListRequest q = ORLOP__DATA_LIST_REQUEST__INIT;
     struct err err = {0};
     Orlop__DataList *response;
@@ -56,8 +56,8 @@ int node_data_report(struct client *c, char *node, bool advise, bool *ret_any) {
     const Orlop__NodeInfo *info = NULL;
     q.node = node;
     int r = client_call(c, ORLOP__METHOD__NODE_INSPECT, &q, &a, &info);
-    const Orlop__DataList *list = r ? NULL : list_data(c, node, &a);
-    /* A forced removal, which gets no advice, keeps the standby copies. */
+    const Orlop__DataList *list = r ? NULL : fetch_node_data_list(c, node, &a);
+    /* ADVISE is false for `node rm --force`, which keeps the standby copies, so they do not count as lost data. */
     bool copied = report_standbys(list, node) && advise;
     size_t n = r ? 0 : info->n_only_copies;
     if (n) render_message("%s has the only copy of:", node);

@@ -6,8 +6,8 @@
 #include "cli/operations/up/swap_follow.h"
 #include "problems.pb-c.h"
 
-int node_failovers_list(struct client *c, const char *node, struct arena *a,
-                        struct node_failovers *ret) {
+int node_failovers_list_expected(struct client *c, const char *node, struct arena *a,
+                                 struct node_failovers *ret) {
     Orlop__ClusterStatusRequest q = ORLOP__CLUSTER_STATUS_REQUEST__INIT;
     struct err err = {0};
     const Orlop__ClusterStatus *st;
@@ -28,7 +28,7 @@ int node_failovers_wait(struct client *c, const struct node_failovers *f, uint32
         SCOPED_ARENA(a, CLIENT_ARENA_MAX);
         const Orlop__Swap *swap = NULL;
         client_act_for(c, f->standbys[i]->tenant);
-        r = swap_latest(c, f->standbys[i]->app, &a, &swap);
+        r = swap_fetch_latest(c, f->standbys[i]->app, &a, &swap);
         if (swap && swap->failover && swap->phase < ORLOP__SWAP__PHASE__DONE)
             r = swap_follow(c, f->standbys[i]->app, false, timeout_s);
         client_act_for(c, "");

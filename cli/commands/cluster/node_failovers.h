@@ -11,8 +11,8 @@ struct node_failovers {
 };
 
 /* Lists, in A, the services with a standby that run on NODE. Call before the drain begins. */
-must_use int node_failovers_list(struct client *c, const char *node, struct arena *a,
-                                 struct node_failovers *ret);
+must_use int node_failovers_list_expected(struct client *c, const char *node, struct arena *a,
+                                          struct node_failovers *ret);
 /* Waits for those that are in progress: a node has no containers before its last writes are copied. */
 must_use int node_failovers_wait(struct client *c, const struct node_failovers *f,
                                  uint32_t timeout_s);

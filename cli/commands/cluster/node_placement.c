@@ -15,7 +15,7 @@ static const struct usage usage = {
                "'orlop node rebalance'."};
 
 /* "150%", or "150". */
-static int percent(const char *option, const char *text, uint32_t *ret) {
+static int parse_percent_option(const char *option, const char *text, uint32_t *ret) {
     char digits[16];
     if (!text) return 0;
     size_t n = strlen(text);
@@ -27,7 +27,7 @@ static int percent(const char *option, const char *text, uint32_t *ret) {
                       LIMIT_OVERCOMMIT_LEAST_PERCENT, LIMIT_OVERCOMMIT_PERCENT, text);
 }
 
-static int strategy_of(const char *text, Orlop__Placing *ret) {
+static int parse_strategy_option(const char *text, Orlop__Placing *ret) {
     if (!text) return 0;
     if (!str_eq(text, "spread") && !str_eq(text, "pack"))
         return args_error(&usage, "--strategy takes spread or pack, not '%s'", text);
@@ -36,14 +36,14 @@ static int strategy_of(const char *text, Orlop__Placing *ret) {
     return 0;
 }
 
-static int set(struct client *c, Orlop__Placing *p, struct arena *a) {
+static int set_placement_policy(struct client *c, Orlop__Placing *p, struct arena *a) {
     Orlop__NodePlacementRequest q = ORLOP__NODE_PLACEMENT_REQUEST__INIT;
     Orlop__WriteAnswer *answer;
     q.placing = p;
     return client_call_write(c, ORLOP__METHOD__NODE_PLACEMENT, &q, a, &answer);
 }
 
-static int show(struct client *c, bool json, struct arena *a) {
+static int show_placement_policy(struct client *c, bool json, struct arena *a) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     Orlop__NodeListAnswer *answer;
     int r = client_call(c, ORLOP__METHOD__NODE_LIST, &q, a, &answer);
@@ -74,20 +74,20 @@ int node_placement(struct cli *cli, int argc, char **argv) {
     Orlop__Placing p = ORLOP__PLACING__INIT;
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
-    r = strategy_of(strategy, &p);
-    if (!r) r = percent("cpu", cpu, &p.cpu_percent);
-    if (!r) r = percent("memory", memory, &p.memory_percent);
+    r = parse_strategy_option(strategy, &p);
+    if (!r) r = parse_percent_option("cpu", cpu, &p.cpu_percent);
+    if (!r) r = parse_percent_option("memory", memory, &p.memory_percent);
     bool json = false;
     if (!r) r = args_format(&usage, format, &json);
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     if (!r) r = client_open(cli, &c);
-    if (!r && (strategy || cpu || memory)) r = set(c, &p, &a);
-    if (!r) r = show(c, json, &a);
+    if (!r && (strategy || cpu || memory)) r = set_placement_policy(c, &p, &a);
+    if (!r) r = show_placement_policy(c, json, &a);
     return r;
 }
 
-void node_placement_note(const Orlop__Placing *p) {
+void node_placement_print_limits(const Orlop__Placing *p) {
     if (p && (p->cpu_percent != 100 || p->memory_percent != 100))
         fprintf(stderr,
                 "reservations may add up to %u%% of a node's CPU and %u%% of its memory: 'orlop "

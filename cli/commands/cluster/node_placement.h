@@ -8,6 +8,6 @@
 
 int node_placement(struct cli *cli, int argc, char **argv);
 /* Prints a note to stderr if a reservation limit is not 100%. P may be NULL. */
-void node_placement_note(const Orlop__Placing *p);
+void node_placement_print_limits(const Orlop__Placing *p);
 
 #endif

@@ -38,11 +38,12 @@ struct upgrade {
 };
 
 /* NAME is a node or an SSH address. */
-static int find_host(const struct upgrade *u, const char *name, bool is_operand, struct host *ret) {
+static int resolve_and_probe_host(const struct upgrade *u, const char *name, bool is_operand,
+                                  struct host *ret) {
     auto_strv struct strv known = {0};
     auto_free char *prefix = need(mem_printf("%s ", name));
     const char *address = NULL;
-    context_list_read(u->context, CONTEXT_HOSTS, &known);
+    context_read_list_file(u->context, CONTEXT_HOSTS, &known);
     for (size_t i = 0; i < known.n; i++)
         if (str_starts(known.v[i], prefix)) address = known.v[i] + strlen(prefix);
     if (!address && !is_operand)
@@ -51,7 +52,7 @@ static int find_host(const struct upgrade *u, const char *name, bool is_operand,
             "the SSH address of node %s is unknown; 'orlop node add USER@HOST' records it", name);
     int r = host_init(ret, address ? address : name);
     if (!r) r = host_probe(ret);
-    if (!r) r = membership_check(u->cluster, ret);
+    if (!r) r = membership_check_host_is_member(u->cluster, ret);
     if (r || !address || str_eq(ret->identity.name, name)) return r;
     return cli_fail(EXIT_FAILED,
                     "%s is now node %s, not %s; 'orlop node add USER@HOST' records a new address",
@@ -64,7 +65,7 @@ static bool has_release(const struct host *h, const struct release_files *releas
            str_eq(h->kernel, release->kernel.sha256);
 }
 
-static int check(const struct upgrade *u, struct target *t) {
+static int check_target_and_set_order(const struct upgrade *u, struct target *t) {
     auto_release struct release_files release = {0};
     const struct host *h = &t->host;
     const Orlop__NodeInfo *n = membership_find(u->nodes, h->identity.name);
@@ -85,7 +86,7 @@ static int check(const struct upgrade *u, struct target *t) {
         t->turn = str_eq(n->scheduler, "leader") ? TURN_LEADER : TURN_FOLLOWER;
     else
         t->turn = TURN_WORKER;
-    return membership_remember(u->context, h);
+    return membership_save_host_in_context(u->context, h);
 }
 
 /* Restarting a working scheduler while another is unavailable could cost the quorum. After an election, the others
@@ -95,7 +96,7 @@ static int await_other_schedulers(const struct upgrade *u, const char *name) {
     for (size_t i = 0; !r && i < u->nodes->n_nodes; i++) {
         const Orlop__NodeInfo *n = u->nodes->nodes[i];
         if (*n->scheduler && !str_eq(n->name, name))
-            r = membership_await(u->client, n->name, NULL, u->timeout_s);
+            r = membership_wait_node_ready(u->client, n->name, NULL, u->timeout_s);
     }
     return r;
 }
@@ -109,20 +110,21 @@ static int upgrade_one(const struct upgrade *u, const struct host *h) {
     if (!r && !current && n && *n->scheduler && membership_is_ready(n))
         r = await_other_schedulers(u, name);
     if (!r && !current) r = host_install(h, &release);
-    if (!r) r = membership_await(u->client, name, release.version, u->timeout_s);
+    if (!r) r = membership_wait_node_ready(u->client, name, release.version, u->timeout_s);
     if (r) return cli_fail((enum exit_code) r, "the upgrade stopped at node %s", name);
-    host_report(h, "%s %s %s", name, current ? "already runs" : "now runs", release.version);
+    host_print_progress(h, "%s %s %s", name, current ? "already runs" : "now runs",
+                        release.version);
     return 0;
 }
 
-static int run(const struct upgrade *u, const struct args *args) {
+static int upgrade_nodes_in_order(const struct upgrade *u, const struct args *args) {
     size_t n = args->n ? (size_t) args->n : u->nodes->n_nodes;
     auto_free struct target *targets = need(mem_array(n + 1, sizeof *targets));
     int r = 0;
     for (size_t i = 0; !r && i < n; i++) {
-        r = find_host(u, args->n ? args->operands[i] : u->nodes->nodes[i]->name, args->n,
-                      &targets[i].host);
-        if (!r) r = check(u, &targets[i]);
+        r = resolve_and_probe_host(u, args->n ? args->operands[i] : u->nodes->nodes[i]->name,
+                                   args->n, &targets[i].host);
+        if (!r) r = check_target_and_set_order(u, &targets[i]);
     }
     for (enum turn turn = TURN_UNFINISHED; turn < TURN__COUNT; turn++)
         for (size_t i = 0; !r && i < n; i++)
@@ -146,9 +148,9 @@ int node_upgrade(struct cli *cli, int argc, char **argv) {
     if (r) return args_exit(r);
     if (!context_current(cli, u.context)) snprintf(u.context, sizeof u.context, "default");
     r = client_open(cli, &u.client);
-    if (!r) r = membership_cluster(u.client, &a, &u.cluster);
-    if (!r) r = membership_nodes(u.client, &a, &u.nodes);
-    if (!r) r = run(&u, &args);
+    if (!r) r = membership_fetch_cluster(u.client, &a, &u.cluster);
+    if (!r) r = membership_fetch_nodes(u.client, &a, &u.nodes);
+    if (!r) r = upgrade_nodes_in_order(&u, &args);
     client_close(u.client);
     return r;
 }

@@ -44,12 +44,12 @@ static int select_container(struct attach *x, char *app, char *name, const Orlop
     return *ret ? 0 : cli_fail(EXIT_NOT_FOUND, "no container of %s is running", name);
 }
 
-static int end_of(struct attach *x, const Orlop__TaskInfo *t, uint64_t *seen) {
+static int wait_for_exit_code(struct attach *x, const Orlop__TaskInfo *t, uint64_t *seen) {
     uint32_t attempt = t->status->attempt;
     for (;;) {
         const Orlop__TaskInspectAnswer *now;
         struct err err = {0};
-        int r = container_step(x->client, t->task, seen, &x->arena, &now, &err);
+        int r = container_wait_for_change(x->client, t->task, seen, &x->arena, &now, &err);
         if (r == -ENOENT) return EXIT_OK; /* removed on exit */
         if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
         if (container_has_ended(now->info) || now->info->status->attempt != attempt)
@@ -64,7 +64,7 @@ static int attach(struct cli *cli, struct attach *x, char *app, char *name) {
     struct err err = {0};
     int code, r = select_container(x, app, name, &t);
     if (r || !t) return r;
-    r = container_step(x->client, t->task, &seen, &x->arena, &whole, &err);
+    r = container_wait_for_change(x->client, t->task, &seen, &x->arena, &whole, &err);
     if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
     Orlop__AttachRequest q = ORLOP__ATTACH_REQUEST__INIT;
     q.task = t->task;
@@ -77,7 +77,7 @@ static int attach(struct cli *cli, struct attach *x, char *app, char *name) {
     if (end == CONSOLE_DETACHED) return EXIT_OK;
     if (end != CONSOLE_CLOSED) return code;
     cli->code_is_the_commands = true;
-    return end_of(x, t, &seen);
+    return wait_for_exit_code(x, t, &seen);
 }
 
 int cmd_attach(struct cli *cli, int argc, char **argv) {
@@ -97,7 +97,7 @@ int cmd_attach(struct cli *cli, int argc, char **argv) {
     if (r) return args_exit(r);
     char keys[16];
     size_t n;
-    if (!console_keys(x.keys, keys, sizeof keys, &n))
+    if (!console_parse_detach_keys(x.keys, keys, sizeof keys, &n))
         r = args_error(&usage, "--detach-keys: invalid key sequence '%s' (example: ctrl-p,ctrl-q)",
                        x.keys);
     auto_free char *app = NULL;

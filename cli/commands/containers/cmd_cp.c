@@ -70,7 +70,7 @@ static int copy_remote(struct cli *cli, const struct cp *x, const char *arg, boo
 static int run_transfer(struct cli *cli, const struct cp *x, const char *remote, bool write,
                         struct transfer *t) {
     int r = copy_remote(cli, x, remote, write, t->fd);
-    int other = transfer_end(t);
+    int other = transfer_close_and_wait(t);
     return r ? r : other;
 }
 
@@ -79,14 +79,14 @@ static int from_container(struct cli *cli, const struct cp *x, const char *from,
     if (str_eq(to, "-") && isatty(STDOUT_FILENO))
         return cli_fail(EXIT_USAGE, "cannot write a tar archive to a terminal; use '> FILE'");
     if (str_eq(to, "-")) return copy_remote(cli, x, from, false, STDOUT_FILENO);
-    int r = transfer_write(remote_path(from), to, x->owners, &t);
+    int r = transfer_spawn_tar_extractor(remote_path(from), to, x->owners, &t);
     return r ? r : run_transfer(cli, x, from, false, &t);
 }
 
 static int to_container(struct cli *cli, const struct cp *x, const char *from, const char *to) {
     struct transfer t;
     if (str_eq(from, "-")) return copy_remote(cli, x, to, true, STDIN_FILENO);
-    int r = transfer_read(from, x->follow, &t);
+    int r = transfer_spawn_tar_packer(from, x->follow, &t);
     return r ? r : run_transfer(cli, x, to, true, &t);
 }
 
@@ -103,10 +103,10 @@ static int copy_between_containers(struct cli *cli, const struct cp *x, const ch
     }
     fd_close(&ends[1]);
     struct transfer checked;
-    int r = transfer_pass(remote_path(from), t.fd, &checked);
+    int r = transfer_spawn_tar_relay(remote_path(from), t.fd, &checked);
     fd_close(&t.fd);
     if (!r) r = run_transfer(cli, x, to, true, &checked);
-    int other = transfer_end(&t);
+    int other = transfer_close_and_wait(&t);
     return r ? r : other;
 }
 

@@ -66,7 +66,7 @@ static json_t *inspect_container(struct inspect *x, char *name) {
     const Orlop__NetworkListAnswer *all = fetch_networks(x, (char[]){""});
     if (all) around.networks = all->networks, around.n_networks = all->n_networks;
     Orlop__TaskUsageRequest log;
-    if (docker_health_request(t->info, &log))
+    if (docker_init_health_log_request(t->info, &log))
         around.health = try_request(x, ORLOP__METHOD__TASK_USAGE, &log.base);
     return docker_container(t, &around);
 }
@@ -156,7 +156,7 @@ int cmd_inspect(struct cli *cli, int argc, char **argv) {
     if (r) return args_exit(r);
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     struct inspect x = {.arena = &a};
-    r = inspect_check(&usage, format);
+    r = inspect_check_format(&usage, format);
     if (format && str_eq(format, "json")) format = NULL;
     if (!r) r = check_type(type);
     if (!r) r = project_app(cli, true, &x.app);

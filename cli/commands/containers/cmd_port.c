@@ -30,7 +30,8 @@ static bool port_matches(const struct port *q, const Orlop__TaskInfo *t, const O
     return asked && p->published && (!p->slot || p->slot == t->slot);
 }
 
-static const Orlop__TaskInfo *container(const struct port *q, const Orlop__TaskListAnswer *a) {
+static const Orlop__TaskInfo *select_running_container(const struct port *q,
+                                                       const Orlop__TaskListAnswer *a) {
     for (size_t i = 0; i < a->n_tasks; i++) {
         const Orlop__TaskInfo *t = a->tasks[i];
         bool runs = t->status && t->status->state == ORLOP__TASK_STATE__RUNNING;
@@ -60,8 +61,9 @@ static json_t *row(const Orlop__Port *p) {
                           p->protocol == ORLOP__PORT__PROTOCOL__UDP ? "udp" : "tcp"));
 }
 
-static int print(const struct port *q, const char *name, const Orlop__TaskListAnswer *a) {
-    const Orlop__TaskInfo *t = container(q, a);
+static int print_published_ports(const struct port *q, const char *name,
+                                 const Orlop__TaskListAnswer *a) {
+    const Orlop__TaskInfo *t = select_running_container(q, a);
     if (!t && q->index)
         return cli_fail(EXIT_NOT_FOUND, "service %s has no running container %u", name, q->index);
     if (!t) return cli_fail(EXIT_NOT_FOUND, "%s is not running", name);
@@ -90,7 +92,7 @@ static int list_ports(struct cli *cli, const struct port *q, char *name) {
     int r = project_app(cli, true, &m.app);
     if (!r) r = client_open(cli, &c);
     if (!r) r = containers_list(c, &m, &a, &list);
-    if (!r) r = print(q, name, list);
+    if (!r) r = print_published_ports(q, name, list);
     mem_free(m.app);
     return r;
 }
@@ -110,7 +112,7 @@ int cmd_port(struct cli *cli, int argc, char **argv) {
     else if (args.n > 1 && (str_to_u32(args.operands[1], UINT16_MAX, &q.target) < 0 || !q.target))
         r = args_error(&usage, "invalid port '%s'", args.operands[1]);
     else
-        r = rows_check(&usage, q.rows.format);
+        r = rows_check_format(&usage, q.rows.format);
     if (!q.rows.format)
         q.rows.format = q.target ? "{{.Address}}" : "{{.TargetPort}}/{{.Protocol}} -> {{.Address}}";
     if (!r) r = list_ports(cli, &q, args.operands[0]);

@@ -66,8 +66,8 @@ static void print_forwarding(int listener, const char *address, const char *cont
 }
 
 /* Reports errors that would affect every connection before accepting the first. */
-static int probe_target(struct client *c, Orlop__PortForwardRequest q, int listener,
-                        const char *address) {
+static int check_target_and_print_mapping(struct client *c, Orlop__PortForwardRequest q,
+                                          int listener, const char *address) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     struct err err = {0};
     Orlop__PortForwardData *target;
@@ -99,7 +99,7 @@ static int forward_port(struct cli *cli, const Orlop__PortForwardRequest *q, con
     int r = listen_at(address, local, &listener);
     if (!r) r = client_open(cli, &c);
     if (!r) client_catch_interrupt(c);
-    if (!r) r = probe_target(c, *q, listener, address);
+    if (!r) r = check_target_and_print_mapping(c, *q, listener, address);
     while (!r) {
         client_catch_interrupt(c);
         forwarder_run(c, listener, q);

@@ -59,8 +59,9 @@ static int print(const struct ps *ps, Orlop__TaskListAnswer *a) {
     json_t *list = need(json_array());
     bool usual = !rows.format && !rows.table && !rows.only;
     for (size_t i = 0; i < n; i++)
-        ensure(json_array_append_new(list, usual ? render_task_columns(a->tasks[i])
-                                                 : docker_row(a->tasks[i], ps->spec)) == 0);
+        ensure(json_array_append_new(list, usual
+                                               ? render_task_columns(a->tasks[i])
+                                               : docker_container_row(a->tasks[i], ps->spec)) == 0);
     return rows_print(&rows, list);
 }
 
@@ -148,7 +149,7 @@ int cmd_ps(struct cli *cli, int argc, char **argv) {
     ps.counts = quiet && !ps.all && !ps.status.n && !filters.n;
     ps.rows.whole |= quiet;
     ps.rows.only = quiet ? "ID" : services ? "Service" : NULL;
-    r = rows_check(&usage, ps.rows.format);
+    r = rows_check_format(&usage, ps.rows.format);
     if (!r) r = take_status(&ps, &filters);
     if (!r) r = project_app(cli, !mode_of(cli)->docker_codes, &ps.app);
     if (!r) r = list(cli, &ps);

@@ -13,7 +13,7 @@ static const struct usage usage = {
     .max = -1,
 };
 
-/* Asks only for services. Named containers are removed without a prompt, as in `docker rm`. */
+/* Prompts only when services are removed. Named containers are removed without a prompt, as in `docker rm`. */
 static bool confirm(const struct life *l, const struct strv *names) {
     char answer[16] = "";
     printf("Going to remove ");

@@ -52,10 +52,10 @@ struct run {
 
 /* --- dependencies ----------------------------------------------------------------------------- */
 
-static void find_new_volumes(struct run *x, const struct compose_project *p) {
+static void collect_undeclared_volumes(struct run *x, const struct compose_project *p) {
     struct strv *new = &x->what.new_volumes;
     for (size_t i = 0; i < x->what.volumes.n; i++) {
-        auto_free char *name = oneoff_volume(x->what.volumes.v[i]);
+        auto_free char *name = oneoff_parse_volume_name(x->what.volumes.v[i]);
         if (name && !compose_has_volume(p, name) && !strv_has(new, name))
             ensure(strv_add(new, name) == 0);
     }
@@ -67,7 +67,7 @@ static int load_project(struct cli *cli, struct run *x) {
     const char *missing;
     ensure(strv_add(&o.services, service) == 0);
     int r = project_load(cli, &o, &x->project);
-    if (!r) find_new_volumes(x, x->project);
+    if (!r) collect_undeclared_volumes(x, x->project);
     if (!r) r = compose_select(x->project, &service, 1, &missing);
     if (r == -ENOENT) r = cli_fail(EXIT_NOT_FOUND, "no such service '%s'", service);
     if (r < 0) r = cli_fail(EXIT_MANIFEST, "cannot select the service: %s", err_text(r));
@@ -95,10 +95,10 @@ static void print_issues(const struct compose_project *p, const struct strv *opt
 }
 
 /* Merges the options as an additional Compose file. */
-static int load_options(struct cli *cli, struct run *x) {
+static int load_project_with_run_options(struct cli *cli, struct run *x) {
     char *service = (char *) (uintptr_t) x->what.service;
     auto_strv struct strv options = {0};
-    x->more = oneoff_yaml(&x->what, &options);
+    x->more = oneoff_options_to_yaml(&x->what, &options);
     struct compose_options o = {.more = x->more, .only = true, .alone = x->what.no_deps};
     const char *missing;
     ensure(strv_add(&o.services, service) == 0);
@@ -129,7 +129,7 @@ static int is_deployed(struct run *x, bool *ret) {
     return r;
 }
 
-static int apply(struct run *x, const struct strv *only) {
+static int apply_selected_services(struct run *x, const struct strv *only) {
     auto_strv struct strv keep = {0}, ranked = {0};
     Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
     ensure(compose_inactive(x->project, &keep) == 0);
@@ -165,7 +165,7 @@ static int start_dependencies(struct run *x) {
     size_t others = only.n;
     if (!r && !known) {
         Orlop__Service *s = need(service_of(x->app, x->what.service));
-        pre_start_skip(x->app, s);
+        pre_start_drop_dependencies(x->app, s);
         s->replicas = 0;
         s->schedule = NULL;
         s->autoscale = NULL;
@@ -173,7 +173,7 @@ static int start_dependencies(struct run *x) {
     }
     if (!r && (only.n || x->remove_orphans)) {
         if (!only.n) ensure(strv_add(&only, "") == 0); /* selects no service */
-        r = apply(x, &only);
+        r = apply_selected_services(x, &only);
     }
     const struct deploy d = {.app = x->app->name, .only = only.v, .n_only = others};
     if (!r && others) r = deploy_follow(x->client, &d);
@@ -183,7 +183,7 @@ static int start_dependencies(struct run *x) {
 /* --- the container -------------------------------------------------------------------------- */
 
 /* Reuses the image digests that were resolved or built for the service. */
-static void take_images(const Orlop__App *from, Orlop__App *to) {
+static void copy_image_digests_and_logins(const Orlop__App *from, Orlop__App *to) {
     for (size_t i = 0; i < to->n_services; i++) {
         const Orlop__Service *s = need(service_of(from, to->services[i]->name));
         to->services[i]->image_digest = s->image_digest;
@@ -197,14 +197,14 @@ static void take_images(const Orlop__App *from, Orlop__App *to) {
     to->n_logins = from->n_logins;
 }
 
-static int create(struct run *x, char **ret_name) {
+static int create_oneoff_container(struct run *x, char **ret_name) {
     Orlop__AppRunRequest q = ORLOP__APP_RUN_REQUEST__INIT;
-    take_images(x->app, x->own);
+    copy_image_digests_and_logins(x->app, x->own);
     Orlop__Service *s = need(service_of(x->own, x->what.service));
-    image_volumes_copy(need(service_of(x->app, s->name)), s, &x->arena);
-    pre_start_skip(x->own, s);
+    image_volumes_copy_inherited_mounts(need(service_of(x->app, s->name)), s, &x->arena);
+    pre_start_drop_dependencies(x->own, s);
     q.app = x->own;
-    q.service = x->created = oneoff_make(&x->what, x->own, &x->arena, ret_name);
+    q.service = x->created = oneoff_convert_service(&x->what, x->own, &x->arena, ret_name);
     int r = client_check_app_supported(x->client, x->own);
     return r ? r : client_write(x->client, ORLOP__METHOD__APP_RUN, &q);
 }
@@ -219,7 +219,8 @@ static bool oneoff_exists(struct run *x) {
     return client_try(x->client, ORLOP__METHOD__TASK_LIST, &q, &x->arena, &answer, NULL) != -ENOENT;
 }
 
-static int send_verb(struct run *x, const char *name, Orlop__LifeVerb verb, struct err *err) {
+static int send_lifecycle_request(struct run *x, const char *name, Orlop__LifeVerb verb,
+                                  struct err *err) {
     Orlop__AppLifeRequest q = ORLOP__APP_LIFE_REQUEST__INIT;
     Orlop__RequestId id;
     char *names[] = {need(arena_strdup(&x->arena, name))};
@@ -235,17 +236,17 @@ static int send_verb(struct run *x, const char *name, Orlop__LifeVerb verb, stru
 
 static void remove_container(struct run *x, const char *name) {
     struct err err = {0};
-    int r = send_verb(x, name, ORLOP__LIFE_VERB__LIFE_REMOVE, &err);
+    int r = send_lifecycle_request(x, name, ORLOP__LIFE_VERB__LIFE_REMOVE, &err);
     if (r < 0 && r != -ENOENT)
         render_message("orlop: %s will be removed later: %s", name, err.text);
 }
 
 /* A command that was reported as failed must not start unattended when the blocker is lifted. */
-static int cancel_blocked(struct run *x, const Orlop__TaskInfo *t) {
+static int cancel_blocked_container(struct run *x, const Orlop__TaskInfo *t) {
     struct err err = {0};
     render_message("orlop: %s is blocked: %s", t->name, t->blocker);
     if (t->status->state >= ORLOP__TASK_STATE__RUNNING) return EXIT_DEPLOYMENT;
-    if (send_verb(x, t->name, ORLOP__LIFE_VERB__LIFE_STOP, &err) < 0)
+    if (send_lifecycle_request(x, t->name, ORLOP__LIFE_VERB__LIFE_STOP, &err) < 0)
         return cli_fail(EXIT_DEPLOYMENT, "cannot cancel %s, so it may start later: %s", t->name,
                         err.text);
     return cli_fail(EXIT_DEPLOYMENT, "%s was cancelled", t->name);
@@ -253,8 +254,8 @@ static int cancel_blocked(struct run *x, const Orlop__TaskInfo *t) {
 
 /* Waits until the container reaches STATE or exits. *RET is its status, or NULL if it was already
  * removed. */
-static int wait_for(struct run *x, const char *name, Orlop__TaskState state, uint64_t *seen,
-                    const Orlop__TaskInfo **ret) {
+static int wait_for_container_state(struct run *x, const char *name, Orlop__TaskState state,
+                                    uint64_t *seen, const Orlop__TaskInfo **ret) {
     struct err err = {0};
     enum { SLOW_START_MS = 5000 }; /* the node's steps are noise unless the start is slow */
     char said[ERR_TEXT_MAX] = "";
@@ -264,7 +265,7 @@ static int wait_for(struct run *x, const char *name, Orlop__TaskState state, uin
     for (;;) {
         const Orlop__TaskInspectAnswer *a;
         int r = container_poll(x->client, name, seen, &w, &x->status_arena, &a, &err);
-        if (r == -EDEADLK) return cancel_blocked(x, a->info);
+        if (r == -EDEADLK) return cancel_blocked_container(x, a->info);
         if (r == -ENOENT && *seen == CONTAINER_ABSENT) {
             if (oneoff_exists(x)) continue;
             fprintf(stderr, "orlop: %s has already exited and been removed\n", name);
@@ -283,22 +284,22 @@ static int wait_for(struct run *x, const char *name, Orlop__TaskState state, uin
     }
 }
 
-/* A temporary container ends with its pipeline, as a local program would. */
+/* A --rm container is stopped when the reader of its output closes the pipe, as a local program would be. */
 static int stop_and_remove(struct run *x, const char *name, uint64_t *seen) {
     const Orlop__TaskInfo *t;
     struct err err = {0};
-    int r = send_verb(x, name, ORLOP__LIFE_VERB__LIFE_STOP, &err);
+    int r = send_lifecycle_request(x, name, ORLOP__LIFE_VERB__LIFE_STOP, &err);
     if (r < 0 && r != -ENOENT)
         return cli_fail(cli_exit_of(r), "cannot stop %s: %s", name, err.text);
-    if (r == 0 && wait_for(x, name, ORLOP__TASK_STATE__COMPLETE, seen, &t) == 0)
+    if (r == 0 && wait_for_container_state(x, name, ORLOP__TASK_STATE__COMPLETE, seen, &t) == 0)
         remove_container(x, name);
     return EXIT_FAILED;
 }
 
-static int attach(struct cli *cli, struct run *x, char *name) {
+static int attach_and_wait_for_exit(struct cli *cli, struct run *x, char *name) {
     uint64_t seen = CONTAINER_ABSENT;
     const Orlop__TaskInfo *t;
-    int code = 0, r = wait_for(x, name, ORLOP__TASK_STATE__STARTING, &seen, &t);
+    int code = 0, r = wait_for_container_state(x, name, ORLOP__TASK_STATE__STARTING, &seen, &t);
     if (!r && !t) return EXIT_NOT_FOUND; /* removed by another client; exit code unknown */
     if (!r && !container_has_ended(t)) {
         bool unread = false;
@@ -315,8 +316,9 @@ static int attach(struct cli *cli, struct run *x, char *name) {
                 "orlop: the output was closed, but the container keeps running; remove it "
                 "with 'orlop rm -f %s'",
                 name);
-        r = end == CONSOLE_FAILED ? code
-                                  : wait_for(x, name, ORLOP__TASK_STATE__COMPLETE, &seen, &t);
+        r = end == CONSOLE_FAILED
+                ? code
+                : wait_for_container_state(x, name, ORLOP__TASK_STATE__COMPLETE, &seen, &t);
     }
     if (r) return r;
     r = container_exit_code(t);
@@ -325,17 +327,17 @@ static int attach(struct cli *cli, struct run *x, char *name) {
     return r;
 }
 
-static int start_detached(struct run *x, const char *name) {
+static int wait_until_started_and_print_id(struct run *x, const char *name) {
     uint64_t seen = CONTAINER_ABSENT;
     const Orlop__TaskInfo *t;
-    int r = wait_for(x, name, ORLOP__TASK_STATE__RUNNING, &seen, &t);
+    int r = wait_for_container_state(x, name, ORLOP__TASK_STATE__RUNNING, &seen, &t);
     if (r) return r;
     if (t && !t->status->attempt) return container_exit_code(t);
     puts(t ? container_id(t->container, t->task) : name);
     return EXIT_OK;
 }
 
-static bool is_set(const struct strv *env, const char *entry) {
+static bool env_has_variable(const struct strv *env, const char *entry) {
     size_t n = strcspn(entry, "=");
     for (size_t i = 0; i < env->n; i++)
         if (strncmp(env->v[i], entry, n) == 0 && (!env->v[i][n] || env->v[i][n] == '='))
@@ -350,18 +352,19 @@ static int read_env_files(struct run *x) {
     for (size_t i = 0; i < x->what.env_files.n && r == 0; i++)
         r = compose_read_env(x->project, x->what.env_files.v[i], &all);
     for (size_t i = all.n; i > 0; i--) /* the last file wins */
-        if (!is_set(&x->what.env, all.v[i - 1])) ensure(strv_add(&x->what.env, all.v[i - 1]) == 0);
+        if (!env_has_variable(&x->what.env, all.v[i - 1]))
+            ensure(strv_add(&x->what.env, all.v[i - 1]) == 0);
     strv_fini(&all);
     if (r < 0) compose_print_issues(x->project, stderr);
     return r < 0 ? EXIT_MANIFEST : 0;
 }
 
-/* The container has a manifest of its own, to which --volume may have added. */
-static int send_own_binds(struct run *x) {
+/* The one-off container has its own manifest, to which --volume may have added bind mounts. */
+static int upload_oneoff_bind_mounts(struct run *x) {
     struct app_images how = x->images;
     how.project = x->changed;
     how.quiet |= !x->what.volumes.n;
-    return client_binds_send(&how, x->own, &x->arena);
+    return client_binds_upload_as_images(&how, x->own, &x->arena);
 }
 
 static int run(struct cli *cli, struct run *x) {
@@ -369,19 +372,21 @@ static int run(struct cli *cli, struct run *x) {
     char *name = NULL;
     int r = load_project(cli, x);
     if (!r) r = read_env_files(x);
-    if (!r) r = load_options(cli, x);
+    if (!r) r = load_project_with_run_options(cli, x);
     if (!r) r = client_open(cli, &x->client);
     x->images.cli = cli;
     x->images.client = x->client;
     x->images.project = x->project;
     x->images.only = &all;
-    if (!r) r = app_images_provide(&x->images, x->app, &x->arena);
-    if (!r) r = send_own_binds(x);
-    if (!r && !x->quiet) rejected_warn(x->client, x->app, x->what.service);
+    if (!r) r = app_images_pull_or_build(&x->images, x->app, &x->arena);
+    if (!r) r = upload_oneoff_bind_mounts(x);
+    if (!r && !x->quiet) rejected_warn_if_definition_failed(x->client, x->app, x->what.service);
     if (!r) r = start_dependencies(x);
-    if (!r) r = create(x, &name);
+    if (!r) r = create_oneoff_container(x, &name);
     arena_init(&x->status_arena, CLIENT_ARENA_MAX);
-    if (!r) r = x->detach ? start_detached(x, name) : attach(cli, x, name);
+    if (!r)
+        r = x->detach ? wait_until_started_and_print_id(x, name)
+                      : attach_and_wait_for_exit(cli, x, name);
     arena_fini(&x->status_arena);
     client_close(x->client);
     return r;

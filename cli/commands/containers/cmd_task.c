@@ -23,7 +23,7 @@ static const struct usage inspect_usage = {
 static int print(const struct rows *rows, const Orlop__TaskListAnswer *a) {
     json_t *list = need(json_array());
     for (size_t i = 0; i < a->n_tasks; i++)
-        ensure(json_array_append_new(list, docker_row(a->tasks[i], NULL)) == 0);
+        ensure(json_array_append_new(list, docker_container_row(a->tasks[i], NULL)) == 0);
     return rows_print(rows, list);
 }
 
@@ -41,7 +41,7 @@ static int task_ls(struct cli *cli, int argc, char **argv) {
     int r = args_parse(cli, &ls_usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
     if (quiet) rows.only = "Task";
-    r = rows_check(&ls_usage, rows.format);
+    r = rows_check_format(&ls_usage, rows.format);
     if (r) return r;
     auto_free char *app = NULL;
     bool one = cli->project.name || cli->project.files.n;

@@ -19,7 +19,7 @@ static const struct usage usage = {
     .max = -1,
 };
 
-static json_t *processes(const Orlop__TaskInfo *task, const Orlop__TaskUsage *u) {
+static json_t *process_rows(const Orlop__TaskInfo *task, const Orlop__TaskUsage *u) {
     json_t *list = need(json_array());
     for (size_t i = 0; i < u->n_processes; i++) {
         json_t *one = render_json_of(&u->processes[i]->base);
@@ -31,7 +31,8 @@ static json_t *processes(const Orlop__TaskInfo *task, const Orlop__TaskUsage *u)
 }
 
 /* TO is stderr if stdout is machine-readable. */
-static void print_unlisted(FILE *to, const Orlop__TaskInfo *task, const Orlop__TaskUsage *u) {
+static void print_unlisted_processes_note(FILE *to, const Orlop__TaskInfo *task,
+                                          const Orlop__TaskUsage *u) {
     if (u->own_kernel)
         fprintf(to,
                 "%s is a micro-VM, so its node cannot list its processes; try 'orlop exec %s ps'\n",
@@ -40,7 +41,7 @@ static void print_unlisted(FILE *to, const Orlop__TaskInfo *task, const Orlop__T
         fprintf(to, "and %u more\n", u->unlisted);
 }
 
-static int print(void *ctx, const struct usage_poll_sample *seen) {
+static int print_process_tables(void *ctx, const struct usage_poll_sample *seen) {
     const struct rows *rows = ctx;
     bool tables = !rows->only && (!rows->format || str_eq(rows->format, "table"));
     json_t *all = need(json_array());
@@ -48,16 +49,16 @@ static int print(void *ctx, const struct usage_poll_sample *seen) {
         const Orlop__TaskInfo *task = seen->containers->tasks[i];
         const Orlop__TaskUsage *u = usage_poll_find(seen->now, task->task);
         if (!u) continue;
-        json_t *list = processes(task, u);
+        json_t *list = process_rows(task, u);
         if (tables) {
             puts(task->name);
             /* Only templates can fail. */
             if (!u->own_kernel) (void) rows_print(rows, json_incref(list));
-            print_unlisted(stdout, task, u);
+            print_unlisted_processes_note(stdout, task, u);
             putchar('\n');
         } else {
             ensure(json_array_extend(all, list) == 0);
-            print_unlisted(stderr, task, u);
+            print_unlisted_processes_note(stderr, task, u);
         }
         json_decref(list);
     }
@@ -68,7 +69,7 @@ static int print(void *ctx, const struct usage_poll_sample *seen) {
 
 int cmd_top(struct cli *cli, int argc, char **argv) {
     struct rows rows = {.usage = &usage, .fields = docker_process_fields};
-    struct live q = {.processes = true, .print = print, .ctx = &rows};
+    struct live q = {.processes = true, .print = print_process_tables, .ctx = &rows};
     bool quiet = false;
     auto_args struct args args = {0};
     const struct opt opts[] = {
@@ -81,7 +82,7 @@ int cmd_top(struct cli *cli, int argc, char **argv) {
     q.of.names = &args;
     if (quiet) rows.only = "PID";
     rows.stream = q.stream;
-    r = rows_check(&usage, rows.format);
+    r = rows_check_format(&usage, rows.format);
     if (!r) r = project_app(cli, true, &q.of.app);
     if (!r) r = usage_poll_run(cli, &q);
     mem_free(q.of.app);

@@ -18,7 +18,8 @@ static const struct usage usage = {
 };
 
 /* An exit counts even if the restart policy starts the container again. */
-static int wait_for(struct client *c, const char *id, const char *name, int *ret_code) {
+static int wait_for_container_exit(struct client *c, const char *id, const char *name,
+                                   int *ret_code) {
     uint64_t seen = 0;
     uint32_t attempt = 0;
     for (;;) {
@@ -26,7 +27,7 @@ static int wait_for(struct client *c, const char *id, const char *name, int *ret
         struct err err = {0};
         const Orlop__TaskInspectAnswer *t;
         arena_init(&a, CLIENT_ARENA_MAX);
-        int r = container_step(c, id, &seen, &a, &t, &err);
+        int r = container_wait_for_change(c, id, &seen, &a, &t, &err);
         bool over = false;
         if (r == 0) {
             const Orlop__TaskStatus *s = t->info->status;
@@ -45,8 +46,8 @@ static int wait_for(struct client *c, const char *id, const char *name, int *ret
     }
 }
 
-static int list(struct client *c, const Orlop__TaskListRequest *q, struct arena *a,
-                const Orlop__TaskListAnswer **ret) {
+static int fetch_task_list(struct client *c, const Orlop__TaskListRequest *q, struct arena *a,
+                           const Orlop__TaskListAnswer **ret) {
     Orlop__TaskListAnswer *answer = NULL;
     int r = client_call(c, ORLOP__METHOD__TASK_LIST, q, a, &answer);
     *ret = answer;
@@ -68,15 +69,15 @@ static int wait_all(struct client *c, char *app, const struct args *args, struct
     q.services = args->operands;
     q.n_services = (size_t) args->n;
     const Orlop__TaskListAnswer *tasks;
-    int r = list(c, &q, a, &tasks);
+    int r = fetch_task_list(c, &q, a, &tasks);
     if (!r && !tasks->n_tasks) {
         q.all = true; /* a short-lived container may have exited already */
-        r = list(c, &q, a, &tasks);
+        r = fetch_task_list(c, &q, a, &tasks);
     }
     if (!r && !tasks->n_tasks) return cli_fail(EXIT_FAILED, "no containers to wait for");
     for (size_t i = 0; !r && i < tasks->n_tasks; i++)
         if (is_newest_listed(tasks, tasks->tasks[i]))
-            r = wait_for(c, tasks->tasks[i]->task, tasks->tasks[i]->name, ret_code);
+            r = wait_for_container_exit(c, tasks->tasks[i]->task, tasks->tasks[i]->name, ret_code);
     return r;
 }
 
@@ -107,7 +108,7 @@ int cmd_wait(struct cli *cli, int argc, char **argv) {
     if (!r) r = client_open(cli, &c);
     if (!r) client_catch_interrupt(c);
     if (!r) r = wait_all(c, app, &args, &a, &code);
-    if (!r && down && data_loss_of_app(c, app, NULL, 0)) r = data_loss_pause(c);
+    if (!r && down && data_loss_warn_app(c, app, NULL, 0)) r = data_loss_wait_for_ctrl_c(c);
     if (!r && down) r = remove_app(c, app, &a);
     client_close(c);
     arena_fini(&a);

@@ -50,7 +50,7 @@ static uint64_t good_revision(struct client *c, char *app, const Orlop__AppSpecA
     Orlop__AppStatusAnswer *answer;
     q.app = app;
     int r = client_try(c, ORLOP__METHOD__APP_STATUS, &q, a, &answer, NULL);
-    return r < 0 ? 0 : revisions_good(answer, newest, names);
+    return r < 0 ? 0 : revisions_find_last_good(answer, newest, names);
 }
 
 static int fail_no_service(const char *name) {
@@ -68,11 +68,11 @@ static int find(struct client *c, char *app, const struct args *names, struct ar
     if (good) return get(c, app, good, a, ret);
     for (size_t i = 1; !r && i < newest->n_kept; i++) {
         r = get(c, app, newest->kept[i], a, ret);
-        if (!r && revisions_is_target(newest, *ret, names)) return 0;
+        if (!r && revisions_is_rollback_target(newest, *ret, names)) return 0;
     }
     if (r) return r;
     for (int i = 0; i < names->n; i++)
-        if (!revisions_service(newest->app, names->operands[i]))
+        if (!revisions_find_service(newest->app, names->operands[i]))
             return fail_no_service(names->operands[i]);
     return cli_fail(EXIT_NOT_FOUND,
                     "%s has no earlier revision that changes %s and did not fail or get rolled "
@@ -87,14 +87,14 @@ bool app_is_current_service(struct cli *cli, struct client *c, const char *servi
     const char *name = cli->project.name ? cli->project.name : there ? compose_name(p) : NULL;
     char *own = name ? need(arena_strdup(a, name)) : NULL;
     compose_project_free(p);
-    const Orlop__App *here = own ? app_changes_fetch(c, own, 0, a) : NULL;
-    return here && revisions_service(here, service);
+    const Orlop__App *here = own ? app_changes_fetch_revision(c, own, 0, a) : NULL;
+    return here && revisions_find_service(here, service);
 }
 
 /* The first of NAMES is the app's, unless the current app has a service of that name. */
 static bool begins_with_app(struct cli *cli, struct client *c, const struct args *names,
                             struct arena *a) {
-    return names->n && app_changes_fetch(c, names->operands[0], 0, a) &&
+    return names->n && app_changes_fetch_revision(c, names->operands[0], 0, a) &&
            !app_is_current_service(cli, c, names->operands[0], a);
 }
 
@@ -122,7 +122,7 @@ static void warn_unaccepted(struct client *c, const Orlop__AppSpecAnswer *old,
                             const struct args *names, struct arena *a) {
     const bool superseded = old->n_failed && was_superseded(c, old, a);
     for (size_t i = 0; i < old->n_failed; i++)
-        if (!names->n || up_is_named(names, old->failed[i]))
+        if (!names->n || up_is_service_in_args(names, old->failed[i]))
             fprintf(stderr, "orlop: warning: service %s %s in revision %llu\n", old->failed[i],
                     superseded ? "was superseded before it was accepted" : "failed",
                     (unsigned long long) old->revision);
@@ -132,7 +132,7 @@ static int apply(struct client *c, const Orlop__AppSpecAnswer *old, const struct
                  bool dry_run, struct arena *a, uint64_t *ret_revision) {
     Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
     for (int i = 0; i < names->n; i++)
-        if (!revisions_service(old->app, names->operands[i]))
+        if (!revisions_find_service(old->app, names->operands[i]))
             return cli_fail(EXIT_NOT_FOUND, "revision %llu has no service %s",
                             (unsigned long long) old->revision, names->operands[i]);
     q.app = old->app;
@@ -183,12 +183,14 @@ static int to_revision(struct cli *cli, struct args args, uint32_t to, bool deta
     }
     if (!r && !app) r = project_app(cli, false, &app);
     if (!r) r = to ? get(c, app, to, &a, &old) : find(c, app, &services, &a, &old);
-    const Orlop__App *before = r ? NULL : app_changes_fetch(c, app, 0, &a);
+    const Orlop__App *before = r ? NULL : app_changes_fetch_revision(c, app, 0, &a);
     if (!r) r = apply(c, old, &services, dry_run, &a, &revision);
-    if (!r && dry_run) app_changes_warn(before, old->app, &services);
+    if (!r && dry_run) app_changes_warn_rolled_back_secrets(before, old->app, &services);
     if (dry_run) return r;
     /* Not against OLD: the scheduler decides what a rollback of single services restores. */
-    if (!r) app_changes_warn(before, app_changes_fetch(c, app, revision, &a), NULL);
+    if (!r)
+        app_changes_warn_rolled_back_secrets(
+            before, app_changes_fetch_revision(c, app, revision, &a), NULL);
     if (!r && !detach) r = follow(c, app, old->app, &services, revision, timeout_s);
     return r;
 }

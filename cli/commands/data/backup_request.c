@@ -41,8 +41,8 @@ int backup_read_passphrase(const char *file, bool is_new, struct arena *a, char 
     return 0;
 }
 
-int backup_read_repository(const struct usage *u, const struct repository_options *o, char *url,
-                           struct arena *a, Orlop__BackupRepository **ret) {
+int backup_read_repository_options(const struct usage *u, const struct repository_options *o,
+                                   char *url, struct arena *a, Orlop__BackupRepository **ret) {
     struct err err = {0};
     if (!url && (o->passphrase_file || o->credentials_file))
         return args_error(u, "--passphrase-file and --credentials-file need a REPOSITORY");

@@ -28,8 +28,9 @@ struct repository_options {
 /* As prompt_passphrase, for a restic repository. */
 must_use int backup_read_passphrase(const char *file, bool is_new, struct arena *a, char **ret);
 /* URL may be NULL, for the cluster's repository; *RET is then unchanged. */
-must_use int backup_read_repository(const struct usage *u, const struct repository_options *o,
-                                    char *url, struct arena *a, Orlop__BackupRepository **ret);
+must_use int backup_read_repository_options(const struct usage *u,
+                                            const struct repository_options *o, char *url,
+                                            struct arena *a, Orlop__BackupRepository **ret);
 /* Sends a request, and prints its progress on stderr. RET_SNAPSHOT (mem_free) may be NULL. */
 must_use int backup_request(struct client *c, uint32_t method, const ProtobufCMessage *request,
                             char **ret_snapshot);

@@ -30,23 +30,23 @@ struct output {
     uint64_t size;
 };
 
-static int write_out(void *ctx, const uint8_t *data, size_t len) {
+static int write_to_output_fd(void *ctx, const uint8_t *data, size_t len) {
     struct output *o = ctx;
     o->size += len;
     return fd_write_all(o->fd, data, len);
 }
 
-static int write_part(void *ctx, const uint8_t *data, size_t len) {
+static int write_or_encrypt_chunk(void *ctx, const uint8_t *data, size_t len) {
     struct output *o = ctx;
-    return o->age ? age_add(o->age, data, len) : write_out(o, data, len);
+    return o->age ? age_encrypt_update(o->age, data, len) : write_to_output_fd(o, data, len);
 }
 
-static int write_all(struct client *c, const struct age_keys *who, struct output *o,
-                     struct err *err) {
+static int stream_state_to_output(struct client *c, const struct age_keys *who, struct output *o,
+                                  struct err *err) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
-    int r = who ? age_begin(who, write_out, o, &o->age, err) : 0;
-    if (!r) r = client_stream(c, ORLOP__METHOD__BACKUP, &q.base, write_part, o, err);
-    if (!r && o->age && (r = age_end(o->age)) < 0)
+    int r = who ? age_encrypt_begin(who, write_to_output_fd, o, &o->age, err) : 0;
+    if (!r) r = client_stream(c, ORLOP__METHOD__BACKUP, &q.base, write_or_encrypt_chunk, o, err);
+    if (!r && o->age && (r = age_encrypt_finish(o->age)) < 0)
         (void) err_set(err, r, "cannot encrypt the backup");
     age_free(o->age);
     return r;
@@ -67,7 +67,7 @@ static int backup(struct cli *cli, const char *path, const struct age_keys *who)
     struct output o = {.fd = f.fd};
     if (r == 0) {
         client_catch_interrupt(c); /* so that Ctrl-C removes the partial file */
-        r = write_all(c, who, &o, &err);
+        r = stream_state_to_output(c, who, &o, &err);
         if (!to_output) r = atomic_file_end(&f, r, &err);
     }
     bool interrupted = client_interrupted(c);
@@ -92,7 +92,7 @@ static int read_encryption_keys(const struct choice *choice, struct age_keys *re
     if (words && choice->keys.n)
         return args_error(&usage, "cannot combine --recipient with a passphrase");
     for (size_t i = 0; i < choice->keys.n; i++)
-        if (age_add_public(ret, choice->keys.v[i], &err) < 0)
+        if (age_add_public_key(ret, choice->keys.v[i], &err) < 0)
             return cli_fail(EXIT_USAGE, "%s", err.text);
     if (!words) return 0;
     int r = prompt_passphrase(choice->file, true, passphrase);

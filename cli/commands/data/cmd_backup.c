@@ -147,7 +147,8 @@ static int backup_status(struct cli *cli, int argc, char **argv) {
 
 #define KEEP_UNSET UINT32_MAX
 
-static void complete_retention(Orlop__BackupRetention *m, const Orlop__BackupRetention *current) {
+static void default_unset_retention_fields(Orlop__BackupRetention *m,
+                                           const Orlop__BackupRetention *current) {
     const Orlop__BackupRetention old = current ? *current : backup_retention_default();
     if (m->last == KEEP_UNSET) m->last = old.last;
     if (m->daily == KEEP_UNSET) m->daily = old.daily;
@@ -166,7 +167,7 @@ static int send_setup(struct cli *cli, Orlop__BackupSettings *settings, bool for
     int r = client_open(cli, &c);
     if (!r) r = get_status(c, a, &status);
     if (r) return r;
-    complete_retention(settings->retention, status->retention);
+    default_unset_retention_fields(settings->retention, status->retention);
     node_programs_warn_backups(c);
     r = backup_request(c, ORLOP__BACKUP_METHOD__BACKUP_SETUP, &q.base, NULL);
     if (!r) r = get_status(c, a, &status);
@@ -202,15 +203,15 @@ static int backup_setup(struct cli *cli, int argc, char **argv) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     settings.schedule = need(arena_strdup(&a, schedule));
     settings.retention = &keep;
-    r = backup_read_repository(&setup_usage, &repository, args.operands[0], &a,
-                               &settings.repository);
+    r = backup_read_repository_options(&setup_usage, &repository, args.operands[0], &a,
+                                       &settings.repository);
     return r ? r : send_setup(cli, &settings, force, adopt, &a);
 }
 
 /* --- the other subcommands ------------------------------------------------------------------- */
 
-static int send_without_options(struct cli *cli, const struct usage *u, uint32_t method, int argc,
-                                char **argv) {
+static int run_command_without_options(struct cli *cli, const struct usage *u, uint32_t method,
+                                       int argc, char **argv) {
     auto_args struct args args = {0};
     auto_client struct client *c = NULL;
     int r = args_parse(cli, u, NULL, false, argc, argv, &args);
@@ -219,12 +220,13 @@ static int send_without_options(struct cli *cli, const struct usage *u, uint32_t
 }
 
 static int backup_run(struct cli *cli, int argc, char **argv) {
-    return send_without_options(cli, &run_usage, ORLOP__BACKUP_METHOD__BACKUP_RUN, argc, argv);
+    return run_command_without_options(cli, &run_usage, ORLOP__BACKUP_METHOD__BACKUP_RUN, argc,
+                                       argv);
 }
 
 static int backup_disable(struct cli *cli, int argc, char **argv) {
-    return send_without_options(cli, &disable_usage, ORLOP__BACKUP_METHOD__BACKUP_DISABLE, argc,
-                                argv);
+    return run_command_without_options(cli, &disable_usage, ORLOP__BACKUP_METHOD__BACKUP_DISABLE,
+                                       argc, argv);
 }
 
 static int backup_passphrase(struct cli *cli, int argc, char **argv) {
@@ -253,12 +255,14 @@ static int backup_prune(struct cli *cli, int argc, char **argv) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     int r = args_parse(cli, &prune_usage, opts, false, argc, argv, &args);
     if (!r)
-        r = backup_read_repository(&prune_usage, &repository, args.operands[0], &a, &q.repository);
+        r = backup_read_repository_options(&prune_usage, &repository, args.operands[0], &a,
+                                           &q.repository);
     if (!r) r = client_open(cli, &c);
     return r ? args_exit(r) : backup_request(c, ORLOP__BACKUP_METHOD__BACKUP_PRUNE, &q.base, NULL);
 }
 
-static void keep_backups_of(const struct cli *cli, const char *name, Orlop__BackupList *list) {
+static void filter_backups_by_app(const struct cli *cli, const char *name,
+                                  Orlop__BackupList *list) {
     char full[TENANT_FULL_MAX];
     const char *tenant = cli->tenant ? cli->tenant : getenv("ORLOP_TENANT");
     const char *app = str_empty(tenant) ? name : tenant_full(tenant, name, full);
@@ -278,12 +282,13 @@ static void keep_backups_of(const struct cli *cli, const char *name, Orlop__Back
 }
 
 static int backup_ls(struct cli *cli, int argc, char **argv) {
-    static const struct field fields[] = {{"Number", "number", NULL, COLUMN, NULL},
-                                          {"CreatedAt", "time_unix_ms", rows_time, COLUMN, NULL},
-                                          {"Size", "bytes", rows_bytes, COLUMN, NULL},
-                                          {"Complete", "complete", rows_yes, COLUMN, NULL},
-                                          {"Owner", "owner", NULL, COLUMN, NULL},
-                                          {0}};
+    static const struct field fields[] = {
+        {"Number", "number", NULL, COLUMN, NULL},
+        {"CreatedAt", "time_unix_ms", rows_time, COLUMN, NULL},
+        {"Size", "bytes", rows_bytes, COLUMN, NULL},
+        {"Complete", "complete", rows_format_yes_no, COLUMN, NULL},
+        {"Owner", "owner", NULL, COLUMN, NULL},
+        {0}};
     Orlop__BackupListRequest q = ORLOP__BACKUP_LIST_REQUEST__INIT;
     struct repository_options repository = {0};
     struct rows rows = {.usage = &ls_usage, .fields = fields};
@@ -297,15 +302,15 @@ static int backup_ls(struct cli *cli, int argc, char **argv) {
     Orlop__BackupList *answer;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     int r = args_parse(cli, &ls_usage, opts, false, argc, argv, &args);
-    if (!r) r = rows_check(&ls_usage, rows.format);
+    if (!r) r = rows_check_format(&ls_usage, rows.format);
     char *url = r ? NULL : args.operands[0];
     const char *app = url && !strpbrk(url, ":/") ? steal_ptr(&url) : NULL;
-    if (!r) r = backup_read_repository(&ls_usage, &repository, url, &a, &q.repository);
+    if (!r) r = backup_read_repository_options(&ls_usage, &repository, url, &a, &q.repository);
     if (!r) r = client_open(cli, &c);
     if (!r && app) client_act_for(c, ""); /* the list is of the whole cluster */
     if (!r) r = client_call(c, ORLOP__BACKUP_METHOD__BACKUP_LIST, &q, &a, &answer);
     if (r) return args_exit(r);
-    if (app) keep_backups_of(cli, app, answer);
+    if (app) filter_backups_by_app(cli, app, answer);
     const Orlop__BackupList *list = answer;
     rows.only = quiet ? "Number" : NULL;
     return rows_print(&rows,

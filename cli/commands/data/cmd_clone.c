@@ -22,12 +22,13 @@ static const struct usage clone_usage = {
     .min = 2,
     .max = -1};
 
-static int ask_for_clone(struct client *c, struct arena *a, Orlop__AppCloneRequest q) {
+static int send_clone_request(struct client *c, struct arena *a, Orlop__AppCloneRequest q) {
     Orlop__WriteAnswer *answer;
     return client_call_write(c, ORLOP__SNAPSHOT_METHOD__APP_CLONE, &q, a, &answer);
 }
 
-static int take_snapshot_for(struct client *c, struct arena *a, Orlop__AppCloneRequest *clone) {
+static int create_snapshot_for_clone(struct client *c, struct arena *a,
+                                     Orlop__AppCloneRequest *clone) {
     Orlop__SnapCreateRequest q = ORLOP__SNAP_CREATE_REQUEST__INIT;
     Orlop__SnapInfo *answer;
     char name[SNAP_TEMPORARY_NAME_MAX];
@@ -43,13 +44,14 @@ static int begin_clone(struct client *c, Orlop__AppCloneRequest q, char *backup)
     const struct restore_app source = {
         .backup = backup, .services = q.services, .n_services = q.n_services};
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    if (*q.snapshot) return ask_for_clone(c, &a, q);
+    if (*q.snapshot) return send_clone_request(c, &a, q);
     /* Without a snapshot the request only validates, so that the app is not paused in vain. */
-    int r = backup ? restore_fetch(c, q.app, &source, &a, &q.snapshot) : ask_for_clone(c, &a, q);
-    if (!r && !backup) r = take_snapshot_for(c, &a, &q);
+    int r = backup ? restore_fetch_backup_snapshot(c, q.app, &source, &a, &q.snapshot)
+                   : send_clone_request(c, &a, q);
+    if (!r && !backup) r = create_snapshot_for_clone(c, &a, &q);
     if (r) return r;
-    r = ask_for_clone(c, &a, q);
-    restore_drop_temporary(c, q.snapshot);
+    r = send_clone_request(c, &a, q);
+    restore_remove_temp_snapshot(c, q.snapshot);
     return r;
 }
 
@@ -87,7 +89,7 @@ int cmd_clone(struct cli *cli, int argc, char **argv) {
     if (node) q.node = node;
     auto_client struct client *c = NULL;
     r = client_open(cli, &c);
-    if (!r && q.n_services) r = client_require(c, GATED_CLONE_SERVICES);
+    if (!r && q.n_services) r = client_require_feature(c, GATED_CLONE_SERVICES);
     if (r) return r;
     r = begin_clone(c, q, backup);
     if (!r && !detach) r = swap_follow(c, q.name, false, timeout_s);

@@ -29,7 +29,7 @@ static json_t *show_size(json_t *value, const struct field_of *of) {
 }
 
 static json_t *show_copies(json_t *value, const struct field_of *of) {
-    return json_array_size(value) ? rows_first(value, of) : need(json_string("none"));
+    return json_array_size(value) ? rows_format_first_item(value, of) : need(json_string("none"));
 }
 
 static json_t *show_backup(json_t *value, const struct field_of *of) {
@@ -72,7 +72,7 @@ static int data_ls(struct cli *cli, int argc, char **argv) {
     const Orlop__DataList *list;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     int r = args_parse(cli, &ls_usage, opts, false, argc, argv, &args);
-    if (!r) r = rows_check(&ls_usage, rows.format);
+    if (!r) r = rows_check_format(&ls_usage, rows.format);
     if (!r) r = client_open(cli, &c);
     if (r) return args_exit(r);
     const char *app = args.n ? args.operands[0] : cli->project.name;
@@ -91,7 +91,7 @@ static int data_ls(struct cli *cli, int argc, char **argv) {
 }
 
 /* The inventory has host paths as a Compose file resolves them: absolute, and without a trailing slash. */
-static char *entry_name(const char *name) {
+static char *normalize_data_entry_name(const char *name) {
     char cwd[PATH_MAX];
     const bool is_relative = *name != '/' && strchr(name, '/') && getcwd(cwd, sizeof cwd);
     char *full = need(is_relative ? mem_printf("%s/%s", cwd[1] ? cwd : "",
@@ -103,7 +103,7 @@ static char *entry_name(const char *name) {
 
 static int remove_one(void *ctx, struct client *c, char *name, struct arena *a) {
     Orlop__DataRemoveRequest q = ORLOP__DATA_REMOVE_REQUEST__INIT;
-    auto_free char *full = entry_name(name);
+    auto_free char *full = normalize_data_entry_name(name);
     q.name = full;
     q.node = need(arena_strdup(a, *(const char **) ctx));
     int r = client_write(c, ORLOP__DATA_METHOD__DATA_REMOVE, &q);

@@ -33,7 +33,7 @@ struct failover {
 static int read_failover_plan(struct failover *f, struct arena *a) {
     Orlop__FailoverPlan *response = NULL;
     const Orlop__Swap *swap = NULL;
-    int r = swap_latest(f->client, f->request.app, a, &swap);
+    int r = swap_fetch_latest(f->client, f->request.app, a, &swap);
     if (!r)
         r = client_call(f->client, ORLOP__SNAPSHOT_METHOD__SERVICE_FAILOVER_PLAN, &f->request, a,
                         &response);
@@ -69,7 +69,8 @@ static void print_failover_plan(const char *service, const Orlop__FailoverPlan *
 /* An automatic failover can begin during the prompt, or at the end of the lease. The command then waits for it. */
 static bool failover_has_begun(const struct failover *f, struct arena *a) {
     const Orlop__Swap *swap = NULL;
-    if (f->plan->lossless || swap_latest(f->client, f->request.app, a, &swap) != 0) return false;
+    if (f->plan->lossless || swap_fetch_latest(f->client, f->request.app, a, &swap) != 0)
+        return false;
     if (!swap || swap->id == f->earlier_swap || !swap->failover) return false;
     for (size_t i = 0; i < f->plan->n_services; i++)
         if (str_eq(f->plan->services[i], swap->failover->service)) return true;
@@ -139,7 +140,7 @@ int cmd_failover(struct cli *cli, int argc, char **argv) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     r = project_app(cli, false, &app);
     if (!r) r = client_open(cli, &c);
-    if (!r) r = client_require(c, GATED_STANDBY);
+    if (!r) r = client_require_feature(c, GATED_STANDBY);
     if (r) return r;
     struct failover f = {.client = c, .request = ORLOP__FAILOVER_REQUEST__INIT};
     f.request.app = app;

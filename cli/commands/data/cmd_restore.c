@@ -79,7 +79,7 @@ static int check_options(const struct cli *cli, const struct restore_options *o,
     return 0;
 }
 
-static bool names_backup(const char *source) {
+static bool is_backup_number_or_latest(const char *source) {
     return str_eq(source, "latest") || !source[strspn(source, "0123456789")];
 }
 
@@ -94,8 +94,8 @@ static int find_snapshot(struct client *c, char *name, bool *ret_exists) {
     return r == 0 || r == -ENOENT ? 0 : cli_fail(cli_exit_of(r), "%s", err.text);
 }
 
-static int resolve_name(struct client *c, char *name, struct restore_app *how) {
-    const bool is_backup = names_backup(name), is_file = access(name, F_OK) == 0;
+static int resolve_bare_source_name(struct client *c, char *name, struct restore_app *how) {
+    const bool is_backup = is_backup_number_or_latest(name), is_file = access(name, F_OK) == 0;
     bool is_snapshot;
     int r = find_snapshot(c, name, &is_snapshot);
     if (r) return r;
@@ -121,7 +121,7 @@ static int resolve_source(struct client *c, char *source, struct restore_app *ho
     else if (strchr(source, '/') || str_eq(source, "-"))
         how->file = source;
     else
-        return resolve_name(c, source, how);
+        return resolve_bare_source_name(c, source, how);
     return 0;
 }
 
@@ -157,8 +157,8 @@ static int run_undo_or_accept(struct cli *cli, const struct args *args, struct r
 
 static int run_for_cluster(struct cli *cli, const struct args *args, struct restore_options *o) {
     const char *from = o->from ? o->from : "latest";
-    const bool is_file = !names_backup(from);
-    /* Nothing keeps what --force replaces, so a script must confirm that with --yes. */
+    const bool is_file = !is_backup_number_or_latest(from);
+    /* The data that --force replaces is not saved, so a script must confirm it with --yes. */
     o->cluster.yes = o->yes || (!o->cluster.force && !isatty(STDIN_FILENO));
     if (o->cluster.again && !o->cluster.force)
         return args_error(&restore_usage, "--again needs --force");
@@ -174,9 +174,9 @@ static int run_for_cluster(struct cli *cli, const struct args *args, struct rest
     return restore_cluster(cli, &restore_usage, args->operands[0], &o->cluster);
 }
 
-/* Up to release 0.4.0 this was the only form, and it did not ask. */
-static int run_for_file_operand(struct cli *cli, const struct args *args,
-                                struct restore_options *o) {
+/* `orlop restore FILE` does not prompt, as up to release 0.4.0, where it was the only form. */
+static int restore_from_state_file_operand(struct cli *cli, const struct args *args,
+                                           struct restore_options *o) {
     struct stat st;
     if (args->n != 1) return args_error(&restore_usage, "specify --from SOURCE or --cluster");
     const char *file = args->operands[0];
@@ -196,13 +196,13 @@ static int run_restore(struct cli *cli, const struct args *args, struct restore_
         return args_error(&restore_usage, "a name must not be empty");
     if (o->backup && o->from)
         return args_error(&restore_usage, "--from and --backup are mutually exclusive");
-    if (o->backup && (!*o->backup || !names_backup(o->backup)))
+    if (o->backup && (!*o->backup || !is_backup_number_or_latest(o->backup)))
         return args_error(&restore_usage,
                           "--backup needs a number from 'orlop backup ls', or 'latest'");
     if (o->backup) o->from = o->backup;
     if (o->app.undo || o->app.accept) return run_undo_or_accept(cli, args, o);
     if (o->whole_cluster) return run_for_cluster(cli, args, o);
-    return o->from ? run_for_app(cli, args, o) : run_for_file_operand(cli, args, o);
+    return o->from ? run_for_app(cli, args, o) : restore_from_state_file_operand(cli, args, o);
 }
 
 int cmd_restore(struct cli *cli, int argc, char **argv) {

@@ -85,15 +85,16 @@ static int secret_create(struct cli *cli, int argc, char **argv) {
     return r;
 }
 
-static const struct field fields[] = {{"Name", "name", NULL, COLUMN, NULL},
-                                      {"ID", "name", NULL, COLUMN_NONE, NULL},
-                                      {"Kind", "kind", NULL, COLUMN, NULL},
-                                      {"Size", "size_bytes", rows_bytes, COLUMN, NULL},
-                                      {"Apps", "apps", rows_first, COLUMN, "USED BY"},
-                                      {"Labels", "labels", rows_labels, COLUMN_NONE, NULL},
-                                      {"Label", "labels", rows_label, COLUMN_NONE, NULL},
-                                      {"CreatedAt", "created_unix_ms", rows_age, COLUMN, "CREATED"},
-                                      {0}};
+static const struct field fields[] = {
+    {"Name", "name", NULL, COLUMN, NULL},
+    {"ID", "name", NULL, COLUMN_NONE, NULL},
+    {"Kind", "kind", NULL, COLUMN, NULL},
+    {"Size", "size_bytes", rows_bytes, COLUMN, NULL},
+    {"Apps", "apps", rows_format_first_item, COLUMN, "USED BY"},
+    {"Labels", "labels", rows_labels_to_string, COLUMN_NONE, NULL},
+    {"Label", "labels", rows_labels_to_object, COLUMN_NONE, NULL},
+    {"CreatedAt", "created_unix_ms", rows_age, COLUMN, "CREATED"},
+    {0}};
 
 static int secret_ls(struct cli *cli, int argc, char **argv) {
     Orlop__ContentListRequest q = ORLOP__CONTENT_LIST_REQUEST__INIT;

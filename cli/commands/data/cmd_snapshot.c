@@ -79,7 +79,7 @@ static int snapshot_create(struct cli *cli, int argc, char **argv) {
 }
 
 static json_t *show_services(json_t *list, const struct field_of *of) {
-    return json_array_size(list) ? rows_first(list, of) : json_string("all");
+    return json_array_size(list) ? rows_format_first_item(list, of) : json_string("all");
 }
 
 static json_t *show_memory(json_t *has, const struct field_of *of) {
@@ -139,7 +139,7 @@ static int inspect_snapshot(void *ctx, struct client *c, char *name, struct aren
     for (size_t i = 0; !r && i < m->n_snapshots; i++) {
         json_t *own = render_json_of(&m->snapshots[i]->base);
         r = inspect_print(&inspect_usage, *format, own,
-                          rows_shown(&(struct rows){.fields = snapshot_fields}, own));
+                          rows_format_fields(&(struct rows){.fields = snapshot_fields}, own));
     }
     return r;
 }

@@ -45,9 +45,9 @@ static const struct field fields[] = {
     {"Node", "node", NULL, COLUMN_OF_SEVERAL, NULL},
     {"Driver", NULL, driver, COLUMN_NONE, NULL},
     {"Mountpoint", "path", NULL, COLUMN_NONE, NULL},
-    {"InUse", "in_use", rows_yes, COLUMN, NULL},
-    {"Labels", "labels", rows_labels, COLUMN_NONE, NULL},
-    {"Label", "labels", rows_label, COLUMN_NONE, NULL},
+    {"InUse", "in_use", rows_format_yes_no, COLUMN, NULL},
+    {"Labels", "labels", rows_labels_to_string, COLUMN_NONE, NULL},
+    {"Label", "labels", rows_labels_to_object, COLUMN_NONE, NULL},
     {"CreatedAt", "created_unix_ms", rows_time, COLUMN_NONE, NULL},
     {"CreatedSince", "created_unix_ms", rows_age, COLUMN, "CREATED"},
     {0}};

@@ -35,7 +35,7 @@ static bool is_mounted(const Orlop__Service *s, const char *key) {
 }
 
 /* A template such as "data-{{.Task.Slot}}" matches several volumes. */
-static bool is_wanted(const struct volumes *q, const char *volume) {
+static bool selected_service_uses_volume(const struct volumes *q, const char *volume) {
     for (size_t i = 0; i < q->only.n; i += 2)
         if (template_gives_volume(q->only.v[i], q->only.v[i + 1], volume)) return true;
     return false;
@@ -54,8 +54,8 @@ static int add_volumes_of(struct volumes *q, const Orlop__App *app, const char *
     return 0;
 }
 
-static int find_services(struct client *c, struct volumes *q, const struct args *services,
-                         struct arena *a) {
+static int collect_volumes_of_services(struct client *c, struct volumes *q,
+                                       const struct args *services, struct arena *a) {
     Orlop__AppSpecAnswer *answer;
     Orlop__AppSpecRequest m = ORLOP__APP_SPEC_REQUEST__INIT;
     if (!services->n) return 0;
@@ -96,12 +96,14 @@ static const struct field fields[] = {{"Driver", NULL, NULL, COLUMN, NULL},
                                       {"Scope", NULL, NULL, COLUMN_NONE, NULL},
                                       {0}};
 
-static int print(const struct volumes *q, bool some, const Orlop__VolumeListAnswer *a) {
+static int print_volume_rows(const struct volumes *q, bool some, const Orlop__VolumeListAnswer *a) {
     json_t *rows = need(json_array());
     if (a->n_volumes) qsort(a->volumes, a->n_volumes, sizeof(void *), by_name);
     for (size_t i = 0; i < a->n_volumes; i++) {
         const Orlop__VolumeInfo *v = a->volumes[i];
-        bool wanted = some ? is_wanted(q, v->name) : q->app ? str_eq(v->app, q->app) : *v->app != 0;
+        bool wanted = some     ? selected_service_uses_volume(q, v->name)
+                      : q->app ? str_eq(v->app, q->app)
+                               : *v->app != 0;
         if (wanted) ensure(json_array_append_new(rows, row(v)) == 0);
     }
     return rows_print(&q->rows, rows);
@@ -113,9 +115,9 @@ static int list_volumes(struct cli *cli, struct volumes *q, const struct args *s
     Orlop__VolumeListAnswer *answer;
     Orlop__VolumeListRequest m = ORLOP__VOLUME_LIST_REQUEST__INIT;
     int r = client_open(cli, &c);
-    if (!r) r = find_services(c, q, services, &a);
+    if (!r) r = collect_volumes_of_services(c, q, services, &a);
     if (!r) r = client_call(c, ORLOP__METHOD__VOLUME_LIST, &m, &a, &answer);
-    if (!r) r = print(q, services->n > 0, answer);
+    if (!r) r = print_volume_rows(q, services->n > 0, answer);
     if (!r) subcommand_warn_down(c, &a);
     return r;
 }
@@ -133,7 +135,7 @@ int cmd_volumes(struct cli *cli, int argc, char **argv) {
     int r = args_parse(cli, &usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
     if (quiet) q.rows.only = "Name";
-    r = rows_check(&usage, q.rows.format);
+    r = rows_check_format(&usage, q.rows.format);
     if (!r) r = project_app(cli, true, &q.app);
     if (!r) r = list_volumes(cli, &q, &args);
     strv_fini(&q.only);

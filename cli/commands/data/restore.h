@@ -24,10 +24,11 @@ struct restore_app {
 int restore_app(struct cli *cli, struct client *c, const struct usage *u, const struct args *args,
                 struct restore_app *how);
 /* Downloads HOW's backup of APP into a temporary snapshot, whose name is allocated in A. */
-must_use int restore_fetch(struct client *c, char *app, const struct restore_app *how,
-                           struct arena *a, char **ret_name);
+must_use int restore_fetch_backup_snapshot(struct client *c, char *app,
+                                           const struct restore_app *how, struct arena *a,
+                                           char **ret_name);
 /* Removes a temporary snapshot. Nodes keep its files for as long as a restore or clone needs them. */
-void restore_drop_temporary(struct client *c, char *name);
+void restore_remove_temp_snapshot(struct client *c, char *name);
 
 struct restore_cluster {
     struct repository_options repository;

@@ -27,7 +27,8 @@ struct app_restore {
 
 /* --- the source ------------------------------------------------------------------------------ */
 
-static int find_app_of(struct client *c, struct arena *a, Orlop__SnapRollbackRequest *of) {
+static int set_app_from_snapshot(struct client *c, struct arena *a,
+                                 Orlop__SnapRollbackRequest *of) {
     Orlop__SnapListRequest q = ORLOP__SNAP_LIST_REQUEST__INIT;
     Orlop__SnapListAnswer *answer;
     q.name = of->snapshot;
@@ -37,8 +38,8 @@ static int find_app_of(struct client *c, struct arena *a, Orlop__SnapRollbackReq
     return r;
 }
 
-int restore_fetch(struct client *c, char *app, const struct restore_app *how, struct arena *a,
-                  char **ret_name) {
+int restore_fetch_backup_snapshot(struct client *c, char *app, const struct restore_app *how,
+                                  struct arena *a, char **ret_name) {
     Orlop__BackupFetchRequest q = ORLOP__BACKUP_FETCH_REQUEST__INIT;
     char name[SNAP_TEMPORARY_NAME_MAX];
     if (!str_eq(how->backup, "latest") &&
@@ -54,7 +55,7 @@ int restore_fetch(struct client *c, char *app, const struct restore_app *how, st
     return backup_fetch(c, &q);
 }
 
-void restore_drop_temporary(struct client *c, char *name) {
+void restore_remove_temp_snapshot(struct client *c, char *name) {
     Orlop__SnapRemoveRequest q = ORLOP__SNAP_REMOVE_REQUEST__INIT;
     Orlop__RequestId id;
     struct err err = {0};
@@ -67,7 +68,7 @@ void restore_drop_temporary(struct client *c, char *name) {
         render_message("temporary snapshot %s may not have been removed: %s", name, err.text);
 }
 
-static int import_source(struct app_restore *x) {
+static int import_file_as_temp_snapshot(struct app_restore *x) {
     char name[SNAP_TEMPORARY_NAME_MAX];
     struct import_choice choice = x->how->import;
     const Orlop__SnapInfo *m = NULL;
@@ -83,29 +84,29 @@ static int import_source(struct app_restore *x) {
     return 0;
 }
 
-static int open_source(struct app_restore *x) {
+static int prepare_source_snapshot(struct app_restore *x) {
     Orlop__SnapRollbackRequest *q = &x->request;
-    if (x->how->file) return import_source(x);
+    if (x->how->file) return import_file_as_temp_snapshot(x);
     if (x->how->snapshot) {
         q->snapshot = x->how->snapshot;
-        return *q->app ? 0 : find_app_of(x->client, x->arena, q);
+        return *q->app ? 0 : set_app_from_snapshot(x->client, x->arena, q);
     }
-    int r = restore_fetch(x->client, q->app, x->how, x->arena, &q->snapshot);
+    int r = restore_fetch_backup_snapshot(x->client, q->app, x->how, x->arena, &q->snapshot);
     x->temporary = r == 0;
     return r;
 }
 
 /* --- the plan -------------------------------------------------------------------------------- */
 
-static bool asks_user(const struct restore_app *how, const Orlop__SnapRollbackPlan *plan) {
+static bool needs_confirmation(const struct restore_app *how, const Orlop__SnapRollbackPlan *plan) {
     if (how->dry_run || how->yes) return false;
     /* Without a terminal, the prompt fails and names --yes. */
     if (how->keep && !plan->replaces_nothing && (!*plan->keep_as || *plan->keep_risk)) return true;
     return (how->confirm || plan->n_warnings) && isatty(STDIN_FILENO);
 }
 
-static void print_keep(FILE *out, const struct app_restore *x,
-                       const Orlop__SnapRollbackPlan *plan) {
+static void print_whether_old_data_is_kept(FILE *out, const struct app_restore *x,
+                                           const Orlop__SnapRollbackPlan *plan) {
     const char *app = x->request.app;
     if (plan->replaces_nothing || !x->how->confirm) return;
     if (!x->how->keep || !*plan->keep_as)
@@ -145,13 +146,13 @@ static void print_plan(const struct app_restore *x, const Orlop__SnapRollbackPla
     if (plan->n_reruns)
         fprintf(out, "%s: one-shot services that run again on the restored data: %s\n", app,
                 render_printable(services));
-    /* Otherwise swap_follow prints them. */
-    for (size_t i = 0; (how->dry_run || how->detach || asks_user(how, plan)) && i < plan->n_notes;
-         i++)
+    /* In the other cases, swap_follow prints the notes. */
+    for (size_t i = 0;
+         (how->dry_run || how->detach || needs_confirmation(how, plan)) && i < plan->n_notes; i++)
         fprintf(out, "%s: %s\n", app, render_printable(plan->notes[i]));
     if (how->dry_run && how->path && !how->backup && !plan->path_checked)
         fprintf(out, "%s: warning: could not check that the source has this path\n", app);
-    print_keep(out, x, plan);
+    print_whether_old_data_is_kept(out, x, plan);
     for (size_t i = 0; i < plan->n_warnings; i++)
         fprintf(out, "%s: warning: %s\n", app, render_printable(plan->warnings[i]));
 }
@@ -166,7 +167,7 @@ static int request_plan(const struct app_restore *x, struct arena *a,
 }
 
 /* Each request for the plan keeps a temporary snapshot from expiring. The restore itself reports a lasting error. */
-static void renew_source(void *ctx) {
+static void keep_temp_snapshot_alive(void *ctx) {
     const Orlop__SnapRollbackPlan *plan;
     struct err err = {0};
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
@@ -174,11 +175,11 @@ static void renew_source(void *ctx) {
 }
 
 /* A scheduler without this method would ignore a selection, and overwrite the whole app. */
-static int agree_on_plan(struct app_restore *x) {
+static int show_and_confirm_plan(struct app_restore *x) {
     Orlop__SnapRollbackRequest *q = &x->request;
     const Orlop__SnapRollbackPlan *plan;
     struct err err = {0};
-    /* The download of a backup has checked it. */
+    /* For a backup, the download has already checked that the path exists. */
     q->check_path = !x->how->backup && (x->how->dry_run || x->how->confirm);
     int r = request_plan(x, x->arena, &plan, &err);
     q->check_path = false;
@@ -191,13 +192,14 @@ static int agree_on_plan(struct app_restore *x) {
     print_plan(x, plan);
     if (x->how->keep) q->keep_as = plan->keep_as;
     q->keep_optional = *q->keep_as && *plan->keep_risk;
-    return asks_user(x->how, plan) ? prompt_confirm(renew_source, x, SNAP_TEMPORARY_IDLE_MS / 12)
-                                   : 0;
+    return needs_confirmation(x->how, plan)
+               ? prompt_confirm(keep_temp_snapshot_alive, x, SNAP_TEMPORARY_IDLE_MS / 12)
+               : 0;
 }
 
 /* --- the restore ----------------------------------------------------------------------------- */
 
-static void report_kept(const struct app_restore *x, bool restored) {
+static void print_how_to_recover_old_data(const struct app_restore *x, bool restored) {
     const Orlop__SnapRollbackRequest *q = &x->request;
     Orlop__SnapListRequest list = ORLOP__SNAP_LIST_REQUEST__INIT;
     struct err err = {0};
@@ -219,25 +221,27 @@ static void report_kept(const struct app_restore *x, bool restored) {
 static int restore_from_source(struct app_restore *x) {
     Orlop__SnapRollbackRequest *q = &x->request;
     struct client *c = x->client;
-    int r = open_source(x);
-    if (!r) r = agree_on_plan(x);
+    int r = prepare_source_snapshot(x);
+    if (!r) r = show_and_confirm_plan(x);
     const bool begins = !r && !x->how->dry_run;
-    const Orlop__App *before = begins ? app_changes_fetch(c, q->app, 0, x->arena) : NULL;
+    const Orlop__App *before = begins ? app_changes_fetch_revision(c, q->app, 0, x->arena) : NULL;
     if (begins) r = client_write(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_ROLLBACK, q);
-    if (x->temporary) restore_drop_temporary(c, q->snapshot);
+    if (x->temporary) restore_remove_temp_snapshot(c, q->snapshot);
     if (r || !begins || x->how->detach) return r;
     r = swap_follow(c, q->app, false, x->how->timeout_s);
     /* Also after a failure, which a restored secret may explain. */
-    if (before) app_changes_warn(before, app_changes_fetch(c, q->app, 0, x->arena), NULL);
-    if (*q->keep_as && (!r || r == EXIT_DEPLOYMENT)) report_kept(x, r == 0);
+    if (before)
+        app_changes_warn_rolled_back_secrets(
+            before, app_changes_fetch_revision(c, q->app, 0, x->arena), NULL);
+    if (*q->keep_as && (!r || r == EXIT_DEPLOYMENT)) print_how_to_recover_old_data(x, r == 0);
     return r;
 }
 
-/* The app may have been removed. If an app and a service have the same name, it means the app, unless -p is given. */
+/* The app may have been removed. A name that is both an app and a service means the app, unless -p is given. */
 static bool operand_is_app(const struct app_restore *x, char *name) {
     return x->how->undo || x->how->accept ||
            !app_is_current_service(x->cli, x->client, name, x->arena) ||
-           (!x->cli->project.name && app_changes_fetch(x->client, name, 0, x->arena));
+           (!x->cli->project.name && app_changes_fetch_revision(x->client, name, 0, x->arena));
 }
 
 int restore_app(struct cli *cli, struct client *c, const struct usage *u, const struct args *args,

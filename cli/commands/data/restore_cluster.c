@@ -68,7 +68,7 @@ static int plan_and_restore(struct cli *cli, Orlop__BackupRestoreRequest *q,
     if (r) return r;
     print_plan(plan);
     if (!plan->resumes)
-        (void) data_loss_of_snapshots(c, NULL, NULL, ", unless the backup lists it");
+        (void) data_loss_warn_snapshots(c, NULL, NULL, ", unless the backup lists it");
     if (cli->dry_run || (plan->resumes && !plan->n_steps)) return 0;
     /* A resumed plan warns if --force is new. Scripts resume `backup restore`, which implies --again, without --yes. */
     const bool needs_consent = !plan->resumes || (plan->n_warnings && !how->again);
@@ -92,7 +92,7 @@ int restore_cluster(struct cli *cli, const struct usage *u, char *url,
     q.n_nodes = how->nodes.n;
     for (size_t i = 0; i < q.n_nodes; i++)
         if (!*q.nodes[i]->key || !*q.nodes[i]->value) return args_error(u, "--node needs OLD=NEW");
-    int r = backup_read_repository(u, &how->repository, url, &a, &q.repository);
+    int r = backup_read_repository_options(u, &how->repository, url, &a, &q.repository);
     return r ? r : plan_and_restore(cli, &q, how, &a);
 }
 

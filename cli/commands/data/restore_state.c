@@ -28,7 +28,7 @@ struct upload {
     struct err err;
 };
 
-static void pump(void *ctx, struct bus_stream *s) {
+static void send_upload_chunks(void *ctx, struct bus_stream *s) {
     struct upload *u = ctx;
     while (u->at < u->len) {
         size_t n = u->len - u->at < CHUNK ? u->len - u->at : CHUNK;
@@ -45,7 +45,7 @@ static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
     u->err = *err;
 }
 
-static const struct bus_stream_ops ops = {.writable = pump, .closed = on_closed};
+static const struct bus_stream_ops ops = {.writable = send_upload_chunks, .closed = on_closed};
 
 /* Counts the nodes that are up but have not reconnected. Returns 0 if the request fails. */
 static size_t count_disconnected(struct client *c) {
@@ -78,7 +78,7 @@ static int upload(struct client *c, struct upload *u, bool force) {
     q.force = force;
     int r = client_request(c, ORLOP__METHOD__RESTORE, &q.base, &ops, u, &s);
     if (r < 0) return cli_fail(cli_exit_of(r), "send the backup: %s", err_text(r));
-    pump(u, s);
+    send_upload_chunks(u, s);
     while (!u->over) client_run_once(c);
     if (u->err.code) return cli_fail(cli_exit_of(u->err.code), "%s", u->err.text);
     wait_for_nodes(c);
@@ -93,7 +93,7 @@ struct choice {
 };
 
 /* Reads an `age-keygen` file: one private key per line, and comments. */
-static int read_keys(const char *file, struct age_keys *ret) {
+static int read_age_keys(const char *file, struct age_keys *ret) {
     struct err err = {0};
     char *text, *save = NULL;
     size_t len;
@@ -101,7 +101,7 @@ static int read_keys(const char *file, struct age_keys *ret) {
     if (r < 0) return cli_fail(EXIT_USAGE, "read %s: %s", file, err_text(r));
     if (text_to_utf8(&text, &len) < 0) r = err_say(&err, -ENOMEM, "out of memory");
     for (char *l = strtok_r(text, "\r\n", &save); l && !r; l = strtok_r(NULL, "\r\n", &save))
-        if (*l != '#') r = age_add_private(ret, l, &err);
+        if (*l != '#') r = age_add_private_key(ret, l, &err);
     prompt_free_secret(text);
     return r < 0 ? cli_fail(EXIT_USAGE, "%s: %s", file, err.text) : 0;
 }
@@ -113,8 +113,8 @@ static int decrypt_with_identity(const char *file, const char *identity, const u
     if (!identity)
         return cli_fail(EXIT_USAGE, "%s is encrypted to a key: pass the key file with --identity",
                         file);
-    int r = read_keys(identity, &keys);
-    if (!r && age_open(data, *len, &keys, ret, len, &err) < 0)
+    int r = read_age_keys(identity, &keys);
+    if (!r && age_decrypt(data, *len, &keys, ret, len, &err) < 0)
         r = cli_fail(EXIT_FAILED, "%s: %s", file, err.text);
     explicit_bzero(&keys, sizeof keys);
     return r;
@@ -143,7 +143,7 @@ static int decrypt_with_passphrase(const char *file, const char *passphrase_file
 
 /* Decrypts U's data for the schedulers. With a passphrase, an unencrypted file is refused: anyone could have written it. */
 static int decrypt(const char *file, const struct choice *choice, struct upload *u, char **data) {
-    enum age_lock lock = age_detect((const uint8_t *) *data, u->len);
+    enum age_lock lock = age_detect_encryption((const uint8_t *) *data, u->len);
     uint8_t *plain = NULL;
     if (lock == AGE_OPEN && !choice->passphrase_file && !choice->identity) return 0;
     if (lock == AGE_OPEN)
@@ -182,11 +182,11 @@ int restore_state(struct cli *cli, const char *file, const struct restore_cluste
     fflush(stdout);
     r = client_open(cli, &c);
     if (r) return r;
-    const bool loses_data = data_loss_of_state_restore(c);
+    const bool loses_data = data_loss_warn_state_restore(c);
     if (cli->dry_run) return 0;
     if (!how->yes)
         r = prompt_confirm(NULL, NULL, 0);
     else if (loses_data && !show_plan && !how->force)
-        r = data_loss_pause(c);
+        r = data_loss_wait_for_ctrl_c(c);
     return r ? r : upload(c, &u, how->force);
 }

@@ -42,7 +42,7 @@ static const struct usage copy_usage = {
     .min = 2,
     .max = 2};
 
-static int exit_of_transfer(const struct client *c, int r, const struct err *err) {
+static int transfer_exit_code(const struct client *c, int r, const struct err *err) {
     if (client_interrupted(c)) return EXIT_INTERRUPTED;
     if (r == -ECONNRESET)
         return cli_fail(
@@ -66,7 +66,7 @@ static int write_snapshot(struct client *c, char *name, int fd, struct arena *a,
     q.name = part.name = name;
     int r = client_try(c, ORLOP__PACK_METHOD__SNAPSHOT_HEAD, &q, a, &head, err);
     if (r < 0) return r;
-    const uint8_t *first = snap_file_begin(a, head, &len);
+    const uint8_t *first = snap_file_encode_header(a, head, &len);
     if (!first || !head->content || !head->content->snap)
         return err_say(err, -EBADMSG, "malformed response from the scheduler");
     r = fd_write_all(fd, first, len);
@@ -94,7 +94,7 @@ static int export_to(struct client *c, char *name, const char *path) {
     int r = write_snapshot(c, name, f.fd, &a, &err);
     arena_fini(&a);
     if (path) r = atomic_file_end(&f, r, &err);
-    return exit_of_transfer(c, r, &err);
+    return transfer_exit_code(c, r, &err);
 }
 
 int snapshot_export(struct cli *cli, int argc, char **argv) {
@@ -186,7 +186,7 @@ static int upload_packs(struct client *c, uint32_t method, const Orlop__SnapImpo
     if (r == 0) r = u.err.code ? u.err.code : report_imported(&u.answer, a, ret, &u.err);
     buf_fini(&u.pending);
     buf_fini(&u.answer);
-    return exit_of_transfer(c, r, &u.err);
+    return transfer_exit_code(c, r, &u.err);
 }
 
 static int read_file_head(int fd, struct arena *a, Orlop__SnapFileHead **ret, struct err *err) {
@@ -202,8 +202,8 @@ static int read_file_head(int fd, struct arena *a, Orlop__SnapFileHead **ret, st
 }
 
 /* Decrypts locally, so that the source cluster's keys are never sent to this cluster. */
-static int open_with_keys(const char *dir, Orlop__SnapFileHead *head, struct arena *a,
-                          struct err *err) {
+static int decrypt_head_with_cluster_keys(const char *dir, Orlop__SnapFileHead *head,
+                                          struct arena *a, struct err *err) {
     struct seal *seal = NULL;
     auto_free uint8_t *plain = NULL;
     size_t len = 0;
@@ -228,7 +228,7 @@ int snapshot_import_file(struct cli *cli, const char *path, const struct import_
     if (fd < 0) return cli_fail(EXIT_FAILED, "%s: %s", path, err_text(errno));
     if (isatty(fd)) return args_error(&import_usage, "the standard input is a terminal");
     if (read_file_head(fd, a, &q.head, &err) < 0 ||
-        (o->keys && open_with_keys(o->keys, q.head, a, &err) < 0))
+        (o->keys && decrypt_head_with_cluster_keys(o->keys, q.head, a, &err) < 0))
         return cli_fail(EXIT_FAILED, "%s: %s", path, err.text);
     if (o->name) q.name = need(arena_strdup(a, o->name));
     int r = client_open(cli, &c);

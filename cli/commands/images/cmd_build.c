@@ -33,8 +33,9 @@ static const struct usage usage = {
     .others = others};
 
 /* Services without `build` are skipped, as in Docker Compose. */
-static int build_all(struct cli *cli, struct client *c, struct compose_project *p,
-                     const struct args *args, bool deps, const struct build_options *o) {
+static int build_selected_services(struct cli *cli, struct client *c, struct compose_project *p,
+                                   const struct args *args, bool deps,
+                                   const struct build_options *o) {
     auto_strv struct strv services = {0};
     const char *missing;
     int r = deps && args->n ? compose_select(p, args->operands, (size_t) args->n, &missing) : 0;
@@ -49,16 +50,16 @@ static enum build_dir_choice choose_build_mode(struct cli *cli, const struct bui
                                                const struct args *args) {
     auto_strv struct strv services = {0};
     if (cli->called == CALLED_COMPOSE) return BUILD_DIR_NO;
-    enum build_dir_choice choice = build_dir_choose(f, args->operands, args->n, NULL);
+    enum build_dir_choice choice = build_dir_classify_operands(f, args->operands, args->n, NULL);
     if (choice == BUILD_DIR_ASK) {
         (void) project_services(cli, true, &services); /* without a file there are none */
-        choice = build_dir_choose(f, args->operands, args->n, &services);
+        choice = build_dir_classify_operands(f, args->operands, args->n, &services);
     }
     return choice;
 }
 
-static int build_folder(struct cli *cli, const struct build_dir_options *f, const struct args *args,
-                        const struct build_options *o) {
+static int build_directory(struct cli *cli, const struct build_dir_options *f,
+                           const struct args *args, const struct build_options *o) {
     const struct strv *files = &cli->project.files;
     auto_client struct client *c = NULL;
     if (args->n != 1 || files->n > 1)
@@ -81,7 +82,7 @@ static int build_services(struct cli *cli, const struct args *args, bool deps,
     if (r && cli->no_file && !args->n && access("Dockerfile", F_OK) == 0)
         fputs("orlop: to build ./Dockerfile, run 'orlop build -t NAME .'\n", stderr);
     if (!r) r = client_open(cli, &c);
-    if (!r) r = build_all(cli, c, p, args, deps, o);
+    if (!r) r = build_selected_services(cli, c, p, args, deps, o);
     compose_project_free(p);
     strv_fini(&extra.services);
     return r;
@@ -129,7 +130,7 @@ int cmd_build(struct cli *cli, int argc, char **argv) {
         fprintf(stderr,
                 "orlop: %s is a service of the Compose file; use './%s' for the directory\n",
                 args.operands[0], args.operands[0]);
-    r = choice == BUILD_DIR_YES ? build_folder(cli, &f, &args, &o)
+    r = choice == BUILD_DIR_YES ? build_directory(cli, &f, &args, &o)
                                 : build_services(cli, &args, deps, &o);
     build_dir_options_fini(&f);
     return r;

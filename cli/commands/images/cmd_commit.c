@@ -62,12 +62,12 @@ static int find_container(struct commit *x, char *app, char *name) {
     if (!r && !t) return cli_fail(EXIT_NOT_FOUND, "no container found for %s", name);
     uint64_t seen = 0;
     struct err err = {0};
-    if (!r) r = container_step(x->client, t->task, &seen, &x->arena, &x->from, &err);
+    if (!r) r = container_wait_for_change(x->client, t->task, &seen, &x->arena, &x->from, &err);
     return r < 0 ? cli_fail(cli_exit_of(r), "%s", err.text) : r;
 }
 
 /* Uses a separate client that Ctrl-C does not interrupt, so the container never stays paused. */
-static int send_lifecycle_verb(struct cli *cli, struct commit *x, Orlop__LifeVerb verb) {
+static int pause_or_unpause_container(struct cli *cli, struct commit *x, Orlop__LifeVerb verb) {
     Orlop__AppLifeRequest q = ORLOP__APP_LIFE_REQUEST__INIT;
     auto_client struct client *c = NULL;
     int r = client_open(cli, &c);
@@ -80,7 +80,7 @@ static int send_lifecycle_verb(struct cli *cli, struct commit *x, Orlop__LifeVer
     return client_call_write(c, ORLOP__METHOD__APP_LIFE, &q, &x->arena, &answer);
 }
 
-static int write_layer(struct commit *x, const char *path) {
+static int export_rootfs_to_tar(struct commit *x, const char *path) {
     auto_fd int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0) return cli_fail(EXIT_FAILED, "%s: %s", path, err_text(errno));
     static char root[] = "/";
@@ -96,8 +96,8 @@ static int write_layer(struct commit *x, const char *path) {
 
 /* --- the layout ----------------------------------------------------------------------------- */
 
-static int rename_layer(const struct commit *x, const char *path, char hex[static FILES_HEX],
-                        json_int_t *ret_size) {
+static int move_layer_to_digest_path(const struct commit *x, const char *path,
+                                     char hex[static FILES_HEX], json_int_t *ret_size) {
     auto_fd int fd = open(path, O_RDONLY | O_CLOEXEC);
     struct stat st;
     if (fd < 0 || fstat(fd, &st) < 0) return -errno;
@@ -116,7 +116,8 @@ static json_t *put_blob(const struct commit *x, json_t *doc, const char *type, s
     auto_free char *text = need(json_dumps(doc, JSON_COMPACT));
     json_decref(doc);
     files_sha256(text, strlen(text), hex);
-    if (files_put(x->dir, text, strlen(text), err, "blobs/sha256/%s", hex) < 0) return NULL;
+    if (files_write_in_dir(x->dir, text, strlen(text), err, "blobs/sha256/%s", hex) < 0)
+        return NULL;
     auto_free char *digest = need(mem_printf("sha256:%s", hex));
     return need(json_pack("{s:s, s:s, s:I}", "mediaType", type, "digest", digest, "size",
                           (json_int_t) strlen(text)));
@@ -127,9 +128,9 @@ static int write_layout(const struct commit *x, json_t *config, const char *laye
     struct err err = {0};
     char hex[FILES_HEX];
     json_int_t size = 0;
-    int r = files_put(x->dir, version, sizeof version - 1, &err, "oci-layout");
-    if (r == 0) r = files_put(x->dir, "", 0, &err, "blobs/sha256/none");
-    if (r == 0 && (r = rename_layer(x, layer, hex, &size)) < 0)
+    int r = files_write_in_dir(x->dir, version, sizeof version - 1, &err, "oci-layout");
+    if (r == 0) r = files_write_in_dir(x->dir, "", 0, &err, "blobs/sha256/none");
+    if (r == 0 && (r = move_layer_to_digest_path(x, layer, hex, &size)) < 0)
         err_set(&err, r, "cannot store the layer");
     if (r < 0) {
         json_decref(config);
@@ -151,7 +152,7 @@ static int write_layout(const struct commit *x, json_t *config, const char *laye
     json_t *index = need(json_pack("{s:i, s:[o]}", "schemaVersion", 2, "manifests", m));
     auto_free char *text = need(json_dumps(index, JSON_COMPACT));
     json_decref(index);
-    r = files_put(x->dir, text, strlen(text), &err, "index.json");
+    r = files_write_in_dir(x->dir, text, strlen(text), &err, "index.json");
     return r < 0 ? cli_fail(EXIT_FAILED, "%s", err.text) : 0;
 }
 
@@ -163,9 +164,9 @@ static int make_image(struct cli *cli, struct commit *x, char *name) {
     auto_free char *layer = need(mem_printf("%s/layer", x->dir));
     bool pauses = !x->no_pause && x->from->info->status->state == ORLOP__TASK_STATE__RUNNING &&
                   !x->from->info->paused;
-    if (pauses) r = send_lifecycle_verb(cli, x, ORLOP__LIFE_VERB__LIFE_PAUSE);
-    if (!r) r = write_layer(x, layer);
-    int back = pauses ? send_lifecycle_verb(cli, x, ORLOP__LIFE_VERB__LIFE_UNPAUSE) : 0;
+    if (pauses) r = pause_or_unpause_container(cli, x, ORLOP__LIFE_VERB__LIFE_PAUSE);
+    if (!r) r = export_rootfs_to_tar(x, layer);
+    int back = pauses ? pause_or_unpause_container(cli, x, ORLOP__LIFE_VERB__LIFE_UNPAUSE) : 0;
     if (r || back) {
         json_decref(config);
         return r ? r : back;
@@ -192,7 +193,7 @@ static int commit(struct cli *cli, struct commit *x, const struct args *args) {
 }
 
 /* An image's config is JSON. */
-static int check_text(const char *option, const char *text) {
+static int check_option_is_utf8(const char *option, const char *text) {
     if (!text || str_is_utf8(text, strlen(text))) return 0;
     return args_error(&usage, "%s: the value is not UTF-8", option);
 }
@@ -215,8 +216,8 @@ int cmd_commit(struct cli *cli, int argc, char **argv) {
     if (r) return args_exit(r);
     x.no_pause = !x.pause;
     arena_init(&x.arena, CLIENT_ARENA_MAX);
-    r = check_text("--author", x.author);
-    if (!r) r = check_text("--message", x.message);
+    r = check_option_is_utf8("--author", x.author);
+    if (!r) r = check_option_is_utf8("--message", x.message);
     if (!r) r = commit(cli, &x, &args);
     client_close(x.client);
     arena_fini(&x.arena);

@@ -39,7 +39,7 @@ static int export(struct cli *cli, char *name, uint32_t index, int out) {
 static int export_to(struct cli *cli, char *name, uint32_t index, const char *path) {
     struct atomic_file f;
     struct err err = {0};
-    if (atomic_file_open_over(&f, path, &err) < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
+    if (atomic_file_open_in_place(&f, path, &err) < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
     int code = export(cli, name, index, f.fd);
     int r = atomic_file_end(&f, code ? -ECANCELED : 0, &err);
     return r < 0 && !code ? cli_fail(EXIT_FAILED, "%s", err.text) : code;

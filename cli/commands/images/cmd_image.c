@@ -79,7 +79,7 @@ static const struct field fields[] = {
     {"Digest", "digest", NULL, COLUMN_NONE, NULL},
     {"Size", "size_bytes", rows_bytes, COLUMN, NULL},
     {"Arch", "arch", architecture, COLUMN, NULL},
-    {"InUse", "in_use", rows_yes, COLUMN, NULL},
+    {"InUse", "in_use", rows_format_yes_no, COLUMN, NULL},
     {"CreatedAt", "created_unix_ms", rows_time, COLUMN_NONE, NULL},
     {"CreatedSince", "created_unix_ms", rows_age, COLUMN, "CREATED"},
     {0}};
@@ -152,7 +152,7 @@ static int image_import(struct cli *cli, int argc, char **argv) {
 static int print_template(const char *template, const Orlop__ImageInfo *m) {
     struct err err = {0};
     struct buf out;
-    json_auto_t *image = docker_image(m);
+    json_auto_t *image = docker_image_inspect(m);
     buf_init(&out, GO_TEMPLATE_OUT_MAX);
     int r = go_template_run(template, image, &out, &err);
     if (r < 0)

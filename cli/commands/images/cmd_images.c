@@ -29,7 +29,7 @@ struct image {
     uint64_t bytes; /* 0: no node has the image */
 };
 
-static void name_image(struct image *m, const char *text) {
+static void split_repository_and_tag(struct image *m, const char *text) {
     struct err err = {0};
     char hex[IMAGE_HEX_MAX], *full = NULL;
     if (image_name_parse(text, &full, hex, &err) < 0) full = need(mem_strdup(text));
@@ -43,7 +43,7 @@ static void name_image(struct image *m, const char *text) {
 static struct image image_of(const Orlop__TaskInfo *t, const Orlop__ImageListAnswer *all) {
     const char *colon = strchr(t->image_digest, ':');
     struct image m = {.container = t->name, .id = colon ? colon + 1 : t->image_digest};
-    name_image(&m, t->image);
+    split_repository_and_tag(&m, t->image);
     for (size_t i = 0; i < all->n_images; i++)
         if (str_eq(all->images[i]->digest, t->image_digest)) m.bytes = all->images[i]->size_bytes;
     return m;
@@ -74,8 +74,8 @@ struct images {
     struct containers_query of;
 };
 
-static int print(const struct images *q, const Orlop__TaskListAnswer *tasks,
-                 const Orlop__ImageListAnswer *all) {
+static int print_image_rows(const struct images *q, const Orlop__TaskListAnswer *tasks,
+                            const Orlop__ImageListAnswer *all) {
     json_t *list = need(json_array());
     for (size_t i = 0; i < tasks->n_tasks; i++) {
         struct image m = image_of(tasks->tasks[i], all);
@@ -102,7 +102,7 @@ static int list_images(struct cli *cli, const struct images *q) {
     int e = r ? 0 : client_try(c, ORLOP__METHOD__IMAGE_LIST, &request, &a, &all, &err);
     if (e == -EPERM) all = &none; /* tenants cannot list the nodes' images */
     if (e < 0 && e != -EPERM) r = cli_fail(cli_exit_of(e), "%s", err.text);
-    if (!r) r = print(q, tasks, all);
+    if (!r) r = print_image_rows(q, tasks, all);
     return r;
 }
 
@@ -116,7 +116,7 @@ int cmd_images(struct cli *cli, int argc, char **argv) {
     if (r) return args_exit(r);
     q.of.names = &args;
     if (quiet) q.rows.only = "Digest";
-    r = rows_check(&usage, q.rows.format);
+    r = rows_check_format(&usage, q.rows.format);
     if (!r) r = project_app(cli, true, &q.of.app);
     if (!r) r = list_images(cli, &q);
     mem_free(q.of.app);

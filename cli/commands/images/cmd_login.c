@@ -30,7 +30,7 @@ static const struct usage usage = {
     .others = others};
 
 /* Reads all of stdin, and strips trailing newlines. The caller frees *RET, also after a failure. */
-static int read_stdin(char **ret) {
+static int read_password_from_stdin(char **ret) {
     char *text = need(mem_zalloc(WORD_MAX + 1));
     ssize_t n = fd_read_full(STDIN_FILENO, text, WORD_MAX + 1);
     *ret = text;
@@ -59,7 +59,8 @@ static int test_credentials(struct client *c, const char *key, const struct regi
     return client_try(c, ORLOP__METHOD__REGISTRY_LOGIN, &q, &a, &answer, err);
 }
 
-static int ask_for(const char *key, const char *user, bool from_stdin, struct registry_login *l) {
+static int prompt_for_credentials(const char *key, const char *user, bool from_stdin,
+                                  struct registry_login *l) {
     static const char otherwise[] = "--username and --password-stdin";
     int r = 0;
     if (user)
@@ -68,7 +69,7 @@ static int ask_for(const char *key, const char *user, bool from_stdin, struct re
         r = prompt_line("Username: ", false, otherwise, &l->user);
     if (!r && !*l->user) r = cli_fail(EXIT_USAGE, "a user name is required for %s", key);
     if (!r)
-        r = from_stdin ? read_stdin(&l->secret)
+        r = from_stdin ? read_password_from_stdin(&l->secret)
                        : prompt_line("Password: ", true, otherwise, &l->secret);
     l->refresh = false;
     return r;
@@ -78,7 +79,7 @@ static int store_credentials(struct registry_auths *auths, const char *key,
                              const struct registry_login *l) {
     struct err err = {0};
     bool plain;
-    const char *home = registry_auths_home(auths)->path;
+    const char *home = registry_auths_writable_file(auths)->path;
     if (registry_auths_store(auths, key, l, &plain, &err) < 0)
         return cli_fail(EXIT_FAILED, "%s", err.text);
     if (plain)
@@ -86,7 +87,7 @@ static int store_credentials(struct registry_auths *auths, const char *key,
                 "orlop: the password is stored in %s, not encrypted; consider a credential helper "
                 "(credsStore)\n",
                 home);
-    const char *used = registry_auths_where(auths, key);
+    const char *used = registry_auths_source_path(auths, key);
     if (used && !str_eq(used, home))
         fprintf(stderr, "orlop: warning: %s has other credentials for %s, which take precedence\n",
                 used, key);
@@ -110,7 +111,7 @@ static int login(struct client *c, struct registry_auths *auths, const char *key
         render_message("orlop: %s", err.text);
         registry_login_fini(&l);
     }
-    r = ask_for(key, user, from_stdin, &l);
+    r = prompt_for_credentials(key, user, from_stdin, &l);
     if (!r && (r = test_credentials(c, key, &l, &err)) < 0)
         r = cli_fail(EXIT_FAILED, "%s", err.text);
     if (!r) r = store_credentials(auths, key, &l);
@@ -133,12 +134,12 @@ static int run_login(struct cli *cli, int argc, char **argv) {
     struct registry_auths auths = {0};
     auto_client struct client *c = NULL;
     struct err err = {0};
-    auto_free char *key = registry_key(args.n ? args.operands[0] : "");
+    auto_free char *key = registry_canonical_key(args.n ? args.operands[0] : "");
     if (from_stdin && !user) r = args_error(&usage, "--password-stdin needs --username");
     if (authfile) (void) setenv("REGISTRY_AUTH_FILE", authfile, 1);
     if (!r && registry_auths_open(&auths, &err) < 0) r = cli_fail(EXIT_FAILED, "%s", err.text);
-    if (!r && !registry_auths_home(&auths)->doc) /* fail before prompting for a password */
-        r = cli_fail(EXIT_FAILED, "%s", registry_auths_home(&auths)->flaw.text);
+    if (!r && !registry_auths_writable_file(&auths)->doc) /* fail before prompting for a password */
+        r = cli_fail(EXIT_FAILED, "%s", registry_auths_writable_file(&auths)->flaw.text);
     if (!r) r = client_open(cli, &c);
     if (!r) r = login(c, &auths, key, user, from_stdin);
     registry_auths_close(&auths);

@@ -42,7 +42,8 @@ static struct lookup request_image(struct check *k, uint32_t method, const Orlop
 }
 
 /* Each name is requested once, because registries have rate limits. */
-static const struct lookup *ask_registry(struct check *k, char *name, char *platform) {
+static const struct lookup *resolve_in_registry_cached(struct check *k, char *name,
+                                                       char *platform) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     auto_free char *key = need(mem_printf("%s %s", name, platform));
     struct lookup *l = map_get(&k->lookups, key);
@@ -51,7 +52,7 @@ static const struct lookup *ask_registry(struct check *k, char *name, char *plat
     q.platform = platform;
     q.ask = ORLOP__IMAGE_REF__ASK__ALWAYS;
     q.keep_name = true;
-    q.login = image_login(&k->auths, name, &k->arena);
+    q.login = image_find_registry_login(&k->auths, name, &k->arena);
     l = need(arena_alloc(&k->arena, sizeof *l));
     *l = request_image(k, ORLOP__METHOD__IMAGE_RESOLVE, &q);
     ensure(map_set(&k->lookups, key, l) == 0);
@@ -59,7 +60,7 @@ static const struct lookup *ask_registry(struct check *k, char *name, char *plat
 }
 
 /* Whether the name is that of a built or imported image, which no registry has. */
-static bool is_local(struct check *k, char *name) {
+static bool is_built_or_imported_image(struct check *k, char *name) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     q.name = name;
     q.known = true;
@@ -67,22 +68,23 @@ static bool is_local(struct check *k, char *name) {
     return l.image && l.image->origin == ORLOP__IMAGE_ORIGIN__IMAGE_FILE;
 }
 
-/* The registry resolves a tag for the platform of the node that asks, which may not be the service's. */
-static const struct lookup *newest_for(struct check *k, const Orlop__Service *s) {
+/* The registry resolves a tag for the platform of the requesting node, which may not be the service's. */
+static const struct lookup *latest_image_for_service(struct check *k, const Orlop__Service *s) {
     static char any[] = "";
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
-    const struct lookup *l = ask_registry(k, s->image, any);
+    const struct lookup *l = resolve_in_registry_cached(k, s->image, any);
     if (l->image && str_eq(l->image->digest, s->image_digest)) return l;
     q.name = s->image_digest;
     const Orlop__ImageInfo *deployed = request_image(k, ORLOP__METHOD__IMAGE_INSPECT, &q).image;
     if (!deployed || !*deployed->arch || (!l->image && l->error.code != -ENOEXEC)) return l;
     auto_free char *platform = need(mem_printf("linux/%s", deployed->arch));
-    return ask_registry(k, s->image, platform);
+    return resolve_in_registry_cached(k, s->image, platform);
 }
 
 static void check_service(struct check *k, const char *app, const Orlop__Service *s) {
     const bool pinned = strchr(s->image, '@') || str_starts(s->image, "sha256:");
-    const struct lookup *l = pinned || is_local(k, s->image) ? NULL : newest_for(k, s);
+    const struct lookup *l =
+        pinned || is_built_or_imported_image(k, s->image) ? NULL : latest_image_for_service(k, s);
     const char *state = !l                                          ? pinned ? "pinned" : "local"
                         : !l->image                                 ? "unknown"
                         : str_eq(l->image->digest, s->image_digest) ? "current"
@@ -147,9 +149,9 @@ int cmd_image_outdated(struct cli *cli, int argc, char **argv) {
     struct err err = {0};
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
-    r = rows_check(&usage, rows.format);
+    r = rows_check_format(&usage, rows.format);
     if (!r) r = client_open(cli, &c);
-    if (!r) r = client_require(c, GATED_IMAGE_OUTDATED);
+    if (!r) r = client_require_feature(c, GATED_IMAGE_OUTDATED);
     if (!r && registry_auths_open(&k.auths, &err) < 0) r = cli_fail(EXIT_FAILED, "%s", err.text);
     if (r) return r;
     json_auto_t *list = k.rows = need(json_array());

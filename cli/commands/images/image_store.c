@@ -52,19 +52,19 @@ int cmd_image_load(struct cli *cli, int argc, char **argv) {
     return r;
 }
 
-static int write_piece(void *ctx, const uint8_t *body, size_t len) {
+static int write_archive_chunk(void *ctx, const uint8_t *body, size_t len) {
     return fd_write_all(*(const int *) ctx, body, len);
 }
 
 /* Warns about missing platforms, in case the archive is meant for another architecture. */
-static void warn_platforms(struct client *c, const Orlop__ImageSaveRequest *saved) {
+static void warn_of_missing_platforms(struct client *c, const Orlop__ImageSaveRequest *saved) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     for (size_t i = 0; i < saved->n_names; i++) {
         Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
         Orlop__ImageInfo *answer;
         q.name = saved->names[i];
         if (client_try(c, ORLOP__METHOD__IMAGE_INSPECT, &q, &a, &answer, NULL) == 0)
-            image_warn_platforms(q.name, answer, "saved");
+            image_warn_missing_platforms(q.name, answer, "saved");
     }
 }
 
@@ -75,7 +75,7 @@ static int save_to(struct client *c, const Orlop__ImageSaveRequest *q, const cha
     int r = path ? atomic_file_open(&f, path, 0666, &err) : 0;
     if (r < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
     client_catch_interrupt(c); /* so that Ctrl-C removes the partial file */
-    r = client_stream(c, ORLOP__METHOD__IMAGE_SAVE, &q->base, write_piece, &f.fd, &err);
+    r = client_stream(c, ORLOP__METHOD__IMAGE_SAVE, &q->base, write_archive_chunk, &f.fd, &err);
     if (path) r = atomic_file_end(&f, r, &err);
     if (client_interrupted(c)) return EXIT_INTERRUPTED;
     return r < 0 ? cli_fail(cli_exit_of(r), "%s", *err.text ? err.text : err_text(r)) : 0;
@@ -96,7 +96,7 @@ int cmd_image_save(struct cli *cli, int argc, char **argv) {
         r = args_error(&save_usage, "the standard output is a terminal: use --output FILE");
     if (!r) r = client_open(cli, &c);
     if (!r) r = save_to(c, &q, output);
-    if (!r) warn_platforms(c, &q);
+    if (!r) warn_of_missing_platforms(c, &q);
     return r;
 }
 
@@ -131,12 +131,12 @@ static const struct usage history_usage = {.line = "image history [OPTIONS] IMAG
 
 enum { STEP_SHOWN = 45 };
 
-static int64_t time_of(const char *text) {
+static int64_t parse_timestamp_ms(const char *text) {
     struct tm t = {0};
     return text && strptime(text, "%Y-%m-%dT%H:%M:%S", &t) ? (int64_t) timegm(&t) * 1000 : 0;
 }
 
-static json_t *show_command(json_t *value, const struct field_of *of) {
+static json_t *format_history_command(json_t *value, const struct field_of *of) {
     static const char metadata_prefix[] = "/bin/sh -c #(nop) ";
     const char *text = json_string_value(value);
     size_t n = strlen(text);
@@ -152,11 +152,11 @@ static json_t *show_command(json_t *value, const struct field_of *of) {
 static const struct field history_fields[] = {
     {"CreatedSince", "created_unix_ms", rows_age, COLUMN, "CREATED"},
     {"CreatedAt", "created_unix_ms", rows_time, COLUMN_NONE, NULL},
-    {"CreatedBy", "created_by", show_command, COLUMN, NULL},
+    {"CreatedBy", "created_by", format_history_command, COLUMN, NULL},
     {"Comment", "comment", NULL, COLUMN, NULL},
     {0}};
 
-static const char *text_of(const json_t *step, const char *key) {
+static const char *json_string_or_empty(const json_t *step, const char *key) {
     const char *text = json_string_value(json_object_get(step, key));
     return text ? text : "";
 }
@@ -166,9 +166,11 @@ static int print_history(const struct rows *rows, const Orlop__ImageInfo *m) {
     json_t *steps = json_object_get(config, "history"), *list = need(json_array());
     for (size_t i = json_array_size(steps); i-- > 0;) {
         const json_t *step = json_array_get(steps, i);
-        json_t *row = json_pack("{s:I, s:s, s:s}", "created_unix_ms",
-                                (json_int_t) time_of(text_of(step, "created")), "created_by",
-                                text_of(step, "created_by"), "comment", text_of(step, "comment"));
+        json_t *row =
+            json_pack("{s:I, s:s, s:s}", "created_unix_ms",
+                      (json_int_t) parse_timestamp_ms(json_string_or_empty(step, "created")),
+                      "created_by", json_string_or_empty(step, "created_by"), "comment",
+                      json_string_or_empty(step, "comment"));
         ensure(json_array_append_new(list, row) == 0);
     }
     return rows_print(rows, list);
@@ -178,7 +180,7 @@ static int history_one(void *ctx, struct client *c, char *name, struct arena *a)
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     q.name = name;
     Orlop__ImageInfo *answer;
-    int r = rows_check(&history_usage, ((const struct rows *) ctx)->format);
+    int r = rows_check_format(&history_usage, ((const struct rows *) ctx)->format);
     if (!r) r = client_call(c, ORLOP__METHOD__IMAGE_INSPECT, &q, a, &answer);
     return r ? r : print_history(ctx, answer);
 }
@@ -212,8 +214,8 @@ static int prune_builds(struct cli *cli, uint64_t *freed) {
 
 /* Protects the images that the filters do not match. An image that is added after the listing
  * counts as recently used. */
-static int keep_others(struct client *c, const struct strv *filters, struct arena *a,
-                       Orlop__ImagePruneRequest *q) {
+static int keep_unmatched_images(struct client *c, const struct strv *filters, struct arena *a,
+                                 Orlop__ImagePruneRequest *q) {
     Orlop__ImageListRequest request = ORLOP__IMAGE_LIST_REQUEST__INIT;
     Orlop__ImageListAnswer *answer;
     int64_t began_ms = clock_mono_ms();
@@ -223,7 +225,7 @@ static int keep_others(struct client *c, const struct strv *filters, struct aren
     meant.images = need(arena_alloc(a, (list->n_images + 1) * sizeof *meant.images));
     if (list->n_images) memcpy(meant.images, list->images, list->n_images * sizeof *meant.images);
     r = image_filter_apply(filters, clock_unix_ms(), &meant);
-    image_filter_prune(list, &meant, a, q);
+    image_filter_fill_prune_request(list, &meant, a, q);
     uint64_t since_ms = (uint64_t) (clock_mono_ms() - began_ms);
     if (q->unused_ms < since_ms) q->unused_ms = since_ms;
     return r;
@@ -238,7 +240,7 @@ static int prune_images(struct cli *cli, const struct prune *p, uint64_t unused_
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     const Orlop__ImageRemoveAnswer *done;
     int r = client_open(cli, &c);
-    if (!r && p->filters.n) r = keep_others(c, &p->filters, &a, &q);
+    if (!r && p->filters.n) r = keep_unmatched_images(c, &p->filters, &a, &q);
     if (!r) r = client_call(c, ORLOP__METHOD__IMAGE_PRUNE, &q, &a, &done);
     if (!r) {
         for (size_t i = 0; i < done->n_untagged && !p->quiet; i++)

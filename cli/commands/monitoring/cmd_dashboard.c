@@ -28,7 +28,7 @@ int cmd_dashboard(struct cli *cli, int argc, char **argv) {
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     if (cli->tenant && !*cli->tenant) return args_error(&usage, "--tenant needs a name");
-    r = dashboard_open(cli, &wish, &d);
+    r = dashboard_get_url_and_token(cli, &wish, &d);
     if (r) return r;
     if (tunnel && *d.ssh_url) return dashboard_run_tunnel(&d);
     printf("%s/#login=%s\n", d.url, d.token);

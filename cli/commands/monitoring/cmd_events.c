@@ -103,7 +103,7 @@ static const struct field docker_event_fields[] = {{"action", NULL, NULL, COLUMN
 static void write_row(struct events *ev, json_t *row) {
     struct buf b;
     buf_init(&b, LINE_MAX_BYTES);
-    if (!ev->code) ev->code = rows_line(&ev->rows, row, &b);
+    if (!ev->code) ev->code = rows_format_streamed_row(&ev->rows, row, &b);
     if (ev->code)
         sink_stop(&ev->sink);
     else
@@ -112,7 +112,7 @@ static void write_row(struct events *ev, json_t *row) {
 }
 
 static void write_docker(struct events *ev, const Orlop__Event *e) {
-    json_t *list = docker_events(e), *each;
+    json_t *list = docker_compose_events(e), *each;
     size_t i;
     json_array_foreach(list, i, each) {
         struct buf b;
@@ -121,7 +121,7 @@ static void write_docker(struct events *ev, const Orlop__Event *e) {
             continue;
         }
         buf_init(&b, LINE_MAX_BYTES);
-        docker_event_line(each, &b);
+        docker_event_format_line(each, &b);
         buf_putc(&b, '\n');
         sink_write(&ev->sink, buf_str(&b), b.len);
         buf_fini(&b);
@@ -233,7 +233,7 @@ int cmd_events(struct cli *cli, int argc, char **argv) {
     if (r) return args_exit(r);
     orlop__events_request__init(&ev.request);
     ev.services = &args;
-    r = rows_check(&usage, ev.rows.format);
+    r = rows_check_format(&usage, ev.rows.format);
     if (ev.rows.format && str_eq(ev.rows.format, "table")) ev.rows.format = NULL;
     if (json) ev.rows.format = "json";
     if (quiet) ev.rows.format = ev.docker ? "{{.attributes.name}}" : "{{.Name}}";

@@ -39,7 +39,7 @@ static int silence_add(struct cli *cli, int argc, char **argv) {
     q.silence = &m;
     q.duration_ms = (int64_t) seconds * 1000;
     r = client_open(cli, &c);
-    if (!r) r = client_require(c, GATED_SILENCES);
+    if (!r) r = client_require_feature(c, GATED_SILENCES);
     if (!r) r = client_call_write(c, ORLOP__TEAM_METHOD__SILENCE_ADD, &q, &a, &response);
     if (!r) puts(render_printable(response->id));
     return r;

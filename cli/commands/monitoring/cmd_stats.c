@@ -40,8 +40,8 @@ static double percent(double part, double all) {
 }
 
 /* "1.02kB / 0B" */
-static json_t *pair(const char *(*size)(uint64_t n, char buf[static RENDER_BYTES_MAX]), uint64_t x,
-                    uint64_t y) {
+static json_t *format_size_pair(const char *(*size)(uint64_t n, char buf[static RENDER_BYTES_MAX]),
+                                uint64_t x, uint64_t y) {
     char a[RENDER_BYTES_MAX], b[RENDER_BYTES_MAX];
     return need(json_sprintf("%s / %s", size(x, a), size(y, b)));
 }
@@ -51,23 +51,24 @@ static json_t *row(const Orlop__TaskInfo *t, const Orlop__TaskUsage *now,
                    const Orlop__TaskUsage *before) {
     static const Orlop__TaskUsage none = ORLOP__TASK_USAGE__INIT;
     if (!now) now = &none;
-    if (!before || before->cpu_usec > now->cpu_usec) before = now; /* it has just started */
+    if (!before || before->cpu_usec > now->cpu_usec)
+        before = now; /* the container has just started */
     double cpu = percent((double) (now->cpu_usec - before->cpu_usec),
                          (double) (now->time_usec - before->time_usec));
     double memory = percent((double) now->memory_bytes, (double) now->memory_limit_bytes);
     char id[13];
     (void) snprintf(id, sizeof id, "%s", container_id(t->container, t->task));
-    return need(json_pack("{s:s, s:s, s:s, s:s, s:o, s:o, s:o, s:o, s:o, s:o}", "Name", t->name,
-                          "Container", id, "ID", id, "Node", t->node, "CPUPerc",
-                          json_sprintf("%.2f%%", cpu), "MemUsage",
-                          pair(render_binary, now->memory_bytes, now->memory_limit_bytes),
-                          "MemPerc", json_sprintf("%.2f%%", memory), "NetIO",
-                          pair(render_si, now->received_bytes, now->sent_bytes), "BlockIO",
-                          pair(render_si, now->read_bytes, now->written_bytes), "PIDs",
-                          json_sprintf("%llu", (unsigned long long) now->pids)));
+    return need(json_pack(
+        "{s:s, s:s, s:s, s:s, s:o, s:o, s:o, s:o, s:o, s:o}", "Name", t->name, "Container", id,
+        "ID", id, "Node", t->node, "CPUPerc", json_sprintf("%.2f%%", cpu), "MemUsage",
+        format_size_pair(render_binary, now->memory_bytes, now->memory_limit_bytes), "MemPerc",
+        json_sprintf("%.2f%%", memory), "NetIO",
+        format_size_pair(render_si, now->received_bytes, now->sent_bytes), "BlockIO",
+        format_size_pair(render_si, now->read_bytes, now->written_bytes), "PIDs",
+        json_sprintf("%llu", (unsigned long long) now->pids)));
 }
 
-static int print(void *ctx, const struct usage_poll_sample *seen) {
+static int print_stats_sample(void *ctx, const struct usage_poll_sample *seen) {
     const struct stats *q = ctx;
     struct rows how = q->rows;
     json_t *rows = need(json_array());
@@ -84,10 +85,11 @@ static int print(void *ctx, const struct usage_poll_sample *seen) {
 }
 
 int cmd_stats(struct cli *cli, int argc, char **argv) {
-    struct stats q = {.rows = {.usage = &usage,
-                               .fields = fields,
-                               .json = mode_of(cli)->json_lines ? ROWS_DOCKER_LINES : ROWS_ARRAY},
-                      .live = {.rates = true, .stream = true, .print = print, .ctx = &q}};
+    struct stats q = {
+        .rows = {.usage = &usage,
+                 .fields = fields,
+                 .json = mode_of(cli)->json_lines ? ROWS_DOCKER_LINES : ROWS_ARRAY},
+        .live = {.rates = true, .stream = true, .print = print_stats_sample, .ctx = &q}};
     bool no_trunc, quiet = false;
     auto_args struct args args = {0};
     const struct opt opts[] = {
@@ -101,7 +103,7 @@ int cmd_stats(struct cli *cli, int argc, char **argv) {
     if (r) return args_exit(r);
     q.live.of.names = &args;
     if (quiet) q.rows.only = "ID";
-    r = rows_check(&usage, q.rows.format);
+    r = rows_check_format(&usage, q.rows.format);
     if (!r) r = project_app(cli, true, &q.live.of.app);
     if (!r) r = usage_poll_run(cli, &q.live);
     mem_free(q.live.of.app);

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "cli/client/client.h"
+#include "cli/client/context.h"
 #include "cli/client/dial_stdio.h"
 #include "cli/client/open.h"
 #include "cli/client/ssh_transport.h"
@@ -25,7 +26,8 @@ struct totals {
     size_t used;
 };
 
-static void print_images(const Orlop__ImageUsageAnswer *m, bool each, struct totals *t) {
+static void total_and_print_image_usage(const Orlop__ImageUsageAnswer *m, bool each,
+                                        struct totals *t) {
     static const char *const head[] = {"IMAGE", "DIGEST", "SHARED", "OWN", "IN USE", "NODE"};
     struct table_out out;
     char shared[RENDER_BYTES_MAX], own[RENDER_BYTES_MAX];
@@ -50,7 +52,7 @@ static void print_images(const Orlop__ImageUsageAnswer *m, bool each, struct tot
     if (each) putchar('\n');
 }
 
-static struct disk_usage sum_of_type(const Orlop__ImageUsageAnswer *m, const char *type) {
+static struct disk_usage sum_usage_of_type(const Orlop__ImageUsageAnswer *m, const char *type) {
     struct disk_usage sum = {0};
     for (size_t i = 0; i < m->n_nodes; i++)
         for (size_t k = 0; k < m->nodes[i]->n_parts; k++) {
@@ -62,8 +64,8 @@ static struct disk_usage sum_of_type(const Orlop__ImageUsageAnswer *m, const cha
     return sum;
 }
 
-static void add_type(struct table_out *t, const char *type, struct disk_usage u,
-                     const char *remedy) {
+static void add_usage_row(struct table_out *t, const char *type, struct disk_usage u,
+                          const char *remedy) {
     char size[RENDER_BYTES_MAX];
     table_cell(t, "%s", type);
     table_cell(t, "%s", "");
@@ -73,8 +75,8 @@ static void add_type(struct table_out *t, const char *type, struct disk_usage u,
     table_cell(t, "%" PRIu64, u.inodes);
 }
 
-/* Without ALL, only those of disks that are running out. */
-static void print_largest(const Orlop__ImageUsageAnswer *m, bool all) {
+/* Without ALL, lists only the volumes of nodes whose disk is nearly full. */
+static void print_largest_volumes(const Orlop__ImageUsageAnswer *m, bool all) {
     static const char *const head[] = {"LARGEST VOLUMES", "SIZE", "INODES", "NODE"};
     char size[RENDER_BYTES_MAX];
     struct table_out t;
@@ -136,24 +138,25 @@ static void print_table(const Orlop__ImageUsageAnswer *m, bool each, uint64_t bu
     struct table_out t;
     struct totals sum = {0};
     char size[RENDER_BYTES_MAX], text[RENDER_BYTES_MAX];
-    print_images(m, each, &sum);
+    total_and_print_image_usage(m, each, &sum);
     table_begin(&t, head, array_len(head));
     table_cell(&t, "images");
     table_cell(&t, "%zu", m->n_images);
     table_cell(&t, "%zu", sum.used);
     /* The directory also holds partial downloads; but nodes up to release 0.3 do not measure it. */
-    struct disk_usage images = sum_of_type(m, "images"), cache = sum_of_type(m, "builds");
+    struct disk_usage images = sum_usage_of_type(m, "images"),
+                      cache = sum_usage_of_type(m, "builds");
     if (images.bytes < m->bytes) images.bytes = m->bytes;
     if (cache.bytes < builds) cache.bytes = builds;
     table_cell(&t, "%s", render_bytes(images.bytes, size));
     table_cell(&t, "orlop image prune --all: %s or more", render_bytes(sum.free_bytes, text));
     table_cell(&t, "%" PRIu64, images.inodes);
-    add_type(&t, "builds", cache, "orlop image prune --builds");
+    add_usage_row(&t, "builds", cache, "orlop image prune --builds");
     for (size_t i = 0; m->n_nodes && i < array_len(types); i++)
-        add_type(&t, types[i].type, sum_of_type(m, types[i].type), types[i].remedy);
+        add_usage_row(&t, types[i].type, sum_usage_of_type(m, types[i].type), types[i].remedy);
     table_print(&t);
     if (!m->n_nodes) return;
-    print_largest(m, each);
+    print_largest_volumes(m, each);
     print_disks(m);
 }
 
@@ -182,7 +185,9 @@ static int system_df(struct cli *cli, int argc, char **argv) {
     if (!r) r = cli_paths(cli);
     if (!r) r = client_open(cli, &c);
     if (!r) r = client_call(c, ORLOP__METHOD__IMAGE_USAGE, &q, &a, &answer);
-    uint64_t builds = r ? 0 : local_node_build_cache_bytes(&cli->paths);
+    char context[CONTEXT_NAME_MAX];
+    uint64_t builds =
+        r || context_current(cli, context) ? 0 : local_node_build_cache_bytes(&cli->paths);
     if (!r && json)
         r = print_json(answer, builds);
     else if (!r)
@@ -191,7 +196,7 @@ static int system_df(struct cli *cli, int argc, char **argv) {
 }
 
 /* The remote end of an SSH context. */
-static int dial_api(struct cli *cli) {
+static int relay_stdio_to_api_socket(struct cli *cli) {
     char path[PATHS_FULL_MAX], self[PROGRAM_PATH_MAX];
     struct err err = {0};
     int r = dial_stdio(paths_run(&cli->paths, "api.sock", path), SSH_TRANSPORT_READY, &err);
@@ -222,7 +227,7 @@ static int system_dial_stdio(struct cli *cli, int argc, char **argv) {
         return args_error(&usage, "dial-stdio does not support --context or --tenant");
     r = cli_paths(cli);
     if (r) return r;
-    if (api) return dial_api(cli);
+    if (api) return relay_stdio_to_api_socket(cli);
     r = dial_stdio(paths_run(&cli->paths, "docker.sock", path), NULL, &err);
     if (r == -ENOENT || r == -ECONNREFUSED)
         return cli_fail(EXIT_NOT_RUNNING, "%s: Docker's API needs ORLOP_DOCKER_API=1", err.text);

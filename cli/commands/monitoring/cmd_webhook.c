@@ -43,7 +43,7 @@ static int read_line(const char *path, char **ret) {
     return 0;
 }
 
-/* RET has room for WEBHOOK_LINE_MAX. */
+/* RET->data must have space for WEBHOOK_LINE_MAX bytes. */
 static int read_secret(const char *path, ProtobufCBinaryData *ret) {
     auto_free char *line = NULL;
     int r = read_line(path, &line);
@@ -76,7 +76,7 @@ static const char *format_of_url(const char *url) {
 }
 
 /* Without a filter, every container start would post to the channel. */
-static int set_format(Orlop__StoredWebhook *w, const char *format) {
+static int set_payload_format_and_kinds(Orlop__StoredWebhook *w, const char *format) {
     static char slack[] = "slack", discord[] = "discord";
     static char problems[] = "problem.*", updates[] = "service.update";
     static char *chat_kinds[] = {problems, updates};
@@ -95,7 +95,7 @@ static int add_webhook(struct cli *cli, Orlop__StoredWebhook *w) {
     Orlop__WebhookAddRequest q = ORLOP__WEBHOOK_ADD_REQUEST__INIT;
     auto_client struct client *c = NULL;
     int r = client_open(cli, &c);
-    if (!r && *w->format) r = client_require(c, GATED_CHAT_WEBHOOKS);
+    if (!r && *w->format) r = client_require_feature(c, GATED_CHAT_WEBHOOKS);
     if (r) return r;
     q.webhook = w;
     return client_write(c, ORLOP__METHOD__WEBHOOK_ADD, &q);
@@ -130,7 +130,7 @@ static int webhook_add(struct cli *cli, int argc, char **argv) {
     ensure(os_random(key, WEBHOOK_KEY_BYTES) == 0);
     if (str_eq(args.operands[1], "-")) r = read_line("-", &url);
     w.url = url ? url : args.operands[1];
-    if (!r) r = set_format(&w, format);
+    if (!r) r = set_payload_format_and_kinds(&w, format);
     if (!r && secret_file) r = read_secret(secret_file, &w.secret);
     if (!r) r = add_webhook(cli, &w);
     if (!r && !secret_file && !*w.format) print_secret(&w.secret);
@@ -140,7 +140,7 @@ static int webhook_add(struct cli *cli, int argc, char **argv) {
 }
 
 static json_t *show_kinds(json_t *value, const struct field_of *of) {
-    return json_array_size(value) ? rows_first(value, of) : need(json_string("all"));
+    return json_array_size(value) ? rows_format_first_item(value, of) : need(json_string("all"));
 }
 
 static const struct field fields[] = {{"Name", "name", NULL, COLUMN, NULL},

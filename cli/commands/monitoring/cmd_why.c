@@ -77,7 +77,7 @@ int cmd_why(struct cli *cli, int argc, char **argv) {
     r = client_open(cli, &c);
     if (!r) r = explain(c, app, subject, &a, &answer);
     if (!r) correct_for_moves(cli, app, answer, &a);
-    if (!r) exit_logs_add(c, answer, &a);
+    if (!r) exit_logs_append_last_lines(c, answer, &a);
     if (!r && json) {
         r = render_json(render_json_of(&answer->base));
     } else if (!r) {

@@ -51,7 +51,7 @@ static void creation_fini(struct creation *k) {
     for (size_t i = 0; i < array_len(lists); i++) strv_fini(lists[i]);
 }
 
-static bool is_word(const char *s, const char *a, const char *b, const char *c) {
+static bool is_unset_or_one_of(const char *s, const char *a, const char *b, const char *c) {
     return !s || str_eq(s, a) || str_eq(s, b) || str_eq(s, c);
 }
 
@@ -60,12 +60,12 @@ static bool is_macvlan(const struct creation *k) {
 }
 
 /* Returns the reason why the options are unsupported, or NULL. */
-static const char *unsupported(const struct creation *k, const char *name) {
-    if (!is_word(k->driver, "bridge", "overlay", "default") && !is_macvlan(k))
+static const char *unsupported_option_reason(const struct creation *k, const char *name) {
+    if (!is_unset_or_one_of(k->driver, "bridge", "overlay", "default") && !is_macvlan(k))
         return "--driver: only bridge, overlay and macvlan are supported";
-    if (!is_word(k->scope, "local", "swarm", "global"))
+    if (!is_unset_or_one_of(k->scope, "local", "swarm", "global"))
         return "--scope must be local, swarm or global";
-    if (!is_word(k->ipam_driver, "default", "", "") || k->ipam_options.n)
+    if (!is_unset_or_one_of(k->ipam_driver, "default", "", "") || k->ipam_options.n)
         return "--ipam-driver, --ipam-opt: addresses come from Orlop's own pool";
     if (k->ingress) return "--ingress: published ports are reached on every node without it";
     if (k->config_only || k->config_from)
@@ -75,7 +75,7 @@ static const char *unsupported(const struct creation *k, const char *name) {
     return NULL;
 }
 
-static int apply_options(const struct creation *k, Orlop__Network *n, struct arena *a) {
+static int apply_driver_options(const struct creation *k, Orlop__Network *n, struct arena *a) {
     Orlop__KeyValue **options = subcommand_pairs(&k->options, a);
     for (size_t i = 0; i < k->options.n; i++) {
         const Orlop__KeyValue *o = options[i];
@@ -90,7 +90,7 @@ static int apply_options(const struct creation *k, Orlop__Network *n, struct are
 }
 
 static int check_options(const struct creation *k, const char *name) {
-    const char *why = unsupported(k, name);
+    const char *why = unsupported_option_reason(k, name);
     if (why) return cli_fail(EXIT_USAGE, "%s", why);
     if (k->attachable) fputs("orlop: --attachable has no effect: apps join by name\n", stderr);
     return 0;
@@ -133,12 +133,12 @@ static int create(struct cli *cli, const struct creation *k, char *name, struct 
     n.labels = subcommand_pairs(&k->labels, a);
     n.n_labels = k->labels.n;
     auto_client struct client *c = NULL;
-    int r = apply_options(k, &n, a);
+    int r = apply_driver_options(k, &n, a);
     if (!r) r = set_subnet(k, false, &n, a);
     if (!r) r = set_subnet(k, true, &n, a);
     if (!r) r = client_open(cli, &c);
-    if (!r && n.macvlan) r = client_require(c, GATED_MACVLAN);
-    if (!r && n.ipv6) r = client_require(c, GATED_IPV6);
+    if (!r && n.macvlan) r = client_require_feature(c, GATED_MACVLAN);
+    if (!r && n.ipv6) r = client_require_feature(c, GATED_IPV6);
     if (!r) {
         Orlop__NetworkCreateRequest q = ORLOP__NETWORK_CREATE_REQUEST__INIT;
         q.network = &n;
@@ -204,9 +204,9 @@ static const struct field fields[] = {
     {"Gateway", "gateway", NULL, COLUMN_NONE, NULL},
     {"Internal", "internal", NULL, COLUMN_NONE, NULL},
     {"Driver", NULL, driver, COLUMN_NONE, NULL},
-    {"Apps", "apps", rows_first, COLUMN, "USED BY"},
-    {"Labels", "labels", rows_labels, COLUMN_NONE, NULL},
-    {"Label", "labels", rows_label, COLUMN_NONE, NULL},
+    {"Apps", "apps", rows_format_first_item, COLUMN, "USED BY"},
+    {"Labels", "labels", rows_labels_to_string, COLUMN_NONE, NULL},
+    {"Label", "labels", rows_labels_to_object, COLUMN_NONE, NULL},
     {"CreatedAt", "created_unix_ms", rows_time, COLUMN_NONE, NULL},
     {"CreatedSince", "created_unix_ms", rows_age, COLUMN, "CREATED"},
     {0}};
@@ -224,7 +224,8 @@ static int network_ls(struct cli *cli, int argc, char **argv) {
     return list_run(cli, &verb, argc, argv);
 }
 
-static int list(struct client *c, char *name, struct arena *a, Orlop__NetworkListAnswer **ret) {
+static int fetch_networks(struct client *c, char *name, struct arena *a,
+                          Orlop__NetworkListAnswer **ret) {
     Orlop__NetworkListRequest q = ORLOP__NETWORK_LIST_REQUEST__INIT;
     if (name) q.name = name;
     Orlop__NetworkListAnswer *answer;
@@ -236,7 +237,7 @@ static int list(struct client *c, char *name, struct arena *a, Orlop__NetworkLis
 static int inspect_one(void *ctx, struct client *c, char *name, struct arena *a) {
     const char *const *format = ctx;
     Orlop__NetworkListAnswer *m;
-    int r = list(c, name, a, &m);
+    int r = fetch_networks(c, name, a, &m);
     for (size_t i = 0; !r && i < m->n_networks; i++)
         r = inspect_print(&inspect_usage, *format, render_json_of(&m->networks[i]->base),
                           docker_network(m->networks[i]));
@@ -280,7 +281,7 @@ static int prune(struct cli *cli, struct arena *a) {
     auto_client struct client *c = NULL;
     Orlop__NetworkListAnswer *m = NULL;
     int r = client_open(cli, &c);
-    if (!r) r = list(c, NULL, a, &m);
+    if (!r) r = fetch_networks(c, NULL, a, &m);
     for (size_t i = 0; !r && i < m->n_networks; i++) {
         struct err err = {0};
         if (*m->networks[i]->app || m->networks[i]->n_apps) continue;

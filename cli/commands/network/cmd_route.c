@@ -60,7 +60,7 @@ static const struct field route_fields[] = {
     {"State", "trouble", show_route_state, COLUMN, NULL},
     {0}};
 
-static void say_proxies(FILE *out, const Orlop__RouteListAnswer *m, bool all) {
+static void print_proxy_states(FILE *out, const Orlop__RouteListAnswer *m, bool all) {
     for (size_t i = 0; i < m->n_proxies; i++) {
         const Orlop__ProxyInfo *p = m->proxies[i];
         str_make_printable(p->node, "");
@@ -71,9 +71,9 @@ static void say_proxies(FILE *out, const Orlop__RouteListAnswer *m, bool all) {
     }
 }
 
-static void say_troubled_proxies(const void *answer) {
+static void print_failing_proxies(const void *answer) {
     fflush(stdout);
-    say_proxies(stderr, answer, false);
+    print_proxy_states(stderr, answer, false);
 }
 
 static int route_ls(struct cli *cli, int argc, char **argv) {
@@ -85,7 +85,7 @@ static int route_ls(struct cli *cli, int argc, char **argv) {
                                       .app = &q.app,
                                       .fields = route_fields,
                                       .key = "URL",
-                                      .after = say_troubled_proxies};
+                                      .after = print_failing_proxies};
     return list_run(cli, &verb, argc, argv);
 }
 
@@ -94,14 +94,14 @@ static int route_ls(struct cli *cli, int argc, char **argv) {
 struct routing_wish {
     struct route_acme_options acme;
     struct strv nodes, trusted_proxies, proxy_protocol;
-    const char *server, *root, *email, *http, *https; /* NULL: as it is */
+    const char *server, *root, *email, *http, *https; /* NULL: unchanged */
 };
 
-static char *unless_none(struct arena *a, const char *text) {
+static char *copy_or_empty_if_none(struct arena *a, const char *text) {
     return need(arena_strdup(a, str_eq(text, "none") ? "" : text));
 }
 
-static int take_root(const char *file, struct arena *a, Orlop__Routing *to) {
+static int read_acme_root_ca(const char *file, struct arena *a, Orlop__Routing *to) {
     auto_free char *text = NULL;
     size_t n = 0;
     int r = str_eq(file, "none") ? 0 : fd_read_file(AT_FDCWD, file, ACME_ROOT_MAX - 1, &text, &n);
@@ -112,41 +112,44 @@ static int take_root(const char *file, struct arena *a, Orlop__Routing *to) {
     return 0;
 }
 
-static int take_port(const char *option, const char *text, uint32_t *to) {
+static int parse_port_option(const char *option, const char *text, uint32_t *to) {
     if (!text || (str_to_u32(text, UINT16_MAX, to) == 0 && *to)) return 0;
     return args_error(&route_set_usage, "--%s: invalid port '%s'", option, text);
 }
 
-static size_t list_length(const struct strv *list) {
+static size_t length_unless_none(const struct strv *list) {
     return list->n == 1 && str_eq(list->v[0], "none") ? 0 : list->n;
 }
 
-static void take_list(const struct strv *list, char ***to, size_t *n) {
+static void replace_list_if_given(const struct strv *list, char ***to, size_t *n) {
     if (!list->n) return;
     *to = list->v;
-    *n = list_length(list);
+    *n = length_unless_none(list);
 }
 
 static int check_ranges(const char *option, const struct strv *list) {
     struct err err;
-    if (route_check_ranges(list->v, list_length(list), &err) == 0) return 0;
+    if (route_check_ip_ranges(list->v, length_unless_none(list), &err) == 0) return 0;
     return args_error(&route_set_usage, "--%s: %s", option, err.text);
 }
 
-static int take_wish(const struct routing_wish *w, struct arena *a, Orlop__Routing *to) {
-    take_list(&w->nodes, &to->nodes, &to->n_nodes);
-    take_list(&w->trusted_proxies, &to->trusted_proxies, &to->n_trusted_proxies);
-    take_list(&w->proxy_protocol, &to->proxy_protocol, &to->n_proxy_protocol);
+static int apply_routing_options(const struct routing_wish *w, struct arena *a,
+                                 Orlop__Routing *to) {
+    replace_list_if_given(&w->nodes, &to->nodes, &to->n_nodes);
+    replace_list_if_given(&w->trusted_proxies, &to->trusted_proxies, &to->n_trusted_proxies);
+    replace_list_if_given(&w->proxy_protocol, &to->proxy_protocol, &to->n_proxy_protocol);
     if (w->server) {
-        char *server = unless_none(a, str_eq(w->server, "letsencrypt") ? LETS_ENCRYPT : w->server);
+        char *server =
+            copy_or_empty_if_none(a, str_eq(w->server, "letsencrypt") ? LETS_ENCRYPT : w->server);
         if (!str_eq(server, to->acme_server))
-            to->acme_root = unless_none(a, ""); /* it was the other's */
+            to->acme_root =
+                copy_or_empty_if_none(a, ""); /* the CA belonged to the previous server */
         to->acme_server = server;
     }
-    if (w->email) to->acme_email = unless_none(a, w->email);
-    int r = take_port("http-port", w->http, &to->http_port);
-    if (!r) r = take_port("https-port", w->https, &to->https_port);
-    return !r && w->root ? take_root(w->root, a, to) : r;
+    if (w->email) to->acme_email = copy_or_empty_if_none(a, w->email);
+    int r = parse_port_option("http-port", w->http, &to->http_port);
+    if (!r) r = parse_port_option("https-port", w->https, &to->https_port);
+    return !r && w->root ? read_acme_root_ca(w->root, a, to) : r;
 }
 
 static void print_ranges(const char *label, char **ranges, size_t n) {
@@ -156,12 +159,12 @@ static void print_ranges(const char *label, char **ranges, size_t n) {
     }
 }
 
-static void say_routing(const Orlop__RouteListAnswer *m) {
+static void print_routing_settings(const Orlop__RouteListAnswer *m) {
     Orlop__Routing *r = m->routing;
     str_make_printable(r->acme_server, "");
     str_make_printable(r->acme_email, "");
     if (!r->n_nodes) puts("no node serves routes");
-    say_proxies(stdout, m, true);
+    print_proxy_states(stdout, m, true);
     printf("ports: %u for HTTP, %u for HTTPS\n", r->http_port, r->https_port);
     printf("ACME server: %s%s%s%s\n", *r->acme_server ? r->acme_server : "none",
            *r->acme_root ? ", with a custom CA" : "", *r->acme_email ? "; e-mail: " : "",
@@ -171,9 +174,9 @@ static void say_routing(const Orlop__RouteListAnswer *m) {
     print_ranges("PROXY protocol from:", r->proxy_protocol, r->n_proxy_protocol);
 }
 
-/* What a change has ended without being told to in so many words. */
-static void say_routing_losses(const struct routing_wish *w, const Orlop__Routing *was,
-                               const Orlop__Routing *is) {
+/* Reports the proxy nodes and the ACME CA that a change has removed implicitly. */
+static void warn_of_dropped_settings(const struct routing_wish *w, const Orlop__Routing *was,
+                                     const Orlop__Routing *is) {
     for (size_t i = 0; is->n_nodes && i < was->n_nodes; i++) {
         bool stays = false;
         for (size_t k = 0; k < is->n_nodes; k++) stays |= str_eq(is->nodes[k], was->nodes[i]);
@@ -186,8 +189,8 @@ static void say_routing_losses(const struct routing_wish *w, const Orlop__Routin
         fputs("orlop: cleared the previous ACME server's CA; set one with --acme-root\n", stderr);
 }
 
-/* W: NULL, they are shown. */
-static int change_routing(struct client *c, const struct routing_wish *w, struct arena *a) {
+/* If W is NULL, only prints the current settings. */
+static int show_or_update_routing(struct client *c, const struct routing_wish *w, struct arena *a) {
     Orlop__RouteListRequest list = ORLOP__ROUTE_LIST_REQUEST__INIT;
     Orlop__RouteSetRequest q = ORLOP__ROUTE_SET_REQUEST__INIT;
     const Orlop__RouteListAnswer *now;
@@ -195,25 +198,26 @@ static int change_routing(struct client *c, const struct routing_wish *w, struct
     if (r) return r;
     if (!now->routing)
         return cli_fail(EXIT_FAILED, "tenants cannot access the cluster's route settings");
-    if (!w) say_routing(now);
+    if (!w) print_routing_settings(now);
     const Orlop__Routing was = *now->routing;
-    if (!w || (r = take_wish(w, a, now->routing))) return r;
+    if (!w || (r = apply_routing_options(w, a, now->routing))) return r;
     q.wanted = now->routing;
     if ((r = route_acme_apply(&w->acme, &was, a, &q))) return r;
     r = client_write(c, ORLOP__METHOD__ROUTE_SET, &q);
-    if (!r) r = route_acme_confirm(c, q.wanted, a);
-    if (!r) say_routing_losses(w, &was, q.wanted);
+    if (!r) r = route_acme_check_stored(c, q.wanted, a);
+    if (!r) warn_of_dropped_settings(w, &was, q.wanted);
     if (!r) node_programs_warn_routes(c, q.wanted);
     return r;
 }
 
-static int run_routing(struct cli *cli, const struct routing_wish *w) {
+static int connect_and_update_routing(struct cli *cli, const struct routing_wish *w) {
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     int r = client_open(cli, &c);
-    if (!r && w && list_length(&w->trusted_proxies) + list_length(&w->proxy_protocol) > 0)
-        r = client_require(c, GATED_UPSTREAM_PROXIES);
-    if (!r) r = change_routing(c, w, &a);
+    if (!r && w &&
+        length_unless_none(&w->trusted_proxies) + length_unless_none(&w->proxy_protocol) > 0)
+        r = client_require_feature(c, GATED_UPSTREAM_PROXIES);
+    if (!r) r = show_or_update_routing(c, w, &a);
     return r;
 }
 
@@ -238,13 +242,13 @@ static int route_set(struct cli *cli, int argc, char **argv) {
         {0}};
     int r = args_parse(cli, &route_set_usage, opts, false, argc, argv, &args);
     if (!r) mem_free(args.operands);
-    if (!r) r = take_port("http-port", w.http, &port); /* wrong usage needs no connection */
-    if (!r) r = take_port("https-port", w.https, &port);
+    if (!r) r = parse_port_option("http-port", w.http, &port); /* wrong usage needs no connection */
+    if (!r) r = parse_port_option("https-port", w.https, &port);
     if (!r) r = check_ranges("trusted-proxy", &w.trusted_proxies);
     if (!r) r = check_ranges("proxy-protocol", &w.proxy_protocol);
-    bool any = w.trusted_proxies.n || w.proxy_protocol.n || route_acme_given(&w.acme) ||
+    bool any = w.trusted_proxies.n || w.proxy_protocol.n || route_acme_has_options(&w.acme) ||
                w.nodes.n || w.server || w.root || w.email || w.http || w.https;
-    if (!r) r = run_routing(cli, any ? &w : NULL);
+    if (!r) r = connect_and_update_routing(cli, any ? &w : NULL);
     strv_fini(&w.nodes);
     strv_fini(&w.trusted_proxies);
     strv_fini(&w.proxy_protocol);
@@ -252,13 +256,13 @@ static int route_set(struct cli *cli, int argc, char **argv) {
     return args_exit(r);
 }
 
-/* Each change of the settings ends the pauses, also one that changes nothing. */
+/* Rewrites the unchanged settings, because any write ends the backoff of failed ACME orders. */
 static int route_retry(struct cli *cli, int argc, char **argv) {
     auto_args struct args args = {0};
     int r =
         args_parse(cli, &route_retry_usage, (const struct opt[]){{0}}, false, argc, argv, &args);
     if (r) return args_exit(r);
-    return run_routing(cli, &(struct routing_wish){0});
+    return connect_and_update_routing(cli, &(struct routing_wish){0});
 }
 
 static const struct cli_command route_verbs[] = {

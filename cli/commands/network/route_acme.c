@@ -11,7 +11,7 @@
 #include "proto/ipc/acme.h"
 #include "proto/model/credentials_file.h"
 
-static char *text_or_none(struct arena *a, const char *text) {
+static char *copy_or_empty_if_none(struct arena *a, const char *text) {
     return need(arena_strdup(a, str_eq(text, "none") ? "" : text));
 }
 
@@ -73,13 +73,13 @@ static int apply_dns_options(const struct route_acme_options *o, struct arena *a
     Orlop__AcmeDns *dns = q->wanted->acme_dns;
     if (o->provider) {
         if (!dns) orlop__acme_dns__init(dns = need(arena_alloc(a, sizeof *dns)));
-        dns->provider = text_or_none(a, o->provider);
+        dns->provider = copy_or_empty_if_none(a, o->provider);
         if (!*dns->provider) dns = NULL;
         q->wanted->acme_dns = dns;
     }
     if (!o->credentials && !o->resolver && !o->domains.n) return 0;
     if (!dns) return cli_fail(EXIT_FAILED, "no DNS provider is set: add --dns PROVIDER");
-    if (o->resolver) dns->resolver = text_or_none(a, o->resolver);
+    if (o->resolver) dns->resolver = copy_or_empty_if_none(a, o->resolver);
     if (o->domains.n) {
         dns->domains = o->domains.v;
         dns->n_domains = o->domains.n == 1 && str_eq(o->domains.v[0], "none") ? 0 : o->domains.n;
@@ -87,24 +87,24 @@ static int apply_dns_options(const struct route_acme_options *o, struct arena *a
     return o->credentials ? read_dns_credentials(o->credentials, a, &q->dns_credentials) : 0;
 }
 
-bool route_acme_given(const struct route_acme_options *o) {
+bool route_acme_has_options(const struct route_acme_options *o) {
     return o->provider || o->credentials || o->resolver || o->eab_id || o->eab_key || o->domains.n;
 }
 
 int route_acme_apply(const struct route_acme_options *o, const Orlop__Routing *old, struct arena *a,
                      Orlop__RouteSetRequest *q) {
     if (o->eab_id) {
-        q->wanted->acme_eab_id = text_or_none(a, o->eab_id);
+        q->wanted->acme_eab_id = copy_or_empty_if_none(a, o->eab_id);
     } else if (*old->acme_eab_id && *old->acme_server &&
                !str_eq(old->acme_server, q->wanted->acme_server)) {
         fputs("orlop: clearing the previous ACME server's external account binding\n", stderr);
-        q->wanted->acme_eab_id = text_or_none(a, "");
+        q->wanted->acme_eab_id = copy_or_empty_if_none(a, "");
     }
     int r = o->eab_key ? read_eab_key(o->eab_key, a, &q->eab_key) : 0;
     return r ? r : apply_dns_options(o, a, q);
 }
 
-int route_acme_confirm(struct client *c, const Orlop__Routing *wanted, struct arena *a) {
+int route_acme_check_stored(struct client *c, const Orlop__Routing *wanted, struct arena *a) {
     Orlop__RouteListRequest q = ORLOP__ROUTE_LIST_REQUEST__INIT;
     Orlop__RouteListAnswer *answer;
     if (!wanted->acme_dns && !*wanted->acme_eab_id) return 0;

@@ -25,12 +25,13 @@ struct route_acme_options {
     {0, "eab-key", "FILE", OPT_TEXT, &(o).eab_key, "its HMAC key, in base64url"}
 /* clang-format on */
 
-bool route_acme_given(const struct route_acme_options *o);
+bool route_acme_has_options(const struct route_acme_options *o);
 /* Applies O to Q, whose `wanted` is set. OLD are the current settings. */
 must_use int route_acme_apply(const struct route_acme_options *o, const Orlop__Routing *old,
                               struct arena *a, Orlop__RouteSetRequest *q);
 /* Call after the write. Fails if the scheduler dropped these settings, as older releases do. */
-must_use int route_acme_confirm(struct client *c, const Orlop__Routing *wanted, struct arena *a);
+must_use int route_acme_check_stored(struct client *c, const Orlop__Routing *wanted,
+                                     struct arena *a);
 void route_acme_print(const Orlop__Routing *r);
 
 #endif

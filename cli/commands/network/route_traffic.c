@@ -28,7 +28,7 @@ static const struct usage route_stats_usage = {
     .summary = "Show the requests, status classes and latency of each route and revision since\n"
                "the route nodes' agents started. Without a Compose file or -p, show all apps."};
 
-static int report_missing(char *const *nodes, size_t n) {
+static int report_unresponsive_nodes(char *const *nodes, size_t n) {
     fflush(stdout);
     for (size_t i = 0; i < n; i++)
         render_message("orlop: route node %s did not respond; its requests are missing", nodes[i]);
@@ -105,11 +105,11 @@ static int show_requests(struct cli *cli, Orlop__RouteLogsRequest q, bool json) 
             render_json_list(logs->n_requests, (ProtobufCMessage *const *) logs->requests));
     else
         print_requests(logs);
-    return r ? r : report_missing(logs->missing_nodes, logs->n_missing_nodes);
+    return r ? r : report_unresponsive_nodes(logs->missing_nodes, logs->n_missing_nodes);
 }
 
 /* -f is --follow in `orlop logs`, but names a Compose file here, so "-f web" consumes the service. */
-static int reject_follow_letter(const struct strv *files) {
+static int reject_f_meant_as_follow(const struct strv *files) {
     for (size_t i = 0; i < files->n; i++) {
         const char *name = files->v[i];
         struct stat st;
@@ -145,7 +145,7 @@ int cmd_route_logs(struct cli *cli, int argc, char **argv) {
     if (r) return args_exit(r);
     if (!q.tail || q.tail > REQUEST_TAIL_MAX)
         return args_error(&route_logs_usage, "--tail must be from 1 to %d", REQUEST_TAIL_MAX);
-    r = reject_follow_letter(&cli->project.files);
+    r = reject_f_meant_as_follow(&cli->project.files);
     if (!r) r = args_format(&route_logs_usage, format, &json);
     if (!r) r = parse_time_option("since", since, &q.since_unix_ms);
     if (!r) r = parse_time_option("until", until, &q.until_unix_ms);
@@ -215,5 +215,5 @@ int cmd_route_stats(struct cli *cli, int argc, char **argv) {
         r = render_json(render_json_list(list->n_routes, (ProtobufCMessage *const *) list->routes));
     else
         print_route_stats(list);
-    return r ? r : report_missing(list->missing_nodes, list->n_missing_nodes);
+    return r ? r : report_unresponsive_nodes(list->missing_nodes, list->n_missing_nodes);
 }

@@ -113,7 +113,7 @@ static int sandbox_env(struct cli *cli, int argc, char **argv) {
     if (r) return args_exit(r);
     if (cli->tenant && !*cli->tenant) return args_error(&env_usage, "--tenant needs a name");
     options.ttl_ms = (int64_t) ttl_s * 1000;
-    r = dashboard_open(cli, &options, &d);
+    r = dashboard_get_url_and_token(cli, &options, &d);
     if (r) return r;
     if (strchr(d.url, '\'')) return cli_fail(EXIT_FAILED, "the cluster reports an invalid address");
     printf("export E2B_API_URL='%s'\nexport E2B_SANDBOX_URL='%s'\nexport "
@@ -142,8 +142,8 @@ int sandbox_exec(struct cli *cli, const Orlop__SandboxInfo *m, const char *user,
     return cmd_exec(cli, (int) argv.n, argv.v);
 }
 
-static int find_running(struct cli *cli, char *id, struct arena *a,
-                        const Orlop__SandboxInfo **ret) {
+static int get_running_sandbox_or_fail(struct cli *cli, char *id, struct arena *a,
+                                       const Orlop__SandboxInfo **ret) {
     Orlop__SandboxRequest q = ORLOP__SANDBOX_REQUEST__INIT;
     auto_client struct client *c = NULL;
     q.only_token = true;
@@ -169,10 +169,11 @@ static int sandbox_exec_command(struct cli *cli, int argc, char **argv) {
     int r = args_parse(cli, &exec_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     char **command = args.operands + 1 + (args.n > 2 && str_eq(args.operands[1], "--"));
-    r = find_running(cli, args.operands[0], &a, &m);
+    r = get_running_sandbox_or_fail(cli, args.operands[0], &a, &m);
     if (r) return r;
     r = sandbox_exec(cli, m, user, no_tty, command);
-    if (r == EXIT_KILLED) (void) find_running(cli, args.operands[0], &a, &m); /* prints the cause */
+    if (r == EXIT_KILLED)
+        (void) get_running_sandbox_or_fail(cli, args.operands[0], &a, &m); /* prints the cause */
     return r;
 }
 
@@ -183,7 +184,7 @@ struct sandbox_action {
     bool without_memory;
 };
 
-static int act_on_sandbox(void *ctx, struct client *c, char *id, struct arena *a) {
+static int pause_resume_or_remove_sandbox(void *ctx, struct client *c, char *id, struct arena *a) {
     const struct sandbox_action *action = ctx;
     const bool removes = action->method == ORLOP__SANDBOX_METHOD__SANDBOX_REMOVE;
     Orlop__SandboxRequest q = ORLOP__SANDBOX_REQUEST__INIT;
@@ -206,7 +207,7 @@ static int sandbox_pause(struct cli *cli, int argc, char **argv) {
     struct sandbox_action action = {.method = ORLOP__SANDBOX_METHOD__SANDBOX_PAUSE};
     const struct opt opts[] = {
         {0, "no-memory", NULL, OPT_FLAG, &action.without_memory, "save only the files"}, {0}};
-    return each_run(cli, &pause_usage, opts, act_on_sandbox, &action, argc, argv);
+    return each_run(cli, &pause_usage, opts, pause_resume_or_remove_sandbox, &action, argc, argv);
 }
 
 static int sandbox_resume(struct cli *cli, int argc, char **argv) {
@@ -216,12 +217,12 @@ static int sandbox_resume(struct cli *cli, int argc, char **argv) {
          "let it run at least this long (default 5m)"},
         {0, "no-memory", NULL, OPT_FLAG, &action.without_memory, "boot with the saved files"},
         {0}};
-    return each_run(cli, &resume_usage, opts, act_on_sandbox, &action, argc, argv);
+    return each_run(cli, &resume_usage, opts, pause_resume_or_remove_sandbox, &action, argc, argv);
 }
 
 static int sandbox_rm(struct cli *cli, int argc, char **argv) {
     struct sandbox_action action = {.method = ORLOP__SANDBOX_METHOD__SANDBOX_REMOVE};
-    return each_run(cli, &rm_usage, NULL, act_on_sandbox, &action, argc, argv);
+    return each_run(cli, &rm_usage, NULL, pause_resume_or_remove_sandbox, &action, argc, argv);
 }
 
 /* --- ls --- */

@@ -75,7 +75,7 @@ struct tenant_options {
     bool untrusted;
 };
 
-/* Requests and connections have a default for every tenant. */
+/* Omits the request and connection limits, which have a default for every tenant. */
 static void set_untrusted_defaults(Orlop__Tenant *t) {
     static char isolation[] = "microvm", egress[] = "public";
     t->untrusted = true;
@@ -91,7 +91,7 @@ static void set_untrusted_defaults(Orlop__Tenant *t) {
     t->device_bytes = 50 << 20;
 }
 
-static int join_egress(const struct usage *u, struct tenant_options *w) {
+static int join_and_check_egress_rules(const struct usage *u, struct tenant_options *w) {
     struct err err = {0};
     for (size_t i = 0; i < w->egress_rules.n; i++) {
         size_t len = strlen(w->egress);
@@ -190,10 +190,11 @@ static int warn_shared_kernel(struct client *c, char *name, struct arena *a) {
 }
 
 static int check_supported(struct client *c, const struct tenant_options *w) {
-    int r = w->app ? client_require(c, GATED_TENANT_APP) : 0;
-    if (!r && (w->untrusted || *w->egress)) r = client_require(c, GATED_EGRESS);
-    if (!r && w->userns && str_eq(w->userns, "auto")) r = client_require(c, GATED_USERNS);
-    if (!r && (w->default_cpus || w->default_memory)) r = client_require(c, GATED_TENANT_DEFAULTS);
+    int r = w->app ? client_require_feature(c, GATED_TENANT_APP) : 0;
+    if (!r && (w->untrusted || *w->egress)) r = client_require_feature(c, GATED_EGRESS);
+    if (!r && w->userns && str_eq(w->userns, "auto")) r = client_require_feature(c, GATED_USERNS);
+    if (!r && (w->default_cpus || w->default_memory))
+        r = client_require_feature(c, GATED_TENANT_DEFAULTS);
     return r;
 }
 
@@ -205,15 +206,16 @@ static int drop_unsupported_defaults(struct client *c, Orlop__Tenant *t) {
     return r;
 }
 
-static int report_update(struct client *c, const struct tenant_options *w, const Orlop__Tenant *t,
-                         const struct tenant_support *offers, struct arena *a) {
-    tenant_support_warn(offers, t);
+static int print_update_warnings(struct client *c, const struct tenant_options *w,
+                                 const Orlop__Tenant *t, const struct tenant_support *offers,
+                                 struct arena *a) {
+    tenant_support_warn_disk_cpuset(offers, t);
     if (w->userns) fputs("orlop: --userns applies to each app at its next `orlop up`\n", stderr);
     return w->isolation ? warn_shared_kernel(c, t->name, a) : 0;
 }
 
-static int write_tenant(struct cli *cli, const struct usage *u, const struct tenant_options *w,
-                        char *name, bool create) {
+static int create_or_update_tenant(struct cli *cli, const struct usage *u,
+                                   const struct tenant_options *w, char *name, bool create) {
     Orlop__Tenant fresh = ORLOP__TENANT__INIT;
     Orlop__TenantSetRequest q = ORLOP__TENANT_SET_REQUEST__INIT;
     Orlop__TenantInfo *old = NULL;
@@ -229,7 +231,7 @@ static int write_tenant(struct cli *cli, const struct usage *u, const struct ten
     if (!r && !create) r = find_tenant(c, name, &a, &old);
     if (old) q.wanted = old->wanted;
     if (!r && !create) r = apply_options(u, w, q.wanted);
-    if (!r && (create || w->disk || w->cpuset)) tenant_support_query(c, q.wanted, &offers);
+    if (!r && (create || w->disk || w->cpuset)) tenant_support_query_nodes(c, q.wanted, &offers);
     if (!r) r = check_supported(c, w);
     if (!r && w->untrusted) r = drop_unsupported_defaults(c, &fresh);
     if (create && !w->isolation && offers.microvms) fresh.isolation = microvm;
@@ -237,19 +239,20 @@ static int write_tenant(struct cli *cli, const struct usage *u, const struct ten
         r = client_write(c, ORLOP__METHOD__TENANT_SET, &q);
     }
     if (!r) puts(name);
-    if (!r && create) tenant_support_report(&offers, &fresh, w->isolation != NULL);
-    if (!r && !create) r = report_update(c, w, q.wanted, &offers, &a);
+    if (!r && create) tenant_support_print_isolation(&offers, &fresh, w->isolation != NULL);
+    if (!r && !create) r = print_update_warnings(c, w, q.wanted, &offers, &a);
     return r;
 }
 
-static bool is_empty(const struct tenant_options *w) {
+static bool no_options_given(const struct tenant_options *w) {
     return !w->isolation && !w->cpus && !w->memory && !w->disk && !w->tasks && !w->volumes &&
            !w->ports && !w->requests && !w->connections && !w->bandwidth && !w->disk_rate &&
            !w->cpuset && !w->app && !w->hosts.n && !w->egress_rules.n && !w->userns &&
            !w->default_cpus && !w->default_memory;
 }
 
-static int run_set(struct cli *cli, const struct usage *u, bool create, int argc, char **argv) {
+static int run_create_or_update(struct cli *cli, const struct usage *u, bool create, int argc,
+                                char **argv) {
     struct tenant_options w = {0};
     auto_args struct args args = {0};
     const struct opt opts[] = {
@@ -289,30 +292,30 @@ static int run_set(struct cli *cli, const struct usage *u, bool create, int argc
     /* Only `create` has the first option. */
     int r = args_parse(cli, u, create ? opts : opts + 1, false, argc, argv, &args);
     if (r) return args_exit(r);
-    if (!create && is_empty(&w))
+    if (!create && no_options_given(&w))
         r = args_error(u, "nothing to update: specify at least one option, such as --cpus");
     else
-        r = join_egress(u, &w);
-    if (!r) r = write_tenant(cli, u, &w, args.operands[0], create);
+        r = join_and_check_egress_rules(u, &w);
+    if (!r) r = create_or_update_tenant(cli, u, &w, args.operands[0], create);
     strv_fini(&w.egress_rules);
     strv_fini(&w.hosts);
     return r;
 }
 
 static int tenant_create(struct cli *cli, int argc, char **argv) {
-    return run_set(cli, &create_usage, true, argc, argv);
+    return run_create_or_update(cli, &create_usage, true, argc, argv);
 }
 
 static int tenant_update(struct cli *cli, int argc, char **argv) {
-    return run_set(cli, &update_usage, false, argc, argv);
+    return run_create_or_update(cli, &update_usage, false, argc, argv);
 }
 
 /* --- lock, unlock ---------------------------------------------------------------------------- */
 
-static int set_access(void *ctx, struct client *c, char *name, struct arena *a) {
+static int lock_or_unlock_tenant(void *ctx, struct client *c, char *name, struct arena *a) {
     Orlop__TenantSetRequest q = ORLOP__TENANT_SET_REQUEST__INIT;
     Orlop__TenantInfo *old = NULL;
-    int r = client_require(c, GATED_TENANT_LOCK);
+    int r = client_require_feature(c, GATED_TENANT_LOCK);
     if (!r) r = find_tenant(c, name, a, &old);
     if (r) return r;
     q.wanted = old->wanted;
@@ -324,12 +327,12 @@ static int set_access(void *ctx, struct client *c, char *name, struct arena *a) 
 
 static int tenant_lock(struct cli *cli, int argc, char **argv) {
     Orlop__TenantSetRequest__Access access = ORLOP__TENANT_SET_REQUEST__ACCESS__LOCK;
-    return each_run(cli, &lock_usage, NULL, set_access, &access, argc, argv);
+    return each_run(cli, &lock_usage, NULL, lock_or_unlock_tenant, &access, argc, argv);
 }
 
 static int tenant_unlock(struct cli *cli, int argc, char **argv) {
     Orlop__TenantSetRequest__Access access = ORLOP__TENANT_SET_REQUEST__ACCESS__UNLOCK;
-    return each_run(cli, &unlock_usage, NULL, set_access, &access, argc, argv);
+    return each_run(cli, &unlock_usage, NULL, lock_or_unlock_tenant, &access, argc, argv);
 }
 
 /* --- ls, inspect, rm ------------------------------------------------------------------------- */
@@ -454,7 +457,7 @@ static int remove_tenant(void *ctx, struct client *c, char *name, struct arena *
     Orlop__WriteAnswer *response;
     (void) ctx;
     q.name = name;
-    int r = *name && data_loss_of_snapshots(c, name, NULL, "") ? data_loss_pause(c) : 0;
+    int r = *name && data_loss_warn_snapshots(c, name, NULL, "") ? data_loss_wait_for_ctrl_c(c) : 0;
     if (r) return r;
     client_request_id(c, q.request = &id);
     r = client_try(c, ORLOP__METHOD__TENANT_REMOVE, &q, a, &response, &err);

@@ -38,8 +38,8 @@ struct template_options {
 /* --- create --- */
 
 /* Finds or pulls the image as `up` does. */
-static int pin_image(struct cli *cli, struct client *c, Orlop__SandboxTemplateRequest *q,
-                     struct arena *a) {
+static int resolve_image_digest(struct cli *cli, struct client *c, Orlop__SandboxTemplateRequest *q,
+                                struct arena *a) {
     json_auto_t *file = json_pack("{s:{s:{s:s}}}", "services", "template", "image", q->image);
     if (!file || strchr(q->image, '$'))
         return args_error(&create_usage, "--image: '%s' is not a valid image name", q->image);
@@ -53,7 +53,7 @@ static int pin_image(struct cli *cli, struct client *c, Orlop__SandboxTemplateRe
     int r =
         compose_load(&o, &images.project) < 0 || compose_to_manifest(images.project, a, &app) < 0
             ? args_error(&create_usage, "--image: '%s' is not a valid image name", q->image)
-            : app_images_provide(&images, app, a);
+            : app_images_pull_or_build(&images, app, a);
     if (!r) q->image_digest = need(arena_strdup(a, app->services[0]->image_digest));
     compose_project_free(images.project);
     return r;
@@ -115,7 +115,7 @@ static int create_template(struct cli *cli, Orlop__SandboxTemplateRequest *q, ch
     q->temporary = *q->start != 0;
     if (!q->temporary) q->name = name;
     int r = client_open(cli, &c);
-    if (!r) r = pin_image(cli, c, q, &a);
+    if (!r) r = resolve_image_digest(cli, c, q, &a);
     if (!r) r = client_call_write(c, ORLOP__SANDBOX_METHOD__SANDBOX_TEMPLATE_CREATE, q, &a, &made);
     if (r || !q->temporary) return r;
     char *id = made->id;
@@ -124,7 +124,8 @@ static int create_template(struct cli *cli, Orlop__SandboxTemplateRequest *q, ch
     return r ? r : removed;
 }
 
-static int read_sizes(const struct template_options *o, Orlop__SandboxTemplateRequest *q) {
+static int parse_resource_options(const struct template_options *o,
+                                  Orlop__SandboxTemplateRequest *q) {
     if (o->cpus && (quantity_cpus(o->cpus, &q->cpu_millis) < 0 || !q->cpu_millis))
         return args_error(&create_usage, "--cpus: invalid number '%s' (examples: 2, 0.5)", o->cpus);
     if (o->memory && (quantity_bytes(o->memory, &q->memory_bytes) < 0 || !q->memory_bytes))
@@ -159,7 +160,7 @@ static int template_create(struct cli *cli, int argc, char **argv) {
         return args_error(&create_usage, "a name and --image are required");
     if (!*q.start != str_empty(o.ready))
         return args_error(&create_usage, "--start and --ready need each other");
-    r = read_sizes(&o, &q);
+    r = parse_resource_options(&o, &q);
     if (!r) r = create_template(cli, &q, args.operands[0], &o);
     if (!r) puts(args.operands[0]);
     return r;

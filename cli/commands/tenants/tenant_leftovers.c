@@ -30,7 +30,8 @@ static void add_name(struct strv *names, const json_t *name) {
     if (text && !strv_has(names, text)) ensure(strv_add(names, text) == 0);
 }
 
-static void print_kind(struct client *c, const char *tenant, const struct leftover_kind *k) {
+static void print_leftovers_of_kind(struct client *c, const char *tenant,
+                                    const struct leftover_kind *k) {
     static const Orlop__Empty all = ORLOP__EMPTY__INIT;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     auto_strv struct strv names = {0};
@@ -55,6 +56,6 @@ static void print_kind(struct client *c, const char *tenant, const struct leftov
 void tenant_print_leftovers(struct client *c, const char *tenant) {
     fprintf(stderr, "orlop: tenant %s still has:\n", tenant);
     client_act_for(c, tenant);
-    for (size_t i = 0; i < array_len(kinds); i++) print_kind(c, tenant, &kinds[i]);
+    for (size_t i = 0; i < array_len(kinds); i++) print_leftovers_of_kind(c, tenant, &kinds[i]);
     client_act_for(c, "");
 }

@@ -20,7 +20,8 @@ static bool lacks_cpus(const Orlop__Inventory *has, const char *cpuset) {
     return *cpuset && value_cpuset_is_within(all, all) && !value_cpuset_is_within(cpuset, all);
 }
 
-static void add_node(struct tenant_support *o, const Orlop__Tenant *t, const Orlop__NodeInfo *n) {
+static void add_node_capabilities(struct tenant_support *o, const Orlop__Tenant *t,
+                                  const Orlop__NodeInfo *n) {
     static const Orlop__Inventory none = ORLOP__INVENTORY__INIT;
     const Orlop__Inventory *has = n->inventory ? n->inventory : &none;
     o->microvms |= str_eq(has->microvms, "kvm"); /* emulation is not a security boundary */
@@ -30,18 +31,19 @@ static void add_node(struct tenant_support *o, const Orlop__Tenant *t, const Orl
     if (lacks_cpus(has, t->cpuset)) add_name(o->no_cpus, sizeof o->no_cpus, n->name);
 }
 
-void tenant_support_query(struct client *c, const Orlop__Tenant *t, struct tenant_support *ret) {
+void tenant_support_query_nodes(struct client *c, const Orlop__Tenant *t,
+                                struct tenant_support *ret) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     struct err err = {0};
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     const Orlop__NodeListAnswer *list;
     *ret = (struct tenant_support){0};
     if (client_try(c, ORLOP__METHOD__NODE_LIST, &q, &a, &list, &err) == 0) {
-        for (size_t i = 0; i < list->n_nodes; i++) add_node(ret, t, list->nodes[i]);
+        for (size_t i = 0; i < list->n_nodes; i++) add_node_capabilities(ret, t, list->nodes[i]);
     }
 }
 
-static void report_untrusted(const Orlop__Tenant *t) {
+static void print_untrusted_tenant_notice(const Orlop__Tenant *t) {
     fprintf(stderr,
             "orlop: %s runs only in KVM micro-VMs, with egress policy %s. %s`orlop tenant inspect "
             "%s` shows its limits\n",
@@ -52,7 +54,8 @@ static void report_untrusted(const Orlop__Tenant *t) {
             t->name);
 }
 
-static void report_trusted(const struct tenant_support *o, const Orlop__Tenant *t, bool chosen) {
+static void print_trusted_tenant_warnings(const struct tenant_support *o, const Orlop__Tenant *t,
+                                          bool chosen) {
     fprintf(stderr,
             "orlop: without --untrusted, a tenant is a safeguard against mistakes, not against "
             "malicious code%s\n",
@@ -76,15 +79,16 @@ static void report_trusted(const struct tenant_support *o, const Orlop__Tenant *
         fprintf(stderr, "orlop: tenant %s has no disk quota; set one with --disk\n", t->name);
 }
 
-void tenant_support_report(const struct tenant_support *o, const Orlop__Tenant *t, bool chosen) {
+void tenant_support_print_isolation(const struct tenant_support *o, const Orlop__Tenant *t,
+                                    bool chosen) {
     if (t->untrusted)
-        report_untrusted(t);
+        print_untrusted_tenant_notice(t);
     else
-        report_trusted(o, t, chosen);
-    tenant_support_warn(o, t);
+        print_trusted_tenant_warnings(o, t, chosen);
+    tenant_support_warn_disk_cpuset(o, t);
 }
 
-void tenant_support_warn(const struct tenant_support *o, const Orlop__Tenant *t) {
+void tenant_support_warn_disk_cpuset(const struct tenant_support *o, const Orlop__Tenant *t) {
     if (t->disk_bytes && *o->no_disk && !t->untrusted)
         fprintf(stderr,
                 "orlop: %s cannot enforce disk quotas, and will reject containers of %s except "

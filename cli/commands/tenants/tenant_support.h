@@ -14,11 +14,13 @@ struct tenant_support {
     char no_cpus[256];     /* nodes that lack CPUs of the cpuset, or "" */
 };
 
-void tenant_support_query(struct client *c, const Orlop__Tenant *t, struct tenant_support *ret);
+void tenant_support_query_nodes(struct client *c, const Orlop__Tenant *t,
+                                struct tenant_support *ret);
 /* CHOSEN: the user passed --isolation, so the default is not explained. */
-void tenant_support_report(const struct tenant_support *o, const Orlop__Tenant *t, bool chosen);
+void tenant_support_print_isolation(const struct tenant_support *o, const Orlop__Tenant *t,
+                                    bool chosen);
 /* Warns about nodes that will reject the tenant's containers. */
-void tenant_support_warn(const struct tenant_support *o, const Orlop__Tenant *t);
+void tenant_support_warn_disk_cpuset(const struct tenant_support *o, const Orlop__Tenant *t);
 
 void tenant_print_leftovers(struct client *c, const char *tenant);
 

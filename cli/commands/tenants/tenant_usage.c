@@ -85,7 +85,7 @@ int cmd_tenant_usage(struct cli *cli, int argc, char **argv) {
         !str_eq(rows.format, "table"))
         return args_error(&usage, "--format: '%s' is not table, json, csv or a template",
                           rows.format);
-    if (!csv) r = rows_check(&usage, rows.format);
+    if (!csv) r = rows_check_format(&usage, rows.format);
     if (!r) r = client_open(cli, &c);
     if (!r) r = client_call(c, ORLOP__USAGE_METHOD__TENANT_USAGE, &q, &a, &response);
     if (r) return r;

@@ -9,7 +9,7 @@
 #include "reply.h"
 #include "snapshot_api.pb-c.h"
 
-enum { CLONE_REQUEST_MAX = 64 << 10 }; /* it is kept until the call ends */
+enum { CLONE_REQUEST_MAX = 64 << 10 }; /* the request stays in memory until the call ends */
 
 struct clone_call {
     Orlop__AppCloneRequest *request;
@@ -22,7 +22,7 @@ struct clone_call {
 static void request_clone(struct call *c, void (*next)(struct call *c)) {
     struct clone_call *x = c->data;
     Orlop__AppCloneRequest q = *x->request;
-    if (!q.request) q.request = call_request_id(c);
+    if (!q.request) q.request = call_next_request_id(c);
     if (x->snapshot) q.snapshot = x->snapshot->name;
     call_try(c, ORLOP__SNAPSHOT_METHOD__APP_CLONE, &q, &x->answer, &x->error);
     call_then(c, next);
@@ -36,11 +36,11 @@ static void reply_cloned(struct call *c) {
         call_fail(c, &x->error);
 }
 
-/* A clone that has begun keeps the files that it needs. */
+/* A running clone keeps the snapshot files that it needs, so the snapshot can be removed now. */
 static void remove_clone_snapshot(struct call *c) {
     struct clone_call *x = c->data;
     Orlop__SnapRemoveRequest q = ORLOP__SNAP_REMOVE_REQUEST__INIT;
-    q.request = call_request_id(c);
+    q.request = call_next_request_id(c);
     q.name = x->snapshot->name;
     call_try(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_REMOVE, &q, &x->removed, &x->remove_error);
     call_then(c, reply_cloned);
@@ -57,7 +57,7 @@ static void take_clone_snapshot(struct call *c) {
         reply_cloned(c);
         return;
     }
-    q.request = call_request_id(c);
+    q.request = call_next_request_id(c);
     q.name = snap_temporary_name(x->name);
     q.app = x->request->app;
     q.binds = x->request->binds;
@@ -71,7 +71,8 @@ void clone_begin(struct call *c, const struct api_call *what, ProtobufCMessage *
         return;
     }
     if (protobuf_c_message_get_packed_size(request) > CLONE_REQUEST_MAX) {
-        reply_status(c, 413, -E2BIG, "the request is larger than %d bytes", CLONE_REQUEST_MAX);
+        reply_error_with_status(c, 413, -E2BIG, "the request is larger than %d bytes",
+                                CLONE_REQUEST_MAX);
         return;
     }
     struct clone_call *x = c->data = need(arena_alloc(&c->arena, sizeof *x));

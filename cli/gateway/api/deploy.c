@@ -16,7 +16,7 @@
 
 enum {
     DEPLOY_FILES_MAX = 1000,
-    DEPLOY_BYTES = 16 << 20, /* of a manifest */
+    DEPLOY_BYTES = 16 << 20, /* maximum size of a manifest */
     DEPLOYS_MAX = 8,         /* concurrent; each holds its project in memory */
     DEPLOYS_OF_TENANTS_MAX = 4,
     DEPLOY_TENANT_MS = 1000, /* CPU time for loading, which blocks all other requests */
@@ -88,7 +88,7 @@ static bool reject_if_errors(struct call *c) {
         if (json_is_true(json_object_get(issue, "warning"))) continue;
         (void) (line ? err_say(&err, -EINVAL, "%s:%lld:%lld: %s", file, line, column, text)
                      : err_say(&err, -EINVAL, "%s", text));
-        json_t *answer = reply_error(&err);
+        json_t *answer = reply_error_json(&err);
         ensure(json_object_set(answer, "issues", d->issues) == 0);
         call_respond(c, 422, answer);
         return true;
@@ -96,18 +96,18 @@ static bool reject_if_errors(struct call *c) {
     return false;
 }
 
-static void refuse_write(struct call *c) {
+static void reply_apply_error(struct call *c) {
     const struct deploying *d = c->data;
     char path[APPLY_PATH_MAX];
     if (d->why.code != -EINVAL) {
         call_fail(c, &d->why);
         return;
     }
-    add_issue_at(c, apply_request_error_path(d->why.text, path), d->why.text, false);
+    add_issue_at(c, apply_request_error_to_compose_key(d->why.text, path), d->why.text, false);
     (void) reject_if_errors(c);
 }
 
-static void warn_of_start(struct call *c, const Orlop__DryRunChange *change) {
+static void warn_if_start_would_fail(struct call *c, const Orlop__DryRunChange *change) {
     const struct deploying *d = c->data;
     if ((!*change->error && !*change->unchecked) || json_array_size(d->issues) >= DEPLOY_ISSUES_MAX)
         return;
@@ -129,7 +129,7 @@ static void reply_deployed(struct call *c) {
     const struct deploying *d = c->data;
     Orlop__DeployAnswer m = ORLOP__DEPLOY_ANSWER__INIT;
     if (d->why.code) {
-        refuse_write(c);
+        reply_apply_error(c);
         return;
     }
     m.app = d->app->name;
@@ -141,7 +141,7 @@ static void reply_deployed(struct call *c) {
         m.n_changes = d->foreseen->n_changes;
         m.revision = d->before->revision;
         m.changed = !d->before->exists || deploy_would_change(d->foreseen);
-        for (size_t i = 0; i < m.n_changes; i++) warn_of_start(c, m.changes[i]);
+        for (size_t i = 0; i < m.n_changes; i++) warn_if_start_would_fail(c, m.changes[i]);
     } else {
         m.revision = d->applied->revision;
         m.changed = d->applied->changed;
@@ -155,7 +155,7 @@ static void reply_deployed(struct call *c) {
 
 /* --- the write --------------------------------------------------------------------------------- */
 
-static void send_write(struct call *c, Orlop__AppApplyRequest *q) {
+static void send_apply_or_dry_run(struct call *c, Orlop__AppApplyRequest *q) {
     struct deploying *d = c->data;
     Orlop__DryRunRequest dry = ORLOP__DRY_RUN_REQUEST__INIT;
     dry.apply = q;
@@ -167,14 +167,15 @@ static void send_write(struct call *c, Orlop__AppApplyRequest *q) {
     call_then(c, reply_deployed);
 }
 
-static void write_app(struct call *c) {
+static void build_and_send_apply(struct call *c) {
     const struct deploying *d = c->data;
     auto_strv struct strv keep = {0};
     struct apply_request request;
     if (d->before->removing_volumes) { /* cancelling the removal would keep the old data */
-        reply_status(c, 409, -EBUSY,
-                     "%s is being removed with its volumes; retry when the removal is complete",
-                     d->app->name);
+        reply_error_with_status(
+            c, 409, -EBUSY,
+            "%s is being removed with its volumes; retry when the removal is complete",
+            d->app->name);
         return;
     }
     ensure(compose_inactive(d->project, &keep) == 0);
@@ -184,14 +185,14 @@ static void write_app(struct call *c) {
                                           .keep = &keep,
                                           .remove_orphans = d->wish->remove_orphans};
     apply_request_init(&request, &options);
-    request.message.request = call_request_id(c);
+    request.message.request = call_next_request_id(c);
     request.message.files = unconst("-");
     if (request.orphans.n)
         add_issue_at(
             c, "",
             "the app has services that are not in the file; set `remove_orphans` to remove them",
             true);
-    send_write(c, &request.message);
+    send_apply_or_dry_run(c, &request.message);
     apply_request_fini(&request);
 }
 
@@ -201,15 +202,15 @@ static void request_app_status(struct call *c) {
     if (reject_if_errors(c)) return;
     q.app = d->app->name;
     call_request(c, ORLOP__METHOD__APP_STATUS, &q, &d->before);
-    call_then(c, write_app);
+    call_then(c, build_and_send_apply);
 }
 
 /* --- images ------------------------------------------------------------------------------------ */
 
-static Orlop__RegistryLogin *login_for(const struct deploying *d) {
+static Orlop__RegistryLogin *find_registry_login(const struct deploying *d) {
     auto_free char *full = NULL;
     char hex[IMAGE_HEX_MAX];
-    /* Reported elsewhere. */
+    /* An invalid image name is reported elsewhere. */
     if (image_name_parse(d->pipeline.image, &full, hex, NULL) < 0) return NULL;
     full[strcspn(full, "/")] = 0;
     for (size_t i = 0; i < d->wish->n_logins; i++)
@@ -219,12 +220,12 @@ static Orlop__RegistryLogin *login_for(const struct deploying *d) {
 
 static void pin_images(struct call *c);
 
-static void note_pull(struct deploying *d) {
+static void record_image_pull(struct deploying *d) {
     if (!strv_has(&d->pulls, d->pipeline.image))
         ensure(strv_add(&d->pulls, d->pipeline.image) == 0);
 }
 
-static void note_missing(struct call *c) {
+static void add_missing_image_issue(struct call *c) {
     const struct deploying *d = c->data;
     const struct pipeline *p = &d->pipeline;
     const char *why = p->policy.built ? "the API does not build images; run 'orlop build'"
@@ -250,15 +251,15 @@ static void pull_now(struct call *c) {
     Orlop__ImagePullRequest q = ORLOP__IMAGE_PULL_REQUEST__INIT;
     q.name = d->pipeline.image;
     q.platform = unconst(d->pipeline.policy.platform);
-    q.login = login_for(d);
-    call_feed(c, ORLOP__METHOD__IMAGE_PULL, &q.base, ignore_progress, on_pulled);
+    q.login = find_registry_login(d);
+    call_open_scheduler_stream(c, ORLOP__METHOD__IMAGE_PULL, &q.base, ignore_progress, on_pulled);
 }
 
 static void on_registry_response(struct call *c) {
     struct deploying *d = c->data;
     const Orlop__ImageInfo *m = d->pipeline.response;
-    if (m && m->remote) note_pull(d);
-    if (m && m->remote && pipeline_needs_config(&d->pipeline))
+    if (m && m->remote) record_image_pull(d);
+    if (m && m->remote && pipeline_needs_image_config(&d->pipeline))
         pull_now(c);
     else
         pin_images(c);
@@ -270,7 +271,7 @@ static void query_registry(struct call *c) {
     q.name = d->pipeline.image;
     q.ask = ORLOP__IMAGE_REF__ASK__ALWAYS;
     q.platform = unconst(d->pipeline.policy.platform);
-    q.login = login_for(d);
+    q.login = find_registry_login(d);
     call_try_untyped(c, ORLOP__METHOD__IMAGE_RESOLVE, &q.base, &d->pipeline.response, &d->why);
     call_then(c, on_registry_response);
 }
@@ -286,7 +287,7 @@ static void pin_images(struct call *c) {
             request_app_status(c);
             return;
         case PIPELINE_REQUEST:
-            if (p->ref.ask) p->ref.login = login_for(d);
+            if (p->ref.ask) p->ref.login = find_registry_login(d);
             call_try_untyped(c, p->method, p->request, &p->response, &p->error);
             call_then(c, pin_images);
             return;
@@ -294,7 +295,7 @@ static void pin_images(struct call *c) {
             query_registry(c);
             return;
         case PIPELINE_WOULD_PULL:
-            note_pull(d);
+            record_image_pull(d);
             if (!full)
                 add_issue_at(c, p->path, "not checked: whether the registry has this image", true);
             break;
@@ -308,7 +309,7 @@ static void pin_images(struct call *c) {
         case PIPELINE_BUILD: /* excluded by no_build */
         case PIPELINE_WOULD_BUILD:
         case PIPELINE_MISSING:
-            note_missing(c);
+            add_missing_image_issue(c);
             break;
         case PIPELINE_VOLUMES_UNKNOWN:
             add_issue_at(c, p->path, p->error.text, false);
@@ -325,7 +326,7 @@ static void pin_images(struct call *c) {
 
 /* --- the files --------------------------------------------------------------------------------- */
 
-static int load_sent(struct call *c) {
+static int load_uploaded_project(struct call *c) {
     struct deploying *d = c->data;
     const Orlop__DeployRequest *wish = d->wish;
     const struct strv executable = {.v = wish->executable, .n = wish->n_executable};
@@ -347,7 +348,7 @@ static int load_sent(struct call *c) {
     return r;
 }
 
-static bool has_free_slot(const struct deploying *d) {
+static bool is_below_deploy_limit(const struct deploying *d) {
     size_t all = 0, of_tenants = 0, own = 0;
     list_each (it, &under_way) {
         const char *tenant = list_entry(it, struct deploying, link)->who->tenant;
@@ -359,21 +360,21 @@ static bool has_free_slot(const struct deploying *d) {
 }
 
 /* Checks the role before the scheduler does, so that a viewer cannot make us parse files. */
-static void read_files(struct call *c) {
+static void authorize_and_load_project(struct call *c) {
     struct deploying *d = c->data;
     enum role role = role_of_name(d->who->role);
     if (role != ROLE_ADMIN && role != ROLE_TENANT && role != ROLE_DEPLOYER) {
-        reply_status(c, 403, -EPERM, "token %s has the role %s; this needs admin", d->who->id,
-                     d->who->role);
+        reply_error_with_status(c, 403, -EPERM, "token %s has the role %s; this needs admin",
+                                d->who->id, d->who->role);
         return;
     }
-    if (!has_free_slot(d)) {
+    if (!is_below_deploy_limit(d)) {
         call_fail(c,
                   &(struct err){.code = -EAGAIN, .text = "too many concurrent deployments; retry"});
         return;
     }
     list_add_tail(&under_way, &d->link);
-    int r = load_sent(c);
+    int r = load_uploaded_project(c);
     if (reject_if_errors(c)) return;
     if (r < 0) {
         call_fail(c, &(struct err){.code = r});
@@ -390,7 +391,7 @@ static void read_files(struct call *c) {
     pin_images(c);
 }
 
-static void end_deploying(struct call *c) {
+static void free_deploy_state(struct call *c) {
     struct deploying *d = c->data;
     list_del(&d->link);
     compose_project_free(d->project);
@@ -404,15 +405,15 @@ void deploy_begin(struct call *c, const struct api_call *what, ProtobufCMessage 
     (void) what;
     if (wish->n_files + wish->n_compose + wish->n_profiles + wish->n_logins + wish->n_executable >
         DEPLOY_FILES_MAX) {
-        reply_status(c, 413, -E2BIG, "too many files, profiles and logins (at most %d)",
-                     DEPLOY_FILES_MAX);
+        reply_error_with_status(c, 413, -E2BIG, "too many files, profiles and logins (at most %d)",
+                                DEPLOY_FILES_MAX);
         return;
     }
     struct deploying *d = c->data = need(arena_alloc(&c->arena, sizeof *d));
     d->wish = need(arena_copy(&c->arena, request));
     d->issues = need(json_array());
     arena_init(&d->arena, DEPLOY_BYTES);
-    c->fini = end_deploying;
-    session_ask(c, &d->who);
-    call_then(c, read_files);
+    c->fini = free_deploy_state;
+    session_request_token_info(c, &d->who);
+    call_then(c, authorize_and_load_project);
 }

@@ -11,7 +11,7 @@ struct relayed {
     const ProtobufCMessage *answer;
 };
 
-static struct relayed *begin_relay(struct call *c, const struct api_call *what) {
+static struct relayed *alloc_relay_state(struct call *c, const struct api_call *what) {
     struct relayed *r = c->data = need(arena_alloc(&c->arena, sizeof *r));
     r->what = what;
     return r;
@@ -19,12 +19,12 @@ static struct relayed *begin_relay(struct call *c, const struct api_call *what) 
 
 /* A request ID makes retries idempotent. If the client sent none, generate one for the worker's own
  * retries. */
-static void fill_request_id(struct call *c, ProtobufCMessage *m) {
+static void set_missing_request_id(struct call *c, ProtobufCMessage *m) {
     for (unsigned i = 0; i < m->descriptor->n_fields; i++) {
         const ProtobufCFieldDescriptor *f = &m->descriptor->fields[i];
         Orlop__RequestId **at = (void *) ((char *) m + f->offset);
         if (f->descriptor != &orlop__request_id__descriptor || *at) continue;
-        *at = call_request_id(c);
+        *at = call_next_request_id(c);
     }
 }
 
@@ -33,8 +33,8 @@ static void send_response(struct call *c) {
 }
 
 void api_forward_unary(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
-    fill_request_id(c, request);
-    call_request_untyped(c, what->method, request, &begin_relay(c, what)->answer);
+    set_missing_request_id(c, request);
+    call_request_untyped(c, what->method, request, &alloc_relay_state(c, what)->answer);
     call_then(c, send_response);
 }
 
@@ -51,18 +51,18 @@ static void on_uploaded(struct call *c, const struct err *err) {
     else if (r->answer)
         reply_message(c, r->answer);
     else
-        reply_status(c, 502, -EBADMSG, "malformed response from the scheduler");
+        reply_error_with_status(c, 502, -EBADMSG, "malformed response from the scheduler");
 }
 
 void api_forward_upload(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
-    fill_request_id(c, request);
-    (void) begin_relay(c, what);
-    call_feed(c, what->method, request, store_response, on_uploaded);
-    c->writable(c); /* serve.c has called call_upload */
+    set_missing_request_id(c, request);
+    (void) alloc_relay_state(c, what);
+    call_open_scheduler_stream(c, what->method, request, store_response, on_uploaded);
+    c->writable(c); /* serve.c has called call_forward_request_body */
 }
 
-static void on_download(struct call *c, const uint8_t *body, size_t len) {
-    if (!http_has_responded(c->http)) call_stream(c, "application/octet-stream");
+static void on_download_chunk(struct call *c, const uint8_t *body, size_t len) {
+    if (!http_has_responded(c->http)) call_begin_streamed_response(c, "application/octet-stream");
     http_write(c->http, body, len);
 }
 
@@ -71,10 +71,10 @@ static void on_downloaded(struct call *c, const struct err *err) {
         call_fail(c, err);
         return;
     }
-    on_download(c, NULL, 0);
+    on_download_chunk(c, NULL, 0);
     http_end(c->http);
 }
 
 void api_forward_download(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
-    call_feed(c, what->method, request, on_download, on_downloaded);
+    call_open_scheduler_stream(c, what->method, request, on_download_chunk, on_downloaded);
 }

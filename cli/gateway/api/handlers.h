@@ -23,6 +23,6 @@ bool deploy_would_change(const Orlop__DryRunAnswer *m);
 /* session.c */
 api_handler session_login, session_logout, session_whoami, session_make_token;
 /* Looks up the call's token, like call_request. */
-void session_ask(struct call *c, const Orlop__TokenInfo **ret);
+void session_request_token_info(struct call *c, const Orlop__TokenInfo **ret);
 
 #endif

@@ -42,7 +42,7 @@ static const char *find_prefixed_value(const char *list, const char *prefix,
     return NULL;
 }
 
-bool http_auth_lists(const char *list, const char *word) {
+bool http_auth_list_contains(const char *list, const char *word) {
     for (size_t n; list && *(list += strspn(list, ", \t")); list += n) {
         n = strcspn(list, ", \t");
         if (n == strlen(word) && strncasecmp(list, word, n) == 0) return true;

@@ -25,6 +25,6 @@ must_use int http_auth_read_bearer(const struct http_auth_headers *h,
                                    uint8_t ret_secret[static TOKEN_SECRET_LEN],
                                    char ret_tenant[static TENANT_NAME_MAX], struct err *err);
 /* True if the comma-separated LIST (may be NULL) contains WORD. */
-bool http_auth_lists(const char *list, const char *word);
+bool http_auth_list_contains(const char *list, const char *word);
 
 #endif

@@ -230,8 +230,8 @@ static void *message_from_json(const ProtobufCMessageDescriptor *desc, json_t *j
     return e < 0 ? NULL : m;
 }
 
-void *message_of_text(const ProtobufCMessageDescriptor *desc, const char *text, size_t len,
-                      struct arena *a, struct err *err) {
+void *message_parse_json(const ProtobufCMessageDescriptor *desc, const char *text, size_t len,
+                         struct arena *a, struct err *err) {
     json_error_t why = {0};
     json_t *j = len ? json_loadb(text, len, JSON_REJECT_DUPLICATES | JSON_DECODE_ANY, &why)
                     : need(json_object());
@@ -260,8 +260,8 @@ static int add_parameter(const ProtobufCMessageDescriptor *desc, json_t *to, con
     return before ? err_say(err, -EINVAL, "%s: duplicate parameter", name) : 0;
 }
 
-void *message_of_query(const ProtobufCMessageDescriptor *desc, const struct strv *query,
-                       struct arena *a, struct err *err) {
+void *message_parse_query(const ProtobufCMessageDescriptor *desc, const struct strv *query,
+                          struct arena *a, struct err *err) {
     json_t *j = need(json_object());
     for (size_t i = 0; i + 1 < query->n; i += 2) {
         if (add_parameter(desc, j, query->v[i], query->v[i + 1], err) == 0) continue;

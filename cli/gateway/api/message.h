@@ -11,11 +11,11 @@
 enum { MESSAGE_BYTES = 32 << 20 }; /* for the arena of one request */
 
 /* Empty TEXT means {}. On NULL, ERR has -EINVAL or -E2BIG. */
-must_use void *message_of_text(const ProtobufCMessageDescriptor *desc, const char *text, size_t len,
-                               struct arena *a, struct err *err);
+must_use void *message_parse_json(const ProtobufCMessageDescriptor *desc, const char *text,
+                                  size_t len, struct arena *a, struct err *err);
 /* QUERY alternates names and values. A list repeats its name. */
-must_use void *message_of_query(const ProtobufCMessageDescriptor *desc, const struct strv *query,
-                                struct arena *a, struct err *err);
+must_use void *message_parse_query(const ProtobufCMessageDescriptor *desc, const struct strv *query,
+                                   struct arena *a, struct err *err);
 /* F is a `map`, which is an object in JSON. */
 bool message_is_map(const ProtobufCFieldDescriptor *f);
 

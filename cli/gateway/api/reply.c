@@ -8,7 +8,7 @@
 #include "cli/docker/dump.h"
 #include "cli/output/render.h"
 
-json_t *reply_error(const struct err *err) {
+json_t *reply_error_json(const struct err *err) {
     struct err plain = *err;
     const char *code = strerrorname_np(-err->code);
     /* The text may quote client input, or be truncated inside a UTF-8 sequence. */
@@ -33,23 +33,23 @@ unsigned reply_http_status(int code) {
     return 500;
 }
 
-void reply_refuse(struct call *c, const struct err *err) {
+void reply_send_error(struct call *c, const struct err *err) {
     unsigned status = reply_http_status(err->code);
     if (status == 401) {
         http_set_header(c->http, "WWW-Authenticate", "Bearer");
         http_deauthenticate(c->http);
     }
     if (status == 429 || status == 503) http_set_header(c->http, "Retry-After", "1");
-    call_respond(c, status, reply_error(err));
+    call_respond(c, status, reply_error_json(err));
 }
 
-void reply_status(struct call *c, unsigned status, int code, const char *fmt, ...) {
+void reply_error_with_status(struct call *c, unsigned status, int code, const char *fmt, ...) {
     struct err err = {.code = code};
     va_list ap;
     va_start(ap, fmt);
     vsnprintf(err.text, sizeof err.text, fmt, ap);
     va_end(ap);
-    call_respond(c, status, reply_error(&err));
+    call_respond(c, status, reply_error_json(&err));
 }
 
 /* These write the same JSON as render_json_of without building a tree, which can take hundreds of
@@ -57,7 +57,7 @@ void reply_status(struct call *c, unsigned status, int code, const char *fmt, ..
 
 static void put_message(struct dump *d, const ProtobufCMessage *m);
 
-static void put_one(struct dump *d, const ProtobufCFieldDescriptor *f, const void *at) {
+static void put_field_value(struct dump *d, const ProtobufCFieldDescriptor *f, const void *at) {
     if (f->type == PROTOBUF_C_TYPE_MESSAGE) {
         put_message(d, *(const ProtobufCMessage *const *) at);
         return;
@@ -74,7 +74,7 @@ static void put_list(struct dump *d, const ProtobufCFieldDescriptor *f, const ch
     dump_raw(d, "[");
     for (size_t i = 0; i < n && !buf_error(d->to); i++) {
         if (i) dump_raw(d, ",");
-        put_one(d, f, v + i * render_size_of(f->type));
+        put_field_value(d, f, v + i * render_size_of(f->type));
     }
     dump_raw(d, "]");
 }
@@ -93,12 +93,12 @@ static void put_message(struct dump *d, const ProtobufCMessage *m) {
         if (many)
             put_list(d, f, base);
         else
-            put_one(d, f, base + f->offset);
+            put_field_value(d, f, base + f->offset);
     }
     dump_raw(d, "}");
 }
 
-static void add_message(struct buf *to, const ProtobufCMessage *m) {
+static void append_message_json(struct buf *to, const ProtobufCMessage *m) {
     struct dump d = {.to = to};
     put_message(&d, m);
     dump_flush(&d);
@@ -107,18 +107,18 @@ static void add_message(struct buf *to, const ProtobufCMessage *m) {
 void reply_message(struct call *c, const ProtobufCMessage *m) {
     struct buf b;
     buf_init(&b, HTTP_RESPONSE_MAX);
-    add_message(&b, m);
+    append_message_json(&b, m);
     (void) buf_putc(&b, '\n');
-    if (!c->fini) call_forget(c); /* free memory now: the client may never read */
+    if (!c->fini) call_reset_arena(c); /* free memory now: the client may never read */
     http_respond(c->http, 200, "application/json", &b);
 }
 
-bool reply_add_packed(struct buf *to, const ProtobufCMessageDescriptor *desc, const void *body,
-                      size_t len) {
+bool reply_append_packed_as_json(struct buf *to, const ProtobufCMessageDescriptor *desc,
+                                 const void *body, size_t len) {
     struct arena a;
     arena_init(&a, REPLY_ARENA_BYTES);
     const ProtobufCMessage *m = arena_unpack(&a, desc, body, len);
-    if (m) add_message(to, m);
+    if (m) append_message_json(to, m);
     arena_fini(&a);
     return m != NULL;
 }
@@ -126,6 +126,6 @@ bool reply_add_packed(struct buf *to, const ProtobufCMessageDescriptor *desc, co
 void reply_format_error(struct buf *to, const char *sentence) {
     struct err err = {0};
     (void) err_say(&err, -E2BIG, "%s", sentence);
-    json_auto_t *j = reply_error(&err);
+    json_auto_t *j = reply_error_json(&err);
     dump_json(j, to);
 }

@@ -37,14 +37,14 @@ static void request_revision(struct call *c, uint64_t revision, const Orlop__App
 
 static void list_warnings(const struct rollback *r, struct strv *ret) {
     for (size_t i = 0; i < r->old->n_failed; i++) {
-        if (r->names.n && !up_is_named(&r->names, r->old->failed[i])) continue;
+        if (r->names.n && !up_is_service_in_args(&r->names, r->old->failed[i])) continue;
         auto_free char *text =
             need(mem_printf("service %s was not accepted in revision %llu", r->old->failed[i],
                             (unsigned long long) r->old->revision));
         ensure(strv_add(ret, text) == 0);
     }
-    app_changes_list(r->newest->app, (r->result ? r->result : r->old)->app,
-                     r->result ? NULL : &r->names, ret);
+    app_changes_list_rollback_warnings(r->newest->app, (r->result ? r->result : r->old)->app,
+                                       r->result ? NULL : &r->names, ret);
     for (size_t i = 0; r->applied && i < r->applied->n_warnings; i++)
         ensure(strv_add(ret, r->applied->warnings[i]) == 0);
 }
@@ -71,7 +71,7 @@ static void reply_rolled_back(struct call *c) {
 }
 
 /* The scheduler decides what a rollback of single services restores. */
-static void request_result(struct call *c) {
+static void request_applied_revision(struct call *c) {
     struct rollback *r = c->data;
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
     q.app = r->params->app;
@@ -80,18 +80,18 @@ static void request_result(struct call *c) {
     call_then(c, reply_rolled_back);
 }
 
-static void apply_old(struct call *c) {
+static void apply_target_revision(struct call *c) {
     struct rollback *r = c->data;
     Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
     Orlop__DryRunRequest dry = ORLOP__DRY_RUN_REQUEST__INIT;
     for (size_t i = 0; i < r->params->n_services; i++) {
         const char *name = r->params->services[i];
         if (up_find_service(r->old->app, name, strlen(name))) continue;
-        reply_status(c, 404, -ENOENT, "revision %llu has no service %s",
-                     (unsigned long long) r->old->revision, name);
+        reply_error_with_status(c, 404, -ENOENT, "revision %llu has no service %s",
+                                (unsigned long long) r->old->revision, name);
         return;
     }
-    q.request = call_request_id(c);
+    q.request = call_next_request_id(c);
     q.app = r->old->app;
     q.skip_canary = true;
     q.remove_orphans = !r->params->n_services;
@@ -103,29 +103,30 @@ static void apply_old(struct call *c) {
         call_request(c, ORLOP__METHOD__DRY_RUN, &dry, &r->foreseen);
     else
         call_request(c, ORLOP__METHOD__APP_APPLY, &q, &r->applied);
-    call_then(c, r->params->dry_run || !r->names.n ? reply_rolled_back : request_result);
+    call_then(c, r->params->dry_run || !r->names.n ? reply_rolled_back : request_applied_revision);
 }
 
-static void try_older(struct call *c) {
+static void find_older_target_revision(struct call *c) {
     struct rollback *r = c->data;
-    if (r->old && revisions_is_target(r->newest, r->old, &r->names))
-        apply_old(c);
+    if (r->old && revisions_is_rollback_target(r->newest, r->old, &r->names))
+        apply_target_revision(c);
     else if (++r->tried < r->newest->n_kept)
-        request_revision(c, r->newest->kept[r->tried], &r->old, try_older);
+        request_revision(c, r->newest->kept[r->tried], &r->old, find_older_target_revision);
     else
-        reply_status(c, 404, -ENOENT,
-                     "no stored revision of %s differs from the current one in %s and did not fail",
-                     r->params->app, r->params->n_services ? r->params->services[0] : "anything");
+        reply_error_with_status(
+            c, 404, -ENOENT,
+            "no stored revision of %s differs from the current one in %s and did not fail",
+            r->params->app, r->params->n_services ? r->params->services[0] : "anything");
 }
 
 static void choose_revision(struct call *c) {
     struct rollback *r = c->data;
     uint64_t target =
-        r->params->to ? r->params->to : revisions_good(r->status, r->newest, &r->names);
+        r->params->to ? r->params->to : revisions_find_last_good(r->status, r->newest, &r->names);
     if (target)
-        request_revision(c, target, &r->old, apply_old);
+        request_revision(c, target, &r->old, apply_target_revision);
     else
-        try_older(c);
+        find_older_target_revision(c);
 }
 
 void rollback_begin(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
@@ -133,7 +134,8 @@ void rollback_begin(struct call *c, const struct api_call *what, ProtobufCMessag
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
     (void) what;
     if (params->n_services > ROLLBACK_NAMES_MAX) { /* bounds the copy that the call retains */
-        reply_status(c, 413, -E2BIG, "too many service names (at most %d)", ROLLBACK_NAMES_MAX);
+        reply_error_with_status(c, 413, -E2BIG, "too many service names (at most %d)",
+                                ROLLBACK_NAMES_MAX);
         return;
     }
     struct rollback *r = c->data = need(arena_alloc(&c->arena, sizeof *r));

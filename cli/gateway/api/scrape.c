@@ -5,11 +5,12 @@
 #include "handlers.h"
 
 static void on_scraped_text(struct call *c, const uint8_t *body, size_t len) {
-    if (!http_has_responded(c->http)) call_stream(c, "text/plain; version=0.0.4; charset=utf-8");
+    if (!http_has_responded(c->http))
+        call_begin_streamed_response(c, "text/plain; version=0.0.4; charset=utf-8");
     http_write(c->http, body, len);
 }
 
-static void on_scraped(struct call *c, const struct err *err) {
+static void on_metrics_stream_end(struct call *c, const struct err *err) {
     if (err->code) {
         call_fail(c, err);
         return;
@@ -20,7 +21,8 @@ static void on_scraped(struct call *c, const struct err *err) {
 
 void scrape_metrics(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
     (void) what;
-    call_feed(c, ORLOP__METHOD__METRICS, request, on_scraped_text, on_scraped);
+    call_open_scheduler_stream(c, ORLOP__METHOD__METRICS, request, on_scraped_text,
+                               on_metrics_stream_end);
 }
 
 /* Every target uses the address that Prometheus connected to. INSTANCE distinguishes them. */

@@ -29,7 +29,7 @@ struct endpoint {
     struct api_call
         call; /* a name that starts with "/" is a full path, and is omitted from OpenAPI */
     api_handler *handler;
-    bool open; /* it needs no token */
+    bool open; /* the endpoint needs no token */
 };
 
 static api_handler serve_openapi;
@@ -74,13 +74,13 @@ static const struct endpoint local_endpoints[] = {
 
 static bool secure;
 
-void serve_prepare(int listener) {
+void serve_init_and_preload(int listener) {
     int family = AF_INET;
     (void) getsockopt(listener, SOL_SOCKET, SO_DOMAIN, &family,
                       &(socklen_t){sizeof family}); /* on failure, assume no TLS */
     secure = family == AF_UNIX;
     www_load();
-    zone_file_keep_all();
+    zone_file_preload_all();
 }
 
 /* --- routing ---------------------------------------------------------------------------------- */
@@ -144,9 +144,9 @@ static ProtobufCMessage *read_request(struct call *c, const struct api_call *wha
         (void) err_say(err, -EINVAL,
                        "send fields in the query for GET and uploads, otherwise in the body");
     else if (in_query)
-        m = message_of_query(what->request, &query, a, err);
+        m = message_parse_query(what->request, &query, a, err);
     else
-        m = message_of_text(what->request, http_body(c->http), len, a, err);
+        m = message_parse_json(what->request, http_body(c->http), len, a, err);
     strv_fini(&query);
     return m;
 }
@@ -171,7 +171,7 @@ static void call_handler(struct call *c) {
         call_fail(c, &err);
         return;
     }
-    http_rate_begin(&work, c->group);
+    http_rate_start_cpu_timer(&work, c->group);
     arena_init(&a, MESSAGE_BYTES);
     const bool reads_itself = socket || !in->what->request;
     ProtobufCMessage *m = reads_itself ? NULL : read_request(c, in->what, &a, &err);
@@ -180,7 +180,7 @@ static void call_handler(struct call *c) {
     else
         call_fail(c, &err);
     arena_fini(&a);
-    http_rate_end(&work);
+    http_rate_charge_cpu_timer(&work);
 }
 
 static void on_token_verified(struct call *c) {
@@ -189,11 +189,11 @@ static void on_token_verified(struct call *c) {
     unsigned max_connections = admin          ? HTTP_CONNECTIONS_MAX
                                : *who->tenant ? SERVE_OF_TENANT
                                               : SERVE_OF_VIEWERS;
-    if (!http_authenticate(c->http,
-                           admin          ? ""
-                           : *who->tenant ? who->tenant
-                                          : HTTP_RATE_VIEWERS,
-                           max_connections)) {
+    if (!http_mark_authenticated(c->http,
+                                 admin          ? ""
+                                 : *who->tenant ? who->tenant
+                                                : HTTP_RATE_VIEWERS,
+                                 max_connections)) {
         call_fail(c, &(struct err){.code = -EMFILE,
                                    .text = "too many open connections for this tenant or role"});
         return;
@@ -202,8 +202,8 @@ static void on_token_verified(struct call *c) {
     call_handler(c);
 }
 
-static void admit(struct call *c, const struct http_auth_headers *h, const struct api_call *what,
-                  const struct endpoint *e) {
+static void authenticate_and_dispatch(struct call *c, const struct http_auth_headers *h,
+                                      const struct api_call *what, const struct endpoint *e) {
     struct admission *in = c->data = need(arena_alloc(&c->arena, sizeof *in));
     struct err err = {0};
     *in = (struct admission){.what = what, .handler = e->handler};
@@ -216,15 +216,16 @@ static void admit(struct call *c, const struct http_auth_headers *h, const struc
         return;
     }
     c->bearer.is = !e->open;
-    if (what->flow == FLOW_UPLOAD) call_upload(c, true);
+    if (what->flow == FLOW_UPLOAD) call_forward_request_body(c, true);
     if (str_starts(http_group(c->http), E2B_GROUP_PREFIX)) http_deauthenticate(c->http);
     bool verified = e->open || http_is_authenticated(c->http);
-    if (!verified) session_ask(c, &in->who);
+    if (!verified) session_request_token_info(c, &in->who);
     call_then(c, verified ? call_handler : on_token_verified);
 }
 
-static void admit_e2b_control(struct call *c, struct http_auth_headers h) {
-    static const struct endpoint e = {{.name = "e2b", .flow = FLOW_ONE}, e2b_control, false};
+static void authenticate_e2b_control(struct call *c, struct http_auth_headers h) {
+    static const struct endpoint e = {
+        {.name = "e2b", .flow = FLOW_ONE}, e2b_handle_control_request, false};
     const char *key = http_header(c->http, "X-API-Key");
     const bool prefixed = key && str_starts(key, SANDBOX_KEY_PREFIX);
     char bearer[2 * TOKEN_TEXT_MAX];
@@ -232,11 +233,11 @@ static void admit_e2b_control(struct call *c, struct http_auth_headers h) {
              key ? key + (prefixed ? strlen(SANDBOX_KEY_PREFIX) : 0) : "");
     if (key) h.authorization = bearer;
     http_set_header(c->http, "Cache-Control", "no-store");
-    admit(c, &h, &e.call, &e);
+    authenticate_and_dispatch(c, &h, &e.call, &e);
     explicit_bzero(bearer, sizeof bearer);
 }
 
-static void begin_request(struct call *c) {
+static void route_request(struct call *c) {
     const struct http_request *r = c->http;
     const struct http_auth_headers h = {
         http_header(r, "Host"),           http_header(r, "Origin"),
@@ -251,34 +252,34 @@ static void begin_request(struct call *c) {
     if (e2b_is_guest_call(r)) {
         e2b_relay(c); /* its credentials are in the request, so no origin can misuse any */
     } else if (post && str_starts(http_path(r), SOURCE_HOOK_PATH)) {
-        source_hook_forward(c); /* likewise */
+        source_hook_forward(c); /* a webhook also carries its own credentials */
     } else if (!secure && !http_auth_is_loopback(h.host)) {
         call_fail(c, &(struct err){-EPERM,
                                    "without TLS, the Host header must be 127.0.0.1 or localhost"});
     } else if (!what && !e2b && (get || str_eq(http_method(r), "HEAD"))) {
         www_serve(c); /* no origin check: any site may link to the dashboard */
     } else if (!http_auth_same_origin(&h, secure)) {
-        reply_status(c, 403, -EPERM, "requests from other sites are refused");
+        reply_error_with_status(c, 403, -EPERM, "requests from other sites are refused");
     } else if (e2b) {
-        admit_e2b_control(c, h);
+        authenticate_e2b_control(c, h);
     } else if (!what) {
-        reply_status(c, 404, -ENOENT, "no such endpoint");
+        reply_error_with_status(c, 404, -ENOENT, "no such endpoint");
     } else if (get ? !api_call_takes_get(what) : !post || api_call_is_socket(what)) {
         const char *allowed = api_call_is_socket(what)   ? "GET"
                               : api_call_takes_get(what) ? "GET, POST"
                                                          : "POST";
         http_set_header(c->http, "Allow", allowed);
-        reply_status(c, 405, -EINVAL, "%s accepts only %s", what->name, allowed);
+        reply_error_with_status(c, 405, -EINVAL, "%s accepts only %s", what->name, allowed);
     } else {
         http_set_header(c->http, "Cache-Control", "no-store");
-        admit(c, &h, what, &e);
+        authenticate_and_dispatch(c, &h, what, &e);
     }
 }
 
 static void on_api_request(void *ctx, struct http_request *http) {
     struct orlop *o = ctx;
-    o->refuse = reply_refuse;
-    call_begin(o, http, "", begin_request);
+    o->refuse = reply_send_error;
+    call_begin(o, http, "", route_request);
 }
 
 static bool is_upload(const struct http_request *r) {

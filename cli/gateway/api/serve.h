@@ -10,7 +10,7 @@ enum { SERVE_OF_TENANT = 128, SERVE_OF_VIEWERS = 1024, SERVE_LOGIN_MAX = 1024 };
 enum { SERVE_SMALL_BODY = 4096 }; /* viewers' larger bodies are rate-limited */
 
 /* Call before dropping privileges. Clients of a non-TCP LISTENER have arrived through TLS. */
-void serve_prepare(int listener);
+void serve_init_and_preload(int listener);
 
 extern const struct http_ops serve_ops; /* ctx: struct orlop */
 

@@ -15,7 +15,7 @@ struct session {
     const Orlop__WriteAnswer *written;
 };
 
-static struct session *begin_session(struct call *c) {
+static struct session *alloc_session_state(struct call *c) {
     return c->data = need(arena_alloc(&c->arena, sizeof(struct session)));
 }
 
@@ -25,7 +25,7 @@ static Orlop__OwnTokenRequest own_token_request(struct call *c) {
     return q;
 }
 
-void session_ask(struct call *c, const Orlop__TokenInfo **ret) {
+void session_request_token_info(struct call *c, const Orlop__TokenInfo **ret) {
     Orlop__OwnTokenRequest q = own_token_request(c);
     call_request(c, ORLOP__METHOD__TOKEN_SHOW, &q, ret);
 }
@@ -36,13 +36,14 @@ static void reply_token_info(struct call *c) {
 
 void session_whoami(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
     (void) what, (void) request;
-    session_ask(c, &begin_session(c)->info);
+    session_request_token_info(c, &alloc_session_state(c)->info);
     call_then(c, reply_token_info);
 }
 
 /* Generates a secret in S and returns its hash. */
 static ProtobufCBinaryData make_secret(struct session *s) {
-    ensure(token_new(&s->fresh, NULL) == 0); /* a small read of random bytes cannot be short */
+    ensure(token_generate_secret(&s->fresh, NULL) ==
+           0); /* a small read of random bytes cannot be short */
     token_api_hash(s->fresh.secret, s->hash);
     return (ProtobufCBinaryData){sizeof s->hash, s->hash};
 }
@@ -51,7 +52,7 @@ static void reply_token(struct call *c) {
     const struct session *s = c->data;
     Orlop__TokenAnswer m = ORLOP__TOKEN_ANSWER__INIT;
     char text[TOKEN_TEXT_MAX], id[TOKEN_ID_MAX];
-    token_api_print(s->fresh.secret, text);
+    token_api_format(s->fresh.secret, text);
     (void) token_id(s->hash, id);
     m.token = text;
     m.id = id;
@@ -68,8 +69,8 @@ void session_login(struct call *c, const struct api_call *what, ProtobufCMessage
                                 .text = "invalid login link: run 'orlop dashboard' for a new one"});
         return;
     }
-    struct session *s = begin_session(c);
-    q.request = call_request_id(c);
+    struct session *s = alloc_session_state(c);
+    q.request = call_next_request_id(c);
     q.hash = make_secret(s);
     call_request(c, ORLOP__METHOD__TOKEN_EXCHANGE, &q, &s->written);
     call_then(c, reply_token);
@@ -83,17 +84,17 @@ static void reply_logged_out(struct call *c) {
 void session_logout(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
     Orlop__OwnTokenRequest q = own_token_request(c);
     (void) what, (void) request;
-    q.request = call_request_id(c);
-    call_request(c, ORLOP__METHOD__TOKEN_END, &q, &begin_session(c)->written);
+    q.request = call_next_request_id(c);
+    call_request(c, ORLOP__METHOD__TOKEN_END, &q, &alloc_session_state(c)->written);
     call_then(c, reply_logged_out);
 }
 
 void session_make_token(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
     const Orlop__TokenMakeRequest *params = (void *) request;
     Orlop__TokenCreateRequest q = ORLOP__TOKEN_CREATE_REQUEST__INIT;
-    struct session *s = begin_session(c);
+    struct session *s = alloc_session_state(c);
     (void) what;
-    q.request = call_request_id(c);
+    q.request = call_next_request_id(c);
     q.kind = ORLOP__TOKEN_KIND__TOKEN_API;
     q.role = params->role;
     q.user = params->user;

@@ -35,7 +35,7 @@ static void send_headers_once(struct sse *s) {
 static void write_event(struct sse *s, struct buf *b, bool whole) {
     buf_puts(b, "\n\n");
     if (!whole || buf_error(b))
-        http_break(s->call->http);
+        http_abort_connection(s->call->http);
     else
         http_write(s->call->http, b->data, b->len);
     buf_fini(b);
@@ -45,11 +45,11 @@ static void write_message(struct sse *s, const void *body, size_t len) {
     struct buf b;
     buf_init(&b, HTTP_RESPONSE_MAX);
     buf_puts(&b, "data: ");
-    write_event(s, &b, reply_add_packed(&b, s->answer, body, len));
+    write_event(s, &b, reply_append_packed_as_json(&b, s->answer, body, len));
 }
 
 static void write_end(struct sse *s) {
-    json_auto_t *data = s->end.code ? reply_error(&s->end) : need(json_object());
+    json_auto_t *data = s->end.code ? reply_error_json(&s->end) : need(json_object());
     struct buf b;
     buf_init(&b, HTTP_RESPONSE_MAX);
     buf_printf(&b, "event: %s\ndata: ", s->end.code ? "error" : "end");
@@ -57,9 +57,9 @@ static void write_end(struct sse *s) {
     write_event(s, &b, true);
 }
 
-static void write_waiting(struct sse *s) {
+static void flush_pending_events(struct sse *s) {
     size_t at = 0, len;
-    for (; at < s->waiting.len && http_waiting(s->call->http) <= CALL_AHEAD;
+    for (; at < s->waiting.len && http_unsent_bytes(s->call->http) <= CALL_AHEAD;
          at += sizeof len + len) {
         memcpy(&len, s->waiting.data + at, sizeof len);
         write_message(s, s->waiting.data + at + sizeof len, len);
@@ -77,9 +77,9 @@ static void on_sse_drained(void *ctx) {
     struct call *c = ctx;
     struct sse *s = c->data;
     struct http_rate_work work;
-    http_rate_begin(&work, c->group);
-    write_waiting(s);
-    http_rate_end(&work);
+    http_rate_start_cpu_timer(&work, c->group);
+    flush_pending_events(s);
+    http_rate_charge_cpu_timer(&work);
     if (!s->waiting.len) call_drained(c);
 }
 
@@ -88,12 +88,12 @@ static void on_sse_message(struct call *c, const uint8_t *body, size_t len) {
     send_headers_once(s);
     (void) buf_add(&s->waiting, &len, sizeof len);
     if (buf_add(&s->waiting, body, len) == 0) {
-        write_waiting(s);
+        flush_pending_events(s);
         return;
     }
     buf_reset(&s->waiting);
-    call_feed_stop(c);
-    http_break(c->http);
+    call_cancel_scheduler_stream(c);
+    http_abort_connection(c->http);
 }
 
 static void on_sse_closed(struct call *c, const struct err *err) {
@@ -107,7 +107,7 @@ static void on_sse_closed(struct call *c, const struct err *err) {
     send_headers_once(s);
     s->over = true;
     s->end = *err;
-    write_waiting(s);
+    flush_pending_events(s);
 }
 
 /* Heartbeats keep proxies from closing an idle stream, and let the client detect a dead one. */
@@ -115,10 +115,10 @@ static void on_heartbeat(void *ctx) {
     static const char comment[] = ": \n\n";
     struct sse *s = ctx;
     send_headers_once(s);
-    if (!http_waiting(s->call->http)) http_write(s->call->http, comment, strlen(comment));
+    if (!http_unsent_bytes(s->call->http)) http_write(s->call->http, comment, strlen(comment));
 }
 
-static void end_sse(struct call *c) {
+static void free_sse_state(struct call *c) {
     struct sse *s = c->data;
     timer_stop(&s->heartbeat);
     buf_fini(&s->waiting);
@@ -130,7 +130,7 @@ void sse_begin(struct call *c, const struct api_call *what, ProtobufCMessage *re
     s->call = c;
     s->answer = what->answer;
     buf_init(&s->waiting, CALL_BYTES);
-    c->fini = end_sse;
+    c->fini = free_sse_state;
     timer_repeat(&s->heartbeat, c->orlop->loop, SSE_BEGIN_MS, SSE_HEARTBEAT_MS, on_heartbeat, s);
-    call_feed(c, what->method, request, on_sse_message, on_sse_closed);
+    call_open_scheduler_stream(c, what->method, request, on_sse_message, on_sse_closed);
 }

@@ -51,7 +51,7 @@ static void recheck_tokens(void *timer) {
     if (list_empty(&bearers)) timer_stop(timer);
 }
 
-static struct bearer *bearer_of(const struct call *c) {
+static struct bearer *get_or_create_bearer(const struct call *c) {
     list_each (it, &bearers) {
         struct bearer *b = list_entry(it, struct bearer, link);
         if (CRYPTO_memcmp(b->secret, c->bearer.secret, sizeof b->secret) == 0) return b;
@@ -68,5 +68,5 @@ void token_recheck_add(struct call *c) {
     if (list_empty(&bearers))
         timer_repeat(&timer, c->orlop->loop, TOKEN_RECHECK_MS, TOKEN_RECHECK_MS, recheck_tokens,
                      &timer);
-    http_set_bearer(c->http, bearer_of(c));
+    http_set_bearer(c->http, get_or_create_bearer(c));
 }

@@ -28,7 +28,7 @@ struct ws_session {
 static void send_frame(struct call *c, enum ws_frame_kind kind, uint8_t stream, const void *data,
                        size_t len) {
     uint8_t head[WS_FRAME_HEAD_MAX + 1];
-    size_t n = ws_frame_head(kind, len + (stream != 0), head);
+    size_t n = ws_frame_encode_header(kind, len + (stream != 0), head);
     if (stream) head[n++] = stream;
     http_write(c->http, head, n);
     http_write(c->http, data, len);
@@ -50,13 +50,13 @@ static void close_websocket(struct call *c, const struct err *err) {
     const uint8_t bytes[] = {(uint8_t) (status >> 8), (uint8_t) status};
     if (t->closed) return;
     t->closed = true;
-    call_feed_stop(c);
-    if (err->code) send_json(c, reply_error(err));
+    call_cancel_scheduler_stream(c);
+    if (err->code) send_json(c, reply_error_json(err));
     send_frame(c, WS_FRAME_CLOSE, 0, bytes, sizeof bytes);
     http_end(c->http);
 }
 
-static void on_output(struct call *c, const uint8_t *body, size_t len) {
+static void on_exec_output(struct call *c, const uint8_t *body, size_t len) {
     struct arena a;
     arena_init(&a, CALL_BYTES);
     const Orlop__ExecOutput *m = arena_unpack(&a, &orlop__exec_output__descriptor, body, len);
@@ -71,7 +71,7 @@ static void on_output(struct call *c, const uint8_t *body, size_t len) {
     arena_fini(&a);
 }
 
-static void on_piped(struct call *c, const uint8_t *body, size_t len) {
+static void on_port_forward_data(struct call *c, const uint8_t *body, size_t len) {
     struct arena a;
     arena_init(&a, CALL_BYTES);
     Orlop__PortForwardData *m = arena_unpack(&a, &orlop__port_forward_data__descriptor, body, len);
@@ -88,18 +88,19 @@ static int forward_request(struct call *c, struct ws_session *t, struct arena *a
     if (t->held.kind != WS_FRAME_TEXT)
         return err_say(err, -EINVAL, "the first message must be the request, as text");
     const ProtobufCMessage *m =
-        message_of_text(t->what->request, t->held.data, t->held.len, a, err);
+        message_parse_json(t->what->request, t->held.data, t->held.len, a, err);
     if (!m) return err->code;
     t->request_sent = true;
-    call_feed(c, t->what->method, m, t->what->flow == FLOW_PIPE ? on_piped : on_output,
-              close_websocket);
+    call_open_scheduler_stream(c, t->what->method, m,
+                               t->what->flow == FLOW_PIPE ? on_port_forward_data : on_exec_output,
+                               close_websocket);
     return 0;
 }
 
 static int forward_json(struct call *c, const struct ws_session *t, struct arena *a,
                         struct err *err) {
     const ProtobufCMessage *m =
-        message_of_text(api_call_input(t->what), t->held.data, t->held.len, a, err);
+        message_parse_json(api_call_input(t->what), t->held.data, t->held.len, a, err);
     return m ? call_send(c, m) : err->code;
 }
 
@@ -118,7 +119,7 @@ static int forward_bytes(struct call *c, struct ws_session *t) {
     return 0;
 }
 
-static int forward_held(struct call *c, struct ws_session *t, struct err *err) {
+static int forward_pending_message(struct call *c, struct ws_session *t, struct err *err) {
     enum ws_frame_kind kind = t->held.kind;
     struct arena a;
     if (kind == WS_FRAME_PING) send_frame(c, WS_FRAME_PONG, 0, t->held.data, t->held.len);
@@ -139,9 +140,9 @@ static bool forward_input(struct call *c) {
     struct http_rate_work work;
     int r = 0;
     if (call_is_throttled(c)) return false;
-    http_rate_begin(&work, c->group);
+    http_rate_start_cpu_timer(&work, c->group);
     while (!t->closed && (t->holds || (r = ws_frame_next(&t->frames, &t->held)) > 0)) {
-        r = forward_held(c, t, &err);
+        r = forward_pending_message(c, t, &err);
         t->holds = r == -EAGAIN;
         if (r < 0) break;
     }
@@ -149,7 +150,7 @@ static bool forward_input(struct call *c) {
         if (!err.code) (void) err_set(&err, r, "cannot read the WebSocket");
         close_websocket(c, &err);
     }
-    http_rate_end(&work);
+    http_rate_charge_cpu_timer(&work);
     return !t->holds && !t->closed;
 }
 
@@ -165,7 +166,7 @@ static bool on_input(void *ctx, const char *data, size_t n) {
 }
 
 static void on_upstream_writable(struct call *c) {
-    if (forward_input(c)) http_more(c->http);
+    if (forward_input(c)) http_resume_input(c->http);
 }
 
 static void free_websocket(struct call *c) {
@@ -175,11 +176,11 @@ static void free_websocket(struct call *c) {
 void websocket_begin(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
     char accept[WS_FRAME_ACCEPT_MAX];
     (void) request;
-    if (!http_auth_lists(http_header(c->http, "Upgrade"), "websocket") ||
-        !http_auth_lists(http_header(c->http, "Sec-WebSocket-Version"), "13") ||
-        !ws_frame_accept(http_header(c->http, "Sec-WebSocket-Key"), accept)) {
+    if (!http_auth_list_contains(http_header(c->http, "Upgrade"), "websocket") ||
+        !http_auth_list_contains(http_header(c->http, "Sec-WebSocket-Version"), "13") ||
+        !ws_frame_accept_key(http_header(c->http, "Sec-WebSocket-Key"), accept)) {
         http_set_header(c->http, "Sec-WebSocket-Version", "13");
-        reply_status(c, 426, -EPROTO, "%s requires a WebSocket", what->name);
+        reply_error_with_status(c, 426, -EPROTO, "%s requires a WebSocket", what->name);
         return;
     }
     struct ws_session *t = c->data = need(arena_alloc(&c->arena, sizeof *t));
@@ -188,7 +189,7 @@ void websocket_begin(struct call *c, const struct api_call *what, ProtobufCMessa
     c->fini = free_websocket;
     c->writable = on_upstream_writable;
     http_set_header(c->http, "Sec-WebSocket-Accept", accept);
-    if (http_auth_lists(http_header(c->http, "Sec-WebSocket-Protocol"), "orlop"))
+    if (http_auth_list_contains(http_header(c->http, "Sec-WebSocket-Protocol"), "orlop"))
         http_set_header(c->http, "Sec-WebSocket-Protocol", "orlop");
     http_upgrade_websocket(c->http, on_input, call_drained);
 }

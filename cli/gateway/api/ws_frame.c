@@ -81,7 +81,8 @@ int ws_frame_next(struct ws_frame_reader *f, struct ws_frame_message *ret) {
     return r;
 }
 
-size_t ws_frame_head(enum ws_frame_kind kind, size_t len, uint8_t ret[static WS_FRAME_HEAD_MAX]) {
+size_t ws_frame_encode_header(enum ws_frame_kind kind, size_t len,
+                              uint8_t ret[static WS_FRAME_HEAD_MAX]) {
     size_t extended_len_bytes = len <= SHORT_MAX ? 0 : len <= UINT16_MAX ? 2 : 8;
     ret[0] = (uint8_t) (FINAL | kind);
     ret[1] = (uint8_t) (extended_len_bytes == 2 ? LEN_16 : extended_len_bytes ? LEN_64 : len);
@@ -90,7 +91,7 @@ size_t ws_frame_head(enum ws_frame_kind kind, size_t len, uint8_t ret[static WS_
     return 2 + extended_len_bytes;
 }
 
-bool ws_frame_accept(const char *key, char ret[static WS_FRAME_ACCEPT_MAX]) {
+bool ws_frame_accept_key(const char *key, char ret[static WS_FRAME_ACCEPT_MAX]) {
     char text[64];
     uint8_t digest[EVP_MAX_MD_SIZE];
     unsigned len;

@@ -35,8 +35,9 @@ void ws_frame_fini(struct ws_frame_reader *f);
 /* 1: a complete message; 0: more input is needed. -EPROTO, -EMSGSIZE and -ENOMEM are fatal. */
 must_use int ws_frame_next(struct ws_frame_reader *f, struct ws_frame_message *ret);
 /* Writes the header of an outgoing frame of LEN bytes, and returns the header's length. */
-size_t ws_frame_head(enum ws_frame_kind kind, size_t len, uint8_t ret[static WS_FRAME_HEAD_MAX]);
+size_t ws_frame_encode_header(enum ws_frame_kind kind, size_t len,
+                              uint8_t ret[static WS_FRAME_HEAD_MAX]);
 /* Computes Sec-WebSocket-Accept from Sec-WebSocket-Key. False if KEY is invalid. */
-must_use bool ws_frame_accept(const char *key, char ret[static WS_FRAME_ACCEPT_MAX]);
+must_use bool ws_frame_accept_key(const char *key, char ret[static WS_FRAME_ACCEPT_MAX]);
 
 #endif

@@ -24,7 +24,7 @@ static struct map files; /* by name */
 
 static void load_file(int dir, const char *name) {
     auto_free struct www_file *f = need(mem_zalloc(sizeof *f));
-    /* Such as a directory. */
+    /* Skip unreadable entries, such as directories. */
     if (fd_read_file(dir, name, WWW_FILE_MAX, &f->data, &f->len) < 0) return;
     snprintf(f->tag, sizeof f->tag, "\"%016llx\"", (unsigned long long) str_hash(f->data, f->len));
     ensure(map_set(&files, name, steal_ptr(&f)) == 0);
@@ -37,7 +37,7 @@ void www_load(void) {
     DIR *entries = dir < 0 ? NULL : fd_entries(dir);
     for (struct dirent *e; entries && (e = readdir(entries));)
         if (*e->d_name != '.') load_file(dir, e->d_name);
-    if (entries) (void) closedir(entries); /* it was only read */
+    if (entries) (void) closedir(entries); /* the directory was only read */
 }
 
 /* Returns NULL for file types that are not served. */
@@ -78,7 +78,7 @@ static bool accepts_coding(const char *list, const char *coding) {
     return false;
 }
 
-static void send_smallest(struct call *c, const char *name, const char *type) {
+static void send_with_best_encoding(struct call *c, const char *name, const char *type) {
     static const struct { const char *name, *suffix; } codings[] = {{"br", ".br"}, {"gzip", ".gz"}};
     const char *accepted = http_header(c->http, "Accept-Encoding");
     const struct www_file *f = NULL;
@@ -96,11 +96,11 @@ void www_serve(struct call *c) {
                *name = str_eq(path, "/") ? "index.html" : path + (*path == '/');
     const char *type = content_type(name);
     if (type && map_get(&files, name))
-        send_smallest(c, name, type);
+        send_with_best_encoding(c, name, type);
     else if (str_eq(path, "/"))
         call_respond_text(c, 404, "text/plain",
                           "The dashboard is not included: Orlop was built without npm. The API is "
                           "described at /api/v1/openapi.json.\n");
     else
-        reply_status(c, 404, -ENOENT, "no such endpoint");
+        reply_error_with_status(c, 404, -ENOENT, "no such endpoint");
 }

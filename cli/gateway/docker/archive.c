@@ -33,7 +33,8 @@ static void fini(struct call *c) {
 }
 
 /* Looks up the container, then calls NEXT. Returns NULL after sending an error response. */
-static struct archive *start_copy(struct call *c, const char *path, void (*next)(struct call *c)) {
+static struct archive *prepare_copy(struct call *c, const char *path,
+                                    void (*next)(struct call *c)) {
     struct archive *x = c->data = need(arena_alloc(&c->arena, sizeof *x));
     c->fini = fini;
     buf_init(&x->passed, PASSED_MAX);
@@ -44,16 +45,16 @@ static struct archive *start_copy(struct call *c, const char *path, void (*next)
     }
     auto_free char *whole = need(mem_printf("%s%s", *path == '/' ? "" : "/", path));
     orlop__copy_request__init(&x->request);
-    x->request.path = call_text(c, whole);
+    x->request.path = call_strdup(c, whole);
     for (size_t n = strlen(whole); n > 1 && whole[n - 1] == '/';) whole[--n] = '\0';
     str_make_printable(whole, ""); /* JSON requires valid UTF-8 */
-    x->name = call_text(c, whole[1] ? strrchr(whole, '/') + 1 : whole);
+    x->name = call_strdup(c, whole[1] ? strrchr(whole, '/') + 1 : whole);
     docker_find_container(c, &x->found);
     call_then(c, next);
     return x;
 }
 
-static const ProtobufCMessage *request_of(struct call *c) {
+static const ProtobufCMessage *finish_copy_request(struct call *c) {
     struct archive *x = c->data;
     c->kind = NULL;
     x->request.task = x->found->info->name;
@@ -64,7 +65,7 @@ static const ProtobufCMessage *request_of(struct call *c) {
 
 static void set_stat_header(struct call *c, const struct docker_tar_entry *m) {
     const struct archive *x = c->data;
-    json_auto_t *j = docker_tar_stat(m, x->name);
+    json_auto_t *j = docker_tar_path_stat_json(m, x->name);
     auto_free char *text = need(json_dumps(j, JSON_COMPACT));
     size_t n = strlen(text);
     auto_free char *coded = need(mem_zalloc(n / 3 * 4 + 5));
@@ -78,29 +79,30 @@ static void forward_archive_data(struct call *c, const ProtobufCBinaryData *b) {
     struct err err = {0};
     if (!x->sieve) return;
     buf_reset(&x->passed);
-    int r = tree_filter_add(x->sieve, b->data, b->len, &x->passed, &err);
+    int r = tree_filter_feed(x->sieve, b->data, b->len, &x->passed, &err);
     if (r >= 0 && !x->passed.len) return;
     bool first_chunk = !http_has_responded(c->http);
     if (r >= 0 && first_chunk &&
-        docker_tar_read((const uint8_t *) x->passed.data, x->passed.len, &m) < 0)
+        docker_tar_parse_first_entry((const uint8_t *) x->passed.data, x->passed.len, &m) < 0)
         r = err_say(&err, -EBADMSG, "invalid tar archive from the container");
     if (r < 0) {
-        call_feed_stop(c);
+        call_cancel_scheduler_stream(c);
         if (first_chunk)
             call_refuse(c, 500, "%s", err.text);
         else
-            http_break(c->http);
+            http_abort_connection(c->http);
         return;
     }
     if (first_chunk) set_stat_header(c, &m);
     if (x->only_look) {
-        call_feed_stop(c);
+        call_cancel_scheduler_stream(c);
         call_respond_text(c, 200, "application/x-tar", "");
         return;
     }
     if (first_chunk) {
-        docker_emit(c, x->found->info, x->request.one_mount ? "export" : "archive-path", NULL);
-        call_stream(c, "application/x-tar");
+        docker_emit_container_event(c, x->found->info,
+                                    x->request.one_mount ? "export" : "archive-path", NULL);
+        call_begin_streamed_response(c, "application/x-tar");
     }
     http_write(c->http, x->passed.data, x->passed.len);
 }
@@ -121,7 +123,7 @@ static void on_message(struct call *c, const uint8_t *body, size_t len) {
     arena_fini(&a);
 }
 
-static struct err copy_result(const struct archive *x, const struct err *err) {
+static struct err get_copy_error(const struct archive *x, const struct err *err) {
     struct err why = *err;
     if (x->ended && !x->code) return (struct err){0};
     if (!why.code)
@@ -142,7 +144,7 @@ static void fail_copy(struct call *c, const struct err *why) {
 }
 
 static void on_read_closed(struct call *c, const struct err *err) {
-    const struct err why = copy_result(c->data, err);
+    const struct err why = get_copy_error(c->data, err);
     if (why.code)
         fail_copy(c, &why);
     else if (http_has_responded(c->http))
@@ -151,24 +153,25 @@ static void on_read_closed(struct call *c, const struct err *err) {
         call_refuse(c, 500, "the container sent no tar archive");
 }
 
-static void read_path(struct call *c) {
+static void start_archive_download(struct call *c) {
     struct archive *x = c->data;
     x->sieve = need(tree_filter_new(x->request.path));
     if (x->request.one_mount) tree_filter_strip_root(x->sieve);
-    call_feed(c, ORLOP__METHOD__COPY, request_of(c), on_message, on_read_closed);
+    call_open_scheduler_stream(c, ORLOP__METHOD__COPY, finish_copy_request(c), on_message,
+                               on_read_closed);
 }
 
 void docker_stat_path(struct call *c) {
-    struct archive *x = start_copy(c, http_query(c->http, "path"), read_path);
+    struct archive *x = prepare_copy(c, http_query(c->http, "path"), start_archive_download);
     if (x) x->only_look = true;
 }
 
 void docker_read_archive(struct call *c) {
-    (void) start_copy(c, http_query(c->http, "path"), read_path);
+    (void) prepare_copy(c, http_query(c->http, "path"), start_archive_download);
 }
 
 void docker_export(struct call *c) {
-    struct archive *x = start_copy(c, "/", read_path);
+    struct archive *x = prepare_copy(c, "/", start_archive_download);
     if (x) x->request.one_mount = true;
 }
 
@@ -176,24 +179,25 @@ void docker_export(struct call *c) {
 
 static void on_write_closed(struct call *c, const struct err *err) {
     const struct archive *x = c->data;
-    const struct err why = copy_result(x, err);
+    const struct err why = get_copy_error(x, err);
     if (why.code) {
         fail_copy(c, &why);
         return;
     }
-    docker_emit(c, x->found->info, "extract-to-dir", NULL);
+    docker_emit_container_event(c, x->found->info, "extract-to-dir", NULL);
     call_respond_text(c, 200, "text/plain", "");
 }
 
-static void write_path(struct call *c) {
-    call_feed(c, ORLOP__METHOD__COPY, request_of(c), on_message, on_write_closed);
+static void start_archive_upload(struct call *c) {
+    call_open_scheduler_stream(c, ORLOP__METHOD__COPY, finish_copy_request(c), on_message,
+                               on_write_closed);
     c->writable(c);
 }
 
 void docker_write_archive(struct call *c) {
-    struct archive *x = start_copy(c, http_query(c->http, "path"), write_path);
+    struct archive *x = prepare_copy(c, http_query(c->http, "path"), start_archive_upload);
     if (!x) return;
     x->request.write = x->request.into = x->request.owners = true;
     c->up.decoder = need(body_decoder_new(HTTP_BODY_MAX));
-    call_upload(c, false);
+    call_forward_request_body(c, false);
 }

@@ -48,13 +48,13 @@ static void fini(struct call *c) {
     uv_close((uv_handle_t *) &b->poll, on_closed);
 }
 
-static void on_ready(uv_poll_t *p, int status, int events);
+static void on_builder_socket_ready(uv_poll_t *p, int status, int events);
 
 static void update_poll(struct building *b) {
-    int events = (http_waiting(b->call->http) <= CALL_AHEAD ? UV_READABLE : 0) |
+    int events = (http_unsent_bytes(b->call->http) <= CALL_AHEAD ? UV_READABLE : 0) |
                  (b->up.len ? UV_WRITABLE : 0);
     if (events && !b->over)
-        (void) uv_poll_start(&b->poll, events, on_ready);
+        (void) uv_poll_start(&b->poll, events, on_builder_socket_ready);
     else
         (void) uv_poll_stop(&b->poll);
 }
@@ -102,7 +102,7 @@ static void send_success(struct call *c) {
 }
 
 static void remove_temporary_tag(struct call *c) {
-    docker_drop_name(c, ((struct building *) c->data)->unnamed, send_success);
+    docker_untag_image(c, ((struct building *) c->data)->unnamed, send_success);
 }
 
 /* Returns the exit code of the failed RUN in Buildah's message TEXT, or 0. `docker build` exits with it. */
@@ -156,7 +156,8 @@ static void finish_build(struct building *b) {
             c, 200, json_pack("{s:n, s:I}", "CachesDeleted", "SpaceReclaimed", (json_int_t) freed));
     } else {
         send_output(c, buf_str(&b->last));
-        q.name = call_text(c, json_string_value(json_array_get(json_object_get(b->wish, "t"), 0)));
+        q.name =
+            call_strdup(c, json_string_value(json_array_get(json_object_get(b->wish, "t"), 0)));
         call_request(c, ORLOP__METHOD__IMAGE_INSPECT, &q, &b->image);
         call_then(c, b->unnamed ? remove_temporary_tag : send_success);
     }
@@ -171,12 +172,12 @@ static bool is_start_banner(const struct building *b) {
 
 /* Holds back an "orlop: " line until the next line arrives. If it is the last one, it is the error
  * message, which the client prints itself. */
-static void end_line(struct building *b) {
+static void forward_output_line(struct building *b) {
     if (!b->line.len) return;
     str_make_printable(b->line.data, "\n\r\t\033");
     /* An invalid option is an error in the builder's Compose file, followed by an excerpt of that file. */
     const char *option = strstr(b->line.data, ": services.image.build.");
-    if (option && !b->invalid) b->invalid = call_text(b->call, strstr(option, "build."));
+    if (option && !b->invalid) b->invalid = call_strdup(b->call, strstr(option, "build."));
     send_output(b->call, buf_str(&b->last));
     buf_reset(&b->last);
     if (str_starts(b->line.data, "orlop: "))
@@ -193,7 +194,7 @@ static void read_builder_output(struct building *b) {
     for (ssize_t i = 0; i < n; i++) {
         if (piece[i]) (void) buf_putc(&b->line, piece[i]);
         if (!b->verdict && (!piece[i] || piece[i] == '\n' || b->line.len == CHUNK_BYTES))
-            end_line(b);
+            forward_output_line(b);
         b->verdict |= !piece[i];
     }
 }
@@ -230,9 +231,9 @@ static bool on_body_chunk(void *ctx, const char *data, size_t n) {
     return more;
 }
 
-static void on_ready(uv_poll_t *p, int status, int events) {
+static void on_builder_socket_ready(uv_poll_t *p, int status, int events) {
     struct building *b = p->data;
-    if (b->up.len && flush_to_builder(b)) http_more(b->call->http);
+    if (b->up.len && flush_to_builder(b)) http_resume_input(b->call->http);
     if (status < 0 || (events & UV_READABLE)) read_builder_output(b);
     update_poll(b);
 }
@@ -244,7 +245,7 @@ static struct building *start_builder(struct call *c, json_t *options) {
         call_refuse(c, 403, "images can only be built through the node's own docker.sock");
         return NULL;
     }
-    int fd = c->orlop->builds < BUILDS_MAX ? builder_call(c->orlop->door) : -EAGAIN;
+    int fd = c->orlop->builds < BUILDS_MAX ? builder_connect(c->orlop->door) : -EAGAIN;
     if (fd < 0) {
         json_decref(options);
         call_refuse(c, 503, "no builder is available (at most %d concurrent builds)", BUILDS_MAX);
@@ -270,11 +271,11 @@ static struct building *start_builder(struct call *c, json_t *options) {
 void docker_build(struct call *c) {
     struct strv query = {0};
     struct err err = {0};
-    json_t *logins = docker_read_header(c, "X-Registry-Config");
+    json_t *logins = docker_decode_json_header(c, "X-Registry-Config");
     if (http_has_responded(c->http)) return;
     http_query_all(c->http, &query);
-    char *temporary_tag = docker_unnamed(c);
-    json_t *options = docker_build_options(&query, logins, temporary_tag, &err);
+    char *temporary_tag = docker_random_image_tag(c);
+    json_t *options = docker_build_parse_options(&query, logins, temporary_tag, &err);
     strv_fini(&query);
     json_decref(logins);
     if (!options) call_fail(c, &err);
@@ -282,17 +283,17 @@ void docker_build(struct call *c) {
     if (!b) return;
     if (str_eq(json_string_value(json_array_get(json_object_get(options, "t"), 0)), temporary_tag))
         b->unnamed = temporary_tag;
-    http_take(c->http, on_body_chunk);
+    http_set_body_callback(c->http, on_body_chunk);
 }
 
 /* Buildah's cache can only be removed as a whole, and has no dangling entries. A partial prune
  * succeeds without effect, because `docker system prune` sends one. */
 void docker_prune_builds(struct call *c) {
     const char *keep = http_query(c->http, "keep-storage");
-    json_t *filters = call_filters(c, ",label,label!,until,");
+    json_t *filters = call_parse_filters(c, ",label,label!,until,");
     if (!filters) return;
-    bool whole = endpoint_flag(http_query(c->http, "all"), false) && !json_object_size(filters) &&
-                 !endpoint_flag(keep, false);
+    bool whole = endpoint_parse_bool(http_query(c->http, "all"), false) &&
+                 !json_object_size(filters) && !endpoint_parse_bool(keep, false);
     json_decref(filters);
     if (whole)
         (void) start_builder(c, json_pack("{s:b}", "prune", 1));

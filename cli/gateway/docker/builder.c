@@ -36,7 +36,7 @@ static json_t *read_options(struct err *err) {
     return options;
 }
 
-static int unpack_from(int in, const char *to, struct err *err) {
+static int unpack_tar_from_fd(int in, const char *to, struct err *err) {
     const struct tree_unpack how = {.in = in, .root = -1, .to = to, .into = true};
     size_t left_out = 0;
     int r = tree_unpack(&how, &left_out, err);
@@ -56,18 +56,18 @@ static int unpack_gzip(const char *to, struct err *err) {
     if (r == 0) r = program_spawn(path, argv, fds, array_len(fds), false, &pid);
     if (r < 0) return err_set(err, r, "cannot start gzip");
     fd_close(&into);
-    r = unpack_from(from, to, err);
+    r = unpack_tar_from_fd(from, to, err);
     if (r < 0) (void) kill(pid, SIGKILL);
     return program_wait(pid) != 0 && r == 0 ? err_say(err, -EBADMSG, "invalid gzip data") : r;
 }
 
-static int unpack(const char *to, struct err *err) {
+static int unpack_build_context(const char *to, struct err *err) {
     unsigned char first[2] = {0};
     if (mkdir(to, 0755) < 0) return err_set(err, -errno, "cannot create %s", to);
-    /* Shorter input fails as a tar. */
+    /* Input shorter than the gzip magic is rejected later, as an invalid tar. */
     (void) !recv(PEER, first, sizeof first, MSG_PEEK | MSG_WAITALL);
-    int r =
-        first[0] == 0x1f && first[1] == 0x8b ? unpack_gzip(to, err) : unpack_from(PEER, to, err);
+    int r = first[0] == 0x1f && first[1] == 0x8b ? unpack_gzip(to, err)
+                                                 : unpack_tar_from_fd(PEER, to, err);
     return r < 0 ? err_wrap(err, r, "cannot unpack the context") : 0;
 }
 
@@ -76,7 +76,7 @@ static int unpack(const char *to, struct err *err) {
 /* Frees TEXT. Credentials and build arguments go into a root-only directory, so that they appear in
  * no command line. */
 static int write_build_file(const char *name, char *text, struct err *err) {
-    int r = files_put(".", need(text), strlen(text), err, "%s", name);
+    int r = files_write_in_dir(".", need(text), strlen(text), err, "%s", name);
     mem_free(text);
     return r;
 }
@@ -105,7 +105,7 @@ static int run_orlop_build(char *orlop, bool *ret_succeeded, struct err *err) {
     struct pollfd f[] = {{.fd = ended, .events = POLLIN},
                          {.fd = PEER, .events = 0}}; /* poll always reports POLLHUP */
     while (ended >= 0 && poll(f, array_len(f), -1) < 0 && errno == EINTR) continue;
-    if (f[1].revents) (void) kill(pid, SIGKILL); /* Buildah and its steps end with it */
+    if (f[1].revents) (void) kill(pid, SIGKILL); /* Buildah and its steps exit with the child */
     *ret_succeeded = program_wait(pid) == 0;
     return 0;
 }
@@ -118,9 +118,11 @@ static int build(const json_t *options, const struct paths *paths, char *orlop, 
     if (r == 0 && !mkdtemp(dir)) r = -errno;
     if (r < 0) return err_set(err, r, "cannot create a directory in %s", all);
     set_environment(dir);
-    r = chdir(dir) < 0 ? err_set(err, -errno, "cannot enter %s", dir) : unpack("context", err);
-    if (r == 0) r = write_build_file("compose.json", docker_build_file(options, "context"), err);
-    if (r == 0) r = write_build_file("config.json", docker_build_logins(options), err);
+    r = chdir(dir) < 0 ? err_set(err, -errno, "cannot enter %s", dir)
+                       : unpack_build_context("context", err);
+    if (r == 0)
+        r = write_build_file("compose.json", docker_build_compose_file(options, "context"), err);
+    if (r == 0) r = write_build_file("config.json", docker_build_auth_config(options), err);
     if (r == 0) r = run_orlop_build(orlop, ret_succeeded, err);
     (void) !fd_remove_tree(AT_FDCWD, dir); /* the next start removes leftovers */
     return r;

@@ -15,13 +15,13 @@
 enum { BUILDER_OPTIONS_MAX = 1 << 20, BUILDER_FAILED = -1 };
 
 /* The worker's side: a socket to a new builder, or a negative errno. */
-must_use int builder_call(int door);
+must_use int builder_connect(int door);
 
 /* orlop-socket's side: receives a socket from DOOR. -EPIPE: DOOR is closed. */
 must_use int builder_accept(int door);
 /* Runs the builder with that socket as descriptor 3. ORLOP is the executable's path. */
 _Noreturn void builder_run(const struct paths *paths, char *orlop);
 /* Removes the files of killed builders. No builder may be running. */
-void builder_clean_up(const struct paths *paths);
+void builder_remove_contexts(const struct paths *paths);
 
 #endif

@@ -8,7 +8,7 @@
 
 /* An explicit builder's name ends with its node's number, and the implicit one's with the Docker context. That can end
  * with a digit too, but only `buildx create` passes flags to BuildKit, by default since buildx 0.13. */
-bool buildx_is_implicit(const char *name, const json_t *body) {
+bool buildx_is_default_builder(const char *name, const json_t *body) {
     if (!str_starts(name, "buildx_buildkit_")) return false;
     return body ? !json_array_size(json_object_get(body, "Cmd"))
                 : !isdigit((unsigned char) name[strlen(name) - 1]);

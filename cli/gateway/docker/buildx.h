@@ -8,7 +8,7 @@
 #include "cli/gateway/server/call.h"
 
 /* BODY is the request that creates container NAME, or NULL for the inspect request that precedes it. */
-bool buildx_is_implicit(const char *name, const json_t *body);
+bool buildx_is_default_builder(const char *name, const json_t *body);
 void buildx_refuse(struct call *c);
 
 #endif

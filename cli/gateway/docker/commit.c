@@ -56,12 +56,12 @@ struct commit {
 static void request_lifecycle(struct call *c, Orlop__LifeVerb verb, void (*next)(struct call *c)) {
     struct commit *x = c->data;
     Orlop__AppLifeRequest q =
-        docker_life_request(c, verb, x->found->info->app, &x->found->info->name);
+        docker_make_lifecycle_request(c, verb, x->found->info->app, &x->found->info->name);
     call_request(c, ORLOP__METHOD__APP_LIFE, &q, &x->told);
     call_then(c, next);
 }
 
-static void stop_reading(struct commit *x) {
+static void cancel_container_export(struct commit *x) {
     if (!x->reading) return;
     x->reading->call = NULL;
     bus_cancel(x->reading->stream);
@@ -73,10 +73,10 @@ static void fini(struct call *c) {
     static const struct bus_stream_ops ignore_response = {0};
     struct commit *x = c->data;
     struct bus_stream *s;
-    stop_reading(x);
+    cancel_container_export(x);
     if (x->paused) {
-        Orlop__AppLifeRequest q = docker_life_request(c, ORLOP__LIFE_VERB__LIFE_UNPAUSE,
-                                                      x->found->info->app, &x->found->info->name);
+        Orlop__AppLifeRequest q = docker_make_lifecycle_request(
+            c, ORLOP__LIFE_VERB__LIFE_UNPAUSE, x->found->info->app, &x->found->info->name);
         (void) !bus_request_pb(c->orlop->conn, ORLOP__METHOD__APP_LIFE, &q.base, &ignore_response,
                                NULL, &s);
     }
@@ -92,10 +92,10 @@ static void send_response(struct call *c) {
     const char *comment = docker_query_text(c, "comment");
     x->paused = false;
     if (!x->why.code && m)
-        docker_emit(c, x->found->info, "commit",
-                    json_pack("{s:s, s:s, s:s}", "imageID", m->digest, "imageRef",
-                              str_empty(http_query(c->http, "repo")) ? "" : x->name, "comment",
-                              comment ? comment : ""));
+        docker_emit_container_event(c, x->found->info, "commit",
+                                    json_pack("{s:s, s:s, s:s}", "imageID", m->digest, "imageRef",
+                                              str_empty(http_query(c->http, "repo")) ? "" : x->name,
+                                              "comment", comment ? comment : ""));
     if (x->why.code)
         call_fail(c, &x->why);
     else if (!m || !*m->digest)
@@ -104,7 +104,7 @@ static void send_response(struct call *c) {
         call_respond(c, 201, json_pack("{s:s}", "Id", m->digest));
 }
 
-static void unpause(struct call *c) {
+static void unpause_and_respond(struct call *c) {
     if (((struct commit *) c->data)->paused)
         request_lifecycle(c, ORLOP__LIFE_VERB__LIFE_UNPAUSE, send_response);
     else
@@ -114,12 +114,12 @@ static void unpause(struct call *c) {
 static void finish_commit(struct call *c, const struct err *why) {
     struct commit *x = c->data;
     x->why = *why;
-    stop_reading(x);
-    call_feed_stop(c);
+    cancel_container_export(x);
+    call_cancel_scheduler_stream(c);
     if (x->unnamed && !why->code)
-        docker_drop_name(c, x->name, unpause);
+        docker_untag_image(c, x->name, unpause_and_respond);
     else
-        unpause(c);
+        unpause_and_respond(c);
 }
 
 /* --- the archive ------------------------------------------------------------------------------- */
@@ -147,21 +147,23 @@ static void on_import_response(struct call *c, const uint8_t *body, size_t len) 
                    len); /* An oversized response fails later, when it is unpacked. */
 }
 
-static void read_files(struct call *c);
+static void start_container_export(struct call *c);
 
-static void begin_archive(struct call *c) {
+static void start_image_import(struct call *c) {
     struct commit *x = c->data;
     Orlop__ImageImportRequest q = ORLOP__IMAGE_IMPORT_REQUEST__INIT;
     q.name = x->name;
     create_set(x->config, "rootfs",
                json_pack("{s:s, s:[s]}", "type", "layers", "diff_ids", x->digest));
-    docker_tar_add(&x->out, "config.json", json_incref(x->config));
-    docker_tar_add(&x->out, "manifest.json",
-                   json_pack("[{s:s, s:[s]}]", "Config", "config.json", "Layers", "layer.tar"));
-    docker_tar_begin(&x->out, "layer.tar", x->bytes);
+    docker_tar_add_json_file(&x->out, "config.json", json_incref(x->config));
+    docker_tar_add_json_file(
+        &x->out, "manifest.json",
+        json_pack("[{s:s, s:[s]}]", "Config", "config.json", "Layers", "layer.tar"));
+    docker_tar_add_file_header(&x->out, "layer.tar", x->bytes);
     c->writable = flush_to_import;
-    call_feed(c, ORLOP__METHOD__IMAGE_IMPORT, &q.base, on_import_response, finish_commit);
-    if (c->feed) read_files(c);
+    call_open_scheduler_stream(c, ORLOP__METHOD__IMAGE_IMPORT, &q.base, on_import_response,
+                               finish_commit);
+    if (c->feed) start_container_export(c);
 }
 
 static void end_archive(struct call *c) {
@@ -173,7 +175,7 @@ static void end_archive(struct call *c) {
 
 /* --- the files --------------------------------------------------------------------------------- */
 
-static void on_files(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+static void on_export_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
     struct reading *r = ctx;
     struct arena a;
     if (!r->call) return;
@@ -201,7 +203,7 @@ static void on_files(void *ctx, struct bus_stream *s, const uint8_t *body, size_
     arena_fini(&a);
 }
 
-static void finish_pass(struct call *c, struct reading *r, const struct err *err) {
+static void finish_export_pass(struct call *c, struct reading *r, const struct err *err) {
     struct commit *x = c->data;
     struct err why = *err;
     unsigned char sum[EVP_MAX_MD_SIZE];
@@ -218,7 +220,7 @@ static void finish_pass(struct call *c, struct reading *r, const struct err *err
     } else if (!*x->digest) {
         memcpy(x->digest, digest, sizeof digest);
         x->bytes = r->bytes;
-        begin_archive(c);
+        start_image_import(c);
     } else if (str_eq(x->digest, digest)) {
         end_archive(c);
     } else {
@@ -229,21 +231,21 @@ static void finish_pass(struct call *c, struct reading *r, const struct err *err
     }
 }
 
-static void free_reading(struct reading *r) {
+static void free_export_pass(struct reading *r) {
     EVP_MD_CTX_free(r->hash);
     buf_fini(&r->notes);
     mem_free(r);
 }
 
-static void on_files_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+static void on_export_closed(void *ctx, struct bus_stream *s, const struct err *err) {
     struct reading *r = ctx;
     (void) s;
-    if (r->call) finish_pass(r->call, r, err);
-    free_reading(r);
+    if (r->call) finish_export_pass(r->call, r, err);
+    free_export_pass(r);
 }
 
-static void read_files(struct call *c) {
-    static const struct bus_stream_ops ops = {on_files, NULL, NULL, on_files_closed};
+static void start_container_export(struct call *c) {
+    static const struct bus_stream_ops ops = {on_export_data, NULL, NULL, on_export_closed};
     struct commit *x = c->data;
     struct reading *r = need(mem_zalloc(sizeof *r));
     Orlop__CopyRequest q = ORLOP__COPY_REQUEST__INIT;
@@ -253,14 +255,14 @@ static void read_files(struct call *c) {
     ensure(EVP_DigestInit_ex(r->hash, EVP_sha256(), NULL) == 1);
     buf_init(&r->notes, NOTES_MAX);
     q.task = x->found->info->task;
-    q.path = call_text(c, "/");
+    q.path = call_strdup(c, "/");
     q.one_mount = true;
     int e = bus_request_pb(c->orlop->conn, ORLOP__METHOD__COPY, &q.base, &ops, r, &r->stream);
     if (e == 0) {
         x->reading = r;
         return;
     }
-    free_reading(r);
+    free_export_pass(r);
     (void) err_set(&why, e, "cannot send a request to the scheduler");
     finish_commit(c, &why);
 }
@@ -276,7 +278,7 @@ static void await_pause(struct call *c) {
     struct commit *x = c->data;
     Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
     if (x->now && (!is_running(x->now->info) || *x->now->info->unknown)) {
-        read_files(c);
+        start_container_export(c);
         return;
     }
     q.task = x->found->info->task;
@@ -290,15 +292,15 @@ static void await_pause(struct call *c) {
 const char *docker_query_text(struct call *c, const char *name) {
     const char *text = http_query(c->http, name);
     if (str_empty(text)) return NULL;
-    char *copy = call_text(c, text);
+    char *copy = call_strdup(c, text);
     str_make_printable(copy, "\n\t");
     return copy;
 }
 
-/* Each `changes` may have several lines. */
-void docker_read_changes(struct call *c, struct strv *ret) {
+/* Each `changes` query parameter may have several lines. */
+void docker_read_changes_query(struct call *c, struct strv *ret) {
     struct strv all = {0};
-    http_query_each(c->http, "changes", &all);
+    http_query_values(c->http, "changes", &all);
     for (size_t i = 0; i < all.n; i++)
         for (char *rest = all.v[i], *line; (line = strsep(&rest, "\n"));)
             if (*line) ensure(strv_add(ret, line) == 0);
@@ -321,7 +323,7 @@ static void merge_body_config(json_t *config, json_t *body) {
     json_t *v;
     json_object_foreach(body, key, v) {
         json_t *has = json_object_get(config, key);
-        if (*key > 'Z' || create_is_default(v)) continue;
+        if (*key > 'Z' || create_is_empty_value(v)) continue;
         if (json_is_object(has))
             (void) json_object_update(has, v);
         else if (json_is_array(has) && str_eq(key, "Env"))
@@ -332,14 +334,14 @@ static void merge_body_config(json_t *config, json_t *body) {
 }
 
 /* Records the source container in the same fields as Docker. */
-static void add_origin(json_t *doc, const Orlop__TaskInfo *t) {
+static void record_source_container(json_t *doc, const Orlop__TaskInfo *t) {
     create_set(doc, "parent", json_string(t->image_digest));
     create_set(doc, "container", json_string(container_id(t->container, t->task)));
     create_set(doc, "container_config", json_pack("{s:s}", "Image", t->image));
 }
 
 /* Adds the entries of MORE that neither the image nor a change has set. Takes ownership of MORE. */
-static void add_missing(json_t *config, const char *key, json_t *more) {
+static void merge_missing_entries(json_t *config, const char *key, json_t *more) {
     json_t *has = json_object_get(config, key);
     if (json_is_object(has))
         (void) json_object_update_missing(has, more);
@@ -348,27 +350,30 @@ static void add_missing(json_t *config, const char *key, json_t *more) {
     json_decref(more);
 }
 
-static void make_config(struct call *c) {
+static void build_config_and_start_export(struct call *c) {
     struct commit *x = c->data;
     struct strv changes = {0};
     const char *wrong = "";
-    docker_read_changes(c, &changes);
-    x->config = commit_config_of(x->image, x->found->spec, &changes, docker_query_text(c, "author"),
-                                 docker_query_text(c, "comment"), &wrong);
+    docker_read_changes_query(c, &changes);
+    x->config = commit_build_image_config(x->image, x->found->spec, &changes,
+                                          docker_query_text(c, "author"),
+                                          docker_query_text(c, "comment"), &wrong);
     if (!x->config) call_refuse(c, 400, "changes: invalid or unsupported instruction '%s'", wrong);
     strv_fini(&changes);
     if (!x->config) return;
     merge_body_config(json_object_get(x->config, "config"), c->body);
     const Orlop__Service *s = x->found->spec;
-    add_missing(json_object_get(x->config, "config"), "Labels",
-                docker_pairs(s->labels, s->n_labels));
-    add_missing(json_object_get(x->config, "config"), "ExposedPorts", docker_exposed(s));
-    add_origin(x->config, x->found->info);
-    x->paused = endpoint_flag(http_query(c->http, "pause"), true) && is_running(x->found->info);
+    merge_missing_entries(json_object_get(x->config, "config"), "Labels",
+                          docker_json_string_map(s->labels, s->n_labels));
+    merge_missing_entries(json_object_get(x->config, "config"), "ExposedPorts",
+                          docker_exposed_ports(s));
+    record_source_container(x->config, x->found->info);
+    x->paused =
+        endpoint_parse_bool(http_query(c->http, "pause"), true) && is_running(x->found->info);
     if (x->paused)
         request_lifecycle(c, ORLOP__LIFE_VERB__LIFE_PAUSE, await_pause);
     else
-        read_files(c);
+        start_container_export(c);
 }
 
 static void refuse_tenant(struct call *c) {
@@ -380,11 +385,11 @@ static void refuse_tenant(struct call *c) {
 }
 
 /* An image that can be resolved but not inspected exists, and the caller is a tenant. */
-static void check_image(struct call *c) {
+static void check_image_access(struct call *c) {
     struct commit *x = c->data;
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     if (x->image) {
-        make_config(c);
+        build_config_and_start_export(c);
         return;
     }
     q.name = x->found->info->image_digest;
@@ -399,7 +404,7 @@ static void request_image(struct call *c) {
     c->kind = NULL;
     q.name = x->found->info->image_digest;
     call_request_optional(c, ORLOP__METHOD__IMAGE_INSPECT, &q, &x->image);
-    call_then(c, check_image);
+    call_then(c, check_image_access);
 }
 
 void docker_commit(struct call *c) {
@@ -408,11 +413,11 @@ void docker_commit(struct call *c) {
     c->fini = fini;
     buf_init(&x->out, AHEAD_MAX);
     buf_init(&x->made, CALL_BYTES);
-    if (!call_body(c, body_shape)) return;
+    if (!call_parse_json_body(c, body_shape)) return;
     snprintf(c->name, sizeof c->name, "%s", container ? container : "");
     x->unnamed = str_empty(name);
-    x->name =
-        x->unnamed ? docker_unnamed(c) : docker_image_name(c, name, http_query(c->http, "tag"));
+    x->name = x->unnamed ? docker_random_image_tag(c)
+                         : docker_join_image_reference(c, name, http_query(c->http, "tag"));
     docker_find_container(c, &x->found);
     call_then(c, request_image);
 }

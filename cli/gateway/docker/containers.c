@@ -51,7 +51,7 @@ static void fini(struct call *c) {
     buf_fini(&l->text);
 }
 
-static struct look *init_query(struct call *c) {
+static struct look *alloc_query_state(struct call *c) {
     struct look *l = need(arena_alloc(&c->arena, sizeof *l));
     c->data = l;
     c->fini = fini;
@@ -97,14 +97,15 @@ static void index_sizes(struct look *l) {
     }
 }
 
-static int64_t bytes_of(const struct map *sizes, const char *key) {
+static int64_t lookup_size_or_unknown(const struct map *sizes, const char *key) {
     const uint64_t *bytes = map_get(sizes, key);
     return bytes && *bytes <= INT64_MAX / 2 ? (int64_t) *bytes : SIZE_UNKNOWN;
 }
 
 static struct sizes sizes_of(const struct look *l, const Orlop__TaskInfo *t) {
-    int64_t own = bytes_of(&l->roots, t->task), image = bytes_of(&l->image_sizes, t->image_digest);
-    if (!*t->node) own = 0; /* it has no files yet */
+    int64_t own = lookup_size_or_unknown(&l->roots, t->task),
+            image = lookup_size_or_unknown(&l->image_sizes, t->image_digest);
+    if (!*t->node) own = 0; /* a container without a node has no files yet */
     return (struct sizes){own, own < 0 || image < 0 ? SIZE_UNKNOWN : own + image};
 }
 
@@ -114,17 +115,17 @@ static const char known_filters[] =
     ",ancestor,before,exited,expose,health,id,is-task,label,name,network,"
     "publish,since,status,volume,";
 
-static bool is_full(const struct look *l) {
+static bool reached_list_limit(const struct look *l) {
     return l->limit && l->n == l->limit;
 }
 
 static void write_batch(struct look *l, const Orlop__TaskListAnswer *batch) {
     struct dump d = {.to = &l->text};
-    for (size_t i = 0; i < batch->n_tasks && !is_full(l); i++) {
+    for (size_t i = 0; i < batch->n_tasks && !reached_list_limit(l); i++) {
         const Orlop__TaskInfo *t = batch->tasks[i];
         if (!list_filter_matches(&l->sieve, t)) continue;
         dump_raw(&d, l->n++ ? ",{" : "{");
-        docker_write_listed(&d, t, &l->index);
+        docker_write_container_list_entry(&d, t, &l->index);
         if (l->usage) {
             struct sizes s = sizes_of(l, t);
             auto_free char *text = need(mem_printf(",\"SizeRw\":%lld,\"SizeRootFs\":%lld",
@@ -138,8 +139,8 @@ static void write_batch(struct look *l, const Orlop__TaskListAnswer *batch) {
 
 static void flush_list(struct call *c) {
     struct look *l = c->data;
-    if (!http_has_responded(c->http)) call_stream(c, "application/json");
-    if (buf_error(&l->text)) http_break(c->http);
+    if (!http_has_responded(c->http)) call_begin_streamed_response(c, "application/json");
+    if (buf_error(&l->text)) http_abort_connection(c->http);
     http_write(c->http, l->text.data, l->text.len);
     buf_reset(&l->text);
 }
@@ -170,15 +171,15 @@ static void on_task_batch(struct call *c, const uint8_t *body, size_t len) {
     else
         (void) err_say(&err, -EBADMSG, "malformed response from the scheduler");
     arena_fini(&a);
-    if (err.code || is_full(l)) {
-        call_feed_stop(c);
+    if (err.code || reached_list_limit(l)) {
+        call_cancel_scheduler_stream(c);
         end_list(c, &err);
     } else if (l->text.len > CALL_AHEAD) {
         flush_list(c);
     }
 }
 
-static void deliver_list(struct call *c) {
+static void pass_list_to_callback(struct call *c) {
     struct look *l = c->data;
     (void) buf_putc(&l->text, ']');
     json_t *list = json_loadb(l->text.data, l->text.len, 0, NULL);
@@ -190,12 +191,12 @@ static void deliver_list(struct call *c) {
         call_refuse(c, 500, "too many containers to list");
 }
 
-static void write_all(struct call *c) {
+static void write_buffered_list(struct call *c) {
     struct look *l = c->data;
     index_sizes(l);
     write_batch(l, l->tasks);
     if (l->then)
-        deliver_list(c);
+        pass_list_to_callback(c);
     else
         end_list(c, &(struct err){0});
 }
@@ -203,7 +204,7 @@ static void write_all(struct call *c) {
 static void request_list_sizes(struct call *c) {
     struct look *l = c->data;
     if (l->sizes) request_sizes(c, l, l->tasks->tasks, l->tasks->n_tasks);
-    call_then(c, write_all);
+    call_then(c, write_buffered_list);
 }
 
 static void request_tasks(struct call *c) {
@@ -215,17 +216,17 @@ static void request_tasks(struct call *c) {
     buf_init(&l->text, HTTP_RESPONSE_MAX);
     (void) buf_putc(&l->text, '[');
     if (!l->sizes && !l->then) {
-        call_feed(c, ORLOP__METHOD__TASK_LIST, &q.base, on_task_batch, end_list);
+        call_open_scheduler_stream(c, ORLOP__METHOD__TASK_LIST, &q.base, on_task_batch, end_list);
         return;
     }
     call_request(c, ORLOP__METHOD__TASK_LIST, &q, &l->tasks);
     call_then(c, request_list_sizes);
 }
 
-void docker_gather_containers(struct call *c, bool sizes,
-                              void (*then)(struct call *c, json_t *list,
-                                           const Orlop__VolumeListAnswer *volumes)) {
-    struct look *l = init_query(c);
+void docker_fetch_container_list(struct call *c, bool sizes,
+                                 void (*then)(struct call *c, json_t *list,
+                                              const Orlop__VolumeListAnswer *volumes)) {
+    struct look *l = alloc_query_state(c);
     l->sieve.ended = true;
     l->sizes = sizes;
     l->then = then;
@@ -236,22 +237,22 @@ void docker_gather_containers(struct call *c, bool sizes,
 static void request_container(struct call *c, const char *name,
                               const Orlop__TaskInspectAnswer **ret) {
     Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
-    q.task = call_text(c, name + (*name == '/'));
+    q.task = call_strdup(c, name + (*name == '/'));
     q.any_beginning = true;
     call_request(c, ORLOP__METHOD__TASK_INSPECT, &q, ret);
 }
 
 static void request_image(struct call *c, const char *name, const Orlop__ImageInfo **ret) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
-    q.name = call_text(c, name);
+    q.name = call_strdup(c, name);
     call_try(c, ORLOP__METHOD__IMAGE_INSPECT, &q, ret, &((struct look *) c->data)->no_image);
 }
 
 /* Older clients have `before` and `since` in the query. */
 static void resolve_filter_references(struct call *c, struct list_filter *s) {
-    const char *before = endpoint_first(s->filters, "before"),
-               *since = endpoint_first(s->filters, "since"),
-               *image = endpoint_first(s->filters, "ancestor");
+    const char *before = endpoint_first_filter_value(s->filters, "before"),
+               *since = endpoint_first_filter_value(s->filters, "since"),
+               *image = endpoint_first_filter_value(s->filters, "ancestor");
     if (!before) before = http_query(c->http, "before");
     if (!since) since = http_query(c->http, "since");
     if (!str_empty(before)) request_container(c, before, &s->before);
@@ -260,7 +261,7 @@ static void resolve_filter_references(struct call *c, struct list_filter *s) {
 }
 
 /* Returns false after sending an error response. */
-static bool check_states(struct call *c, const json_t *filters) {
+static bool validate_status_filter(struct call *c, const json_t *filters) {
     json_t *each;
     size_t i;
     json_array_foreach(json_object_get(filters, "status"), i, each) {
@@ -274,17 +275,17 @@ static bool check_states(struct call *c, const json_t *filters) {
 }
 
 void docker_list_containers(struct call *c) {
-    struct look *l = init_query(c);
+    struct look *l = alloc_query_state(c);
     const char *limit = http_query(c->http, "limit");
-    json_t *f = l->sieve.filters = call_filters(c, known_filters);
-    if (!f || !check_states(c, f)) return;
+    json_t *f = l->sieve.filters = call_parse_filters(c, known_filters);
+    if (!f || !validate_status_filter(c, f)) return;
     if (limit && !str_eq(limit, "-1") && str_to_u32(limit, INT32_MAX, &l->limit) < 0) {
         call_refuse(c, 400, "invalid limit '%s'", limit);
         return;
     }
-    l->sieve.ended = endpoint_flag(http_query(c->http, "all"), false) || l->limit ||
+    l->sieve.ended = endpoint_parse_bool(http_query(c->http, "all"), false) || l->limit ||
                      json_object_get(f, "status") || json_object_get(f, "exited");
-    l->sizes = endpoint_flag(http_query(c->http, "size"), false);
+    l->sizes = endpoint_parse_bool(http_query(c->http, "size"), false);
     resolve_filter_references(c, &l->sieve);
     request_networks_and_volumes(c, l);
     call_then(c, request_tasks);
@@ -325,8 +326,8 @@ static void respond_container(struct call *c) {
         create_set(j, "SizeRw", json_integer((json_int_t) s.own));
         create_set(j, "SizeRootFs", json_integer((json_int_t) s.with_image));
     }
-    create_set(j, "ExecIDs", docker_exec_ids(c->orlop, schema_text(j, "Id")));
-    if (c->orlop->of_service) draining_show(t, j);
+    create_set(j, "ExecIDs", docker_active_exec_ids(c->orlop, schema_text(j, "Id")));
+    if (c->orlop->of_service) draining_override_health(t, j);
     call_respond(c, 200, j);
 }
 
@@ -339,14 +340,14 @@ static void request_details(struct call *c) {
     call_request_optional(c, ORLOP__METHOD__APP_SPEC, &q, &l->spec);
     if (!json_object_get(c->orlop->images, t->image_digest))
         request_image(c, t->image_digest, &l->image);
-    if (endpoint_flag(http_query(c->http, "size"), false)) request_sizes(c, l, &t, 1);
+    if (endpoint_parse_bool(http_query(c->http, "size"), false)) request_sizes(c, l, &t, 1);
     Orlop__TaskUsageRequest log;
-    if (docker_health_request(t, &log))
+    if (docker_init_health_log_request(t, &log))
         call_try(c, ORLOP__METHOD__TASK_USAGE, &log, &l->health, &l->no_health);
     call_then(c, respond_container);
 }
 
-static void refuse_missing_builder(struct call *c) {
+static void inspect_or_refuse_buildx(struct call *c) {
     if (((struct look *) c->data)->one)
         request_details(c);
     else
@@ -354,8 +355,8 @@ static void refuse_missing_builder(struct call *c) {
 }
 
 void docker_inspect_container(struct call *c) {
-    struct look *l = init_query(c);
-    bool buildx = buildx_is_implicit(c->name, NULL);
+    struct look *l = alloc_query_state(c);
+    bool buildx = buildx_is_default_builder(c->name, NULL);
     Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
     q.task = c->name;
     if (buildx)
@@ -363,5 +364,5 @@ void docker_inspect_container(struct call *c) {
     else
         docker_find_container(c, &l->one);
     request_networks_and_volumes(c, l);
-    call_then(c, buildx ? refuse_missing_builder : request_details);
+    call_then(c, buildx ? inspect_or_refuse_buildx : request_details);
 }

@@ -102,7 +102,7 @@ static void apply_app(struct call *c) {
         call_fail(c, &n->things[i].why);
         return;
     }
-    q.request = call_request_id(c);
+    q.request = call_next_request_id(c);
     q.app = n->wanted;
     q.create = true;
     call_try(c, ORLOP__METHOD__APP_APPLY, &q, &n->applied, &n->refused);
@@ -117,7 +117,7 @@ static void create_volumes_and_bridge(struct call *c) {
     for (size_t i = 0; i < app->n_volumes; i++) {
         Orlop__VolumeCreateRequest q = ORLOP__VOLUME_CREATE_REQUEST__INIT;
         Orlop__Volume *v = app->volumes[i];
-        if (docker_is_anonymous(v)) continue;
+        if (docker_volume_is_anonymous(v)) continue;
         struct thing *t = &n->things[n->n_things++];
         q.name = v->name;
         q.labels = v->labels;
@@ -129,7 +129,7 @@ static void create_volumes_and_bridge(struct call *c) {
         v->n_labels = v->n_options = 0;
     }
     struct thing *t = &n->things[n->n_things++];
-    docker_make_bridge(c, app, &t->bridge_created, &t->why);
+    docker_ensure_bridge_network(c, app, &t->bridge_created, &t->why);
     call_then(c, apply_app);
 }
 
@@ -153,14 +153,14 @@ static void resolve_network_ids(json_t *body, const Orlop__NetworkListAnswer *al
     const char *key;
     if (host)
         create_set(host, "NetworkMode",
-                   json_string(docker_network_named(all, schema_text(host, "NetworkMode"))));
+                   json_string(docker_resolve_network_name(all, schema_text(host, "NetworkMode"))));
     json_object_foreach(endpoints_of(body), key, each) {
-        create_set(named, docker_network_named(all, key), json_incref(each));
+        create_set(named, docker_resolve_network_name(all, key), json_incref(each));
     }
     create_set(body, "NetworkingConfig", json_pack("{s:o}", "EndpointsConfig", named));
 }
 
-static json_t *describe_referenced(const struct new *n) {
+static json_t *inspect_referenced_containers(const struct new *n) {
     json_t *all = need(json_object());
     for (const struct other *o = n->others; o < n->others + n->n_others; o++) {
         if (!o->found || !o->spec) continue;
@@ -180,10 +180,10 @@ static bool platform_matches(const char *platform, const Orlop__ImageInfo *m) {
     return strncmp(platform, own, n) == 0 && (!platform[n] || platform[n] == '/');
 }
 
-static void build_app(struct call *c) {
+static void validate_and_convert_to_app(struct call *c) {
     struct new *n = c->data;
     const char *image = schema_text(c->body, "Image"), *platform = http_query(c->http, "platform");
-    if (buildx_is_implicit(n->name, c->body)) {
+    if (buildx_is_default_builder(n->name, c->body)) {
         buildx_refuse(c);
         return;
     }
@@ -201,9 +201,9 @@ static void build_app(struct call *c) {
                     str_empty(platform) ? "" : platform); /* the client then pulls it */
         return;
     }
-    if (!docker_check_cpus(c, json_object_get(c->body, "HostConfig"), n->nodes, "")) return;
+    if (!docker_check_cpu_limit(c, json_object_get(c->body, "HostConfig"), n->nodes, "")) return;
     json_t *document = n->inspected ? json_loads(n->inspected->config_json, 0, NULL) : NULL;
-    json_t *others = describe_referenced(n);
+    json_t *others = inspect_referenced_containers(n);
     const struct docker_create_options options = {.container = n->name,
                                                   .app = n->app,
                                                   .image = json_object_get(document, "config"),
@@ -211,7 +211,8 @@ static void build_app(struct call *c) {
                                                   .now_ms = clock_unix_ms()};
     struct err err = {0};
     if (n->networks) resolve_network_ids(c->body, n->networks);
-    int r = docker_create(c->body, &options, &c->arena, &n->wanted, c->warnings, &err);
+    int r =
+        docker_create_request_to_app(c->body, &options, &c->arena, &n->wanted, c->warnings, &err);
     json_decref(others);
     json_decref(document);
     if (r < 0) {
@@ -234,19 +235,19 @@ static void request_referenced_specs(struct call *c) {
         call_try(c, ORLOP__METHOD__IMAGE_INSPECT, &image, &o->image, &o->no_image);
         call_request_optional(c, ORLOP__METHOD__APP_SPEC, &q, &o->spec);
     }
-    call_then(c, build_app);
+    call_then(c, validate_and_convert_to_app);
 }
 
 /* Returns false after sending an error response. */
-static bool request_referenced(struct call *c) {
+static bool request_referenced_containers(struct call *c) {
     struct new *n = c->data;
-    json_t *words = docker_others(c->body), *each;
+    json_t *words = docker_referenced_containers(c->body), *each;
     bool within_limit = json_object_size(words) <= OTHERS_MAX;
     const char *word;
     json_object_foreach(within_limit ? words : NULL, word, each) {
         Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
         struct other *o = &n->others[n->n_others++];
-        o->word = q.task = call_text(c, word);
+        o->word = q.task = call_strdup(c, word);
         q.task += *word == '/';
         q.any_beginning = true;
         call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q, &o->found);
@@ -258,7 +259,7 @@ static bool request_referenced(struct call *c) {
     return within_limit;
 }
 
-bool docker_check_name(struct call *c, const char *name) {
+bool docker_check_container_name(struct call *c, const char *name) {
     if (check_is_name(name, CHECK_RESOURCE_NAME_MAX)) return true;
     call_refuse(c, 400, "Invalid container name (%s), only [a-zA-Z0-9][a-zA-Z0-9_.-] are allowed",
                 name);
@@ -268,19 +269,20 @@ bool docker_check_name(struct call *c, const char *name) {
 void docker_create_container(struct call *c) {
     struct new *n = c->data = need(arena_alloc(&c->arena, sizeof *n));
     const char *name = http_query(c->http, "name");
-    if (!call_body(c, create_schema)) return;
+    if (!call_parse_json_body(c, create_schema)) return;
     const char *image = schema_text(c->body, "Image");
     if (str_empty(image)) {
         call_refuse(c, 400, "Config.Image is required");
         return;
     }
     if (name && *name == '/') name++;
-    if (!str_empty(name) && !docker_check_name(c, name)) return;
+    if (!str_empty(name) && !docker_check_container_name(c, name)) return;
     generate_app_name(str_empty(name) ? image : name, n->app);
     snprintf(n->name, sizeof n->name, "%s", str_empty(name) ? n->app : name);
-    if (!request_referenced(c)) return;
+    if (!request_referenced_containers(c)) return;
     if (has_network_ids(c->body)) docker_fetch_networks(c, &n->networks);
-    docker_fetch_cpus(c, json_object_get(c->body, "HostConfig"), &n->nodes, &n->no_nodes);
+    docker_fetch_nodes_for_cpu_check(c, json_object_get(c->body, "HostConfig"), &n->nodes,
+                                     &n->no_nodes);
     Orlop__TaskInspectRequest inspect = ORLOP__TASK_INSPECT_REQUEST__INIT;
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     inspect.task = n->name;

@@ -22,17 +22,17 @@ static void fini(struct call *c) {
     json_decref(r->users);
 }
 
-static void add_user(json_t *users, const char *of) {
+static void increment_ref_count(json_t *users, const char *of) {
     create_set(users, of, json_integer(schema_integer(users, of) + 1));
 }
 
-json_t *docker_count_users(const json_t *containers) {
+json_t *docker_count_image_and_volume_refs(const json_t *containers) {
     json_t *users = need(json_object()), *each, *mount;
     size_t i, k;
     json_array_foreach(containers, i, each) {
-        add_user(users, schema_text(each, "ImageID"));
+        increment_ref_count(users, schema_text(each, "ImageID"));
         json_array_foreach(json_object_get(each, "Mounts"), k, mount) {
-            add_user(users, schema_text(mount, "Name"));
+            increment_ref_count(users, schema_text(mount, "Name"));
         }
     }
     return users;
@@ -42,7 +42,7 @@ static void filter_types(struct call *c, json_t *all) {
     static const char *const types[][2] = {
         {"container", "Containers"}, {"image", "Images"}, {"volume", "Volumes"}};
     struct strv wanted = {0};
-    http_query_each(c->http, "type", &wanted);
+    http_query_values(c->http, "type", &wanted);
     for (size_t i = 0; wanted.n && i < array_len(types); i++)
         if (!strv_has(&wanted, types[i][0])) create_set(all, types[i][1], json_null());
     strv_fini(&wanted);
@@ -50,7 +50,7 @@ static void filter_types(struct call *c, json_t *all) {
 
 static void respond_usage(struct call *c) {
     const struct room *r = c->data;
-    json_t *images = docker_measured_images(r->images, r->usage, r->users),
+    json_t *images = docker_images_with_disk_usage(r->images, r->usage, r->users),
            *volumes = need(json_array());
     for (size_t i = 0; i < r->volumes->n_volumes; i++) {
         const Orlop__VolumeInfo *v = r->volumes->volumes[i];
@@ -73,8 +73,9 @@ static void request_sizes(struct call *c, json_t *containers,
     Orlop__ImageListRequest q = ORLOP__IMAGE_LIST_REQUEST__INIT;
     Orlop__ImageUsageRequest usage = ORLOP__IMAGE_USAGE_REQUEST__INIT;
     Orlop__VolumeListRequest measured = ORLOP__VOLUME_LIST_REQUEST__INIT;
-    *r = (struct room){
-        .containers = containers, .users = docker_count_users(containers), .volumes = volumes};
+    *r = (struct room){.containers = containers,
+                       .users = docker_count_image_and_volume_refs(containers),
+                       .volumes = volumes};
     c->fini = fini;
     measured.sizes = true;
     call_request(c, ORLOP__METHOD__VOLUME_LIST, &measured, &r->volumes);
@@ -83,6 +84,6 @@ static void request_sizes(struct call *c, json_t *containers,
     call_then(c, respond_usage);
 }
 
-void docker_show_usage(struct call *c) {
-    docker_gather_containers(c, true, request_sizes);
+void docker_show_disk_usage(struct call *c) {
+    docker_fetch_container_list(c, true, request_sizes);
 }

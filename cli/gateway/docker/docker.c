@@ -22,7 +22,7 @@ static const struct function {
     {"GET", "/version", docker_version, NULL},
     {"GET", "/info", docker_info, NULL},
     {"GET", "/plugins", docker_plugins, NULL},
-    {"GET", "/plugins/*/json", docker_plugin, NULL},
+    {"GET", "/plugins/*/json", docker_inspect_plugin, NULL},
     {"POST", "/containers/create", docker_create_container, NULL},
     {"POST", "/containers/prune", docker_prune_containers, NULL},
     {"GET", "/containers/json", docker_list_containers, NULL},
@@ -37,7 +37,7 @@ static const struct function {
     {"PUT", "/containers/*/archive", docker_write_archive, NULL},
     {"GET", "/containers/*/attach/ws", NULL, "use 'orlop attach'"},
     {"POST", "/containers/*/attach", docker_attach, NULL},
-    {"POST", "/containers/*/exec", docker_make_exec, NULL},
+    {"POST", "/containers/*/exec", docker_create_exec, NULL},
     {"POST", "/containers/*/start", docker_start, NULL},
     {"POST", "/containers/*/stop", docker_stop, NULL},
     {"POST", "/containers/*/restart", docker_restart, NULL},
@@ -55,7 +55,7 @@ static const struct function {
     {"POST", "/exec/*/resize", docker_resize_exec, NULL},
     {"GET", "/exec/*/json", docker_inspect_exec, NULL},
     {"GET", "/images/json", docker_list_images, NULL},
-    {"POST", "/images/create", docker_create_image, NULL},
+    {"POST", "/images/create", docker_pull_or_import_image, NULL},
     {"POST", "/images/load", docker_load_images, NULL},
     {"POST", "/images/prune", docker_prune_images, NULL},
     {"GET", "/images/get", docker_save_images, NULL},
@@ -71,8 +71,8 @@ static const struct function {
     {"GET", "/networks/*", docker_inspect_network, NULL},
     {"POST", "/networks/create", docker_create_network, NULL},
     {"POST", "/networks/prune", docker_prune_networks, NULL},
-    {"POST", "/networks/*/connect", docker_connect, NULL},
-    {"POST", "/networks/*/disconnect", docker_disconnect, NULL},
+    {"POST", "/networks/*/connect", docker_connect_network, NULL},
+    {"POST", "/networks/*/disconnect", docker_disconnect_network, NULL},
     {"DELETE", "/networks/*", docker_remove_network, NULL},
     {"GET", "/volumes", docker_list_volumes, NULL},
     {"GET", "/volumes/*", docker_inspect_volume, NULL},
@@ -81,9 +81,9 @@ static const struct function {
     {"PUT", "/volumes/*", NULL, "a volume cannot be updated"},
     {"DELETE", "/volumes/*", docker_remove_volume, NULL},
     {"GET", "/events", docker_follow_events, NULL},
-    {"GET", "/system/df", docker_show_usage, NULL},
+    {"GET", "/system/df", docker_show_disk_usage, NULL},
     {"POST", "/auth", docker_login, NULL},
-    {"GET", "/distribution/*/json", docker_query_registry, NULL},
+    {"GET", "/distribution/*/json", docker_inspect_distribution, NULL},
     {"POST", "/build", docker_build, NULL},
     {"POST", "/build/prune", docker_prune_builds, NULL},
     {"POST", "/build/cancel", NULL, "disconnect to cancel a build"},
@@ -110,16 +110,16 @@ static const struct function {
     {"GET", "/tasks", docker_show_tasks, NULL},
     {"GET", "/tasks/*/logs", docker_read_task_logs, NULL},
     {"GET", "/tasks/*", docker_show_tasks, NULL},
-    {"GET", "/secrets", docker_list_contents, NULL},
-    {"POST", "/secrets/create", docker_create_content, NULL},
-    {"GET", "/secrets/*", docker_inspect_content, NULL},
-    {"POST", "/secrets/*/update", docker_update_content, NULL},
-    {"DELETE", "/secrets/*", docker_remove_content, NULL},
-    {"GET", "/configs", docker_list_contents, NULL},
-    {"POST", "/configs/create", docker_create_content, NULL},
-    {"GET", "/configs/*", docker_inspect_content, NULL},
-    {"POST", "/configs/*/update", docker_update_content, NULL},
-    {"DELETE", "/configs/*", docker_remove_content, NULL},
+    {"GET", "/secrets", docker_list_secrets_or_configs, NULL},
+    {"POST", "/secrets/create", docker_create_secret_or_config, NULL},
+    {"GET", "/secrets/*", docker_inspect_secret_or_config, NULL},
+    {"POST", "/secrets/*/update", docker_update_secret_or_config, NULL},
+    {"DELETE", "/secrets/*", docker_remove_secret_or_config, NULL},
+    {"GET", "/configs", docker_list_secrets_or_configs, NULL},
+    {"POST", "/configs/create", docker_create_secret_or_config, NULL},
+    {"GET", "/configs/*", docker_inspect_secret_or_config, NULL},
+    {"POST", "/configs/*/update", docker_update_secret_or_config, NULL},
+    {"DELETE", "/configs/*", docker_remove_secret_or_config, NULL},
 };
 
 static const struct function *find_route(const char *method, const char *path,
@@ -130,17 +130,17 @@ static const struct function *find_route(const char *method, const char *path,
     return NULL;
 }
 
-bool docker_streams(const struct http_request *r) {
+bool docker_has_streamed_body(const struct http_request *r) {
     char name[ENDPOINT_NAME_MAX];
-    const char *rest = endpoint_path(http_path(r), NULL);
+    const char *rest = endpoint_strip_api_version(http_path(r), NULL);
     const struct function *f = rest ? find_route(http_method(r), rest, name) : NULL;
     return f && (f->handler == docker_build || f->handler == docker_load_images ||
-                 f->handler == docker_create_image || f->handler == docker_write_archive);
+                 f->handler == docker_pull_or_import_image || f->handler == docker_write_archive);
 }
 
 static void refuse_path(struct call *c) {
     struct err err = {0};
-    const char *path = endpoint_path(http_path(c->http), &err);
+    const char *path = endpoint_strip_api_version(http_path(c->http), &err);
     if (path)
         call_refuse(c, 404, "page not found");
     else
@@ -149,14 +149,14 @@ static void refuse_path(struct call *c) {
 
 static void refuse_unsupported(struct call *c) {
     char name[ENDPOINT_NAME_MAX];
-    const char *path = endpoint_path(http_path(c->http), NULL);
+    const char *path = endpoint_strip_api_version(http_path(c->http), NULL);
     const struct function *f = find_route(http_method(c->http), path, name);
     call_refuse(c, 501, "not supported by Orlop's Docker API: %s", f->instead);
 }
 
 void docker_serve(void *orlop, struct http_request *http) {
     char name[ENDPOINT_NAME_MAX] = "";
-    const char *path = endpoint_path(http_path(http), NULL);
+    const char *path = endpoint_strip_api_version(http_path(http), NULL);
     const struct function *f = path ? find_route(http_method(http), path, name) : NULL;
     call_begin(orlop, http, name, !f ? refuse_path : f->handler ? f->handler : refuse_unsupported);
 }

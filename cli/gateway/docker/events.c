@@ -24,7 +24,7 @@ struct events {
     struct timer end;
 };
 
-bool docker_time(struct call *c, const char *name, int64_t *ret_ns) {
+bool docker_parse_time_query(struct call *c, const char *name, int64_t *ret_ns) {
     const char *text = http_query(c->http, name);
     *ret_ns = 0;
     if (str_empty(text)) return true;
@@ -39,32 +39,35 @@ bool docker_time(struct call *c, const char *name, int64_t *ret_ns) {
 static bool actor_matches(const json_t *f, const char *kind, const json_t *m) {
     const json_t *actor = json_object_get(m, "Actor");
     if (!str_eq(schema_text(m, "Type"), kind)) return !json_object_get(f, kind);
-    return endpoint_allows(f, kind, schema_text(json_object_get(actor, "Attributes"), "name")) ||
-           endpoint_allows_beginning(f, kind, schema_text(actor, "ID"));
+    return endpoint_filter_equals(f, kind,
+                                  schema_text(json_object_get(actor, "Attributes"), "name")) ||
+           endpoint_filter_matches_prefix(f, kind, schema_text(actor, "ID"));
 }
 
 static bool image_matches(const json_t *f, const json_t *m) {
     const json_t *actor = json_object_get(m, "Actor"), *more = json_object_get(actor, "Attributes");
     bool image = str_eq(schema_text(m, "Type"), "image");
-    return !json_object_get(f, "image") || endpoint_allows(f, "image", schema_text(actor, "ID")) ||
-           endpoint_allows_image(f, "image", schema_text(more, image ? "name" : "image"));
+    return !json_object_get(f, "image") ||
+           endpoint_filter_equals(f, "image", schema_text(actor, "ID")) ||
+           endpoint_filter_matches_image(f, "image", schema_text(more, image ? "name" : "image"));
 }
 
 /* The filter "health_status" also matches "health_status: healthy". */
 static bool action_matches(const json_t *f, const char *action) {
     auto_free char *bare = need(mem_strndup(action, strcspn(action, ":")));
-    return endpoint_allows(f, "event", action) || endpoint_allows(f, "event", bare);
+    return endpoint_filter_equals(f, "event", action) || endpoint_filter_equals(f, "event", bare);
 }
 
 static bool matches_filters(const json_t *f, const json_t *m) {
     const json_t *actor = json_object_get(m, "Actor"), *more = json_object_get(actor, "Attributes");
-    return endpoint_allows(f, "type", schema_text(m, "Type")) &&
-           endpoint_allows(f, "scope", "local") && action_matches(f, schema_text(m, "Action")) &&
-           actor_matches(f, "container", m) && actor_matches(f, "network", m) &&
-           actor_matches(f, "volume", m) && image_matches(f, m) && endpoint_allows_labels(f, more);
+    return endpoint_filter_equals(f, "type", schema_text(m, "Type")) &&
+           endpoint_filter_equals(f, "scope", "local") &&
+           action_matches(f, schema_text(m, "Action")) && actor_matches(f, "container", m) &&
+           actor_matches(f, "network", m) && actor_matches(f, "volume", m) && image_matches(f, m) &&
+           endpoint_filter_matches_labels(f, more);
 }
 
-static void write_message(const struct events *ev, json_t *m) {
+static void write_if_filters_match(const struct events *ev, json_t *m) {
     if (matches_filters(ev->filters, m)) call_write_json(ev->call, json_incref(m), "\n");
 }
 
@@ -75,11 +78,13 @@ static void write_worker_events(struct events *ev, int64_t before_ns) {
         json_t *m = json_array_get(o->told, (size_t) (ev->next - first));
         int64_t ns = schema_integer(m, "timeNano");
         if (ns >= before_ns) return;
-        if (ns >= ev->since_ns && (!ev->until_ns || ns <= ev->until_ns)) write_message(ev, m);
+        if (ns >= ev->since_ns && (!ev->until_ns || ns <= ev->until_ns))
+            write_if_filters_match(ev, m);
     }
 }
 
-void docker_emit_for(struct orlop *o, const json_t *actor, const char *action, json_t *more) {
+void docker_emit_actor_event(struct orlop *o, const json_t *actor, const char *action,
+                             json_t *more) {
     if (!o->told) o->told = need(json_array());
     if (json_array_size(o->told) == WORKER_EVENTS_MAX) (void) json_array_remove(o->told, 0);
     create_push(o->told, docker_actor_message(actor, action, more, clock_unix_ns()));
@@ -87,20 +92,21 @@ void docker_emit_for(struct orlop *o, const json_t *actor, const char *action, j
     list_each (it, &o->readers) write_worker_events(list_entry(it, struct events, link), INT64_MAX);
 }
 
-void docker_emit(struct call *c, const Orlop__TaskInfo *t, const char *action, json_t *more) {
-    json_auto_t *actor = docker_actor(t);
-    docker_emit_for(c->orlop, actor, action, more);
+void docker_emit_container_event(struct call *c, const Orlop__TaskInfo *t, const char *action,
+                                 json_t *more) {
+    json_auto_t *actor = docker_event_actor(t);
+    docker_emit_actor_event(c->orlop, actor, action, more);
 }
 
 static void write_event(struct call *c, const Orlop__Event *e) {
     struct events *ev = c->data;
     json_t *all = docker_event_messages(e), *each;
-    json_t *draining = c->orlop->of_service ? draining_message(e) : NULL;
+    json_t *draining = c->orlop->of_service ? draining_health_event(e) : NULL;
     size_t i;
     if (draining) create_push(all, draining);
     write_worker_events(ev, e->time_unix_ms * 1000000);
     json_array_foreach(all, i, each) {
-        write_message(ev, each);
+        write_if_filters_match(ev, each);
     }
     json_decref(all);
 }
@@ -121,14 +127,14 @@ static void on_stream_closed(struct call *c, const struct err *err) {
     write_worker_events(ev, INT64_MAX);
     ev->until_ns = -1; /* suppress further events */
     if (err->code)
-        http_break(c->http);
+        http_abort_connection(c->http);
     else
         http_end(c->http);
 }
 
 static void on_until_reached(void *ctx) {
     struct call *c = ctx;
-    call_feed_stop(c);
+    call_cancel_scheduler_stream(c);
     on_stream_closed(c, &(struct err){0});
 }
 
@@ -146,12 +152,12 @@ static const char known_filters[] = ",container,event,image,label,network,scope,
 static bool check_type_filter(struct call *c, const json_t *filters) {
     static const char *const types[] = {"container", "image", "network", "volume"};
     for (size_t i = 0; i < array_len(types); i++)
-        if (endpoint_allows(filters, "type", types[i])) return true;
+        if (endpoint_filter_equals(filters, "type", types[i])) return true;
     call_refuse(c, 400, "filter 'type': expected container, image, network or volume");
     return false;
 }
 
-static void go_live(struct call *c) {
+static void subscribe_to_worker_events(struct call *c) {
     struct events *ev = c->data;
     write_worker_events(ev, INT64_MAX);
     list_add_tail(&c->orlop->readers, &ev->link);
@@ -163,7 +169,7 @@ static void await_replay(struct call *c) {
     Orlop__EventsRequest q = ORLOP__EVENTS_REQUEST__INIT;
     q.since_unix_ms = INT64_MAX;
     call_request(c, ORLOP__METHOD__EVENTS, &q, &((struct events *) c->data)->nothing);
-    call_then(c, go_live);
+    call_then(c, subscribe_to_worker_events);
 }
 
 void docker_follow_events(struct call *c) {
@@ -173,16 +179,17 @@ void docker_follow_events(struct call *c) {
     list_init(&ev->link);
     ev->call = c;
     c->fini = fini;
-    ev->filters = call_filters(c, known_filters);
+    ev->filters = call_parse_filters(c, known_filters);
     if (!ev->filters || !check_type_filter(c, ev->filters) ||
-        !docker_time(c, "since", &ev->since_ns) || !docker_time(c, "until", &ev->until_ns))
+        !docker_parse_time_query(c, "since", &ev->since_ns) ||
+        !docker_parse_time_query(c, "until", &ev->until_ns))
         return;
     q.since_unix_ms = (ev->since_ns ? ev->since_ns : now) / 1000000;
     ev->next = ev->since_ns ? 0 : c->orlop->n_told;
     q.follow = !ev->until_ns || ev->until_ns > now;
-    call_stream(c, "application/json");
+    call_begin_streamed_response(c, "application/json");
     if (ev->until_ns && q.follow)
         timer_start(&ev->end, c->orlop->loop, (ev->until_ns - now) / 1000000, on_until_reached, c);
-    call_feed(c, ORLOP__METHOD__EVENTS, &q.base, on_message, on_stream_closed);
-    if (q.follow && c->feed) (ev->since_ns ? await_replay : go_live)(c);
+    call_open_scheduler_stream(c, ORLOP__METHOD__EVENTS, &q.base, on_message, on_stream_closed);
+    if (q.follow && c->feed) (ev->since_ns ? await_replay : subscribe_to_worker_events)(c);
 }

@@ -20,7 +20,7 @@ enum { EXECS_MAX = 1024, FOLLOWED_MAX = 64, ID_BYTES = 32, HOLD_MS = 30000, ACTI
 struct exec {
     struct list link; /* the newest first */
     char id[2 * ID_BYTES + 1], *task;
-    json_t *config, *actor; /* ACTOR is the container's docker_actor() */
+    json_t *config, *actor; /* ACTOR is the container's docker_event_actor() */
     struct call *call;      /* NULL if no client is connected */
     struct orlop *follows;  /* set while a stream waits for a detached exec to exit */
     bool started, ended;
@@ -37,7 +37,7 @@ struct console {
     char *container, *before; /* container ID; its old task, if it was not running */
     uint64_t seen;
     bool waits;    /* waiting for the container to start */
-    bool expected; /* the start waits for this client */
+    bool expected; /* the container's start waits for this client */
     bool tty, eof;
     bool raw;                /* the output has no frames */
     bool streams[3];         /* 0 stdin, 1 stdout, 2 stderr */
@@ -71,18 +71,19 @@ static void emit_exec_event(struct orlop *o, const struct exec *e, const char *w
             n += (size_t) snprintf(action + n, sizeof action - n, " %s", json_string_value(word));
     }
     str_make_printable(action, "\n\t");
-    docker_emit_for(o, e->actor, action, json_pack("{s:s}", "execID", e->id));
+    docker_emit_actor_event(o, e->actor, action, json_pack("{s:s}", "execID", e->id));
 }
 
 static void record_exit(struct orlop *o, struct exec *e, int code) {
     if (e->ended) return; /* a node may report the exit repeatedly */
     e->ended = true;
     e->code = code;
-    docker_emit_for(o, e->actor, "exec_die",
-                    json_pack("{s:s, s:o}", "execID", e->id, "exitCode", json_sprintf("%d", code)));
+    docker_emit_actor_event(
+        o, e->actor, "exec_die",
+        json_pack("{s:s, s:o}", "execID", e->id, "exitCode", json_sprintf("%d", code)));
 }
 
-json_t *docker_exec_ids(struct orlop *o, const char *container) {
+json_t *docker_active_exec_ids(struct orlop *o, const char *container) {
     json_t *ids = NULL;
     list_each (it, &o->execs) {
         const struct exec *e = list_entry(it, struct exec, link);
@@ -142,10 +143,10 @@ static bool on_input(void *ctx, const char *data, size_t n) {
         k->eof = true;
     } else if (!k->tty) {
         (void) buf_add(&k->input, data, n); /* one chunk always fits */
-    } else if (detach_keys_pass(&k->keys, data, n, &k->input) && c->feed) {
+    } else if (detach_keys_filter_input(&k->keys, data, n, &k->input) && c->feed) {
         k->streams[0] = false;
         (void) flush_input(c);
-        call_feed_stop(c);
+        call_cancel_scheduler_stream(c);
         http_end(c->http);
         return true;
     }
@@ -153,7 +154,7 @@ static bool on_input(void *ctx, const char *data, size_t n) {
 }
 
 static void on_writable(struct call *c) {
-    if (flush_input(c)) http_more(c->http);
+    if (flush_input(c)) http_resume_input(c->http);
 }
 
 static void write_output(struct call *c, unsigned stream, const ProtobufCBinaryData *b) {
@@ -204,7 +205,7 @@ static void upgrade(struct call *c) {
 
 /* Returns false after sending an error response. */
 static bool parse_detach_keys(struct call *c, const char *text) {
-    if (detach_keys_read(text, &((struct console *) c->data)->keys)) return true;
+    if (detach_keys_parse(text, &((struct console *) c->data)->keys)) return true;
     call_refuse(c, 400, "Invalid detach keys (%.64s) provided", text);
     return false;
 }
@@ -231,7 +232,7 @@ static void register_exec(struct call *c) {
     (void) !getrandom(id, sizeof id, 0); /* small reads are never short */
     for (size_t i = 0; i < sizeof id; i++) snprintf(e->id + 2 * i, 3, "%02x", id[i]);
     e->task = need(mem_strdup(k->found->info->task));
-    e->actor = docker_actor(k->found->info);
+    e->actor = docker_event_actor(k->found->info);
     e->config = json_incref(c->body);
     list_each_safe (it, &c->orlop->execs) {
         struct exec *old = list_entry(it, struct exec, link);
@@ -243,9 +244,9 @@ static void register_exec(struct call *c) {
     call_respond(c, 201, json_pack("{s:s}", "Id", e->id));
 }
 
-void docker_make_exec(struct call *c) {
+void docker_create_exec(struct call *c) {
     struct console *k = init_console(c);
-    if (!call_body(c, exec_shape)) return;
+    if (!call_parse_json_body(c, exec_shape)) return;
     if (!json_array_size(json_object_get(c->body, "Cmd"))) {
         call_refuse(c, 400, "No exec command specified");
         return;
@@ -274,7 +275,8 @@ static void respond_detached(struct call *c) {
 }
 
 /* The first message shows that the exec has started, so a waiting client gets its response. */
-static void on_followed(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+static void on_tracked_exec_message(void *ctx, struct bus_stream *s, const uint8_t *body,
+                                    size_t len) {
     struct exec *e = ctx;
     struct arena a;
     arena_init(&a, CALL_ARENA_MAX);
@@ -288,7 +290,7 @@ static void on_followed(void *ctx, struct bus_stream *s, const uint8_t *body, si
     arena_fini(&a);
 }
 
-static void on_followed_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+static void on_tracked_exec_closed(void *ctx, struct bus_stream *s, const struct err *err) {
     struct exec *e = ctx;
     (void) s;
     e->follows->followed--;
@@ -297,11 +299,11 @@ static void on_followed_closed(void *ctx, struct bus_stream *s, const struct err
 }
 
 /* Discards output. call_request() would buffer it, using the memory budget that all calls share. */
-static void on_unfollowed(struct call *c, const uint8_t *body, size_t len) {
+static void discard_untracked_exec_output(struct call *c, const uint8_t *body, size_t len) {
     (void) c, (void) body, (void) len;
 }
 
-static void on_unfollowed_closed(struct call *c, const struct err *err) {
+static void on_untracked_exec_closed(struct call *c, const struct err *err) {
     if (err->code)
         call_fail(c, err);
     else
@@ -311,7 +313,8 @@ static void on_unfollowed_closed(struct call *c, const struct err *err) {
 /* Only FOLLOWED_MAX detached execs are tracked, because each occupies a slot on its node until it
  * exits. */
 static void start_detached(struct call *c, struct exec *e, Orlop__ExecRequest *q) {
-    static const struct bus_stream_ops ops = {on_followed, NULL, NULL, on_followed_closed};
+    static const struct bus_stream_ops ops = {on_tracked_exec_message, NULL, NULL,
+                                              on_tracked_exec_closed};
     struct console *k = c->data;
     struct bus_stream *s;
     q->detach = true;
@@ -325,7 +328,8 @@ static void start_detached(struct call *c, struct exec *e, Orlop__ExecRequest *q
         return;
     }
     q->follow = false;
-    call_feed(c, ORLOP__METHOD__EXEC, &q->base, on_unfollowed, on_unfollowed_closed);
+    call_open_scheduler_stream(c, ORLOP__METHOD__EXEC, &q->base, discard_untracked_exec_output,
+                               on_untracked_exec_closed);
 }
 
 static const struct schema start_shape[] = {
@@ -348,7 +352,7 @@ void docker_start_exec(struct call *c) {
     struct console *k = init_console(c);
     struct exec *e = find_exec(c);
     if (!e) return;
-    if (!call_body(c, start_shape)) return;
+    if (!call_parse_json_body(c, start_shape)) return;
     k->raw = schema_flag(c->body, "Tty");
     if (e->started) {
         refuse_second_start(c, e);
@@ -360,8 +364,8 @@ void docker_start_exec(struct call *c) {
     q.task = e->task;
     q.argv = copy_string_array(c, e->config, "Cmd", &q.n_argv);
     q.env = copy_string_array(c, e->config, "Env", &q.n_env);
-    q.user = call_text(c, schema_text(e->config, "User"));
-    q.cwd = call_text(c, schema_text(e->config, "WorkingDir"));
+    q.user = call_strdup(c, schema_text(e->config, "User"));
+    q.cwd = call_strdup(c, schema_text(e->config, "WorkingDir"));
     q.privileged = schema_flag(e->config, "Privileged");
     k->tty = schema_flag(e->config, "Tty");
     k->streams[0] = schema_flag(e->config, "AttachStdin") && http_wants_upgrade(c->http);
@@ -380,7 +384,7 @@ void docker_start_exec(struct call *c) {
     k->exec = e;
     e->call = c;
     upgrade(c);
-    call_feed(c, ORLOP__METHOD__EXEC, &q.base, on_message, on_stream_closed);
+    call_open_scheduler_stream(c, ORLOP__METHOD__EXEC, &q.base, on_message, on_stream_closed);
 }
 
 void docker_inspect_exec(struct call *c) {
@@ -426,7 +430,8 @@ static void resize(struct call *c, struct call *session, const Orlop__TaskInfo *
         return;
     }
     if (container)
-        docker_emit(c, container, "resize", json_pack("{s:s, s:s}", "height", h, "width", w));
+        docker_emit_container_event(c, container, "resize",
+                                    json_pack("{s:s, s:s}", "height", h, "width", w));
     call_respond_text(c, 200, "application/json", "");
 }
 
@@ -443,7 +448,7 @@ static void open_attach_stream(struct call *c) {
     q.task = k->found->info->task;
     q.stdin_open = k->streams[0];
     k->waits = false;
-    call_feed(c, ORLOP__METHOD__ATTACH, &q.base, on_message, on_stream_closed);
+    call_open_scheduler_stream(c, ORLOP__METHOD__ATTACH, &q.base, on_message, on_stream_closed);
     if (k->streams[0]) on_writable(c); /* send the buffered input */
 }
 
@@ -484,7 +489,7 @@ static void attach_to_logs(struct call *c, bool follow) {
 }
 
 /* Returns NULL if no client of this worker is attached to T. */
-static struct console *console_of(struct orlop *o, const Orlop__TaskInfo *t) {
+static struct console *find_attached_console(struct orlop *o, const Orlop__TaskInfo *t) {
     list_each (it, &o->consoles) {
         struct console *k = list_entry(it, struct console, link);
         if (str_eq(k->container, container_id(t->container, t->task))) return k;
@@ -496,10 +501,10 @@ static void attach(struct call *c) {
     struct console *k = c->data;
     const Orlop__TaskInfo *t = k->found->info;
     bool runs = t->status && t->status->state == ORLOP__TASK_STATE__RUNNING;
-    bool past = endpoint_flag(http_query(c->http, "logs"), false),
-         follow = endpoint_flag(http_query(c->http, "stream"), !past);
-    bool second = runs && !k->streams[0] && console_of(c->orlop, t);
-    docker_emit(c, t, "attach", NULL);
+    bool past = endpoint_parse_bool(http_query(c->http, "logs"), false),
+         follow = endpoint_parse_bool(http_query(c->http, "stream"), !past);
+    bool second = runs && !k->streams[0] && find_attached_console(c->orlop, t);
+    docker_emit_container_event(c, t, "attach", NULL);
     if (second || (past && (!follow || (t->status && t->status->started_unix_ms)))) {
         attach_to_logs(c, follow);
         return;
@@ -518,8 +523,8 @@ static void attach(struct call *c) {
     await_start(c);
 }
 
-Orlop__Client docker_expect_client(struct orlop *o, const Orlop__TaskInfo *t,
-                                   const Orlop__Service *spec) {
+Orlop__Client docker_claim_waiting_attach(struct orlop *o, const Orlop__TaskInfo *t,
+                                          const Orlop__Service *spec) {
     list_each (it, &o->consoles) {
         struct console *k = list_entry(it, struct console, link);
         if (!k->waits || !str_eq(k->container, container_id(t->container, t->task))) continue;
@@ -530,13 +535,13 @@ Orlop__Client docker_expect_client(struct orlop *o, const Orlop__TaskInfo *t,
     return ORLOP__CLIENT__CLIENT_NONE;
 }
 
-static void on_terminal(struct call *c, const uint8_t *body, size_t len) {
+static void resize_once_attached(struct call *c, const uint8_t *body, size_t len) {
     (void) body, (void) len;
     if (http_has_responded(c->http)) return;
     resize(c, c, ((struct console *) c->data)->found->info, c->name);
 }
 
-static void on_no_terminal(struct call *c, const struct err *err) {
+static void on_resize_stream_closed(struct call *c, const struct err *err) {
     if (http_has_responded(c->http)) return;
     if (err->code)
         call_fail(c, err);
@@ -547,14 +552,15 @@ static void on_no_terminal(struct call *c, const struct err *err) {
 /* Resizing needs an attach stream, so open a temporary one if no client is attached. */
 static void resize_container(struct call *c) {
     const Orlop__TaskInspectAnswer *found = ((struct console *) c->data)->found;
-    const struct console *other = console_of(c->orlop, found->info);
+    const struct console *other = find_attached_console(c->orlop, found->info);
     Orlop__AttachRequest q = ORLOP__ATTACH_REQUEST__INIT;
     q.task = found->info->task;
     q.stdin_open = found->spec && found->spec->tty;
     if (other || container_has_ended(found->info))
         resize(c, other ? other->call : NULL, found->info, found->info->name);
     else
-        call_feed(c, ORLOP__METHOD__ATTACH, &q.base, on_terminal, on_no_terminal);
+        call_open_scheduler_stream(c, ORLOP__METHOD__ATTACH, &q.base, resize_once_attached,
+                                   on_resize_stream_closed);
 }
 
 void docker_resize_container(struct call *c) {
@@ -565,9 +571,9 @@ void docker_resize_container(struct call *c) {
 
 void docker_attach(struct call *c) {
     struct console *k = init_console(c);
-    k->streams[0] = endpoint_flag(http_query(c->http, "stdin"), false);
-    k->streams[1] = endpoint_flag(http_query(c->http, "stdout"), false);
-    k->streams[2] = endpoint_flag(http_query(c->http, "stderr"), false);
+    k->streams[0] = endpoint_parse_bool(http_query(c->http, "stdin"), false);
+    k->streams[1] = endpoint_parse_bool(http_query(c->http, "stdout"), false);
+    k->streams[2] = endpoint_parse_bool(http_query(c->http, "stderr"), false);
     if (!parse_detach_keys(c, http_query(c->http, "detachKeys"))) return;
     if (k->streams[0] && !http_wants_upgrade(c->http)) {
         call_refuse(c, 400, "standard input needs 'Connection: Upgrade' and 'Upgrade: tcp'");

@@ -20,22 +20,22 @@ static struct images *init_call_data(struct call *c) {
     return c->data = need(arena_alloc(&c->arena, sizeof(struct images)));
 }
 
-char *docker_image_name(struct call *c, const char *name, const char *tag) {
+char *docker_join_image_reference(struct call *c, const char *name, const char *tag) {
     auto_free char *all =
         need(str_empty(tag) ? mem_strdup(name)
                             : mem_printf("%s%s%s", name, strchr(tag, ':') ? "@" : ":", tag));
     return need(arena_strdup(&c->arena, all));
 }
 
-char *docker_unnamed(struct call *c) {
+char *docker_random_image_tag(struct call *c) {
     char name[32];
     uint32_t random = 0;
     (void) !getrandom(&random, sizeof random, 0); /* small reads are never short */
     snprintf(name, sizeof name, "unnamed-%08x", random);
-    return call_text(c, name);
+    return call_strdup(c, name);
 }
 
-void docker_drop_name(struct call *c, char *name, void (*next)(struct call *c)) {
+void docker_untag_image(struct call *c, char *name, void (*next)(struct call *c)) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     q.name = name;
     q.name_alone = true;
@@ -60,7 +60,7 @@ void docker_tag_image(struct call *c) {
         return;
     }
     q.name = c->name;
-    q.to = docker_image_name(c, to, http_query(c->http, "tag"));
+    q.to = docker_join_image_reference(c, to, http_query(c->http, "tag"));
     call_request(c, ORLOP__METHOD__IMAGE_TAG, &q, &x->tagged);
     call_then(c, respond_tagged);
 }
@@ -108,7 +108,7 @@ static void remove_image(struct call *c) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     if (x->image && !check_unused(c)) return;
     q.name = c->name;
-    q.force = endpoint_flag(http_query(c->http, "force"), false);
+    q.force = endpoint_parse_bool(http_query(c->http, "force"), false);
     call_request(c, ORLOP__METHOD__IMAGE_REMOVE, &q, &x->removed);
     call_then(c, respond_removed);
 }
@@ -120,7 +120,7 @@ void docker_remove_image(struct call *c) {
     c->kind = "image";
     q.name = c->name;
     all.all = all.containers = true;
-    if (!endpoint_flag(http_query(c->http, "force"), false)) {
+    if (!endpoint_parse_bool(http_query(c->http, "force"), false)) {
         call_request_optional(c, ORLOP__METHOD__IMAGE_INSPECT, &q, &x->image);
         call_request(c, ORLOP__METHOD__TASK_LIST, &all, &x->containers);
     }
@@ -130,7 +130,7 @@ void docker_remove_image(struct call *c) {
 /* --- archives ---------------------------------------------------------------------------------- */
 
 static void on_save_data(struct call *c, const uint8_t *body, size_t len) {
-    if (!http_has_responded(c->http)) call_stream(c, "application/x-tar");
+    if (!http_has_responded(c->http)) call_begin_streamed_response(c, "application/x-tar");
     http_write(c->http, body, len);
 }
 
@@ -145,7 +145,7 @@ static void save(struct call *c, char **names, size_t n) {
     Orlop__ImageSaveRequest q = ORLOP__IMAGE_SAVE_REQUEST__INIT;
     q.names = names;
     q.n_names = n;
-    call_feed(c, ORLOP__METHOD__IMAGE_SAVE, &q.base, on_save_data, on_save_closed);
+    call_open_scheduler_stream(c, ORLOP__METHOD__IMAGE_SAVE, &q.base, on_save_data, on_save_closed);
 }
 
 void docker_save_image(struct call *c) {
@@ -156,7 +156,7 @@ void docker_save_image(struct call *c) {
 
 void docker_save_images(struct call *c) {
     struct strv names = {0};
-    http_query_each(c->http, "names", &names);
+    http_query_values(c->http, "names", &names);
     if (names.n)
         save(c, names.v, names.n);
     else
@@ -164,7 +164,7 @@ void docker_save_images(struct call *c) {
     strv_fini(&names);
 }
 
-void docker_create_image(struct call *c) {
+void docker_pull_or_import_image(struct call *c) {
     if (str_empty(http_query(c->http, "fromImage")))
         docker_import_image(c);
     else

@@ -57,7 +57,7 @@ static void on_import_closed(struct call *c, const struct err *err) {
     if (!x->why.code && !x->image)
         (void) err_say(&x->why, -EBADMSG, "malformed response from the scheduler");
     if (x->why.code == -EBADMSG && x->loads) { /* Docker reports an invalid archive in the stream */
-        call_stream(c, "application/json");
+        call_begin_streamed_response(c, "application/json");
         docker_end_progress(c, x->why.text);
     } else if (x->why.code && !x->plain)
         call_fail(c, &x->why);
@@ -70,14 +70,15 @@ static void start_import(struct call *c, char *name, void (*next)(struct call *c
     Orlop__ImageImportRequest q = ORLOP__IMAGE_IMPORT_REQUEST__INIT;
     ((struct import *) c->data)->next = next;
     if (name) q.name = name;
-    call_feed(c, ORLOP__METHOD__IMAGE_IMPORT, &q.base, on_response_data, on_import_closed);
+    call_open_scheduler_stream(c, ORLOP__METHOD__IMAGE_IMPORT, &q.base, on_response_data,
+                               on_import_closed);
 }
 
 /* --- load -------------------------------------------------------------------------------------- */
 
 static void respond_loaded(struct call *c) {
     const Orlop__ImageInfo *m = ((struct import *) c->data)->image;
-    call_stream(c, "application/json");
+    call_begin_streamed_response(c, "application/json");
     for (size_t i = 0; i < m->n_names; i++)
         docker_write_progress(
             c, json_pack("{s:o}", "stream", json_sprintf("Loaded image: %s\n", m->names[i])));
@@ -89,7 +90,7 @@ static void respond_loaded(struct call *c) {
 
 void docker_load_images(struct call *c) {
     init_import(c)->loads = true;
-    call_upload(c, true);
+    call_forward_request_body(c, true);
     start_import(c, NULL, respond_loaded);
 }
 
@@ -101,7 +102,7 @@ static void respond_imported(struct call *c) {
         call_fail(c, &x->why);
         return;
     }
-    call_stream(c, "application/json");
+    call_begin_streamed_response(c, "application/json");
     docker_write_progress(c, json_pack("{s:s}", "status", x->image->digest));
     http_end(c->http);
 }
@@ -109,12 +110,12 @@ static void respond_imported(struct call *c) {
 static void finish_import(struct call *c) {
     const struct import *x = c->data;
     if (x->unnamed)
-        docker_drop_name(c, x->name, respond_imported);
+        docker_untag_image(c, x->name, respond_imported);
     else
         respond_imported(c);
 }
 
-static void remove_intermediate(struct call *c) {
+static void remove_intermediate_image(struct call *c) {
     struct import *x = c->data;
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     q.name = x->first;
@@ -131,26 +132,26 @@ static json_t *add_blob(struct buf *to, const char *type, json_t *doc) {
     ensure(EVP_Digest(text, strlen(text), sum, NULL, EVP_sha256(), NULL) == 1);
     for (size_t i = 0; i < 32; i++) snprintf(hex + 2 * i, 3, "%02x", sum[i]);
     snprintf(name, sizeof name, "blobs/sha256/%s", hex);
-    docker_tar_add(to, name, doc);
+    docker_tar_add_json_file(to, name, doc);
     return json_pack("{s:s, s:o, s:I}", "mediaType", type, "digest", json_sprintf("sha256:%s", hex),
                      "size", (json_int_t) strlen(text));
 }
 
 /* Takes ownership of CONFIG. */
-static void write_layout(struct buf *to, const Orlop__ImageInfo *plain, json_t *config) {
+static void write_oci_layout(struct buf *to, const Orlop__ImageInfo *plain, json_t *config) {
     json_t *manifest =
         json_pack("{s:i, s:s, s:o, s:[{s:s, s:s, s:I}]}", "schemaVersion", 2, "mediaType",
                   OCI "manifest.v1+json", "config", add_blob(to, OCI "config.v1+json", config),
                   "layers", "mediaType", OCI "layer.v1.tar", "digest", plain->layers[0], "size",
                   (json_int_t) plain->size_bytes - (json_int_t) strlen(plain->config_json));
-    docker_tar_add(to, "index.json",
-                   json_pack("{s:i, s:[o]}", "schemaVersion", 2, "manifests",
-                             add_blob(to, OCI "manifest.v1+json", manifest)));
-    docker_tar_add(to, "oci-layout", json_pack("{s:s}", "imageLayoutVersion", "1.0.0"));
+    docker_tar_add_json_file(to, "index.json",
+                             json_pack("{s:i, s:[o]}", "schemaVersion", 2, "manifests",
+                                       add_blob(to, OCI "manifest.v1+json", manifest)));
+    docker_tar_add_json_file(to, "oci-layout", json_pack("{s:s}", "imageLayoutVersion", "1.0.0"));
     docker_tar_end(to, 0);
 }
 
-static void send_layout(struct call *c) {
+static void send_oci_layout(struct call *c) {
     struct buf *out = &((struct import *) c->data)->out;
     if (!out->len || call_send_bytes(c, out->data, out->len) < 0) return;
     buf_reset(out);
@@ -160,7 +161,7 @@ static void send_layout(struct call *c) {
 /* On failure, CONFIG may be partly changed. */
 static bool apply_changes(json_t *config, const struct strv *changes, struct err *err) {
     for (size_t i = 0; i < changes->n; i++) {
-        if (commit_change(config, changes->v[i])) continue;
+        if (commit_apply_instruction(config, changes->v[i])) continue;
         (void) err_say(err, -EINVAL, "changes: invalid or unsupported instruction '%.200s'",
                        changes->v[i]);
         return false;
@@ -168,7 +169,7 @@ static bool apply_changes(json_t *config, const struct strv *changes, struct err
     return true;
 }
 
-static void import_changed(struct call *c) {
+static void reimport_with_changes(struct call *c) {
     struct import *x = c->data;
     const char *message = docker_query_text(c, "message");
     json_t *doc = json_loads(x->plain->config_json, 0, NULL),
@@ -177,14 +178,14 @@ static void import_changed(struct call *c) {
         (void) err_say(&x->why, -EINVAL, "changes and message only apply to a root file system");
     if (x->why.code || !apply_changes(config, &x->changes, &x->why)) {
         json_decref(doc);
-        remove_intermediate(c);
+        remove_intermediate_image(c);
         return;
     }
     if (message) create_set(doc, "history", json_pack("[{s:s}]", "comment", message));
-    write_layout(&x->out, x->plain, doc);
-    c->writable = send_layout;
-    start_import(c, x->name, remove_intermediate);
-    send_layout(c);
+    write_oci_layout(&x->out, x->plain, doc);
+    c->writable = send_oci_layout;
+    start_import(c, x->name, remove_intermediate_image);
+    send_oci_layout(c);
 }
 
 static void request_config(struct call *c) {
@@ -192,7 +193,7 @@ static void request_config(struct call *c) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     q.name = x->first;
     call_request(c, ORLOP__METHOD__IMAGE_INSPECT, &q, &x->plain);
-    call_then(c, import_changed);
+    call_then(c, reimport_with_changes);
 }
 
 void docker_import_image(struct call *c) {
@@ -203,12 +204,12 @@ void docker_import_image(struct call *c) {
         return;
     }
     x->unnamed = str_empty(name);
-    x->name =
-        x->unnamed ? docker_unnamed(c) : docker_image_name(c, name, http_query(c->http, "tag"));
-    docker_read_changes(c, &x->changes);
-    call_upload(c, true);
+    x->name = x->unnamed ? docker_random_image_tag(c)
+                         : docker_join_image_reference(c, name, http_query(c->http, "tag"));
+    docker_read_changes_query(c, &x->changes);
+    call_forward_request_body(c, true);
     if (x->changes.n || docker_query_text(c, "message"))
-        start_import(c, x->first = docker_unnamed(c), request_config);
+        start_import(c, x->first = docker_random_image_tag(c), request_config);
     else
         start_import(c, x->name, finish_import);
 }

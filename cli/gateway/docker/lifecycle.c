@@ -26,15 +26,15 @@ struct order {
     const Orlop__WriteAnswer *written;
     const Orlop__VolumeListAnswer *left;
     const Orlop__AppSpecAnswer *spec;
-    struct strv anonymous; /* the names of its anonymous volumes */
+    struct strv anonymous; /* the container's anonymous volumes */
     size_t next_anonymous;
     const Orlop__Empty *removed;
     struct err kept;     /* ignored, as in Docker: another container may use the volume */
-    int64_t deadline_ms; /* for the removal of its volumes */
+    int64_t deadline_ms; /* for removing the volumes */
     struct wait wait;
     uint32_t timeout_s;
     bool has_timeout;
-    bool force;     /* DELETE: kill it if it is running */
+    bool force;     /* DELETE: kill a running container */
     bool volumes;   /* also remove its anonymous volumes */
     bool leaves;    /* remove the container afterwards */
     bool by_itself; /* standalone: its app is removed with it */
@@ -60,10 +60,10 @@ static struct order *init_operation(struct call *c) {
     return o;
 }
 
-Orlop__AppLifeRequest docker_life_request(struct call *c, Orlop__LifeVerb verb, char *app,
-                                          char **name) {
+Orlop__AppLifeRequest docker_make_lifecycle_request(struct call *c, Orlop__LifeVerb verb, char *app,
+                                                    char **name) {
     Orlop__AppLifeRequest q = ORLOP__APP_LIFE_REQUEST__INIT;
-    q.request = call_request_id(c);
+    q.request = call_next_request_id(c);
     q.app = app;
     q.names = name;
     q.n_names = 1;
@@ -77,7 +77,7 @@ static void poll_container(struct call *c, void (*next)(struct call *c)) {
     uint32_t hold_ms =
         o->verb == ORLOP__LIFE_VERB__LIFE_PAUSE || o->verb == ORLOP__LIFE_VERB__LIFE_UNPAUSE
             ? PAUSE_HOLD_MS
-            : wait_hold_ms(&o->wait, clock_mono_ms());
+            : wait_long_poll_ms(&o->wait, clock_mono_ms());
     docker_poll_container(c, o->name, o->seen, hold_ms, &o->found);
     call_then(c, next);
 }
@@ -85,14 +85,14 @@ static void poll_container(struct call *c, void (*next)(struct call *c)) {
 /* --- removal ----------------------------------------------------------------------------------- */
 
 /* A restart also ends a task, but that task is then no longer the container's current one. */
-bool docker_is_leaving(const Orlop__TaskInfo *t) {
-    return docker_made(t->service_labels, t->n_service_labels, "remove") &&
+bool docker_is_due_for_auto_remove(const Orlop__TaskInfo *t) {
+    return docker_is_standalone(t->service_labels, t->n_service_labels, "remove") &&
            container_has_ended(t) && t->status->started_unix_ms && (t->current || t->stopped);
 }
 
 void docker_remove_app(struct call *c, char *app, bool volumes, const Orlop__WriteAnswer **ret) {
     Orlop__AppRemoveRequest q = ORLOP__APP_REMOVE_REQUEST__INIT;
-    q.request = call_request_id(c);
+    q.request = call_next_request_id(c);
     q.app = app;
     q.volumes = volumes;
     q.leave_networks = true;
@@ -107,15 +107,16 @@ static void send_response(struct call *c) {
         call_respond_text(c, 204, "text/plain", "");
 }
 
-static bool must_give_up(struct order *o, bool blocked) {
+static bool wait_has_expired(struct order *o, bool blocked) {
     return wait_check(&o->wait, blocked, clock_mono_ms()) != WAIT_CONTINUE;
 }
 
 /* The operation is not complete for T. Polls again, or responds with what blocks it. */
-static void keep_waiting(struct call *c, const Orlop__TaskInfo *t, void (*next)(struct call *c)) {
+static void poll_again_or_report_blocker(struct call *c, const Orlop__TaskInfo *t,
+                                         void (*next)(struct call *c)) {
     struct order *o = c->data;
     const char *blocker = lifecycle_blocker(o->verb, NULL, t, o->before);
-    if (must_give_up(o, *blocker != '\0'))
+    if (wait_has_expired(o, *blocker != '\0'))
         call_refuse(c, 503, "container %s is blocked: %s", o->name, blocker);
     else
         poll_container(c, next);
@@ -128,7 +129,7 @@ static void check_removed(struct call *c) {
         return;
     }
     o->seen = o->found->mark;
-    keep_waiting(c, o->found->info, check_removed);
+    poll_again_or_report_blocker(c, o->found->info, check_removed);
 }
 
 static void wait_for_removal(struct call *c) {
@@ -136,7 +137,7 @@ static void wait_for_removal(struct call *c) {
     poll_container(c, check_removed);
 }
 
-static bool is_ownerless(const Orlop__VolumeListAnswer *all, const char *name) {
+static bool volume_has_no_app(const Orlop__VolumeListAnswer *all, const char *name) {
     for (size_t i = 0; i < all->n_volumes; i++)
         if (str_eq(all->volumes[i]->name, name)) return !*all->volumes[i]->app;
     return false;
@@ -149,7 +150,7 @@ static void remove_ownerless_volumes(struct call *c) {
     q.unless_named = true;
     while (o->next_anonymous < o->anonymous.n) {
         q.name = o->anonymous.v[o->next_anonymous++];
-        if (!is_ownerless(o->left, q.name)) continue;
+        if (!volume_has_no_app(o->left, q.name)) continue;
         call_try(c, ORLOP__METHOD__VOLUME_REMOVE, &q, &o->removed, &o->kept);
         call_then(c, remove_ownerless_volumes);
         return;
@@ -191,11 +192,11 @@ static void remove_standalone(struct call *c) {
     struct order *o = c->data;
     const Orlop__App *app = o->spec ? o->spec->app : NULL;
     for (size_t i = 0; app && i < app->n_volumes; i++)
-        if (docker_is_anonymous(app->volumes[i]))
+        if (docker_volume_is_anonymous(app->volumes[i]))
             ensure(strv_add(&o->anonymous, app->volumes[i]->name) == 0);
     docker_remove_app(c, o->app, o->volumes, &o->written);
     /* Wait, because the client may remove its networks and volumes next. */
-    call_await_removal(c, o->app, REMOVAL_MS, on_app_removed);
+    call_await_app_removal(c, o->app, REMOVAL_MS, on_app_removed);
 }
 
 static void remove_stopped(struct call *c) {
@@ -208,7 +209,7 @@ static void remove_stopped(struct call *c) {
         call_then(c, remove_standalone);
         return;
     }
-    Orlop__AppLifeRequest q = docker_life_request(c, o->verb, o->app, &o->name);
+    Orlop__AppLifeRequest q = docker_make_lifecycle_request(c, o->verb, o->app, &o->name);
     q.volumes = o->volumes;
     call_request_optional(c, ORLOP__METHOD__APP_LIFE, &q, &o->answer);
     call_then(c, wait_for_removal);
@@ -237,7 +238,7 @@ static void start_polling(struct call *c);
 
 static void send_operation(struct call *c, Orlop__Client client) {
     struct order *o = c->data;
-    Orlop__AppLifeRequest q = docker_life_request(c, o->verb, o->app, &o->name);
+    Orlop__AppLifeRequest q = docker_make_lifecycle_request(c, o->verb, o->app, &o->name);
     q.signal = o->signal;
     q.client = client;
     q.has_timeout = o->has_timeout;
@@ -247,19 +248,19 @@ static void send_operation(struct call *c, Orlop__Client client) {
 }
 
 /* Replaces a kill, because a task without a node cannot receive a signal. */
-static void stop_at_once(struct order *o) {
+static void switch_to_immediate_stop(struct order *o) {
     o->verb = ORLOP__LIFE_VERB__LIFE_STOP;
     o->has_timeout = true;
     o->timeout_s = 0;
 }
 
-static bool is_start(const struct order *o) {
+static bool is_start_or_restart(const struct order *o) {
     return o->verb == ORLOP__LIFE_VERB__LIFE_START || o->verb == ORLOP__LIFE_VERB__LIFE_RESTART;
 }
 
 /* The scheduler would wait for a free address or capacity, but Docker's start fails instead. */
-static bool is_unplaced(const struct order *o, const Orlop__TaskInfo *t) {
-    return t && o->by_itself && is_start(o) && *t->waiting;
+static bool start_awaits_placement(const struct order *o, const Orlop__TaskInfo *t) {
+    return t && o->by_itself && is_start_or_restart(o) && *t->waiting;
 }
 
 static void abort_start(struct call *c, const Orlop__TaskInfo *t) {
@@ -267,11 +268,11 @@ static void abort_start(struct call *c, const Orlop__TaskInfo *t) {
     o->failure = need(mem_printf("container %s cannot start: %s", o->name,
                                  *t->blocker ? t->blocker : t->waiting));
     o->wait = (struct wait){0};
-    o->leaves = docker_made(t->service_labels, t->n_service_labels, "remove");
+    o->leaves = docker_is_standalone(t->service_labels, t->n_service_labels, "remove");
     mem_free(o->before);
     o->before = need(mem_strdup(t->task));
     o->seen = 0;
-    stop_at_once(o);
+    switch_to_immediate_stop(o);
     send_operation(c, ORLOP__CLIENT__CLIENT_NONE);
 }
 
@@ -283,8 +284,10 @@ static void check_progress(struct call *c) {
     switch (sent ? PROGRESS_DONE : lifecycle_progress(o->verb, LIFECYCLE_STARTED, t, o->before)) {
     case PROGRESS_DONE:
         if (t && sent)
-            docker_emit(c, t, "kill", json_pack("{s:o}", "signal", json_sprintf("%d", o->signal)));
-        if (t && o->verb == ORLOP__LIFE_VERB__LIFE_RESTART) docker_emit(c, t, "restart", NULL);
+            docker_emit_container_event(
+                c, t, "kill", json_pack("{s:o}", "signal", json_sprintf("%d", o->signal)));
+        if (t && o->verb == ORLOP__LIFE_VERB__LIFE_RESTART)
+            docker_emit_container_event(c, t, "restart", NULL);
         finish_operation(c);
         break;
     case PROGRESS_FAILED:
@@ -293,7 +296,7 @@ static void check_progress(struct call *c) {
                             t && t->status && !str_empty(t->status->reason) ? t->status->reason
                                                                             : "unknown reason"));
         if (!strstr(o->failure, "bind mount of")) lowercase_errors(o->failure);
-        o->leaves = t && docker_made(t->service_labels, t->n_service_labels, "remove");
+        o->leaves = t && docker_is_standalone(t->service_labels, t->n_service_labels, "remove");
         if (t) {
             mem_free(o->before);
             o->before = need(mem_strdup(t->task));
@@ -302,9 +305,9 @@ static void check_progress(struct call *c) {
         break;
     case PROGRESS_BUSY:
         o->seen = o->found ? o->found->mark : 0;
-        if (!is_unplaced(o, t))
-            keep_waiting(c, t, check_progress);
-        else if (must_give_up(o, true))
+        if (!start_awaits_placement(o, t))
+            poll_again_or_report_blocker(c, t, check_progress);
+        else if (wait_has_expired(o, true))
             abort_start(c, t);
         else
             poll_container(c, check_progress);
@@ -321,33 +324,35 @@ static void record_container(struct order *o, const Orlop__TaskInfo *t) {
     o->name = need(mem_strdup(t->name));
     o->before = need(mem_strdup(t->task));
     o->app = need(mem_strdup(t->app));
-    o->by_itself = docker_made(t->service_labels, t->n_service_labels, NULL);
-    o->volumes |= docker_made(t->service_labels, t->n_service_labels, "remove");
-    o->leaves |= ends && docker_made(t->service_labels, t->n_service_labels, "remove");
+    o->by_itself = docker_is_standalone(t->service_labels, t->n_service_labels, NULL);
+    o->volumes |= docker_is_standalone(t->service_labels, t->n_service_labels, "remove");
+    o->leaves |= ends && docker_is_standalone(t->service_labels, t->n_service_labels, "remove");
 }
 
 static void validate_and_send(struct call *c) {
     struct order *o = c->data;
     const Orlop__TaskInfo *t = o->found->info;
-    const char *why = lifecycle_refusal(o->verb, t, true);
+    const char *why = lifecycle_refusal_reason(o->verb, t, true);
     record_container(o, t);
-    bool idle = (o->verb == ORLOP__LIFE_VERB__LIFE_START && !lifecycle_applies(o->verb, t)) ||
-                (o->verb == ORLOP__LIFE_VERB__LIFE_STOP && container_has_ended(t));
+    bool idle =
+        (o->verb == ORLOP__LIFE_VERB__LIFE_START && !lifecycle_command_applies(o->verb, t)) ||
+        (o->verb == ORLOP__LIFE_VERB__LIFE_STOP && container_has_ended(t));
     if (idle && o->verb == ORLOP__LIFE_VERB__LIFE_START && t->paused) {
         why = "is paused: unpause it instead";
     } else if (idle) {
         call_respond_text(c, 304, "text/plain", ""); /* already in that state */
         return;
     }
-    if (!why && is_start(o) && docker_is_leaving(t))
+    if (!why && is_start_or_restart(o) && docker_is_due_for_auto_remove(t))
         why = "is marked for removal and cannot be started";
     if (why) {
         call_refuse(c, 409, "container %s %s", t->name, why);
         return;
     }
-    if (o->verb == ORLOP__LIFE_VERB__LIFE_KILL && !o->signal && !*t->node) stop_at_once(o);
+    if (o->verb == ORLOP__LIFE_VERB__LIFE_KILL && !o->signal && !*t->node)
+        switch_to_immediate_stop(o);
     send_operation(c, o->verb == ORLOP__LIFE_VERB__LIFE_START
-                          ? docker_expect_client(c->orlop, t, o->found->spec)
+                          ? docker_claim_waiting_attach(c->orlop, t, o->found->spec)
                           : ORLOP__CLIENT__CLIENT_NONE);
 }
 
@@ -377,11 +382,11 @@ static void request_namespace_owner(struct call *c) {
     struct order *o = c->data;
     Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
     const char *id = o->found->spec ? shared_ns_any_container(o->found->spec) : NULL;
-    if (!id || !is_start(o)) {
+    if (!id || !is_start_or_restart(o)) {
         validate_and_send(c);
         return;
     }
-    q.task = call_text(c, id);
+    q.task = call_strdup(c, id);
     call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q, &o->joined);
     call_then(c, check_namespace_owner);
 }
@@ -432,7 +437,7 @@ static void rename_container(struct call *c) {
         return;
     }
     Orlop__AppLifeRequest q =
-        docker_life_request(c, ORLOP__LIFE_VERB__LIFE_RENAME, o->app, &o->name);
+        docker_make_lifecycle_request(c, ORLOP__LIFE_VERB__LIFE_RENAME, o->app, &o->name);
     q.to = o->to;
     call_request(c, ORLOP__METHOD__APP_LIFE, &q, &o->answer);
     call_then(c, send_response);
@@ -442,7 +447,7 @@ void docker_rename(struct call *c) {
     struct order *o = init_operation(c);
     const char *to = http_query(c->http, "name");
     if (to && *to == '/') to++;
-    if (!docker_check_name(c, to ? to : "")) return;
+    if (!docker_check_container_name(c, to ? to : "")) return;
     o->to = need(arena_strdup(&c->arena, to));
     docker_find_container(c, &o->found);
     call_then(c, rename_container);
@@ -469,13 +474,13 @@ static void begin_removal(struct call *c) {
 }
 
 void docker_remove_container(struct call *c) {
-    if (endpoint_flag(http_query(c->http, "link"), false)) {
+    if (endpoint_parse_bool(http_query(c->http, "link"), false)) {
         docker_remove_link(c);
         return;
     }
     struct order *o = init_operation(c);
-    o->force = endpoint_flag(http_query(c->http, "force"), false);
-    o->volumes = endpoint_flag(http_query(c->http, "v"), false);
+    o->force = endpoint_parse_bool(http_query(c->http, "force"), false);
+    o->volumes = endpoint_parse_bool(http_query(c->http, "v"), false);
     docker_find_container(c, &o->found);
     call_then(c, begin_removal);
 }

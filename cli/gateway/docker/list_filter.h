@@ -9,7 +9,7 @@
 #include "api.pb-c.h"
 
 struct list_filter {
-    json_t *filters;                                /* endpoint_filters; NULL: none */
+    json_t *filters;                                /* endpoint_parse_filters; NULL: none */
     bool ended;                                     /* include stopped containers */
     const Orlop__TaskInspectAnswer *before, *since; /* what the filters name; NULL: nothing */
     const Orlop__ImageInfo *ancestor;

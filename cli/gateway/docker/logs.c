@@ -54,7 +54,7 @@ static void fini(struct call *c) {
 
 /* --- lines ------------------------------------------------------------------------------------- */
 
-static bool is_new(struct logs *l, const Orlop__LogLine *line) {
+static bool advance_cursor_if_new_line(struct logs *l, const Orlop__LogLine *line) {
     struct log_place *p = map_get(&l->places, line->task);
     if (!p) {
         p = need(mem_zalloc(sizeof *p));
@@ -100,7 +100,7 @@ static bool write_batch(struct call *c, const uint8_t *body, size_t len, bool no
     for (size_t i = 0; batch && l->nodes && !nodes_refreshed && i < batch->n_lines; i++)
         known &= json_object_get(l->nodes, batch->lines[i]->task) != NULL;
     for (size_t i = 0; batch && known && i < batch->n_lines; i++)
-        if (is_new(l, batch->lines[i])) write_line(c, batch->lines[i]);
+        if (advance_cursor_if_new_line(l, batch->lines[i])) write_line(c, batch->lines[i]);
     arena_fini(&a);
     return known;
 }
@@ -111,12 +111,12 @@ static void flush_deferred_batches(struct call *c) {
     for (size_t i = 0; l->tasks && i < l->tasks->n_tasks; i++)
         ensure(json_object_set_new(l->nodes, l->tasks->tasks[i]->task,
                                    json_string(l->tasks->tasks[i]->node)) == 0);
-    call_forget(c);
+    call_reset_arena(c);
     /* Concatenated protobuf messages parse as one, with their repeated fields joined. */
     (void) write_batch(c, (const uint8_t *) buf_str(&l->early), l->early.len, true);
     if (buf_error(&l->early)) {
-        call_feed_stop(c);
-        http_break(c->http);
+        call_cancel_scheduler_stream(c);
+        http_abort_connection(c->http);
     } else if (l->over) {
         http_end(c->http);
     }
@@ -140,7 +140,7 @@ static void on_stream_closed(struct call *c, const struct err *err) {
     struct logs *l = c->data;
     l->over = !err->code;
     if (err->code)
-        http_break(c->http);
+        http_abort_connection(c->http);
     else if (!l->early.len)
         http_end(c->http);
 }
@@ -152,7 +152,7 @@ static void request_lines(struct call *c, char **sources, size_t n_sources, Orlo
     q->n_services = n_sources;
     q->since_unix_ns = l->since_ns;
     q->until_unix_ns = l->until_ns;
-    call_feed(c, ORLOP__METHOD__LOGS, &q->base, on_message, on_stream_closed);
+    call_open_scheduler_stream(c, ORLOP__METHOD__LOGS, &q->base, on_message, on_stream_closed);
 }
 
 /* Requests the unread lines of TASK and of the tasks seen so far. It selects them by ID, because
@@ -196,11 +196,11 @@ static void check_exited(struct call *c) {
         poll_container(c);
         return;
     }
-    call_feed_stop(c);
+    call_cancel_scheduler_stream(c);
     if (l->found)
         request_remaining_lines(c, l->found->info->task);
     else
-        http_end(c->http); /* it was removed */
+        http_end(c->http); /* the container was removed */
 }
 
 /* --- the request ------------------------------------------------------------------------------- */
@@ -219,7 +219,7 @@ static void start_response(struct call *c) {
     if (l->attached)
         call_upgrade(c, type, discard_input);
     else
-        call_stream(c, type);
+        call_begin_streamed_response(c, type);
 }
 
 static void stream_container_logs(struct call *c) {
@@ -230,7 +230,7 @@ static void stream_container_logs(struct call *c) {
         call_refuse(c, 501, "configured logging driver does not support reading");
         return;
     }
-    if (t->spec && endpoint_flag(http_query(c->http, "details"), false) &&
+    if (t->spec && endpoint_parse_bool(http_query(c->http, "details"), false) &&
         !(l->details = docker_log_details(t->spec))) {
         call_refuse(c, 400, "details: the labels and variables have more than %d bytes",
                     DOCKER_DETAILS_MAX);
@@ -264,16 +264,16 @@ static bool parse_tail(struct call *c, int32_t *ret) {
 static struct logs *read_query(struct call *c) {
     struct logs *l = c->data = need(mem_zalloc(sizeof *l));
     c->fini = fini;
-    l->streams[1] = endpoint_flag(http_query(c->http, "stdout"), false);
-    l->streams[2] = endpoint_flag(http_query(c->http, "stderr"), false);
-    l->stamps = endpoint_flag(http_query(c->http, "timestamps"), false);
-    l->follow = endpoint_flag(http_query(c->http, "follow"), false);
+    l->streams[1] = endpoint_parse_bool(http_query(c->http, "stdout"), false);
+    l->streams[2] = endpoint_parse_bool(http_query(c->http, "stderr"), false);
+    l->stamps = endpoint_parse_bool(http_query(c->http, "timestamps"), false);
+    l->follow = endpoint_parse_bool(http_query(c->http, "follow"), false);
     if (!l->streams[1] && !l->streams[2]) {
         call_refuse(c, 400, "Bad parameters: you must choose at least one stream");
         return NULL;
     }
-    if (!parse_tail(c, &l->tail) || !docker_time(c, "since", &l->since_ns) ||
-        !docker_time(c, "until", &l->until_ns))
+    if (!parse_tail(c, &l->tail) || !docker_parse_time_query(c, "since", &l->since_ns) ||
+        !docker_parse_time_query(c, "until", &l->until_ns))
         return NULL;
     if (l->follow && !l->tail && !l->since_ns) l->since_ns = clock_unix_ns();
     return l;
@@ -291,12 +291,12 @@ void docker_attach_logs(struct call *c, bool follow) {
     if (!l) return;
     l->attached = true;
     l->follow = follow;
-    if (!endpoint_flag(http_query(c->http, "logs"), false)) l->since_ns = clock_unix_ns();
+    if (!endpoint_parse_bool(http_query(c->http, "logs"), false)) l->since_ns = clock_unix_ns();
     docker_find_container(c, &l->found);
     call_then(c, stream_container_logs);
 }
 
-void docker_read_logs_of(struct call *c, const struct docker_source *source) {
+void docker_stream_swarm_logs(struct call *c, const struct docker_source *source) {
     struct logs *l = read_query(c);
     Orlop__LogsRequest q = ORLOP__LOGS_REQUEST__INIT;
     if (!l) return;
@@ -305,7 +305,7 @@ void docker_read_logs_of(struct call *c, const struct docker_source *source) {
     l->tty = source->tty;
     buf_init(&l->early, EARLY_MAX);
     swarm_service_id(source->app, source->service, l->service);
-    if (endpoint_flag(http_query(c->http, "details"), false)) l->nodes = need(json_object());
+    if (endpoint_parse_bool(http_query(c->http, "details"), false)) l->nodes = need(json_object());
     start_response(c);
     q.follow = l->follow;
     q.tail = l->tail;

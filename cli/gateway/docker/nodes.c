@@ -45,7 +45,7 @@ static const char *scheduler_role(const Orlop__NodeListAnswer *all, const Orlop_
     return all->n_nodes == 1 && !*n->scheduler ? "leader" : n->scheduler;
 }
 
-/* The worker knows only its hostname, and that it runs beside a scheduler. If several schedulers
+/* The worker knows only its hostname, and that its node has a scheduler. If several schedulers
  * have that hostname, returns the first. */
 static const Orlop__NodeInfo *own_node(const Orlop__NodeListAnswer *all) {
     const Orlop__NodeInfo *found = NULL;
@@ -111,7 +111,7 @@ void docker_init_swarm(struct call *c) {
          SCHEMA_REFUSED, NULL},
         {0}};
     (void) init_call_data(c);
-    if (call_body(c, members)) request_nodes(c, respond_own_node);
+    if (call_parse_json_body(c, members)) request_nodes(c, respond_own_node);
 }
 
 /* Accepts the specification that docker_inspect_swarm() returns, and refuses every change. */
@@ -121,10 +121,10 @@ void docker_update_swarm(struct call *c) {
     static const struct schema members[] = {
         {"Name", SCHEMA_TEXT, NULL}, {SWARM_SETTINGS, SCHEMA_REFUSED, NULL}, {0}};
     bool rotates = false;
-    if (!call_body(c, members) || !docker_check_version(c, 1)) return;
+    if (!call_parse_json_body(c, members) || !docker_check_object_version(c, 1)) return;
     const char *name = schema_text(c->body, "Name");
     for (size_t i = 0; i < array_len(rotations); i++)
-        rotates |= endpoint_flag(http_query(c->http, rotations[i]), false);
+        rotates |= endpoint_parse_bool(http_query(c->http, rotations[i]), false);
     if (rotates)
         call_refuse(c, 501, "Orlop has no Swarm tokens or keys to rotate; see 'orlop token'");
     else if (*name && !str_eq(name, "default"))
@@ -154,7 +154,7 @@ void docker_leave_swarm(struct call *c) {
 
 /* --- reads ------------------------------------------------------------------------------------- */
 
-bool docker_check_version(struct call *c, uint64_t now) {
+bool docker_check_object_version(struct call *c, uint64_t now) {
     const char *text = http_query(c->http, "version");
     uint64_t seen = 0;
     if (!text || str_to_u64(text, UINT64_MAX, &seen) < 0)
@@ -167,7 +167,7 @@ bool docker_check_version(struct call *c, uint64_t now) {
 /* The version is a hash of the Spec, so it changes when the Spec does. */
 static json_t *node_to_json(struct call *c, const Orlop__NodeInfo *n) {
     Orlop__NodeInfo info = *n;
-    info.scheduler = call_text(c, scheduler_role(((struct nodes *) c->data)->all, n));
+    info.scheduler = call_strdup(c, scheduler_role(((struct nodes *) c->data)->all, n));
     json_t *j = docker_node(&info), *labels = json_object_get(json_object_get(j, "Spec"), "Labels"),
            *name = json_object_get(labels, NAME_LABEL);
     if (name) create_set(json_object_get(j, "Spec"), "Name", json_incref(name));
@@ -180,10 +180,10 @@ static json_t *node_to_json(struct call *c, const Orlop__NodeInfo *n) {
 
 static bool matches_filters(const json_t *f, const Orlop__NodeInfo *n, const json_t *shown) {
     const json_t *spec = json_object_get(shown, "Spec");
-    return endpoint_allows_beginning(f, "id", n->name) &&
-           endpoint_allows_beginning(f, "name", n->name) &&
-           endpoint_allows(f, "role", schema_text(spec, "Role")) &&
-           endpoint_allows(f, "membership", "accepted") &&
+    return endpoint_filter_matches_prefix(f, "id", n->name) &&
+           endpoint_filter_matches_prefix(f, "name", n->name) &&
+           endpoint_filter_equals(f, "role", schema_text(spec, "Role")) &&
+           endpoint_filter_equals(f, "membership", "accepted") &&
            endpoint_has_labels(json_object_get(f, "node.label"), json_object_get(spec, "Labels"));
 }
 
@@ -200,7 +200,7 @@ static void respond_list(struct call *c) {
 
 void docker_list_nodes(struct call *c) {
     struct nodes *x = init_call_data(c);
-    x->filters = call_filters(c, ",id,membership,name,node.label,role,");
+    x->filters = call_parse_filters(c, ",id,membership,name,node.label,role,");
     if (x->filters) request_nodes(c, respond_list);
 }
 
@@ -229,33 +229,33 @@ static void respond_ok(struct call *c) {
     call_respond_text(c, 200, "text/plain", "");
 }
 
-static void set_mode(struct call *c) {
+static void set_node_availability(struct call *c) {
     struct nodes *x = c->data;
     Orlop__NodeModeRequest q = ORLOP__NODE_MODE_REQUEST__INIT;
-    q.request = call_request_id(c);
+    q.request = call_next_request_id(c);
     q.node = c->name;
     q.mode = x->mode;
     call_request(c, ORLOP__METHOD__NODE_MODE, &q, &x->written);
     call_then(c, respond_ok);
 }
 
-static void set_labels(struct call *c, const Orlop__NodeInfo *n) {
+static void replace_node_labels(struct call *c, const Orlop__NodeInfo *n) {
     struct nodes *x = c->data;
     Orlop__NodeLabelRequest q = ORLOP__NODE_LABEL_REQUEST__INIT;
-    q.request = call_request_id(c);
+    q.request = call_next_request_id(c);
     q.node = c->name;
-    q.set = docker_read_pairs(c, json_object_get(c->body, "Labels"), &q.n_set);
+    q.set = docker_json_to_key_values(c, json_object_get(c->body, "Labels"), &q.n_set);
     if (*schema_text(c->body, "Name"))
         create_add_pair(&q.set, &q.n_set, NAME_LABEL, schema_text(c->body, "Name"), &c->arena);
     q.remove = need(arena_alloc(&c->arena, (n->n_labels + 1) * sizeof *q.remove));
     for (; q.n_remove < n->n_labels; q.n_remove++)
         q.remove[q.n_remove] = n->labels[q.n_remove]->key;
     call_request(c, ORLOP__METHOD__NODE_LABEL, &q, &x->written);
-    call_then(c, set_mode);
+    call_then(c, set_node_availability);
 }
 
 /* Returns false after sending an error response. */
-static bool read_mode(struct call *c, Orlop__NodeMode *ret) {
+static bool parse_availability(struct call *c, Orlop__NodeMode *ret) {
     static const char *const modes[] = {[ORLOP__NODE_MODE__NODE_ACTIVE] = "active",
                                         [ORLOP__NODE_MODE__NODE_CORDONED] = "pause",
                                         [ORLOP__NODE_MODE__NODE_DRAINING] = "drain"};
@@ -276,9 +276,9 @@ static void update_node(struct call *c) {
     bool same_role = !strcasecmp(schema_text(c->body, "Role"),
                                  schema_text(json_object_get(now, "Spec"), "Role"));
     json_decref(now);
-    if (!docker_check_version(c, version) || !read_mode(c, &x->mode)) return;
+    if (!docker_check_object_version(c, version) || !parse_availability(c, &x->mode)) return;
     if (same_role)
-        set_labels(c, n);
+        replace_node_labels(c, n);
     else
         call_refuse(c, 400,
                     "Role: cannot be changed here; a manager must join as a scheduler, and 'orlop "
@@ -289,7 +289,7 @@ void docker_update_node(struct call *c) {
     static const struct schema members[] = {
         {"Name Role Availability", SCHEMA_TEXT, NULL}, {"Labels", SCHEMA_PAIRS, NULL}, {0}};
     (void) init_call_data(c);
-    if (call_body(c, members)) request_nodes(c, update_node);
+    if (call_parse_json_body(c, members)) request_nodes(c, update_node);
 }
 
 static void remove_node(struct call *c) {
@@ -301,9 +301,9 @@ static void remove_node(struct call *c) {
         call_refuse(c, 400, "node %s is a manager: 'orlop node demote' makes it a worker", n->name);
         return;
     }
-    q.request = call_request_id(c);
+    q.request = call_next_request_id(c);
     q.node = c->name;
-    q.force = endpoint_flag(http_query(c->http, "force"), false);
+    q.force = endpoint_parse_bool(http_query(c->http, "force"), false);
     call_request(c, ORLOP__METHOD__NODE_REMOVE, &q, &x->written);
     call_then(c, respond_ok);
 }

@@ -46,7 +46,7 @@ static void fini(struct call *c) {
 }
 
 /* Returns the filter's single value, NULL if it has none, or "" if it has several. */
-static const char *only_value(const json_t *filters, const char *name) {
+static const char *single_filter_value(const json_t *filters, const char *name) {
     const json_t *values = json_object_get(filters, name);
     return json_array_size(values) > 1 ? "" : json_string_value(json_array_get(values, 0));
 }
@@ -58,9 +58,9 @@ static struct pruning *init_prune(struct call *c, const char *known) {
     c->fini = fini;
     p->deleted = need(json_array());
     p->began_ms = clock_mono_ms();
-    p->filters = call_filters(c, known);
+    p->filters = call_parse_filters(c, known);
     if (!p->filters) return NULL;
-    const char *until = only_value(p->filters, "until");
+    const char *until = single_filter_value(p->filters, "until");
     if (until && duration_parse_time(until, clock_unix_ns(), &until_ns) < 0) {
         call_refuse(c, 400, "filter 'until': expected one duration or time");
         return NULL;
@@ -73,7 +73,7 @@ static struct pruning *init_prune(struct call *c, const char *known) {
  * response. */
 static bool parse_all_filter(struct call *c, const char *name, bool value) {
     struct pruning *p = c->data;
-    const char *text = only_value(p->filters, name);
+    const char *text = single_filter_value(p->filters, name);
     if (!text) return true;
     bool yes = !strcasecmp(text, "true") || str_eq(text, "1"),
          no = !strcasecmp(text, "false") || str_eq(text, "0");
@@ -84,8 +84,8 @@ static bool parse_all_filter(struct call *c, const char *name, bool value) {
 
 /* Takes ownership of LABELS. */
 static bool matches_filters(const struct pruning *p, json_t *labels, int64_t created_ms) {
-    bool matches = created_ms < p->until_ms && endpoint_allows_labels(p->filters, labels) &&
-                   endpoint_allows_other_labels(p->filters, labels);
+    bool matches = created_ms < p->until_ms && endpoint_filter_matches_labels(p->filters, labels) &&
+                   endpoint_passes_negated_labels(p->filters, labels);
     json_decref(labels);
     return matches;
 }
@@ -108,44 +108,44 @@ static void respond_pruned(struct call *c, const char *key) {
 
 /* --- containers -------------------------------------------------------------------------------- */
 
-static void next_container(struct call *c);
+static void prune_next_container(struct call *c);
 
-static Orlop__TaskInfo *task_at(const struct pruning *p) {
+static Orlop__TaskInfo *current_task(const struct pruning *p) {
     return p->tasks->tasks[p->at];
 }
 
 static void container_removed(struct call *c) {
     struct pruning *p = c->data;
-    const Orlop__TaskInfo *t = task_at(p);
+    const Orlop__TaskInfo *t = current_task(p);
     for (size_t i = 0; !p->why.code && p->usage && i < p->usage->n_tasks; i++)
         if (str_eq(p->usage->tasks[i]->task, t->task)) p->bytes += p->usage->tasks[i]->root_bytes;
-    if (record_removal(c, container_id(t->container, t->task))) next_container(c);
+    if (record_removal(c, container_id(t->container, t->task))) prune_next_container(c);
 }
 
 static void remove_standalone_app(struct call *c) {
     struct pruning *p = c->data;
-    const Orlop__TaskInfo *t = task_at(p);
+    const Orlop__TaskInfo *t = current_task(p);
     const Orlop__AppLifeAnswer *done = p->container_removal;
-    if (done && !done->n_containers) p->why.code = -EBUSY; /* it runs again */
-    if (p->why.code || !docker_made(t->service_labels, t->n_service_labels, NULL)) {
+    if (done && !done->n_containers) p->why.code = -EBUSY; /* the container is running again */
+    if (p->why.code || !docker_is_standalone(t->service_labels, t->n_service_labels, NULL)) {
         call_then(c, container_removed);
         return;
     }
     docker_remove_app(c, t->app, false, &p->written);
-    call_await_removal(c, t->app, REMOVAL_TIMEOUT_MS,
-                       container_removed); /* its networks may be pruned next */
+    call_await_app_removal(c, t->app, REMOVAL_TIMEOUT_MS,
+                           container_removed); /* the app's networks may be pruned next */
 }
 
-static void next_container(struct call *c) {
+static void prune_next_container(struct call *c) {
     struct pruning *p = c->data;
     for (; p->at < p->tasks->n_tasks; p->at++) {
-        Orlop__TaskInfo *t = task_at(p);
-        /* One that is no longer current, and was not stopped, is being restarted or replaced. */
+        Orlop__TaskInfo *t = current_task(p);
+        /* A task that is neither current nor stopped is being restarted or replaced. */
         if (!t->newest || !container_has_ended(t) || !(t->current || t->stopped) ||
             !matches_filters(p, docker_labels(t), docker_created_ms(t)))
             continue;
         Orlop__AppLifeRequest q =
-            docker_life_request(c, ORLOP__LIFE_VERB__LIFE_REMOVE, t->app, &t->name);
+            docker_make_lifecycle_request(c, ORLOP__LIFE_VERB__LIFE_REMOVE, t->app, &t->name);
         call_try(c, ORLOP__METHOD__APP_LIFE, &q, &p->container_removal, &p->why);
         call_then(c, remove_standalone_app);
         return;
@@ -163,7 +163,7 @@ static void measure_containers(struct call *c) {
         if (all->tasks[i]->newest && container_has_ended(all->tasks[i]))
             q.tasks[q.n_tasks++] = all->tasks[i]->task;
     if (q.n_tasks) call_try(c, ORLOP__METHOD__TASK_USAGE, &q, &p->usage, &p->why);
-    call_then(c, next_container);
+    call_then(c, prune_next_container);
 }
 
 void docker_prune_containers(struct call *c) {
@@ -177,24 +177,24 @@ void docker_prune_containers(struct call *c) {
 
 /* --- networks ---------------------------------------------------------------------------------- */
 
-static void next_network(struct call *c);
+static void prune_next_network(struct call *c);
 
 static void network_removed(struct call *c) {
     const struct pruning *p = c->data;
     const Orlop__NetworkListAnswer *all = p->networks;
-    if (record_removal(c, all->networks[p->at]->name)) next_network(c);
+    if (record_removal(c, all->networks[p->at]->name)) prune_next_network(c);
 }
 
-static void next_network(struct call *c) {
+static void prune_next_network(struct call *c) {
     struct pruning *p = c->data;
     const Orlop__NetworkListAnswer *all = p->networks;
     Orlop__NetworkRemoveRequest q = ORLOP__NETWORK_REMOVE_REQUEST__INIT;
     for (; p->at < all->n_networks; p->at++) {
         const Orlop__NetworkInfo *n = all->networks[p->at];
-        if (*n->app || n->n_apps || docker_is_predefined(n->name) ||
-            !matches_filters(p, docker_pairs(n->labels, n->n_labels), n->created_unix_ms))
+        if (*n->app || n->n_apps || docker_is_predefined_network(n->name) ||
+            !matches_filters(p, docker_json_string_map(n->labels, n->n_labels), n->created_unix_ms))
             continue;
-        q.request = call_request_id(c);
+        q.request = call_next_request_id(c);
         q.name = n->name;
         call_try(c, ORLOP__METHOD__NETWORK_REMOVE, &q, &p->network_removal, &p->why);
         call_then(c, network_removed);
@@ -208,18 +208,18 @@ void docker_prune_networks(struct call *c) {
     struct pruning *p = init_prune(c, ",label,label!,until,");
     if (!p) return;
     call_request(c, ORLOP__METHOD__NETWORK_LIST, &q, &p->networks);
-    call_then(c, next_network);
+    call_then(c, prune_next_network);
 }
 
 /* --- volumes ----------------------------------------------------------------------------------- */
 
-static void next_volume(struct call *c);
+static void prune_next_volume(struct call *c);
 
 static void volume_removed(struct call *c) {
     struct pruning *p = c->data;
     const Orlop__VolumeListAnswer *all = p->volumes;
     if (!p->why.code) p->bytes += all->volumes[p->at]->size_bytes;
-    if (record_removal(c, all->volumes[p->at]->name)) next_volume(c);
+    if (record_removal(c, all->volumes[p->at]->name)) prune_next_volume(c);
 }
 
 /* An anonymous volume that was created with a container belongs to its app and has no labels, so it
@@ -228,14 +228,14 @@ static bool is_anonymous(const Orlop__VolumeInfo *v) {
     return v->unnamed || (strlen(v->name) == DOCKER_ID_MAX - 1 && docker_may_be_id(v->name));
 }
 
-static void next_volume(struct call *c) {
+static void prune_next_volume(struct call *c) {
     struct pruning *p = c->data;
     const Orlop__VolumeListAnswer *all = p->volumes;
     Orlop__VolumeRef q = ORLOP__VOLUME_REF__INIT;
     for (; p->at < all->n_volumes; p->at++) {
         const Orlop__VolumeInfo *v = all->volumes[p->at];
         if (v->in_use || !(p->all || is_anonymous(v)) ||
-            !matches_filters(p, docker_pairs(v->labels, v->n_labels), v->created_unix_ms))
+            !matches_filters(p, docker_json_string_map(v->labels, v->n_labels), v->created_unix_ms))
             continue;
         q.name = v->name;
         q.node = v->node; /* a volume of this name on another node may have other labels */
@@ -251,10 +251,10 @@ void docker_prune_volumes(struct call *c) {
     Orlop__VolumeListRequest q = ORLOP__VOLUME_LIST_REQUEST__INIT;
     struct pruning *p = init_prune(c, ",all,label,label!,");
     if (!p || !parse_all_filter(c, "all", true)) return;
-    p->all |= endpoint_is_before(http_path(c->http), 42);
+    p->all |= endpoint_api_version_below(http_path(c->http), 42);
     q.sizes = true;
     call_request(c, ORLOP__METHOD__VOLUME_LIST, &q, &p->volumes);
-    call_then(c, next_volume);
+    call_then(c, prune_next_volume);
 }
 
 /* --- images ------------------------------------------------------------------------------------ */
@@ -281,7 +281,8 @@ static void remove_images(struct call *c) {
                             all->images[i]->created_unix_ms))
             matching.images[matching.n_images++] = all->images[i];
     (void) json_object_del(p->filters, "dangling"); /* each node evaluates this filter */
-    if (json_object_size(p->filters)) image_filter_prune(all, &matching, &c->arena, &q);
+    if (json_object_size(p->filters))
+        image_filter_fill_prune_request(all, &matching, &c->arena, &q);
     call_request(c, ORLOP__METHOD__IMAGE_PRUNE, &q, &p->image_removal);
     call_then(c, images_removed);
 }

@@ -31,7 +31,7 @@ static struct transfer *init_transfer(struct call *c) {
 /* --- logins ------------------------------------------------------------------------------------ */
 
 /* The header is JSON in URL-safe base64. */
-json_t *docker_read_header(struct call *c, const char *name) {
+json_t *docker_decode_json_header(struct call *c, const char *name) {
     const char *text = http_header(c->http, name);
     size_t n = text ? strcspn(text, "=") : 0;
     if (!n) return NULL;
@@ -51,22 +51,22 @@ json_t *docker_read_header(struct call *c, const char *name) {
 }
 
 /* Returns NULL if AUTH has no credentials. Clients send {} in that case. */
-static Orlop__RegistryLogin *login_of(struct call *c, const json_t *auth) {
+static Orlop__RegistryLogin *parse_registry_login(struct call *c, const json_t *auth) {
     Orlop__RegistryLogin *l = need(arena_alloc(&c->arena, sizeof *l));
     orlop__registry_login__init(l);
-    l->user = call_text(c, schema_text(auth, "username"));
-    l->password = call_text(c, schema_text(auth, "password"));
-    l->identity_token = call_text(c, schema_text(auth, "identitytoken"));
+    l->user = call_strdup(c, schema_text(auth, "username"));
+    l->password = call_strdup(c, schema_text(auth, "password"));
+    l->identity_token = call_strdup(c, schema_text(auth, "identitytoken"));
     return *l->user || *l->identity_token ? l : NULL;
 }
 
-bool docker_read_login(struct call *c, const char *image, Orlop__RegistryLogin **ret) {
+bool docker_read_registry_auth(struct call *c, const char *image, Orlop__RegistryLogin **ret) {
     auto_free char *full = NULL;
     char hex[IMAGE_HEX_MAX];
-    json_t *auth = docker_read_header(c, "X-Registry-Auth");
+    json_t *auth = docker_decode_json_header(c, "X-Registry-Auth");
     *ret = NULL;
     if (!auth) return !http_has_responded(c->http);
-    Orlop__RegistryLogin *l = login_of(c, auth);
+    Orlop__RegistryLogin *l = parse_registry_login(c, auth);
     json_decref(auth);
     if (!l || image_name_parse(image, &full, hex, NULL) < 0)
         return true; /* An invalid name is reported by the pull. */
@@ -79,7 +79,7 @@ bool docker_read_login(struct call *c, const char *image, Orlop__RegistryLogin *
 static char *registry_of(struct call *c, const char *address) {
     const char *scheme = strstr(address, "://"), *host = scheme ? scheme + 3 : address;
     char *name = need(arena_strndup(&c->arena, host, strcspn(host, "/")));
-    return !*name || str_eq(name, "index.docker.io") ? call_text(c, "docker.io") : name;
+    return !*name || str_eq(name, "index.docker.io") ? call_strdup(c, "docker.io") : name;
 }
 
 static void respond_login(struct call *c) {
@@ -98,8 +98,8 @@ void docker_login(struct call *c) {
     static const struct schema members[] = {
         {"username password auth email serveraddress identitytoken", SCHEMA_TEXT, NULL}, {0}};
     struct transfer *x = init_transfer(c);
-    if (!call_body(c, members)) return;
-    Orlop__RegistryLogin *q = login_of(c, c->body);
+    if (!call_parse_json_body(c, members)) return;
+    Orlop__RegistryLogin *q = parse_registry_login(c, c->body);
     if (!q) {
         call_refuse(c, 400, "username or identitytoken is required");
         return;
@@ -119,12 +119,12 @@ static void respond_digest(struct call *c) {
                  json_pack("{s:{s:s}, s:[]}", "Descriptor", "digest", m->digest, "Platforms"));
 }
 
-void docker_query_registry(struct call *c) {
+void docker_inspect_distribution(struct call *c) {
     struct transfer *x = init_transfer(c);
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     q.name = c->name;
     q.ask = ORLOP__IMAGE_REF__ASK__ALWAYS;
-    if (!docker_read_login(c, q.name, &q.login)) return;
+    if (!docker_read_registry_auth(c, q.name, &q.login)) return;
     call_request(c, ORLOP__METHOD__IMAGE_RESOLVE, &q, &x->resolved);
     call_then(c, respond_digest);
 }
@@ -153,7 +153,7 @@ static const char *tag_of(const char *name) {
     return *at ? at + 1 : "latest";
 }
 
-static void report_repository(struct call *c) {
+static void write_repository_status(struct call *c) {
     const struct transfer *x = c->data;
     auto_free char *full = NULL;
     char hex[IMAGE_HEX_MAX];
@@ -205,8 +205,8 @@ static void on_progress(struct call *c, const uint8_t *body, size_t len) {
     const Orlop__ImagePullAnswer *m =
         arena_unpack(&a, &orlop__image_pull_answer__descriptor, body, len);
     if (m && !http_has_responded(c->http)) {
-        call_stream(c, "application/json");
-        report_repository(c);
+        call_begin_streamed_response(c, "application/json");
+        write_repository_status(c);
     }
     if (m && m->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_LAYER) report_layer(c, m->layer);
     if (m && m->what_case == ORLOP__IMAGE_PULL_ANSWER__WHAT_WAITING)
@@ -239,10 +239,11 @@ void docker_pull_image(struct call *c) {
     const char *from = http_query(c->http, "fromImage"),
                *platform = http_query(c->http, "platform");
     Orlop__ImagePullRequest q = ORLOP__IMAGE_PULL_REQUEST__INIT;
-    q.name = x->name = docker_image_name(c, from, http_query(c->http, "tag"));
-    if (!docker_read_login(c, q.name, &q.login)) return;
+    q.name = x->name = docker_join_image_reference(c, from, http_query(c->http, "tag"));
+    if (!docker_read_registry_auth(c, q.name, &q.login)) return;
     q.platform = need(arena_strdup(&c->arena, platform ? platform : ""));
-    call_feed(c, ORLOP__METHOD__IMAGE_PULL, &q.base, on_progress, on_transfer_closed);
+    call_open_scheduler_stream(c, ORLOP__METHOD__IMAGE_PULL, &q.base, on_progress,
+                               on_transfer_closed);
 }
 
 static void push_next(struct call *c);
@@ -259,8 +260,8 @@ static void push_one(struct call *c) {
     const struct transfer *x = c->data;
     Orlop__ImagePushRequest q = ORLOP__IMAGE_PUSH_REQUEST__INIT;
     q.name = x->name;
-    if (!docker_read_login(c, q.name, &q.login)) return;
-    call_feed(c, ORLOP__METHOD__IMAGE_PUSH, &q.base, on_progress, on_push_closed);
+    if (!docker_read_registry_auth(c, q.name, &q.login)) return;
+    call_open_scheduler_stream(c, ORLOP__METHOD__IMAGE_PUSH, &q.base, on_progress, on_push_closed);
 }
 
 static void push_next(struct call *c) {
@@ -269,7 +270,7 @@ static void push_next(struct call *c) {
     q.name = x->name = x->names.v[x->pushed++];
     q.with_manifest = true;
     x->local = NULL;
-    call_try(c, ORLOP__METHOD__IMAGE_INSPECT, &q, &x->local, &x->why); /* for its size only */
+    call_try(c, ORLOP__METHOD__IMAGE_INSPECT, &q, &x->local, &x->why); /* for the manifest size */
     call_then(c, push_one);
 }
 
@@ -295,7 +296,7 @@ static void push_fini(struct call *c) {
 
 void docker_push_image(struct call *c) {
     struct transfer *x = init_transfer(c);
-    const char *name = docker_image_name(c, c->name, http_query(c->http, "tag"));
+    const char *name = docker_join_image_reference(c, c->name, http_query(c->http, "tag"));
     Orlop__ImageListRequest q = ORLOP__IMAGE_LIST_REQUEST__INIT;
     c->fini = push_fini;
     x->pushes = true;

@@ -43,7 +43,7 @@ static struct things *init_call_data(struct call *c) {
 /* Parses the filters. Returns NULL after sending an error response. */
 static struct things *init_list(struct call *c, const char *known) {
     struct things *t = init_call_data(c);
-    t->filters = call_filters(c, known);
+    t->filters = call_parse_filters(c, known);
     return t->filters ? t : NULL;
 }
 
@@ -96,11 +96,11 @@ static void respond_images(struct call *c) {
     if (a->n_images) qsort(a->images, a->n_images, sizeof *a->images, newest_first);
     for (size_t i = 0; i < a->n_images; i++) {
         Orlop__ImageInfo *m = a->images[i];
-        if (!endpoint_allows_flag(t->filters, "dangling", !m->n_names) ||
+        if (!endpoint_filter_matches_bool(t->filters, "dangling", !m->n_names) ||
             !in_time_range(t, m->created_unix_ms) || !filter_names(t->filters, m))
             continue;
-        json_t *one = docker_listed_image(m);
-        if (endpoint_allows_labels(t->filters, json_object_get(one, "Labels")))
+        json_t *one = docker_image_list_entry(m);
+        if (endpoint_filter_matches_labels(t->filters, json_object_get(one, "Labels")))
             ensure(json_array_append(list, one) == 0);
         json_decref(one);
     }
@@ -109,9 +109,9 @@ static void respond_images(struct call *c) {
 
 static void request_filter_image(struct call *c, const char *filter, const Orlop__ImageInfo **ret) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
-    const char *name = endpoint_first(((struct things *) c->data)->filters, filter);
+    const char *name = endpoint_first_filter_value(((struct things *) c->data)->filters, filter);
     if (!name) return;
-    q.name = call_text(c, name);
+    q.name = call_strdup(c, name);
     call_request(c, ORLOP__METHOD__IMAGE_INSPECT, &q, ret);
 }
 
@@ -119,7 +119,8 @@ void docker_list_images(struct call *c) {
     Orlop__ImageListRequest q = ORLOP__IMAGE_LIST_REQUEST__INIT;
     struct things *t = init_list(c, ",before,dangling,label,reference,since,until,");
     if (!t) return;
-    const char *until = endpoint_first(t->filters, "until"), *old = http_query(c->http, "filter");
+    const char *until = endpoint_first_filter_value(t->filters, "until"),
+               *old = http_query(c->http, "filter");
     t->until_ns = INT64_MAX;
     if (until && duration_parse_time(until, clock_unix_ns(), &t->until_ns) < 0) {
         call_refuse(c, 400, "filter 'until': expected a duration or a time");
@@ -134,7 +135,7 @@ void docker_list_images(struct call *c) {
 }
 
 static void respond_image(struct call *c) {
-    call_respond(c, 200, docker_image_full(((struct things *) c->data)->image));
+    call_respond(c, 200, docker_image_inspect_full(((struct things *) c->data)->image));
 }
 
 static void respond_resolved_image(struct call *c) {
@@ -143,7 +144,7 @@ static void respond_resolved_image(struct call *c) {
     struct err why = {0};
     m->names = t->resolved->names;
     m->n_names = str_eq(c->name, m->digest) ? 0 : t->resolved->n_names;
-    if (docker_image_admit(m, &why) < 0)
+    if (docker_image_check_config_size(m, &why) < 0)
         call_fail(c, &why);
     else
         respond_image(c);
@@ -206,19 +207,19 @@ void docker_show_history(struct call *c) {
 
 static bool network_matches(const json_t *f, const json_t *one, bool used) {
     const char *name = schema_text(one, "Name");
-    bool predefined = docker_is_predefined(name);
-    return endpoint_allows_part(f, "name", name) &&
-           endpoint_allows_beginning(f, "id", schema_text(one, "Id")) &&
-           endpoint_allows(f, "driver", schema_text(one, "Driver")) &&
-           endpoint_allows(f, "scope", schema_text(one, "Scope")) &&
-           endpoint_allows(f, "type", predefined ? "builtin" : "custom") &&
-           endpoint_allows_flag(f, "dangling", !used && !predefined) &&
-           endpoint_allows_labels(f, json_object_get(one, "Labels"));
+    bool predefined = docker_is_predefined_network(name);
+    return endpoint_filter_matches_regex(f, "name", name) &&
+           endpoint_filter_matches_prefix(f, "id", schema_text(one, "Id")) &&
+           endpoint_filter_equals(f, "driver", schema_text(one, "Driver")) &&
+           endpoint_filter_equals(f, "scope", schema_text(one, "Scope")) &&
+           endpoint_filter_equals(f, "type", predefined ? "builtin" : "custom") &&
+           endpoint_filter_matches_bool(f, "dangling", !used && !predefined) &&
+           endpoint_filter_matches_labels(f, json_object_get(one, "Labels"));
 }
 
 static void respond_networks(struct call *c) {
     const struct things *t = c->data;
-    json_t *all = docker_shown_networks(t->networks), *list = need(json_array()), *one;
+    json_t *all = docker_render_api_networks(t->networks), *list = need(json_array()), *one;
     size_t n_predefined = json_array_size(all) - t->networks->n_networks, i; /* listed first */
     json_array_foreach(all, i, one) {
         bool used = i < n_predefined || t->networks->networks[i - n_predefined]->n_apps;
@@ -243,11 +244,11 @@ void docker_list_networks(struct call *c) {
 static void respond_network(struct call *c) {
     const struct things *t = c->data;
     const Orlop__NetworkListAnswer *a = t->network;
-    const char *name = docker_network_named(t->networks, c->name),
+    const char *name = docker_resolve_network_name(t->networks, c->name),
                *scope = http_query(c->http, "scope");
-    json_auto_t *j = a && a->n_networks           ? docker_shown_network(a->networks[0])
-                     : docker_is_predefined(name) ? docker_predefined_network(name)
-                                                  : NULL;
+    json_auto_t *j = a && a->n_networks ? docker_render_api_network(a->networks[0])
+                     : docker_is_predefined_network(name) ? docker_predefined_network(name)
+                                                          : NULL;
     if (j && (str_empty(scope) || str_eq(scope, schema_text(j, "Scope"))))
         call_respond(c, 200, json_incref(j));
     else
@@ -258,7 +259,7 @@ static void respond_network(struct call *c) {
 static void request_network(struct call *c) {
     struct things *t = c->data;
     Orlop__NetworkListRequest q = ORLOP__NETWORK_LIST_REQUEST__INIT;
-    q.name = call_text(c, docker_network_named(t->networks, c->name));
+    q.name = call_strdup(c, docker_resolve_network_name(t->networks, c->name));
     call_request_optional(c, ORLOP__METHOD__NETWORK_LIST, &q, &t->network);
     call_then(c, respond_network);
 }
@@ -270,16 +271,18 @@ void docker_inspect_network(struct call *c) {
 
 /* --- volumes ----------------------------------------------------------------------------------- */
 
-/* USERS is from docker_count_users(), or NULL without a `dangling` filter. */
+/* USERS is from docker_count_image_and_volume_refs(), or NULL without a `dangling` filter. */
 static void list_volumes(struct call *c, const json_t *f, const Orlop__VolumeListAnswer *a,
                          const json_t *users) {
     json_t *list = need(json_array());
     for (size_t i = 0; i < a->n_volumes; i++) {
         const Orlop__VolumeInfo *v = a->volumes[i];
         json_t *one = docker_volume(v);
-        if (endpoint_allows_part(f, "name", v->name) && endpoint_allows(f, "driver", "local") &&
-            endpoint_allows_flag(f, "dangling", !v->in_use && !json_object_get(users, v->name)) &&
-            endpoint_allows_labels(f, json_object_get(one, "Labels")))
+        if (endpoint_filter_matches_regex(f, "name", v->name) &&
+            endpoint_filter_equals(f, "driver", "local") &&
+            endpoint_filter_matches_bool(f, "dangling",
+                                         !v->in_use && !json_object_get(users, v->name)) &&
+            endpoint_filter_matches_labels(f, json_object_get(one, "Labels")))
             ensure(json_array_append(list, one) == 0);
         json_decref(one);
     }
@@ -293,9 +296,10 @@ static void respond_volumes(struct call *c) {
 
 static const char volume_filters[] = ",dangling,driver,label,name,";
 
-static void respond_with_users(struct call *c, json_t *containers,
-                               const Orlop__VolumeListAnswer *volumes) {
-    json_auto_t *users = docker_count_users(containers), *filters = call_filters(c, volume_filters);
+static void respond_volumes_with_ref_counts(struct call *c, json_t *containers,
+                                            const Orlop__VolumeListAnswer *volumes) {
+    json_auto_t *users = docker_count_image_and_volume_refs(containers),
+                *filters = call_parse_filters(c, volume_filters);
     if (filters) list_volumes(c, filters, volumes, users);
     json_decref(containers);
 }
@@ -310,7 +314,7 @@ void docker_list_volumes(struct call *c) {
     struct things *t = init_list(c, volume_filters);
     if (t && json_object_get(t->filters, "dangling")) {
         fini(c);
-        docker_gather_containers(c, false, respond_with_users);
+        docker_fetch_container_list(c, false, respond_volumes_with_ref_counts);
     } else if (t) {
         request_volumes(c, t, respond_volumes);
     }

@@ -37,12 +37,12 @@ static struct making *init_call_data(struct call *c) {
 /* Returns NULL after sending an error response. */
 static struct making *init_with_body(struct call *c, const struct schema *members) {
     struct making *m = init_call_data(c);
-    if (!call_body(c, members)) return NULL;
-    m->name = call_text(c, schema_text(c->body, "Name"));
+    if (!call_parse_json_body(c, members)) return NULL;
+    m->name = call_strdup(c, schema_text(c->body, "Name"));
     return m;
 }
 
-Orlop__KeyValue **docker_read_pairs(struct call *c, json_t *from, size_t *ret_n) {
+Orlop__KeyValue **docker_json_to_key_values(struct call *c, json_t *from, size_t *ret_n) {
     Orlop__KeyValue **all =
         need(arena_alloc(&c->arena, (json_object_size(from) + 1) * sizeof *all));
     const char *name;
@@ -51,8 +51,8 @@ Orlop__KeyValue **docker_read_pairs(struct call *c, json_t *from, size_t *ret_n)
     json_object_foreach(from, name, v) {
         Orlop__KeyValue *kv = all[(*ret_n)++] = need(arena_alloc(&c->arena, sizeof *kv));
         orlop__key_value__init(kv);
-        kv->key = call_text(c, name);
-        kv->value = call_text(c, json_string_value(v));
+        kv->key = call_strdup(c, name);
+        kv->value = call_strdup(c, json_string_value(v));
     }
     return all;
 }
@@ -79,16 +79,16 @@ static void respond_network(struct call *c) {
     bool ipam = json_object_size(json_object_get(json_object_get(c->body, "IPAM"), "Options"));
     const char *ignored = ipam ? "IPAM.Options" : m->ignored;
     call_respond(c, 201,
-                 json_pack("{s:s, s:o}", "Id", docker_id_of(m->name, id), "Warning",
+                 json_pack("{s:s, s:o}", "Id", docker_id_from_hash(m->name, id), "Warning",
                            ignored ? json_sprintf("%s has no effect on a network of Orlop", ignored)
                                    : json_string("")));
 }
 
 /* Unsupported options that restrict access are rejected, because ignoring them would be unsafe. */
-static bool check_options(struct call *c) {
+static bool reject_restricting_options(struct call *c) {
     const json_t *options = json_object_get(c->body, "Options");
     const char *key = "com.docker.network.bridge.enable_icc";
-    bool refused = !endpoint_flag(json_string_value(json_object_get(options, key)), true);
+    bool refused = !endpoint_parse_bool(json_string_value(json_object_get(options, key)), true);
     if (!refused) key = "com.docker.network.bridge.host_binding_ipv4";
     if (!refused)
         refused = *schema_text(options, key) && !str_eq(schema_text(options, key), "0.0.0.0");
@@ -103,14 +103,14 @@ static void apply_options(struct call *c, Orlop__Network *n) {
     const char *key, *why;
     json_t *value;
     json_object_foreach(json_object_get(c->body, "Options"), key, value) {
-        if (network_option_apply(n, key, call_text(c, json_string_value(value)), &why) !=
+        if (network_option_apply(n, key, call_strdup(c, json_string_value(value)), &why) !=
             NETWORK_OPTION_APPLIED)
             m->ignored = key;
     }
 }
 
-/* Stores Docker-only settings in a label, from which docker_shown_network() reports them. */
-static void store_request_label(struct call *c, Orlop__Network *n) {
+/* Stores Docker-only settings in a label, from which docker_render_api_network() reports them. */
+static void store_docker_settings_label(struct call *c, Orlop__Network *n) {
     const json_t *ipam = json_object_get(c->body, "IPAM"),
                  *addresses = json_array_get(json_object_get(ipam, "Config"), 0);
     if (strchr(schema_text(addresses, "Subnet"), ':'))
@@ -130,19 +130,19 @@ static void store_request_label(struct call *c, Orlop__Network *n) {
 
 /* Returns true after sending an error response. */
 static bool refuse_predefined(struct call *c, const char *name) {
-    if (!docker_is_predefined(name)) return false;
+    if (!docker_is_predefined_network(name)) return false;
     call_refuse(c, 403, "%s is a pre-defined network and cannot be created or removed", name);
     return true;
 }
 
-void docker_make_bridge(struct call *c, const Orlop__App *app, const Orlop__WriteAnswer **ret,
-                        struct err *why) {
+void docker_ensure_bridge_network(struct call *c, const Orlop__App *app,
+                                  const Orlop__WriteAnswer **ret, struct err *why) {
     Orlop__NetworkCreateRequest q = ORLOP__NETWORK_CREATE_REQUEST__INIT;
     Orlop__Network n = ORLOP__NETWORK__INIT;
     for (size_t i = 0; i < app->n_networks; i++)
         if (str_eq(app->networks[i]->name, CREATE_BRIDGE)) n.name = n.key = app->networks[i]->name;
     if (!*n.name) return;
-    q.request = call_request_id(c);
+    q.request = call_next_request_id(c);
     q.network = &n;
     call_try(c, ORLOP__METHOD__NETWORK_CREATE, &q, ret, why);
 }
@@ -150,18 +150,18 @@ void docker_make_bridge(struct call *c, const Orlop__App *app, const Orlop__Writ
 static const char *read_subnet(struct call *c, const json_t *entry, Orlop__Network *n) {
     json_t *aux = json_object_get(entry, "AuxiliaryAddresses"), *v;
     const char *name;
-    struct network_subnet s = {.subnet = call_text(c, schema_text(entry, "Subnet")),
-                               .gateway = call_text(c, schema_text(entry, "Gateway")),
-                               .ip_range = call_text(c, schema_text(entry, "IPRange")),
+    struct network_subnet s = {.subnet = call_strdup(c, schema_text(entry, "Subnet")),
+                               .gateway = call_strdup(c, schema_text(entry, "Gateway")),
+                               .ip_range = call_strdup(c, schema_text(entry, "IPRange")),
                                .aux_addresses = need(arena_alloc(
                                    &c->arena, (json_object_size(aux) + 1) * sizeof(char *)))};
     json_object_foreach(aux, name, v) {
-        s.aux_addresses[s.n_aux_addresses++] = call_text(c, json_string_value(v));
+        s.aux_addresses[s.n_aux_addresses++] = call_strdup(c, json_string_value(v));
     }
     return network_set_subnet(n, strchr(s.subnet, ':'), &s);
 }
 
-static bool read_addresses(struct call *c, const json_t *ipam, Orlop__Network *n) {
+static bool read_ipam_config(struct call *c, const json_t *ipam, Orlop__Network *n) {
     const json_t *all = json_object_get(ipam, "Config");
     const char *why = NULL, *driver = json_string_value(json_object_get(ipam, "Driver"));
     if (!str_empty(driver) && !str_eq(driver, "default")) {
@@ -182,13 +182,13 @@ void docker_create_network(struct call *c) {
     struct making *m = init_with_body(c, network_shape);
     Orlop__NetworkCreateRequest q = ORLOP__NETWORK_CREATE_REQUEST__INIT;
     Orlop__Network n = ORLOP__NETWORK__INIT;
-    if (!m || refuse_predefined(c, m->name) || !check_options(c)) return;
+    if (!m || refuse_predefined(c, m->name) || !reject_restricting_options(c)) return;
     const char *driver = json_string_value(json_object_get(c->body, "Driver"));
     Orlop__Macvlan macvlan = ORLOP__MACVLAN__INIT;
     if (driver && str_eq(driver, "macvlan")) {
         const json_t *options = json_object_get(c->body, "Options");
-        macvlan.parent = call_text(c, schema_text(options, "parent"));
-        macvlan.mode = call_text(c, schema_text(options, "macvlan_mode"));
+        macvlan.parent = call_strdup(c, schema_text(options, "parent"));
+        macvlan.mode = call_strdup(c, schema_text(options, "macvlan_mode"));
         n.macvlan = &macvlan;
     } else if (!str_empty(driver) && !str_eq(driver, "bridge") && !str_eq(driver, "overlay")) {
         call_refuse(c, 400, "Driver: unsupported network driver %s", driver);
@@ -196,13 +196,13 @@ void docker_create_network(struct call *c) {
     }
     Orlop__Ipv6Config ipv6 = ORLOP__IPV6_CONFIG__INIT;
     if (schema_flag(c->body, "EnableIPv6")) n.ipv6 = &ipv6;
-    if (!read_addresses(c, json_object_get(c->body, "IPAM"), &n)) return;
-    n.labels = docker_read_pairs(c, json_object_get(c->body, "Labels"), &n.n_labels);
+    if (!read_ipam_config(c, json_object_get(c->body, "IPAM"), &n)) return;
+    n.labels = docker_json_to_key_values(c, json_object_get(c->body, "Labels"), &n.n_labels);
     apply_options(c, &n);
-    store_request_label(c, &n);
+    store_docker_settings_label(c, &n);
     n.name = n.key = m->name;
     n.internal = json_is_true(json_object_get(c->body, "Internal"));
-    q.request = call_request_id(c);
+    q.request = call_next_request_id(c);
     q.network = &n;
     call_request(c, ORLOP__METHOD__NETWORK_CREATE, &q, &m->written);
     call_then(c, respond_network);
@@ -226,15 +226,15 @@ static void remove_network(struct call *c) {
     struct making *m = c->data;
     Orlop__NetworkRemoveRequest q = ORLOP__NETWORK_REMOVE_REQUEST__INIT;
     q.name = m->name;
-    q.request = call_request_id(c);
+    q.request = call_next_request_id(c);
     call_try(c, ORLOP__METHOD__NETWORK_REMOVE, &q, &m->written, &m->why);
     call_then(c, respond_network_removed);
 }
 
-static void request_members(struct call *c);
+static void request_attached_containers(struct call *c);
 
 /* A container that has just exited keeps its address until its node has deleted the interface. */
-static void await_release(struct call *c) {
+static void await_address_release(struct call *c) {
     struct making *m = c->data;
     Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
     const Orlop__TaskInfo *t = m->member ? m->member->info : NULL;
@@ -246,10 +246,10 @@ static void await_release(struct call *c) {
     q.seen_mark = m->member->mark;
     q.hold_ms = RELEASE_POLL_MS;
     call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q, &m->member);
-    call_then(c, request_members);
+    call_then(c, request_attached_containers);
 }
 
-static void inspect_member(struct call *c) {
+static void inspect_attached_container(struct call *c) {
     struct making *m = c->data;
     Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
     if (!m->networks || !m->networks->n_networks || !m->networks->networks[0]->n_containers) {
@@ -258,22 +258,22 @@ static void inspect_member(struct call *c) {
     }
     q.task = m->networks->networks[0]->containers[0]->task;
     call_request_optional(c, ORLOP__METHOD__TASK_INSPECT, &q, &m->member);
-    call_then(c, await_release);
+    call_then(c, await_address_release);
 }
 
-static void request_members(struct call *c) {
+static void request_attached_containers(struct call *c) {
     struct making *m = c->data;
     Orlop__NetworkListRequest q = ORLOP__NETWORK_LIST_REQUEST__INIT;
     q.name = m->name;
     call_request_optional(c, ORLOP__METHOD__NETWORK_LIST, &q, &m->networks);
-    call_then(c, inspect_member);
+    call_then(c, inspect_attached_container);
 }
 
 static void resolve_network(struct call *c) {
     struct making *m = c->data;
-    m->name = call_text(c, docker_network_named(m->networks, c->name));
+    m->name = call_strdup(c, docker_resolve_network_name(m->networks, c->name));
     m->deadline_ms = clock_mono_ms() + RELEASE_MS;
-    if (!refuse_predefined(c, m->name)) request_members(c);
+    if (!refuse_predefined(c, m->name)) request_attached_containers(c);
 }
 
 void docker_remove_network(struct call *c) {
@@ -298,7 +298,7 @@ static void respond_volume(struct call *c) {
     call_refuse(c, 404, "volume %s has already been removed", m->name);
 }
 
-static void find_volume(struct call *c) {
+static void request_created_volume(struct call *c) {
     struct making *m = c->data;
     Orlop__VolumeListRequest q = ORLOP__VOLUME_LIST_REQUEST__INIT;
     if (m->why.code && m->why.code != -EEXIST) { /* an existing volume is returned as is */
@@ -327,13 +327,13 @@ void docker_create_volume(struct call *c) {
         call_refuse(c, 400, "Driver: unsupported volume driver %s", driver);
         return;
     }
-    q.labels = docker_read_pairs(c, json_object_get(c->body, "Labels"), &q.n_labels);
-    q.options = docker_read_pairs(c, json_object_get(c->body, "DriverOpts"), &q.n_options);
+    q.labels = docker_json_to_key_values(c, json_object_get(c->body, "Labels"), &q.n_labels);
+    q.options = docker_json_to_key_values(c, json_object_get(c->body, "DriverOpts"), &q.n_options);
     q.unnamed = !*m->name;
     if (q.unnamed) m->name = random_volume_name(c);
     q.name = m->name;
     call_try(c, ORLOP__METHOD__VOLUME_CREATE, &q, &m->empty, &m->why);
-    call_then(c, find_volume);
+    call_then(c, request_created_volume);
 }
 
 static void respond_volume_removed(struct call *c) {
@@ -341,7 +341,7 @@ static void respond_volume_removed(struct call *c) {
     if (m->why.code == -EBUSY)
         call_refuse(c, 409, "volume is in use - %s", m->why.text);
     else if (!m->why.code ||
-             (m->why.code == -ENOENT && endpoint_flag(http_query(c->http, "force"), false)))
+             (m->why.code == -ENOENT && endpoint_parse_bool(http_query(c->http, "force"), false)))
         respond_no_content(c);
     else
         call_fail(c, &m->why);

@@ -32,12 +32,12 @@ static struct contents *init_call_data(struct call *c) {
     struct contents *x = c->data = need(arena_alloc(&c->arena, sizeof *x));
     c->fini = fini;
     orlop__stored_content__init(&x->sent);
-    x->sent.config = str_starts(endpoint_path(http_path(c->http), NULL), "/configs");
+    x->sent.config = str_starts(endpoint_strip_api_version(http_path(c->http), NULL), "/configs");
     c->kind = x->sent.config ? "config" : "secret";
     return x;
 }
 
-static void request_contents(struct call *c, void (*next)(struct call *c)) {
+static void request_secrets_and_configs(struct call *c, void (*next)(struct call *c)) {
     struct contents *x = c->data;
     Orlop__ContentListRequest q = ORLOP__CONTENT_LIST_REQUEST__INIT;
     call_request(c, ORLOP__METHOD__CONTENT_LIST, &q, &x->all);
@@ -50,9 +50,9 @@ static void request_contents(struct call *c, void (*next)(struct call *c)) {
 static json_t *content_to_json(const Orlop__ContentInfo *m) {
     return need(json_pack("{s:s, s:{s:I}, s:o, s:o, s:{s:s, s:o}}", "ID", m->name, "Version",
                           "Index", (json_int_t) m->created_unix_ms, "CreatedAt",
-                          docker_stamp(m->created_unix_ms), "UpdatedAt",
-                          docker_stamp(m->created_unix_ms), "Spec", "Name", m->name, "Labels",
-                          docker_pairs(m->labels, m->n_labels)));
+                          docker_json_timestamp(m->created_unix_ms), "UpdatedAt",
+                          docker_json_timestamp(m->created_unix_ms), "Spec", "Name", m->name,
+                          "Labels", docker_json_string_map(m->labels, m->n_labels)));
 }
 
 static void respond_list(struct call *c) {
@@ -62,23 +62,25 @@ static void respond_list(struct call *c) {
     for (size_t i = 0; i < x->all->n_contents; i++) {
         const Orlop__ContentInfo *m = x->all->contents[i];
         json_t *one = content_to_json(m);
-        if (str_eq(m->kind, c->kind) && endpoint_allows_beginning(f, "id", m->name) &&
-            endpoint_allows_beginning(f, "name", m->name) && endpoint_allows(f, "names", m->name) &&
-            endpoint_allows_labels(f, json_object_get(json_object_get(one, "Spec"), "Labels")))
+        if (str_eq(m->kind, c->kind) && endpoint_filter_matches_prefix(f, "id", m->name) &&
+            endpoint_filter_matches_prefix(f, "name", m->name) &&
+            endpoint_filter_equals(f, "names", m->name) &&
+            endpoint_filter_matches_labels(f,
+                                           json_object_get(json_object_get(one, "Spec"), "Labels")))
             create_push(list, json_incref(one));
         json_decref(one);
     }
     call_respond(c, 200, list);
 }
 
-void docker_list_contents(struct call *c) {
+void docker_list_secrets_or_configs(struct call *c) {
     struct contents *x = init_call_data(c);
-    x->filters = call_filters(c, ",id,label,name,names,");
-    if (x->filters) request_contents(c, respond_list);
+    x->filters = call_parse_filters(c, ",id,label,name,names,");
+    if (x->filters) request_secrets_and_configs(c, respond_list);
 }
 
 /* Returns NULL after sending an error response. */
-static const Orlop__ContentInfo *find_content(struct call *c) {
+static const Orlop__ContentInfo *find_secret_or_config(struct call *c) {
     const struct contents *x = c->data;
     for (size_t i = 0; i < x->all->n_contents; i++) {
         const Orlop__ContentInfo *m = x->all->contents[i];
@@ -89,13 +91,13 @@ static const Orlop__ContentInfo *find_content(struct call *c) {
 }
 
 static void respond_content(struct call *c) {
-    const Orlop__ContentInfo *m = find_content(c);
+    const Orlop__ContentInfo *m = find_secret_or_config(c);
     if (m) call_respond(c, 200, content_to_json(m));
 }
 
-void docker_inspect_content(struct call *c) {
+void docker_inspect_secret_or_config(struct call *c) {
     (void) init_call_data(c);
-    request_contents(c, respond_content);
+    request_secrets_and_configs(c, respond_content);
 }
 
 /* --- writes ------------------------------------------------------------------------------------ */
@@ -103,7 +105,7 @@ void docker_inspect_content(struct call *c) {
 /* Returns false after sending an error response. */
 static bool parse_body(struct call *c) {
     struct contents *x = c->data;
-    if (!call_body(c, members)) return false;
+    if (!call_parse_json_body(c, members)) return false;
     const char *coded = schema_text(c->body, "Data");
     size_t n = strlen(coded),
            digits =
@@ -115,15 +117,16 @@ static bool parse_body(struct call *c) {
         return false;
     }
     x->sent.data = (ProtobufCBinaryData){.len = n / 4 * 3 - (n - digits), .data = data};
-    x->sent.name = call_text(c, schema_text(c->body, "Name"));
-    x->sent.labels = docker_read_pairs(c, json_object_get(c->body, "Labels"), &x->sent.n_labels);
+    x->sent.name = call_strdup(c, schema_text(c->body, "Name"));
+    x->sent.labels =
+        docker_json_to_key_values(c, json_object_get(c->body, "Labels"), &x->sent.n_labels);
     return true;
 }
 
-static void send_content(struct call *c, bool compare, void (*next)(struct call *c)) {
+static void send_create_request(struct call *c, bool compare, void (*next)(struct call *c)) {
     struct contents *x = c->data;
     Orlop__ContentCreateRequest q = ORLOP__CONTENT_CREATE_REQUEST__INIT;
-    q.request = call_request_id(c);
+    q.request = call_next_request_id(c);
     q.content = &x->sent;
     q.compare = compare;
     call_request(c, ORLOP__METHOD__CONTENT_CREATE, &q, &x->written);
@@ -134,9 +137,9 @@ static void respond_created(struct call *c) {
     call_respond(c, 201, json_pack("{s:s}", "ID", ((struct contents *) c->data)->sent.name));
 }
 
-void docker_create_content(struct call *c) {
+void docker_create_secret_or_config(struct call *c) {
     (void) init_call_data(c);
-    if (parse_body(c)) send_content(c, false, respond_created);
+    if (parse_body(c)) send_create_request(c, false, respond_created);
 }
 
 static void respond_unchanged(struct call *c) {
@@ -147,31 +150,31 @@ static void respond_unchanged(struct call *c) {
  * nothing. */
 static void compare(struct call *c) {
     const struct contents *x = c->data;
-    const Orlop__ContentInfo *m = find_content(c);
-    if (!m || !docker_check_version(c, (uint64_t) m->created_unix_ms)) return;
-    json_auto_t *has = docker_pairs(m->labels, m->n_labels),
-                *wanted = docker_pairs(x->sent.labels, x->sent.n_labels);
+    const Orlop__ContentInfo *m = find_secret_or_config(c);
+    if (!m || !docker_check_object_version(c, (uint64_t) m->created_unix_ms)) return;
+    json_auto_t *has = docker_json_string_map(m->labels, m->n_labels),
+                *wanted = docker_json_string_map(x->sent.labels, x->sent.n_labels);
     if (!str_eq(x->sent.name, m->name) || !json_equal(has, wanted))
         call_refuse(c, 400, "Name and Labels of a %s cannot be changed; create a new one", c->kind);
     else if (x->sent.data.len)
-        send_content(c, true, respond_unchanged);
+        send_create_request(c, true, respond_unchanged);
     else
         respond_unchanged(c);
 }
 
-void docker_update_content(struct call *c) {
+void docker_update_secret_or_config(struct call *c) {
     (void) init_call_data(c);
-    if (parse_body(c)) request_contents(c, compare);
+    if (parse_body(c)) request_secrets_and_configs(c, compare);
 }
 
 static void respond_removed(struct call *c) {
     call_respond_text(c, 204, "text/plain", "");
 }
 
-void docker_remove_content(struct call *c) {
+void docker_remove_secret_or_config(struct call *c) {
     struct contents *x = init_call_data(c);
     Orlop__ContentRemoveRequest q = ORLOP__CONTENT_REMOVE_REQUEST__INIT;
-    q.request = call_request_id(c);
+    q.request = call_next_request_id(c);
     q.name = c->name;
     q.config = x->sent.config;
     call_request(c, ORLOP__METHOD__CONTENT_REMOVE, &q, &x->written);

@@ -36,7 +36,7 @@ static struct deployment *deployment_of(const struct call *c) {
 }
 
 static void init_deployment(struct call *c) {
-    struct services *s = services_begin(c);
+    struct services *s = services_alloc_call_state(c);
     s->data = need(arena_alloc(&c->arena, sizeof(struct deployment)));
 }
 
@@ -63,7 +63,7 @@ static void apply_app(struct call *c) {
     if (d->image) d->app->services[0]->image_digest = d->image->digest;
     d->app->logins = &d->login;
     d->app->n_logins = d->login ? 1 : 0;
-    q.request = call_request_id(c);
+    q.request = call_next_request_id(c);
     q.app = d->app;
     q.remove_orphans = q.has_revision = true;
     q.revision = d->before ? d->before->of->revision : 0;
@@ -85,12 +85,12 @@ static void resolve_in_registry(struct call *c) {
 }
 
 /* An unchanged image name keeps its digest, so that scaling replaces no task. */
-static void find_image(struct call *c) {
+static void resolve_image_digest(struct call *c) {
     struct deployment *d = deployment_of(c);
     Orlop__Service *s = d->app->services[0];
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
-    if (!docker_read_login(c, s->image, &d->login)) return;
-    const Orlop__Service *before = d->before ? services_wanted(d->before) : NULL;
+    if (!docker_read_registry_auth(c, s->image, &d->login)) return;
+    const Orlop__Service *before = d->before ? services_effective_definition(d->before) : NULL;
     if (before && str_eq(before->image, s->image)) {
         s->image_digest = before->image_digest;
         apply_app(c);
@@ -106,7 +106,7 @@ static void resolve_network_ids(json_t *spec, const Orlop__NetworkListAnswer *al
     size_t i;
     json_array_foreach(json_object_get(spec, "Networks"), i, each) {
         create_set(each, "Target",
-                   json_string(docker_network_named(all, schema_text(each, "Target"))));
+                   json_string(docker_resolve_network_name(all, schema_text(each, "Target"))));
     }
 }
 
@@ -123,21 +123,21 @@ static void convert_spec(struct call *c) {
     resolve_network_ids(json_object_get(c->body, "TaskTemplate"), d->networks);
     json_t *warnings = need(json_array());
     struct err err = {0};
-    int r = swarm_read_service(c->body, &c->arena, &d->app, warnings, &err);
+    int r = swarm_spec_to_app(c->body, &c->arena, &d->app, warnings, &err);
     d->warnings = need(arena_alloc(&c->arena, (json_array_size(warnings) + 1) * sizeof(char *)));
     for (; d->n_warnings < json_array_size(warnings); d->n_warnings++)
         d->warnings[d->n_warnings] =
-            call_text(c, json_string_value(json_array_get(warnings, d->n_warnings)));
+            call_strdup(c, json_string_value(json_array_get(warnings, d->n_warnings)));
     json_decref(warnings);
     if (r < 0) {
         call_fail(c, &err);
         return;
     }
     label_creation_time(c, d);
-    find_image(c);
+    resolve_image_digest(c);
 }
 
-static void read_spec(struct call *c) {
+static void fetch_networks_and_convert_spec(struct call *c) {
     docker_fetch_networks(c, &deployment_of(c)->networks);
     call_then(c, convert_spec);
 }
@@ -151,23 +151,23 @@ static void create_if_absent(struct call *c) {
         call_refuse(c, 409, "name conflicts with an existing object: service %s already exists",
                     name);
     else
-        read_spec(c);
+        fetch_networks_and_convert_spec(c);
 }
 
 void docker_create_service(struct call *c) {
     uint32_t random = 0;
     init_deployment(c);
-    if (!call_body(c, swarm_service_schema)) return;
+    if (!call_parse_json_body(c, swarm_service_schema)) return;
     (void) !getrandom(&random, sizeof random, 0); /* small reads are never short */
     if (!*schema_text(c->body, "Name"))
         create_set(c->body, "Name", json_sprintf("unnamed-%08x", random));
-    services_gather(c, create_if_absent);
+    services_fetch_all(c, create_if_absent);
 }
 
 /* --- update ------------------------------------------------------------------------------------ */
 
 static bool is_api_created(const struct swarm_service *one) {
-    return swarm_made(one->def->service_labels, one->def->n_service_labels);
+    return swarm_is_api_created(one->def->service_labels, one->def->n_service_labels);
 }
 
 static void refuse_compose_service(struct call *c, const struct swarm_service *one,
@@ -176,14 +176,14 @@ static void refuse_compose_service(struct call *c, const struct swarm_service *o
                 one->of->app->name, instead);
 }
 
-static void scale(struct call *c) {
+static void scale_compose_service(struct call *c) {
     struct deployment *d = deployment_of(c);
     Orlop__AppScaleRequest q = ORLOP__APP_SCALE_REQUEST__INIT;
     Orlop__ScaleTo to = ORLOP__SCALE_TO__INIT, *list = &to;
     const json_t *replicas = json_object_get(
         json_object_get(json_object_get(c->body, "Mode"), "Replicated"), "Replicas");
     bool scales = replicas && json_integer_value(replicas) <= UINT32_MAX &&
-                  swarm_only_scales(json_object_get(d->before->shown, "Spec"), c->body);
+                  swarm_only_replicas_differ(json_object_get(d->before->shown, "Spec"), c->body);
     if (!scales) {
         refuse_compose_service(c, d->before,
                                "this API can only scale it; use 'orlop up' for other changes");
@@ -191,7 +191,7 @@ static void scale(struct call *c) {
     }
     to.service = d->before->def->name;
     to.replicas = (uint32_t) json_integer_value(replicas);
-    q.request = call_request_id(c);
+    q.request = call_next_request_id(c);
     q.app = d->before->of->app->name;
     q.services = &list;
     q.n_services = 1;
@@ -199,7 +199,7 @@ static void scale(struct call *c) {
     call_then(c, respond_applied);
 }
 
-static void apply_previous(struct call *c) {
+static void apply_previous_spec(struct call *c) {
     const struct services *s = c->data;
     if (!s->previous) {
         call_refuse(c, 409, "service %s does not have a previous spec", c->name);
@@ -212,15 +212,15 @@ static void apply_previous(struct call *c) {
 static void roll_back(struct call *c) {
     const struct swarm_service *one = deployment_of(c)->before;
     if (is_api_created(one))
-        services_fetch_previous(c, one, apply_previous);
+        services_fetch_previous_spec(c, one, apply_previous_spec);
     else
         refuse_compose_service(c, one, "use 'orlop app rollback'");
 }
 
 static void update(struct call *c) {
-    const struct swarm_service *one = deployment_of(c)->before = services_find_named(c);
+    const struct swarm_service *one = deployment_of(c)->before = services_find_or_404(c);
     const char *back = http_query(c->http, "rollback");
-    if (!one || !docker_check_version(c, one->of->revision)) return;
+    if (!one || !docker_check_object_version(c, one->of->revision)) return;
     if (!*schema_text(c->body, "Name"))
         create_set(c->body, "Name",
                    json_string(schema_text(json_object_get(one->shown, "Spec"), "Name")));
@@ -229,16 +229,16 @@ static void update(struct call *c) {
     else if (back && str_eq(back, "previous"))
         roll_back(c);
     else if (!is_api_created(one))
-        scale(c);
+        scale_compose_service(c);
     else if (!str_eq(schema_text(c->body, "Name"), one->def->name))
         call_refuse(c, 400, "Name: renaming services is not supported");
     else
-        read_spec(c);
+        fetch_networks_and_convert_spec(c);
 }
 
 void docker_update_service(struct call *c) {
     init_deployment(c);
-    if (call_body(c, swarm_service_schema)) services_gather(c, update);
+    if (call_parse_json_body(c, swarm_service_schema)) services_fetch_all(c, update);
 }
 
 /* --- remove ------------------------------------------------------------------------------------ */
@@ -248,17 +248,17 @@ static void respond_removed(struct call *c) {
 }
 
 static void remove_service(struct call *c) {
-    const struct swarm_service *one = services_find_named(c);
+    const struct swarm_service *one = services_find_or_404(c);
     if (!one) return;
     if (!is_api_created(one)) {
         refuse_compose_service(c, one, "delete it there and run 'orlop up', or run 'orlop down'");
         return;
     }
     docker_remove_app(c, one->of->app->name, false, &deployment_of(c)->written);
-    call_await_removal(c, one->of->app->name, REMOVAL_MS, respond_removed);
+    call_await_app_removal(c, one->of->app->name, REMOVAL_MS, respond_removed);
 }
 
 void docker_remove_service(struct call *c) {
     init_deployment(c);
-    services_gather(c, remove_service);
+    services_fetch_all(c, remove_service);
 }

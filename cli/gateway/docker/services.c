@@ -14,7 +14,7 @@
 #include "proto/model/revision.h"
 
 struct app_asked {
-    const Orlop__AppSpecAnswer *spec; /* NULL: it has no services to show */
+    const Orlop__AppSpecAnswer *spec; /* NULL: the app has no services to show */
     const Orlop__AppStatusAnswer *status;
 };
 
@@ -26,7 +26,7 @@ static void fini(struct call *c) {
     json_decref(s->filters);
 }
 
-struct services *services_begin(struct call *c) {
+struct services *services_alloc_call_state(struct call *c) {
     c->fini = fini;
     return c->data = need(arena_alloc(&c->arena, sizeof(struct services)));
 }
@@ -45,17 +45,17 @@ static void add_services(struct services *s, const struct app_asked *a, int64_t 
 
 /* After a rollback the failed update is still the app's newest revision, but Swarm's `Spec` must
  * show the earlier one. */
-const Orlop__Service *services_wanted(const struct swarm_service *one) {
+const Orlop__Service *services_effective_definition(const struct swarm_service *one) {
     const Orlop__Service *before =
-        one->back ? revisions_service(one->back->app, one->def->name) : NULL;
+        one->back ? revisions_find_service(one->back->app, one->def->name) : NULL;
     return before ? before : one->def;
 }
 
-static json_t *wanted_spec(const struct swarm_service *one) {
-    const Orlop__Service *wanted = services_wanted(one);
+static json_t *render_effective_spec(const struct swarm_service *one) {
+    const Orlop__Service *wanted = services_effective_definition(one);
     Orlop__Service def = *wanted;
     def.replicas = one->def->replicas;
-    return swarm_spec(wanted == one->def ? one->of->app : one->back->app, &def);
+    return swarm_render_spec(wanted == one->def ? one->of->app : one->back->app, &def);
 }
 
 /* Replaces network names with IDs; service_write.c converts them back. Returns SPEC. */
@@ -65,8 +65,9 @@ static json_t *with_network_ids(json_t *spec) {
     json_t *each;
     size_t i;
     for (size_t k = 0; k < array_len(lists); k++)
-        json_array_foreach(swarm_get(spec, lists[k]), i, each) {
-            create_set(each, "Target", json_string(docker_id_of(schema_text(each, "Target"), id)));
+        json_array_foreach(swarm_json_get_path(spec, lists[k]), i, each) {
+            create_set(each, "Target",
+                       json_string(docker_id_from_hash(schema_text(each, "Target"), id)));
         }
     return spec;
 }
@@ -74,7 +75,7 @@ static json_t *with_network_ids(json_t *spec) {
 static void render_services(struct call *c) {
     struct services *s = c->data;
     for (struct swarm_service *one = s->all; one < s->all + s->n; one++) {
-        json_t *spec = with_network_ids(wanted_spec(one));
+        json_t *spec = with_network_ids(render_effective_spec(one));
         one->shown = swarm_service(spec, one->of, one->def, one->now, one->updated_unix_ms);
         json_decref(spec);
     }
@@ -85,7 +86,7 @@ static void render_services(struct call *c) {
  * none. */
 static bool is_standalone_container(const Orlop__App *app) {
     const Orlop__Service *s = app->n_services ? app->services[0] : NULL;
-    return s && docker_made(s->service_labels, s->n_service_labels, NULL);
+    return s && docker_is_standalone(s->service_labels, s->n_service_labels, NULL);
 }
 
 static void request_rollback_specs(struct call *c) {
@@ -116,7 +117,7 @@ static void request_apps(struct call *c) {
     struct map standalone = {0};
     for (size_t i = 0; i < s->tasks->n_tasks; i++) {
         Orlop__TaskInfo *t = s->tasks->tasks[i];
-        if (docker_made(t->service_labels, t->n_service_labels, NULL))
+        if (docker_is_standalone(t->service_labels, t->n_service_labels, NULL))
             ensure(map_set(&standalone, t->app, t) == 0);
     }
     s->apps = need(arena_alloc(&c->arena, (s->app_list->n_apps + 1) * sizeof *s->apps));
@@ -132,7 +133,7 @@ static void request_apps(struct call *c) {
     call_then(c, request_rollback_specs);
 }
 
-void services_gather(struct call *c, void (*then)(struct call *c)) {
+void services_fetch_all(struct call *c, void (*then)(struct call *c)) {
     struct services *s = c->data;
     Orlop__AppListRequest apps = ORLOP__APP_LIST_REQUEST__INIT;
     Orlop__TaskListRequest tasks = ORLOP__TASK_LIST_REQUEST__INIT;
@@ -143,7 +144,7 @@ void services_gather(struct call *c, void (*then)(struct call *c)) {
     call_then(c, request_apps);
 }
 
-static bool failed_in(const Orlop__AppSpecAnswer *revision, const char *service) {
+static bool service_failed_in_revision(const Orlop__AppSpecAnswer *revision, const char *service) {
     for (size_t i = 0; i < revision->n_failed; i++)
         if (str_eq(revision->failed[i], service)) return true;
     return false;
@@ -153,7 +154,7 @@ static void try_older_revision(struct call *c) {
     struct services *s = c->data;
     const struct swarm_service *one = s->previous_of;
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
-    if (s->previous && failed_in(s->previous, one->def->name)) s->previous = NULL;
+    if (s->previous && service_failed_in_revision(s->previous, one->def->name)) s->previous = NULL;
     if (s->previous || ++s->previous_index >= one->of->n_kept) {
         s->then(c);
         return;
@@ -164,8 +165,8 @@ static void try_older_revision(struct call *c) {
     call_then(c, try_older_revision);
 }
 
-void services_fetch_previous(struct call *c, const struct swarm_service *one,
-                             void (*then)(struct call *c)) {
+void services_fetch_previous_spec(struct call *c, const struct swarm_service *one,
+                                  void (*then)(struct call *c)) {
     struct services *s = c->data;
     const uint64_t good = one->now ? one->now->good_revision : 0;
     s->previous_of = one;
@@ -193,7 +194,7 @@ struct swarm_service *services_find(const struct services *s, const char *name) 
     return n == 1 ? found : NULL;
 }
 
-struct swarm_service *services_find_named(struct call *c) {
+struct swarm_service *services_find_or_404(struct call *c) {
     struct swarm_service *one = services_find(c->data, c->name);
     if (!one) call_refuse(c, 404, "service %s not found", c->name);
     return one;
@@ -204,11 +205,11 @@ struct swarm_service *services_find_named(struct call *c) {
 static bool matches_filters(const json_t *f, const struct swarm_service *one) {
     static const char *const modes[] = {"replicated", "global", "replicated-job", "global-job"};
     size_t mode = (size_t) one->def->mode;
-    return endpoint_allows_beginning(f, "id", schema_text(one->shown, "ID")) &&
-           endpoint_allows_beginning(f, "name", schema_text(spec_of(one), "Name")) &&
-           endpoint_allows(f, "mode", mode < array_len(modes) ? modes[mode] : "") &&
-           endpoint_allows(f, "runtime", "container") &&
-           endpoint_allows_labels(f, json_object_get(spec_of(one), "Labels"));
+    return endpoint_filter_matches_prefix(f, "id", schema_text(one->shown, "ID")) &&
+           endpoint_filter_matches_prefix(f, "name", schema_text(spec_of(one), "Name")) &&
+           endpoint_filter_equals(f, "mode", mode < array_len(modes) ? modes[mode] : "") &&
+           endpoint_filter_equals(f, "runtime", "container") &&
+           endpoint_filter_matches_labels(f, json_object_get(spec_of(one), "Labels"));
 }
 
 static void respond_list(struct call *c) {
@@ -221,9 +222,9 @@ static void respond_list(struct call *c) {
 }
 
 void docker_list_services(struct call *c) {
-    struct services *s = services_begin(c);
-    s->filters = call_filters(c, ",id,label,mode,name,runtime,");
-    if (s->filters) services_gather(c, respond_list);
+    struct services *s = services_alloc_call_state(c);
+    s->filters = call_parse_filters(c, ",id,label,mode,name,runtime,");
+    if (s->filters) services_fetch_all(c, respond_list);
 }
 
 /* Fills in Orlop's defaults for unset update and rollback settings. */
@@ -240,36 +241,37 @@ static void insert_defaults(json_t *spec) {
 
 static void respond_service(struct call *c) {
     const Orlop__AppSpecAnswer *before = ((struct services *) c->data)->previous;
-    const struct swarm_service *one = services_find_named(c);
+    const struct swarm_service *one = services_find_or_404(c);
     if (!one) return;
-    if (endpoint_flag(http_query(c->http, "insertDefaults"), false)) insert_defaults(spec_of(one));
+    if (endpoint_parse_bool(http_query(c->http, "insertDefaults"), false))
+        insert_defaults(spec_of(one));
     for (size_t i = 0; before && i < before->app->n_services; i++)
         if (str_eq(before->app->services[i]->name, one->def->name))
             create_set(one->shown, "PreviousSpec",
-                       with_network_ids(swarm_spec(before->app, before->app->services[i])));
+                       with_network_ids(swarm_render_spec(before->app, before->app->services[i])));
     call_respond(c, 200, json_incref(one->shown));
 }
 
 static void request_previous_spec(struct call *c) {
     const struct swarm_service *one = services_find(c->data, c->name);
     if (one && !one->back)
-        services_fetch_previous(c, one, respond_service);
+        services_fetch_previous_spec(c, one, respond_service);
     else
         respond_service(c);
 }
 
 void docker_inspect_service(struct call *c) {
-    (void) services_begin(c);
-    services_gather(c, request_previous_spec);
+    (void) services_alloc_call_state(c);
+    services_fetch_all(c, request_previous_spec);
 }
 
 /* --- tasks ------------------------------------------------------------------------------------- */
 
 static bool task_service_matches(const json_t *f, const struct swarm_service *one) {
-    return (endpoint_allows(f, "service", schema_text(one->shown, "ID")) ||
-            endpoint_allows(f, "service", schema_text(spec_of(one), "Name"))) &&
-           endpoint_allows(f, "runtime", "container") &&
-           endpoint_allows_labels(f, json_object_get(spec_of(one), "Labels"));
+    return (endpoint_filter_equals(f, "service", schema_text(one->shown, "ID")) ||
+            endpoint_filter_equals(f, "service", schema_text(spec_of(one), "Name"))) &&
+           endpoint_filter_equals(f, "runtime", "container") &&
+           endpoint_filter_matches_labels(f, json_object_get(spec_of(one), "Labels"));
 }
 
 /* A task's name is "SERVICE.SLOT.ID", or "SERVICE.NODE.ID" if it has no slot. */
@@ -280,10 +282,11 @@ static bool task_matches(const json_t *f, const struct swarm_service *of, const 
         need(json_object_get(shown, "Slot")
                  ? mem_printf("%s.%d.%s", service, (int) schema_integer(shown, "Slot"), t->task)
                  : mem_printf("%s.%s.%s", service, t->node, t->task));
-    return endpoint_allows_beginning(f, "id", t->task) &&
-           endpoint_allows_beginning(f, "name", name) && endpoint_allows(f, "node", t->node) &&
-           endpoint_allows(f, "desired-state", schema_text(shown, "DesiredState")) &&
-           (!json_object_get(f, "_up-to-date") || swarm_is_up_to_date(t, of->shown));
+    return endpoint_filter_matches_prefix(f, "id", t->task) &&
+           endpoint_filter_matches_prefix(f, "name", name) &&
+           endpoint_filter_equals(f, "node", t->node) &&
+           endpoint_filter_equals(f, "desired-state", schema_text(shown, "DesiredState")) &&
+           (!json_object_get(f, "_up-to-date") || swarm_task_is_up_to_date(t, of->shown));
 }
 
 /* ONLY is a task ID, or NULL for all tasks. */
@@ -324,9 +327,10 @@ static void request_networks(struct call *c) {
 
 /* Lists all tasks, or inspects the one in the path. */
 void docker_show_tasks(struct call *c) {
-    struct services *s = services_begin(c);
-    s->filters = call_filters(c, ",_up-to-date,desired-state,id,label,name,node,runtime,service,");
-    if (s->filters) services_gather(c, request_networks);
+    struct services *s = services_alloc_call_state(c);
+    s->filters =
+        call_parse_filters(c, ",_up-to-date,desired-state,id,label,name,node,runtime,service,");
+    if (s->filters) services_fetch_all(c, request_networks);
 }
 
 /* --- logs -------------------------------------------------------------------------------------- */
@@ -337,20 +341,20 @@ static void read_logs(struct call *c, const struct swarm_service *one, const cha
         .app = one->of->app->name, .service = one->def->name, .task = task, .tty = one->def->tty};
     fini(c);
     c->fini = NULL;
-    docker_read_logs_of(c, &source);
+    docker_stream_swarm_logs(c, &source);
 }
 
-static void find_service_logs(struct call *c) {
-    const struct swarm_service *one = services_find_named(c);
+static void stream_service_logs(struct call *c) {
+    const struct swarm_service *one = services_find_or_404(c);
     if (one) read_logs(c, one, NULL);
 }
 
 void docker_read_service_logs(struct call *c) {
-    (void) services_begin(c);
-    services_gather(c, find_service_logs);
+    (void) services_alloc_call_state(c);
+    services_fetch_all(c, stream_service_logs);
 }
 
-static void find_task_logs(struct call *c) {
+static void stream_task_logs(struct call *c) {
     const struct services *s = c->data;
     for (const struct swarm_service *one = s->all; one < s->all + s->n; one++)
         for (size_t i = 0; one->now && i < one->now->n_tasks; i++) {
@@ -362,6 +366,6 @@ static void find_task_logs(struct call *c) {
 }
 
 void docker_read_task_logs(struct call *c) {
-    (void) services_begin(c);
-    services_gather(c, find_task_logs);
+    (void) services_alloc_call_state(c);
+    services_fetch_all(c, stream_task_logs);
 }

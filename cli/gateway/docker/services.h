@@ -23,23 +23,23 @@ struct services {
     const Orlop__AppListAnswer *app_list;
     const Orlop__TaskListAnswer *tasks;
     const Orlop__NetworkListAnswer *task_networks;
-    const Orlop__AppSpecAnswer *previous; /* set by services_fetch_previous() */
+    const Orlop__AppSpecAnswer *previous; /* set by services_fetch_previous_spec() */
     const struct swarm_service *previous_of;
     size_t previous_index; /* in previous_of->of->kept */
     void (*then)(struct call *c);
 };
 
 /* Allocates the state as C's `data`; it lives as long as C's responses. */
-struct services *services_begin(struct call *c);
-void services_gather(struct call *c, void (*then)(struct call *c));
+struct services *services_alloc_call_state(struct call *c);
+void services_fetch_all(struct call *c, void (*then)(struct call *c));
 /* Sets `previous` to the revision before ONE's newest, skipping those in which it failed. NULL: there is none. */
-void services_fetch_previous(struct call *c, const struct swarm_service *one,
-                             void (*then)(struct call *c));
+void services_fetch_previous_spec(struct call *c, const struct swarm_service *one,
+                                  void (*then)(struct call *c));
 /* The definition that Swarm's `Spec` shows. */
-const Orlop__Service *services_wanted(const struct swarm_service *one);
+const Orlop__Service *services_effective_definition(const struct swarm_service *one);
 /* Finds a service by name, ID or ID prefix; NULL if none matches. */
 struct swarm_service *services_find(const struct services *s, const char *name);
 /* Finds the service in the request path. NULL: a 404 was sent. */
-struct swarm_service *services_find_named(struct call *c);
+struct swarm_service *services_find_or_404(struct call *c);
 
 #endif

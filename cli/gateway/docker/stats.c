@@ -60,15 +60,15 @@ static void request_usage(struct call *c, bool processes, void (*next)(struct ca
 
 /* --- top --------------------------------------------------------------------------------------- */
 
-static void respond_table(struct call *c, const Orlop__TaskUsage *u) {
+static void respond_process_table(struct call *c, const Orlop__TaskUsage *u) {
     const char *args = http_query(c->http, "ps_args");
     struct err err = {0};
-    json_t *table = docker_ps(u, args ? args : "", &err);
+    json_t *table = docker_top_table(u, args ? args : "", &err);
     if (!table) {
         call_fail(c, &err);
         return;
     }
-    docker_emit(c, ((struct live *) c->data)->found->info, "top", NULL);
+    docker_emit_container_event(c, ((struct live *) c->data)->found->info, "top", NULL);
     call_respond(c, 200, table);
 }
 
@@ -80,7 +80,7 @@ static void respond_processes(struct call *c) {
     else if (u->own_kernel)
         call_refuse(c, 501, "cannot list the processes of %s: it runs in a micro-VM", c->name);
     else
-        respond_table(c, u);
+        respond_process_table(c, u);
 }
 
 static void request_processes(struct call *c) {
@@ -140,7 +140,7 @@ static void add_counter(json_t *to, const char *key, int64_t value, int64_t scal
     if (value >= 0 && value <= INT64_MAX / scale) create_set(to, key, json_integer(value * scale));
 }
 
-static json_t *cpu_of(const struct live *l, const struct sample *s) {
+static json_t *render_cpu_stats(const struct live *l, const struct sample *s) {
     json_t *usage =
                need(json_pack("{s:I}", "total_usage", (json_int_t) (s->usage.cpu_usec * 1000))),
            *throttling = need(json_object());
@@ -154,7 +154,7 @@ static json_t *cpu_of(const struct live *l, const struct sample *s) {
                           "online_cpus", (json_int_t) l->cpus));
 }
 
-static json_t *traffic_of(const struct sample *s) {
+static json_t *render_network_stats(const struct sample *s) {
     json_t *j = need(json_pack("{s:I, s:I}", "rx_bytes", (json_int_t) s->usage.received_bytes,
                                "tx_bytes", (json_int_t) s->usage.sent_bytes));
     add_counter(j, "rx_packets", s->counters[COUNTER_RECEIVED_PACKETS], 1);
@@ -168,19 +168,19 @@ static json_t *traffic_of(const struct sample *s) {
 
 static json_t *stats_of(const struct live *l) {
     const Orlop__TaskUsage *u = &l->now.usage;
-    json_t *j = need(json_pack("{s:o, s:o, s:o, s:s, s:{s:I}, s:o, s:o, s:{s:I, s:I, s:{}}}",
-                               "read", docker_stamp(l->now_ms), "preread",
-                               docker_stamp(l->before_ms), "name", json_sprintf("/%s", l->name),
-                               "id", container_id(l->found->info->container, l->found->info->task),
-                               "pids_stats", "current", (json_int_t) u->pids, "cpu_stats",
-                               cpu_of(l, &l->now), "precpu_stats", cpu_of(l, &l->before),
-                               "memory_stats", "usage", (json_int_t) u->memory_bytes, "limit",
-                               (json_int_t) u->memory_limit_bytes, "stats"));
-    json_auto_t *more = need(
-        json_pack("{s:{s:[{s:i, s:i, s:s, s:I}, {s:i, s:i, s:s, s:I}]}, s:{s:o}}", "blkio_stats",
-                  "io_service_bytes_recursive", "major", 0, "minor", 0, "op", "read", "value",
-                  (json_int_t) u->read_bytes, "major", 0, "minor", 0, "op", "write", "value",
-                  (json_int_t) u->written_bytes, "networks", "eth0", traffic_of(&l->now)));
+    json_t *j = need(json_pack(
+        "{s:o, s:o, s:o, s:s, s:{s:I}, s:o, s:o, s:{s:I, s:I, s:{}}}", "read",
+        docker_json_timestamp(l->now_ms), "preread", docker_json_timestamp(l->before_ms), "name",
+        json_sprintf("/%s", l->name), "id",
+        container_id(l->found->info->container, l->found->info->task), "pids_stats", "current",
+        (json_int_t) u->pids, "cpu_stats", render_cpu_stats(l, &l->now), "precpu_stats",
+        render_cpu_stats(l, &l->before), "memory_stats", "usage", (json_int_t) u->memory_bytes,
+        "limit", (json_int_t) u->memory_limit_bytes, "stats"));
+    json_auto_t *more = need(json_pack(
+        "{s:{s:[{s:i, s:i, s:s, s:I}, {s:i, s:i, s:s, s:I}]}, s:{s:o}}", "blkio_stats",
+        "io_service_bytes_recursive", "major", 0, "minor", 0, "op", "read", "value",
+        (json_int_t) u->read_bytes, "major", 0, "minor", 0, "op", "write", "value",
+        (json_int_t) u->written_bytes, "networks", "eth0", render_network_stats(&l->now)));
     ensure(json_object_update(j, more) == 0);
     /* The host's traffic cannot be attributed to a container. */
     if (l->found->spec && str_eq(l->found->spec->network_mode, "host"))
@@ -208,9 +208,9 @@ static void handle_sample(struct call *c) {
     l->now = l->answer->n_tasks ? sample_of(l->answer->tasks[0]) : none;
     l->now_ms = clock_unix_ms();
     if (l->now.usage.cpu_usec < l->before.usage.cpu_usec)
-        l->before = none; /* it was started again */
+        l->before = none; /* the container was restarted */
     if (l->stream || !first || l->once) {
-        if (http_waiting(c->http) <= CALL_AHEAD) /* a slow client misses samples */
+        if (http_unsent_bytes(c->http) <= CALL_AHEAD) /* a slow client misses samples */
             call_write_json(c, stats_of(l), "\n");
         if (!l->stream) {
             http_end(c->http);
@@ -225,7 +225,7 @@ static void request_sample(struct call *c) {
     if (l->found && l->found->info && !*l->found->info->unknown)
         request_usage(c, false, handle_sample);
     else
-        http_end(c->http); /* it was removed, or its node is unreachable */
+        http_end(c->http); /* the container was removed, or its node is unreachable */
 }
 
 static void poll_usage(void *ctx) {
@@ -239,14 +239,14 @@ static void begin_stats(struct call *c) {
     struct live *l = c->data;
     l->cpus = l->node && l->node->inventory ? l->node->inventory->cpu_millis / 1000 : 0;
     if (!l->cpus) l->cpus = 1;
-    call_stream(c, "application/json");
+    call_begin_streamed_response(c, "application/json");
     request_sample(c);
 }
 
 static void request_node(struct call *c) {
     struct live *l = c->data;
     Orlop__NodeInspectRequest q = ORLOP__NODE_INSPECT_REQUEST__INIT;
-    if (*l->found->info->unknown) { /* zeros would show it as idle */
+    if (*l->found->info->unknown) { /* zeros would make the container look idle */
         call_refuse(c, 503, "the node of %s is not responding", c->name);
         return;
     }
@@ -258,8 +258,8 @@ static void request_node(struct call *c) {
 
 void docker_show_stats(struct call *c) {
     struct live *l = init_call_data(c);
-    l->stream = endpoint_flag(http_query(c->http, "stream"), true);
-    l->once = endpoint_flag(http_query(c->http, "one-shot"), false);
+    l->stream = endpoint_parse_bool(http_query(c->http, "stream"), true);
+    l->once = endpoint_parse_bool(http_query(c->http, "one-shot"), false);
     if (l->once && l->stream) {
         call_refuse(c, 400, "cannot have stream=true and one-shot=true");
         return;

@@ -58,21 +58,21 @@ void docker_plugins(struct call *c) {
     call_respond(c, 200, json_array());
 }
 
-void docker_plugin(struct call *c) {
+void docker_inspect_plugin(struct call *c) {
     call_refuse(c, 404, "plugin \"%s\" not found", c->name);
 }
 
 /* --- processors -------------------------------------------------------------------------------- */
 
-void docker_fetch_cpus(struct call *c, const json_t *host, const Orlop__NodeListAnswer **ret,
-                       struct err *why) {
+void docker_fetch_nodes_for_cpu_check(struct call *c, const json_t *host,
+                                      const Orlop__NodeListAnswer **ret, struct err *why) {
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     if (schema_integer(host, "NanoCpus") > 0) /* optional: tenants cannot list nodes */
         call_try(c, ORLOP__METHOD__NODE_LIST, &q, ret, why);
 }
 
-bool docker_check_cpus(struct call *c, const json_t *host, const Orlop__NodeListAnswer *all,
-                       const char *node) {
+bool docker_check_cpu_limit(struct call *c, const json_t *host, const Orlop__NodeListAnswer *all,
+                            const char *node) {
     uint64_t max_millis = 0;
     for (size_t i = 0; all && i < all->n_nodes; i++) {
         const Orlop__NodeInfo *n = all->nodes[i];
@@ -127,7 +127,7 @@ static struct totals count_totals(const struct info *i) {
     return t;
 }
 
-static void add_settings(json_t *to, const Orlop__NodeListAnswer *nodes) {
+static void add_engine_settings(json_t *to, const Orlop__NodeListAnswer *nodes) {
     const Orlop__Inventory *first = nodes->n_nodes ? nodes->nodes[0]->inventory : NULL;
     bool v2 = first && str_eq(first->cgroup_mode, "v2");
     json_auto_t *more = need(json_pack(
@@ -137,7 +137,7 @@ static void add_settings(json_t *to, const Orlop__NodeListAnswer *nodes) {
         1, "CPUShares", 1, "CPUSet", 1, "OomKillDisable", !v2, "Debug", 0, "ExperimentalBuild", 0,
         "LiveRestoreEnabled", 1, "DefaultRuntime", "runc", "Runtimes", "runc", "SecurityOptions",
         "name=seccomp,profile=builtin", "Labels", "DriverStatus", "IndexServerAddress",
-        "https://index.docker.io/v1/", "SystemTime", docker_stamp(clock_unix_ms())));
+        "https://index.docker.io/v1/", "SystemTime", docker_json_timestamp(clock_unix_ms())));
     ensure(json_object_update(to, more) == 0);
     docker_add_defaults(
         to,
@@ -169,7 +169,7 @@ static void respond_info(struct call *c) {
         "json-file", "journald", "syslog", "Swarm", docker_swarm_info(i->nodes));
     ensure(j && more && json_object_update(j, more) == 0);
     json_decref(more);
-    add_settings(j, i->nodes);
+    add_engine_settings(j, i->nodes);
     if (t.unknown)
         create_set(
             j, "Warnings",

@@ -55,15 +55,15 @@ static void poll_container(struct call *c, uint32_t hold_ms, void (*next)(struct
 }
 
 static void request_node_result(struct call *c);
-static void write_app(struct call *c, Orlop__App *app, uint64_t revision);
+static void apply_app_at_revision(struct call *c, Orlop__App *app, uint64_t revision);
 
 static void check_node_result(struct call *c) {
     struct amending *x = c->data;
     const Orlop__TaskUsage *u = x->usage->n_tasks ? x->usage->tasks[0] : NULL;
     bool done = u && u->revision >= x->applied->revision;
     if (done && *u->trouble && x->before && !x->refused) {
-        x->refused = call_text(c, u->trouble);
-        write_app(c, x->before, x->applied->revision);
+        x->refused = call_strdup(c, u->trouble);
+        apply_app_at_revision(c, x->before, x->applied->revision);
     } else if (done && *u->trouble)
         call_refuse(c, 500, "%s; the change is retried at the next start", u->trouble);
     else if (done)
@@ -90,10 +90,10 @@ static void request_node_result(struct call *c) {
 }
 
 /* The write succeeds only if the app is still at REVISION. */
-static void write_app(struct call *c, Orlop__App *app, uint64_t revision) {
+static void apply_app_at_revision(struct call *c, Orlop__App *app, uint64_t revision) {
     struct amending *x = c->data;
     Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
-    q.request = call_request_id(c);
+    q.request = call_next_request_id(c);
     q.app = app;
     q.create = q.in_place = q.has_revision = true;
     q.revision = revision;
@@ -102,14 +102,14 @@ static void write_app(struct call *c, Orlop__App *app, uint64_t revision) {
     call_then(c, request_node_result);
 }
 
-static void write_changed(struct call *c) {
+static void apply_edited_app(struct call *c) {
     const struct amending *x = c->data;
-    write_app(c, x->spec->app, x->spec->revision);
+    apply_app_at_revision(c, x->spec->app, x->spec->revision);
 }
 
 static int edit_app(struct call *c, Orlop__App *app, struct err *err) {
     struct amending *x = c->data;
-    const char *network = x->networks ? docker_network_named(x->networks, x->word) : NULL;
+    const char *network = x->networks ? docker_resolve_network_name(x->networks, x->word) : NULL;
     switch (x->what) {
     case CONNECT:
         return docker_update_connect(app, network, json_object_get(c->body, "EndpointConfig"),
@@ -125,11 +125,11 @@ static int edit_app(struct call *c, Orlop__App *app, struct err *err) {
     return docker_update_limits(app, c->body, &c->arena, err);
 }
 
-static void change_app(struct call *c) {
+static void validate_and_edit_app(struct call *c) {
     struct amending *x = c->data;
     struct err err = {0};
     Orlop__App *app = x->spec->app;
-    if (!docker_check_cpus(c, c->body, x->nodes, x->found->info->node)) return;
+    if (!docker_check_cpu_limit(c, c->body, x->nodes, x->found->info->node)) return;
     int r = edit_app(c, app, &err);
     if (r == -EEXIST && x->what == CONNECT) err.code = -EPERM; /* clients expect 403 */
     if (r < 0) {
@@ -137,8 +137,8 @@ static void change_app(struct call *c) {
         return;
     }
     if (x->what == CONNECT) /* If this fails, writing the app reports the error. */
-        docker_make_bridge(c, app, &x->bridge, &x->no_bridge);
-    call_then(c, write_changed);
+        docker_ensure_bridge_network(c, app, &x->bridge, &x->no_bridge);
+    call_then(c, apply_edited_app);
 }
 
 /* Waits until a container that has just exited has released its addresses. */
@@ -146,7 +146,7 @@ static void request_spec_when_settled(struct call *c) {
     struct amending *x = c->data;
     const Orlop__TaskInfo *t = x->found->info;
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
-    if (!docker_made(t->service_labels, t->n_service_labels, NULL)) {
+    if (!docker_is_standalone(t->service_labels, t->n_service_labels, NULL)) {
         call_refuse(c, 409,
                     "%s belongs to a service: change its Compose file or specification instead",
                     t->name);
@@ -156,22 +156,23 @@ static void request_spec_when_settled(struct call *c) {
         c->kind = NULL;
         q.app = t->app;
         call_request(c, ORLOP__METHOD__APP_SPEC, &q, &x->spec);
-        call_then(c, change_app);
+        call_then(c, validate_and_edit_app);
     }
 }
 
 void docker_update_container(struct call *c) {
     struct amending *x = c->data = need(arena_alloc(&c->arena, sizeof *x));
-    if (!call_body(c, docker_update_schema)) return;
-    docker_fetch_cpus(c, c->body, &x->nodes, &x->no_nodes);
+    if (!call_parse_json_body(c, docker_update_schema)) return;
+    docker_fetch_nodes_for_cpu_check(c, c->body, &x->nodes, &x->no_nodes);
     docker_find_container(c, &x->found);
     call_then(c, request_spec_when_settled);
 }
 
 static void change_network(struct call *c, bool connects) {
     struct amending *x = c->data = need(arena_alloc(&c->arena, sizeof *x));
-    if (!call_body(c, connects ? docker_connect_schema : docker_disconnect_schema)) return;
-    x->word = call_text(c, c->name);
+    if (!call_parse_json_body(c, connects ? docker_connect_schema : docker_disconnect_schema))
+        return;
+    x->word = call_strdup(c, c->name);
     x->what = connects ? CONNECT : DISCONNECT;
     docker_fetch_networks(c, &x->networks);
     snprintf(c->name, sizeof c->name, "%s", schema_text(c->body, "Container"));
@@ -179,11 +180,11 @@ static void change_network(struct call *c, bool connects) {
     call_then(c, request_spec_when_settled);
 }
 
-void docker_connect(struct call *c) {
+void docker_connect_network(struct call *c) {
     change_network(c, true);
 }
 
-void docker_disconnect(struct call *c) {
+void docker_disconnect_network(struct call *c) {
     change_network(c, false);
 }
 
@@ -196,7 +197,7 @@ void docker_remove_link(struct call *c) {
         return;
     }
     x->what = UNLINK;
-    x->word = call_text(c, slash + 1);
+    x->word = call_strdup(c, slash + 1);
     *slash = '\0';
     docker_find_container(c, &x->found);
     call_then(c, request_spec_when_settled);

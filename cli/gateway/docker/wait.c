@@ -91,7 +91,7 @@ static void check_container(struct call *c) {
         w->ended = true;
         w->code = docker_exit_code(t);
     } else if (t && !w->removed && t->status->attempt != w->attempt && t->status->last_exit_known) {
-        w->ended = true; /* it exited and was restarted between polls */
+        w->ended = true; /* the container exited and was restarted between polls */
         w->code = t->status->last_exit_code;
     }
     if (!t || (w->ended && !w->removed)) {
@@ -99,7 +99,7 @@ static void check_container(struct call *c) {
         return;
     }
     w->seen = w->found->mark;
-    if (w->ended && !w->told && docker_is_leaving(t)) {
+    if (w->ended && !w->told && docker_is_due_for_auto_remove(t)) {
         w->told = true;
         docker_remove_app(c, t->app, true, &w->written);
         call_then(c, poll_container);
@@ -114,14 +114,14 @@ static void start_waiting(struct call *c) {
     w->name = need(mem_strdup(str_empty(t->container) ? t->name : t->container));
     w->before = need(mem_strdup(t->task));
     w->attempt = t->status ? t->status->attempt : 0;
-    call_stream(c, "application/json");
+    call_begin_streamed_response(c, "application/json");
     check_container(c);
 }
 
 void docker_poll_container(struct call *c, char *name, uint64_t seen, uint32_t hold_ms,
                            const Orlop__TaskInspectAnswer **ret) {
     Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
-    call_forget(c);
+    call_reset_arena(c);
     q.task = name;
     q.hold_ms = hold_ms;
     q.seen_mark = seen;

@@ -40,7 +40,7 @@ void body_decoder_write(struct body_decoder *d, const char *data, size_t n) {
     d->ended = !n;
 }
 
-static void detect_member(struct body_decoder *d) {
+static void detect_gzip_member(struct body_decoder *d) {
     static const char signature[] = {0x1f, (char) 0x8b, Z_DEFLATED};
     bool enough = d->input.len >= sizeof signature;
     if ((d->state != BODY_START && d->state != BODY_AFTER_MEMBER) || !(enough || d->ended)) return;
@@ -52,7 +52,7 @@ static void detect_member(struct body_decoder *d) {
 
 int body_decoder_read(struct body_decoder *d, struct buf *out) {
     if (buf_error(&d->input)) return buf_error(&d->input);
-    for (detect_member(d); d->state == BODY_IN_MEMBER; detect_member(d)) {
+    for (detect_gzip_member(d); d->state == BODY_IN_MEMBER; detect_gzip_member(d)) {
         d->z.next_in = (Bytef *) d->input.data;
         d->z.avail_in = (uInt) d->input.len;
         d->z.next_out = d->block;

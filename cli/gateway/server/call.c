@@ -45,7 +45,7 @@ struct ask {
     struct buf got;
 };
 
-/* --- questions --------------------------------------------------------------------------------- */
+/* --- scheduler requests ------------------------------------------------------------------------ */
 
 static ProtobufCBinaryData pack_message(const ProtobufCMessage *m) {
     ProtobufCBinaryData b;
@@ -112,7 +112,7 @@ static void handle_response(struct ask *a, const struct err *err) {
     if (a->unsure) write_outcome_warn(&why);
     if (!why.code && unpack_response(a, &failure) == 0 && a->method == ORLOP__METHOD__IMAGE_INSPECT)
         /* Validate the image once here, because many handlers parse its config. */
-        (void) !docker_image_admit(*a->ret, &why);
+        (void) !docker_image_check_config_size(*a->ret, &why);
     if (a->why) *a->why = why;
     if ((why.code && a->why) || (why.code == -ENOENT && a->may_miss))
         *a->ret = NULL;
@@ -127,10 +127,10 @@ static void handle_response(struct ask *a, const struct err *err) {
 static void complete_request(struct ask *a, const struct err *err) {
     struct call *c = a->call;
     struct http_rate_work work;
-    http_rate_begin(&work, c->group);
+    http_rate_start_cpu_timer(&work, c->group);
     handle_response(a, err);
     http_charge_memory(c->http, c->arena.used);
-    http_rate_end(&work);
+    http_rate_charge_cpu_timer(&work);
 }
 
 static void send_request(struct ask *a);
@@ -254,8 +254,8 @@ static void poll_removal(struct call *c) {
     call_then(c, poll_removal);
 }
 
-void call_await_removal(struct call *c, char *app, int64_t patience_ms,
-                        void (*next)(struct call *c)) {
+void call_await_app_removal(struct call *c, char *app, int64_t patience_ms,
+                            void (*next)(struct call *c)) {
     c->removal = need(arena_alloc(&c->arena, sizeof *c->removal));
     *c->removal =
         (struct removal){.app = app, .deadline_ms = clock_mono_ms() + patience_ms, .next = next};
@@ -284,14 +284,14 @@ struct feed {
 /* Calls that are throttled, or whose stream is not open yet. */
 static struct list waiting = {&waiting, &waiting};
 
-static bool try_open_feed(struct call *c);
+static bool try_open_scheduler_stream(struct call *c);
 
 static void run_deferred_step(struct call *c) {
     struct http_rate_work work;
-    http_rate_begin(&work, c->group);
+    http_rate_start_cpu_timer(&work, c->group);
     run_next_step(c);
     http_charge_memory(c->http, c->arena.used);
-    http_rate_end(&work);
+    http_rate_charge_cpu_timer(&work);
 }
 
 static void poll_waiting_calls(void *ctx) {
@@ -303,8 +303,8 @@ static void poll_waiting_calls(void *ctx) {
         struct call *c = list_entry(due.next, struct call, waits);
         list_del(&c->waits);
         if (c->next) run_deferred_step(c);
-        if (c->feed && !c->feed->stream && !try_open_feed(c)) continue;
-        if (http_waiting(c->http) <= CALL_AHEAD) call_drained(c);
+        if (c->feed && !c->feed->stream && !try_open_scheduler_stream(c)) continue;
+        if (http_unsent_bytes(c->http) <= CALL_AHEAD) call_drained(c);
         if (c->writable) c->writable(c);
     }
 }
@@ -322,15 +322,16 @@ bool call_is_throttled(struct call *c) {
     return true;
 }
 
-static void on_feed(void *ctx, struct bus_stream *s, const uint8_t *body, size_t len) {
+static void on_scheduler_stream_message(void *ctx, struct bus_stream *s, const uint8_t *body,
+                                        size_t len) {
     struct feed *f = ctx;
     struct call *c = f->call;
     struct http_rate_work work;
     if (!c) return;
-    http_rate_begin(&work, c->group);
+    http_rate_start_cpu_timer(&work, c->group);
     f->message(c, body, len);
-    http_rate_end(&work);
-    if (f->call && (http_waiting(c->http) > CALL_AHEAD || call_is_throttled(c))) {
+    http_rate_charge_cpu_timer(&work);
+    if (f->call && (http_unsent_bytes(c->http) > CALL_AHEAD || call_is_throttled(c))) {
         bus_stream_hold(s);
         f->held += len;
     }
@@ -371,8 +372,9 @@ void call_send_end(struct call *c) {
 }
 
 /* Returns false if the attempt was deferred or has failed. */
-static bool try_open_feed(struct call *c) {
-    static const struct bus_stream_ops ops = {on_feed, NULL, on_feed_writable, on_feed_closed};
+static bool try_open_scheduler_stream(struct call *c) {
+    static const struct bus_stream_ops ops = {on_scheduler_stream_message, NULL, on_feed_writable,
+                                              on_feed_closed};
     struct feed *f = c->feed;
     struct err err = {0};
     int r = bus_request(c->orlop->conn, f->method, f->request.data, f->request.len, &ops, f,
@@ -390,9 +392,9 @@ static bool try_open_feed(struct call *c) {
     return r == 0;
 }
 
-void call_feed(struct call *c, uint32_t method, const ProtobufCMessage *request,
-               void (*message)(struct call *c, const uint8_t *body, size_t len),
-               void (*over)(struct call *c, const struct err *err)) {
+void call_open_scheduler_stream(struct call *c, uint32_t method, const ProtobufCMessage *request,
+                                void (*message)(struct call *c, const uint8_t *body, size_t len),
+                                void (*over)(struct call *c, const struct err *err)) {
     struct feed *f = need(mem_zalloc(sizeof *f));
     ensure(!c->feed);
     f->call = c;
@@ -402,10 +404,10 @@ void call_feed(struct call *c, uint32_t method, const ProtobufCMessage *request,
     f->request = pack_with_credentials(c, &method, request);
     f->method = method;
     f->deadline_ms = clock_mono_ms() + RETRY_TIMEOUT_MS;
-    (void) try_open_feed(c);
+    (void) try_open_scheduler_stream(c);
 }
 
-void call_feed_stop(struct call *c) {
+void call_cancel_scheduler_stream(struct call *c) {
     struct feed *f = c->feed;
     if (!f) return;
     c->feed = NULL;
@@ -434,7 +436,7 @@ void call_upgrade(struct call *c, const char *type,
 /* The scheduler rejects a write whose number is lower than its client's latest, which a retry after
  * a leader change could be. Concurrent calls therefore use different client IDs. The IDs are
  * reused, because the scheduler remembers a limited number of clients. */
-Orlop__RequestId *call_request_id(struct call *c) {
+Orlop__RequestId *call_next_request_id(struct call *c) {
     Orlop__RequestId *id = &c->request_id;
     struct orlop *o = c->orlop;
     if (!c->writer) c->writer = memchr(o->writers, false, sizeof o->writers);
@@ -449,7 +451,7 @@ Orlop__RequestId *call_request_id(struct call *c) {
     return id;
 }
 
-void call_stream(struct call *c, const char *type) {
+void call_begin_streamed_response(struct call *c, const char *type) {
     http_stream(c->http, 200, type, call_drained);
 }
 
@@ -492,7 +494,7 @@ static bool flush_upload(struct call *c) {
     for (;;) {
         if (!c->up.waiting.len && c->up.decoder &&
             body_decoder_read(c->up.decoder, &c->up.waiting) < 0) {
-            call_feed_stop(c);
+            call_cancel_scheduler_stream(c);
             call_refuse(c, 400, "the request body is damaged or truncated gzip data");
             return true;
         }
@@ -508,31 +510,31 @@ static bool flush_upload(struct call *c) {
 static bool on_body_chunk(void *ctx, const char *data, size_t n) {
     struct call *c = ctx;
     struct http_rate_work work;
-    http_rate_begin(&work, c->group);
+    http_rate_start_cpu_timer(&work, c->group);
     if (c->up.decoder)
         body_decoder_write(c->up.decoder, data, n);
     else if (n)
         (void) buf_add(&c->up.waiting, data, n); /* one chunk always fits */
     if (!n) c->up.eof = true;
     bool more = flush_upload(c);
-    http_rate_end(&work);
+    http_rate_charge_cpu_timer(&work);
     return more;
 }
 
 static void on_upload_writable(struct call *c) {
-    if (flush_upload(c)) http_more(c->http);
+    if (flush_upload(c)) http_resume_input(c->http);
 }
 
-void call_upload(struct call *c, bool raw) {
+void call_forward_request_body(struct call *c, bool raw) {
     c->up.raw = raw;
     buf_init(&c->up.waiting, HTTP_BODY_MAX);
     c->writable = on_upload_writable;
-    http_take(c->http, on_body_chunk);
+    http_set_body_callback(c->http, on_body_chunk);
 }
 
 /* --- calls ------------------------------------------------------------------------------------- */
 
-static void on_gone(void *ctx) {
+static void free_call_on_request_end(void *ctx) {
     struct call *c = ctx;
     list_each_safe (it, &c->asks) {
         struct ask *a = list_entry(it, struct ask, in_call);
@@ -544,7 +546,7 @@ static void on_gone(void *ctx) {
         else
             free_request(a);
     }
-    call_feed_stop(c);
+    call_cancel_scheduler_stream(c);
     list_del(&c->waits);
     if (c->fini) c->fini(c);
     if (c->writer) *c->writer = false;
@@ -556,7 +558,7 @@ static void on_gone(void *ctx) {
     mem_free(c);
 }
 
-void call_forget(struct call *c) {
+void call_reset_arena(struct call *c) {
     size_t budget = c->arena.budget;
     arena_fini(&c->arena);
     arena_init(&c->arena, budget);
@@ -571,11 +573,11 @@ void call_begin(struct orlop *o, struct http_request *http, const char *name,
     arena_init(&c->arena, CALL_ARENA_MAX);
     list_init(&c->asks);
     list_init(&c->waits);
-    http_on_gone(http, on_gone, c);
+    http_set_cleanup_callback(http, free_call_on_request_end, c);
     handler(c);
 }
 
-/* --- answers ----------------------------------------------------------------------------------- */
+/* --- responses --------------------------------------------------------------------------------- */
 
 void call_respond(struct call *c, unsigned status, json_t *body) {
     struct buf b;
@@ -594,7 +596,7 @@ void call_respond_text(struct call *c, unsigned status, const char *type, const 
 }
 
 /* Docker's clients recognize these errors by their wording. tests/clients/engine has a case for each. */
-static const char *docker_phrase(const char *text) {
+static const char *docker_error_suffix(const char *text) {
     static const char *const phrases[][2] = {
         {"* is not a valid image name*", " (invalid reference format)"},
         {"port * is published by *", " (port is already allocated)"},
@@ -615,11 +617,11 @@ void call_refuse(struct call *c, unsigned status, const char *fmt, ...) {
     va_end(ap);
     ensure(n >= 0);
     str_make_printable(text, "");
-    call_respond(c, status, json_pack("{s:s+}", "message", text, docker_phrase(text)));
+    call_respond(c, status, json_pack("{s:s+}", "message", text, docker_error_suffix(text)));
     mem_free(text);
 }
 
-static unsigned status_of(int code) {
+static unsigned errno_to_http_status(int code) {
     switch (-code) {
     case EINVAL:
     case ERANGE:
@@ -648,7 +650,7 @@ static unsigned status_of(int code) {
 
 void call_fail(struct call *c, const struct err *err) {
     if (http_has_responded(c->http))
-        http_break(c->http);
+        http_abort_connection(c->http);
     else if (c->refuse)
         c->refuse(c, err);
     else if (c->orlop->refuse)
@@ -658,10 +660,11 @@ void call_fail(struct call *c, const struct err *err) {
     else if (err->code == -ENOENT && c->kind)
         call_refuse(c, 404, "No such %s: %s", c->kind, c->name);
     else
-        call_refuse(c, status_of(err->code), "%s", err->text[0] ? err->text : err_text(err->code));
+        call_refuse(c, errno_to_http_status(err->code), "%s",
+                    err->text[0] ? err->text : err_text(err->code));
 }
 
-json_t *call_body(struct call *c, const struct schema *members) {
+json_t *call_parse_json_body(struct call *c, const struct schema *members) {
     const char *text = http_body(c->http);
     struct err err = {0};
     json_error_t why;
@@ -678,13 +681,13 @@ json_t *call_body(struct call *c, const struct schema *members) {
     return c->body;
 }
 
-char *call_text(struct call *c, const char *text) {
+char *call_strdup(struct call *c, const char *text) {
     return need(arena_strdup(&c->arena, text));
 }
 
-json_t *call_filters(struct call *c, const char *known) {
+json_t *call_parse_filters(struct call *c, const char *known) {
     struct err err = {0};
-    json_t *filters = endpoint_filters(http_query(c->http, "filters"), known, &err);
+    json_t *filters = endpoint_parse_filters(http_query(c->http, "filters"), known, &err);
     if (!filters) call_fail(c, &err);
     return filters;
 }

@@ -37,7 +37,7 @@ struct orlop {
     size_t coming;                      /* bytes of partial responses */
     uint8_t id[16];                     /* this worker, in RequestId */
     uint64_t writes;                    /* the last RequestId number */
-    bool writers[HTTP_CONNECTIONS_MAX]; /* call_request_id: numbers in use */
+    bool writers[HTTP_CONNECTIONS_MAX]; /* call_next_request_id: numbers in use */
     int door;                           /* control socket that starts builders (builder.h) */
     bool of_service;                    /* clients are containers or remote, and cannot build */
     unsigned builds;                    /* in progress */
@@ -66,13 +66,13 @@ struct call {
         struct buf waiting;           /* not yet sent to the scheduler */
         struct body_decoder *decoder; /* optional, set by the handler; the call frees it */
         bool raw, eof;
-    } up;             /* upload state (call_upload) */
-    json_t *body;     /* the validated request body (call_body) */
+    } up;             /* upload state (call_forward_request_body) */
+    json_t *body;     /* the validated request body (call_parse_json_body) */
     json_t *warnings; /* about that body: an array of texts */
     bool *writer;     /* in orlop.writers; NULL: it has not written */
     uint8_t id[16];
     Orlop__RequestId request_id;
-    struct removal *removal; /* call_await_removal */
+    struct removal *removal; /* call_await_app_removal */
     struct {
         bool is; /* send requests with this token and tenant ("": none) */
         uint8_t secret[TOKEN_SECRET_LEN];
@@ -110,24 +110,24 @@ void call_then(struct call *c, void (*next)(struct call *c));
 
 /* Runs NEXT once the removed APP has released its networks, volumes and secrets, or after PATIENCE_MS, since an
  * unreachable node could block it forever. */
-void call_await_removal(struct call *c, char *app, int64_t patience_ms,
-                        void (*next)(struct call *c));
+void call_await_app_removal(struct call *c, char *app, int64_t patience_ms,
+                            void (*next)(struct call *c));
 bool call_removal_complete(const struct call *c); /* in NEXT: finished, with no cleanup left */
 
 /* Frees all responses so far; for calls that poll. */
-void call_forget(struct call *c);
+void call_reset_arena(struct call *c);
 
 /* Starts a streamed response. Continue with http_write(c->http, ...) and http_end. */
-void call_stream(struct call *c, const char *type);
+void call_begin_streamed_response(struct call *c, const char *type);
 /* Writes VALUE, which it takes, and then NEWLINE to that response. */
 void call_write_json(struct call *c, json_t *value, const char *newline);
 /* Opens a scheduler stream; one at a time. MESSAGE gets each message, with backpressure from the client. OVER gets
- * the end, unless call_feed_stop comes first. */
-void call_feed(struct call *c, uint32_t method, const ProtobufCMessage *request,
-               void (*message)(struct call *c, const uint8_t *body, size_t len),
-               void (*over)(struct call *c, const struct err *err));
+ * the end, unless call_cancel_scheduler_stream comes first. */
+void call_open_scheduler_stream(struct call *c, uint32_t method, const ProtobufCMessage *request,
+                                void (*message)(struct call *c, const uint8_t *body, size_t len),
+                                void (*over)(struct call *c, const struct err *err));
 void call_drained(void *c); /* DRAINED must call this if the handler uses server.h directly */
-void call_feed_stop(struct call *c);
+void call_cancel_scheduler_stream(struct call *c);
 /* True if C is rate-limited and must stop reading. `writable` is called when it can retry. */
 bool call_is_throttled(struct call *c);
 /* Send on the open stream, like bus_send. -EPIPE: no stream is open. */
@@ -136,23 +136,23 @@ must_use int call_send_bytes(struct call *c, const void *data, size_t n);
 void call_send_end(struct call *c);
 /* Forwards the request body on the stream, unchanged (RAW) or as a program's input. Call before the handler returns.
  * If the stream opens later, `writable` is called then. */
-void call_upload(struct call *c, bool raw);
+void call_forward_request_body(struct call *c, bool raw);
 /* Upgrades the connection to a raw stream, or streams a response if the client did not ask to upgrade. */
 void call_upgrade(struct call *c, const char *type,
                   bool (*input)(void *c, const char *data, size_t n));
 /* A new request ID, valid until the next one. It makes retries of a write idempotent.
  * A call has one write in flight at a time. */
-Orlop__RequestId *call_request_id(struct call *c);
+Orlop__RequestId *call_next_request_id(struct call *c);
 
 /* Sends a JSON response, and takes ownership of BODY. */
 void call_respond(struct call *c, unsigned status, json_t *body);
 void call_respond_text(struct call *c, unsigned status, const char *type, const char *text);
 /* Validates the body (empty means {}); the result lives as long as C. NULL: an error response was sent. */
-must_use json_t *call_body(struct call *c, const struct schema *members);
+must_use json_t *call_parse_json_body(struct call *c, const struct schema *members);
 /* Copies TEXT into C's arena. */
-char *call_text(struct call *c, const char *text);
-/* Parses `filters`, with KNOWN as in endpoint_filters. NULL: an error response was sent. */
-must_use json_t *call_filters(struct call *c, const char *known);
+char *call_strdup(struct call *c, const char *text);
+/* Parses `filters`, with KNOWN as in endpoint_parse_filters. NULL: an error response was sent. */
+must_use json_t *call_parse_filters(struct call *c, const char *known);
 /* Sends the error response {"message": "..."}. */
 void call_refuse(struct call *c, unsigned status, const char *fmt, ...) printf_like(3, 4);
 /* Sends ERR with the HTTP status for its errno, or aborts a response that has started. */

@@ -10,8 +10,8 @@
 #include "api.pb-c.h"
 
 /* Updates INSPECTED, the `inspect` output of T. */
-void draining_show(const Orlop__TaskInfo *t, json_t *inspected);
+void draining_override_health(const Orlop__TaskInfo *t, json_t *inspected);
 /* Returns the `health_status` message of /events for E, or NULL if E is not about draining. */
-json_t *draining_message(const Orlop__Event *e);
+json_t *draining_health_event(const Orlop__Event *e);
 
 #endif

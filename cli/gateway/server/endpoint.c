@@ -22,7 +22,7 @@ static const char *parse_version_part(const char *s, unsigned *ret) {
     return s == from ? NULL : s;
 }
 
-const char *endpoint_path(const char *path, struct err *err) {
+const char *endpoint_strip_api_version(const char *path, struct err *err) {
     unsigned major, minor;
     if (!str_starts(path, "/v")) return path;
     const char *s = parse_version_part(path + 2, &major);
@@ -45,7 +45,7 @@ const char *endpoint_path(const char *path, struct err *err) {
     return s;
 }
 
-bool endpoint_is_before(const char *path, unsigned minor) {
+bool endpoint_api_version_below(const char *path, unsigned minor) {
     unsigned named;
     return str_starts(path, "/v1.") && parse_version_part(path + strlen("/v1."), &named) &&
            named < minor;
@@ -61,7 +61,7 @@ bool endpoint_matches(const char *pattern, const char *path, char name[static EN
     return true;
 }
 
-bool endpoint_flag(const char *text, bool missing) {
+bool endpoint_parse_bool(const char *text, bool missing) {
     static const char *const no[] = {"", "0", "no", "false", "none"};
     if (!text) return missing;
     for (size_t i = 0; i < array_len(no); i++)
@@ -71,7 +71,7 @@ bool endpoint_flag(const char *text, bool missing) {
 
 /* --- filters ----------------------------------------------------------------------------------- */
 
-static bool is_known(const char *known, const char *name) {
+static bool is_known_filter_name(const char *known, const char *name) {
     size_t n = strlen(name);
     if (strchr(name, ',')) return false;
     for (const char *at = known; n && (at = strstr(at, name)); at++)
@@ -119,7 +119,7 @@ static const char *posix_escape(char letter, bool in_brackets) {
 
 /* Translates Go's syntax. In POSIX brackets a backslash is literal, and "[.c.]" quotes a character. P has passed
  * is_cheap_regex. Returns false for an unsupported escape sequence. */
-static bool to_posix(const char *p, struct buf *ret) {
+static bool go_regex_to_posix(const char *p, struct buf *ret) {
     const char *first = NULL;     /* the first member of the open brackets */
     const char *class_end = NULL; /* a "-" here does not start a range */
     for (; *p; p++) {
@@ -148,8 +148,8 @@ static bool to_posix(const char *p, struct buf *ret) {
 static bool compile(const char *pattern, regex_t *ret) {
     struct buf posix;
     buf_init(&posix, (size_t) 8 * PATTERN_MAX);
-    bool valid =
-        to_posix(pattern, &posix) && regcomp(ret, buf_str(&posix), REG_EXTENDED | REG_NOSUB) == 0;
+    bool valid = go_regex_to_posix(pattern, &posix) &&
+                 regcomp(ret, buf_str(&posix), REG_EXTENDED | REG_NOSUB) == 0;
     buf_fini(&posix);
     return valid;
 }
@@ -205,7 +205,7 @@ static json_t *parse_filter_values(const char *name, json_t *from, struct err *e
     return NULL;
 }
 
-json_t *endpoint_filters(const char *text, const char *known, struct err *err) {
+json_t *endpoint_parse_filters(const char *text, const char *known, struct err *err) {
     json_error_t why;
     const char *name;
     json_t *each;
@@ -219,7 +219,7 @@ json_t *endpoint_filters(const char *text, const char *known, struct err *err) {
     json_t *filters = need(json_object());
     json_object_foreach(all, name, each) {
         json_t *values = NULL;
-        if (is_known(known, name))
+        if (is_known_filter_name(known, name))
             values = parse_filter_values(name, each, err);
         else
             (void) err_say(err, -EINVAL, "invalid filter '%.64s'", name);
@@ -237,7 +237,7 @@ json_t *endpoint_filters(const char *text, const char *known, struct err *err) {
     return filters;
 }
 
-bool endpoint_allows(const json_t *filters, const char *name, const char *value) {
+bool endpoint_filter_equals(const json_t *filters, const char *name, const char *value) {
     json_t *values = json_object_get(filters, name), *each;
     size_t i;
     json_array_foreach(values, i, each) {
@@ -246,16 +246,16 @@ bool endpoint_allows(const json_t *filters, const char *name, const char *value)
     return !values;
 }
 
-bool endpoint_allows_flag(const json_t *filters, const char *name, bool value) {
+bool endpoint_filter_matches_bool(const json_t *filters, const char *name, bool value) {
     json_t *values = json_object_get(filters, name), *each;
     size_t i;
     json_array_foreach(values, i, each) {
-        if (endpoint_flag(json_string_value(each), false) == value) return true;
+        if (endpoint_parse_bool(json_string_value(each), false) == value) return true;
     }
     return !values;
 }
 
-const char *endpoint_first(const json_t *filters, const char *name) {
+const char *endpoint_first_filter_value(const json_t *filters, const char *name) {
     return json_string_value(json_array_get(json_object_get(filters, name), 0));
 }
 
@@ -265,7 +265,7 @@ static bool pattern_matches(const char *pattern, const char *value) {
     return compiled && regexec(compiled, value, 0, NULL, 0) == 0;
 }
 
-bool endpoint_allows_part(const json_t *filters, const char *name, const char *value) {
+bool endpoint_filter_matches_regex(const json_t *filters, const char *name, const char *value) {
     json_t *values = json_object_get(filters, name), *each;
     size_t i;
     json_array_foreach(values, i, each) {
@@ -274,7 +274,7 @@ bool endpoint_allows_part(const json_t *filters, const char *name, const char *v
     return !values;
 }
 
-bool endpoint_allows_beginning(const json_t *filters, const char *name, const char *value) {
+bool endpoint_filter_matches_prefix(const json_t *filters, const char *name, const char *value) {
     json_t *values = json_object_get(filters, name), *each;
     size_t i;
     json_array_foreach(values, i, each) {
@@ -283,14 +283,15 @@ bool endpoint_allows_beginning(const json_t *filters, const char *name, const ch
     return !values;
 }
 
-bool endpoint_allows_image(const json_t *filters, const char *name, const char *image) {
+bool endpoint_filter_matches_image(const json_t *filters, const char *name, const char *image) {
     const char *slash = strrchr(image, '/'); /* an earlier colon is the registry's port */
     const char *tag = slash ? slash : image;
     tag += strcspn(tag, ":@");
     auto_free char *bare = need(mem_strndup(image, (size_t) (tag - image))),
                    *latest = need(mem_printf("%s:latest", bare));
-    return endpoint_allows(filters, name, image) || endpoint_allows(filters, name, bare) ||
-           (!*tag && endpoint_allows(filters, name, latest));
+    return endpoint_filter_equals(filters, name, image) ||
+           endpoint_filter_equals(filters, name, bare) ||
+           (!*tag && endpoint_filter_equals(filters, name, latest));
 }
 
 bool endpoint_has_labels(const json_t *wanted, const json_t *labels) {
@@ -306,11 +307,11 @@ bool endpoint_has_labels(const json_t *wanted, const json_t *labels) {
     return true;
 }
 
-bool endpoint_allows_labels(const json_t *filters, const json_t *labels) {
+bool endpoint_filter_matches_labels(const json_t *filters, const json_t *labels) {
     return endpoint_has_labels(json_object_get(filters, "label"), labels);
 }
 
-bool endpoint_allows_other_labels(const json_t *filters, const json_t *labels) {
+bool endpoint_passes_negated_labels(const json_t *filters, const json_t *labels) {
     const json_t *unwanted = json_object_get(filters, "label!");
     return !unwanted || !endpoint_has_labels(unwanted, labels);
 }

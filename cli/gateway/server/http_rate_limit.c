@@ -42,12 +42,12 @@ void http_rate_charge(const char *group, int64_t spent_ns, int64_t now_ns) {
     ratelimit_charge(r, spent_ns * HTTP_RATE_PARTS, now_ns);
 }
 
-void http_rate_begin(struct http_rate_work *w, const char *group) {
+void http_rate_start_cpu_timer(struct http_rate_work *w, const char *group) {
     snprintf(w->group, sizeof w->group, "%s", group);
     w->began_ns = *w->group ? clock__ns(CLOCK_THREAD_CPUTIME_ID) : 0;
 }
 
-void http_rate_end(const struct http_rate_work *w) {
+void http_rate_charge_cpu_timer(const struct http_rate_work *w) {
     if (*w->group)
         http_rate_charge(w->group, clock__ns(CLOCK_THREAD_CPUTIME_ID) - w->began_ns,
                          clock_mono_ns());

@@ -26,7 +26,7 @@ struct http_rate_work {
     char group[TENANT_NAME_MAX];
     int64_t began_ns;
 };
-void http_rate_begin(struct http_rate_work *w, const char *group);
-void http_rate_end(const struct http_rate_work *w);
+void http_rate_start_cpu_timer(struct http_rate_work *w, const char *group);
+void http_rate_charge_cpu_timer(const struct http_rate_work *w);
 
 #endif

@@ -38,17 +38,17 @@ static void suspend(struct http_request *r) {
 
 /* Uses an idle handle instead of a zero timeout. libuv 1.44 runs a timer that another timer started
  * without polling in between, so a client that keeps sending would starve the loop. */
-void http__wake(struct http_server *s) {
+void http__schedule_mhd_run(struct http_server *s) {
     (void) uv_idle_start(&s->woken, on_woken); /* fails only for a NULL callback */
 }
 
 void http__resume(struct http_request *r) {
-    if (r->plain) http__pump(r);
+    if (r->plain) http__flush_upgraded(r);
     if (!r->suspended) return;
     (void) epoll_ctl(r->server->hangups, EPOLL_CTL_DEL, http__fd_of(r), NULL);
     r->suspended = false;
     MHD_resume_connection(r->connection);
-    http__wake(r->server);
+    http__schedule_mhd_run(r->server);
 }
 
 static void on_hangup(uv_poll_t *p, int status, int events) {
@@ -59,7 +59,7 @@ static void on_hangup(uv_poll_t *p, int status, int events) {
     for (int i = 0; i < n; i++) {
         struct http_request *r = all[i].data.ptr;
         if (r->plain && !(all[i].events & (EPOLLHUP | EPOLLERR))) {
-            http__on_plain(r, all[i].events);
+            http__on_upgraded_events(r, all[i].events);
             continue;
         }
         r->broken = true;
@@ -69,11 +69,11 @@ static void on_hangup(uv_poll_t *p, int status, int events) {
 
 /* --- sending ----------------------------------------------------------------------------------- */
 
-size_t http_waiting(const struct http_request *r) {
+size_t http_unsent_bytes(const struct http_request *r) {
     return r->out.len - r->sent;
 }
 
-void http__forget(struct http_request *r) {
+void http__free_output(struct http_request *r) {
     r->server->queued -= r->out.len;
     r->sent = 0;
     buf_fini(&r->out);
@@ -81,7 +81,7 @@ void http__forget(struct http_request *r) {
 
 static ssize_t read_response_body(void *cls, uint64_t at, char *to, size_t max) {
     struct http_request *r = cls;
-    size_t n = http_waiting(r);
+    size_t n = http_unsent_bytes(r);
     (void) at;
     if (r->broken) return MHD_CONTENT_READER_END_WITH_ERROR;
     if (!n && r->ended) return MHD_CONTENT_READER_END_OF_STREAM;
@@ -95,13 +95,13 @@ static ssize_t read_response_body(void *cls, uint64_t at, char *to, size_t max) 
     if (newline) n = (size_t) (newline + 1 - from);
     memcpy(to, from, n);
     r->sent += n;
-    if (http_waiting(r)) return (ssize_t) n;
-    http__forget(r);
+    if (http_unsent_bytes(r)) return (ssize_t) n;
+    http__free_output(r);
     if (r->drained && !r->ended) r->drained(r->ctx);
     return (ssize_t) n;
 }
 
-/* --- answers ----------------------------------------------------------------------------------- */
+/* --- responses --------------------------------------------------------------------------------- */
 
 static void respond(struct http_request *r, unsigned status, const char *type, uint64_t size) {
     ensure(!r->answered);
@@ -114,7 +114,7 @@ static void respond(struct http_request *r, unsigned status, const char *type, u
         (void) MHD_add_response_header(r->response, "Upgrade", r->websocket ? "websocket" : "tcp");
     for (const char *const(*h)[2] = r->server->ops->headers;
          r->response && !r->omits_common_headers && (*h)[0]; h++)
-        /* Omitted if out of memory. */
+        /* The header is omitted if memory runs out. */
         (void) MHD_add_response_header(r->response, (*h)[0], (*h)[1]);
     if (r->response && type) (void) MHD_add_response_header(r->response, "Content-Type", type);
     for (size_t i = 0; r->response && i < r->headers.n; i += 2)
@@ -142,7 +142,7 @@ void http_respond(struct http_request *r, unsigned status, const char *type, str
     r->server->queued += body->len;
     *body = (struct buf){0};
     respond(r, status, type, r->out.len);
-    http__keep_to_limit(r);
+    http__enforce_output_limit(r);
 }
 
 void http_stream_sized(struct http_request *r, unsigned status, const char *type, uint64_t size,
@@ -182,12 +182,12 @@ void http_write(struct http_request *r, const void *data, size_t n) {
     if (r->broken || !n) return;
     if (!r->out.max) buf_init(&r->out, HTTP_RESPONSE_MAX);
     if (buf_add(&r->out, data, n) < 0) {
-        http__evict(r);
+        http__evict_client(r);
         return;
     }
     r->server->queued += n;
     http__resume(r);
-    http__keep_to_limit(r);
+    http__enforce_output_limit(r);
 }
 
 void http_chunk_by_line(struct http_request *r) {
@@ -222,11 +222,12 @@ void http_omit_common_headers(struct http_request *r) {
     r->omits_common_headers = true;
 }
 
-void http_take(struct http_request *r, bool (*take)(void *ctx, const char *data, size_t n)) {
+void http_set_body_callback(struct http_request *r,
+                            bool (*take)(void *ctx, const char *data, size_t n)) {
     r->take = take;
 }
 
-void http_break(struct http_request *r) {
+void http_abort_connection(struct http_request *r) {
     r->broken = true;
     http__resume(r);
 }
@@ -254,8 +255,8 @@ struct wanted {
     struct strv *ret;
 };
 
-static enum MHD_Result add_value(void *ctx, enum MHD_ValueKind kind, const char *name,
-                                 const char *value) {
+static enum MHD_Result collect_mhd_value(void *ctx, enum MHD_ValueKind kind, const char *name,
+                                         const char *value) {
     const struct wanted *w = ctx;
     (void) kind;
     if (value && !w->name) ensure(strv_add(w->ret, name) == 0);
@@ -263,18 +264,18 @@ static enum MHD_Result add_value(void *ctx, enum MHD_ValueKind kind, const char 
     return MHD_YES;
 }
 
-void http_query_each(const struct http_request *r, const char *name, struct strv *ret) {
+void http_query_values(const struct http_request *r, const char *name, struct strv *ret) {
     struct wanted w = {name, ret};
-    (void) MHD_get_connection_values(r->connection, MHD_GET_ARGUMENT_KIND, add_value, &w);
+    (void) MHD_get_connection_values(r->connection, MHD_GET_ARGUMENT_KIND, collect_mhd_value, &w);
 }
 
 void http_header_all(const struct http_request *r, struct strv *ret) {
     struct wanted w = {NULL, ret};
-    (void) MHD_get_connection_values(r->connection, MHD_HEADER_KIND, add_value, &w);
+    (void) MHD_get_connection_values(r->connection, MHD_HEADER_KIND, collect_mhd_value, &w);
 }
 
 void http_query_all(const struct http_request *r, struct strv *ret) {
-    http_query_each(r, NULL, ret);
+    http_query_values(r, NULL, ret);
 }
 
 const char *http_header(const struct http_request *r, const char *name) {
@@ -289,7 +290,7 @@ size_t http_body_len(const struct http_request *r) {
     return r->body.len;
 }
 
-void http_on_gone(struct http_request *r, void (*gone)(void *ctx), void *ctx) {
+void http_set_cleanup_callback(struct http_request *r, void (*gone)(void *ctx), void *ctx) {
     r->gone = gone;
     r->ctx = ctx;
 }
@@ -314,7 +315,7 @@ static bool content_length_exceeds_limit(const struct http_request *r) {
     return text && str_to_u64(text, HTTP_BODY_MAX, &n) < 0;
 }
 
-static enum MHD_Result refuse_body(struct http_request *r) {
+static enum MHD_Result reject_oversized_body(struct http_request *r) {
     struct buf b;
     format_error_body(r, &b, "the request body is too large");
     http_respond(r, MHD_HTTP_CONTENT_TOO_LARGE, "application/json", &b);
@@ -324,7 +325,7 @@ static enum MHD_Result refuse_body(struct http_request *r) {
 /* Returns true if more of the body is expected, or reading is paused. */
 static bool deliver_body_chunk(struct http_request *r, const char *data, size_t *size) {
     if (r->paused && !r->answered) {
-        suspend(r); /* it was resumed for another reason */
+        suspend(r); /* the connection was resumed for another reason */
         return true;
     }
     if (r->taken || (r->answered && !*size)) return false;
@@ -348,7 +349,7 @@ static enum MHD_Result on_request(void *cls, struct MHD_Connection *c, const cha
     if (!r->method) {
         if (!(r->path = mem_strdup(path)) || !(r->method = mem_strdup(method))) return MHD_NO;
         r->streams = s->ops->streams && s->ops->streams(r);
-        return !r->streams && content_length_exceeds_limit(r) ? refuse_body(r) : MHD_YES;
+        return !r->streams && content_length_exceeds_limit(r) ? reject_oversized_body(r) : MHD_YES;
     }
     if (r->broken) return MHD_NO;
     if (r->streams && !r->asked) {
@@ -385,7 +386,7 @@ static void on_completed(void *cls, struct MHD_Connection *c, void **own,
     list_del(&r->unread);
     if (r->gone) r->gone(r->ctx);
     if (r->response) MHD_destroy_response(r->response);
-    http__forget(r);
+    http__free_output(r);
     r->server->kept -= r->kept;
     buf_fini(&r->body);
     strv_fini(&r->headers);
@@ -398,18 +399,18 @@ static void on_completed(void *cls, struct MHD_Connection *c, void **own,
 /* --- the loop ---------------------------------------------------------------------------------- */
 
 static void on_timer(void *ctx) {
-    http__wake(ctx);
+    http__schedule_mhd_run(ctx);
 }
 
 /* MHD_run() serves all connections, but the bus reads only a few messages per loop iteration, so
  * scheduler responses would queue behind one tenant's output. After a long run, skip some
  * iterations, for at most as long as the run took. Idle iterations cost almost nothing. */
-static void run_daemon(struct http_server *s) {
+static void run_mhd_throttled(struct http_server *s) {
     MHD_UNSIGNED_LONG_LONG ms;
     int64_t began_ns = clock_mono_ns();
     if (s->rests && began_ns < s->rests_until_ns) {
         s->rests--;
-        http__wake(s);
+        http__schedule_mhd_run(s);
         return;
     }
     (void) uv_idle_stop(&s->woken);
@@ -424,12 +425,12 @@ static void run_daemon(struct http_server *s) {
 }
 
 static void on_woken(uv_idle_t *h) {
-    run_daemon(h->data);
+    run_mhd_throttled(h->data);
 }
 
 static void on_traffic(uv_poll_t *p, int status, int events) {
     (void) status, (void) events;
-    run_daemon(p->data);
+    run_mhd_throttled(p->data);
 }
 
 static int start_polling(uv_loop_t *loop, struct http_server *s) {

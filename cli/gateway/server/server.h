@@ -40,7 +40,7 @@ struct http_request;
 
 struct http_ops {
     void (*request)(void *ctx, struct http_request *r);
-    /* True if the request is dispatched before its body, which streams without limit (http_take). May be NULL. */
+    /* True if the request is dispatched before its body, which streams without limit (http_set_body_callback). May be NULL. */
     bool (*streams)(const struct http_request *r);
     const char *const (*headers)[2]; /* sent with every response; ends with a NULL name */
     /* The listener is public TCP, where a half-close looks like a disconnect and is treated as one. */
@@ -61,7 +61,7 @@ const char *http_method(const struct http_request *r);
 const char *http_path(const struct http_request *r);
 const char *http_uri(const struct http_request *r); /* the path and query as they were sent */
 const char *http_query(const struct http_request *r, const char *name); /* NULL: it is not there */
-void http_query_each(const struct http_request *r, const char *name, struct strv *ret);
+void http_query_values(const struct http_request *r, const char *name, struct strv *ret);
 void http_query_all(const struct http_request *r, struct strv *ret); /* each name, then its value */
 const char *http_header(const struct http_request *r, const char *name);
 void http_header_all(const struct http_request *r, struct strv *ret); /* as http_query_all */
@@ -70,7 +70,7 @@ size_t http_body_len(const struct http_request *r);
 
 /* Marks the connection as authenticated in GROUP; "" is no group, and has reserved capacity. Returns false if GROUP
  * already has MOST connections. */
-must_use bool http_authenticate(struct http_request *r, const char *group, unsigned most);
+must_use bool http_mark_authenticated(struct http_request *r, const char *group, unsigned most);
 /* BEARER is an opaque identity of the token that authenticated the connection. */
 void http_set_bearer(struct http_request *r, const void *bearer);
 bool http_server_has_bearer(const struct http_server *s, const void *bearer);
@@ -84,7 +84,7 @@ bool http_is_authenticated(const struct http_request *r);
 void http_charge_memory(struct http_request *r, size_t bytes);
 
 /* GONE is called when the request ends for any reason. R is then invalid, and CTX may be freed. */
-void http_on_gone(struct http_request *r, void (*gone)(void *ctx), void *ctx);
+void http_set_cleanup_callback(struct http_request *r, void (*gone)(void *ctx), void *ctx);
 /* Sends a complete response. TAKES BODY's content, also on failure, which sends a 500. TYPE is static. */
 void http_respond(struct http_request *r, unsigned status, const char *type, struct buf *body);
 /* Streams a response until http_end. DRAINED (may be NULL) is called when all queued output is sent. */
@@ -96,7 +96,7 @@ void http_stream_sized(struct http_request *r, unsigned status, const char *type
 void http_write(struct http_request *r, const void *data, size_t n);
 /* Ends an HTTP chunk of the response after each newline. */
 void http_chunk_by_line(struct http_request *r);
-size_t http_waiting(const struct http_request *r); /* unsent bytes */
+size_t http_unsent_bytes(const struct http_request *r); /* unsent bytes */
 void http_end(struct http_request *r);
 bool http_has_responded(const struct http_request *r); /* a response has started */
 /* Before the response starts. The first replaces an earlier value. A header is omitted if memory is short. */
@@ -104,20 +104,21 @@ void http_set_header(struct http_request *r, const char *name, const char *value
 void http_add_header(struct http_request *r, const char *name, const char *value);
 void http_omit_common_headers(struct http_request *r); /* those of http_ops */
 /* Passes a streamed body to TAKE, like INPUT of http_upgrade. Data after the response is discarded. */
-void http_take(struct http_request *r, bool (*take)(void *ctx, const char *data, size_t n));
+void http_set_body_callback(struct http_request *r,
+                            bool (*take)(void *ctx, const char *data, size_t n));
 /* Aborts the response, so that the client sees it as truncated. */
-void http_break(struct http_request *r);
+void http_abort_connection(struct http_request *r);
 
 /* True if the client sent "Connection: Upgrade". */
 bool http_wants_upgrade(const struct http_request *r);
 /* Responds with 101. INPUT gets the client's data, then (NULL, 0) on a half-close. It returns false to pause until
- * http_more. Output is as for http_stream. */
+ * http_resume_input. Output is as for http_stream. */
 void http_upgrade(struct http_request *r, const char *type,
                   bool (*input)(void *ctx, const char *data, size_t n), void (*drained)(void *ctx));
 /* The same for a WebSocket, whose headers are set. */
 void http_upgrade_websocket(struct http_request *r,
                             bool (*input)(void *ctx, const char *data, size_t n),
                             void (*drained)(void *ctx));
-void http_more(struct http_request *r); /* resumes paused input */
+void http_resume_input(struct http_request *r); /* resumes paused input */
 
 #endif

@@ -13,7 +13,7 @@ enum { UNAUTH_POLL_MS = 1000 };
 
 /* --- authentication ---------------------------------------------------------------------------- */
 
-static void unlist_peer(struct http_server *s, struct http_peer *g) {
+static void remove_peer_from_auth_list(struct http_server *s, struct http_peer *g) {
     s->n_strangers -= g->stranger;
     g->stranger = g->vouched = false;
     list_del(&g->link);
@@ -25,8 +25,8 @@ static void evict_unauthenticated(void *ctx) {
         struct http_peer *g = list_entry(it, struct http_peer, link);
         bool late = uv_now(s->loop) - g->came_ms >= (uint64_t) HTTP_UNAUTH_TIMEOUT_S * 1000;
         if (!late && s->n_strangers <= HTTP_UNAUTH_MAX) return;
-        unlist_peer(s, g);
-        (void) shutdown(g->fd, SHUT_RDWR); /* libmicrohttpd closes it */
+        remove_peer_from_auth_list(s, g);
+        (void) shutdown(g->fd, SHUT_RDWR); /* libmicrohttpd closes the socket */
     }
     timer_stop(&s->late);
 }
@@ -44,7 +44,7 @@ void http__on_connection(void *cls, struct MHD_Connection *c, void **own,
                          enum MHD_ConnectionNotificationCode what) {
     struct http_server *s = cls;
     struct http_peer *g = *own;
-    if (g) unlist_peer(s, g);
+    if (g) remove_peer_from_auth_list(s, g);
     mem_free(g);
     *own = NULL;
     if (what != MHD_CONNECTION_NOTIFY_STARTED || !s->ops->strangers) return;
@@ -68,7 +68,7 @@ bool http_is_authenticated(const struct http_request *r) {
     return g && g->vouched;
 }
 
-bool http_authenticate(struct http_request *r, const char *group, unsigned most) {
+bool http_mark_authenticated(struct http_request *r, const char *group, unsigned most) {
     struct http_peer *g = peer_of(r);
     uint64_t hash = *group ? str_hash(group, strlen(group)) | 1 : 0;
     unsigned own = 0, grouped = 0;
@@ -80,7 +80,7 @@ bool http_authenticate(struct http_request *r, const char *group, unsigned most)
     }
     if (own >= most || (hash && grouped >= HTTP_CONNECTIONS_MAX - 2 * HTTP_UNAUTH_MAX))
         return false;
-    unlist_peer(r->server, g);
+    remove_peer_from_auth_list(r->server, g);
     g->vouched = true;
     g->group = hash;
     snprintf(g->group_name, sizeof g->group_name, "%s", group);
@@ -94,7 +94,7 @@ const char *http_group(const struct http_request *r) {
 
 void http_deauthenticate(struct http_request *r) {
     if (!http_is_authenticated(r)) return;
-    unlist_peer(r->server, peer_of(r));
+    remove_peer_from_auth_list(r->server, peer_of(r));
     add_unauthenticated(r->server, peer_of(r));
 }
 
@@ -112,20 +112,20 @@ void http_server_deauthenticate(struct http_server *s, const void *bearer) {
     list_each_safe (it, &s->vouched) {
         struct http_peer *g = list_entry(it, struct http_peer, link);
         if (g->bearer != bearer) continue;
-        unlist_peer(s, g);
+        remove_peer_from_auth_list(s, g);
         add_unauthenticated(s, g);
     }
 }
 
 /* --- memory ------------------------------------------------------------------------------------ */
 
-void http__evict(struct http_request *r) {
+void http__evict_client(struct http_request *r) {
     log_warn("http.slow", "path=\"%s\" bytes=%zu next=\"disconnect the client\"", r->path,
-             http_waiting(r) + r->kept);
+             http_unsent_bytes(r) + r->kept);
     r->broken = true;
     r->server->kept -= r->kept;
     r->kept = 0;
-    http__forget(r);
+    http__free_output(r);
     (void) shutdown(http__fd_of(r), SHUT_RDWR); /* libmicrohttpd may be waiting to write */
     http__resume(r);
 }
@@ -149,8 +149,8 @@ static bool is_unauthenticated(const struct http_request *r) {
 
 /* Sums per group. Otherwise one group's many small requests would cause the eviction of other
  * groups' large ones. */
-static struct loads measure_groups(struct http_server *s,
-                                   size_t (*bytes_of)(const struct http_request *r)) {
+static struct loads sum_memory_by_group(struct http_server *s,
+                                        size_t (*bytes_of)(const struct http_request *r)) {
     static struct group_load groups[2 * HTTP_CONNECTIONS_MAX]; /* open-addressing hash table */
     struct loads all = {0};
     memset(groups, 0, sizeof groups);
@@ -185,15 +185,15 @@ static size_t ungrouped_output(const struct http_request *r) {
 
 /* Unauthenticated, grouped and other clients each have their own limit. Otherwise a tenant that
  * stops reading could keep everyone from loading the dashboard and logging in. */
-void http__keep_to_limit(const struct http_request *r) {
+void http__enforce_output_limit(const struct http_request *r) {
     struct http_server *s = r->server;
     while (s->queued > HTTP_QUEUE_BYTES) {
-        struct loads l = measure_groups(s, is_unauthenticated(r) ? unauthenticated_output
-                                           : *http_group(r)      ? grouped_output
-                                                                 : ungrouped_output);
+        struct loads l = sum_memory_by_group(s, is_unauthenticated(r) ? unauthenticated_output
+                                                : *http_group(r)      ? grouped_output
+                                                                      : ungrouped_output);
         /* A single request may exceed the limit. */
         if (l.bytes <= HTTP_QUEUE_BYTES || l.requests < 2) return;
-        http__evict(l.worst.most);
+        http__evict_client(l.worst.most);
     }
 }
 
@@ -201,7 +201,7 @@ static size_t charged_memory(const struct http_request *r) {
     return is_unauthenticated(r) || *http_group(r) ? r->kept : 0;
 }
 
-/* Unauthenticated clients are not evicted first, because every connection starts as one. */
+/* Unauthenticated clients are not evicted first, because every connection starts unauthenticated. */
 void http_charge_memory(struct http_request *r, size_t bytes) {
     struct http_server *s = r->server;
     size_t before = r->kept;
@@ -209,8 +209,8 @@ void http_charge_memory(struct http_request *r, size_t bytes) {
     r->kept = r->body.cap + bytes;
     s->kept += r->kept - before;
     for (bool grown = r->kept > before; grown && s->kept > HTTP_KEPT_BYTES;) {
-        struct loads l = measure_groups(s, charged_memory);
+        struct loads l = sum_memory_by_group(s, charged_memory);
         if (l.bytes <= HTTP_KEPT_BYTES) return;
-        http__evict(l.worst.most);
+        http__evict_client(l.worst.most);
     }
 }

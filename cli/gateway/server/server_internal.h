@@ -74,20 +74,20 @@ struct http_request {
 
 /* server.c */
 int http__fd_of(const struct http_request *r);
-void http__wake(struct http_server *s);
+void http__schedule_mhd_run(struct http_server *s);
 void http__resume(struct http_request *r);
-void http__forget(struct http_request *r); /* discards its output */
+void http__free_output(struct http_request *r); /* discards its output */
 
 /* server_upgrade.c */
 void http__on_upgraded(void *cls, struct MHD_Connection *c, void *own, const char *extra, size_t n,
                        MHD_socket fd, struct MHD_UpgradeResponseHandle *h);
-void http__on_plain(struct http_request *r, uint32_t events); /* handles epoll events */
-void http__pump(struct http_request *r);                      /* sends queued output */
+void http__on_upgraded_events(struct http_request *r, uint32_t events); /* handles epoll events */
+void http__flush_upgraded(struct http_request *r);                      /* sends queued output */
 
 /* server_clients.c */
 void http__on_connection(void *cls, struct MHD_Connection *c, void **own,
                          enum MHD_ConnectionNotificationCode what);
-void http__evict(struct http_request *r);
-void http__keep_to_limit(const struct http_request *r); /* call after R's output grows */
+void http__evict_client(struct http_request *r);
+void http__enforce_output_limit(const struct http_request *r); /* call after R's output grows */
 
 #endif

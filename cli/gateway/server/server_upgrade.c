@@ -21,17 +21,17 @@ static void close_upgraded(struct http_request *r) {
     (void) epoll_ctl(r->server->hangups, EPOLL_CTL_DEL, r->fd, NULL);
     (void) MHD_upgrade_action(r->plain, MHD_UPGRADE_ACTION_CLOSE);
     r->plain = NULL;
-    http__wake(r->server);
+    http__schedule_mhd_run(r->server);
 }
 
 static void poll_unread_headers(void *ctx) {
     struct http_server *s = ctx;
-    const struct list *last = s->unread.prev; /* http__pump() may append requests again */
+    const struct list *last = s->unread.prev; /* http__flush_upgraded() may append requests again */
     for (bool more = !list_empty(&s->unread); more;) {
         struct http_request *r = list_entry(s->unread.next, struct http_request, unread);
         more = &r->unread != last;
         list_del(&r->unread);
-        if (r->plain) http__pump(r);
+        if (r->plain) http__flush_upgraded(r);
     }
 }
 
@@ -53,11 +53,11 @@ static bool headers_are_unread(struct http_request *r) {
 }
 
 /* Sends buffered output until the socket would block. */
-void http__pump(struct http_request *r) {
-    if (!r->broken && http_waiting(r) && headers_are_unread(r)) return;
-    while (!r->broken && http_waiting(r)) {
+void http__flush_upgraded(struct http_request *r) {
+    if (!r->broken && http_unsent_bytes(r) && headers_are_unread(r)) return;
+    while (!r->broken && http_unsent_bytes(r)) {
         ssize_t n =
-            send(r->fd, r->out.data + r->sent, http_waiting(r), MSG_DONTWAIT | MSG_NOSIGNAL);
+            send(r->fd, r->out.data + r->sent, http_unsent_bytes(r), MSG_DONTWAIT | MSG_NOSIGNAL);
         if (n < 0 && errno == EAGAIN) {
             set_epoll_events(r, r->watched | EPOLLOUT);
             return;
@@ -67,7 +67,7 @@ void http__pump(struct http_request *r) {
     }
     set_epoll_events(r, r->watched & ~(uint32_t) EPOLLOUT);
     bool had = r->out.len > 0;
-    http__forget(r);
+    http__free_output(r);
     if (r->broken || r->ended)
         close_upgraded(r);
     else if (had && r->drained)
@@ -79,15 +79,15 @@ static void deliver_input(struct http_request *r, const char *data, size_t n) {
     if (r->plain && (!more || !n)) set_epoll_events(r, r->watched & ~(uint32_t) EPOLLIN);
 }
 
-void http__on_plain(struct http_request *r, uint32_t events) {
+void http__on_upgraded_events(struct http_request *r, uint32_t events) {
     char data[INPUT_BYTES];
-    if (events & EPOLLOUT) http__pump(r);
+    if (events & EPOLLOUT) http__flush_upgraded(r);
     if (!r->plain || !(events & EPOLLIN)) return;
     ssize_t n = recv(r->fd, data, sizeof data, MSG_DONTWAIT);
     if (n >= 0) deliver_input(r, data, (size_t) n);
 }
 
-void http_more(struct http_request *r) {
+void http_resume_input(struct http_request *r) {
     if (r->plain) set_epoll_events(r, r->watched | EPOLLIN);
     if (!r->paused) return;
     r->paused = false;
@@ -105,5 +105,5 @@ void http__on_upgraded(void *cls, struct MHD_Connection *c, void *own, const cha
     if (!r->websocket) r->head_until_ms = uv_now(r->server->loop) + HEADER_TIMEOUT_MS;
     (void) epoll_ctl(r->server->hangups, EPOLL_CTL_ADD, fd, &e);
     if (n) deliver_input(r, extra, n);
-    if (r->plain && (http_waiting(r) || r->ended)) http__pump(r);
+    if (r->plain && (http_unsent_bytes(r) || r->ended)) http__flush_upgraded(r);
 }

@@ -53,7 +53,7 @@ int worker_limit_memory(size_t mib, struct err *err) {
 
 /* Without /dev/urandom, jansson seeds its hash from the time. A client that guesses the seed could
  * stall the event loop with colliding keys. */
-static void seed_json(void) {
+static void seed_json_hash(void) {
     size_t seed = 0;
     (void) !getrandom(&seed, sizeof seed, 0); /* small reads are never short */
     json_object_seed(seed | 1);
@@ -78,7 +78,7 @@ int worker_confine(const char *api, struct err *err) {
                 "set_robust_list", "sigaltstack", "sysinfo", "tgkill", "uname", NULL},
         .socket = api};
     auto_fd int log = fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 3);
-    seed_json();
+    seed_json_hash();
     int r = confine_self(&c, err);
     if (r == 0 && log >= 0) (void) dup2(log, STDERR_FILENO); /* restore the worker's own log */
     return r;
@@ -88,7 +88,7 @@ int worker_confine(const char *api, struct err *err) {
 
 /* The worker cannot reconnect: a restarted scheduler creates a new socket, which is not in the
  * sandbox's root. */
-static void on_down(void *ctx, struct bus_conn *c, const struct err *why) {
+static void on_scheduler_disconnected(void *ctx, struct bus_conn *c, const struct err *why) {
     struct worker *w = ctx;
     (void) c;
     log_info("http.lost", "err=\"%s\" next=\"restart for the next client\"", why->text);
@@ -102,7 +102,7 @@ static void on_dial_failed(void *ctx, struct bus_conn *c, const struct err *why)
 }
 
 static int dial(struct worker *w, const char *url, struct err *err) {
-    static const struct bus_conn_ops ops = {NULL, on_down, NULL, on_dial_failed};
+    static const struct bus_conn_ops ops = {NULL, on_scheduler_disconnected, NULL, on_dial_failed};
     int r = bus_new(&w->loop, &w->bus);
     if (r < 0) return err_set(err, r, "cannot create a connection");
     w->orlop.loop = &w->loop;

@@ -50,7 +50,7 @@ bool dev_cluster_exists(const struct paths *p) {
 
 /* --- stop ------------------------------------------------------------------------------------- */
 
-static int kill_lan(const struct paths *p) {
+static int kill_lan_daemon(const struct paths *p) {
     pid_t pid = anchor_holder(p, "lan");
     if (pid <= 0) return 0;
     auto_fd int fd = sys_pidfd_open(pid, 0);
@@ -71,11 +71,11 @@ static int remove_files(const struct paths *p) {
     return r < 0 ? cli_fail(EXIT_FAILED, "cannot remove %s: %s", path, err_text(r)) : 0;
 }
 
-int cluster_stop(const struct paths *p) {
-    int r = kill_lan(p);
+int cluster_stop_and_remove(const struct paths *p) {
+    int r = kill_lan_daemon(p);
     for (unsigned i = 1; i <= MACHINES_MAX && !r; i++) {
         struct machine m;
-        r = machine_at(p, i, &m);
+        r = machine_describe_by_number(p, i, &m);
         if (!r) r = machine_off(&m);
     }
     return r ? r : remove_files(p);
@@ -85,7 +85,7 @@ int cluster_stop(const struct paths *p) {
 
 /* Gives the first node the host's images. Hard links are safe, because image files are never
  * modified in place. */
-static void share_images(const struct paths *p, const struct machine *m) {
+static void hardlink_host_images(const struct paths *p, const struct machine *m) {
     static const char *const parts[] = {"oci-layout", "blobs", "layers", "index.json"};
     char from[array_len(parts)][PATHS_FULL_MAX], to[PATHS_FULL_MAX], output[OUTPUT_MAX];
     char *argv[array_len(parts) + 4] = {(char[]){"cp"}, (char[]){"-al"}};
@@ -121,8 +121,8 @@ static int init_cluster(struct cli *cli, void *ctx) {
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__Cluster *answer;
-    q.address = (char *) (uintptr_t) address_full(t->first, address);
-    const pid_t agent = agent_restart_prepare(cli);
+    q.address = (char *) (uintptr_t) address_with_port(t->first, address);
+    const pid_t agent = agent_restart_get_old_pid(cli);
     int r = client_open(cli, &c);
     if (!r) r = pools_set(c, &t->pools);
     if (!r) r = client_call(c, ORLOP__METHOD__CLUSTER_INIT, &q, &a, &answer);
@@ -144,7 +144,7 @@ static int join(struct cli *cli, void *ctx) {
 
 static int add_machine(const struct paths *p, unsigned number, struct tokens *t) {
     struct machine m;
-    int r = machine_at(p, number, &m);
+    int r = machine_describe_by_number(p, number, &m);
     if (!r) r = machine_on(&m, anchor_holder(p, "lan"));
     if (r) return r;
     if (number > 1) {
@@ -152,7 +152,7 @@ static int add_machine(const struct paths *p, unsigned number, struct tokens *t)
         return machine_run(&m, join, &j);
     }
     memcpy(t->first, m.address, sizeof t->first);
-    share_images(p, &m);
+    hardlink_host_images(p, &m);
     r = machine_run(&m, start_orlop, NULL);
     return r ? r : machine_run(&m, init_cluster, t);
 }
@@ -196,7 +196,7 @@ int cluster_start(struct cli *cli, unsigned n, const struct pools_options *pools
         mmap(NULL, sizeof *tokens, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     ensure(tokens != MAP_FAILED);
     tokens->pools = *pools;
-    int r = cluster_stop(p); /* leftovers from a kill or a reboot */
+    int r = cluster_stop_and_remove(p); /* leftovers from a kill or a reboot */
     if (!r) r = anchor_make_dirs(p);
     if (!r && paths_check_state(p, &err) < 0) r = cli_fail(EXIT_FAILED, "%s", err.text);
     if (!r) r = dev_daemon_start(p, "lan");
@@ -209,7 +209,7 @@ int cluster_start(struct cli *cli, unsigned n, const struct pools_options *pools
         fprintf(stderr, "\norlop: interrupted; stopping what was started\n");
     else if (lan_started && anchor_holder(p, "lan") <= 0) /* stopped by another process */
         r = cli_fail(EXIT_FAILED, "the cluster was stopped during startup");
-    int stopped = cluster_stop(p); /* remove the partial cluster */
+    int stopped = cluster_stop_and_remove(p); /* remove the partial cluster */
     return stopped ? stopped : r;
 }
 
@@ -218,7 +218,7 @@ int cluster_start(struct cli *cli, unsigned n, const struct pools_options *pools
 static int find_machine(const struct paths *p, const char *node, struct machine *ret) {
     char path[PATHS_FULL_MAX];
     for (unsigned i = 1; i <= MACHINES_MAX; i++) {
-        int r = machine_at(p, i, ret);
+        int r = machine_describe_by_number(p, i, ret);
         if (r) return r;
         if (str_eq(ret->name, node) && access(paths_state(&ret->paths, "", path), F_OK) == 0)
             return 0;
@@ -231,11 +231,11 @@ static int find_machine(const struct paths *p, const char *node, struct machine 
                     node);
 }
 
-int cluster_kill(const struct paths *p, const char *node) {
+int cluster_power_off_node(const struct paths *p, const char *node) {
     struct machine m;
     int r = find_machine(p, node, &m);
     if (r) return r;
-    pid_t init = machine_init(&m);
+    pid_t init = machine_get_init_pid(&m);
     if (init <= 0) return cli_fail(EXIT_FAILED, "%s is already powered off", node);
     /* Delete the link first: the kernel frees an empty network namespace asynchronously, and
      * --revive needs the link's name. */
@@ -263,11 +263,11 @@ static int inherit_environment(pid_t lan) {
     return r < 0 ? cli_fail(EXIT_FAILED, "cannot read %s: %s", path, err_text(r)) : 0;
 }
 
-int cluster_revive(const struct paths *p, const char *node) {
+int cluster_restart_node(const struct paths *p, const char *node) {
     struct machine m;
     int r = find_machine(p, node, &m);
     if (r) return r;
-    bool powered = machine_init(&m) > 0; /* can be true if only Orlop was killed */
+    bool powered = machine_get_init_pid(&m) > 0; /* can be true if only Orlop was killed */
     if (powered && anchor_holder(&m.paths, "anchor") > 0)
         return cli_fail(EXIT_FAILED, "%s is already running", node);
     pid_t lan = anchor_holder(p, "lan");

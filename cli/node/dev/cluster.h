@@ -14,10 +14,10 @@ bool dev_cluster_exists(const struct paths *p);
 must_use int cluster_start(struct cli *cli, unsigned n, const struct pools_options *pools,
                            int signals);
 /* Removes the whole cluster, even if parts of it were killed. */
-must_use int cluster_stop(const struct paths *p);
+must_use int cluster_stop_and_remove(const struct paths *p);
 
 /* Simulate a power failure of NODE, and power it on again. */
-must_use int cluster_kill(const struct paths *p, const char *node);
-must_use int cluster_revive(const struct paths *p, const char *node);
+must_use int cluster_power_off_node(const struct paths *p, const char *node);
+must_use int cluster_restart_node(const struct paths *p, const char *node);
 
 #endif

@@ -12,7 +12,7 @@
 #include "lan.h"
 #include "proto/base/fd.h"
 
-int dev_cluster_check(const struct dev_cluster *d, const struct usage *u, bool stop) {
+int dev_cluster_check_options(const struct dev_cluster *d, const struct usage *u, bool stop) {
     bool nodes = d->nodes != DEV_ONE_MACHINE;
     if (nodes && (d->nodes < 1 || d->nodes > MACHINES_MAX))
         return args_error(u, "--nodes: expected 1 to %d", MACHINES_MAX);
@@ -29,7 +29,7 @@ bool dev_cluster_selected(const struct cli *cli, const struct dev_cluster *d) {
 static int start(struct cli *cli, const struct dev_cluster *d, bool detach) {
     uint32_t nodes = d->nodes;
     auto_fd int signals = -1;
-    int r = signals_catch(&signals);
+    int r = signals_open_signalfd(&signals);
     if (!r) r = cluster_start(cli, nodes, &d->pools, signals);
     if (r) return r;
     printf("%u %s: 'orlop node ls' lists them, 'orlop dev --kill node%u' powers one off;\n%s "
@@ -43,11 +43,11 @@ static int start(struct cli *cli, const struct dev_cluster *d, bool detach) {
     while (poll(&f, 1, -1) < 0 && errno == EINTR) {
     }
     fprintf(stderr, "\norlop: stopping\n");
-    return cluster_stop(&cli->paths);
+    return cluster_stop_and_remove(&cli->paths);
 }
 
 static int stop_all(const struct paths *p) {
-    int r = cluster_stop(p);
+    int r = cluster_stop_and_remove(p);
     if (!r) printf("the cluster is stopped and removed\n");
     return r;
 }
@@ -56,8 +56,8 @@ int dev_cluster_run(struct cli *cli, const struct dev_cluster *d, bool detach, b
     const struct paths *p = &cli->paths;
     if (d->as) return str_eq(d->as, "machine") ? machine_main(p) : lan_main(p);
     if (stop) return stop_all(p);
-    if (d->kill) return cluster_kill(p, d->kill);
-    if (d->revive) return cluster_revive(p, d->revive);
+    if (d->kill) return cluster_power_off_node(p, d->kill);
+    if (d->revive) return cluster_restart_node(p, d->revive);
     if (anchor_holder(p, "anchor") > 0)
         return cli_fail(EXIT_FAILED, "orlop is already running (%s); 'orlop dev --stop' stops it",
                         p->run);

@@ -16,7 +16,8 @@ struct dev_cluster {
 };
 
 /* 0 or EXIT_USAGE. */
-must_use int dev_cluster_check(const struct dev_cluster *d, const struct usage *u, bool stop);
+must_use int dev_cluster_check_options(const struct dev_cluster *d, const struct usage *u,
+                                       bool stop);
 /* True if the options select a cluster, or one already exists. */
 bool dev_cluster_selected(const struct cli *cli, const struct dev_cluster *d);
 /* Starts, stops or changes the cluster as the options request. Returns an exit code. */

@@ -33,18 +33,18 @@ int dev_daemon_start(const struct paths *p, const char *role) {
     if (r < 0) return cli_fail(EXIT_FAILED, "cannot start %s: %s", self, err_text(r));
     fd_close(&to);
     bool is_ready = fd_read_full(from, &byte, 1) == 1;
-    (void) program_wait(pid); /* it has daemonized, or printed an error */
+    (void) program_wait(pid); /* the child has daemonized, or printed an error */
     return is_ready ? 0 : EXIT_FAILED;
 }
 
-int dev_daemon_leave_parent(void) {
+int dev_daemon_fork_and_exit_parent(void) {
     pid_t pid = fork();
     if (pid < 0) return cli_fail(EXIT_FAILED, "cannot fork: %s", err_text(errno));
     if (pid > 0) _exit(0);
     return 0;
 }
 
-int dev_daemon_ready(const struct paths *p, const char *role) {
+int dev_daemon_lock_and_notify_ready(const struct paths *p, const char *role) {
     char name[64], path[PATHS_FULL_MAX];
     struct err err = {0};
     int lock; /* held until exit */

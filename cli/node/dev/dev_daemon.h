@@ -12,8 +12,8 @@
 must_use int dev_daemon_start(const struct paths *p, const char *role);
 
 /* In the daemon: forks and exits the parent. Returns in the child. */
-must_use int dev_daemon_leave_parent(void);
+must_use int dev_daemon_fork_and_exit_parent(void);
 /* In the daemon: takes RUN/ROLE.lock, signals readiness, and logs to RUN/logs/ROLE.log from then on. */
-must_use int dev_daemon_ready(const struct paths *p, const char *role);
+must_use int dev_daemon_lock_and_notify_ready(const struct paths *p, const char *role);
 
 #endif

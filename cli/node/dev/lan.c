@@ -34,7 +34,7 @@ static void update_api_symlink(const struct lan *l) {
     if (readlink(link, now, sizeof now - 1) < 0) *now = 0;
     for (unsigned i = 0; i < MACHINES_SCHEDULERS; i++) {
         char target[64];
-        if (machine_init(&l->machines[i]) <= 0) continue;
+        if (machine_get_init_pid(&l->machines[i]) <= 0) continue;
         snprintf(target, sizeof target, "nodes/%s/api.sock", l->machines[i].name);
         if (str_eq(target, now)) return;
         if (!*to) memcpy(to, target, sizeof to);
@@ -49,7 +49,7 @@ static void update_api_symlink(const struct lan *l) {
 static void on_timer(void *ctx) {
     struct lan *l = ctx;
     update_api_symlink(l);
-    ports_scan(&l->ports);
+    ports_sync_host_listeners(&l->ports);
 }
 
 static int open_netns(int *ret) {
@@ -57,7 +57,7 @@ static int open_netns(int *ret) {
     return *ret < 0 ? -errno : 0;
 }
 
-static int make_switch(int *ret_host, int *ret_here) {
+static int create_netns_with_bridge(int *ret_host, int *ret_here) {
     char text[256];
     int r = open_netns(ret_host);
     if (r == 0 && unshare(CLONE_NEWNET) < 0) r = -errno;
@@ -77,14 +77,15 @@ int lan_main(const struct paths *p) {
     int host = -1, here = -1;
     l.paths = p;
     log_init("lan");
-    int r = dev_daemon_leave_parent();
-    for (unsigned i = 0; i < MACHINES_MAX && !r; i++) r = machine_at(p, i + 1, &l.machines[i]);
-    if (!r) r = make_switch(&host, &here);
+    int r = dev_daemon_fork_and_exit_parent();
+    for (unsigned i = 0; i < MACHINES_MAX && !r; i++)
+        r = machine_describe_by_number(p, i + 1, &l.machines[i]);
+    if (!r) r = create_netns_with_bridge(&host, &here);
     if (!r && uv_loop_init(&l.loop) < 0) r = cli_fail(EXIT_FAILED, "cannot create an event loop");
-    if (!r) r = dev_daemon_ready(p, "lan");
+    if (!r) r = dev_daemon_lock_and_notify_ready(p, "lan");
     if (r) return r;
     ports_init(&l.ports, &l.loop, host, here, l.machines, MACHINES_MAX);
     timer_repeat(&l.timer, &l.loop, 0, POLL_MS, on_timer, &l);
-    (void) uv_run(&l.loop, UV_RUN_DEFAULT); /* until it is killed */
+    (void) uv_run(&l.loop, UV_RUN_DEFAULT); /* runs until the process is killed */
     return EXIT_FAILED;
 }

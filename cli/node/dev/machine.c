@@ -34,7 +34,7 @@ enum {
     TREE_DEPTH = 16, /* descriptors that nftw may use */
 };
 
-int machine_at(const struct paths *whole, unsigned number, struct machine *ret) {
+int machine_describe_by_number(const struct paths *whole, unsigned number, struct machine *ret) {
     char run[PATHS_FULL_MAX], state[PATHS_FULL_MAX], name[32];
     struct err err = {0};
     *ret = (struct machine){.number = number};
@@ -47,7 +47,7 @@ int machine_at(const struct paths *whole, unsigned number, struct machine *ret) 
     return 0;
 }
 
-pid_t machine_init(const struct machine *m) {
+pid_t machine_get_init_pid(const struct machine *m) {
     return anchor_holder(&m->paths, "machine");
 }
 
@@ -56,7 +56,7 @@ pid_t machine_init(const struct machine *m) {
 /* Creates the veth pair in the LAN's namespace, with its peer as eth0 in the machine. */
 static int connect_to_lan(const struct machine *m, pid_t lan) {
     char text[512];
-    pid_t init = machine_init(m);
+    pid_t init = machine_get_init_pid(m);
     snprintf(text, sizeof text,
              "link add %s type veth peer name eth0 netns %d\n"
              "link set %s master " LAN_BRIDGE " up\n",
@@ -114,9 +114,9 @@ static void walk_cgroups(const struct paths *p,
 
 /* Killing PID 1 kills its whole PID namespace. The pidfd becomes readable after the last process
  * has exited. */
-static int cut_power(const struct machine *m, pid_t init) {
+static int kill_pid_namespace(const struct machine *m, pid_t init) {
     auto_fd int fd = sys_pidfd_open(init, 0);
-    if (fd < 0 || machine_init(m) != init) return 0; /* already exited */
+    if (fd < 0 || machine_get_init_pid(m) != init) return 0; /* already exited */
     struct pollfd f = {.fd = fd, .events = POLLIN};
     int r = sys_pidfd_send_signal(fd, SIGKILL);
     for (int waited = 0; r == 0 && waited < OFF_MS; waited += THAW_INTERVAL_MS) {
@@ -127,8 +127,8 @@ static int cut_power(const struct machine *m, pid_t init) {
 }
 
 int machine_off(const struct machine *m) {
-    pid_t init = machine_init(m);
-    int r = init > 0 ? cut_power(m, init) : 0;
+    pid_t init = machine_get_init_pid(m);
+    int r = init > 0 ? kill_pid_namespace(m, init) : 0;
     if (r) return r;
     walk_cgroups(&m->paths, remove_cgroup);
     r = fd_remove_tree(AT_FDCWD, m->paths.run);
@@ -169,7 +169,7 @@ static int run_quietly(const struct machine_call *e) {
 /* Runs in a child, so that the CLI keeps its namespaces. Forks again, because entering a PID
  * namespace only affects new children. */
 static int enter_and_run(const struct machine_call *e) {
-    auto_fd int init = sys_pidfd_open(machine_init(e->machine), 0);
+    auto_fd int init = sys_pidfd_open(machine_get_init_pid(e->machine), 0);
     if (init < 0 || setns(init, NAMESPACES) < 0)
         return cli_fail(EXIT_FAILED, "cannot enter %s: %s", e->machine->name, err_text(errno));
     return run_in_child(run_quietly, e);
@@ -183,7 +183,7 @@ int machine_run(const struct machine *m, int (*run)(struct cli *cli, void *ctx),
 /* --- pid 1 ------------------------------------------------------------------------------------ */
 
 /* Bind-mounts a fresh boot ID over the kernel's, so that the daemons detect a reboot. */
-static int new_boot_id(const struct paths *p) {
+static int mount_new_boot_id(const struct paths *p) {
     char path[PATHS_FULL_MAX];
     auto_free char *uuid = NULL;
     size_t n;
@@ -196,7 +196,7 @@ static int set_up_namespaces(const struct paths *p) {
     const char *name = strrchr(p->run, '/') + 1;
     int r = sys_mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL);
     if (r == 0) r = sys_mount("proc", "/proc", "proc", MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL);
-    if (r == 0) r = new_boot_id(p);
+    if (r == 0) r = mount_new_boot_id(p);
     if (r == 0 && sethostname(name, strlen(name)) < 0) r = -errno;
     return r < 0 ? cli_fail(EXIT_FAILED, "cannot set up %s: %s", name, err_text(r)) : 0;
 }
@@ -216,8 +216,8 @@ static int reap_for_ever(void) {
 int machine_main(const struct paths *p) {
     if (unshare(NAMESPACES) < 0)
         return cli_fail(EXIT_FAILED, "cannot create namespaces: %s", err_text(errno));
-    int r = dev_daemon_leave_parent(); /* the child is pid 1 */
+    int r = dev_daemon_fork_and_exit_parent(); /* the child is pid 1 */
     if (!r) r = set_up_namespaces(p);
-    if (!r) r = dev_daemon_ready(p, "machine");
+    if (!r) r = dev_daemon_lock_and_notify_ready(p, "machine");
     return r ? r : reap_for_ever();
 }

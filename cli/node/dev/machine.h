@@ -19,10 +19,11 @@ struct machine {
 };
 
 /* Describes node NUMBER of the cluster at WHOLE. Returns 0 or an exit code. */
-must_use int machine_at(const struct paths *whole, unsigned number, struct machine *ret);
+must_use int machine_describe_by_number(const struct paths *whole, unsigned number,
+                                        struct machine *ret);
 
 /* The host pid of the node's init; 0 if it is powered off. */
-pid_t machine_init(const struct machine *m);
+pid_t machine_get_init_pid(const struct machine *m);
 /* Creates the node and attaches it to LAN's bridge, without starting Orlop. Returns 0 or an exit code. */
 must_use int machine_on(const struct machine *m, pid_t lan);
 /* Kills the node and waits; its disk state remains. Returns 0 or an exit code. */

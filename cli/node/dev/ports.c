@@ -35,7 +35,7 @@ struct port {
 
 /* --- what the machines listen on -------------------------------------------------------------- */
 
-static bool is_reachable(const struct inet_diag_msg *m) {
+static bool is_bound_to_any_or_loopback(const struct inet_diag_msg *m) {
     const __be32 *w = m->id.idiag_src;
     if (m->idiag_family == AF_INET6) return !w[0] && !w[1] && !w[2] && !w[3];
     return w[0] == htonl(INADDR_ANY) || w[0] == htonl(INADDR_LOOPBACK);
@@ -52,7 +52,7 @@ static int read_diag_batch(int diag, void (*each)(void *ctx, uint16_t port), voi
         if (h->nlmsg_type != SOCK_DIAG_BY_FAMILY) return *(const int *) (h + 1); /* 0, or -errno */
         if (h->nlmsg_len < NLMSG_LENGTH(sizeof *m) || at + h->nlmsg_len > (size_t) n)
             return -EBADMSG;
-        if (is_reachable(m)) each(ctx, ntohs(m->id.idiag_sport));
+        if (is_bound_to_any_or_loopback(m)) each(ctx, ntohs(m->id.idiag_sport));
         at += NLMSG_ALIGN(h->nlmsg_len);
     }
     return 1;
@@ -60,7 +60,8 @@ static int read_diag_batch(int diag, void (*each)(void *ctx, uint16_t port), voi
 
 /* Uses sock_diag, because reading /proc/PID/net/tcp walks all of the host's connections, which
  * would stall the relays. */
-int ports_listening(int diag, int family, void (*each)(void *ctx, uint16_t port), void *ctx) {
+int ports_for_each_listening(int diag, int family, void (*each)(void *ctx, uint16_t port),
+                             void *ctx) {
     const struct {
         struct nlmsghdr head;
         struct inet_diag_req_v2 want;
@@ -77,7 +78,7 @@ int ports_listening(int diag, int family, void (*each)(void *ctx, uint16_t port)
 
 /* --- sockets in other namespaces -------------------------------------------------------------- */
 
-static int socket_in(const struct ports *p, int namespace, int family) {
+static int open_socket_in_netns(const struct ports *p, int namespace, int family) {
     if (setns(namespace, CLONE_NEWNET) < 0) return -errno;
     int fd = family == AF_NETLINK ? socket(family, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG)
                                   : socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -86,11 +87,11 @@ static int socket_in(const struct ports *p, int namespace, int family) {
     return r;
 }
 
-static int socket_at(const struct ports *p, const struct machine *m, int family) {
+static int open_socket_in_machine(const struct ports *p, const struct machine *m, int family) {
     char path[64];
-    snprintf(path, sizeof path, "/proc/%d/ns/net", (int) machine_init(m));
+    snprintf(path, sizeof path, "/proc/%d/ns/net", (int) machine_get_init_pid(m));
     auto_fd int ns = open(path, O_RDONLY | O_CLOEXEC);
-    return ns < 0 ? -errno : socket_in(p, ns, family);
+    return ns < 0 ? -errno : open_socket_in_netns(p, ns, family);
 }
 
 static int listen_on_host(const struct ports *p, uint16_t number, int family) {
@@ -99,7 +100,7 @@ static int listen_on_host(const struct ports *p, uint16_t number, int family) {
     const int on = 1;
     v4.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     v6.sin6_addr = in6addr_loopback;
-    auto_fd int fd = socket_in(p, p->host, family);
+    auto_fd int fd = open_socket_in_netns(p, p->host, family);
     if (fd < 0) return fd;
     if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) < 0) return -errno;
     int r = family == AF_INET ? bind(fd, (struct sockaddr *) &v4, sizeof v4)
@@ -119,7 +120,8 @@ static int socket_on_next_machine(struct port *port) {
     struct ports *p = port->ports;
     for (unsigned i = 0; i < p->n; i++) {
         unsigned k = p->turn++ % p->n;
-        int fd = port->machines & 1U << k ? socket_at(p, &p->machines[k], AF_INET) : -1;
+        int fd =
+            port->machines & 1U << k ? open_socket_in_machine(p, &p->machines[k], AF_INET) : -1;
         if (fd >= 0) return fd;
     }
     return -ENOTCONN;
@@ -189,7 +191,7 @@ struct seen {
     unsigned bit;
 };
 
-static void on_port(void *ctx, uint16_t number) {
+static void record_listening_port(void *ctx, uint16_t number) {
     const struct seen *s = ctx;
     list_each (it, &s->ports->all) {
         struct port *port = list_entry(it, struct port, node);
@@ -207,16 +209,18 @@ static void on_port(void *ctx, uint16_t number) {
 
 static void scan_machine(struct ports *p, unsigned k) {
     struct seen s = {p, 1U << k};
-    if (machine_init(&p->machines[k]) <= 0) return;
-    auto_fd int diag = socket_at(p, &p->machines[k], AF_NETLINK);
-    int r = diag < 0 ? diag : ports_listening(diag, AF_INET, on_port, &s);
-    if (r == 0) (void) ports_listening(diag, AF_INET6, on_port, &s); /* IPv6 may be disabled */
+    if (machine_get_init_pid(&p->machines[k]) <= 0) return;
+    auto_fd int diag = open_socket_in_machine(p, &p->machines[k], AF_NETLINK);
+    int r = diag < 0 ? diag : ports_for_each_listening(diag, AF_INET, record_listening_port, &s);
+    if (r == 0)
+        (void) ports_for_each_listening(diag, AF_INET6, record_listening_port,
+                                        &s); /* IPv6 may be disabled */
     if (r < 0 && r != p->failed)
         log_warn("ports.look", "machine=%s err=\"%s\"", p->machines[k].name, err_text(r));
     if (r < 0) p->failed = r;
 }
 
-void ports_scan(struct ports *p) {
+void ports_sync_host_listeners(struct ports *p) {
     list_each (it, &p->all) list_entry(it, struct port, node)->machines = 0;
     for (unsigned k = 0; k < p->n; k++) scan_machine(p, k);
     list_each_safe (it, &p->all) {

@@ -23,9 +23,10 @@ struct ports {
 void ports_init(struct ports *p, uv_loop_t *loop, int host, int here,
                 const struct machine *machines, unsigned n);
 /* Rescans the nodes' listening ports. */
-void ports_scan(struct ports *p);
+void ports_sync_host_listeners(struct ports *p);
 
 /* Lists the TCP ports of FAMILY reachable on loopback in the namespace of DIAG, a NETLINK_SOCK_DIAG socket. */
-int ports_listening(int diag, int family, void (*each)(void *ctx, uint16_t port), void *ctx);
+int ports_for_each_listening(int diag, int family, void (*each)(void *ctx, uint16_t port),
+                             void *ctx);
 
 #endif

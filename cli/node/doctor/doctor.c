@@ -49,7 +49,7 @@ static char *read_text(const struct checker *l, const char *path) {
     return fd_read_file(AT_FDCWD, full, FILE_MAX, &text, NULL) == 0 ? text : need(mem_strdup(""));
 }
 
-static bool exists(const struct checker *l, const char *pattern) {
+static bool glob_matches_any_file(const struct checker *l, const char *pattern) {
     auto_free char *full = need(mem_printf("%s%s", l->m->root, pattern));
     glob_t matches = {0};
     bool found = glob(full, GLOB_NOSORT, NULL, &matches) == 0;
@@ -88,8 +88,9 @@ static void check_kernel(const struct checker *l) {
                optional ? "disk quotas do not work" : "containers cannot start");
     }
     /* The root cgroup has neither file. */
-    if (exists(l, "/sys/fs/cgroup/cgroup.controllers") &&
-        exists(l, "/sys/fs/cgroup/*/cgroup.events") && !exists(l, "/sys/fs/cgroup/*/cgroup.kill")) {
+    if (glob_matches_any_file(l, "/sys/fs/cgroup/cgroup.controllers") &&
+        glob_matches_any_file(l, "/sys/fs/cgroup/*/cgroup.events") &&
+        !glob_matches_any_file(l, "/sys/fs/cgroup/*/cgroup.kill")) {
         fine = false;
         report(l, DOCTOR_ERROR, "kernel", l->install_kernel,
                "cgroup.kill (Linux 5.14) is unavailable: containers cannot be stopped");
@@ -231,7 +232,7 @@ static void check_sysctls(const struct checker *l) {
         report(l, settings[i].needed ? DOCTOR_ERROR : DOCTOR_NOTE, "sysctls", remedy,
                "%s is %llu: %s", settings[i].name, (unsigned long long) value, settings[i].what);
     }
-    if (!exists(l, "/proc/sys/kernel/seccomp")) {
+    if (!glob_matches_any_file(l, "/proc/sys/kernel/seccomp")) {
         fine = false;
         report(l, DOCTOR_ERROR, "sysctls", l->install_kernel,
                "this kernel has no seccomp filters, which container isolation requires");
@@ -243,13 +244,13 @@ static void check_sysctls(const struct checker *l) {
 
 static void check_packages(const struct checker *l) {
     /* Without systemd, Orlop inherits the PATH of the user who starts it. */
-    const struct program_search search = {l->m->root,
-                                          !*l->m->root && !exists(l, "/run/systemd/system")};
+    const struct program_search search = {
+        l->m->root, !*l->m->root && !glob_matches_any_file(l, "/run/systemd/system")};
     char version[HOST_PROGRAM_VERSION_MAX];
     bool fine = true;
     for (const struct host_program *p = host_programs; p->name; p++) {
         if (!host_program_is_missing(&search, p, version)) continue;
-        const struct program_advice a = host_program_advice(p, version, l->manager);
+        const struct program_advice a = host_program_install_advice(p, version, l->manager);
         fine &= host_program_is_optional(p);
         report(l, str_eq(p->feature, PROGRAMS_FOR_CONTAINERS) ? DOCTOR_ERROR : DOCTOR_NOTE,
                "packages", a.remedy, "%s", a.problem);
@@ -261,7 +262,7 @@ static void check_packages(const struct checker *l) {
 
 static char *install_command(const struct checker *l, const char *package) {
     if (l->manager == MANAGER_UNKNOWN) return need(mem_strdup(""));
-    return need(mem_printf("%s %s", package_manager_install(l->manager), package));
+    return need(mem_printf("%s %s", package_manager_install_command(l->manager), package));
 }
 
 static const char *kernel_package(const struct checker *l) {
@@ -270,7 +271,8 @@ static const char *kernel_package(const struct checker *l) {
                                         [MANAGER_ZYPPER] = "kernel-default",
                                         [MANAGER_PACMAN] = "linux",
                                         [MANAGER_UNKNOWN] = ""};
-    return exists(l, "/etc/dpkg/origins/ubuntu") ? "linux-image-generic" : names[l->manager];
+    return glob_matches_any_file(l, "/etc/dpkg/origins/ubuntu") ? "linux-image-generic"
+                                                                : names[l->manager];
 }
 
 /* --- time, disk ------------------------------------------------------------------------------- */
@@ -350,7 +352,7 @@ static void check_ports(const struct checker *l) {
 static void check_firewalls(const struct checker *l) {
     auto_free char *ufw = read_text(l, "/etc/ufw/ufw.conf");
     bool closed = strstr(ufw, "\nENABLED=yes") || str_starts(ufw, "ENABLED=yes");
-    bool firewalld = exists(l, "/run/firewalld");
+    bool firewalld = glob_matches_any_file(l, "/run/firewalld");
     if (closed)
         report(l, DOCTOR_NOTE, "firewall", "ufw allow 7670:7671/tcp",
                "ufw blocks incoming connections: open the cluster ports; 'orlop up' prints the "
@@ -364,27 +366,27 @@ static void check_firewalls(const struct checker *l) {
     if (!closed && !firewalld) report(l, DOCTOR_OK, "firewall", "", "neither ufw nor firewalld");
 }
 
-static void check_pools(const struct checker *l) {
+static void check_address_pool_conflicts(const struct checker *l) {
     const struct pools *p = l->m->pools;
     struct pools next;
     char sentence[POOLS_TEXT_MAX], cidr[POOLS_CIDR_MAX];
     bool fine = true;
     if (!l->m->reaches) return;
-    if (!p && !pools_choose(l->m->reaches, &next)) {
+    if (!p && !pools_choose_free_ranges(l->m->reaches, &next)) {
         report(l, DOCTOR_NOTE, "addresses", "orlop dev --pool CIDR --vip-pool CIDR",
                "this machine has IP routes to all private ranges: specify the container address "
                "pools");
         return;
     }
     for (size_t i = 0; p && i < l->m->reaches->n; i++) {
-        if (!pools_overlap(p, &l->m->reaches->v[i], sentence)) continue;
+        if (!pools_describe_overlap(p, &l->m->reaches->v[i], sentence)) continue;
         fine = false;
         report(l, DOCTOR_NOTE, "addresses", "", "this machine %s", sentence);
     }
     if (!p) p = &next;
     if (fine)
         report(l, DOCTOR_OK, "addresses", "", "no conflicts with the container address pool %s",
-               pools_cidr(p->networks, p->networks_len, cidr));
+               pools_format_cidr(p->networks, p->networks_len, cidr));
 }
 
 void doctor_check(const struct doctor_host *m, doctor_report_fn to, void *ctx) {
@@ -400,5 +402,5 @@ void doctor_check(const struct doctor_host *m, doctor_report_fn to, void *ctx) {
     check_disk(&l);
     check_ports(&l);
     check_firewalls(&l);
-    check_pools(&l);
+    check_address_pool_conflicts(&l);
 }

@@ -10,7 +10,7 @@
 
 enum { TIMEOUT_MS = 900000, OUTPUT_MAX = 8192 };
 
-static int run_helper(char output[static OUTPUT_MAX], struct err *err) {
+static int run_vm_check_program(char output[static OUTPUT_MAX], struct err *err) {
     char name[] = "orlop-vm-check", path[PROGRAM_PATH_MAX];
     struct utsname u;
     if (uname(&u) == 0 && !str_eq(u.machine, "x86_64"))
@@ -30,7 +30,7 @@ static enum doctor_severity severity_of(const char *grade) {
 void doctor_check_microvm(doctor_report_fn say, void *ctx) {
     char output[OUTPUT_MAX] = "", *rest = output;
     struct err err = {0};
-    int r = run_helper(output, &err);
+    int r = run_vm_check_program(output, &err);
     for (char *line; (line = strsep(&rest, "\n"));) {
         const char *grade = strsep(&line, "\t"), *text = strsep(&line, "\t");
         if (line) say(ctx, severity_of(grade), "microvm", text, line);

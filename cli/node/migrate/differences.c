@@ -18,7 +18,7 @@ struct compared {
 };
 
 static void note_difference(const struct compared *x, const char *what, const char *which) {
-    inventory_note(x->ret, "%s: %s%s%s", x->s->name, what, *which ? " " : "", which);
+    inventory_add_message(x->ret, "%s: %s%s%s", x->s->name, what, *which ? " " : "", which);
 }
 
 static bool is_same_image(const char *a, const char *b) {
@@ -29,11 +29,12 @@ static bool is_same_image(const char *a, const char *b) {
 }
 
 /* HAS is false if the file uses the image's default. */
-static void compare_words(const struct compared *x, const char *member, const char *what, bool has,
-                          char **words, size_t n) {
-    json_t *actual = json_object_get(x->config, member), *in_file = docker_texts(words, n);
+static void compare_command_or_entrypoint(const struct compared *x, const char *member,
+                                          const char *what, bool has, char **words, size_t n) {
+    json_t *actual = json_object_get(x->config, member),
+           *in_file = docker_json_string_array(words, n);
     const json_t *wanted = has && n ? in_file : json_object_get(x->image, member);
-    if (create_is_default(actual) ? has && n : !json_equal(actual, wanted))
+    if (create_is_empty_value(actual) ? has && n : !json_equal(actual, wanted))
         note_difference(x, what, "");
     json_decref(in_file);
 }
@@ -44,13 +45,13 @@ static void compare_environment(const struct compared *x) {
     for (i = 0; i < x->s->n_environment; i++) {
         const Orlop__KeyValue *v = x->s->environment[i];
         auto_free char *pair = need(mem_printf("%s=%s", v->key, v->value));
-        if (!inventory_has(actual, pair)) note_difference(x, "the variable", v->key);
-        inventory_add(in_file, pair);
+        if (!inventory_has_string(actual, pair)) note_difference(x, "the variable", v->key);
+        inventory_add_unique_string(in_file, pair);
     }
     json_array_foreach(actual, i, each) {
         const char *pair = json_string_value(each);
-        if (!pair || !strchr(pair, '=') || inventory_has(in_file, pair) ||
-            inventory_has(json_object_get(x->image, "Env"), pair))
+        if (!pair || !strchr(pair, '=') || inventory_has_string(in_file, pair) ||
+            inventory_has_string(json_object_get(x->image, "Env"), pair))
             continue;
         auto_free char *name = need(mem_strndup(pair, strcspn(pair, "=")));
         note_difference(x, "the variable", name);
@@ -59,7 +60,7 @@ static void compare_environment(const struct compared *x) {
 }
 
 /* Docker Compose mounts secrets and configs from their files. */
-static bool is_content(const Orlop__Service *s, const char *target) {
+static bool is_secret_or_config_target(const Orlop__Service *s, const char *target) {
     for (size_t i = 0; i < s->n_secrets; i++)
         if (str_eq(s->secrets[i]->target, target)) return true;
     for (size_t i = 0; i < s->n_configs; i++)
@@ -68,7 +69,7 @@ static bool is_content(const Orlop__Service *s, const char *target) {
 }
 
 /* Driver options must match, because they can point a volume at any host directory. */
-static bool has_options_of(const json_t *actual, const Orlop__Volume *v) {
+static bool has_same_driver_options(const json_t *actual, const Orlop__Volume *v) {
     for (size_t i = 0; i < v->n_options; i++)
         if (!str_eq(schema_text(json_object_get(actual, "Options"), v->options[i]->key),
                     v->options[i]->value))
@@ -83,7 +84,7 @@ static bool is_same_mount(const struct compared *x, const json_t *actual, const 
     if (str_eq(schema_text(actual, "Type"), "bind"))
         return m ? m->kind == ORLOP__MOUNT__KIND__BIND &&
                        str_eq(m->source, schema_text(actual, "Source"))
-                 : is_content(x->s, target);
+                 : is_secret_or_config_target(x->s, target);
     if (!str_eq(schema_text(actual, "Type"), "volume"))
         return !m || m->kind != ORLOP__MOUNT__KIND__BIND;
     if (m && m->kind != ORLOP__MOUNT__KIND__VOLUME) return false;
@@ -91,8 +92,8 @@ static bool is_same_mount(const struct compared *x, const json_t *actual, const 
     const Orlop__Volume *v = m ? inventory_volume_in(x->app, m->source) : NULL;
     uint32_t slot = (uint32_t) schema_integer(x->container, "Slot");
     return v ? str_eq(template_volume(v->name, x->s->name, slot, name), volume) &&
-                   has_options_of(json_object_get(x->volumes, volume), v)
-             : inventory_is_anonymous(volume);
+                   has_same_driver_options(json_object_get(x->volumes, volume), v)
+             : inventory_is_anonymous_volume(volume);
 }
 
 static void compare_mounts(const struct compared *x) {
@@ -101,12 +102,12 @@ static void compare_mounts(const struct compared *x) {
     json_array_foreach(json_object_get(x->container, "Mounts"), i, each) {
         const char *target = schema_text(each, "Destination");
         const Orlop__Mount *m = inventory_mount_in(x->s, target);
-        if (m) inventory_add(seen, m->target);
+        if (m) inventory_add_unique_string(seen, m->target);
         if (!is_same_mount(x, each, m)) note_difference(x, "the mount at", target);
     }
     for (i = 0; i < x->s->n_mounts; i++) {
         const Orlop__Mount *m = x->s->mounts[i];
-        if (m->kind != ORLOP__MOUNT__KIND__TMPFS && !inventory_has(seen, m->target))
+        if (m->kind != ORLOP__MOUNT__KIND__TMPFS && !inventory_has_string(seen, m->target))
             note_difference(x, "the mount at", m->target);
     }
     json_decref(seen);
@@ -117,11 +118,11 @@ static void compare_lists(const struct compared *x, const char *what, json_t *a,
     json_t *each;
     size_t i;
     json_array_foreach(a, i, each) {
-        if (!inventory_has(b, json_string_value(each)))
+        if (!inventory_has_string(b, json_string_value(each)))
             note_difference(x, what, json_string_value(each));
     }
     json_array_foreach(b, i, each) {
-        if (!inventory_has(a, json_string_value(each)))
+        if (!inventory_has_string(a, json_string_value(each)))
             note_difference(x, what, json_string_value(each));
     }
     json_decref(a);
@@ -139,7 +140,8 @@ static void compare_ports(const struct compared *x) {
     const char *target;
     size_t i;
     uint32_t published;
-    json_object_foreach(swarm_get(x->container, "HostConfig.PortBindings"), target, list) {
+    json_object_foreach(swarm_json_get_path(x->container, "HostConfig.PortBindings"), target,
+                        list) {
         json_array_foreach(list, i, each) {
             if (str_to_u32(schema_text(each, "HostPort"), UINT16_MAX, &published) == 0 && published)
                 create_push(actual, port_text(schema_text(each, "HostIp"), published, target));
@@ -157,22 +159,23 @@ static void compare_ports(const struct compared *x) {
 static void compare_networks(const struct compared *x) {
     json_t *actual = need(json_array()), *in_file = need(json_array()), *each;
     const char *name;
-    json_object_foreach(swarm_get(x->container, "NetworkSettings.Networks"), name, each) {
-        if (!str_eq(name, x->s->network_mode)) inventory_add(actual, name);
+    json_object_foreach(swarm_json_get_path(x->container, "NetworkSettings.Networks"), name, each) {
+        if (!str_eq(name, x->s->network_mode)) inventory_add_unique_string(actual, name);
     }
     for (size_t i = 0; i < x->s->n_networks; i++)
         for (size_t k = 0; k < x->app->n_networks; k++)
             if (str_eq(x->app->networks[k]->key, x->s->networks[i]->network))
-                inventory_add(in_file, str_eq(x->app->networks[k]->key, COMPOSE_BRIDGE)
-                                           ? "bridge"
-                                           : x->app->networks[k]->name);
+                inventory_add_unique_string(in_file,
+                                            str_eq(x->app->networks[k]->key, COMPOSE_BRIDGE)
+                                                ? "bridge"
+                                                : x->app->networks[k]->name);
     compare_lists(x, "the network", actual, in_file);
 }
 
 /* --- privileges: a container may be able to modify its own Compose file ------------------------- */
 
 /* Searches LIST's strings, or the MEMBER of its objects, ignoring case and a CAP_ prefix. */
-static bool has_word(const json_t *list, const char *member, const char *text) {
+static bool list_contains_ignoring_case(const json_t *list, const char *member, const char *text) {
     json_t *each;
     size_t i;
     json_array_foreach(list, i, each) {
@@ -193,25 +196,28 @@ static const char *security_option(const json_t *host, const char *key) {
     return "";
 }
 
-static bool has_rule(const json_t *host, const Orlop__DeviceRule *r) {
+static bool has_device_cgroup_rule(const json_t *host, const Orlop__DeviceRule *r) {
     char major[24] = "*", minor[24] = "*";
     if (r->major >= 0) snprintf(major, sizeof major, "%lld", (long long) r->major);
     if (r->minor >= 0) snprintf(minor, sizeof minor, "%lld", (long long) r->minor);
     auto_free char *text = need(mem_printf("%s %s:%s %s", r->type, major, minor, r->access));
-    return has_word(json_object_get(host, "DeviceCgroupRules"), NULL, text);
+    return list_contains_ignoring_case(json_object_get(host, "DeviceCgroupRules"), NULL, text);
 }
 
-static void drop_granted_entries(const json_t *host, Orlop__Service *s) {
-    while (s->n_cap_add &&
-           has_word(json_object_get(host, "CapAdd"), NULL, s->cap_add[s->n_cap_add - 1]))
+static void drop_privileges_docker_grants(const json_t *host, Orlop__Service *s) {
+    while (s->n_cap_add && list_contains_ignoring_case(json_object_get(host, "CapAdd"), NULL,
+                                                       s->cap_add[s->n_cap_add - 1]))
         s->n_cap_add--;
-    while (s->n_devices && has_word(json_object_get(host, "Devices"), "PathOnHost",
-                                    s->devices[s->n_devices - 1]->source))
+    while (s->n_devices &&
+           list_contains_ignoring_case(json_object_get(host, "Devices"), "PathOnHost",
+                                       s->devices[s->n_devices - 1]->source))
         s->n_devices--;
-    while (s->n_device_rules && has_rule(host, s->device_rules[s->n_device_rules - 1]))
+    while (s->n_device_rules &&
+           has_device_cgroup_rule(host, s->device_rules[s->n_device_rules - 1]))
         s->n_device_rules--;
     if (json_array_size(json_object_get(host, "DeviceRequests"))) s->n_device_requests = 0;
-    if (has_word(json_object_get(host, "Ulimits"), "Name", "rtprio")) s->n_ulimits = 0;
+    if (list_contains_ignoring_case(json_object_get(host, "Ulimits"), "Name", "rtprio"))
+        s->n_ulimits = 0;
 }
 
 /* Removes the privileges that Docker's container already has, and reports any host access that
@@ -224,7 +230,7 @@ static void compare_privileges(const struct compared *x) {
     if (schema_flag(host, "Privileged")) return;
     rest.n_mounts = 0;     /* see compare_mounts() */
     rest.resources = NULL; /* limits grant no access */
-    drop_granted_entries(host, &rest);
+    drop_privileges_docker_grants(host, &rest);
     if (str_eq(rest.pid_mode, schema_text(host, "PidMode"))) rest.pid_mode = none;
     if (str_eq(rest.ipc_mode, schema_text(host, "IpcMode"))) rest.ipc_mode = none;
     if (str_eq(rest.network_mode, schema_text(host, "NetworkMode"))) rest.network_mode = none;
@@ -236,7 +242,8 @@ static void compare_privileges(const struct compared *x) {
     const json_t *masked = json_object_get(host, "MaskedPaths");
     if (json_is_array(masked) && !json_array_size(masked)) rest.system_paths_unconfined = false;
     if (rest.oom_score_adj >= schema_integer(host, "OomScoreAdj")) rest.oom_score_adj = 0;
-    if (rest.logging && str_eq(rest.logging->driver, inventory_text(host, "LogConfig.Type")))
+    if (rest.logging &&
+        str_eq(rest.logging->driver, inventory_string_at_path(host, "LogConfig.Type")))
         rest.logging = NULL;
     if (check_opens_node(&rest)) note_difference(x, "only the file has", check_opens_node(&rest));
 }
@@ -282,8 +289,8 @@ static bool has_bind(const json_t *container, const char *source, const char *ta
 
 /* Root reads the source files, so each must already be mounted in the container. Docker Compose
  * does not support external secrets or configs. */
-static void compare_contents(const struct compared *x, const json_t *declared,
-                             Orlop__ContentUse *const *uses, size_t n) {
+static void compare_secret_or_config_files(const struct compared *x, const json_t *declared,
+                                           Orlop__ContentUse *const *uses, size_t n) {
     for (size_t i = 0; i < n; i++) {
         const json_t *definition = json_object_get(declared, uses[i]->source);
         const char *file = schema_text(definition, "file");
@@ -293,15 +300,17 @@ static void compare_contents(const struct compared *x, const json_t *declared,
     }
 }
 
-void describe_contents(const json_t *found, const Orlop__App *app, const json_t *model,
-                       struct strv *ret) {
+void describe_secret_config_differences(const json_t *found, const Orlop__App *app,
+                                        const json_t *model, struct strv *ret) {
     for (size_t i = 0; !schema_flag(found, "Stack") && i < app->n_services; i++) {
         const Orlop__Service *s = app->services[i];
         const struct compared x = {
-            .s = s, .container = inventory_first(found, s->name), .ret = ret};
+            .s = s, .container = inventory_first_container(found, s->name), .ret = ret};
         if (!x.container && !is_depended_on(app, s->name)) continue;
-        compare_contents(&x, json_object_get(model, "secrets"), s->secrets, s->n_secrets);
-        compare_contents(&x, json_object_get(model, "configs"), s->configs, s->n_configs);
+        compare_secret_or_config_files(&x, json_object_get(model, "secrets"), s->secrets,
+                                       s->n_secrets);
+        compare_secret_or_config_files(&x, json_object_get(model, "configs"), s->configs,
+                                       s->n_configs);
     }
 }
 
@@ -312,9 +321,10 @@ static void compare_container(const struct compared *x, bool of_stack) {
     const char *user = schema_text(x->config, "User");
     if (!is_same_image(s->image, schema_text(x->config, "Image")))
         note_difference(x, "the image", "");
-    compare_words(x, "Entrypoint", "the entrypoint", s->has_entrypoint, s->entrypoint,
-                  s->n_entrypoint);
-    compare_words(x, "Cmd", "the command", s->has_command, s->command, s->n_command);
+    compare_command_or_entrypoint(x, "Entrypoint", "the entrypoint", s->has_entrypoint,
+                                  s->entrypoint, s->n_entrypoint);
+    compare_command_or_entrypoint(x, "Cmd", "the command", s->has_command, s->command,
+                                  s->n_command);
     if (!str_eq(user, s->user) && (*s->user || !str_eq(user, schema_text(x->image, "User"))))
         note_difference(x, "the user", "");
     compare_environment(x);
@@ -333,14 +343,14 @@ void describe_differences(const json_t *found, const Orlop__App *app, struct str
                                    .s = inventory_service_in(app, schema_text(each, "Service")),
                                    .container = each,
                                    .config = json_object_get(each, "Config"),
-                                   .image = inventory_image(found, each),
+                                   .image = inventory_image_config(found, each),
                                    .volumes = json_object_get(found, "Volumes"),
                                    .ret = ret};
         if (x.s) compare_container(&x, schema_flag(found, "Stack"));
-        if (!x.s) inventory_note(ret, "%s: the whole service", schema_text(each, "Service"));
+        if (!x.s) inventory_add_message(ret, "%s: the whole service", schema_text(each, "Service"));
     }
     for (i = 0; !schema_flag(found, "Stack") && i < app->n_services; i++)
-        if (!inventory_first(found, app->services[i]->name) &&
+        if (!inventory_first_container(found, app->services[i]->name) &&
             is_depended_on(app, app->services[i]->name))
             check_absent_dependency(
                 &(struct compared){.app = app, .s = app->services[i], .ret = ret}, found);

@@ -9,32 +9,35 @@
 
 enum { POLL_MS = 250 };
 
-static char *filter_of(const json_t *steps) {
+static char *app_label_filter(const json_t *steps) {
     return need(mem_printf("--filter label=%s=%s",
                            schema_flag(steps, "Stack") ? SWARM_STACK : INVENTORY_PROJECT,
                            schema_text(steps, "Name")));
 }
 
-static int list_own(const struct engine *e, const json_t *steps, const char *verb, json_t **ret) {
-    auto_free char *filter = filter_of(steps), *words = need(mem_printf("%s %s", verb, filter));
-    return engine_lines(e, words, NULL, ret);
+static int list_app_objects(const struct engine *e, const json_t *steps, const char *verb,
+                            json_t **ret) {
+    auto_free char *filter = app_label_filter(steps),
+                   *words = need(mem_printf("%s %s", verb, filter));
+    return engine_capture_lines(e, words, NULL, ret);
 }
 
-static int run_for_id(const struct engine *e, const char *verb, const char *id) {
+static int run_docker_on_id(const struct engine *e, const char *verb, const char *id) {
     json_auto_t *one = need(json_pack("[s]", id));
-    return engine_do(e, verb, one);
+    return engine_run_command(e, verb, one);
 }
 
 /* --- a project --------------------------------------------------------------------------------- */
 
 /* Sets *RET to the planned containers that still exist in Docker. */
-static int present_containers(const struct engine *e, const json_t *steps, json_t **ret) {
+static int list_remaining_containers(const struct engine *e, const json_t *steps, json_t **ret) {
     json_t *ids = NULL, *each;
     size_t i;
-    int r = list_own(e, steps, "ps -aq --no-trunc", &ids);
+    int r = list_app_objects(e, steps, "ps -aq --no-trunc", &ids);
     *ret = need(json_array());
     json_array_foreach(json_object_get(steps, "Containers"), i, each) {
-        if (inventory_has(ids, schema_text(each, "Id"))) create_push(*ret, json_incref(each));
+        if (inventory_has_string(ids, schema_text(each, "Id")))
+            create_push(*ret, json_incref(each));
     }
     json_decref(ids);
     return r;
@@ -56,9 +59,9 @@ static int run_in_dependency_order(const struct engine *e, const char *verb,
         json_array_foreach(containers, i, each) {
             if (schema_integer(each, "Depth") == (upwards ? n : deepest - n) &&
                 (!upwards || schema_flag(each, "Running")))
-                inventory_add(ids, schema_text(each, "Id"));
+                inventory_add_unique_string(ids, schema_text(each, "Id"));
         }
-        int one = engine_do(e, verb, ids); /* continue after a failure */
+        int one = engine_run_command(e, verb, ids); /* continue after a failure */
         if (!r) r = one;
         json_decref(ids);
     }
@@ -74,14 +77,14 @@ static int set_restart_policies(const struct engine *e, const json_t *containers
         auto_free char *verb =
             need(mem_printf("update --restart %.*s", restore ? (int) strcspn(policy, " ") : 2,
                             restore ? policy : "no"));
-        if (!r && *policy) r = run_for_id(e, verb, schema_text(each, "Id"));
+        if (!r && *policy) r = run_docker_on_id(e, verb, schema_text(each, "Id"));
     }
     return r;
 }
 
 static int stop_project(const struct engine *e, const json_t *steps) {
     json_t *containers;
-    int r = present_containers(e, steps, &containers);
+    int r = list_remaining_containers(e, steps, &containers);
     if (!r) r = set_restart_policies(e, containers, false);
     if (!r) r = run_in_dependency_order(e, "stop", containers, false);
     json_decref(containers);
@@ -90,7 +93,7 @@ static int stop_project(const struct engine *e, const json_t *steps) {
 
 static int start_project(const struct engine *e, const json_t *steps, bool stopping) {
     json_t *containers;
-    int r = present_containers(e, steps, &containers);
+    int r = list_remaining_containers(e, steps, &containers);
     size_t gone =
         json_array_size(json_object_get(steps, "Containers")) - json_array_size(containers);
     if (!r && gone)
@@ -109,13 +112,13 @@ static int start_project(const struct engine *e, const json_t *steps, bool stopp
 
 /* --- a stack ----------------------------------------------------------------------------------- */
 
-/* *RET: id -> service. */
-static int present_services(const struct engine *e, const json_t *steps, json_t **ret) {
+/* *RET maps the ID of each of the stack's services to its `docker service inspect` output. */
+static int inspect_remaining_services(const struct engine *e, const json_t *steps, json_t **ret) {
     json_auto_t *ids = NULL, *all = NULL;
     json_t *each;
     size_t i;
-    int r = list_own(e, steps, "service ls -q", &ids);
-    if (!r) r = engine_json(e, "service inspect", ids, &all);
+    int r = list_app_objects(e, steps, "service ls -q", &ids);
+    if (!r) r = engine_capture_json(e, "service inspect", ids, &all);
     *ret = need(json_object());
     json_array_foreach(all, i, each) {
         create_set(*ret, schema_text(each, "ID"), json_incref(each));
@@ -125,18 +128,18 @@ static int present_services(const struct engine *e, const json_t *steps, json_t 
 
 /* The label makes this idempotent. A second update would overwrite the previous spec, which the
  * rollback needs. */
-static int park_stack(const struct engine *e, const json_t *steps, bool park) {
+static int set_stack_stopped(const struct engine *e, const json_t *steps, bool park) {
     json_t *services, *each;
     size_t i;
-    int r = present_services(e, steps, &services);
+    int r = inspect_remaining_services(e, steps, &services);
     json_array_foreach(json_object_get(steps, "Parked"), i, each) {
         const json_t *now = json_object_get(services, schema_text(each, "Id"));
         if (!now || park == (*inventory_label(now, PLAN_PARKED) != 0) || (r && park)) continue;
         auto_free char *update = need(mem_printf(
             "service update --detach --no-resolve-image --label-add " PLAN_PARKED "=true %s",
             schema_text(each, "Options")));
-        int one =
-            run_for_id(e, park ? update : "service rollback --detach", schema_text(each, "Id"));
+        int one = run_docker_on_id(e, park ? update : "service rollback --detach",
+                                   schema_text(each, "Id"));
         if (!r) r = one;
     }
     json_decref(services);
@@ -147,8 +150,8 @@ static int has_running_tasks(const struct engine *e, const json_t *steps, bool *
     json_auto_t *ids = NULL, *states = NULL;
     json_t *each;
     size_t i;
-    int r = list_own(e, steps, "service ls -q", &ids);
-    if (!r) r = engine_lines(e, "service ps --format {{.CurrentState}}", ids, &states);
+    int r = list_app_objects(e, steps, "service ls -q", &ids);
+    if (!r) r = engine_capture_lines(e, "service ps --format {{.CurrentState}}", ids, &states);
     json_array_foreach(states, i, each) {
         *ret |= str_starts(json_string_value(each), "Running") ||
                 str_starts(json_string_value(each), "Starting");
@@ -158,17 +161,18 @@ static int has_running_tasks(const struct engine *e, const json_t *steps, bool *
 
 /* --- projects and stacks ----------------------------------------------------------------------- */
 
-int docker_side_count(const struct engine *e, const json_t *steps, size_t *ret) {
+int docker_side_count_workloads(const struct engine *e, const json_t *steps, size_t *ret) {
     json_auto_t *ids = NULL;
-    int r = list_own(e, steps, schema_flag(steps, "Stack") ? "service ls -q" : "ps -aq", &ids);
+    int r =
+        list_app_objects(e, steps, schema_flag(steps, "Stack") ? "service ls -q" : "ps -aq", &ids);
     *ret = json_array_size(ids);
     return r;
 }
 
-int docker_side_runs(const struct engine *e, const json_t *steps, bool *ret) {
+int docker_side_is_running(const struct engine *e, const json_t *steps, bool *ret) {
     bool stack = schema_flag(steps, "Stack");
     json_auto_t *ids = NULL;
-    int r = list_own(
+    int r = list_app_objects(
         e, steps, stack ? "ps -q" : "ps -q --filter label=" INVENTORY_COMPOSE "oneoff=False", &ids);
     *ret = json_array_size(ids) > 0;
     return r || *ret || !stack ? r : has_running_tasks(e, steps, ret);
@@ -179,10 +183,10 @@ int docker_side_stop(const struct engine *e, const json_t *steps, uint32_t wait_
         LIST_LAG_S = 10
     }; /* `docker ps` can still list a container after `docker stop` returns */
     bool stack = schema_flag(steps, "Stack"), runs = true;
-    int r = stack ? park_stack(e, steps, true) : stop_project(e, steps);
+    int r = stack ? set_stack_stopped(e, steps, true) : stop_project(e, steps);
     if (!stack) wait_s = LIST_LAG_S;
     int64_t until_ms = clock_mono_ms() + (int64_t) wait_s * 1000;
-    while (!r && !(r = docker_side_runs(e, steps, &runs)) && runs) {
+    while (!r && !(r = docker_side_is_running(e, steps, &runs)) && runs) {
         if (wait_s && clock_mono_ms() > until_ms)
             return cli_fail(EXIT_FAILED, "containers of %s still run in Docker",
                             schema_text(steps, "Name"));
@@ -192,19 +196,19 @@ int docker_side_stop(const struct engine *e, const json_t *steps, uint32_t wait_
 }
 
 int docker_side_start(const struct engine *e, const json_t *steps, bool stopping) {
-    return schema_flag(steps, "Stack") ? park_stack(e, steps, false)
+    return schema_flag(steps, "Stack") ? set_stack_stopped(e, steps, false)
                                        : start_project(e, steps, stopping);
 }
 
 int docker_side_remove(const struct engine *e, const json_t *steps) {
     bool stack = schema_flag(steps, "Stack");
     json_auto_t *ids = NULL, *networks = NULL;
-    int r = list_own(
+    int r = list_app_objects(
         e, steps,
         stack ? "service ls -q" : "ps -aq --filter label=" INVENTORY_COMPOSE "oneoff=False", &ids);
-    if (!r) r = engine_do(e, stack ? "service rm" : "rm", ids);
-    if (!r) r = list_own(e, steps, "network ls -q", &networks);
-    if (!r && engine_do(e, "network rm", networks)) /* other containers may use it */
+    if (!r) r = engine_run_command(e, stack ? "service rm" : "rm", ids);
+    if (!r) r = list_app_objects(e, steps, "network ls -q", &networks);
+    if (!r && engine_run_command(e, "network rm", networks)) /* other containers may use it */
         fprintf(stderr, "%s: a network could not be removed from Docker\n",
                 schema_text(steps, "Name"));
     return r;

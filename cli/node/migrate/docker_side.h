@@ -7,9 +7,9 @@
 #include "engine.h"
 
 /* *RET: how many of the app's containers and services are there. */
-must_use int docker_side_count(const struct engine *e, const json_t *steps, size_t *ret);
+must_use int docker_side_count_workloads(const struct engine *e, const json_t *steps, size_t *ret);
 /* *RET: one of the app's containers is running on some node. */
-must_use int docker_side_runs(const struct engine *e, const json_t *steps, bool *ret);
+must_use int docker_side_is_running(const struct engine *e, const json_t *steps, bool *ret);
 /* On success, no container is running or will restart with Docker. */
 must_use int docker_side_stop(const struct engine *e, const json_t *steps, uint32_t wait_s);
 /* Restores the previous state. STOPPING: docker_side_stop may still be in progress in Docker. */

@@ -14,7 +14,7 @@
 
 #define UNIX "unix://"
 
-int engine_open(struct engine *e, const char *host, const struct paths *own) {
+int engine_locate_docker(struct engine *e, const char *host, const struct paths *own) {
     char path[PATHS_FULL_MAX];
     struct stat its, ours;
     if (!host) host = getenv("DOCKER_HOST");
@@ -53,8 +53,8 @@ static void build_argv(const struct engine *e, const char *verb, const json_t *o
     }
 }
 
-int engine_begin(const struct engine *e, const char *verb, const json_t *operands,
-                 struct engine_run *ret) {
+int engine_spawn_command(const struct engine *e, const char *verb, const json_t *operands,
+                         struct engine_run *ret) {
     struct strv argv = {0};
     int ends[2];
     if (pipe2(ends, O_CLOEXEC) < 0) return cli_fail(EXIT_FAILED, "pipe: %s", err_text(errno));
@@ -68,7 +68,7 @@ int engine_begin(const struct engine *e, const char *verb, const json_t *operand
     return 0;
 }
 
-int engine_end(struct engine_run *run, const char *verb) {
+int engine_wait_command(struct engine_run *run, const char *verb) {
     fd_close(&run->out);
     return program_wait(run->pid) ? cli_fail(EXIT_FAILED, "'docker %s' failed", verb) : 0;
 }
@@ -81,25 +81,26 @@ static int run_and_capture(const struct engine *e, const char *verb, const json_
     ssize_t n;
     buf_init(ret, ENGINE_OUTPUT_MAX);
     if (operands && !json_array_size(operands)) return 0;
-    int r = engine_begin(e, verb, operands, &run);
+    int r = engine_spawn_command(e, verb, operands, &run);
     if (r) return r;
     while ((n = fd_read_full(run.out, piece, sizeof piece)) > 0 && !buf_add(ret, piece, (size_t) n))
         continue;
     if (n)
         r = cli_fail(EXIT_FAILED, "read the output of 'docker %s': %s", verb,
                      err_text(n < 0 ? (int) n : buf_error(ret)));
-    int ended = engine_end(&run, verb);
+    int ended = engine_wait_command(&run, verb);
     return r ? r : ended;
 }
 
-int engine_do(const struct engine *e, const char *verb, const json_t *operands) {
+int engine_run_command(const struct engine *e, const char *verb, const json_t *operands) {
     struct buf output;
     int r = run_and_capture(e, verb, operands, &output);
     buf_fini(&output);
     return r;
 }
 
-int engine_lines(const struct engine *e, const char *verb, const json_t *operands, json_t **ret) {
+int engine_capture_lines(const struct engine *e, const char *verb, const json_t *operands,
+                         json_t **ret) {
     struct buf output;
     int r = run_and_capture(e, verb, operands, &output);
     if (!r && !str_is_utf8(buf_str(&output), output.len))
@@ -114,7 +115,8 @@ int engine_lines(const struct engine *e, const char *verb, const json_t *operand
     return r;
 }
 
-int engine_json(const struct engine *e, const char *verb, const json_t *operands, json_t **ret) {
+int engine_capture_json(const struct engine *e, const char *verb, const json_t *operands,
+                        json_t **ret) {
     struct buf output;
     int r = run_and_capture(e, verb, operands, &output);
     bool asked = !operands || json_array_size(operands);
@@ -127,9 +129,10 @@ int engine_json(const struct engine *e, const char *verb, const json_t *operands
     return r;
 }
 
-int engine_all(const struct engine *e, const char *list, const char *inspect, json_t **ret) {
+int engine_list_and_inspect(const struct engine *e, const char *list, const char *inspect,
+                            json_t **ret) {
     json_auto_t *names = NULL;
-    int r = engine_lines(e, list, NULL, &names);
-    if (!r) r = engine_json(e, inspect, names, ret);
+    int r = engine_capture_lines(e, list, NULL, &names);
+    if (!r) r = engine_capture_json(e, inspect, names, ret);
     return r;
 }

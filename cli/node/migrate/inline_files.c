@@ -7,7 +7,7 @@
     "which a generated file would lose: set the project's variables (sudo drops them), or pass a " \
     "complete file with -f"
 
-static json_t *load_model(const struct compose_options *files) {
+static json_t *load_uninterpolated_compose(const struct compose_options *files) {
     struct compose_options o = *files;
     struct compose_project *p = NULL;
     auto_free char *text = NULL;
@@ -20,8 +20,8 @@ static json_t *load_model(const struct compose_options *files) {
     return loaded ? json_loadb(text, n, 0, NULL) : NULL;
 }
 
-static void check_uses(const json_t *model, const char *service, const char *kind,
-                       struct migration *p) {
+static void reject_inline_secret_or_config(const json_t *model, const char *service,
+                                           const char *kind, struct migration *p) {
     json_t *use;
     size_t i;
     json_array_foreach(
@@ -31,27 +31,28 @@ static void check_uses(const json_t *model, const char *service, const char *kin
             json_is_string(use) ? json_string_value(use) : schema_text(use, "source");
         const json_t *definition = json_object_get(json_object_get(model, kind), name);
         if (json_object_get(definition, "environment") || json_object_get(definition, "content"))
-            inventory_note(&p->obstacles, "%s uses %s.%s, " REMEDY, service, kind, name);
+            inventory_add_message(&p->obstacles, "%s uses %s.%s, " REMEDY, service, kind, name);
     }
 }
 
 void inline_files_check_project(const json_t *found, const struct compose_options *files,
                                 struct migration *p) {
-    json_auto_t *model = load_model(files);
+    json_auto_t *model = load_uninterpolated_compose(files);
     json_t *each;
     size_t i;
     if (!model)
-        inventory_note(&p->obstacles,
-                       "the project's files cannot be read, and only they show secrets and configs "
-                       "with `content` or `environment`: write a file with --dry-run --output "
-                       "FILE, add any of those, and pass it with -f");
+        inventory_add_message(
+            &p->obstacles,
+            "the project's files cannot be read, and only they show secrets and configs "
+            "with `content` or `environment`: write a file with --dry-run --output "
+            "FILE, add any of those, and pass it with -f");
     json_array_foreach(json_object_get(found, "Containers"), i, each) {
-        check_uses(model, schema_text(each, "Service"), "secrets", p);
-        check_uses(model, schema_text(each, "Service"), "configs", p);
+        reject_inline_secret_or_config(model, schema_text(each, "Service"), "secrets", p);
+        reject_inline_secret_or_config(model, schema_text(each, "Service"), "configs", p);
     }
 }
 
-static bool leads_to_mount(const json_t *container, const char *path) {
+static bool is_mount_target_or_parent(const json_t *container, const char *path) {
     json_t *mount;
     size_t i;
     json_array_foreach(json_object_get(container, "Mounts"), i, mount) {
@@ -67,13 +68,13 @@ int inline_files_check_containers(const struct engine *e, const json_t *found,
     size_t i, k;
     json_array_foreach(json_object_get(found, "Containers"), i, each) {
         json_auto_t *id = need(json_pack("[s]", schema_text(each, "Id"))), *changes = NULL;
-        int r = engine_lines(e, "diff", id, &changes);
+        int r = engine_capture_lines(e, "diff", id, &changes);
         if (r) return r;
         json_array_foreach(changes, k, change) {
             const char *line = json_string_value(change);
-            if (str_starts(line, "A /run/secrets/") && !leads_to_mount(each, line + 2))
-                inventory_note(&p->obstacles, "%s has %s, " REMEDY, schema_text(each, "Service"),
-                               line + 2);
+            if (str_starts(line, "A /run/secrets/") && !is_mount_target_or_parent(each, line + 2))
+                inventory_add_message(&p->obstacles, "%s has %s, " REMEDY,
+                                      schema_text(each, "Service"), line + 2);
         }
     }
     return 0;

@@ -21,36 +21,36 @@
 #define INVENTORY_PROJECT INVENTORY_COMPOSE "project"
 
 /* The string at the dotted PATH, or "". */
-const char *inventory_text(const json_t *of, const char *path);
+const char *inventory_string_at_path(const json_t *of, const char *path);
 /* Of a container, a service, a network or a volume; "": none. */
 const char *inventory_label(const json_t *of, const char *key);
 /* True if THING's labels assign it to the app. */
-bool inventory_is_own(const json_t *found, const json_t *thing);
-const char *inventory_name(const json_t *container);
-bool inventory_is_of_compose(const json_t *container); /* made by `up`, not by `run` */
-bool inventory_runs(const json_t *container);
-bool inventory_is_anonymous(const char *volume);
+bool inventory_belongs_to_app(const json_t *found, const json_t *thing);
+const char *inventory_container_name(const json_t *container);
+bool inventory_is_compose_replica(const json_t *container); /* made by `up`, not by `run` */
+bool inventory_is_running(const json_t *container);
+bool inventory_is_anonymous_volume(const char *volume);
 /* "db" for the service "shop_db" of the stack shop. */
 const char *inventory_service_key(const json_t *found, const json_t *service);
 /* The `Config` of CONTAINER's image. */
-json_t *inventory_image(const json_t *found, const json_t *container);
+json_t *inventory_image_config(const json_t *found, const json_t *container);
 /* The first container of SERVICE; NULL: it has none here. */
-json_t *inventory_first(const json_t *found, const char *service);
-size_t inventory_count(const json_t *found, const char *service);
-bool inventory_has(const json_t *texts, const char *text);
+json_t *inventory_first_container(const json_t *found, const char *service);
+size_t inventory_count_containers(const json_t *found, const char *service);
+bool inventory_has_string(const json_t *texts, const char *text);
 /* Appends TEXT unless it is a duplicate. */
-void inventory_add(json_t *texts, const char *text);
+void inventory_add_unique_string(json_t *texts, const char *text);
 /* Appends a sanitized message unless it is a duplicate. */
-void inventory_note(struct strv *to, const char *fmt, ...) printf_like(2, 3);
+void inventory_add_message(struct strv *to, const char *fmt, ...) printf_like(2, 3);
 
 const Orlop__Service *inventory_service_in(const Orlop__App *app, const char *name);
 const Orlop__Mount *inventory_mount_in(const Orlop__Service *s, const char *target);
 const Orlop__Volume *inventory_volume_in(const Orlop__App *app, const char *key);
 
 /* Splits ALL into Containers and Others, for a Compose project. */
-void inventory_sort_project(json_t *found, const json_t *all);
+void inventory_select_project_containers(json_t *found, const json_t *all);
 /* The same for a stack, whose Services must be set. Also selects the relevant TASKS. */
-void inventory_sort_stack(json_t *found, const json_t *all, const json_t *tasks);
+void inventory_select_stack_containers(json_t *found, const json_t *all, const json_t *tasks);
 /* The image config's own spelling of its VOLUME at TARGET, by which Orlop names that volume; NULL: none. */
 const char *inventory_image_volume(const json_t *image, const char *target);
 

@@ -21,7 +21,7 @@ static const char *const phase_words[] = {
     [PHASE_MOVED] = "moved",     [PHASE_CONFIRMING] = "confirming",
     [PHASE_UNDOING] = "undoing"};
 
-const char *journal_word(enum phase phase) {
+const char *journal_phase_name(enum phase phase) {
     return phase_words[phase];
 }
 
@@ -63,7 +63,7 @@ void journal_close(struct journal *j) {
     json_decref(steal_ptr(&j->steps));
 }
 
-int journal_enter(struct journal *j, enum phase phase) {
+int journal_save_phase(struct journal *j, enum phase phase) {
     int r;
     if (phase == PHASE_NONE) {
         r = unlinkat(j->folder, j->file, 0) < 0 || fsync(j->folder) < 0 ? -errno : 0;
@@ -78,7 +78,7 @@ int journal_enter(struct journal *j, enum phase phase) {
     return 0;
 }
 
-json_t *journal_all(const struct paths *p) {
+json_t *journal_list_app_phases(const struct paths *p) {
     char path[PATHS_FULL_MAX];
     json_t *all = need(json_object());
     DIR *d = opendir(paths_state(p, JOURNAL_DIR, path));

@@ -34,9 +34,9 @@ struct journal {
 must_use int journal_open(struct journal *j, const struct paths *p, const char *name);
 void journal_close(struct journal *j);
 /* Records PHASE on disk. PHASE_NONE deletes the journal. */
-must_use int journal_enter(struct journal *j, enum phase phase);
-const char *journal_word(enum phase phase);
+must_use int journal_save_phase(struct journal *j, enum phase phase);
+const char *journal_phase_name(enum phase phase);
 /* Maps app names to phase names; a new reference. */
-json_t *journal_all(const struct paths *p);
+json_t *journal_list_app_phases(const struct paths *p);
 
 #endif

@@ -27,14 +27,15 @@ static uint64_t check_disk_space(const struct move *m, struct migration *p) {
         const char *path = schema_text(each, "Path");
         int r = *path ? volume_dir_measure(path, &bytes) : 0;
         if (r < 0)
-            inventory_note(&p->obstacles, "the files of the volume %s are not on this node: %s: %s",
-                           schema_text(each, "From"), path, err_text(r));
+            inventory_add_message(&p->obstacles,
+                                  "the files of the volume %s are not on this node: %s: %s",
+                                  schema_text(each, "From"), path, err_text(r));
     }
     if (statvfs(m->cli->paths.state, &disk) == 0 &&
         bytes > (uint64_t) disk.f_bavail * disk.f_frsize)
-        inventory_note(&p->obstacles, "the volumes need %s, but %s has %s free",
-                       render_bytes(bytes, needed), m->cli->paths.state,
-                       render_bytes((uint64_t) disk.f_bavail * disk.f_frsize, left));
+        inventory_add_message(&p->obstacles, "the volumes need %s, but %s has %s free",
+                              render_bytes(bytes, needed), m->cli->paths.state,
+                              render_bytes((uint64_t) disk.f_bavail * disk.f_frsize, left));
     return bytes;
 }
 
@@ -44,7 +45,8 @@ static void print_list(const char *heading, const struct strv *all) {
 }
 
 /* LIST is an array of strings. */
-static void print_row(FILE *out, const char *before, const json_t *list, const char *after) {
+static void print_labelled_list(FILE *out, const char *before, const json_t *list,
+                                const char *after) {
     json_t *each;
     size_t i;
     if (!json_array_size(list)) return;
@@ -65,21 +67,22 @@ static void print_plan(const json_t *found, const struct source *s, const struct
     const char *name;
     size_t i;
     json_object_foreach(json_object_get(p->steps, "Images"), name, each)
-        inventory_add(images, name);
+        inventory_add_unique_string(images, name);
     json_array_foreach(json_object_get(p->steps, "Volumes"), i, each) {
         auto_free char *place =
             need(mem_printf("%s:%s", schema_text(each, "Service"), schema_text(each, "Target")));
         if (*schema_text(each, "Path"))
-            inventory_add(volumes, *schema_text(each, "To") ? schema_text(each, "To") : place);
+            inventory_add_unique_string(volumes,
+                                        *schema_text(each, "To") ? schema_text(each, "To") : place);
     }
     auto_free char *total = need(mem_printf(" (%s)", render_bytes(bytes, size)));
     printf("%s is a %s\n", schema_text(found, "Name"),
            schema_flag(found, "Stack") ? "Swarm stack" : "Compose project");
-    print_row(stdout, "  files:   ", json_object_get(s->place, "Files"),
-              s->made ? " (generated from the running app)" : "");
-    print_row(stdout, "  services:", json_object_get(p->steps, "Services"), "");
-    print_row(stdout, "  images:  ", images, "");
-    print_row(stdout, "  volumes: ", volumes, total);
+    print_labelled_list(stdout, "  files:   ", json_object_get(s->place, "Files"),
+                        s->made ? " (generated from the running app)" : "");
+    print_labelled_list(stdout, "  services:", json_object_get(p->steps, "Services"), "");
+    print_labelled_list(stdout, "  images:  ", images, "");
+    print_labelled_list(stdout, "  volumes: ", volumes, total);
     print_list("Differences (see also 'orlop help compose'):", &p->notes);
     print_list(BLOCKERS_HEADING, &p->obstacles);
     fflush(stdout);
@@ -87,16 +90,17 @@ static void print_plan(const json_t *found, const struct source *s, const struct
 
 /* The app keeps running in Docker during this. On success, sets the journal's steps, except in a
  * dry run. */
-static int prepare_with(struct move *m, const json_t *found, const json_t *ours) {
+static int plan_and_prepare_migration(struct move *m, const json_t *found, const json_t *ours) {
     auto_free char *default_output = need(mem_printf("%s/compose.yaml", m->name));
     struct migration p = {0};
     struct source s;
-    int r = source_choose(m->cli, found, m->output ? m->output : default_output, &p, &s);
+    int r =
+        source_choose_compose_files(m->cli, found, m->output ? m->output : default_output, &p, &s);
     const struct migration_input in = {.found = found,
                                        .app = s.app,
                                        .ours = ours,
                                        .skipped = &m->skipped,
-                                       .is_empty = copy_is_empty};
+                                       .is_empty = copy_directory_is_empty};
     if (!r && s.made && !p.obstacles.n && !schema_flag(found, "Stack"))
         r = inline_files_check_containers(&m->engine, found, &p);
     if (!r && s.app) migration_plan(&in, &p);
@@ -106,12 +110,13 @@ static int prepare_with(struct move *m, const json_t *found, const json_t *ours)
                          json_array_size(json_object_get(p.steps, "Configs"));
     if (!r && !p.obstacles.n && !defer_dry_run) r = orlop_side_dry_run(m->cli, s.app, &p);
     if (!r) print_plan(found, &s, &p, check_disk_space(m, &p));
-    if (!r && (m->cli->dry_run ? m->output != NULL : !p.obstacles.n)) r = source_write(&s);
+    if (!r && (m->cli->dry_run ? m->output != NULL : !p.obstacles.n))
+        r = source_write_generated_file(&s);
     if (!r && !p.obstacles.n && !m->cli->dry_run) {
         ensure(json_object_update(p.steps, s.place) == 0);
         create_set(p.steps, "Meaning", source_fingerprint(s.app));
         create_set(p.steps, "Host", json_string(m->engine.host));
-        r = orlop_side_provide(m->cli, &m->engine, found, p.steps);
+        r = orlop_side_create_prerequisites(m->cli, &m->engine, found, p.steps);
         if (!r && defer_dry_run) r = orlop_side_dry_run(m->cli, s.app, &p);
         print_list(BLOCKERS_HEADING, &p.obstacles);
     }
@@ -123,20 +128,20 @@ static int prepare_with(struct move *m, const json_t *found, const json_t *ours)
     return r;
 }
 
-static int prepare_move(struct move *m) {
+static int discover_and_prepare(struct move *m) {
     json_auto_t *found = NULL, *ours = NULL;
-    int r = orlop_side_read(m->cli, &ours);
+    int r = orlop_side_list_resources(m->cli, &ours);
     if (!r) r = discover_app(&m->engine, m->name, &found);
-    if (!r) r = prepare_with(m, found, ours);
+    if (!r) r = plan_and_prepare_migration(m, found, ours);
     return r;
 }
 
 /* --- cutover and rollback ---------------------------------------------------------------------- */
 
 /* If the app runs in Docker again, the two copies of its data diverge. */
-static int check_stopped(const struct move *m) {
+static int check_stopped_in_docker(const struct move *m) {
     bool runs = false;
-    int r = docker_side_runs(&m->engine, m->journal.steps, &runs);
+    int r = docker_side_is_running(&m->engine, m->journal.steps, &runs);
     if (r || !runs) return r;
     return cli_fail(
         EXIT_FAILED,
@@ -146,12 +151,12 @@ static int check_stopped(const struct move *m) {
 
 /* Detects an `orlop up` or `start` on partly copied volumes. Copying again would empty volumes that
  * are in use, and a rollback must keep what the app wrote. */
-static int check_not_started(struct move *m) {
+static int check_not_started_in_orlop(struct move *m) {
     bool ran = schema_flag(m->journal.steps, "Started");
     int r = ran ? 0 : orlop_side_has_run(m->cli, m->journal.steps, &ran);
     if (r || !ran) return r;
     create_set(m->journal.steps, "Started", json_true());
-    (void) !journal_enter(&m->journal, m->journal.phase); /* prints its own error */
+    (void) !journal_save_phase(&m->journal, m->journal.phase); /* prints its own error */
     return cli_fail(EXIT_FAILED,
                     "%s was started in Orlop before its volumes were fully copied: 'orlop migrate "
                     "--undo %s' reverts, and keeps the data that it wrote",
@@ -159,7 +164,7 @@ static int check_not_started(struct move *m) {
 }
 
 /* A resumed migration reuses the saved plan, so its inputs must be unchanged. */
-static int check_unchanged(struct move *m) {
+static int check_can_resume(struct move *m) {
     if (!source_is_unchanged(m->journal.steps))
         return cli_fail(EXIT_FAILED,
                         "the Compose files or their variables changed during the migration: "
@@ -167,10 +172,11 @@ static int check_unchanged(struct move *m) {
                         m->name);
     if (m->cli->project.files.n || m->output || m->skipped.n)
         fprintf(stderr, "%s: -f, --output and --skip-volume are ignored when resuming\n", m->name);
-    return m->journal.phase == PHASE_STARTING ? check_stopped(m) : check_not_started(m);
+    return m->journal.phase == PHASE_STARTING ? check_stopped_in_docker(m)
+                                              : check_not_started_in_orlop(m);
 }
 
-static int take_over(struct move *m) {
+static int cut_over_to_orlop(struct move *m) {
     struct journal *j = &m->journal;
     int r = 0;
     if (j->phase < PHASE_STARTING) {
@@ -178,19 +184,19 @@ static int take_over(struct move *m) {
                 "%s: stopping it in Docker. If interrupted, it stays down until you resume with "
                 "'orlop migrate %s' or revert with --undo\n",
                 m->name, m->name);
-        r = journal_enter(j, PHASE_STOPPING);
+        r = journal_save_phase(j, PHASE_STOPPING);
         if (!r) r = docker_side_stop(&m->engine, j->steps, m->wait_s);
         /* `up` rereads the Compose files, which a container may have modified before it stopped. */
         if (!r && !source_is_unchanged(j->steps))
             r = cli_fail(EXIT_FAILED, "the Compose files have changed since the plan was made");
-        if (!r) r = journal_enter(j, PHASE_COPYING);
-        if (!r) r = orlop_side_copy(m->cli, j->steps);
-        if (!r) r = check_stopped(m);
-        if (!r) r = check_not_started(m);
-        if (!r) r = journal_enter(j, PHASE_STARTING);
+        if (!r) r = journal_save_phase(j, PHASE_COPYING);
+        if (!r) r = orlop_side_create_and_copy_volumes(m->cli, j->steps);
+        if (!r) r = check_stopped_in_docker(m);
+        if (!r) r = check_not_started_in_orlop(m);
+        if (!r) r = journal_save_phase(j, PHASE_STARTING);
     }
     if (!r) r = orlop_side_start(m->cli, j->steps, m->wait_s);
-    return r ? r : journal_enter(j, PHASE_MOVED);
+    return r ? r : journal_save_phase(j, PHASE_MOVED);
 }
 
 static int roll_back(struct move *m) {
@@ -204,16 +210,16 @@ static int roll_back(struct move *m) {
         create_set(j->steps, "Started", json_true());
     /* A full disk must not prevent the restart in Docker. A later run that resumes from the old
      * phase notices the running containers. */
-    (void) !journal_enter(j, PHASE_UNDOING);
+    (void) !journal_save_phase(j, PHASE_UNDOING);
     int r = orlop_side_remove(m->cli, j->steps, kept);
     /* The app must never run in both at once, because bind mounts share their files. */
     int old = r && started
                   ? r
                   : docker_side_start(&m->engine, j->steps, schema_flag(j->steps, "Stopping"));
-    if (!r) r = old ? old : journal_enter(j, PHASE_NONE);
+    if (!r) r = old ? old : journal_save_phase(j, PHASE_NONE);
     if (!old)
         printf("%s is back in Docker, with its data as it was when it stopped there\n", m->name);
-    print_row(stdout, "Data written since then remains in Orlop's volumes:", kept, "");
+    print_labelled_list(stdout, "Data written since then remains in Orlop's volumes:", kept, "");
     return r ? cli_fail((enum exit_code) r,
                         "the undo is incomplete: resume with 'orlop migrate --undo %s'", m->name)
              : 0;
@@ -235,11 +241,11 @@ int migrate_run(struct move *m) {
                         phase == PHASE_UNDOING ? "undo" : "confirm", m->name);
     if (phase)
         printf("%s: resuming a migration that was interrupted while %s\n", m->name,
-               journal_word(phase));
+               journal_phase_name(phase));
     fflush(stdout);
-    int r = phase ? check_unchanged(m) : prepare_move(m);
+    int r = phase ? check_can_resume(m) : discover_and_prepare(m);
     if (r || m->cli->dry_run) return r;
-    r = take_over(m);
+    r = cut_over_to_orlop(m);
     if (!r) return print_migrated(m);
     if (r == EXIT_INTERRUPTED)
         return cli_fail(EXIT_INTERRUPTED,
@@ -256,8 +262,9 @@ int migrate_undo(struct move *m) {
     if (m->journal.phase == PHASE_CONFIRMING)
         return cli_fail(EXIT_FAILED, "too late to undo: finish 'orlop migrate --confirm %s'",
                         m->name);
-    int r =
-        m->journal.phase == PHASE_MOVED ? docker_side_count(&m->engine, m->journal.steps, &n) : 0;
+    int r = m->journal.phase == PHASE_MOVED
+                ? docker_side_count_workloads(&m->engine, m->journal.steps, &n)
+                : 0;
     if (!r && !n)
         r = cli_fail(EXIT_FAILED,
                      "cannot undo: Docker no longer has %s; run 'orlop migrate --confirm %s'",
@@ -271,17 +278,18 @@ int migrate_confirm(struct move *m) {
     size_t i;
     if (j->phase != PHASE_MOVED && j->phase != PHASE_CONFIRMING)
         return cli_fail(EXIT_FAILED, "the migration of %s was interrupted while %s", m->name,
-                        journal_word(j->phase));
-    int r = check_stopped(m);
-    if (!r) r = journal_enter(j, PHASE_CONFIRMING);
+                        journal_phase_name(j->phase));
+    int r = check_stopped_in_docker(m);
+    if (!r) r = journal_save_phase(j, PHASE_CONFIRMING);
     if (!r) r = docker_side_remove(&m->engine, j->steps);
-    if (!r) r = journal_enter(j, PHASE_NONE);
+    if (!r) r = journal_save_phase(j, PHASE_NONE);
     if (r) return r;
     json_auto_t *volumes = need(json_array());
     json_array_foreach(json_object_get(j->steps, "Volumes"), i, each) {
-        if (*schema_text(each, "Path")) inventory_add(volumes, schema_text(each, "From"));
+        if (*schema_text(each, "Path"))
+            inventory_add_unique_string(volumes, schema_text(each, "From"));
     }
     printf("%s is removed from Docker\n", m->name);
-    print_row(stdout, "To delete its old data, run: docker volume rm", volumes, "");
+    print_labelled_list(stdout, "To delete its old data, run: docker volume rm", volumes, "");
     return 0;
 }

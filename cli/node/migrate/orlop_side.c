@@ -47,14 +47,14 @@ static int call_orlop(struct step_ctx *k, uint32_t method, const ProtobufCMessag
     return r;
 }
 
-static int list_of(struct step_ctx *k, uint32_t method, void **ret) {
+static int call_list_method(struct step_ctx *k, uint32_t method, void **ret) {
     const Orlop__Empty q = ORLOP__EMPTY__INIT;
     return call_orlop(k, method, &q.base, NULL, ret);
 }
 
 /* --- CLI commands ------------------------------------------------------------------------------ */
 
-static void add_texts(struct strv *to, const json_t *texts) {
+static void append_json_strings(struct strv *to, const json_t *texts) {
     json_t *each;
     size_t i;
     json_array_foreach(texts, i, each) {
@@ -64,16 +64,16 @@ static void add_texts(struct strv *to, const json_t *texts) {
 
 /* Runs an orlop command for the app, in this process. Takes ownership of the argument list
  * WORDS. */
-static int run_command(const struct step_ctx *k, int (*verb)(struct cli *, int, char **),
-                       json_t *words) {
+static int run_orlop_command(const struct step_ctx *k, int (*verb)(struct cli *, int, char **),
+                             json_t *words) {
     struct cli cli = *k->cli;
     struct strv argv = {0};
     const char *directory = schema_text(k->steps, "Directory");
     cli.project = (struct project_flags){.name = schema_text(k->steps, "Name"),
                                          .directory = *directory ? directory : NULL};
-    add_texts(&cli.project.files, json_object_get(k->steps, "Files"));
-    add_texts(&cli.project.env_files, json_object_get(k->steps, "EnvFiles"));
-    add_texts(&argv, need(words));
+    append_json_strings(&cli.project.files, json_object_get(k->steps, "Files"));
+    append_json_strings(&cli.project.env_files, json_object_get(k->steps, "EnvFiles"));
+    append_json_strings(&argv, need(words));
     int r = verb(&cli, (int) argv.n, argv.v);
     strv_fini(&cli.project.files);
     strv_fini(&cli.project.env_files);
@@ -88,23 +88,23 @@ static int run_up(const struct step_ctx *k, const char *option, const char *whic
            *words = need(json_pack("[s, s, s, s]", "up", option, "--no-build", "--pull=never"));
     const char *name;
     json_object_foreach(json_object_get(k->steps, "Scale"), name, each) {
-        if (inventory_has(services, name))
+        if (inventory_has_string(services, name))
             create_push(
                 words, json_sprintf("--scale=%s=%lld", name, (long long) json_integer_value(each)));
     }
     (void) json_array_extend(words, services);
-    return run_command(k, cmd_up, words);
+    return run_orlop_command(k, cmd_up, words);
 }
 
 /* --- existing resources ------------------------------------------------------------------------ */
 
-static int read_names(struct step_ctx *k, json_t *to) {
+static int list_existing_resource_names(struct step_ctx *k, json_t *to) {
     void *a = NULL, *v = NULL, *n = NULL, *c = NULL, *m = NULL;
-    int r = list_of(k, ORLOP__METHOD__APP_LIST, &a);
-    if (!r) r = list_of(k, ORLOP__METHOD__VOLUME_LIST, &v);
-    if (!r) r = list_of(k, ORLOP__METHOD__NETWORK_LIST, &n);
-    if (!r) r = list_of(k, ORLOP__METHOD__CONTENT_LIST, &c);
-    if (!r) r = list_of(k, ORLOP__METHOD__NODE_LIST, &m);
+    int r = call_list_method(k, ORLOP__METHOD__APP_LIST, &a);
+    if (!r) r = call_list_method(k, ORLOP__METHOD__VOLUME_LIST, &v);
+    if (!r) r = call_list_method(k, ORLOP__METHOD__NETWORK_LIST, &n);
+    if (!r) r = call_list_method(k, ORLOP__METHOD__CONTENT_LIST, &c);
+    if (!r) r = call_list_method(k, ORLOP__METHOD__NODE_LIST, &m);
     if (r) return r;
     const Orlop__AppListAnswer *apps = a;
     const Orlop__VolumeListAnswer *volumes = v;
@@ -112,24 +112,25 @@ static int read_names(struct step_ctx *k, json_t *to) {
     const Orlop__ContentListAnswer *contents = c;
     const Orlop__NodeListAnswer *nodes = m;
     for (size_t i = 0; i < apps->n_apps; i++)
-        inventory_add(json_object_get(to, "Apps"), apps->apps[i]->name);
+        inventory_add_unique_string(json_object_get(to, "Apps"), apps->apps[i]->name);
     for (size_t i = 0; i < volumes->n_volumes; i++) /* too many to deduplicate */
         create_push(json_object_get(to, "Volumes"), json_string(volumes->volumes[i]->name));
     for (size_t i = 0; i < networks->n_networks; i++)
-        inventory_add(json_object_get(to, "Networks"), networks->networks[i]->name);
+        inventory_add_unique_string(json_object_get(to, "Networks"), networks->networks[i]->name);
     for (size_t i = 0; i < contents->n_contents; i++)
-        inventory_add(json_object_get(to, str_eq(contents->contents[i]->kind, "config") ? "config"
-                                                                                        : "secret"),
-                      contents->contents[i]->name);
+        inventory_add_unique_string(
+            json_object_get(to,
+                            str_eq(contents->contents[i]->kind, "config") ? "config" : "secret"),
+            contents->contents[i]->name);
     create_set(to, "Cluster", json_boolean(nodes->n_nodes > 1));
     return 0;
 }
 
-int orlop_side_read(struct cli *cli, json_t **ret) {
+int orlop_side_list_resources(struct cli *cli, json_t **ret) {
     STEP_CTX(k, cli, NULL);
     json_auto_t *all = need(json_pack("{s:[], s:[], s:[], s:[], s:[]}", "Apps", "Volumes",
                                       "Networks", "secret", "config"));
-    int r = read_names(&k, all);
+    int r = list_existing_resource_names(&k, all);
     if (!r) *ret = json_incref(all);
     return r;
 }
@@ -147,8 +148,9 @@ static void note_replaced_images(struct step_ctx *k, struct client *c, const jso
         q.name = copy_string(k, name);
         if (client_try(c, ORLOP__METHOD__IMAGE_INSPECT, &q, &k->arena, &answer, NULL) < 0) continue;
         json_t *ours = json_loads(answer->config_json, 0, NULL);
-        if (!json_equal(swarm_get(ours, "rootfs.diff_ids"), swarm_get(inspected, "RootFS.Layers")))
-            inventory_note(
+        if (!json_equal(swarm_json_get_path(ours, "rootfs.diff_ids"),
+                        swarm_json_get_path(inspected, "RootFS.Layers")))
+            inventory_add_message(
                 &p->notes,
                 "Docker's image %s replaces Orlop's: other apps get it with their next 'up'", name);
         json_decref(ours);
@@ -181,13 +183,13 @@ int orlop_side_dry_run(struct cli *cli, Orlop__App *app, struct migration *p) {
     q.apply = &apply;
     r = client_try(c, ORLOP__METHOD__DRY_RUN, &q, &k.arena, &answer, &err);
     client_close(c);
-    if (r < 0) inventory_note(&p->obstacles, "%s", err.text);
+    if (r < 0) inventory_add_message(&p->obstacles, "%s", err.text);
     const Orlop__DryRunAnswer *m = r < 0 ? NULL : answer;
     for (size_t i = 0; m && i < m->n_changes; i++) {
         const Orlop__DryRunChange *e = m->changes[i];
-        /* Only a note: it may be waiting for a resource that Docker releases when the app stops. */
+        /* Not a blocker: the service may need a resource that Docker releases when the app stops. */
         if (e->what == ORLOP__DRY_RUN_CHANGE__WHAT__WAITING)
-            inventory_note(&p->notes, "%s cannot start at the moment: %s", e->name, e->text);
+            inventory_add_message(&p->notes, "%s cannot start at the moment: %s", e->name, e->text);
     }
     return 0;
 }
@@ -199,19 +201,19 @@ static int copy_image(struct step_ctx *k, const struct engine *e, const char *na
     struct engine_run save = {.out = -1};
     struct client *c = NULL;
     json_auto_t *ids = need(json_pack("[O]", id));
-    int r = engine_begin(e, "save", ids, &save);
+    int r = engine_spawn_command(e, "save", ids, &save);
     if (r) return r;
     fprintf(stderr, "%s: copying the image %s\n", schema_text(k->steps, "Name"), name);
     auto_free char *source = need(mem_printf("/proc/self/fd/%d", save.out));
     r = client_open(k->cli, &c);
     if (!r) r = image_import_run(c, source, copy_string(k, name), IMPORT_PRINT_NOTHING);
     client_close(c);
-    int ended = engine_end(&save, "save");
+    int ended = engine_wait_command(&save, "save");
     return r ? r : ended;
 }
 
 /* REFERENCE is NAME@DIGEST, so the registry cannot supply a newer image. */
-static int pull_as(struct step_ctx *k, const char *reference, const char *name) {
+static int pull_and_tag_image(struct step_ctx *k, const char *reference, const char *name) {
     const struct image_pull what = {.name = reference, .platform = ""};
     Orlop__ImageTagRequest q = ORLOP__IMAGE_TAG_REQUEST__INIT;
     const Orlop__ImageInfo *pulled;
@@ -228,21 +230,21 @@ static int pull_as(struct step_ctx *k, const char *reference, const char *name) 
 }
 
 /* With the containerd store, `docker save` can omit layers that another image has unpacked. */
-static int provide_image(struct step_ctx *k, const struct engine *e, const json_t *found,
-                         const char *name, json_t *id) {
+static int copy_or_pull_image(struct step_ctx *k, const struct engine *e, const json_t *found,
+                              const char *name, json_t *id) {
     const json_t *image = json_object_get(json_object_get(found, "Images"), json_string_value(id));
     json_t *each;
     size_t i;
     int r = copy_image(k, e, name, id);
     json_array_foreach(json_object_get(image, "RepoDigests"), i, each) {
         if (r && r != EXIT_INTERRUPTED && json_is_string(each))
-            r = pull_as(k, json_string_value(each), name);
+            r = pull_and_tag_image(k, json_string_value(each), name);
     }
     if (!r || r == EXIT_INTERRUPTED) return r;
     return cli_fail(EXIT_FAILED, "cannot copy the image %s; the app still runs in Docker", name);
 }
 
-static int pull_missing(struct step_ctx *k, const char *image) {
+static int pull_image_if_missing(struct step_ctx *k, const char *image) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     struct client *c = NULL;
     Orlop__ImageInfo *answer;
@@ -252,7 +254,7 @@ static int pull_missing(struct step_ctx *k, const char *image) {
     r = client_try(c, ORLOP__METHOD__IMAGE_RESOLVE, &q, &k->arena, &answer, NULL);
     client_close(c);
     if (r == 0 && !answer->remote) return 0;
-    return run_command(k, cmd_pull, json_pack("[s, s, s]", "pull", "--", image));
+    return run_orlop_command(k, cmd_pull, json_pack("[s, s, s]", "pull", "--", image));
 }
 
 static int make_network(struct step_ctx *k, const char *name, const json_t *how) {
@@ -283,18 +285,18 @@ static int make_config(struct step_ctx *k, const char *name, const char *base64)
     return call_orlop(k, ORLOP__METHOD__CONTENT_CREATE, &q.base, &id, NULL);
 }
 
-int orlop_side_provide(struct cli *cli, const struct engine *e, const json_t *found,
-                       const json_t *steps) {
+int orlop_side_create_prerequisites(struct cli *cli, const struct engine *e, const json_t *found,
+                                    const json_t *steps) {
     STEP_CTX(k, cli, steps);
     json_t *each;
     const char *name;
     size_t i;
     int r = 0;
     json_object_foreach(json_object_get(steps, "Images"), name, each) {
-        if (!r) r = provide_image(&k, e, found, name, each);
+        if (!r) r = copy_or_pull_image(&k, e, found, name, each);
     }
     json_array_foreach(json_object_get(steps, "Pull"), i, each) {
-        if (!r) r = pull_missing(&k, json_string_value(each));
+        if (!r) r = pull_image_if_missing(&k, json_string_value(each));
     }
     json_object_foreach(json_object_get(steps, "Networks"), name, each) {
         if (!r) r = make_network(&k, name, each);
@@ -302,7 +304,7 @@ int orlop_side_provide(struct cli *cli, const struct engine *e, const json_t *fo
     json_array_foreach(json_object_get(steps, "Configs"), i, each) {
         name = json_string_value(each);
         const json_t *inspected = json_object_get(json_object_get(found, "Configs"), name);
-        if (!r) r = make_config(&k, name, inventory_text(inspected, "Spec.Data"));
+        if (!r) r = make_config(&k, name, inventory_string_at_path(inspected, "Spec.Data"));
     }
     return r;
 }
@@ -324,7 +326,7 @@ const char *orlop_side_volume_dir(const struct paths *p, const Orlop__VolumeList
 
 static int find_volume_dir(struct step_ctx *k, const char *volume, const char **ret) {
     void *answer;
-    int r = list_of(k, ORLOP__METHOD__VOLUME_LIST, &answer);
+    int r = call_list_method(k, ORLOP__METHOD__VOLUME_LIST, &answer);
     *ret = r ? NULL : orlop_side_volume_dir(&k->cli->paths, answer, volume);
     return r;
 }
@@ -347,8 +349,8 @@ static int discard(void *ctx, const uint8_t *body, size_t len) {
     return 0;
 }
 
-/* A copy from a container that has never run assigns it a node and creates its volumes. The path does not exist, so
- * nothing is transferred. */
+/* A COPY request for a container that has never run assigns it a node and creates its volumes. The path does not
+ * exist, so nothing is transferred. */
 static int trigger_volume_creation(struct step_ctx *k, const json_t *volume) {
     enum { TRIES = 100, TRY_MS = 100 };
     Orlop__CopyRequest q = ORLOP__COPY_REQUEST__INIT;
@@ -380,7 +382,7 @@ static int list_tasks(struct step_ctx *k, void **ret) {
 
 /* Sets *RET to the current or future data directory of the anonymous VOLUME, or to NULL if its
  * container does not exist. */
-static int find_anonymous(struct step_ctx *k, const json_t *volume, const char **ret) {
+static int find_anonymous_volume_dir(struct step_ctx *k, const json_t *volume, const char **ret) {
     char dir[2 * PATHS_FULL_MAX];
     void *answer;
     int r = list_tasks(k, &answer);
@@ -400,25 +402,25 @@ static int find_anonymous(struct step_ctx *k, const json_t *volume, const char *
     return r;
 }
 
-static int find_destination(struct step_ctx *k, const json_t *volume, const char **ret) {
+static int find_destination_volume_dir(struct step_ctx *k, const json_t *volume, const char **ret) {
     const char *to = schema_text(volume, "To");
-    return *to ? find_volume_dir(k, to, ret) : find_anonymous(k, volume, ret);
+    return *to ? find_volume_dir(k, to, ret) : find_anonymous_volume_dir(k, volume, ret);
 }
 
 static int copy_volume(struct step_ctx *k, const json_t *volume) {
     const char *to = schema_text(volume, "To"), *folder;
     struct strv line = {0};
-    int r = find_destination(k, volume, &folder);
+    int r = find_destination_volume_dir(k, volume, &folder);
     if (!r && !folder && *schema_text(volume, "Service")) {
         r = trigger_volume_creation(k, volume);
-        if (!r) r = find_destination(k, volume, &folder);
+        if (!r) r = find_destination_volume_dir(k, volume, &folder);
     }
     if (r) return r;
     if (*to)
-        inventory_note(&line, "the volume %s", to);
+        inventory_add_message(&line, "the volume %s", to);
     else
-        inventory_note(&line, "the volume of %s at %s", schema_text(volume, "Service"),
-                       schema_text(volume, "Target"));
+        inventory_add_message(&line, "the volume of %s at %s", schema_text(volume, "Service"),
+                              schema_text(volume, "Target"));
     if (folder) fprintf(stderr, "%s: copying %s\n", schema_text(k->steps, "Name"), line.v[0]);
     r = folder ? volume_dir_copy(schema_text(volume, "Path"), folder)
                : cli_fail(EXIT_FAILED, "%s is not on this node", line.v[0]);
@@ -430,7 +432,7 @@ int orlop_side_has_run(struct cli *cli, const json_t *steps, bool *ret) {
     STEP_CTX(k, cli, steps);
     void *answer = NULL;
     bool exists = false;
-    int r = list_of(&k, ORLOP__METHOD__APP_LIST, &answer);
+    int r = call_list_method(&k, ORLOP__METHOD__APP_LIST, &answer);
     const Orlop__AppListAnswer *apps = answer;
     for (size_t i = 0; !r && i < apps->n_apps; i++)
         exists |= str_eq(apps->apps[i]->name, schema_text(steps, "Name"));
@@ -443,7 +445,7 @@ int orlop_side_has_run(struct cli *cli, const json_t *steps, bool *ret) {
     return r;
 }
 
-int orlop_side_copy(struct cli *cli, const json_t *steps) {
+int orlop_side_create_and_copy_volumes(struct cli *cli, const json_t *steps) {
     STEP_CTX(k, cli, steps);
     json_t *each;
     size_t i;
@@ -468,10 +470,10 @@ int orlop_side_start(struct cli *cli, const json_t *steps, uint32_t wait_s) {
 /* --- rollback ---------------------------------------------------------------------------------- */
 
 /* An anonymous volume is deleted with its app, so its files are copied to a new named volume. */
-static int keep_anonymous(struct step_ctx *k, const json_t *volume, json_t *kept) {
+static int save_anonymous_as_named_volume(struct step_ctx *k, const json_t *volume, json_t *kept) {
     const char *from, *to = NULL;
-    int r = find_anonymous(k, volume, &from);
-    if (r || !from || copy_is_empty(from) || access(from, F_OK) < 0) return r;
+    int r = find_anonymous_volume_dir(k, volume, &from);
+    if (r || !from || copy_directory_is_empty(from) || access(from, F_OK) < 0) return r;
     auto_free char *name = need(mem_printf(
         "%s_%s-%lld_%08x", schema_text(k->steps, "Name"), schema_text(volume, "Service"),
         (long long) schema_integer(volume, "Slot"), (unsigned) str_hash(from, strlen(from))));
@@ -480,25 +482,25 @@ static int keep_anonymous(struct step_ctx *k, const json_t *volume, json_t *kept
     if (!r)
         r = to ? volume_dir_copy(from, to)
                : cli_fail(EXIT_FAILED, "the volume %s is not on this node", name);
-    if (!r) inventory_add(kept, name);
+    if (!r) inventory_add_unique_string(kept, name);
     return r;
 }
 
-static int remove_app_here(struct step_ctx *k, json_t *kept) {
+static int save_volumes_and_remove_app(struct step_ctx *k, json_t *kept) {
     json_t *each;
     size_t i;
     bool stopped = false;
     int r = 0;
     json_array_foreach(json_object_get(k->steps, "Volumes"), i, each) {
         if (r || *schema_text(each, "To") || !schema_flag(k->steps, "Started")) continue;
-        if (!stopped) r = run_command(k, cmd_stop, json_pack("[s]", "stop"));
+        if (!stopped) r = run_orlop_command(k, cmd_stop, json_pack("[s]", "stop"));
         stopped = true;
-        if (!r) r = keep_anonymous(k, each, kept);
+        if (!r) r = save_anonymous_as_named_volume(k, each, kept);
     }
-    return r ? r : run_command(k, cmd_down, json_pack("[s]", "down"));
+    return r ? r : run_orlop_command(k, cmd_down, json_pack("[s]", "down"));
 }
 
-static int remove_copy(struct step_ctx *k, const char *volume) {
+static int remove_copied_volume(struct step_ctx *k, const char *volume) {
     Orlop__VolumeRef q = ORLOP__VOLUME_REF__INIT;
     q.name = copy_string(k, volume);
     return call_orlop(k, ORLOP__METHOD__VOLUME_REMOVE, &q.base, NULL, NULL);
@@ -514,13 +516,14 @@ int orlop_side_remove(struct cli *cli, const json_t *steps, json_t *kept) {
     (void) json_object_del(named, "EnvFiles");
     (void) json_object_del(named, "Directory");
     k.steps = named;
-    int r = orlop_side_read(cli, &has);
-    if (!r && inventory_has(json_object_get(has, "Apps"), schema_text(steps, "Name")))
-        r = remove_app_here(&k, kept);
+    int r = orlop_side_list_resources(cli, &has);
+    if (!r && inventory_has_string(json_object_get(has, "Apps"), schema_text(steps, "Name")))
+        r = save_volumes_and_remove_app(&k, kept);
     json_array_foreach(json_object_get(steps, "Volumes"), i, each) {
         const char *to = schema_text(each, "To");
-        if (r || !inventory_has(json_object_get(has, "Volumes"), to)) continue;
-        if (schema_flag(steps, "Started") || remove_copy(&k, to)) inventory_add(kept, to);
+        if (r || !inventory_has_string(json_object_get(has, "Volumes"), to)) continue;
+        if (schema_flag(steps, "Started") || remove_copied_volume(&k, to))
+            inventory_add_unique_string(kept, to);
     }
     json_decref(has);
     return r;

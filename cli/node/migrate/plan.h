@@ -36,6 +36,6 @@ void migration_plan(const struct migration_input *in, struct migration *ret);
 void migration_fini(struct migration *p);
 
 /* plan_volumes.c */
-void migration__volumes(const struct migration_input *in, struct migration *p);
+void migration__plan_volumes(const struct migration_input *in, struct migration *p);
 
 #endif

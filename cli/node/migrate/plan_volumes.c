@@ -10,13 +10,13 @@
 /* Where a volume's files go. */
 struct destination {
     const char *to;      /* "": anonymous */
-    const char *service; /* whose container creates it; "": created explicitly */
+    const char *service; /* whose container creates the volume; "": created explicitly */
     const char *target;
     json_int_t slot;
     const Orlop__Volume *declared;
 };
 
-static const json_t *dockers_volume(const struct migration_input *in, const char *name) {
+static const json_t *find_docker_volume(const struct migration_input *in, const char *name) {
     return json_object_get(json_object_get(in->found, "Volumes"), name);
 }
 
@@ -29,35 +29,35 @@ static bool is_planned(const struct migration *p, const char *member, const char
     return false;
 }
 
-static void check_other_users(const struct migration_input *in, const char *name,
-                              struct migration *p) {
+static void check_other_containers_on_volume(const struct migration_input *in, const char *name,
+                                             struct migration *p) {
     json_t *other, *mount;
     size_t i, k;
     json_array_foreach(json_object_get(in->found, "Others"), i, other) {
         json_array_foreach(json_object_get(other, "Mounts"), k, mount) {
             if (!str_eq(schema_text(mount, "Name"), name)) continue;
-            if (inventory_runs(other) && schema_flag(mount, "RW"))
-                inventory_note(
+            if (inventory_is_running(other) && schema_flag(mount, "RW"))
+                inventory_add_message(
                     &p->obstacles,
                     "%s is not part of the app and may write to the volume %s: stop it first",
-                    inventory_name(other), name);
+                    inventory_container_name(other), name);
             else
-                inventory_note(&p->notes,
-                               "%s keeps Docker's volume %s: it will not see what the app writes",
-                               inventory_name(other), name);
+                inventory_add_message(
+                    &p->notes, "%s keeps Docker's volume %s: it will not see what the app writes",
+                    inventory_container_name(other), name);
         }
     }
 }
 
-/* Such a task is placed only after the other container runs, which is too late to copy its
- * volumes. */
+/* A task that joins a namespace is placed only after its owner runs, too late to copy its volumes. */
 static bool shares_namespace(const Orlop__Service *s) {
     return s && (*s->network_of || *s->pid_of || *s->ipc_of);
 }
 
 /* Returns false if the volume cannot be copied. That blocks the migration unless it is empty. */
-static bool check_anonymous(const struct migration_input *in, const char *name, const char *path,
-                            const struct destination *d, struct migration *p) {
+static bool check_anonymous_volume_copyable(const struct migration_input *in, const char *name,
+                                            const char *path, const struct destination *d,
+                                            struct migration *p) {
     const char *why = NULL;
     if (shares_namespace(inventory_service_in(in->app, d->service)))
         why = "it shares a container's namespace";
@@ -65,46 +65,50 @@ static bool check_anonymous(const struct migration_input *in, const char *name, 
         why = "such a volume does not pin its container to this node";
     if (schema_flag(in->found, "Stack")) why = "Swarm deletes it with its task";
     if (why && !in->is_empty(path))
-        inventory_note(&p->obstacles, "%s has files in an anonymous volume at %s, and %s; " OR_SKIP,
-                       d->service, d->target, why, name);
+        inventory_add_message(&p->obstacles,
+                              "%s has files in an anonymous volume at %s, and %s; " OR_SKIP,
+                              d->service, d->target, why, name);
     return !why;
 }
 
 static void plan_copy(const struct migration_input *in, const char *name,
                       const struct destination *d, struct migration *p) {
-    const json_t *inspected = dockers_volume(in, name),
+    const json_t *inspected = find_docker_volume(in, name),
                  *options = json_object_get(inspected, "Options");
     const char *path = schema_text(inspected, "Mountpoint");
     bool has_device = *schema_text(options, "device"),
          declares = d->declared && d->declared->n_options;
-    bool exists = inventory_has(json_object_get(in->ours, "Volumes"), d->to);
+    bool exists = inventory_has_string(json_object_get(in->ours, "Volumes"), d->to);
     if (strv_has(in->skipped, name)) {
-        inventory_note(&p->notes, "the volume %s is not copied", name);
+        inventory_add_message(&p->notes, "the volume %s is not copied", name);
         if (d->declared && d->declared->external && !exists && !is_planned(p, "To", d->to))
             create_push(json_object_get(p->steps, "Volumes"), json_pack("{s:s}", "To", d->to));
         return;
     }
-    if (has_device) inventory_note(&p->notes, "the volume %s is used in place, not copied", name);
+    if (has_device)
+        inventory_add_message(&p->notes, "the volume %s is used in place, not copied", name);
     if (has_device && (declares || exists)) return;
     if (*d->to && is_planned(p, "To", d->to)) {
         if (!is_planned(p, "From", name))
-            inventory_note(&p->obstacles, "two volumes would become %s; " OR_SKIP, d->to, name);
+            inventory_add_message(&p->obstacles, "two volumes would become %s; " OR_SKIP, d->to,
+                                  name);
         return;
     }
     if (!str_eq(schema_text(inspected, "Driver"), "local") || (!has_device && *path != '/') ||
         declares || (*d->to && !check_is_name(d->to, CHECK_RESOURCE_NAME_MAX))) {
-        inventory_note(&p->obstacles,
-                       "the volume %s must be a local directory in both Docker and Orlop; " OR_SKIP,
-                       name, name);
+        inventory_add_message(
+            &p->obstacles,
+            "the volume %s must be a local directory in both Docker and Orlop; " OR_SKIP, name,
+            name);
         return;
     }
     if (exists)
-        inventory_note(
+        inventory_add_message(
             &p->obstacles,
             "volume %s already exists in Orlop: 'orlop volume rm %s' deletes it; " OR_SKIP, d->to,
             d->to, name);
-    if (!*d->to && !check_anonymous(in, name, path, d, p)) return;
-    if (!has_device) check_other_users(in, name, p);
+    if (!*d->to && !check_anonymous_volume_copyable(in, name, path, d, p)) return;
+    if (!has_device) check_other_containers_on_volume(in, name, p);
     create_push(json_object_get(p->steps, "Volumes"),
                 json_pack("{s:s, s:s, s:s, s:s, s:I, s:s, s:o?}", "From", name, "Path",
                           has_device ? "" : path, "To", d->to, "Service",
@@ -130,12 +134,14 @@ static void plan_mount(const struct migration_input *in, const json_t *container
     const Orlop__Service *s = inventory_service_in(in->app, d.service);
     const Orlop__Mount *m = inventory_mount_in(s, d.target);
     if (!s || (m && *m->of_service)) return;
-    const char *of_image = inventory_image_volume(inventory_image(in->found, container), d.target);
+    const char *of_image =
+        inventory_image_volume(inventory_image_config(in->found, container), d.target);
     if (m ? m->kind != ORLOP__MOUNT__KIND__VOLUME : !of_image) {
         if (!strv_has(in->skipped, name))
-            inventory_note(&p->obstacles,
-                           "%s has a volume at %s, and the Compose file has none there; " OR_SKIP,
-                           d.service, d.target, name);
+            inventory_add_message(
+                &p->obstacles,
+                "%s has a volume at %s, and the Compose file has none there; " OR_SKIP, d.service,
+                d.target, name);
         return;
     }
     d.target = m ? m->target : of_image;
@@ -146,36 +152,37 @@ static void plan_mount(const struct migration_input *in, const json_t *container
     plan_copy(in, name, &d, p);
 }
 
-static void check_other_nodes(const struct migration_input *in, struct migration *p) {
+static void check_mounts_on_other_nodes(const struct migration_input *in, struct migration *p) {
     json_t *task, *mount;
     size_t i, k;
     json_array_foreach(json_object_get(in->found, "Tasks"), i, task) {
         const char *node = schema_text(task, "NodeID");
         if (!*node || str_eq(node, schema_text(in->found, "Node"))) continue;
-        json_array_foreach(swarm_get(task, "Spec.ContainerSpec.Mounts"), k, mount) {
+        json_array_foreach(swarm_json_get_path(task, "Spec.ContainerSpec.Mounts"), k, mount) {
             const char *name = schema_text(mount, "Source"),
                        *service = schema_text(task, "Service");
             bool volume = str_eq(schema_text(mount, "Type"), "volume");
             if (str_eq(schema_text(mount, "Type"), "bind"))
-                inventory_note(
+                inventory_add_message(
                     &p->notes,
                     "%s mounts %s on another node: the path must also exist on its Orlop node",
                     service, name);
             else if (volume && *name && !strv_has(in->skipped, name) &&
-                     !swarm_get(mount, "VolumeOptions.DriverConfig.Options.device"))
-                inventory_note(&p->obstacles, "%s has its volume %s on another node (%s); " OR_SKIP,
-                               service, name, node, name);
+                     !swarm_json_get_path(mount, "VolumeOptions.DriverConfig.Options.device"))
+                inventory_add_message(&p->obstacles,
+                                      "%s has its volume %s on another node (%s); " OR_SKIP,
+                                      service, name, node, name);
         }
     }
 }
 
-static const Orlop__Volume *declared_as(const Orlop__App *app, const char *name) {
+static const Orlop__Volume *find_declared_volume(const Orlop__App *app, const char *name) {
     for (size_t i = 0; i < app->n_volumes; i++)
         if (str_eq(app->volumes[i]->name, name)) return app->volumes[i];
     return NULL;
 }
 
-void migration__volumes(const struct migration_input *in, struct migration *p) {
+void migration__plan_volumes(const struct migration_input *in, struct migration *p) {
     json_t *each, *mount;
     const char *name;
     size_t i, k;
@@ -186,11 +193,13 @@ void migration__volumes(const struct migration_input *in, struct migration *p) {
         }
     }
     json_object_foreach(json_object_get(in->found, "Volumes"), name, each) {
-        const struct destination d = {
-            .to = name, .service = "", .target = "", .declared = declared_as(in->app, name)};
-        if ((d.declared || inventory_is_own(in->found, each)) && !inventory_is_anonymous(name) &&
-            !is_planned(p, "From", name))
+        const struct destination d = {.to = name,
+                                      .service = "",
+                                      .target = "",
+                                      .declared = find_declared_volume(in->app, name)};
+        if ((d.declared || inventory_belongs_to_app(in->found, each)) &&
+            !inventory_is_anonymous_volume(name) && !is_planned(p, "From", name))
             plan_copy(in, name, &d, p);
     }
-    check_other_nodes(in, p);
+    check_mounts_on_other_nodes(in, p);
 }

@@ -19,25 +19,25 @@
 enum { FILE_MAX = 8 << 20, DIFFERENCES_SHOWN = 3 };
 
 /* The journal needs absolute paths, because a migration can be resumed from any directory. */
-static json_t *absolute(const char *path) {
+static json_t *absolute_path_json(const char *path) {
     auto_free char *here = *path == '/' ? NULL : get_current_dir_name();
     auto_free char *whole = need(mem_printf("%s%s%s", here ? here : "", here ? "/" : "", path));
     return json_string(whole); /* NULL if it is not UTF-8 */
 }
 
 static int add_path(json_t *list, const char *path) {
-    json_t *whole = str_eq(path, "-") ? NULL : absolute(path);
+    json_t *whole = str_eq(path, "-") ? NULL : absolute_path_json(path);
     if (!whole) return cli_fail(EXIT_USAGE, "'%s' is not a file that can be read again", path);
     create_push(list, whole);
     return 0;
 }
 
-static json_t *new_place(const char *directory) {
+static json_t *new_compose_file_locations(const char *directory) {
     return need(json_pack("{s:[], s:[], s:o?}", "Files", "EnvFiles", "Directory",
-                          str_empty(directory) ? NULL : absolute(directory)));
+                          str_empty(directory) ? NULL : absolute_path_json(directory)));
 }
 
-static void add_all(struct strv *to, const json_t *list, const char *member) {
+static void append_json_strings(struct strv *to, const json_t *list, const char *member) {
     json_t *each;
     size_t i;
     json_array_foreach(list, i, each) {
@@ -45,8 +45,8 @@ static void add_all(struct strv *to, const json_t *list, const char *member) {
     }
 }
 
-static void compare(const json_t *found, const struct compose_project *p, const Orlop__App *app,
-                    struct strv *ret) {
+static void compare_with_running_app(const json_t *found, const struct compose_project *p,
+                                     const Orlop__App *app, struct strv *ret) {
     char *text = NULL;
     size_t n = 0;
     FILE *out = need(open_memstream(&text, &n));
@@ -55,7 +55,7 @@ static void compare(const json_t *found, const struct compose_project *p, const 
     json_auto_t *model =
         r == 0 ? json_loadb(text, n, 0, NULL) : NULL; /* NULL: all secrets and configs differ */
     describe_differences(found, app, ret);
-    describe_contents(found, app, model, ret);
+    describe_secret_config_differences(found, app, model, ret);
     mem_free(text);
 }
 
@@ -72,10 +72,10 @@ static Orlop__App *load_app(const json_t *found, struct source *s, const char *t
     Orlop__App *app = NULL;
     if (!text) {
         o.project_directory = json_string_value(json_object_get(s->place, "Directory"));
-        add_all(&o.files, json_object_get(s->place, "Files"), NULL);
-        add_all(&o.env_files, json_object_get(s->place, "EnvFiles"), NULL);
-        /* Enables profiles. */
-        add_all(&o.services, json_object_get(found, "Containers"), "Service");
+        append_json_strings(&o.files, json_object_get(s->place, "Files"), NULL);
+        append_json_strings(&o.env_files, json_object_get(s->place, "EnvFiles"), NULL);
+        /* Naming the services enables their Compose profiles. */
+        append_json_strings(&o.services, json_object_get(found, "Containers"), "Service");
     }
     int r = compose_load(&o, &p);
     if (r == 0) r = compose_to_manifest(p, &s->arena, &app);
@@ -84,12 +84,13 @@ static Orlop__App *load_app(const json_t *found, struct source *s, const char *t
         auto_free char *at = need(text || str_empty(e->file) ? mem_strdup("")
                                   : e->line ? mem_printf("%s:%u:%u: ", e->file, e->line, e->column)
                                             : mem_printf("%s: ", e->file));
-        inventory_note(e->warning ? notes : errors, "%s%s%s%s", at,
-                       str_empty(e->path) ? "" : e->path, str_empty(e->path) ? "" : ": ", e->text);
+        inventory_add_message(e->warning ? notes : errors, "%s%s%s%s", at,
+                              str_empty(e->path) ? "" : e->path, str_empty(e->path) ? "" : ": ",
+                              e->text);
     }
     if (r < 0 && !errors->n)
-        inventory_note(errors, "the Compose file cannot be read: %s", err_text(r));
-    if (r == 0 && differences) compare(found, p, app, differences);
+        inventory_add_message(errors, "the Compose file cannot be read: %s", err_text(r));
+    if (r == 0 && differences) compare_with_running_app(found, p, app, differences);
     compose_project_free(p);
     strv_fini(&o.files);
     strv_fini(&o.env_files);
@@ -103,20 +104,20 @@ static int use_given_files(const struct project_flags *flags, const json_t *foun
                            struct migration *p, struct source *s) {
     struct strv differences = {0};
     int r = 0;
-    s->place = new_place(flags->directory);
+    s->place = new_compose_file_locations(flags->directory);
     for (size_t i = 0; !r && i < flags->files.n; i++)
         r = add_path(json_object_get(s->place, "Files"), flags->files.v[i]);
     for (size_t i = 0; !r && i < flags->env_files.n; i++)
         r = add_path(json_object_get(s->place, "EnvFiles"), flags->env_files.v[i]);
     if (!r) s->app = load_app(found, s, NULL, &p->notes, &p->obstacles, &differences);
     for (size_t i = 0; i < differences.n; i++)
-        inventory_note(&p->notes, "differs from the running app: %s", differences.v[i]);
+        inventory_add_message(&p->notes, "differs from the running app: %s", differences.v[i]);
     strv_fini(&differences);
     return r;
 }
 
 /* LIST is comma-separated. Docker Compose 1 stored the paths as typed, so they may be relative. */
-static void add_labelled(json_t *to, const char *directory, const char *list) {
+static void add_paths_from_label(json_t *to, const char *directory, const char *list) {
     for (const char *at = list; *at; at += strspn(at, ",")) {
         int n = (int) strcspn(at, ",");
         bool whole = *at == '/';
@@ -129,7 +130,7 @@ static void check_inline_files(const json_t *found, const struct source *s, stru
     struct compose_options o = {.project_name = schema_text(found, "Name"),
                                 .project_directory = schema_text(s->place, "Directory"),
                                 .environ = environ};
-    add_all(&o.files, json_object_get(s->place, "Files"), NULL);
+    append_json_strings(&o.files, json_object_get(s->place, "Files"), NULL);
     ensure(strv_add(&o.profiles, "*") == 0);
     inline_files_check_project(found, &o, p);
     strv_fini(&o.files);
@@ -144,21 +145,22 @@ static bool use_project_files(const json_t *found, struct migration *p, struct s
                *files = inventory_label(first, INVENTORY_PROJECT ".config_files");
     struct strv notes = {0}, errors = {0};
     if (schema_flag(found, "Stack") || *directory != '/' || !*files) return false;
-    s->place = new_place(directory);
-    add_labelled(json_object_get(s->place, "Files"), directory, files);
+    s->place = new_compose_file_locations(directory);
+    add_paths_from_label(json_object_get(s->place, "Files"), directory, files);
     /* Compose sets this label only with --env-file. Otherwise it may be inherited from the
      * image. */
     const char *env = inventory_label(first, INVENTORY_PROJECT ".environment_file");
-    if (!str_eq(env, inventory_label(inventory_image(found, first),
+    if (!str_eq(env, inventory_label(inventory_image_config(found, first),
                                      INVENTORY_PROJECT ".environment_file")))
-        add_labelled(json_object_get(s->place, "EnvFiles"), directory, env);
+        add_paths_from_label(json_object_get(s->place, "EnvFiles"), directory, env);
     Orlop__App *app = load_app(found, s, NULL, &notes, &errors, &errors);
     if (!errors.n) s->app = app;
     if (errors.n) check_inline_files(found, s, p);
-    for (size_t i = 0; s->app && i < notes.n; i++) inventory_note(&p->notes, "%s", notes.v[i]);
+    for (size_t i = 0; s->app && i < notes.n; i++)
+        inventory_add_message(&p->notes, "%s", notes.v[i]);
     for (size_t i = 0; i < errors.n && i < DIFFERENCES_SHOWN; i++)
-        inventory_note(&p->notes, "the project's files are not used%s: %s",
-                       app ? ", as they differ from the running app" : "", errors.v[i]);
+        inventory_add_message(&p->notes, "the project's files are not used%s: %s",
+                              app ? ", as they differ from the running app" : "", errors.v[i]);
     strv_fini(&notes);
     strv_fini(&errors);
     return s->app;
@@ -182,27 +184,27 @@ static char *format_generated_file(const char *json, const char *name) {
 
 static int use_generated_file(const json_t *found, const char *output, struct migration *p,
                               struct source *s) {
-    json_auto_t *file = describe_app(found, &p->obstacles);
+    json_auto_t *file = describe_app_as_compose_file(found, &p->obstacles);
     struct buf json;
     buf_init(&json, FILE_MAX);
-    create_write(file, &json);
+    create_serialize_compose(file, &json);
     json_decref(s->place);
-    s->place = new_place(NULL);
+    s->place = new_compose_file_locations(NULL);
     int r = add_path(json_object_get(s->place, "Files"), output);
     if (!r && buf_error(&json))
         r = cli_fail(EXIT_FAILED, "the app is too large for a Compose file");
     if (!r) s->made = format_generated_file(buf_str(&json), schema_text(found, "Name"));
     if (!r && !p->obstacles.n) s->app = load_app(found, s, s->made, &p->notes, &p->obstacles, NULL);
     if (!r && !s->app)
-        inventory_note(
+        inventory_add_message(
             &p->obstacles,
             "write the generated file with --dry-run --output FILE, fix it, and pass it with -f");
     buf_fini(&json);
     return r;
 }
 
-int source_choose(const struct cli *cli, const json_t *found, const char *output,
-                  struct migration *p, struct source *ret) {
+int source_choose_compose_files(const struct cli *cli, const json_t *found, const char *output,
+                                struct migration *p, struct source *ret) {
     *ret = (struct source){0};
     arena_init(&ret->arena, CLIENT_ARENA_MAX);
     if (cli->project.files.n) return use_given_files(&cli->project, found, p, ret);
@@ -224,19 +226,19 @@ static int make_parent_dirs(const char *path) {
         auto_free char *dir = need(mem_strndup(path, n));
         if (here && str_starts(here, dir) && (!here[n] || here[n] == '/')) continue;
         int r = fd_mkdirs(AT_FDCWD, dir, 0755);
-        if (r == 0 && (r = owner_check(dir)) == -EPERM) return fail_foreign_owner(dir);
+        if (r == 0 && (r = owner_check_not_planted(dir)) == -EPERM) return fail_foreign_owner(dir);
         if (r < 0) return cli_fail(EXIT_FAILED, "create %s: %s", dir, err_text(r));
     }
     return 0;
 }
 
-int source_write(const struct source *s) {
+int source_write_generated_file(const struct source *s) {
     const char *path = json_string_value(json_array_get(json_object_get(s->place, "Files"), 0));
     auto_free char *before = NULL;
     if (!s->made) return 0;
     int r = make_parent_dirs(path);
     if (r) return r;
-    r = owner_check(path);
+    r = owner_check_not_planted(path);
     if (r == -EPERM) return fail_foreign_owner(path);
     if (r == 0) r = fd_read_file(AT_FDCWD, path, FILE_MAX, &before, NULL);
     if (r == 0 && str_eq(before, s->made)) return 0;

@@ -14,10 +14,11 @@ struct source {
 };
 
 /* OUTPUT is the path for a generated file. Adds messages to P. Always call source_fini on RET. */
-must_use int source_choose(const struct cli *cli, const json_t *found, const char *output,
-                           struct migration *p, struct source *ret);
+must_use int source_choose_compose_files(const struct cli *cli, const json_t *found,
+                                         const char *output, struct migration *p,
+                                         struct source *ret);
 /* Writes the generated file, if any. Never overwrites a file. */
-must_use int source_write(const struct source *s);
+must_use int source_write_generated_file(const struct source *s);
 /* Compute the journal's Meaning, and check that the files and current variables still produce it. */
 json_t *source_fingerprint(const Orlop__App *app);
 bool source_is_unchanged(const json_t *steps);

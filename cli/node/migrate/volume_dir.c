@@ -28,7 +28,7 @@ int volume_dir_measure(const char *path, uint64_t *bytes) {
 }
 
 /* Removes files that came from the image or from an interrupted copy. */
-static int empty_dir(int dir) {
+static int remove_dir_contents(int dir) {
     DIR *d = fd_entries(dir);
     int r = d ? 0 : -errno;
     for (const struct dirent *e; d && r == 0 && (e = readdir(d));)
@@ -65,7 +65,7 @@ int volume_dir_copy(const char *from, const char *to) {
     if (r == 0 && dir < 0) r = -errno;
     if (r == 0 && is_same_dir(dir, from))
         return cli_fail(EXIT_FAILED, "%s and %s are the same directory", from, to);
-    if (r == 0) r = empty_dir(dir);
+    if (r == 0) r = remove_dir_contents(dir);
     if (r < 0) return cli_fail(EXIT_FAILED, "cannot create or empty %s: %s", to, err_text(r));
     r = run_cp(inside, to);
     if (!r && syncfs(dir) < 0) r = cli_fail(EXIT_FAILED, "write %s: %s", to, err_text(errno));

@@ -32,8 +32,9 @@ static bool has_directory_options(const struct build_dir_options *o) {
            o->platform || o->network;
 }
 
-enum build_dir_choice build_dir_choose(const struct build_dir_options *o, char *const *operands,
-                                       int n, const struct strv *services) {
+enum build_dir_choice build_dir_classify_operands(const struct build_dir_options *o,
+                                                  char *const *operands, int n,
+                                                  const struct strv *services) {
     if (has_directory_options(o)) return BUILD_DIR_YES;
     if (n != 1) return BUILD_DIR_NO;
     const char *s = operands[0];
@@ -52,7 +53,7 @@ void build_dir_options_fini(struct build_dir_options *o) {
 /* --- converting options to a Compose build definition ----------------------------------------- */
 
 /* Allocates the result in A. Prints the error and returns NULL on failure. */
-static char *absolute(struct arena *a, const char *path) {
+static char *absolute_path(struct arena *a, const char *path) {
     char full[PATH_MAX];
     if (realpath(path, full)) return need(arena_strdup(a, full));
     (void) cli_fail(EXIT_NOT_FOUND, "%s: %s", path, err_text(-errno));
@@ -92,7 +93,7 @@ static int parse_secret(char *text, struct compose_build_secret *ret) {
 }
 
 /* "NAME:ADDRESS" -> "NAME=ADDRESS" */
-static char **hosts_of(struct arena *a, const struct strv *list) {
+static char **normalize_extra_hosts(struct arena *a, const struct strv *list) {
     char **ret = need(arena_alloc(a, (list->n + 1) * sizeof *ret));
     for (size_t i = 0; i < list->n; i++) {
         ret[i] = need(arena_strdup(a, list->v[i]));
@@ -103,7 +104,7 @@ static char **hosts_of(struct arena *a, const struct strv *list) {
 }
 
 /* Makes directories absolute. Prints the error and returns NULL on failure. */
-static char **contexts_of(struct arena *a, const struct strv *list) {
+static char **resolve_build_contexts(struct arena *a, const struct strv *list) {
     char **ret = need(arena_alloc(a, (list->n + 1) * sizeof *ret));
     for (size_t i = 0; i < list->n; i++) {
         const char *value = strchr(list->v[i], '=');
@@ -115,7 +116,7 @@ static char **contexts_of(struct arena *a, const struct strv *list) {
             return NULL;
         }
         if (strstr(value, "://")) continue;
-        const char *full = absolute(a, value + 1);
+        const char *full = absolute_path(a, value + 1);
         if (!full) return NULL;
         auto_free char *text =
             need(mem_printf("%.*s=%s", (int) (value - list->v[i]), list->v[i], full));
@@ -125,13 +126,14 @@ static char **contexts_of(struct arena *a, const struct strv *list) {
 }
 
 /* "-" reads the Dockerfile from stdin, as in `docker build`. */
-static int read_dockerfile(struct arena *a, const char *path, struct compose_build *b) {
+static int set_dockerfile_path_or_stdin(struct arena *a, const char *path,
+                                        struct compose_build *b) {
     if (!path) return 0;
     if (compose_is_git_url(b->context) && !str_eq(path, "-")) { /* relative to the context */
         b->dockerfile = path;
         return 0;
     }
-    if (!str_eq(path, "-")) return (b->dockerfile = absolute(a, path)) ? 0 : EXIT_NOT_FOUND;
+    if (!str_eq(path, "-")) return (b->dockerfile = absolute_path(a, path)) ? 0 : EXIT_NOT_FOUND;
     auto_free char *text = NULL;
     int r = files_read_text("/dev/stdin", BUILD_DOCKERFILE_MAX, &text);
     if (r < 0) return cli_fail(EXIT_FAILED, "read the standard input: %s", err_text(r));
@@ -168,7 +170,7 @@ static int check_options(const char *dir, const struct build_dir_options *f) {
 
 static int convert_options(struct arena *a, const char *dir, const char *dockerfile,
                            const struct build_dir_options *f, struct compose_build *b) {
-    b->context = is_directory(dir) ? absolute(a, dir) : dir;
+    b->context = is_directory(dir) ? absolute_path(a, dir) : dir;
     b->arch = f->platform ? compose_arch_of(f->platform) : NULL;
     b->image = f->tags.v[0];
     b->tags = need(arena_alloc(a, (f->tags.n + 1) * sizeof *b->tags));
@@ -177,10 +179,10 @@ static int convert_options(struct arena *a, const char *dir, const char *dockerf
     for (size_t i = 0; i < f->labels.n; i++) b->labels[i] = f->labels.v[i];
     b->target = str_empty(f->target) ? NULL : f->target;
     b->network = f->network;
-    b->hosts = hosts_of(a, &f->hosts);
-    b->contexts = contexts_of(a, &f->contexts);
+    b->hosts = normalize_extra_hosts(a, &f->hosts);
+    b->contexts = resolve_build_contexts(a, &f->contexts);
     b->secrets = need(arena_alloc(a, (f->secrets.n + 1) * sizeof *b->secrets));
-    int r = b->context && b->contexts ? read_dockerfile(a, dockerfile, b) : EXIT_USAGE;
+    int r = b->context && b->contexts ? set_dockerfile_path_or_stdin(a, dockerfile, b) : EXIT_USAGE;
     for (; !r && b->n_secrets < f->secrets.n; b->n_secrets++)
         r = parse_secret(f->secrets.v[b->n_secrets], &b->secrets[b->n_secrets]);
     for (size_t i = 0; !r && b->dockerfile_inline && i < b->n_secrets; i++)
@@ -195,6 +197,6 @@ int build_dir_run(struct cli *cli, struct client *c, const char *dir, const char
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     int r = check_options(dir, f);
     if (!r) r = convert_options(&a, dir, dockerfile, f, &b);
-    if (!r) r = build_with(cli, c, &b, o);
+    if (!r) r = build_and_print_digest(cli, c, &b, o);
     return r;
 }

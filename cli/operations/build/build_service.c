@@ -36,7 +36,7 @@ static char **merge_args(char **file, const struct strv *more, struct arena *a) 
 }
 
 /* As in Docker, the environment gives the default for this one argument. */
-static char **with_source_date(char **args, struct arena *a) {
+static char **add_source_date_epoch_arg(char **args, struct arena *a) {
     static char name[] = "SOURCE_DATE_EPOCH";
     for (char **arg = args; *arg; arg++)
         if (str_starts(*arg, "SOURCE_DATE_EPOCH=")) return args;
@@ -44,8 +44,8 @@ static char **with_source_date(char **args, struct arena *a) {
                       a);
 }
 
-static int build_image(struct cli *cli, struct client *c, const struct compose_build *b, bool quiet,
-                       bool print_digest) {
+static int build_locally_or_remotely(struct cli *cli, struct client *c,
+                                     const struct compose_build *b, bool quiet, bool print_digest) {
     char context[CONTEXT_NAME_MAX];
     bool possible = build_local_possible() && !cli->commit &&
                     (!b->arch || str_eq(b->arch, compose_host_arch()));
@@ -61,7 +61,7 @@ static int build_image(struct cli *cli, struct client *c, const struct compose_b
         b->image);
 }
 
-static bool asks_for_git_dir(char *const *args) {
+static bool has_keep_git_dir_arg(char *const *args) {
     static const char name[] = "BUILDKIT_CONTEXT_KEEP_GIT_DIR=";
     bool keep = false;
     for (; args && *args; args++)
@@ -73,7 +73,7 @@ static int build_from_git(struct cli *cli, struct client *c, struct compose_buil
                           bool print_digest) {
     struct git_context git;
     struct err err = {0};
-    if (asks_for_git_dir(b->args))
+    if (has_keep_git_dir_arg(b->args))
         return cli_fail(EXIT_FAILED,
                         "%s: BUILDKIT_CONTEXT_KEEP_GIT_DIR is not supported; clone the repository, "
                         "and build that directory",
@@ -81,49 +81,50 @@ static int build_from_git(struct cli *cli, struct client *c, struct compose_buil
     int r = git_context_fetch(b->context, &git, &err);
     b->context = git.dir;
     r = r < 0 ? cli_fail(EXIT_FAILED, "%s: %s", b->image, err.text)
-              : build_image(cli, c, b, quiet, print_digest);
+              : build_locally_or_remotely(cli, c, b, quiet, print_digest);
     git_context_remove(&git);
     return r;
 }
 
-static int build_one(struct cli *cli, struct client *c, const struct compose_build *b,
-                     const struct build_options *o, bool print_digest) {
+static int build_with_cli_options(struct cli *cli, struct client *c, const struct compose_build *b,
+                                  const struct build_options *o, bool print_digest) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     struct compose_build one = *b;
     one.no_cache |= o->no_cache;
     one.pull |= o->pull;
-    one.args = with_source_date(merge_args(b->args, o->args, &a), &a);
+    one.args = add_source_date_epoch_arg(merge_args(b->args, o->args, &a), &a);
     if (compose_is_git_url(b->context)) return build_from_git(cli, c, &one, o->quiet, print_digest);
-    return build_image(cli, c, &one, o->quiet, print_digest);
+    return build_locally_or_remotely(cli, c, &one, o->quiet, print_digest);
 }
 
 /* "service:X" means that X's image is built first. */
-static int build_needed(struct cli *cli, struct client *c, struct compose_project *p,
-                        const struct compose_build *b, const struct build_options *o) {
+static int build_service_dependencies(struct cli *cli, struct client *c, struct compose_project *p,
+                                      const struct compose_build *b,
+                                      const struct build_options *o) {
     int r = 0;
     for (size_t i = 0; !r && b->services && b->services[i]; i++)
         r = build_service(cli, c, p, b->services[i], o);
     return r;
 }
 
-static void add_to_key(json_t *key, const char *text) {
+static void append_to_dedup_key(json_t *key, const char *text) {
     ensure(json_array_append_new(key, text ? json_string_nocheck(text) : json_null()) == 0);
 }
 
 /* Adds B to DONE. False: another service had the same image name and build definition. */
-static bool record_build(const struct compose_build *b, struct strv *done) {
+static bool record_build_if_new(const struct compose_build *b, struct strv *done) {
     const char *const texts[] = {
         b->image, b->context, b->arch, b->dockerfile, b->dockerfile_inline, b->target, b->network};
     char **const lists[] = {b->constraints, b->args,    b->labels, b->contexts,
                             b->ssh,         b->ulimits, b->hosts,  b->tags};
     json_auto_t *key =
         need(json_pack("[Ibbb]", (json_int_t) b->shm_bytes, b->no_cache, b->pull, b->privileged));
-    for (size_t i = 0; i < array_len(texts); i++) add_to_key(key, texts[i]);
+    for (size_t i = 0; i < array_len(texts); i++) append_to_dedup_key(key, texts[i]);
     for (size_t i = 0; i < array_len(lists); i++) {
-        for (char **item = lists[i]; item && *item; item++) add_to_key(key, *item);
-        add_to_key(key, NULL);
+        for (char **item = lists[i]; item && *item; item++) append_to_dedup_key(key, *item);
+        append_to_dedup_key(key, NULL);
     }
-    for (size_t i = 0; i < b->n_secrets; i++) add_to_key(key, b->secrets[i].id);
+    for (size_t i = 0; i < b->n_secrets; i++) append_to_dedup_key(key, b->secrets[i].id);
     size_t size = json_dumpb(key, NULL, 0, 0);
     if (!size) return true; /* a value is not UTF-8 */
     auto_free char *text = need(mem_zalloc(size + 1));
@@ -133,8 +134,9 @@ static bool record_build(const struct compose_build *b, struct strv *done) {
     return true;
 }
 
-/* The label has the name, because other tags and derived images have the same labels. NULL: NAME has a '/' or is invalid. */
-static char *shadow_label(const char *name, bool shadows) {
+/* Records whether a built image hides the Docker Hub image NAME. The key includes NAME, because other tags and
+ * derived images have the same labels. Returns NULL if NAME has a '/' or is invalid. */
+static char *format_hub_shadow_label(const char *name, bool shadows) {
     auto_free char *full = NULL;
     if (image_name_parse(name, &full, NULL, NULL) < 0 || strchr(image_name_short(full), '/'))
         return NULL;
@@ -143,7 +145,7 @@ static char *shadow_label(const char *name, bool shadows) {
 }
 
 static bool has_shadow_label(const Orlop__ImageInfo *m, const char *name, bool shadows) {
-    auto_free char *label = shadow_label(name, shadows);
+    auto_free char *label = format_hub_shadow_label(name, shadows);
     for (size_t i = 0; label && i < m->n_labels; i++)
         if (str_eq(m->labels[i], label)) return true;
     return false;
@@ -163,11 +165,12 @@ struct name_labels {
     bool in_registry;
 };
 
-/* Once the build has taken NAME, nothing else records that the cluster had pulled it. Returns an exit code. */
-static int label_name(struct client *c, const char *name, struct name_labels *l) {
+/* After the build moves the tag NAME, only this label records that NAME was pulled before. Returns an exit code. */
+static int add_hub_shadow_label(struct client *c, const char *name, struct name_labels *l) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
-    auto_free char *local = shadow_label(name, false), *shadows = shadow_label(name, true);
+    auto_free char *local = format_hub_shadow_label(name, false),
+                   *shadows = format_hub_shadow_label(name, true);
     struct err err = {0};
     const Orlop__ImageInfo *m = NULL;
     l->in_registry |= strchr(name, '/') != NULL;
@@ -186,19 +189,20 @@ static int label_name(struct client *c, const char *name, struct name_labels *l)
     return 0;
 }
 
-/* A local name gets no label with the app, so that apps with the same sources share one image. */
-static int build_for_app(struct cli *cli, struct client *c, const char *app, const char *service,
-                         const struct compose_build *b, const struct build_options *o) {
+/* Only an image with a registry name gets the app's label, so that apps with the same sources share a local image. */
+static int build_with_app_labels(struct cli *cli, struct client *c, const char *app,
+                                 const char *service, const struct compose_build *b,
+                                 const struct build_options *o) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     struct compose_build labelled = *b;
     auto_free char *owner = need(mem_printf(BUILD_APP_LABEL "%s", app));
     auto_free char *default_name = need(mem_printf("%s-%s", app, service));
     struct name_labels l = {.default_name = default_name};
-    int r = label_name(c, b->image, &l);
-    for (char **tag = b->tags; !r && tag && *tag; tag++) r = label_name(c, *tag, &l);
+    int r = add_hub_shadow_label(c, b->image, &l);
+    for (char **tag = b->tags; !r && tag && *tag; tag++) r = add_hub_shadow_label(c, *tag, &l);
     if (l.in_registry) ensure(strv_add(&l.labels, owner) == 0);
     if (l.labels.n) labelled.labels = merge_args(b->labels, &l.labels, &a);
-    if (!r) r = build_one(cli, c, &labelled, o, false);
+    if (!r) r = build_with_cli_options(cli, c, &labelled, o, false);
     strv_fini(&l.labels);
     return r;
 }
@@ -211,13 +215,13 @@ int build_service(struct cli *cli, struct client *c, struct compose_project *p, 
     int r = compose_build_of(p, service, &b);
     compose_print_issues(p, stderr);
     if (r < 0) return r == -ENOENT ? 0 : EXIT_MANIFEST;
-    r = build_needed(cli, c, p, b, o);
-    if (r || !record_build(b, o->done)) return r;
-    if (o->for_all_apps) return build_one(cli, c, b, o, false);
-    return build_for_app(cli, c, compose_name(p), service, b, o);
+    r = build_service_dependencies(cli, c, p, b, o);
+    if (r || !record_build_if_new(b, o->done)) return r;
+    if (o->for_all_apps) return build_with_cli_options(cli, c, b, o, false);
+    return build_with_app_labels(cli, c, compose_name(p), service, b, o);
 }
 
-int build_with(struct cli *cli, struct client *c, const struct compose_build *b,
-               const struct build_options *o) {
-    return build_one(cli, c, b, o, true);
+int build_and_print_digest(struct cli *cli, struct client *c, const struct compose_build *b,
+                           const struct build_options *o) {
+    return build_with_cli_options(cli, c, b, o, true);
 }

@@ -27,7 +27,7 @@ struct build_options {
 must_use int build_service(struct cli *cli, struct client *c, struct compose_project *p,
                            const char *service, const struct build_options *o);
 /* Builds without a Compose file, and also prints the image's digest. */
-must_use int build_with(struct cli *cli, struct client *c, const struct compose_build *b,
-                        const struct build_options *o);
+must_use int build_and_print_digest(struct cli *cli, struct client *c,
+                                    const struct compose_build *b, const struct build_options *o);
 
 #endif

@@ -8,7 +8,7 @@
 #include "proto/base/mem.h"
 #include "proto/bus/tunnel.h"
 
-static void fail(struct build_channel *ch, int code, const char *text) {
+static void record_first_error(struct build_channel *ch, int code, const char *text) {
     if (!ch->err.code) (void) err_say(&ch->err, code, "%s", text);
 }
 
@@ -20,9 +20,9 @@ static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t
     bus_stream_hold(s);
     ch->credit += len;
     if (!m || (m->data.len && buf_add(&ch->in, m->data.data, m->data.len) < 0))
-        fail(ch, -EBADMSG, "the builder sent a malformed message");
+        record_first_error(ch, -EBADMSG, "the builder sent a malformed message");
     else if (m->eof)
-        fail(ch, -EPIPE, "the builder exited unexpectedly");
+        record_first_error(ch, -EPIPE, "the builder exited unexpectedly");
 }
 
 static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
@@ -30,9 +30,11 @@ static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
     (void) s;
     ch->stream = NULL;
     if (!err->code || err->code == -ECONNRESET)
-        fail(ch, -ECONNRESET, "lost the connection; run the command again to continue");
+        record_first_error(ch, -ECONNRESET,
+                           "lost the connection; run the command again to continue");
     else
-        fail(ch, err->code, err->code == -ENOSYS ? "the node must be upgraded first" : err->text);
+        record_first_error(ch, err->code,
+                           err->code == -ENOSYS ? "the node must be upgraded first" : err->text);
 }
 
 void build_channel_open(struct build_channel *ch, struct client *c, const Orlop__BuildNode *node) {
@@ -41,7 +43,7 @@ void build_channel_open(struct build_channel *ch, struct client *c, const Orlop_
     buf_init(&ch->in, BUILD_FRAME_MAX);
     buf_init(&ch->out, BUILD_FRAME_MAX);
     int r = client_request(c, ORLOP__BUILD_METHOD__BUILD_RUN, &node->base, &ops, ch, &ch->stream);
-    if (r < 0) fail(ch, r, err_text(r));
+    if (r < 0) record_first_error(ch, r, err_text(r));
 }
 
 void build_channel_close(struct build_channel *ch) {
@@ -53,7 +55,7 @@ void build_channel_close(struct build_channel *ch) {
 
 static void wait_for_event(struct build_channel *ch) {
     client_run_once(ch->client);
-    if (client_interrupted(ch->client)) fail(ch, -EINTR, "interrupted");
+    if (client_interrupted(ch->client)) record_first_error(ch, -EINTR, "interrupted");
 }
 
 static void flush(struct build_channel *ch) {
@@ -67,7 +69,7 @@ static void flush(struct build_channel *ch) {
         else if (r == -EAGAIN || r == -EPIPE) /* on_closed follows EPIPE, with the cause */
             wait_for_event(ch);
         else
-            fail(ch, r, err_text(r));
+            record_first_error(ch, r, err_text(r));
     }
     ch->sent_bytes += ch->out.len;
     buf_reset(&ch->out);
@@ -79,7 +81,7 @@ int build_channel_send(struct build_channel *ch, const Orlop__BuildFrame *f) {
     uint32_t header = htonl((uint32_t) len);
     (void) buf_add(&ch->out, &header, sizeof header);
     if (buf_add(&ch->out, body, len) < 0)
-        fail(ch, -EFBIG, "the Dockerfile, arguments and secrets are too large");
+        record_first_error(ch, -EFBIG, "the Dockerfile, arguments and secrets are too large");
     if (ch->out.len >= TUNNEL_PIECE) flush(ch);
     return ch->err.code;
 }
@@ -104,6 +106,6 @@ const Orlop__BuildFrame *build_channel_receive(struct build_channel *ch, struct 
     const Orlop__BuildFrame *f =
         arena_unpack(a, &orlop__build_frame__descriptor, ch->in.data + sizeof len, len);
     buf_consume(&ch->in, sizeof len + len);
-    if (!f) fail(ch, -EBADMSG, "the builder sent a malformed message");
+    if (!f) record_first_error(ch, -EBADMSG, "the builder sent a malformed message");
     return f;
 }

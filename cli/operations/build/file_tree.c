@@ -67,7 +67,7 @@ int file_tree_hash_fd(int fd, uint8_t ret[static FILE_TREE_HASH]) {
     return (int) n;
 }
 
-/* A file can have the same bytes as a listing, which must stay available as DATA. */
+/* A file can have the same hash as a directory listing. It must not replace that in-memory object. */
 static void add_object(struct file_tree *t, const uint8_t *hash, struct file_object object) {
     char hex[2 * FILE_TREE_HASH + 1];
     if (object.path && file_tree_find(t, hash)) return;
@@ -76,7 +76,8 @@ static void add_object(struct file_tree *t, const uint8_t *hash, struct file_obj
     ensure(map_set(&t->objects, file_tree_hex(hash, hex), copy) == 0);
 }
 
-static void add_data(struct file_tree *t, const void *data, size_t len, uint8_t *ret_hash) {
+static void hash_and_add_blob(struct file_tree *t, const void *data, size_t len,
+                              uint8_t *ret_hash) {
     ensure(SHA256(data, len, ret_hash));
     add_object(t, ret_hash, (struct file_object){.data = data, .len = len});
 }
@@ -86,14 +87,14 @@ static int by_name(const void *a, const void *b) {
                   (const char *) (*(Orlop__BuildEntry *const *) b)->name.data);
 }
 
-static void finish_listing(struct level *l, uint8_t *ret_hash) {
+static void hash_directory_listing(struct level *l, uint8_t *ret_hash) {
     Orlop__BuildListing m = ORLOP__BUILD_LISTING__INIT;
     if (l->entries.n) qsort(l->entries.v, l->entries.n, sizeof(void *), by_name);
     m.entries = l->entries.v;
     m.n_entries = l->entries.n;
     uint8_t *data =
         need(arena_alloc(&l->tree->arena, orlop__build_listing__get_packed_size(&m) + 1));
-    add_data(l->tree, data, orlop__build_listing__pack(&m, data), ret_hash);
+    hash_and_add_blob(l->tree, data, orlop__build_listing__pack(&m, data), ret_hash);
     mem_free(l->entries.v);
 }
 
@@ -110,7 +111,7 @@ static int add_link(struct file_tree *t, const struct walk_entry *e, uint8_t *re
     static char target[PATH_MAX];
     ssize_t n = readlinkat(e->parent, e->name, target, sizeof target);
     if (n < 0) return -errno;
-    add_data(t, need(arena_strndup(&t->arena, target, (size_t) n)), (size_t) n, ret_hash);
+    hash_and_add_blob(t, need(arena_strndup(&t->arena, target, (size_t) n)), (size_t) n, ret_hash);
     return 0;
 }
 
@@ -124,13 +125,13 @@ static void add_entry(struct level *l, const struct walk_entry *e, uint8_t *hash
     ensure(vec_push(&l->entries, m) == 0);
 }
 
-static int visit(const struct walk_entry *e, void *ctx) {
+static int scan_entry(const struct walk_entry *e, void *ctx) {
     struct level *l = ctx;
     auto_free char *path = need(mem_printf("%s/%s", l->path, e->name));
     const char *relative = path + l->root_len + 1;
     bool excluded = ignore_matches(l->ignored, relative);
     if (excluded &&
-        (e->error || !S_ISDIR(e->st.st_mode) || !ignore_may_return(l->ignored, relative)))
+        (e->error || !S_ISDIR(e->st.st_mode) || !ignore_may_reinclude_below(l->ignored, relative)))
         return 0;
     uint8_t *hash = need(arena_alloc(&l->tree->arena, FILE_TREE_HASH));
     int r = 0;
@@ -142,9 +143,9 @@ static int visit(const struct walk_entry *e, void *ctx) {
                               .root_len = l->root_len,
                               .err = l->err,
                               .path = path};
-        r = walk_children(e, 0, visit, &below);
+        r = walk_children(e, 0, scan_entry, &below);
         excluded &= !below.entries.n;
-        finish_listing(&below, hash);
+        hash_directory_listing(&below, hash);
     } else if (S_ISREG(e->st.st_mode)) {
         r = add_file(l->tree, e, path, hash);
     } else if (S_ISLNK(e->st.st_mode)) {
@@ -163,8 +164,8 @@ int file_tree_scan(struct file_tree *t, const char *dir, const struct strv *igno
     struct level top = {
         .tree = t, .ignored = ignored, .root_len = strlen(dir), .err = &inner, .path = dir};
     auto_fd int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int r = fd < 0 ? -errno : walk_dir(fd, 0, visit, &top);
-    finish_listing(&top, ret);
+    int r = fd < 0 ? -errno : walk_dir(fd, 0, scan_entry, &top);
+    hash_directory_listing(&top, ret);
     if (inner.code) return err_say(err, r, "%s", inner.text);
     return r < 0 ? err_set(err, r, "cannot read %s", dir) : 0;
 }

@@ -45,7 +45,8 @@ static int check_out(char *into, char *url, char *ref, struct err *err) {
 }
 
 /* A link in the repository must not turn one of the user's directories into the context. */
-static int find_directory(struct git_context *g, const char *directory, struct err *err) {
+static int resolve_context_subdirectory(struct git_context *g, const char *directory,
+                                        struct err *err) {
     auto_free char *top = realpath(g->temporary, NULL),
                    *path = need(mem_printf("%s/tree/%s/.", g->temporary, directory));
     auto_free char *tree = need(mem_printf("%s/tree", top ? top : g->temporary));
@@ -67,7 +68,7 @@ int git_context_fetch(const char *text, struct git_context *ret, struct err *err
     if (!mkdtemp(temporary)) return err_set(err, -errno, "cannot create %s", temporary);
     ret->temporary = steal_ptr(&temporary);
     int r = check_out(ret->temporary, url, str_empty(ref) ? head : ref, err);
-    return r < 0 ? r : find_directory(ret, directory ? directory : "", err);
+    return r < 0 ? r : resolve_context_subdirectory(ret, directory ? directory : "", err);
 }
 
 void git_context_remove(struct git_context *g) {

@@ -55,8 +55,8 @@ static void send_data(struct remote *r, const struct file_object *o) {
     }
 }
 
-/* The builder names hashes, never paths, so it can read only what the scan included. */
-static int send_objects(struct remote *r, const ProtobufCBinaryData *hashes) {
+/* The builder requests hashes, never paths, so it can read only what the scan included. */
+static int send_requested_objects(struct remote *r, const ProtobufCBinaryData *hashes) {
     int code = 0;
     for (size_t at = 0; !code && !r->channel.err.code && at + FILE_TREE_HASH <= hashes->len;
          at += FILE_TREE_HASH) {
@@ -71,13 +71,14 @@ static int send_objects(struct remote *r, const ProtobufCBinaryData *hashes) {
     return code;
 }
 
-static bool is_usable(const struct remote *r, const Orlop__ImageInfo *m) {
-    if (m->origin != ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY) return true; /* no pull would find it */
+static bool can_builder_use_image(const struct remote *r, const Orlop__ImageInfo *m) {
+    if (m->origin != ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY)
+        return true; /* a local image cannot be pulled */
     return r->node->scheduler && str_eq(m->arch, r->node->arch);
 }
 
 /* The client resolves and pulls base images, because it has the registry credentials. */
-static int send_base(struct remote *r, char *name, struct arena *a) {
+static int resolve_and_send_base_image(struct remote *r, char *name, struct arena *a) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     Orlop__BuildFrame f = ORLOP__BUILD_FRAME__INIT;
     struct err err = {0};
@@ -90,7 +91,7 @@ static int send_base(struct remote *r, char *name, struct arena *a) {
                 : client_try(r->client, ORLOP__METHOD__IMAGE_RESOLVE, &q, a, &m, &err);
     if (e < 0 && (e != -ENOENT || by_digest))
         return cli_fail(cli_exit_of(e), "image '%s': %s", name, err.text);
-    if (!m || (!by_digest && !is_usable(r, m))) {
+    if (!m || (!by_digest && !can_builder_use_image(r, m))) {
         const struct image_pull pull = {.name = name, .node = r->node->name, .quiet = r->quiet};
         bool fresh;
         int code = image_pull_run(r->client, &pull, a, &m, &fresh);
@@ -105,7 +106,7 @@ static int send_base(struct remote *r, char *name, struct arena *a) {
     return 0;
 }
 
-static int take_result(struct remote *r, const Orlop__BuildResult *m) {
+static int handle_build_result(struct remote *r, const Orlop__BuildResult *m) {
     char hex[IMAGE_HEX_MAX];
     if (m->exit_code) return m->exit_code == EXIT_MANIFEST ? EXIT_MANIFEST : EXIT_FAILED;
     if (image_digest_parse(m->digest, hex, NULL) < 0)
@@ -114,7 +115,7 @@ static int take_result(struct remote *r, const Orlop__BuildResult *m) {
     return 0;
 }
 
-static int serve_one(struct remote *r) {
+static int handle_builder_frame(struct remote *r) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     const Orlop__BuildFrame *f = build_channel_receive(&r->channel, &a);
     const struct err *err = &r->channel.err;
@@ -122,10 +123,10 @@ static int serve_one(struct remote *r) {
     if (!f)
         return cli_fail(cli_exit_of(err->code), "%s: build on %s: %s", r->what->image,
                         r->node->name, err->text);
-    if (f->what_case == ORLOP__BUILD_FRAME__WHAT_WANT) return send_objects(r, &f->want);
+    if (f->what_case == ORLOP__BUILD_FRAME__WHAT_WANT) return send_requested_objects(r, &f->want);
     if (f->what_case == ORLOP__BUILD_FRAME__WHAT_BASE_IMAGE)
-        return send_base(r, f->base_image->name, &a);
-    if (f->what_case == ORLOP__BUILD_FRAME__WHAT_RESULT) return take_result(r, f->result);
+        return resolve_and_send_base_image(r, f->base_image->name, &a);
+    if (f->what_case == ORLOP__BUILD_FRAME__WHAT_RESULT) return handle_build_result(r, f->result);
     if (f->what_case != ORLOP__BUILD_FRAME__WHAT_OUTPUT)
         return cli_fail(EXIT_FAILED, "the builder sent an unknown request; upgrade this client");
     (void) !fd_write_all(STDERR_FILENO, f->output.data, f->output.len);
@@ -157,8 +158,8 @@ static int choose_node(struct remote *r) {
     return e < 0 ? cli_fail(cli_exit_of(e), "cannot build %s: %s", r->what->image, err.text) : 0;
 }
 
-/* The builder names the image only in its node's store; this records the name in the cluster. */
-static int record_name(struct remote *r, char *name) {
+/* The builder tags the image only in its node's store; this records the tag in the cluster. */
+static int tag_image_in_cluster(struct remote *r, char *name) {
     Orlop__ImageTagRequest q = ORLOP__IMAGE_TAG_REQUEST__INIT;
     Orlop__ImageTagAnswer *response;
     q.name = r->digest;
@@ -167,12 +168,12 @@ static int record_name(struct remote *r, char *name) {
     return code ? code : image_await_name(r->client, name, r->digest);
 }
 
-static int run(struct remote *r) {
+static int run_remote_build(struct remote *r) {
     Orlop__BuildSpec spec;
     Orlop__BuildFrame f = ORLOP__BUILD_FRAME__INIT;
     struct err err = {0};
     /* The scan can take long and does not run the event loop, so it precedes the first request. */
-    if (build_spec_read(r->what, &r->files, &spec, &err) < 0)
+    if (build_spec_from_compose(r->what, &r->files, &spec, &err) < 0)
         return cli_fail(EXIT_FAILED, "%s: %s", r->what->image, err.text);
     int code = choose_node(r);
     if (code) return code;
@@ -182,11 +183,11 @@ static int run(struct remote *r) {
     f.spec = &spec;
     build_channel_open(&r->channel, r->client, r->node);
     (void) !build_channel_send(&r->channel, &f);
-    while (!code && !r->digest) code = serve_one(r);
+    while (!code && !r->digest) code = handle_builder_frame(r);
     build_channel_close(&r->channel);
-    if (code) node_programs_warn(r->client, r->node->name, PROGRAMS_FOR_BUILDS);
-    if (!code) code = record_name(r, spec.image);
-    for (size_t i = 0; !code && i < spec.n_tags; i++) code = record_name(r, spec.tags[i]);
+    if (code) node_programs_warn_missing(r->client, r->node->name, PROGRAMS_FOR_BUILDS);
+    if (!code) code = tag_image_in_cluster(r, spec.image);
+    for (size_t i = 0; !code && i < spec.n_tags; i++) code = tag_image_in_cluster(r, spec.tags[i]);
     return code;
 }
 
@@ -194,7 +195,7 @@ int build_remote(struct client *c, const struct compose_build *b, bool quiet, bo
     struct remote r = {.client = c, .what = b, .quiet = quiet};
     char size[RENDER_BYTES_MAX];
     file_tree_init(&r.files);
-    int code = run(&r);
+    int code = run_remote_build(&r);
     if (!code && !quiet)
         fprintf(stderr, "%s: built (%s sent)\n", b->image,
                 render_bytes(r.channel.sent_bytes, size));

@@ -20,7 +20,7 @@ char *build_dockerfile_path(const struct compose_build *w) {
     return take_small ? small : path;
 }
 
-static size_t count(char *const *list) {
+static size_t count_strings(char *const *list) {
     size_t n = 0;
     while (list && list[n]) n++;
     return n;
@@ -30,8 +30,8 @@ static ProtobufCBinaryData copy_bytes(struct arena *a, const char *data, size_t 
     return (ProtobufCBinaryData){len, (uint8_t *) need(arena_strndup(a, data, len))};
 }
 
-static int add_tree(struct file_tree *files, char *name, const char *dir, const char *dockerfile,
-                    Orlop__BuildSpec *spec, struct err *err) {
+static int scan_context_directory(struct file_tree *files, char *name, const char *dir,
+                                  const char *dockerfile, Orlop__BuildSpec *spec, struct err *err) {
     auto_strv struct strv ignored = {0};
     Orlop__BuildTree *t = spec->trees[spec->n_trees++] =
         need(arena_alloc(&files->arena, sizeof *t));
@@ -45,16 +45,17 @@ static int add_tree(struct file_tree *files, char *name, const char *dir, const 
 
 static int add_contexts(const struct compose_build *b, const char *dockerfile,
                         struct file_tree *files, Orlop__BuildSpec *spec, struct err *err) {
-    size_t n = count(b->contexts);
+    size_t n = count_strings(b->contexts);
     spec->trees = need(arena_alloc(&files->arena, (n + 1) * sizeof(void *)));
     spec->contexts = need(arena_alloc(&files->arena, (n + 1) * sizeof(void *)));
-    int r = add_tree(files, NULL, b->context, dockerfile, spec, err);
+    int r = scan_context_directory(files, NULL, b->context, dockerfile, spec, err);
     for (size_t i = 0; r == 0 && i < n; i++) {
         size_t len = strcspn(b->contexts[i], "=");
         const char *value = b->contexts[i] + len + 1;
         if (*value == '/')
-            r = add_tree(files, need(arena_strndup(&files->arena, b->contexts[i], len)), value, "",
-                         spec, err);
+            r = scan_context_directory(files,
+                                       need(arena_strndup(&files->arena, b->contexts[i], len)),
+                                       value, "", spec, err);
         else
             spec->contexts[spec->n_contexts++] = b->contexts[i];
     }
@@ -86,15 +87,15 @@ static void copy_options(const struct compose_build *b, struct arena *a, Orlop__
     spec->no_cache = b->no_cache;
     spec->pull = b->pull;
     spec->privileged = b->privileged;
-    spec->n_tags = count(spec->tags = b->tags);
-    spec->n_args = count(spec->args = b->args);
-    spec->n_labels = count(spec->labels = b->labels);
-    spec->n_ulimits = count(spec->ulimits = b->ulimits);
-    spec->n_hosts = count(spec->hosts = b->hosts);
+    spec->n_tags = count_strings(spec->tags = b->tags);
+    spec->n_args = count_strings(spec->args = b->args);
+    spec->n_labels = count_strings(spec->labels = b->labels);
+    spec->n_ulimits = count_strings(spec->ulimits = b->ulimits);
+    spec->n_hosts = count_strings(spec->hosts = b->hosts);
 }
 
-int build_spec_read(const struct compose_build *b, struct file_tree *files, Orlop__BuildSpec *ret,
-                    struct err *err) {
+int build_spec_from_compose(const struct compose_build *b, struct file_tree *files,
+                            Orlop__BuildSpec *ret, struct err *err) {
     auto_free char *path = build_dockerfile_path(b), *text = NULL;
     struct arena *a = &files->arena;
     if (b->ssh && *b->ssh)

@@ -10,8 +10,8 @@
 enum { BUILD_DOCKERFILE_MAX = 4 << 20 };
 
 /* Scans the contexts into FILES. RET borrows from B and FILES. */
-must_use int build_spec_read(const struct compose_build *b, struct file_tree *files,
-                             Orlop__BuildSpec *ret, struct err *err);
+must_use int build_spec_from_compose(const struct compose_build *b, struct file_tree *files,
+                                     Orlop__BuildSpec *ret, struct err *err);
 /* The Dockerfile's path (mem_free). As in Docker, the default may also be in lower case. */
 char *build_dockerfile_path(const struct compose_build *w);
 

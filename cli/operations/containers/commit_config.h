@@ -13,10 +13,10 @@ must_use int commit_config(struct client *c, const Orlop__TaskInspectAnswer *fro
                            const struct strv *changes, const char *author, const char *message,
                            struct arena *a, json_t **ret);
 /* The same without I/O. On NULL, *RET_WRONG is the invalid change. */
-json_t *commit_config_of(const Orlop__ImageInfo *image, const Orlop__Service *spec,
-                         const struct strv *changes, const char *author, const char *message,
-                         const char **ret_wrong);
+json_t *commit_build_image_config(const Orlop__ImageInfo *image, const Orlop__Service *spec,
+                                  const struct strv *changes, const char *author,
+                                  const char *message, const char **ret_wrong);
 /* Applies one change. Returns false if it is invalid or unsupported. */
-must_use bool commit_change(json_t *config, const char *line);
+must_use bool commit_apply_instruction(json_t *config, const char *line);
 
 #endif

@@ -37,7 +37,7 @@ struct forwarded {
 static void on_listener(uv_poll_t *poll, int status, int events);
 static void on_retry(void *ctx);
 
-static void listen_on(struct forwarder *f) {
+static void resume_accepting(struct forwarder *f) {
     if (!f->ending && f->n < FORWARDER_MAX) uv_poll_start(&f->poll, UV_READABLE, on_listener);
 }
 
@@ -56,7 +56,7 @@ static void drop_connection(void *ctx, const struct err *err) {
     list_del(&k->link);
     mem_free(k);
     f->n--;
-    listen_on(f);
+    resume_accepting(f);
 }
 
 /* These occur during a replica's replacement, an agent restart or a leader change, or at the
@@ -88,7 +88,7 @@ static void on_connected(void *ctx, struct bus_stream *s, const uint8_t *body, s
     k->fd = -1;
 }
 
-static void ask_for_tunnel(struct forwarded *k) {
+static void request_tunnel(struct forwarded *k) {
     static const struct bus_stream_ops ops = {.data = on_connected, .closed = on_refused};
     struct err err = {0};
     int r = client_request(k->f->client, ORLOP__METHOD__PORT_FORWARD, &k->f->request->base, &ops, k,
@@ -100,9 +100,9 @@ static void on_retry(void *ctx) {
     struct forwarder *f = ctx;
     list_each_safe (it, &f->connections) {
         struct forwarded *k = list_entry(it, struct forwarded, link);
-        if (!k->stream && !k->tunnel) ask_for_tunnel(k);
+        if (!k->stream && !k->tunnel) request_tunnel(k);
     }
-    listen_on(f);
+    resume_accepting(f);
 }
 
 static void on_listener(uv_poll_t *poll, int status, int events) {
@@ -119,7 +119,7 @@ static void on_listener(uv_poll_t *poll, int status, int events) {
     *k = (struct forwarded){.f = f, .fd = fd, .until_ms = clock_mono_ms() + FORWARDER_TIMEOUT_MS};
     list_add_tail(&f->connections, &k->link);
     if (++f->n >= FORWARDER_MAX) uv_poll_stop(poll);
-    ask_for_tunnel(k);
+    request_tunnel(k);
 }
 
 static void on_handle_closed(uv_handle_t *h) {
@@ -147,7 +147,7 @@ void forwarder_run(struct client *c, int listener, const Orlop__PortForwardReque
     list_init(&f.connections);
     ensure(uv_poll_init(client_loop(c), &f.poll, listener) == 0);
     f.poll.data = &f;
-    listen_on(&f);
+    resume_accepting(&f);
     while (!client_interrupted(c) && bus_conn_is_up(client_conn(c))) client_run_once(c);
     end_forwarder(&f);
 }

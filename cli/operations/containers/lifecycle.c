@@ -25,11 +25,11 @@ static bool has_ended(const Orlop__TaskInfo *t) {
     return state_of(t) >= ORLOP__TASK_STATE__COMPLETE;
 }
 
-static bool runs(const Orlop__TaskInfo *t) {
+static bool is_running(const Orlop__TaskInfo *t) {
     return state_of(t) == ORLOP__TASK_STATE__RUNNING;
 }
 
-bool lifecycle_applies(Orlop__LifeVerb verb, const Orlop__TaskInfo *t) {
+bool lifecycle_command_applies(Orlop__LifeVerb verb, const Orlop__TaskInfo *t) {
     switch (verb) {
     case ORLOP__LIFE_VERB__LIFE_STOP:
     case ORLOP__LIFE_VERB__LIFE_RESTART:
@@ -40,9 +40,9 @@ bool lifecycle_applies(Orlop__LifeVerb verb, const Orlop__TaskInfo *t) {
     case ORLOP__LIFE_VERB__LIFE_KILL:
         return !has_ended(t);
     case ORLOP__LIFE_VERB__LIFE_PAUSE:
-        return runs(t) && !t->paused;
+        return is_running(t) && !t->paused;
     case ORLOP__LIFE_VERB__LIFE_UNPAUSE:
-        return runs(t) && (t->paused || t->pausing);
+        return is_running(t) && (t->paused || t->pausing);
     case ORLOP__LIFE_VERB__LIFE_REMOVE:
         return has_ended(t) || (t->leftover && t->stopped);
     case ORLOP__LIFE_VERB__LIFE_UNSET:
@@ -52,10 +52,10 @@ bool lifecycle_applies(Orlop__LifeVerb verb, const Orlop__TaskInfo *t) {
     return false;
 }
 
-const char *lifecycle_refusal(Orlop__LifeVerb verb, const Orlop__TaskInfo *t, bool by_name) {
-    if (lifecycle_applies(verb, t)) return NULL;
-    if (verb == ORLOP__LIFE_VERB__LIFE_PAUSE && runs(t)) return "is already paused";
-    if (verb == ORLOP__LIFE_VERB__LIFE_UNPAUSE && runs(t)) return "is not paused";
+const char *lifecycle_refusal_reason(Orlop__LifeVerb verb, const Orlop__TaskInfo *t, bool by_name) {
+    if (lifecycle_command_applies(verb, t)) return NULL;
+    if (verb == ORLOP__LIFE_VERB__LIFE_PAUSE && is_running(t)) return "is already paused";
+    if (verb == ORLOP__LIFE_VERB__LIFE_UNPAUSE && is_running(t)) return "is not paused";
     if (!by_name || verb == ORLOP__LIFE_VERB__LIFE_START) return NULL;
     return verb == ORLOP__LIFE_VERB__LIFE_REMOVE ? "is running: stop it first, or use -f"
                                                  : "is not running";
@@ -67,14 +67,15 @@ static bool will_be_replaced(const Orlop__TaskInfo *t) {
     return has_ended(t) || !t->current || t->want != ORLOP__WANT__WANT_RUN;
 }
 
-static enum progress_mark start_progress(enum lifecycle_wait wait, const Orlop__TaskInfo *t) {
+static enum progress_mark progress_of_starting_task(enum lifecycle_wait wait,
+                                                    const Orlop__TaskInfo *t) {
     const Orlop__TaskStatus *s = t->status;
     if (has_ended(t)) {
         bool well = s->started_unix_ms && !(t->stopped && wait != LIFECYCLE_STARTED) &&
                     (wait < LIFECYCLE_SUCCEEDED || s->state == ORLOP__TASK_STATE__COMPLETE);
         return well ? PROGRESS_DONE : PROGRESS_FAILED;
     }
-    if (!runs(t)) return PROGRESS_BUSY;
+    if (!is_running(t)) return PROGRESS_BUSY;
     if (wait == LIFECYCLE_STARTED || t->paused) return PROGRESS_DONE;
     if (wait == LIFECYCLE_COMPLETED) return PROGRESS_BUSY;
     if (s->health == ORLOP__HEALTH__HEALTH_UNHEALTHY) return PROGRESS_FAILED;
@@ -88,16 +89,17 @@ enum progress_mark lifecycle_progress(Orlop__LifeVerb verb, enum lifecycle_wait 
     case ORLOP__LIFE_VERB__LIFE_RESTART:
         if (!t) return PROGRESS_FAILED;
         if (str_eq(t->task, before) && will_be_replaced(t)) return PROGRESS_BUSY;
-        return start_progress(wait, t);
+        return progress_of_starting_task(wait, t);
     case ORLOP__LIFE_VERB__LIFE_STOP:
     case ORLOP__LIFE_VERB__LIFE_KILL:
         /* A different task means that the container was started again meanwhile. */
         return !t || has_ended(t) || !str_eq(t->task, before) ? PROGRESS_DONE : PROGRESS_BUSY;
     case ORLOP__LIFE_VERB__LIFE_PAUSE:
-        return !t || !runs(t) || t->paused ? PROGRESS_DONE : PROGRESS_BUSY;
+        return !t || !is_running(t) || t->paused ? PROGRESS_DONE : PROGRESS_BUSY;
     case ORLOP__LIFE_VERB__LIFE_UNPAUSE:
         /* t->paused clears with the request; the status clears when the node has thawed it. */
-        return !t || !(t->paused || (runs(t) && t->status->paused)) ? PROGRESS_DONE : PROGRESS_BUSY;
+        return !t || !(t->paused || (is_running(t) && t->status->paused)) ? PROGRESS_DONE
+                                                                          : PROGRESS_BUSY;
     case ORLOP__LIFE_VERB__LIFE_REMOVE:
         return t && str_eq(t->task, before) ? PROGRESS_BUSY : PROGRESS_DONE;
     case ORLOP__LIFE_VERB__LIFE_RENAME: /* takes effect immediately */
@@ -112,8 +114,8 @@ bool lifecycle_is_stuck(const Orlop__ServiceStatus *s, const Orlop__TaskInfo *t)
     return s->failed && !str_empty(t->waiting) && str_eq(t->waiting, s->detail);
 }
 
-bool lifecycle_is_held_back(const Orlop__ServiceStatus *s, const Orlop__TaskInfo *t,
-                            const char *before) {
+bool lifecycle_is_behind_stuck_replica(const Orlop__ServiceStatus *s, const Orlop__TaskInfo *t,
+                                       const char *before) {
     bool stuck = false;
     if (!str_eq(t->task, before) || t->current) return false;
     for (size_t i = 0; i < s->n_tasks; i++) {
@@ -121,7 +123,7 @@ bool lifecycle_is_held_back(const Orlop__ServiceStatus *s, const Orlop__TaskInfo
         if (!other->newest || has_ended(other)) continue;
         if (lifecycle_is_stuck(s, other))
             stuck = true;
-        else if (!runs(other) || other->want != ORLOP__WANT__WANT_RUN ||
+        else if (!is_running(other) || other->want != ORLOP__WANT__WANT_RUN ||
                  other->status->health == ORLOP__HEALTH__HEALTH_STARTING)
             return false; /* the restart may continue after that replica */
     }
@@ -135,7 +137,7 @@ const char *lifecycle_blocker(Orlop__LifeVerb verb, const Orlop__ServiceStatus *
     if (!str_empty(t->unknown)) return t->unknown; /* schedulers before 0.4.0 report no blockers */
     if (!s || (verb != ORLOP__LIFE_VERB__LIFE_START && verb != ORLOP__LIFE_VERB__LIFE_RESTART))
         return "";
-    /* Once it is stopping or starting, other replicas no longer matter. */
+    /* Once T is stopping or starting, other replicas no longer matter. */
     bool queued = str_eq(t->task, before) && (has_ended(t) || t->want == ORLOP__WANT__WANT_RUN);
     /* Up to state version 8, the planner ignores a restart after a failed update. */
     if (queued && s->settled && !t->current)
@@ -143,8 +145,8 @@ const char *lifecycle_blocker(Orlop__LifeVerb verb, const Orlop__ServiceStatus *
     return queued || state_of(t) == ORLOP__TASK_STATE__PENDING ? s->blocker : "";
 }
 
-const char *lifecycle_waits_for(Orlop__LifeVerb verb, const Orlop__ServiceStatus *s,
-                                const Orlop__TaskInfo *t, const char *before) {
+const char *lifecycle_wait_reason(Orlop__LifeVerb verb, const Orlop__ServiceStatus *s,
+                                  const Orlop__TaskInfo *t, const char *before) {
     const char *blocker = lifecycle_blocker(verb, s, t, before);
     if (*blocker || !t || !t->status) return blocker;
     if (!str_empty(t->waiting)) return t->waiting;

@@ -22,7 +22,7 @@ struct writer {
     const char *wrong;    /* a value that is not UTF-8 */
 };
 
-static void new_line(struct writer *w, const char *option, const char *value) {
+static void begin_option_line(struct writer *w, const char *option, const char *value) {
     buf_printf(&w->b, "\n ");
     ensure(strv_take(w->options, need(mem_printf("%s%s%s", option, *option ? " " : "", value))) ==
            0);
@@ -40,9 +40,10 @@ static void put_string(struct writer *w, const char *s) {
     json_decref(text);
 }
 
-static void put_text(struct writer *w, const char *key, const char *option, const char *value) {
+static void put_string_field(struct writer *w, const char *key, const char *option,
+                             const char *value) {
     if (!value) return;
-    new_line(w, option, value);
+    begin_option_line(w, option, value);
     buf_printf(&w->b, ", %s: ", key);
     put_string(w, value);
 }
@@ -50,17 +51,18 @@ static void put_text(struct writer *w, const char *key, const char *option, cons
 /* TAG is "!override " to replace the Compose file's list instead of merging. */
 static void put_list(struct writer *w, const char *key, const char *tag, const char *option,
                      char *const *v, size_t n) {
-    new_line(w, "", "");
+    begin_option_line(w, "", "");
     buf_printf(&w->b, ", %s: %s[", key, tag);
     for (size_t i = 0; i < n; i++) {
-        new_line(w, option, v[i]);
+        begin_option_line(w, option, v[i]);
         if (i) buf_printf(&w->b, ", ");
         put_string(w, v[i]);
     }
     buf_printf(&w->b, "]");
 }
 
-static void put_more(struct writer *w, const char *key, const char *option, const struct strv *v) {
+static void put_merged_list(struct writer *w, const char *key, const char *option,
+                            const struct strv *v) {
     if (v->n) put_list(w, key, "", option, v->v, v->n);
 }
 
@@ -68,21 +70,21 @@ static void put_more(struct writer *w, const char *key, const char *option, cons
 static void put_volumes(struct writer *w, const struct strv *v) {
     auto_free char *here = need(getcwd(NULL, 0));
     if (!v->n) return;
-    new_line(w, "", "");
+    begin_option_line(w, "", "");
     buf_printf(&w->b, ", volumes: [");
     for (size_t i = 0; i < v->n; i++) {
         bool relative =
             str_starts(v->v[i], "./") || str_starts(v->v[i], "../") || str_starts(v->v[i], ".:");
         auto_free char *whole =
             need(mem_printf("%s%s%s", relative ? here : "", relative ? "/" : "", v->v[i]));
-        new_line(w, "-v", v->v[i]);
+        begin_option_line(w, "-v", v->v[i]);
         if (i) buf_printf(&w->b, ", ");
         put_string(w, whole);
     }
     buf_printf(&w->b, "]");
 }
 
-char *oneoff_volume(const char *text) {
+char *oneoff_parse_volume_name(const char *text) {
     size_t len = strcspn(text, ":");
     if (!len || !text[len] || strchr("/.~", *text)) return NULL;
     return need(mem_printf("%.*s", (int) len, text));
@@ -94,7 +96,7 @@ static void put_new_volumes(struct writer *w, const struct strv *names) {
     buf_printf(&w->b, "\nvolumes: {");
     ensure(strv_add(w->options, "") == 0);
     for (size_t i = 0; i < names->n; i++) {
-        new_line(w, "-v", names->v[i]);
+        begin_option_line(w, "-v", names->v[i]);
         if (i) buf_printf(&w->b, ", ");
         put_string(w, names->v[i]);
         buf_printf(&w->b, ": {name: ");
@@ -104,7 +106,7 @@ static void put_new_volumes(struct writer *w, const struct strv *names) {
     buf_printf(&w->b, "}");
 }
 
-char *oneoff_yaml(const struct oneoff *o, struct strv *ret_options) {
+char *oneoff_options_to_yaml(const struct oneoff *o, struct strv *ret_options) {
     size_t n = 0;
     struct writer w = {.options = ret_options};
     buf_init(&w.b, YAML_MAX);
@@ -114,19 +116,19 @@ char *oneoff_yaml(const struct oneoff *o, struct strv *ret_options) {
     buf_printf(&w.b, ": {tty: %s, stdin_open: false, container_name: !reset null, restart: \"no\"",
                o->tty ? "true" : "false");
     while (o->command && o->command[n]) n++;
-    put_text(&w, "entrypoint", "--entrypoint", o->entrypoint);
+    put_string_field(&w, "entrypoint", "--entrypoint", o->entrypoint);
     if (n || o->entrypoint) put_list(&w, "command", "!override ", "the command:", o->command, n);
-    put_text(&w, "user", "-u", o->user);
-    put_text(&w, "working_dir", "-w", o->workdir);
-    put_more(&w, "environment", "-e", &o->env);
-    put_more(&w, "labels", "-l", &o->labels);
-    put_more(&w, "cap_add", "--cap-add", &o->cap_add);
-    put_more(&w, "cap_drop", "--cap-drop", &o->cap_drop);
+    put_string_field(&w, "user", "-u", o->user);
+    put_string_field(&w, "working_dir", "-w", o->workdir);
+    put_merged_list(&w, "environment", "-e", &o->env);
+    put_merged_list(&w, "labels", "-l", &o->labels);
+    put_merged_list(&w, "cap_add", "--cap-add", &o->cap_add);
+    put_merged_list(&w, "cap_drop", "--cap-drop", &o->cap_drop);
     put_volumes(&w, &o->volumes);
     if (!o->service_ports)
         put_list(&w, "ports", "!override ", "-p", o->publish.v, o->publish.n);
     else
-        put_more(&w, "ports", "-p", &o->publish);
+        put_merged_list(&w, "ports", "-p", &o->publish);
     buf_printf(&w.b, "}}");
     put_new_volumes(&w, &o->new_volumes);
     buf_printf(&w.b, "\n");
@@ -168,19 +170,21 @@ static void set_aliases(Orlop__ServiceNetwork *n, const struct oneoff *o, char *
     n->ipv4_address = n->ipv6_address = n->mac_address = none; /* reserved for the service */
 }
 
-static bool shares_with(const Orlop__Service *s, const char *other) {
+static bool shares_namespace_with(const Orlop__Service *s, const char *other) {
     return str_eq(s->network_of, other) || str_eq(s->pid_of, other) || str_eq(s->ipc_of, other);
 }
 
-/* Keeps the services whose namespaces S shares. */
+/* Keeps only the dependencies whose namespaces S shares. */
 static void drop_dependencies(Orlop__Service *s) {
     size_t n = 0;
     for (size_t i = 0; i < s->n_depends_on; i++)
-        if (shares_with(s, s->depends_on[i]->service)) s->depends_on[n++] = s->depends_on[i];
+        if (shares_namespace_with(s, s->depends_on[i]->service))
+            s->depends_on[n++] = s->depends_on[i];
     s->n_depends_on = n;
 }
 
-char *oneoff_make(const struct oneoff *o, Orlop__App *app, struct arena *a, char **ret_container) {
+char *oneoff_convert_service(const struct oneoff *o, Orlop__App *app, struct arena *a,
+                             char **ret_container) {
     Orlop__Service *s = NULL;
     for (size_t i = 0; i < app->n_services; i++)
         if (str_eq(app->services[i]->name, o->service)) s = app->services[i];

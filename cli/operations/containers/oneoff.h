@@ -18,12 +18,13 @@ struct oneoff {
 };
 
 /* The volume name in TEXT ("data" in "data:/data"), or NULL. Free with mem_free. */
-char *oneoff_volume(const char *text);
+char *oneoff_parse_volume_name(const char *text);
 /* Returns the override YAML (mem_free), or NULL after printing an error. RET_OPTIONS gets the option that produced
  * each line ("-v data:/data"), or "". */
-char *oneoff_yaml(const struct oneoff *o, struct strv *ret_options);
+char *oneoff_options_to_yaml(const struct oneoff *o, struct strv *ret_options);
 /* Turns O's service into the one-off; APP's other services are its dependencies. Returns its service name, and its
  * container name in *RET_CONTAINER. */
-char *oneoff_make(const struct oneoff *o, Orlop__App *app, struct arena *a, char **ret_container);
+char *oneoff_convert_service(const struct oneoff *o, Orlop__App *app, struct arena *a,
+                             char **ret_container);
 
 #endif

@@ -17,30 +17,30 @@ static int warn_skipped(size_t n) {
     return EXIT_OK;
 }
 
-static int pack(const char *path, int top, int out) {
+static int write_path_as_tar(const char *path, int top, int out) {
     char name[TREE_NAME_MAX];
     struct err err = {0};
     size_t left_out;
-    const struct tree_pack how = {.top = top, .name = tree_name_of(path, name), .out = out};
+    const struct tree_pack how = {.top = top, .name = tree_base_name(path, name), .out = out};
     int r = tree_pack(&how, &left_out, &err);
     if (r == -EPIPE) return EXIT_OK; /* the other end has printed the error */
     return r < 0 ? cli_fail(EXIT_FAILED, "%s", err.text) : warn_skipped(left_out);
 }
 
-static int unpack(const char *from, const char *path, bool owners, int in) {
+static int extract_tar_to_path(const char *from, const char *path, bool owners, int in) {
     char name[TREE_NAME_MAX];
     struct err err = {0};
     size_t left_out;
     const struct tree_unpack how = {
-        .in = in, .root = -1, .to = path, .name = tree_name_of(from, name), .owners = owners};
+        .in = in, .root = -1, .to = path, .name = tree_base_name(from, name), .owners = owners};
     int r = tree_unpack(&how, &left_out, &err);
     if (r == -ENODATA) return EXIT_FAILED; /* the other end has printed the error */
     return r < 0 ? cli_fail(EXIT_FAILED, "%s", err.text) : warn_skipped(left_out);
 }
 
-static int pass(const char *from, int in, int out) {
+static int relay_tar_stream(const char *from, int in, int out) {
     struct err err = {0};
-    int r = tree_pass(in, out, from, &err);
+    int r = tree_forward_validated_tar(in, out, from, &err);
     if (r == -ENODATA || r == -EPIPE) return EXIT_FAILED; /* that end printed the error */
     return r < 0 ? cli_fail(EXIT_FAILED, "%s", err.text) : EXIT_OK;
 }
@@ -60,28 +60,29 @@ static int fork_with_pipe(bool child_writes, struct transfer *ret, int *ret_chil
     return 0;
 }
 
-int transfer_read(const char *path, bool follow, struct transfer *ret) {
+int transfer_spawn_tar_packer(const char *path, bool follow, struct transfer *ret) {
     bool itself = !follow && !str_ends(path, "/");
     auto_fd int top = open(path, OS_OPEN_HANDLE | O_CLOEXEC | (itself ? O_NOFOLLOW : 0));
     if (top < 0) return cli_fail(EXIT_FAILED, "%s: %s", path, err_text(errno));
     int out, r = fork_with_pipe(true, ret, &out);
-    if (!r && out >= 0) _exit(pack(path, top, out));
+    if (!r && out >= 0) _exit(write_path_as_tar(path, top, out));
     return r;
 }
 
-int transfer_write(const char *from, const char *path, bool owners, struct transfer *ret) {
+int transfer_spawn_tar_extractor(const char *from, const char *path, bool owners,
+                                 struct transfer *ret) {
     int in, r = fork_with_pipe(false, ret, &in);
-    if (!r && in >= 0) _exit(unpack(from, path, owners, in));
+    if (!r && in >= 0) _exit(extract_tar_to_path(from, path, owners, in));
     return r;
 }
 
-int transfer_pass(const char *from, int in, struct transfer *ret) {
+int transfer_spawn_tar_relay(const char *from, int in, struct transfer *ret) {
     int out, r = fork_with_pipe(true, ret, &out);
-    if (!r && out >= 0) _exit(pass(from, in, out));
+    if (!r && out >= 0) _exit(relay_tar_stream(from, in, out));
     return r;
 }
 
-int transfer_end(struct transfer *t) {
+int transfer_close_and_wait(struct transfer *t) {
     int status = 0;
     fd_close(&t->fd);
     while (t->pid > 0 && waitpid(t->pid, &status, 0) < 0 && errno == EINTR) continue;

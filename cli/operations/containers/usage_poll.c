@@ -38,11 +38,12 @@ static int draw(const struct live *l, const struct usage_poll_sample *seen) {
     bool redraw = l->stream && isatty(STDOUT_FILENO);
     if (redraw) fputs("\033[H\033[J", stdout);
     int r = l->print(l->ctx, seen);
-    if (fflush(stdout) != 0 && !r) r = EXIT_FAILED; /* the reader has gone */
+    if (fflush(stdout) != 0 && !r) r = EXIT_FAILED; /* e.g. a closed pipe */
     return r;
 }
 
-static int follow(struct client *c, const struct live *l, struct arena arenas[static 2]) {
+static int sample_and_draw_loop(struct client *c, const struct live *l,
+                                struct arena arenas[static 2]) {
     struct usage_poll_sample seen = {0};
     unsigned round = 0;
     int r = take_sample(c, l, &arenas[0], &seen);
@@ -69,7 +70,7 @@ int usage_poll_run(struct cli *cli, const struct live *l) {
         client_catch_interrupt(c);
         (void) setvbuf(stdout, screen, _IOFBF, sizeof screen); /* one write per frame */
     }
-    if (!r) r = follow(c, l, arenas);
+    if (!r) r = sample_and_draw_loop(c, l, arenas);
     for (size_t i = 0; i < 2; i++) arena_fini(&arenas[i]);
     return r;
 }

@@ -20,7 +20,7 @@ static const char script[] = {
 
 enum { SCRIPT_BYTES = 1 << 20, OUTPUT_BYTES = 64 << 10, NO_SUDO = 77 };
 
-/* Has no character that csh or fish treat differently from sh. dd does not read beyond the script. */
+/* This command has no character that csh or fish treat differently from sh. dd does not read beyond the script. */
 #define BOOTSTRAP                                                                                  \
     "sh -c 'if [ \"$(id -u)\" = 0 ]; then set --; elif sudo -n true; then set -- sudo -n; "        \
     "else exit %d; fi; exec \"$@\" sh -c \"$0\"' 'eval \"$(dd bs=1 count=%zu 2>/dev/null)\"'"
@@ -36,7 +36,7 @@ int host_init(struct host *h, const char *address) {
     return 0;
 }
 
-void host_report(const struct host *h, const char *fmt, ...) {
+void host_print_progress(const struct host *h, const char *fmt, ...) {
     char text[512];
     va_list ap;
     va_start(ap, fmt);
@@ -48,7 +48,7 @@ void host_report(const struct host *h, const char *fmt, ...) {
 }
 
 /* The braces make a truncated script a syntax error. */
-static char *script_for(const char *const *words) {
+static char *build_remote_script(const char *const *words) {
     struct buf b;
     buf_init(&b, SCRIPT_BYTES);
     buf_puts(&b, "{ set --");
@@ -67,7 +67,7 @@ static int open_temporary(void) {
     return os_open_temporary(str_empty(dir) ? "/tmp" : dir);
 }
 
-static int open_input(const char *text, const struct release_files *files) {
+static int create_ssh_stdin_file(const char *text, const struct release_files *files) {
     auto_fd int fd = open_temporary();
     int r = fd < 0 ? fd : fd_write_all(fd, text, strlen(text));
     if (!r && files) r = fd_write_all(fd, files->installer.data, files->installer.len);
@@ -79,11 +79,11 @@ static int open_input(const char *text, const struct release_files *files) {
 }
 
 /* RET_OUTPUT is NULL, or OUTPUT_BYTES of zeros. */
-static int run(const struct host *h, const char *const *words, const struct release_files *files,
-               char *ret_output) {
-    auto_free char *text = script_for(words),
+static int run_script_over_ssh(const struct host *h, const char *const *words,
+                               const struct release_files *files, char *ret_output) {
+    auto_free char *text = build_remote_script(words),
                    *command = need(mem_printf(BOOTSTRAP, NO_SUDO, strlen(text)));
-    auto_fd int in = open_input(text, files), out = open_temporary();
+    auto_fd int in = create_ssh_stdin_file(text, files), out = open_temporary();
     struct err err = {0};
     struct ssh ssh;
     if (in < 0 || out < 0)
@@ -91,7 +91,7 @@ static int run(const struct host *h, const char *const *words, const struct rele
                         err_text(in < 0 ? in : out));
     if (ssh_start(&ssh, h->url, command, in, out, &err) < 0)
         return cli_fail(EXIT_FAILED, "%s", err.text);
-    (void) ssh_read_errors(&ssh, NULL);
+    (void) ssh_relay_stderr_until(&ssh, NULL);
     int r = ssh_wait(&ssh, &err);
     if (r < 0)
         return cli_fail(cli_exit_of(r), "%s: %s%s", host_label(h), err.text,
@@ -109,12 +109,12 @@ static int run(const struct host *h, const char *const *words, const struct rele
     return 0;
 }
 
-int host_run(const struct host *h, const char *const *words) {
-    return run(h, words, NULL, NULL);
+int host_run_script_step(const struct host *h, const char *const *words) {
+    return run_script_over_ssh(h, words, NULL, NULL);
 }
 
 /* The login scripts may have added other output. */
-static void read_value(const char *output, const char *key, char ret[static FILES_HEX]) {
+static void parse_probe_value(const char *output, const char *key, char ret[static FILES_HEX]) {
     const char *at = strstr(output, key), *value = at ? at + strlen(key) : "";
     snprintf(ret, FILES_HEX, "%.*s", (int) strcspn(value, "\n"), value);
 }
@@ -123,11 +123,11 @@ int host_probe(struct host *h) {
     auto_free char *output = need(mem_zalloc(OUTPUT_BYTES));
     char machine[FILES_HEX];
     struct err err = {0};
-    int r = run(h, (const char *[]){"probe", NULL}, NULL, output);
+    int r = run_script_over_ssh(h, (const char *[]){"probe", NULL}, NULL, output);
     if (r) return r;
-    read_value(output, "orlop-machine=", machine);
-    read_value(output, "orlop-installed=", h->installed);
-    read_value(output, "orlop-kernel=", h->kernel);
+    parse_probe_value(output, "orlop-machine=", machine);
+    parse_probe_value(output, "orlop-installed=", h->installed);
+    parse_probe_value(output, "orlop-kernel=", h->kernel);
     h->packaged = strstr(output, "orlop-package=") != NULL;
     h->has_systemd = !strstr(output, "orlop-no-systemd=");
     h->microvm = strstr(output, "orlop-microvm=") != NULL;
@@ -155,9 +155,9 @@ int host_install(const struct host *h, const struct release_files *r) {
     auto_free char *installer = need(mem_printf("%zu", r->installer.len)),
                    *archive = need(mem_printf("%zu", r->archive.len)),
                    *kernel = need(mem_printf("%zu", r->kernel.len));
-    host_report(h, "installing Orlop %s for %s", r->version, h->arch);
-    return run(h,
-               (const char *[]){"install", installer, archive, kernel, r->archive.sha256,
-                                r->kernel.sha256, NULL},
-               r, NULL);
+    host_print_progress(h, "installing Orlop %s for %s", r->version, h->arch);
+    return run_script_over_ssh(h,
+                               (const char *[]){"install", installer, archive, kernel,
+                                                r->archive.sha256, r->kernel.sha256, NULL},
+                               r, NULL);
 }

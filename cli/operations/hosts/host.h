@@ -27,7 +27,7 @@ static inline const char *host_label(const struct host *h) {
     return h->url + sizeof SSH_SCHEME - 1;
 }
 /* Prints a line of progress. */
-void host_report(const struct host *h, const char *fmt, ...) printf_like(2, 3);
+void host_print_progress(const struct host *h, const char *fmt, ...) printf_like(2, 3);
 
 must_use int host_probe(struct host *h);
 must_use int host_load_release(const struct host *h, const struct release_source *source,
@@ -35,6 +35,6 @@ must_use int host_load_release(const struct host *h, const struct release_source
 /* Installs the release, and starts or restarts Orlop. */
 must_use int host_install(const struct host *h, const struct release_files *r);
 /* WORDS are the step's name and arguments, and end with NULL. They appear on no command line. */
-must_use int host_run(const struct host *h, const char *const *words);
+must_use int host_run_script_step(const struct host *h, const char *const *words);
 
 #endif

@@ -11,7 +11,7 @@ enum { POLL_INTERVAL_MS = 100 };
 
 static const Orlop__Empty empty = ORLOP__EMPTY__INIT;
 
-int membership_check(const Orlop__Cluster *cluster, const struct host *h) {
+int membership_check_host_is_member(const Orlop__Cluster *cluster, const struct host *h) {
     for (size_t i = 0; h->is_member && i < cluster->n_principals; i++)
         for (size_t k = 0;
              str_eq(cluster->principals[i]->name, h->identity.name) && k < cluster->n_cas; k++)
@@ -25,14 +25,14 @@ int membership_check(const Orlop__Cluster *cluster, const struct host *h) {
                     host_label(h), h->identity.name);
 }
 
-int membership_cluster(struct client *c, struct arena *a, const Orlop__Cluster **ret) {
+int membership_fetch_cluster(struct client *c, struct arena *a, const Orlop__Cluster **ret) {
     Orlop__Cluster *response = NULL;
     int r = client_call(c, ORLOP__METHOD__CLUSTER_SHOW, &empty, a, &response);
     *ret = response;
     return r;
 }
 
-int membership_nodes(struct client *c, struct arena *a, const Orlop__NodeListAnswer **ret) {
+int membership_fetch_nodes(struct client *c, struct arena *a, const Orlop__NodeListAnswer **ret) {
     Orlop__NodeListAnswer *response = NULL;
     int r = client_call(c, ORLOP__METHOD__NODE_LIST, &empty, a, &response);
     *ret = response;
@@ -50,7 +50,8 @@ bool membership_is_ready(const Orlop__NodeInfo *n) {
            !str_eq(n->scheduler, "silent");
 }
 
-int membership_await(struct client *c, const char *node, const char *version, uint32_t timeout_s) {
+int membership_wait_node_ready(struct client *c, const char *node, const char *version,
+                               uint32_t timeout_s) {
     int64_t deadline = clock_mono_ms() + (int64_t) timeout_s * 1000;
     struct err why = {0};
     do {
@@ -71,15 +72,15 @@ int membership_await(struct client *c, const char *node, const char *version, ui
     return cli_fail(EXIT_FAILED, "node %s is not ready after %u s: %s", node, timeout_s, why.text);
 }
 
-int membership_remember(const char *context, const struct host *h) {
+int membership_save_host_in_context(const char *context, const struct host *h) {
     auto_free char *line = need(mem_printf("%s %s", h->identity.name, h->url));
     auto_strv struct strv urls = {0}, hosts = {0};
-    context_list_read(context, CONTEXT_SSH, &urls);
-    context_list_read(context, CONTEXT_HOSTS, &hosts);
+    context_read_list_file(context, CONTEXT_SSH, &urls);
+    context_read_list_file(context, CONTEXT_HOSTS, &hosts);
     int r = urls.n && h->identity.role == ROLE_SCHEDULER
-                ? context_list_add(context, CONTEXT_SSH, h->url)
+                ? context_add_to_list_file(context, CONTEXT_SSH, h->url)
                 : 0;
     if (r || strv_has(&hosts, line)) return r;
     if (hosts.n) context_forget_node(context, h->identity.name); /* its previous address */
-    return context_list_add(context, CONTEXT_HOSTS, line);
+    return context_add_to_list_file(context, CONTEXT_HOSTS, line);
 }

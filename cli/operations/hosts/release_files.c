@@ -16,8 +16,8 @@
 enum { SUMS_BYTES = 1 << 20, FILE_BYTES = 512 << 20, NAME_AT = FILES_HEX + 1 };
 
 /* The one line of SHA256SUMS, "HEX  NAME" or "HEX *NAME", whose name matches PATTERN. NULL with ERR. */
-static const char *find_line(const struct strv *lines, const char *pattern, const char *what,
-                             struct err *err) {
+static const char *find_checksum_line(const struct strv *lines, const char *pattern,
+                                      const char *what, struct err *err) {
     const char *found = NULL;
     for (size_t i = 0; i < lines->n; i++) {
         if (fnmatch(pattern, lines->v[i] + NAME_AT, FNM_PATHNAME) != 0) continue;
@@ -61,12 +61,13 @@ int release_files_load(const struct release_source *source, const char *arch, bo
     for (char *rest = text + (str_starts(text, "\xef\xbb\xbf") ? 3 : 0), *line;
          (line = strsep(&rest, "\r\n"));)
         if (strlen(line) > NAME_AT) ensure(strv_add(&lines, line) == 0);
-    const char *archive = find_line(&lines, pattern, what, err);
-    const char *installer = archive ? find_line(&lines, "install.sh", "install.sh", err) : NULL;
+    const char *archive = find_checksum_line(&lines, pattern, what, err);
+    const char *installer =
+        archive ? find_checksum_line(&lines, "install.sh", "install.sh", err) : NULL;
     if (!installer) return -EINVAL;
     if (with_kernel) {
-        const char *kernel =
-            find_line(&lines, "orlop-kernel_*_amd64.tar.gz", "guest kernel for micro-VMs", err);
+        const char *kernel = find_checksum_line(&lines, "orlop-kernel_*_amd64.tar.gz",
+                                                "guest kernel for micro-VMs", err);
         r = kernel ? read_verified(dir, kernel, &ret->kernel, err) : -EINVAL;
         if (r < 0) return r;
     }

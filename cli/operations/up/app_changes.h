@@ -7,16 +7,16 @@
 #include "cli/core/args.h"
 
 /* REVISION 0 is the newest. The result is allocated in A. Returns NULL on failure, without printing. */
-const Orlop__App *app_changes_fetch(struct client *c, char *app, uint64_t revision,
-                                    struct arena *a);
+const Orlop__App *app_changes_fetch_revision(struct client *c, char *app, uint64_t revision,
+                                             struct arena *a);
 /* The same for the newest revision or, if that was rejected, the accepted release. */
 const Orlop__App *app_changes_fetch_accepted(struct client *c, char *app, struct arena *a);
 /* Warns about each secret and config to which a rollback gives another value. Either revision may be NULL.
  * SERVICES: only about those that they use; NULL or empty: all. */
-void app_changes_warn(const Orlop__App *before, const Orlop__App *after,
-                      const struct args *services);
+void app_changes_warn_rolled_back_secrets(const Orlop__App *before, const Orlop__App *after,
+                                          const struct args *services);
 /* Adds those warnings to RET instead. */
-void app_changes_list(const Orlop__App *before, const Orlop__App *after,
-                      const struct args *services, struct strv *ret);
+void app_changes_list_rollback_warnings(const Orlop__App *before, const Orlop__App *after,
+                                        const struct args *services, struct strv *ret);
 
 #endif

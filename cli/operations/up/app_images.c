@@ -20,11 +20,11 @@ struct provider {
     struct arena *arena;
     struct registry_auths auths;
     struct strv built;
-    struct strv asked; /* registries whose login was looked for */
+    struct strv asked; /* registries whose credentials were already looked up */
     int missing;       /* exit code for a missing image */
 };
 
-static void print_location(const struct provider *p, const char *path) {
+static void print_compose_file_location(const struct provider *p, const char *path) {
     const char *file;
     unsigned line, column;
     if (!p->how->origin && compose_locate(p->how->project, path, &file, &line, &column))
@@ -32,7 +32,7 @@ static void print_location(const struct provider *p, const char *path) {
 }
 
 /* Whether the name specifies a registry other than Docker Hub. */
-static bool names_registry(const char *image) {
+static bool names_non_hub_registry(const char *image) {
     auto_free char *full = NULL;
     char hex[IMAGE_HEX_MAX];
     return image_name_parse(image, &full, hex, NULL) == 0 && !str_starts(full, "docker.io/");
@@ -42,14 +42,14 @@ static bool names_registry(const char *image) {
 static int report_missing(const struct provider *p, const char *path, char *image,
                           const char *lost_on) {
     if (p->how->origin) path = p->how->origin;
-    print_location(p, path);
+    print_compose_file_location(p, path);
     str_make_printable(image, "");
     if (*lost_on)
         fprintf(stderr, "%s: image '%s' was only on %s, which is unreachable", path, image,
                 lost_on);
     else
         fprintf(stderr, "%s: no such image '%s'", path, image);
-    if (names_registry(image)) /* the registry's error is already printed */
+    if (names_non_hub_registry(image)) /* the registry's error is already printed */
         fputs(", and it was not pulled\n", stderr);
     else
         fprintf(stderr, ": import it with 'orlop image import FILE %s'\n", image);
@@ -59,7 +59,7 @@ static int report_missing(const struct provider *p, const char *path, char *imag
 /* ---- logins ---- */
 
 /* The app carries the credentials, because each node pulls when it gets a container. */
-static void add_login(struct provider *p, const char *image) {
+static void add_registry_login(struct provider *p, const char *image) {
     Orlop__App *app = p->app;
     auto_free char *full = NULL;
     char hex[IMAGE_HEX_MAX];
@@ -67,7 +67,7 @@ static void add_login(struct provider *p, const char *image) {
     full[strcspn(full, "/")] = 0;
     if (strv_has(&p->asked, full)) return; /* a credential helper may prompt */
     ensure(strv_add(&p->asked, full) == 0);
-    Orlop__RegistryLogin *l = image_login(&p->auths, image, p->arena);
+    Orlop__RegistryLogin *l = image_find_registry_login(&p->auths, image, p->arena);
     if (!l) return;
     Orlop__RegistryLogin **all = need(arena_alloc(p->arena, (app->n_logins + 1) * sizeof(void *)));
     if (app->n_logins) memcpy(all, app->logins, app->n_logins * sizeof(void *));
@@ -79,7 +79,8 @@ static void add_login(struct provider *p, const char *image) {
 
 static void send_request(struct provider *p, struct pipeline *line) {
     void *response;
-    if (line->ref.ask) line->ref.login = image_login(&p->auths, line->image, p->arena);
+    if (line->ref.ask)
+        line->ref.login = image_find_registry_login(&p->auths, line->image, p->arena);
     line->error.code = client_try_untyped(p->how->client, line->method, line->request, p->arena,
                                           &response, &line->error);
     if (line->error.code >= 0) line->response = response;
@@ -102,9 +103,10 @@ static int build(struct provider *p, const struct pipeline *line) {
     return build_service(how->cli, how->client, how->project, line->service->name, &o);
 }
 
-static int perform(struct provider *p, struct pipeline *line, enum pipeline_step step) {
+static int perform_pipeline_step(struct provider *p, struct pipeline *line,
+                                 enum pipeline_step step) {
     const struct err *err = &line->error;
-    if (line->image) add_login(p, line->image);
+    if (line->image) add_registry_login(p, line->image);
     switch (step) {
     case PIPELINE_DONE:
         break;
@@ -139,7 +141,7 @@ static int perform(struct provider *p, struct pipeline *line, enum pipeline_step
     return 0;
 }
 
-int app_images_provide(const struct app_images *how, Orlop__App *app, struct arena *a) {
+int app_images_pull_or_build(const struct app_images *how, Orlop__App *app, struct arena *a) {
     struct provider p = {.how = how, .app = app, .arena = a};
     struct err err = {0};
     int r = 0;
@@ -154,11 +156,11 @@ int app_images_provide(const struct app_images *how, Orlop__App *app, struct are
                                       .pull_built = how->pull_built},
                             .dry_run = how->dry_run};
     for (enum pipeline_step step; !r && (step = pipeline_next(&line)) != PIPELINE_DONE;)
-        r = perform(&p, &line, step);
-    if (how->uncertain) pipeline_list_uncertain(&line, how->uncertain);
+        r = perform_pipeline_step(&p, &line, step);
+    if (how->uncertain) pipeline_list_uncertain_services(&line, how->uncertain);
     registry_auths_close(&p.auths);
     strv_fini(&p.built);
     strv_fini(&p.asked);
     if (!r) r = p.missing;
-    return r ? r : client_binds_send(how, app, a);
+    return r ? r : client_binds_upload_as_images(how, app, a);
 }

@@ -18,10 +18,10 @@ struct app_images {
     bool quiet;
     const char *origin; /* in errors, instead of the file and key that name an image; may be NULL */
     const char *pull;   /* --pull: a policy for all; NULL: the file's */
-    struct strv *uncertain; /* receives pipeline_list_uncertain; may be NULL */
+    struct strv *uncertain; /* receives pipeline_list_uncertain_services; may be NULL */
 };
 
 /* Sets APP's image digests and registry credentials. Reports every missing image. Returns an exit code. */
-must_use int app_images_provide(const struct app_images *i, Orlop__App *app, struct arena *a);
+must_use int app_images_pull_or_build(const struct app_images *i, Orlop__App *app, struct arena *a);
 
 #endif

@@ -13,8 +13,8 @@ static void add_all(struct strv *to, const struct strv *from) {
 }
 
 /* An unchanged definition would not restart a service that has failed permanently. */
-static void add_failed(struct strv *to, const Orlop__AppStatusAnswer *before,
-                       const struct strv *selected) {
+static void add_failed_services(struct strv *to, const Orlop__AppStatusAnswer *before,
+                                const struct strv *selected) {
     for (size_t i = 0; before && i < before->n_services; i++) {
         const Orlop__ServiceStatus *s = before->services[i];
         if ((s->failed || deploy_update_failed(s)) && strv_has(selected, s->service) &&
@@ -32,7 +32,8 @@ void apply_request_init(struct apply_request *r, const struct apply_options *o) 
     add_all(&in_file, o->keep);
     add_all(&r->only, o->only);
     add_all(&r->recreate, o->recreate);
-    if (!o->skip_failed) add_failed(&r->recreate, o->before, r->only.n ? &r->only : &active);
+    if (!o->skip_failed)
+        add_failed_services(&r->recreate, o->before, r->only.n ? &r->only : &active);
     if (!o->remove_orphans) orphans_find(o->before, &in_file, &r->orphans);
     if (r->orphans.n && !r->only.n) add_all(&r->only, &active);
     ensure(compose_ranked(o->project, &r->ranked) == 0);
@@ -55,7 +56,7 @@ void apply_request_fini(struct apply_request *r) {
     strv_fini(&r->recreate);
 }
 
-const char *apply_request_error_path(const char *text, char path[static APPLY_PATH_MAX]) {
+const char *apply_request_error_to_compose_key(const char *text, char path[static APPLY_PATH_MAX]) {
     static const char prefix[] = "service ";
     *path = 0;
     if (!str_starts(text, prefix)) return path;

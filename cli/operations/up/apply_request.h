@@ -29,6 +29,6 @@ void apply_request_fini(struct apply_request *r);
 
 enum { APPLY_PATH_MAX = 256 };
 /* The key of the Compose file that the scheduler's error TEXT is about, or "". Returns PATH. */
-const char *apply_request_error_path(const char *text, char path[static APPLY_PATH_MAX]);
+const char *apply_request_error_to_compose_key(const char *text, char path[static APPLY_PATH_MAX]);
 
 #endif

@@ -48,7 +48,7 @@ static void print_exits(struct run *x, struct sink *s, const Orlop__AppStatusAns
         for (size_t k = 0; k < now->services[i]->n_tasks; k++) {
             const Orlop__TaskInfo *t = now->services[i]->tasks[k];
             if (!strv_has(x->a->shown, t->service) || !t->newest || !attached_has_ended(t) ||
-                started_is_old(x->a->before, t) || map_get(&x->told, t->task))
+                started_task_exited_before_up(x->a->before, t) || map_get(&x->told, t->task))
                 continue;
             ensure(map_set(&x->told, t->task, x) == 0);
             const char *name = t->name;
@@ -78,7 +78,7 @@ static void print_blockers(struct run *x, const Orlop__AppStatusAnswer *now) {
 static void handle_status(struct run *x, const Orlop__AppStatusAnswer *now) {
     x->seen_mark = now->mark;
     x->seen_idx = now->version ? now->version->idx : 0;
-    if (attached_is_over(x->a, now, &x->code)) {
+    if (attached_should_exit(x->a, now, &x->code)) {
         sink_stop(x->sink);
         return;
     }
@@ -93,7 +93,7 @@ static void on_data(void *ctx, struct bus_stream *s, const uint8_t *body, size_t
     if (buf_add(&x->answer, body, len) < 0) bus_cancel(s);
 }
 
-static void on_pause(void *ctx) {
+static void on_status_delay_elapsed(void *ctx) {
     struct run *x = ctx;
     struct arena a;
     arena_init(&a, CLIENT_ARENA_MAX);
@@ -111,8 +111,8 @@ static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
     x->stream = NULL;
     if (!x->sink) return;
     if (err->code) buf_reset(&x->answer);
-    timer_start(&x->retry, client_loop(x->sink->client), err->code ? RETRY_MS : PAUSE_MS, on_pause,
-                x);
+    timer_start(&x->retry, client_loop(x->sink->client), err->code ? RETRY_MS : PAUSE_MS,
+                on_status_delay_elapsed, x);
 }
 
 static void request_status(struct run *x) {
@@ -125,7 +125,7 @@ static void request_status(struct run *x) {
     buf_reset(&x->answer);
     if (client_request(x->sink->client, ORLOP__METHOD__APP_STATUS, &q.base, &ops, x, &x->stream) <
         0)
-        timer_start(&x->retry, client_loop(x->sink->client), RETRY_MS, on_pause, x);
+        timer_start(&x->retry, client_loop(x->sink->client), RETRY_MS, on_status_delay_elapsed, x);
 }
 
 /* --- log viewer hooks ------------------------------------------------------------------------- */
@@ -148,7 +148,7 @@ static void catch_signals(bool caught) {
     for (size_t i = 0; i < array_len(signals); i++) ensure(sigaction(signals[i], &how, NULL) == 0);
 }
 
-static void on_pressed(uv_poll_t *p, int status, int events) {
+static void on_interrupt_event(uv_poll_t *p, int status, int events) {
     struct run *x = p->data;
     (void) status;
     (void) events;
@@ -157,32 +157,32 @@ static void on_pressed(uv_poll_t *p, int status, int events) {
     sink_stop(x->sink);
 }
 
-static void on_joined(struct logview_hooks *b, struct sink *s) {
+static void on_log_viewer_connected(struct logview_hooks *b, struct sink *s) {
     struct run *x = container_of(b, struct run, beside);
     uv_loop_t *loop = client_loop(s->client);
     x->sink = s;
     x->seen_mark = x->seen_idx = 0;
     ensure(uv_poll_init(loop, &x->pressed, pressed) == 0);
     x->pressed.data = x;
-    ensure(uv_poll_start(&x->pressed, UV_READABLE, on_pressed) == 0);
+    ensure(uv_poll_start(&x->pressed, UV_READABLE, on_interrupt_event) == 0);
     request_status(x);
 }
 
-static void on_leaving(struct logview_hooks *b) {
+static void on_log_viewer_disconnecting(struct logview_hooks *b) {
     struct run *x = container_of(b, struct run, beside);
     x->sink = NULL;
     timer_stop(&x->retry);
     uv_close((uv_handle_t *) &x->pressed, NULL);
 }
 
-static int stop(struct run *x, Orlop__LifeVerb verb) {
+static int stop_or_kill_services(struct run *x, Orlop__LifeVerb verb) {
     const struct life l = {.verb = verb,
                            .timeout = verb == ORLOP__LIFE_VERB__LIFE_STOP ? x->a->timeout : NULL};
     const struct args names = {.operands = x->a->services->v, .n = (int) x->a->services->n};
     return lifecycle_run(x->cli, x->usage, &l, &names);
 }
 
-static int finish(struct logview_hooks *b) {
+static int stop_services_on_exit(struct logview_hooks *b) {
     struct run *x = container_of(b, struct run, beside);
     if (x->interrupted)
         fprintf(stderr, "Gracefully stopping... (press Ctrl+C again to force)\n");
@@ -191,8 +191,8 @@ static int finish(struct logview_hooks *b) {
     else
         return EXIT_OK;
     x->a->before_stop(x->a->ctx);
-    int r = stop(x, ORLOP__LIFE_VERB__LIFE_STOP);
-    return r == EXIT_INTERRUPTED ? stop(x, ORLOP__LIFE_VERB__LIFE_KILL) : r;
+    int r = stop_or_kill_services(x, ORLOP__LIFE_VERB__LIFE_STOP);
+    return r == EXIT_INTERRUPTED ? stop_or_kill_services(x, ORLOP__LIFE_VERB__LIFE_KILL) : r;
 }
 
 static void print_final_exits(struct logview_hooks *b, struct sink *s) {
@@ -207,7 +207,7 @@ static void print_final_exits(struct logview_hooks *b, struct sink *s) {
             for (size_t k = 0; k < now->services[i]->n_tasks; k++) {
                 const Orlop__TaskInfo *t = now->services[i]->tasks[k];
                 if (t->newest && str_eq(t->service, x->a->code_from) && attached_has_ended(t))
-                    x->code = attached_code(t);
+                    x->code = attached_task_exit_code(t);
             }
     }
 }
@@ -220,7 +220,8 @@ static void print_attached(const struct attached *a) {
 }
 
 int attached_run(struct cli *cli, const struct usage *u, const struct attached *a) {
-    struct run x = {.beside = {on_joined, on_leaving, finish, print_final_exits},
+    struct run x = {.beside = {on_log_viewer_connected, on_log_viewer_disconnecting,
+                               stop_services_on_exit, print_final_exits},
                     .a = a,
                     .cli = cli,
                     .usage = u};

@@ -9,8 +9,9 @@
 /* Whether T has exited and will not restart. */
 bool attached_has_ended(const Orlop__TaskInfo *t);
 /* T's exit code, or 1 if it could not start. */
-int attached_code(const Orlop__TaskInfo *t);
+int attached_task_exit_code(const Orlop__TaskInfo *t);
 /* *ret_code is that of the container that ended `up`; 0 for ATTACHED_ALL. */
-bool attached_is_over(const struct attached *a, const Orlop__AppStatusAnswer *now, int *ret_code);
+bool attached_should_exit(const struct attached *a, const Orlop__AppStatusAnswer *now,
+                          int *ret_code);
 
 #endif

@@ -28,8 +28,8 @@ struct bind_digests {
 };
 
 /* The source as the file gives it; NULL if M is not a bind mount of the client's files. */
-static const char *client_source(const struct app_images *how, const Orlop__Service *s,
-                                 const Orlop__Mount *m) {
+static const char *client_side_bind_source(const struct app_images *how, const Orlop__Service *s,
+                                           const Orlop__Mount *m) {
     char context[CONTEXT_NAME_MAX];
     if (m->kind != ORLOP__MOUNT__KIND__BIND || (how->only->n && !strv_has(how->only, s->name)))
         return NULL;
@@ -44,7 +44,7 @@ static bool is_within(const char *path, const char *dir) {
 }
 
 /* A copy would not show what another mount of the same files writes. */
-static bool can_send(const Orlop__App *app, const Orlop__Mount *m) {
+static bool can_upload_as_copy(const Orlop__App *app, const Orlop__Mount *m) {
     struct stat st;
     for (size_t i = 0; i < app->n_services; i++)
         for (size_t k = 0; k < app->services[i]->n_mounts; k++) {
@@ -58,11 +58,11 @@ static bool can_send(const Orlop__App *app, const Orlop__Mount *m) {
 
 bool client_binds_can_send(const struct app_images *how, const Orlop__App *app,
                            const Orlop__Service *s, const Orlop__Mount *m) {
-    return client_source(how, s, m) && can_send(app, m);
+    return client_side_bind_source(how, s, m) && can_upload_as_copy(app, m);
 }
 
 /* Whether the deployed app, from an older client or from one on a node, has SOURCE as an ordinary path on the node. */
-static int is_deployed(struct client *c, char *app, const char *source, bool *ret) {
+static int is_deployed_as_node_path(struct client *c, char *app, const char *source, bool *ret) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
     struct err err = {0};
@@ -81,9 +81,9 @@ static int is_deployed(struct client *c, char *app, const char *source, bool *re
     return 0;
 }
 
-/* Such a path usually comes from $PWD. */
-static void warn_if_local(const struct app_images *how, const Orlop__Service *s,
-                          const Orlop__Mount *m) {
+/* An absolute source under the working directory usually comes from $PWD in the Compose file. */
+static void warn_if_source_is_under_pwd(const struct app_images *how, const Orlop__Service *s,
+                                        const Orlop__Mount *m) {
     char context[CONTEXT_NAME_MAX];
     const char *pwd = getenv("PWD");
     if (m->kind != ORLOP__MOUNT__KIND__BIND || str_empty(pwd) || !is_within(m->source, pwd)) return;
@@ -94,7 +94,7 @@ static void warn_if_local(const struct app_images *how, const Orlop__Service *s,
                        s->name, m->source);
 }
 
-static int put_member(int tar, const char *name, const char *text) {
+static int write_tar_member(int tar, const char *name, const char *text) {
     uint8_t blocks[2 * TAR_BLOCK] = {0};
     tar_file_header(blocks, name, strlen(text));
     snprintf((char *) blocks + TAR_BLOCK, TAR_BLOCK, "%s", text);
@@ -116,16 +116,16 @@ static int finish_archive(int tar, struct bind_digests *ret) {
                         ret->files, file_tree_hex(hash, ret->layer)));
     tar_file_header(header, "layer.tar", (uint64_t) size - TAR_BLOCK);
     r = fd_pwrite_all(tar, header, sizeof header, 0);
-    if (r == 0) r = put_member(tar, "config.json", config);
+    if (r == 0) r = write_tar_member(tar, "config.json", config);
     if (r == 0)
-        r = put_member(tar, "manifest.json",
-                       "[{\"Config\":\"config.json\",\"Layers\":[\"layer.tar\"]}]");
+        r = write_tar_member(tar, "manifest.json",
+                             "[{\"Config\":\"config.json\",\"Layers\":[\"layer.tar\"]}]");
     if (r == 0) r = fd_write_all(tar, end, sizeof end);
     return r == 0 && lseek(tar, 0, SEEK_SET) < 0 ? -errno : r;
 }
 
 /* Returns an image archive in an unnamed file, positioned at its start. */
-static int pack(const char *path, struct bind_digests *ret, struct err *err) {
+static int pack_path_as_image_archive(const char *path, struct bind_digests *ret, struct err *err) {
     const char *tmp = getenv("TMPDIR");
     size_t skipped = 0;
     auto_fd int top = open(path, OS_OPEN_HANDLE | O_CLOEXEC);
@@ -142,8 +142,9 @@ static int pack(const char *path, struct bind_digests *ret, struct err *err) {
 }
 
 /* Sets M's digest if its image already has the same files. */
-static int find_uploaded(struct client *c, Orlop__Mount *m, const struct bind_digests *digests,
-                         struct arena *a, struct err *err) {
+static int reuse_uploaded_image(struct client *c, Orlop__Mount *m,
+                                const struct bind_digests *digests, struct arena *a,
+                                struct err *err) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     const Orlop__ImageInfo *image;
     q.name = m->source;
@@ -157,9 +158,9 @@ static int find_uploaded(struct client *c, Orlop__Mount *m, const struct bind_di
     return 0;
 }
 
-/* One name for each source of an app, so that an upload leaves the previous one to the garbage collector. */
-static void make_image_mount(const Orlop__App *app, Orlop__Mount *m, const char *source,
-                             struct arena *a) {
+/* Each bind source of an app has a fixed image name, so an upload leaves the old image to the garbage collector. */
+static void convert_bind_to_image_mount(const Orlop__App *app, Orlop__Mount *m, const char *source,
+                                        struct arena *a) {
     auto_free char *key = need(mem_printf("%s/%s", app->name, source));
     char hex[FILES_HEX], *target = m->target;
     files_sha256(key, strlen(key), hex);
@@ -172,13 +173,13 @@ static void make_image_mount(const Orlop__App *app, Orlop__Mount *m, const char 
     m->read_only = true;
 }
 
-static int send_one(const struct app_images *how, const Orlop__App *app, Orlop__Mount *m,
-                    const char *source, struct arena *a) {
+static int upload_bind_as_image(const struct app_images *how, const Orlop__App *app,
+                                Orlop__Mount *m, const char *source, struct arena *a) {
     struct bind_digests digests = {0};
     struct err err = {0};
-    auto_fd int tar = pack(m->source, &digests, &err);
-    make_image_mount(app, m, source, a);
-    int r = tar < 0 ? tar : find_uploaded(how->client, m, &digests, a, &err);
+    auto_fd int tar = pack_path_as_image_archive(m->source, &digests, &err);
+    convert_bind_to_image_mount(app, m, source, a);
+    int r = tar < 0 ? tar : reuse_uploaded_image(how->client, m, &digests, a, &err);
     if (r < 0)
         return cli_fail(tar < 0 ? EXIT_FAILED : cli_exit_of(r), "cannot send the bind mount %s: %s",
                         source, err.text);
@@ -189,12 +190,13 @@ static int send_one(const struct app_images *how, const Orlop__App *app, Orlop__
     return image_import_quietly(how->client, path, m->source, m->image_digest);
 }
 
-static int send_or_keep(const struct app_images *how, const Orlop__App *app, Orlop__Mount *m,
-                        const char *source, struct arena *a) {
+static int upload_or_keep_node_path(const struct app_images *how, const Orlop__App *app,
+                                    Orlop__Mount *m, const char *source, struct arena *a) {
     bool deployed = false;
-    int r = is_deployed(how->client, app->name, m->source, &deployed);
+    int r = is_deployed_as_node_path(how->client, app->name, m->source, &deployed);
     if (r) return r;
-    if (!deployed && can_send(app, m)) return send_one(how, app, m, source, a);
+    if (!deployed && can_upload_as_copy(app, m))
+        return upload_bind_as_image(how, app, m, source, a);
     if (how->cli->commit)
         return cli_fail(
             EXIT_MANIFEST,
@@ -211,16 +213,16 @@ static int send_or_keep(const struct app_images *how, const Orlop__App *app, Orl
     return 0;
 }
 
-int client_binds_send(const struct app_images *how, Orlop__App *app, struct arena *a) {
+int client_binds_upload_as_images(const struct app_images *how, Orlop__App *app, struct arena *a) {
     int r = 0;
     for (size_t i = 0; i < app->n_services; i++) {
         const Orlop__Service *s = app->services[i];
         for (size_t k = 0; !r && k < s->n_mounts; k++) {
-            const char *source = client_source(how, s, s->mounts[k]);
+            const char *source = client_side_bind_source(how, s, s->mounts[k]);
             if (source)
-                r = send_or_keep(how, app, s->mounts[k], source, a);
+                r = upload_or_keep_node_path(how, app, s->mounts[k], source, a);
             else if (!how->quiet)
-                warn_if_local(how, s, s->mounts[k]);
+                warn_if_source_is_under_pwd(how, s, s->mounts[k]);
         }
     }
     return r;

@@ -8,7 +8,8 @@
 #include "app_images.h"
 
 /* Uploads what has changed, and rewrites APP's mounts. Does nothing without a context or tenant. Returns an exit code. */
-must_use int client_binds_send(const struct app_images *how, Orlop__App *app, struct arena *a);
+must_use int client_binds_upload_as_images(const struct app_images *how, Orlop__App *app,
+                                           struct arena *a);
 bool client_binds_can_send(const struct app_images *how, const Orlop__App *app,
                            const Orlop__Service *s, const Orlop__Mount *m);
 

@@ -22,7 +22,7 @@ static const char *cause_of_loss(const Orlop__TaskInfo *t) {
                : NULL;
 }
 
-bool data_loss_of_container(const Orlop__TaskInfo *t) {
+bool data_loss_warn_container(const Orlop__TaskInfo *t) {
     const char *cause = cause_of_loss(t);
     if (cause)
         render_message("orlop: warning: this deletes the %s of %s without a snapshot, because %s",
@@ -31,14 +31,16 @@ bool data_loss_of_container(const Orlop__TaskInfo *t) {
     return cause != NULL;
 }
 
-static bool is_surplus(const Orlop__TaskInfo *t, Orlop__ScaleTo *const *counts, size_t n) {
+static bool is_removed_by_scale_down(const Orlop__TaskInfo *t, Orlop__ScaleTo *const *counts,
+                                     size_t n) {
     for (size_t i = 0; !t->oneoff && i < n; i++)
         if (str_eq(counts[i]->service, t->service)) return t->slot > counts[i]->replicas;
     return false;
 }
 
-/* If this request fails, so does the command's own, with a better message. */
-bool data_loss_of_app(struct client *c, char *app, Orlop__ScaleTo *const *counts, size_t n_counts) {
+/* Ignores a failed request: the command's main request then fails too, with a better message. */
+bool data_loss_warn_app(struct client *c, char *app, Orlop__ScaleTo *const *counts,
+                        size_t n_counts) {
     Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     const Orlop__TaskListAnswer *list;
@@ -47,20 +49,20 @@ bool data_loss_of_app(struct client *c, char *app, Orlop__ScaleTo *const *counts
     q.all = true;
     if (client_try(c, ORLOP__METHOD__TASK_LIST, &q, &a, &list, NULL) < 0) return false;
     for (size_t i = 0; i < list->n_tasks; i++)
-        if (!n_counts || is_surplus(list->tasks[i], counts, n_counts))
-            any |= data_loss_of_container(list->tasks[i]);
+        if (!n_counts || is_removed_by_scale_down(list->tasks[i], counts, n_counts))
+            any |= data_loss_warn_container(list->tasks[i]);
     return any;
 }
 
-static bool depends_on_node(const Orlop__SnapInfo *m, const char *node) {
+static bool is_lost_with_node(const Orlop__SnapInfo *m, const char *node) {
     const struct strv holders = {.v = m->nodes, .n = m->n_nodes};
     for (size_t i = 0; i < m->n_node_copies; i++)
         if (!str_eq(m->node_copies[i], node)) return false;
     return strv_has(&holders, node) && (!m->n_node_copies || m->n_nodes == 1);
 }
 
-bool data_loss_of_snapshots(struct client *c, const char *tenant, const char *node,
-                            const char *unless) {
+bool data_loss_warn_snapshots(struct client *c, const char *tenant, const char *node,
+                              const char *unless) {
     Orlop__SnapListRequest q = ORLOP__SNAP_LIST_REQUEST__INIT;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     const Orlop__SnapListAnswer *list;
@@ -71,7 +73,7 @@ bool data_loss_of_snapshots(struct client *c, const char *tenant, const char *no
         const Orlop__SnapInfo *m = list->snapshots[i];
         const struct tenant_id owner = tenant_of(m->app);
         if (!m->automatic || m->n_copies || (tenant && !str_eq(owner.name, tenant)) ||
-            (node && !depends_on_node(m, node)))
+            (node && !is_lost_with_node(m, node)))
             continue;
         render_message("orlop: warning: this deletes the data of removed containers in snapshot "
                        "%s%s%s%s",
@@ -81,11 +83,11 @@ bool data_loss_of_snapshots(struct client *c, const char *tenant, const char *no
     return any;
 }
 
-bool data_loss_of_state_restore(struct client *c) {
+bool data_loss_warn_state_restore(struct client *c) {
     Orlop__DataListRequest q = ORLOP__DATA_LIST_REQUEST__INIT;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     const Orlop__DataList *list;
-    bool any = data_loss_of_snapshots(c, NULL, NULL, ", unless the backup lists it");
+    bool any = data_loss_warn_snapshots(c, NULL, NULL, ", unless the backup lists it");
     if (client_try(c, ORLOP__DATA_METHOD__DATA_LIST, &q, &a, &list, NULL) < 0) return any;
     for (size_t i = 0; i < list->n_entries; i++) {
         const Orlop__DataInfo *e = list->entries[i];
@@ -98,7 +100,7 @@ bool data_loss_of_state_restore(struct client *c) {
     return any;
 }
 
-int data_loss_pause(struct client *c) {
+int data_loss_wait_for_ctrl_c(struct client *c) {
     if (!isatty(STDERR_FILENO) || tcgetpgrp(STDERR_FILENO) != getpgrp()) return 0;
     render_message("orlop: continuing in %d s; press Ctrl-C to keep that data", PAUSE_S);
     return client_wait(c, PAUSE_S * 1000) < 0 ? EXIT_INTERRUPTED : 0;

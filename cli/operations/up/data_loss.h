@@ -9,17 +9,18 @@
 /* Each of these returns whether it has warned. */
 
 /* If removing T deletes data without a snapshot. */
-bool data_loss_of_container(const Orlop__TaskInfo *t);
+bool data_loss_warn_container(const Orlop__TaskInfo *t);
 /* The same for all containers of APP, or with N_COUNTS > 0 for the replicas beyond those counts. */
-bool data_loss_of_app(struct client *c, char *app, Orlop__ScaleTo *const *counts, size_t n_counts);
+bool data_loss_warn_app(struct client *c, char *app, Orlop__ScaleTo *const *counts,
+                        size_t n_counts);
 /* For the snapshots of removed containers that have no other copy: those of TENANT, on NODE, or with NULL for both all of
  * them. UNLESS is appended to the warning. */
-bool data_loss_of_snapshots(struct client *c, const char *tenant, const char *node,
-                            const char *unless);
+bool data_loss_warn_snapshots(struct client *c, const char *tenant, const char *node,
+                              const char *unless);
 /* For all data that only the current cluster state refers to. */
-bool data_loss_of_state_restore(struct client *c);
+bool data_loss_warn_state_restore(struct client *c);
 
 /* After a warning: on a terminal, gives the user time to interrupt. Returns an exit code. */
-must_use int data_loss_pause(struct client *c);
+must_use int data_loss_wait_for_ctrl_c(struct client *c);
 
 #endif

@@ -330,7 +330,7 @@ static int wait_until_ready(struct client *c, const struct deploy *d, struct pro
         struct tally t;
         const Orlop__AppStatusAnswer *a;
         arena_init(&arena, CLIENT_ARENA_MAX);
-        int r = look(c, d, p, seen, wait_hold_ms(w, clock_mono_ms()), &arena, &a, &t);
+        int r = look(c, d, p, seen, wait_long_poll_ms(w, clock_mono_ms()), &arena, &a, &t);
         bool ready = !r && t.settled == t.all;
         if (r || t.settled + t.publishing < t.all)
             *since_ms = 0;
@@ -392,7 +392,8 @@ static int look_for_removal(struct client *c, const char *app, struct progress *
     const struct deploy all = {.app = app};
     const Orlop__AppStatusAnswer *a;
     struct err err = {0};
-    int r = deploy_next_status(c, app, seen, wait_hold_ms(w, clock_mono_ms()), arena, &a, &err);
+    int r =
+        deploy_next_status(c, app, seen, wait_long_poll_ms(w, clock_mono_ms()), arena, &a, &err);
     if (r == -ENOENT) return EXIT_OK;
     if (r == -EINTR) return EXIT_INTERRUPTED;
     if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);

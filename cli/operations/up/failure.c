@@ -24,7 +24,7 @@ static bool has_failed(const Orlop__TaskInfo *t) {
            t->status->health == ORLOP__HEALTH__HEALTH_UNHEALTHY;
 }
 
-/* One container, because replicas usually fail alike. It is never one of the revision that still serves. */
+/* Returns only one container, because replicas usually fail alike. Skips those of the last good revision. */
 static const Orlop__TaskInfo *find_failing(const Orlop__ServiceStatus *s, uint64_t revision) {
     const Orlop__TaskInfo *found = NULL;
     for (size_t i = 0; i < s->n_tasks; i++) { /* oldest first */
@@ -37,8 +37,8 @@ static const Orlop__TaskInfo *find_failing(const Orlop__ServiceStatus *s, uint64
     return found;
 }
 
-static void print_logs(struct cli *cli, const struct failed_up *up,
-                       const Orlop__AppStatusAnswer *now) {
+static void print_failed_container_logs(struct cli *cli, const struct failed_up *up,
+                                        const Orlop__AppStatusAnswer *now) {
     Orlop__LogsRequest q = ORLOP__LOGS_REQUEST__INIT;
     char *tasks[LOGS_MAX];
     for (size_t i = 0; i < now->n_services && q.n_services < LOGS_MAX; i++) {
@@ -65,7 +65,7 @@ static bool is_serving(const Orlop__ServiceStatus *s, const Orlop__TaskInfo *t) 
 }
 
 /* Appends ", NAME (2 of 3, revision 7)". */
-static void describe_service(struct buf *b, const Orlop__ServiceStatus *s) {
+static void append_serving_replica_count(struct buf *b, const Orlop__ServiceStatus *s) {
     unsigned long long oldest = 0, newest = 0;
     unsigned n = 0;
     for (size_t i = 0; i < s->n_tasks; i++) {
@@ -85,7 +85,7 @@ static void describe_service(struct buf *b, const Orlop__ServiceStatus *s) {
 }
 
 /* Whether the replicas of S that serve are about to change. Those that keep failing are not expected to. */
-static bool is_changing(const Orlop__ServiceStatus *s) {
+static bool is_rollout_unsettled(const Orlop__ServiceStatus *s) {
     uint32_t serving = 0;
     if (s->settled || *s->blocker || s->awaited || *s->schedule) return false;
     if (s->update == ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK) return true;
@@ -101,9 +101,9 @@ static bool is_changing(const Orlop__ServiceStatus *s) {
            (s->update == ORLOP__UPDATE_PHASE__UPDATE_ROLLING && !s->good_revision);
 }
 
-static const char *find_changing(const Orlop__AppStatusAnswer *now) {
+static const char *find_unsettled_service(const Orlop__AppStatusAnswer *now) {
     for (size_t i = 0; i < now->n_services; i++)
-        if (is_changing(now->services[i])) return now->services[i]->service;
+        if (is_rollout_unsettled(now->services[i])) return now->services[i]->service;
     return NULL;
 }
 
@@ -114,10 +114,10 @@ static void print_serving(const Orlop__AppStatusAnswer *now) {
     for (size_t i = 0; i < now->n_services; i++) {
         const Orlop__ServiceStatus *s = now->services[i];
         if (!s->replicas || s->awaited || *s->schedule || (s->ended && !s->running)) continue;
-        if (n++ < LISTED_MAX) describe_service(&list, s);
+        if (n++ < LISTED_MAX) append_serving_replica_count(&list, s);
     }
     if (n > LISTED_MAX) buf_printf(&list, "; %u more services are not shown", n - LISTED_MAX);
-    const char *changing = find_changing(now);
+    const char *changing = find_unsettled_service(now);
     if (changing) buf_printf(&list, "; %s is still changing", changing);
     render_message("Serving now: %s", n ? buf_str(&list) : "nothing");
     buf_fini(&list);
@@ -141,7 +141,7 @@ static void print_serving_after_revert(struct client *c, const char *app) {
             render_message("Serving now: unknown (%s)", err.text);
             return;
         }
-        const char *changing = find_changing(status);
+        const char *changing = find_unsettled_service(status);
         int64_t now_ms = clock_mono_ms();
         if (changing) changed_ms = now_ms;
         if (now_ms - changed_ms >= QUIET_MS || now_ms - start_ms >= REVERT_TIMEOUT_MS) {
@@ -180,7 +180,7 @@ void failure_print_summary(struct cli *cli, struct client *c, const struct faile
     q.app = up->app;
     if (client_try(c, ORLOP__METHOD__APP_STATUS, &q, &a, &now, NULL) < 0) return;
     if (!now->exists || now->removing) return;
-    print_logs(cli, up, now);
+    print_failed_container_logs(cli, up, now);
     if (may_revert(now))
         print_serving_after_revert(c, up->app);
     else

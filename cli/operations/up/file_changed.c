@@ -16,13 +16,13 @@ static const Orlop__Service *find_service(const Orlop__App *app, const char *nam
 }
 
 /* Reuses the deployed digests, so that a changed image does not count as a changed file. */
-static void take_images(Orlop__App *app, const Orlop__App *runs, struct arena *a) {
+static void copy_deployed_image_digests(Orlop__App *app, const Orlop__App *runs, struct arena *a) {
     for (size_t i = 0; i < app->n_services; i++) {
         Orlop__Service *s = app->services[i];
         const Orlop__Service *was = find_service(runs, s->name);
         if (!was) continue;
         if (str_eq(s->image, was->image)) s->image_digest = was->image_digest;
-        image_volumes_copy(was, s, a);
+        image_volumes_copy_inherited_mounts(was, s, a);
         for (size_t k = 0; k < s->n_mounts && k < was->n_mounts; k++)
             if (str_starts(was->mounts[k]->source, BIND_IMAGE_PREFIX) &&
                 str_eq(s->mounts[k]->target, was->mounts[k]->target))
@@ -54,8 +54,9 @@ static void warn_changed(const Orlop__DryRunAnswer *a, const struct args *names)
     if (changed.n) fputs(": run 'orlop up' to apply it, a restart does not\n", stderr);
 }
 
-static void compare(struct client *c, const struct compose_project *p, Orlop__App *app,
-                    const struct args *names, struct arena *a) {
+static void warn_if_differs_from_deployed(struct client *c, const struct compose_project *p,
+                                          Orlop__App *app, const struct args *names,
+                                          struct arena *a) {
     Orlop__AppSpecRequest spec = ORLOP__APP_SPEC_REQUEST__INIT;
     Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
     Orlop__DryRunRequest dry = ORLOP__DRY_RUN_REQUEST__INIT;
@@ -66,7 +67,7 @@ static void compare(struct client *c, const struct compose_project *p, Orlop__Ap
     spec.app = app->name;
     spec.as_accepted = true;
     if (client_try(c, ORLOP__METHOD__APP_SPEC, &spec, a, &deployed, NULL) < 0) return;
-    take_images(app, deployed->app, a);
+    copy_deployed_image_digests(app, deployed->app, a);
     client_request_id(c, &id);
     ensure(compose_inactive(p, &keep) == 0);
     ensure(compose_ranked(p, &ranked) == 0);
@@ -88,6 +89,6 @@ void file_changed_warn(struct cli *cli, const struct args *names) {
     Orlop__App *app;
     if (project_load_quietly(cli, NULL, &p) == 0 && compose_to_manifest(p, &a, &app) == 0 &&
         client_open(cli, &c) == 0)
-        compare(c, p, app, names, &a);
+        warn_if_differs_from_deployed(c, p, app, names, &a);
     compose_project_free(p);
 }

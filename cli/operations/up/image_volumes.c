@@ -20,8 +20,8 @@ struct borrower {
     struct strv visited;
 };
 
-/* An image may write a trailing slash. */
-static bool has_target(const Orlop__Service *s, const char *target) {
+/* A VOLUME path in an image may have a trailing slash. */
+static bool has_mount_at(const Orlop__Service *s, const char *target) {
     for (size_t i = 0; i < s->n_mounts; i++) {
         const char *own = s->mounts[i]->target;
         if (!str_starts(target, own)) continue;
@@ -31,9 +31,9 @@ static bool has_target(const Orlop__Service *s, const char *target) {
     return false;
 }
 
-/* False: A is full. */
+/* Returns false if the arena A is full. */
 static bool add_mount(Orlop__Service *s, const Orlop__Mount *mount, struct arena *a) {
-    if (has_target(s, mount->target)) return true;
+    if (has_mount_at(s, mount->target)) return true;
     Orlop__Mount **all = arena_alloc(a, (s->n_mounts + 1) * sizeof *all);
     Orlop__Mount *copy = arena_alloc(a, sizeof *copy);
     if (!all || !copy) return false;
@@ -50,8 +50,8 @@ static size_t index_of(const Orlop__App *app, const Orlop__Service *s) {
     return i;
 }
 
-void image_volumes_find_lenders(struct compose_project *p, const Orlop__App *app,
-                                struct volume_lender *ret) {
+void image_volumes_flag_source_services(struct compose_project *p, const Orlop__App *app,
+                                        struct volume_lender *ret) {
     for (size_t i = 0; i < app->n_services; i++) {
         const Orlop__Service *s = app->services[i];
         const char *item;
@@ -63,7 +63,8 @@ void image_volumes_find_lenders(struct compose_project *p, const Orlop__App *app
     }
 }
 
-static int borrow_declared(struct borrower *b, const Orlop__Service *owner, bool read_only) {
+static int mount_image_declared_volumes(struct borrower *b, const Orlop__Service *owner,
+                                        bool read_only) {
     const char *config = b->lenders[index_of(b->app, owner)].config_json;
     if (!config) return 0;
     json_auto_t *image = json_loads(config, 0, NULL);
@@ -78,14 +79,14 @@ static int borrow_declared(struct borrower *b, const Orlop__Service *owner, bool
         mount.target = arena_strdup(b->arena, path);
         mount.of_service = owner->name;
         mount.read_only = read_only;
-        if (*path != '/' || has_target(owner, path)) continue;
+        if (*path != '/' || has_mount_at(owner, path)) continue;
         if (!mount.target || !add_mount(b->service, &mount, b->arena))
             return err_say(b->err, -E2BIG, "service %s has too many volumes", b->service->name);
     }
     return 0;
 }
 
-static int follow(struct borrower *b, const char *service, bool read_only) {
+static int resolve_volumes_from_chain(struct borrower *b, const char *service, bool read_only) {
     const char *item;
     int r = 0;
     for (size_t i = 0; !r && (item = compose_volumes_from(b->project, service, i)); i++) {
@@ -93,15 +94,17 @@ static int follow(struct borrower *b, const char *service, bool read_only) {
         if (!owner || microvm_wanted(owner) || strv_has(&b->visited, owner->name)) continue;
         ensure(strv_add(&b->visited, owner->name) == 0);
         bool restricted = read_only || str_ends(item, ":ro");
-        r = follow(b, owner->name,
-                   restricted); /* what the owner borrows hides its image's volumes */
-        if (!r) r = borrow_declared(b, owner, restricted);
+        r = resolve_volumes_from_chain(
+            b, owner->name,
+            restricted); /* the owner's volumes_from overrides its image's volumes */
+        if (!r) r = mount_image_declared_volumes(b, owner, restricted);
     }
     return r;
 }
 
-int image_volumes_share(struct compose_project *p, Orlop__App *app,
-                        const struct volume_lender *lenders, struct arena *a, struct err *err) {
+int image_volumes_apply_volumes_from(struct compose_project *p, Orlop__App *app,
+                                     const struct volume_lender *lenders, struct arena *a,
+                                     struct err *err) {
     bool any = false;
     for (size_t i = 0; i < app->n_services; i++) any |= lenders[i].config_json != NULL;
     if (!any) return 0;
@@ -110,13 +113,15 @@ int image_volumes_share(struct compose_project *p, Orlop__App *app,
         Orlop__Service *s = app->services[i];
         struct borrower b = {
             .project = p, .lenders = lenders, .err = err, .app = app, .arena = a, .service = s};
-        if (!microvm_wanted(s)) r = follow(&b, *s->pre_start_of ? s->pre_start_of : s->name, false);
+        if (!microvm_wanted(s))
+            r = resolve_volumes_from_chain(&b, *s->pre_start_of ? s->pre_start_of : s->name, false);
         strv_fini(&b.visited);
     }
     return r;
 }
 
-void image_volumes_copy(const Orlop__Service *from, Orlop__Service *to, struct arena *a) {
+void image_volumes_copy_inherited_mounts(const Orlop__Service *from, Orlop__Service *to,
+                                         struct arena *a) {
     for (size_t i = 0; i < from->n_mounts; i++)
         if (*from->mounts[i]->of_service) ensure(add_mount(to, from->mounts[i], a));
 }

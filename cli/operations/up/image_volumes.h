@@ -12,13 +12,14 @@ struct volume_lender {
     const char *config_json; /* of its image; NULL: unknown */
 };
 
-void image_volumes_find_lenders(struct compose_project *p, const Orlop__App *app,
-                                struct volume_lender *ret);
+void image_volumes_flag_source_services(struct compose_project *p, const Orlop__App *app,
+                                        struct volume_lender *ret);
 /* Adds the mounts. -E2BIG: there are too many. */
-must_use int image_volumes_share(struct compose_project *p, Orlop__App *app,
-                                 const struct volume_lender *lenders, struct arena *a,
-                                 struct err *err);
+must_use int image_volumes_apply_volumes_from(struct compose_project *p, Orlop__App *app,
+                                              const struct volume_lender *lenders, struct arena *a,
+                                              struct err *err);
 /* Gives TO the volumes that FROM borrows from other services. TO then refers to FROM's strings. */
-void image_volumes_copy(const Orlop__Service *from, Orlop__Service *to, struct arena *a);
+void image_volumes_copy_inherited_mounts(const Orlop__Service *from, Orlop__Service *to,
+                                         struct arena *a);
 
 #endif

@@ -68,14 +68,14 @@ struct run {
 
 /* --- which containers ------------------------------------------------------------------------ */
 
-static const char *key_of(const char *app, const char *name, char buf[KEY_MAX]) {
+static const char *format_container_key(const char *app, const char *name, char buf[KEY_MAX]) {
     snprintf(buf, KEY_MAX, "%s/%s", app, name);
     return buf;
 }
 
 static void add_container(struct run *x, struct container c) {
     char key[KEY_MAX];
-    key_of(c.app, c.name, key);
+    format_container_key(c.app, c.name, key);
     if (map_get(&x->by_key, key)) return;
     if (x->n == x->room) {
         struct container *more = need(mem_array(2 * x->room + 16, sizeof *more));
@@ -88,14 +88,14 @@ static void add_container(struct run *x, struct container c) {
     ensure(map_set(&x->by_key, key, (void *) (uintptr_t) x->n) == 0);
 }
 
-static struct part *part_of(struct run *x, const char *app) {
+static struct part *get_or_add_app_selection(struct run *x, const char *app) {
     for (size_t i = 0; i < x->n_parts; i++)
         if (str_eq(x->parts[i].app, app)) return &x->parts[i];
     x->parts[x->n_parts].app = app;
     return &x->parts[x->n_parts++];
 }
 
-static bool starts(Orlop__LifeVerb verb) {
+static bool is_start_or_restart(Orlop__LifeVerb verb) {
     return verb == ORLOP__LIFE_VERB__LIFE_START || verb == ORLOP__LIFE_VERB__LIFE_RESTART;
 }
 
@@ -104,7 +104,7 @@ static bool is_in_current_app(const struct run *x, const Orlop__TaskInfo *t) {
 }
 
 /* A job can be stopped and started without having a container. Older schedulers have no jobs. */
-static void find_jobs(struct run *x) {
+static void fetch_scheduled_jobs(struct run *x) {
     Orlop__JobListRequest q = ORLOP__JOB_LIST_REQUEST__INIT;
     const Orlop__JobListAnswer *a;
     if (!x->app || x->life->verb == ORLOP__LIFE_VERB__LIFE_REMOVE) return;
@@ -125,12 +125,12 @@ static bool has_chosen_job(const struct run *x) {
     return false;
 }
 
-static void print_jobs(const struct run *x, Orlop__LifeVerb verb) {
-    if (x->dry_run || (verb != ORLOP__LIFE_VERB__LIFE_STOP && !starts(verb))) return;
+static void print_schedule_changes(const struct run *x, Orlop__LifeVerb verb) {
+    if (x->dry_run || (verb != ORLOP__LIFE_VERB__LIFE_STOP && !is_start_or_restart(verb))) return;
     for (size_t i = 0; i < x->jobs.n; i++)
         if (is_chosen_job(x, x->jobs.v[i]))
             fprintf(stderr, " Schedule %s  %s\n", x->jobs.v[i],
-                    starts(verb) ? "Started" : "Stopped");
+                    is_start_or_restart(verb) ? "Started" : "Stopped");
 }
 
 /* Selects OPERAND if it is a service or job of the current app, as the scheduler would. */
@@ -139,15 +139,15 @@ static bool choose_service(struct run *x, const Orlop__TaskListAnswer *a, const 
     for (size_t i = 0; i < a->n_tasks && !is; i++)
         is = is_in_current_app(x, a->tasks[i]) && !a->tasks[i]->oneoff &&
              str_eq(a->tasks[i]->service, operand);
-    if (is) ensure(strv_add(&part_of(x, x->app)->services, operand) == 0);
+    if (is) ensure(strv_add(&get_or_add_app_selection(x, x->app)->services, operand) == 0);
     return is;
 }
 
 /* T was selected by ID and a newer container has its name, so a kill must target only T. */
-static bool is_older(const struct run *x, const Orlop__TaskListAnswer *a, const Orlop__TaskInfo *t,
-                     const char *operand) {
+static bool targets_replaced_container(const struct run *x, const Orlop__TaskListAnswer *a,
+                                       const Orlop__TaskInfo *t, const char *operand) {
     if (x->life->verb != ORLOP__LIFE_VERB__LIFE_KILL || str_eq(t->name, operand) ||
-        !lifecycle_applies(x->life->verb, t))
+        !lifecycle_command_applies(x->life->verb, t))
         return false;
     for (size_t i = 0; i < a->n_tasks; i++)
         if (a->tasks[i]->newest && str_eq(a->tasks[i]->container, t->container)) return false;
@@ -160,8 +160,9 @@ static bool choose_container(struct run *x, const Orlop__TaskListAnswer *a, cons
         if (!str_eq(t->name, operand) && !str_eq(t->task, operand) &&
             !str_starts(t->container, operand))
             continue;
-        bool older = is_older(x, a, t, operand);
-        ensure(strv_add(&part_of(x, t->app)->containers, older ? t->task : t->name) == 0);
+        bool older = targets_replaced_container(x, a, t, operand);
+        ensure(strv_add(&get_or_add_app_selection(x, t->app)->containers,
+                        older ? t->task : t->name) == 0);
         if (older)
             add_container(x, (struct container){.app = t->app,
                                                 .name = t->task,
@@ -173,8 +174,8 @@ static bool choose_container(struct run *x, const Orlop__TaskListAnswer *a, cons
     return false;
 }
 
-static void choose_app(struct run *x, const Orlop__TaskListAnswer *a) {
-    struct part *p = part_of(x, x->app);
+static void select_whole_app(struct run *x, const Orlop__TaskListAnswer *a) {
+    struct part *p = get_or_add_app_selection(x, x->app);
     p->whole = true;
     for (size_t i = 0; x->by_file && i < a->n_tasks; i++)
         if (!a->tasks[i]->oneoff && !strv_has(&x->file, a->tasks[i]->service)) p->whole = false;
@@ -189,10 +190,10 @@ static void choose_app(struct run *x, const Orlop__TaskListAnswer *a) {
     }
 }
 
-static int choose_parts(struct run *x, const Orlop__TaskListAnswer *a) {
+static int resolve_operands(struct run *x, const Orlop__TaskListAnswer *a) {
     x->parts = need(arena_alloc(&x->arena, ((size_t) x->names->n + 1) * sizeof *x->parts));
     for (int i = 0; i <= x->names->n; i++) x->parts[i] = (struct part){0};
-    if (!x->names->n) choose_app(x, a);
+    if (!x->names->n) select_whole_app(x, a);
     for (int i = 0; i < x->names->n; i++) {
         const char *operand = x->names->operands[i];
         if (choose_service(x, a, operand) || choose_container(x, a, operand) || x->app) continue;
@@ -210,14 +211,14 @@ static bool is_chosen(struct run *x, const Orlop__TaskInfo *t, bool *ret_by_name
     for (size_t i = 0; i < x->n_parts; i++) {
         const struct part *p = &x->parts[i];
         if (!str_eq(p->app, t->app)) continue;
-        bool of_job = t->run && x->jobs.n && !starts(x->life->verb);
+        bool of_job = t->run && x->jobs.n && !is_start_or_restart(x->life->verb);
         *ret_by_name = (t->oneoff && !of_job) || (!p->whole && !strv_has(&p->services, t->service));
         return !*ret_by_name || strv_has(&p->containers, t->name);
     }
     return false;
 }
 
-/* An earlier command has asked for it already, but `start` succeeds only once it runs. */
+/* An earlier command already requested the start of T, but `start` succeeds only once it runs. */
 static bool is_start_pending(Orlop__LifeVerb verb, const Orlop__TaskInfo *t) {
     return verb == ORLOP__LIFE_VERB__LIFE_START && t->status &&
            t->status->state < ORLOP__TASK_STATE__RUNNING && !t->status->started_unix_ms &&
@@ -226,7 +227,7 @@ static bool is_start_pending(Orlop__LifeVerb verb, const Orlop__TaskInfo *t) {
 
 static void select_container(struct run *x, const Orlop__TaskInfo *t, bool ended) {
     if (x->life->verb == ORLOP__LIFE_VERB__LIFE_REMOVE && !x->life->volumes)
-        x->loses_data |= data_loss_of_container(t);
+        x->loses_data |= data_loss_warn_container(t);
     add_container(x, (struct container){.app = t->app,
                                         .name = t->name,
                                         .service = t->service,
@@ -247,29 +248,30 @@ static int select_containers(struct run *x) {
     q.all = true;
     Orlop__TaskListAnswer *answer;
     int r = client_call(x->client, ORLOP__METHOD__TASK_LIST, &q, &x->arena, &answer);
-    if (!r) find_jobs(x);
-    if (!r) r = choose_parts(x, answer);
+    if (!r) fetch_scheduled_jobs(x);
+    if (!r) r = resolve_operands(x, answer);
     const Orlop__TaskListAnswer *a = answer;
     for (size_t i = 0; !r && i < a->n_tasks; i++) {
         const Orlop__TaskInfo *t = a->tasks[i];
         bool by_name = false;
         if (!t->newest || !is_chosen(x, t, &by_name)) continue;
-        bool ended = lifecycle_applies(ORLOP__LIFE_VERB__LIFE_REMOVE, t);
+        bool ended = lifecycle_command_applies(ORLOP__LIFE_VERB__LIFE_REMOVE, t);
         if (t->run && ended && !by_name) continue; /* kept as job history */
         bool end_first = l->stop || (l->force && by_name);
-        const char *why_not = end_first ? NULL : lifecycle_refusal(l->verb, t, by_name);
+        const char *why_not = end_first ? NULL : lifecycle_refusal_reason(l->verb, t, by_name);
         if (why_not) x->code = cli_fail(EXIT_FAILED, "container %s %s", t->name, why_not);
         x->by_service |= !by_name;
-        if (end_first || lifecycle_applies(l->verb, t) || is_start_pending(l->verb, t))
+        if (end_first || lifecycle_command_applies(l->verb, t) || is_start_pending(l->verb, t))
             select_container(x, t, ended);
     }
     return r;
 }
 
-/* --- the write ------------------------------------------------------------------------------- */
+/* --- the request ----------------------------------------------------------------------------- */
 
 /* Adds the dependencies that the scheduler started as well. */
-static void add_more(struct run *x, const struct part *p, const Orlop__AppLifeAnswer *a) {
+static void add_started_dependencies(struct run *x, const struct part *p,
+                                     const Orlop__AppLifeAnswer *a) {
     for (size_t i = 0; i < a->n_containers; i++) {
         const Orlop__LifeContainer *c = a->containers[i];
         add_container(
@@ -279,8 +281,8 @@ static void add_more(struct run *x, const struct part *p, const Orlop__AppLifeAn
 }
 
 /* N = 0 selects the whole app. With MAY_BE_GONE, a missing container is a success. */
-static int write_names(struct run *x, const struct part *p, Orlop__LifeVerb verb, char **names,
-                       size_t n, bool may_be_gone) {
+static int send_lifecycle_request(struct run *x, const struct part *p, Orlop__LifeVerb verb,
+                                  char **names, size_t n, bool may_be_gone) {
     Orlop__AppLifeRequest q = ORLOP__APP_LIFE_REQUEST__INIT;
     Orlop__RequestId id;
     q.names = names;
@@ -304,17 +306,18 @@ static int write_names(struct run *x, const struct part *p, Orlop__LifeVerb verb
     int r = client_try(x->client, ORLOP__METHOD__APP_LIFE, &q, &x->arena, &answer, &err);
     if (r == -ENOENT && may_be_gone) return 0;
     if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
-    add_more(x, p, answer);
+    add_started_dependencies(x, p, answer);
     return 0;
 }
 
 static bool is_oneoff(const struct run *x, const struct part *p, const char *name) {
     char key[KEY_MAX];
-    uintptr_t at = (uintptr_t) map_get(&x->by_key, key_of(p->app, name, key));
+    uintptr_t at = (uintptr_t) map_get(&x->by_key, format_container_key(p->app, name, key));
     return at && x->list[at - 1].oneoff;
 }
 
-static int write_part(struct run *x, const struct part *p, Orlop__LifeVerb verb, bool by_name) {
+static int send_requests_for_app(struct run *x, const struct part *p, Orlop__LifeVerb verb,
+                                 bool by_name) {
     size_t n = 0;
     char **names =
         need(arena_alloc(&x->arena, (p->services.n + p->containers.n + 1) * sizeof *names));
@@ -325,16 +328,17 @@ static int write_part(struct run *x, const struct part *p, Orlop__LifeVerb verb,
             names[n++] = name;
             continue;
         }
-        int r = write_names(x, p, verb, &name, 1, true); /* `run --rm` may have been quicker */
+        int r = send_lifecycle_request(x, p, verb, &name, 1,
+                                       true); /* `run --rm` may have been quicker */
         if (r) return r;
     }
-    return n || (p->whole && !by_name) ? write_names(x, p, verb, names, n, false) : 0;
+    return n || (p->whole && !by_name) ? send_lifecycle_request(x, p, verb, names, n, false) : 0;
 }
 
 /* --- progress --------------------------------------------------------------------------------- */
 
 /* A signal other than SIGKILL need not end the container, so there is nothing to wait for. */
-static bool takes_time(const struct run *x, Orlop__LifeVerb verb) {
+static bool must_wait_for_completion(const struct run *x, Orlop__LifeVerb verb) {
     return verb != ORLOP__LIFE_VERB__LIFE_KILL || !x->life->signal || x->life->signal == SIGKILL;
 }
 
@@ -343,7 +347,8 @@ static void update_from_status(struct run *x, const Orlop__AppStatusAnswer *a) {
     for (size_t i = 0; i < a->n_services; i++)
         for (size_t k = 0; k < a->services[i]->n_tasks; k++) {
             const Orlop__TaskInfo *t = a->services[i]->tasks[k];
-            uintptr_t at = (uintptr_t) map_get(&x->by_key, key_of(a->app, t->name, key));
+            uintptr_t at =
+                (uintptr_t) map_get(&x->by_key, format_container_key(a->app, t->name, key));
             if (!at || !t->newest) continue;
             x->list[at - 1].now = t;
             x->list[at - 1].of = a->services[i];
@@ -351,7 +356,7 @@ static void update_from_status(struct run *x, const Orlop__AppStatusAnswer *a) {
 }
 
 /* The app's status omits one-offs and replaced containers. */
-static void update_by_id(struct run *x, struct container *c, struct arena *arena) {
+static void refresh_container_by_id(struct run *x, struct container *c, struct arena *arena) {
     Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
     q.task = (char *) (uintptr_t) c->before;
     Orlop__TaskInspectAnswer *answer;
@@ -360,14 +365,14 @@ static void update_by_id(struct run *x, struct container *c, struct arena *arena
 }
 
 /* C waits for a condition that can no longer be met. */
-static bool is_hopeless(const struct container *c) {
+static bool can_never_start(const struct container *c) {
     if (!c->of || !c->now) return false;
     return c->of->blocked || lifecycle_is_stuck(c->of, c->now) ||
            (c->of->failed && !c->of->running && !str_empty(c->now->waiting));
 }
 
 /* As in `up`, a service that others await is ready only once it has completed. */
-static enum lifecycle_wait wait_of(const struct run *x, const struct container *c) {
+static enum lifecycle_wait wait_condition_for(const struct run *x, const struct container *c) {
     enum lifecycle_wait wait = x->life->wait;
     return wait != LIFECYCLE_STARTED && c->of && c->of->awaited ? LIFECYCLE_COMPLETED : wait;
 }
@@ -383,7 +388,7 @@ static void print_progress(struct run *x, struct progress *p, Orlop__LifeVerb ve
                            : c->mark == PROGRESS_FAILED ? "Error"
                                                         : words->doing;
         bool slow = c->mark == PROGRESS_BUSY && clock_mono_ms() >= x->explain_at_ms;
-        const char *reason = slow ? lifecycle_waits_for(verb, c->of, c->now, c->before) : "";
+        const char *reason = slow ? lifecycle_wait_reason(verb, c->of, c->now, c->before) : "";
         if (!word && *reason) word = "Waiting";
         if (!word || c->hidden) continue;
         auto_free char *text = need(mem_printf("%s%s%s", word, *reason ? ": " : "", reason));
@@ -397,7 +402,7 @@ static bool is_unhealthy(const struct container *c) {
 }
 
 /* As in `up`, an unhealthy container fails the command if others are waiting for dependencies. */
-static void blame_unhealthy(struct run *x) {
+static void fail_unhealthy_if_others_wait(struct run *x) {
     bool waits = false;
     for (size_t i = 0; i < x->n; i++)
         waits |= x->list[i].mark == PROGRESS_BUSY && x->list[i].now &&
@@ -429,16 +434,16 @@ static int report_failure(struct run *x, const struct container *c) {
 }
 
 /* Whether condition IS has held for MS. */
-static bool lasts(bool is, int64_t *since_ms, int64_t ms) {
+static bool has_been_true_for(bool is, int64_t *since_ms, int64_t ms) {
     if (!is || !*since_ms) *since_ms = is ? clock_mono_ms() : 0;
     return is && clock_mono_ms() - *since_ms >= ms;
 }
 
-/* Another replica lacks room, so the service has failed, as with `up`. */
-static bool is_held_back(struct container *c, Orlop__LifeVerb verb) {
+/* No node has capacity for another replica of the service, so the restart fails, as `up` would. */
+static bool is_behind_stuck_replica(struct container *c, Orlop__LifeVerb verb) {
     bool held = verb == ORLOP__LIFE_VERB__LIFE_RESTART && c->now && c->of &&
-                lifecycle_is_held_back(c->of, c->now, c->before);
-    return lasts(held, &c->held_ms, HELD_MS);
+                lifecycle_is_behind_stuck_replica(c->of, c->now, c->before);
+    return has_been_true_for(held, &c->held_ms, HELD_MS);
 }
 
 static const char *blocker_of(const struct container *c, Orlop__LifeVerb verb) {
@@ -450,11 +455,11 @@ static bool can_be_removed_unstopped(const struct run *x, const struct container
                                      Orlop__LifeVerb verb) {
     if (x->life->before_removal) return *blocker_of(c, verb);
     return x->life->verb == ORLOP__LIFE_VERB__LIFE_REMOVE && verb != x->life->verb && c->now &&
-           lifecycle_applies(x->life->verb, c->now);
+           lifecycle_command_applies(x->life->verb, c->now);
 }
 
-/* Some containers are not done. -1: keep waiting. */
-static int check_wait(struct run *x, Orlop__LifeVerb verb) {
+/* Called while some containers are not done. Returns an exit code, or -1 to keep waiting. */
+static int check_timeout_and_blockers(struct run *x, Orlop__LifeVerb verb) {
     size_t i = 0;
     while (i < x->n && !*blocker_of(&x->list[i], verb)) i++;
     enum wait_result result = wait_check(&x->wait, i < x->n, clock_mono_ms());
@@ -493,23 +498,24 @@ static int poll_status(struct run *x, struct progress *p, Orlop__LifeVerb verb,
     for (size_t i = 0; i < x->n; i++) {
         struct container *c = &x->list[i];
         if (c->mark != PROGRESS_BUSY) continue;
-        if (c->oneoff || c->older) update_by_id(x, c, arena);
-        if (takes_time(x, verb))
-            c->mark = lifecycle_progress(verb, wait_of(x, c), c->now, c->before);
+        if (c->oneoff || c->older) refresh_container_by_id(x, c, arena);
+        if (must_wait_for_completion(x, verb))
+            c->mark = lifecycle_progress(verb, wait_condition_for(x, c), c->now, c->before);
         else if (!*blocker_of(c, verb))
             c->mark = PROGRESS_DONE;
-        if (c->mark == PROGRESS_BUSY && ((starts(verb) && is_hopeless(c)) || is_held_back(c, verb)))
+        if (c->mark == PROGRESS_BUSY &&
+            ((is_start_or_restart(verb) && can_never_start(c)) || is_behind_stuck_replica(c, verb)))
             c->mark = PROGRESS_FAILED;
         busy += c->mark == PROGRESS_BUSY && !can_be_removed_unstopped(x, c, verb);
     }
-    if (starts(verb)) blame_unhealthy(x);
+    if (is_start_or_restart(verb)) fail_unhealthy_if_others_wait(x);
     print_progress(x, p, verb);
     for (size_t i = 0; i < x->n; i++)
         if (x->list[i].mark == PROGRESS_FAILED) return report_failure(x, &x->list[i]);
-    return busy ? check_wait(x, verb) : EXIT_OK;
+    return busy ? check_timeout_and_blockers(x, verb) : EXIT_OK;
 }
 
-static int follow(struct run *x, Orlop__LifeVerb verb) {
+static int wait_with_progress(struct run *x, Orlop__LifeVerb verb) {
     struct progress p;
     x->wait = wait_start(x->life->wait_timeout_s, clock_mono_ms());
     x->explain_at_ms = clock_mono_ms() + EXPLAIN_AFTER_MS;
@@ -533,16 +539,17 @@ static int follow(struct run *x, Orlop__LifeVerb verb) {
     return r;
 }
 
-static int apply_verb(struct run *x, Orlop__LifeVerb verb, bool by_name) {
+static int send_command_and_wait(struct run *x, Orlop__LifeVerb verb, bool by_name) {
     int r = 0;
-    for (size_t i = 0; i < x->n_parts && !r; i++) r = write_part(x, &x->parts[i], verb, by_name);
-    if (!r) print_jobs(x, verb);
+    for (size_t i = 0; i < x->n_parts && !r; i++)
+        r = send_requests_for_app(x, &x->parts[i], verb, by_name);
+    if (!r) print_schedule_changes(x, verb);
     if (r || x->life->detach || x->dry_run || !x->n) return r;
     for (size_t i = 0; i < x->n; i++) {
         x->list[i].hidden = by_name && x->list[i].ended;
         x->list[i].mark = PROGRESS_BUSY;
     }
-    return follow(x, verb);
+    return wait_with_progress(x, verb);
 }
 
 /* --- the command ------------------------------------------------------------------------------ */
@@ -558,7 +565,7 @@ int lifecycle_parse_timeout(const struct usage *u, const char *text, uint64_t *r
     return 0;
 }
 
-static int ask_status(struct run *x, const Orlop__AppStatusAnswer **ret) {
+static int fetch_app_status(struct run *x, const Orlop__AppStatusAnswer **ret) {
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
     q.app = x->app;
     Orlop__AppStatusAnswer *answer;
@@ -575,7 +582,7 @@ static int report_nothing_to_do(struct run *x) {
         fprintf(stderr, "%s\n", x->life->nothing);
         return 0;
     }
-    int r = x->names->n ? 0 : ask_status(x, &a);
+    int r = x->names->n ? 0 : fetch_app_status(x, &a);
     if (!r && !x->names->n && !a->exists)
         fprintf(stderr, "orlop: no such app %s: nothing to do\n", x->app);
     return r;
@@ -588,11 +595,11 @@ static bool has_container(const Orlop__ServiceStatus *s) {
 }
 
 /* Unlike `up`, `start` does not create containers. */
-static int check_start(struct run *x) {
+static int check_services_have_containers(struct run *x) {
     const struct args *names = x->names;
     if (!x->app) return 0;
     const Orlop__AppStatusAnswer *a;
-    int r = ask_status(x, &a);
+    int r = fetch_app_status(x, &a);
     for (size_t i = 0; !r && i < a->n_services; i++) {
         const Orlop__ServiceStatus *s = a->services[i];
         bool named = !names->n && (!x->by_file || strv_has(&x->file, s->service));
@@ -605,7 +612,7 @@ static int check_start(struct run *x) {
     return r;
 }
 
-static bool names_containers(const struct run *x) {
+static bool selects_containers_by_name(const struct run *x) {
     for (size_t i = 0; i < x->n_parts; i++)
         if (x->parts[i].containers.n) return true;
     return false;
@@ -617,7 +624,7 @@ static bool has_running(const struct run *x) {
     return false;
 }
 
-/* The scheduler previews one write at a time, and would find the running containers unchanged. */
+/* The scheduler's dry run covers one request, so it cannot preview a stop followed by a removal. */
 static int preview_removal(const struct run *x) {
     for (size_t i = 0; i < x->n; i++) {
         const struct container *c = &x->list[i];
@@ -629,12 +636,12 @@ static int preview_removal(const struct run *x) {
     return 0;
 }
 
-static int run_parts(struct run *x) {
+static int select_confirm_and_apply(struct run *x) {
     const struct life *l = x->life;
-    int r = l->verb == ORLOP__LIFE_VERB__LIFE_START ? check_start(x) : 0;
+    int r = l->verb == ORLOP__LIFE_VERB__LIFE_START ? check_services_have_containers(x) : 0;
     if (!r) r = select_containers(x);
     bool stops_job = !r && l->verb == ORLOP__LIFE_VERB__LIFE_STOP && has_chosen_job(x);
-    if (!r && !x->n && !starts(l->verb) && !stops_job) return report_nothing_to_do(x);
+    if (!r && !x->n && !is_start_or_restart(l->verb) && !stops_job) return report_nothing_to_do(x);
     if (!r && l->confirm && x->by_service && !x->dry_run) {
         struct strv names = {0};
         for (size_t i = 0; i < x->n; i++) ensure(strv_add(&names, x->list[i].name) == 0);
@@ -642,16 +649,16 @@ static int run_parts(struct run *x) {
         strv_fini(&names);
         if (!yes) return 0;
     } else if (!r && x->loses_data && !x->dry_run && !(l->confirm && l->force)) {
-        r = data_loss_pause(x->client);
+        r = data_loss_wait_for_ctrl_c(x->client);
     }
     if (!r && x->dry_run && l->verb == ORLOP__LIFE_VERB__LIFE_REMOVE && has_running(x))
         return preview_removal(x);
-    if (!r && x->dry_run) return apply_verb(x, l->verb, false);
+    if (!r && x->dry_run) return send_command_and_wait(x, l->verb, false);
     if (!r && l->stop)
-        r = apply_verb(x, ORLOP__LIFE_VERB__LIFE_STOP, false);
-    else if (!r && l->force && names_containers(x))
-        r = apply_verb(x, ORLOP__LIFE_VERB__LIFE_KILL, true);
-    return r ? r : apply_verb(x, l->verb, false);
+        r = send_command_and_wait(x, ORLOP__LIFE_VERB__LIFE_STOP, false);
+    else if (!r && l->force && selects_containers_by_name(x))
+        r = send_command_and_wait(x, ORLOP__LIFE_VERB__LIFE_KILL, true);
+    return r ? r : send_command_and_wait(x, l->verb, false);
 }
 
 int lifecycle_run(struct cli *cli, const struct usage *u, const struct life *l,
@@ -663,7 +670,7 @@ int lifecycle_run(struct cli *cli, const struct usage *u, const struct life *l,
         x.by_file = project_services(cli, false, &x.file);
     if (!r) r = client_open(cli, &x.client);
     arena_init(&x.arena, CLIENT_ARENA_MAX);
-    if (!r) r = run_parts(&x);
+    if (!r) r = select_confirm_and_apply(&x);
     for (size_t i = 0; i < x.n_parts; i++) {
         strv_fini(&x.parts[i].services);
         strv_fini(&x.parts[i].containers);

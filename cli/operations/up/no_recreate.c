@@ -15,28 +15,29 @@
         while (from < (old)->n_##list && !str_eq((old)->list[from]->key, name)) from++;            \
         if (from == (old)->n_##list) break;                                                        \
         while (to < (app)->n_##list && !str_eq((app)->list[to]->key, name)) to++;                  \
-        if (to == (app)->n_##list) (app)->list = grow((app)->list, &(app)->n_##list, arena);       \
+        if (to == (app)->n_##list)                                                                 \
+            (app)->list = grow_pointer_array((app)->list, &(app)->n_##list, arena);                \
         (app)->list[to] = (old)->list[from];                                                       \
     } while (0)
 
 /* Returns a copy of the *N pointers in LIST, with room for one more, and increments *N. */
-static void *grow(const void *list, size_t *n, struct arena *a) {
+static void *grow_pointer_array(const void *list, size_t *n, struct arena *a) {
     void *longer = need(arena_alloc(a, (*n + 1) * sizeof(void *)));
     if (*n) memcpy(longer, list, *n * sizeof(void *));
     ++*n;
     return longer;
 }
 
-static void keep_contents(Orlop__App *app, const Orlop__App *old, const Orlop__Service *s,
-                          struct arena *a) {
+static void keep_old_secrets_and_configs(Orlop__App *app, const Orlop__App *old,
+                                         const Orlop__Service *s, struct arena *a) {
     for (size_t i = 0; i < s->n_secrets; i++)
         KEEP(app, old, secrets, name, s->secrets[i]->source, a);
     for (size_t i = 0; i < s->n_configs; i++)
         KEEP(app, old, configs, name, s->configs[i]->source, a);
 }
 
-static void keep_attachments(Orlop__App *app, const Orlop__App *old, const Orlop__Service *s,
-                             struct arena *a) {
+static void keep_old_networks_and_volumes(Orlop__App *app, const Orlop__App *old,
+                                          const Orlop__Service *s, struct arena *a) {
     for (size_t i = 0; i < s->n_networks; i++)
         KEEP(app, old, networks, key, s->networks[i]->network, a);
     for (size_t i = 0; i < s->n_mounts; i++)
@@ -45,7 +46,8 @@ static void keep_attachments(Orlop__App *app, const Orlop__App *old, const Orlop
 }
 
 /* Settings that need no new container still come from the file. */
-static void keep_service(Orlop__App *app, size_t index, const Orlop__App *old, struct arena *a) {
+static void keep_old_service_definition(Orlop__App *app, size_t index, const Orlop__App *old,
+                                        struct arena *a) {
     const Orlop__Service *s = app->services[index];
     Orlop__Service *was = up_find_service(old, s->name, strlen(s->name));
     if (!was) return;
@@ -57,13 +59,13 @@ static void keep_service(Orlop__App *app, size_t index, const Orlop__App *old, s
     was->n_routes = s->n_routes;
     was->unread_labels = s->unread_labels;
     app->services[index] = was;
-    keep_contents(app, old, was, a);
-    keep_attachments(app, old, was, a);
+    keep_old_secrets_and_configs(app, old, was, a);
+    keep_old_networks_and_volumes(app, old, was, a);
 }
 
 /* Sends Q. Returns an exit code. */
-static int fetch(struct client *c, const Orlop__AppSpecRequest *q, struct arena *a,
-                 const Orlop__AppSpecAnswer **ret) {
+static int fetch_app_spec(struct client *c, const Orlop__AppSpecRequest *q, struct arena *a,
+                          const Orlop__AppSpecAnswer **ret) {
     Orlop__AppSpecAnswer *response;
     int r = client_call(c, ORLOP__METHOD__APP_SPEC, q, a, &response);
     if (!r) *ret = response;
@@ -71,7 +73,7 @@ static int fetch(struct client *c, const Orlop__AppSpecRequest *q, struct arena 
 }
 
 /* The revision that served before the update of SERVICE failed, or 0. */
-static uint64_t good_revision(const Orlop__AppStatusAnswer *status, const char *service) {
+static uint64_t last_good_revision(const Orlop__AppStatusAnswer *status, const char *service) {
     for (size_t i = 0; i < status->n_services; i++) {
         const Orlop__ServiceStatus *s = status->services[i];
         if (str_eq(s->service, service))
@@ -87,16 +89,17 @@ int no_recreate_keep_deployed(struct client *c, const Orlop__AppStatusAnswer *st
     if (!status || !status->exists || status->removing) return 0;
     q.app = app->name;
     q.as_accepted = true;
-    int r = fetch(c, &q, a, &deployed);
+    int r = fetch_app_spec(c, &q, a, &deployed);
     if (r) return r;
-    for (size_t i = 0; i < app->n_services; i++) keep_service(app, i, deployed->app, a);
+    for (size_t i = 0; i < app->n_services; i++)
+        keep_old_service_definition(app, i, deployed->app, a);
     /* A scheduler of release 0.4 returns the newest revision even if it was rejected. */
     q.as_accepted = false;
     for (size_t i = 0; !r && i < app->n_services; i++) {
-        q.revision = good_revision(status, app->services[i]->name);
+        q.revision = last_good_revision(status, app->services[i]->name);
         if (!q.revision || q.revision >= deployed->revision) continue;
-        if (!good || good->revision != q.revision) r = fetch(c, &q, a, &good);
-        if (!r) keep_service(app, i, good->app, a);
+        if (!good || good->revision != q.revision) r = fetch_app_spec(c, &q, a, &good);
+        if (!r) keep_old_service_definition(app, i, good->app, a);
     }
     return r;
 }

@@ -61,8 +61,8 @@ struct pipeline {
 
 enum pipeline_step pipeline_next(struct pipeline *p);
 /* Whether a later step reads the volumes or ports of `image`, so that resolving its digest is not enough. */
-bool pipeline_needs_config(const struct pipeline *p);
+bool pipeline_needs_image_config(const struct pipeline *p);
 /* After a dry run: adds the services whose digests a build or pull may still change. */
-void pipeline_list_uncertain(const struct pipeline *p, struct strv *ret);
+void pipeline_list_uncertain_services(const struct pipeline *p, struct strv *ret);
 
 #endif

@@ -3,8 +3,8 @@
 
 #include "proto/base/str.h"
 
-static enum compose_pull_when apply_flags(const struct compose_pull *policy,
-                                          const struct pull_flags *flags) {
+static enum compose_pull_when effective_pull_policy(const struct compose_pull *policy,
+                                                    const struct pull_flags *flags) {
     if (flags->build && policy->built) return COMPOSE_PULL_BUILD;
     if (flags->pull_built && policy->built) return COMPOSE_PULL_ALWAYS;
     if (!flags->pull) return policy->when;
@@ -14,7 +14,7 @@ static enum compose_pull_when apply_flags(const struct compose_pull *policy,
 
 unsigned pull_policy_sources(const struct compose_pull *policy, bool named,
                              const struct pull_flags *flags) {
-    enum compose_pull_when when = apply_flags(policy, flags);
+    enum compose_pull_when when = effective_pull_policy(policy, flags);
     unsigned build = policy->built && !flags->no_build ? SOURCE_BUILD : 0;
     unsigned pull = SOURCE_PULL | (policy->built && !flags->pull_built ? SOURCE_FALLBACK : 0);
     if (when == COMPOSE_PULL_BUILD) return build ? build : SOURCE_PRESENT;

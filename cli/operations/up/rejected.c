@@ -19,11 +19,12 @@ static bool is_rejected_in(const Orlop__RevisionInfo *m, const Orlop__Service *d
 }
 
 /* Ignores dependencies, which --no-deps removes, and the contents of secrets, which the scheduler redacts. */
-static bool has_definition(struct client *c, char *app, uint64_t revision, Orlop__Service def) {
+static bool revision_has_same_service(struct client *c, char *app, uint64_t revision,
+                                      Orlop__Service def) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     char list[SERVICE_DIFF_MAX];
-    const Orlop__App *stored = app_changes_fetch(c, app, revision, &a);
-    const Orlop__Service *old = stored ? revisions_service(stored, def.name) : NULL;
+    const Orlop__App *stored = app_changes_fetch_revision(c, app, revision, &a);
+    const Orlop__Service *old = stored ? revisions_find_service(stored, def.name) : NULL;
     if (!old) return false;
     def.depends_on = old->depends_on;
     def.n_depends_on = old->n_depends_on;
@@ -36,28 +37,31 @@ static bool has_definition(struct client *c, char *app, uint64_t revision, Orlop
     return !service_diff(stored, &local, def.name, list);
 }
 
-/* The oldest revision with DEF and that result, or 0. */
-static uint64_t find_with_result(struct client *c, char *app, const Orlop__AppHistory *h,
-                                 const Orlop__Service *def, bool rejected) {
+/* The oldest revision in which DEF was rejected (if REJECTED) or accepted (otherwise), or 0. */
+static uint64_t find_rejected_or_accepted_revision(struct client *c, char *app,
+                                                   const Orlop__AppHistory *h,
+                                                   const Orlop__Service *def, bool rejected) {
     for (size_t i = h->n_revisions; i-- > 0;) {
         const Orlop__RevisionInfo *m = h->revisions[i];
         if (m->n_superseded) continue; /* neither accepted nor rejected */
-        if (is_rejected_in(m, def) == rejected && has_definition(c, app, m->revision, *def))
+        if (is_rejected_in(m, def) == rejected &&
+            revision_has_same_service(c, app, m->revision, *def))
             return m->revision;
     }
     return 0;
 }
 
-void rejected_warn(struct client *c, const Orlop__App *file, const char *service) {
+void rejected_warn_if_definition_failed(struct client *c, const Orlop__App *file,
+                                        const char *service) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     Orlop__AppHistoryRequest q = ORLOP__APP_HISTORY_REQUEST__INIT;
-    const Orlop__Service *def = revisions_service(file, service);
+    const Orlop__Service *def = revisions_find_service(file, service);
     Orlop__AppHistory *history;
     q.app = file->name;
     if (!def || client_try(c, ORLOP__HISTORY_METHOD__APP_HISTORY, &q, &a, &history, NULL) < 0)
         return;
-    const uint64_t revision = find_with_result(c, file->name, history, def, true);
-    if (revision && !find_with_result(c, file->name, history, def, false))
+    const uint64_t revision = find_rejected_or_accepted_revision(c, file->name, history, def, true);
+    if (revision && !find_rejected_or_accepted_revision(c, file->name, history, def, false))
         render_message("orlop: warning: running %s as the Compose file defines it, although that "
                        "release (revision %llu) was rejected",
                        service, (unsigned long long) revision);

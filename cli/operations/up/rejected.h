@@ -6,6 +6,7 @@
 #include "cli/client/client.h"
 
 /* Warns if only rejected revisions define SERVICE as FILE does. Prints nothing if the history is unavailable. */
-void rejected_warn(struct client *c, const Orlop__App *file, const char *service);
+void rejected_warn_if_definition_failed(struct client *c, const Orlop__App *file,
+                                        const char *service);
 
 #endif

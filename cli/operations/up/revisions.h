@@ -10,10 +10,10 @@
 
 /* The oldest last-good revision among the services whose update failed, or 0 if there is none or NEWEST shows that
  * it is no longer retained. The revisions after it never became ready. */
-uint64_t revisions_good(const Orlop__AppStatusAnswer *now, const Orlop__AppSpecAnswer *newest,
-                        const struct args *names);
+uint64_t revisions_find_last_good(const Orlop__AppStatusAnswer *now,
+                                  const Orlop__AppSpecAnswer *newest, const struct args *names);
 /* Whether OLD is a default target: it differs from NEWEST, was not rolled back, and would not restore a service that failed. */
-bool revisions_is_target(const Orlop__AppSpecAnswer *newest, const Orlop__AppSpecAnswer *old,
-                         const struct args *names);
+bool revisions_is_rollback_target(const Orlop__AppSpecAnswer *newest,
+                                  const Orlop__AppSpecAnswer *old, const struct args *names);
 
 #endif

@@ -26,7 +26,7 @@ bool route_ports_need_image(const Orlop__Service *s) {
     return false;
 }
 
-void route_ports_set(Orlop__Service *s, const Orlop__ImageInfo *image) {
+void route_ports_set_from_image(Orlop__Service *s, const Orlop__ImageInfo *image) {
     json_t *root = json_loads(image->config_json, 0, NULL);
     uint32_t port =
         choose_exposed_port(json_object_get(json_object_get(root, "config"), "ExposedPorts"));

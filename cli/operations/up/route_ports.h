@@ -12,6 +12,6 @@
 /* Whether a route of S has `default_port`. */
 bool route_ports_need_image(const Orlop__Service *s);
 /* Sets the port of those routes. IMAGE is the response to IMAGE_INSPECT. */
-void route_ports_set(Orlop__Service *s, const Orlop__ImageInfo *image);
+void route_ports_set_from_image(Orlop__Service *s, const Orlop__ImageInfo *image);
 
 #endif

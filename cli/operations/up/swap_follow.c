@@ -46,8 +46,9 @@ static void print_swap_progress(struct swap_watch *w, const Orlop__SwapStatusAns
     print_swap_message(w, now->waiting);
 }
 
-/* *RET is in A. */
-static int await_files(struct swap_watch *w, struct arena *a, const Orlop__Swap **ret) {
+/* *RET is allocated in A. */
+static int wait_for_data_replacement(struct swap_watch *w, struct arena *a,
+                                     const Orlop__Swap **ret) {
     Orlop__SwapStatusRequest q = ORLOP__SWAP_STATUS_REQUEST__INIT;
     struct err err = {0};
     const Orlop__SwapStatusAnswer *now;
@@ -127,7 +128,7 @@ static void report_failover(const Orlop__Swap *m) {
                    *f->from ? f->from : "a lost disk", f->to, loss);
 }
 
-int swap_latest(struct client *c, char *app, struct arena *a, const Orlop__Swap **ret) {
+int swap_fetch_latest(struct client *c, char *app, struct arena *a, const Orlop__Swap **ret) {
     Orlop__SwapStatusRequest q = ORLOP__SWAP_STATUS_REQUEST__INIT;
     Orlop__SwapStatusAnswer *response;
     q.app = app;
@@ -141,7 +142,7 @@ int swap_follow(struct client *c, char *app, bool undoes, uint32_t timeout_s) {
     const Orlop__Swap *m = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     client_catch_interrupt(c);
-    int r = await_files(&w, &a, &m);
+    int r = wait_for_data_replacement(&w, &a, &m);
     bool failed = !r && (m->back || m->phase == ORLOP__SWAP__PHASE__FAILED);
     if (failed) str_make_printable(m->text, "");
     if (failed && !undoes)

@@ -7,7 +7,8 @@
 #include "snapshot.pb-c.h"
 
 /* The app's current or latest operation, in A; NULL if there is none. Returns an exit code. */
-must_use int swap_latest(struct client *c, char *app, struct arena *a, const Orlop__Swap **ret);
+must_use int swap_fetch_latest(struct client *c, char *app, struct arena *a,
+                               const Orlop__Swap **ret);
 /* UNDOES: the user requested an undo. TIMEOUT_S 0: no limit. Exit codes as for deploy_follow. */
 must_use int swap_follow(struct client *c, char *app, bool undoes, uint32_t timeout_s);
 

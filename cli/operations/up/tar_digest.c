@@ -10,19 +10,19 @@
 #include "proto/base/str.h"
 #include "runtime/fs/tar.h"
 
-static int describe_members(const uint8_t *tar, size_t size, struct strv *ret) {
+static int list_member_fingerprints(const uint8_t *tar, size_t size, struct strv *ret) {
     char content[FILES_HEX];
     auto_free struct tar_extra *extra = need(mem_zalloc(sizeof *extra));
     auto_free struct tar_member *m = need(mem_zalloc(sizeof *m));
     for (size_t at = 0; at + TAR_BLOCK <= size; at += m->size + tar_padding(m->size)) {
-        int r = tar_get(tar + at, m, NULL);
+        int r = tar_parse_header(tar + at, m, NULL);
         if (r <= 0) return r;
         at += TAR_BLOCK;
-        tar_apply(extra, m);
+        tar_apply_extended_header(extra, m);
         if (m->size > size - at) break;
         if (m->type == 'x') {
             auto_free char *text = need(mem_printf("%.*s", (int) m->size, (const char *) tar + at));
-            r = tar_parse_extra(extra, m->type, text, strlen(text), NULL);
+            r = tar_parse_extended_header(extra, m->type, text, strlen(text), NULL);
             if (r < 0) return r;
             continue;
         }
@@ -38,7 +38,7 @@ int tar_digest(int fd, size_t start, size_t end, char ret[static FILES_HEX]) {
     auto_strv struct strv members = {0};
     uint8_t *file = mmap(NULL, end, PROT_READ, MAP_PRIVATE, fd, 0);
     if (file == MAP_FAILED) return -errno;
-    int r = describe_members(file + start, end - start, &members);
+    int r = list_member_fingerprints(file + start, end - start, &members);
     (void) munmap(file, end);
     strv_sort(&members);
     *ret = 0;

@@ -37,7 +37,8 @@ static const Orlop__Tenant *fetch_own_tenant(struct client *c, struct arena *a) 
     return m->own && m->n_tenants == 1 ? m->tenants[0]->wanted : NULL;
 }
 
-static void check_build(struct problem_list *l, const Orlop__Service *s, struct arena *a) {
+static void check_no_build_needed(struct problem_list *l, const Orlop__Service *s,
+                                  struct arena *a) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     Orlop__ImageInfo *response;
     q.name = s->image;
@@ -52,8 +53,8 @@ static void check_build(struct problem_list *l, const Orlop__Service *s, struct 
     (void) add_problem(l, text);
 }
 
-static void check_limits(struct problem_list *l, const Orlop__Tenant *t,
-                         const Orlop__Resources *r) {
+static void check_required_resource_limits(struct problem_list *l, const Orlop__Tenant *t,
+                                           const Orlop__Resources *r) {
     if (t->cpu_millis && !t->default_cpu_millis && !(r && r->cpu_limit_millis))
         (void) add_problem(l, "the tenant's CPU quota requires `cpus`");
     if (t->memory_bytes && !t->default_memory_bytes && !(r && r->memory_limit_bytes))
@@ -72,9 +73,9 @@ static void check_service(struct problem_list *l, const Orlop__Tenant *t, Orlop_
     if (*t->isolation && *s.isolation && !str_eq(s.isolation, t->isolation))
         (void) add_problem(l, "the tenant does not allow this `isolation`; remove that key");
     if (*t->isolation) s.isolation = t->isolation;
-    check_build(l, &s, a);
+    check_no_build_needed(l, &s, a);
     (void) check_tenant_restrictions(&app, &s, add_problem, l);
-    check_limits(l, t, s.resources);
+    check_required_resource_limits(l, t, s.resources);
 }
 
 void tenant_problems_print(const struct app_images *how, const Orlop__App *app) {

@@ -39,14 +39,14 @@ struct up {
 };
 
 Orlop__Service *up_find_service(const Orlop__App *app, const char *name, size_t len);
-bool up_is_named(const struct args *args, const char *service);
+bool up_is_service_in_args(const struct args *args, const char *service);
 
 /* Submits APP, or prints a dry run. ONLY: services to change; empty: all. Returns an exit code. */
 int up_write(struct client *c, struct up *up, const struct args *args, Orlop__App *app,
              const struct strv *only, const struct strv *keep, struct arena *a);
 
 /* Checks that the attach options name services that are being started. Returns an exit code. */
-int up_check_attached(const struct up *up, const Orlop__App *app, const struct strv *only);
+int up_check_attach_options(const struct up *up, const Orlop__App *app, const struct strv *only);
 /* Waits for the deployment submitted at BEGIN (Unix ns). */
 int up_follow(struct cli *cli, struct client *c, struct up *up, const struct compose_project *p,
               const struct args *args, const Orlop__App *app, const struct strv *only,
@@ -63,11 +63,12 @@ enum up_watch {
 };
 int up_watch(struct cli *cli, const struct args *args, enum up_watch begin);
 /* Whether a file change could fix an `up` that failed with CODE. */
-bool up_watch_stays(int code);
+bool up_watch_continues_after_error(int code);
 /* Forks the watcher; call before opening a client. Returns an exit code. */
-must_use int up_watch_begin(struct cli *cli, const struct args *args, struct up_watcher *ret);
+must_use int up_watch_fork_watcher(struct cli *cli, const struct args *args,
+                                   struct up_watcher *ret);
 /* Tells the watcher that the containers are running. */
-void up_watch_go(struct up_watcher *w);
-void up_watch_end(struct up_watcher *w);
+void up_watch_signal_start(struct up_watcher *w);
+void up_watch_stop_watcher(struct up_watcher *w);
 
 #endif

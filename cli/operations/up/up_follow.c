@@ -39,8 +39,9 @@ int up_follow_logs(struct cli *cli, const struct compose_project *p, const Orlop
     return r;
 }
 
-/* Services that one of JUDGED waits for until they complete. */
-static void find_jobs(const Orlop__App *app, const struct strv *judged, struct strv *ret) {
+/* Lists the services that a service in JUDGED depends on with `service_completed_successfully`. */
+static void find_run_to_completion_deps(const Orlop__App *app, const struct strv *judged,
+                                        struct strv *ret) {
     for (size_t i = 0; i < app->n_services; i++) {
         const Orlop__Service *s = app->services[i];
         for (size_t k = 0; strv_has(judged, s->name) && k < s->n_depends_on; k++)
@@ -50,8 +51,8 @@ static void find_jobs(const Orlop__App *app, const struct strv *judged, struct s
 }
 
 /* Waits for the named services, or all in the file. Services of inactive profiles are ignored. */
-static int follow(struct client *c, const struct up *up, const Orlop__App *app,
-                  const struct strv *only) {
+static int wait_for_deployment(struct client *c, const struct up *up, const Orlop__App *app,
+                               const struct strv *only) {
     auto_strv struct strv judged = {0};
     for (size_t i = 0; i < app->n_services; i++)
         if (only->n == 0 || strv_has(only, app->services[i]->name))
@@ -69,15 +70,15 @@ static int follow(struct client *c, const struct up *up, const Orlop__App *app,
 
 /* --attach selects exclusively. Otherwise this hides `attach: false`, --no-attach and, by default,
  * the dependencies of the named services. */
-static bool is_shown(const struct up *up, const struct compose_project *p, const struct args *args,
-                     const char *service) {
+static bool should_show_logs(const struct up *up, const struct compose_project *p,
+                             const struct args *args, const char *service) {
     if (up->attach.n) return strv_has(&up->attach, service);
-    if (args->n && !up->attach_deps && !up_is_named(args, service)) return false;
+    if (args->n && !up->attach_deps && !up_is_service_in_args(args, service)) return false;
     return compose_is_attached(p, service) && !strv_has(&up->no_attach, service);
 }
 
-static void name_containers(const struct cli *cli, const Orlop__App *app, const Orlop__Service *s,
-                            struct strv *ret) {
+static void list_container_names(const struct cli *cli, const Orlop__App *app,
+                                 const Orlop__Service *s, struct strv *ret) {
     const char *of = mode_of(cli)->attaches ? "" : app->name, *dash = *of ? "-" : "";
     for (uint32_t k = 1; k <= s->replicas; k++)
         ensure(strv_take(ret, need(str_empty(s->container_name)
@@ -86,7 +87,7 @@ static void name_containers(const struct cli *cli, const Orlop__App *app, const 
 }
 
 /* The attach options must name services that are being started. */
-int up_check_attached(const struct up *up, const Orlop__App *app, const struct strv *only) {
+int up_check_attach_options(const struct up *up, const Orlop__App *app, const struct strv *only) {
     const struct strv from = {.v = (char *[]){(char *) (uintptr_t) up->attached.code_from},
                               .n = up->attached.code_from != NULL};
     const struct strv *const lists[] = {&up->attach, &up->no_attach, &from};
@@ -100,9 +101,9 @@ int up_check_attached(const struct up *up, const Orlop__App *app, const struct s
     return 0;
 }
 
-/* It could otherwise restart a container that is being stopped. */
+/* The file watcher could otherwise restart a container that is being stopped. */
 static void end_watcher(void *watcher) {
-    up_watch_end(watcher);
+    up_watch_stop_watcher(watcher);
 }
 
 static int attach(struct cli *cli, struct up *up, const struct compose_project *p,
@@ -110,13 +111,13 @@ static int attach(struct cli *cli, struct up *up, const struct compose_project *
                   int64_t since_unix_ns) {
     auto_strv struct strv shown = {0}, names = {0}, jobs = {0};
     int r;
-    find_jobs(app, started, &jobs);
+    find_run_to_completion_deps(app, started, &jobs);
     up->attached.jobs = &jobs;
     for (size_t i = 0; i < started->n; i++) {
         const char *name = started->v[i];
-        if (!is_shown(up, p, args, name)) continue;
+        if (!should_show_logs(up, p, args, name)) continue;
         ensure(strv_add(&shown, name) == 0);
-        name_containers(cli, app, up_find_service(app, name, strlen(name)), &names);
+        list_container_names(cli, app, up_find_service(app, name, strlen(name)), &names);
     }
     up->attached.app = app->name;
     up->attached.names = &names;
@@ -138,10 +139,10 @@ static int attach(struct cli *cli, struct up *up, const struct compose_project *
     return r;
 }
 
-static int follow_start(struct client *c, const struct up *up, const Orlop__App *app,
-                        const struct strv *services) {
+static int wait_for_containers_started(struct client *c, const struct up *up, const Orlop__App *app,
+                                       const struct strv *services) {
     auto_strv struct strv jobs = {0};
-    find_jobs(app, services, &jobs);
+    find_run_to_completion_deps(app, services, &jobs);
     return wait_started_run(c, &(struct started){.app = app->name,
                                                  .services = services,
                                                  .jobs = &jobs,
@@ -152,15 +153,15 @@ static int follow_start(struct client *c, const struct up *up, const Orlop__App 
 
 /* Watching needs running containers. Uses a temporary client, so that its Ctrl-C handler is gone
  * when the log viewer takes over. */
-static int wait_until_started(struct cli *cli, const struct up *up, const Orlop__App *app,
-                              const struct strv *started) {
+static int connect_and_wait_until_started(struct cli *cli, const struct up *up,
+                                          const Orlop__App *app, const struct strv *started) {
     auto_client struct client *c = NULL;
     int r = client_open(cli, &c);
-    if (!r) r = follow_start(c, up, app, started);
+    if (!r) r = wait_for_containers_started(c, up, app, started);
     return r;
 }
 
-/* After the app is written, waits or attaches as the options request. */
+/* After the app is submitted, waits or attaches as the options request. */
 int up_follow(struct cli *cli, struct client *c, struct up *up, const struct compose_project *p,
               const struct args *args, const Orlop__App *app, const struct strv *only,
               int64_t begin) {
@@ -169,15 +170,15 @@ int up_follow(struct cli *cli, struct client *c, struct up *up, const struct com
     for (size_t i = 0; i < app->n_services; i++)
         if (only->n == 0 || strv_has(only, app->services[i]->name))
             ensure(strv_add(&started, app->services[i]->name) == 0);
-    if (up->attaches && up->watch) r = wait_until_started(cli, up, app, &started);
+    if (up->attaches && up->watch) r = connect_and_wait_until_started(cli, up, app, &started);
     if (up->watch && r == EXIT_DEPLOYMENT) r = EXIT_OK; /* a file change may fix it */
-    if (!r && up->attaches) up_watch_go(&up->watcher);
+    if (!r && up->attaches) up_watch_signal_start(&up->watcher);
     if (up->attaches)
         r = r ? r : attach(cli, up, p, args, &started, app, begin);
     else if (up->starts)
-        r = follow_start(c, up, app, &started);
+        r = wait_for_containers_started(c, up, app, &started);
     else if (!up->detach)
-        r = follow(c, up, app, only);
+        r = wait_for_deployment(c, up, app, only);
     if (r == EXIT_DEPLOYMENT && !up->attaches)
         failure_print_summary(cli, c,
                               &(struct failed_up){app->name, &started, up->revision, begin});

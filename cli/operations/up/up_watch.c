@@ -13,11 +13,11 @@
 
 enum { RESIGNAL_MS = 50 };
 
-bool up_watch_stays(int code) {
+bool up_watch_continues_after_error(int code) {
     return code == EXIT_DEPLOYMENT || code == EXIT_FAILED;
 }
 
-static int wait_and_watch(struct cli *cli, const struct args *args, int go) {
+static int await_start_then_watch_files(struct cli *cli, const struct args *args, int go) {
     char byte;
     ssize_t n;
     do n = read(go, &byte, 1);
@@ -25,7 +25,7 @@ static int wait_and_watch(struct cli *cli, const struct args *args, int go) {
     return n == 1 ? up_watch(cli, args, UP_WATCH_RUNS) : EXIT_OK;
 }
 
-int up_watch_begin(struct cli *cli, const struct args *args, struct up_watcher *ret) {
+int up_watch_fork_watcher(struct cli *cli, const struct args *args, struct up_watcher *ret) {
     int ends[2];
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) < 0)
         return cli_fail(EXIT_FAILED, "socketpair: %s", err_text(errno));
@@ -34,7 +34,7 @@ int up_watch_begin(struct cli *cli, const struct args *args, struct up_watcher *
     if (pid == 0) {
         os_terminate_with_parent();
         fd_close(&ends[1]);
-        int r = wait_and_watch(cli, args, ends[0]);
+        int r = await_start_then_watch_files(cli, args, ends[0]);
         fflush(stdout);
         _exit(r);
     }
@@ -48,12 +48,12 @@ int up_watch_begin(struct cli *cli, const struct args *args, struct up_watcher *
     return 0;
 }
 
-void up_watch_go(struct up_watcher *w) {
+void up_watch_signal_start(struct up_watcher *w) {
     /* The watcher may have exited after printing an error. */
     if (w->pid) (void) !send(w->go, "", 1, MSG_NOSIGNAL);
 }
 
-void up_watch_end(struct up_watcher *w) {
+void up_watch_stop_watcher(struct up_watcher *w) {
     if (!w->pid) return;
     fd_close(&w->go);
     do { /* during sync+exec, the watcher passes a signal on to the command */

@@ -43,26 +43,27 @@ static int fetch_previous_status(struct client *c, const struct up *up, char *ap
     return deploy_follow_removal(c, app, up->timeout_s);
 }
 
-bool up_is_named(const struct args *args, const char *service) {
+bool up_is_service_in_args(const struct args *args, const char *service) {
     for (int i = 0; i < args->n; i++)
         if (str_eq(args->operands[i], service)) return true;
     return false;
 }
 
 /* --force-recreate replaces the named services, and --always-recreate-deps their dependencies. */
-static void choose_recreated(const struct up *up, const struct args *args, const Orlop__App *app,
-                             const struct strv *only, struct strv *ret) {
+static void select_services_to_recreate(const struct up *up, const struct args *args,
+                                        const Orlop__App *app, const struct strv *only,
+                                        struct strv *ret) {
     for (int i = 0; up->force_recreate && i < args->n; i++)
         ensure(strv_add(ret, args->operands[i]) == 0);
-    if (up->force_recreate) ensure(pre_start_select(app, ret) == 0);
+    if (up->force_recreate) ensure(pre_start_add_to_selection(app, ret) == 0);
     for (size_t i = 0; up->recreate_deps && i < only->n; i++)
-        if (!up_is_named(args, only->v[i]) && !strv_has(ret, only->v[i]))
+        if (!up_is_service_in_args(args, only->v[i]) && !strv_has(ret, only->v[i]))
             ensure(strv_add(ret, only->v[i]) == 0);
     for (size_t i = 0; up->force_recreate && !args->n && i < app->n_services; i++)
         ensure(strv_add(ret, app->services[i]->name) == 0);
 }
 
-static void print_written(const char *app, const Orlop__AppApplyAnswer *done) {
+static void print_apply_result(const char *app, const Orlop__AppApplyAnswer *done) {
     fprintf(stderr, "%s: revision %llu%s", app, (unsigned long long) done->revision,
             done->changed   ? " written"
             : done->started ? ", unchanged"
@@ -76,13 +77,13 @@ static void print_written(const char *app, const Orlop__AppApplyAnswer *done) {
 static bool removes_service(const Orlop__AppApplyRequest *q, const char *name) {
     for (size_t i = 0; i < q->n_keep; i++)
         if (str_eq(q->keep[i], name)) return false;
-    return q->remove_orphans && !revisions_service(q->app, name);
+    return q->remove_orphans && !revisions_find_service(q->app, name);
 }
 
 static bool deploys_service(const Orlop__AppApplyRequest *q, const char *name) {
     for (size_t i = 0; i < q->n_only; i++)
         if (str_eq(q->only[i], name)) return true;
-    return !q->n_only && revisions_service(q->app, name);
+    return !q->n_only && revisions_find_service(q->app, name);
 }
 
 /* Compares stored revisions, because the scheduler completes and merges the manifest that was sent. After a rejection,
@@ -92,11 +93,11 @@ static void print_changes(struct client *c, const Orlop__AppApplyRequest *q,
     char *app = q->app->name;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     char list[SERVICE_DIFF_MAX];
-    const Orlop__App *before = app_changes_fetch(c, app, from, &a);
-    const Orlop__App *after = before ? app_changes_fetch(c, app, to, &a) : NULL;
+    const Orlop__App *before = app_changes_fetch_revision(c, app, from, &a);
+    const Orlop__App *after = before ? app_changes_fetch_revision(c, app, to, &a) : NULL;
     for (size_t i = 0; after && i < after->n_services; i++) {
         const char *name = after->services[i]->name;
-        if (!revisions_service(before, name))
+        if (!revisions_find_service(before, name))
             render_message("  %s: added", name);
         else if (removes_service(q, name))
             render_message("  %s: removed when the release is accepted", name);
@@ -106,7 +107,7 @@ static void print_changes(struct client *c, const Orlop__AppApplyRequest *q,
             render_message("  %s: %s changed", name, list);
     }
     for (size_t i = 0; after && i < before->n_services; i++)
-        if (!revisions_service(after, before->services[i]->name))
+        if (!revisions_find_service(after, before->services[i]->name))
             render_message("  %s: removed", before->services[i]->name);
 }
 
@@ -116,38 +117,41 @@ static int report_rejection(const struct up *up, const char *text) {
     char path[APPLY_PATH_MAX];
     const char *file;
     unsigned line, column;
-    if (!*apply_request_error_path(text, path) ||
+    if (!*apply_request_error_to_compose_key(text, path) ||
         !compose_locate(up->images.project, path, &file, &line, &column))
         return cli_fail(EXIT_MANIFEST, "%s", text);
     return cli_fail(EXIT_MANIFEST, "%s:%u:%u: %s", file, line, column, text);
 }
 
-/* Only the scheduler knows whether the newest revision was rejected. This saves the request for a healthy app. */
-static bool may_be_rejected(const Orlop__AppStatusAnswer *status) {
+/* Only the scheduler knows whether the newest revision was rejected. A healthy app skips that request. */
+static bool last_revision_may_have_failed(const Orlop__AppStatusAnswer *status) {
     for (size_t i = 0; status && i < status->n_services; i++)
         if (status->services[i]->failed || status->services[i]->good_revision) return true;
     return false;
 }
 
-static int submit(struct client *c, struct up *up, Orlop__AppApplyRequest *q, struct arena *a) {
+static int submit_apply_request(struct client *c, struct up *up, Orlop__AppApplyRequest *q,
+                                struct arena *a) {
     const Orlop__App *app = q->app;
     if (up->images.dry_run) {
         Orlop__DryRunRequest dry = ORLOP__DRY_RUN_REQUEST__INIT;
         dry.apply = q;
-        return dry_run_preview_uncertain(c, &dry, up->no_recreate ? NULL : up->images.uncertain);
+        return dry_run_preview_unknown_images(c, &dry,
+                                              up->no_recreate ? NULL : up->images.uncertain);
     }
     const Orlop__AppApplyAnswer *done;
     struct err err = {0};
     SCOPED_ARENA(previous, CLIENT_ARENA_MAX);
-    const Orlop__App *accepted =
-        may_be_rejected(up->before) ? app_changes_fetch_accepted(c, app->name, &previous) : NULL;
+    const Orlop__App *accepted = last_revision_may_have_failed(up->before)
+                                     ? app_changes_fetch_accepted(c, app->name, &previous)
+                                     : NULL;
     int r = client_try(c, ORLOP__METHOD__APP_APPLY, q, a, &done, &err);
     up->busy = r == -EBUSY || r == -EAGAIN || r == -ENOSPC;
     if (r == -EINVAL) return report_rejection(up, err.text);
     if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
     for (size_t i = 0; i < done->n_warnings; i++)
         render_message("orlop: warning: %s", done->warnings[i]);
-    print_written(app->name, done);
+    print_apply_result(app->name, done);
     if (done->changed && up->before && up->before->exists)
         print_changes(c, q, accepted, up->before->revision, done->revision);
     up->revision = done->revision;
@@ -163,7 +167,7 @@ int up_write(struct client *c, struct up *up, const struct args *args, Orlop__Ap
     if (!r && up->no_recreate) r = no_recreate_keep_deployed(c, up->before, app, a);
     if (r) return r;
     auto_strv struct strv recreate = {0};
-    choose_recreated(up, args, app, only, &recreate);
+    select_services_to_recreate(up, args, app, only, &recreate);
     const struct apply_options options = {
         .project = up->images.project,
         .app = app,
@@ -183,11 +187,11 @@ int up_write(struct client *c, struct up *up, const struct args *args, Orlop__Ap
     q->files = need(compose_files(up->images.project, a));
     q->renew_volumes = up->renew_volumes;
     q->commit = up->images.cli->commit;
-    q->start = !up->creates && !q->commit; /* a push does not undo `orlop stop` */
+    q->start = !up->creates && !q->commit; /* a Git push does not undo `orlop stop` */
     q->create = up->creates;
     q->has_timeout = up->attached.timeout != NULL;
     q->timeout_ms = up->timeout_ms;
-    r = submit(c, up, q, a);
+    r = submit_apply_request(c, up, q, a);
     apply_request_fini(&request);
     return r;
 }

@@ -19,13 +19,13 @@ static Orlop__TaskState state_of(const Orlop__TaskInfo *t) {
     return t && t->status ? t->status->state : ORLOP__TASK_STATE__PENDING;
 }
 
-bool started_is_old(const Orlop__AppStatusAnswer *before, const Orlop__TaskInfo *t) {
+bool started_task_exited_before_up(const Orlop__AppStatusAnswer *before, const Orlop__TaskInfo *t) {
     return state_of(find_task(before, t->task)) >= ORLOP__TASK_STATE__COMPLETE;
 }
 
 enum progress_mark started_progress(const Orlop__AppStatusAnswer *before,
                                     const Orlop__ServiceStatus *s, const Orlop__TaskInfo *t) {
-    if (!t->current || started_is_old(before, t)) return PROGRESS_BUSY;
+    if (!t->current || started_task_exited_before_up(before, t)) return PROGRESS_BUSY;
     if (state_of(t) >= ORLOP__TASK_STATE__RUNNING && t->status->started_unix_ms)
         return PROGRESS_DONE;
     if (state_of(t) >= ORLOP__TASK_STATE__COMPLETE) return PROGRESS_FAILED;
@@ -65,7 +65,7 @@ static int poll_status(struct follow *f, struct arena *a) {
     size_t busy = 0;
     const Orlop__TaskInfo *failed = NULL;
     int r = deploy_next_status(f->client, what->app, &f->seen,
-                               wait_hold_ms(&f->wait, clock_mono_ms()), a, &now, &err);
+                               wait_long_poll_ms(&f->wait, clock_mono_ms()), a, &now, &err);
     if (r == -EINTR) return EXIT_INTERRUPTED;
     if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
     if (!now->exists || now->removing)

@@ -7,7 +7,7 @@
 #include "cli/output/progress.h"
 
 /* Whether T had already exited in BEFORE (NULL: a new app), and will be replaced. */
-bool started_is_old(const Orlop__AppStatusAnswer *before, const Orlop__TaskInfo *t);
+bool started_task_exited_before_up(const Orlop__AppStatusAnswer *before, const Orlop__TaskInfo *t);
 /* Start progress of T, the newest task of its container. */
 enum progress_mark started_progress(const Orlop__AppStatusAnswer *before,
                                     const Orlop__ServiceStatus *s, const Orlop__TaskInfo *t);

@@ -33,7 +33,7 @@ struct follow {
     size_t n;
 };
 
-static int send_verb(struct follow *f, Orlop__LifeVerb verb, char *app, char *name) {
+static int send_lifecycle_request(struct follow *f, Orlop__LifeVerb verb, char *app, char *name) {
     Orlop__AppLifeRequest q = ORLOP__APP_LIFE_REQUEST__INIT;
     const Orlop__AppLifeAnswer *a;
     q.app = app;
@@ -103,8 +103,8 @@ static void print_progress(struct follow *f) {
 }
 
 /* Waits until C runs or exits. With STAYS, it must keep running for BRIEFLY_MS. */
-static int follow_one(struct follow *f, struct restarted *c, Orlop__LifeVerb verb, bool stays,
-                      int64_t give_up) {
+static int wait_for_container(struct follow *f, struct restarted *c, Orlop__LifeVerb verb,
+                              bool stays, int64_t give_up) {
     while (c->state == PROGRESS_BUSY && (stays || !c->stays_mono_ms)) {
         int r =
             poll_container(f, c, (c->stays_mono_ms ? c->stays_mono_ms : give_up) - clock_mono_ms());
@@ -122,13 +122,15 @@ static int follow_one(struct follow *f, struct restarted *c, Orlop__LifeVerb ver
 static int follow(struct follow *f, Orlop__LifeVerb verb) {
     int64_t give_up = clock_mono_ms() + PATIENCE_MS;
     int r = 0;
-    for (size_t i = 0; i < f->n && !r; i++) r = follow_one(f, &f->list[i], verb, false, give_up);
-    for (size_t i = 0; i < f->n && !r; i++) r = follow_one(f, &f->list[i], verb, true, give_up);
+    for (size_t i = 0; i < f->n && !r; i++)
+        r = wait_for_container(f, &f->list[i], verb, false, give_up);
+    for (size_t i = 0; i < f->n && !r; i++)
+        r = wait_for_container(f, &f->list[i], verb, true, give_up);
     return r;
 }
 
 /* The last log line of this attempt usually explains the failure. */
-static void show_last_line(struct cli *cli, char *app, const struct restarted *c) {
+static void print_last_log_line(struct cli *cli, char *app, const struct restarted *c) {
     Orlop__LogsRequest q = ORLOP__LOGS_REQUEST__INIT;
     char *name = c->was->name;
     q.app = app;
@@ -139,27 +141,27 @@ static void show_last_line(struct cli *cli, char *app, const struct restarted *c
     if (q.since_unix_ns) (void) !logview_run(cli, (struct logview){.to_stderr = true}, &q);
 }
 
-static int run(struct cli *cli, Orlop__LifeVerb verb, char *app, char *name) {
+static int restart_or_stop_and_wait(struct cli *cli, Orlop__LifeVerb verb, char *app, char *name) {
     struct follow f = {0};
     int r = client_open(cli, &f.client);
     if (r) return r;
     arena_init(&f.arena, CLIENT_ARENA_MAX);
     progress_begin(&f.progress);
     f.progress.kind = "Container";
-    r = send_verb(&f, verb, app, name);
+    r = send_lifecycle_request(&f, verb, app, name);
     if (!r) r = follow(&f, verb);
     progress_end(&f.progress);
     for (size_t i = 0; i < f.n; i++)
-        if (f.list[i].state == PROGRESS_FAILED) show_last_line(cli, app, &f.list[i]);
+        if (f.list[i].state == PROGRESS_FAILED) print_last_log_line(cli, app, &f.list[i]);
     arena_fini(&f.arena);
     client_close(f.client);
     return r;
 }
 
 int watch_restart(struct cli *cli, char *app, char *service) {
-    return run(cli, ORLOP__LIFE_VERB__LIFE_RESTART, app, service);
+    return restart_or_stop_and_wait(cli, ORLOP__LIFE_VERB__LIFE_RESTART, app, service);
 }
 
-int watch_stop(struct cli *cli, char *app, char *name) {
-    return run(cli, ORLOP__LIFE_VERB__LIFE_STOP, app, name);
+int watch_stop_container(struct cli *cli, char *app, char *name) {
+    return restart_or_stop_and_wait(cli, ORLOP__LIFE_VERB__LIFE_STOP, app, name);
 }

@@ -10,6 +10,6 @@
  * last log line, and is not an error. Returns 0 or an exit code. */
 must_use int watch_restart(struct cli *cli, char *app, char *service);
 /* Stops container NAME and waits, so that its node does not restart it during a copy. */
-must_use int watch_stop(struct cli *cli, char *app, char *name);
+must_use int watch_stop_container(struct cli *cli, char *app, char *name);
 
 #endif

@@ -29,14 +29,14 @@ struct pack {
 static int put_header(struct pack *p, const struct tar_member *m) {
     struct buf b;
     buf_init(&b, HEADER_MAX);
-    int r = tar_put(&b, m);
+    int r = tar_append_header(&b, m);
     if (r == 0) r = fd_write_all(p->out, b.data, b.len);
     buf_fini(&b);
     return r < 0 ? err_set(&p->err, r, "cannot pack %s", m->path) : 0;
 }
 
 /* Adds PATH's parent directories, which may be missing. Existing ones are not modified. */
-static int put_parents(struct pack *p, const char *path) {
+static int put_parent_directories(struct pack *p, const char *path) {
     struct tar_member *m = &p->folder;
     *m = (struct tar_member){.type = '5', .mode = 0755};
     for (const char *slash = strchr(path, '/'); slash; slash = strchr(slash + 1, '/')) {
@@ -99,7 +99,7 @@ static int put_file(struct pack *p, const char *path) {
     struct stat st;
     struct tar_member *m = &p->m;
     *m = (struct tar_member){.type = '0'};
-    if (!trigger_target(p->t, path, to, sizeof to))
+    if (!trigger_container_path(p->t, path, to, sizeof to))
         return err_say(&p->err, -ENAMETOOLONG, "%.200s is too long", path);
     snprintf(m->path, sizeof m->path, "%s", to + strspn(to, "/"));
     const char *name = strrchr(path, '/') + 1;
@@ -108,7 +108,7 @@ static int put_file(struct pack *p, const char *path) {
         folder < 0 ? -1 : openat(folder, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     int why = folder < 0 ? -folder : fd < 0 ? errno : 0;
     if (why == ENOTDIR || (why == ENOENT && is_parent_removed(p, path))) return 0;
-    int r = put_parents(p, m->path);
+    int r = put_parent_directories(p, m->path);
     if (r < 0) return r;
     if (why == ENOENT) return put_whiteout(p, m);
     if (why == ELOOP) {
@@ -130,10 +130,10 @@ static int put_file(struct pack *p, const char *path) {
 }
 
 /* Deletes the old entry, because one of another type may now have its name. */
-static int put_replaced(struct pack *p, const char *path) {
+static int put_whiteout_for_replaced_path(struct pack *p, const char *path) {
     char to[TAR_PATH_MAX];
     struct tar_member *m = &p->m;
-    if (!trigger_target(p->t, path, to, sizeof to))
+    if (!trigger_container_path(p->t, path, to, sizeof to))
         return err_say(&p->err, -ENAMETOOLONG, "%.200s is too long", path);
     *m = (struct tar_member){0};
     const char *name = to + strspn(to, "/");
@@ -142,7 +142,7 @@ static int put_replaced(struct pack *p, const char *path) {
 }
 
 /* A removed directory, or a file that a directory has replaced. */
-static bool was_replaced(const char *path) {
+static bool is_or_was_directory(const char *path) {
     struct stat st;
     return str_ends(path, "/") || (lstat(path, &st) == 0 && S_ISDIR(st.st_mode));
 }
@@ -152,7 +152,8 @@ static int pack(struct pack *p, const struct strv *changed) {
     static const char end[2 * TAR_BLOCK];
     int r = 0;
     for (size_t i = 0; i < changed->n && r == 0; i++)
-        if (was_replaced(changed->v[i])) r = put_replaced(p, changed->v[i]);
+        if (is_or_was_directory(changed->v[i]))
+            r = put_whiteout_for_replaced_path(p, changed->v[i]);
     for (size_t i = 0; i < changed->n && r == 0; i++)
         if (!str_ends(changed->v[i], "/")) r = put_file(p, changed->v[i]);
     if (r == 0 && (r = fd_write_all(p->out, end, sizeof end)) < 0)
@@ -168,14 +169,15 @@ int sync_pack(const struct trigger *t, const struct strv *changed, int out) {
      * deletion would remove the host's files. */
     auto_strv struct strv apart = {0};
     for (size_t i = 0; i < changed->n; i++)
-        if (!trigger_is_mounted(t, changed->v[i])) ensure(strv_add(&apart, changed->v[i]) == 0);
+        if (!trigger_is_bind_mounted(t, changed->v[i]))
+            ensure(strv_add(&apart, changed->v[i]) == 0);
     int r = pack(p, &apart) < 0 ? cli_fail(EXIT_FAILED, "%s", p->err.text) : 0;
     strv_fini(&p->folders);
     mem_free(p);
     return r;
 }
 
-static int copy_to(struct cli *cli, char *container, int tar) {
+static int copy_tar_to_container(struct cli *cli, char *container, int tar) {
     struct client *c = NULL;
     int code = client_open(cli, &c);
     if (code) return code;
@@ -202,7 +204,7 @@ int sync_files(struct cli *cli, const struct trigger *t, const struct strv *chan
     int r = sync_pack(t, changed, tar);
     bool packed = r == 0;
     for (size_t i = 0; i < containers->n && packed && r != EXIT_INTERRUPTED; i++) {
-        int code = copy_to(cli, containers->v[i], tar);
+        int code = copy_tar_to_container(cli, containers->v[i], tar);
         *ret_reached += !code;
         if (code && r != SYNC_AGAIN) r = code;
     }

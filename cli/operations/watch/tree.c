@@ -40,17 +40,17 @@ static void record_change(struct watch_tree *t, struct strv *list, const char *p
     ensure(map_set(&t->told, path, t) == 0 && strv_add(list, path) == 0);
 }
 
-static bool is_same(const char *a, const char *b) {
+static bool is_same_inode(const char *a, const char *b) {
     struct stat x, y;
     return stat(a, &x) == 0 && stat(b, &y) == 0 && x.st_dev == y.st_dev && x.st_ino == y.st_ino;
 }
 
 /* inotify has one watch per directory, however many paths lead to it. Drops paths that a move has
  * made stale. */
-static void add_path(struct strv *paths, const char *path) {
+static void add_path_and_drop_stale(struct strv *paths, const char *path) {
     struct strv now = {0};
     for (size_t i = 0; i < paths->n; i++)
-        if (!str_eq(paths->v[i], path) && is_same(paths->v[i], path))
+        if (!str_eq(paths->v[i], path) && is_same_inode(paths->v[i], path))
             ensure(strv_add(&now, paths->v[i]) == 0);
     ensure(strv_add(&now, path) == 0);
     strv_fini(paths);
@@ -72,7 +72,7 @@ static int add_watch(struct watch_tree *t, const char *path, struct err *err) {
     snprintf(key, sizeof key, "%d", wd);
     if (!map_get(&t->folders, key))
         ensure(map_set(&t->folders, key, need(mem_zalloc(sizeof(struct strv)))) == 0);
-    add_path(map_get(&t->folders, key), path);
+    add_path_and_drop_stale(map_get(&t->folders, key), path);
     return 1;
 }
 
@@ -107,8 +107,9 @@ int watch_tree_add(struct watch_tree *t, const char *path, struct strv *seen, st
     return r < 0 ? r : 0;
 }
 
-static int take_in(struct watch_tree *t, const char *folder, const struct dirwatch_event *e,
-                   struct strv *changed, struct err *err) {
+static int handle_directory_event(struct watch_tree *t, const char *folder,
+                                  const struct dirwatch_event *e, struct strv *changed,
+                                  struct err *err) {
     auto_free char *path = need(mem_printf("%s/%s", folder, e->name));
     if (!e->is_dir) {
         record_change(t, changed, path);
@@ -141,7 +142,7 @@ static int on_event(void *ctx, const struct dirwatch_event *e) {
     const struct strv *paths = map_get(&b->tree->folders, key);
     int r = 0;
     for (size_t i = 0; paths && i < paths->n && r >= 0; i++)
-        r = take_in(b->tree, paths->v[i], e, b->changed, b->err);
+        r = handle_directory_event(b->tree, paths->v[i], e, b->changed, b->err);
     return r;
 }
 

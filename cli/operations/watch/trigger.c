@@ -10,12 +10,12 @@
 #include "cli/images/ignore.h"
 #include "proto/base/mem.h"
 
-static void parse(const char *const *words, struct strv *ret) {
+static void parse_ignore_patterns(const char *const *words, struct strv *ret) {
     for (; *words; words++) ignore_parse(*words, ret);
 }
 
 /* Resolves symlinks in the first N bytes of the absolute PATH. A missing tail is kept unchanged. */
-static char *without_links(const char *path, size_t n) {
+static char *resolve_symlinks(const char *path, size_t n) {
     for (size_t there = n;; there--) {
         if (there && there < n && path[there] != '/') continue;
         auto_free char *part = need(there ? mem_strndup(path, there) : mem_strdup("/")),
@@ -29,10 +29,10 @@ int trigger_init(struct trigger *t, const char *service, const struct compose_wa
                  const struct compose_build *build, struct err *err) {
     *t = (struct trigger){.service = need(mem_strdup(service)), .what = what};
     const char *slash = strrchr(what->path, '/');
-    t->real = without_links(what->path, strlen(what->path));
-    t->real_above = without_links(what->path, slash ? (size_t) (slash - what->path) : 0);
-    parse(what->ignore, &t->ignore);
-    parse(what->include, &t->include);
+    t->real = resolve_symlinks(what->path, strlen(what->path));
+    t->real_above = resolve_symlinks(what->path, slash ? (size_t) (slash - what->path) : 0);
+    parse_ignore_patterns(what->ignore, &t->ignore);
+    parse_ignore_patterns(what->include, &t->include);
     if (!build || !build->context || *build->context != '/') return 0;
     const char *file = build->dockerfile ? build->dockerfile : "Dockerfile";
     auto_free char *full =
@@ -51,7 +51,7 @@ void trigger_fini(struct trigger *t) {
 }
 
 /* PATH relative to DIR: "" for DIR itself, NULL if it is outside. */
-static const char *below(const char *dir, const char *path) {
+static const char *path_relative_to(const char *dir, const char *path) {
     size_t n = strlen(dir);
     while (n > 1 && dir[n - 1] == '/') n--;
     if (strncmp(path, dir, n) != 0) return NULL;
@@ -67,38 +67,38 @@ static bool is_editor_temp_file(const char *path) {
            str_ends(name, "___jb_old___");
 }
 
-static bool is_in_git(const char *relative) {
+static bool is_in_dot_git_dir(const char *relative) {
     return str_eq(relative, ".git") || str_starts(relative, ".git/") || strstr(relative, "/.git/");
 }
 
 static bool is_excluded(const struct trigger *t, const char *path, const char *relative) {
-    const char *of_build = t->context ? below(t->context, path) : NULL;
+    const char *of_build = t->context ? path_relative_to(t->context, path) : NULL;
     return (*relative && ignore_matches(&t->ignore, relative)) ||
            (of_build && *of_build && ignore_matches(&t->left_out, of_build));
 }
 
-bool trigger_wants(const struct trigger *t, const char *path) {
-    const char *relative = below(t->what->path, path);
-    if (!relative || is_editor_temp_file(path) || is_in_git(relative)) return false;
+bool trigger_matches_path(const struct trigger *t, const char *path) {
+    const char *relative = path_relative_to(t->what->path, path);
+    if (!relative || is_editor_temp_file(path) || is_in_dot_git_dir(relative)) return false;
     if (is_excluded(t, path, relative)) return false;
     return !t->include.n || !*relative || ignore_matches(&t->include, relative);
 }
 
-static bool may_reinclude(const struct strv *patterns) {
+static bool has_negated_pattern(const struct strv *patterns) {
     for (size_t i = 0; i < patterns->n; i++)
         if (*patterns->v[i] == '!') return true;
     return false;
 }
 
-bool trigger_enters(const struct trigger *t, const char *path) {
-    const char *relative = below(t->what->path, path);
-    if (!relative || is_in_git(relative)) return false;
-    return !is_excluded(t, path, relative) || may_reinclude(&t->ignore) ||
-           may_reinclude(&t->left_out);
+bool trigger_should_watch_dir(const struct trigger *t, const char *path) {
+    const char *relative = path_relative_to(t->what->path, path);
+    if (!relative || is_in_dot_git_dir(relative)) return false;
+    return !is_excluded(t, path, relative) || has_negated_pattern(&t->ignore) ||
+           has_negated_pattern(&t->left_out);
 }
 
-bool trigger_target(const struct trigger *t, const char *path, char *ret, size_t size) {
-    const char *relative = below(t->what->path, path), *to = t->what->target;
+bool trigger_container_path(const struct trigger *t, const char *path, char *ret, size_t size) {
+    const char *relative = path_relative_to(t->what->path, path), *to = t->what->target;
     size_t n = strlen(to);
     while (n && to[n - 1] == '/') n--;
     int len = relative && *relative ? snprintf(ret, size, "%.*s/%s", (int) n, to, relative)
@@ -106,20 +106,20 @@ bool trigger_target(const struct trigger *t, const char *path, char *ret, size_t
     return relative && len > 0 && (size_t) len < size;
 }
 
-bool trigger_is_mounted(const struct trigger *t, const char *path) {
+bool trigger_is_bind_mounted(const struct trigger *t, const char *path) {
     char to[PATH_MAX];
     auto_free char *own = need(mem_strndup(path, strlen(path) - str_ends(path, "/")));
-    if (!trigger_target(t, own, to, sizeof to)) return false;
+    if (!trigger_container_path(t, own, to, sizeof to)) return false;
     const char *source = NULL, *rest = NULL;
     for (size_t i = 0; i < t->what->n_mounts; i++) { /* the innermost one hides the others */
-        const char *inside = below(t->what->mounts[i].target, to);
+        const char *inside = path_relative_to(t->what->mounts[i].target, to);
         if (!inside || (rest && inside < rest)) continue;
         source = t->what->mounts[i].source;
         rest = inside;
     }
     if (!source) return false;
     auto_free char *there = need(mem_printf("%s%s%s", source, *rest ? "/" : "", rest)),
-                   *real_there = without_links(there, strlen(there)),
-                   *real_own = without_links(own, strlen(own));
+                   *real_there = resolve_symlinks(there, strlen(there)),
+                   *real_own = resolve_symlinks(own, strlen(own));
     return str_eq(real_there, real_own);
 }

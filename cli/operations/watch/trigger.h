@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Matches paths against one `develop.watch` rule. It honours `include`, `ignore` and the build's .dockerignore, and
- * skips editors' temporary files. Only trigger_init and trigger_is_mounted do I/O. */
+ * skips editors' temporary files. Only trigger_init and trigger_is_bind_mounted do I/O. */
 #ifndef ORLOP_CLI_OPERATIONS_WATCH_TRIGGER_H
 #define ORLOP_CLI_OPERATIONS_WATCH_TRIGGER_H
 
@@ -21,12 +21,12 @@ must_use int trigger_init(struct trigger *t, const char *service, const struct c
 void trigger_fini(struct trigger *t);
 
 /* True if the absolute PATH matches the rule. */
-bool trigger_wants(const struct trigger *t, const char *path);
+bool trigger_matches_path(const struct trigger *t, const char *path);
 /* True if directory PATH may contain matching files, including those that a "!" pattern re-includes. */
-bool trigger_enters(const struct trigger *t, const char *path);
+bool trigger_should_watch_dir(const struct trigger *t, const char *path);
 /* Maps PATH to its path in the container. False if RET is too small. */
-bool trigger_target(const struct trigger *t, const char *path, char *ret, size_t size);
+bool trigger_container_path(const struct trigger *t, const char *path, char *ret, size_t size);
 /* True if PATH itself is mounted at that target. */
-bool trigger_is_mounted(const struct trigger *t, const char *path);
+bool trigger_is_bind_mounted(const struct trigger *t, const char *path);
 
 #endif

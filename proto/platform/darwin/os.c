@@ -67,7 +67,7 @@ int sys_openat2(int dirfd, const char *path, uint64_t flags, uint64_t mode, uint
     return (resolve & RESOLVE_NO_XDEV) && dir.st_dev != file.st_dev ? -EXDEV : steal_fd(&fd);
 }
 
-int port_rename_new(int from_dir, const char *from, int to_dir, const char *to) {
+int port_rename_no_replace(int from_dir, const char *from, int to_dir, const char *to) {
     return or_errno(renameatx_np(from_dir, from, to_dir, to, RENAME_EXCL));
 }
 
@@ -100,7 +100,7 @@ bool os_event_clear(int event) {
     return kevent(event, NULL, 0, &(struct kevent){0}, 1, &(struct timespec){0}) > 0;
 }
 
-int os_readiness_open(int fd, bool write) {
+int os_open_readiness_poller(int fd, bool write) {
     struct stat st;
     if (fstat(fd, &st) < 0) return -errno;
     if (!S_ISFIFO(st.st_mode) && !S_ISSOCK(st.st_mode) && !isatty(fd)) return -EPERM;
@@ -152,7 +152,7 @@ static void make_process_key(void) {
     arc4random_buf(process_key, sizeof process_key);
 }
 
-const uint8_t *port_process_key(void) {
+const uint8_t *port_process_random_key(void) {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     (void) pthread_once(&once, make_process_key);
     return process_key;
@@ -170,10 +170,10 @@ const char *port_error_text(int code) {
 
 #pragma clang diagnostic ignored "-Wunused-parameter"
 
-void port_heap_share(void) {
+void port_use_single_malloc_arena(void) {
 }
 
-void port_heap_thresholds(int mapped, int trimmed) {
+void port_set_malloc_thresholds(int mapped, int trimmed) {
 }
 
 int dirwatch_open(void) {

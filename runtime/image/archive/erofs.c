@@ -89,19 +89,19 @@ static uint64_t allocate_blocks(struct writer *w, uint64_t size, uint32_t *ret) 
     return at * BLOCK;
 }
 
-static int put_bytes(struct writer *w, uint64_t number, const void *data, size_t n,
-                     struct err *err) {
+static int write_inode_data(struct writer *w, uint64_t number, const void *data, size_t n,
+                            struct err *err) {
     inode(w, number)->size = n;
     return write_at(w, allocate_blocks(w, n, &inode(w, number)->at), data, n, err);
 }
 
-static int put_file(struct writer *w, uint64_t number, int fd, struct err *err) {
+static int copy_file_data(struct writer *w, uint64_t number, int fd, struct err *err) {
     uint64_t size = inode(w, number)->size, at = allocate_blocks(w, size, &inode(w, number)->at);
     for (uint64_t done = 0; done < size;) {
         ssize_t n = fd_read_full(fd, w->chunk, CHUNK);
         if (n < 0) return err_set(err, (int) n, "cannot read a file");
         if (n == 0) return err_say(err, -EIO, "a file shrank while it was copied");
-        if ((uint64_t) n > size - done) n = (ssize_t) (size - done); /* it has grown */
+        if ((uint64_t) n > size - done) n = (ssize_t) (size - done); /* the file has grown */
         int r = write_at(w, at + done, w->chunk, (size_t) n, err);
         if (r < 0) return r;
         done += (uint64_t) n;
@@ -112,7 +112,7 @@ static int put_file(struct writer *w, uint64_t number, int fd, struct err *err) 
 /* --- attributes --- */
 
 /* Strips the prefix from *NAME and returns its EROFS index, or 0 if the attribute is not copied. */
-static uint8_t attribute_kind(const char **name) {
+static uint8_t strip_xattr_prefix(const char **name) {
     static const struct {
         const char *prefix;
         uint8_t kind;
@@ -128,10 +128,10 @@ static uint8_t attribute_kind(const char **name) {
     return 0;
 }
 
-static int add_attribute(int fd, const char *full, struct buf *b, char *value) {
+static int append_xattr(int fd, const char *full, struct buf *b, char *value) {
     static const char zeros[4];
     const char *name = full;
-    uint8_t kind = attribute_kind(&name);
+    uint8_t kind = strip_xattr_prefix(&name);
     if (!kind) return 0;
     ssize_t n = fgetxattr(fd, full, value, IMAGE_XATTR_BYTES_MAX - 1);
     if (n < 0) return -errno;
@@ -146,7 +146,7 @@ static int add_attribute(int fd, const char *full, struct buf *b, char *value) {
 }
 
 /* The attributes follow a 12-byte header, which is zero because none are shared. */
-static int read_attributes(int fd, struct buf *b, struct err *err) {
+static int read_xattrs(int fd, struct buf *b, struct err *err) {
     static const char head[12];
     auto_free char *names = mem_alloc(NAMES_BYTES + IMAGE_XATTR_BYTES_MAX);
     ssize_t n = names ? flistxattr(fd, names, NAMES_BYTES) : -1;
@@ -154,7 +154,7 @@ static int read_attributes(int fd, struct buf *b, struct err *err) {
     if (r == -ENOTSUP || n == 0) return 0;
     if (r == 0) r = buf_add(b, head, sizeof head);
     for (const char *p = names; r == 0 && p < names + n; p += strlen(p) + 1)
-        r = add_attribute(fd, p, b, names + NAMES_BYTES);
+        r = append_xattr(fd, p, b, names + NAMES_BYTES);
     if (b->len == sizeof head) buf_reset(b);
     return r < 0 ? err_set(err, r, "attributes of a file of the image") : 0;
 }
@@ -169,7 +169,7 @@ static int add_inode(struct writer *w, const struct stat *st, int fd, uint64_t *
     struct buf attributes;
     buf_init(&attributes, IMAGE_XATTR_BYTES_MAX * 4);
     int r = image__budget_entry(w->budget, err);
-    if (r == 0 && fd >= 0) r = read_attributes(fd, &attributes, err);
+    if (r == 0 && fd >= 0) r = read_xattrs(fd, &attributes, err);
     bool device = S_ISCHR(st->st_mode) || S_ISBLK(st->st_mode);
     unsigned major = major(st->st_rdev), minor = minor(st->st_rdev);
     const struct inode i = {
@@ -204,7 +204,7 @@ static int add_symlink(struct writer *w, int dir, const char *name, const struct
     if (n < 0 || n == sizeof target)
         return err_set(err, n < 0 ? -errno : -ENAMETOOLONG, "cannot read the link %s", name);
     int r = add_inode(w, st, -1, ret, err);
-    return r < 0 ? r : put_bytes(w, *ret, target, (size_t) n, err);
+    return r < 0 ? r : write_inode_data(w, *ret, target, (size_t) n, err);
 }
 
 /* A file with several hard links is written once. */
@@ -222,7 +222,7 @@ static int add_file(struct writer *w, int dir, const char *name, const struct st
     int r = add_inode(w, st, fd, ret, err);
     if (r == 0 && st->st_nlink > 1 && map_set(&w->links, key, (void *) (uintptr_t) *ret) < 0)
         r = err_set(err, -ENOMEM, "links");
-    return r < 0 ? r : put_file(w, *ret, fd, err);
+    return r < 0 ? r : copy_file_data(w, *ret, fd, err);
 }
 
 /* --- directories --- */
@@ -234,7 +234,7 @@ struct entries {
 };
 
 /* Adds as many entries as fit in one block, starting at FROM. Returns the next index. */
-static size_t add_block(const struct entries *e, size_t from, struct buf *b) {
+static size_t append_dirent_block(const struct entries *e, size_t from, struct buf *b) {
     size_t used = 0, to = from;
     for (; to < e->names.n; to++) {
         size_t more = sizeof(struct name) + strlen(e->names.v[to]);
@@ -251,24 +251,24 @@ static size_t add_block(const struct entries *e, size_t from, struct buf *b) {
     return to;
 }
 
-static int put_entries(struct writer *w, uint64_t number, const struct entries *e,
-                       struct err *err) {
+static int write_directory_entries(struct writer *w, uint64_t number, const struct entries *e,
+                                   struct err *err) {
     static const char zeros[BLOCK];
     struct buf b;
     buf_init(&b, INT32_MAX);
     for (size_t i = 0; i < e->names.n;) {
         buf_add(&b, zeros, -b.len % BLOCK);
-        i = add_block(e, i, &b);
+        i = append_dirent_block(e, i, &b);
     }
     int r = buf_error(&b);
     r = r < 0 ? err_set(err, r, "cannot write a directory with %zu files to the image disk",
                         e->names.n)
-              : put_bytes(w, number, b.data, b.len, err);
+              : write_inode_data(w, number, b.data, b.len, err);
     buf_fini(&b);
     return r;
 }
 
-static int read_names(int fd, struct entries *ret, struct err *err) {
+static int read_sorted_dir_names(int fd, struct entries *ret, struct err *err) {
     DIR *d = fd_entries(fd);
     int r = d ? 0 : -errno;
     struct dirent *e;
@@ -282,7 +282,7 @@ static int read_names(int fd, struct entries *ret, struct err *err) {
     return r < 0 ? err_set(err, r, "cannot read a directory of the image") : 0;
 }
 
-static uint8_t type_of(mode_t mode) {
+static uint8_t erofs_file_type(mode_t mode) {
     static const struct {
         mode_t mode;
         uint8_t type;
@@ -301,7 +301,7 @@ static int add_entry(struct writer *w, int dir, const char *name, uint64_t paren
     struct stat st;
     if (fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
         return err_set(err, -errno, "cannot stat %s in the image", name);
-    *ret_type = type_of(st.st_mode);
+    *ret_type = erofs_file_type(st.st_mode);
     if (S_ISREG(st.st_mode)) return add_file(w, dir, name, &st, ret, err);
     if (S_ISLNK(st.st_mode)) return add_symlink(w, dir, name, &st, ret, err);
     if (!S_ISDIR(st.st_mode)) return add_inode(w, &st, -1, ret, err);
@@ -319,18 +319,19 @@ static int add_directory(struct writer *w, int fd, uint64_t parent, int depth, u
     if (depth > IMAGE_DEPTH_MAX) return err_say(err, -ELOOP, "directories are nested too deeply");
     if (fstat(fd, &st) < 0) return err_set(err, -errno, "cannot stat a directory of the image");
     if (!parent)
-        st.st_mtim = (struct timespec){0}; /* it is a mount's, which differs on each node */
+        st.st_mtim = (struct timespec){
+            0}; /* the root's mtime is that of a mount, and differs on each node */
     int r = add_inode(w, &st, fd, ret, err);
-    if (r == 0) r = read_names(fd, &e, err);
+    if (r == 0) r = read_sorted_dir_names(fd, &e, err);
     for (size_t i = 0; r == 0 && i < e.names.n; i++) {
         const char *name = e.names.v[i];
         bool above = str_eq(name, ".."), itself = str_eq(name, ".");
         e.inodes[i] = above && parent ? parent : *ret;
-        e.types[i] = type_of(S_IFDIR);
+        e.types[i] = erofs_file_type(S_IFDIR);
         if (!above && !itself)
             r = add_entry(w, fd, name, *ret, depth, &e.inodes[i], &e.types[i], err);
     }
-    if (r == 0) r = put_entries(w, *ret, &e, err);
+    if (r == 0) r = write_directory_entries(w, *ret, &e, err);
     strv_fini(&e.names);
     mem_free(e.inodes);
     mem_free(e.types);
@@ -338,8 +339,8 @@ static int add_directory(struct writer *w, int fd, uint64_t parent, int depth, u
 }
 
 /* A root directory whose only entry is the file or directory FD. */
-static int add_root_for(struct writer *w, int fd, const char *name, uint64_t *ret,
-                        struct err *err) {
+static int add_root_with_single_entry(struct writer *w, int fd, const char *name, uint64_t *ret,
+                                      struct err *err) {
     struct stat st;
     uint64_t entry = 0;
     if (fstat(fd, &st) < 0) return err_set(err, -errno, "cannot stat the source");
@@ -350,15 +351,15 @@ static int add_root_for(struct writer *w, int fd, const char *name, uint64_t *re
         r = add_directory(w, fd, *ret, 1, &entry, err);
     } else {
         r = add_inode(w, &st, fd, &entry, err);
-        if (r == 0) r = put_file(w, entry, fd, err);
+        if (r == 0) r = copy_file_data(w, entry, fd, err);
     }
     const char *const names[] = {".", "..", name};
     struct entries e = {.inodes = (uint64_t[]){*ret, *ret, entry},
-                        .types =
-                            (uint8_t[]){type_of(S_IFDIR), type_of(S_IFDIR), type_of(st.st_mode)}};
+                        .types = (uint8_t[]){erofs_file_type(S_IFDIR), erofs_file_type(S_IFDIR),
+                                             erofs_file_type(st.st_mode)}};
     for (size_t i = 0; r == 0 && i < array_len(names); i++)
         if (strv_add(&e.names, names[i]) < 0) r = err_set(err, -ENOMEM, "cannot make a disk");
-    if (r == 0) r = put_entries(w, *ret, &e, err);
+    if (r == 0) r = write_directory_entries(w, *ret, &e, err);
     strv_fini(&e.names);
     return r;
 }
@@ -391,7 +392,7 @@ static int write_disk(int source, const char *name, int out, struct image_budget
     int r = w.chunk ? buf_add(&w.inodes, no_inode, sizeof no_inode) : -ENOMEM;
     if (r < 0) err_set(err, r, "cannot make a disk from the image");
     if (r == 0)
-        r = name ? add_root_for(&w, source, name, &number, err)
+        r = name ? add_root_with_single_entry(&w, source, name, &number, err)
                  : add_directory(&w, source, 0, 0, &number, err);
     if (r == 0) r = write_metadata(&w, number, err);
     buf_fini(&w.inodes);
@@ -404,8 +405,8 @@ int image__write_erofs(int root, int out, struct image_budget *budget, struct er
     return write_disk(root, NULL, out, budget, err);
 }
 
-int image__write_erofs_entry(int source, const char *name, int out, struct image_budget *budget,
-                             struct err *err) {
+int image__write_erofs_single_entry(int source, const char *name, int out,
+                                    struct image_budget *budget, struct err *err) {
     ensure(strcmp(name, "..") > 0);
     return write_disk(source, name, out, budget, err);
 }

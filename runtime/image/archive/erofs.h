@@ -10,7 +10,7 @@
 /* Writes the tree ROOT, which must not change, to the empty file OUT. */
 must_use int image__write_erofs(int root, int out, struct image_budget *budget, struct err *err);
 /* The same, for a disk whose root has one entry: the regular file or directory SOURCE. NAME begins with a letter. */
-must_use int image__write_erofs_entry(int source, const char *name, int out,
-                                      struct image_budget *budget, struct err *err);
+must_use int image__write_erofs_single_entry(int source, const char *name, int out,
+                                             struct image_budget *budget, struct err *err);
 
 #endif

@@ -44,7 +44,7 @@ static int refill(struct image_gunzip *g, struct err *err) {
 }
 
 /* A member has ended: does another one follow? */
-static bool next_member(struct image_gunzip *g) {
+static bool begin_next_gzip_member(struct image_gunzip *g) {
     if (g->z.avail_in == 0 || *g->z.next_in != MAGIC) return false;
     isal_inflate_reset(&g->z);
     return true;
@@ -68,7 +68,7 @@ ssize_t image__gunzip_read(struct image_gunzip *g, void *buf, size_t n, struct e
     g->z.avail_out = room;
     while (g->z.avail_out && !g->ended) {
         int r = refill(g, err);
-        if (r == 0 && g->z.block_state == ISAL_BLOCK_FINISH) g->ended = !next_member(g);
+        if (r == 0 && g->z.block_state == ISAL_BLOCK_FINISH) g->ended = !begin_next_gzip_member(g);
         if (r == 0 && !g->ended) r = inflate_some(g, err);
         if (r < 0) return r;
     }

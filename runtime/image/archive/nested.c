@@ -32,7 +32,7 @@ static bool has_member(const struct image_bundle *b, const char *directory, cons
     return image__bundle_has(b, path);
 }
 
-static bool is_archive(const char *name) {
+static bool has_tar_extension(const char *name) {
     static const char *const ends[] = {".tar",    ".tgz",     ".tar.gz",
                                        ".tar.xz", ".tar.zst", ".tar.bz2"};
     for (size_t i = 0; i < array_len(ends); i++)
@@ -40,7 +40,7 @@ static bool is_archive(const char *name) {
     return false;
 }
 
-int image__check_nested(const struct image_bundle *b, struct err *err) {
+int image__reject_nested_or_legacy(const struct image_bundle *b, struct err *err) {
     char directory[IMAGE_NAME_BYTES_MAX + 2];
     const char *name;
     size_t i = 0;
@@ -53,7 +53,8 @@ int image__check_nested(const struct image_bundle *b, struct err *err) {
         (has_member(b, directory, "index.json") || has_member(b, directory, "manifest.json")))
         return err_set(err, -EINVAL,
                        "the image is nested in \"%.120s\": import only that directory", directory);
-    if (map_len(&b->members) == 1 && map_next(&b->members, &i, &name, NULL) && is_archive(name))
+    if (map_len(&b->members) == 1 && map_next(&b->members, &i, &name, NULL) &&
+        has_tar_extension(name))
         return err_set(err, -EINVAL, "the archive contains another archive: import only \"%.120s\"",
                        name);
     return 0;

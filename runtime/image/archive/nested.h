@@ -6,6 +6,6 @@
 #include "runtime/image/archive/bundle.h"
 
 /* Returns -EINVAL with the nested image's location. */
-must_use int image__check_nested(const struct image_bundle *b, struct err *err);
+must_use int image__reject_nested_or_legacy(const struct image_bundle *b, struct err *err);
 
 #endif

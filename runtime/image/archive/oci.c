@@ -94,9 +94,9 @@ static int import_descriptor(struct image_import *im, const struct image_descrip
 static int refuse_others(const struct image_index_doc *doc, struct err *err) {
     struct image_platform own;
     char there[IMAGE_PLATFORMS_MAX];
-    image__platform_own(&own);
-    image__platform_list(doc, there, sizeof there);
-    return image__platform_refuse(&own, there, -EINVAL, err);
+    image__platform_of_host(&own);
+    image__platform_format_list(doc, there, sizeof there);
+    return image__platform_mismatch_error(&own, there, -EINVAL, err);
 }
 
 /* An image for several platforms: the one that suits this machine best is it. Those for others, and the
@@ -112,9 +112,9 @@ static int import_index(struct image_import *im, const struct image_descriptor *
     if (r == 0) r = image__index_parse(text, n, "image index", &doc, err);
     if (r < 0) return r;
     struct image_platform own;
-    image__platform_own(&own);
+    image__platform_of_host(&own);
     const struct image_descriptor *best = image__platform_choose(&doc, &own);
-    if (depth == 1) image__platform_list(&doc, im->platforms, sizeof im->platforms);
+    if (depth == 1) image__platform_format_list(&doc, im->platforms, sizeof im->platforms);
     if (best)
         r = import_descriptor(im, best, name, depth, err);
     else

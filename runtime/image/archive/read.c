@@ -134,7 +134,7 @@ static int read_staged(struct image_import *im, const struct image_descriptor *d
 static int check_config(const struct image_config_doc *c, const struct image_manifest *m,
                         struct err *err) {
     struct image_platform own;
-    image__platform_own(&own);
+    image__platform_of_host(&own);
     int r = image__platform_check(&own, c->os, c->arch, -EINVAL, err);
     if (r < 0) return r;
     if (c->diff_ids.n != m->n_layers)
@@ -239,7 +239,7 @@ static int by_kind(struct image_import *im, struct err *err) {
     bool oci = image__bundle_has(b, "oci-layout") && image__bundle_has(b, "index.json");
     bool docker = !oci && image__bundle_has(b, "manifest.json");
     if (!oci && !docker) {
-        r = image__check_nested(b, err);
+        r = image__reject_nested_or_legacy(b, err);
         return r < 0 ? r : image__import_rootfs(im, err);
     }
     if (b->overflow)

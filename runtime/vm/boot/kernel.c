@@ -38,7 +38,7 @@ static bool is_bzimage(const uint8_t *image, size_t n) {
            read_le(image + PROTOCOL, 2) >= PROTOCOL_WITH_PAYLOAD;
 }
 
-static int no_kernel(struct err *err) {
+static int not_a_kernel_error(struct err *err) {
     return err_say(err, -EBADMSG, "not an x86-64 Linux kernel");
 }
 
@@ -53,11 +53,11 @@ int kernel_version(const uint8_t *image, size_t n, char ret[static KERNEL_VERSIO
         at = memmem(image, n, banner, strlen(banner));
         if (at) at += strlen(banner);
     }
-    if (!at) return no_kernel(err);
+    if (!at) return not_a_kernel_error(err);
     size_t length = 0, left = n - (size_t) (at - image);
     while (length < left && at[length] > ' ' && at[length] < 0x7f && at[length] != '/') length++;
     if (length == 0 || length >= left || length >= KERNEL_VERSION_MAX || at[0] == '.')
-        return no_kernel(err);
+        return not_a_kernel_error(err);
     memcpy(ret, at, length);
     ret[length] = 0;
     return 0;
@@ -71,13 +71,13 @@ static int unpack_payload(const uint8_t *in, size_t n, uint8_t **ret, size_t *re
     size_t size = read_le(in + n - 4, 4);
     size_t packed = memcmp(in, gzip, sizeof gzip) == 0 ? n : n - 4;
     if (size < sizeof(Elf64_Ehdr) || size > VMLINUX_MAX || size / RATIO_MAX > n)
-        return no_kernel(err);
+        return not_a_kernel_error(err);
     auto_free uint8_t *out = mem_alloc(size);
     if (!out) return err_set(err, -ENOMEM, "cannot unpack the kernel");
     ptrdiff_t r = lz4_is_legacy(in, n) ? lz4_unpack_legacy(in, packed, out, size)
                                        : unpack(in, packed, out, size, err);
     if (r < 0) return err_say(err, (int) r, "the kernel's compression format is not supported");
-    if ((size_t) r != size || !is_elf(out, size)) return no_kernel(err);
+    if ((size_t) r != size || !is_elf(out, size)) return not_a_kernel_error(err);
     *ret = steal_ptr(&out);
     *ret_len = size;
     return 0;
@@ -91,10 +91,10 @@ int kernel_unpack(const uint8_t *image, size_t n, uint8_t **ret, size_t *ret_len
         *ret_len = n;
         return 0;
     }
-    if (!is_bzimage(image, n)) return no_kernel(err);
+    if (!is_bzimage(image, n)) return not_a_kernel_error(err);
     size_t sectors = image[SETUP_SECTORS] ? image[SETUP_SECTORS] : 4;
     size_t at = (sectors + 1) * SECTOR + read_le(image + PAYLOAD_OFFSET, 4);
     size_t length = read_le(image + PAYLOAD_LENGTH, 4);
-    if (at > n || length > n - at || length < 8) return no_kernel(err);
+    if (at > n || length > n - at || length < 8) return not_a_kernel_error(err);
     return unpack_payload(image + at, length, ret, ret_len, err);
 }

@@ -44,7 +44,7 @@ struct boot {
 
 /* --- the kernel --- */
 
-static bool find_newest(const char *folder, char ret[static PATH_SIZE]) {
+static bool find_newest_vmlinuz(const char *folder, char ret[static PATH_SIZE]) {
     static const char prefix[] = "vmlinuz-";
     char best[256] = "";
     auto_fd int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -60,7 +60,7 @@ static int find_kernel(char ret[static PATH_SIZE], struct err *err) {
     static const char *const dirs[] = {"/usr/local/lib/orlop/kernel/boot",
                                        "/usr/lib/orlop/kernel/boot", "/boot"};
     for (size_t i = 0; i < array_len(dirs); i++)
-        if (find_newest(dirs[i], ret)) return 0;
+        if (find_newest_vmlinuz(dirs[i], ret)) return 0;
     return err_say(err, -ENOENT,
                    "there is no kernel for micro-VMs: install the orlop-kernel package");
 }
@@ -77,7 +77,7 @@ static int name_by_digest(const char *kind, const void *data, size_t n, char ret
 static int read_kernel(struct boot *b, struct err *err) {
     char given[PATH_SIZE];
     memcpy(given, b->kernel_path, sizeof given);
-    if (*given) (void) find_newest(given, b->kernel_path);
+    if (*given) (void) find_newest_vmlinuz(given, b->kernel_path);
     int r = *given ? 0 : find_kernel(b->kernel_path, err);
     if (r < 0) return r;
     r = fd_read_file(AT_FDCWD, b->kernel_path, KERNEL_MAX, &b->kernel, &b->kernel_len);
@@ -89,8 +89,8 @@ static int read_kernel(struct boot *b, struct err *err) {
 
 /* --- cached files --- */
 
-static int write_new(const struct boot *b, const char *name, const void *data, size_t n,
-                     struct err *err) {
+static int write_cache_file(const struct boot *b, const char *name, const void *data, size_t n,
+                            struct err *err) {
     char path[PATH_SIZE];
     snprintf(path, sizeof path, "%s/%s", b->folder, name);
     int r = fd_replace_file(AT_FDCWD, path, data, n, 0444);
@@ -109,7 +109,7 @@ static int write_kernel(const struct boot *b, struct err *err) {
     if (is_cached(b, b->kernel_name)) return 0;
     int r = kernel_unpack((uint8_t *) b->kernel, b->kernel_len, &vmlinux, &n, err);
     if (r < 0) return err_wrap(err, r, "%s", b->kernel_path);
-    return write_new(b, b->kernel_name, vmlinux, n, err);
+    return write_cache_file(b, b->kernel_name, vmlinux, n, err);
 }
 
 /* --- the initramfs --- */
@@ -151,7 +151,8 @@ static int add_module(struct buf *initrd, int modules, const char *path, size_t 
     if (length < 0) return err_wrap(err, (int) length, "module %s", path);
     module_name(path, name);
     snprintf(target, sizeof target, "modules/%02zu-%s", number, name);
-    cpio_add_file(initrd, target, 0444, module, module_unsigned(module, (size_t) length));
+    cpio_add_file(initrd, target, 0444, module,
+                  module_size_without_signature(module, (size_t) length));
     return 0;
 }
 
@@ -162,7 +163,7 @@ static int add_modules(struct boot *b, struct buf *initrd, struct err *err) {
     int r = choose_modules(modules, &paths, err);
     for (size_t i = 0; r == 0 && i < paths.n; i++)
         r = add_module(initrd, modules, paths.v[i], i, err);
-    b->reads_disks = modules_lack_disks(&paths);
+    b->reads_disks = modules_lack_virtio_blk(&paths);
     strv_fini(&paths);
     return r < 0 ? err_wrap(err, r, "kernel %s", b->version) : 0;
 }
@@ -189,12 +190,12 @@ static int write_initrd(struct boot *b, struct err *err) {
     int r = make_initrd(b, &initrd, err);
     if (r == 0) r = name_by_digest("initrd", initrd.data, initrd.len, b->initrd_name, err);
     if (r == 0 && !is_cached(b, b->initrd_name))
-        r = write_new(b, b->initrd_name, initrd.data, initrd.len, err);
+        r = write_cache_file(b, b->initrd_name, initrd.data, initrd.len, err);
     buf_fini(&initrd);
     return r;
 }
 
-/* This is safe while a micro-VM boots, because it has its files open. */
+/* Deleting is safe while a micro-VM boots, because the VM already has its kernel and initramfs open. */
 static void remove_stale_files(const struct boot *b) {
     auto_fd int fd = open(b->folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     auto_dir DIR *dir = fd < 0 ? NULL : fd_entries(fd);

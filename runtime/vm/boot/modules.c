@@ -42,7 +42,7 @@ static bool is_module(const char *path, size_t len, const char *name) {
 }
 
 /* The line whose first word is the module NAME. */
-static const char *find_line(const char *text, const char *name) {
+static const char *find_module_line(const char *text, const char *name) {
     for (const char *line = text; *line;) {
         if (is_module(line, strcspn(line, ":\n"), name)) return line;
         line += strcspn(line, "\n");
@@ -58,7 +58,7 @@ static int add_once(struct strv *to, const char *path, size_t len) {
 }
 
 /* LINE is "module: dep1 dep2". Adds them in load order, from right to left. */
-static int add_line(struct strv *to, const char *line) {
+static int add_module_with_deps(struct strv *to, const char *line) {
     size_t end = strcspn(line, "\n");
     const char *colon = memchr(line, ':', end);
     if (!colon) return -EBADMSG;
@@ -74,23 +74,23 @@ static int add_line(struct strv *to, const char *line) {
 
 int modules_choose(const char *dep, const char *builtin, struct strv *ret, struct err *err) {
     for (size_t i = 0; i < array_len(drivers); i++) {
-        const char *line = find_line(dep, drivers[i].name);
-        int r = line ? add_line(ret, line) : 0;
+        const char *line = find_module_line(dep, drivers[i].name);
+        int r = line ? add_module_with_deps(ret, line) : 0;
         if (r < 0) return err_set(err, r, "the kernel's modules");
-        if (!line && !drivers[i].optional && !find_line(builtin, drivers[i].name))
+        if (!line && !drivers[i].optional && !find_module_line(builtin, drivers[i].name))
             return err_say(err, -ENOENT, "the kernel has no driver %s", drivers[i].name);
     }
     return 0;
 }
 
-bool modules_lack_disks(const struct strv *chosen) {
+bool modules_lack_virtio_blk(const struct strv *chosen) {
     for (size_t i = 0; i < chosen->n; i++)
-        if (find_line(chosen->v[i], "virtio_blk")) return false;
+        if (find_module_line(chosen->v[i], "virtio_blk")) return false;
     return true;
 }
 
 /* Documentation/admin-guide/module-signing.rst: ... signature, struct module_signature, magic. */
-size_t module_unsigned(const char *module, size_t n) {
+size_t module_size_without_signature(const char *module, size_t n) {
     static const char magic[] = "~Module signature appended~\n";
     enum { MAGIC = sizeof magic - 1, HEADER = 12, LENGTH = 4 };
     if (n < MAGIC + HEADER || memcmp(module + n - MAGIC, magic, MAGIC) != 0) return n;

@@ -15,7 +15,7 @@ must_use int modules_choose(const char *dep, const char *builtin, struct strv *r
                             struct err *err);
 
 /* Is the driver of disks not among those CHOSEN, and so built in? */
-bool modules_lack_disks(const struct strv *chosen);
+bool modules_lack_virtio_blk(const struct strv *chosen);
 
 /* "kernel/fs/erofs/erofs.ko.xz" -> "erofs.ko". */
 enum { MODULE_NAME_MAX = 64 };
@@ -23,6 +23,6 @@ void module_name(const char *path, char ret[static MODULE_NAME_MAX]);
 
 /* Returns MODULE's length without its signature. The guest trusts the host, and verifying signatures takes 0.1 s
  * under emulation. */
-size_t module_unsigned(const char *module, size_t n);
+size_t module_size_without_signature(const char *module, size_t n);
 
 #endif

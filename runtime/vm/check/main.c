@@ -36,7 +36,7 @@ static printf_like(3, 4) bool print_finding(const char *grade, const char *remed
     va_start(args, fmt);
     vsnprintf(text, sizeof text, fmt, args);
     va_end(args);
-    for (char *c = text; *c; c++) /* it may quote the guest's console */
+    for (char *c = text; *c; c++) /* the text may quote the guest's console */
         if (*c < ' ' || *c > '~') *c = '?';
     printf("%s\t%s\t%s\n", grade, text, remedy);
     return grade != lacks;
@@ -46,7 +46,7 @@ static printf_like(3, 4) bool print_finding(const char *grade, const char *remed
 
 static bool check_kvm(struct trial_setup *s) {
     struct err err = {0};
-    if (vm_kvm_runs(&err) == 0) return print_finding(ok, "", "KVM works");
+    if (vm_check_kvm_works(&err) == 0) return print_finding(ok, "", "KVM works");
     s->emulated = !str_empty(getenv("ORLOP_MICROVM_EMULATION"));
     return s->emulated
                ? print_finding(note, "", "using emulation, which is not a security boundary: %s",
@@ -57,7 +57,7 @@ static bool check_kvm(struct trial_setup *s) {
 
 static bool print_missing(const char *program, const char *problem) {
     const struct program_advice advice =
-        host_program_advice(host_program_named(program), "", package_manager_find(""));
+        host_program_install_advice(host_program_named(program), "", package_manager_find(""));
     return print_finding(lacks, advice.remedy, "%s", problem);
 }
 
@@ -65,7 +65,7 @@ static bool check_tools(void) {
     struct err err = {0};
     struct strv files = {0};
     bool fine = true;
-    if (vm_jail_files(&files, &err) < 0) fine = print_missing("QEMU", err.text);
+    if (vm_list_qemu_jail_files(&files, &err) < 0) fine = print_missing("QEMU", err.text);
     strv_fini(&files);
     if (access("/sbin/mke2fs", X_OK) < 0) fine = print_missing("mke2fs", "mke2fs is missing");
     if (access("/dev/net/tun", F_OK) < 0)
@@ -82,20 +82,20 @@ static bool check_kernel(struct trial_setup *s) {
 }
 
 /* The guest's root holds only this program. */
-static int make_disk(struct err *err) {
+static int make_test_root_disk(struct err *err) {
     static const char path[] = VM_RUN "/disk";
     struct image_budget budget;
     auto_fd int self = open("/proc/self/exe", O_RDONLY | O_CLOEXEC);
     auto_fd int disk = self < 0 ? -1 : open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0400);
     if (disk < 0) return err_set(err, -errno, "cannot create a disk");
     image__budget_init(&budget, &image__limits_default, disk);
-    int r = image__write_erofs_entry(self, WORKLOAD_NAME, disk, &budget, err);
+    int r = image__write_erofs_single_entry(self, WORKLOAD_NAME, disk, &budget, err);
     if (r < 0) return r;
     r = open(path, O_RDONLY | O_CLOEXEC);
     return r < 0 ? err_set(err, -errno, "cannot open the disk") : r;
 }
 
-static int set_up(struct trial_setup *s, struct err *err) {
+static int set_up_trial_environment(struct trial_setup *s, struct err *err) {
     /* The dup2() reserves the descriptor number for the VmOrder. */
     int r = dup2(STDIN_FILENO, VM_SPEC_FD) < 0 || prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 ||
                     unshare(CLONE_NEWNS) < 0
@@ -108,13 +108,13 @@ static int set_up(struct trial_setup *s, struct err *err) {
     s->template_state = memfd_create("vm-state", MFD_CLOEXEC | MFD_ALLOW_SEALING);
     if (s->template_memory < 0 || s->template_state < 0)
         return err_set(err, -errno, "cannot create a template");
-    s->disk = make_disk(err);
+    s->disk = make_test_root_disk(err);
     return s->disk < 0 ? s->disk : 0;
 }
 
 /* --- guests --- */
 
-static void check_guest(const struct trial_setup *s, const struct trial *t) {
+static void report_guest_findings(const struct trial_setup *s, const struct trial *t) {
     if (!t->clock_is_right) print_finding(lacks, "", "the guest's clock is wrong");
     if (t->guest.nested_virtualization && !s->emulated)
         print_finding(lacks, "", "the guest has access to nested virtualization");
@@ -150,7 +150,7 @@ static void run_trials(const struct trial_setup *s) {
         print_finding(lacks, "", "a test guest failed: %s", err.text);
         return;
     }
-    check_guest(s, &cold);
+    report_guest_findings(s, &cold);
     print_finding(ok, "", "cold start: %jd ms", (intmax_t) cold.start_ms);
     check_warm_start(s, &first);
     if (cold.own_kib)
@@ -165,12 +165,12 @@ int main(int argc, char **argv) {
     struct trial_setup s = {0};
     struct err err = {0};
     fd_fill_standard();
-    if (argc == 2 && str_eq(argv[1], WORKLOAD_OPTION)) return workload_run();
+    if (argc == 2 && str_eq(argv[1], WORKLOAD_OPTION)) return workload_report_guest_facts();
     if (argc != 1) {
         (void) fputs("orlop-vm-check is started by `orlop doctor --microvm`\n", stderr);
         return 2;
     }
-    if (set_up(&s, &err) < 0) {
+    if (set_up_trial_environment(&s, &err) < 0) {
         print_finding(lacks, geteuid() ? "sudo orlop doctor --microvm" : "", "not checked: %s",
                       err.text);
         return EXIT_SUCCESS;

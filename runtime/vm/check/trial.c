@@ -24,7 +24,8 @@ enum { CLOCK_TOLERANCE_MS = 1000, REPORT_BYTES = 4096 };
 
 /* --- starting --- */
 
-static int write_order(const struct trial_setup *s, enum trial_kind kind, int report, int to) {
+static int write_trial_vm_spec(const struct trial_setup *s, enum trial_kind kind, int report,
+                               int to) {
     char name[] = WORKLOAD_NAME, path[] = "/" WORKLOAD_NAME, option[] = WORKLOAD_OPTION;
     char erofs[] = "erofs", *argv[] = {path, option};
     Orlop__SandboxSpec spec = ORLOP__SANDBOX_SPEC__INIT;
@@ -88,7 +89,7 @@ struct memory_scan {
 };
 
 /* A line of /proc/PID/smaps or status. The guest's memory is the mapping of its size. */
-static void scan_line(char *line, void *ctx) {
+static void add_smaps_or_status_line(char *line, void *ctx) {
     struct memory_scan *m = ctx;
     const char *colon = strchr(line, ':');
     uint64_t kib = colon ? strtoull(colon + 1, NULL, 10) : 0;
@@ -99,11 +100,12 @@ static void scan_line(char *line, void *ctx) {
     if (str_starts(line, "VmPTE:")) m->page_tables += kib;
 }
 
-static void scan_child(char *line, void *ctx) {
+static void parse_child_pid(char *line, void *ctx) {
     ((struct memory_scan *) ctx)->child = (pid_t) strtol(line, NULL, 10);
 }
 
-static bool scan(pid_t pid, const char *file, void (*each)(char *, void *), struct memory_scan *m) {
+static bool read_proc_file_lines(pid_t pid, const char *file, void (*each)(char *, void *),
+                                 struct memory_scan *m) {
     char path[64];
     snprintf(path, sizeof path, "/proc/%d/task/%d/%s", pid, pid, file);
     return fd_each_line(path, each, m) == 0;
@@ -111,10 +113,11 @@ static bool scan(pid_t pid, const char *file, void (*each)(char *, void *), stru
 
 static void measure_memory(pid_t vm, struct trial *t) {
     struct memory_scan m = {0};
-    if (!scan(vm, "children", scan_child, &m)) return;
+    if (!read_proc_file_lines(vm, "children", parse_child_pid, &m)) return;
     const pid_t pids[] = {vm, m.child};
     for (size_t i = 0; i < array_len(pids); i++)
-        if (!scan(pids[i], "smaps", scan_line, &m) || !scan(pids[i], "status", scan_line, &m))
+        if (!read_proc_file_lines(pids[i], "smaps", add_smaps_or_status_line, &m) ||
+            !read_proc_file_lines(pids[i], "status", add_smaps_or_status_line, &m))
             return;
     if (!m.found_guest) return;
     t->own_kib = m.anonymous + m.page_tables;
@@ -123,7 +126,7 @@ static void measure_memory(pid_t vm, struct trial *t) {
 
 /* --- one trial --- */
 
-static bool observe(pid_t vm, int output, struct trial *t) {
+static bool read_facts_and_measure_vm(pid_t vm, int output, struct trial *t) {
     int64_t from_ms = clock_mono_ms(), from_unix_ms = clock_unix_ms();
     *t = (struct trial){0};
     if (fd_read_full(output, &t->guest, sizeof t->guest) != sizeof t->guest) return false;
@@ -157,7 +160,7 @@ int trial_run(const struct trial_setup *s, enum trial_kind kind, struct trial *r
     if (r < 0) return r;
     auto_fd int order = sys_memfd_create("order", 0);
     auto_fd int report = order < 0 ? order : sys_memfd_create("report", 0);
-    r = report < 0 ? report : write_order(s, kind, report, order);
+    r = report < 0 ? report : write_trial_vm_spec(s, kind, report, order);
     if (r < 0) return err_set(err, r, "cannot write the micro-VM's configuration");
     if (pipe2(output, O_CLOEXEC) < 0) return err_set(err, -errno, "cannot create a pipe");
     auto_fd int from_guest = output[0];
@@ -165,7 +168,7 @@ int trial_run(const struct trial_setup *s, enum trial_kind kind, struct trial *r
     if (vm == 0) exec_vm(program, s, order, report, output[1]);
     fd_close(&output[1]);
     if (vm < 0) return err_set(err, -errno, "cannot fork");
-    bool responded = observe(vm, from_guest, ret);
+    bool responded = read_facts_and_measure_vm(vm, from_guest, ret);
     (void) kill(vm, VM_SIGNAL_KILL);
     (void) program_wait(vm);
     return check_report(report, responded, err);

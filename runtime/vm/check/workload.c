@@ -14,7 +14,7 @@ static bool cpuid_ecx_has(unsigned leaf, unsigned bit) {
     return __get_cpuid(leaf, &a, &b, &c, &d) && (c >> bit & 1);
 }
 
-int workload_run(void) {
+int workload_report_guest_facts(void) {
     enum { VMX = 5, SVM = 2 };
     static struct guest_facts f;
     f.unix_ms = clock_unix_ms();

@@ -18,6 +18,6 @@ struct guest_facts {
 };
 
 /* Writes a struct guest_facts to stdout, and waits to be killed. Returns an exit code on failure. */
-int workload_run(void);
+int workload_report_guest_facts(void);
 
 #endif

@@ -123,7 +123,7 @@ static void put_fields(struct writer *w, const ProtobufCMessage *m, bool lists) 
 }
 
 /* With a tenant, the requested role is the one within that tenant. */
-static void put_token(struct writer *w, const Orlop__TokenCreateRequest *r) {
+static void put_token_request_fields(struct writer *w, const Orlop__TokenCreateRequest *r) {
     char id[TOKEN_ID_MAX];
     enum role granted = role_of_name(r->role) == ROLE_ADMIN ? ROLE_TENANT : ROLE_TENANT_VIEWER;
     put_field(w, "role", *r->tenant ? role_name(granted) : r->role);
@@ -139,7 +139,7 @@ static void put_message(struct writer *w, const ProtobufCMessage *m) {
     if (m && m->descriptor == &orlop__app__descriptor) {
         put_string(w, "app", ((const Orlop__App *) (const void *) m)->name);
     } else if (m && m->descriptor == &orlop__token_create_request__descriptor) {
-        put_token(w, (const void *) m);
+        put_token_request_fields(w, (const void *) m);
     } else if (m && m->descriptor == &orlop__build_node__descriptor) {
         put_string(w, "node", ((const Orlop__BuildNode *) (const void *) m)->name);
     } else if (m) {

@@ -27,7 +27,7 @@ struct auditor {
 };
 
 /* NULL for a method that only Orlop itself calls. */
-static const char *action_of(uint32_t method) {
+static const char *audit_action_name(uint32_t method) {
     static const struct {
         uint32_t method;
         const char *name;
@@ -99,15 +99,15 @@ static ProtobufCBinaryData pack_record(Orlop__AuditRecord *record) {
     return packed;
 }
 
-/* Sets s->audit, which a write takes. */
+/* Prepares the record in s->audit. A write request moves it into its own Raft entry. */
 static int begin_record(struct sched *s, struct bus_stream *stream, const struct method *m,
                         const struct scope *q, const ProtobufCMessage *req, struct arena *a) {
     static char applied[] = "applied";
-    /* These come with each connection or heartbeat of a program, and would displace the other records. */
+    /* The excluded methods are called for each connection or heartbeat, and would displace the other records. */
     bool changes = m->effect == METHOD_WRITES && m->number != ORLOP__METHOD__PORT_FORWARD &&
                    m->number != ORLOP__SANDBOX_METHOD__SANDBOX_CONNECT &&
                    m->number != ORLOP__SANDBOX_METHOD__SANDBOX_TIMEOUT;
-    const char *action = changes ? action_of(m->number) : NULL;
+    const char *action = changes ? audit_action_name(m->number) : NULL;
     if (!action || !s->ready || s->state.rules < RULES_AUDIT || is_garbage_collection(q, req))
         return 0;
     struct {
@@ -138,7 +138,7 @@ static void on_logged(void *ctx, int status, uint64_t idx) {
 }
 
 /* The request does not wait for the entry: an exec must work on a full disk, to free it. */
-static void end_record(struct sched *s, const struct bus_stream *stream) {
+static void propose_record_if_not_written(struct sched *s, const struct bus_stream *stream) {
     static char started[] = "started";
     Orlop__EntryJournal e = ORLOP__ENTRY_JOURNAL__INIT;
     auto_free uint8_t *untaken = s->audit.data;
@@ -184,5 +184,5 @@ const struct feature audit_feature = {
     .methods = methods,
     .data_size = sizeof(struct auditor),
     .before_request = begin_record,
-    .after_request = end_record,
+    .after_request = propose_record_if_not_written,
 };

@@ -48,11 +48,11 @@ static const struct backup_kind *kind_of(const struct operation *op) {
 void backup_op_finish(struct operation *op) {
     list_del(&backup_of(op)->link);
     if (kind_of(op)->finish) kind_of(op)->finish(op);
-    op_release(op);
+    op_release_snapshot_gc(op);
     remove_catalog_file(op);
 }
 
-struct operation *op_find(const struct sched *s, enum op_role role) {
+struct operation *op_find_running_backup_op(const struct sched *s, enum op_role role) {
     list_each (it, &backups_leader(s)->ops) {
         struct operation *op = &list_entry(it, struct backup_op, link)->base;
         if (!op->cancelled && kind_of(op)->role == role) return op;
@@ -133,7 +133,7 @@ int op_use_repository(struct operation *op, Orlop__BackupRepository *given) {
     return check_backup_repository(given, &op->err);
 }
 
-const Orlop__BackupState *op_active_state(struct operation *op) {
+const Orlop__BackupState *op_require_active_backups(struct operation *op) {
     const Orlop__BackupState *state = backups_get(&op->sched->state);
     if (!state || !backup_of(op)->repository)
         err_say(&op->err, -ENOENT, "backups are not configured; see 'orlop help backup'");
@@ -153,12 +153,12 @@ int op_ensure_cluster_id(struct operation *op) {
     if (getrandom(&suffix, sizeof suffix, 0) < 0)
         return err_set(&op->err, -errno, "cannot generate an ID");
     backup_of(op)->cluster_id =
-        backup_text(&op->arena, "%.24s-%08" PRIx32,
-                    node && backup_is_cluster_id(node) ? node : "orlop", suffix);
+        backup_printf(&op->arena, "%.24s-%08" PRIx32,
+                      node && backup_is_cluster_id(node) ? node : "orlop", suffix);
     return op->arena.exhausted ? -ENOMEM : 0;
 }
 
-int op_hold(struct operation *op, const char *node, const char *app) {
+int op_hold_snapshot_gc(struct operation *op, const char *node, const char *app) {
     if (strv_add(&backup_of(op)->held_nodes, node) < 0)
         return err_say(&op->err, -ENOMEM, "out of memory");
     backup_of(op)->held_app = app;
@@ -166,7 +166,7 @@ int op_hold(struct operation *op, const char *node, const char *app) {
     return 0;
 }
 
-void op_release(struct operation *op) {
+void op_release_snapshot_gc(struct operation *op) {
     struct backup_op *b = backup_of(op);
     for (size_t i = 0; i < b->held_nodes.n; i++)
         snap_gc_release(snapshots_of(op->sched), b->held_nodes.v[i], b->held_app, true);
@@ -177,7 +177,7 @@ static int add_if_connected(const struct sched *s, const char *node, struct strv
     return node && agents_conn(s->agents, node) && !strv_has(list, node) ? strv_add(list, node) : 0;
 }
 
-int op_list_nodes(struct operation *op, struct strv *ret) {
+int op_list_backup_nodes(struct operation *op, struct strv *ret) {
     const struct sched *s = op->sched;
     const char *node;
     void *value;
@@ -212,7 +212,8 @@ static void on_node_response(void *ctx, struct node_call *call, const void *mess
         snprintf(text, sizeof text, "restic is retrying: %s", b->retried_error);
         if (b->reported_ms) send_progress(op, text); /* else the client may expect another type */
     } else if (b->node && m->bytes >> 20 && clock_mono_ms() - b->reported_ms >= OP_REPORT_MS) {
-        snprintf(text, sizeof text, "%s: %s so far", op->activity, backup_size(m->bytes, size));
+        snprintf(text, sizeof text, "%s: %s so far", op->activity,
+                 backup_format_size(m->bytes, size));
         send_progress(op, text);
     }
 }
@@ -232,8 +233,8 @@ static void on_node_done(void *ctx, const struct node_call *call, const struct e
     op_resume(op, &result);
 }
 
-/* The cluster's backup numbers say nothing about another repository. */
-static void describe_cluster(struct operation *op, Orlop__NodeBackupRequest *q) {
+/* Backup numbers are only sent for the configured repository, because they do not apply to another. */
+static void set_request_cluster_fields(struct operation *op, Orlop__NodeBackupRequest *q) {
     const Orlop__BackupState *state = backups_get(&op->sched->state);
     q->cluster_id = backup_of(op)->cluster_id;
     if (!state || !str_eq(state->settings->repository->url, backup_of(op)->repository->url)) return;
@@ -265,7 +266,7 @@ static int send_request(struct operation *op) {
     if (b->node) repository.passphrase = NULL;
     q.repository = &repository;
     q.info = &b->info;
-    describe_cluster(op, &q);
+    set_request_cluster_fields(op, &q);
     b->owner_checked_ms = q.step == NODE_STEP(OPEN) ? clock_mono_ms() : 0;
     int r =
         node_call_start(s, node, ORLOP__BACKUP_METHOD__NODE_BACKUP, &q.base, &ops, op, &op->call);
@@ -287,15 +288,15 @@ static int queue_request(struct operation *op, const char *node,
     return op_delay(op, 0, send_request);
 }
 
-static int upload_after_check(struct operation *op) {
+static int upload_after_owner_check(struct operation *op) {
     struct backup_op *b = backup_of(op);
     b->request = b->upload.request;
     return queue_request(op, b->upload.node, NODE_STEP(UPLOAD), b->upload.next);
 }
 
-/* The leader's node checks, because a worker may run release 0.4.0. */
-int op_call(struct operation *op, const char *node, Orlop__NodeBackupRequest__Step step,
-            op_step *next) {
+/* Before an upload, the leader's node checks the repository's owner, because a 0.4.0 worker does not. */
+int op_call_backup_step(struct operation *op, const char *node, Orlop__NodeBackupRequest__Step step,
+                        op_step *next) {
     struct backup_op *b = backup_of(op);
     bool checked = b->response && b->owner_checked_ms &&
                    clock_mono_ms() - b->owner_checked_ms < OP_OWNER_VALID_MS;
@@ -303,10 +304,10 @@ int op_call(struct operation *op, const char *node, Orlop__NodeBackupRequest__St
     b->upload.request = b->request;
     b->upload.node = node;
     b->upload.next = next;
-    return queue_request(op, NULL, NODE_STEP(OPEN), upload_after_check);
+    return queue_request(op, NULL, NODE_STEP(OPEN), upload_after_owner_check);
 }
 
-int op_collect_image(struct operation *op, char *digest, op_step *next) {
+int op_copy_image_to_leader(struct operation *op, char *digest, op_step *next) {
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     const char *node = agents_own_node(op->sched->agents);
     q.name = digest;
@@ -316,7 +317,8 @@ int op_collect_image(struct operation *op, char *digest, op_step *next) {
     return op_await(op, next);
 }
 
-int op_change(struct operation *op, const Orlop__BackupChange *change, op_step *next) {
+int op_propose_backup_change(struct operation *op, const Orlop__BackupChange *change,
+                             op_step *next) {
     Orlop__EntryBackup e = ORLOP__ENTRY_BACKUP__INIT;
     auto_free uint8_t *data = e.change.data = pb_pack(&change->base, &e.change.len);
     if (!data) return err_say(&op->err, -ENOMEM, "out of memory");
@@ -325,7 +327,7 @@ int op_change(struct operation *op, const Orlop__BackupChange *change, op_step *
 
 /* --- catalogs -------------------------------------------------------------------------------- */
 
-/* RUN is in memory, so this does not block, and no secret reaches a disk. */
+/* The runtime directory is in memory, so this does not block, and no secret reaches a disk. */
 static int create_catalog_file(struct operation *op, const uint8_t *data, size_t len) {
     struct backup_op *b = backup_of(op);
     char dir[PATHS_FULL_MAX];
@@ -352,7 +354,7 @@ int op_write_catalog(struct operation *op, const Orlop__BackupCatalog *c, op_ste
     b->request.images = c->images;
     b->request.n_images = c->n_images;
     r = create_catalog_file(op, data, len);
-    return r < 0 ? r : op_call(op, NULL, NODE_STEP(COMMIT), next);
+    return r < 0 ? r : op_call_backup_step(op, NULL, NODE_STEP(COMMIT), next);
 }
 
 static bool is_valid_app(const Orlop__BackupApp *app) {
@@ -395,19 +397,19 @@ int op_read_catalog(struct operation *op, uint64_t number, op_step *next) {
     int r = create_catalog_file(op, NULL, 0);
     backup_of(op)->info.number = number;
     backup_of(op)->after_read = next;
-    return r < 0 ? r : op_call(op, NULL, NODE_STEP(READ), parse_catalog);
+    return r < 0 ? r : op_call_backup_step(op, NULL, NODE_STEP(READ), parse_catalog);
 }
 
-void backups_forget_catalog(struct sched *s) {
+void backups_drop_cached_catalog(struct sched *s) {
     struct planned_catalog *p = &backups_leader(s)->planned;
     if (p->until_ms) arena_fini(&p->arena);
     *p = (struct planned_catalog){0};
 }
 
-void op_keep_catalog(struct operation *op) {
+void op_cache_catalog(struct operation *op) {
     struct planned_catalog *p = &backups_leader(op->sched)->planned;
     const struct backup_op *b = backup_of(op);
-    backups_forget_catalog(op->sched);
+    backups_drop_cached_catalog(op->sched);
     arena_init(&p->arena, op->kind->arena_bytes);
     p->until_ms = clock_mono_ms() + OP_CATALOG_KEEP_MS;
     p->catalog = arena_copy(&p->arena, &b->catalog->base);
@@ -421,7 +423,7 @@ static bool is_same_repository(const Orlop__BackupRepository *a, const Orlop__Ba
     return x && y && a_len == b_len && CRYPTO_memcmp(x, y, a_len) == 0;
 }
 
-int op_reread_catalog(struct operation *op, uint64_t number, op_step *next) {
+int op_read_catalog_cached(struct operation *op, uint64_t number, op_step *next) {
     const struct planned_catalog *p = &backups_leader(op->sched)->planned;
     struct backup_op *b = backup_of(op);
     if (!p->repository || p->catalog->info->number != number ||
@@ -429,7 +431,7 @@ int op_reread_catalog(struct operation *op, uint64_t number, op_step *next) {
         return op_read_catalog(op, number, next);
     b->catalog = arena_copy(&op->arena, &p->catalog->base);
     b->catalog_response = b->response = arena_copy(&op->arena, &p->response->base);
-    backups_forget_catalog(op->sched);
+    backups_drop_cached_catalog(op->sched);
     if (!b->catalog || !b->response) return -ENOMEM;
     b->info = *b->response->backups[0];
     return op_delay(op, 0, next);

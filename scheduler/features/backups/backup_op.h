@@ -36,7 +36,7 @@ struct backup_op {
     Orlop__BackupRepository *repository; /* initially a copy of the cluster's, or NULL */
     char *cluster_id;                    /* initially the cluster's, or "" */
 
-    Orlop__NodeBackupRequest request; /* for op_call, which resets it */
+    Orlop__NodeBackupRequest request; /* for op_call_backup_step, which resets it */
     Orlop__BackupInfo info;           /* sent with each request */
     Orlop__NodeBackupResponse *response;
     Orlop__BackupCatalog *catalog; /* of op_read_catalog */
@@ -90,39 +90,40 @@ static inline struct backups_leader *backups_leader(const struct sched *s) {
 struct operation *op_start(struct sched *s, const struct backup_kind *kind,
                            struct bus_stream *client, const ProtobufCMessage *input,
                            struct err *why);
-struct operation *op_find(const struct sched *s, enum op_role role);
+struct operation *op_find_running_backup_op(const struct sched *s, enum op_role role);
 
 /* Sets `activity`, and reports it to the client. */
 void op_progress(struct operation *op, const char *fmt, ...) printf_like(2, 3);
 /* Uses the client's repository, or checks that the cluster has one if GIVEN is NULL. */
 must_use int op_use_repository(struct operation *op, Orlop__BackupRepository *given);
 /* For a writer: the cluster's backup state. NULL: backups are not configured or are paused; see `err`. */
-const Orlop__BackupState *op_active_state(struct operation *op);
+const Orlop__BackupState *op_require_active_backups(struct operation *op);
 /* Generates `cluster_id` if it is empty. The caller stores it. */
 must_use int op_ensure_cluster_id(struct operation *op);
-/* Suspends garbage collection for APP on NODE. All holds until op_release must be for one app. */
-must_use int op_hold(struct operation *op, const char *node, const char *app);
-void op_release(struct operation *op);
+/* Suspends garbage collection for APP on NODE. All holds until op_release_snapshot_gc must be for one app. */
+must_use int op_hold_snapshot_gc(struct operation *op, const char *node, const char *app);
+void op_release_snapshot_gc(struct operation *op);
 
 /* Actions. Each returns what the calling step should return. */
 /* Sends `request` to NODE, which must outlive the call. NULL: to the leader's, with the passphrase.
  * Each UPLOAD is preceded by its own check of the repository's owner. */
-must_use int op_call(struct operation *op, const char *node, Orlop__NodeBackupRequest__Step step,
-                     op_step *next);
+must_use int op_call_backup_step(struct operation *op, const char *node,
+                                 Orlop__NodeBackupRequest__Step step, op_step *next);
 /* Copies an image to the leader's node. */
-must_use int op_collect_image(struct operation *op, char *digest, op_step *next);
-must_use int op_change(struct operation *op, const Orlop__BackupChange *change, op_step *next);
+must_use int op_copy_image_to_leader(struct operation *op, char *digest, op_step *next);
+must_use int op_propose_backup_change(struct operation *op, const Orlop__BackupChange *change,
+                                      op_step *next);
 /* NUMBER 0: the latest (agent/backup/ownership.h). Sets `catalog` and `info`. */
 must_use int op_read_catalog(struct operation *op, uint64_t number, op_step *next);
 must_use int op_write_catalog(struct operation *op, const Orlop__BackupCatalog *c, op_step *next);
 
 /* Keeps the result of op_read_catalog for a few seconds. */
-void op_keep_catalog(struct operation *op);
+void op_cache_catalog(struct operation *op);
 /* As op_read_catalog, but takes the kept one if the number, the repository and its passphrase match. */
-must_use int op_reread_catalog(struct operation *op, uint64_t number, op_step *next);
-void backups_forget_catalog(struct sched *s);
+must_use int op_read_catalog_cached(struct operation *op, uint64_t number, op_step *next);
+void backups_drop_cached_catalog(struct sched *s);
 
 /* Adds the connected nodes that run restic: those with a scheduler, or with data to back up. */
-must_use int op_list_nodes(struct operation *op, struct strv *ret);
+must_use int op_list_backup_nodes(struct operation *op, struct strv *ret);
 
 #endif

@@ -40,7 +40,7 @@ struct cluster_restore {
     bool *exists;        /* for each of its parts */
     size_t next_part;
     bool got_list;    /* a valid response to the current request */
-    op_step *proceed; /* after check_repeated */
+    op_step *proceed; /* after check_no_newer_backup */
     Orlop__RequestId request_id;
     uint8_t client_id[16];
     struct err failure; /* the first failure */
@@ -54,9 +54,9 @@ static struct cluster_restore *restore_of(struct operation *op) {
 
 /* --- apps ------------------------------------------------------------------------------------ */
 
-/* A user's rollback counts too: it is the way out if this backup of the app is damaged. */
-static bool has_data_in_place(const struct state *s, const char *app) {
-    const Orlop__Swap *w = snaps_swap(s, app);
+/* A user's own rollback counts too, so that the user can recover if this backup of the app is damaged. */
+static bool rollback_has_written_data(const struct state *s, const char *app) {
+    const Orlop__Swap *w = snaps_find_app_swap(s, app);
     return w && w->kind == ORLOP__SWAP__KIND__ROLLBACK && !w->back && !w->n_only &&
            (w->phase == ORLOP__SWAP__PHASE__STARTING || w->phase == ORLOP__SWAP__PHASE__DONE);
 }
@@ -77,8 +77,8 @@ static Orlop__RequestId *next_request_id(struct cluster_restore *x) {
     return &x->request_id;
 }
 
-/* A swap starts its services. Anonymous volumes reach a container only when it starts. */
-static void leave_stopped(const struct state *s, Orlop__Swap *w) {
+/* W starts the services that it lists. A stopped one stays listed only if it must start to get anonymous volumes. */
+static void exclude_stopped_services(const struct state *s, Orlop__Swap *w) {
     size_t kept = 0;
     for (size_t i = 0; i < w->n_services; i++) {
         const struct service *svc = state_service(s, w->app, w->services[i]);
@@ -116,7 +116,7 @@ static void on_volumes_listed(void *ctx, const struct node_call *call, const str
     op_resume(ctx, &result);
 }
 
-static int list_next_node(struct operation *op) {
+static int list_volumes_of_next_node(struct operation *op) {
     static const Orlop__VolumeListRequest all = ORLOP__VOLUME_LIST_REQUEST__INIT;
     static const struct node_call_ops ops = {.type = &orlop__volume_list_answer__descriptor,
                                              .decode_bytes = RESTORE_LIST_BYTES,
@@ -129,7 +129,7 @@ static int list_next_node(struct operation *op) {
     const struct node *n = state_node(&op->sched->state, node);
     /* Agents reconnect after an election. */
     if (n && n->up && !agents_conn(op->sched->agents, node))
-        return op_delay(op, RESTORE_POLL_MS, list_next_node);
+        return op_delay(op, RESTORE_POLL_MS, list_volumes_of_next_node);
     while (x->next_part < snap->n_parts && str_eq(snap->parts[x->next_part]->node, node))
         x->next_part++;
     x->got_list = false;
@@ -137,7 +137,7 @@ static int list_next_node(struct operation *op) {
                             &op->call);
     if (r < 0) return err_set(&op->err, r, "cannot list the volumes of node %s", node);
     node_call_set_timeout(op->sched, op->call, RESTORE_LIST_MS);
-    return op_await(op, list_next_node);
+    return op_await(op, list_volumes_of_next_node);
 }
 
 /* A node can have volumes that the state does not record, for example after the scheduler's state was lost. They may be newer than the backup. */
@@ -148,7 +148,7 @@ static int find_existing_volumes(struct operation *op, const Orlop__Snap *snap) 
     if (!x->listed || !x->exists) return err_say(&op->err, -ENOMEM, "out of memory");
     memset(x->exists, 0, snap->n_parts * sizeof *x->exists);
     x->next_part = 0;
-    return list_next_node(op);
+    return list_volumes_of_next_node(op);
 }
 
 static bool has_existing_volume(const struct cluster_restore *x, const Orlop__SwapFill *f) {
@@ -160,13 +160,13 @@ static bool has_existing_volume(const struct cluster_restore *x, const Orlop__Sw
 }
 
 /* Makes W save the existing volumes as a snapshot. If that fails, W fails and replaces nothing. */
-static int keep_existing_volumes(struct operation *op, struct arena *a, Orlop__Swap *w) {
+static int plan_snapshot_of_old_volumes(struct operation *op, struct arena *a, Orlop__Swap *w) {
     Orlop__SnapRollbackPlan plan = ORLOP__SNAP_ROLLBACK_PLAN__INIT;
     for (size_t i = 0; i < w->n_fills; i++) {
         Orlop__SwapFill *f = w->fills[i];
         if (!has_existing_volume(restore_of(op), f)) continue;
         f->overwrite = true;
-        if (str_empty(plan.keep_as)) replaced_plan(op->sched, a, w, &plan);
+        if (str_empty(plan.keep_as)) replaced_plan_pre_restore_snapshot(op->sched, a, w, &plan);
         if (str_empty(plan.keep_as))
             return err_say(&op->err, -EEXIST,
                            "node %s already has volume %.100s: upgrade all schedulers to keep it, "
@@ -190,27 +190,27 @@ static int begin_rollback(struct operation *op, const Orlop__Snap *snap) {
                                                                 : ROLLBACK_BINDS_CREATE};
     SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
     int r = rollback_plan_with(&a, s, snap, &options, &begin, &op->err);
-    if (r >= 0 && !overwrite) r = keep_existing_volumes(op, &a, begin.swap);
+    if (r >= 0 && !overwrite) r = plan_snapshot_of_old_volumes(op, &a, begin.swap);
     if (r < 0) return r;
     begin.request = next_request_id(x);
     begin.manifest = NULL; /* the restored state has the app, in the same or a newer revision */
     begin.swap->id = x->swap_id =
         str_hash(x->client_id, sizeof x->client_id) + begin.request->number;
-    leave_stopped(s, begin.swap);
-    r = apply__may_swap(s, &begin, &op->err);
+    exclude_stopped_services(s, begin.swap);
+    r = apply__check_swap_request(s, &begin, &op->err);
     if (r < 0) return r;
     op_progress(op, "%s: writing its files", snap->app);
     return op_propose(op, ORLOP__ENTRY__WHAT_SWAP_BEGIN, &begin, restore_app);
 }
 
-static int release_app(struct operation *op) {
+static int record_app_restored(struct operation *op) {
     Orlop__BackupChange change = ORLOP__BACKUP_CHANGE__INIT;
     change.restored_app = restore_of(op)->fetch.app->status->app;
     op_progress(op, "%s: restored", change.restored_app);
-    return op_change(op, &change, restore_next_app);
+    return op_propose_backup_change(op, &change, restore_next_app);
 }
 
-static int remove_fetched(struct operation *op, const Orlop__Snap *snap, op_step *next) {
+static int remove_fetched_snapshot(struct operation *op, const Orlop__Snap *snap, op_step *next) {
     Orlop__SnapRemoveRequest remove = ORLOP__SNAP_REMOVE_REQUEST__INIT;
     struct tenant_id owner = tenant_of(snap->app);
     remove.request = next_request_id(restore_of(op));
@@ -223,10 +223,10 @@ static int fetch_current_app(struct operation *op) {
     struct cluster_restore *x = restore_of(op);
     x->fetched = x->fetch.single_use = true;
     x->swap_id = 0;
-    return fetch_app(&x->fetch, x->snapshot, restore_app);
+    return fetch_app_as_snapshot(&x->fetch, x->snapshot, restore_app);
 }
 
-static int rollback_failed(struct operation *op) {
+static int refetch_or_fail_rollback(struct operation *op) {
     if (!restore_of(op)->fetched) return fetch_current_app(op);
     op->err = restore_of(op)->swap_error;
     return op->err.code;
@@ -238,13 +238,14 @@ static int restore_app(struct operation *op) {
     const char *app = x->fetch.app->status->app;
     char key[TENANT_FULL_MAX];
     const Orlop__Snap *snap = snaps_find(s, tenant_beside(app, x->snapshot, key));
-    const Orlop__Swap *w = snaps_swap(s, app);
+    const Orlop__Swap *w = snaps_find_app_swap(s, app);
     if (!backups_is_restoring(s, app)) return restore_next_app(op);
     if (omits_bind_mounts(w, x->fetch.app))
         return err_say(&op->err, -ENODATA,
                        "its restore omits its bind mounts: undo it, and repeat it with them");
-    if (has_data_in_place(s, app))
-        return snap ? remove_fetched(op, snap, release_app) : release_app(op);
+    if (rollback_has_written_data(s, app))
+        return snap ? remove_fetched_snapshot(op, snap, record_app_restored)
+                    : record_app_restored(op);
     if (w && w->phase < ORLOP__SWAP__PHASE__STARTING)
         return op_delay(op, RESTORE_POLL_MS, restore_app);
     if (!x->swap_id) return snap ? begin_rollback(op, snap) : fetch_current_app(op);
@@ -253,14 +254,15 @@ static int restore_app(struct operation *op) {
     if (w && w->id == x->swap_id && *w->keep_as)
         err_say(&x->swap_error, -EIO, "%.160s; --force overwrites existing data without a snapshot",
                 w->text);
-    /* The rollback may have taken some of the snapshot's files. */
-    return snap ? remove_fetched(op, snap, rollback_failed) : rollback_failed(op);
+    /* The failed rollback may have moved files out of the snapshot, so it cannot be reused. */
+    return snap ? remove_fetched_snapshot(op, snap, refetch_or_fail_rollback)
+                : refetch_or_fail_rollback(op);
 }
 
-static int app_not_restored(struct operation *op) {
+static int record_failure_and_continue(struct operation *op) {
     struct cluster_restore *x = restore_of(op);
     const char *app = x->fetch.app->status->app;
-    op_release(op);
+    op_release_snapshot_gc(op);
     op_progress(op, "%s: failed: %s", app, op->err.text);
     if (!x->failure.code) err_say(&x->failure, -EIO, "%s is not restored: %s", app, op->err.text);
     return restore_next_app(op);
@@ -269,19 +271,19 @@ static int app_not_restored(struct operation *op) {
 static int restore_next_app(struct operation *op) {
     struct backup_op *b = backup_of(op);
     struct cluster_restore *x = restore_of(op);
-    sched_plan_all(op->sched); /* starts the app that was just released */
+    sched_replan_all_apps(op->sched); /* starts the app that was just released */
     if (x->n_visited == b->catalog->n_apps) {
         op->on_error = NULL;
         op->err = x->failure;
         return op->err.code ? op->err.code : OP_DONE;
     }
     x->fetch.app = b->catalog->apps[x->n_visited++];
-    x->snapshot = backup_text(&op->arena, "%s-restore-%" PRIu64,
-                              tenant_bare(x->fetch.app->status->app), b->info.number);
+    x->snapshot = backup_printf(&op->arena, "%s-restore-%" PRIu64,
+                                tenant_bare(x->fetch.app->status->app), b->info.number);
     x->swap_id = 0;
     x->fetched = false;
     x->listed = NULL;
-    op->on_error = app_not_restored;
+    op->on_error = record_failure_and_continue;
     return op_delay(op, 0, restore_app);
 }
 
@@ -318,7 +320,7 @@ static int make_plan(struct operation *op) {
                                .image_node = agents_own_node(op->sched->agents)};
     if (!p->image_node)
         return err_say(&op->err, -EHOSTDOWN, "the agent on the leader is not connected");
-    int r = cluster_backup_open(b->catalog->state.data, b->catalog->state.len, &saved, &op->err);
+    int r = cluster_backup_parse(b->catalog->state.data, b->catalog->state.len, &saved, &op->err);
     return r < 0 ? r : restore_plan_make(p, saved, &op->err);
 }
 
@@ -351,52 +353,52 @@ static int load_images(struct operation *op) {
     b->request.images = c->images;
     b->request.n_images = c->n_images;
     if (c->n_images) op_progress(op, "loading images");
-    return op_call(op, NULL, NODE_STEP(LOAD_IMAGES), replace_state);
+    return op_call_backup_step(op, NULL, NODE_STEP(LOAD_IMAGES), replace_state);
 }
 
-static int test_failed(struct operation *op) {
+static int on_test_download_failed(struct operation *op) {
     op->on_error = NULL;
     return err_wrap(&op->err, op->err.code, "nothing was changed, because %s cannot be restored",
                     backup_of(op)->catalog->apps[restore_of(op)->test_app]->status->app);
 }
 
-static int test_next_upload(struct operation *op) {
+static int test_download_next_upload(struct operation *op) {
     struct backup_op *b = backup_of(op);
     struct cluster_restore *x = restore_of(op);
     const Orlop__BackupCatalog *c = b->catalog;
-    op_release(op);
+    op_release_snapshot_gc(op);
     op->on_error = NULL;
     for (; x->test_app < c->n_apps && x->test_upload == c->apps[x->test_app]->n_uploads;
          x->test_app++)
         x->test_upload = 0;
     if (x->test_app == c->n_apps) return load_images(op);
-    op->on_error = test_failed;
+    op->on_error = on_test_download_failed;
     char *app = b->request.app = c->apps[x->test_app]->status->app;
     Orlop__BackupUpload *u = b->request.upload = c->apps[x->test_app]->uploads[x->test_upload++];
-    const char *node = restore_plan_lookup(x->plan.plan.nodes, x->plan.plan.n_nodes, u->node);
+    const char *node = restore_plan_lookup_value(x->plan.plan.nodes, x->plan.plan.n_nodes, u->node);
     node = arena_strdup(&op->arena, node ? node : u->node);
-    int r = node ? op_hold(op, node, app) : err_say(&op->err, -ENOMEM, "out of memory");
+    int r = node ? op_hold_snapshot_gc(op, node, app) : err_say(&op->err, -ENOMEM, "out of memory");
     if (r < 0) return r;
     op_progress(op, "%s: testing its data on %s", app, node);
     b->request.test_only = true;
-    return op_call(op, node, NODE_STEP(DOWNLOAD), test_next_upload);
+    return op_call_backup_step(op, node, NODE_STEP(DOWNLOAD), test_download_next_upload);
 }
 
 /* Existing apps must not be given up for a backup that cannot be read. An empty cluster has nothing to
  * lose, and there one damaged app must not hold up the others. */
-static int test_data(struct operation *op) {
+static int test_backup_if_apps_exist(struct operation *op) {
     int r = make_plan(op);
     if (r < 0) return r;
     backup_of(op)->repository->node_password = restore_of(op)->plan.repository->node_password;
     backup_of(op)->repository->node_key_id = restore_of(op)->plan.repository->node_key_id;
-    return map_len(&op->sched->state.apps) ? test_next_upload(op) : load_images(op);
+    return map_len(&op->sched->state.apps) ? test_download_next_upload(op) : load_images(op);
 }
 
 /* --- requests -------------------------------------------------------------------------------- */
 
 /* The restore that Q repeats, or NULL. It may have finished after its client was interrupted. */
-static const Orlop__BackupRecovery *repeated_restore(const struct sched *s,
-                                                     const Orlop__BackupRestoreRequest *q) {
+static const Orlop__BackupRecovery *
+find_restore_being_repeated(const struct sched *s, const Orlop__BackupRestoreRequest *q) {
     const Orlop__BackupState *state = backups_get(&s->state);
     const Orlop__BackupRecovery *m = state ? state->recovery : NULL;
     if (!m || (q->backup && q->backup != m->backup) ||
@@ -408,9 +410,9 @@ static const Orlop__BackupRecovery *repeated_restore(const struct sched *s,
 }
 
 /* Without a number, the user means the latest backup, which may be newer than that of the repeated restore. */
-static int check_repeated(struct operation *op) {
+static int check_no_newer_backup(struct operation *op) {
     const Orlop__BackupRestoreRequest *q = backup_of(op)->input;
-    const Orlop__BackupRecovery *m = repeated_restore(op->sched, q);
+    const Orlop__BackupRecovery *m = find_restore_being_repeated(op->sched, q);
     uint64_t newest = backup_of(op)->response->newest;
     if (!m || newest <= m->backup || (m->n_apps && newest <= m->newest))
         return restore_of(op)->proceed(op);
@@ -426,18 +428,18 @@ static int check_request_then(struct operation *op, op_step *next) {
     const Orlop__BackupRestoreRequest *q = backup_of(op)->input;
     int r = op_use_repository(op, q->repository);
     if (r < 0) return r;
-    if (q->backup || q->resume || !repeated_restore(op->sched, q)) return next(op);
+    if (q->backup || q->resume || !find_restore_being_repeated(op->sched, q)) return next(op);
     restore_of(op)->proceed = next;
-    return op_call(op, NULL, NODE_STEP(LIST), check_repeated);
+    return op_call_backup_step(op, NULL, NODE_STEP(LIST), check_no_newer_backup);
 }
 
 static int restore_or_resume(struct operation *op) {
     const Orlop__BackupRestoreRequest *q = backup_of(op)->input;
-    const Orlop__BackupRecovery *m = repeated_restore(op->sched, q);
+    const Orlop__BackupRecovery *m = find_restore_being_repeated(op->sched, q);
     if (m ? !m->n_apps : q->resume) return OP_DONE;
     op->detached = m != NULL;
     return m ? op_read_catalog(op, m->backup, restore_apps)
-             : op_reread_catalog(op, q->backup, test_data);
+             : op_read_catalog_cached(op, q->backup, test_backup_if_apps_exist);
 }
 
 static int start_restore(struct operation *op) {
@@ -460,10 +462,10 @@ void api__backup_restore(struct sched *s, struct bus_stream *stream, const Proto
     static const struct backup_kind kind = {BACKUP_OP_KIND(struct cluster_restore), OP_RESTORES,
                                             start_restore, finish_restore};
     const Orlop__BackupRestoreRequest *q = (const void *) req;
-    struct operation *op = op_find(s, OP_RESTORES);
-    if (stream && op && op->detached && repeated_restore(s, q)) {
+    struct operation *op = op_find_running_backup_op(s, OP_RESTORES);
+    if (stream && op && op->detached && find_restore_being_repeated(s, q)) {
         ((Orlop__BackupRestoreRequest *) backup_of(op)->input)->force |= q->force;
-        op_attach(op, stream);
+        op_attach_client(op, stream);
     } else {
         op_start(s, &kind, stream, req, NULL);
     }
@@ -472,10 +474,10 @@ void api__backup_restore(struct sched *s, struct bus_stream *stream, const Proto
 void cluster_restore_tick(struct sched *s) {
     Orlop__BackupRestoreRequest again = ORLOP__BACKUP_RESTORE_REQUEST__INIT;
     again.resume = true;
-    const Orlop__BackupRecovery *m = repeated_restore(s, &again);
+    const Orlop__BackupRecovery *m = find_restore_being_repeated(s, &again);
     const struct backups_leader *leader = backups_leader(s);
     for (size_t i = 0; m && i < m->n_apps; i++) {
-        int64_t delay_ms = has_data_in_place(&s->state, m->apps[i])
+        int64_t delay_ms = rollback_has_written_data(&s->state, m->apps[i])
                                ? RESTORE_RELEASE_MS
                                : (int64_t) RESTORE_RETRY_MS << leader->restore_doublings;
         if (leader->restore_error.code && clock_mono_ms() - leader->restored_ms < delay_ms)
@@ -490,8 +492,8 @@ static int send_restore_plan(struct operation *op) {
     return OP_DONE;
 }
 
-static int report_plan(struct operation *op) {
-    op_keep_catalog(op);
+static int make_and_send_plan(struct operation *op) {
+    op_cache_catalog(op);
     int r = make_plan(op);
     return r < 0 ? r : send_restore_plan(op);
 }
@@ -502,13 +504,13 @@ static void warn_of_overwrites(struct operation *op, const Orlop__BackupApp *app
             const Orlop__SnapPlace *p = app->uploads[i]->parts[k]->place;
             if (*p->path || *p->volume)
                 PB_LIST_ADD(&op->arena, &restore_of(op)->plan.plan, warnings,
-                            backup_text(&op->arena, "any current data will be lost: %s %s",
-                                        *p->path ? "host path" : "volume",
-                                        *p->path ? p->path : p->volume));
+                            backup_printf(&op->arena, "any current data will be lost: %s %s",
+                                          *p->path ? "host path" : "volume",
+                                          *p->path ? p->path : p->volume));
         }
 }
 
-static int report_forced_resume(struct operation *op) {
+static int send_plan_with_overwrites(struct operation *op) {
     const Orlop__BackupCatalog *c = backup_of(op)->catalog;
     for (size_t i = 0; i < c->n_apps; i++)
         if (backups_is_restoring(&op->sched->state, c->apps[i]->status->app))
@@ -516,23 +518,23 @@ static int report_forced_resume(struct operation *op) {
     return send_restore_plan(op);
 }
 
-static int plan_or_resume(struct operation *op) {
+static int plan_new_or_resumed_restore(struct operation *op) {
     const Orlop__BackupRestoreRequest *q = backup_of(op)->input;
-    const Orlop__BackupRecovery *m = repeated_restore(op->sched, q);
+    const Orlop__BackupRecovery *m = find_restore_being_repeated(op->sched, q);
     Orlop__BackupPlan *plan = &restore_of(op)->plan.plan;
-    if (!m) return op_read_catalog(op, q->backup, report_plan);
+    if (!m) return op_read_catalog(op, q->backup, make_and_send_plan);
     orlop__backup_plan__init(plan);
     plan->backup = m->backup;
     plan->resumes = true;
     for (size_t i = 0; i < m->n_apps; i++)
         PB_LIST_ADD(&op->arena, plan, steps,
-                    backup_text(&op->arena, "%s: restore its data", m->apps[i]));
-    return q->force && !m->overwrite ? op_read_catalog(op, m->backup, report_forced_resume)
+                    backup_printf(&op->arena, "%s: restore its data", m->apps[i]));
+    return q->force && !m->overwrite ? op_read_catalog(op, m->backup, send_plan_with_overwrites)
                                      : send_restore_plan(op);
 }
 
 static int start_plan(struct operation *op) {
-    return check_request_then(op, plan_or_resume);
+    return check_request_then(op, plan_new_or_resumed_restore);
 }
 
 void api__backup_plan(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {

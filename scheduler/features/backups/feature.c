@@ -14,7 +14,7 @@
 
 enum { BACKUP_MIN_INTERVAL_MS = 10000 }; /* in case an attempt cannot even be logged */
 
-static void start_backups(struct sched *s) {
+static void init_backups_feature(struct sched *s) {
     char path[PATHS_FULL_MAX];
     list_init(&backups_leader(s)->ops);
     int r = *s->paths.run ? fd_remove_tree(AT_FDCWD, paths_run(&s->paths, BACKUP_DIR, path)) : 0;
@@ -25,7 +25,7 @@ static void tick_backups(struct sched *s, bool may_plan) {
     struct backups_leader *leader = backups_leader(s);
     const Orlop__BackupState *m = backups_get(&s->state);
     if (!s->ready) leader->restore_error = (struct err){0};
-    if (clock_mono_ms() >= leader->planned.until_ms) backups_forget_catalog(s);
+    if (clock_mono_ms() >= leader->planned.until_ms) backups_drop_cached_catalog(s);
     if (!may_plan || !m) return;
     cluster_restore_tick(s);
     if (m->settings->paused || clock_mono_ms() < leader->not_before_ms ||
@@ -35,7 +35,7 @@ static void tick_backups(struct sched *s, bool may_plan) {
     api__backup_run(s, NULL, NULL);
 }
 
-static const char *restore_error(const struct sched *s, const Orlop__BackupState *m) {
+static const char *pending_restore_error(const struct sched *s, const Orlop__BackupState *m) {
     const struct err *err = &backups_leader(s)->restore_error;
     return m->recovery && m->recovery->n_apps && err->code ? err->text : NULL;
 }
@@ -46,15 +46,15 @@ static void report_backup_problems(struct sched *s, const struct problem_sink *t
                    overdue = {.kind = PROBLEM_BACKUP_OVERDUE};
     char time[ZONE_TEXT_MAX];
     if (!m) return;
-    const char *error = restore_error(s, m);
+    const char *error = pending_restore_error(s, m);
     if (error) failed.remedy = "fix the cause, then run `orlop restore --cluster` again";
     if (!error) error = backup_last_error(s);
     if (error) problem_report(to, failed, "%s", error);
-    if (!m->settings->paused) restore_room_report(s, m->record, to);
+    if (!m->settings->paused) restore_room_report_low_disk(s, m->record, to);
     if (m->settings->paused) {
         overdue.remedy = "once no other cluster uses the repository, run `orlop backup setup`";
         problem_report(to, overdue, "backups are paused since the restore");
-    } else if (to->now_ms > (overdue.since_ms = backups_overdue_ms(m))) {
+    } else if (to->now_ms > (overdue.since_ms = backups_overdue_at_ms(m))) {
         int64_t since_ms =
             m->record->success ? m->record->success_unix_ms : m->settings->since_unix_ms;
         problem_report(to, overdue, "no backup has succeeded since %s",
@@ -65,15 +65,15 @@ static void report_backup_problems(struct sched *s, const struct problem_sink *t
 static void fill_status(struct arena *a, const struct sched *s, const Orlop__BackupState *m,
                         Orlop__BackupStatus *out) {
     char url[BACKUP_URL_MAX];
-    struct operation *op = op_find(s, OP_BACKS_UP);
-    const char *error = restore_error(s, m);
-    if (!op) op = op_find(s, OP_RESTORES);
-    if (!op) op = op_find(s, OP_PRUNES);
+    struct operation *op = op_find_running_backup_op(s, OP_BACKS_UP);
+    const char *error = pending_restore_error(s, m);
+    if (!op) op = op_find_running_backup_op(s, OP_RESTORES);
+    if (!op) op = op_find_running_backup_op(s, OP_PRUNES);
     if (op) out->running = op->activity;
     if (!error) error = backup_last_error(s);
-    if (error) out->error = backup_text(a, "%s", error);
+    if (error) out->error = backup_printf(a, "%s", error);
     out->configured = true;
-    out->repository = backup_text(a, "%s", backup_redact_url(m->settings->repository->url, url));
+    out->repository = backup_printf(a, "%s", backup_redact_url(m->settings->repository->url, url));
     out->schedule = m->settings->schedule;
     out->retention = m->settings->retention;
     out->cluster_id = backups_cluster_id(m);
@@ -121,8 +121,8 @@ static const struct method_binding backup_methods[] = {
 const struct feature backups_feature = {
     .methods = backup_methods,
     .data_size = sizeof(struct backups_leader),
-    .start = start_backups,
-    .fini = backups_forget_catalog,
+    .start = init_backups_feature,
+    .fini = backups_drop_cached_catalog,
     .tick = tick_backups,
     .cluster_problems = report_backup_problems,
 };

@@ -41,8 +41,8 @@ static size_t count_common_constraints(const Orlop__App *app, const struct node 
 }
 
 /* The node to which a volume of U has moved since, or else the one most like the node LOST. */
-static const struct node *replacement_for(const struct fetch_op *x, const Orlop__BackupUpload *u,
-                                          const char *lost) {
+static const struct node *choose_replacement_node(const struct fetch_op *x,
+                                                  const Orlop__BackupUpload *u, const char *lost) {
     const struct state *s = &x->op.base.sched->state;
     const struct node *best = NULL;
     size_t most = 0;
@@ -61,18 +61,18 @@ static const struct node *replacement_for(const struct fetch_op *x, const Orlop_
 }
 
 /* A constraint that names an unavailable node follows the data, or the service could not start. */
-static const struct node *destination_of(struct fetch_op *x, const Orlop__BackupUpload *u) {
+static const struct node *choose_download_node(struct fetch_op *x, const Orlop__BackupUpload *u) {
     const struct state *s = &x->op.base.sched->state;
     const Orlop__BackupRecovery *m = pending_restore(x);
-    char *mapped = m ? restore_plan_lookup(m->nodes, m->n_nodes, u->node) : NULL;
+    char *mapped = m ? restore_plan_lookup_value(m->nodes, m->n_nodes, u->node) : NULL;
     Orlop__KeyValue move = {.key = mapped ? mapped : u->node}, *moves[] = {&move};
     const struct node *original = node_if_up(s, move.key);
     const struct node *n = x->node    ? node_if_up(s, x->node)
                            : original ? original
-                                      : replacement_for(x, u, move.key);
+                                      : choose_replacement_node(x, u, move.key);
     if (!n || original) return n;
     move.value = n->name;
-    if (restore_plan_rename(&x->op.base.arena, moves, 1, x->app->manifest))
+    if (restore_plan_remap_constraints(&x->op.base.arena, moves, 1, x->app->manifest))
         op_progress(&x->op.base,
                     "%s: node %s is unavailable, so constraints that name it now name %s; update "
                     "the Compose file before the next `orlop up`",
@@ -80,7 +80,7 @@ static const struct node *destination_of(struct fetch_op *x, const Orlop__Backup
     return n;
 }
 
-static int make_entry(struct fetch_op *x, Orlop__EntrySnapAdd *ret) {
+static int make_snapshot_add_entry(struct fetch_op *x, Orlop__EntrySnapAdd *ret) {
     const struct state *s = &x->op.base.sched->state;
     char key[TENANT_FULL_MAX];
     orlop__entry_snap_add__init(ret);
@@ -92,18 +92,19 @@ static int make_entry(struct fetch_op *x, Orlop__EntrySnapAdd *ret) {
     return r < 0 ? r : snaps_quota_check(s, ret, NULL, &x->op.base.err);
 }
 
-static int snapshot_logged(struct operation *op) {
+static int check_snapshot_recorded(struct operation *op) {
     struct fetch_op *x = container_of(op, struct fetch_op, op.base);
     char key[TENANT_FULL_MAX];
     const Orlop__Snap *m =
         snaps_find(&op->sched->state, tenant_beside(x->snap.app, x->snap.name, key));
-    op_release(op);
+    op_release_snapshot_gc(op);
     if (m && m->id == x->snap.id) return x->next(op);
     return err_say(&op->err, -EBUSY, "snapshot %s could not be recorded; retry", x->snap.name);
 }
 
 /* Puts the needed parts of U into the next request. */
-static const Orlop__BackupUpload *request_parts(struct fetch_op *x, Orlop__BackupUpload *u) {
+static const Orlop__BackupUpload *add_needed_parts_to_request(struct fetch_op *x,
+                                                              Orlop__BackupUpload *u) {
     struct arena *a = &x->op.base.arena;
     Orlop__NodeBackupRequest *q = &x->op.request;
     q->app = x->snap.app;
@@ -112,7 +113,7 @@ static const Orlop__BackupUpload *request_parts(struct fetch_op *x, Orlop__Backu
     if (!x->scope || !q->upload) return q->upload;
     q->upload->n_parts = q->upload->n_names = 0;
     for (size_t i = 0; i < u->n_parts && i < u->n_names; i++) {
-        char *path = fetch_scope_path(a, x->scope, x->op.input, u->parts[i]->place);
+        char *path = fetch_scope_requested_subpath(a, x->scope, x->op.input, u->parts[i]->place);
         if (!path) continue;
         q->upload->parts[q->upload->n_parts++] = u->parts[i];
         q->upload->names[q->upload->n_names++] = u->names[i];
@@ -133,13 +134,15 @@ static bool is_saved_per_node(const Orlop__BackupApp *app, const Orlop__SnapPlac
 
 /* Downloads a path to the node on which it will be restored. If the parts now belong on several
  * nodes, those for other nodes are downloaded whole and then transferred. */
-static const struct node *destination_of_path(struct fetch_op *x, const struct node *usual) {
+static const struct node *choose_node_for_path_restore(struct fetch_op *x,
+                                                       const struct node *usual) {
     const Orlop__NodeBackupRequest *q = &x->op.request;
     const struct node *chosen = NULL;
     for (size_t i = 0; i < q->n_subpaths; i++) {
         const Orlop__SnapPlace *place = q->upload->parts[i]->place;
         if (!*q->subpaths[i] || is_saved_per_node(x->app, place)) continue;
-        const struct node *n = fetch_scope_node(&x->op.base.sched->state, x->op.input, place);
+        const struct node *n =
+            fetch_scope_destination_node(&x->op.base.sched->state, x->op.input, place);
         if (!n || !n->up) continue;
         if (!chosen) chosen = n;
         if (n != chosen) *q->subpaths[i] = 0;
@@ -153,7 +156,8 @@ static void report_download(struct fetch_op *x, const char *node) {
     uint64_t bytes = 0;
     for (size_t i = 0; i < q->upload->n_parts; i++) bytes += q->upload->parts[i]->bytes;
     op_progress(&x->op.base, "%s: downloading %.100s to %s", x->snap.app,
-                q->n_subpaths && *q->subpaths[0] ? q->subpaths[0] : backup_size(bytes, size), node);
+                q->n_subpaths && *q->subpaths[0] ? q->subpaths[0] : backup_format_size(bytes, size),
+                node);
 }
 
 /* An incomplete backup has parts from earlier ones. The plan of a restore must show the age of the oldest data. */
@@ -183,13 +187,14 @@ static int download_next(struct operation *op) {
         if (x->snap.moment_unix_ms != x->app->snap->moment_unix_ms &&
             data_records_find_loss(&op->sched->state))
             note_mixed_age(x);
-        int r = op->arena.exhausted ? -ENOMEM : make_entry(x, &entry);
-        return r < 0 ? r : op_propose(op, ORLOP__ENTRY__WHAT_SNAP_ADD, &entry, snapshot_logged);
+        int r = op->arena.exhausted ? -ENOMEM : make_snapshot_add_entry(x, &entry);
+        return r < 0 ? r
+                     : op_propose(op, ORLOP__ENTRY__WHAT_SNAP_ADD, &entry, check_snapshot_recorded);
     }
     Orlop__BackupUpload *u = x->app->uploads[x->n_downloaded++];
-    const Orlop__BackupUpload *needed = request_parts(x, u);
+    const Orlop__BackupUpload *needed = add_needed_parts_to_request(x, u);
     if (!needed || op->arena.exhausted) return -ENOMEM;
-    const struct node *n = destination_of_path(x, destination_of(x, u));
+    const struct node *n = choose_node_for_path_restore(x, choose_download_node(x, u));
     if (!n)
         return err_say(&op->err, -EHOSTDOWN, "node %.64s is unknown or down",
                        x->node ? x->node : u->node);
@@ -198,21 +203,23 @@ static int download_next(struct operation *op) {
             op_progress(op, "%s: skipping a per-node copy of %s, because %s already gets one",
                         x->snap.app, u->node, n->name);
     }
-    int r = make_entry(x, &entry);
-    if (!r) r = op_hold(op, n->name, x->snap.app);
+    int r = make_snapshot_add_entry(x, &entry);
+    if (!r) r = op_hold_snapshot_gc(op, n->name, x->snap.app);
     if (r < 0) return r;
     if (!needed->n_parts) return op_delay(op, 0, download_next);
     report_older_parts(x, needed);
     report_download(x, n->name);
-    return op_call(op, arena_strdup(&op->arena, n->name), NODE_STEP(DOWNLOAD), download_next);
+    return op_call_backup_step(op, arena_strdup(&op->arena, n->name), NODE_STEP(DOWNLOAD),
+                               download_next);
 }
 
-int fetch_app(struct fetch_op *x, char *name, op_step *next) {
+int fetch_app_as_snapshot(struct fetch_op *x, char *name, op_step *next) {
     if (!x->app || !x->app->n_uploads)
         return err_say(&x->op.base.err, -ENOENT, "backup %" PRIu64 " has no data of this app",
                        x->op.info.number);
     const Orlop__BackupRecovery *m = pending_restore(x);
-    if (m) restore_plan_rename(&x->op.base.arena, m->nodes, m->n_nodes, x->app->manifest);
+    if (m)
+        restore_plan_remap_constraints(&x->op.base.arena, m->nodes, m->n_nodes, x->app->manifest);
     x->snap = *x->app->snap;
     x->snap.name = name;
     x->snap.imported = true;
@@ -231,19 +238,20 @@ struct fetch_request {
     void *ctx;
 };
 
-static int report_snapshot(struct operation *op) {
+static int respond_with_snapshot_name(struct operation *op) {
     Orlop__BackupProgress m = ORLOP__BACKUP_PROGRESS__INIT;
     m.snapshot = container_of(op, struct fetch_op, op.base)->snap.name;
     if (op->client) bus_respond_pb(op->client, &m.base);
     return OP_DONE;
 }
 
-static int fetch_requested(struct operation *op) {
+static int fetch_requested_app(struct operation *op) {
     const Orlop__BackupFetchRequest *q = backup_of(op)->input;
     char *name = *q->name ? q->name
-                          : backup_text(&op->arena, "%s-backup-%" PRIu64, tenant_bare(q->app),
-                                        backup_of(op)->info.number);
-    return fetch_app(container_of(op, struct fetch_op, op.base), name, report_snapshot);
+                          : backup_printf(&op->arena, "%s-backup-%" PRIu64, tenant_bare(q->app),
+                                          backup_of(op)->info.number);
+    return fetch_app_as_snapshot(container_of(op, struct fetch_op, op.base), name,
+                                 respond_with_snapshot_name);
 }
 
 static void request_image(struct operation *op, const char *digest) {
@@ -252,7 +260,7 @@ static void request_image(struct operation *op, const char *digest) {
         PB_LIST_ADD_WORD(&op->arena, &b->request, images, digest);
 }
 
-static int fetch_images(struct operation *op) {
+static int select_app_and_load_images(struct operation *op) {
     struct backup_op *b = backup_of(op);
     struct fetch_op *x = container_of(op, struct fetch_op, op.base);
     const Orlop__BackupFetchRequest *q = b->input;
@@ -263,7 +271,7 @@ static int fetch_images(struct operation *op) {
                     b->info.owner);
     else if (!q->backup)
         op_progress(op, "using backup %" PRIu64, b->info.number);
-    x->app = backup_catalog_app(b->catalog, q->app);
+    x->app = backup_catalog_find_app(b->catalog, q->app);
     x->node = *q->node ? q->node : NULL;
     if (!x->app || !x->app->n_uploads)
         return err_say(&op->err, -ENOENT, "backup %" PRIu64 " has no data of app %s",
@@ -276,19 +284,19 @@ static int fetch_images(struct operation *op) {
         if (!r) r = spec_seal(x->scope);
         if (r < 0) return err_set(&op->err, r, "cannot read the saved app");
     }
-    if (*q->path) return fetch_requested(op); /* the containers keep their images */
+    if (*q->path) return fetch_requested_app(op); /* the containers keep their images */
     for (size_t i = 0; i < x->app->manifest->n_services; i++) {
         const Orlop__Service *def = x->app->manifest->services[i];
         request_image(op, def->image_digest);
         for (size_t k = 0; k < def->n_mounts; k++) request_image(op, def->mounts[k]->image_digest);
     }
-    return op_call(op, NULL, NODE_STEP(LOAD_IMAGES), fetch_requested);
+    return op_call_backup_step(op, NULL, NODE_STEP(LOAD_IMAGES), fetch_requested_app);
 }
 
 static int start_fetch(struct operation *op) {
     const Orlop__BackupFetchRequest *q = backup_of(op)->input;
     int r = op_use_repository(op, NULL);
-    return r < 0 ? r : op_read_catalog(op, q->backup, fetch_images);
+    return r < 0 ? r : op_read_catalog(op, q->backup, select_app_and_load_images);
 }
 
 static void finish_fetch(struct operation *op) {
@@ -322,7 +330,7 @@ void backup_fetch_cancel(struct operation *op) {
 
 /* --- BACKUP_LIST ----------------------------------------------------------------------------- */
 
-static int report_list(struct operation *op) {
+static int respond_with_backup_list(struct operation *op) {
     Orlop__BackupList m = ORLOP__BACKUP_LIST__INIT;
     m.backups = backup_of(op)->response->backups;
     m.n_backups = backup_of(op)->response->n_backups;
@@ -332,7 +340,7 @@ static int report_list(struct operation *op) {
 
 static int start_list(struct operation *op) {
     int r = op_use_repository(op, ((Orlop__BackupListRequest *) backup_of(op)->input)->repository);
-    return r < 0 ? r : op_call(op, NULL, NODE_STEP(LIST), report_list);
+    return r < 0 ? r : op_call_backup_step(op, NULL, NODE_STEP(LIST), respond_with_backup_list);
 }
 
 void api__backup_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {

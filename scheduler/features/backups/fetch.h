@@ -11,7 +11,7 @@ struct operation *backup_fetch_start(struct sched *s, const Orlop__BackupFetchRe
                                      struct err *why);
 void backup_fetch_cancel(struct operation *op); /* only before DONE, which it suppresses */
 
-/* The start of an operation that uses fetch_app. */
+/* The start of an operation that uses fetch_app_as_snapshot. */
 struct fetch_op {
     struct backup_op op;
     const Orlop__BackupApp *app; /* of op.catalog */
@@ -24,6 +24,6 @@ struct fetch_op {
 };
 
 /* An action (backup_op.h) that creates the snapshot NAME from `app`. */
-must_use int fetch_app(struct fetch_op *x, char *name, op_step *next);
+must_use int fetch_app_as_snapshot(struct fetch_op *x, char *name, op_step *next);
 
 #endif

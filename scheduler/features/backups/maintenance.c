@@ -16,20 +16,21 @@ static int passphrase_changed(struct operation *op) {
     return OP_DONE;
 }
 
-static int old_keys_remain(struct operation *op) {
+static int on_key_removal_failed(struct operation *op) {
     return err_wrap(&op->err, -EIO, "the new passphrase is in use, but an old key remains");
 }
 
 static int remove_old_keys(struct operation *op) {
-    if (op_find(op->sched, OP_READS)) return op_delay(op, READERS_POLL_MS, remove_old_keys);
-    op->on_error = old_keys_remain;
+    if (op_find_running_backup_op(op->sched, OP_READS))
+        return op_delay(op, READERS_POLL_MS, remove_old_keys);
+    op->on_error = on_key_removal_failed;
     op_progress(op, "the new passphrase is in use; removing the old keys");
-    return op_call(op, NULL, NODE_STEP(REMOVE_KEYS), passphrase_changed);
+    return op_call_backup_step(op, NULL, NODE_STEP(REMOVE_KEYS), passphrase_changed);
 }
 
 static int store_passphrase(struct operation *op) {
     struct backup_op *b = backup_of(op);
-    const Orlop__BackupState *state = op_active_state(op);
+    const Orlop__BackupState *state = op_require_active_backups(op);
     if (!state) return op->err.code;
     Orlop__BackupChange change = ORLOP__BACKUP_CHANGE__INIT;
     Orlop__BackupSettings settings = *state->settings;
@@ -38,7 +39,7 @@ static int store_passphrase(struct operation *op) {
     b->repository->node_key_id = b->response->node_key_id;
     settings.repository = b->repository;
     change.settings = &settings;
-    return op_change(op, &change, remove_old_keys);
+    return op_propose_backup_change(op, &change, remove_old_keys);
 }
 
 static int start_passphrase_change(struct operation *op) {
@@ -47,14 +48,14 @@ static int start_passphrase_change(struct operation *op) {
     if (op->sched->state.rules < RULES_BACKUP_KEYRINGS)
         return err_say(&op->err, -ENOTSUP,
                        "changing the passphrase needs this version of Orlop on all schedulers");
-    if (!op_active_state(op) || check_backup_passphrase(q->passphrase, &op->err) < 0)
+    if (!op_require_active_backups(op) || check_backup_passphrase(q->passphrase, &op->err) < 0)
         return op->err.code;
     passphrase_parse(q->passphrase, strlen(q->passphrase), &parsed);
     if (parsed.defect || !str_eq(parsed.text, q->passphrase))
         return err_say(&op->err, -EINVAL, "the passphrase has invisible characters");
     backup_of(op)->request.new_passphrase = q->passphrase;
     op_progress(op, "adding the new keys");
-    return op_call(op, NULL, NODE_STEP(ADD_KEYS), store_passphrase);
+    return op_call_backup_step(op, NULL, NODE_STEP(ADD_KEYS), store_passphrase);
 }
 
 void api__backup_passphrase(struct sched *s, struct bus_stream *stream,
@@ -66,28 +67,29 @@ void api__backup_passphrase(struct sched *s, struct bus_stream *stream,
 
 /* --- BACKUP_PRUNE ---------------------------------------------------------------------------- */
 
-static int pruned(struct operation *op) {
+static int report_prune_done(struct operation *op) {
     op_progress(op, "no expired backups remain");
     return OP_DONE;
 }
 
-static int expire_now(struct operation *op) {
-    const Orlop__BackupState *state = op_active_state(op);
+static int delete_expired_backups(struct operation *op) {
+    const Orlop__BackupState *state = op_require_active_backups(op);
     if (!state) return op->err.code;
-    if (op_find(op->sched, OP_READS)) return op_delay(op, READERS_POLL_MS, expire_now);
+    if (op_find_running_backup_op(op->sched, OP_READS))
+        return op_delay(op, READERS_POLL_MS, delete_expired_backups);
     backup_of(op)->info.number = state->record->attempt;
     backup_of(op)->request.retention = arena_copy(&op->arena, &state->settings->retention->base);
-    return op_call(op, NULL, NODE_STEP(EXPIRE), pruned);
+    return op_call_backup_step(op, NULL, NODE_STEP(EXPIRE), report_prune_done);
 }
 
 /* EXPIRE checks the owner before it needs a lock. */
 static int unlock_and_retry(struct operation *op) {
     if (op->err.code != -ENOLCK) return op->err.code;
-    return op_call(op, NULL, NODE_STEP(CHECK), expire_now);
+    return op_call_backup_step(op, NULL, NODE_STEP(CHECK), delete_expired_backups);
 }
 
 static int start_prune(struct operation *op) {
-    if (!op_active_state(op)) return op->err.code;
+    if (!op_require_active_backups(op)) return op->err.code;
     if (!*backup_of(op)->cluster_id)
         return err_say(
             &op->err, -ESTALE,
@@ -96,7 +98,7 @@ static int start_prune(struct operation *op) {
     if (r < 0) return r;
     op_progress(op, "deleting expired backups");
     op->on_error = unlock_and_retry;
-    return expire_now(op);
+    return delete_expired_backups(op);
 }
 
 void api__backup_prune(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {

@@ -22,8 +22,8 @@ static uint64_t bytes_on_node(const Orlop__BackupApp *app, const char *node) {
 }
 
 /* Apps are restored one at a time, so only the largest of each node matters. */
-void restore_room_record(struct arena *a, const Orlop__BackupCatalog *c,
-                         Orlop__BackupRecord *record) {
+void restore_room_record_sizes(struct arena *a, const Orlop__BackupCatalog *c,
+                               Orlop__BackupRecord *record) {
     struct map by_node = {0};
     record->n_restore_sizes = 0;
     for (size_t i = 0; i < c->n_apps; i++)
@@ -43,8 +43,8 @@ void restore_room_record(struct arena *a, const Orlop__BackupCatalog *c,
     map_fini(&by_node);
 }
 
-void restore_room_report(const struct sched *s, const Orlop__BackupRecord *record,
-                         const struct problem_sink *to) {
+void restore_room_report_low_disk(const struct sched *s, const Orlop__BackupRecord *record,
+                                  const struct problem_sink *to) {
     char needed[BACKUP_SIZE_MAX], available[BACKUP_SIZE_MAX];
     for (size_t i = 0; i < record->n_restore_sizes; i++) {
         const Orlop__BackupRestoreSize *m = record->restore_sizes[i];
@@ -56,6 +56,7 @@ void restore_room_report(const struct sched *s, const Orlop__BackupRecord *recor
         problem_report(to, (struct finding){.kind = PROBLEM_BACKUP_NO_ROOM, .node = n->name},
                        "node %s has %s disk space to restore %s: that needs %s, and %s is free",
                        n->name, disk.free_bytes < bytes ? "too little" : "barely enough", m->app,
-                       backup_size(bytes, needed), backup_size(disk.free_bytes, available));
+                       backup_format_size(bytes, needed),
+                       backup_format_size(disk.free_bytes, available));
     }
 }

@@ -8,9 +8,9 @@
 #include "scheduler/problems/derive.h"
 
 /* Sets RECORD's `restore_sizes`, which borrow from C. */
-void restore_room_record(struct arena *a, const Orlop__BackupCatalog *c,
-                         Orlop__BackupRecord *record);
-void restore_room_report(const struct sched *s, const Orlop__BackupRecord *record,
-                         const struct problem_sink *to);
+void restore_room_record_sizes(struct arena *a, const Orlop__BackupCatalog *c,
+                               Orlop__BackupRecord *record);
+void restore_room_report_low_disk(const struct sched *s, const Orlop__BackupRecord *record,
+                                  const struct problem_sink *to);
 
 #endif

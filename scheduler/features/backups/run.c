@@ -50,33 +50,35 @@ struct backup_run {
     op_step *after_unlock;
 };
 
-static op_step save_next, capture_app, collect_image, expire_backups, open_repository;
+static op_step run_next_backup_step, capture_app, copy_image_to_leader, expire_backups,
+    open_repository;
 
 static struct backup_run *run_of(struct operation *op) {
     return container_of(op, struct backup_run, op.base);
 }
 
-static int log_record(struct operation *op, op_step *next) {
+static int propose_backup_record(struct operation *op, op_step *next) {
     Orlop__BackupChange change = ORLOP__BACKUP_CHANGE__INIT;
     change.record = run_of(op)->record;
-    return op_change(op, &change, next);
+    return op_propose_backup_change(op, &change, next);
 }
 
-/* Only its own host can tell that a lock is stale. A node's failure shows up in the later steps. */
-static int unlock_next(struct operation *op) {
+/* Only the host that created a restic lock can detect that it is stale. Later steps report a node's failure. */
+static int remove_locks_on_next_node(struct operation *op) {
     struct backup_run *x = run_of(op);
     if (x->n_unlocked == x->nodes.n) return x->after_unlock(op);
-    op->on_error = unlock_next;
-    return op_call(op, x->nodes.v[x->n_unlocked++], NODE_STEP(CHECK), unlock_next);
+    op->on_error = remove_locks_on_next_node;
+    return op_call_backup_step(op, x->nodes.v[x->n_unlocked++], NODE_STEP(CHECK),
+                               remove_locks_on_next_node);
 }
 
-static int unlock_then(struct operation *op, op_step *next) {
+static int remove_stale_locks_then(struct operation *op, op_step *next) {
     struct backup_run *x = run_of(op);
     x->after_unlock = next;
     x->n_unlocked = 0;
     op_progress(op, "removing stale locks");
-    int r = op_list_nodes(op, &x->nodes);
-    return r < 0 ? r : unlock_next(op);
+    int r = op_list_backup_nodes(op, &x->nodes);
+    return r < 0 ? r : remove_locks_on_next_node(op);
 }
 
 /* --- finishing a backup ----------------------------------------------------------------------- */
@@ -89,30 +91,30 @@ static int report_result(struct operation *op) {
         op_progress(op, "keeping the backups of other clusters (%u); see 'orlop backup status'",
                     x->record->foreign_backups);
     op_progress(op, "backup %" PRIu64 " is complete: %s of app data; %s added before compression",
-                x->info.number, backup_size(x->info.bytes, all),
-                backup_size(x->added_bytes, added));
+                x->info.number, backup_format_size(x->info.bytes, all),
+                backup_format_size(x->added_bytes, added));
     return OP_DONE;
 }
 
-static int log_result(struct operation *op) {
+static int propose_final_record(struct operation *op) {
     struct backup_run *x = run_of(op);
     op->on_error = NULL;
-    x->record->error = backup_text(&op->arena, "%s", x->failure.text);
+    x->record->error = backup_printf(&op->arena, "%s", x->failure.text);
     if (!x->failure.code) x->record->failures = 0;
-    return log_record(op, report_result);
+    return propose_backup_record(op, report_result);
 }
 
 static int backup_failed(struct operation *op) {
     struct backup_run *x = run_of(op);
-    /* Otherwise retries would overtake the other cluster's numbers, and then be permitted. */
+    /* Another cluster uses the repository. Reuse the number, or retries would exceed its numbers and be accepted. */
     if (op->err.code == -ESTALE) x->record->attempt--;
     err_say(&x->failure, -EIO, "backup %" PRIu64 " failed: %s", x->info.number, op->err.text);
-    return log_result(op);
+    return propose_final_record(op);
 }
 
 static int expiry_done(struct operation *op) {
     run_of(op)->record->append_only = false;
-    return log_result(op);
+    return propose_final_record(op);
 }
 
 static int expiry_failed(struct operation *op) {
@@ -120,27 +122,28 @@ static int expiry_failed(struct operation *op) {
     if (op->err.code == -EROFS) {
         x->record->append_only = true;
         op_progress(op, "keeping expired backups: %s", op->err.text);
-        return log_result(op);
+        return propose_final_record(op);
     }
     if (op->err.code == -ENOLCK && x->after_unlock != expire_backups)
-        return unlock_then(op, expire_backups);
+        return remove_stale_locks_then(op, expire_backups);
     if (!x->failure.code)
         err_say(&x->failure, -EIO,
                 "backup %" PRIu64 " is complete, but expired ones were not deleted: %s",
                 x->info.number, op->err.text);
-    return log_result(op);
+    return propose_final_record(op);
 }
 
 static int expire_backups(struct operation *op) {
     const Orlop__BackupState *state = backups_get(&op->sched->state);
     /* Readers take no lock, so that read-only credentials suffice for a restore. */
-    if (op_find(op->sched, OP_READS)) return op_delay(op, RUN_BUSY_MS, expire_backups);
+    if (op_find_running_backup_op(op->sched, OP_READS))
+        return op_delay(op, RUN_BUSY_MS, expire_backups);
     if (state)
         backup_of(op)->request.retention =
             arena_copy(&op->arena, &state->settings->retention->base);
     op->on_error = expiry_failed;
     op_progress(op, "deleting expired backups");
-    return op_call(op, NULL, NODE_STEP(EXPIRE), expiry_done);
+    return op_call_backup_step(op, NULL, NODE_STEP(EXPIRE), expiry_done);
 }
 
 static int catalog_saved(struct operation *op) {
@@ -157,13 +160,13 @@ static int catalog_saved(struct operation *op) {
         m->success = x->info.number;
         m->success_unix_ms = x->info.time_unix_ms;
         m->duration_ms = sched_now_ms(op->sched) - x->info.time_unix_ms;
-        m->error = backup_text(&op->arena, "the deletion of expired backups was interrupted");
+        m->error = backup_printf(&op->arena, "the deletion of expired backups was interrupted");
         m->failures = 1;
     }
     m->foreign_backups = backup_of(op)->response->foreign_backups;
-    restore_room_record(&op->arena, &x->catalog, m);
+    restore_room_record_sizes(&op->arena, &x->catalog, m);
     if (x->verified && backup_of(op)->response->nothing_expires) return expiry_done(op);
-    return x->verified ? log_record(op, expire_backups) : log_result(op);
+    return x->verified ? propose_backup_record(op, expire_backups) : propose_final_record(op);
 }
 
 static int save_catalog(struct operation *op) {
@@ -176,7 +179,7 @@ static int save_catalog(struct operation *op) {
                                 .previous = x->op.catalog,
                                 .catalog = c,
                                 .found = &x->found};
-    contents_complete(&contents);
+    contents_finalize_catalog(&contents);
     if (op->arena.exhausted) return -ENOMEM;
     if (contents.missing.code && !x->failure.code)
         err_say(&x->failure, -EIO, "backup %" PRIu64 " is incomplete: %s", x->info.number,
@@ -205,18 +208,18 @@ static void note_failure(struct backup_run *x, const char *what) {
                 x->op.base.err.text);
 }
 
-static void drop_capture(struct backup_run *x) {
+static void release_current_app_snapshot(struct backup_run *x) {
     if (x->capture) snap_capture_cancel(steal_ptr(&x->capture));
     if (x->chosen) selection_fini(&x->choice);
     x->chosen = false;
     x->n_uploaded = 0;
-    op_release(&x->op.base);
+    op_release_snapshot_gc(&x->op.base);
 }
 
-static int app_failed(struct operation *op) {
+static int retry_or_skip_failed_app(struct operation *op) {
     struct backup_run *x = run_of(op);
     Orlop__BackupAppStatus *status = x->app->status;
-    drop_capture(x);
+    release_current_app_snapshot(x);
     orlop__backup_app__init(x->app);
     x->app->status = status;
     status->bytes = 0;
@@ -228,11 +231,11 @@ static int app_failed(struct operation *op) {
     if (op->err.code == -ETXTBSY)
         err_wrap(&op->err, -ENOSPC, "files keep changing; free the disk space for a copy of them");
     if (should_retry(x)) return op_delay(op, RUN_BUSY_MS, capture_app);
-    status->error = backup_text(&op->arena, "%s", op->err.text);
+    status->error = backup_printf(&op->arena, "%s", op->err.text);
     note_failure(x, status->app);
     x->needs_previous = true;
     PB_LIST_ADD(&op->arena, &x->catalog, apps, x->app);
-    return op_delay(op, 0, save_next);
+    return op_delay(op, 0, run_next_backup_step);
 }
 
 static int app_saved(struct operation *op) {
@@ -240,13 +243,13 @@ static int app_saved(struct operation *op) {
     x->app->status->time_unix_ms = x->app->n_uploads ? x->choice.snap.moment_unix_ms : 0;
     if (x->choice.unavailable.code) {
         op->err = x->choice.unavailable;
-        x->app->status->error = backup_text(&op->arena, "%s", op->err.text);
+        x->app->status->error = backup_printf(&op->arena, "%s", op->err.text);
         note_failure(x, x->app->status->app);
         x->needs_previous = true;
     }
     if (x->app->n_uploads || x->choice.unavailable.code)
         PB_LIST_ADD(&op->arena, &x->catalog, apps, x->app);
-    return op_delay(op, 0, save_next);
+    return op_delay(op, 0, run_next_backup_step);
 }
 
 static int upload_next(struct operation *op) {
@@ -264,12 +267,13 @@ static int upload_next(struct operation *op) {
     x->app->status->bytes += bytes;
     b->request.app = x->app->status->app;
     b->info = x->info;
-    op_progress(op, "%s: backing up %s from %s", b->request.app, backup_size(bytes, size), u->node);
-    return op_call(op, u->node, NODE_STEP(UPLOAD), upload_next);
+    op_progress(op, "%s: backing up %s from %s", b->request.app, backup_format_size(bytes, size),
+                u->node);
+    return op_call_backup_step(op, u->node, NODE_STEP(UPLOAD), upload_next);
 }
 
 /* A capture lists the parts of each node together. */
-static int group_parts(struct operation *op) {
+static int group_parts_by_node_and_upload(struct operation *op) {
     struct backup_run *x = run_of(op);
     struct arena *a = &op->arena;
     Orlop__Snap *snap = x->app->snap = arena_copy(a, &x->choice.snap.base);
@@ -288,7 +292,7 @@ static int group_parts(struct operation *op) {
     }
     snap->n_parts = 0;
     for (size_t i = x->n_known_notes; i < snap->n_left_out; i++)
-        PB_LIST_ADD(a, &x->found, notes, backup_text(a, "%s: %s", snap->app, snap->left_out[i]));
+        PB_LIST_ADD(a, &x->found, notes, backup_printf(a, "%s: %s", snap->app, snap->left_out[i]));
     op_progress(op, "%s: paused for %u ms", snap->app, (snap->still_us + 999) / 1000);
     return upload_next(op);
 }
@@ -298,18 +302,19 @@ static void on_app_captured(void *ctx, const struct err *err) {
     op_resume(ctx, err);
 }
 
-/* The capture is not logged as a snapshot, so it uses no quota, and is deleted after the upload. */
+/* The capture is not stored as a snapshot, so it uses no quota, and is deleted after the upload. */
 static int capture_app(struct operation *op) {
     struct backup_run *x = run_of(op);
     const char *name = x->app->status->app, *node;
     const struct state *s = &op->sched->state;
     const struct app *a = data_deployed_app(s, name);
-    if (a ? !coverage_has_app(a) : s->rules < RULES_DATA_RECORDS) return op_delay(op, 0, save_next);
-    op->on_error = app_failed;
+    if (a ? !coverage_has_app(a) : s->rules < RULES_DATA_RECORDS)
+        return op_delay(op, 0, run_next_backup_step);
+    op->on_error = retry_or_skip_failed_app;
     if (backups_is_restoring(s, name))
         return err_say(&op->err, -ENODATA, "its data has not been restored yet");
     x->chosen = true;
-    int r = contents_select(&x->choice, s, name, &x->catalog, &op->err);
+    int r = contents_select_app_data(&x->choice, s, name, &x->catalog, &op->err);
     if (r < 0) return r;
     if (x->choice.unavailable.code && s->rules < RULES_DATA_RECORDS)
         return err_say(&op->err, x->choice.unavailable.code, "%s", x->choice.unavailable.text);
@@ -319,36 +324,36 @@ static int capture_app(struct operation *op) {
     void *request;
     for (size_t i = 0; !r && map_next(&x->choice.nodes, &i, &node, &request);) {
         ((Orlop__CaptureRequest *) request)->for_backup = true;
-        r = op_hold(op, node, name);
+        r = op_hold_snapshot_gc(op, node, name);
     }
     if (!r)
         r = snap_capture_begin(op->sched, &x->choice, UINT64_MAX, on_app_captured, op, &x->capture,
                                &op->err);
-    return r < 0 ? r : op_await(op, group_parts);
+    return r < 0 ? r : op_await(op, group_parts_by_node_and_upload);
 }
 
-static int image_failed(struct operation *op) {
+static int retry_or_skip_failed_image(struct operation *op) {
     struct backup_run *x = run_of(op);
     if (!x->image_optional) {
-        if (should_retry(x)) return op_delay(op, RUN_BUSY_MS, collect_image);
+        if (should_retry(x)) return op_delay(op, RUN_BUSY_MS, copy_image_to_leader);
         note_failure(x, x->image);
     }
     PB_LIST_ADD(&op->arena, &x->found, notes, x->image);
-    return op_delay(op, 0, save_next);
+    return op_delay(op, 0, run_next_backup_step);
 }
 
 static int image_collected(struct operation *op) {
     PB_LIST_ADD(&op->arena, &run_of(op)->catalog, images, run_of(op)->digest);
-    return save_next(op);
+    return run_next_backup_step(op);
 }
 
-static int collect_image(struct operation *op) {
-    op->on_error = image_failed;
-    return op_collect_image(op, run_of(op)->digest, image_collected);
+static int copy_image_to_leader(struct operation *op) {
+    op->on_error = retry_or_skip_failed_image;
+    return op_copy_image_to_leader(op, run_of(op)->digest, image_collected);
 }
 
 /* Returns a copy of the first key of CANDIDATES that was not returned before, or NULL. */
-static char *visit_next(struct backup_run *x, const struct map *candidates) {
+static char *take_first_unvisited_key(struct backup_run *x, const struct map *candidates) {
     const char *key;
     for (size_t i = 0; map_next(candidates, &i, &key, NULL);) {
         if (map_get(&x->visited, key)) continue;
@@ -359,7 +364,7 @@ static char *visit_next(struct backup_run *x, const struct map *candidates) {
 }
 
 /* Deployed apps come first, then whatever else has data that is not saved yet. */
-static char *visit_next_app(struct backup_run *x) {
+static char *take_next_app_to_back_up(struct backup_run *x) {
     const struct state *s = &x->op.base.sched->state;
     char buf[TENANT_FULL_MAX];
     struct map apps = {0};
@@ -373,11 +378,12 @@ static char *visit_next_app(struct backup_run *x) {
     if (!r && !map_len(&apps))
         r = data_list(s, (struct data_filter){.project_files = true}, &x->data);
     for (size_t i = 0; !r && i < x->data.n; i++)
-        if (contents_lack(&x->catalog, x->data.v[i]))
+        if (contents_catalog_lacks_entry(&x->catalog, x->data.v[i]))
             r = map_set(&apps, contents_app_of(x->data.v[i], buf), x);
     for (size_t i = 0; !r && i < x->data.n; i++)
-        x->needs_previous |= contents_why_dropped(s, &x->catalog, &x->found, x->data.v[i]) != NULL;
-    char *name = visit_next(x, &apps);
+        x->needs_previous |=
+            contents_why_no_longer_saved(s, &x->catalog, &x->found, x->data.v[i]) != NULL;
+    char *name = take_first_unvisited_key(x, &apps);
     x->needs_previous |= !name && map_len(&apps);
     x->op.base.arena.exhausted |= r < 0;
     map_fini(&apps);
@@ -389,44 +395,45 @@ static bool select_next_image(struct backup_run *x) {
     void *app;
     for (size_t i = 0; map_next(&x->op.base.sched->state.apps, &i, NULL, &app);)
         x->op.base.arena.exhausted |=
-            coverage_has_app(app) && coverage_add_images(app, &images) < 0;
-    x->digest = visit_next(x, &images);
+            coverage_has_app(app) && coverage_add_local_images(app, &images) < 0;
+    x->digest = take_first_unvisited_key(x, &images);
     x->image_optional = !x->digest;
     if (x->image_optional) {
         x->op.base.arena.exhausted |=
             coverage_add_images_of_removed(&x->op.base.sched->state, &images) < 0;
-        x->digest = visit_next(x, &images);
+        x->digest = take_first_unvisited_key(x, &images);
     }
     if (x->digest)
-        x->image = backup_text(&x->op.base.arena, "image %s", (char *) map_get(&images, x->digest));
+        x->image =
+            backup_printf(&x->op.base.arena, "image %s", (char *) map_get(&images, x->digest));
     map_fini(&images);
     return x->digest;
 }
 
 /* A catalog that lacks an app which the previous one has would let that app's last copy expire. */
-static int previous_unreadable(struct operation *op) {
-    return op->err.code == -ENOENT ? save_next(op) : backup_failed(op);
+static int on_previous_catalog_error(struct operation *op) {
+    return op->err.code == -ENOENT ? run_next_backup_step(op) : backup_failed(op);
 }
 
-/* Another cluster's data must not pass for this one's, unless this one was restored from it. */
-static int previous_read(struct operation *op) {
+/* Ignores a previous catalog from another cluster, unless this cluster was restored from that backup. */
+static int on_previous_catalog_read(struct operation *op) {
     struct backup_op *b = backup_of(op);
     const Orlop__BackupState *state = backups_get(&op->sched->state);
     bool restored = state && state->recovery && state->recovery->backup == b->info.number;
     if (!restored && !str_eq(b->info.owner, b->cluster_id)) b->catalog = NULL;
-    return save_next(op);
+    return run_next_backup_step(op);
 }
 
 static int verification_failed(struct operation *op) {
     run_of(op)->failure.code = 0; /* this concerns all apps, so it replaces the failure of one */
     note_failure(run_of(op), "verification");
-    return op_delay(op, 0, save_next);
+    return op_delay(op, 0, run_next_backup_step);
 }
 
 static int verification_passed(struct operation *op) {
     run_of(op)->verified = true;
     run_of(op)->record->checks_passed++;
-    return save_next(op);
+    return run_next_backup_step(op);
 }
 
 static int verify_repository(struct operation *op) {
@@ -435,14 +442,14 @@ static int verify_repository(struct operation *op) {
     op->on_error = verification_failed;
     op_progress(op, "verifying the repository, and reading part %" PRIu64 " of %d of its data",
                 passed % BACKUP_VERIFY_SHARES + 1, BACKUP_VERIFY_SHARES);
-    return op_call(op, NULL, NODE_STEP(VERIFY), verification_passed);
+    return op_call_backup_step(op, NULL, NODE_STEP(VERIFY), verification_passed);
 }
 
 /* Reads the live state each time, so that the saved state has no app or image that was not visited. */
-static int save_next(struct operation *op) {
+static int run_next_backup_step(struct operation *op) {
     struct backup_run *x = run_of(op);
-    char *name = visit_next_app(x);
-    drop_capture(x);
+    char *name = take_next_app_to_back_up(x);
+    release_current_app_snapshot(x);
     op->on_error = backup_failed;
     x->tries = x->changed_tries = 0;
     if (name) {
@@ -453,12 +460,12 @@ static int save_next(struct operation *op) {
         x->app->status->app = name;
         return capture_app(op);
     }
-    if (select_next_image(x)) return collect_image(op);
+    if (select_next_image(x)) return copy_image_to_leader(op);
     if (!x->verify_started) return verify_repository(op);
     if (!x->needs_previous || x->has_previous) return save_catalog(op);
     x->has_previous = true;
-    op->on_error = previous_unreadable;
-    return op_read_catalog(op, 0, previous_read);
+    op->on_error = on_previous_catalog_error;
+    return op_read_catalog(op, 0, on_previous_catalog_read);
 }
 
 /* --- starting a backup ------------------------------------------------------------------------ */
@@ -466,13 +473,15 @@ static int save_next(struct operation *op) {
 /* A failed attempt may have left locks. */
 static int repository_opened(struct operation *op) {
     const struct backup_run *x = run_of(op);
-    return x->record->failures > 1 && !x->after_unlock ? unlock_then(op, save_next) : save_next(op);
+    return x->record->failures > 1 && !x->after_unlock
+               ? remove_stale_locks_then(op, run_next_backup_step)
+               : run_next_backup_step(op);
 }
 
 /* Only writing the claim needs a lock, so the check of the owner has passed. */
 static int open_failed(struct operation *op) {
     if (op->err.code != -ENOLCK || run_of(op)->after_unlock) return backup_failed(op);
-    return unlock_then(op, open_repository);
+    return remove_stale_locks_then(op, open_repository);
 }
 
 /* A repository without an owner was set up by 0.4.0, so its backups are this cluster's. */
@@ -481,13 +490,13 @@ static int open_repository(struct operation *op) {
     backup_of(op)->info = run_of(op)->info;
     backup_of(op)->request.adopt_untagged = true;
     op_progress(op, "opening the repository");
-    return op_call(op, NULL, NODE_STEP(OPEN), repository_opened);
+    return op_call_backup_step(op, NULL, NODE_STEP(OPEN), repository_opened);
 }
 
 /* The attempt counts as failed until it has succeeded, so that a crash cannot hide it. */
 static int start_run(struct operation *op) {
     struct backup_run *x = run_of(op);
-    const Orlop__BackupState *state = op_active_state(op);
+    const Orlop__BackupState *state = op_require_active_backups(op);
     if (!state) return op->err.code;
     int r = op_ensure_cluster_id(op);
     if (r < 0) return r;
@@ -501,8 +510,8 @@ static int start_run(struct operation *op) {
     x->info.time_unix_ms = x->record->attempt_unix_ms = sched_now_ms(op->sched);
     if (!x->record->failures++)
         x->record->error =
-            backup_text(&op->arena, "backup %" PRIu64 " was interrupted", x->info.number);
-    return log_record(op, open_repository);
+            backup_printf(&op->arena, "backup %" PRIu64 " was interrupted", x->info.number);
+    return propose_backup_record(op, open_repository);
 }
 
 static void finish_run(struct operation *op) {
@@ -511,7 +520,7 @@ static void finish_run(struct operation *op) {
         log_warn("backup.failed", "backup=%" PRIu64 " error=\"%s\"", x->info.number, op->err.text);
     else
         log_info("backup.done", "backup=%" PRIu64 " bytes=%" PRIu64, x->info.number, x->info.bytes);
-    drop_capture(x);
+    release_current_app_snapshot(x);
     data_list_fini(&x->data);
     map_fini(&x->visited);
     strv_fini(&x->nodes);
@@ -525,7 +534,7 @@ void api__backup_run(struct sched *s, struct bus_stream *stream, const ProtobufC
 
 const char *backup_last_error(const struct sched *s) {
     const Orlop__BackupState *state = backups_get(&s->state);
-    struct operation *op = op_find(s, OP_BACKS_UP);
+    struct operation *op = op_find_running_backup_op(s, OP_BACKS_UP);
     if (!state) return NULL;
     bool running = op && run_of(op)->info.number == state->record->attempt;
     return state->record->failures > running ? state->record->error : NULL;

@@ -33,17 +33,17 @@ static int store_settings(struct operation *op) {
     record->attempt = MAX(record->attempt, backup_of(op)->response->newest);
     record->foreign_backups = backup_of(op)->response->foreign_backups;
     record->paused_cluster_id = NULL;
-    return op_change(op, &x->change, settings_stored);
+    return op_propose_backup_change(op, &x->change, settings_stored);
 }
 
 static int claim_repository(struct operation *op) {
     struct backup_op *b = backup_of(op);
     b->request.adopt_backups = ((const Orlop__BackupSetupRequest *) b->input)->adopt_backups;
     b->request.adopt_untagged = container_of(op, struct backup_setup, op.base)->adopt_untagged;
-    return op_call(op, NULL, NODE_STEP(CLAIM), store_settings);
+    return op_call_backup_step(op, NULL, NODE_STEP(CLAIM), store_settings);
 }
 
-/* Logs a new ID first, so that the cluster recognizes its own claim after an interruption. */
+/* Commits a new cluster ID first, so that the cluster recognizes its own claim after an interruption. */
 static int store_cluster_id(struct operation *op) {
     struct backup_op *b = backup_of(op);
     struct backup_setup *x = container_of(op, struct backup_setup, op.base);
@@ -52,22 +52,22 @@ static int store_cluster_id(struct operation *op) {
     int r = op_ensure_cluster_id(op);
     if (r < 0) return r;
     x->change.record->cluster_id = b->cluster_id;
-    /* An ID cannot be stored without settings. If the claim then fails, the first backup makes it. */
-    if (!old && x->unused) return op_change(op, &x->change, claim_repository);
+    /* An ID cannot be stored without settings. If the claim then fails, the first backup retries it. */
+    if (!old && x->unused) return op_propose_backup_change(op, &x->change, claim_repository);
     if (!old || !is_new) return claim_repository(op);
     Orlop__BackupChange change = ORLOP__BACKUP_CHANGE__INIT;
     Orlop__BackupRecord record = *old->record;
     *(old->settings->paused ? &record.paused_cluster_id : &record.cluster_id) = b->cluster_id;
     change.record = &record;
-    return op_change(op, &change, claim_repository);
+    return op_propose_backup_change(op, &change, claim_repository);
 }
 
-static int check_next_node(struct operation *op) {
+static int check_access_from_next_node(struct operation *op) {
     struct backup_setup *x = container_of(op, struct backup_setup, op.base);
     if (x->n_checked == x->nodes.n) return store_cluster_id(op);
     const char *node = x->nodes.v[x->n_checked++];
     op_progress(op, "checking access from node %s", node);
-    return op_call(op, node, NODE_STEP(CHECK), check_next_node);
+    return op_call_backup_step(op, node, NODE_STEP(CHECK), check_access_from_next_node);
 }
 
 /* A restored cluster succeeds the original without --force, unless the repository shows that the original or
@@ -111,7 +111,7 @@ static int adopt_repository(struct operation *op) {
     if (r < 0) return r;
     if (x->takeover_unchecked && !*m->node_key_id) {
         x->takeover_unchecked = false;
-        return op_call(op, NULL, NODE_STEP(INIT), adopt_repository);
+        return op_call_backup_step(op, NULL, NODE_STEP(INIT), adopt_repository);
     }
     if (*m->owner && !str_eq(m->owner, b->cluster_id))
         op_progress(
@@ -127,8 +127,8 @@ static int adopt_repository(struct operation *op) {
         same ? old->settings->since_unix_ms : sched_now_ms(op->sched);
     x->change.record = same ? arena_copy(&op->arena, &old->record->base)
                             : pb_list_new(&op->arena, &orlop__backup_record__descriptor);
-    r = op_list_nodes(op, &x->nodes);
-    return r < 0 ? r : check_next_node(op);
+    r = op_list_backup_nodes(op, &x->nodes);
+    return r < 0 ? r : check_access_from_next_node(op);
 }
 
 static int start_setup(struct operation *op) {
@@ -155,16 +155,16 @@ static int start_setup(struct operation *op) {
     op_progress(op, "opening the repository");
     x->takeover_unchecked = !((const Orlop__BackupSetupRequest *) backup_of(op)->input)->force;
     backup_of(op)->request.unless_foreign = x->takeover_unchecked;
-    return op_call(op, NULL, NODE_STEP(INIT), adopt_repository);
+    return op_call_backup_step(op, NULL, NODE_STEP(INIT), adopt_repository);
 }
 
 static void finish_setup(struct operation *op) {
     strv_fini(&container_of(op, struct backup_setup, op.base)->nodes);
 }
 
-/* Otherwise a backup that hangs on an unreachable repository would prevent the fix. */
+/* Without this, a backup that hangs on an unreachable repository would block the change of settings. */
 static void cancel_running_backup(struct sched *s) {
-    struct operation *op = op_find(s, OP_BACKS_UP);
+    struct operation *op = op_find_running_backup_op(s, OP_BACKS_UP);
     if (op) op_cancel(op, -ECANCELED, "cancelled by a change of the backup settings");
 }
 
@@ -182,7 +182,7 @@ static int start_disable(struct operation *op) {
         return err_say(&op->err, -EBUSY, "app %s still waits for its data from the backup",
                        old->recovery->apps[0]);
     change.disable = true;
-    return op_change(op, &change, settings_stored);
+    return op_propose_backup_change(op, &change, settings_stored);
 }
 
 void api__backup_disable(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {

@@ -41,8 +41,8 @@ static bool canary_serves(const struct task *t) {
 }
 
 /* When the stage ends; 0: it has not begun. It begins when the first new task serves or, if all are replaced, the last.
- * A task that restarts begins its time again. */
-static int64_t canary_until_ms(const struct service *svc) {
+ * A task that restarts counts from when it is ready again. */
+static int64_t canary_stage_end_ms(const struct service *svc) {
     const bool replaces_all = !canary_is_active(svc);
     int64_t first = INT64_MAX, last = 0;
     list_each (it, &svc->tasks) {
@@ -61,8 +61,8 @@ static int64_t canary_until_ms(const struct service *svc) {
 /* --- the decision ---------------------------------------------------------------------------- */
 
 /* The proxies reach a service on one network, which is that of most replicas. */
-static bool is_routable(const struct service *svc) {
-    const uint32_t network = serving_entry_network(svc, NULL);
+static bool canary_is_on_proxy_network(const struct service *svc) {
+    const uint32_t network = serving_inbound_network(svc, NULL);
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
         for (size_t i = 0; i < t->n_addresses; i++)
@@ -72,8 +72,8 @@ static bool is_routable(const struct service *svc) {
 }
 
 /* Without traffic, the counts cannot show that a canary is unreachable. One replica for each route is enough. */
-static enum reach reach_on_port(const struct service *svc, uint32_t port, int64_t now_ms,
-                                struct err *why) {
+static enum reach canary_reachability_on_port(const struct service *svc, uint32_t port,
+                                              int64_t now_ms, struct err *why) {
     enum reach best = REACH_NO;
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
@@ -91,7 +91,7 @@ static enum verdict decide_without_requests(const struct service *svc, int64_t n
     for (size_t i = 0; i < def->n_routes; i++) {
         struct err why = {0};
         if (!route_needs_containers(def->routes[i])) continue;
-        enum reach reach = reach_on_port(svc, def->routes[i]->port, now_ms, &why);
+        enum reach reach = canary_reachability_on_port(svc, def->routes[i]->port, now_ms, &why);
         if (reach == REACH_YES) continue;
         snprintf(
             reason, VERDICT_REASON_MAX, "%s %.160s",
@@ -108,11 +108,11 @@ static bool has_sticky_route(const Orlop__Service *def) {
 }
 
 /* Cookies keep all of the route's traffic on the old replicas, so the canary has neither passed nor failed. */
-static bool awaits_new_client(const struct service *svc, const Orlop__CanaryCounts *counts) {
+static bool awaits_new_sticky_client(const struct service *svc, const Orlop__CanaryCounts *counts) {
     char reason[VERDICT_REASON_MAX];
     return !counts->new_requests && has_sticky_route(rule_wanted(svc)->def) &&
            canary_is_active(svc) &&
-           verdict_missed_share(counts, canary_config(svc)->percent, reason);
+           verdict_got_too_few_requests(counts, canary_config(svc)->percent, reason);
 }
 
 static bool old_revision_serves(const struct service *svc) {
@@ -126,24 +126,25 @@ static bool old_revision_serves(const struct service *svc) {
 static enum verdict decide_from_counts(const struct service *svc, const struct canary_tally *tally,
                                        int64_t now_ms, char reason[static VERDICT_REASON_MAX]) {
     const Orlop__CanaryCounts *counts = &tally->counts;
-    const int64_t until_ms = canary_until_ms(svc);
+    const int64_t until_ms = canary_stage_end_ms(svc);
     const bool finished = until_ms && now_ms >= until_ms && !tally->missing;
     const int64_t began_ms = until_ms - (int64_t) canary_config(svc)->duration_ms;
     const bool grace_over = finished || (until_ms && now_ms >= began_ms + ALONE_GRACE_MS);
     if (!canary_is_active(svc))
-        return grace_over ? verdict_decide_alone(counts, finished, reason) : VERDICT_WAIT;
+        return grace_over ? verdict_decide_without_baseline(counts, finished, reason)
+                          : VERDICT_WAIT;
     enum verdict verdict = verdict_decide(counts, finished, reason);
     if (verdict != VERDICT_REVERT && grace_over && !old_revision_serves(svc))
-        verdict = verdict_decide_alone(counts, finished, reason);
+        verdict = verdict_decide_without_baseline(counts, finished, reason);
     if (verdict != VERDICT_PROMOTE) return verdict;
-    if (!is_routable(svc)) {
+    if (!canary_is_on_proxy_network(svc)) {
         snprintf(reason, VERDICT_REASON_MAX,
                  "the canary got no requests, because it is not on the old replicas' network");
         return VERDICT_REVERT;
     }
     /* With sticky sessions the share applies to new clients, which the proxies do not count. */
     bool missed = !has_sticky_route(rule_wanted(svc)->def) &&
-                  verdict_missed_share(counts, canary_config(svc)->percent, reason);
+                  verdict_got_too_few_requests(counts, canary_config(svc)->percent, reason);
     return missed ? VERDICT_REVERT : VERDICT_PROMOTE;
 }
 
@@ -156,7 +157,7 @@ static void evaluate_canary(struct sched *s, const struct service *svc) {
     if (verdict == VERDICT_PROMOTE && tally.known && !tally.counts.new_requests)
         verdict = decide_without_requests(svc, sched_now_ms(s), reason);
     if (verdict == VERDICT_WAIT ||
-        (verdict == VERDICT_PROMOTE && awaits_new_client(svc, &tally.counts)))
+        (verdict == VERDICT_PROMOTE && awaits_new_sticky_client(svc, &tally.counts)))
         return;
     Orlop__EntryCanaryVerdict e = ORLOP__ENTRY_CANARY_VERDICT__INIT;
     e.app = svc->app->name;
@@ -168,7 +169,7 @@ static void evaluate_canary(struct sched *s, const struct service *svc) {
     (void) !sched_propose_one(s, ORLOP__ENTRY__WHAT_CANARY_VERDICT, &e, NULL, NULL);
 }
 
-static void stop_canaries(struct sched *s) {
+static void clear_proxy_reports(struct sched *s) {
     proxy_reports_clear(feature_data(s, &canary_feature));
 }
 
@@ -181,13 +182,13 @@ static void tick_canaries(struct sched *s, bool may_plan) {
         proxy_reports_poll(feature_data(s, &canary_feature), s,
                            ORLOP__TRAFFIC_METHOD__NODE_CANARIES, &orlop__node_canaries__descriptor);
     else
-        stop_canaries(s);
+        clear_proxy_reports(s);
 }
 
 /* --- the proxies' view ----------------------------------------------------------------------- */
 
-static int view_canary(const struct service *svc, const struct node *node, struct arena *a,
-                       Orlop__ViewService *out) {
+static int add_canary_to_proxy_view(const struct service *svc, const struct node *node,
+                                    struct arena *a, Orlop__ViewService *out) {
     Orlop__ViewTraffic *m = out->traffic;
     const Orlop__Canary *config = m ? canary_config(svc) : NULL;
     (void) node;
@@ -211,7 +212,7 @@ static int view_canary(const struct service *svc, const struct node *node, struc
 /* The text does not count down, because `up` prints a line for each change. */
 static char *describe_stage(struct describe *d, const struct service *svc) {
     const Orlop__Canary *config = canary_config(svc);
-    int64_t until_ms = canary_until_ms(svc);
+    int64_t until_ms = canary_stage_end_ms(svc);
     if (!until_ms) return describe_printf(d, "waiting for a new replica");
     if (d->sched && d->now_ms >= until_ms) {
         const struct canary_tally tally =
@@ -219,7 +220,7 @@ static char *describe_stage(struct describe *d, const struct service *svc) {
         if (tally.missing)
             return describe_printf(d, "waiting for the request counts of route node %s",
                                    tally.missing);
-        if (awaits_new_client(svc, &tally.counts))
+        if (awaits_new_sticky_client(svc, &tally.counts))
             return describe_printf(
                 d, "waiting for a new client of its sticky route, or for `orlop canary promote`");
     }
@@ -235,7 +236,7 @@ static char *describe_stage(struct describe *d, const struct service *svc) {
 
 static int add_canary_status(struct describe *d, const struct service *svc,
                              Orlop__ServiceStatus *out) {
-    if (!canary_is_undecided(svc) || !canary_until_ms(svc)) return 0;
+    if (!canary_is_undecided(svc) || !canary_stage_end_ms(svc)) return 0;
     const char *stage = describe_stage(d, svc);
     out->canary = true;
     out->detail =
@@ -259,7 +260,7 @@ static Orlop__CanaryInfo *describe_canary(struct describe *d, const struct servi
     m->revision = svc->app->spec->revision;
     m->old_revision = svc->update.good->revision;
     m->percent = canary_config(svc)->percent;
-    m->until_unix_ms = canary_until_ms(svc);
+    m->until_unix_ms = canary_stage_end_ms(svc);
     m->counts = tally.known ? arena_copy(&d->arena, &tally.counts.base) : NULL;
     m->state = describe_stage(d, svc);
     return m->state ? m : NULL;
@@ -294,9 +295,9 @@ static const struct method_binding methods[] = {
 const struct feature canary_feature = {
     .methods = methods,
     .data_size = sizeof(struct proxy_reports),
-    .stop = stop_canaries,
+    .stop = clear_proxy_reports,
     .tick = tick_canaries,
     .service_status = add_canary_status,
     .why_service = explain_canary,
-    .view_service = view_canary,
+    .view_service = add_canary_to_proxy_view,
 };

@@ -21,7 +21,7 @@ enum {
 
 /* Sums the hypergeometric probabilities of the 2x2 tables with the same totals and a larger A, relative to that of
  * (A B; C D). */
-static double relative_tail(double a, double b, double c, double d) {
+static double hypergeometric_tail_ratio(double a, double b, double c, double d) {
     double term = 1, sum = 0;
     for (int i = 0; i < TERMS_MAX && i < b && i < c && sum < 1e12; i++) {
         term *= (b - i) * (c - i) / ((a + i + 1) * (d + i + 1));
@@ -37,7 +37,8 @@ static bool is_clearly_worse(const Orlop__CanaryCounts *m) {
     double c = (double) m->old_errors, d = (double) m->old_requests - c;
     if (a / (a + b) - c / (c + d) < MIN_RATE_INCREASE || a * d < (double) MIN_ODDS_RATIO * b * c)
         return false;
-    return (1 + relative_tail(a, b, c, d)) * (double) CHANCE_ONE_IN < relative_tail(b, a, d, c);
+    return (1 + hypergeometric_tail_ratio(a, b, c, d)) * (double) CHANCE_ONE_IN <
+           hypergeometric_tail_ratio(b, a, d, c);
 }
 
 /* This needs no significance: few requests are no evidence that such a canary works. */
@@ -53,7 +54,7 @@ enum verdict verdict_decide(const Orlop__CanaryCounts *c, bool finished,
                  "the canary accepted no connection on its route's port");
         return VERDICT_REVERT;
     }
-    if (finished && !c->old_requests) return verdict_decide_alone(c, finished, reason);
+    if (finished && !c->old_requests) return verdict_decide_without_baseline(c, finished, reason);
     snprintf(reason, VERDICT_REASON_MAX,
              "the canary returned 5xx for %" PRIu64 " of %" PRIu64
              " requests, the old revision for %" PRIu64 " of %" PRIu64,
@@ -64,8 +65,8 @@ enum verdict verdict_decide(const Orlop__CanaryCounts *c, bool finished,
     return fails_mostly(c) && !old_fails_too ? VERDICT_REVERT : VERDICT_PROMOTE;
 }
 
-enum verdict verdict_decide_alone(const Orlop__CanaryCounts *c, bool finished,
-                                  char reason[static VERDICT_REASON_MAX]) {
+enum verdict verdict_decide_without_baseline(const Orlop__CanaryCounts *c, bool finished,
+                                             char reason[static VERDICT_REASON_MAX]) {
     snprintf(reason, VERDICT_REASON_MAX,
              "the canary returned 5xx for %" PRIu64 " of %" PRIu64 " requests", c->new_errors,
              c->new_requests);
@@ -75,8 +76,8 @@ enum verdict verdict_decide_alone(const Orlop__CanaryCounts *c, bool finished,
     return fails_mostly(c) ? VERDICT_REVERT : VERDICT_PROMOTE;
 }
 
-bool verdict_missed_share(const Orlop__CanaryCounts *c, uint32_t percent,
-                          char reason[static VERDICT_REASON_MAX]) {
+bool verdict_got_too_few_requests(const Orlop__CanaryCounts *c, uint32_t percent,
+                                  char reason[static VERDICT_REASON_MAX]) {
     double expected = ((double) c->new_requests + (double) c->old_requests) * percent / 100;
     if (((double) c->new_requests + 1) * (double) MIN_EXPECTED > expected) return false;
     snprintf(reason, VERDICT_REASON_MAX,

@@ -14,10 +14,10 @@ enum { VERDICT_REASON_MAX = 200 };
 enum verdict verdict_decide(const Orlop__CanaryCounts *c, bool finished,
                             char reason[static VERDICT_REASON_MAX]);
 /* The same for a canary that has replaced all old replicas, so that only fixed limits apply. */
-enum verdict verdict_decide_alone(const Orlop__CanaryCounts *c, bool finished,
-                                  char reason[static VERDICT_REASON_MAX]);
+enum verdict verdict_decide_without_baseline(const Orlop__CanaryCounts *c, bool finished,
+                                             char reason[static VERDICT_REASON_MAX]);
 /* Whether the route had traffic, and the canary got far less than its PERCENT of it. If so, sets REASON. */
-bool verdict_missed_share(const Orlop__CanaryCounts *c, uint32_t percent,
-                          char reason[static VERDICT_REASON_MAX]);
+bool verdict_got_too_few_requests(const Orlop__CanaryCounts *c, uint32_t percent,
+                                  char reason[static VERDICT_REASON_MAX]);
 
 #endif

@@ -19,9 +19,9 @@ static const struct service *service_of_record(const struct state *s, const Orlo
 }
 
 /* The list of problems keeps one finding for each kind, node and service, so its text must count the others. */
-static const char *describe_others(const struct state *s, const char *node,
-                                   const struct service *svc, bool lost,
-                                   char buf[static OTHERS_TEXT_MAX]) {
+static const char *describe_other_records_on_node(const struct state *s, const char *node,
+                                                  const struct service *svc, bool lost,
+                                                  char buf[static OTHERS_TEXT_MAX]) {
     const Orlop__DataEntry *e;
     unsigned n = 0;
     for (size_t i = 0; (e = rows_next(&s->data_diverged, &i));)
@@ -50,9 +50,10 @@ static void report_diverged_task(const struct problem_sink *to, const struct tas
     problem_report(
         to, f,
         "node %s has a diverged copy of the %s of %s, which has continued without that data%s",
-        t->node->name, data_in_anonymous(t) ? "anonymous volumes" : "disk",
+        t->node->name, data_in_anonymous_volumes(t) ? "anonymous volumes" : "disk",
         state_task_name(t, name),
-        describe_others(t->service->app->state, t->node->name, t->service, false, others));
+        describe_other_records_on_node(t->service->app->state, t->node->name, t->service, false,
+                                       others));
 }
 
 static void report_loss(const struct problem_sink *to, const struct state *s, Orlop__DataEntry e,
@@ -69,10 +70,11 @@ static void report_loss(const struct problem_sink *to, const struct state *s, Or
         .kind = PROBLEM_DATA_LOST, .node = e.node, .service = svc, .remedy = remedy};
     problem_report(to, f, "node %s rejoined without its state, and %s lost %s%s", e.node,
                    is_path || e.kind == DATA_KIND(VOLUME) ? "may have" : "has",
-                   data_describe(&e, what), describe_others(s, e.node, svc, true, others));
+                   data_describe(&e, what),
+                   describe_other_records_on_node(s, e.node, svc, true, others));
 }
 
-/* While its node is down, that is the problem, and no remedy would work. */
+/* A diverged copy is not reported while its node is down, because no remedy would work then. */
 static void report_diverged_record(const struct problem_sink *to, const struct state *s,
                                    const Orlop__DataEntry *e, const struct service *svc) {
     char remedy[DATA_TEXT_MAX], others[OTHERS_TEXT_MAX];
@@ -99,11 +101,11 @@ static void report_diverged_record(const struct problem_sink *to, const struct s
                    "node %s has a diverged copy of %s %s, which was restored elsewhere while that "
                    "node was down%s",
                    e->node, is_volume ? "volume" : "host path", name,
-                   describe_others(s, e->node, svc, false, others));
+                   describe_other_records_on_node(s, e->node, svc, false, others));
 }
 
-static int report_app_data(const struct problem_sink *to, const struct app *a,
-                           const struct app_facts *facts) {
+static int report_app_data_problems(const struct problem_sink *to, const struct app *a,
+                                    const struct app_facts *facts) {
     const Orlop__DataEntry *e;
     void *value;
     (void) facts;
@@ -119,7 +121,7 @@ static int report_app_data(const struct problem_sink *to, const struct app *a,
     return 0;
 }
 
-static void report_unused_data(struct sched *s, const struct problem_sink *to) {
+static void report_problems_without_service(struct sched *s, const struct problem_sink *to) {
     const Orlop__DataEntry *e;
     for (size_t i = 0; (e = rows_next(&s->state.data_diverged, &i));)
         if (!service_of_record(&s->state, e)) report_diverged_record(to, &s->state, e, NULL);
@@ -134,6 +136,6 @@ static const struct method_binding data_methods[] = {
 const struct feature data_feature = {
     .methods = data_methods,
     .data_size = sizeof(struct data_leader),
-    .app_problems = report_app_data,
-    .cluster_problems = report_unused_data,
+    .app_problems = report_app_data_problems,
+    .cluster_problems = report_problems_without_service,
 };

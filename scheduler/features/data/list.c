@@ -41,12 +41,13 @@ static const char *entry_state(const struct state *s, const Orlop__DataEntry *e)
     return data_deployed_app(s, e->app) && *e->service ? "in use" : "unused";
 }
 
-static void count_snapshot(struct arena *a, const struct state *s, const Orlop__DataEntry *e,
-                           const Orlop__Snap *snap, Orlop__DataInfo *m) {
+static void add_snapshot_count_and_copies(struct arena *a, const struct state *s,
+                                          const Orlop__DataEntry *e, const Orlop__Snap *snap,
+                                          Orlop__DataInfo *m) {
     const Orlop__SnapPart *p = NULL;
     bool exists = snap->n_copies;
     for (size_t i = 0; !p && i < snap->n_parts; i++)
-        if (data_is_in_part(e, snap, snap->parts[i])) p = snap->parts[i];
+        if (data_is_in_snapshot_part(e, snap, snap->parts[i])) p = snap->parts[i];
     if (!p) return;
     for (size_t i = 0; i < p->n_nodes; i++) {
         if (!state_node(s, p->nodes[i])) continue;
@@ -62,8 +63,8 @@ static void add_standby_copy(struct arena *a, const struct state *s, const Orlop
     const Orlop__Standby *row;
     if (e->kind != DATA_KIND(VOLUME) || e->diverged) return;
     for (size_t i = 0; (row = snaps_next_standby(s, &i));)
-        if (str_eq(row->primary, e->node) && standbys_part(row->ready, e->name))
-            PB_LIST_ADD(a, m, copies, backup_text(a, "%s (standby)", row->node));
+        if (str_eq(row->primary, e->node) && standbys_find_volume_part(row->ready, e->name))
+            PB_LIST_ADD(a, m, copies, backup_printf(a, "%s (standby)", row->node));
 }
 
 static Orlop__DataInfo *describe_entry(struct data_listing *x, const Orlop__DataEntry *e) {
@@ -89,17 +90,17 @@ static Orlop__DataInfo *describe_entry(struct data_listing *x, const Orlop__Data
     add_standby_copy(a, s, e, m);
     for (size_t i = 0; (snap = snaps_next(s, &i));)
         if (*e->app ? str_eq(snap->app, e->app) : tenant_same(snap->app, e->name))
-            count_snapshot(a, s, e, snap, m);
-    const Orlop__BackupEntry *saved = contents_find_entry(s, e);
+            add_snapshot_count_and_copies(a, s, e, snap, m);
+    const Orlop__BackupEntry *saved = contents_find_in_last_backup(s, e);
     m->backup_known = saved || *e->excluded || (contents_are_known(s) && !data_is_loss(e));
     if (saved) m->backup = saved->backup;
     if (saved) m->backup_unix_ms = saved->time_unix_ms;
-    if (contents_find_backup(s, e, command)) m->restore = arena_strdup(a, command);
+    if (contents_restore_command(s, e, command)) m->restore = arena_strdup(a, command);
     return m;
 }
 
 /* Volumes whose node is gone have no entry that could name their standby. */
-static void add_last_copies(struct data_listing *x) {
+static void add_standby_only_volumes(struct data_listing *x) {
     static char kind[] = "volume", state[] = "standby";
     const struct state *s = &x->op.sched->state;
     const char *app = x->request->app, *node = x->request->node;
@@ -107,7 +108,7 @@ static void add_last_copies(struct data_listing *x) {
     struct arena *a = &x->op.arena;
     const Orlop__Standby *row;
     for (size_t i = 0; (row = snaps_next_standby(s, &i));) {
-        if (standbys_source(s, row) != SOURCE_LOST || (*node && !str_eq(node, row->node)) ||
+        if (standbys_primary_status(s, row) != SOURCE_LOST || (*node && !str_eq(node, row->node)) ||
             (*app && !(*tenant_bare(app) ? str_eq(app, row->app) : tenant_same(app, row->app))))
             continue;
         for (size_t k = 0; k < row->ready->n_parts; k++) {
@@ -132,14 +133,14 @@ static void add_paused_sandbox(struct data_listing *x, const Orlop__Sandbox *san
     static char kind[] = "sandbox", paused[] = "paused", lost[] = "lost", down[] = "node down",
                 excluded[] = "sandboxes are not backed up";
     const struct state *s = &x->op.sched->state;
-    const Orlop__Snap *snap = sandbox_snapshot(s, sandbox->tenant, sandbox->snapshot);
+    const Orlop__Snap *snap = sandbox_find_snapshot(s, sandbox->tenant, sandbox->snapshot);
     const int saved = sandbox_check_saved_disk(s, sandbox->tenant, sandbox->snapshot, NULL);
     const char *owner = tenant_of(x->request->app).set ? "" : sandbox->tenant;
     struct arena *a = &x->op.arena;
     Orlop__DataInfo *m = pb_list_new(a, &orlop__data_info__descriptor);
     if (!m) return;
     m->name =
-        backup_text(a, "%s%s%.*s", owner, *owner ? "@" : "", SANDBOX_SHORT_ID_LEN, sandbox->id);
+        backup_printf(a, "%s%s%.*s", owner, *owner ? "@" : "", SANDBOX_SHORT_ID_LEN, sandbox->id);
     m->kind = kind;
     m->state = saved == 0 ? paused : saved == -EHOSTDOWN ? down : lost;
     m->excluded = excluded;
@@ -169,8 +170,8 @@ static void add_paused_sandboxes(struct data_listing *x) {
 
 /* --- sizes from the nodes --- */
 
-static Orlop__DataInfo *add_mount_entry(struct data_listing *x, const Orlop__DataInfo *bind,
-                                        const char *path) {
+static Orlop__DataInfo *add_nested_mount_entry(struct data_listing *x, const Orlop__DataInfo *bind,
+                                               const char *path) {
     static char kind[] = "mount", reason[] = "it is another file system below a bind mount";
     struct arena *a = &x->op.arena;
     if (x->response.n_entries >= x->data.n + LIST_MOUNTS_MAX) {
@@ -179,7 +180,7 @@ static Orlop__DataInfo *add_mount_entry(struct data_listing *x, const Orlop__Dat
     }
     Orlop__DataInfo *m = pb_list_new(a, &orlop__data_info__descriptor);
     if (!m) return NULL;
-    m->name = backup_text(a, "%s/%s", bind->name, path);
+    m->name = backup_printf(a, "%s/%s", bind->name, path);
     m->kind = kind;
     m->app = bind->app;
     m->node = bind->node;
@@ -202,7 +203,7 @@ static void on_sizes(void *ctx, struct node_call *call, const void *message) {
             const Orlop__DataSize *size = sizes->sizes[k];
             Orlop__DataInfo *m = x->response.entries[i];
             if (*size->mount)
-                m = e->kind == DATA_KIND(BIND) ? add_mount_entry(x, m, size->mount) : NULL;
+                m = e->kind == DATA_KIND(BIND) ? add_nested_mount_entry(x, m, size->mount) : NULL;
             if (!m) continue;
             m->size_known = size->known;
             m->size_bytes = size->bytes;
@@ -217,8 +218,8 @@ static node_calls_next measure_next_node;
 static void on_measured(void *ctx, const struct node_call *call, const struct err *err) {
     struct data_listing *x = ctx;
     (void) call;
-    (void) err; /* its sizes stay unknown */
-    if (!node_calls_fill(x->calls, MEASURE_NODES, measure_next_node, x))
+    (void) err; /* on failure, the node's sizes stay unknown */
+    if (!node_calls_start_in_free_slots(x->calls, MEASURE_NODES, measure_next_node, x))
         op_resume(&x->op, &(struct err){0});
 }
 
@@ -238,7 +239,7 @@ static bool measure_next_node(void *ctx, struct node_call **handle) {
     return true;
 }
 
-static int add_to_request(struct data_listing *x, const Orlop__DataEntry *e) {
+static int add_entry_to_size_request(struct data_listing *x, const Orlop__DataEntry *e) {
     char owner[TENANT_FULL_MAX];
     if (data_is_loss(e)) return 0;
     Orlop__DataSizesRequest *q = map_get(&x->requests, e->node);
@@ -274,16 +275,16 @@ static int start_listing(struct operation *op) {
     x->data.n -= x->response.omitted;
     for (size_t i = 0; !r && i < x->data.n; i++) {
         PB_LIST_ADD(&op->arena, &x->response, entries, describe_entry(x, x->data.v[i]));
-        r = add_to_request(x, x->data.v[i]);
+        r = add_entry_to_size_request(x, x->data.v[i]);
     }
-    add_last_copies(x);
+    add_standby_only_volumes(x);
     add_paused_sandboxes(x);
     if (r < 0 || op->arena.exhausted) return err_say(&op->err, -ENOMEM, "out of memory");
     size_t limit = tenant_of(q->app).set ? MEASURE_REQUESTS_MAX / 2 : MEASURE_REQUESTS_MAX;
     if (!q->sizes || leader->n_measuring >= limit) return send_listing(op);
     leader->n_measuring++;
     x->deadline_ms = clock_mono_ms() + MEASURE_MS;
-    return node_calls_fill(x->calls, MEASURE_NODES, measure_next_node, x)
+    return node_calls_start_in_free_slots(x->calls, MEASURE_NODES, measure_next_node, x)
                ? op_await(op, send_listing)
                : send_listing(op);
 }

@@ -113,7 +113,7 @@ static void add_scalars(struct settings *s, char *path, const ProtobufCFieldDesc
 }
 
 /* The name that identifies M in its list, or NULL. */
-static const char *name_of(const ProtobufCMessage *m) {
+static const char *list_item_name(const ProtobufCMessage *m) {
     static const char *const keys[] = {"host", "key", "name", "target", "network", "service"};
     for (size_t i = 0; i < array_len(keys); i++) {
         const ProtobufCFieldDescriptor *f =
@@ -132,7 +132,7 @@ static void add_messages(struct settings *s, const char *parent, ProtobufCMessag
     struct map seen = {0};
     for (size_t i = 0; i < n && !s->failed; i++) {
         char index[24];
-        const char *name = name_of(v[i]);
+        const char *name = list_item_name(v[i]);
         snprintf(index, sizeof index, "%zu", i);
         if (str_empty(name)) name = index;
         char *path = join_path(s, parent, name);
@@ -217,15 +217,15 @@ static bool mark_secrets(const Orlop__App *app, struct arena *a, const struct ma
 }
 
 /* Omits the services that are the same in OTHER. */
-static bool settings_of(const Orlop__App *app, const Orlop__App *other, bool show_values,
-                        struct arena *a, struct map *ret) {
+static bool flatten_without_equal_services(const Orlop__App *app, const Orlop__App *other,
+                                           bool show_values, struct arena *a, struct map *ret) {
     Orlop__App part = *app;
     part.n_logins = part.n_services = 0;
     part.services = arena_alloc(a, (app->n_services + 1) * sizeof(void *));
     if (!part.services) return false;
     for (size_t i = 0; i < app->n_services; i++) {
-        const Orlop__Service *s = revisions_service(other, app->services[i]->name);
-        if (!s || !revisions_equal(&s->base, &app->services[i]->base))
+        const Orlop__Service *s = revisions_find_service(other, app->services[i]->name);
+        if (!s || !revisions_messages_equal(&s->base, &app->services[i]->base))
             part.services[part.n_services++] = app->services[i];
     }
     return flatten(&part, a, ret) && (show_values || mark_secrets(&part, a, ret));
@@ -255,8 +255,8 @@ int app_diff_compute(const Orlop__App *from, const Orlop__App *to, bool show_val
     const char *path;
     void *value;
     ret->changes = arena_alloc(a, APP_DIFF_CHANGES_MAX * sizeof(void *));
-    bool ok = ret->changes && settings_of(from, to, show_values, a, &before) &&
-              settings_of(to, from, show_values, a, &after);
+    bool ok = ret->changes && flatten_without_equal_services(from, to, show_values, a, &before) &&
+              flatten_without_equal_services(to, from, show_values, a, &after);
     for (size_t i = 0; ok && map_next(&after, &i, &path, &value);)
         ok = add_change(ret, a, path, map_get(&before, path), value);
     for (size_t i = 0; ok && map_next(&before, &i, &path, &value);)

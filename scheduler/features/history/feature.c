@@ -28,7 +28,7 @@ static void respond(struct bus_stream *stream, const struct arena *arena,
         bus_fail(stream, -ENOMEM, "out of memory");
 }
 
-static bool mark_cause(const struct spec *p, struct arena *arena, Orlop__RevisionInfo *m) {
+static bool add_revision_cause(const struct spec *p, struct arena *arena, Orlop__RevisionInfo *m) {
     static char causes[][sizeof "rollback"] = {[SPEC_ROLLBACK] = "rollback",
                                                [SPEC_RESTORE] = "restore",
                                                [SPEC_REVERT] = "revert",
@@ -40,7 +40,7 @@ static bool mark_cause(const struct spec *p, struct arena *arena, Orlop__Revisio
     return m->changes != NULL;
 }
 
-static bool lists_failure(const Orlop__RevisionInfo *m, const char *service) {
+static bool service_is_listed_as_failed(const Orlop__RevisionInfo *m, const char *service) {
     for (size_t i = 0; i < m->n_failed; i++)
         if (str_eq(m->failed[i], service)) return true;
     return false;
@@ -50,14 +50,14 @@ static bool awaits_failed_migration(const Orlop__Service *def, const Orlop__Revi
     for (size_t i = 0; i < def->n_depends_on; i++) {
         const Orlop__Dependency *d = def->depends_on[i];
         if (d->condition == ORLOP__DEPENDENCY__CONDITION__COMPLETED && !d->optional &&
-            lists_failure(m, d->service))
+            service_is_listed_as_failed(m, d->service))
             return true;
     }
     return false;
 }
 
 /* `failed` keeps these services, because clients use it to recognize a revision that was never accepted. */
-static void list_superseded(const struct spec *p, Orlop__RevisionInfo *m) {
+static void set_if_all_failures_superseded(const struct spec *p, Orlop__RevisionInfo *m) {
     for (size_t i = 0; i < m->n_failed; i++)
         if (!spec_find(p, m->failed[i])->superseded) return;
     m->superseded = m->failed;
@@ -68,10 +68,10 @@ static void list_superseded(const struct spec *p, Orlop__RevisionInfo *m) {
 static bool list_failures(const struct app *a, const struct spec *p, struct arena *arena,
                           Orlop__RevisionInfo *m) {
     size_t n = 0;
-    m->failed = app_history_failures(a, p, false, arena, &m->n_failed);
+    m->failed = app_history_list_failed_services(a, p, false, arena, &m->n_failed);
     char **causes = arena_alloc(arena, (m->n_failed + 1) * sizeof *causes);
     if (!m->failed || !causes) return false;
-    list_superseded(p, m);
+    set_if_all_failures_superseded(p, m);
     for (size_t i = 0; i < m->n_failed; i++)
         if (!awaits_failed_migration(spec_find(p, m->failed[i])->def, m))
             causes[n++] = m->failed[i];
@@ -91,7 +91,7 @@ static bool list_revisions(const struct app *a, struct arena *arena, Orlop__AppH
         if (!m) return false;
         m->time_unix_ms = p->created_ms;
         m->commit = (Orlop__Commit *) (uintptr_t) p->commit;
-        if (p->cause && !mark_cause(p, arena, m)) return false;
+        if (p->cause && !add_revision_cause(p, arena, m)) return false;
         m->user = !*p->author && p->cause >= SPEC_REVERT ? automatic : p->author;
         if (!list_failures(a, p, arena, m)) return false;
         ret->revisions[ret->n_revisions++] = m;
@@ -137,8 +137,8 @@ static void handle_diff(struct sched *s, struct bus_stream *stream, const Protob
     respond(stream, &arena, e < 0 ? NULL : &m.base);
 }
 
-static void handle_removed_apps(struct sched *s, struct bus_stream *stream,
-                                const ProtobufCMessage *req) {
+static void handle_removed_apps_query(struct sched *s, struct bus_stream *stream,
+                                      const ProtobufCMessage *req) {
     const Orlop__AppInstances *r = (const void *) req;
     Orlop__AppInstances m = ORLOP__APP_INSTANCES__INIT;
     SCOPED_ARENA(arena, API_BUDGET_BYTES);
@@ -154,7 +154,7 @@ static void handle_removed_apps(struct sched *s, struct bus_stream *stream,
 static const struct method_binding methods[] = {
     {ORLOP__HISTORY_METHOD__APP_HISTORY, .handler = handle_history},
     {ORLOP__HISTORY_METHOD__APP_DIFF, .handler = handle_diff},
-    {ORLOP__HISTORY_METHOD__REMOVED_APPS, .handler = handle_removed_apps},
+    {ORLOP__HISTORY_METHOD__REMOVED_APPS, .handler = handle_removed_apps_query},
     {0},
 };
 

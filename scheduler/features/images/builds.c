@@ -24,11 +24,11 @@ static int target_arch(const struct build_candidate *v, size_t n, const char **r
     return 0;
 }
 
-static bool is_better(const struct build_candidate *a, const struct build_candidate *b) {
+static bool is_better_build_node(const struct build_candidate *a, const struct build_candidate *b) {
     return a->active != b->active ? a->active : strcmp(a->name, b->name) < 0;
 }
 
-int builds_choose(const struct build_candidate *v, size_t n, struct err *why) {
+int builds_pick_candidate(const struct build_candidate *v, size_t n, struct err *why) {
     const char *arch = NULL;
     const struct build_candidate *best = NULL;
     bool has_scheduler = false;
@@ -39,7 +39,7 @@ int builds_choose(const struct build_candidate *v, size_t n, struct err *why) {
     for (size_t i = 0; i < n; i++) has_scheduler |= v[i].scheduler && str_eq(v[i].arch, arch);
     for (size_t i = 0; i < n; i++) {
         bool allowed = has_scheduler ? v[i].scheduler && str_eq(v[i].arch, arch) : v[i].eligible;
-        if (allowed && v[i].connected && (!best || is_better(&v[i], best))) best = &v[i];
+        if (allowed && v[i].connected && (!best || is_better_build_node(&v[i], best))) best = &v[i];
     }
     return best ? (int) (best - v)
                 : err_say(why, -EAGAIN, "no node that can build for %.16s is connected", arch);
@@ -60,13 +60,13 @@ void builds_choose_node(struct sched *s, struct bus_stream *stream, const Protob
         v[n] = (struct build_candidate){.name = node->name,
                                         .arch = node->inventory->arch,
                                         .eligible = true,
-                                        .scheduler = forward_is_trusted(s, node->name),
+                                        .scheduler = forward_is_scheduler_node(s, node->name),
                                         .connected = node->up && agents_conn(s->agents, node->name),
                                         .active = node->mode == ORLOP__NODE_MODE__NODE_ACTIVE};
         for (size_t k = 0; k < q->n_constraints; k++)
             v[n].eligible &= rule_meets(node, q->constraints[k]);
     }
-    int chosen = builds_choose(v, n, &why);
+    int chosen = builds_pick_candidate(v, n, &why);
     if (chosen < 0) {
         bus_fail(stream, chosen, "%s", why.text);
         return;
@@ -78,7 +78,8 @@ void builds_choose_node(struct sched *s, struct bus_stream *stream, const Protob
     bus_respond_pb(stream, &m.base);
 }
 
-void builds_run(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+void builds_forward_to_node(struct sched *s, struct bus_stream *stream,
+                            const ProtobufCMessage *req) {
     const Orlop__BuildNode *q = (const void *) req;
     forward_to_node(s, stream, q->name, ORLOP__BUILD_METHOD__BUILD_RUN, req);
 }

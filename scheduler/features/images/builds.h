@@ -10,7 +10,8 @@
  * the image contains, so a worker node is chosen only if no scheduler has that architecture, and only one that could
  * run the service anyway. The choice is stable, because the node keeps the build cache. */
 void builds_choose_node(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
-void builds_run(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void builds_forward_to_node(struct sched *s, struct bus_stream *stream,
+                            const ProtobufCMessage *req);
 
 /* The decision of builds_choose_node, without I/O. */
 struct build_candidate {
@@ -19,6 +20,6 @@ struct build_candidate {
     bool scheduler, connected, active;
 };
 /* Returns an index into V. -ENODEV: no eligible node; -EINVAL: their architectures differ; -EAGAIN: none is connected. */
-must_use int builds_choose(const struct build_candidate *v, size_t n, struct err *why);
+must_use int builds_pick_candidate(const struct build_candidate *v, size_t n, struct err *why);
 
 #endif

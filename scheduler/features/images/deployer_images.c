@@ -20,7 +20,7 @@ static bool app_uses(const Orlop__App *app, const char *digest) {
     return false;
 }
 
-static bool has_used(const struct app *a, const char *digest) {
+static bool image_is_in_app_history(const struct app *a, const char *digest) {
     const struct spec *p;
     for (size_t i = 0; a && (p = app_history_at(a, i)); i++) {
         if (app_uses(p->app, digest)) return true;
@@ -38,10 +38,10 @@ static bool is_used_by_others(const struct state *s, const char *app, const char
     return false;
 }
 
-static bool may_run(const struct state *s, const char *app, const char *digest) {
+static bool deployer_may_run_image(const struct state *s, const char *app, const char *digest) {
     const Orlop__ImageName *m;
     bool local = false;
-    if (has_used(state_app(s, app), digest)) return true;
+    if (image_is_in_app_history(state_app(s, app), digest)) return true;
     for (size_t i = 0; (m = images_next(s, &i));) {
         if (!str_eq(m->digest, digest) || m->origin != ORLOP__IMAGE_ORIGIN__IMAGE_FILE) continue;
         const char *tag = strrchr(m->name, ':');
@@ -61,7 +61,7 @@ static int check_image(const struct state *s, const char *app, const Orlop__Serv
         !*digest && image_name_parse(image, &full, hex, NULL) == 0 && full ? images_find(s, full)
                                                                            : NULL;
     if (named) digest = named->digest;
-    if (!*digest || may_run(s, app, digest)) return 0;
+    if (!*digest || deployer_may_run_image(s, app, digest)) return 0;
     return err_say(why, -EPERM,
                    "service %.64s: the image %.100s was built or imported, not pulled: only an "
                    "administrator can give this to app %s",
@@ -88,7 +88,9 @@ int deployer_images_check_pull(const struct state *s, const char *app, const cha
     const Orlop__ImageName *m =
         image_name_parse(image, &full, hex, NULL) == 0 && full ? images_find(s, full) : NULL;
     if (!m || m->origin != ORLOP__IMAGE_ORIGIN__IMAGE_FILE) return 0;
-    if (has_used(state_app(s, app), m->digest) && !is_used_by_others(s, app, m->digest)) return 0;
+    if (image_is_in_app_history(state_app(s, app), m->digest) &&
+        !is_used_by_others(s, app, m->digest))
+        return 0;
     return err_say(
         why, -EPERM,
         "%.100s is a built or imported image; a deploy token cannot replace it by a pull", image);

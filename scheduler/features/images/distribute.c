@@ -51,24 +51,25 @@ static const struct bus_stream_ops no_callbacks = {0};
 
 /* ---- images ---- */
 
-static void image_free(struct spread_image *i) {
+static void image_distribution_free(struct spread_image *i) {
     (void) map_del(&images_leader(i->sched)->transfers, i->digest);
     image_search_stop(i->find);
     image_sources_fini(&i->holders);
     mem_free(i);
 }
 
-static void free_idle_images(struct sched *s) {
+static void free_idle_distributions(struct sched *s) {
     int64_t now = clock_mono_ms();
     void *value;
     for (size_t k = 0; map_next(&images_leader(s)->transfers, &k, NULL, &value);) {
         struct spread_image *i = value;
-        if (list_empty(&i->takers) && now - i->used_ms > DISTRIBUTE_KEEP_MS) image_free(i);
+        if (list_empty(&i->takers) && now - i->used_ms > DISTRIBUTE_KEEP_MS)
+            image_distribution_free(i);
     }
 }
 
 /* Nodes that already run the image can all serve as sources. */
-static void add_running_nodes(struct spread_image *i) {
+static void add_running_nodes_as_sources(struct spread_image *i) {
     void *value;
     for (size_t k = 0; map_next(&i->sched->state.tasks, &k, NULL, &value);) {
         const struct task *t = value;
@@ -79,7 +80,7 @@ static void add_running_nodes(struct spread_image *i) {
     }
 }
 
-static struct spread_image *find_or_add_image(struct sched *s, const char *digest) {
+static struct spread_image *find_or_add_distribution(struct sched *s, const char *digest) {
     struct map *all = &images_leader(s)->transfers;
     struct spread_image *i = map_get(all, digest);
     if (i) return i;
@@ -93,7 +94,7 @@ static struct spread_image *find_or_add_image(struct sched *s, const char *diges
         mem_free(i);
         return NULL;
     }
-    add_running_nodes(i);
+    add_running_nodes_as_sources(i);
     return i;
 }
 
@@ -119,7 +120,7 @@ static void release_source(struct taker *t) {
     t->from = t->self = NULL;
 }
 
-static void taker_free(struct taker *t) {
+static void image_request_free(struct taker *t) {
     node_call_cancel(t->offer);
     release_source(t);
     list_del(&t->link);
@@ -129,11 +130,11 @@ static void taker_free(struct taker *t) {
 
 /* --- response to the requesting node ---------------------------------------------------------- */
 
-static void send_source(struct taker *t, uint32_t port) {
+static void send_source_to_requester(struct taker *t, uint32_t port) {
     Orlop__ImageSource m = ORLOP__IMAGE_SOURCE__INIT;
     char address[HOST_MAX];
-    node_call_address(t->image->sched, t->node, t->from->node, port,
-                      address); /* "": use the relay */
+    node_call_peer_address(t->image->sched, t->node, t->from->node, port,
+                           address); /* "": use the relay */
     m.node = t->from->node;
     m.address = address;
     m.ticket = (ProtobufCBinaryData){TICKET_LEN, t->ticket};
@@ -146,12 +147,12 @@ static void send_source(struct taker *t, uint32_t port) {
 static void select_source(struct taker *t);
 static void search_more_sources(struct spread_image *i);
 
-static void on_ready(void *ctx, struct node_call *call, const void *message) {
+static void on_source_ready(void *ctx, struct node_call *call, const void *message) {
     const Orlop__ImageOffered *m = message;
     struct taker *t = ctx;
     timer_stop(&call->timeout);
     if (m && m->port <= UINT16_MAX && !t->told)
-        send_source(t, m->port);
+        send_source_to_requester(t, m->port);
     else
         bus_fail(call->stream, -EBADMSG, "malformed response");
 }
@@ -175,11 +176,11 @@ static void on_offer_closed(void *ctx, const struct node_call *call, const struc
     select_source(t);
 }
 
-static int send_offer(struct taker *t) {
+static int send_offer_to_source(struct taker *t) {
     static const struct node_call_ops ops = {.type = &orlop__image_offered__descriptor,
                                              .decode_bytes = ANSWER_BUDGET,
                                              .streaming = true,
-                                             .response = on_ready,
+                                             .response = on_source_ready,
                                              .done = on_offer_closed};
     struct sched *s = t->image->sched;
     Orlop__ImageOffer m = ORLOP__IMAGE_OFFER__INIT;
@@ -195,7 +196,7 @@ static int send_offer(struct taker *t) {
 
 /* --- searching for sources -------------------------------------------------------------------- */
 
-static void select_missing_sources(struct spread_image *i) {
+static void select_sources_for_waiting(struct spread_image *i) {
     list_each (it, &i->takers) {
         struct taker *t = list_entry(it, struct taker, link);
         if (!t->from) select_source(t);
@@ -207,7 +208,7 @@ static bool on_found(void *ctx, const char *node) {
     (void) image_sources_add(&i->holders, node); /* on failure, the requesters retry */
     bool enough = image_sources_count(&i->holders) >= FOUND_MAX;
     if (enough) i->find = NULL;
-    select_missing_sources(i);
+    select_sources_for_waiting(i);
     return enough;
 }
 
@@ -259,8 +260,8 @@ static void select_source(struct taker *t) {
         if (from->failed) search_more_sources(i);
         assign_source(t, from, self);
         if (from->by_scheduler)
-            send_source(t, 0);
-        else if (send_offer(t) < 0)
+            send_source_to_requester(t, 0);
+        else if (send_offer_to_source(t) < 0)
             fail_request(t, -EAGAIN, "too many open requests to the node that has image");
     }
 }
@@ -275,8 +276,9 @@ static void on_request_closed(void *ctx, struct bus_stream *stream, const struct
     struct spread_image *i = t->image;
     (void) stream;
     (void) err;
-    taker_free(t);
-    if (list_empty(&i->takers) && list_empty(&i->holders.all)) image_free(i); /* no node has it */
+    image_request_free(t);
+    if (list_empty(&i->takers) && list_empty(&i->holders.all))
+        image_distribution_free(i); /* no node has it */
 }
 
 /* Allows one request per node and image, so that a node cannot occupy every source. A request that
@@ -288,27 +290,28 @@ static bool has_active_request(struct spread_image *i, const Orlop__ImageWanted 
         if (!t->from || !str_eq(t->from->node, m->not_from)) return true;
         bus_stream_accept(t->stream, &no_callbacks, NULL);
         bus_cancel(t->stream);
-        taker_free(t);
+        image_request_free(t);
         break;
     }
     return false;
 }
 
-void distribute_request(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+void distribute_handle_source_request(struct sched *s, struct bus_stream *stream,
+                                      const ProtobufCMessage *req) {
     static const struct bus_stream_ops ops = {.end = on_transfer_complete,
                                               .closed = on_request_closed};
     const Orlop__ImageWanted *m = (const void *) req;
     struct bus_peer peer = bus_conn_peer(bus_stream_conn(stream));
-    free_idle_images(s);
-    if (!roles_speaks_for(&peer, m->node) || strlen(m->node) >= IMAGE_SOURCES_NODE_MAX) {
+    free_idle_distributions(s);
+    if (!roles_may_act_as_node(&peer, m->node) || strlen(m->node) >= IMAGE_SOURCES_NODE_MAX) {
         bus_fail(stream, -EAGAIN, "the leader has changed; retry");
         return;
     }
-    if (!image_authz_node(s, m->node, m->digest)) {
+    if (!image_authz_node_may_fetch(s, m->node, m->digest)) {
         bus_fail(stream, -EPERM, "no container on the requesting node needs image %s", m->digest);
         return;
     }
-    struct spread_image *i = find_or_add_image(s, m->digest);
+    struct spread_image *i = find_or_add_distribution(s, m->digest);
     if (i && has_active_request(i, m)) {
         bus_fail(stream, -EAGAIN, "image %s is already being sent to that node", i->digest);
         return;
@@ -334,9 +337,9 @@ void distribute_close(struct sched *s) {
         list_each_safe (it, &i->takers) {
             struct taker *t = list_entry(it, struct taker, link);
             bus_stream_accept(t->stream, &no_callbacks, NULL);
-            taker_free(t);
+            image_request_free(t);
         }
-        image_free(i);
+        image_distribution_free(i);
     }
     map_fini(&images_leader(s)->transfers);
 }

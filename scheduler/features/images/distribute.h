@@ -11,7 +11,7 @@ enum { DISTRIBUTE_KEEP_MS = 60000 };
 
 void distribute_close(struct sched *s); /* call before the bus closes */
 
-method_handler distribute_request;  /* IMAGE_SOURCE */
-method_handler image_relay_request; /* IMAGE_FETCH, the fallback: image_relay.c */
+method_handler distribute_handle_source_request; /* IMAGE_SOURCE */
+method_handler image_relay_request;              /* IMAGE_FETCH, the fallback: image_relay.c */
 
 #endif

@@ -32,7 +32,7 @@ static bool lacks_image(const struct service *svc) {
  * registry. */
 static bool is_import_node_down(const struct describe *d, const Orlop__Service *def,
                                 char text[static ERR_TEXT_MAX]) {
-    const Orlop__ImageName *m = images_given(d->s, def->image, def->image_digest);
+    const Orlop__ImageName *m = images_find_imported(d->s, def->image, def->image_digest);
     const struct node *n = m ? state_node(d->s, m->node) : NULL;
     if (!n || n->up) return false;
     snprintf(text, ERR_TEXT_MAX,
@@ -42,7 +42,7 @@ static bool is_import_node_down(const struct describe *d, const Orlop__Service *
     return true;
 }
 
-/* Otherwise no paused or reverted update reports the failure, and `up` would wait indefinitely. */
+/* Whether a failure pauses or reverts the update. If not, the status must report it, or `up` would wait forever. */
 static bool update_stops_on_failure(const struct service *svc) {
     return update_next(svc, &(struct update_count){.failed = rule_active(svc), .left = true}) !=
            svc->update.phase;
@@ -60,22 +60,23 @@ static int add_image_status(struct describe *d, const struct service *svc,
         out->failed |= fetch->code != -EINPROGRESS && !update_stops_on_failure(svc);
     }
     if (!fetch &&
-        !image_copies_lack(&images_leader(d->sched)->copies, svc, wanted->def->image_digest,
-                           text) &&
+        !image_copies_warn_if_single(&images_leader(d->sched)->copies, svc,
+                                     wanted->def->image_digest, text) &&
         !(lacks_image(svc) && is_import_node_down(d, wanted->def, text)))
         return 0;
     out->notes[out->n_notes] = arena_strdup(&d->arena, text);
     return out->notes[out->n_notes++] ? 0 : -ENOMEM;
 }
 
-static int view_task(const struct task *t, struct arena *a, Orlop__TaskSpec *out) {
+static int set_task_image_quota(const struct task *t, struct arena *a, Orlop__TaskSpec *out) {
     const struct state *s = t->service->app->state;
     (void) a;
-    out->image_bytes = images_share_bytes(s, state_tenant(s, t->spec->app->tenant), t->def->def);
+    out->image_bytes =
+        images_tenant_quota_bytes(s, state_tenant(s, t->spec->app->tenant), t->def->def);
     return 0;
 }
 
-static void start_images(struct sched *s) {
+static void init_images_feature(struct sched *s) {
     images_leader(s)->copies.sched = s;
     list_init(&images_leader(s)->searches);
 }
@@ -85,7 +86,7 @@ static void tick_images(struct sched *s, bool may_plan) {
     if (s->cluster) image_copies_scan(&images_leader(s)->copies); /* the simulator copies nothing */
 }
 
-static void stop_images(struct sched *s) {
+static void stop_images_feature(struct sched *s) {
     image_copies_clear(&images_leader(s)->copies);
     image_access_clear_tags(s);
     image_prefetch_clear(s);
@@ -95,9 +96,9 @@ static void stop_images(struct sched *s) {
 const struct feature images_feature = {
     .methods = images_methods,
     .data_size = sizeof(struct images_leader),
-    .start = start_images,
+    .start = init_images_feature,
     .tick = tick_images,
-    .stop = stop_images,
+    .stop = stop_images_feature,
     .fini = image_access_fini,
     .check_images = image_prefetch_check,
     .image_status = image_prefetch_status,
@@ -106,5 +107,5 @@ const struct feature images_feature = {
     .admit_deployer_pull = deployer_images_check_pull,
     .admit_images = image_access_check,
     .service_status = add_image_status,
-    .view_task = view_task,
+    .view_task = set_task_image_quota,
 };

@@ -20,7 +20,7 @@
 static int append_unique(struct arena *a, char ***list, size_t *n, char *text) {
     for (size_t i = 0; i < *n; i++)
         if (str_eq((*list)[i], text)) return 0;
-    char **v = fanout_grow(a, *list, *n, 1);
+    char **v = fanout_grow_array(a, *list, *n, 1);
     if (!v) return -ENOMEM;
     *list = v;
     v[(*n)++] = text;
@@ -45,7 +45,7 @@ static int merge_image_info(struct arena *a, Orlop__ImageInfo *into, const Orlop
     for (size_t i = 0; !r && i < n; i++) r = map_set(&had, into->names[i], into);
     for (size_t i = 0; !r && i < one->n_names; i++) {
         if (map_get(&had, one->names[i])) continue;
-        if (into->n_names == n) into->names = fanout_grow(a, into->names, n, one->n_names);
+        if (into->n_names == n) into->names = fanout_grow_array(a, into->names, n, one->n_names);
         if (into->names)
             into->names[into->n_names++] = one->names[i];
         else
@@ -85,7 +85,7 @@ static int merge_images(struct arena *a, struct map *seen, ProtobufCMessage *int
                         ProtobufCMessage *one, const char *node) {
     Orlop__ImageListAnswer *all = (void *) into, *m = (void *) one;
     int r = 0;
-    all->images = fanout_grow(a, all->images, all->n_images, m->n_images);
+    all->images = fanout_grow_array(a, all->images, all->n_images, m->n_images);
     if (!all->images) return -ENOMEM;
     for (size_t i = 0; i < m->n_images && !r; i++) {
         Orlop__ImageInfo *x = map_get(seen, m->images[i]->digest);
@@ -100,20 +100,20 @@ static int merge_images(struct arena *a, struct map *seen, ProtobufCMessage *int
 }
 
 /* Keeps the images of all stored revisions and snapshots, because a rollback may need them. */
-static int keep_revisions(struct map *keep, const struct state *state) {
+static int add_rollback_image_digests(struct map *keep, const struct state *state) {
     void *value;
     int r = 0;
     for (size_t i = 0; !r && map_next(&state->apps, &i, NULL, &value);)
-        r = images_of_app(value, keep);
-    return r < 0 ? r : images_of_snapshots(state, keep);
+        r = images_collect_app_digests(value, keep);
+    return r < 0 ? r : images_collect_snapshot_digests(state, keep);
 }
 
 /* Nodes only know which images their containers use. Images that are protected from pruning count
  * as in use too. */
-static int mark_images(const struct sched *s, ProtobufCMessage *sum) {
+static int mark_protected_images_in_use(const struct sched *s, ProtobufCMessage *sum) {
     const Orlop__ImageListAnswer *m = (const void *) sum;
     struct map keep = {0};
-    int r = keep_revisions(&keep, &s->state);
+    int r = add_rollback_image_digests(&keep, &s->state);
     for (size_t i = 0; i < m->n_images; i++)
         m->images[i]->in_use |= map_get(&keep, m->images[i]->digest) != NULL;
     map_fini(&keep);
@@ -126,17 +126,18 @@ struct listed_image {
 };
 
 /* Sorts untagged images, which include those of tenants, first; then by descending size. */
-static int by_cost(const void *left, const void *right) {
+static int by_untagged_then_size(const void *left, const void *right) {
     const struct listed_image *a = left, *b = right;
     if (!a->image->n_names != !b->image->n_names) return a->image->n_names ? 1 : -1;
     return (a->bytes < b->bytes) - (a->bytes > b->bytes);
 }
 
 /* The merged list may exceed the frame limit, so labels and layers are dropped until it fits. */
-static int finish_images(const struct sched *s, struct arena *a, ProtobufCMessage *sum) {
+static int add_names_and_fit_to_frame(const struct sched *s, struct arena *a,
+                                      ProtobufCMessage *sum) {
     enum { MOST_BYTES = BUS_FRAME_MAX - (64 << 10) };
     const Orlop__ImageListAnswer *m = (const void *) sum;
-    int r = image_names_list(s, a, sum);
+    int r = image_names_add_offline_tags(s, a, sum);
     size_t bytes = protobuf_c_message_get_packed_size(sum);
     if (r < 0 || bytes <= MOST_BYTES) return r;
     auto_free struct listed_image *v = mem_array(m->n_images + 1, sizeof *v);
@@ -144,7 +145,7 @@ static int finish_images(const struct sched *s, struct arena *a, ProtobufCMessag
     for (size_t i = 0; i < m->n_images; i++)
         v[i] =
             (struct listed_image){m->images[i], orlop__image_info__get_packed_size(m->images[i])};
-    qsort(v, m->n_images, sizeof *v, by_cost);
+    qsort(v, m->n_images, sizeof *v, by_untagged_then_size);
     for (size_t i = 0; i < m->n_images && bytes > MOST_BYTES; i++) {
         v[i].image->n_labels = v[i].image->n_layers = 0;
         bytes -= v[i].bytes - orlop__image_info__get_packed_size(v[i].image);
@@ -161,15 +162,15 @@ static int append_unseen(struct map *seen, uintptr_t bit, char **list, size_t *n
     return map_set(seen, text, (void *) (in | bit));
 }
 
-static int merge_removed(struct arena *a, struct map *seen, ProtobufCMessage *into,
-                         ProtobufCMessage *one, const char *node) {
+static int merge_remove_responses(struct arena *a, struct map *seen, ProtobufCMessage *into,
+                                  ProtobufCMessage *one, const char *node) {
     enum { UNTAGGED = 1, DELETED = 2 };
     Orlop__ImageRemoveAnswer *all = (void *) into, *m = (void *) one;
     int r = 0;
     (void) node;
     all->freed_bytes += m->freed_bytes;
-    all->untagged = fanout_grow(a, all->untagged, all->n_untagged, m->n_untagged);
-    all->deleted = fanout_grow(a, all->deleted, all->n_deleted, m->n_deleted);
+    all->untagged = fanout_grow_array(a, all->untagged, all->n_untagged, m->n_untagged);
+    all->deleted = fanout_grow_array(a, all->deleted, all->n_deleted, m->n_deleted);
     if (!all->untagged || !all->deleted) return -ENOMEM;
     for (size_t i = 0; i < m->n_untagged && !r; i++)
         r = append_unseen(seen, UNTAGGED, all->untagged, &all->n_untagged, m->untagged[i]);
@@ -189,13 +190,13 @@ static void handle_image_list(struct sched *s, struct bus_stream *stream,
     static const struct fanout_ops kind = {.answer = &orlop__image_list_answer__descriptor,
                                            .merge = merge_images,
                                            .sift = drop_invalid_images,
-                                           .finish = finish_images,
-                                           .mark = mark_images};
+                                           .finish = add_names_and_fit_to_frame,
+                                           .mark = mark_protected_images_in_use};
     static const struct fanout_ops of_tenant = {.answer = &orlop__image_list_answer__descriptor,
                                                 .merge = merge_images,
                                                 .sift = drop_invalid_images,
-                                                .narrow = private_images_narrow_list,
-                                                .mark = mark_images};
+                                                .narrow = private_images_filter_list,
+                                                .mark = mark_protected_images_in_use};
     const Orlop__ImageListRequest *r = (const void *) req;
     fanout_all(s, stream, ORLOP__METHOD__IMAGE_LIST, req, *r->tenant ? &of_tenant : &kind);
 }
@@ -209,16 +210,16 @@ static void handle_image_inspect(struct sched *s, struct bus_stream *stream,
                                  const ProtobufCMessage *req) {
     static const struct fanout_ops kind = {.answer = &orlop__image_info__descriptor,
                                            .first = true,
-                                           .counts = image_names_inspection_counts,
+                                           .counts = image_names_inspection_is_valid,
                                            .narrow = drop_manifest};
     static const struct fanout_ops whole = {.answer = &orlop__image_info__descriptor,
                                             .first = true,
-                                            .counts = image_names_inspection_counts};
+                                            .counts = image_names_inspection_is_valid};
     Orlop__ImageRef r = *(const Orlop__ImageRef *) (const void *) req;
     bool wanted = r.with_manifest && !*r.tenant; /* `docker push` prints its size */
     r.with_manifest = (wanted || map_len(&s->state.nodes) > 1) && !r.without_values;
-    image_names_request(s, stream, r.name, ORLOP__METHOD__IMAGE_INSPECT, &r.base,
-                        wanted ? &whole : &kind);
+    image_names_route_request(s, stream, r.name, ORLOP__METHOD__IMAGE_INSPECT, &r.base,
+                              wanted ? &whole : &kind);
 }
 
 static void handle_image_pull(struct sched *s, struct bus_stream *stream,
@@ -230,7 +231,7 @@ static void handle_image_pull(struct sched *s, struct bus_stream *stream,
 static bool is_from_trusted_node(const struct sched *s, const ProtobufCMessage *req,
                                  const ProtobufCMessage *one, const char *node) {
     (void) req, (void) one;
-    return forward_is_trusted(s, node);
+    return forward_is_scheduler_node(s, node);
 }
 
 /* A tenant's deployment needs the volumes and ports of the images that it may run. */
@@ -254,7 +255,7 @@ static void handle_image_resolve(struct sched *s, struct bus_stream *stream,
         inspect_for_tenant(s, stream, &r);
         return;
     }
-    auto_free char *pulled = image_names_pulled_by_tenant(s, &r);
+    auto_free char *pulled = image_names_tenant_pinned_ref(s, &r);
     if (pulled && r.known && r.ask != ORLOP__IMAGE_REF__ASK__ALWAYS) {
         r.name = pulled;
         r.ask = ORLOP__IMAGE_REF__ASK__NEVER;
@@ -274,36 +275,36 @@ static void handle_image_resolve(struct sched *s, struct bus_stream *stream,
 static void handle_image_remove(struct sched *s, struct bus_stream *stream,
                                 const ProtobufCMessage *req) {
     static const struct fanout_ops kind = {.answer = &orlop__image_remove_answer__descriptor,
-                                           .merge = merge_removed,
-                                           .done = image_names_removed};
+                                           .merge = merge_remove_responses,
+                                           .done = image_names_on_removed};
     const Orlop__ImageRef *r = (const void *) req;
     if (*r->tenant)
         private_images_remove(s, stream, r);
     else
-        image_names_request(s, stream, r->name, ORLOP__METHOD__IMAGE_REMOVE, req, &kind);
+        image_names_route_request(s, stream, r->name, ORLOP__METHOD__IMAGE_REMOVE, req, &kind);
 }
 
 static void handle_image_tag(struct sched *s, struct bus_stream *stream,
                              const ProtobufCMessage *req) {
     static const struct fanout_ops kind = {.answer = &orlop__image_tag_answer__descriptor,
-                                           .counts = image_names_tag_counts,
-                                           .done = image_names_tagged};
+                                           .counts = image_names_tag_response_valid,
+                                           .done = image_names_on_tagged};
     const Orlop__ImageTagRequest *r = (const void *) req;
-    image_names_request(s, stream, r->name, ORLOP__METHOD__IMAGE_TAG, req, &kind);
+    image_names_route_request(s, stream, r->name, ORLOP__METHOD__IMAGE_TAG, req, &kind);
 }
 
 static void handle_image_save(struct sched *s, struct bus_stream *stream,
                               const ProtobufCMessage *req) {
-    static const struct fanout_ops kind = {.plain = image_save_checked};
+    static const struct fanout_ops kind = {.plain = image_save_via_trusted_node};
     const Orlop__ImageSaveRequest *r = (const void *) req;
-    image_names_request(s, stream, r->n_names ? r->names[0] : "", ORLOP__METHOD__IMAGE_SAVE, req,
-                        &kind);
+    image_names_route_request(s, stream, r->n_names ? r->names[0] : "", ORLOP__METHOD__IMAGE_SAVE,
+                              req, &kind);
 }
 
 static void handle_image_push(struct sched *s, struct bus_stream *stream,
                               const ProtobufCMessage *req) {
     const Orlop__ImagePushRequest *r = (const void *) req;
-    image_names_request(s, stream, r->name, ORLOP__METHOD__IMAGE_PUSH, req, NULL);
+    image_names_route_request(s, stream, r->name, ORLOP__METHOD__IMAGE_PUSH, req, NULL);
 }
 
 static void handle_registry_login(struct sched *s, struct bus_stream *stream,
@@ -315,12 +316,12 @@ static int merge_usage(struct arena *a, struct map *seen, ProtobufCMessage *into
                        ProtobufCMessage *one, const char *node) {
     Orlop__ImageUsageAnswer *all = (void *) into, *m = (void *) one;
     (void) seen;
-    all->images = fanout_grow(a, all->images, all->n_images, m->n_images);
+    all->images = fanout_grow_array(a, all->images, all->n_images, m->n_images);
     if (!all->images) return -ENOMEM;
     if (m->n_nodes) { /* a node reports only on itself */
         /* The list doubles, so its length is a power of two whenever it is full. */
         if (!(all->n_nodes & (all->n_nodes - 1)))
-            all->nodes = fanout_grow(a, all->nodes, all->n_nodes, all->n_nodes);
+            all->nodes = fanout_grow_array(a, all->nodes, all->n_nodes, all->n_nodes);
         if (!all->nodes) return -ENOMEM;
         m->nodes[0]->node = (char *) (uintptr_t) node;
         all->nodes[all->n_nodes++] = m->nodes[0];
@@ -333,11 +334,11 @@ static int merge_usage(struct arena *a, struct map *seen, ProtobufCMessage *into
     return 0;
 }
 
-/* As mark_images. */
-static int mark_usage(const struct sched *s, ProtobufCMessage *sum) {
+/* Images that are protected from pruning count as in use, as in the image list. */
+static int mark_protected_usage_in_use(const struct sched *s, ProtobufCMessage *sum) {
     const Orlop__ImageUsageAnswer *m = (const void *) sum;
     struct map keep = {0};
-    int r = keep_revisions(&keep, &s->state);
+    int r = add_rollback_image_digests(&keep, &s->state);
     for (size_t i = 0; i < m->n_images; i++)
         m->images[i]->in_use |= map_get(&keep, m->images[i]->digest) != NULL;
     map_fini(&keep);
@@ -346,26 +347,28 @@ static int mark_usage(const struct sched *s, ProtobufCMessage *sum) {
 
 static void handle_image_usage(struct sched *s, struct bus_stream *stream,
                                const ProtobufCMessage *req) {
-    static const struct fanout_ops kind = {
-        .answer = &orlop__image_usage_answer__descriptor, .merge = merge_usage, .mark = mark_usage};
+    static const struct fanout_ops kind = {.answer = &orlop__image_usage_answer__descriptor,
+                                           .merge = merge_usage,
+                                           .mark = mark_protected_usage_in_use};
     fanout_all(s, stream, ORLOP__METHOD__IMAGE_USAGE, req, &kind);
 }
 
 /* Keeps images whose tag is stored on an unavailable node; other nodes see them as untagged. */
-static int keep_orphans(struct map *keep, const struct sched *s) {
+static int keep_images_tagged_on_down_nodes(struct map *keep, const struct sched *s) {
     const Orlop__ImageName *m;
     int r = 0;
     for (size_t i = 0; !r && (m = images_next(&s->state, &i));)
-        if (image_names_is_orphan(s, m)) r = map_set(keep, m->digest, m->digest);
+        if (image_names_node_is_unavailable(s, m)) r = map_set(keep, m->digest, m->digest);
     return r;
 }
 
-int images_to_keep(struct arena *a, const struct sched *s, Orlop__ImagePruneRequest *q) {
+int images_add_to_prune_keep_list(struct arena *a, const struct sched *s,
+                                  Orlop__ImagePruneRequest *q) {
     struct map keep = {0};
     void *digest;
-    int r = keep_revisions(&keep, &s->state);
-    if (!r && !q->all) r = keep_orphans(&keep, s);
-    if (!r) q->keep = fanout_grow(a, q->keep, q->n_keep, map_len(&keep));
+    int r = add_rollback_image_digests(&keep, &s->state);
+    if (!r && !q->all) r = keep_images_tagged_on_down_nodes(&keep, s);
+    if (!r) q->keep = fanout_grow_array(a, q->keep, q->n_keep, map_len(&keep));
     if (!q->keep) r = -ENOMEM;
     for (size_t i = 0; !r && map_next(&keep, &i, NULL, &digest);)
         if (*(char *) digest) q->keep[q->n_keep++] = digest;
@@ -376,11 +379,11 @@ int images_to_keep(struct arena *a, const struct sched *s, Orlop__ImagePruneRequ
 static void handle_image_prune(struct sched *s, struct bus_stream *stream,
                                const ProtobufCMessage *req) {
     static const struct fanout_ops kind = {.answer = &orlop__image_remove_answer__descriptor,
-                                           .merge = merge_removed,
-                                           .done = image_names_removed};
+                                           .merge = merge_remove_responses,
+                                           .done = image_names_on_removed};
     Orlop__ImagePruneRequest q = *(const Orlop__ImagePruneRequest *) (const void *) req;
     SCOPED_ARENA(a, API_BUDGET_BYTES);
-    if (images_to_keep(&a, s, &q) < 0)
+    if (images_add_to_prune_keep_list(&a, s, &q) < 0)
         bus_fail(stream, -ENOMEM, "out of memory");
     else
         fanout_all(s, stream, ORLOP__METHOD__IMAGE_PRUNE, &q.base, &kind);
@@ -400,8 +403,8 @@ const struct method_binding images_methods[] = {
     {ORLOP__METHOD__IMAGE_PRUNE, .handler = handle_image_prune},
     {ORLOP__METHOD__IMAGE_USAGE, .handler = handle_image_usage},
     {ORLOP__METHOD__IMAGE_FETCH, .handler = image_relay_request},
-    {ORLOP__IMAGES_METHOD__IMAGE_SOURCE, .handler = distribute_request},
+    {ORLOP__IMAGES_METHOD__IMAGE_SOURCE, .handler = distribute_handle_source_request},
     {ORLOP__BUILD_METHOD__BUILD_NODE, .handler = builds_choose_node},
-    {ORLOP__BUILD_METHOD__BUILD_RUN, .handler = builds_run},
+    {ORLOP__BUILD_METHOD__BUILD_RUN, .handler = builds_forward_to_node},
     {0},
 };

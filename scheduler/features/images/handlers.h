@@ -8,6 +8,7 @@
 extern const struct method_binding images_methods[];
 
 /* Adds to Q->keep, in A, the images that no prune may remove. -ENOMEM. */
-must_use int images_to_keep(struct arena *a, const struct sched *s, Orlop__ImagePruneRequest *q);
+must_use int images_add_to_prune_keep_list(struct arena *a, const struct sched *s,
+                                           Orlop__ImagePruneRequest *q);
 
 #endif

@@ -19,7 +19,7 @@
 
 enum { TAG_LOG_INTERVAL_MS = 60000 }; /* for a tag that has not moved */
 
-/* This leader's copy, which is valid before the log has it. */
+/* A tenant's resolved tag, cached on the leader so that it is usable before its Raft entry commits. */
 struct tag {
     int64_t resolved_ms;
     char digest[];
@@ -95,15 +95,16 @@ void image_access_grant(struct sched *s, const char *tenant, const char *digest)
     g->next = (g->next + 1) % IMAGE_ACCESS_MAX;
 }
 
-/* A tenant of the same name may have been removed while the entry was on its way. */
-static const Orlop__TenantTag *find_logged_tag(const struct state *s, const Orlop__Tenant *t,
-                                               const char *full) {
+/* Ignores a tag that is older than T, because it belongs to a removed tenant of the same name. */
+static const Orlop__TenantTag *find_replicated_tag(const struct state *s, const Orlop__Tenant *t,
+                                                   const char *full) {
     const Orlop__TenantTag *m = tenant_tags_find(s, t->name, full);
     return m && m->time_unix_ms >= t->created_unix_ms ? m : NULL;
 }
 
-static void log_tag(struct sched *s, const Orlop__Tenant *t, const char *full, const char *digest) {
-    const Orlop__TenantTag *was = find_logged_tag(&s->state, t, full);
+static void propose_tenant_tag(struct sched *s, const Orlop__Tenant *t, const char *full,
+                               const char *digest) {
+    const Orlop__TenantTag *was = find_replicated_tag(&s->state, t, full);
     Orlop__TenantTag m = ORLOP__TENANT_TAG__INIT;
     char hex[IMAGE_HEX_MAX];
     m.tenant = t->name;
@@ -122,7 +123,7 @@ void image_access_set_tag(struct sched *s, const char *tenant, const char *full,
     const Orlop__Tenant *t = state_tenant(&s->state, tenant);
     struct given *g = t ? find_grants(s, t) : NULL;
     if (!g || !strv_has(&g->digests, digest)) return;
-    log_tag(s, t, full, digest);
+    propose_tenant_tag(s, t, full, digest);
     mem_free(map_del(&g->tags, full));
     if (map_len(&g->tags) == IMAGE_ACCESS_MAX) clear_tags(g);
     size_t size = strlen(digest) + 1;
@@ -133,21 +134,22 @@ void image_access_set_tag(struct sched *s, const char *tenant, const char *full,
     if (map_set(&g->tags, full, tag) < 0) mem_free(tag);
 }
 
-const char *image_access_tag(struct sched *s, const char *tenant, const char *full,
-                             uint64_t max_age_ms) {
+const char *image_access_digest_of_tag(struct sched *s, const char *tenant, const char *full,
+                                       uint64_t max_age_ms) {
     const Orlop__Tenant *t = state_tenant(&s->state, tenant);
     const struct given *g = t ? find_grants(s, t) : NULL;
     const struct tag *tag = g ? map_get(&g->tags, full) : NULL;
     if (tag)
         return (uint64_t) (clock_mono_ms() - tag->resolved_ms) <= max_age_ms ? tag->digest : NULL;
-    const Orlop__TenantTag *m = t ? find_logged_tag(&s->state, t, full) : NULL;
+    const Orlop__TenantTag *m = t ? find_replicated_tag(&s->state, t, full) : NULL;
     return m && (uint64_t) (sched_now_ms(s) - m->time_unix_ms) <= max_age_ms ? m->digest : NULL;
 }
 
-bool image_access_any_tag(struct sched *s, const char *full) {
+bool image_access_any_tenant_has_tag(struct sched *s, const char *full) {
     void *t;
     for (size_t i = 0; map_next(&s->state.tenants, &i, NULL, &t);)
-        if (image_access_tag(s, ((const Orlop__Tenant *) t)->name, full, UINT64_MAX)) return true;
+        if (image_access_digest_of_tag(s, ((const Orlop__Tenant *) t)->name, full, UINT64_MAX))
+            return true;
     return false;
 }
 
@@ -163,7 +165,7 @@ static int add_app_images(const struct state *s, const char *tenant, struct map 
     int r = 0;
     for (size_t i = 0; !r && map_next(&s->apps, &i, NULL, &value);) {
         const struct app *a = value;
-        if (str_eq(a->spec->app->tenant, tenant)) r = images_of_app(a, ret);
+        if (str_eq(a->spec->app->tenant, tenant)) r = images_collect_app_digests(a, ret);
     }
     return r;
 }
@@ -235,7 +237,7 @@ int image_access_check(const struct sched *s, const Orlop__App *app, char *const
     if (!t) return 0; /* no tenant, or an unknown one, which apply rejects */
     int r = collect_allowed_images(s, t, &c.may);
     r = r < 0 ? err_say(why, r, "out of memory")
-              : tenants_images(app, only, n_only, check_image_allowed, &c, why);
+              : tenants_for_each_image(app, only, n_only, check_image_allowed, &c, why);
     map_fini(&c.may);
     return r;
 }

@@ -19,15 +19,15 @@ void image_access_grant(struct sched *s, const char *tenant, const char *digest)
 void image_access_set_tag(struct sched *s, const char *tenant, const char *full,
                           const char *digest);
 /* The digest, or NULL if the tenant has not resolved FULL within MAX_AGE_MS. */
-const char *image_access_tag(struct sched *s, const char *tenant, const char *full,
-                             uint64_t max_age_ms);
+const char *image_access_digest_of_tag(struct sched *s, const char *tenant, const char *full,
+                                       uint64_t max_age_ms);
 /* Whether any tenant has resolved FULL. */
-bool image_access_any_tag(struct sched *s, const char *full);
+bool image_access_any_tenant_has_tag(struct sched *s, const char *full);
 /* Call when leadership ends, because the tenant may pull a newer image through the next leader. */
 void image_access_clear_tags(struct sched *s);
 /* Whether TENANT may run DIGEST; false for "". */
 bool image_access_has(const struct sched *s, const char *tenant, const char *digest);
-/* Call after tenants_pin, with the same ONLY. -EPERM: APP's tenant lacks access to one of the images. */
+/* Call after tenants_check_images_pinned, with the same ONLY. -EPERM: APP's tenant lacks access to one of the images. */
 must_use int image_access_check(const struct sched *s, const Orlop__App *app, char *const *only,
                                 size_t n_only, struct err *why);
 void image_access_fini(struct sched *s);

@@ -6,9 +6,10 @@
 
 #include "scheduler/core/sched.h"
 
-bool image_authz_node(const struct sched *s, const char *node, const char *digest);
+bool image_authz_node_may_fetch(const struct sched *s, const char *node, const char *digest);
 /* The same for C's peer. Local peers are always allowed. */
-bool image_authz_peer(const struct sched *s, const struct bus_conn *c, const char *digest);
+bool image_authz_peer_may_fetch(const struct sched *s, const struct bus_conn *c,
+                                const char *digest);
 /* Whether T runs from the image or mounts it as a volume. */
 bool image_authz_task_uses(const struct task *t, const char *digest);
 

@@ -42,27 +42,29 @@ struct copy {
 /* ---- choosing a node ---- */
 
 /* Rendezvous hashing: a new leader picks the same node, and copies spread across the nodes. */
-static uint64_t rank(const char *digest, const char *node, unsigned refused) {
+static uint64_t rendezvous_hash(const char *digest, const char *node, unsigned refused) {
     char text[DIGEST_MAX + CHECK_NAME_MAX + 16];
     int n = snprintf(text, sizeof text, "%u %s %s", refused, digest, node);
     return str_hash(text, (size_t) n);
 }
 
-static bool may_keep(const struct node *n, const struct node *holder) {
+static bool node_can_store_copy(const struct node *n, const struct node *holder) {
     return n != holder && n->up && n->mode == ORLOP__NODE_MODE__NODE_ACTIVE &&
            str_eq(n->inventory->arch, holder->inventory->arch);
 }
 
-const struct node *image_copies_choose(const struct state *s, const char *digest,
-                                       const struct node *holder, unsigned refused,
-                                       bool (*is_there)(void *ctx, const char *node), void *ctx) {
+const struct node *image_copies_choose_node(const struct state *s, const char *digest,
+                                            const struct node *holder, unsigned refused,
+                                            bool (*is_there)(void *ctx, const char *node),
+                                            void *ctx) {
     const struct node *best = NULL;
     uint64_t lowest = 0;
     void *value;
     for (size_t i = 0; map_next(&s->nodes, &i, NULL, &value);) {
         const struct node *n = value;
-        uint64_t r = rank(digest, n->name, refused);
-        if ((best && r >= lowest) || !may_keep(n, holder) || !is_there(ctx, n->name)) continue;
+        uint64_t r = rendezvous_hash(digest, n->name, refused);
+        if ((best && r >= lowest) || !node_can_store_copy(n, holder) || !is_there(ctx, n->name))
+            continue;
         best = n;
         lowest = r;
     }
@@ -80,7 +82,7 @@ static void set_state(struct copy *c, enum copy_state state, int64_t since_ms) {
     c->since_ms = since_ms;
 }
 
-static void on_kept(void *ctx, struct node_call *call, const void *message) {
+static void on_copy_stored(void *ctx, struct node_call *call, const void *message) {
     struct copy *c = ctx;
     (void) call, (void) message;
     set_state(c, KEPT, clock_mono_ms());
@@ -130,10 +132,10 @@ static bool has_free_slot(const struct image_copies *c, const char *node) {
 }
 
 static void request_copy(struct copy *c, struct sched *s) {
-    static const struct node_call_ops ops = {.response = on_kept, .done = on_closed};
+    static const struct node_call_ops ops = {.response = on_copy_stored, .done = on_closed};
     Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
     const struct node *n = previous_holder(c, s);
-    if (!n) n = image_copies_choose(&s->state, c->digest, c->on, c->refused, is_connected, s);
+    if (!n) n = image_copies_choose_node(&s->state, c->digest, c->on, c->refused, is_connected, s);
     snprintf(c->to, sizeof c->to, "%s", n ? n->name : "");
     if (!n || !has_free_slot(c->owner, n->name)) return;
     ref.name = c->digest;
@@ -148,7 +150,7 @@ static void request_copy(struct copy *c, struct sched *s) {
 
 /* ---- periodic scan ---- */
 
-static void remove_copy(struct copy *c) {
+static void stop_tracking_copy(struct copy *c) {
     if (c->call) c->owner->open--;
     node_call_cancel(c->call);
     (void) map_del(&c->owner->rows, c->digest);
@@ -157,11 +159,11 @@ static void remove_copy(struct copy *c) {
 
 void image_copies_clear(struct image_copies *c) {
     void *row;
-    for (size_t i = 0; map_next(&c->rows, &i, NULL, &row);) remove_copy(row);
+    for (size_t i = 0; map_next(&c->rows, &i, NULL, &row);) stop_tracking_copy(row);
     map_fini(&c->rows);
 }
 
-static struct copy *row_of(struct image_copies *c, const Orlop__ImageName *file) {
+static struct copy *find_or_add_copy(struct image_copies *c, const Orlop__ImageName *file) {
     const char *digest = file->digest;
     struct copy *row = map_get(&c->rows, digest);
     if (row) return row;
@@ -180,7 +182,7 @@ static struct copy *row_of(struct image_copies *c, const Orlop__ImageName *file)
 static void record_image_use(struct image_copies *c, const struct map *files, const char *digest,
                              const struct node *on) {
     const Orlop__ImageName *file = map_get(files, digest);
-    struct copy *row = file ? row_of(c, file) : NULL;
+    struct copy *row = file ? find_or_add_copy(c, file) : NULL;
     if (!row) return;
     if (!row->on) row->on = on;
     if (row->on != on) row->also = on;
@@ -216,7 +218,7 @@ static void update_copy(struct copy *c, struct sched *s, int64_t now_ms) {
     if (c->on) c->ran_ms = now_ms;
     if (c->also ||
         now_ms - c->ran_ms > IMAGE_COPIES_VERIFY_MS) { /* runs on several nodes, or long unused */
-        remove_copy(c);
+        stop_tracking_copy(c);
         return;
     }
     if (c->call && now_ms - c->asked_ms > IMAGE_COPIES_TIMEOUT_MS) /* free its slot */
@@ -271,8 +273,8 @@ static bool runs_on_other_node(const struct service *svc, const char *digest, co
     return false;
 }
 
-bool image_copies_lack(struct image_copies *c, const struct service *svc, const char *digest,
-                       char text[static ERR_TEXT_MAX]) {
+bool image_copies_warn_if_single(struct image_copies *c, const struct service *svc,
+                                 const char *digest, char text[static ERR_TEXT_MAX]) {
     scan_if_due(c, IMAGE_COPIES_STATUS_MS);
     const struct copy *row = map_get(&c->rows, digest);
     if (!row || !row->on || row->state == KEPT || previous_holder(row, c->sched) ||

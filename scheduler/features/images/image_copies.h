@@ -29,16 +29,17 @@ void image_copies_scan(struct image_copies *c);  /* call once a second */
 void image_copies_clear(struct image_copies *c); /* cancels all copies and frees the rows */
 
 /* Whether SVC's image DIGEST exists on only one node and in no registry. TEXT gets the warning. */
-bool image_copies_lack(struct image_copies *c, const struct service *svc, const char *digest,
-                       char text[static ERR_TEXT_MAX]);
+bool image_copies_warn_if_single(struct image_copies *c, const struct service *svc,
+                                 const char *digest, char text[static ERR_TEXT_MAX]);
 
 /* Whether a request to NODE to copy DIGEST is pending. */
 bool image_copies_pending(const struct image_copies *c, const char *digest, const char *node);
 
 /* Selects the node for a copy of HOLDER's image, or NULL. REFUSED counts failed attempts, to vary the choice.
  * IS_THERE tests whether a node is connected. */
-const struct node *image_copies_choose(const struct state *s, const char *digest,
-                                       const struct node *holder, unsigned refused,
-                                       bool (*is_there)(void *ctx, const char *node), void *ctx);
+const struct node *image_copies_choose_node(const struct state *s, const char *digest,
+                                            const struct node *holder, unsigned refused,
+                                            bool (*is_there)(void *ctx, const char *node),
+                                            void *ctx);
 
 #endif

@@ -26,7 +26,7 @@ enum { ID_DIGITS = 12 };
 enum { WORKER_NAMES_MAX = 64 }; /* tags accepted per image; each costs a log entry */
 
 /* Returns the fully qualified name, or NULL if TEXT is invalid or already specifies a digest. */
-static char *full_name(const char *text) {
+static char *qualified_tag_name(const char *text) {
     char *full = NULL, hex[IMAGE_HEX_MAX];
     if (image_name_parse(text, &full, hex, NULL) < 0) return NULL;
     if (*hex || image_name_is_digest(full)) mem_free(steal_ptr(&full));
@@ -36,8 +36,8 @@ static char *full_name(const char *text) {
 /* --- recording names -------------------------------------------------------------------------- */
 
 /* Best effort: if the proposal is lost, deployed apps still record the digest. */
-static void record_name(struct sched *s, const char *full, const char *digest, const char *node,
-                        Orlop__ImageOrigin origin) {
+static void propose_image_name(struct sched *s, const char *full, const char *digest,
+                               const char *node, Orlop__ImageOrigin origin) {
     char hex[IMAGE_HEX_MAX];
     if (*digest && image_digest_parse(digest, hex, NULL) < 0) return; /* untrusted input */
     const Orlop__ImageName *was = images_find(&s->state, full);
@@ -54,14 +54,14 @@ static void record_name(struct sched *s, const char *full, const char *digest, c
 static void emit_image_event(struct sched *s, const char *kind, const char *name,
                              const char *digest) {
     events_emit(s->events, kind, sched_now_ms(s), "", name, digest);
-    sched__soon(s);
+    sched__wake_loop(s);
 }
 
 /* A compromised worker could report the digest of any private image. The tenant could then run that
  * image, and the worker would receive it. */
 static void grant_if_trusted(struct sched *s, const char *tenant, const char *digest,
                              const char *node) {
-    if (forward_is_trusted(s, node)) image_access_grant(s, tenant, digest);
+    if (forward_is_scheduler_node(s, node)) image_access_grant(s, tenant, digest);
 }
 
 struct arrival {
@@ -76,12 +76,12 @@ static void record_new_image(const struct arrival *w, const Orlop__ImageInfo *m,
     bool file = w->method == ORLOP__METHOD__IMAGE_IMPORT;
     if (*w->tenant && file) {
         grant_if_trusted(w->sched, w->tenant, m->digest, node);
-        record_name(w->sched, w->full, m->digest, node, ORLOP__IMAGE_ORIGIN__IMAGE_FILE);
+        propose_image_name(w->sched, w->full, m->digest, node, ORLOP__IMAGE_ORIGIN__IMAGE_FILE);
         return;
     }
     if (*w->tenant) {
         grant_if_trusted(w->sched, w->tenant, m->digest, node);
-        if (w->full && forward_is_trusted(w->sched, node))
+        if (w->full && forward_is_scheduler_node(w->sched, node))
             image_access_set_tag(w->sched, w->tenant, w->full, m->digest);
         return;
     }
@@ -90,13 +90,17 @@ static void record_new_image(const struct arrival *w, const Orlop__ImageInfo *m,
                      : m->n_names ? m->names[0]
                                   : m->digest,
                      m->digest);
-    if (!file && !w->full && !forward_is_trusted(w->sched, node)) return; /* pulled by its digest */
-    size_t left = w->full ? 1 : forward_is_trusted(w->sched, node) ? SIZE_MAX : WORKER_NAMES_MAX;
+    if (!file && !w->full && !forward_is_scheduler_node(w->sched, node))
+        return; /* pulled by its digest */
+    size_t left = w->full                                     ? 1
+                  : forward_is_scheduler_node(w->sched, node) ? SIZE_MAX
+                                                              : WORKER_NAMES_MAX;
     for (size_t i = 0; left && i < m->n_names; i++) {
-        auto_free char *full = full_name(m->names[i]);
+        auto_free char *full = qualified_tag_name(m->names[i]);
         if (!full || (w->full && !str_eq(full, w->full))) continue;
-        record_name(w->sched, full, m->digest, node,
-                    file ? ORLOP__IMAGE_ORIGIN__IMAGE_FILE : ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY);
+        propose_image_name(w->sched, full, m->digest, node,
+                           file ? ORLOP__IMAGE_ORIGIN__IMAGE_FILE
+                                : ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY);
         left--;
     }
 }
@@ -130,7 +134,8 @@ static void forward_and_record(struct sched *s, struct bus_stream *stream, const
         bus_fail(stream, -ENOMEM, "out of memory");
         return;
     }
-    *w = (struct arrival){.sched = s, .method = method, .full = *name ? full_name(name) : NULL};
+    *w = (struct arrival){
+        .sched = s, .method = method, .full = *name ? qualified_tag_name(name) : NULL};
     snprintf(w->tenant, sizeof w->tenant, "%s", tenant);
     forward_observed(s, stream, node, method, req, on_forwarded_response, w);
 }
@@ -142,7 +147,7 @@ void image_names_import(struct sched *s, struct bus_stream *stream,
 }
 
 void image_names_forget(struct sched *s, const char *full, const char *node) {
-    record_name(s, full, "", node, ORLOP__IMAGE_ORIGIN__IMAGE_ORIGIN_UNSET);
+    propose_image_name(s, full, "", node, ORLOP__IMAGE_ORIGIN__IMAGE_ORIGIN_UNSET);
 }
 
 void image_names_pull(struct sched *s, struct bus_stream *stream,
@@ -167,13 +172,13 @@ void image_names_query_registry(struct sched *s, struct bus_stream *stream,
         forward_to_node(s, stream, "", ORLOP__METHOD__IMAGE_RESOLVE, &r->base);
 }
 
-void image_names_tagged(struct sched *s, const ProtobufCMessage *req, const ProtobufCMessage *one,
-                        const char *node) {
+void image_names_on_tagged(struct sched *s, const ProtobufCMessage *req,
+                           const ProtobufCMessage *one, const char *node) {
     const Orlop__ImageTagRequest *r = (const void *) req;
-    auto_free char *full = full_name(r->to);
+    auto_free char *full = qualified_tag_name(r->to);
     const char *digest = ((const Orlop__ImageTagAnswer *) (const void *) one)->digest;
     if (!full) return;
-    record_name(s, full, digest, node, ORLOP__IMAGE_ORIGIN__IMAGE_FILE);
+    propose_image_name(s, full, digest, node, ORLOP__IMAGE_ORIGIN__IMAGE_FILE);
     emit_image_event(s, "image.tagged", image_name_short(full), digest);
 }
 
@@ -183,31 +188,32 @@ static bool may_untag(const struct sched *s, const ProtobufCMessage *req, const 
     const Orlop__ImageName *was = images_find(&s->state, full);
     if (was && str_eq(was->node, node)) return true;
     if (was && agents_conn(s->agents, was->node)) return false;
-    if (forward_is_trusted(s, node)) return true;
+    if (forward_is_scheduler_node(s, node)) return true;
     if (req->descriptor != &orlop__image_ref__descriptor) return false;
-    auto_free char *asked = full_name(((const Orlop__ImageRef *) (const void *) req)->name);
+    auto_free char *asked =
+        qualified_tag_name(((const Orlop__ImageRef *) (const void *) req)->name);
     return asked && str_eq(asked, full);
 }
 
-void image_names_removed(struct sched *s, const ProtobufCMessage *req, const ProtobufCMessage *one,
-                         const char *node) {
+void image_names_on_removed(struct sched *s, const ProtobufCMessage *req,
+                            const ProtobufCMessage *one, const char *node) {
     const Orlop__ImageRemoveAnswer *m = (const void *) one;
     struct map done = {0};
     for (size_t i = 0; i < m->n_untagged; i++) {
-        auto_free char *full = full_name(m->untagged[i]);
+        auto_free char *full = qualified_tag_name(m->untagged[i]);
         if (!full || map_get(&done, full) || !may_untag(s, req, full, node)) continue;
         emit_image_event(s, "image.untagged", image_name_short(full), "");
-        record_name(s, full, "", node, ORLOP__IMAGE_ORIGIN__IMAGE_ORIGIN_UNSET);
+        propose_image_name(s, full, "", node, ORLOP__IMAGE_ORIGIN__IMAGE_ORIGIN_UNSET);
         (void) !map_set(&done, full, s); /* a failure only risks a duplicate entry */
     }
-    for (size_t i = 0; forward_is_trusted(s, node) && i < m->n_deleted; i++)
+    for (size_t i = 0; forward_is_scheduler_node(s, node) && i < m->n_deleted; i++)
         emit_image_event(s, "image.deleted", m->deleted[i], m->deleted[i]);
     map_fini(&done);
 }
 
 /* --- listing names ---------------------------------------------------------------------------- */
 
-bool image_names_is_orphan(const struct sched *s, const Orlop__ImageName *m) {
+bool image_names_node_is_unavailable(const struct sched *s, const Orlop__ImageName *m) {
     const struct node *n = state_node(&s->state, m->node);
     /* The connection of a node that lost power outlasts its heartbeats. */
     return *m->digest && (!n || !n->up || !agents_conn(s->agents, m->node));
@@ -225,20 +231,20 @@ static int add_name(struct arena *a, Orlop__ImageInfo *to, const char *full) {
     return 0;
 }
 
-int image_names_list(const struct sched *s, struct arena *a, ProtobufCMessage *sum) {
+int image_names_add_offline_tags(const struct sched *s, struct arena *a, ProtobufCMessage *sum) {
     const Orlop__ImageListAnswer *m = (const void *) sum;
     struct map by_digest = {0};
     int r = 0;
     for (size_t i = 0; i < m->n_images && !r; i++) {
         Orlop__ImageInfo *x = m->images[i];
-        if (x->n_nodes && forward_is_trusted(s, x->nodes[0]))
+        if (x->n_nodes && forward_is_scheduler_node(s, x->nodes[0]))
             x->disputed = false; /* the entry comes from a trusted node */
         r = map_set(&by_digest, x->digest, x);
     }
     const Orlop__ImageName *name;
     for (size_t i = 0; !r && (name = images_next(&s->state, &i));) {
         Orlop__ImageInfo *to = map_get(&by_digest, name->digest);
-        if (to && image_names_is_orphan(s, name)) r = add_name(a, to, name->name);
+        if (to && image_names_node_is_unavailable(s, name)) r = add_name(a, to, name->name);
     }
     map_fini(&by_digest);
     return r;
@@ -248,9 +254,11 @@ int image_names_list(const struct sched *s, struct arena *a, ProtobufCMessage *s
 
 /* Looks NAME up in the recorded tags, then in the deployed apps. Returns "" if it is unknown. */
 static const char *digest_of_name(const struct sched *s, const char *name) {
-    auto_free char *full = full_name(name);
+    auto_free char *full = qualified_tag_name(name);
     const Orlop__ImageName *m = full ? images_find(&s->state, full) : NULL;
-    const char *digest = m ? m->digest : full ? images_of_apps(&s->state, full) : NULL;
+    const char *digest = m      ? m->digest
+                         : full ? images_newest_deployed_digest(&s->state, full)
+                                : NULL;
     return digest ? digest : "";
 }
 
@@ -278,9 +286,9 @@ bool image_names_is_known(const struct sched *s, const char *name) {
     return *digest_of_name(s, name) || strchr(name, '@') || id_digits(name);
 }
 
-bool image_names_entry(const struct sched *s, const char *name, struct arena *a,
-                       Orlop__ImageName *ret) {
-    auto_free char *full = full_name(name);
+bool image_names_lookup_record(const struct sched *s, const char *name, struct arena *a,
+                               Orlop__ImageName *ret) {
+    auto_free char *full = qualified_tag_name(name);
     const Orlop__ImageName *m = full ? images_find(&s->state, full) : NULL;
     if (!full || !*digest_of_name(s, name)) return false;
     orlop__image_name__init(ret);
@@ -291,11 +299,11 @@ bool image_names_entry(const struct sched *s, const char *name, struct arena *a,
     return ret->name && ret->digest && ret->node;
 }
 
-bool image_names_tag_counts(const struct sched *s, const ProtobufCMessage *req,
-                            const ProtobufCMessage *one, const char *node) {
+bool image_names_tag_response_valid(const struct sched *s, const ProtobufCMessage *req,
+                                    const ProtobufCMessage *one, const char *node) {
     const char *name = ((const Orlop__ImageTagRequest *) (const void *) req)->name;
     const char *got = ((const Orlop__ImageTagAnswer *) (const void *) one)->digest;
-    return forward_is_trusted(s, node) || resolves_to(s, name, got) || is_id_of(name, got);
+    return forward_is_scheduler_node(s, node) || resolves_to(s, name, got) || is_id_of(name, got);
 }
 
 /* A compromised worker could return its own image for any name, and other nodes would run it. So
@@ -304,11 +312,11 @@ static bool is_expected_image(const struct sched *s, const ProtobufCMessage *req
                               const ProtobufCMessage *one, const char *node) {
     const Orlop__ImageRef *r = (const void *) req;
     const char *got = ((const Orlop__ImageInfo *) (const void *) one)->digest;
-    return forward_is_trusted(s, node) || resolves_to(s, r->name, got);
+    return forward_is_scheduler_node(s, node) || resolves_to(s, r->name, got);
 }
 
-bool image_names_is_not_denied(const struct sched *s, const ProtobufCMessage *req,
-                               const ProtobufCMessage *one, const char *node) {
+bool image_names_digest_is_plausible(const struct sched *s, const ProtobufCMessage *req,
+                                     const ProtobufCMessage *one, const char *node) {
     const Orlop__ImageRef *r = (const void *) req;
     const char *got = ((const Orlop__ImageInfo *) (const void *) one)->digest;
     return !image_names_is_known(s, r->name) || is_expected_image(s, req, one, node) ||
@@ -317,12 +325,12 @@ bool image_names_is_not_denied(const struct sched *s, const ProtobufCMessage *re
 
 /* Containers and builds use the config, so a worker's copy is verified against the digest. The
  * redacted config that viewers get cannot be verified. */
-bool image_names_inspection_counts(const struct sched *s, const ProtobufCMessage *req,
-                                   const ProtobufCMessage *one, const char *node) {
+bool image_names_inspection_is_valid(const struct sched *s, const ProtobufCMessage *req,
+                                     const ProtobufCMessage *one, const char *node) {
     const Orlop__ImageRef *r = (const void *) req;
-    if (!image_names_is_not_denied(s, req, one, node)) return false;
-    return forward_is_trusted(s, node) || r->without_values || !image_names_is_known(s, r->name) ||
-           image_verify_config((const void *) one);
+    if (!image_names_digest_is_plausible(s, req, one, node)) return false;
+    return forward_is_scheduler_node(s, node) || r->without_values ||
+           !image_names_is_known(s, r->name) || image_verify_config((const void *) one);
 }
 
 /* A request that is deferred until the image has been located or tagged. */
@@ -335,16 +343,17 @@ struct waiting {
     Orlop__ImageName *name; /* the tag to create first, or NULL */
 };
 
-static void waiting_free(struct waiting *w) {
+static void deferred_request_free(struct waiting *w) {
     if (!w) return;
     arena_fini(&w->arena);
     mem_free(w);
 }
 
 /* On failure, fails STREAM and returns NULL. */
-static struct waiting *waiting_new(struct sched *s, struct bus_stream *stream, uint32_t method,
-                                   const ProtobufCMessage *req, const struct fanout_ops *kind,
-                                   const Orlop__ImageName *name) {
+static struct waiting *deferred_request_new(struct sched *s, struct bus_stream *stream,
+                                            uint32_t method, const ProtobufCMessage *req,
+                                            const struct fanout_ops *kind,
+                                            const Orlop__ImageName *name) {
     struct waiting *w = mem_zalloc(sizeof *w);
     if (w) {
         *w = (struct waiting){.sched = s, .method = method, .kind = kind};
@@ -353,7 +362,7 @@ static struct waiting *waiting_new(struct sched *s, struct bus_stream *stream, u
         if (name) w->name = arena_copy(&w->arena, &name->base);
     }
     if (w && w->req && (w->name || !name)) return w;
-    waiting_free(w);
+    deferred_request_free(w);
     bus_fail(stream, -ENOMEM, "out of memory");
     return NULL;
 }
@@ -362,10 +371,11 @@ static struct waiting *waiting_new(struct sched *s, struct bus_stream *stream, u
 static bool would_leak_credentials(const struct waiting *w, const char *node) {
     const Orlop__ImagePushRequest *r = (const void *) w->req;
     return w->method == ORLOP__METHOD__IMAGE_PUSH && r->login && node &&
-           !forward_is_trusted(w->sched, node);
+           !forward_is_scheduler_node(w->sched, node);
 }
 
-static void on_found(void *ctx, struct bus_stream *stream, const struct fanout_result *found) {
+static void forward_to_located_node(void *ctx, struct bus_stream *stream,
+                                    const struct fanout_result *found) {
     struct waiting *w = ctx;
     const char *node = found->node;
     if (stream && would_leak_credentials(w, node))
@@ -373,41 +383,43 @@ static void on_found(void *ctx, struct bus_stream *stream, const struct fanout_r
                  "the image is only on worker node %s, which is not trusted with your registry "
                  "credentials; copy it here with 'orlop image save' and 'orlop image import'",
                  node);
-    else if (stream && node && w->kind && !forward_is_trusted(w->sched, node))
+    else if (stream && node && w->kind && !forward_is_scheduler_node(w->sched, node))
         w->kind->plain(w->sched, stream, node, w->req);
     else if (stream)
         forward_to_node(w->sched, stream, node ? node : "", w->method, w->req);
-    waiting_free(w);
+    deferred_request_free(w);
 }
 
-static const struct fanout_ops locate_ops = {
-    .answer = &orlop__image_info__descriptor, .first = true, .counts = image_names_is_not_denied};
+static const struct fanout_ops locate_ops = {.answer = &orlop__image_info__descriptor,
+                                             .first = true,
+                                             .counts = image_names_digest_is_plausible};
 
 /* NODE, if not NULL, is tried first. */
 static void dispatch_request(struct sched *s, struct bus_stream *stream, const char *node,
                              const char *name, uint32_t method, const ProtobufCMessage *req,
                              const struct fanout_ops *kind) {
     if (kind && !kind->plain) {
-        fanout_all_from(s, stream, node, method, req, kind);
+        fanout_all_starting_with(s, stream, node, method, req, kind);
         return;
     }
-    struct waiting *w = waiting_new(s, stream, method, req, kind, NULL);
+    struct waiting *w = deferred_request_new(s, stream, method, req, kind, NULL);
     Orlop__ImageRef who = ORLOP__IMAGE_REF__INIT;
     who.name = (char *) (uintptr_t) name;
     if (w)
-        fanout_then(s, stream, NULL, ORLOP__METHOD__IMAGE_RESOLVE, &who.base, &locate_ops, on_found,
-                    w);
+        fanout_with_callback(s, stream, NULL, ORLOP__METHOD__IMAGE_RESOLVE, &who.base, &locate_ops,
+                             forward_to_located_node, w);
 }
 
 /* A worker can falsely claim to have the image, so only a trusted node becomes the tag's owner. */
-static void on_named(void *ctx, struct bus_stream *stream, const struct fanout_result *named) {
+static void on_tag_created(void *ctx, struct bus_stream *stream,
+                           const struct fanout_result *named) {
     struct waiting *w = ctx;
     const char *node = named->node;
     const Orlop__ImageName *m = w->name;
-    if (node && forward_is_trusted(w->sched, node))
-        record_name(w->sched, m->name, m->digest, node, m->origin);
+    if (node && forward_is_scheduler_node(w->sched, node))
+        propose_image_name(w->sched, m->name, m->digest, node, m->origin);
     if (stream) dispatch_request(w->sched, stream, node, m->name, w->method, w->req, w->kind);
-    waiting_free(w);
+    deferred_request_free(w);
 }
 
 /* Creates the tag on the nodes that have the image, then sends REQ. */
@@ -415,17 +427,18 @@ static void tag_then_dispatch(struct sched *s, struct bus_stream *stream,
                               const Orlop__ImageName *name, uint32_t method,
                               const ProtobufCMessage *req, const struct fanout_ops *kind) {
     static const struct fanout_ops all = {.answer = &orlop__empty__descriptor};
-    struct waiting *w = waiting_new(s, stream, method, req, kind, name);
+    struct waiting *w = deferred_request_new(s, stream, method, req, kind, name);
     if (w)
-        fanout_then(s, stream, NULL, ORLOP__METHOD__IMAGE_NAME, &w->name->base, &all, on_named, w);
+        fanout_with_callback(s, stream, NULL, ORLOP__METHOD__IMAGE_NAME, &w->name->base, &all,
+                             on_tag_created, w);
 }
 
-void image_names_request(struct sched *s, struct bus_stream *stream, const char *name,
-                         uint32_t method, const ProtobufCMessage *req,
-                         const struct fanout_ops *kind) {
-    auto_free char *full = full_name(name);
+void image_names_route_request(struct sched *s, struct bus_stream *stream, const char *name,
+                               uint32_t method, const ProtobufCMessage *req,
+                               const struct fanout_ops *kind) {
+    auto_free char *full = qualified_tag_name(name);
     const Orlop__ImageName *m = full ? images_find(&s->state, full) : NULL;
-    if (m && image_names_is_orphan(s, m))
+    if (m && image_names_node_is_unavailable(s, m))
         tag_then_dispatch(s, stream, m, method, req, kind);
     else
         dispatch_request(s, stream, m ? m->node : NULL, name, method, req, kind);
@@ -441,11 +454,11 @@ static const Orlop__ImageName *find_visible_name(const struct sched *s, const Or
     return m && *m->digest && !is_others ? m : NULL;
 }
 
-char *image_names_pulled_by_tenant(struct sched *s, const Orlop__ImageRef *r) {
-    auto_free char *full = *r->tenant ? full_name(r->name) : NULL;
+char *image_names_tenant_pinned_ref(struct sched *s, const Orlop__ImageRef *r) {
+    auto_free char *full = *r->tenant ? qualified_tag_name(r->name) : NULL;
     uint64_t max_age_ms = r->ask == ORLOP__IMAGE_REF__ASK__STALE ? r->stale_ms : UINT64_MAX;
     const char *digest = full && !find_visible_name(s, r, full)
-                             ? image_access_tag(s, r->tenant, full, max_age_ms)
+                             ? image_access_digest_of_tag(s, r->tenant, full, max_age_ms)
                              : NULL;
     return digest ? mem_printf("%s@%s", full, digest) : NULL;
 }
@@ -453,7 +466,7 @@ char *image_names_pulled_by_tenant(struct sched *s, const Orlop__ImageRef *r) {
 static bool respond_with_lost_image(struct sched *s, struct bus_stream *stream,
                                     const ProtobufCMessage *req, const struct err *why) {
     const Orlop__ImageRef *r = (const void *) req;
-    auto_free char *full = full_name(r->name);
+    auto_free char *full = qualified_tag_name(r->name);
     const Orlop__ImageName *m = full ? find_visible_name(s, r, full) : NULL;
     if (!m || !r->known || why->code != -ENOENT) return false;
     Orlop__ImageInfo answer = ORLOP__IMAGE_INFO__INIT;
@@ -474,18 +487,18 @@ static void record_resolved_name(struct sched *s, const ProtobufCMessage *req,
     const Orlop__ImageInfo *m = (const void *) one;
     const Orlop__ImageRef *r = (const void *) req;
     if (*r->tenant) grant_if_trusted(s, r->tenant, m->digest, node);
-    auto_free char *full = *r->tenant ? NULL : full_name(r->name);
-    if (full && m->origin && forward_is_trusted(s, node) && !images_find(&s->state, full))
-        record_name(s, full, m->digest, node, m->origin);
+    auto_free char *full = *r->tenant ? NULL : qualified_tag_name(r->name);
+    if (full && m->origin && forward_is_scheduler_node(s, node) && !images_find(&s->state, full))
+        propose_image_name(s, full, m->digest, node, m->origin);
 }
 
 /* Tenants' pulls set no names. The response has no digest, because their credentials may have been needed for it. */
 static bool respond_with_tenant_pull(struct sched *s, struct bus_stream *stream,
                                      const Orlop__ImageRef *r) {
-    auto_free char *full = r->tenant_pulls && !*r->tenant ? full_name(r->name) : NULL;
+    auto_free char *full = r->tenant_pulls && !*r->tenant ? qualified_tag_name(r->name) : NULL;
     Orlop__ImageInfo answer = ORLOP__IMAGE_INFO__INIT;
     if (!full || find_visible_name(s, r, full) ||
-        !(image_access_any_tag(s, full) || images_used_by_tenants(&s->state, full)))
+        !(image_access_any_tenant_has_tag(s, full) || images_used_by_tenants(&s->state, full)))
         return false;
     answer.remote = true;
     answer.origin = ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY;
@@ -500,9 +513,9 @@ static bool resolve_from_apps(struct sched *s, struct bus_stream *stream,
                                             .counts = is_expected_image,
                                             .nobody = respond_with_lost_image};
     const Orlop__ImageRef *r = (const void *) req;
-    auto_free char *full = full_name(r->name);
+    auto_free char *full = qualified_tag_name(r->name);
     const char *digest = full && !*r->tenant && !images_find(&s->state, full)
-                             ? images_of_apps(&s->state, full)
+                             ? images_newest_deployed_digest(&s->state, full)
                              : NULL;
     if (!digest) return respond_with_lost_image(s, stream, req, why);
     Orlop__ImageName m = ORLOP__IMAGE_NAME__INIT;
@@ -521,17 +534,18 @@ static const struct fanout_ops last_attempt = {.answer = &orlop__image_info__des
 
 /* Nodes that run a copy know the image only by its digest, until they are told the name. False: the node that gave the name
  * is available, and nothing was done. */
-static bool resolve_orphan(struct sched *s, struct bus_stream *stream, const Orlop__ImageRef *r) {
-    auto_free char *full = full_name(r->name);
+static bool retag_and_resolve_if_node_down(struct sched *s, struct bus_stream *stream,
+                                           const Orlop__ImageRef *r) {
+    auto_free char *full = qualified_tag_name(r->name);
     const Orlop__ImageName *m = full ? images_find(&s->state, full) : NULL;
-    if (!m || !image_names_is_orphan(s, m)) return false;
+    if (!m || !image_names_node_is_unavailable(s, m)) return false;
     tag_then_dispatch(s, stream, m, ORLOP__METHOD__IMAGE_RESOLVE, &r->base, &last_attempt);
     return true;
 }
 
 static bool on_unresolved(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req,
                           const struct err *why) {
-    return resolve_orphan(s, stream, (const void *) req) ||
+    return retag_and_resolve_if_node_down(s, stream, (const void *) req) ||
            resolve_from_apps(s, stream, req, why) ||
            respond_with_tenant_pull(s, stream, (const void *) req);
 }
@@ -542,6 +556,7 @@ void image_names_resolve(struct sched *s, struct bus_stream *stream, const Orlop
                                            .counts = is_expected_image,
                                            .done = record_resolved_name,
                                            .nobody = on_unresolved};
-    if (!resolve_orphan(s, stream, r))
-        image_names_request(s, stream, r->name, ORLOP__METHOD__IMAGE_RESOLVE, &r->base, &kind);
+    if (!retag_and_resolve_if_node_down(s, stream, r))
+        image_names_route_request(s, stream, r->name, ORLOP__METHOD__IMAGE_RESOLVE, &r->base,
+                                  &kind);
 }

@@ -19,7 +19,7 @@
 enum {
     POLL_MS = 500,
     REQUEST_TIMEOUT_MS = 30000,
-    UNUSED_MS = 5000,  /* a waiting planner asks every second */
+    UNUSED_MS = 5000,  /* a waiting planner polls every second */
     RESULT_MS = 30000, /* then a failure is retried, and a success is verified again */
     REQUEST_BYTES = 1 << 20,
 };
@@ -34,7 +34,7 @@ struct prefetch {
     int64_t started_ms, used_ms, result_ms;
     struct node_call *call;
     struct timer timer;
-    bool blocks;       /* a task waits for it, not only a standby */
+    bool blocks;       /* a task, not only a standby, waits for the image */
     struct err status; /* 0: the image is there */
 };
 
@@ -54,8 +54,9 @@ static void finish_prefetch(struct prefetch *f, const char *failure) {
         err_say(&f->status, -EIO, "node %s cannot fetch image %s: %s", f->node, f->image, failure);
     str_make_printable(f->status.text, "");
     f->result_ms = clock_mono_ms();
-    if (state_app(&f->sched->state, f->app)) sched__work_of(f->sched, f->app)->dirty = true;
-    sched__soon(f->sched);
+    if (state_app(&f->sched->state, f->app))
+        sched__app_planning_state(f->sched, f->app)->dirty = true;
+    sched__wake_loop(f->sched);
 }
 
 static void on_response(void *ctx, const struct node_call *call, const struct err *err) {
@@ -110,13 +111,15 @@ static Orlop__ImageRef *build_request(struct prefetch *f, const struct service *
     q.name = name;
     q.tenant = svc->app->spec->app->tenant;
     q.login = (Orlop__RegistryLogin *) (uintptr_t) find_login(svc, f->image);
-    q.image_bytes = images_share_bytes(state, state_tenant(state, q.tenant), rule_wanted(svc)->def);
+    q.image_bytes =
+        images_tenant_quota_bytes(state, state_tenant(state, q.tenant), rule_wanted(svc)->def);
     return arena_copy(&f->arena, &q.base);
 }
 
 /* NULL: out of memory. */
-static struct prefetch *find_or_start(struct sched *s, const struct service *svc, const char *node,
-                                      const char *image, const char *digest) {
+static struct prefetch *find_or_start_prefetch(struct sched *s, const struct service *svc,
+                                               const char *node, const char *image,
+                                               const char *digest) {
     struct map *all = &images_leader(s)->prefetches;
     auto_free char *key = mem_printf("%s %s %s %s", svc->app->name, svc->name, node, digest);
     if (!key) return NULL;
@@ -143,10 +146,11 @@ static struct prefetch *find_or_start(struct sched *s, const struct service *svc
     return f;
 }
 
-static int check_image(struct sched *s, const struct service *svc, const char *node,
-                       const char *image, const char *digest, bool blocks, struct err *why) {
+static int poll_image_prefetch(struct sched *s, const struct service *svc, const char *node,
+                               const char *image, const char *digest, bool blocks,
+                               struct err *why) {
     if (!*digest) return 0;
-    struct prefetch *f = find_or_start(s, svc, node, image, digest);
+    struct prefetch *f = find_or_start_prefetch(s, svc, node, image, digest);
     if (!f) return err_say(why, -EINPROGRESS, "out of memory");
     f->used_ms = clock_mono_ms();
     f->blocks |= blocks;
@@ -154,27 +158,27 @@ static int check_image(struct sched *s, const struct service *svc, const char *n
     return why->code;
 }
 
-static int check_images(struct sched *s, const struct service *svc, const char *node,
-                        const char *present, bool blocks, struct err *why) {
+static int poll_service_prefetches(struct sched *s, const struct service *svc, const char *node,
+                                   const char *present, bool blocks, struct err *why) {
     const Orlop__Service *def = rule_wanted(svc)->def;
     int r = 0;
     if (!str_eq(def->image_digest, present))
-        r = check_image(s, svc, node, def->image, def->image_digest, blocks, why);
+        r = poll_image_prefetch(s, svc, node, def->image, def->image_digest, blocks, why);
     for (size_t i = 0; !r && i < def->n_mounts; i++)
-        r = check_image(s, svc, node, def->mounts[i]->source, def->mounts[i]->image_digest, blocks,
-                        why);
+        r = poll_image_prefetch(s, svc, node, def->mounts[i]->source, def->mounts[i]->image_digest,
+                                blocks, why);
     return r;
 }
 
 int image_prefetch_service(struct sched *s, const struct service *svc, const char *node,
                            bool blocks, struct err *why) {
-    return check_images(s, svc, node, "", blocks, why);
+    return poll_service_prefetches(s, svc, node, "", blocks, why);
 }
 
 int image_prefetch_check(struct sched *s, const struct task *old, const struct node *n,
                          struct err *why) {
     const char *present = n == old->node ? old->def->def->image_digest : "";
-    return check_images(s, old->service, n->name, present, true, why);
+    return poll_service_prefetches(s, old->service, n->name, present, true, why);
 }
 
 /* ---- status ---- */

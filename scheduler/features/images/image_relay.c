@@ -28,16 +28,17 @@ struct search {
 static const struct bus_stream_ops no_callbacks = {0};
 
 /* Removes CLIENT's callbacks also on failure, because the search is freed before CLIENT closes. */
-static void relay_from(struct sched *s, const char *node, struct bus_stream *client, char *digest) {
+static void relay_image_from_node(struct sched *s, const char *node, struct bus_stream *client,
+                                  char *digest) {
     Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
     ref.name = digest;
     bus_stream_accept(client, &no_callbacks, NULL);
-    if (node_call_splice(s, node, ORLOP__METHOD__IMAGE_FETCH, &ref.base, client, NULL) < 0)
+    if (node_call_relay_client(s, node, ORLOP__METHOD__IMAGE_FETCH, &ref.base, client, NULL) < 0)
         bus_fail(client, -EAGAIN, "too many open requests to the node that has the image; retry");
 }
 
-static const char *other_node_running(const struct sched *s, const char *digest,
-                                      struct bus_stream *client) {
+static const char *find_node_running_image(const struct sched *s, const char *digest,
+                                           struct bus_stream *client) {
     void *value;
     for (size_t i = 0; map_next(&s->state.tasks, &i, NULL, &value);) {
         const struct task *t = value;
@@ -66,7 +67,7 @@ static size_t count_searches(const struct sched *s, const char *node) {
 
 static bool on_found(void *ctx, const char *node) {
     struct search *q = ctx;
-    relay_from(q->sched, node, q->stream, q->digest);
+    relay_image_from_node(q->sched, node, q->stream, q->digest);
     search_free(q);
     return true;
 }
@@ -94,13 +95,13 @@ void image_relay_request(struct sched *s, struct bus_stream *stream, const Proto
     static const struct bus_stream_ops ops = {.closed = on_client_closed};
     static const struct image_search_ops find_ops = {on_found, on_not_found};
     const Orlop__ImageRef *ref = (const void *) req;
-    if (!image_authz_peer(s, bus_stream_conn(stream), ref->name)) {
+    if (!image_authz_peer_may_fetch(s, bus_stream_conn(stream), ref->name)) {
         bus_fail(stream, -EPERM, "no container on the requesting node needs image %s", ref->name);
         return;
     }
-    const char *node = other_node_running(s, ref->name, stream);
+    const char *node = find_node_running_image(s, ref->name, stream);
     if (node) {
-        relay_from(s, node, stream, ref->name);
+        relay_image_from_node(s, node, stream, ref->name);
         return;
     }
     const struct bus_peer peer = bus_conn_peer(bus_stream_conn(stream));

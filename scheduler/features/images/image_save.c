@@ -41,7 +41,7 @@ static bool abort_on_failure(struct saving *x, struct bus_stream *stream,
 
 static void save_next_image(struct saving *x, struct bus_stream *stream);
 
-static void on_named(void *ctx, struct bus_stream *stream, const struct fanout_result *r) {
+static void on_image_name_set(void *ctx, struct bus_stream *stream, const struct fanout_result *r) {
     if (!abort_on_failure(ctx, stream, r)) save_next_image(ctx, stream);
 }
 
@@ -49,9 +49,9 @@ static void on_fetched(void *ctx, struct bus_stream *stream, const struct fanout
     struct saving *x = ctx;
     Orlop__ImageName name;
     if (abort_on_failure(x, stream, r)) return;
-    if (image_names_entry(x->sched, x->name, &x->arena, &name))
-        fanout_then(x->sched, stream, x->node, ORLOP__METHOD__IMAGE_NAME, &name.base,
-                    &empty_response_ops, on_named, x);
+    if (image_names_lookup_record(x->sched, x->name, &x->arena, &name))
+        fanout_with_callback(x->sched, stream, x->node, ORLOP__METHOD__IMAGE_NAME, &name.base,
+                             &empty_response_ops, on_image_name_set, x);
     else
         save_next_image(x, stream);
 }
@@ -62,8 +62,9 @@ static void on_resolved(void *ctx, struct bus_stream *stream, const struct fanou
     if (abort_on_failure(x, stream, r)) return;
     const Orlop__ImageInfo *m = (const void *) r->answer;
     Orlop__ImageName name;
-    if (m->all_platforms && !forward_is_trusted(x->sched, r->node) &&
-        image_names_entry(x->sched, x->name, &x->arena, &name) && str_eq(name.node, r->node)) {
+    if (m->all_platforms && !forward_is_scheduler_node(x->sched, r->node) &&
+        image_names_lookup_record(x->sched, x->name, &x->arena, &name) &&
+        str_eq(name.node, r->node)) {
         bus_fail(stream, -ENOTSUP,
                  "only worker node %s has all platforms of %s; pull the image on a scheduler node",
                  r->node, x->name);
@@ -71,12 +72,12 @@ static void on_resolved(void *ctx, struct bus_stream *stream, const struct fanou
         return;
     }
     ref.name = m->digest;
-    fanout_then(x->sched, stream, x->node, ORLOP__IMAGES_METHOD__IMAGE_KEEP, &ref.base,
-                &empty_response_ops, on_fetched, x);
+    fanout_with_callback(x->sched, stream, x->node, ORLOP__IMAGES_METHOD__IMAGE_KEEP, &ref.base,
+                         &empty_response_ops, on_fetched, x);
 }
 
 /* Advances X->next to a name that the cluster knows. Returns false if none is left. */
-static bool find_known(struct saving *x) {
+static bool skip_to_known_name(struct saving *x) {
     const Orlop__ImageSaveRequest *q = x->request;
     while (x->next < q->n_names && !image_names_is_known(x->sched, q->names[x->next])) x->next++;
     return x->next < q->n_names;
@@ -85,23 +86,23 @@ static bool find_known(struct saving *x) {
 static void save_next_image(struct saving *x, struct bus_stream *stream) {
     static const struct fanout_ops resolve_ops = {.answer = &orlop__image_info__descriptor,
                                                   .first = true,
-                                                  .counts = image_names_is_not_denied};
+                                                  .counts = image_names_digest_is_plausible};
     Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
-    if (!find_known(x)) {
+    if (!skip_to_known_name(x)) {
         forward_to_node(x->sched, stream, x->node, ORLOP__METHOD__IMAGE_SAVE, &x->request->base);
         saving_free(x);
         return;
     }
     ref.name = x->name = x->request->names[x->next++];
-    fanout_then(x->sched, stream, NULL, ORLOP__METHOD__IMAGE_RESOLVE, &ref.base, &resolve_ops,
-                on_resolved, x);
+    fanout_with_callback(x->sched, stream, NULL, ORLOP__METHOD__IMAGE_RESOLVE, &ref.base,
+                         &resolve_ops, on_resolved, x);
 }
 
-void image_save_checked(struct sched *s, struct bus_stream *stream, const char *plain,
-                        const ProtobufCMessage *req) {
+void image_save_via_trusted_node(struct sched *s, struct bus_stream *stream, const char *plain,
+                                 const ProtobufCMessage *req) {
     const Orlop__ImageSaveRequest *r = (const void *) req;
-    const char *trusted = forward_trusted_node(s);
-    if (!find_known(&(struct saving){.sched = s, .request = r})) {
+    const char *trusted = forward_pick_scheduler_node(s);
+    if (!skip_to_known_name(&(struct saving){.sched = s, .request = r})) {
         forward_to_node(s, stream, plain, ORLOP__METHOD__IMAGE_SAVE, &r->base);
         return;
     }

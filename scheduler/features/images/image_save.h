@@ -8,7 +8,7 @@
 #include "scheduler/core/sched.h"
 
 /* Worker node PLAIN claims to have REQ's first image. It responds directly if the cluster knows none of the names. */
-void image_save_checked(struct sched *s, struct bus_stream *stream, const char *plain,
-                        const ProtobufCMessage *req);
+void image_save_via_trusted_node(struct sched *s, struct bus_stream *stream, const char *plain,
+                                 const ProtobufCMessage *req);
 
 #endif

@@ -22,7 +22,7 @@ struct image_search {
     struct node_call *calls[IMAGE_SEARCH_AT_ONCE];
 };
 
-static struct bus_conn *conn_of(const struct image_search *f, const char *node) {
+static struct bus_conn *searchable_node_conn(const struct image_search *f, const char *node) {
     struct bus_conn *c = agents_conn(f->sched->agents, node);
     return c == f->except ? NULL : c;
 }
@@ -30,15 +30,16 @@ static struct bus_conn *conn_of(const struct image_search *f, const char *node) 
 static void on_image_found(void *ctx, struct node_call *call, const void *message) {
     struct image_search *f = ctx;
     (void) message;
-    if (conn_of(f, call->node) && f->ops->found(f->ctx, call->node)) image_search_stop(f);
+    if (searchable_node_conn(f, call->node) && f->ops->found(f->ctx, call->node))
+        image_search_stop(f);
 }
 
-static node_calls_next search_next;
+static node_calls_next query_next_node;
 
 static void on_node_searched(void *ctx, const struct node_call *call, const struct err *err) {
     struct image_search *f = ctx;
     (void) call, (void) err;
-    if (node_calls_fill(f->calls, IMAGE_SEARCH_AT_ONCE, search_next, f)) return;
+    if (node_calls_start_in_free_slots(f->calls, IMAGE_SEARCH_AT_ONCE, query_next_node, f)) return;
     f->ops->over(f->ctx);
     mem_free(f);
 }
@@ -50,13 +51,13 @@ static const struct node *next_node(const struct image_search *f) {
     for (size_t i = 0; map_next(&f->sched->state.nodes, &i, NULL, &value);) {
         const struct node *n = value;
         if (strcmp(n->name, f->last) > 0 && (!next || strcmp(n->name, next->name) < 0) &&
-            conn_of(f, n->name))
+            searchable_node_conn(f, n->name))
             next = n;
     }
     return next;
 }
 
-static bool search_next(void *ctx, struct node_call **handle) {
+static bool query_next_node(void *ctx, struct node_call **handle) {
     static const struct node_call_ops ops = {.response = on_image_found, .done = on_node_searched};
     struct image_search *f = ctx;
     Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
@@ -77,7 +78,7 @@ int image_search_begin(struct sched *s, const char *digest, const struct bus_con
     if (!f) return -ENOMEM;
     *f = (struct image_search){.sched = s, .except = except, .ops = ops, .ctx = ctx};
     snprintf(f->digest, sizeof f->digest, "%s", digest);
-    if (node_calls_fill(f->calls, IMAGE_SEARCH_AT_ONCE, search_next, f)) {
+    if (node_calls_start_in_free_slots(f->calls, IMAGE_SEARCH_AT_ONCE, query_next_node, f)) {
         *ret = f;
         return 0;
     }

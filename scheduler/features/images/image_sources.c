@@ -10,7 +10,7 @@ void image_sources_init(struct image_sources *h) {
     list_init(&h->all);
 }
 
-static void free_if_gone(struct holder *h) {
+static void free_if_dropped_and_unused(struct holder *h) {
     if (h->users || !h->gone) return;
     list_del(&h->link);
     mem_free(h);
@@ -36,7 +36,7 @@ struct holder *image_sources_add(struct image_sources *h, const char *node) {
 
 void image_sources_drop(struct holder *h) {
     h->gone = true;
-    free_if_gone(h);
+    free_if_dropped_and_unused(h);
 }
 
 size_t image_sources_count(const struct image_sources *h) {
@@ -51,7 +51,7 @@ void holder_ref(struct holder *h) {
 
 void holder_unref(struct holder *h) {
     h->users--;
-    free_if_gone(h);
+    free_if_dropped_and_unused(h);
 }
 
 /* Length of the transfer chain from H to a node with the complete image. Returns
@@ -65,7 +65,7 @@ static unsigned chain_length(const struct holder *h, const char *node) {
 
 /* Lower is better. Penalties, most significant first: being NOT_FROM, needing a relay through the
  * scheduler, failed transfers, active uploads, chain length. */
-static unsigned cost(const struct holder *h, const char *not_from, unsigned hops) {
+static unsigned source_selection_cost(const struct holder *h, const char *not_from, unsigned hops) {
     unsigned failed =
         h->failed < IMAGE_SOURCES_FAILED_MAX ? h->failed : IMAGE_SOURCES_FAILED_MAX - 1;
     unsigned c = str_eq(h->node, not_from) * 2u + h->by_scheduler;
@@ -85,7 +85,7 @@ struct holder *image_sources_choose(const struct image_sources *h, const char *n
         if (v->gone || hops == IMAGE_SOURCES_CHAIN_MAX) continue;
         *ret_busy = true;
         if (v->gives >= IMAGE_SOURCES_UPLOADS_MAX || now_ms < v->not_before_ms) continue;
-        unsigned c = cost(v, not_from, hops);
+        unsigned c = source_selection_cost(v, not_from, hops);
         if (best && c >= least) continue;
         best = v;
         least = c;

@@ -15,7 +15,7 @@ static void on_pruned(void *ctx, struct node_call *call, const void *message) {
     static const Orlop__ImagePruneRequest request = ORLOP__IMAGE_PRUNE_REQUEST__INIT;
     struct sched *s = ctx;
     if (message && s->ready && !s->closing)
-        image_names_removed(s, &request.base, message, call->node);
+        image_names_on_removed(s, &request.base, message, call->node);
 }
 
 void node_gc_start(struct sched *s, const char *node) {
@@ -26,6 +26,6 @@ void node_gc_start(struct sched *s, const char *node) {
     SCOPED_ARENA(a, API_BUDGET_BYTES);
     q.unused_ms = UNUSED_MS;
     q.until_roomy = true;
-    if (images_to_keep(&a, s, &q) == 0)
+    if (images_add_to_prune_keep_list(&a, s, &q) == 0)
         (void) !node_call_start(s, node, ORLOP__METHOD__IMAGE_PRUNE, &q.base, &ops, s, NULL);
 }

@@ -46,36 +46,36 @@ void private_images_import(struct sched *s, struct bus_stream *stream,
         bus_fail(stream, why.code, "%s", why.text);
         return;
     }
-    q.name = invalid; /* an older node would import it without a quota, and trust the archive */
+    q.name = invalid; /* an older node would import without a quota, and trust the archive */
     q.tenant = r->tenant;
     q.stored_name = stored;
     q.image_bytes = t->disk_bytes;
     image_names_import(s, stream, &q);
 }
 
-/* In place, since the own name is the shorter one. */
-static void show_own_name(char *stored) {
-    auto_free char *own = tenant_image_own_name(stored);
+/* Works in place, since the name without the tenant is shorter. */
+static void strip_tenant_from_name(char *stored) {
+    auto_free char *own = tenant_image_name_from_stored(stored);
     snprintf(stored, strlen(stored) + 1, "%s", own ? own : "");
 }
 
-static size_t keep_own_names(char **names, size_t n, const char *tenant) {
+static size_t filter_tenant_image_names(char **names, size_t n, const char *tenant) {
     size_t kept = 0;
     for (size_t i = 0; i < n; i++) {
         if (!tenant_image_is_of(names[i], tenant)) continue;
-        show_own_name(names[i]);
+        strip_tenant_from_name(names[i]);
         names[kept++] = names[i];
     }
     return kept;
 }
 
-void private_images_narrow_list(const ProtobufCMessage *req, ProtobufCMessage *one) {
+void private_images_filter_list(const ProtobufCMessage *req, ProtobufCMessage *one) {
     const char *tenant = ((const Orlop__ImageListRequest *) (const void *) req)->tenant;
     Orlop__ImageListAnswer *m = (void *) one;
     size_t n = 0;
     for (size_t i = 0; i < m->n_images; i++) {
         Orlop__ImageInfo *image = m->images[i];
-        image->n_names = keep_own_names(image->names, image->n_names, tenant);
+        image->n_names = filter_tenant_image_names(image->names, image->n_names, tenant);
         if (image->n_names) m->images[n++] = image;
     }
     m->n_images = n;
@@ -87,10 +87,10 @@ static void record_removal(struct sched *s, const ProtobufCMessage *req,
     image_names_forget(s, ((const Orlop__ImageRef *) (const void *) req)->name, node);
 }
 
-static void narrow_removal(const ProtobufCMessage *req, ProtobufCMessage *one) {
+static void filter_removal_response(const ProtobufCMessage *req, ProtobufCMessage *one) {
     Orlop__ImageRemoveAnswer *m = (void *) one;
-    m->n_untagged = keep_own_names(m->untagged, m->n_untagged,
-                                   ((const Orlop__ImageRef *) (const void *) req)->tenant);
+    m->n_untagged = filter_tenant_image_names(
+        m->untagged, m->n_untagged, ((const Orlop__ImageRef *) (const void *) req)->tenant);
 }
 
 /* The name must be removable even if its image was lost with a node. */
@@ -108,7 +108,7 @@ static bool forget_lost_image(struct sched *s, struct bus_stream *stream,
 /* Only the name is removed, because another tenant may run the same image. Nodes then evict it like a pulled one. */
 void private_images_remove(struct sched *s, struct bus_stream *stream, const Orlop__ImageRef *r) {
     static const struct fanout_ops kind = {.answer = &orlop__image_remove_answer__descriptor,
-                                           .narrow = narrow_removal,
+                                           .narrow = filter_removal_response,
                                            .done = record_removal,
                                            .nobody = forget_lost_image};
     const Orlop__ImageName *m = images_of_tenant(&s->state, r->tenant, r->name);

@@ -16,7 +16,8 @@ static bool is_single_certificate(const ProtobufCBinaryData *pem) {
            !memmem(first + 1, (size_t) (pem->data + pem->len - first - 1), begin, strlen(begin));
 }
 
-static char *given_status(struct describe *d, const struct service *svc, Orlop__RouteInfo *m) {
+static char *describe_user_cert_problem(struct describe *d, const struct service *svc,
+                                        Orlop__RouteInfo *m) {
     static char given[] = "given";
     char at[ROUTE_CERT_TIME_MAX];
     struct site_times t;
@@ -29,18 +30,19 @@ static char *given_status(struct describe *d, const struct service *svc, Orlop__
     m->expires_unix_s = t.until_s;
     if (t.from_s > now_s)
         return describe_printf(d, "its certificate is not valid before %s",
-                               route_cert_time(t.from_s, at));
+                               route_cert_format_time(t.from_s, at));
     if (t.until_s > now_s && is_single_certificate(&c->data) &&
         route_cert_check_chain(c->data.data, c->data.len, now_s, false, &why) < 0)
         return describe_printf(d, "secret %s: %s", c->name, why.text);
     if (t.until_s > now_s + EXPIRY_WARNING_S) return NULL;
-    return describe_printf(
-        d, "its certificate %s %s: put a new one into secret %s, then `orlop up`",
-        t.until_s > now_s ? "expires" : "has expired", route_cert_time(t.until_s, at), c->name);
+    return describe_printf(d,
+                           "its certificate %s %s: put a new one into secret %s, then `orlop up`",
+                           t.until_s > now_s ? "expires" : "has expired",
+                           route_cert_format_time(t.until_s, at), c->name);
 }
 
 /* Why HOST gets no certificate now, or NULL. */
-static const char *order_obstacle(struct describe *d, const char *host) {
+static const char *describe_acme_order_blocker(struct describe *d, const char *host) {
     char next[ROUTE_CERT_TIME_MAX];
     const Orlop__Routing *settings = ingress_settings(d->s)->routing;
     const Orlop__StoredCertificate *c = ingress_certificate(d->s, host);
@@ -53,14 +55,16 @@ static const char *order_obstacle(struct describe *d, const char *host) {
     if (!c || !c->refusals) return NULL;
     return describe_printf(
         d, "the last ACME order failed: %s; next attempt at %s, or run `orlop route retry`",
-        c->last->refusal, route_cert_time(ingress_due_ms(d->s, host) / 1000, next));
+        c->last->refusal,
+        route_cert_format_time(ingress_certificate_due_ms(d->s, host) / 1000, next));
 }
 
-static char *issued_status(struct describe *d, Orlop__RouteInfo *m) {
+static char *describe_acme_cert_problem(struct describe *d, Orlop__RouteInfo *m) {
     static char acme[] = "acme", self_signed[] = "self-signed", none[] = "none";
     char at[ROUTE_CERT_TIME_MAX];
     const Orlop__StoredCertificate *c = ingress_certificate(d->s, m->route->host);
-    const char *state = "it has no certificate", *obstacle = order_obstacle(d, m->route->host);
+    const char *state = "it has no certificate",
+               *obstacle = describe_acme_order_blocker(d, m->route->host);
     m->certificate = none;
     if (c && c->last->pem.len) {
         m->expires_unix_s = c->last->until_unix_s;
@@ -75,7 +79,7 @@ static char *issued_status(struct describe *d, Orlop__RouteInfo *m) {
         bool valid = m->expires_unix_s > clock_unix_ms() / 1000;
         if (valid && !obstacle) return NULL;
         state = describe_printf(d, "its certificate %s %s", valid ? "expires" : "has expired",
-                                route_cert_time(m->expires_unix_s, at));
+                                route_cert_format_time(m->expires_unix_s, at));
     }
     if (!state) return NULL;
     return obstacle ? describe_printf(d, "%s, and %s", state, obstacle)
@@ -84,5 +88,6 @@ static char *issued_status(struct describe *d, Orlop__RouteInfo *m) {
 
 char *certificate_status(struct describe *d, const struct service *svc, Orlop__RouteInfo *m) {
     if (m->route->plain) return NULL;
-    return *m->route->certificate ? given_status(d, svc, m) : issued_status(d, m);
+    return *m->route->certificate ? describe_user_cert_problem(d, svc, m)
+                                  : describe_acme_cert_problem(d, m);
 }

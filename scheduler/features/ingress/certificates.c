@@ -25,7 +25,7 @@ struct certificate_order {
     struct certificates *owner;
     struct acme_order asked;
     struct acme_result got;
-    uint64_t ver; /* of the settings that it uses */
+    uint64_t ver; /* version of the ingress settings that the order uses */
     int64_t deadline_ms;
     struct helper client;
 };
@@ -44,7 +44,7 @@ static void end_order(struct operation *op) {
     explicit_bzero(&o->got, sizeof o->got);
 }
 
-static int spawn_client(struct certificate_order *o, struct err *err) {
+static int spawn_acme_helper(struct certificate_order *o, struct err *err) {
     int r = helper_start(&o->client, (const char *[]){"orlop-fetch", "acme", NULL}, -1, err);
     if (!r && send(o->client.control, &o->asked, sizeof o->asked, MSG_NOSIGNAL | MSG_DONTWAIT) < 0)
         r = err_set(err, -errno, "cannot start orlop-fetch");
@@ -58,11 +58,11 @@ static int propose_certificate(struct certificates *c, Orlop__EntryCertificate *
 
 /* --- results, which are untrusted: the helper has parsed input from the network --------------- */
 
-static int check_issued(const struct state *s, const char *host, const char *pem,
-                        struct site_times *t, struct err *err) {
-    const Orlop__EntryCertificate *old = ingress_issued(s, host);
+static int check_issued_certificate(const struct state *s, const char *host, const char *pem,
+                                    struct site_times *t, struct err *err) {
+    const Orlop__EntryCertificate *old = ingress_acme_certificate(s, host);
     int64_t now_s = clock_unix_ms() / 1000;
-    int r = route_cert_read(pem, strlen(pem), host, t, NULL, err);
+    int r = route_cert_validate_and_normalize(pem, strlen(pem), host, t, NULL, err);
     if (r < 0) return r;
     /* A certificate that is already due for renewal would be ordered in a loop. */
     if (t->from_s < 0 || t->from_s > t->until_s ||
@@ -72,19 +72,19 @@ static int check_issued(const struct state *s, const char *host, const char *pem
     return chain < 0 ? 0 : route_cert_check_chain(pem, strlen(pem), now_s, chain > 0, err);
 }
 
-static int record_order(struct certificates *c, Orlop__EntryCertificate *e) {
+static int record_order_result(struct certificates *c, Orlop__EntryCertificate *e) {
     const struct state *s = &c->sched->state;
     struct acme_result *got = &c->order->got;
     struct site_times t = {0};
     struct err err = {0};
-    if (!*got->refusal && check_issued(s, e->host, got->pem, &t, &err) < 0)
+    if (!*got->refusal && check_issued_certificate(s, e->host, got->pem, &t, &err) < 0)
         snprintf(got->refusal, sizeof got->refusal, "the ACME server's certificate is unusable: %s",
                  err.text);
     e->refusal = got->refusal;
     if (*e->refusal) {
         log_warn("acme.refused", "host=%s next=\"`orlop why` shows the reason\"", e->host);
         if (s->rules >= RULES_ACME) e->retry_after_s = got->retry_after_s;
-        if (c->order->ver != ingress_ver(s))
+        if (c->order->ver != ingress_settings_version(s))
             return OP_DONE; /* the new settings are tried at once */
     } else {
         log_info("acme.given", "host=%s", e->host);
@@ -95,15 +95,16 @@ static int record_order(struct certificates *c, Orlop__EntryCertificate *e) {
     return propose_certificate(c, e, order_recorded);
 }
 
-static int record_window(struct certificates *c, Orlop__EntryCertificate *e) {
+static int record_renewal_time(struct certificates *c, Orlop__EntryCertificate *e) {
     char at[ROUTE_CERT_TIME_MAX];
-    const Orlop__EntryCertificate *current = ingress_issued(&c->sched->state, e->host);
+    const Orlop__EntryCertificate *current = ingress_acme_certificate(&c->sched->state, e->host);
     if (*c->order->got.refusal)
         log_warn("acme.renewal_info", "host=%s err=\"request failed\" next=\"retry later\"",
                  e->host);
-    if (!current || !(e->renew_unix_s = renewal_info_pick(current, &c->order->got))) return OP_DONE;
+    if (!current || !(e->renew_unix_s = renewal_info_pick_renewal_time(current, &c->order->got)))
+        return OP_DONE;
     log_info("acme.renewal_info", "host=%s renew=\"%s\"", e->host,
-             route_cert_time(e->renew_unix_s, at));
+             route_cert_format_time(e->renew_unix_s, at));
     return propose_certificate(c, e, order_recorded);
 }
 
@@ -118,15 +119,15 @@ static int finish_order(struct certificates *c, const char *fault) {
     got->pem[sizeof got->pem - 1] = got->refusal[sizeof got->refusal - 1] = 0;
     str_make_printable(got->refusal, "");
     if (got->retry_after_s > ACME_RETRY_AFTER_MAX_S) got->retry_after_s = ACME_RETRY_AFTER_MAX_S;
-    int r = o->asked.renewal_info ? record_window(c, &e) : record_order(c, &e);
+    int r = o->asked.renewal_info ? record_renewal_time(c, &e) : record_order_result(c, &e);
     renewal_info_schedule(&c->renewal, e.host, got, clock_mono_ms());
     return r;
 }
 
 /* --- an order in progress -------------------------------------------------------------------- */
 
-/* The CA's request may reach any proxy. Those that are down or have a fault are not awaited. */
-static bool proxies_can_answer(const struct sched *s) {
+/* The CA's request may reach any proxy. Proxies that are down or faulty are not awaited. */
+static bool proxies_ready_for_challenge(const struct sched *s) {
     const Orlop__Routing *r = ingress_settings(&s->state)->routing;
     bool any = false;
     for (size_t i = 0; i < r->n_nodes; i++) {
@@ -144,7 +145,7 @@ static int poll_later(struct operation *op) {
 }
 
 /* Before RULES_ACME the proxies respond to every token. */
-static int publish_token(struct certificates *c) {
+static int publish_challenge_token(struct certificates *c) {
     const struct state *s = &c->sched->state;
     struct certificate_order *o = c->order;
     Orlop__EntryCertificate e = ORLOP__ENTRY_CERTIFICATE__INIT;
@@ -152,9 +153,10 @@ static int publish_token(struct certificates *c) {
     e.challenge_token = o->got.token;
     if (s->rules >= RULES_ACME && !str_eq(ingress_settings(s)->challenge_token, o->got.token))
         return propose_certificate(c, &e, poll_later);
-    if (proxies_can_answer(c->sched)) {
+    if (proxies_ready_for_challenge(c->sched)) {
         *o->got.token = 0;
-        (void) send(o->client.control, "", 1, MSG_NOSIGNAL | MSG_DONTWAIT); /* recv sees an exit */
+        (void) send(o->client.control, "", 1,
+                    MSG_NOSIGNAL | MSG_DONTWAIT); /* recv detects a helper exit */
     }
     return poll_later(&o->op);
 }
@@ -168,7 +170,7 @@ static int poll_order(struct operation *op) {
     if (n != sizeof o->got && (n >= 0 || errno != EAGAIN))
         return finish_order(c, "orlop-fetch exited without a response");
     if (clock_mono_ms() > o->deadline_ms) return finish_order(c, "the ACME order timed out");
-    return *o->got.token ? publish_token(c) : poll_later(op);
+    return *o->got.token ? publish_challenge_token(c) : poll_later(op);
 }
 
 /* --- starting an order ----------------------------------------------------------------------- */
@@ -178,7 +180,7 @@ static struct certificate_order *new_order(struct certificates *c, const char *h
                                         .finish = end_order};
     struct certificate_order *o = c->order = op_new(c->sched, &kind, NULL);
     o->owner = c;
-    o->ver = ingress_ver(&c->sched->state);
+    o->ver = ingress_settings_version(&c->sched->state);
     snprintf(o->asked.host, sizeof o->asked.host, "%s", host);
     return o;
 }
@@ -196,10 +198,10 @@ static void add_order_secrets(const Orlop__StoredRouting *m, struct acme_order *
         memcpy(q->dns.credentials, m->dns_credentials.data, m->dns_credentials.len);
 }
 
-static int start_client(struct operation *op) {
+static int start_acme_helper_step(struct operation *op) {
     struct certificate_order *o = order_of(op);
     struct err err = {0};
-    return spawn_client(o, &err) < 0 ? finish_order(o->owner, err.text) : poll_later(op);
+    return spawn_acme_helper(o, &err) < 0 ? finish_order(o->owner, err.text) : poll_later(op);
 }
 
 static int self_sign(struct operation *op) {
@@ -211,16 +213,16 @@ static int self_sign(struct operation *op) {
 
 static void begin_order(struct certificates *c, const char *host, bool renewal_info) {
     const Orlop__StoredRouting *m = ingress_settings(&c->sched->state);
-    const Orlop__EntryCertificate *current = ingress_issued(&c->sched->state, host);
+    const Orlop__EntryCertificate *current = ingress_acme_certificate(&c->sched->state, host);
     struct certificate_order *o = new_order(c, host);
     struct acme_order *q = &o->asked;
     q->renewal_info = renewal_info;
     snprintf(q->server, sizeof q->server, "%s", m->routing->acme_server);
     snprintf(q->root, sizeof q->root, "%s", m->routing->acme_root);
-    if (current) route_cert_id(current->pem.data, current->pem.len, q->current_id);
+    if (current) route_cert_acme_renewal_id(current->pem.data, current->pem.len, q->current_id);
     if (!renewal_info) add_order_secrets(m, q);
     o->deadline_ms = clock_mono_ms() + acme_timeout_ms(q);
-    op_run(&o->op, start_client);
+    op_run(&o->op, start_acme_helper_step);
 }
 
 /* Returns true if R needed a self-signed certificate. It is stored without a server, so an ACME order stays due. */
@@ -236,16 +238,16 @@ static bool self_sign_if_needed(void *ctx, struct service *svc, const Orlop__Rou
     return true;
 }
 
-static void start_next(struct certificates *c) {
+static void start_next_due_order(struct certificates *c) {
     const struct state *s = &c->sched->state;
-    const char *check = renewal_info_due(&c->renewal, s, clock_mono_ms());
+    const char *check = renewal_info_next_due_host(&c->renewal, s, clock_mono_ms());
     if (s->rules >= RULES_ACME && routes_each(s, self_sign_if_needed, c)) return;
-    const char *host = ingress_next_due(s, clock_unix_ms(), c->turn);
+    const char *host = ingress_next_host_to_order(s, clock_unix_ms(), c->turn);
     if (host || check) begin_order(c, host ? host : check, !host);
 }
 
-/* With many hosts, waiting for the next tick would add a second to each. */
-static int start_successor(struct operation *op) {
+/* With many hosts, waiting for the next tick would add a second to each order. */
+static int start_next_order_step(struct operation *op) {
     struct certificates *c = order_of(op)->owner;
     c->order = NULL;
     certificates_tick(c, op->sched);
@@ -253,15 +255,15 @@ static int start_successor(struct operation *op) {
 }
 
 static int order_recorded(struct operation *op) {
-    return op_delay(op, CERTIFICATES_BUSY_MS, start_successor);
+    return op_delay(op, CERTIFICATES_BUSY_MS, start_next_order_step);
 }
 
 void certificates_tick(struct certificates *c, struct sched *s) {
     c->sched = s;
     if (!s->ready)
         renewal_info_reset(&c->renewal);
-    else if (!c->order && proxies_can_answer(s))
-        start_next(c);
+    else if (!c->order && proxies_ready_for_challenge(s))
+        start_next_due_order(c);
 }
 
 void certificates_close(struct certificates *c) {

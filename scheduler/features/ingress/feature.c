@@ -31,16 +31,16 @@ static bool has_routes_in(const struct spec *spec, const struct service *svc) {
 }
 
 /* A route change replaces no container, so `up` waits for the proxies separately. */
-static bool proxies_lag(const struct describe *d, const struct service *svc) {
+static bool route_change_is_unacked(const struct describe *d, const struct service *svc) {
     const struct app *a = svc->app;
     bool any = has_routes_in(a->spec, svc) || (a->n_history && has_routes_in(a->history[0], svc));
     return any && ingress_settings(d->s)->routing->n_nodes && d->acked_idx < svc->ver;
 }
 
-static int add_progress(struct describe *d, const struct service *svc, bool detailed,
-                        Orlop__ServiceStatus *out) {
+static int add_route_status_notes(struct describe *d, const struct service *svc, bool detailed,
+                                  Orlop__ServiceStatus *out) {
     struct route_lines l = {0};
-    if (proxies_lag(d, svc)) out->settled = false;
+    if (route_change_is_unacked(d, svc)) out->settled = false;
     if (detailed && !describe_routes(d, svc, &l)) return -ENOMEM;
     if (!l.n) return 0;
     char **all = arena_alloc(&d->arena, (out->n_notes + l.n) * sizeof *all);
@@ -63,14 +63,14 @@ static void explain_routes(struct why *w, const struct service *svc) {
 static bool is_misconfigured(const struct state *s, const Orlop__Route *r,
                              const Orlop__RouteInfo *m) {
     const Orlop__Routing *settings = ingress_settings(s)->routing;
-    if (!settings->n_nodes || route_options_closed(r->options)) return true;
+    if (!settings->n_nodes || route_options_disabled_reason(r->options)) return true;
     return str_eq(m->certificate, "none") && !r->self_signed &&
            (!*settings->acme_server || !acme_settings_can_order(settings, r->host));
 }
 
 /* A service has one problem of each kind, so that problem names all affected routes. */
-static int check_routes(const struct problem_sink *to, struct describe *d,
-                        const struct service *svc, const Orlop__Service *def) {
+static int report_route_problems(const struct problem_sink *to, struct describe *d,
+                                 const struct service *svc, const Orlop__Service *def) {
     struct finding f = {
         .kind = PROBLEM_ROUTE_UNAVAILABLE, .service = svc, .delay_ms = PROBLEM_STARTUP_MS};
     bool has_proxies = ingress_settings(d->s)->routing->n_nodes > 0;
@@ -98,31 +98,32 @@ static int check_routes(const struct problem_sink *to, struct describe *d,
     return d->arena.exhausted ? -ENOMEM : 0;
 }
 
-static int derive_problems(const struct problem_sink *to, const struct app *a,
-                           const struct app_facts *facts) {
+static int report_app_route_problems(const struct problem_sink *to, const struct app *a,
+                                     const struct app_facts *facts) {
     void *svc;
     int r = 0;
     for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &svc);) {
-        const struct spec_service *now = routes_def(svc);
+        const struct spec_service *now = routes_active_definition(svc);
         if (!now || (!now->def->n_routes && !*now->def->unread_labels)) continue;
         if (problems_is_monitored(svc) && rule_active(svc))
-            r = check_routes(to, facts->ctx, svc, now->def);
+            r = report_route_problems(to, facts->ctx, svc, now->def);
     }
     return r;
 }
 
-static bool is_in_use(void *ctx, struct service *svc, const Orlop__Route *r) {
+static bool is_route_of_active_service(void *ctx, struct service *svc, const Orlop__Route *r) {
     (void) ctx;
     (void) r;
     return problems_is_monitored(svc) && rule_active(svc);
 }
 
 /* A proxy serves every route, so its failure is one problem of its node. */
-static void check_proxy(const struct problem_sink *to, struct describe *d, const char *node) {
+static void report_proxy_problem(const struct problem_sink *to, struct describe *d,
+                                 const char *node) {
     const struct node *n = state_node(d->s, node);
     if (n && !n->up) return; /* reported as node.down */
     const char *trouble = describe_proxy_trouble(d, node);
-    if (!trouble || !routes_each(d->s, is_in_use, NULL)) return;
+    if (!trouble || !routes_each(d->s, is_route_of_active_service, NULL)) return;
     const struct agents_proxy *p = agents_proxy_of(d->agents, node);
     const struct finding f = {
         .kind = n && !(p && p->idx) ? PROBLEM_PROXY_DOWN : PROBLEM_PROXY_DEGRADED,
@@ -132,12 +133,12 @@ static void check_proxy(const struct problem_sink *to, struct describe *d, const
     problem_report(to, f, "the proxy on node %s: %s", node, trouble);
 }
 
-static void check_proxies(struct sched *s, const struct problem_sink *to) {
+static void report_proxy_problems(struct sched *s, const struct problem_sink *to) {
     const Orlop__Routing *r = ingress_settings(&s->state)->routing;
     struct describe d;
     if (!r->n_nodes) return;
     describe_init(&d, s);
-    for (size_t i = 0; i < r->n_nodes; i++) check_proxy(to, &d, r->nodes[i]);
+    for (size_t i = 0; i < r->n_nodes; i++) report_proxy_problem(to, &d, r->nodes[i]);
     arena_fini(&d.arena);
 }
 
@@ -152,9 +153,9 @@ const struct feature ingress_feature = {
     .data_size = sizeof(struct certificates),
     .stop = stop_ingress,
     .tick = tick_ingress,
-    .service_progress = add_progress,
-    .app_problems = derive_problems,
-    .cluster_problems = check_proxies,
+    .service_progress = add_route_status_notes,
+    .app_problems = report_app_route_problems,
+    .cluster_problems = report_proxy_problems,
     .why_service = explain_routes,
     .view_version = view_proxy_version,
     .view_node = view_proxy,

@@ -6,7 +6,7 @@
 #include "proto/validate/route.h"
 #include "state/routes.h"
 
-bool forward_auth_names(const Orlop__Route *r, const Orlop__Service *def) {
+bool forward_auth_targets_service(const Orlop__Route *r, const Orlop__Service *def) {
     if (!r->options || !r->options->forward_auth) return false;
     const char *name = r->options->forward_auth->service;
     for (size_t i = 0; i < def->n_networks; i++)
@@ -20,11 +20,11 @@ struct auth_search {
     const Orlop__Route *route;
 };
 
-static bool is_candidate(const struct auth_search *q, const struct service *svc) {
-    const struct spec_service *def = routes_def(svc);
+static bool can_be_auth_service(const struct auth_search *q, const struct service *svc) {
+    const struct spec_service *def = routes_active_definition(svc);
     if (!def || !tenant_same(q->from->app->name, svc->app->name) ||
-        !forward_auth_names(q->route, def->def) ||
-        route_check_target(svc->app->spec->app, def->def, NULL) < 0)
+        !forward_auth_targets_service(q->route, def->def) ||
+        route_check_service_is_routable(svc->app->spec->app, def->def, NULL) < 0)
         return false;
     for (size_t i = 0; i < svc->n_vips; i++)
         for (size_t k = 0; k < q->from->n_vips; k++)
@@ -32,9 +32,10 @@ static bool is_candidate(const struct auth_search *q, const struct service *svc)
     return false;
 }
 
-static bool is_second_candidate(void *ctx, struct service *svc, const Orlop__Route *r) {
+static bool stop_at_second_auth_service(void *ctx, struct service *svc, const Orlop__Route *r) {
     struct auth_search *q = ctx;
-    if (r->port != q->route->options->forward_auth->port || !is_candidate(q, svc)) return false;
+    if (r->port != q->route->options->forward_auth->port || !can_be_auth_service(q, svc))
+        return false;
     if (!q->found) q->found = svc;
     return q->found != svc;
 }
@@ -43,6 +44,6 @@ bool forward_auth_resolves(const struct service *svc, const Orlop__Route *r) {
     struct auth_search q = {.from = svc, .route = r};
     void *other;
     for (size_t i = 0; map_next(&svc->app->services, &i, NULL, &other);)
-        if (is_candidate(&q, other)) return true;
-    return !routes_each(svc->app->state, is_second_candidate, &q) && q.found;
+        if (can_be_auth_service(&q, other)) return true;
+    return !routes_each(svc->app->state, stop_at_second_auth_service, &q) && q.found;
 }

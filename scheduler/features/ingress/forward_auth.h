@@ -7,7 +7,7 @@
 #include "scheduler/state/state.h"
 
 /* Whether R has forward authentication with a name or alias of DEF. */
-bool forward_auth_names(const Orlop__Route *r, const Orlop__Service *def);
+bool forward_auth_targets_service(const Orlop__Route *r, const Orlop__Service *def);
 /* Whether a service matches the forward authentication of SVC's route R, unambiguously. */
 bool forward_auth_resolves(const struct service *svc, const Orlop__Route *r);
 

@@ -22,23 +22,24 @@ struct check_search {
     const char *host;
 };
 
-static bool find_check(void *ctx, struct service *svc, const Orlop__Route *r) {
+static bool find_host_due_for_check(void *ctx, struct service *svc, const Orlop__Route *r) {
     struct check_search *search = ctx;
     const int64_t *next_ms = map_get(&search->info->next_check, r->host);
     if ((next_ms && *next_ms > search->now_ms) || !ingress_needs_certificate(svc, r) ||
-        !ingress_issued(svc->app->state, r->host))
+        !ingress_acme_certificate(svc->app->state, r->host))
         return false;
     search->host = r->host;
     return true;
 }
 
-const char *renewal_info_due(struct renewal_info *r, const struct state *s, int64_t now_ms) {
+const char *renewal_info_next_due_host(struct renewal_info *r, const struct state *s,
+                                       int64_t now_ms) {
     struct check_search search = {.info = r, .now_ms = now_ms};
     /* The size limit drops the entries of removed routes. */
-    if (r->ver != ingress_ver(s) || map_len(&r->next_check) > INGRESS_CERTIFICATES_MAX)
+    if (r->ver != ingress_settings_version(s) || map_len(&r->next_check) > INGRESS_CERTIFICATES_MAX)
         renewal_info_reset(r);
-    r->ver = ingress_ver(s);
-    if (s->rules >= RULES_ACME) (void) routes_each(s, find_check, &search);
+    r->ver = ingress_settings_version(s);
+    if (s->rules >= RULES_ACME) (void) routes_each(s, find_host_due_for_check, &search);
     return search.host;
 }
 
@@ -54,7 +55,8 @@ void renewal_info_schedule(struct renewal_info *r, const char *host,
     if (next_ms && map_set(&r->next_check, host, next_ms) < 0) mem_free(next_ms);
 }
 
-int64_t renewal_info_pick(const Orlop__EntryCertificate *c, const struct acme_result *result) {
+int64_t renewal_info_pick_renewal_time(const Orlop__EntryCertificate *c,
+                                       const struct acme_result *result) {
     int64_t start_s = result->window_start_s, end_s = result->window_end_s;
     /* Leaves time to retry, whatever the server suggests. */
     int64_t latest_s = c->until_unix_s - (c->until_unix_s - c->from_unix_s) / 10;

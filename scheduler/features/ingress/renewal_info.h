@@ -14,11 +14,13 @@ struct renewal_info {
 
 void renewal_info_reset(struct renewal_info *r);
 /* A host (borrowed) to check at the monotonic time NOW_MS, or NULL. */
-const char *renewal_info_due(struct renewal_info *r, const struct state *s, int64_t now_ms);
+const char *renewal_info_next_due_host(struct renewal_info *r, const struct state *s,
+                                       int64_t now_ms);
 /* Schedules HOST's next check after RESULT, which is that of a check or of an order. */
 void renewal_info_schedule(struct renewal_info *r, const char *host,
                            const struct acme_result *result, int64_t now_ms);
 /* A renewal time in the untrusted RESULT's window. 0 if the window is invalid, or already has C's renewal time. */
-int64_t renewal_info_pick(const Orlop__EntryCertificate *c, const struct acme_result *result);
+int64_t renewal_info_pick_renewal_time(const Orlop__EntryCertificate *c,
+                                       const struct acme_result *result);
 
 #endif

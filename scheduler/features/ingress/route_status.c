@@ -52,15 +52,16 @@ static bool some_proxy_serves(const struct describe *d) {
 
 /* --- one route ------------------------------------------------------------------------------- */
 
-static bool gets_requests(const struct serving *v, const struct task *t) {
+static bool is_serving_endpoint(const struct serving *v, const struct task *t) {
     Orlop__Endpoint e;
     return t->n_addresses && serving_endpoint(v, t, t->addresses[0].network, &e) && e.serving;
 }
 
 static uint32_t count_serving(const struct service *svc) {
-    const struct serving v = serving_of(svc, NULL);
+    const struct serving v = serving_summarize_service(svc, NULL);
     uint32_t n = 0;
-    list_each (it, &svc->tasks) n += gets_requests(&v, list_entry(it, struct task, service_link));
+    list_each (it, &svc->tasks)
+        n += is_serving_endpoint(&v, list_entry(it, struct task, service_link));
     return n;
 }
 
@@ -70,24 +71,24 @@ char *route_join_faults(struct describe *d, char *first, char *second) {
 
 /* NULL: no replica that gets requests is known to refuse them on PORT. */
 static char *port_trouble(struct describe *d, const struct service *svc, uint32_t port) {
-    const struct serving v = serving_of(svc, NULL);
+    const struct serving v = serving_summarize_service(svc, NULL);
     struct err why;
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
         const struct reach_query q = {.from = t->node, .port = port, .now_ms = d->now_ms};
-        if (rule_serving(t) && reach_of(t, q, &why) == REACH_NO && gets_requests(&v, t))
+        if (rule_serving(t) && reach_of(t, q, &why) == REACH_NO && is_serving_endpoint(&v, t))
             return describe_printf(d, "%s", why.text);
     }
     return NULL;
 }
 
 /* Whether SVC has serving replicas, and the network separates all of them from PROXY. */
-static bool is_cut_off(const struct service *svc, const struct node *proxy) {
-    const struct serving v = serving_of(svc, NULL);
+static bool proxy_reaches_no_replica(const struct service *svc, const struct node *proxy) {
+    const struct serving v = serving_summarize_service(svc, NULL);
     bool any = false;
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        if (!rule_serving(t) || !gets_requests(&v, t)) continue;
+        if (!rule_serving(t) || !is_serving_endpoint(&v, t)) continue;
         if (reach_of(t, (struct reach_query){.from = proxy}, NULL) != REACH_NO) return false;
         any = true;
     }
@@ -100,7 +101,7 @@ static char *backend_trouble(struct describe *d, const struct service *svc, uint
     char *link = NULL;
     for (size_t i = 0; d->s->links && !link && i < r->n_nodes; i++) {
         const struct node *n = state_node(d->s, r->nodes[i]);
-        if (n && is_cut_off(svc, n))
+        if (n && proxy_reaches_no_replica(svc, n))
             link = describe_printf(d, "the proxy on node %s cannot reach the node of any replica",
                                    n->name);
     }
@@ -120,9 +121,9 @@ static char *options_trouble(struct describe *d, const struct service *svc, cons
     const Orlop__Routing *settings = ingress_settings(d->s)->routing;
     const Orlop__RouteOptions *o = r->options;
     struct err why;
-    const char *closed = route_options_closed(o);
+    const char *closed = route_options_disabled_reason(o);
     if (closed) return describe_printf(d, "closed, requests get 503: %.500s", closed);
-    if (routes_users(svc->app->spec, r, &(ProtobufCBinaryData){0}, &why) < 0)
+    if (routes_basic_auth_users(svc->app->spec, r, &(ProtobufCBinaryData){0}, &why) < 0)
         return describe_printf(d, "closed, requests get 503: %s", why.text);
     if (o && o->forward_auth && !forward_auth_resolves(svc, r))
         return describe_printf(d,
@@ -132,7 +133,7 @@ static char *options_trouble(struct describe *d, const struct service *svc, cons
     for (size_t i = 0; i < settings->n_nodes; i++) {
         const struct node *n = state_node(d->s, settings->nodes[i]);
         if (n && n->inventory->rules < RULES_ROUTE_OPTIONS &&
-            routes_is_restricted(svc->app->spec->app, r->host))
+            routes_host_has_extended_route(svc->app->spec->app, r->host))
             return describe_printf(d,
                                    "node %s does not serve it: upgrade Orlop there for route "
                                    "options and wildcard hosts",
@@ -168,7 +169,7 @@ static char *describe_target(struct describe *d, const char *url, const Orlop__R
 /* Returns why the route cannot be served at all, or NULL. */
 static char *route_trouble(struct describe *d, const struct service *svc, const Orlop__Route *r) {
     const char *tenant = svc->app->spec->app->tenant;
-    if (!routes_is_allowed(d->s, tenant, r->host))
+    if (!routes_tenant_may_use_host(d->s, tenant, r->host))
         return describe_printf(d, "tenant %s may no longer use that host name", tenant);
     if (!ingress_settings(d->s)->routing->n_nodes)
         return describe_printf(d,
@@ -229,7 +230,7 @@ static void add_proxy_lines(struct describe *d, struct route_lines *l, bool of_t
 }
 
 bool describe_routes(struct describe *d, const struct service *svc, struct route_lines *ret) {
-    const struct spec_service *now = routes_def(svc);
+    const struct spec_service *now = routes_active_definition(svc);
     *ret = (struct route_lines){0};
     if (!now || (!now->def->n_routes && !*now->def->unread_labels)) return true;
     const Orlop__Service *def = now->def;
@@ -254,8 +255,8 @@ bool describe_routes(struct describe *d, const struct service *svc, struct route
     return !d->arena.exhausted;
 }
 
-int64_t describe_certificate_end(struct describe *d, const struct service *svc,
-                                 const Orlop__Route *r) {
+int64_t describe_certificate_expiry(struct describe *d, const struct service *svc,
+                                    const Orlop__Route *r) {
     Orlop__RouteInfo m = ORLOP__ROUTE_INFO__INIT;
     m.route = (Orlop__Route *) (uintptr_t) r;
     (void) certificate_status(d, svc, &m);
@@ -311,12 +312,12 @@ void api__route_set(struct sched *s, struct bus_stream *stream, const ProtobufCM
     char jwk[ROUTE_CERT_JWK_MAX], thumbprint[ROUTE_CERT_THUMBPRINT_MAX] = "", *key = NULL;
     struct err err = {0};
     int e = ingress_settings(&s->state)->account_key.len ? 0 : cert_new_key(&key, &err);
-    if (key) e = route_cert_account(key, jwk, thumbprint, &err);
+    if (key) e = route_cert_acme_account_jwk(key, jwk, thumbprint, &err);
     r.account_key = (ProtobufCBinaryData){key ? strlen(key) : 0, (uint8_t *) key};
     r.thumbprint = thumbprint;
     if (e < 0)
         bus_fail(stream, e, "%s", err.text);
     else
         api__write(s, stream, ORLOP__ENTRY__WHAT_ROUTE_SET, &r.base, r.request);
-    cert_forget_key(key);
+    cert_wipe_and_free_key(key);
 }

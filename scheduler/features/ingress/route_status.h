@@ -30,8 +30,8 @@ Orlop__RouteInfo *describe_route(struct describe *d, const struct service *svc,
 /* One line for each route of SVC and each failing proxy. False: out of memory. */
 bool describe_routes(struct describe *d, const struct service *svc, struct route_lines *ret);
 /* Expiry as Unix time; 0 if the route has no certificate. */
-int64_t describe_certificate_end(struct describe *d, const struct service *svc,
-                                 const Orlop__Route *r);
+int64_t describe_certificate_expiry(struct describe *d, const struct service *svc,
+                                    const Orlop__Route *r);
 
 method_handler api__route_set;
 method_handler api__route_list;

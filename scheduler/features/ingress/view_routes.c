@@ -65,8 +65,9 @@ static int add_route_port(Orlop__ViewService *out, uint32_t port, struct arena *
     return 0;
 }
 
-static int list_old_addresses(const struct service *svc, const struct spec_service *before,
-                              uint32_t network, struct arena *a, Orlop__ViewRouteName *out) {
+static int list_old_revision_addresses(const struct service *svc, const struct spec_service *before,
+                                       uint32_t network, struct arena *a,
+                                       Orlop__ViewRouteName *out) {
     size_t n = 0;
     list_each (it, &svc->tasks) n++;
     if (!(out->olders = arena_alloc(a, (n + 1) * sizeof *out->olders))) return -ENOMEM;
@@ -83,38 +84,39 @@ static int list_old_addresses(const struct service *svc, const struct spec_servi
 static int add_pem(const struct service *svc, struct arena *a, Orlop__ViewRouteName *out) {
     const Orlop__StoredCertificate *c = ingress_certificate(svc->app->state, out->route->host);
     if (*out->route->certificate)
-        return routes_given_pem(svc->app->spec, out->route, a, &out->pem, NULL) == -ENOMEM ? -ENOMEM
-                                                                                           : 0;
+        return routes_pem_from_secrets(svc->app->spec, out->route, a, &out->pem, NULL) == -ENOMEM
+                   ? -ENOMEM
+                   : 0;
     if (c && !out->route->plain) out->pem = c->last->pem;
     return 0;
 }
 
 /* An older proxy ignores Route.http, and would start to redirect a route that it has served over HTTP. */
-static int keep_http(Orlop__ViewRouteName *m, struct arena *a) {
+static int downgrade_to_plain_http(Orlop__ViewRouteName *m, struct arena *a) {
     if (m->route->http != ORLOP__ROUTE__HTTP__SERVE || *m->route->key) return 0;
     if (!(m->route = arena_copy(a, &m->route->base))) return -ENOMEM;
     m->route->plain = true;
     return 0;
 }
 
-static int add_route_name(const struct service *svc, const struct spec_service *before,
-                          Orlop__Route *r, struct arena *a, Orlop__ViewService *out) {
+static int add_route_to_proxy_view(const struct service *svc, const struct spec_service *before,
+                                   Orlop__Route *r, struct arena *a, Orlop__ViewService *out) {
     Orlop__ViewRouteName *m = arena_alloc(a, sizeof *m);
     if (!m) return -ENOMEM;
     orlop__view_route_name__init(m);
     out->routes[out->n_routes++] = m;
     m->route = r;
-    m->suspends =
-        routes_def(svc)->def->suspend_after_ms || (before && before->def->suspend_after_ms);
+    m->suspends = routes_active_definition(svc)->def->suspend_after_ms ||
+                  (before && before->def->suspend_after_ms);
     m->older = old_route_if_changed(before, r);
-    int e = m->older ? list_old_addresses(svc, before, out->network, a, m) : 0;
+    int e = m->older ? list_old_revision_addresses(svc, before, out->network, a, m) : 0;
     if (!e) e = add_pem(svc, a, m);
-    (void) !routes_users(svc->app->spec, r, &m->users,
-                         NULL); /* without them, the route is closed */
-    if (routes_is_restricted(svc->app->spec->app, r->host))
+    (void) !routes_basic_auth_users(svc->app->spec, r, &m->users,
+                                    NULL); /* without users, the route responds with 503 */
+    if (routes_host_has_extended_route(svc->app->spec->app, r->host))
         m->restricted = steal_ptr(&m->route);
     else if (!e)
-        e = keep_http(m, a);
+        e = downgrade_to_plain_http(m, a);
     return e;
 }
 
@@ -125,7 +127,7 @@ static int add_auth_ports(const Orlop__App *app, const Orlop__Service *def, stru
     for (size_t i = 0; !e && i < app->n_services; i++)
         for (size_t k = 0; !e && k < app->services[i]->n_routes; k++) {
             const Orlop__Route *r = app->services[i]->routes[k];
-            if (forward_auth_names(r, def))
+            if (forward_auth_targets_service(r, def))
                 e = add_route_port(out, r->options->forward_auth->port, a);
         }
     return e;
@@ -134,7 +136,8 @@ static int add_auth_ports(const Orlop__App *app, const Orlop__Service *def, stru
 int view_routes(const struct service *svc, const struct node *node, struct arena *a,
                 Orlop__ViewService *out) {
     const struct state *s = node->state;
-    const struct spec_service *now = svc->app->spec->has_routes ? routes_def(svc) : NULL;
+    const struct spec_service *now =
+        svc->app->spec->has_routes ? routes_active_definition(svc) : NULL;
     if (!now || !ingress_settings(s)->routing->n_nodes) return 0;
     int e = add_auth_ports(svc->app->spec->app, now->def, a, out);
     if (e || !now->def->n_routes) return e;
@@ -147,10 +150,10 @@ int view_routes(const struct service *svc, const struct node *node, struct arena
     for (size_t i = 0; !e && i < now->def->n_routes; i++) {
         Orlop__Route *r = now->def->routes[i];
         const Orlop__Route *old = old_route_if_changed(before, r);
-        if (!routes_is_allowed(s, svc->app->spec->app->tenant, r->host)) continue;
+        if (!routes_tenant_may_use_host(s, svc->app->spec->app->tenant, r->host)) continue;
         e = add_route_port(out, r->port, a);
         if (!e && old) e = add_route_port(out, old->port, a);
-        if (!e && proxy) e = add_route_name(svc, before, r, a, out);
+        if (!e && proxy) e = add_route_to_proxy_view(svc, before, r, a, out);
     }
     return e;
 }

@@ -17,10 +17,10 @@
 
 static void report_memory_limit(struct sched *s, const char *tenant) {
     struct ratelimit *events =
-        tenant_limit_row(s, feature_data(s, &jobs_feature), tenant, sizeof *events);
+        tenant_limit_find_or_add_row(s, feature_data(s, &jobs_feature), tenant, sizeof *events);
     if (events)
-        tenant_limit_report(s, events, tenant,
-                            "scheduler memory: its jobs cannot run; lower `keep` to free some");
+        tenant_limit_emit_event(s, events, tenant,
+                                "scheduler memory: its jobs cannot run; lower `keep` to free some");
 }
 
 static void free_jobs_data(struct sched *s) {
@@ -32,13 +32,13 @@ static size_t runs_allowed(struct sched *s, const struct app *a) {
     const char *tenant = a->spec->app->tenant;
     if (!*tenant || !a->spec->has_jobs) return SIZE_MAX;
     if (cpu_budget_wait_ms(s, a->name, CPU_BUDGET_REQUESTS)) return 0;
-    size_t left = quota_bytes_runs_left(&s->state, tenant);
+    size_t left = quota_bytes_job_runs_left(&s->state, tenant);
     if (!left) report_memory_limit(s, tenant);
     return left < JOBS_TENANT_RUNS ? left : JOBS_TENANT_RUNS;
 }
 
 static int plan_runs(struct sched *s, struct plan *p, const struct app *a, int64_t wall_ms) {
-    return cron_plan_some(p, a, wall_ms, runs_allowed(s, a));
+    return cron_plan_limited(p, a, wall_ms, runs_allowed(s, a));
 }
 
 /* T is the task of run M, or NULL if it has none yet. */
@@ -57,7 +57,7 @@ static bool explain_task(struct why *w, const struct task *t) {
     return run != NULL;
 }
 
-/* The runs that have not ended, and the last one that has. */
+/* Explains the job's schedule, its active runs and the last run that ended. */
 static void explain_job(struct why *w, const struct service *job) {
     const Orlop__JobInfo *m = jobs_schedule(job, NULL) ? describe_job(&w->d, job) : NULL;
     char full[TENANT_FULL_MAX];
@@ -69,7 +69,7 @@ static void explain_job(struct why *w, const struct service *job) {
         if (!ended || !has_ended) explain_run(w, m->runs[i], t);
         has_ended |= ended;
     }
-    if (m && !accepted_job(job))
+    if (m && !accepted_scheduled_job_def(job))
         why_printf(w, "%s: does not run until its release is accepted", job->name);
     else if (m && accepted_has_candidate(job))
         why_printf(w, "%s: runs revision %llu until a newer release is accepted", job->name,
@@ -86,9 +86,9 @@ static void explain_job(struct why *w, const struct service *job) {
 }
 
 /* False: RUN has no result, because it is still active, a user has stopped it, or the next run has replaced it. */
-static bool check_run(const struct problem_sink *to, const struct app_facts *facts,
-                      const struct service *svc, const struct service *run) {
-    const struct task *t = jobs_task(run);
+static bool report_run_result(const struct problem_sink *to, const struct app_facts *facts,
+                              const struct service *svc, const struct service *run) {
+    const struct task *t = jobs_task_of_run(run);
     const char *name = jobs_container_name(run);
     const enum job_stop stopped = jobs_stop_code(run);
     struct finding f = {.kind = PROBLEM_JOB_FAILED, .service = svc};
@@ -104,29 +104,29 @@ static bool check_run(const struct problem_sink *to, const struct app_facts *fac
     }
     if (run->n_resting || !(rule_final(t) || facts->crash_loops(t, to->now_ms))) return false;
     facts->trouble(facts->ctx, t, &why);
-    problem_report(to, f, "%s: %s", name, task_report_cause(why.text));
+    problem_report(to, f, "%s: %s", name, task_report_strip_failed_prefix(why.text));
     return true;
 }
 
-/* The newest run that has a result decides. */
-static void check_job(const struct problem_sink *to, const struct app_facts *facts,
-                      const struct service *svc, const struct runs *all) {
+/* Only the newest run that has a result determines whether the job has failed. */
+static void report_job_problems(const struct problem_sink *to, const struct app_facts *facts,
+                                const struct service *svc, const struct runs *all) {
     const struct runs runs = jobs_runs_of(all, svc->name);
     if (svc->job.stopped || !runs.n) return;
-    (void) problems_check_placement(to, facts, svc, jobs_task(runs.v[0]));
+    (void) problems_check_placement(to, facts, svc, jobs_task_of_run(runs.v[0]));
     for (size_t i = 0; i < runs.n; i++)
-        if (check_run(to, facts, svc, runs.v[i])) return;
+        if (report_run_result(to, facts, svc, runs.v[i])) return;
 }
 
-static int derive_problems(const struct problem_sink *to, const struct app *a,
-                           const struct app_facts *facts) {
+static int report_app_job_problems(const struct problem_sink *to, const struct app *a,
+                                   const struct app_facts *facts) {
     struct runs runs = {0};
     void *svc;
     if (!a->spec->has_jobs) return 0;
-    int r = jobs_runs(a, &runs);
+    int r = jobs_list_app_runs(a, &runs);
     for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &svc);)
         if (problems_is_monitored(svc) && jobs_schedule(svc, NULL))
-            check_job(to, facts, svc, &runs);
+            report_job_problems(to, facts, svc, &runs);
     mem_free(runs.v);
     return r;
 }
@@ -143,7 +143,7 @@ const struct feature jobs_feature = {
     .fini = free_jobs_data,
     .plan_due = plan_runs,
     .service_status = describe_schedule,
-    .app_problems = derive_problems,
+    .app_problems = report_app_job_problems,
     .why_task = explain_task,
     .why_service = explain_job,
 };

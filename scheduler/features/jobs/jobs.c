@@ -10,7 +10,7 @@
 #include "scheduler/state/rules.h"
 #include "state/jobs.h"
 
-/* Also formats the time in the job's time zone. 0 and "": stopped, or not started yet. */
+/* Also formats the time in the job's time zone. Returns 0 and "" if the schedule is stopped or has not started. */
 static int64_t next_run_time(const struct service *job, char ret[static ZONE_TEXT_MAX]) {
     struct schedule when;
     *ret = '\0';
@@ -35,7 +35,7 @@ int describe_schedule(struct describe *d, const struct service *svc, Orlop__Serv
 }
 
 static const char *state_of(const struct service *run) {
-    const struct task *t = jobs_task(run);
+    const struct task *t = jobs_task_of_run(run);
     if (!t) return "waiting";
     if (jobs_completed(run)) return "completed";
     if (rule_final(t)) return run->n_resting ? "stopped" : "failed";
@@ -44,20 +44,20 @@ static const char *state_of(const struct service *run) {
 }
 
 static char *detail_of(struct describe *d, const struct service *run) {
-    const struct task *t = jobs_task(run);
+    const struct task *t = jobs_task_of_run(run);
     struct err why = {0};
     if (t && run->n_resting && (run->job.text || rule_final(t)))
         return arena_strdup(&d->arena, run->job.text          ? run->job.text
                                        : t->more->orders.kill ? "by `orlop kill`"
                                                               : "by `orlop stop`");
     if (t) describe_trouble(d, t, &why);
-    return arena_strdup(&d->arena, task_report_cause(why.text));
+    return arena_strdup(&d->arena, task_report_strip_failed_prefix(why.text));
 }
 
 Orlop__JobRun *describe_run(struct describe *d, const struct service *run) {
     const Orlop__OneOff *of = jobs_run_of(run);
     const struct service *job = map_get(&run->app->services, of->service);
-    const struct task *t = jobs_task(run);
+    const struct task *t = jobs_task_of_run(run);
     struct schedule when = {0};
     char at[ZONE_TEXT_MAX];
     Orlop__JobRun *m = arena_alloc(&d->arena, sizeof *m);
@@ -105,7 +105,7 @@ static Orlop__JobInfo *describe_job_runs(struct describe *d, const struct servic
 
 Orlop__JobInfo *describe_job(struct describe *d, const struct service *job) {
     struct runs all;
-    if (jobs_runs(job->app, &all) < 0) return NULL;
+    if (jobs_list_app_runs(job->app, &all) < 0) return NULL;
     Orlop__JobInfo *m = describe_job_runs(d, job, &all);
     mem_free(all.v);
     return m;
@@ -114,7 +114,7 @@ Orlop__JobInfo *describe_job(struct describe *d, const struct service *job) {
 static bool add_jobs(struct describe *d, const struct app *a, const char *only,
                      Orlop__JobListAnswer *to) {
     struct runs all = {0};
-    bool ok = jobs_runs(a, &all) == 0;
+    bool ok = jobs_list_app_runs(a, &all) == 0;
     for (size_t i = 0; ok && i < a->spec->app->n_services; i++) {
         const struct service *job = map_get(&a->services, a->spec->app->services[i]->name);
         if (!job || !jobs_schedule(job, NULL) || (*only && !str_eq(only, job->name))) continue;

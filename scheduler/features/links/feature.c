@@ -18,7 +18,7 @@ struct link_watch {
     unsigned differing_ticks; /* for which the reports have differed from the state */
 };
 
-static bool is_recorded(const struct state *s, const Orlop__BlockedLinks *m) {
+static bool links_match_state(const struct state *s, const Orlop__BlockedLinks *m) {
     size_t len, recorded_len;
     if (!s->links) return !m->n_nodes;
     auto_free uint8_t *packed = pb_pack(&m->base, &len);
@@ -27,7 +27,7 @@ static bool is_recorded(const struct state *s, const Orlop__BlockedLinks *m) {
 }
 
 /* NULL: no change, or out of memory. */
-static Orlop__BlockedLinks *find_change(const struct sched *s, struct arena *a) {
+static Orlop__BlockedLinks *compute_links_if_changed(const struct sched *s, struct arena *a) {
     VEC(struct blocked_link) links = {0};
     int r = 0;
     list_each (it, &s->state.nodes_changed) {
@@ -39,22 +39,23 @@ static Orlop__BlockedLinks *find_change(const struct sched *s, struct arena *a) 
             if (faults[i].kind != ORLOP__PATH_FAULT__KIND__MTU) r = vec_push(&links, link);
         }
     }
-    Orlop__BlockedLinks *m =
-        !r && (links.n || s->state.links) ? isolation_decide(&s->state, links.v, links.n, a) : NULL;
+    Orlop__BlockedLinks *m = !r && (links.n || s->state.links)
+                                 ? isolation_find_isolated_nodes(&s->state, links.v, links.n, a)
+                                 : NULL;
     mem_free(links.v);
-    return m && !is_recorded(&s->state, m) ? m : NULL;
+    return m && !links_match_state(&s->state, m) ? m : NULL;
 }
 
 static void on_recorded(void *sched, int status, uint64_t idx) {
     (void) idx;
-    if (status == 0) sched_plan_all(sched);
+    if (status == 0) sched_replan_all_apps(sched);
 }
 
 static void tick_links(struct sched *s, bool may_plan) {
     struct link_watch *w = feature_data(s, &links_feature);
     SCOPED_ARENA(a, ARENA_BYTES);
     Orlop__BlockedLinks *m =
-        may_plan && s->state.rules >= RULES_BLOCKED_LINKS ? find_change(s, &a) : NULL;
+        may_plan && s->state.rules >= RULES_BLOCKED_LINKS ? compute_links_if_changed(s, &a) : NULL;
     if (m && ++w->differing_ticks < CONFIRM_TICKS) return;
     w->differing_ticks = 0;
     /* After a failure, a later tick finds the same change. */

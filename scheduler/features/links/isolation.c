@@ -28,7 +28,7 @@ static int compare_edges(const void *left, const void *right) {
     return (a > b) - (a < b);
 }
 
-static void set_edges(struct graph *g, const struct blocked_link *links, size_t n) {
+static void build_sorted_edges(struct graph *g, const struct blocked_link *links, size_t n) {
     for (size_t i = 0; i < n; i++) {
         g->edges[i] = links[i];
         g->edges[n + i] = (struct blocked_link){links[i].to, links[i].from};
@@ -39,7 +39,7 @@ static void set_edges(struct graph *g, const struct blocked_link *links, size_t 
             g->edges[g->n++] = g->edges[i];
 }
 
-static bool is_route_node(const struct node *n) {
+static bool is_proxy_node(const struct node *n) {
     const Orlop__Routing *r = ingress_settings(n->state)->routing;
     for (size_t i = 0; i < r->n_nodes; i++)
         if (str_eq(r->nodes[i], n->name)) return true;
@@ -58,7 +58,7 @@ static void mark_isolated(struct graph *g, size_t audience) {
     const struct blocked_link *end = g->edges + g->n;
     for (const struct blocked_link *e = g->edges; e < end; e++)
         g->nodes[e->from->number].blocked[audience] +=
-            audience == FOR_ROUTES && is_route_node(e->to) ? STATE_NODES_MAX : 1;
+            audience == FOR_ROUTES && is_proxy_node(e->to) ? STATE_NODES_MAX : 1;
     for (const struct blocked_link *e = g->edges; e < end; e++) {
         struct node_score *from = &g->nodes[e->from->number], *to = &g->nodes[e->to->number];
         from->isolated[audience] |= from->blocked[audience] >= to->blocked[audience];
@@ -93,13 +93,14 @@ static Orlop__BlockedLinks *encode_blocked_links(const struct graph *g, struct a
     return all;
 }
 
-Orlop__BlockedLinks *isolation_decide(const struct state *s, const struct blocked_link *links,
-                                      size_t n, struct arena *a) {
+Orlop__BlockedLinks *isolation_find_isolated_nodes(const struct state *s,
+                                                   const struct blocked_link *links, size_t n,
+                                                   struct arena *a) {
     struct graph g = {.s = s,
                       .edges = arena_alloc(a, (2 * n + 1) * sizeof *g.edges),
                       .nodes = arena_alloc(a, ((size_t) s->last_number + 1) * sizeof *g.nodes)};
     if (!g.edges || !g.nodes) return NULL;
-    set_edges(&g, links, n);
+    build_sorted_edges(&g, links, n);
     mark_isolated(&g, FOR_CLUSTER);
     mark_isolated(&g, FOR_ROUTES);
     return encode_blocked_links(&g, a);

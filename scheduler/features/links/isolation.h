@@ -12,7 +12,8 @@ struct blocked_link {
 };
 
 /* A link may be listed in both directions. The result is in A; NULL: out of memory. */
-Orlop__BlockedLinks *isolation_decide(const struct state *s, const struct blocked_link *links,
-                                      size_t n, struct arena *a);
+Orlop__BlockedLinks *isolation_find_isolated_nodes(const struct state *s,
+                                                   const struct blocked_link *links, size_t n,
+                                                   struct arena *a);
 
 #endif

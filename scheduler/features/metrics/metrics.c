@@ -66,7 +66,7 @@ static const char *member_name(const struct state *s, uint64_t id) {
 static void add_schedulers(struct gather *g) {
     struct sched *s = g->sched;
     struct store_view view = {0};
-    if (s->store) store_get_view(s->store, &view);
+    if (s->store) store_get_membership_status(s->store, &view);
     int64_t *v = ADD_ROW(g, METRICS_OF_CLUSTER, NULL);
     if (v) v[M_HAS_LEADER] = s->ready;
     if (v) v[M_TERM] = (int64_t) view.term;
@@ -130,7 +130,7 @@ static void add_node(struct gather *g, const struct node *n) {
     v[M_MEMORY_RESERVED] = (int64_t) n->memory_reserved_bytes;
 }
 
-static size_t state_column(const struct task *t) {
+static size_t task_state_column(const struct task *t) {
     if (rule_final(t)) return M_ENDED;
     if (t->status.state == ORLOP__TASK_STATE__RUNNING) return M_RUNNING;
     if (t->status.state == ORLOP__TASK_STATE__STOPPING) return M_STOPPING;
@@ -139,10 +139,10 @@ static size_t state_column(const struct task *t) {
 
 static void add_routes(struct gather *g, struct describe *d, const struct service *svc) {
     const Orlop__App *app = svc->app->spec->app;
-    const struct spec_service *now = routes_def(svc);
+    const struct spec_service *now = routes_active_definition(svc);
     for (size_t i = 0; now && i < now->def->n_routes; i++) {
         const Orlop__Route *r = now->def->routes[i];
-        int64_t end_s = describe_certificate_end(d, svc, r);
+        int64_t end_s = describe_certificate_expiry(d, svc, r);
         int64_t *v = end_s <= 0
                          ? NULL
                          : ADD_ROW(g, METRICS_OF_ROUTES, "tenant", app->tenant, "app", app->name,
@@ -164,7 +164,7 @@ static void add_service(struct gather *g, struct describe *d, const struct servi
     v[M_READY] = ready < v[M_WANTED] ? ready : v[M_WANTED];
     v[M_UPDATE_FAILED] = st->update >= ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
     for (size_t i = M_PENDING; i <= M_ENDED; i++) v[i] = 0;
-    list_each (it, &svc->tasks) v[state_column(list_entry(it, struct task, service_link))]++;
+    list_each (it, &svc->tasks) v[task_state_column(list_entry(it, struct task, service_link))]++;
     add_routes(g, d, svc);
 }
 
@@ -196,7 +196,7 @@ static void add_snapshots(struct gather *g) {
         if (!is_visible(g, a)) continue;
         struct standby standby;
         for (size_t k = 0; standby_next(a, &k, &standby);) add_standby(g, &standby);
-        if (snap_health_times(a, add_snapshot_time, g) < 0) g->arena.exhausted = true;
+        if (snap_health_visit_success_times(a, add_snapshot_time, g) < 0) g->arena.exhausted = true;
         const Orlop__SnapVerification *last = snaps_verification(a->state, a->name);
         if (!last) continue;
         int64_t *v = ADD_ROW(g, METRICS_OF_VERIFICATIONS, "tenant", a->spec->app->tenant, "app",
@@ -284,7 +284,8 @@ static void set_request_values(int64_t *v, const Orlop__RequestCounts *m) {
     v[M_RESPONSE_BYTES] = (int64_t) c.response_bytes;
 }
 
-static void add_requests(struct gather *g, const char *node, const Orlop__NodeCounters *m) {
+static void add_route_request_metrics(struct gather *g, const char *node,
+                                      const Orlop__NodeCounters *m) {
     const struct state *s = &g->sched->state;
     struct index added = {0};
     for (size_t i = 0; i < m->n_routes && !g->arena.exhausted; i++) {
@@ -309,10 +310,10 @@ static void on_node_counters(struct gather *g, const char *node, const void *mes
     for (size_t i = 0; !*x->of && i < m->n_values && i < NODE_COUNTER__COUNT; i++)
         v[i] = m->values[i];
     add_containers(g, node, m);
-    if (ingress_is_proxy(&g->sched->state, node)) add_requests(g, node, m);
+    if (ingress_is_proxy(&g->sched->state, node)) add_route_request_metrics(g, node, m);
 }
 
-static bool serves_own_routes(const struct gather *g, const struct node *n) {
+static bool serves_visible_routes(const struct gather *g, const struct node *n) {
     void *value;
     if (!ingress_is_proxy(n->state, n->name)) return false;
     for (size_t i = 0; map_next(&n->state->apps, &i, NULL, &value);)
@@ -329,12 +330,12 @@ static void collect_node(struct gather *g, const struct node *n) {
         add_task(g, t);
         query_node = true;
     }
-    if (query_node || serves_own_routes(g, n)) gather_add(g, n->name);
+    if (query_node || serves_visible_routes(g, n)) gather_add_node(g, n->name);
 }
 
 /* --- the request ------------------------------------------------------------------------------ */
 
-static void send_text(struct gather *g) {
+static void send_metrics_text(struct gather *g) {
     struct scrape *x = g->ctx;
     struct buf piece;
     int r = 0;
@@ -355,7 +356,7 @@ static void send_text(struct gather *g) {
 
 /* Without a leader, only scheduler metrics and problems are reported: the state may be stale, and
  * no node is connected. */
-static void fill_scrape(struct gather *g, const Orlop__MetricsRequest *q) {
+static void collect_requested_metrics(struct gather *g, const Orlop__MetricsRequest *q) {
     struct sched *s = g->sched;
     bool unfiltered = !*q->node && !*q->tenant;
     void *value;
@@ -384,7 +385,8 @@ static int check_scrape(const struct sched *s, const Orlop__MetricsRequest *q, s
 }
 
 void api__metrics(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    static const struct gather_ops ops = {sizeof(struct scrape), on_node_counters, send_text, NULL};
+    static const struct gather_ops ops = {sizeof(struct scrape), on_node_counters,
+                                          send_metrics_text, NULL};
     const Orlop__MetricsRequest *q = (const void *) req;
     char of[TENANT_FULL_MAX];
     struct err why = {0};
@@ -399,7 +401,7 @@ void api__metrics(struct sched *s, struct bus_stream *stream, const ProtobufCMes
     snprintf(x->of, sizeof x->of, "%s", of);
     orlop__node_counters_request__init(&x->request);
     x->request.tenant = arena_strdup(&g->arena, q->tenant);
-    fill_scrape(g, q);
+    collect_requested_metrics(g, q);
     gather_send(g, ORLOP__METHOD__NODE_COUNTERS, &x->request.base,
                 &orlop__node_counters__descriptor);
 }

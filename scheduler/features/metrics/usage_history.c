@@ -25,7 +25,7 @@ struct history_call {
 /* Nodes identify a tenant by name, and a removed tenant may have had that name within the last
  * hour. */
 static void clamp_to_tenant_age(struct sched *s, Orlop__UsageHistoryRequest *q) {
-    int64_t age_s = (sched_now_ms(s) - scope_since_ms(s, q->app)) / 1000 + 1;
+    int64_t age_s = (sched_now_ms(s) - scope_tenant_start_ms(s, q->app)) / 1000 + 1;
     if (age_s < (q->seconds ? q->seconds : SERIES_POINTS * SERIES_STEP_MS / 1000))
         q->seconds = (uint32_t) age_s;
 }
@@ -36,13 +36,13 @@ static void init_sums(struct gather *g) {
     if (h->request->hours) {
         h->of_nodes = *h->request;
         h->of_nodes.now_unix_ms = clock_unix_ms();
-        h->of_nodes.since_unix_ms = scope_since_ms(g->sched, h->request->app);
+        h->of_nodes.since_unix_ms = scope_tenant_start_ms(g->sched, h->request->app);
         series_init_window(&h->sums, &h->of_nodes, &g->arena);
         return;
     }
     uint32_t settle_ms = step_ms < HISTORY_SETTLE_MS ? step_ms : HISTORY_SETTLE_MS;
     series_init(&h->sums, h->request, &g->arena, step_ms, (clock_unix_ms() - settle_ms) / step_ms,
-                series_points(h->request, step_ms));
+                series_point_count(h->request, step_ms));
     h->of_nodes = *h->request;
     clamp_to_tenant_age(g->sched, &h->of_nodes);
 }
@@ -63,7 +63,7 @@ static bool node_is_visible(const struct state *s, const char *node, const char 
 static size_t series_limit_for(const struct sched *s, const char *node, size_t before) {
     const struct node *n = state_node(&s->state, node);
     size_t limit = before + SERIES_MAX / 8;
-    if (forward_is_trusted(s, node)) return SERIES_MAX;
+    if (forward_is_scheduler_node(s, node)) return SERIES_MAX;
     if (n)
         list_each (it, &n->tasks) limit++;
     return limit < SERIES_MAX ? limit : SERIES_MAX;
@@ -129,8 +129,9 @@ void api__usage_history(struct sched *s, struct bus_stream *stream, const Protob
         init_sums(g);
     else
         g->arena.exhausted = true;
-    if (*q.node) gather_add(g, q.node);
-    for (size_t i = 0; !*q.node && map_next(&s->state.nodes, &i, &node, NULL);) gather_add(g, node);
+    if (*q.node) gather_add_node(g, q.node);
+    for (size_t i = 0; !*q.node && map_next(&s->state.nodes, &i, &node, NULL);)
+        gather_add_node(g, node);
     gather_send(g, ORLOP__METHOD__USAGE_HISTORY, &h->of_nodes.base,
                 &orlop__usage_history_answer__descriptor);
 }

@@ -16,9 +16,9 @@ enum { BATCH_MAX = 64, COPIES_AT_ONCE = 4, CAPTURE_RETRY_MS = 100, CAPTURE_PATIE
 /* The attempts to take one snapshot. */
 struct capture {
     struct sandbox_driver *driver;
-    bool running, wanted; /* WANTED: since the last tick */
+    bool running, wanted; /* WANTED: its result was polled since the last tick */
     int64_t first_ms, retry_ms;
-    struct err failure; /* final */
+    struct err failure; /* set once retries have ended */
 };
 
 static struct sandbox_driver *driver_of(const struct sched *s) {
@@ -31,7 +31,7 @@ static void poll_after(struct sandbox_driver *d, int64_t ms) {
     if (!timer_active(&d->timer)) timer_start(&d->timer, d->sched->loop, ms, poll_sandboxes, d);
 }
 
-bool sandbox_node_is_current(const struct sched *s, const Orlop__Sandbox *m, const struct task *t) {
+bool sandbox_node_has_acked(const struct sched *s, const Orlop__Sandbox *m, const struct task *t) {
     return agents_info_of(s->agents, t->node->name).acked_idx >= m->mod;
 }
 
@@ -53,8 +53,8 @@ static const char *capture_error(const struct sandbox_driver *d, const char *sna
 }
 
 /* The node must know of a pause first, to keep the guest frozen afterwards. */
-static void capture_sandbox(struct sandbox_driver *d, const Orlop__Sandbox *m, const char *name,
-                            bool with_memory) {
+static void start_sandbox_snapshot(struct sandbox_driver *d, const Orlop__Sandbox *m,
+                                   const char *name, bool with_memory) {
     const struct state *s = &d->sched->state;
     const int64_t now_ms = clock_mono_ms();
     struct capture *c = map_get(&d->captures, name);
@@ -64,8 +64,8 @@ static void capture_sandbox(struct sandbox_driver *d, const Orlop__Sandbox *m, c
         *c = (struct capture){.driver = d, .wanted = true, .first_ms = now_ms};
     }
     if (c->running) return;
-    if (now_ms < c->retry_ms || (m->phase == SANDBOX_PAUSING &&
-                                 !sandbox_node_is_current(d->sched, m, sandbox_task(s, m)))) {
+    if (now_ms < c->retry_ms ||
+        (m->phase == SANDBOX_PAUSING && !sandbox_node_has_acked(d->sched, m, sandbox_task(s, m)))) {
         poll_after(d, SANDBOX_ACK_POLL_MS);
         return;
     }
@@ -80,7 +80,7 @@ static void capture_sandbox(struct sandbox_driver *d, const Orlop__Sandbox *m, c
                                .ctx = c});
 }
 
-static void forget_captures(struct sandbox_driver *d) {
+static void free_unused_captures(struct sandbox_driver *d) {
     const char *name;
     void *value;
     for (size_t i = 0; map_next(&d->captures, &i, &name, &value);) {
@@ -98,8 +98,9 @@ static bool is_active(const struct node *n) {
 }
 
 /* A drained node may be switched off, so its snapshots need a copy. NULL: M needs none, or no node can take it. */
-static const struct node *copy_target(const struct state *s, const Orlop__Snap *m) {
-    const struct node *holder = m->of_sandbox ? snap_holder_of_all(s, m) : NULL, *target = NULL;
+static const struct node *pick_drain_copy_node(const struct state *s, const Orlop__Snap *m) {
+    const struct node *holder = m->of_sandbox ? snap_live_node_with_all_parts(s, m) : NULL,
+                      *target = NULL;
     void *value;
     if (!holder || holder->mode != ORLOP__NODE_MODE__NODE_DRAINING) return NULL;
     for (size_t i = 0; map_next(&s->nodes, &i, NULL, &value);) {
@@ -111,25 +112,25 @@ static const struct node *copy_target(const struct state *s, const Orlop__Snap *
     return target;
 }
 
-uint32_t sandbox_driver_copies(const struct node *n) {
+uint32_t sandbox_driver_count_drain_copies(const struct node *n) {
     const Orlop__Snap *m;
     uint32_t pending = 0;
     for (size_t i = 0; (m = snaps_next(n->state, &i));)
-        pending += copy_target(n->state, m) && snap_is_on(n->state, m, n->name);
+        pending += pick_drain_copy_node(n->state, m) && snap_is_on(n->state, m, n->name);
     return pending;
 }
 
-/* A capture can end after its owner has given up on it. */
-static void maintain_snapshots(struct sandbox_driver *d) {
+/* A capture can finish after its sandbox or template has abandoned it, which leaves an unowned snapshot. */
+static void prune_and_evacuate_snapshots(struct sandbox_driver *d) {
     const struct state *s = &d->sched->state;
     const Orlop__Snap *m;
     unsigned copying = 0;
     for (size_t i = 0; (m = snaps_next(s, &i));) {
-        const struct node *target = copying < COPIES_AT_ONCE ? copy_target(s, m) : NULL;
+        const struct node *target = copying < COPIES_AT_ONCE ? pick_drain_copy_node(s, m) : NULL;
         if (m->of_sandbox && !sandbox_snapshot_is_owned(s, m)) {
-            temporary_remove(d->sched, m);
+            temporary_propose_snapshot_removal(d->sched, m);
         } else if (target) {
-            (void) replication_request(snapshots_of(d->sched), m, target->name);
+            (void) replication_start_if_needed(snapshots_of(d->sched), m, target->name);
             copying++;
         }
     }
@@ -145,14 +146,14 @@ struct batch {
     size_t n;
 };
 
-bool sandbox_driver_may_propose(struct sched *s, const char *id, uint64_t mod) {
+bool sandbox_driver_claim_proposal(struct sched *s, const char *id, uint64_t mod) {
     struct map *proposed = &driver_of(s)->proposed;
     void *const mark = (void *) (uintptr_t) mod; /* NOLINT(performance-no-int-to-ptr) */
     return map_get(proposed, id) != mark && map_set(proposed, id, mark) == 0;
 }
 
 static void add_change(struct batch *b, const char *id, uint64_t mod) {
-    if (!sandbox_driver_may_propose(b->driver->sched, id, mod)) return;
+    if (!sandbox_driver_claim_proposal(b->driver->sched, id, mod)) return;
     Orlop__Entry *e = arena_alloc(&b->arena, sizeof *e);
     Orlop__SandboxChange *change = arena_copy(&b->arena, &b->plan.change.base);
     if (!e || !change || b->arena.exhausted) return;
@@ -166,7 +167,8 @@ static void advance_sandbox(struct batch *b, const Orlop__Sandbox *m) {
     const enum lifecycle_step step =
         lifecycle_next(&b->plan, m, capture_error(b->driver, m->snapshot));
     if (step == LIFECYCLE_CHANGE) add_change(b, m->id, m->mod);
-    if (step == LIFECYCLE_CAPTURE) capture_sandbox(b->driver, m, m->snapshot, !m->without_memory);
+    if (step == LIFECYCLE_CAPTURE)
+        start_sandbox_snapshot(b->driver, m, m->snapshot, !m->without_memory);
 }
 
 static void advance_template(struct batch *b, const Orlop__SandboxTemplate *t) {
@@ -174,8 +176,8 @@ static void advance_template(struct batch *b, const Orlop__SandboxTemplate *t) {
         lifecycle_next_of_template(&b->plan, t, capture_error(b->driver, t->snapshot));
     if (step == LIFECYCLE_CHANGE) add_change(b, t->id, t->mod);
     if (step == LIFECYCLE_CAPTURE)
-        capture_sandbox(b->driver, map_get(&b->plan.state->sandboxes, t->source), t->snapshot,
-                        true);
+        start_sandbox_snapshot(b->driver, map_get(&b->plan.state->sandboxes, t->source),
+                               t->snapshot, true);
 }
 
 static void on_batch_applied(void *ctx, int status, uint64_t idx) {
@@ -212,7 +214,7 @@ int sandbox_driver_await(struct sandbox_wait *w, op_step *next) {
     return op_await(w->op, next);
 }
 
-static void wake_all(struct sandbox_driver *d) {
+static void resume_waiting_requests(struct sandbox_driver *d) {
     list_each_safe (it, &d->waiting) {
         list_del(it);
         op_resume(list_entry(it, struct sandbox_wait, link)->op, &(struct err){0});
@@ -220,24 +222,24 @@ static void wake_all(struct sandbox_driver *d) {
     poll_sandboxes(d);
 }
 
-static void on_sandboxes_turn(struct sched_waiter *w) {
+static void wake_on_state_change(struct sched_waiter *w) {
     struct sandbox_driver *d = container_of(w, struct sandbox_driver, waiter);
     if (d->seen_idx == d->sched->state.applied_idx) return;
     d->seen_idx = d->sched->state.applied_idx;
-    wake_all(d);
+    resume_waiting_requests(d);
 }
 
 void sandbox_driver_tick(struct sched *s, bool may_plan) {
     struct sandbox_driver *d = driver_of(s);
     map_fini(&d->proposed);
-    wake_all(d);
-    if (!d->proposing) forget_captures(d);
-    if (may_plan) maintain_snapshots(d);
+    resume_waiting_requests(d);
+    if (!d->proposing) free_unused_captures(d);
+    if (may_plan) prune_and_evacuate_snapshots(d);
 }
 
 void sandbox_driver_start(struct sched *s) {
     struct sandbox_driver *d = driver_of(s);
-    *d = (struct sandbox_driver){.sched = s, .waiter.turn = on_sandboxes_turn};
+    *d = (struct sandbox_driver){.sched = s, .waiter.turn = wake_on_state_change};
     list_init(&d->waiting);
     sched_add_waiter(s, &d->waiter);
 }

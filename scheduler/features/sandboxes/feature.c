@@ -4,8 +4,8 @@
 #include "request.h"
 #include "scheduler/features/descriptors.h"
 
-/* A run that should have ended may connect nowhere. */
-static int view_sandbox(const struct task *t, struct arena *a, Orlop__TaskSpec *out) {
+/* A sandbox that could not be paused at its deadline loses all egress. */
+static int add_sandbox_orders_to_task(const struct task *t, struct arena *a, Orlop__TaskSpec *out) {
     char egress[EGRESS_POLICY_MAX];
     if (!*t->def->def->sandbox) return 0;
     const Orlop__Sandbox *m = sandbox_of_service(t->service);
@@ -13,7 +13,7 @@ static int view_sandbox(const struct task *t, struct arena *a, Orlop__TaskSpec *
     orlop__sandbox_orders__init(out->sandbox);
     out->sandbox->pausing = m && m->phase == SANDBOX_PAUSING;
     out->sandbox->egress = arena_strdup(
-        a, m && !lifecycle_is_overdue(m)
+        a, m && !lifecycle_pause_is_overdue(m)
                ? manifest_egress(t->service->app->state, m->tenant, m->settings->network, egress)
                : EGRESS_NONE);
     return out->sandbox->egress ? 0 : -ENOMEM;
@@ -55,7 +55,7 @@ const struct feature sandboxes_feature = {
     .stop = sandbox_driver_stop,
     .fini = sandbox_driver_fini,
     .tick = sandbox_driver_tick,
-    .drain_copies = sandbox_driver_copies,
+    .drain_copies = sandbox_driver_count_drain_copies,
     .drain_hint = explain_drain,
-    .view_task = view_sandbox,
+    .view_task = add_sandbox_orders_to_task,
 };

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The deciders (request.h) of the methods that change a sandbox. */
+/* Handlers of the methods that change a sandbox. Each has a decide_ callback (request.h). */
 #include "info.h"
 #include "manifest.h"
 #include "proto/base/clock.h"
@@ -28,11 +28,11 @@ static int respond_with_info(struct sandbox_request *r, struct sandbox_plan *p,
     return DECIDED_RESPOND;
 }
 
-/* The run ends by itself if its node is slow or down, so the client is not kept waiting for that. */
-static bool awaits_end_of_run(const struct sandbox_request *r, const struct sandbox_plan *p,
-                              const Orlop__Sandbox *m) {
+/* The client does not wait for a slow or down node: the sandbox's app is removed eventually anyway. */
+static bool should_wait_for_vm_removal(const struct sandbox_request *r,
+                                       const struct sandbox_plan *p, const Orlop__Sandbox *m) {
     const struct task *t = sandbox_task(p->state, m);
-    return !sandbox_run_is_gone(p->state, m) && (!t || !t->node || t->node->up) &&
+    return !sandbox_app_is_gone(p->state, m) && (!t || !t->node || t->node->up) &&
            clock_mono_ms() - r->began_ms < NODE_PATIENCE_MS;
 }
 
@@ -42,7 +42,7 @@ static char *make_token(struct sandbox_plan *p) {
     char token[2 * SANDBOX_ID_LEN + 1];
     run_make_id(NULL, token);
     run_make_id(NULL, token + SANDBOX_ID_LEN);
-    return plan_text(p, token);
+    return plan_strdup(p, token);
 }
 
 static bool has_key(Orlop__KeyValue *const *list, size_t n, const char *key) {
@@ -51,7 +51,7 @@ static bool has_key(Orlop__KeyValue *const *list, size_t n, const char *key) {
     return false;
 }
 
-/* Processes in a snapshot have their variables, so new commands get them too. */
+/* Processes in a snapshot keep the template's environment variables, so new commands get them too. */
 static Orlop__SandboxSettings *merge_settings(struct arena *a, const Orlop__SandboxCreateRequest *q,
                                               const Orlop__SandboxTemplate *t) {
     if (q->fork && t->settings) return t->settings;
@@ -120,15 +120,16 @@ static int decide_resume(struct sandbox_request *r, struct sandbox_plan *p, cons
     if (r->stage == STAGE_RESUMING && *m->error)
         return err_say(why, -EIO, "cannot resume the sandbox, which stays paused: %.200s",
                        m->error);
-    if (m->moving || awaits_end_of_run(r, p, m)) return DECIDED_WAIT;
-    if (sandbox_swap(p->state, m) ||
+    if (m->moving || should_wait_for_vm_removal(r, p, m)) return DECIDED_WAIT;
+    if (sandbox_active_swap(p->state, m) ||
         (sandbox_app(p->state, m) && !sandbox_app(p->state, m)->removing))
         return err_say(why, -EBUSY, "the sandbox's previous run has not ended yet; retry");
     int e = run_plan_resume(p, m, timeout_ms, !q->without_memory, why);
     return e < 0 ? e : DECIDED_CHANGE;
 }
 
-static int decide_connection(struct sandbox_request *r, struct sandbox_plan *p, struct err *why) {
+static int decide_connect_request(struct sandbox_request *r, struct sandbox_plan *p,
+                                  struct err *why) {
     const Orlop__SandboxRequest *q = r->wish;
     const Orlop__Sandbox *m = sandbox_lookup(p->state, q->tenant, q->id, why);
     uint64_t timeout_ms;
@@ -148,7 +149,7 @@ static int decide_connection(struct sandbox_request *r, struct sandbox_plan *p, 
 }
 
 void api__sandbox_connect(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
-    sandbox_request_begin(s, stream, req, NULL, decide_connection);
+    sandbox_request_begin(s, stream, req, NULL, decide_connect_request);
 }
 
 static int decide_timeout(struct sandbox_request *r, struct sandbox_plan *p, struct err *why) {
@@ -194,7 +195,7 @@ static int decide_network(struct sandbox_request *r, struct sandbox_plan *p, str
         return e < 0 ? e : DECIDED_CHANGE;
     }
     const struct task *t = m->phase == SANDBOX_PAUSED ? NULL : sandbox_task(p->state, m);
-    if (!t || !t->node || sandbox_node_is_current(r->op.sched, m, t))
+    if (!t || !t->node || sandbox_node_has_acked(r->op.sched, m, t))
         return respond_with_info(r, p, m, false);
     if (t->node->up && clock_mono_ms() - r->began_ms < NODE_PATIENCE_MS)
         return DECIDED_WAIT_FOR_NODE;
@@ -217,7 +218,8 @@ static int decide_pause(struct sandbox_request *r, struct sandbox_plan *p, struc
     if (m->phase == SANDBOX_PAUSED && r->stage == STAGE_FIRST)
         return err_say(why, -EALREADY, "sandbox %s is already paused", m->id);
     if (m->phase == SANDBOX_PAUSED)
-        return awaits_end_of_run(r, p, m) ? DECIDED_WAIT : respond_with_info(r, p, m, false);
+        return should_wait_for_vm_removal(r, p, m) ? DECIDED_WAIT
+                                                   : respond_with_info(r, p, m, false);
     if (r->stage == STAGE_ASKED && m->phase != SANDBOX_PAUSING)
         return *m->error ? err_say(why, -EIO, "cannot pause the sandbox: %.200s", m->error)
                          : respond_with_info(r, p, m, false); /* another request has resumed it */
@@ -237,12 +239,13 @@ static int decide_removal(struct sandbox_request *r, struct sandbox_plan *p, str
     if (m) {
         Orlop__Sandbox *next = plan_edit_sandbox(p, m);
         next->phase = SANDBOX_REMOVING;
-        next->snapshot = next->error = plan_text(p, "");
+        next->snapshot = next->error = plan_strdup(p, "");
         return DECIDED_CHANGE;
     }
     if (!r->proposals) return -ENOENT;
     m = map_get(&p->state->sandboxes, q->id);
-    const bool lingers = m && (awaits_end_of_run(r, p, m) || sandbox_run_is_gone(p->state, m));
+    const bool lingers =
+        m && (should_wait_for_vm_removal(r, p, m) || sandbox_app_is_gone(p->state, m));
     return lingers ? DECIDED_WAIT : DECIDED_RESPOND;
 }
 

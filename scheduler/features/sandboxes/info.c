@@ -10,16 +10,16 @@
 
 static char unavailable[] = "unavailable";
 
-static void describe_pause(struct arena *a, const struct state *s, const Orlop__Sandbox *m,
-                           Orlop__SandboxInfo *info) {
+static void set_paused_info(struct arena *a, const struct state *s, const Orlop__Sandbox *m,
+                            Orlop__SandboxInfo *info) {
     struct err why = {0};
     if (sandbox_check_saved_disk(s, m->tenant, m->snapshot, &why) == 0) return;
     info->state = unavailable;
     info->reason = arena_strdup(a, why.text);
 }
 
-static void describe_run(struct arena *a, const struct state *s, const Orlop__Sandbox *m,
-                         Orlop__SandboxInfo *info) {
+static void set_running_info(struct arena *a, const struct state *s, const Orlop__Sandbox *m,
+                             Orlop__SandboxInfo *info) {
     static char restarted[] = "its micro-VM has crashed, or its node has restarted";
     const struct task *t = sandbox_task(s, m);
     struct err why = {0};
@@ -55,8 +55,8 @@ Orlop__SandboxInfo *sandbox_info(struct arena *a, const struct state *s, const O
                                  ? m->started_unix_ms + (int64_t) m->timeout_ms
                                  : m->deadline_unix_ms;
     info->memory_lost = m->memory_lost;
-    if (m->phase != SANDBOX_PAUSED) describe_run(a, s, m, info);
-    if (m->phase == SANDBOX_PAUSED) describe_pause(a, s, m, info);
+    if (m->phase != SANDBOX_PAUSED) set_running_info(a, s, m, info);
+    if (m->phase == SANDBOX_PAUSED) set_paused_info(a, s, m, info);
     return a->exhausted ? NULL : info;
 }
 
@@ -88,7 +88,7 @@ static void respond_with_list(struct bus_stream *stream, const struct arena *a,
         bus_respond_pb(stream, list);
 }
 
-/* An ID opens the sandbox's public ports. */
+/* The full ID is a credential: it gives access to the sandbox's public ports. */
 static void redact_sandbox(struct arena *a, Orlop__SandboxInfo *m) {
     char *reason = arena_strdup(a, m->reason), *id = reason ? strstr(reason, m->id) : NULL;
     if (id) memset(id + SANDBOX_SHORT_ID_LEN, '.', SANDBOX_ID_LEN - SANDBOX_SHORT_ID_LEN);

@@ -9,10 +9,12 @@
 #include "scheduler/state/swap_locks.h"
 
 enum {
-    UNPLACED_MS = 15000,  /* it fitted when it was planned, but another start may have won */
-    ERROR_KEPT_MS = 5000, /* for the request that waits for the row */
+    UNPLACED_MS =
+        15000, /* the sandbox fitted when planned, but another may have taken the capacity */
+    ERROR_KEPT_MS = 5000, /* so that a waiting request can read the error */
     PAUSE_RETRY_MS = 60000,
-    MEMORY_PATIENCE_MS = 300000, /* after the deadline; then its files alone are saved */
+    MEMORY_PATIENCE_MS =
+        300000, /* past the deadline by this much, a pause saves only the sandbox's files */
 };
 
 const struct task *lifecycle_running_task(const struct state *s, const Orlop__Sandbox *m,
@@ -32,23 +34,24 @@ const struct task *lifecycle_running_task(const struct state *s, const Orlop__Sa
 
 /* --- STARTING --- */
 
-/* Returns NULL while the run may still start. */
+/* Returns NULL while the sandbox may still start. */
 static const char *start_failure(const struct sandbox_plan *p, const Orlop__Sandbox *m) {
     char key[TENANT_FULL_MAX];
-    const Orlop__Swap *w = snaps_swap(p->state, sandbox_app_key(m, key));
+    const Orlop__Swap *w = snaps_find_app_swap(p->state, sandbox_app_key(m, key));
     const struct task *t = sandbox_task(p->state, m);
     if (w && (w->back || w->phase == ORLOP__SWAP__PHASE__FAILED)) return w->text;
     for (const struct task *k = t; k; k = k->older)
         if (rule_final(k) || k->status.failures)
             return *k->status.reason ? k->status.reason : "its micro-VM has exited";
     if (t && !t->node && p->now_ms - t->created_ms > UNPLACED_MS) return "no node has room for it";
-    if (sandbox_run_is_gone(p->state, m)) return "its start was interrupted";
+    if (sandbox_app_is_gone(p->state, m)) return "its start was interrupted";
     if (p->now_ms < m->deadline_unix_ms) return NULL;
     return t && *t->status.reason ? t->status.reason : "it has not started within ten minutes";
 }
 
 /* A sandbox that has a snapshot of its own keeps it until it runs. */
-static enum lifecycle_step next_of_starting(struct sandbox_plan *p, const Orlop__Sandbox *m) {
+static enum lifecycle_step next_step_while_starting(struct sandbox_plan *p,
+                                                    const Orlop__Sandbox *m) {
     const struct task *t = lifecycle_running_task(p->state, m, NULL);
     const char *failure = t ? NULL : start_failure(p, m);
     if (!t && !failure) return LIFECYCLE_WAIT;
@@ -56,12 +59,12 @@ static enum lifecycle_step next_of_starting(struct sandbox_plan *p, const Orlop_
     next->moving = false;
     if (t) {
         next->phase = SANDBOX_RUNNING;
-        next->snapshot = plan_text(p, "");
+        next->snapshot = plan_strdup(p, "");
         next->deadline_unix_ms = p->now_ms + (int64_t) m->timeout_ms;
         if (*t->more->not_resumed) next->memory_lost = t->more->not_resumed;
     } else {
         next->phase = *m->snapshot ? SANDBOX_PAUSED : SANDBOX_REMOVING;
-        next->error = plan_text(p, failure);
+        next->error = plan_strdup(p, failure);
         next->deadline_unix_ms = p->now_ms + (*m->snapshot ? 0 : ERROR_KEPT_MS);
     }
     return LIFECYCLE_CHANGE;
@@ -69,13 +72,13 @@ static enum lifecycle_step next_of_starting(struct sandbox_plan *p, const Orlop_
 
 /* --- RUNNING and PAUSING --- */
 
-bool lifecycle_is_overdue(const Orlop__Sandbox *m) {
+bool lifecycle_pause_is_overdue(const Orlop__Sandbox *m) {
     return m->phase == SANDBOX_RUNNING && m->pause_failed_unix_ms >= m->deadline_unix_ms;
 }
 
 /* The interval grows while the sandbox is overdue. */
 static bool may_retry_pause(const Orlop__Sandbox *m, int64_t now_ms) {
-    const int64_t overdue_ms = lifecycle_is_overdue(m) ? now_ms - m->deadline_unix_ms : 0;
+    const int64_t overdue_ms = lifecycle_pause_is_overdue(m) ? now_ms - m->deadline_unix_ms : 0;
     return now_ms - m->pause_failed_unix_ms >= PAUSE_RETRY_MS + overdue_ms / 4;
 }
 
@@ -84,7 +87,8 @@ bool lifecycle_can_move(const struct state *s, const Orlop__Sandbox *m, struct e
     return t && run_choose_node(s, t->def, NULL, why);
 }
 
-static enum lifecycle_step next_of_running(struct sandbox_plan *p, const Orlop__Sandbox *m) {
+static enum lifecycle_step next_step_while_running(struct sandbox_plan *p,
+                                                   const Orlop__Sandbox *m) {
     const struct task *t = sandbox_task(p->state, m);
     struct err why = {0};
     if (p->now_ms < m->deadline_unix_ms) {
@@ -106,10 +110,10 @@ static enum lifecycle_step next_of_running(struct sandbox_plan *p, const Orlop__
     return LIFECYCLE_CHANGE;
 }
 
-static enum lifecycle_step next_of_pausing(struct sandbox_plan *p, const Orlop__Sandbox *m,
-                                           const char *capture_error) {
+static enum lifecycle_step next_step_while_pausing(struct sandbox_plan *p, const Orlop__Sandbox *m,
+                                                   const char *capture_error) {
     struct err why = {0};
-    const bool saved = sandbox_snapshot(p->state, m->tenant, m->snapshot) != NULL;
+    const bool saved = sandbox_find_snapshot(p->state, m->tenant, m->snapshot) != NULL;
     if (!saved && !capture_error && lifecycle_running_task(p->state, m, &why))
         return LIFECYCLE_CAPTURE;
     Orlop__Sandbox *next = plan_edit_sandbox(p, m);
@@ -120,43 +124,43 @@ static enum lifecycle_step next_of_pausing(struct sandbox_plan *p, const Orlop__
     }
     next->phase = SANDBOX_RUNNING;
     next->moving = false;
-    next->snapshot = plan_text(p, "");
-    next->error = plan_text(p, capture_error ? capture_error : why.text);
+    next->snapshot = plan_strdup(p, "");
+    next->error = plan_strdup(p, capture_error ? capture_error : why.text);
     next->pause_failed_unix_ms = p->now_ms;
     return LIFECYCLE_CHANGE;
 }
 
 /* --- PAUSED and REMOVING --- */
 
-/* Whether apply could not end the run earlier, but can now. */
-static bool run_can_be_ended(const struct state *s, const Orlop__Sandbox *m) {
+/* Whether the sandbox's app still exists because a swap blocked its removal, and can be removed now. */
+static bool can_remove_sandbox_app(const struct state *s, const Orlop__Sandbox *m) {
     char key[TENANT_FULL_MAX];
     const struct app *a = sandbox_app(s, m);
-    return ((a && !a->removing) || sandbox_swap(s, m)) &&
+    return ((a && !a->removing) || sandbox_active_swap(s, m)) &&
            swaps_check_removal(s, sandbox_app_key(m, key), NULL) == 0;
 }
 
-static enum lifecycle_step finish_move(struct sandbox_plan *p, const Orlop__Sandbox *m) {
+static enum lifecycle_step plan_resume_after_move(struct sandbox_plan *p, const Orlop__Sandbox *m) {
     struct err why = {0};
     if (run_plan_resume(p, m, m->timeout_ms, true, &why) == 0) return LIFECYCLE_CHANGE;
     plan_init_sandbox(p, p->state, p->arena, p->now_ms);
     plan_edit_sandbox(p, m)->moving = false;
-    p->sandbox.error = plan_text(p, why.text);
+    p->sandbox.error = plan_strdup(p, why.text);
     return LIFECYCLE_CHANGE;
 }
 
 enum lifecycle_step lifecycle_next(struct sandbox_plan *p, const Orlop__Sandbox *m,
                                    const char *capture_error) {
-    if (m->phase == SANDBOX_STARTING) return next_of_starting(p, m);
-    if (m->phase == SANDBOX_RUNNING) return next_of_running(p, m);
-    if (m->phase == SANDBOX_PAUSING) return next_of_pausing(p, m, capture_error);
-    if (run_can_be_ended(p->state, m)) {
+    if (m->phase == SANDBOX_STARTING) return next_step_while_starting(p, m);
+    if (m->phase == SANDBOX_RUNNING) return next_step_while_running(p, m);
+    if (m->phase == SANDBOX_PAUSING) return next_step_while_pausing(p, m, capture_error);
+    if (can_remove_sandbox_app(p->state, m)) {
         (void) plan_edit_sandbox(p, m);
         return LIFECYCLE_CHANGE;
     }
-    if ((m->phase == SANDBOX_PAUSED && !m->moving) || !sandbox_run_is_gone(p->state, m))
+    if ((m->phase == SANDBOX_PAUSED && !m->moving) || !sandbox_app_is_gone(p->state, m))
         return LIFECYCLE_WAIT;
-    if (m->phase == SANDBOX_PAUSED) return finish_move(p, m);
+    if (m->phase == SANDBOX_PAUSED) return plan_resume_after_move(p, m);
     if (*m->error && p->now_ms < m->deadline_unix_ms) return LIFECYCLE_WAIT;
     (void) plan_edit_sandbox(p, m);
     p->change.remove = true;
@@ -175,7 +179,7 @@ enum lifecycle_step lifecycle_next_of_template(struct sandbox_plan *p,
         return LIFECYCLE_CHANGE;
     }
     if (!t->capturing || *t->error) return LIFECYCLE_WAIT;
-    if (sandbox_snapshot(p->state, t->tenant, t->snapshot)) {
+    if (sandbox_find_snapshot(p->state, t->tenant, t->snapshot)) {
         plan_edit_template(p, t)->capturing = false;
         return LIFECYCLE_CHANGE;
     }
@@ -184,7 +188,7 @@ enum lifecycle_step lifecycle_next_of_template(struct sandbox_plan *p,
         (void) err_say(&why, -EBUSY, "sandbox %s was paused meanwhile", source->id);
     else if (source && !capture_error && lifecycle_running_task(p->state, source, &why))
         return LIFECYCLE_CAPTURE;
-    plan_edit_template(p, t)->error = plan_text(p, capture_error ? capture_error : why.text);
+    plan_edit_template(p, t)->error = plan_strdup(p, capture_error ? capture_error : why.text);
     p->template.expires_unix_ms = p->now_ms + ERROR_KEPT_MS;
     return LIFECYCLE_CHANGE;
 }

@@ -24,6 +24,6 @@ const struct task *lifecycle_running_task(const struct state *s, const Orlop__Sa
 /* Whether M will leave its draining node by itself. WHY (may be NULL) gets the obstacle. */
 bool lifecycle_can_move(const struct state *s, const Orlop__Sandbox *m, struct err *why);
 /* M should have been paused at its deadline, but that has failed. */
-bool lifecycle_is_overdue(const Orlop__Sandbox *m);
+bool lifecycle_pause_is_overdue(const Orlop__Sandbox *m);
 
 #endif

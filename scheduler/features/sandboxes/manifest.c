@@ -16,9 +16,9 @@ enum { DEFAULT_CPU_MILLIS = 1000, DEFAULT_MEMORY_MIB = 512, DEFAULT_DISK_MIB = 2
 
 /* --- settings --- */
 
-/* False: it does not fit. */
-static bool join_rules(const Orlop__SandboxNetwork *n, const char *first,
-                       char buf[static EGRESS_POLICY_MAX]) {
+/* Returns false if the list does not fit in BUF. */
+static bool join_allowed_destinations(const Orlop__SandboxNetwork *n, const char *first,
+                                      char buf[static EGRESS_POLICY_MAX]) {
     size_t len = (size_t) snprintf(buf, EGRESS_POLICY_MAX, "%s", first);
     for (size_t i = 0; n && i < n->n_allow && len < EGRESS_POLICY_MAX; i++)
         if (!str_eq(n->allow[i], ALL_ADDRESSES))
@@ -27,7 +27,7 @@ static bool join_rules(const Orlop__SandboxNetwork *n, const char *first,
     return len < EGRESS_POLICY_MAX;
 }
 
-static const char *policy_of_tenant(const struct state *s, const char *tenant) {
+static const char *tenant_egress_policy(const struct state *s, const char *tenant) {
     const Orlop__Tenant *t = state_tenant(s, tenant);
     return t ? t->egress : "";
 }
@@ -38,20 +38,22 @@ const char *manifest_egress(const struct state *s, const char *tenant,
                             char buf[static EGRESS_POLICY_MAX]) {
     const bool open = !network || !network->deny_others ||
                       pb_list_has(network->allow, network->n_allow, ALL_ADDRESSES);
-    if (open && *policy_of_tenant(s, tenant)) return "";
-    return join_rules(network, open ? INTERNET : "", buf) && *buf ? buf : EGRESS_NONE;
+    if (open && *tenant_egress_policy(s, tenant)) return "";
+    return join_allowed_destinations(network, open ? INTERNET : "", buf) && *buf ? buf
+                                                                                 : EGRESS_NONE;
 }
 
 int manifest_check_network(const struct state *s, const char *tenant,
                            const Orlop__SandboxNetwork *network, struct err *why) {
     char policy[EGRESS_POLICY_MAX];
-    if (!join_rules(network, INTERNET, policy))
+    if (!join_allowed_destinations(network, INTERNET, policy))
         return err_say(why, -EINVAL, "the allowed destinations take more than %d characters",
                        EGRESS_POLICY_MAX - 1);
     int r = egress_check(policy, why);
-    if (r < 0 || !*policy_of_tenant(s, tenant)) return r;
-    (void) join_rules(network, "", policy);
-    return *policy ? egress_check_narrows(policy_of_tenant(s, tenant), policy, why) : 0;
+    if (r < 0 || !*tenant_egress_policy(s, tenant)) return r;
+    (void) join_allowed_destinations(network, "", policy);
+    return *policy ? egress_check_within_tenant_policy(tenant_egress_policy(s, tenant), policy, why)
+                   : 0;
 }
 
 int manifest_check_settings(const struct state *s, const char *tenant,
@@ -71,7 +73,8 @@ int manifest_check_settings(const struct state *s, const char *tenant,
 
 /* --- apps --- */
 
-Orlop__SandboxProgram *manifest_program(struct arena *a, const Orlop__SandboxTemplateRequest *q) {
+Orlop__SandboxProgram *manifest_from_template_request(struct arena *a,
+                                                      const Orlop__SandboxTemplateRequest *q) {
     static char name[] = SANDBOX_SERVICE, isolation[] = MICROVM_CLASS;
     Orlop__SandboxProgram *p = pb_list_new(a, &orlop__sandbox_program__descriptor);
     Orlop__App *app = pb_list_new(a, &orlop__app__descriptor);
@@ -97,7 +100,7 @@ Orlop__SandboxProgram *manifest_program(struct arena *a, const Orlop__SandboxTem
 }
 
 /* Returns the text of SANDBOX_SETTINGS. */
-static char *write_guest_settings(struct arena *a, const Orlop__Sandbox *m) {
+static char *encode_guest_settings(struct arena *a, const Orlop__Sandbox *m) {
     json_t *env = json_pack("{s:s, s:s, s:s}", "E2B_SANDBOX", "true", "E2B_SANDBOX_ID", m->id,
                             "E2B_TEMPLATE_ID", m->template_);
     json_auto_t *all = json_pack("{s:s, s:s, s:o}", "user", m->program->user, "start",
@@ -116,7 +119,7 @@ static bool add_guest_settings(struct arena *a, const Orlop__Sandbox *m, Orlop__
     char digest[sizeof "sha256:" + 2 * sizeof hash] = "sha256:";
     Orlop__Content *content = pb_list_new(a, &orlop__content__descriptor);
     Orlop__ContentUse *use = pb_list_new(a, &orlop__content_use__descriptor);
-    char *text = write_guest_settings(a, m);
+    char *text = encode_guest_settings(a, m);
     if (!content || !use || !text) return false;
     content->name = use->source = name;
     content->data = (ProtobufCBinaryData){strlen(text), (uint8_t *) text};
@@ -142,8 +145,8 @@ static bool add_network(struct arena *a, Orlop__App *app) {
     return true;
 }
 
-/* The daemon is root of the guest. After a crash or a reboot of its node, it starts again on the same disk. */
-static bool set_workload(struct arena *a, Orlop__Service *d) {
+/* The daemon runs as root in the guest. After a crash or a reboot of its node, it starts again on the same disk. */
+static bool configure_guest_daemon(struct arena *a, Orlop__Service *d) {
     static char daemon[] = SANDBOX_DAEMON, root[] = "0:0", directory[] = "/", none[] = "none";
     d->restart = pb_list_new(a, &orlop__restart_policy__descriptor);
     d->healthcheck = pb_list_new(a, &orlop__healthcheck__descriptor);
@@ -160,7 +163,8 @@ static bool set_workload(struct arena *a, Orlop__Service *d) {
     return true;
 }
 
-Orlop__App *manifest_of_run(struct arena *a, const struct state *s, const Orlop__Sandbox *m) {
+Orlop__App *manifest_for_sandbox_app(struct arena *a, const struct state *s,
+                                     const Orlop__Sandbox *m) {
     char egress[EGRESS_POLICY_MAX];
     Orlop__App *app = arena_copy(a, &m->program->app->base);
     if (!app) return NULL;
@@ -168,8 +172,8 @@ Orlop__App *manifest_of_run(struct arena *a, const struct state *s, const Orlop_
     app->name = m->app;
     d->sandbox = m->id;
     d->egress = arena_strdup(a, manifest_egress(s, m->tenant, m->settings->network, egress));
-    microvm_set_reservations(app, s->rules);
-    return set_workload(a, d) && add_network(a, app) && add_guest_settings(a, m, app) &&
+    microvm_set_page_table_reservations(app, s->rules);
+    return configure_guest_daemon(a, d) && add_network(a, app) && add_guest_settings(a, m, app) &&
                    !a->exhausted
                ? app
                : NULL;

@@ -7,9 +7,11 @@
 #include "state/table.h"
 
 /* The program of a new template, with the default sizes filled in. NULL: out of memory. */
-Orlop__SandboxProgram *manifest_program(struct arena *a, const Orlop__SandboxTemplateRequest *q);
+Orlop__SandboxProgram *manifest_from_template_request(struct arena *a,
+                                                      const Orlop__SandboxTemplateRequest *q);
 /* NULL: out of memory. */
-Orlop__App *manifest_of_run(struct arena *a, const struct state *s, const Orlop__Sandbox *m);
+Orlop__App *manifest_for_sandbox_app(struct arena *a, const struct state *s,
+                                     const Orlop__Sandbox *m);
 
 /* The egress policy that NETWORK (may be NULL) means for a sandbox of TENANT. It allows nothing if NETWORK is invalid. */
 const char *manifest_egress(const struct state *s, const char *tenant,

@@ -27,7 +27,7 @@ static bool is_same_secret(const char *given, const char *secret) {
     return strlen(given) == strlen(secret) && CRYPTO_memcmp(given, secret, strlen(secret)) == 0;
 }
 
-static bool has_signed(const Orlop__Sandbox *m, const Orlop__SandboxOpenRequest *q) {
+static bool signature_matches_sandbox(const Orlop__Sandbox *m, const Orlop__SandboxOpenRequest *q) {
     uint8_t hash[SHA256_DIGEST_LENGTH];
     char signature[SIGNATURE_LEN + 2] = "v1_";
     auto_free char *text = mem_printf("%s%s%s", q->before, m->access_token, q->after);
@@ -38,17 +38,19 @@ static bool has_signed(const Orlop__Sandbox *m, const Orlop__SandboxOpenRequest 
     return is_same_secret(q->signature, signature);
 }
 
-/* With a single address for all sandboxes, a signed URL does not name one. Anyone can cause this search, so it gets a
- * share of the leader's time. */
-static int find_signer(struct sched *s, const Orlop__SandboxOpenRequest *q,
-                       const Orlop__Sandbox **ret, struct err *why) {
+/* With a single address for all sandboxes, a signed URL does not name one. Anyone can cause this search, so its CPU
+ * time is rate limited. */
+static int find_sandbox_by_signature(struct sched *s, const Orlop__SandboxOpenRequest *q,
+                                     const Orlop__Sandbox **ret, struct err *why) {
     struct sandbox_driver *d = feature_data(s, &sandboxes_feature);
     const int64_t began_ns = clock_mono_ns();
     const Orlop__Sandbox *m;
     if (ratelimit_delay(&d->searches, SEARCH_BURST_NS, began_ns))
         return err_say(why, -EMFILE, "too many requests with signed URLs; retry");
     for (size_t i = 0; (m = rows_next(&s->state.sandboxes, &i));)
-        if ((m->phase != SANDBOX_PAUSED || m->settings->auto_resume) && has_signed(m, q)) break;
+        if ((m->phase != SANDBOX_PAUSED || m->settings->auto_resume) &&
+            signature_matches_sandbox(m, q))
+            break;
     ratelimit_charge(&d->searches, SEARCH_SHARE * (clock_mono_ns() - began_ns), began_ns);
     *ret = m;
     return 0;
@@ -60,9 +62,9 @@ static int authenticate(struct sched *s, const Orlop__SandboxOpenRequest *q,
     if (strlen(q->before) + strlen(q->after) > SIGNED_TEXT_MAX)
         return err_say(why, -EINVAL, "the path is too long");
     *ret = map_get(&s->state.sandboxes, q->id);
-    if (is_signed && !*q->id && find_signer(s, q, ret, why) < 0) return why->code;
+    if (is_signed && !*q->id && find_sandbox_by_signature(s, q, ret, why) < 0) return why->code;
     const Orlop__Sandbox *m = *ret;
-    if (is_signed && (m ? !has_signed(m, q) : !*q->id))
+    if (is_signed && (m ? !signature_matches_sandbox(m, q) : !*q->id))
         return err_say(why, -ENOKEY, "invalid signature");
     if (!m || m->phase == SANDBOX_REMOVING)
         return err_say(why, -ENOENT, "the sandbox was not found: it was killed or has timed out");
@@ -79,8 +81,8 @@ static int resume_for_request(struct sched *s, const Orlop__Sandbox *m, struct e
     struct sandbox_plan plan;
     SCOPED_ARENA(a, SANDBOX_PLAN_BYTES);
     if (*m->error) return err_say(why, -EIO, "cannot resume the sandbox: %.200s", m->error);
-    if (s->restoring || !sandbox_run_is_gone(&s->state, m) ||
-        !sandbox_driver_may_propose(s, m->id, m->mod))
+    if (s->restoring || !sandbox_app_is_gone(&s->state, m) ||
+        !sandbox_driver_claim_proposal(s, m->id, m->mod))
         return 0;
     plan_init_sandbox(&plan, &s->state, &a, sched_now_ms(s));
     int r = run_plan_resume(&plan, m, SANDBOX_DEFAULT_TIMEOUT_MS, true, why);
@@ -90,7 +92,7 @@ static int resume_for_request(struct sched *s, const Orlop__Sandbox *m, struct e
     return r < 0 ? err_set(why, r, "cannot resume the sandbox") : 0;
 }
 
-static int check_phase(struct sched *s, const Orlop__Sandbox *m, struct err *why) {
+static int check_running_or_auto_resume(struct sched *s, const Orlop__Sandbox *m, struct err *why) {
     if (m->phase == SANDBOX_RUNNING) return 0;
     if (m->phase == SANDBOX_PAUSED && !m->moving) {
         int r = m->settings->auto_resume ? resume_for_request(s, m, why)
@@ -107,7 +109,7 @@ void api__sandbox_open(struct sched *s, struct bus_stream *stream, const Protobu
     const Orlop__Sandbox *m = NULL;
     struct task *t = NULL;
     struct err why = {0};
-    if (authenticate(s, q, &m, &why) == 0 && check_phase(s, m, &why) == 0 &&
+    if (authenticate(s, q, &m, &why) == 0 && check_running_or_auto_resume(s, m, &why) == 0 &&
         lifecycle_running_task(&s->state, m, &why))
         t = sandbox_task(&s->state, m);
     if (!t) {
@@ -115,7 +117,8 @@ void api__sandbox_open(struct sched *s, struct bus_stream *stream, const Protobu
         return;
     }
     snprintf(asker, sizeof asker, "%s" SCOPE_TENANT_SUFFIX, m->tenant);
-    if (*m->tenant) bus_stream_count_for(stream, asker); /* so that a lock ends the stream */
+    if (*m->tenant)
+        bus_stream_count_for(stream, asker); /* so that locking the tenant ends the stream */
     forward.task = t->id;
     forward.port = q->port;
     forward_to_node(s, stream, t->node->name, ORLOP__METHOD__PORT_FORWARD, &forward.base);

@@ -31,7 +31,7 @@ Orlop__SandboxTemplate *plan_edit_template(struct sandbox_plan *p,
     return p->change.template_ = &p->template;
 }
 
-char *plan_text(struct sandbox_plan *p, const char *text) {
+char *plan_strdup(struct sandbox_plan *p, const char *text) {
     static char none[] = "";
     char *copy = arena_strdup(p->arena, text);
     if (copy) str_make_printable(copy, ""); /* truncated UTF-8 could not be stored */
@@ -56,7 +56,7 @@ static int check_node(const struct node *n, const struct spec_service *def, stru
     if (!n->up || n->mode != ORLOP__NODE_MODE__NODE_ACTIVE)
         return err_say(why, -ENOSPC, "node %s is down, cordoned or draining", n->name);
     int r = rule_allows(n, def, why);
-    return r < 0 ? r : sandbox_check_room(n, def->def, why);
+    return r < 0 ? r : sandbox_check_node_capacity(n, def->def, why);
 }
 
 const struct node *run_choose_node(const struct state *s, const struct spec_service *def,
@@ -86,7 +86,7 @@ static int choose_node_for(const struct state *s, const Orlop__App *app,
 
 /* --- starting --- */
 
-static int plan_network(struct sandbox_plan *p, struct err *why) {
+static int plan_network_creation(struct sandbox_plan *p, struct err *why) {
     static char name[] = SANDBOX_NETWORK;
     Orlop__NetworkCreateRequest *r =
         pb_list_new(p->arena, &orlop__network_create_request__descriptor);
@@ -100,11 +100,12 @@ static int plan_network(struct sandbox_plan *p, struct err *why) {
     return apply_admits(p->state, ORLOP__ENTRY__WHAT_NETWORK_CREATE, &r->base, why);
 }
 
-static int add_fill(struct sandbox_plan *p, Orlop__Swap *w, const Orlop__SnapPart *part,
-                    const struct node *n, struct err *why) {
+static int plan_part_restore(struct sandbox_plan *p, Orlop__Swap *w, const Orlop__SnapPart *part,
+                             const struct node *n, struct err *why) {
     const Orlop__Service *def = p->sandbox.program->app->services[0];
     const bool is_memory = snap_is_memory(part->place);
-    if (!snap_holder(p->state, part, NULL)) return 0; /* only the memory */
+    if (!snap_live_node_with_part(p->state, part, NULL))
+        return 0; /* only the memory part can be unavailable */
     Orlop__SwapFill *f = pb_list_new(p->arena, &orlop__swap_fill__descriptor);
     if (!f) return err_set(why, -ENOMEM, "cannot start the sandbox");
     f->place = part->place;
@@ -115,15 +116,15 @@ static int add_fill(struct sandbox_plan *p, Orlop__Swap *w, const Orlop__SnapPar
     f->n_from = part->n_nodes;
     if (!is_memory) f->limit_bytes = def->resources->root_bytes;
     PB_LIST_ADD(p->arena, w, fills, f);
-    if (is_memory) p->sandbox.memory_lost = plan_text(p, "");
+    if (is_memory) p->sandbox.memory_lost = plan_strdup(p, "");
     return 0;
 }
 
-static int plan_swap(struct sandbox_plan *p, Orlop__App *app, const Orlop__Snap *from,
-                     bool with_memory, struct err *why) {
+static int plan_clone_from_snapshot(struct sandbox_plan *p, Orlop__App *app,
+                                    const Orlop__Snap *from, bool with_memory, struct err *why) {
     char key[TENANT_FULL_MAX];
     const struct node *n;
-    int r = choose_node_for(p->state, app, snap_holder_of_all(p->state, from), &n, why);
+    int r = choose_node_for(p->state, app, snap_live_node_with_all_parts(p->state, from), &n, why);
     if (r < 0) return r;
     Orlop__SwapBeginRequest *q = pb_list_new(p->arena, &orlop__swap_begin_request__descriptor);
     Orlop__Swap *w = pb_list_new(p->arena, &orlop__swap__descriptor);
@@ -132,17 +133,17 @@ static int plan_swap(struct sandbox_plan *p, Orlop__App *app, const Orlop__Snap 
     q->manifest = app;
     w->id = snapshots_new_swap_id();
     w->kind = ORLOP__SWAP__KIND__CLONE;
-    w->app = plan_text(p, sandbox_app_key(&p->sandbox, key));
+    w->app = plan_strdup(p, sandbox_app_key(&p->sandbox, key));
     w->snapshot = from->name;
     PB_LIST_ADD(p->arena, w, services, app->services[0]->name);
-    p->sandbox.memory_lost = plan_text(p, with_memory ? "its memory was not saved, or is on no "
-                                                        "node that is up"
-                                                      : "a boot was requested");
+    p->sandbox.memory_lost = plan_strdup(p, with_memory ? "its memory was not saved, or is on no "
+                                                          "node that is up"
+                                                        : "a boot was requested");
     for (size_t i = 0; !r && i < from->n_parts; i++)
         if (with_memory || !snap_is_memory(from->parts[i]->place))
-            r = add_fill(p, w, from->parts[i], n, why);
+            r = plan_part_restore(p, w, from->parts[i], n, why);
     p->change.swap = q;
-    return r < 0 ? r : apply__may_swap(p->state, q, why);
+    return r < 0 ? r : apply__check_swap_request(p->state, q, why);
 }
 
 static int plan_deployment(struct sandbox_plan *p, Orlop__App *app, const char *snapshot,
@@ -160,29 +161,31 @@ static int plan_deployment(struct sandbox_plan *p, Orlop__App *app, const char *
     }
     r = sandbox_check_saved_disk(p->state, app->tenant, snapshot, why);
     return r < 0 ? r
-                 : plan_swap(p, app, sandbox_snapshot(p->state, app->tenant, snapshot), with_memory,
-                             why);
+                 : plan_clone_from_snapshot(p, app,
+                                            sandbox_find_snapshot(p->state, app->tenant, snapshot),
+                                            with_memory, why);
 }
 
-/* Sandboxes can look up each other's container names, so the app's name does not contain the ID, which opens ports. */
+/* Sandboxes can resolve each other's container names, so the app's name omits the ID, which gives access to ports. */
 int run_plan_start(struct sandbox_plan *p, const char *snapshot, bool with_memory,
                    struct err *why) {
     Orlop__Sandbox *m = &p->sandbox;
     char suffix[SANDBOX_ID_LEN + 1], name[32];
     const struct network *network = state_network_named(p->state, m->tenant, SANDBOX_NETWORK);
-    if (!network) return plan_network(p, why);
+    if (!network) return plan_network_creation(p, why);
     if (!net_definition(network) || !net_definition(network)->isolated)
         return err_say(why, -EEXIST,
                        "sandboxes need the name of network " SANDBOX_NETWORK
                        "; remove that network");
     run_make_id(NULL, suffix);
     snprintf(name, sizeof name, "sandbox-%.12s", suffix);
-    m->app = plan_text(p, name);
+    m->app = plan_strdup(p, name);
     m->phase = SANDBOX_STARTING;
     m->started_unix_ms = p->now_ms;
     m->deadline_unix_ms = p->now_ms + SANDBOX_START_MS;
-    m->error = m->memory_lost = plan_text(p, "");
-    return plan_deployment(p, manifest_of_run(p->arena, p->state, m), snapshot, with_memory, why);
+    m->error = m->memory_lost = plan_strdup(p, "");
+    return plan_deployment(p, manifest_for_sandbox_app(p->arena, p->state, m), snapshot,
+                           with_memory, why);
 }
 
 int run_plan_resume(struct sandbox_plan *p, const Orlop__Sandbox *m, uint64_t timeout_ms,
@@ -196,7 +199,7 @@ void run_plan_pause(struct sandbox_plan *p, const Orlop__Sandbox *m, bool with_m
     Orlop__Sandbox *next = plan_edit_sandbox(p, m);
     next->phase = SANDBOX_PAUSING;
     next->without_memory = !with_memory;
-    next->snapshot = plan_text(p, sandbox_snapshot_name(p->state, m->id, name));
-    next->error = plan_text(p, "");
+    next->snapshot = plan_strdup(p, sandbox_snapshot_name(p->state, m->id, name));
+    next->error = plan_strdup(p, "");
     next->pause_failed_unix_ms = 0;
 }

@@ -25,7 +25,7 @@ void plan_init_sandbox(struct sandbox_plan *p, const struct state *s, struct are
 Orlop__Sandbox *plan_edit_sandbox(struct sandbox_plan *p, const Orlop__Sandbox *m);
 Orlop__SandboxTemplate *plan_edit_template(struct sandbox_plan *p, const Orlop__SandboxTemplate *t);
 /* A copy of TEXT, or "" if the arena is exhausted. */
-char *plan_text(struct sandbox_plan *p, const char *text);
+char *plan_strdup(struct sandbox_plan *p, const char *text);
 
 /* Starts a run of the edited sandbox, from the named SNAPSHOT or, if that is "", from its image. If its tenant has no
  * network yet, the change creates that instead, and the caller plans again afterwards. */

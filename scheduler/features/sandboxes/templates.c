@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The deciders (request.h) of the methods that change a template. */
+/* Handlers of the methods that change a template. Each has a decide_ callback (request.h). */
 #include "info.h"
 #include "manifest.h"
 #include "proto/base/str.h"
@@ -46,7 +46,7 @@ static int plan_new_template(struct sandbox_request *r, struct sandbox_plan *p, 
 }
 
 /* Validates the app that a sandbox would get. */
-static int check_program(const struct sched *s, struct sandbox_plan *p, struct err *why) {
+static int validate_template_app(const struct sched *s, struct sandbox_plan *p, struct err *why) {
     const Orlop__SandboxProgram *program = p->template.program;
     Orlop__SandboxSettings settings = ORLOP__SANDBOX_SETTINGS__INIT;
     Orlop__Sandbox example = ORLOP__SANDBOX__INIT;
@@ -65,7 +65,7 @@ static int check_program(const struct sched *s, struct sandbox_plan *p, struct e
     example.tenant = p->template.tenant;
     example.program = p->template.program;
     example.settings = &settings;
-    const Orlop__App *app = manifest_of_run(p->arena, p->state, &example);
+    const Orlop__App *app = manifest_for_sandbox_app(p->arena, p->state, &example);
     return app ? check_app(app, why) : err_say(why, -ENOMEM, "out of memory");
 }
 
@@ -77,9 +77,9 @@ static int decide_template(struct sandbox_request *r, struct sandbox_plan *p, st
         return err_say(why, -EINVAL,
                        "a template needs the digest of its image; see `image-resolve`");
     int e = plan_new_template(r, p, q->tenant, q->name, q->temporary, why);
-    if (!e && !(p->template.program = manifest_program(p->arena, q)))
+    if (!e && !(p->template.program = manifest_from_template_request(p->arena, q)))
         e = err_say(why, -ENOMEM, "out of memory");
-    if (!e) e = check_program(r->op.sched, p, why);
+    if (!e) e = validate_template_app(r->op.sched, p, why);
     return e < 0 ? e : DECIDED_CHANGE;
 }
 
@@ -104,7 +104,7 @@ static int decide_snapshot(struct sandbox_request *r, struct sandbox_plan *p, st
     p->template.program = m->program;
     p->template.settings = m->settings;
     p->template.source = m->id;
-    p->template.snapshot = plan_text(p, sandbox_snapshot_name(p->state, r->id, name));
+    p->template.snapshot = plan_strdup(p, sandbox_snapshot_name(p->state, r->id, name));
     p->template.capturing = true;
     return e < 0 ? e : DECIDED_CHANGE;
 }

@@ -51,8 +51,8 @@ static struct silence_subject subject_of(const Orlop__Problem *m,
     return (struct silence_subject){m->code, tenant_full(m->tenant, m->app, app), m->node};
 }
 
-static int mark_problems(const struct sched *s, const char *tenant, struct arena *a,
-                         Orlop__ClusterStatus *out) {
+static int annotate_silenced_problems(const struct sched *s, const char *tenant, struct arena *a,
+                                      Orlop__ClusterStatus *out) {
     const int64_t now_ms = sched_now_ms((struct sched *) (uintptr_t) s);
     char app[TENANT_FULL_MAX];
     for (size_t i = 0; !*tenant && map_len(&s->state.silences) && i < out->n_problems; i++) {
@@ -65,14 +65,14 @@ static int mark_problems(const struct sched *s, const char *tenant, struct arena
     return 0;
 }
 
-/* Webhooks skip those that another silence still covers. */
-static void announce_remaining(struct sched *s, const Orlop__Silence *ended) {
+/* Webhooks skip the problems that another silence still covers. */
+static void reemit_unsilenced_problems(struct sched *s, const Orlop__Silence *ended) {
     char app[TENANT_FULL_MAX];
     const Orlop__Problem *m;
     for (struct problem_cursor at = {0}; (m = problems_next(s, &at));)
         if (silence_matches(ended, subject_of(m, app)))
             events_problem(s->events, m, true, sched_now_ms(s));
-    sched__soon(s);
+    sched__wake_loop(s);
 }
 
 static void on_logged(void *ctx, int status, uint64_t idx) {
@@ -80,7 +80,7 @@ static void on_logged(void *ctx, int status, uint64_t idx) {
     ((struct silencer *) ctx)->proposing = false;
 }
 
-static void end_expired(struct sched *s, bool may_plan) {
+static void end_expired_silence(struct sched *s, bool may_plan) {
     struct silencer *self = feature_data(s, &silences_feature);
     Orlop__SilenceEnd e = ORLOP__SILENCE_END__INIT;
     const Orlop__Silence *m = NULL;
@@ -88,7 +88,7 @@ static void end_expired(struct sched *s, bool may_plan) {
     for (size_t i = 0; (m = rows_next(&s->state.silences, &i));)
         if (m->until_unix_ms <= sched_now_ms(s)) break;
     if (!m) return;
-    if (!str_eq(self->announced, m->id)) announce_remaining(s, m);
+    if (!str_eq(self->announced, m->id)) reemit_unsilenced_problems(s, m);
     snprintf(self->announced, sizeof self->announced, "%s", m->id);
     e.id = m->id;
     self->proposing = true;
@@ -106,6 +106,6 @@ static const struct method_binding methods[] = {
 const struct feature silences_feature = {
     .methods = methods,
     .data_size = sizeof(struct silencer),
-    .tick = end_expired,
-    .cluster_status = mark_problems,
+    .tick = end_expired_silence,
+    .cluster_status = annotate_silenced_problems,
 };

@@ -22,6 +22,6 @@ method_handler api__snapshot_copy;
 /* Random and nonzero. The client must not choose it, because nodes identify a swap's files by this ID alone. */
 uint64_t snapshots_new_swap_id(void);
 /* Whether the state has the response to the request ID, so that a retry must not be planned again. */
-bool snapshots_is_answered(const struct state *s, const Orlop__RequestId *id);
+bool snapshots_has_stored_response(const struct state *s, const Orlop__RequestId *id);
 
 #endif

@@ -60,7 +60,8 @@ static bool respond_if_recorded(struct sched *s, struct bus_stream *stream, cons
     char key[TENANT_FULL_MAX];
     for (size_t i = 0; (m = snaps_next(&s->state, &i));)
         if (m->id == id && str_eq(m->app, app)) break;
-    return m && (!stream || import_answer(s, stream, tenant_beside(app, m->name, key), id));
+    return m && (!stream ||
+                 import_respond_with_snapshot(s, stream, tenant_beside(app, m->name, key), id));
 }
 
 static void end_capture(struct creation *c) {
@@ -87,8 +88,8 @@ static void finish_creation(struct operation *op) {
     if (c->ended) c->ended(c->ctx, &op->err);
 }
 
-int create_check(const struct state *s, const Orlop__EntrySnapAdd *e, uint64_t *ret_room,
-                 struct err *why) {
+int create_check_snapshot_entry(const struct state *s, const Orlop__EntrySnapAdd *e,
+                                uint64_t *ret_room, struct err *why) {
     char key[TENANT_FULL_MAX];
     int r = snaps_check(e->snap, why);
     if (!r && snaps_find(s, tenant_beside(e->snap->app, e->snap->name, key)))
@@ -106,7 +107,7 @@ int create_capture_begin(struct create_capture *k, struct operation *op, struct 
                          const Orlop__EntrySnapAdd *e, op_step *next) {
     uint64_t room_bytes = 0;
     k->op = op;
-    int r = create_check(&op->sched->state, e, &room_bytes, &op->err);
+    int r = create_check_snapshot_entry(&op->sched->state, e, &room_bytes, &op->err);
     if (!r) r = snap_capture_begin(op->sched, c, room_bytes, on_captured, k, &k->running, &op->err);
     return r < 0 ? r : op_await(op, next);
 }
@@ -116,15 +117,15 @@ void create_capture_cancel(struct create_capture *k) {
 }
 
 /* Gives the reason in case the entry was rejected. end_capture drops it if the snapshot exists. */
-static int creation_logged(struct operation *op) {
-    int r = create_check(&op->sched->state, &creation_of(op)->entry, NULL, &op->err);
+static int after_creation_proposed(struct operation *op) {
+    int r = create_check_snapshot_entry(&op->sched->state, &creation_of(op)->entry, NULL, &op->err);
     return r < 0 ? r : err_say(&op->err, -EAGAIN, WRITE_OUTCOME_TEXT);
 }
 
-static int log_creation(struct operation *op) {
+static int propose_snapshot_entry(struct operation *op) {
     Orlop__EntrySnapAdd *e = &creation_of(op)->entry;
-    int r = create_check(&op->sched->state, e, NULL, &op->err);
-    return r < 0 ? r : op_propose(op, ORLOP__ENTRY__WHAT_SNAP_ADD, e, creation_logged);
+    int r = create_check_snapshot_entry(&op->sched->state, e, NULL, &op->err);
+    return r < 0 ? r : op_propose(op, ORLOP__ENTRY__WHAT_SNAP_ADD, e, after_creation_proposed);
 }
 
 /* Only captures without a client time out: nobody would notice that a scheduled one hangs. */
@@ -137,7 +138,7 @@ void creations_tick(struct snapshots *x, int64_t mono_ms) {
         c->had_turn = mono_ms - c->began_ms >= CREATE_TURN_MS;
         if (mono_ms - c->began_ms < CREATE_SCHEDULED_HOURS * INT64_C(3600000)) continue;
         snprintf(text, sizeof text, "node %s timed out after %d hours; no snapshot was saved",
-                 snap_capture_awaits(c->capture.running), CREATE_SCHEDULED_HOURS);
+                 snap_capture_awaited_node(c->capture.running), CREATE_SCHEDULED_HOURS);
         op_cancel(&c->op, -ETIMEDOUT, text);
     }
 }
@@ -149,7 +150,7 @@ struct under_way {
 };
 
 /* Returns which of APP's concurrency limits a running capture of OTHER counts against. */
-static struct under_way capture_weight(const char *app, const char *other) {
+static struct under_way limits_used_by_capture(const char *app, const char *other) {
     bool tenants = tenant_of(app).set && tenant_of(other).set;
     return (struct under_way){1, tenants, tenants && tenant_same(app, other)};
 }
@@ -168,16 +169,16 @@ static bool acquire_capture_slot(struct creation *c, const char *app) {
     const char *other;
     void *value;
     for (size_t i = 0; map_next(&c->x->creations, &i, &other, NULL);) {
-        struct under_way one = capture_weight(app, other);
+        struct under_way one = limits_used_by_capture(app, other);
         n = (struct under_way){n.all + one.all, n.tenants + one.tenants, n.own + one.own};
     }
     if (is_within_limits(n, (struct under_way){0})) return true;
     for (size_t i = 0; map_next(&c->x->creations, &i, &other, &value);) {
         struct creation *old = value;
         if (!old->had_turn || !old->capture.running ||
-            !is_within_limits(n, capture_weight(app, other)))
+            !is_within_limits(n, limits_used_by_capture(app, other)))
             continue;
-        const char *node = snap_capture_awaits(old->capture.running);
+        const char *node = snap_capture_awaited_node(old->capture.running);
         if (!*node || map_get(&c->choice.nodes, node)) continue;
         snprintf(text, sizeof text,
                  "node %s timed out after %d minutes with other snapshots waiting; no snapshot was "
@@ -196,11 +197,11 @@ static int admit_capture(struct creation *c, const struct create_order *o, struc
                        "a snapshot of app %s is being taken", tenant_bare(o->app->name));
     if (!acquire_capture_slot(c, o->app->name))
         return err_say(why, -EBUSY, "too many snapshots are being taken: try again");
-    return swaps_check_none(&c->x->sched->state, o->app->name, why);
+    return swaps_check_none_in_progress(&c->x->sched->state, o->app->name, why);
 }
 
-char *create_name(struct arena *a, const struct state *s, const char *app, const char *label,
-                  int64_t now_ms) {
+char *create_unique_snapshot_name(struct arena *a, const struct state *s, const char *app,
+                                  const char *label, int64_t now_ms) {
     char name[SNAPS_NAME_MAX + 1], when[32], key[TENANT_FULL_MAX];
     struct tm tm;
     gmtime_r(&(time_t){now_ms / 1000}, &tm);
@@ -212,26 +213,28 @@ char *create_name(struct arena *a, const struct state *s, const char *app, const
     return arena_strdup(a, name);
 }
 
-static int fill_policy(struct creation *c, const struct create_order *o) {
+static int set_schedule_and_retention(struct creation *c, const struct create_order *o) {
     const struct state *s = &c->x->sched->state;
     c->entry.snap->schedule = o->policy->schedule; /* borrowed from the choice's pinned spec */
     if (s->rules >= RULES_CLOCK_HEALS)
-        return retention_choose(s, o->policy, o->elapsed_ms, &c->choice.arena, &c->entry);
+        return retention_choose_expired(s, o->policy, o->elapsed_ms, &c->choice.arena, &c->entry);
     c->entry.keep_ms = o->policy->keep_ms;
     c->entry.keep_count = o->policy->keep_count;
     return 0;
 }
 
-static int fill_entry(struct creation *c, const struct create_order *o, struct err *why) {
+static int init_snapshot_entry(struct creation *c, const struct create_order *o, struct err *why) {
     struct sched *s = c->x->sched;
     Orlop__Snap *m = c->entry.snap = &c->choice.snap;
     c->entry.manifest = c->choice.spec->app;
     m->id = o->id;
     m->moment_unix_ms = sched_now_ms(s);
     m->name = *o->name ? arena_strdup(&c->choice.arena, o->name)
-                       : create_name(&c->choice.arena, &s->state, m->app,
-                                     m->n_services == 1 ? m->services[0] : "", m->moment_unix_ms);
-    if (!m->name || (o->policy && fill_policy(c, o) < 0)) return err_set(why, -ENOMEM, "snapshot");
+                       : create_unique_snapshot_name(&c->choice.arena, &s->state, m->app,
+                                                     m->n_services == 1 ? m->services[0] : "",
+                                                     m->moment_unix_ms);
+    if (!m->name || (o->policy && set_schedule_and_retention(c, o) < 0))
+        return err_set(why, -ENOMEM, "snapshot");
     return 0;
 }
 
@@ -244,17 +247,18 @@ static int begin_creation(struct operation *op) {
     int r = selection_make_with(&c->choice, o->app, o->services, o->n_services, o->slot, o->select,
                                 why);
     if (!r) r = admit_capture(c, o, why);
-    if (!r) r = fill_entry(c, o, why);
-    if (!r) r = create_check(&s->state, &c->entry, NULL, why);
+    if (!r) r = init_snapshot_entry(c, o, why);
+    if (!r) r = create_check_snapshot_entry(&s->state, &c->entry, NULL, why);
     if (!r && !map_len(&c->choice.nodes))
         r = err_say(why, -ENODATA,
                     "nothing to snapshot: no available node has any of its containers or volumes");
     void *request;
     for (size_t i = 0; !r && map_next(&c->choice.nodes, &i, &node, &request);) {
         ((Orlop__CaptureRequest *) request)->scheduled = o->policy != NULL;
-        r = snap_gc_admit(c->x, node, o->app->name, why);
+        r = snap_gc_admit_operation(c->x, node, o->app->name, why);
     }
-    if (!r) r = create_capture_begin(&c->capture, op, &c->choice, &c->entry, log_creation);
+    if (!r)
+        r = create_capture_begin(&c->capture, op, &c->choice, &c->entry, propose_snapshot_entry);
     if (r < 0) return r;
     if (map_set(&c->x->creations, o->app->name, c) < 0) sched_die("out of memory");
     for (size_t i = 0; map_next(&c->choice.nodes, &i, &node, NULL);)

@@ -24,7 +24,7 @@ struct create_order {
     uint64_t id;
     const Orlop__SnapshotPolicy *policy; /* NULL unless scheduled */
     struct bus_stream *stream;           /* the client, which gets a SnapInfo and may cancel */
-    int64_t elapsed_ms;                  /* with a policy: as for retention_choose */
+    int64_t elapsed_ms;                  /* with a policy: as for retention_choose_expired */
     void (*ended)(void *ctx,
                   const struct err *result); /* may be NULL; may run before the call returns */
     void *ctx;
@@ -36,11 +36,11 @@ void create_snapshot(struct snapshots *x, const struct create_order *o);
 void creations_tick(struct snapshots *x, int64_t mono_ms);
 
 /* An unused name in A, such as "shop-LABEL-20260131-080000", in UTC. LABEL may be "". */
-char *create_name(struct arena *a, const struct state *s, const char *app, const char *label,
-                  int64_t now_ms);
+char *create_unique_snapshot_name(struct arena *a, const struct state *s, const char *app,
+                                  const char *label, int64_t now_ms);
 /* Checks that apply would accept E. RET_ROOM is as for snaps_quota_check. */
-must_use int create_check(const struct state *s, const Orlop__EntrySnapAdd *e, uint64_t *ret_room,
-                          struct err *why);
+must_use int create_check_snapshot_entry(const struct state *s, const Orlop__EntrySnapAdd *e,
+                                         uint64_t *ret_room, struct err *why);
 
 /* The capture of an operation that logs a snapshot. Zero-initialize it. */
 struct create_capture {

@@ -18,22 +18,22 @@
 #include "swapper.h"
 #include "temporary.h"
 
-static void on_snapshots_turn(struct sched_waiter *w) {
+static void poll_snapshot_operations(struct sched_waiter *w) {
     struct snapshots *x = container_of(w, struct snapshots, waiter);
-    if (!x->sched->ready) replication_end(x);
+    if (!x->sched->ready) replication_forget_failed_copies(x);
     swapper_poll(x);
-    if (x->sched->ready) removed_poll(x);
+    if (x->sched->ready) removed_start_pending_snapshots(x);
 }
 
 static void start_snapshots(struct sched *s) {
     struct snapshots *x = snapshots_of(s);
-    *x = (struct snapshots){.sched = s, .waiter.turn = on_snapshots_turn};
+    *x = (struct snapshots){.sched = s, .waiter.turn = poll_snapshot_operations};
     sched_add_waiter(s, &x->waiter);
 }
 
 static void tick_snapshots(struct sched *s, bool may_plan) {
     struct snapshots *x = snapshots_of(s);
-    on_snapshots_turn(&x->waiter);
+    poll_snapshot_operations(&x->waiter);
     creations_tick(x, clock_mono_ms());
     temporary_tick(x, clock_mono_ms());
     if (x->sched->ready) snap_gc_tick(x);
@@ -48,47 +48,48 @@ static void free_snapshots_data(struct sched *s) {
     map_fini(&x->swaps);
     map_fini(&x->creations);
     map_fini(&x->removals);
-    replication_end(x);
+    replication_forget_failed_copies(x);
     map_fini(&x->copies);
     temporary_fini(x);
     snap_gc_fini(x);
     snap_schedule_fini(x);
 }
 
-static char *swap_blocker(struct describe *d, const char *app) {
-    const Orlop__Swap *w = snaps_swap(d->s, app);
+static char *describe_swap_blocker(struct describe *d, const char *app) {
+    const Orlop__Swap *w = snaps_find_app_swap(d->s, app);
     for (size_t i = 0; w && w->phase < ORLOP__SWAP__PHASE__STARTING && i < w->n_fills; i++) {
         /* An undo is retried without limit, so a full disk blocks it. */
-        char *text = blocker_of_data(d, state_node(d->s, w->fills[i]->node), w->back);
+        char *text = blocker_of_data_node(d, state_node(d->s, w->fills[i]->node), w->back);
         if (*text) return text;
     }
     return NULL;
 }
 
-static void drain_hint(const struct task *t, struct err *text) {
+static void append_move_hint(const struct task *t, struct err *text) {
     char hint[MOVE_HINT_MAX];
     size_t len = strlen(text->text);
-    snprintf(text->text + len, sizeof text->text - len, "%s", move_hint(t, hint));
+    snprintf(text->text + len, sizeof text->text - len, "%s", move_format_command_hint(t, hint));
 }
 
 static void explain_swap(struct why *w, const struct app *a) {
-    const Orlop__Swap *swap = snaps_swap(w->d.s, a->name);
+    const Orlop__Swap *swap = snaps_find_app_swap(w->d.s, a->name);
     const char *app = tenant_bare(a->name),
-               *waiting = swapper_waiting(snapshots_of(w->sched), a->name);
+               *waiting = swapper_wait_reason(snapshots_of(w->sched), a->name);
     if (!swap) return;
     if (swap->phase == ORLOP__SWAP__PHASE__FAILED &&
         w->d.now_ms - swap->since_unix_ms < WHY_RECENT_MS)
-        why_printf(w, "%s: its last %s was aborted: %s", app, snaps_swap_word(swap), swap->text);
+        why_printf(w, "%s: its last %s was aborted: %s", app, snaps_swap_kind_name(swap),
+                   swap->text);
     if (snaps_swap_is_over(swap)) return;
     if (swap->phase != ORLOP__SWAP__PHASE__STARTING)
-        why_printf(w, "%s: its %s %s%s%s", app, snaps_swap_word(swap),
+        why_printf(w, "%s: its %s %s%s%s", app, snaps_swap_kind_name(swap),
                    swap->back ? "is being undone" : "is in progress", *waiting ? ", " : "",
                    waiting);
     else if (!w->healthy && !swap->back && !swaps_is_irreversible(w->d.s, swap))
         why_printf(w,
                    "%s: its files from before the %s are kept until it runs; `orlop "
                    "restore %s --undo` brings them back and discards all writes since",
-                   app, snaps_swap_word(swap), app);
+                   app, snaps_swap_kind_name(swap), app);
 }
 
 static const struct method_binding methods[] = {
@@ -114,11 +115,11 @@ const struct feature snapshots_feature = {
     .start = start_snapshots,
     .fini = free_snapshots_data,
     .tick = tick_snapshots,
-    .app_blocker = swap_blocker,
-    .unsaved_blocker = removed_blocker,
-    .cluster_problems = removed_problems,
-    .drain_hint = drain_hint,
-    .service_status = snap_health_note,
+    .app_blocker = describe_swap_blocker,
+    .unsaved_blocker = removed_describe_save_failure,
+    .cluster_problems = removed_report_save_failures,
+    .drain_hint = append_move_hint,
+    .service_status = snap_health_note_bad_copy_target,
     .app_problems = snap_health_problems,
     .why_service = snap_health_explain,
     .why_app = explain_swap,

@@ -21,8 +21,8 @@ static char file_kind[] = SNAP_FILE_MAGIC;
 
 /* Omits cluster-specific fields. Also omits the manifest digest, which is derived from secrets, and
  * memory images, which contain them. */
-static Orlop__SnapFileContent *content_of(struct arena *a, const struct state *s,
-                                          const Orlop__Snap *m) {
+static Orlop__SnapFileContent *build_export_content(struct arena *a, const struct state *s,
+                                                    const Orlop__Snap *m) {
     Orlop__SnapFileContent *c = pb_list_new(a, &orlop__snap_file_content__descriptor);
     const Orlop__SnapInfo *info = snap_info(a, s, m, true);
     if (!c || !info || !(c->snap = arena_copy(a, &m->base))) return NULL;
@@ -35,7 +35,7 @@ static Orlop__SnapFileContent *content_of(struct arena *a, const struct state *s
     bool usable = !snap_is_lost(s, m), partial = false;
     for (size_t i = 0; i < m->n_parts; i++) {
         Orlop__SnapPart *p = c->snap->parts[i];
-        bool omitted = usable && snap_part_is_omitted(s, p);
+        bool omitted = usable && snap_part_is_lost_but_optional(s, p);
         partial |= omitted;
         p->n_nodes = 0;
         if (!omitted && !snap_is_memory(p->place)) c->snap->parts[c->snap->n_parts++] = p;
@@ -48,9 +48,10 @@ static Orlop__SnapFileContent *content_of(struct arena *a, const struct state *s
     return a->exhausted ? NULL : c;
 }
 
-int snap_file_make(struct arena *a, const struct state *s, struct seal *seal, const Orlop__Snap *m,
-                   uint8_t *key, Orlop__SnapFileHead *ret, struct err *why) {
-    Orlop__SnapFileContent *c = content_of(a, s, m);
+int snap_file_make_header(struct arena *a, const struct state *s, struct seal *seal,
+                          const Orlop__Snap *m, uint8_t *key, Orlop__SnapFileHead *ret,
+                          struct err *why) {
+    Orlop__SnapFileContent *c = build_export_content(a, s, m);
     size_t len;
     if (c && key) c->key = (ProtobufCBinaryData){SNAP_FILE_KEY_BYTES, key};
     auto_free uint8_t *sealed = c ? pb_pack(&c->base, &len) : NULL;
@@ -62,15 +63,15 @@ int snap_file_make(struct arena *a, const struct state *s, struct seal *seal, co
     return ret->sealed.data ? 0 : err_set(why, -ENOMEM, "snapshot");
 }
 
-static bool packs_as(const ProtobufCMessage *m, const uint8_t *data, size_t len) {
+static bool serializes_to(const ProtobufCMessage *m, const uint8_t *data, size_t len) {
     size_t n;
     auto_free uint8_t *packed = pb_pack(m, &n);
     return packed && n == len && !memcmp(packed, data, len);
 }
 
-static int unseal_head(struct arena *a, const struct state *s, struct seal *seal,
-                       const Orlop__SnapFileHead *head, const Orlop__SnapFileContent **ret,
-                       struct err *why) {
+static int decrypt_file_header(struct arena *a, const struct state *s, struct seal *seal,
+                               const Orlop__SnapFileHead *head, const Orlop__SnapFileContent **ret,
+                               struct err *why) {
     auto_free uint8_t *plain = NULL;
     size_t len = 0;
     const ProtobufCBinaryData restored = s->snapshot_keys;
@@ -84,15 +85,15 @@ static int unseal_head(struct arena *a, const struct state *s, struct seal *seal
                                      : "it is encrypted; restore that cluster's state backup, or "
                                        "pass its keys with --keys");
     *ret = plain ? arena_unpack(a, &orlop__snap_file_content__descriptor, plain, len) : NULL;
-    if (*ret && (!head->content || packs_as(&head->content->base, plain, len))) return 0;
+    if (*ret && (!head->content || serializes_to(&head->content->base, plain, len))) return 0;
     return err_say(why, -EPERM, "the file was changed since it was written");
 }
 
-int snap_file_open(struct arena *a, const struct state *s, struct seal *seal, bool foreign,
-                   const Orlop__SnapFileHead *head, const Orlop__SnapFileContent **ret,
-                   struct err *why) {
+int snap_file_open_header(struct arena *a, const struct state *s, struct seal *seal, bool foreign,
+                          const Orlop__SnapFileHead *head, const Orlop__SnapFileContent **ret,
+                          struct err *why) {
     const Orlop__SnapFileContent *c = head ? head->content : NULL;
-    int r = head && (!foreign || !c) ? unseal_head(a, s, seal, head, &c, why) : 0;
+    int r = head && (!foreign || !c) ? decrypt_file_header(a, s, seal, head, &c, why) : 0;
     if (r < 0) return r;
     if (!c || !str_eq(c->kind, file_kind) || snaps_check(c->snap, NULL) < 0 ||
         (c->key.len && c->key.len != SNAP_FILE_KEY_BYTES))
@@ -126,23 +127,24 @@ static void note_left_out(struct arrival_row *w, const char *text, const char *m
 }
 
 /* Adapts P to the deployed app. Returns 1 to keep it, 0 to omit it, or a negative errno. */
-static int adapt_place(struct arrival_row *w, Orlop__SnapPlace *p, struct err *why) {
+static int adapt_part_to_deployed_app(struct arrival_row *w, Orlop__SnapPlace *p, struct err *why) {
     char name[TENANT_FULL_MAX];
     const struct spec_service *def = spec_find(w->spec, p->service);
     if (p->kind == ORLOP__SNAP_PLACE__KIND__VOLUME) {
         p->volume =
             arena_strdup(w->arena, tenant_beside(w->app->name, tenant_bare(p->volume), name));
-        if (volname_in(w->spec, name)) return 1;
+        if (volname_is_in_spec(w->spec, name)) return 1;
         return err_say(why, -ENOENT, "the file has volume %s, which app %s does not define",
                        tenant_bare(name), tenant_bare(w->app->name));
     }
     if (snap_is_bind(p)) {
         for (size_t i = 0; i < w->spec->app->n_services; i++)
-            if (binds_uses(w->spec->app->services[i], p->path)) return 1;
-        note_left_out(w, snap_place_name(w->app->name, p, name), ", which the app does not mount");
+            if (binds_mounts_at_or_below(w->spec->app->services[i], p->path)) return 1;
+        note_left_out(w, snap_describe_place(w->app->name, p, name),
+                      ", which the app does not mount");
         return 0;
     }
-    if (snap_is_memory(p)) { /* untrusted: it controls how the container runs */
+    if (snap_is_memory(p)) { /* a memory image is untrusted, and controls how the container runs */
         note_left_out(w, SNAP_FILE_NO_MEMORY, "");
         return 0;
     }
@@ -153,7 +155,7 @@ static int adapt_place(struct arrival_row *w, Orlop__SnapPlace *p, struct err *w
         return err_say(why, -EINVAL, "the isolation mode of %s differs from the snapshot's",
                        p->service);
     if (p->kind == ORLOP__SNAP_PLACE__KIND__ANONYMOUS || has_same_image(w, def->def)) return 1;
-    note_left_out(w, snap_place_name(w->app->name, p, name), ", which are for another image");
+    note_left_out(w, snap_describe_place(w->app->name, p, name), ", which are for another image");
     return 0;
 }
 
@@ -161,11 +163,12 @@ static int adapt_parts(struct arrival_row *w, char **node, struct err *why) {
     const Orlop__Snap *from = w->content->snap;
     for (size_t i = 0; i < from->n_parts; i++) {
         Orlop__SnapPart *p = arena_copy(w->arena, &from->parts[i]->base);
-        int r = p ? adapt_place(w, p->place, why) : err_set(why, -ENOMEM, "snapshot");
+        int r =
+            p ? adapt_part_to_deployed_app(w, p->place, why) : err_set(why, -ENOMEM, "snapshot");
         if (r < 0) return r;
         if (r == 0) continue;
         if (snap_is_bind(p->place) &&
-            binds_check_release(state_node(w->app->state, *node), why) < 0)
+            binds_check_version_support(state_node(w->app->state, *node), why) < 0)
             return -ENOTSUP;
         pb_forget_unknown(&p->base);
         if (!check_is_name(p->node, CHECK_NAME_MAX)) p->node = *node;
@@ -192,8 +195,8 @@ static int adapt_services(struct arrival_row *w, struct err *why) {
 
 /* The importing node receives all parts, so it must satisfy every service's constraints. ASKED
  * holds the numbers of the nodes that were already rejected. */
-static bool is_allowed_for_all(const struct arrival_row *w, const struct node *n,
-                               struct slots *asked) {
+static bool node_allows_all_services(const struct arrival_row *w, const struct node *n,
+                                     struct slots *asked) {
     if (!slots_add(asked, n->number)) return false;
     for (size_t i = 0; i < w->spec->app->n_services; i++)
         if (rule_allows(n, &w->spec->services[i], NULL) < 0) return false;
@@ -205,10 +208,11 @@ static const struct node *substitute_node(const struct arrival_row *w, struct sl
     void *value;
     for (size_t i = 0; map_next(&w->app->state->nodes, &i, NULL, &value);) {
         const struct node *n = value;
-        if (n->up && n->mode == ORLOP__NODE_MODE__NODE_ACTIVE && is_allowed_for_all(w, n, asked))
+        if (n->up && n->mode == ORLOP__NODE_MODE__NODE_ACTIVE &&
+            node_allows_all_services(w, n, asked))
             return n;
     }
-    return snap_trusted_node(w->app->state);
+    return snap_pick_scheduler_node(w->app->state);
 }
 
 /* Prefers a node with the app's volumes or tasks, where a restore will need the data. Falls back to
@@ -222,21 +226,21 @@ static const struct node *choose_import_node(const struct arrival_row *w) {
     void *svc;
     for (size_t i = 0; i < from->n_parts; i++) {
         tenant_beside(w->app->name, tenant_bare(from->parts[i]->place->volume), name);
-        const char *home = volname_in(w->spec, name) ? locality_node(s, name) : NULL;
+        const char *home = volname_is_in_spec(w->spec, name) ? locality_node(s, name) : NULL;
         const struct node *n = home ? state_node(s, home) : NULL;
-        if (n && n->up && is_allowed_for_all(w, n, &asked)) return n;
+        if (n && n->up && node_allows_all_services(w, n, &asked)) return n;
         is_placed |= n && n->up;
         is_down |= n && !n->up;
     }
     for (size_t i = 0; map_next(&w->app->services, &i, NULL, &svc);)
         list_each (it, &((const struct service *) svc)->tasks) {
             const struct node *n = list_entry(it, struct task, service_link)->node;
-            if (n && n->up && is_allowed_for_all(w, n, &asked)) return n;
+            if (n && n->up && node_allows_all_services(w, n, &asked)) return n;
             is_placed |= n && n->up;
             is_down |= n && !n->up;
         }
     if (is_down) return substitute_node(w, &asked);
-    return is_placed ? snap_trusted_node(s) : NULL;
+    return is_placed ? snap_pick_scheduler_node(s) : NULL;
 }
 
 /* FULL is the name of the app with its tenant. */
@@ -269,13 +273,13 @@ static int make_import_entry(struct arrival_row w, const char *full,
     return a->exhausted ? err_set(why, -ENOMEM, "snapshot") : r;
 }
 
-int snap_file_row(struct arena *a, const struct state *s, const Orlop__SnapImportRequest *q,
-                  const Orlop__SnapFileContent *c, Orlop__EntrySnapAdd *ret, char **ret_node,
-                  struct err *why) {
+int snap_file_build_import_entry(struct arena *a, const struct state *s,
+                                 const Orlop__SnapImportRequest *q, const Orlop__SnapFileContent *c,
+                                 Orlop__EntrySnapAdd *ret, char **ret_node, struct err *why) {
     char full[TENANT_FULL_MAX];
     const struct app *app = state_app(s, tenant_full(q->tenant, tenant_bare(c->snap->app), full));
     struct arrival_row w = {a, app, c, pb_list_new(a, &orlop__snap__descriptor), NULL};
-    if (app && !app->removing && !(w.spec = accepted_release(app)))
+    if (app && !app->removing && !(w.spec = accepted_pin_combined_spec(app)))
         return err_set(why, -ENOMEM, "snapshot");
     int r = make_import_entry(w, full, q, ret, ret_node, why);
     spec_unpin(w.spec);

@@ -41,7 +41,8 @@ void api__snapshot_create(struct sched *s, struct bus_stream *stream, const Prot
     char *service;
     struct create_order o = {
         .services = &service, .name = r->name, .id = id_of_request(r->request), .stream = stream};
-    int e = o.id ? selection_subject(&s->state, r->app, r->subject, &o.app, &service, &o.slot, &why)
+    int e = o.id ? selection_resolve_subject(&s->state, r->app, r->subject, &o.app, &service,
+                                             &o.slot, &why)
                  : err_say(&why, -EINVAL, "missing or invalid request ID");
     if (e < 0) {
         bus_fail(stream, e, "%s", why.text);
@@ -78,26 +79,26 @@ void api__snapshot_remove(struct sched *s, struct bus_stream *stream, const Prot
     api__write(s, stream, ORLOP__ENTRY__WHAT_SNAP_REMOVE, req, r->request);
 }
 
-bool snapshots_is_answered(const struct state *s, const Orlop__RequestId *id) {
+bool snapshots_has_stored_response(const struct state *s, const Orlop__RequestId *id) {
     const struct client *c = id && id->client.len == 16 ? state_client(s, id->client.data) : NULL;
     return c && c->number == id->number;
 }
 
-static int admit_swap(struct sched *s, const Orlop__Swap *w, struct err *why) {
+static int check_swap_gc_backlog(struct sched *s, const Orlop__Swap *w, struct err *why) {
     struct map asked = {0};
     int r = 0;
     for (size_t i = 0; !r && i < w->n_fills; i++) {
         const char *node = w->fills[i]->node;
         if (map_get(&asked, node)) continue;
         if (map_set(&asked, node, s) < 0) sched_die("out of memory");
-        r = snap_gc_admit(snapshots_of(s), node, w->app, why);
+        r = snap_gc_admit_operation(snapshots_of(s), node, w->app, why);
     }
     map_fini(&asked);
     return r;
 }
 
-static int check_keep_as(const struct state *s, const char *app, const char *name,
-                         struct err *why) {
+static int check_pre_restore_snapshot_name(const struct state *s, const char *app, const char *name,
+                                           struct err *why) {
     char key[TENANT_FULL_MAX];
     if (s->rules < RULES_KEEP_REPLACED)
         return err_say(why, -ENOTSUP,
@@ -118,7 +119,7 @@ static int plan_rollback(struct arena *a, const struct state *s, const Orlop__Sn
     if (e < 0 || !*r->keep_as) return e;
     ret->swap->keep_as = r->keep_as;
     ret->swap->keep_optional = r->keep_optional;
-    return check_keep_as(s, m->app, r->keep_as, why);
+    return check_pre_restore_snapshot_name(s, m->app, r->keep_as, why);
 }
 
 /* A client that does not wait cannot compare the revisions afterwards. */
@@ -141,12 +142,12 @@ void api__snapshot_rollback_plan(struct sched *s, struct bus_stream *stream,
     struct err why = {0};
     SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
     const Orlop__Snap *m = snap_lookup(&s->state, r->app, r->snapshot, &why);
-    if (m) temporary_renew(snapshots_of(s), m);
+    if (m) temporary_reset_idle_deadline(snapshots_of(s), m);
     if (m && plan_rollback(&a, &s->state, m, r, &begin, &why) == 0) {
         plan.moment_unix_ms = m->moment_unix_ms;
         rollback_describe(&a, &s->state, &begin, &plan);
         note_restored_secrets(&a, state_app(&s->state, m->app), begin.manifest, &plan);
-        replaced_plan(s, &a, begin.swap, &plan);
+        replaced_plan_pre_restore_snapshot(s, &a, begin.swap, &plan);
     }
     if (a.exhausted) err_say(&why, -ENOMEM, "out of memory");
     if (why.code)
@@ -171,10 +172,10 @@ void api__snapshot_rollback(struct sched *s, struct bus_stream *stream,
     begin.accept = r->accept;
     if (r->undo + r->accept + (*r->snapshot != 0) != 1) {
         err_say(&why, -EINVAL, "a rollback needs exactly one of --snapshot, --undo and --accept");
-    } else if (*r->snapshot && !snapshots_is_answered(&s->state, r->request)) {
+    } else if (*r->snapshot && !snapshots_has_stored_response(&s->state, r->request)) {
         const Orlop__Snap *m = snap_lookup(&s->state, r->app, r->snapshot, &why);
         if (m && plan_rollback(&a, &s->state, m, r, &begin, &why) == 0 &&
-            admit_swap(s, begin.swap, &why) == 0)
+            check_swap_gc_backlog(s, begin.swap, &why) == 0)
             begin.swap->id = snapshots_new_swap_id();
     }
     if (why.code)
@@ -202,13 +203,13 @@ static void begin_clone_or_move(struct sched *s, struct bus_stream *stream,
     SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
     bare.app = app;
     begin.request = id;
-    if (snapshots_is_answered(&s->state, id))
+    if (snapshots_has_stored_response(&s->state, id))
         begin.swap = &bare;
     else if (r->descriptor == &orlop__app_clone_request__descriptor)
         e = plan_clone(&a, &s->state, (const void *) r, &begin, &why);
     else
         e = move_plan(&a, &s->state, (const void *) r, &begin, &why);
-    if (!e && begin.swap) e = admit_swap(s, begin.swap, &why);
+    if (!e && begin.swap) e = check_swap_gc_backlog(s, begin.swap, &why);
     if (e < 0) {
         bus_fail(stream, e, "%s", why.text);
     } else if (begin.swap) {
@@ -231,7 +232,7 @@ void api__service_move(struct sched *s, struct bus_stream *stream, const Protobu
 
 void api__swap_status(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__SwapStatusRequest *r = (const void *) req;
-    const Orlop__Swap *w = snaps_swap(&s->state, r->app);
+    const Orlop__Swap *w = snaps_find_app_swap(&s->state, r->app);
     Orlop__SwapStatusAnswer answer = ORLOP__SWAP_STATUS_ANSWER__INIT;
     Orlop__Swap shown;
     struct describe d;
@@ -243,7 +244,7 @@ void api__swap_status(struct sched *s, struct bus_stream *stream, const Protobuf
         shown.manifest = shown.before =
             (char *) (uintptr_t) protobuf_c_empty_string; /* derived from secrets */
         answer.swap = &shown;
-        answer.waiting = (char *) (uintptr_t) swapper_waiting(snapshots_of(s), r->app);
+        answer.waiting = (char *) (uintptr_t) swapper_wait_reason(snapshots_of(s), r->app);
         answer.blocker = blocker_of_swap(&d, r->app);
         rollback_report_resumes(&d.arena, &s->state, w, &answer);
     }

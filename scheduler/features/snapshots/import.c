@@ -23,7 +23,7 @@ struct snap_import {
     Orlop__EntrySnapAdd entry;
     char key[TENANT_FULL_MAX];
     char *node;
-    struct bus_stream *pack; /* to the node; NULL: closed */
+    struct bus_stream *pack; /* stream to the receiving node; NULL: closed */
     struct buf waiting;
     bool foreign, ended;
 };
@@ -32,7 +32,8 @@ static struct snap_import *import_of(struct operation *op) {
     return container_of(op, struct snap_import, op);
 }
 
-bool import_answer(struct sched *s, struct bus_stream *stream, const char *key, uint64_t id) {
+bool import_respond_with_snapshot(struct sched *s, struct bus_stream *stream, const char *key,
+                                  uint64_t id) {
     const Orlop__Snap *m = snaps_find(&s->state, key);
     if (!m || m->id != id) return false;
     SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
@@ -63,23 +64,25 @@ static void finish_import(struct operation *op) {
         bus_cancel(m->pack);
     }
     snap_gc_release(m->x, m->node, m->key, true); /* even a successful import may omit parts */
-    if (op->client && import_answer(op->sched, op->client, m->key, m->entry.snap->id))
+    if (op->client &&
+        import_respond_with_snapshot(op->sched, op->client, m->key, m->entry.snap->id))
         op->err.code = 0;
 }
 
 /* Gives the reason in case the entry was rejected. finish_import drops it if the snapshot exists. */
-static int import_logged(struct operation *op) {
+static int after_import_proposed(struct operation *op) {
     int r = check_import(import_of(op), &op->err);
     return r < 0 ? r : err_say(&op->err, -EAGAIN, WRITE_OUTCOME_TEXT);
 }
 
-static int log_import(struct operation *op) {
+static int propose_import_entry(struct operation *op) {
     struct snap_import *m = import_of(op);
     int r = check_import(m, &op->err);
-    return r < 0 ? r : op_propose(op, ORLOP__ENTRY__WHAT_SNAP_ADD, &m->entry, import_logged);
+    return r < 0 ? r
+                 : op_propose(op, ORLOP__ENTRY__WHAT_SNAP_ADD, &m->entry, after_import_proposed);
 }
 
-static void on_pack_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+static void on_node_stream_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
     struct snap_import *m = ctx;
     (void) stream;
     m->pack = NULL;
@@ -122,7 +125,7 @@ static void on_import_end(void *ctx, struct bus_stream *stream) {
 static int start_node_receive(struct snap_import *m, const Orlop__SnapFileContent *c,
                               struct err *why) {
     static const struct bus_stream_ops ops = {.writable = forward_buffered,
-                                              .closed = on_pack_closed};
+                                              .closed = on_node_stream_closed};
     Orlop__PackOrder o = ORLOP__PACK_ORDER__INIT;
     struct bus_conn *conn = agents_conn(m->x->sched->agents, m->node);
     o.kind = ORLOP__PACK_ORDER__KIND__RECEIVE;
@@ -154,19 +157,20 @@ static int begin_import(struct operation *op) {
     struct err *why = &op->err;
     struct sched *s = m->x->sched;
     const Orlop__SnapFileContent *c = NULL;
-    int r = snap_file_open(&m->op.arena, &s->state, s->seal, m->foreign, q->head, &c, why);
-    if (r == 0) r = snap_file_row(&m->op.arena, &s->state, q, c, &m->entry, &m->node, why);
+    int r = snap_file_open_header(&m->op.arena, &s->state, s->seal, m->foreign, q->head, &c, why);
+    if (r == 0)
+        r = snap_file_build_import_entry(&m->op.arena, &s->state, q, c, &m->entry, &m->node, why);
     if (r < 0) return r;
     Orlop__Snap *row = m->entry.snap;
     tenant_beside(row->app, row->name, m->key);
     if (getrandom(&row->id, sizeof row->id, 0) < 0) return err_set(why, -errno, "snapshot");
     r = check_import(m, why);
-    if (r == 0) r = snap_gc_admit(m->x, m->node, row->app, why);
+    if (r == 0) r = snap_gc_admit_operation(m->x, m->node, row->app, why);
     if (r == 0) r = start_node_receive(m, c, why);
     if (r < 0) return r;
     snap_gc_hold(m->x, m->node, m->key);
     m->request = NULL;
-    return op_await(op, log_import);
+    return op_await(op, propose_import_entry);
 }
 
 void import_snapshot(struct snapshots *x, struct bus_stream *stream,

@@ -11,6 +11,7 @@
 void import_snapshot(struct snapshots *x, struct bus_stream *stream,
                      const Orlop__SnapImportRequest *q, bool foreign);
 /* Responds with the SnapInfo of snapshot KEY, if it has that ID. */
-bool import_answer(struct sched *s, struct bus_stream *stream, const char *key, uint64_t id);
+bool import_respond_with_snapshot(struct sched *s, struct bus_stream *stream, const char *key,
+                                  uint64_t id);
 
 #endif

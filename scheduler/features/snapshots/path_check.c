@@ -13,7 +13,7 @@ struct path_check {
     size_t next_fill;
 };
 
-static int send_plan(struct operation *op) {
+static int respond_with_restore_plan(struct operation *op) {
     bus_respond_pb(op->client, &container_of(op, struct path_check, op)->plan->base);
     return OP_DONE;
 }
@@ -21,10 +21,10 @@ static int send_plan(struct operation *op) {
 static int lookup_failed(struct operation *op) {
     if (op->err.code == -ENOENT) return -ENOENT;
     op->err = (struct err){0};
-    return send_plan(op);
+    return respond_with_restore_plan(op);
 }
 
-static op_step check_next_fill;
+static op_step check_next_restore_path;
 
 static int look_up_path(struct path_check *x, Orlop__SwapFill *f) {
     struct operation *op = &x->op;
@@ -41,12 +41,12 @@ static int look_up_path(struct path_check *x, Orlop__SwapFill *f) {
             continue;
         node_call_set_timeout(op->sched, op->call, PATH_CHECK_TIMEOUT_MS);
         op->on_error = lookup_failed;
-        return op_await(op, check_next_fill);
+        return op_await(op, check_next_restore_path);
     }
-    return send_plan(op);
+    return respond_with_restore_plan(op);
 }
 
-static int check_next_fill(struct operation *op) {
+static int check_next_restore_path(struct operation *op) {
     struct path_check *x = container_of(op, struct path_check, op);
     if (!x->swap || !x->plan) return err_say(&op->err, -ENOMEM, "out of memory");
     while (x->next_fill < x->swap->n_fills) {
@@ -54,7 +54,7 @@ static int check_next_fill(struct operation *op) {
         if (*f->subpath) return look_up_path(x, f);
     }
     x->plan->path_checked = true;
-    return send_plan(op);
+    return respond_with_restore_plan(op);
 }
 
 void path_check_respond(struct sched *s, struct bus_stream *stream, const Orlop__Swap *w,
@@ -64,5 +64,5 @@ void path_check_respond(struct sched *s, struct bus_stream *stream, const Orlop_
     struct path_check *x = op_new(s, &kind, stream);
     x->swap = arena_copy(&x->op.arena, &w->base);
     x->plan = arena_copy(&x->op.arena, &plan->base);
-    op_run(&x->op, check_next_fill);
+    op_run(&x->op, check_next_restore_path);
 }

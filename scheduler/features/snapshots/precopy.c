@@ -23,7 +23,7 @@ enum {
 struct precopy {
     struct snapshots *x;
     struct arena arena;
-    Orlop__Swap *swap; /* a copy of the row */
+    Orlop__Swap *swap; /* a copy of the stored swap */
     struct map held;   /* nodes whose garbage collection is suspended */
     struct choice choice;
     struct snap_capture *taking; /* the running capture, or NULL */
@@ -34,13 +34,14 @@ struct precopy {
 };
 
 static void wake_swapper(const struct precopy *m) {
-    if (m->x->sched->ready) sched__soon(m->x->sched);
+    if (m->x->sched->ready) sched__wake_loop(m->x->sched);
 }
 
 /* --- images ---------------------------------------------------------------------------------- */
 
 /* No container stops until the new node has its images. */
-static void check_images(const struct precopy *m, struct err *waiting, struct err *failed) {
+static void prefetch_images_on_target(const struct precopy *m, struct err *waiting,
+                                      struct err *failed) {
     struct sched *s = m->x->sched;
     for (size_t i = 0; i < m->swap->n_only; i++) {
         const struct service *svc = state_service(&s->state, m->swap->app, m->swap->only[i]);
@@ -55,8 +56,8 @@ static void check_images(const struct precopy *m, struct err *waiting, struct er
 
 /* Returns the ID of the task that owns F's files, or "" for a volume or bind mount. Returns NULL if
  * the plan is out of date. */
-static const char *task_of_fill(const struct precopy *m, const Orlop__SwapFill *f,
-                                struct err *why) {
+static const char *source_task_id(const struct precopy *m, const Orlop__SwapFill *f,
+                                  struct err *why) {
     const struct state *s = &m->x->sched->state;
     const Orlop__SnapPlace *p = f->place;
     if (p->kind == ORLOP__SNAP_PLACE__KIND__BIND) return "";
@@ -68,15 +69,15 @@ static const char *task_of_fill(const struct precopy *m, const Orlop__SwapFill *
         return NULL;
     }
     const struct service *svc = state_service(s, m->swap->app, p->service);
-    const struct task *t = svc ? swaps_placed(svc, p->slot) : NULL;
+    const struct task *t = svc ? swaps_placed_task(svc, p->slot) : NULL;
     if (t && str_eq(t->node->name, f->node)) return t->id;
     err_say(why, -ESTALE, "a container of %s left node %s during the move", p->service, f->node);
     return NULL;
 }
 
-static int choose_source(struct precopy *m, const Orlop__SwapFill *f, struct err *why) {
+static int add_source_to_capture(struct precopy *m, const Orlop__SwapFill *f, struct err *why) {
     struct choice *c = &m->choice;
-    const char *task = task_of_fill(m, f, why);
+    const char *task = source_task_id(m, f, why);
     if (!task) return -ESTALE;
     Orlop__CaptureRequest *q = map_get(&c->nodes, f->node);
     if (!q) q = pb_list_new(&c->arena, &orlop__capture_request__descriptor);
@@ -94,7 +95,7 @@ static int choose_source(struct precopy *m, const Orlop__SwapFill *f, struct err
 
 /* Parts are matched to fills by their place pointer. A directory that does not exist yields no
  * part, so nothing is transferred for it. */
-static void assign_trees(struct precopy *m) {
+static void set_captured_trees_on_fills(struct precopy *m) {
     static char none[] = "";
     for (size_t i = 0; i + 1 < m->swap->n_fills; i += 2) {
         const Orlop__SwapFill *from = m->swap->fills[i];
@@ -131,7 +132,7 @@ static void on_round_captured(void *ctx, const struct err *err) {
     if (why.code)
         note_failure(m, &why);
     else
-        assign_trees(m);
+        set_captured_trees_on_fills(m);
     wake_swapper(m);
 }
 
@@ -153,7 +154,7 @@ static void begin_round(struct precopy *m) {
     m->began_ms = clock_mono_ms();
     m->said = (struct err){0};
     for (size_t i = 0; !r && i < m->swap->n_fills; i += 2)
-        r = choose_source(m, m->swap->fills[i], &why);
+        r = add_source_to_capture(m, m->swap->fills[i], &why);
     /* A stream would resend the files that the standby has already. */
     if (!r && !m->swap->failover && nodes_can_stream(m))
         r = snap_capture_stream(m->x->sched, &m->choice, m->swap->fills[1]->node, m->swap->id,
@@ -200,11 +201,11 @@ const Orlop__Swap *precopy_poll(struct precopy *m, const Orlop__Swap *w, struct 
                                 struct err *failed) {
     struct sched *s = m->x->sched;
     if (failed->code || check_nodes_are_up(m, failed) < 0) return NULL;
-    if (w->phase != ORLOP__SWAP__PHASE__STOPPING) check_images(m, waiting, failed);
+    if (w->phase != ORLOP__SWAP__PHASE__STOPPING) prefetch_images_on_target(m, waiting, failed);
     if (failed->code) return NULL;
     if (m->has_trees) return m->swap;
     if (w->phase == ORLOP__SWAP__PHASE__STOPPING &&
-        swaps_may_advance(&s->state, w, sched_now_ms(s), waiting) < 0)
+        swaps_check_can_advance(&s->state, w, sched_now_ms(s), waiting) < 0)
         return NULL;
     if (!m->taking && m->tries < PRECOPY_TRIES && clock_mono_ms() >= m->not_before_ms)
         begin_round(m);
@@ -216,7 +217,7 @@ const Orlop__Swap *precopy_poll(struct precopy *m, const Orlop__Swap *w, struct 
 
 /* Data written during a round is copied by the next one, and the remainder while the containers are
  * stopped. Rounds end once they no longer get shorter. */
-bool precopy_again(struct precopy *m) {
+bool precopy_needs_another_round(struct precopy *m) {
     int64_t took_ms = clock_mono_ms() - m->began_ms;
     m->is_last = m->is_last || ++m->rounds >= PRECOPY_ROUNDS_MAX || took_ms < MOVER_SHORT_MS ||
                  took_ms > m->last_round_ms * 3 / 4;

@@ -15,11 +15,11 @@ struct precopy;
 
 /* NULL if W's current phase needs no capture. */
 struct precopy *precopy_begin(struct snapshots *x, const Orlop__Swap *w);
-/* W with this round's trees, until precopy_again. NULL: not yet, and WAITING or FAILED says why. */
+/* W with this round's trees, until precopy_needs_another_round. NULL: not yet, and WAITING or FAILED says why. */
 const Orlop__Swap *precopy_poll(struct precopy *m, const Orlop__Swap *w, struct err *waiting,
                                 struct err *failed);
 /* The nodes have staged this round. True: another one follows. */
-bool precopy_again(struct precopy *m);
+bool precopy_needs_another_round(struct precopy *m);
 void precopy_end(struct precopy *m); /* NULL allowed */
 
 #endif

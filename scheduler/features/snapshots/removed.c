@@ -36,7 +36,7 @@ static struct removed_op *removed_of(struct operation *op) {
 }
 
 /* A task of APP that can be saved now, or NULL. */
-static const struct task *first_unsaved(const struct state *s, const char *app) {
+static const struct task *first_unsaved_task(const struct state *s, const char *app) {
     void *value;
     for (size_t i = 0; map_next(&s->unsaved_tasks, &i, NULL, &value);) {
         const struct task *t = value;
@@ -59,52 +59,55 @@ static void end_attempt(struct removed_op *o) {
     x->n_removal_attempts--;
 }
 
-static int removed_logged(struct operation *op) {
+static int check_snapshot_was_recorded(struct operation *op) {
     struct removed_op *o = removed_of(op);
     const struct task *t = state_task(&op->sched->state, o->entry.saved_tasks[0]->task);
     return t && t->unsaved ? err_say(&op->err, -EAGAIN, "the snapshot could not be recorded")
                            : OP_DONE;
 }
 
-static int log_removed(struct operation *op) {
+static int propose_removed_data_snapshot(struct operation *op) {
     struct removed_op *o = removed_of(op);
     Orlop__EntrySnapAdd *e = &o->entry;
     if (!e->snap->n_parts) {
         e->snap = NULL;
         e->manifest = NULL;
     }
-    int r = e->snap ? create_check(&op->sched->state, e, NULL, &op->err) : 0;
-    return r < 0 ? r : op_propose(op, ORLOP__ENTRY__WHAT_SNAP_ADD, e, removed_logged);
+    int r = e->snap ? create_check_snapshot_entry(&op->sched->state, e, NULL, &op->err) : 0;
+    return r < 0 ? r : op_propose(op, ORLOP__ENTRY__WHAT_SNAP_ADD, e, check_snapshot_was_recorded);
 }
 
-static int name_snapshot(struct removed_op *o) {
+static int set_snapshot_name_and_expiry(struct removed_op *o) {
     struct sched *s = o->op.sched;
     Orlop__Snap *m = &o->choice.snap;
     m->moment_unix_ms = sched_now_ms(s);
-    m->name = create_name(&o->choice.arena, &s->state, o->app, "removed", m->moment_unix_ms);
+    m->name = create_unique_snapshot_name(&o->choice.arena, &s->state, o->app, "removed",
+                                          m->moment_unix_ms);
     m->id = str_hash(o->app, strlen(o->app)) ^ s->state.applied_idx;
-    removed_expire(&s->state, &o->choice.arena, &o->entry, o->n_to_expire);
+    removed_choose_expired_snapshots(&s->state, &o->choice.arena, &o->entry, o->n_to_expire);
     return o->choice.arena.exhausted ? -ENOMEM : 0;
 }
 
 static int back_off(struct operation *op);
 
-static int capture_removed(struct operation *op) {
+static int capture_removed_task_data(struct operation *op) {
     struct removed_op *o = removed_of(op);
     struct snapshots *x = snapshots_of(op->sched);
-    const struct task *first = first_unsaved(&op->sched->state, o->app);
+    const struct task *first = first_unsaved_task(&op->sched->state, o->app);
     const char *node;
     if (!first) return OP_DONE;
     if (x->n_removal_attempts >= REMOVED_AT_ONCE)
-        return op_delay(op, REMOVED_RETRY_MS, capture_removed);
+        return op_delay(op, REMOVED_RETRY_MS, capture_removed_task_data);
     op->on_error = back_off;
     o->is_attempting = true;
     x->n_removal_attempts++;
-    int r = removed_select(first, &o->choice, &o->entry);
+    int r = removed_select_snapshot_data(first, &o->choice, &o->entry);
     for (size_t i = 0; map_next(&o->choice.nodes, &i, &node, NULL);) snap_gc_hold(x, node, o->app);
-    if (r < 0 || name_snapshot(o) < 0) return err_say(&op->err, -ENOMEM, "out of memory");
-    if (!map_len(&o->choice.nodes)) return log_removed(op);
-    return create_capture_begin(&o->capture, op, &o->choice, &o->entry, log_removed);
+    if (r < 0 || set_snapshot_name_and_expiry(o) < 0)
+        return err_say(&op->err, -ENOMEM, "out of memory");
+    if (!map_len(&o->choice.nodes)) return propose_removed_data_snapshot(op);
+    return create_capture_begin(&o->capture, op, &o->choice, &o->entry,
+                                propose_removed_data_snapshot);
 }
 
 static int back_off(struct operation *op) {
@@ -117,52 +120,52 @@ static int back_off(struct operation *op) {
         o->n_to_expire = o->entry.n_expired_ids + 1 + o->entry.n_expired_ids / 2;
     o->retry_ms = o->retry_ms ? 2 * o->retry_ms : REMOVED_RETRY_MS;
     if (o->retry_ms > REMOVED_RETRY_MAX_MS) o->retry_ms = REMOVED_RETRY_MAX_MS;
-    return op_delay(op, o->retry_ms, capture_removed);
+    return op_delay(op, o->retry_ms, capture_removed_task_data);
 }
 
-static void finish_removed(struct operation *op) {
+static void finish_removed_op(struct operation *op) {
     struct removed_op *o = removed_of(op);
     end_attempt(o);
     map_del(&snapshots_of(op->sched)->removals, o->app);
-    if (op->sched->ready) sched__soon(op->sched);
+    if (op->sched->ready) sched__wake_loop(op->sched);
 }
 
-void removed_poll(struct snapshots *x) {
+void removed_start_pending_snapshots(struct snapshots *x) {
     static const struct op_kind kind = {.size = sizeof(struct removed_op),
                                         .action_hours = REMOVED_TIMEOUT_HOURS,
-                                        .finish = finish_removed};
+                                        .finish = finish_removed_op};
     const struct app *waiting = NULL;
     void *value;
     for (size_t i = 0; map_next(&x->removals, &i, NULL, &value);) {
         struct removed_op *o = value;
-        if (!o->op.cancelled && !first_unsaved(&x->sched->state, o->app))
+        if (!o->op.cancelled && !first_unsaved_task(&x->sched->state, o->app))
             op_cancel(&o->op, -ECANCELED, "nothing is left to save");
     }
     for (size_t i = 0; map_next(&x->sched->state.unsaved_tasks, &i, NULL, &value);) {
         const struct task *t = value;
         const struct app *a = t->service->app;
         if (a == waiting || !removed_can_save(t) || map_get(&x->removals, a->name)) continue;
-        if (removed_awaits_more(a)) {
+        if (removed_more_tasks_are_ending(a)) {
             waiting = a;
             continue;
         }
         struct removed_op *o = op_new(x->sched, &kind, NULL);
         snprintf(o->app, sizeof o->app, "%s", a->name);
         if (map_set(&x->removals, o->app, o) < 0) sched_die("out of memory");
-        op_run(&o->op, capture_removed);
+        op_run(&o->op, capture_removed_task_data);
     }
 }
 
 /* --- for clients --- */
 
-static const char *failure_of(const struct sched *s, const struct task *t) {
+static const char *last_save_error(const struct sched *s, const struct task *t) {
     const struct removed_op *o = map_get(&snapshots_of(s)->removals, t->service->app->name);
     return o && o->failure.code && t->node && t->node->up ? o->failure.text : NULL;
 }
 
-char *removed_blocker(struct describe *d, const struct task *t) {
+char *removed_describe_save_failure(struct describe *d, const struct task *t) {
     char name[STATE_NAME_MAX];
-    const char *failure = d->sched ? failure_of(d->sched, t) : NULL;
+    const char *failure = d->sched ? last_save_error(d->sched, t) : NULL;
     if (!failure) return NULL;
     return describe_printf(d,
                            "cannot save the data of %s as a snapshot: %s. Fix that, or delete the "
@@ -170,12 +173,12 @@ char *removed_blocker(struct describe *d, const struct task *t) {
                            state_task_name(t, name), failure, t->id);
 }
 
-void removed_problems(struct sched *s, const struct problem_sink *to) {
+void removed_report_save_failures(struct sched *s, const struct problem_sink *to) {
     char name[STATE_NAME_MAX], remedy[ERR_TEXT_MAX];
     void *value;
     for (size_t i = 0; map_next(&s->state.unsaved_tasks, &i, NULL, &value);) {
         const struct task *t = value;
-        const char *failure = failure_of(s, t);
+        const char *failure = last_save_error(s, t);
         if (!failure) continue;
         snprintf(remedy, sizeof remedy, "fix that, or delete the data with `orlop data rm %s`",
                  t->id);

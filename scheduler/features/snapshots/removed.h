@@ -6,10 +6,10 @@
 
 #include "leader.h"
 
-void removed_poll(struct snapshots *x); /* on the leader */
+void removed_start_pending_snapshots(struct snapshots *x); /* on the leader */
 
 /* Hooks of struct feature. */
-char *removed_blocker(struct describe *d, const struct task *t);
-void removed_problems(struct sched *s, const struct problem_sink *to);
+char *removed_describe_save_failure(struct describe *d, const struct task *t);
+void removed_report_save_failures(struct sched *s, const struct problem_sink *to);
 
 #endif

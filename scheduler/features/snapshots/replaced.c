@@ -35,8 +35,8 @@ static int check_disk(const struct sched *s, const Orlop__Swap *w, const char *n
                    (unsigned long long) (bytes >> 20));
 }
 
-static int check_tenant_room(struct sched *s, const Orlop__Swap *w, uint64_t bytes,
-                             struct err *why) {
+static int check_tenant_snapshot_quota(struct sched *s, const Orlop__Swap *w, uint64_t bytes,
+                                       struct err *why) {
     Orlop__Snap snap = ORLOP__SNAP__INIT;
     Orlop__EntrySnapAdd entry = ORLOP__ENTRY_SNAP_ADD__INIT;
     uint64_t room_bytes = 0;
@@ -49,8 +49,8 @@ static int check_tenant_room(struct sched *s, const Orlop__Swap *w, uint64_t byt
                    (unsigned long long) (room_bytes >> 20));
 }
 
-void replaced_plan(struct sched *s, struct arena *a, const Orlop__Swap *w,
-                   Orlop__SnapRollbackPlan *ret) {
+void replaced_plan_pre_restore_snapshot(struct sched *s, struct arena *a, const Orlop__Swap *w,
+                                        Orlop__SnapRollbackPlan *ret) {
     struct map nodes = {0};
     struct err why = {0};
     const char *node;
@@ -62,10 +62,11 @@ void replaced_plan(struct sched *s, struct arena *a, const Orlop__Swap *w,
     }
     ret->replaces_nothing = !map_len(&nodes);
     if (map_len(&nodes) && s->state.rules >= RULES_KEEP_REPLACED) {
-        int r = check_tenant_room(s, w, bytes, &why);
+        int r = check_tenant_snapshot_quota(s, w, bytes, &why);
         for (size_t i = 0; !r && map_next(&nodes, &i, &node, NULL);)
             r = check_disk(s, w, node, &why);
-        ret->keep_as = create_name(a, &s->state, w->app, "before-restore", sched_now_ms(s));
+        ret->keep_as =
+            create_unique_snapshot_name(a, &s->state, w->app, "before-restore", sched_now_ms(s));
         ret->keep_risk = arena_strdup(a, why.text);
     }
     map_fini(&nodes);
@@ -96,41 +97,43 @@ static struct keep_op *keep_of(struct operation *op) {
     return container_of(op, struct keep_op, op);
 }
 
-static void hold_node(struct replaced *k, const char *node) {
+static void suspend_gc_on_node(struct replaced *k, const char *node) {
     if (map_get(&k->held, node)) return;
     if (map_set(&k->held, node, k) < 0) sched_die("out of memory");
     snap_gc_hold(k->x, node, k->app);
 }
 
-/* replaced_poll ignores this error if the snapshot exists. */
-static int keep_logged(struct operation *op) {
+/* replaced_snapshot_poll ignores this error if the snapshot exists. */
+static int after_snapshot_proposed(struct operation *op) {
     return err_say(&op->err, -EAGAIN, "the snapshot could not be recorded");
 }
 
-static int log_kept(struct operation *op) {
+static int propose_pre_restore_snapshot(struct operation *op) {
     Orlop__EntrySnapAdd *e = &keep_of(op)->entry;
     if (!keep_of(op)->owner->is_final || !e->snap->n_parts) return OP_DONE;
-    int r = create_check(&op->sched->state, e, NULL, &op->err);
-    return r < 0 ? r : op_propose(op, ORLOP__ENTRY__WHAT_SNAP_ADD, e, keep_logged);
+    int r = create_check_snapshot_entry(&op->sched->state, e, NULL, &op->err);
+    return r < 0 ? r : op_propose(op, ORLOP__ENTRY__WHAT_SNAP_ADD, e, after_snapshot_proposed);
 }
 
-static int capture_replaced(struct operation *op) {
+static int capture_data_before_restore(struct operation *op) {
     struct keep_op *o = keep_of(op);
     const struct state *s = &op->sched->state;
     const char *node;
     void *request;
-    if (keep_select(s, snaps_swap(s, o->owner->app), &o->choice, &o->entry) < 0)
+    if (keep_select_pre_restore_data(s, snaps_find_app_swap(s, o->owner->app), &o->choice,
+                                     &o->entry) < 0)
         return err_say(&op->err, -ENOMEM, "out of memory");
     if (!map_len(&o->choice.nodes)) return OP_DONE;
     o->choice.snap.moment_unix_ms = sched_now_ms(op->sched);
     for (size_t i = 0; map_next(&o->choice.nodes, &i, &node, &request);) {
         ((Orlop__CaptureRequest *) request)->at_rest = o->owner->is_final;
-        hold_node(o->owner, node);
+        suspend_gc_on_node(o->owner, node);
     }
-    return create_capture_begin(&o->capture, op, &o->choice, &o->entry, log_kept);
+    return create_capture_begin(&o->capture, op, &o->choice, &o->entry,
+                                propose_pre_restore_snapshot);
 }
 
-static void finish_keep(struct operation *op) {
+static void finish_pre_restore_capture(struct operation *op) {
     struct keep_op *o = keep_of(op);
     create_capture_cancel(&o->capture);
     selection_fini(&o->choice);
@@ -138,12 +141,12 @@ static void finish_keep(struct operation *op) {
     o->owner->keep = NULL;
     o->owner->result = op->err;
     o->owner->not_before_ms = clock_mono_ms() + KEEP_RETRY_MS;
-    if (op->sched->ready) sched__soon(op->sched);
+    if (op->sched->ready) sched__wake_loop(op->sched);
 }
 
 /* --- for the swapper ------------------------------------------------------------------------- */
 
-struct replaced *replaced_begin(struct snapshots *x, const Orlop__Swap *w) {
+struct replaced *replaced_snapshot_begin(struct snapshots *x, const Orlop__Swap *w) {
     if (!*w->keep_as || w->back || w->phase > ORLOP__SWAP__PHASE__STOPPING) return NULL;
     struct replaced *k = mem_zalloc(sizeof *k);
     if (!k) sched_die("out of memory");
@@ -151,7 +154,7 @@ struct replaced *replaced_begin(struct snapshots *x, const Orlop__Swap *w) {
     k->is_final = w->phase == ORLOP__SWAP__PHASE__STOPPING;
     snprintf(k->app, sizeof k->app, "%s", w->app);
     /* Nothing refers to the first capture's data yet. */
-    for (size_t i = 0; k->is_final && i < w->n_fills; i++) hold_node(k, w->fills[i]->node);
+    for (size_t i = 0; k->is_final && i < w->n_fills; i++) suspend_gc_on_node(k, w->fills[i]->node);
     return k;
 }
 
@@ -162,15 +165,16 @@ static bool needs_attempt(const struct replaced *k) {
            (snapshots_is_transient(k->result.code) || k->result.code == -EHOSTDOWN);
 }
 
-void replaced_poll(struct replaced *k, const Orlop__Swap *w, struct err *waiting,
-                   struct err *failed) {
-    static const struct op_kind kind = {.size = sizeof(struct keep_op), .finish = finish_keep};
-    if (keep_find(&k->x->sched->state, w)) return;
+void replaced_snapshot_poll(struct replaced *k, const Orlop__Swap *w, struct err *waiting,
+                            struct err *failed) {
+    static const struct op_kind kind = {.size = sizeof(struct keep_op),
+                                        .finish = finish_pre_restore_capture};
+    if (keep_find_pre_restore_snapshot(&k->x->sched->state, w)) return;
     if (!k->keep && needs_attempt(k) && clock_mono_ms() >= k->not_before_ms) {
         k->attempts++;
         k->keep = op_new(k->x->sched, &kind, NULL);
         k->keep->owner = k;
-        op_run(&k->keep->op, capture_replaced);
+        op_run(&k->keep->op, capture_data_before_restore);
     }
     const int code = k->result.code;
     const bool no_room = code == -ENOSPC || code == -EDQUOT;
@@ -181,7 +185,7 @@ void replaced_poll(struct replaced *k, const Orlop__Swap *w, struct err *waiting
                 k->result.text);
 }
 
-void replaced_end(struct replaced *k) {
+void replaced_snapshot_end(struct replaced *k) {
     const char *node;
     if (!k) return;
     if (k->keep) {

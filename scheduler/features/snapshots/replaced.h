@@ -11,14 +11,14 @@
 struct replaced;
 
 /* Sets RET's `keep_as` and `keep_risk` for the planned swap W. Allocates in A. */
-void replaced_plan(struct sched *s, struct arena *a, const Orlop__Swap *w,
-                   Orlop__SnapRollbackPlan *ret);
+void replaced_plan_pre_restore_snapshot(struct sched *s, struct arena *a, const Orlop__Swap *w,
+                                        Orlop__SnapRollbackPlan *ret);
 
 /* NULL if W's current phase needs no capture. */
-struct replaced *replaced_begin(struct snapshots *x, const Orlop__Swap *w);
+struct replaced *replaced_snapshot_begin(struct snapshots *x, const Orlop__Swap *w);
 /* Call this when the phase is otherwise complete. Sets WAITING, FAILED or, once the phase may end, neither. */
-void replaced_poll(struct replaced *k, const Orlop__Swap *w, struct err *waiting,
-                   struct err *failed);
-void replaced_end(struct replaced *k); /* NULL allowed */
+void replaced_snapshot_poll(struct replaced *k, const Orlop__Swap *w, struct err *waiting,
+                            struct err *failed);
+void replaced_snapshot_end(struct replaced *k); /* NULL allowed */
 
 #endif

@@ -46,19 +46,20 @@ static struct copy_attempt *attempt_of(struct operation *op) {
     return container_of(op, struct copy_attempt, op);
 }
 
-static const char *copy_name(const char *key, const char *to, char buf[static COPY_NAME_MAX]) {
+static const char *format_copy_key(const char *key, const char *to,
+                                   char buf[static COPY_NAME_MAX]) {
     snprintf(buf, COPY_NAME_MAX, "%s %s", key, to);
     return buf;
 }
 
-static bool is_to_store(const char *to) {
+static bool is_object_store_target(const char *to) {
     return str_starts(to, SNAP_COPY_STORE);
 }
 
 const char *replication_failure(const struct snapshots *x, const Orlop__Snap *m, const char *to) {
     char key[TENANT_FULL_MAX], name[COPY_NAME_MAX];
     const struct snap_copy *c =
-        map_get(&x->copies, copy_name(tenant_beside(m->app, m->name, key), to, name));
+        map_get(&x->copies, format_copy_key(tenant_beside(m->app, m->name, key), to, name));
     return c && c->failure.code ? c->failure.text : NULL;
 }
 
@@ -70,7 +71,7 @@ static const Orlop__Snap *snapshot_of_copy(const struct snap_copy *c) {
 
 static void forget_copy(struct snap_copy *c) {
     char name[COPY_NAME_MAX];
-    mem_free(map_del(&c->x->copies, copy_name(c->key, c->to, name)));
+    mem_free(map_del(&c->x->copies, format_copy_key(c->key, c->to, name)));
 }
 
 static void report_copy_failure(const struct snap_copy *c, const Orlop__Snap *m,
@@ -94,9 +95,10 @@ static void finish_copy(struct operation *op) {
     bool made = m && snap_has_copy(&s->state, m, c->to);
     c->running = NULL;
     tree_transfer_cancel(t->transfer);
-    if (*t->node) snap_gc_release(c->x, t->node, c->key, !made || is_to_store(c->to));
+    if (*t->node) snap_gc_release(c->x, t->node, c->key, !made || is_object_store_target(c->to));
     strv_fini(&t->trees);
-    if (made && op->client && import_answer(s, op->client, c->key, c->id)) op->err.code = 0;
+    if (made && op->client && import_respond_with_snapshot(s, op->client, c->key, c->id))
+        op->err.code = 0;
     if (made || c->asked || !m || !s->ready) {
         forget_copy(c);
         return;
@@ -108,11 +110,11 @@ static void finish_copy(struct operation *op) {
 }
 
 /* Gives the reason in case the entry was rejected. finish_copy drops it if the copy exists. */
-static int copy_logged(struct operation *op) {
+static int after_copy_proposed(struct operation *op) {
     return err_say(&op->err, -ENOENT, "the snapshot or the node was removed");
 }
 
-static int log_copy(struct operation *op) {
+static int propose_copy_entry(struct operation *op) {
     struct copy_attempt *t = attempt_of(op);
     struct snap_copy *c = t->copy;
     Orlop__EntrySnapCopy e = ORLOP__ENTRY_SNAP_COPY__INIT;
@@ -120,14 +122,14 @@ static int log_copy(struct operation *op) {
     e.id = c->id;
     e.trees = t->trees.v;
     e.n_trees = t->trees.n;
-    *(is_to_store(c->to) ? &e.store : &e.node) = c->to;
-    return op_propose(op, ORLOP__ENTRY__WHAT_SNAP_COPY, &e, copy_logged);
+    *(is_object_store_target(c->to) ? &e.store : &e.node) = c->to;
+    return op_propose(op, ORLOP__ENTRY__WHAT_SNAP_COPY, &e, after_copy_proposed);
 }
 
 /* ---- to a store ---- */
 
-static int read_bucket(const struct state *s, const char *to, struct arena *a, Orlop__Bucket *ret,
-                       struct err *why) {
+static int read_bucket_from_secret(const struct state *s, const char *to, struct arena *a,
+                                   Orlop__Bucket *ret, struct err *why) {
     const char *name = to + strlen(SNAP_COPY_STORE);
     const struct stored_content *secret = secret_store_find(s, "", false, name);
     if (!secret)
@@ -140,14 +142,14 @@ static int read_bucket(const struct state *s, const char *to, struct arena *a, O
 int replication_check_target(const struct state *s, const char *to, struct err *why) {
     Orlop__Bucket bucket;
     SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
-    if (is_to_store(to)) return read_bucket(s, to, &a, &bucket, why);
+    if (is_object_store_target(to)) return read_bucket_from_secret(s, to, &a, &bucket, why);
     return state_node(s, to) ? 0 : err_say(why, -ENOENT, "no such node: %s", to);
 }
 
-static int find_bucket(const struct snap_copy *c, const Orlop__Snap *m, struct arena *a,
-                       Orlop__Bucket *ret, struct err *why) {
+static int build_upload_target(const struct snap_copy *c, const Orlop__Snap *m, struct arena *a,
+                               Orlop__Bucket *ret, struct err *why) {
     char url[1024];
-    int r = read_bucket(&c->x->sched->state, c->to, a, ret, why);
+    int r = read_bucket_from_secret(&c->x->sched->state, c->to, a, ret, why);
     if (r < 0) return r;
     const struct tenant_id tenant = tenant_of(m->app);
     snprintf(url, sizeof url, "%s/%s%s%s.%016llx.snapshot", ret->url, tenant.name,
@@ -165,34 +167,35 @@ static int upload_copy(struct copy_attempt *t, const Orlop__Snap *m, struct aren
     Orlop__Bucket bucket;
     uint8_t key[SNAP_FILE_KEY_BYTES];
     if (getrandom(key, sizeof key, 0) < 0) return err_set(why, -errno, "cannot generate a key");
-    int r = find_bucket(c, m, a, &bucket, why);
-    if (r == 0) r = snap_file_make(a, &s->state, s->seal, m, key, &head, why);
+    int r = build_upload_target(c, m, a, &bucket, why);
+    if (r == 0) r = snap_file_make_header(a, &s->state, s->seal, m, key, &head, why);
     if (r < 0) return r;
     o.kind = ORLOP__PACK_ORDER__KIND__SHIP;
     o.app = m->app;
     o.key = (ProtobufCBinaryData){sizeof key, key};
     o.bucket = &bucket;
-    o.head.data = snap_file_begin(a, &head, &o.head.len);
+    o.head.data = snap_file_encode_header(a, &head, &o.head.len);
     bool usable = !snap_is_lost(&s->state, m);
     for (size_t i = 0; i < m->n_parts; i++)
         if (!snap_is_memory(m->parts[i]->place) &&
-            !(usable && snap_part_is_omitted(&s->state, m->parts[i])))
+            !(usable && snap_part_is_lost_but_optional(&s->state, m->parts[i])))
             PB_LIST_ADD(a, &o, trees, m->parts[i]->tree);
     if (o.head.data && !a->exhausted &&
         node_call_start(s, t->node, ORLOP__PACK_METHOD__NODE_PACK, &o.base, &op_call_ops, &t->op,
                         &t->op.call) == 0)
-        return op_await(&t->op, log_copy);
+        return op_await(&t->op, propose_copy_entry);
     return err_say(why, -EAGAIN, "cannot send a request to node %s now", t->node);
 }
 
 /* ---- to a node ---- */
 
-static int trees_arrived(struct operation *op) {
+static int upload_or_record_copy(struct operation *op) {
     struct copy_attempt *t = attempt_of(op);
     const Orlop__Snap *m = snapshot_of_copy(t->copy);
     SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
     if (!m) return err_say(&op->err, -ENOENT, "the snapshot was removed");
-    return is_to_store(t->copy->to) ? upload_copy(t, m, &a, &op->err) : log_copy(op);
+    return is_object_store_target(t->copy->to) ? upload_copy(t, m, &a, &op->err)
+                                               : propose_copy_entry(op);
 }
 
 static void on_copy_transferred(void *ctx, const struct err *err) {
@@ -203,8 +206,8 @@ static void on_copy_transferred(void *ctx, const struct err *err) {
 /* The uploader sees all files and the object store's credentials, so the choice must not depend on
  * what a worker reports. */
 static const struct node *uploader_of(const struct state *s, const Orlop__Snap *m) {
-    const struct node *n = snap_holder_of_all(s, m);
-    return n ? n : snap_trusted_node(s);
+    const struct node *n = snap_live_node_with_all_parts(s, m);
+    return n ? n : snap_pick_scheduler_node(s);
 }
 
 static int transfer_copy(struct operation *op) {
@@ -213,7 +216,7 @@ static int transfer_copy(struct operation *op) {
     const Orlop__Snap *m = steal_ptr(&t->snap);
     struct err *why = &op->err;
     struct sched *s = c->x->sched;
-    bool store = is_to_store(c->to);
+    bool store = is_object_store_target(c->to);
     const struct node *n = store ? uploader_of(&s->state, m) : state_node(&s->state, c->to);
     if (!n && store)
         return err_say(
@@ -226,7 +229,7 @@ static int transfer_copy(struct operation *op) {
     bool usable = !snap_is_lost(&s->state, m);
     for (size_t i = 0; i < m->n_parts; i++) {
         const Orlop__SnapPart *p = m->parts[i];
-        if (usable && snap_part_is_omitted(&s->state, p)) continue;
+        if (usable && snap_part_is_lost_but_optional(&s->state, p)) continue;
         trees[t->trees.n] = (struct tree_transfer_item){p->tree, p->nodes, p->n_nodes, p->bytes};
         if (strv_add(&t->trees, p->tree) < 0) return err_set(why, -ENOMEM, "snapshot");
     }
@@ -235,17 +238,17 @@ static int transfer_copy(struct operation *op) {
     const struct tree_transfer_request o = {m->app, t->node, trees, t->trees.n, on_copy_transferred,
                                             op};
     int r = tree_transfer_begin(s, &o, &t->transfer, why);
-    return r < 0 ? r : r ? trees_arrived(op) : op_await(op, trees_arrived);
+    return r < 0 ? r : r ? upload_or_record_copy(op) : op_await(op, upload_or_record_copy);
 }
 
 void replication_begin(struct snapshots *x, const Orlop__Snap *m, const char *to,
                        struct bus_stream *stream) {
     static const struct op_kind kind = {.size = sizeof(struct copy_attempt), .finish = finish_copy};
     char key[TENANT_FULL_MAX], name[COPY_NAME_MAX];
-    copy_name(tenant_beside(m->app, m->name, key), to, name);
+    format_copy_key(tenant_beside(m->app, m->name, key), to, name);
     struct snap_copy *c = map_get(&x->copies, name);
     if (stream && snap_has_copy(&x->sched->state, m, to) &&
-        import_answer(x->sched, stream, key, m->id))
+        import_respond_with_snapshot(x->sched, stream, key, m->id))
         return;
     if (c && c->running) {
         if (stream) bus_fail(stream, -EBUSY, "snapshot %s is already being copied there", m->name);
@@ -270,17 +273,17 @@ void replication_begin(struct snapshots *x, const Orlop__Snap *m, const char *to
 
 /* --- copies from snapshot policies ------------------------------------------------------------ */
 
-/* Starts at most ROOM copies of M, and returns their number. */
-bool replication_request(struct snapshots *x, const Orlop__Snap *m, const char *to) {
+bool replication_start_if_needed(struct snapshots *x, const Orlop__Snap *m, const char *to) {
     char key[TENANT_FULL_MAX], name[COPY_NAME_MAX];
     if (snap_has_copy(&x->sched->state, m, to)) return false;
     const struct snap_copy *c =
-        map_get(&x->copies, copy_name(tenant_beside(m->app, m->name, key), to, name));
+        map_get(&x->copies, format_copy_key(tenant_beside(m->app, m->name, key), to, name));
     if (c && (c->running || clock_mono_ms() < c->not_before_ms)) return false;
     replication_begin(x, m, to, NULL);
     return true;
 }
 
+/* Starts at most ROOM copies of M, and returns their number. */
 static size_t start_policy_copies(struct snapshots *x, const Orlop__Snap *m, size_t room) {
     const Orlop__App *app = snaps_manifest(&x->sched->state, m->manifest);
     size_t begun = 0;
@@ -290,17 +293,17 @@ static size_t start_policy_copies(struct snapshots *x, const Orlop__Snap *m, siz
         if (m->n_services && !pb_list_has(m->services, m->n_services, app->services[i]->name))
             continue;
         for (size_t k = 0; k < p->n_copies && begun < room; k++)
-            begun += replication_request(x, m, p->copies[k]);
+            begun += replication_start_if_needed(x, m, p->copies[k]);
     }
     return begun;
 }
 
-static bool occupies_slot(const struct snap_copy *c, int64_t mono_ms) {
+static bool counts_toward_copy_limit(const struct snap_copy *c, int64_t mono_ms) {
     return mono_ms - c->began_ms < (c->pause_ms ? REPLICATION_LATER_TURN_MS : REPLICATION_TURN_MS);
 }
 
 /* Adds MORE to APP's count of running copies, and returns the new count. */
-static size_t count_copies(struct map *apps, const char *app, size_t more) {
+static size_t add_to_app_copy_count(struct map *apps, const char *app, size_t more) {
     uintptr_t n = (uintptr_t) map_get(apps, app) + more;
     if (more && map_set(apps, app, (void *) n) < 0) sched_die("out of memory");
     return n;
@@ -319,21 +322,21 @@ void replication_tick(struct snapshots *x, int64_t mono_ms) {
         } else if (!m) {
             forget_copy(c);
         } else if (c->running && !c->asked) {
-            busy += occupies_slot(c, mono_ms);
-            count_copies(&apps, m->app, 1);
+            busy += counts_toward_copy_limit(c, mono_ms);
+            add_to_app_copy_count(&apps, m->app, 1);
         }
     }
     for (size_t i = 0; busy < REPLICATION_AT_ONCE && (m = snaps_next(&x->sched->state, &i));) {
-        size_t own = count_copies(&apps, m->app, 0);
+        size_t own = add_to_app_copy_count(&apps, m->app, 0);
         if (own >= REPLICATION_AT_ONCE) continue;
         size_t begun = start_policy_copies(x, m, REPLICATION_AT_ONCE - (own > busy ? own : busy));
-        count_copies(&apps, m->app, begun);
+        add_to_app_copy_count(&apps, m->app, begun);
         busy += begun;
     }
     map_fini(&apps);
 }
 
-void replication_end(struct snapshots *x) {
+void replication_forget_failed_copies(struct snapshots *x) {
     void *value;
     for (size_t i = 0; map_next(&x->copies, &i, NULL, &value);) {
         struct snap_copy *c = value;

@@ -12,17 +12,18 @@
 
 enum { REPLICATION_AT_ONCE = 2, REPLICATION_TURN_MS = 600000, REPLICATION_LATER_TURN_MS = 10000 };
 
-/* TO: see snap_copy_is_target. STREAM gets a SnapInfo, and may cancel. */
+/* TO: see snap_copy_is_valid_target. STREAM gets a SnapInfo, and may cancel. */
 void replication_begin(struct snapshots *x, const Orlop__Snap *m, const char *to,
                        struct bus_stream *stream);
 /* Starts a background copy, unless TO has M, is getting it, or has failed to recently. True: it has started one. */
-bool replication_request(struct snapshots *x, const Orlop__Snap *m, const char *to);
+bool replication_start_if_needed(struct snapshots *x, const Orlop__Snap *m, const char *to);
 /* Why the latest automatic copy of M to TO has failed; NULL: none has. */
 const char *replication_failure(const struct snapshots *x, const Orlop__Snap *m, const char *to);
 /* Fails if the node or secret that TO names is missing or malformed. */
 must_use int replication_check_target(const struct state *s, const char *to, struct err *why);
 void replication_tick(struct snapshots *x,
-                      int64_t mono_ms);    /* on the leader, once node states are known */
-void replication_end(struct snapshots *x); /* forgets the failures, on losing leadership */
+                      int64_t mono_ms); /* on the leader, once node states are known */
+void replication_forget_failed_copies(
+    struct snapshots *x); /* forgets the failures, on losing leadership */
 
 #endif

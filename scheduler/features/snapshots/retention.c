@@ -10,7 +10,8 @@
 
 /* The app no longer has OLD's schedule, and SCHEDULE has replaced it for all of OLD's services. Otherwise
  * OLD is kept: it may be the last snapshot of a service that the new series does not cover. */
-static bool is_inherited(const Orlop__Snap *old, const Orlop__App *app, const char *schedule) {
+static bool is_from_replaced_schedule(const Orlop__Snap *old, const Orlop__App *app,
+                                      const char *schedule) {
     const struct strv services = {.v = old->services, .n = old->n_services};
     bool replaced = false;
     for (size_t i = 0; i < app->n_services; i++) {
@@ -27,19 +28,20 @@ static bool is_inherited(const Orlop__Snap *old, const Orlop__App *app, const ch
 static bool is_in_series(const Orlop__Snap *old, const Orlop__EntrySnapAdd *e,
                          const char *schedule) {
     return *old->schedule && str_eq(old->app, e->snap->app) &&
-           (str_eq(old->schedule, schedule) || is_inherited(old, e->manifest, schedule));
+           (str_eq(old->schedule, schedule) ||
+            is_from_replaced_schedule(old, e->manifest, schedule));
 }
 
 /* What the time from OLD to the next snapshot, at NEXT_MS, adds to its age. *RET_GAP: a scheduled moment in between
  * has no snapshot. */
-static int64_t interval_ms(const Orlop__Snap *old, int64_t next_ms, const Orlop__Zone *zone,
-                           bool *ret_gap) {
+static int64_t age_gained_until_next_ms(const Orlop__Snap *old, int64_t next_ms,
+                                        const Orlop__Zone *zone, bool *ret_gap) {
     struct schedule when;
     int64_t from_s = old->moment_unix_ms / 1000;
     *ret_gap = false;
     if (next_ms <= old->moment_unix_ms || schedule_parse(old->schedule, zone, &when, NULL) < 0)
         return 0;
-    *ret_gap = schedule_count(&when, from_s, next_ms / 1000 + 1, 2) == 2;
+    *ret_gap = schedule_count_runs_between(&when, from_s, next_ms / 1000 + 1, 2) == 2;
     return (*ret_gap ? schedule_next(&when, from_s) * 1000 : next_ms) - old->moment_unix_ms;
 }
 
@@ -51,9 +53,9 @@ static void expire_by_age(const Orlop__Snap *const *series, size_t n,
     uint64_t age_ms = 0;
     for (size_t i = n; i-- > 0; next_ms = series[i]->moment_unix_ms) {
         bool gap;
-        int64_t ms = interval_ms(series[i], next_ms, policy->zone, &gap);
-        /* The newest gap counts only as far as it was observed. So a jump expires nothing, but a series that fails
-         * for lack of room makes room in the end. */
+        int64_t ms = age_gained_until_next_ms(series[i], next_ms, policy->zone, &gap);
+        /* The newest gap counts only as far as it was observed. So a clock jump expires nothing, but a schedule
+         * that fails for lack of space eventually frees some. */
         age_ms += (uint64_t) (gap && i == n - 1 ? elapsed_ms : ms);
         int64_t by_date_ms = now_ms - series[i]->moment_unix_ms;
         bool recent = by_date_ms >= 0 && (uint64_t) by_date_ms <= policy->keep_ms;
@@ -61,8 +63,8 @@ static void expire_by_age(const Orlop__Snap *const *series, size_t n,
     }
 }
 
-static void keep_last_copy(const struct state *s, const Orlop__Snap *const *series, size_t n,
-                           const char *to, Orlop__EntrySnapAdd *e) {
+static void keep_newest_copied_snapshot(const struct state *s, const Orlop__Snap *const *series,
+                                        size_t n, const char *to, Orlop__EntrySnapAdd *e) {
     while (n && (!snap_has_copy(s, series[n - 1], to) || snap_was_taken_on(series[n - 1], to))) n--;
     if (!n) return;
     size_t kept = 0;
@@ -71,10 +73,10 @@ static void keep_last_copy(const struct state *s, const Orlop__Snap *const *seri
     e->n_expired_ids = kept;
 }
 
-int retention_choose(const struct state *s, const Orlop__SnapshotPolicy *policy, int64_t elapsed_ms,
-                     struct arena *a, Orlop__EntrySnapAdd *e) {
+int retention_choose_expired(const struct state *s, const Orlop__SnapshotPolicy *policy,
+                             int64_t elapsed_ms, struct arena *a, Orlop__EntrySnapAdd *e) {
     auto_free const Orlop__Snap **series =
-        mem_array(snaps_count(s, "").all.snaps + 1, sizeof(void *));
+        mem_array(snaps_sum_usage(s, "").all.snaps + 1, sizeof(void *));
     const Orlop__Snap *old;
     size_t n = 0;
     if (!series) return -ENOMEM;
@@ -88,7 +90,8 @@ int retention_choose(const struct state *s, const Orlop__SnapshotPolicy *policy,
     if (policy->keep_ms) expire_by_age(series + surplus, n - surplus, policy, elapsed_ms, e);
     for (size_t i = 0; i < e->manifest->n_services; i++) {
         const Orlop__SnapshotPolicy *p = e->manifest->services[i]->snapshot;
-        for (size_t k = 0; p && k < p->n_copies; k++) keep_last_copy(s, series, n, p->copies[k], e);
+        for (size_t k = 0; p && k < p->n_copies; k++)
+            keep_newest_copied_snapshot(s, series, n, p->copies[k], e);
     }
     return 0;
 }

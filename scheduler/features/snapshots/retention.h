@@ -11,7 +11,7 @@
 
 /* Sets the `expired_ids` of E, allocated in A, from its snapshot's app and moment, its manifest and POLICY.
  * ELAPSED_MS: the time that has certainly passed since the series' last snapshot, by a monotonic clock. -ENOMEM. */
-must_use int retention_choose(const struct state *s, const Orlop__SnapshotPolicy *policy,
-                              int64_t elapsed_ms, struct arena *a, Orlop__EntrySnapAdd *e);
+must_use int retention_choose_expired(const struct state *s, const Orlop__SnapshotPolicy *policy,
+                                      int64_t elapsed_ms, struct arena *a, Orlop__EntrySnapAdd *e);
 
 #endif

@@ -29,7 +29,7 @@ struct snap_capture {
     snap_capture_done done;
     void *ctx;
     Orlop__CaptureNews__Step awaited;
-    /* Of a streaming capture, which runs one leg at a time: */
+    /* For a streaming capture, which reads one node at a time: */
     const char *to;
     uint64_t move;
     struct tree_transfer *transfer;
@@ -48,7 +48,7 @@ void snap_capture_cancel(struct snap_capture *t) {
     mem_free(t);
 }
 
-const char *snap_capture_awaits(const struct snap_capture *t) {
+const char *snap_capture_awaited_node(const struct snap_capture *t) {
     for (size_t i = 0; i < t->n_legs; i++)
         if (t->legs[i].step != t->awaited) return t->legs[i].node;
     return "";
@@ -67,7 +67,7 @@ static int send_next_step(struct snap_capture *t, struct err *why) {
     m.step = t->awaited == ORLOP__CAPTURE_NEWS__STEP__WARM    ? ORLOP__CAPTURE_ORDER__STEP__HOOKS
              : t->awaited == ORLOP__CAPTURE_NEWS__STEP__READY ? ORLOP__CAPTURE_ORDER__STEP__FREEZE
                                                               : ORLOP__CAPTURE_ORDER__STEP__GO_ON;
-    int r = selection_check(t->choice, &t->sched->state, why);
+    int r = selection_check_still_valid(t->choice, &t->sched->state, why);
     if (m.step == ORLOP__CAPTURE_ORDER__STEP__GO_ON)
         t->choice->snap.moment_unix_ms = sched_now_ms(t->sched);
     for (size_t i = 0; !r && i < t->n_legs; i++)
@@ -78,8 +78,9 @@ static int send_next_step(struct snap_capture *t, struct err *why) {
     return r;
 }
 
-/* Another node will store MADE. Options in it could make that node mount any of its host paths. */
-static int keep_creation(struct arena *a, const ProtobufCBinaryData *made, Orlop__SnapPart *p) {
+/* MADE is the volume's create request, which another node stores. Driver options could mount any host path there. */
+static int copy_volume_create_request(struct arena *a, const ProtobufCBinaryData *made,
+                                      Orlop__SnapPart *p) {
     if (!made->len) return 0;
     const Orlop__VolumeCreateRequest *m =
         made->len <= SNAP_MADE_BYTES
@@ -96,17 +97,19 @@ static int add_captured_tree(const struct capture_leg *leg, Orlop__SnapPlace *pl
     struct choice *c = leg->capture->choice;
     char name[TENANT_FULL_MAX];
     if (tree->elsewhere && *place->path)
-        selection_note(c, "host path %.100s: " SNAP_BIND_UNSUPPORTED, place->path);
+        selection_note_omission(c, "host path %.100s: " SNAP_BIND_UNSUPPORTED, place->path);
     else if (tree->elsewhere)
-        selection_note(c, "volume %s, which driver options store elsewhere",
-                       tenant_bare(place->volume));
-    /* A note fails a move, and a path that does not exist need not be moved. */
+        selection_note_omission(c, "volume %s, which driver options store elsewhere",
+                                tenant_bare(place->volume));
+    /* An omission note makes a move fail, and a path that does not exist need not be moved. */
     if (*tree->omission && *place->path && (*tree->tree || !leg->capture->to))
-        selection_note(c, "host path %.100s: %s", place->path, tree->omission);
+        selection_note_omission(c, "host path %.100s: %s", place->path, tree->omission);
     if (!*tree->tree && snap_is_memory(place))
-        selection_note(c, "%s, which was not running", snap_place_name(c->snap.app, place, name));
+        selection_note_omission(c, "%s, which was not running",
+                                snap_describe_place(c->snap.app, place, name));
     if (!*tree->tree) return 0;
-    if (!snaps_is_tree(tree->tree) || (tree->bytes | tree->new_bytes | tree->listing_bytes) >> 50)
+    if (!snaps_is_tree_digest(tree->tree) ||
+        (tree->bytes | tree->new_bytes | tree->listing_bytes) >> 50)
         return -EBADMSG;
     if (!*place->volume && tree->machine != place->machine) return -EBADMSG;
     Orlop__SnapPart *p = pb_list_new(&c->arena, &orlop__snap_part__descriptor);
@@ -122,10 +125,10 @@ static int add_captured_tree(const struct capture_leg *leg, Orlop__SnapPlace *pl
     PB_LIST_ADD(&c->arena, &c->snap, parts, p);
     c->snap.new_bytes += tree->new_bytes;
     if (c->arena.exhausted) return -ENOMEM;
-    return c->flags & SELECT_MADE ? keep_creation(&c->arena, &tree->made, p) : 0;
+    return c->flags & SELECT_MADE ? copy_volume_create_request(&c->arena, &tree->made, p) : 0;
 }
 
-static int apply_progress(struct capture_leg *leg, const Orlop__CaptureNews *m) {
+static int apply_node_progress(struct capture_leg *leg, const Orlop__CaptureNews *m) {
     struct choice *c = leg->capture->choice;
     if (!m || m->step != leg->capture->awaited || m->step == leg->step) return -EBADMSG;
     if (m->step == ORLOP__CAPTURE_NEWS__STEP__SEALED && m->n_trees != leg->request->n_places)
@@ -134,26 +137,26 @@ static int apply_progress(struct capture_leg *leg, const Orlop__CaptureNews *m) 
     for (size_t i = 0; !r && m->step == ORLOP__CAPTURE_NEWS__STEP__SEALED && i < m->n_trees; i++)
         r = add_captured_tree(leg, leg->request->places[i]->place, m->trees[i]);
     for (size_t i = 0; i < m->n_notes && i < SELECTION_NOTES_MAX; i++)
-        selection_note(c, "%s", m->notes[i]);
+        selection_note_omission(c, "%s", m->notes[i]);
     if (m->still_us > c->snap.still_us) c->snap.still_us = m->still_us;
     leg->step = m->step;
     return r;
 }
 
-static int stream_next_leg(struct snap_capture *t, struct err *why);
+static int stream_from_next_node(struct snap_capture *t, struct err *why);
 
-static void on_leg_response(void *ctx, struct node_call *call, const void *message) {
+static void on_node_capture_response(void *ctx, struct node_call *call, const void *message) {
     struct capture_leg *leg = ctx;
     struct snap_capture *t = leg->capture;
     struct err err = {0};
-    int r = apply_progress(leg, message);
+    int r = apply_node_progress(leg, message);
     if (r < 0) err_set(&err, r, "invalid response from node %s", call->node);
-    if (!r && ++t->n_heard < t->n_legs && (!t->to || stream_next_leg(t, &err) == 0)) return;
+    if (!r && ++t->n_heard < t->n_legs && (!t->to || stream_from_next_node(t, &err) == 0)) return;
     if (r < 0 || t->awaited == ORLOP__CAPTURE_NEWS__STEP__SEALED || send_next_step(t, &err) < 0)
         finish_capture(t, &err);
 }
 
-static void on_leg_closed(void *ctx, const struct node_call *call, const struct err *err) {
+static void on_node_capture_closed(void *ctx, const struct node_call *call, const struct err *err) {
     struct capture_leg *leg = ctx;
     struct snap_capture *t = leg->capture;
     struct err why = *err;
@@ -169,7 +172,7 @@ static void on_leg_closed(void *ctx, const struct node_call *call, const struct 
 /* A receiving node validates and limits micro-VM files differently from container files, so the
  * scheduler sets the kind instead of trusting the source. A volume keeps the kind that it was
  * created with; a wrong one only prevents its container from starting. */
-static void mark_microvms(const struct state *s, const Orlop__CaptureRequest *q) {
+static void set_microvm_flags(const struct state *s, const Orlop__CaptureRequest *q) {
     for (size_t i = 0; i < q->n_places; i++) {
         const struct task *t = state_task(s, q->places[i]->task);
         if (t) q->places[i]->place->machine = microvm_wanted(t->def->def);
@@ -179,11 +182,11 @@ static void mark_microvms(const struct state *s, const Orlop__CaptureRequest *q)
 static const struct node_call_ops leg_ops = {.type = &orlop__capture_news__descriptor,
                                              .decode_bytes = CAPTURE_RESPONSE_BYTES,
                                              .streaming = true,
-                                             .response = on_leg_response,
-                                             .done = on_leg_closed};
+                                             .response = on_node_capture_response,
+                                             .done = on_node_capture_closed};
 
-static int open_leg(struct snap_capture *t, const char *node, Orlop__CaptureRequest *q,
-                    struct err *why) {
+static int start_capture_on_node(struct snap_capture *t, const char *node, Orlop__CaptureRequest *q,
+                                 struct err *why) {
     struct capture_leg *leg = &t->legs[t->n_legs++];
     *leg = (struct capture_leg){.capture = t, .node = node, .request = q};
     int r = node_call_start(t->sched, node, ORLOP__SNAPSHOT_METHOD__NODE_CAPTURE, &q->base,
@@ -211,8 +214,8 @@ int snap_capture_begin(struct sched *s, struct choice *c, uint64_t room_bytes,
         Orlop__CaptureRequest *q = value;
         q->limited = room_bytes != UINT64_MAX;
         q->room_bytes = room_bytes;
-        mark_microvms(&s->state, q);
-        r = open_leg(t, node, q, why);
+        set_microvm_flags(&s->state, q);
+        r = start_capture_on_node(t, node, q, why);
     }
     if (r < 0)
         snap_capture_cancel(t);
@@ -223,7 +226,7 @@ int snap_capture_begin(struct sched *s, struct choice *c, uint64_t room_bytes,
 
 /* ---- streaming ---- */
 
-static void on_leg_streamed(void *ctx, const struct err *err) {
+static void on_node_data_streamed(void *ctx, const struct err *err) {
     struct capture_leg *leg = ctx;
     struct snap_capture *t = leg->capture;
     Orlop__PackOrder o = ORLOP__PACK_ORDER__INIT;
@@ -238,10 +241,10 @@ static void on_leg_streamed(void *ctx, const struct err *err) {
     if (why.code) finish_capture(t, &why);
 }
 
-static int stream_next_leg(struct snap_capture *t, struct err *why) {
+static int stream_from_next_node(struct snap_capture *t, struct err *why) {
     struct capture_leg *leg = &t->legs[t->n_heard];
     const struct tree_transfer_request o = {
-        .app = t->choice->snap.app, .node = t->to, .done = on_leg_streamed, .ctx = leg};
+        .app = t->choice->snap.app, .node = t->to, .done = on_node_data_streamed, .ctx = leg};
     return tree_transfer_begin_live(t->sched, &o, leg->node, leg->request, t->move, &t->transfer,
                                     why);
 }
@@ -261,10 +264,10 @@ int snap_capture_stream(struct sched *s, struct choice *c, const char *to, uint6
                                .to = to,
                                .move = move};
     for (size_t i = 0; map_next(&c->nodes, &i, &node, &request);) {
-        mark_microvms(&s->state, request);
+        set_microvm_flags(&s->state, request);
         t->legs[t->n_legs++] = (struct capture_leg){.capture = t, .node = node, .request = request};
     }
-    int r = stream_next_leg(t, why);
+    int r = stream_from_next_node(t, why);
     if (r < 0)
         snap_capture_cancel(t);
     else

@@ -26,8 +26,8 @@ must_use int snap_capture_begin(struct sched *s, struct choice *c, uint64_t room
 must_use int snap_capture_stream(struct sched *s, struct choice *c, const char *to, uint64_t move,
                                  snap_capture_done done, void *ctx, struct snap_capture **ret,
                                  struct err *why);
-const char *
-snap_capture_awaits(const struct snap_capture *t); /* a node that is still in the current step */
-void snap_capture_cancel(struct snap_capture *t);  /* only before DONE, which it suppresses */
+const char *snap_capture_awaited_node(
+    const struct snap_capture *t);                /* a node that is still in the current step */
+void snap_capture_cancel(struct snap_capture *t); /* only before DONE, which it suppresses */
 
 #endif

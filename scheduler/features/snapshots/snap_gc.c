@@ -40,7 +40,7 @@ struct node_sweep {
     char node[];
 };
 
-static struct node_sweep *sweep_of(struct snapshots *x, const char *node) {
+static struct node_sweep *get_or_add_node_sweep(struct snapshots *x, const char *node) {
     size_t len = strlen(node) + 1;
     struct node_sweep *w = map_get(&x->sweeps, node);
     if (w) return w;
@@ -50,16 +50,16 @@ static struct node_sweep *sweep_of(struct snapshots *x, const char *node) {
     return w;
 }
 
-static struct store_sweep *store_sweep_named(struct node_sweep *w, const char *tenant) {
+static struct store_sweep *get_or_add_tenant_sweep(struct node_sweep *w, const char *tenant) {
     struct store_sweep *t = map_get(&w->stores, tenant);
     if (!t && (!(t = mem_zalloc(sizeof *t)) || map_set(&w->stores, tenant, t) < 0))
         sched_die("out of memory");
     return t;
 }
 
-static struct store_sweep *store_sweep_of(struct node_sweep *w, const char *app) {
+static struct store_sweep *get_or_add_sweep_for_app(struct node_sweep *w, const char *app) {
     const struct tenant_id tenant = tenant_of(app);
-    return store_sweep_named(w, tenant.name);
+    return get_or_add_tenant_sweep(w, tenant.name);
 }
 
 static void free_node_sweep(struct node_sweep *w) {
@@ -69,12 +69,13 @@ static void free_node_sweep(struct node_sweep *w) {
     mem_free(w);
 }
 
-int snap_gc_admit(struct snapshots *x, const char *node, const char *app, struct err *why) {
+int snap_gc_admit_operation(struct snapshots *x, const char *node, const char *app,
+                            struct err *why) {
     const struct tenant_id tenant = tenant_of(app);
     struct node_sweep *w = map_get(&x->sweeps, node);
     const Orlop__Tenant *owner = state_tenant(&x->sched->state, tenant.name);
     if (!w || !owner || !owner->disk_bytes) return 0;
-    struct store_sweep *t = store_sweep_of(w, app);
+    struct store_sweep *t = get_or_add_sweep_for_app(w, app);
     if (!w->due && !w->call && !w->goes_on && !t->left_out) return 0;
     if (t->begun == SNAP_GC_BEGUN_MAX)
         return err_say(why, -EBUSY, "a node is still cleaning up after earlier snapshots; retry");
@@ -84,18 +85,18 @@ int snap_gc_admit(struct snapshots *x, const char *node, const char *app, struct
 
 bool snap_gc_is_delayed(struct snapshots *x, const char *node, const char *app) {
     struct node_sweep *w = map_get(&x->sweeps, node);
-    return w && store_sweep_of(w, app)->left_out;
+    return w && get_or_add_sweep_for_app(w, app)->left_out;
 }
 
 void snap_gc_hold(struct snapshots *x, const char *node, const char *app) {
-    struct node_sweep *w = sweep_of(x, node);
+    struct node_sweep *w = get_or_add_node_sweep(x, node);
     w->holds++;
-    store_sweep_of(w, app)->holds++;
+    get_or_add_sweep_for_app(w, app)->holds++;
 }
 
 void snap_gc_release(struct snapshots *x, const char *node, const char *app, bool litter) {
-    struct node_sweep *w = sweep_of(x, node);
-    struct store_sweep *t = store_sweep_of(w, app);
+    struct node_sweep *w = get_or_add_node_sweep(x, node);
+    struct store_sweep *t = get_or_add_sweep_for_app(w, app);
     w->holds--;
     t->holds--;
     w->due |= litter || (t->left_out && !t->holds);
@@ -137,7 +138,7 @@ static int add_roots_of_swap(struct roots *o, const Orlop__Swap *w, const char *
     return r;
 }
 
-/* The primary keeps the trees too, as the base of the next difference. */
+/* The primary keeps the trees too, as the base of the next incremental copy. */
 static int add_roots_of_standby(struct roots *o, const Orlop__Standby *m, const char *node) {
     const Orlop__StandbyCopy *const copies[] = {m->ready, m->spare};
     int r = 0;
@@ -163,7 +164,7 @@ static int find_roots(struct roots *o, const struct state *s, const char *node) 
     const Orlop__Snap *m;
     const Orlop__Swap *w;
     const Orlop__Standby *standby;
-    const size_t n_swaps = snaps_count(s, "").all.swaps + 2 * snaps_count_standbys(s);
+    const size_t n_swaps = snaps_sum_usage(s, "").all.swaps + 2 * snaps_count_standbys(s);
     o->request.swaps = arena_alloc(&o->arena, (n_swaps + 1) * sizeof *o->request.swaps);
     int r = o->request.swaps ? 0 : -ENOMEM;
     for (size_t i = 0; !r && (w = snaps_next_swap(s, &i));) r = add_roots_of_swap(o, w, node);
@@ -184,7 +185,7 @@ static void schedule_retry(struct node_sweep *w, int code) {
     w->not_before_ms = clock_mono_ms() + (passes ? SWEEP_BUSY_MS : SWEEP_FAILED_MS);
 }
 
-static void on_sweep_answer(void *ctx, struct node_call *call, const void *message) {
+static void on_sweep_response(void *ctx, struct node_call *call, const void *message) {
     const Orlop__NodeSweepAnswer *m = message;
     struct node_sweep *w = ctx;
     const char *tenant;
@@ -215,13 +216,13 @@ static void skip_held_stores(struct roots *o, struct node_sweep *w) {
 
 /* The stores may not all fit in one message. The rest are marked busy so that the node skips
  * them. */
-static int choose_stores(struct roots *o, struct node_sweep *w) {
+static int select_stores_for_request(struct roots *o, struct node_sweep *w) {
     Orlop__NodeSweepRequest *q = &o->request;
     size_t had = q->n_stores, bytes = 0;
     q->n_stores = 0;
     w->goes_on = false;
     for (size_t i = 0; i < had; i++) {
-        struct store_sweep *t = store_sweep_named(w, q->stores[i]->tenant);
+        struct store_sweep *t = get_or_add_tenant_sweep(w, q->stores[i]->tenant);
         size_t more = protobuf_c_message_get_packed_size(&q->stores[i]->base);
         bool wants = !t->left_out && !t->had_turn;
         t->asked = wants && (!bytes || bytes + more <= SWEEP_REQUEST_BYTES);
@@ -240,14 +241,14 @@ static int choose_stores(struct roots *o, struct node_sweep *w) {
 static void send_sweep_request(struct snapshots *x, struct node_sweep *w) {
     static const struct node_call_ops ops = {.type = &orlop__node_sweep_answer__descriptor,
                                              .decode_bytes = SWEEP_ANSWER_BYTES,
-                                             .response = on_sweep_answer,
+                                             .response = on_sweep_response,
                                              .done = on_swept};
     struct roots o = {.request = ORLOP__NODE_SWEEP_REQUEST__INIT};
     arena_init(&o.arena, PB_LIST_BUDGET_BYTES);
     if (!w->goes_on) w->due = false;
     skip_held_stores(&o, w);
     int r = find_roots(&o, &x->sched->state, w->node);
-    if (!r) r = choose_stores(&o, w);
+    if (!r) r = select_stores_for_request(&o, w);
     if (!r)
         r = node_call_start(x->sched, w->node, ORLOP__SNAPSHOT_METHOD__NODE_SWEEP, &o.request.base,
                             &ops, w, &w->call);
@@ -257,21 +258,22 @@ static void send_sweep_request(struct snapshots *x, struct node_sweep *w) {
     arena_fini(&o.arena);
 }
 
-static void mark_due(struct snapshots *x) {
+static void flag_nodes_needing_gc(struct snapshots *x) {
     struct state *s = &x->sched->state;
     char node[TENANT_FULL_MAX];
     const char *name;
     uint64_t lead = x->sched->started_idx + x->sched->restores;
-    while (snaps_take_stale(s, node)) sweep_of(x, node)->due = true;
+    while (snaps_pop_node_needing_gc(s, node)) get_or_add_node_sweep(x, node)->due = true;
     if (!s->snaps || x->swept_for == lead) return;
     x->swept_for = lead;
-    for (size_t i = 0; map_next(&s->nodes, &i, &name, NULL);) sweep_of(x, name)->due = true;
+    for (size_t i = 0; map_next(&s->nodes, &i, &name, NULL);)
+        get_or_add_node_sweep(x, name)->due = true;
 }
 
 void snap_gc_tick(struct snapshots *x) {
     size_t begun = 0;
     void *value;
-    mark_due(x);
+    flag_nodes_needing_gc(x);
     for (size_t i = 0; map_next(&x->sweeps, &i, NULL, &value);) {
         struct node_sweep *w = value;
         struct bus_conn *conn = agents_conn(x->sched->agents, w->node);

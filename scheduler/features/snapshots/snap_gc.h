@@ -11,7 +11,8 @@ enum { SNAP_GC_A_SECOND = 16, SNAP_GC_BEGUN_MAX = 8 };
 
 /* Admits an operation of APP that uses disk on NODE. Garbage counts towards no quota, and activity delays its
  * collection, so a tenant with a disk quota can start only SNAP_GC_BEGUN_MAX operations while one is due. -EBUSY. */
-must_use int snap_gc_admit(struct snapshots *x, const char *node, const char *app, struct err *why);
+must_use int snap_gc_admit_operation(struct snapshots *x, const char *node, const char *app,
+                                     struct err *why);
 
 /* Suspend and resume collection for APP's tenant while NODE has unreferenced trees. LITTER: they are now garbage. */
 void snap_gc_hold(struct snapshots *x, const char *node, const char *app);

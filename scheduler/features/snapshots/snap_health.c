@@ -19,7 +19,7 @@ struct history {
     size_t n, cap;
 };
 
-static int read_history(const struct app *a, struct history *ret) {
+static int list_app_snapshots(const struct app *a, struct history *ret) {
     const Orlop__Snap *m;
     for (size_t i = 0; (m = snaps_next(a->state, &i));) {
         if (m->imported || !str_eq(m->app, a->name)) continue;
@@ -48,8 +48,8 @@ struct health_check {
     struct history history;
 };
 
-static void check_schedule(const struct health_check *c, const struct service *svc,
-                           const Orlop__SnapshotPolicy *p) {
+static void report_schedule_problem(const struct health_check *c, const struct service *svc,
+                                    const Orlop__SnapshotPolicy *p) {
     struct schedule when;
     if (!*p->schedule || schedule_parse(p->schedule, p->zone, &when, NULL) < 0) return;
     const Orlop__Snap *last = last_scheduled(&c->history, p->schedule);
@@ -69,8 +69,9 @@ static void check_schedule(const struct health_check *c, const struct service *s
                        last ? last->name : "missing");
 }
 
-/* A snapshot is copied as its own revision specifies. */
-static bool is_meant_for(const struct service *svc, const Orlop__Snap *m, const char *target) {
+/* The copy targets come from the revision saved in the snapshot, not from the current one. */
+static bool policy_copies_to_target(const struct service *svc, const Orlop__Snap *m,
+                                    const char *target) {
     const Orlop__App *app = snaps_manifest(svc->app->state, m->manifest);
     for (size_t i = 0; i < app->n_services; i++) {
         const Orlop__SnapshotPolicy *p = app->services[i]->snapshot;
@@ -80,9 +81,9 @@ static bool is_meant_for(const struct service *svc, const Orlop__Snap *m, const 
     return false;
 }
 
-/* Looks at the snapshots since the last one that reached TARGET. True: it has reported a problem. */
-static bool check_copy(const struct health_check *c, const struct service *svc,
-                       const char *target) {
+/* Checks the snapshots since the last one that reached TARGET. Returns true if it reported a failed copy. */
+static bool report_copy_problem(const struct health_check *c, const struct service *svc,
+                                const char *target) {
     const struct state *s = svc->app->state;
     struct err why = {0};
     const char *failure = replication_check_target(s, target, &why) < 0 ? why.text : NULL;
@@ -90,7 +91,7 @@ static bool check_copy(const struct health_check *c, const struct service *svc,
     bool behind = false;
     for (size_t i = c->history.n; !failure && i-- > 0;) {
         const Orlop__Snap *m = c->history.v[i];
-        if (!snap_covers(m, svc->name) || !is_meant_for(svc, m, target)) continue;
+        if (!snap_covers(m, svc->name) || !policy_copies_to_target(svc, m, target)) continue;
         if (snap_has_copy(s, m, target)) {
             behind = behind && m->moment_unix_ms < c->to->now_ms - SNAP_OVERDUE_MS;
             break;
@@ -117,9 +118,9 @@ static bool check_copy(const struct health_check *c, const struct service *svc,
     return failure != NULL;
 }
 
-/* With a second target, one of them is always elsewhere. */
-static void check_same_node(const struct health_check *c, const struct service *svc,
-                            const Orlop__SnapshotPolicy *p) {
+/* With two or more targets, at least one is not the service's node. */
+static void report_copy_on_source_node(const struct health_check *c, const struct service *svc,
+                                       const Orlop__SnapshotPolicy *p) {
     if (p->n_copies != 1) return;
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
@@ -133,7 +134,7 @@ static void check_same_node(const struct health_check *c, const struct service *
 }
 
 /* A problem needs a service: the one with the schedule, or else the first. */
-static void check_verification(const struct problem_sink *to, const struct app *a) {
+static void report_failed_test_restore(const struct problem_sink *to, const struct app *a) {
     const Orlop__SnapVerification *last = snaps_verification(a->state, a->name);
     const struct service *svc = NULL;
     void *value;
@@ -160,16 +161,16 @@ int snap_health_problems(const struct problem_sink *to, const struct app *a,
                          const struct app_facts *facts) {
     struct health_check c = {.to = to, .x = facts->sched ? snapshots_of(facts->sched) : NULL};
     void *svc;
-    check_verification(to, a);
+    report_failed_test_restore(to, a);
     if (!a->spec->takes_snapshots || a->removing) return 0;
-    int r = read_history(a, &c.history);
+    int r = list_app_snapshots(a, &c.history);
     for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &svc);) {
         const Orlop__SnapshotPolicy *p = policy_of(svc);
         if (!p) continue;
-        check_schedule(&c, svc, p);
-        check_same_node(&c, svc, p);
+        report_schedule_problem(&c, svc, p);
+        report_copy_on_source_node(&c, svc, p);
         for (size_t k = 0; k < p->n_copies; k++)
-            if (check_copy(&c, svc, p->copies[k])) break;
+            if (report_copy_problem(&c, svc, p->copies[k])) break;
     }
     mem_free(c.history.v);
     return r;
@@ -177,7 +178,8 @@ int snap_health_problems(const struct problem_sink *to, const struct app *a,
 
 /* --- other readers --------------------------------------------------------------------------- */
 
-int snap_health_note(struct describe *d, const struct service *svc, Orlop__ServiceStatus *out) {
+int snap_health_note_bad_copy_target(struct describe *d, const struct service *svc,
+                                     Orlop__ServiceStatus *out) {
     const Orlop__SnapshotPolicy *p = svc->app->spec->takes_snapshots ? policy_of(svc) : NULL;
     for (size_t i = 0; p && i < p->n_copies; i++) {
         struct err why = {0};
@@ -208,14 +210,14 @@ static int64_t last_copy_ms(const struct history *h, const struct service *svc,
     return 0;
 }
 
-int snap_health_times(const struct app *a,
-                      void (*add)(void *ctx, const struct service *svc, const char *target,
-                                  int64_t unix_ms),
-                      void *ctx) {
+int snap_health_visit_success_times(const struct app *a,
+                                    void (*add)(void *ctx, const struct service *svc,
+                                                const char *target, int64_t unix_ms),
+                                    void *ctx) {
     struct history h = {0};
     void *svc;
     if (!a->spec->takes_snapshots) return 0;
-    int r = read_history(a, &h);
+    int r = list_app_snapshots(a, &h);
     for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &svc);) {
         const Orlop__SnapshotPolicy *p = policy_of(svc);
         if (!p) continue;

@@ -19,7 +19,7 @@ struct series {
     int64_t checked_s;    /* when next_s was computed */
     uint64_t last_id;     /* of the snapshot that was taken last */
     int64_t last_seen_ms; /* when this leader first saw that one; monotonic */
-    struct err failure;   /* the latest since last_id */
+    struct err failure;   /* the latest error since snapshot last_id */
     unsigned tries;
     bool seen; /* visited in this tick */
 };
@@ -50,18 +50,18 @@ static const char *schedule_of(const Orlop__Service *def) {
     return def->snapshot ? def->snapshot->schedule : "";
 }
 
-/* By the order in which they were taken: their dates may be from a wrong clock. NULL: there is none. */
-static const Orlop__Snap *last_of_series(const struct state *s, const char *app,
-                                         const char *schedule) {
+/* Uses creation order, because snapshot timestamps may come from a wrong clock. NULL: there is none. */
+static const Orlop__Snap *last_scheduled_snapshot(const struct state *s, const char *app,
+                                                  const char *schedule) {
     const Orlop__Snap *m, *last = NULL;
     for (size_t i = 0; (m = snaps_next(s, &i));)
         if (str_eq(m->schedule, schedule) && str_eq(m->app, app)) last = m;
     return last;
 }
 
-/* Moments after this one are due. As for jobs, a clock that was set back a little repeats nothing; after a larger
- * correction the series starts again with its latest moment. */
-static int64_t covered_until_s(const struct app *a, const Orlop__Snap *last, int64_t now_s) {
+/* Scheduled times after the result are due. As for jobs, a clock that was set back a little repeats nothing; after a
+ * larger correction the schedule restarts with its latest time. */
+static int64_t last_handled_time_s(const struct app *a, const Orlop__Snap *last, int64_t now_s) {
     if (!last) return a->updated_ms / 1000;
     int64_t last_s = last->moment_unix_ms / 1000;
     return last_s > now_s + CRON_CORRECTION_S ? 0 : last_s;
@@ -86,17 +86,18 @@ static void take_scheduled_snapshot(struct snapshots *x, const struct app *a,
     if (services) create_snapshot(x, &o);
 }
 
-static void update_series(struct snapshots *x, const struct app *a,
-                          const Orlop__SnapshotPolicy *policy, struct series *e, const char *key) {
+static void take_snapshot_if_due(struct snapshots *x, const struct app *a,
+                                 const Orlop__SnapshotPolicy *policy, struct series *e,
+                                 const char *key) {
     int64_t now_s = sched_now_ms(x->sched) / 1000;
     struct schedule when;
     if (schedule_parse(policy->schedule, policy->zone, &when, NULL) < 0) return;
-    const Orlop__Snap *last = last_of_series(&x->sched->state, a->name, policy->schedule);
+    const Orlop__Snap *last = last_scheduled_snapshot(&x->sched->state, a->name, policy->schedule);
     uint64_t last_id = last ? last->id : 0;
     if (!e->last_seen_ms || e->last_id != last_id) e->last_seen_ms = clock_mono_ms();
     if (e->last_id != last_id) e->failure = (struct err){0};
     e->last_id = last_id;
-    int64_t moment_s = schedule_last(&when, covered_until_s(a, last, now_s), now_s);
+    int64_t moment_s = schedule_last_run_between(&when, last_handled_time_s(a, last, now_s), now_s);
     e->checked_s = now_s;
     e->revision = a->spec->revision;
     e->next_s = schedule_next(&when, now_s);
@@ -108,9 +109,9 @@ static void update_series(struct snapshots *x, const struct app *a,
 }
 
 /* Scheduled snapshots count against the tenant's CPU budget for requests. */
-static void update_series_if_due(struct snapshots *x, const struct app *a,
-                                 const Orlop__SnapshotPolicy *policy, struct series *e,
-                                 const char *key) {
+static void poll_schedule_within_budget(struct snapshots *x, const struct app *a,
+                                        const Orlop__SnapshotPolicy *policy, struct series *e,
+                                        const char *key) {
     struct cpu_budget_work work;
     int64_t now_s = sched_now_ms(x->sched) / 1000;
     bool rests = now_s >= e->checked_s && now_s < e->next_s && e->revision == a->spec->revision;
@@ -118,7 +119,7 @@ static void update_series_if_due(struct snapshots *x, const struct app *a,
         cpu_budget_wait_ms(x->sched, a->name, CPU_BUDGET_REQUESTS))
         return;
     cpu_budget_begin(&work, a->name);
-    update_series(x, a, policy, e, key);
+    take_snapshot_if_due(x, a, policy, e, key);
     cpu_budget_end(x->sched, &work, CPU_BUDGET_REQUESTS);
 }
 
@@ -130,7 +131,7 @@ static void check_app_schedules(struct snapshots *x, const struct app *a) {
         struct series *e = find_series(x, a->name, schedule_of(def), key);
         if (!e && (!(e = mem_zalloc(sizeof *e)) || map_set(&x->tried, key, e) < 0))
             sched_die("out of memory");
-        if (!e->seen) update_series_if_due(x, a, def->snapshot, e, key);
+        if (!e->seen) poll_schedule_within_budget(x, a, def->snapshot, e, key);
         e->seen = true;
     }
 }

@@ -42,7 +42,7 @@ struct swap_node {
     struct err said;
 };
 
-static void free_phase(struct swap_phase *p) {
+static void free_phase_if_finished(struct swap_phase *p) {
     void *n;
     if (!p->left || p->proposing) return;
     for (size_t i = 0; map_next(&p->nodes, &i, NULL, &n);) mem_free(n);
@@ -58,9 +58,9 @@ static void leave_phase(struct swap_phase *p) {
         node_call_cancel(n->call);
     }
     precopy_end(steal_ptr(&p->mover));
-    replaced_end(steal_ptr(&p->replaced));
+    replaced_snapshot_end(steal_ptr(&p->replaced));
     p->left = true;
-    free_phase(p);
+    free_phase_if_finished(p);
 }
 
 static struct swap_phase *enter_swap_phase(struct snapshots *x, const Orlop__Swap *w) {
@@ -68,7 +68,7 @@ static struct swap_phase *enter_swap_phase(struct snapshots *x, const Orlop__Swa
     if (!p || map_set(&x->swaps, w->app, p) < 0) sched_die("out of memory");
     *p = (struct swap_phase){.x = x, .id = w->id, .phase = w->phase, .back = w->back};
     p->mover = precopy_begin(x, w);
-    p->replaced = replaced_begin(x, w);
+    p->replaced = replaced_snapshot_begin(x, w);
     for (size_t i = 0; w->phase != ORLOP__SWAP__PHASE__STARTING && i < w->n_fills; i++) {
         if (map_get(&p->nodes, w->fills[i]->node)) continue;
         struct swap_node *n = mem_zalloc(sizeof *n);
@@ -88,7 +88,7 @@ static void on_node_swapped(void *ctx, const struct node_call *call, const struc
     n->done = !err->code;
     n->said = *err;
     n->not_before_ms = clock_mono_ms() + SWAPPER_AGAIN_MS;
-    if (p->x->sched->ready) sched__soon(p->x->sched);
+    if (p->x->sched->ready) sched__wake_loop(p->x->sched);
 }
 
 static int send_swap_request(struct swap_node *n, const Orlop__Swap *w, const char *node) {
@@ -117,11 +117,11 @@ static void on_trees_transferred(void *ctx, const struct err *err) {
     n->has_trees = !err->code;
     n->said = *err;
     if (err->code) n->not_before_ms = clock_mono_ms() + SWAPPER_AGAIN_MS;
-    if (n->phase->x->sched->ready) sched__soon(n->phase->x->sched);
+    if (n->phase->x->sched->ready) sched__wake_loop(n->phase->x->sched);
 }
 
-/* True: NODE has the trees of its fills. */
-static bool transfer_fills(struct swap_node *n, const Orlop__Swap *w, const char *node) {
+/* Returns true once NODE has the snapshot trees that W installs there. Otherwise starts their transfer. */
+static bool ensure_trees_on_node(struct swap_node *n, const Orlop__Swap *w, const char *node) {
     if (n->has_trees || n->bringing) return n->has_trees;
     auto_free struct tree_transfer_item *trees = mem_array(w->n_fills + 1, sizeof *trees);
     struct tree_transfer_request o = {w->app, node, trees, 0, on_trees_transferred, n};
@@ -153,7 +153,7 @@ static void poll_node(struct swap_phase *p, struct swap_node *n, const Orlop__Sw
         err_say(&p->failed, n->said.code, "node %s: %s", name, n->said.text);
     if (n->done || !node || p->failed.code) return;
     if (conn && !n->call && clock_mono_ms() >= n->not_before_ms &&
-        (w->phase == ORLOP__SWAP__PHASE__SWAPPING || transfer_fills(n, w, name))) {
+        (w->phase == ORLOP__SWAP__PHASE__SWAPPING || ensure_trees_on_node(n, w, name))) {
         int r = send_swap_request(n, w, name);
         if (r < 0) err_set(&n->said, r, "cannot send the request");
     }
@@ -171,7 +171,7 @@ static void on_step_applied(void *ctx, int status, uint64_t idx) {
     (void) status; /* the next poll retries if needed */
     (void) idx;
     p->proposing = false;
-    free_phase(p);
+    free_phase_if_finished(p);
 }
 
 static void propose_step(struct swap_phase *p, const Orlop__Swap *w) {
@@ -199,16 +199,16 @@ static void poll_swap(struct swap_phase *p, const Orlop__Swap *w) {
         p->mover ? precopy_poll(p->mover, w, &p->waiting, &p->failed) : w;
     if (with_trees) w = with_trees;
     for (size_t i = 0; with_trees && map_next(&p->nodes, &i, &node, &n);) poll_node(p, n, w, node);
-    if (p->mover && !p->failed.code && !p->waiting.code && precopy_again(p->mover)) {
+    if (p->mover && !p->failed.code && !p->waiting.code && precopy_needs_another_round(p->mover)) {
         for (size_t i = 0; map_next(&p->nodes, &i, NULL, &n);)
             *(struct swap_node *) n = (struct swap_node){.phase = p};
-        sched__soon(s);
+        sched__wake_loop(s);
         return;
     }
     bool complete = !p->failed.code && !p->waiting.code &&
                     (w->phase == ORLOP__SWAP__PHASE__SWAPPING ||
-                     swaps_may_advance(&s->state, w, sched_now_ms(s), &p->waiting) == 0);
-    if (complete && p->replaced) replaced_poll(p->replaced, w, &p->waiting, &p->failed);
+                     swaps_check_can_advance(&s->state, w, sched_now_ms(s), &p->waiting) == 0);
+    if (complete && p->replaced) replaced_snapshot_poll(p->replaced, w, &p->waiting, &p->failed);
     if (p->failed.code || (complete && !p->waiting.code)) propose_step(p, w);
 }
 
@@ -220,7 +220,7 @@ void swapper_poll(struct snapshots *x) {
     void *value;
     for (size_t i = 0; map_next(&x->swaps, &i, &app, &value);) {
         const struct swap_phase *p = value;
-        w = s->ready ? snaps_swap(&s->state, app) : NULL;
+        w = s->ready ? snaps_find_app_swap(&s->state, app) : NULL;
         if (!w || w->id != p->id || w->phase != p->phase || w->back != p->back)
             leave_phase(map_del(&x->swaps, app));
     }
@@ -236,12 +236,12 @@ void swapper_poll(struct snapshots *x) {
         struct swap_phase *p = value;
         if (p->put_off) continue;
         cpu_budget_begin(&work, app);
-        poll_swap(p, snaps_swap(&s->state, app));
+        poll_swap(p, snaps_find_app_swap(&s->state, app));
         cpu_budget_end(s, &work, CPU_BUDGET_SWAPS);
     }
 }
 
-const char *swapper_waiting(const struct snapshots *x, const char *app) {
+const char *swapper_wait_reason(const struct snapshots *x, const char *app) {
     const struct swap_phase *p = x ? map_get(&x->swaps, app) : NULL;
     return p ? p->waiting.text : "";
 }

@@ -10,6 +10,6 @@
 /* Call after entries are applied and once a second, also on followers. */
 void swapper_poll(struct snapshots *x);
 /* What the swap of APP waits for; "": nothing, or it has none. */
-const char *swapper_waiting(const struct snapshots *x, const char *app);
+const char *swapper_wait_reason(const struct snapshots *x, const char *app);
 
 #endif

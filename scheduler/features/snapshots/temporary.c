@@ -5,7 +5,7 @@
 #include "proto/model/snapshot_names.h"
 #include "scheduler/features/snapshots/state/snaps.h"
 
-void temporary_remove(struct sched *s, const Orlop__Snap *m) {
+void temporary_propose_snapshot_removal(struct sched *s, const Orlop__Snap *m) {
     Orlop__SnapRemoveRequest q = ORLOP__SNAP_REMOVE_REQUEST__INIT;
     Orlop__RequestId id = ORLOP__REQUEST_ID__INIT;
     struct tenant_id tenant = tenant_of(m->app);
@@ -19,7 +19,7 @@ void temporary_remove(struct sched *s, const Orlop__Snap *m) {
     (void) !sched_propose_one(s, ORLOP__ENTRY__WHAT_SNAP_REMOVE, &q, NULL, NULL);
 }
 
-void temporary_renew(struct snapshots *x, const Orlop__Snap *m) {
+void temporary_reset_idle_deadline(struct snapshots *x, const Orlop__Snap *m) {
     char key[TENANT_FULL_MAX];
     mem_free(map_del(&x->temporary, tenant_beside(m->app, m->name, key)));
 }
@@ -42,7 +42,7 @@ void temporary_tick(struct snapshots *x, int64_t mono_ms) {
                 sched_die("out of memory");
             *deadline_ms = mono_ms + SNAP_TEMPORARY_IDLE_MS;
         }
-        if (mono_ms >= *deadline_ms) temporary_remove(s, m);
+        if (mono_ms >= *deadline_ms) temporary_propose_snapshot_removal(s, m);
     }
 }
 

@@ -24,7 +24,7 @@ struct tree_transfer {
     struct tree_transfer_request o;
     struct tree_transfer_item *trees; /* `tree` is "" once the receiver has it */
     struct map tried;                 /* sources */
-    struct err failure;               /* the last one */
+    struct err failure;               /* the most recent error */
 
     /* The current round: */
     char *source;
@@ -41,8 +41,8 @@ static void cancel_calls(struct tree_transfer *b) {
 
 static const struct node_call_ops sender_ops, receiver_ops;
 
-static int send_pack_order(struct tree_transfer *b, const char *node, Orlop__PackOrder *order,
-                           const struct node_call_ops *ops, struct node_call **handle) {
+static int send_transfer_request(struct tree_transfer *b, const char *node, Orlop__PackOrder *order,
+                                 const struct node_call_ops *ops, struct node_call **handle) {
     int r = node_call_start(b->sched, node, ORLOP__PACK_METHOD__NODE_PACK, &order->base, ops, b,
                             handle);
     return r < 0 ? err_say(&b->failure, -EAGAIN, "cannot send a request to node %s now", node) : 0;
@@ -56,15 +56,15 @@ static int begin_relay(struct tree_transfer *b, const char *why) {
     b->relayed = true;
     send.kind = ORLOP__PACK_ORDER__KIND__SEND;
     receive.kind = ORLOP__PACK_ORDER__KIND__RECEIVE;
-    int r = send_pack_order(b, b->source, &send, &sender_ops, &b->sender);
-    if (r == 0) r = send_pack_order(b, b->o.node, &receive, &receiver_ops, &b->receiver);
+    int r = send_transfer_request(b, b->source, &send, &sender_ops, &b->sender);
+    if (r == 0) r = send_transfer_request(b, b->o.node, &receive, &receiver_ops, &b->receiver);
     if (r == 0) node_call_relay(b->sender, b->receiver);
     return r;
 }
 
 static void advance_transfer(struct tree_transfer *b);
 
-static void on_offered(void *ctx, struct node_call *call, const void *message) {
+static void on_source_port_offered(void *ctx, struct node_call *call, const void *message) {
     const Orlop__ImageOffered *m = message;
     struct tree_transfer *b = ctx;
     Orlop__PackOrder fetch = b->order;
@@ -72,8 +72,8 @@ static void on_offered(void *ctx, struct node_call *call, const void *message) {
     fetch.kind = ORLOP__PACK_ORDER__KIND__FETCH;
     fetch.node = b->source;
     fetch.address = address;
-    int r = m && node_call_address(b->sched, b->o.node, call->node, m->port, address)
-                ? send_pack_order(b, b->o.node, &fetch, &receiver_ops, &b->receiver)
+    int r = m && node_call_peer_address(b->sched, b->o.node, call->node, m->port, address)
+                ? send_transfer_request(b, b->o.node, &fetch, &receiver_ops, &b->receiver)
                 : begin_relay(b, "it has no address");
     if (r < 0) advance_transfer(b);
 }
@@ -82,7 +82,7 @@ static bool source_has_tree(const struct tree_transfer *b, const struct tree_tra
     return *t->tree && pb_list_has(t->from, t->n_from, b->source);
 }
 
-static int start_round(struct tree_transfer *b) {
+static int start_transfer_from_source(struct tree_transfer *b) {
     b->relayed = false;
     b->order.n_trees = 0;
     for (size_t i = 0; i < b->o.n_trees; i++) {
@@ -99,7 +99,7 @@ static int start_round(struct tree_transfer *b) {
     b->order.n_most_bytes = b->order.n_trees;
     if (getrandom(b->ticket, sizeof b->ticket, 0) < 0)
         return err_set(&b->failure, -errno, "cannot generate a token for the snapshot transfer");
-    return send_pack_order(b, b->source, &b->order, &sender_ops, &b->sender);
+    return send_transfer_request(b, b->source, &b->order, &sender_ops, &b->sender);
 }
 
 /* Returns 1 if all trees have arrived, 0 if a round has started, or a negative errno. */
@@ -112,11 +112,11 @@ static int try_next_source(struct tree_transfer *b) {
         if (!n || !n->up || map_get(&b->tried, n->name)) continue;
         if (map_set(&b->tried, n->name, b) < 0) return err_set(&b->failure, -ENOMEM, "snapshot");
         b->source = t->from[i];
-        if (start_round(b) == 0) return 0;
+        if (start_transfer_from_source(b) == 0) return 0;
     }
     return b->failure.code ? b->failure.code
-                           : snap_refuse_unreachable(&b->sched->state, "files", t->from, t->n_from,
-                                                     &b->failure);
+                           : snap_fail_part_unavailable(&b->sched->state, "files", t->from,
+                                                        t->n_from, &b->failure);
 }
 
 /* Tries the next source, or reports the result and frees B. */
@@ -128,7 +128,8 @@ static void advance_transfer(struct tree_transfer *b) {
     tree_transfer_cancel(b);
 }
 
-static void finish_round(struct tree_transfer *b, bool by_receiver, const struct err *err) {
+static void finish_transfer_from_source(struct tree_transfer *b, bool by_receiver,
+                                        const struct err *err) {
     int code = err->code || by_receiver ? err->code : -EPROTO;
     if (!b->relayed && code == (by_receiver ? -EHOSTUNREACH : -EOPNOTSUPP)) {
         if (begin_relay(b, err->text) == 0) return;
@@ -144,21 +145,22 @@ static void finish_round(struct tree_transfer *b, bool by_receiver, const struct
 static void on_sender_done(void *ctx, const struct node_call *call, const struct err *err) {
     struct tree_transfer *b = ctx;
     (void) call;
-    if (!b->receiver) finish_round(b, false, err);
+    if (!b->receiver) finish_transfer_from_source(b, false, err);
 }
 
 static void on_receiver_done(void *ctx, const struct node_call *call, const struct err *err) {
     (void) call;
-    finish_round(ctx, true, err);
+    finish_transfer_from_source(ctx, true, err);
 }
 
 static const struct node_call_ops sender_ops = {.type = &orlop__image_offered__descriptor,
                                                 .decode_bytes = OFFER_RESPONSE_BYTES,
-                                                .response = on_offered,
+                                                .response = on_source_port_offered,
                                                 .done = on_sender_done};
 static const struct node_call_ops receiver_ops = {.done = on_receiver_done};
 
-static int copy_order(struct tree_transfer *b, const struct tree_transfer_request *o) {
+static int init_transfer_from_request(struct tree_transfer *b,
+                                      const struct tree_transfer_request *o) {
     struct arena *a = &b->arena;
     b->o = *o;
     b->order = (Orlop__PackOrder) ORLOP__PACK_ORDER__INIT;
@@ -192,10 +194,10 @@ int tree_transfer_begin_live(struct sched *s, const struct tree_transfer_request
     b->sched = s;
     arena_init(&b->arena, PB_LIST_BUDGET_BYTES);
     b->source = arena_strdup(&b->arena, source);
-    int r = copy_order(b, o);
+    int r = init_transfer_from_request(b, o);
     b->order.live = live;
     b->order.move = move;
-    if (r == 0) r = live ? start_round(b) : try_next_source(b);
+    if (r == 0) r = live ? start_transfer_from_source(b) : try_next_source(b);
     if (r < 0) err_say(why, r, "%s", b->failure.text);
     if (r == 0)
         *ret = b;

@@ -78,7 +78,7 @@ static void source_sync(struct sched *s, struct bus_stream *stream, const Protob
     else if (*r->approve && !source_is_commit_id(r->approve))
         bus_fail(stream, -EINVAL, "approve a commit by its full ID, as `git rev-parse` prints it");
     else
-        poller_sync(s, r, stream);
+        poller_add_sync_client(s, r, stream);
 }
 
 /* --- keys ------------------------------------------------------------------------------------ */
@@ -90,7 +90,8 @@ struct key_call {
     char app[];
 };
 
-static void send_keys(const struct state *s, const char *app, struct bus_stream *stream) {
+static void send_age_key_and_hook_secret(const struct state *s, const char *app,
+                                         struct bus_stream *stream) {
     char private_key[AGE_TEXT_MAX], public_key[AGE_TEXT_MAX], secret[SOURCE_SECRET_TEXT_MAX] = "";
     const Orlop__StoredSource *source = sources_find(s, app);
     Orlop__SourceKey m = ORLOP__SOURCE_KEY__INIT;
@@ -118,13 +119,13 @@ static void on_seed_logged(void *ctx, int status, uint64_t idx) {
     (void) status, (void) idx;
     k->proposed = false;
     if (k->stream)
-        send_keys(&k->sched->state, k->app, k->stream);
+        send_age_key_and_hook_secret(&k->sched->state, k->app, k->stream);
     else
         mem_free(k);
 }
 
-/* Files are encrypted before the first source is added, so this may have to create the seed. */
-static void create_seed(struct sched *s, const char *app, struct bus_stream *stream) {
+/* Users encrypt files before they add the first source, so a key request may have to create the seed. */
+static void create_seed_and_send_keys(struct sched *s, const char *app, struct bus_stream *stream) {
     static const struct bus_stream_ops ops = {.closed = on_key_client_closed};
     Orlop__SourceProgress e = ORLOP__SOURCE_PROGRESS__INIT;
     uint8_t seed[sizeof s->state.source_seed];
@@ -143,21 +144,23 @@ static void create_seed(struct sched *s, const char *app, struct bus_stream *str
     if (r < 0) on_seed_logged(k, r, 0);
 }
 
-static void source_key(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+static void handle_source_key(struct sched *s, struct bus_stream *stream,
+                              const ProtobufCMessage *req) {
     const char *app = ((const Orlop__SourceKeyRequest *) (const void *) req)->app;
     struct err why = {0};
     if (s->state.rules < RULES_SOURCES)
         bus_fail(stream, -ENOTSUP, "Git sources need all schedulers to be upgraded");
-    else if (source_check_app(app, &why) < 0)
+    else if (source_check_app_name(app, &why) < 0)
         bus_fail(stream, why.code, "%s", why.text);
     else if (sources_have_seed(&s->state))
-        send_keys(&s->state, app, stream);
+        send_age_key_and_hook_secret(&s->state, app, stream);
     else
-        create_seed(s, app, stream);
+        create_seed_and_send_keys(s, app, stream);
 }
 
 /* The body is only hashed. An unknown app gets the response of a wrong secret, so that unauthenticated clients cannot discover app names. */
-static void source_hook(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+static void handle_source_webhook(struct sched *s, struct bus_stream *stream,
+                                  const ProtobufCMessage *req) {
     static const Orlop__Empty accepted = ORLOP__EMPTY__INIT;
     const Orlop__SourceHookRequest *r = (const void *) req;
     const Orlop__StoredSource *m = sources_find(&s->state, r->app);
@@ -176,8 +179,8 @@ static void source_hook(struct sched *s, struct bus_stream *stream, const Protob
 
 /* --- problems -------------------------------------------------------------------------------- */
 
-static void report_source(struct sched *s, const struct problem_sink *to,
-                          const Orlop__StoredSource *m) {
+static void report_source_problems(struct sched *s, const struct problem_sink *to,
+                                   const Orlop__StoredSource *m) {
     Orlop__SourceInfo info;
     Orlop__SourceRun last;
     struct finding f = {.app = m->settings->app};
@@ -190,7 +193,7 @@ static void report_source(struct sched *s, const struct problem_sink *to,
         problem_report(to, f, "app %s gets no new commits: its source is waiting for others",
                        f.app);
     }
-    /* It lasts while a later commit is being deployed, and while the repository is unreachable. */
+    /* This problem persists while a later commit is being deployed, and while the repository is unreachable. */
     if (m->paused || !m->n_runs || !source_run_is_rejected(m->runs[0])) return;
     char remedy[ERR_TEXT_MAX];
     snprintf(remedy, sizeof remedy,
@@ -203,9 +206,9 @@ static void report_source(struct sched *s, const struct problem_sink *to,
                    m->runs[0]->error);
 }
 
-static void report_sources(struct sched *s, const struct problem_sink *to) {
+static void report_all_source_problems(struct sched *s, const struct problem_sink *to) {
     const Orlop__StoredSource *m;
-    for (size_t i = 0; (m = rows_next(&s->state.sources, &i));) report_source(s, to, m);
+    for (size_t i = 0; (m = rows_next(&s->state.sources, &i));) report_source_problems(s, to, m);
 }
 
 static const struct method_binding methods[] = {
@@ -214,8 +217,8 @@ static const struct method_binding methods[] = {
     {ORLOP__SOURCE_METHOD__SOURCE_LIST, .handler = source_list},
     {ORLOP__SOURCE_METHOD__SOURCE_LOGS, .handler = source_logs},
     {ORLOP__SOURCE_METHOD__SOURCE_SYNC, .handler = source_sync},
-    {ORLOP__SOURCE_METHOD__SOURCE_KEY, .handler = source_key},
-    {ORLOP__SOURCE_METHOD__SOURCE_HOOK, .handler = source_hook},
+    {ORLOP__SOURCE_METHOD__SOURCE_KEY, .handler = handle_source_key},
+    {ORLOP__SOURCE_METHOD__SOURCE_HOOK, .handler = handle_source_webhook},
     {0},
 };
 
@@ -224,5 +227,5 @@ const struct feature sources_feature = {
     .data_size = sizeof(struct poller),
     .stop = poller_stop,
     .tick = poller_tick,
-    .cluster_problems = report_sources,
+    .cluster_problems = report_all_source_problems,
 };

@@ -37,7 +37,7 @@ struct source_job {
     struct timer deadline;
 };
 
-/* A follower would forward the request with its own rights. */
+/* Only the leader serves the worker: a follower would forward its requests with the follower's own privileges. */
 static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *stream, uint32_t method,
                        const uint8_t *body, size_t len) {
     const struct source_job *j = ctx;
@@ -73,7 +73,7 @@ static int listen_for_worker(struct source_job *j, const struct source_job_optio
     return r;
 }
 
-static int write_input(const Orlop__SourceJob *m) {
+static int write_job_to_memfd(const Orlop__SourceJob *m) {
     size_t len;
     auto_fd int fd = memfd_create("source-job", MFD_CLOEXEC);
     if (fd < 0) return -errno;
@@ -88,7 +88,7 @@ static int spawn_worker(struct source_job *j, const Orlop__SourceJob *m, struct 
     char *argv[] = {(char[]){"orlop"}, (char[]){"source"}, (char[]){"--as-worker"}, NULL};
     int r = program_find(argv[0], "../../bin", path, err);
     if (r < 0) return r;
-    auto_fd int input = write_input(m);
+    auto_fd int input = write_job_to_memfd(m);
     j->output = input < 0 ? -1 : memfd_create("source-result", MFD_CLOEXEC);
     if (j->output < 0) return err_set(err, input < 0 ? input : -errno, "cannot create a file");
     const struct program_fd fds[] = {{input, STDIN_FILENO}, {j->output, STDOUT_FILENO}};

@@ -14,11 +14,13 @@ static bool mac(const void *key, size_t key_len, const void *data, size_t len,
     return HMAC(EVP_sha256(), key, (int) key_len, len ? data : "", len, ret, NULL) != NULL;
 }
 
-static bool derive(const struct state *s, const char *label, uint8_t ret[static MAC_LEN]) {
+static bool derive_key_from_seed(const struct state *s, const char *label,
+                                 uint8_t ret[static MAC_LEN]) {
     return mac(s->source_seed, sizeof s->source_seed, label, strlen(label), ret);
 }
 
-static void print_hex(const uint8_t data[static MAC_LEN], char ret[static SOURCE_SECRET_TEXT_MAX]) {
+static void format_hex(const uint8_t data[static MAC_LEN],
+                       char ret[static SOURCE_SECRET_TEXT_MAX]) {
     for (size_t i = 0; i < MAC_LEN; i++) snprintf(ret + 2 * i, 3, "%02x", data[i]);
 }
 
@@ -27,7 +29,8 @@ bool source_age_keys(const struct state *s, const char *app, char private_key[st
     char label[128];
     uint8_t key[MAC_LEN];
     snprintf(label, sizeof label, "age %.100s", app);
-    const bool ok = derive(s, label, key) && age_print_keys(key, private_key, public_key);
+    const bool ok =
+        derive_key_from_seed(s, label, key) && age_format_key_pair(key, private_key, public_key);
     explicit_bzero(key, sizeof key);
     return ok;
 }
@@ -37,20 +40,20 @@ bool source_webhook_secret(const struct state *s, const Orlop__StoredSource *m,
     char label[128];
     uint8_t key[MAC_LEN] = {0};
     snprintf(label, sizeof label, "webhook %.64s %" PRId64, m->settings->app, m->created_unix_ms);
-    const bool ok = derive(s, label, key);
-    print_hex(key, ret);
+    const bool ok = derive_key_from_seed(s, label, key);
+    format_hex(key, ret);
     return ok;
 }
 
-static bool is_equal(const char *given, const char *expected) {
+static bool equals_constant_time(const char *given, const char *expected) {
     return strlen(given) == strlen(expected) && CRYPTO_memcmp(given, expected, strlen(given)) == 0;
 }
 
 bool source_webhook_is_authentic(const char *secret, const Orlop__SourceHookRequest *r) {
     uint8_t sum[MAC_LEN];
     char expected[SOURCE_SECRET_TEXT_MAX];
-    if (!*r->signature) return is_equal(r->token, secret);
+    if (!*r->signature) return equals_constant_time(r->token, secret);
     if (!mac(secret, strlen(secret), r->body.data, r->body.len, sum)) return false;
-    print_hex(sum, expected);
-    return is_equal(r->signature, expected);
+    format_hex(sum, expected);
+    return equals_constant_time(r->signature, expected);
 }

@@ -65,10 +65,10 @@ static int64_t interval_ms(const Orlop__StoredSource *m) {
     return (int64_t) (s ? s : SOURCE_EVERY_DEFAULT_S) * 1000;
 }
 
-static void run_due(void *ctx);
+static void start_due_jobs(void *ctx);
 
-static void run_soon(struct sched *s, int64_t delay_ms) {
-    if (!s->closing) timer_start(&poller_of(s)->soon, s->loop, delay_ms, run_due, s);
+static void schedule_due_jobs(struct sched *s, int64_t delay_ms) {
+    if (!s->closing) timer_start(&poller_of(s)->soon, s->loop, delay_ms, start_due_jobs, s);
 }
 
 /* --- status ---------------------------------------------------------------------------------- */
@@ -135,7 +135,7 @@ static void on_client_closed(void *ctx, struct bus_stream *stream, const struct 
 }
 
 /* Detaches K at once, since its stream closes later. */
-static struct bus_stream *release_client(struct sync_client *k) {
+static struct bus_stream *detach_sync_client(struct sync_client *k) {
     static const struct bus_stream_ops nobody = {0};
     struct bus_stream *stream = k->stream;
     bus_stream_accept(stream, &nobody, NULL);
@@ -144,18 +144,18 @@ static struct bus_stream *release_client(struct sync_client *k) {
 }
 
 static void on_client_timeout(void *ctx) {
-    bus_fail(release_client(ctx), -ETIME,
+    bus_fail(detach_sync_client(ctx), -ETIME,
              "timed out; the source continues, as `orlop source ls` shows");
 }
 
-static void end_cycle(struct watch *w, bool attempted) {
+static void end_poll_cycle(struct watch *w, bool attempted) {
     const Orlop__StoredSource *m = sources_find(&w->sched->state, w->app);
     Orlop__SourceInfo info;
     Orlop__SourceRun last;
     w->phase = IDLE;
     w->ended_ms = clock_mono_ms();
-    run_soon(w->sched, 0);
-    if (!m || m->changed_idx != w->changed_idx) return; /* sync_watches tells its clients */
+    schedule_due_jobs(w->sched, 0);
+    if (!m || m->changed_idx != w->changed_idx) return; /* sync_watches fails W's clients */
     /* The jitter spreads the polls of sources that a new leader has started together. */
     w->due_ms = w->ended_ms + interval_ms(m) -
                 (int64_t) (os_random_nonblocking() % (uint64_t) (interval_ms(m) / 10));
@@ -164,44 +164,44 @@ static void end_cycle(struct watch *w, bool attempted) {
     if (info.attempted) info.last = m->runs[0];
     list_each_safe (it, &w->clients) {
         struct sync_client *k = list_entry(it, struct sync_client, link);
-        if (k->served) bus_respond_pb(release_client(k), &info.base);
+        if (k->served) bus_respond_pb(detach_sync_client(k), &info.base);
     }
 }
 
-static void fail_cycle(struct watch *w, const char *text) {
+static void fail_poll_cycle(struct watch *w, const char *text) {
     if (!str_eq(w->error, text)) log_warn("source.failed", "app=%s error=\"%s\"", w->app, text);
     snprintf(w->error, sizeof w->error, "%s", text);
     str_make_printable(w->error, "");
-    end_cycle(w, false);
+    end_poll_cycle(w, false);
 }
 
-static void after_poll(struct watch *w) {
+static void queue_deployment_if_needed(struct watch *w) {
     const Orlop__StoredSource *m = sources_find(&w->sched->state, w->app);
     char text[ERR_TEXT_MAX];
     if (*w->wish.approved && !str_eq(w->wish.approved, w->head)) {
         snprintf(text, sizeof text, "the ref is at commit %s, not at the approved one", w->head);
         list_each_safe (it, &w->clients) {
             struct sync_client *k = list_entry(it, struct sync_client, link);
-            if (k->served) bus_fail(release_client(k), -ESTALE, "%s", text);
+            if (k->served) bus_fail(detach_sync_client(k), -ESTALE, "%s", text);
         }
         w->wish = (struct sync_wish){0};
     }
     if (m && (!str_eq(w->head, m->handled) || w->wish.redeploy || *w->wish.approved)) {
         w->phase = QUEUED;
-        run_soon(w->sched, 0);
+        schedule_due_jobs(w->sched, 0);
         return;
     }
     *w->error = '\0';
     w->failing_ms = 0;
-    end_cycle(w, false);
+    end_poll_cycle(w, false);
 }
 
-/* False: the cycle is over. */
-static bool is_logged(struct watch *w, int status) {
+/* Returns false if the cycle is over; W may then have been freed. */
+static bool handle_proposal_result(struct watch *w, int status) {
     if (w->orphaned)
         mem_free(w);
     else if (status < 0)
-        fail_cycle(w, "the result cannot be written to the Raft log");
+        fail_poll_cycle(w, "the result cannot be written to the Raft log");
     else
         return true;
     return false;
@@ -209,15 +209,16 @@ static bool is_logged(struct watch *w, int status) {
 
 static void on_host_key_logged(void *ctx, int status, uint64_t idx) {
     (void) idx;
-    if (is_logged(ctx, status)) after_poll(ctx);
+    if (handle_proposal_result(ctx, status)) queue_deployment_if_needed(ctx);
 }
 
 static void on_run_logged(void *ctx, int status, uint64_t idx) {
     (void) idx;
-    if (is_logged(ctx, status)) end_cycle(ctx, true);
+    if (handle_proposal_result(ctx, status)) end_poll_cycle(ctx, true);
 }
 
-static void log_progress(struct watch *w, const Orlop__SourceResult *result, sched_cb then) {
+static void propose_source_progress(struct watch *w, const Orlop__SourceResult *result,
+                                    sched_cb then) {
     Orlop__SourceProgress e = ORLOP__SOURCE_PROGRESS__INIT;
     e.app = w->app;
     e.changed_idx = w->changed_idx;
@@ -232,7 +233,7 @@ static void on_polled(void *ctx, Orlop__SourceResult *result) {
     struct watch *w = ctx;
     w->job = NULL;
     if (*result->error) {
-        fail_cycle(w, result->error);
+        fail_poll_cycle(w, result->error);
         return;
     }
     w->checked_ms = sched_now_ms(w->sched);
@@ -241,9 +242,9 @@ static void on_polled(void *ctx, Orlop__SourceResult *result) {
     snprintf(w->head, sizeof w->head, "%s", result->commit);
     snprintf(w->full_ref, sizeof w->full_ref, "%s", result->full_ref);
     if (*result->known_hosts)
-        log_progress(w, result, on_host_key_logged);
+        propose_source_progress(w, result, on_host_key_logged);
     else
-        after_poll(w);
+        queue_deployment_if_needed(w);
 }
 
 static void on_deployed(void *ctx, Orlop__SourceResult *result) {
@@ -252,16 +253,16 @@ static void on_deployed(void *ctx, Orlop__SourceResult *result) {
     if (!w->failing_ms) w->failing_ms = clock_mono_ms();
     if (!result->run || !result->run->commit ||
         (*result->error && clock_mono_ms() - w->failing_ms < RETRY_MS)) {
-        fail_cycle(w, result->error);
+        fail_poll_cycle(w, result->error);
         return;
     }
     w->failing_ms = 0;
-    /* A download that exceeds the size limit does not tell which commit it was. */
+    /* The worker reports no commit ID if the download exceeded the size limit. */
     if (!*result->run->commit->id) result->run->commit->id = w->head;
     memmove(w->head, result->run->commit->id, strnlen(result->run->commit->id, ID_MAX - 1) + 1);
     w->head[ID_MAX - 1] = *w->error = '\0';
     log_info("source.run", "app=%s commit=%s result=%s", w->app, w->head, result->run->result);
-    log_progress(w, result, on_run_logged);
+    propose_source_progress(w, result, on_run_logged);
 }
 
 /* --- starting jobs --------------------------------------------------------------------------- */
@@ -275,11 +276,11 @@ static void start_job(struct watch *w, enum phase phase) {
                                          .done = phase == DEPLOYING ? on_deployed : on_polled,
                                          .ctx = w};
     w->phase = phase;
-    if (source_job_start(w->sched, &o, &w->job, &err) < 0) fail_cycle(w, err.text);
+    if (source_job_start(w->sched, &o, &w->job, &err) < 0) fail_poll_cycle(w, err.text);
 }
 
-/* One cycle serves all waiting clients that want the same as the first. */
-static void start_cycle(struct watch *w) {
+/* One cycle serves all waiting clients that have the same options as the first. */
+static void start_poll_cycle(struct watch *w) {
     w->wish = list_empty(&w->clients) ? (struct sync_wish){0}
                                       : list_entry(w->clients.next, struct sync_client, link)->wish;
     list_each (it, &w->clients) {
@@ -299,12 +300,12 @@ static int64_t next_poll_ms(const struct watch *w) {
 static void drop_watch(struct watch *w, int code, const char *why) {
     source_job_cancel(w->job);
     list_each_safe (it, &w->clients)
-        bus_fail(release_client(list_entry(it, struct sync_client, link)), code, "%s", why);
+        bus_fail(detach_sync_client(list_entry(it, struct sync_client, link)), code, "%s", why);
     w->orphaned = true;
     if (w->phase != LOGGING) mem_free(w);
 }
 
-static void drop_all(struct poller *p) {
+static void drop_all_watches(struct poller *p) {
     void *w;
     for (size_t i = 0; map_next(&p->watches, &i, NULL, &w);)
         drop_watch(w, -EAGAIN, "the leader has changed; retry");
@@ -318,7 +319,7 @@ static void sync_watches(struct sched *s) {
     const char *app;
     void *value;
     if (p->started_idx != s->started_idx) {
-        drop_all(p);
+        drop_all_watches(p);
         p->may_deploy = false;
     }
     p->started_idx = s->started_idx;
@@ -339,9 +340,9 @@ static void sync_watches(struct sched *s) {
     }
 }
 
-/* The one that has waited longest, so that slow sources cannot starve others. *RET_BUSY counts those in phase BUSY. */
-static struct watch *first_in(const struct poller *p, enum phase phase, enum phase busy,
-                              size_t *ret_busy) {
+/* The watch that has waited longest in PHASE, so that no source starves. *RET_BUSY counts the watches in phase BUSY. */
+static struct watch *longest_waiting_watch(const struct poller *p, enum phase phase,
+                                           enum phase busy, size_t *ret_busy) {
     struct watch *first = NULL;
     void *value;
     *ret_busy = 0;
@@ -356,25 +357,26 @@ static struct watch *first_in(const struct poller *p, enum phase phase, enum pha
     return first;
 }
 
-static void run_due(void *ctx) {
+static void start_due_jobs(void *ctx) {
     struct sched *s = ctx;
     struct poller *p = poller_of(s);
     struct watch *w;
     size_t busy;
     if (!s->ready) {
-        drop_all(p);
+        drop_all_watches(p);
         return;
     }
     sync_watches(s);
-    while (p->may_deploy && (w = first_in(p, QUEUED, DEPLOYING, &busy)) && busy < DEPLOYMENTS_MAX)
+    while (p->may_deploy && (w = longest_waiting_watch(p, QUEUED, DEPLOYING, &busy)) &&
+           busy < DEPLOYMENTS_MAX)
         start_job(w, DEPLOYING);
-    while ((w = first_in(p, IDLE, POLLING, &busy)) && busy < POLLS_MAX) {
+    while ((w = longest_waiting_watch(p, IDLE, POLLING, &busy)) && busy < POLLS_MAX) {
         const int64_t wait_ms = next_poll_ms(w) - clock_mono_ms();
         if (wait_ms > 0) {
-            run_soon(s, wait_ms);
+            schedule_due_jobs(s, wait_ms);
             return;
         }
-        start_cycle(w);
+        start_poll_cycle(w);
     }
 }
 
@@ -382,21 +384,22 @@ static void run_due(void *ctx) {
 void poller_tick(struct sched *s, bool may_plan) {
     struct poller *p = poller_of(s);
     p->may_deploy = may_plan;
-    if (map_len(&s->state.sources) || map_len(&p->watches)) run_due(s);
+    if (map_len(&s->state.sources) || map_len(&p->watches)) start_due_jobs(s);
 }
 
 void poller_stop(struct sched *s) {
-    drop_all(poller_of(s));
+    drop_all_watches(poller_of(s));
 }
 
 void poller_trigger(struct sched *s, const char *app) {
     sync_watches(s);
     struct watch *w = map_get(&poller_of(s)->watches, app);
     if (w) w->triggered = true;
-    run_soon(s, 0);
+    schedule_due_jobs(s, 0);
 }
 
-void poller_sync(struct sched *s, const Orlop__SourceSyncRequest *r, struct bus_stream *stream) {
+void poller_add_sync_client(struct sched *s, const Orlop__SourceSyncRequest *r,
+                            struct bus_stream *stream) {
     static const struct bus_stream_ops ops = {.closed = on_client_closed};
     size_t waiting = 0;
     sync_watches(s);
@@ -416,5 +419,5 @@ void poller_sync(struct sched *s, const Orlop__SourceSyncRequest *r, struct bus_
     if (r->timeout_seconds)
         timer_start(&k->timeout, s->loop, (int64_t) r->timeout_seconds * 1000, on_client_timeout,
                     k);
-    run_soon(s, 0);
+    schedule_due_jobs(s, 0);
 }

@@ -19,7 +19,8 @@ void poller_stop(struct sched *s);
 /* Polls the source of APP as soon as possible. */
 void poller_trigger(struct sched *s, const char *app);
 /* The same, and responds to STREAM when that poll and its deployment have ended. */
-void poller_sync(struct sched *s, const Orlop__SourceSyncRequest *r, struct bus_stream *stream);
+void poller_add_sync_client(struct sched *s, const Orlop__SourceSyncRequest *r,
+                            struct bus_stream *stream);
 
 /* OUT borrows from the state and the poller. *LAST is storage for it. */
 void poller_describe(struct sched *s, const Orlop__StoredSource *m, Orlop__SourceRun *last,

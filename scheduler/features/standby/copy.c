@@ -31,7 +31,7 @@ static struct copy_op *copy_of(struct operation *op) {
 }
 
 /* After any other change of the record, the spare directory may be in use. */
-static int look_up(struct copy_op *c, struct standby *ret) {
+static int find_standby_if_unchanged(struct copy_op *c, struct standby *ret) {
     const struct state *s = &c->op.sched->state;
     if (standby_of(state_service(s, c->tracker->app, c->tracker->service), ret) && ret->row &&
         str_eq(ret->row->node, c->tracker->node) && (!c->row || ret->row->mod == c->row->mod) &&
@@ -48,21 +48,21 @@ static int propose_record(struct copy_op *c, Orlop__Standby row, op_step *next) 
     return op_propose(&c->op, ORLOP__ENTRY__WHAT_STANDBY, &e, next);
 }
 
-static void on_copy_step(void *ctx, const struct err *err) {
+static void on_capture_or_transfer_done(void *ctx, const struct err *err) {
     copy_of(ctx)->capture = NULL;
     copy_of(ctx)->transfer = NULL;
     op_resume(ctx, err);
 }
 
-static int call_standby(struct copy_op *c, uint32_t method, const ProtobufCMessage *q,
-                        const struct node_call_ops *ops) {
+static int call_standby_node(struct copy_op *c, uint32_t method, const ProtobufCMessage *q,
+                             const struct node_call_ops *ops) {
     int r = node_call_start(c->op.sched, c->tracker->node, method, q, ops, &c->op, &c->op.call);
     return r < 0 ? err_say(&c->op.err, -EAGAIN, "node %s is not connected", c->tracker->node) : 0;
 }
 
 /* --- the steps, last first ------------------------------------------------------------------- */
 
-static int copy_logged(struct operation *op) {
+static int check_copy_was_recorded(struct operation *op) {
     struct copy_op *c = copy_of(op);
     const Orlop__Standby *now = snaps_standby(&op->sched->state, c->row->app, c->row->service);
     if (!now || now->mod == c->row->mod)
@@ -71,12 +71,12 @@ static int copy_logged(struct operation *op) {
     return OP_DONE;
 }
 
-static int log_copy(struct operation *op) {
+static int propose_copy_as_ready(struct operation *op) {
     struct copy_op *c = copy_of(op);
     Orlop__Standby next = *c->row;
     if (!c->unchanged) next.spare = next.ready;
     next.ready = &c->copy;
-    return propose_record(c, next, copy_logged);
+    return propose_record(c, next, check_copy_was_recorded);
 }
 
 /* For unchanged volumes this confirms that the ready directory still exists. */
@@ -85,8 +85,8 @@ static int stage_copy(struct operation *op) {
     Orlop__NodeSwapRequest q = ORLOP__NODE_SWAP_REQUEST__INIT;
     Orlop__Swap w = ORLOP__SWAP__INIT;
     struct standby b;
-    if (look_up(c, &b) < 0) return -EAGAIN;
-    standby_add_fills(&op->arena, &b, &c->copy, &w);
+    if (find_standby_if_unchanged(c, &b) < 0) return -EAGAIN;
+    standby_add_volumes_to_swap(&op->arena, &b, &c->copy, &w);
     if (op->arena.exhausted) return -ENOMEM;
     q.step = ORLOP__NODE_SWAP_REQUEST__STEP__STAGE;
     q.id = c->copy.swap;
@@ -94,23 +94,23 @@ static int stage_copy(struct operation *op) {
     q.fills = w.fills;
     q.n_fills = w.n_fills;
     q.only_new = true;
-    int r = call_standby(c, ORLOP__SNAPSHOT_METHOD__NODE_SWAP, &q.base, &op_call_ops);
-    return r < 0 ? r : op_await(op, log_copy);
+    int r = call_standby_node(c, ORLOP__SNAPSHOT_METHOD__NODE_SWAP, &q.base, &op_call_ops);
+    return r < 0 ? r : op_await(op, propose_copy_as_ready);
 }
 
 static int transfer_copy(struct operation *op) {
     struct copy_op *c = copy_of(op);
     const Orlop__Snap *m = &c->choice.snap;
     struct tree_transfer_item trees[STANDBY_VOLUMES_MAX];
-    const struct tree_transfer_request q = {c->row->app, c->row->node, trees,
-                                            m->n_parts,  on_copy_step, op};
+    const struct tree_transfer_request q = {
+        c->row->app, c->row->node, trees, m->n_parts, on_capture_or_transfer_done, op};
     if (m->n_parts != c->choice.n_places)
         return m->n_left_out ? err_say(&op->err, -ENODATA, "cannot copy %s", m->left_out[0])
                              : err_say(&op->err, -EAGAIN, "a volume does not exist on node %s",
                                        c->row->primary);
     struct standby b;
-    if (look_up(c, &b) < 0) return -EAGAIN;
-    if (snaps_file_bytes(m) > snaps_quota_standby_room(b.state, b.row))
+    if (find_standby_if_unchanged(c, &b) < 0) return -EAGAIN;
+    if (snaps_file_bytes(m) > snaps_quota_standby_bytes_left(b.state, b.row))
         return err_say(&op->err, -EDQUOT,
                        "the copy would exceed the tenant's quota for snapshots: free space with "
                        "`orlop snapshot rm`");
@@ -120,7 +120,7 @@ static int transfer_copy(struct operation *op) {
     c->unchanged = m->n_parts == c->row->ready->n_parts && !c->tracker->failure.code;
     for (size_t i = 0; i < m->n_parts; i++) {
         const Orlop__SnapPart *p = m->parts[i],
-                              *old = standbys_part(c->row->ready, p->place->volume);
+                              *old = standbys_find_volume_part(c->row->ready, p->place->volume);
         c->unchanged &= old && str_eq(old->tree, p->tree);
         trees[i] = (struct tree_transfer_item){p->tree, p->nodes, p->n_nodes, p->bytes};
     }
@@ -134,8 +134,8 @@ static int capture_volumes(struct copy_op *c, const struct standby *b) {
     struct err *why = &c->op.err;
     int r = selection_make_volumes(&c->choice, b->owner->app, b->primary, b->volumes, b->n_volumes,
                                    true, why);
-    if (!r) r = snap_gc_admit(x, c->row->primary, c->row->app, why);
-    if (!r) r = snap_gc_admit(x, c->row->node, c->row->app, why);
+    if (!r) r = snap_gc_admit_operation(x, c->row->primary, c->row->app, why);
+    if (!r) r = snap_gc_admit_operation(x, c->row->node, c->row->app, why);
     if (r < 0) return r;
     Orlop__CaptureRequest *q = map_get(&c->choice.nodes, b->primary->name);
     q->skip_unchanged = true;
@@ -143,12 +143,13 @@ static int capture_volumes(struct copy_op *c, const struct standby *b) {
     snap_gc_hold(x, c->row->primary, c->row->app);
     snap_gc_hold(x, c->row->node, c->row->app);
     c->holds_gc = true;
-    r = snap_capture_begin(c->op.sched, &c->choice, snaps_quota_standby_room(b->state, b->row),
-                           on_copy_step, &c->op, &c->capture, why);
+    r = snap_capture_begin(c->op.sched, &c->choice,
+                           snaps_quota_standby_bytes_left(b->state, b->row),
+                           on_capture_or_transfer_done, &c->op, &c->capture, why);
     return r < 0 ? r : op_await(&c->op, transfer_copy);
 }
 
-static uint64_t layout_of(const struct standby *b) {
+static uint64_t hash_volume_layout(const struct standby *b) {
     uint64_t hash = 0;
     for (size_t i = 0; i < b->n_volumes; i++)
         hash = hash * 31 + str_hash(b->volumes[i], strlen(b->volumes[i])) +
@@ -156,25 +157,26 @@ static uint64_t layout_of(const struct standby *b) {
     return hash;
 }
 
-/* A staging directory keeps its volumes and their size limits, so other ones need new directories. */
-static int check_layout(struct operation *op) {
+/* A staging directory keeps its volumes and their size limits, so changing either needs new directories. */
+static int update_layout_then_capture(struct operation *op) {
     struct copy_op *c = copy_of(op);
     const bool was_proposed = c->row != NULL;
     char layout[17];
     struct standby b;
     c->row = NULL;
-    if (look_up(c, &b) < 0 || standby_check_source(&b, &op->err) < 0) return -EAGAIN;
+    if (find_standby_if_unchanged(c, &b) < 0 || standby_check_primary_volumes(&b, &op->err) < 0)
+        return -EAGAIN;
     if (!c->copy.clock)
         return err_say(&op->err, -EBADMSG, "node %s sent an invalid time", b.row->node);
     if (!(c->row = arena_copy(&op->arena, &b.row->base))) return -ENOMEM;
-    snprintf(layout, sizeof layout, "%016llx", (unsigned long long) layout_of(&b));
+    snprintf(layout, sizeof layout, "%016llx", (unsigned long long) hash_volume_layout(&b));
     if (str_eq(layout, c->row->layout)) return capture_volumes(c, &b);
     if (was_proposed) return err_say(&op->err, -EAGAIN, "the volumes changed during the copy");
     Orlop__Standby next = *c->row;
     next.layout = layout;
     next.ready->swap = snapshots_new_swap_id();
     next.spare->swap = snapshots_new_swap_id();
-    return propose_record(c, next, check_layout);
+    return propose_record(c, next, update_layout_then_capture);
 }
 
 static void on_clock(void *ctx, struct node_call *call, const void *message) {
@@ -195,7 +197,7 @@ static void on_clock_done(void *ctx, const struct node_call *call, const struct 
     op_resume(ctx, err);
 }
 
-static int read_clock(struct operation *op) {
+static int request_standby_node_clock(struct operation *op) {
     static const Orlop__Empty empty = ORLOP__EMPTY__INIT;
     static const struct node_call_ops ops = {.type = &orlop__node_clock__descriptor,
                                              .decode_bytes = CLOCK_RESPONSE_BYTES,
@@ -204,10 +206,10 @@ static int read_clock(struct operation *op) {
     struct copy_op *c = copy_of(op);
     c->requested_ms = clock_boot_ms();
     c->copy.unix_ms = clock_unix_ms();
-    int r = call_standby(c, ORLOP__SNAPSHOT_METHOD__NODE_CLOCK, &empty.base, &ops);
+    int r = call_standby_node(c, ORLOP__SNAPSHOT_METHOD__NODE_CLOCK, &empty.base, &ops);
     if (r < 0) return r;
     node_call_set_timeout(op->sched, op->call, CLOCK_TIMEOUT_MS);
-    return op_await(op, check_layout);
+    return op_await(op, update_layout_then_capture);
 }
 
 static void finish_copy(struct operation *op) {
@@ -240,5 +242,5 @@ void standby_copy_start(struct sched *s, struct standby_tracker *t) {
     snprintf(c->op.activity, sizeof c->op.activity, "copying to node %s", t->node);
     t->op = &c->op;
     t->attempt_ms = clock_mono_ms();
-    op_run(&c->op, read_clock);
+    op_run(&c->op, request_standby_node_clock);
 }

@@ -37,12 +37,12 @@ static bool may_be_dead(const struct sched *s, const char *node) {
     return agents_silent_ms(s->agents, node) > HEARTBEAT_FRESH_MS;
 }
 
-static void propose_node(struct sched *s, const struct standby *b) {
+static void propose_new_standby_node(struct sched *s, const struct standby *b) {
     Orlop__StandbyCopy ready = ORLOP__STANDBY_COPY__INIT, spare = ready;
     Orlop__Standby row = ORLOP__STANDBY__INIT;
     Orlop__EntryStandby e = ORLOP__ENTRY_STANDBY__INIT;
-    if (standby_check_source(b, NULL) < 0 ||
-        swaps_check_none(b->state, b->owner->app->name, NULL) < 0)
+    if (standby_check_primary_volumes(b, NULL) < 0 ||
+        swaps_check_none_in_progress(b->state, b->owner->app->name, NULL) < 0)
         return;
     if (b->row && may_be_dead(s, b->primary->name)) return;
     const struct node *n = standby_choose_node(b, NULL);
@@ -67,15 +67,15 @@ static bool is_obsolete(const struct sched *sched, const Orlop__Standby *m) {
     struct standby b;
     if (standbys_is_last_copy(s, m) || standbys_is_swapping(s, m)) return false;
     /* The removal of an app ends when the primary has responded, or is known to be down. */
-    if (standbys_source(s, m) == SOURCE_UP &&
+    if (standbys_primary_status(s, m) == SOURCE_UP &&
         ((a && a->removing && !leftovers_only(a)) || may_be_dead(sched, m->primary)))
         return false;
     return !standby_of(state_service(s, m->app, m->service), &b) ||
-           standbys_source(s, m) == SOURCE_REPLACED || !b.primary ||
+           standbys_primary_status(s, m) == SOURCE_REPLACED || !b.primary ||
            !str_eq(b.primary->name, m->primary);
 }
 
-static void remove_obsolete(struct sched *s) {
+static void remove_obsolete_standbys(struct sched *s) {
     const Orlop__Standby *m;
     for (size_t i = 0; (m = snaps_next_standby(&s->state, &i));) {
         if (!is_obsolete(s, m)) continue;
@@ -87,15 +87,16 @@ static void remove_obsolete(struct sched *s) {
     }
 }
 
-/* Another node starts without a copy, so the current one gets `after` to recover. */
-static void review_node(struct sched *s, const struct standby *b, struct standby_tracker *t) {
+/* A new standby node starts without a copy, so the current node gets the `after` period to recover. */
+static void replace_standby_node_if_unfit(struct sched *s, const struct standby *b,
+                                          struct standby_tracker *t) {
     const bool never_worked =
         !b->row->ready->n_parts && t->failure.code && !snapshots_is_transient(t->failure.code);
     if (!never_worked && standby_check_node(b, b->node, NULL) == 0)
         t->fit_ms = clock_mono_ms();
     else if (b->node->mode == ORLOP__NODE_MODE__NODE_DRAINING ||
              clock_mono_ms() - t->fit_ms >= (int64_t) b->policy->after_ms)
-        propose_node(s, b);
+        propose_new_standby_node(s, b);
 }
 
 /* The prefetcher repeats its check periodically. The last result holds meanwhile. */
@@ -116,9 +117,9 @@ static void fetch_images(struct sched *s, const struct standby *b, struct standb
 /* --- failovers ------------------------------------------------------------------------------- */
 
 bool standby_suspend_copies(struct sched *s, const struct standby *b) {
-    struct standby_tracker *t = standby_tracker_use(s, b);
+    struct standby_tracker *t = standby_tracker_find_or_create(s, b);
     if (t) t->not_before_ms = clock_mono_ms() + SUSPEND_MS;
-    return t && standby_tracker_cancel(t);
+    return t && standby_tracker_cancel_copy(t);
 }
 
 static void fail_over_if_due(struct sched *s, const struct standby *b, struct standby_tracker *t) {
@@ -126,10 +127,10 @@ static void fail_over_if_due(struct sched *s, const struct standby *b, struct st
     Orlop__SwapBeginRequest begin = ORLOP__SWAP_BEGIN_REQUEST__INIT;
     Orlop__RequestId id = ORLOP__REQUEST_ID__INIT;
     const struct standby_facts facts = standby_facts_of(s, b);
-    const Orlop__Swap *last = snaps_swap(b->state, t->app);
+    const Orlop__Swap *last = snaps_find_app_swap(b->state, t->app);
     struct err why = {0};
     uint8_t client[16];
-    if (failover_plan_due(&a, b, &facts, &begin, &why) <= 0) return;
+    if (failover_plan_if_due(&a, b, &facts, &begin, &why) <= 0) return;
     /* Each attempt of a drain may stop the service, and delays its copies. */
     if (last && last->failover && last->kind == begin.swap->kind &&
         (last->back || last->phase == ORLOP__SWAP__PHASE__FAILED) &&
@@ -165,12 +166,13 @@ static bool is_copy_due(struct sched *s, const struct standby *b, const struct s
         interval_ms = STANDBY_RETRY_MS;
     for (unsigned i = 1; i < t->failures && 2 * interval_ms <= (int64_t) b->policy->every_ms; i++)
         interval_ms *= 2;
-    if (now - t->attempt_ms < interval_ms - HALF_TICK_MS || standby_check_source(b, NULL) < 0)
+    if (now - t->attempt_ms < interval_ms - HALF_TICK_MS ||
+        standby_check_primary_volumes(b, NULL) < 0)
         return false;
     return !waits_for_gc(s, t->node, t->app) && !waits_for_gc(s, b->row->primary, t->app);
 }
 
-static bool has_copy_slot(const struct sched *s, const char *app) {
+static bool is_below_concurrent_copy_limit(const struct sched *s, const char *app) {
     size_t all = 0, tenants = 0, own = 0;
     void *value;
     for (size_t i = 0; map_next(&standby_leader(s)->trackers, &i, NULL, &value);) {
@@ -191,18 +193,18 @@ static int oldest_first(const void *a, const void *b) {
 }
 
 /* Returns the tracker of B if a copy is due. */
-static struct standby_tracker *drive_standby(struct sched *s, const struct standby *b) {
+static struct standby_tracker *maintain_standby(struct sched *s, const struct standby *b) {
     if (!b->node) {
-        propose_node(s, b);
+        propose_new_standby_node(s, b);
         return NULL;
     }
-    struct standby_tracker *t = standby_tracker_use(s, b);
-    if (t) standby_tracker_note_fence(t, b);
+    struct standby_tracker *t = standby_tracker_find_or_create(s, b);
+    if (t) standby_tracker_record_fence_timeout(t, b);
     if (!t || standbys_is_swapping(b->state, b->row)) {
-        standby_tracker_cancel(t);
+        standby_tracker_cancel_copy(t);
         return NULL;
     }
-    review_node(s, b, t);
+    replace_standby_node_if_unfit(s, b, t);
     if (b->node->up) fetch_images(s, b, t);
     fail_over_if_due(s, b, t);
     return is_copy_due(s, b, t) ? t : NULL;
@@ -215,13 +217,13 @@ void standby_tick(struct sched *s, bool may_plan) {
     void *app;
     for (size_t i = 0; s->ready && map_next(&s->state.apps, &i, NULL, &app);)
         for (size_t k = 0; standby_next(app, &k, &b);) {
-            struct standby_tracker *t = drive_standby(s, &b);
+            struct standby_tracker *t = maintain_standby(s, &b);
             if (t && n < array_len(due)) due[n++] = t;
         }
     qsort(due, n, sizeof(struct standby_tracker *), oldest_first);
     for (size_t i = 0; i < n; i++)
-        if (has_copy_slot(s, due[i]->app)) standby_copy_start(s, due[i]);
+        if (is_below_concurrent_copy_limit(s, due[i]->app)) standby_copy_start(s, due[i]);
     standby_trackers_prune(s);
-    if (may_plan) remove_obsolete(s);
-    if (may_plan) salvage_tick(s);
+    if (may_plan) remove_obsolete_standbys(s);
+    if (may_plan) salvage_diverged_volumes_tick(s);
 }

@@ -15,8 +15,9 @@ struct requested_failover {
     Orlop__SwapBeginRequest begin;
 };
 
-static int plan_request(struct sched *s, struct arena *a, const Orlop__FailoverRequest *q,
-                        struct requested_failover *ret, struct err *why) {
+static int plan_requested_failover(struct sched *s, struct arena *a,
+                                   const Orlop__FailoverRequest *q, struct requested_failover *ret,
+                                   struct err *why) {
     const struct service *svc = state_service(&s->state, q->app, q->service);
     orlop__failover_plan__init(&ret->plan);
     orlop__swap_begin_request__init(&ret->begin);
@@ -52,7 +53,7 @@ static Orlop__StandbyStatus *describe_standby(struct sched *s, struct arena *a,
     Orlop__StandbyStatus *m = standby_status(s, &f->standby, a);
     if (!m) return NULL;
     const char *flaw = f->plan.lossless ? "" : m->reason;
-    if (standby_should_run(svc))
+    if (standby_service_should_run(svc))
         snprintf(text, sizeof text, "%s", flaw);
     else
         snprintf(text, sizeof text, "%s is stopped, and the failover starts it%s%s", svc->name,
@@ -65,7 +66,7 @@ static void handle_failover_plan(struct sched *s, struct bus_stream *stream,
     SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
     struct requested_failover f;
     struct err why = {0};
-    int r = plan_request(s, &a, (const void *) req, &f, &why);
+    int r = plan_requested_failover(s, &a, (const void *) req, &f, &why);
     if (!r && !(f.plan.standby = describe_standby(s, &a, &f)))
         r = err_set(&why, -ENOMEM, "failover");
     if (r < 0)
@@ -103,9 +104,9 @@ static void handle_failover(struct sched *s, struct bus_stream *stream,
     struct err why = {0};
     int r = 0;
     bare.app = q->app;
-    if (snapshots_is_answered(&s->state, q->request))
+    if (snapshots_has_stored_response(&s->state, q->request))
         f.begin.swap = &bare;
-    else if ((r = plan_request(s, &a, q, &f, &why)) == 0)
+    else if ((r = plan_requested_failover(s, &a, q, &f, &why)) == 0)
         r = admit_failover(s, q, &f, &why);
     f.begin.request = q->request;
     if (r < 0)

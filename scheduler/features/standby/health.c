@@ -8,14 +8,14 @@
 
 enum {
     LATE_MARGIN_MS = 10000,
-    SETTLE_MS = 5000, /* a new leader has to ask the standby node first */
+    SETTLE_MS = 5000, /* a new leader has to query the standby node first */
 };
 
 enum health { READY, COPYING, LATE, MISSING, NO_ROOM };
 
 static enum health assess_first_copy(const struct standby *b, const struct err *failure,
                                      struct err *why) {
-    int r = standby_check_source(b, why);
+    int r = standby_check_primary_volumes(b, why);
     if ((r < 0 && r != -EAGAIN) || (!b->row && !standby_choose_node(b, why))) return MISSING;
     if (!r)
         err_say(why, -EAGAIN, "%s",
@@ -23,15 +23,15 @@ static enum health assess_first_copy(const struct standby *b, const struct err *
     return failure->code && !snapshots_is_transient(failure->code) ? MISSING : COPYING;
 }
 
-static enum health assess(const struct sched *s, const struct standby *b,
-                          const struct standby_facts *facts, struct err *why) {
+static enum health assess_standby_health(const struct sched *s, const struct standby *b,
+                                         const struct standby_facts *facts, struct err *why) {
     const struct standby_tracker *t = standby_tracker_find(s, b);
     struct err failure = t ? t->failure : (struct err){0};
     int r = b->row ? standby_check_node(b, b->node, why) : 0;
     if (r < 0)
         return r == -ENOSPC && b->node->mode == ORLOP__NODE_MODE__NODE_ACTIVE ? NO_ROOM : MISSING;
     if (!standby_has_copy(b)) return assess_first_copy(b, &failure, why);
-    if (standby_check_complete(b, why) < 0) return MISSING;
+    if (standby_check_covers_all_data(b, why) < 0) return MISSING;
     *why = facts->images;
     if (why->code) return why->code == -EINPROGRESS ? COPYING : MISSING;
     const bool too_lossy =
@@ -39,7 +39,7 @@ static enum health assess(const struct sched *s, const struct standby *b,
     if (facts->age_known && !too_lossy &&
         (uint64_t) facts->age_ms <= 2 * b->policy->every_ms + LATE_MARGIN_MS)
         return READY;
-    const bool has_cause = standby_check_source(b, &failure) < 0 || failure.code;
+    const bool has_cause = standby_check_primary_volumes(b, &failure) < 0 || failure.code;
     err_say(why, -ETIME, "%s%s%s",
             !facts->age_known ? "the age of the copy is unknown"
             : too_lossy       ? "the copy is too old for `max_loss`"
@@ -58,7 +58,7 @@ Orlop__StandbyStatus *standby_status(const struct sched *s, const struct standby
     const struct standby_tracker *t = standby_tracker_find(s, b);
     const struct standby_facts facts = standby_facts_of(s, b);
     struct err why = {0};
-    const enum health health = assess(s, b, &facts, &why);
+    const enum health health = assess_standby_health(s, b, &facts, &why);
     Orlop__StandbyStatus *m = pb_list_new(a, &orlop__standby_status__descriptor);
     if (!m) return NULL;
     str_make_printable(why.text, "");
@@ -104,23 +104,23 @@ int standby_cluster_status(const struct sched *s, const char *tenant, struct are
 
 /* --- problems -------------------------------------------------------------------------------- */
 
-static void report_standby(const struct problem_sink *to, const struct sched *s,
-                           const struct standby *b) {
+static void report_standby_problems(const struct problem_sink *to, const struct sched *s,
+                                    const struct standby *b) {
     SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
     Orlop__SwapBeginRequest unused = ORLOP__SWAP_BEGIN_REQUEST__INIT;
     const struct standby_facts facts = standby_facts_of(s, b);
     struct finding f = {
         .kind = PROBLEM_FAILOVER_BLOCKED, .service = b->owner, .delay_ms = SETTLE_MS};
     struct err why = {0}, blocked = {0};
-    const Orlop__Swap *w = snaps_swap(b->state, b->owner->app->name);
+    const Orlop__Swap *w = snaps_find_app_swap(b->state, b->owner->app->name);
     if (b->node && !b->node->up && w && w->failover && w->phase == ORLOP__SWAP__PHASE__SWAPPING &&
         str_eq(w->failover->service, b->owner->name))
         problem_report(to, f,
                        "its failover is waiting for node %s: start that node, or give up its data "
                        "and cancel the failover with `orlop node rm --force %s`",
                        b->node->name, b->node->name);
-    const enum health health = assess(s, b, &facts, &why);
-    const bool is_due = failover_plan_due(&a, b, &facts, &unused, &blocked) < 0;
+    const enum health health = assess_standby_health(s, b, &facts, &why);
+    const bool is_due = failover_plan_if_due(&a, b, &facts, &unused, &blocked) < 0;
     if (is_due || (health == READY && why.code))
         problem_report(to, f, "it cannot fail over automatically: %s",
                        is_due ? blocked.text : why.text);
@@ -130,7 +130,7 @@ static void report_standby(const struct problem_sink *to, const struct sched *s,
                                  : PROBLEM_STANDBY_MISSING;
     if (health == COPYING) f.delay_ms = PROBLEM_STARTUP_MS;
     if (health == LATE && standbys_is_last_copy(b->state, b->row))
-        f.remedy = standbys_source(b->state, b->row) == SOURCE_DOWN
+        f.remedy = standbys_primary_status(b->state, b->row) == SOURCE_DOWN
                        ? "start the primary node, or run `orlop failover -p APP SERVICE`"
                        : "run `orlop failover -p APP SERVICE`";
     problem_report(to, f, "its standby %s: %s",
@@ -144,24 +144,25 @@ int standby_problems(const struct problem_sink *to, const struct app *a,
                      const struct app_facts *facts) {
     struct standby b;
     for (size_t i = 0; facts->sched && standby_next(a, &i, &b);)
-        if (b.primary || b.row) report_standby(to, facts->sched, &b);
+        if (b.primary || b.row) report_standby_problems(to, facts->sched, &b);
     return 0;
 }
 
-/* Whether the leader is moving B off its draining node, or is about to. */
-static bool will_leave(const struct standby *b) {
+/* Whether a failover is moving B's services off their draining primary node, or is about to. */
+static bool will_fail_over(const struct standby *b) {
     SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
     Orlop__SwapBeginRequest unused = ORLOP__SWAP_BEGIN_REQUEST__INIT;
-    const Orlop__Swap *w = snaps_swap(b->state, b->owner->app->name);
+    const Orlop__Swap *w = snaps_find_app_swap(b->state, b->owner->app->name);
     struct err why = {0};
     if (w && w->failover && w->phase < ORLOP__SWAP__PHASE__STARTING) return true;
     if (w && w->failover && w->phase == ORLOP__SWAP__PHASE__FAILED) return false;
-    return failover_plan_due(&a, b, &(struct standby_facts){0}, &unused, &why) > 0;
+    return failover_plan_if_due(&a, b, &(struct standby_facts){0}, &unused, &why) > 0;
 }
 
 void standby_drain_hint(const struct task *t, struct err *text) {
     struct standby b;
     for (size_t i = 0; !t->service->oneoff && standby_next(t->service->app, &i, &b);)
-        if (standby_group_is_mounted(&b.group, t->spec->app, t->def->def) && will_leave(&b))
+        if (standby_service_uses_group_volume(&b.group, t->spec->app, t->def->def) &&
+            will_fail_over(&b))
             *text = (struct err){0};
 }

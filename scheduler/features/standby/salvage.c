@@ -15,7 +15,7 @@
 
 enum { SALVAGES_AT_ONCE = 64, SALVAGE_KEY_MAX = 17 };
 
-/* Saves the volumes of one failover, or deletes one that is saved. */
+/* Snapshots the volumes that a failover left on the old primary, or deletes such a volume once it is saved. */
 struct salvage_op {
     struct operation op;
     char key[SALVAGE_KEY_MAX];
@@ -31,13 +31,13 @@ static struct salvage_op *salvage_of(struct operation *op) {
 }
 
 /* The node of E, if it is up and nothing there uses the volume. */
-static const struct node *idle_node(const struct state *s, const Orlop__DataEntry *e) {
+static const struct node *node_if_volume_unused(const struct state *s, const Orlop__DataEntry *e) {
     const struct node *n = state_node(s, e->node);
     const char *home = locality_node(s, e->name);
     if (!n || !n->up || !home || str_eq(home, n->name)) return NULL;
     list_each (it, &n->tasks) {
         const struct task *t = list_entry(it, struct task, node_link);
-        if (t->holds && volname_of_task(t, e->name)) return NULL;
+        if (t->holds && volname_is_mounted_by_task(t, e->name)) return NULL;
     }
     return n;
 }
@@ -72,7 +72,7 @@ static int back_off(struct operation *op) {
 
 /* --- deleting -------------------------------------------------------------------------------- */
 
-static int forget_record(struct operation *op) {
+static int propose_volume_record_removal(struct operation *op) {
     const Orlop__DataEntry *record = salvage_of(op)->record;
     Orlop__EntryVolume e = ORLOP__ENTRY_VOLUME__INIT;
     char key[LOCALITY_COPY_MAX];
@@ -95,24 +95,24 @@ static int delete_volume(struct operation *op) {
     if (node_call_start(op->sched, e->node, ORLOP__METHOD__VOLUME_REMOVE, &q.base, &ops, op,
                         &op->call) < 0)
         return err_say(&op->err, -EAGAIN, "the node is not connected");
-    return op_await(op, forget_record);
+    return op_await(op, propose_volume_record_removal);
 }
 
 /* --- saving ---------------------------------------------------------------------------------- */
 
-static int log_salvage(struct operation *op) {
+static int propose_salvage_snapshot(struct operation *op) {
     struct salvage_op *o = salvage_of(op);
     if (o->choice.snap.n_left_out)
         return err_say(&op->err, -ENODATA, "cannot save %s", o->choice.snap.left_out[0]);
     /* The node died during a lossless failover, after it had removed the volumes. */
-    if (!o->choice.snap.n_parts) return forget_record(op);
-    int r = create_check(&op->sched->state, &o->entry, NULL, &op->err);
+    if (!o->choice.snap.n_parts) return propose_volume_record_removal(op);
+    int r = create_check_snapshot_entry(&op->sched->state, &o->entry, NULL, &op->err);
     return r < 0 ? r : op_propose(op, ORLOP__ENTRY__WHAT_SNAP_ADD, &o->entry, end_salvage);
 }
 
-static int describe_snapshot(struct salvage_op *o, const struct app *a) {
+static int init_salvage_snapshot_entry(struct salvage_op *o, const struct app *a) {
     struct choice *c = &o->choice;
-    if (!(c->spec = accepted_release(a))) return err_set(&o->op.err, -ENOMEM, "snapshot");
+    if (!(c->spec = accepted_pin_combined_spec(a))) return err_set(&o->op.err, -ENOMEM, "snapshot");
     orlop__entry_snap_add__init(&o->entry);
     o->entry.snap = &c->snap;
     o->entry.manifest = c->spec->app;
@@ -121,15 +121,16 @@ static int describe_snapshot(struct salvage_op *o, const struct app *a) {
     c->snap.replaced = true;
     c->snap.revision = c->spec->revision;
     c->snap.moment_unix_ms = sched_now_ms(o->op.sched);
-    c->snap.name = create_name(&c->arena, a->state, a->name, "failover", o->record->since_unix_ms);
+    c->snap.name = create_unique_snapshot_name(&c->arena, a->state, a->name, "failover",
+                                               o->record->since_unix_ms);
     for (size_t i = 0; i < c->spec->app->n_services; i++)
-        if (swaps_mounts(c->spec, c->spec->app->services[i], 1, &c->volumes))
+        if (swaps_lookup_mounted_volume(c->spec, c->spec->app->services[i], 1, &c->volumes))
             PB_LIST_ADD(&c->arena, &c->snap, services, c->spec->app->services[i]->name);
     if (c->arena.exhausted) return err_set(&o->op.err, -ENOMEM, "snapshot");
     return c->snap.n_services ? 0 : err_say(&o->op.err, -ENOENT, "no service uses the volume");
 }
 
-static int save_volumes(struct operation *op) {
+static int snapshot_diverged_volumes(struct operation *op) {
     struct salvage_op *o = salvage_of(op);
     const struct state *s = &op->sched->state;
     const struct app *a = data_deployed_app(s, o->record->app);
@@ -139,18 +140,18 @@ static int save_volumes(struct operation *op) {
     size_t n_volumes = 0;
     for (size_t i = 0; n_volumes < array_len(volumes) && (e = rows_next(&s->data_diverged, &i));) {
         if (!e->salvage || e->swap != o->record->swap || is_saved(s, e)) continue;
-        if (!(n = idle_node(s, e))) return OP_DONE;
+        if (!(n = node_if_volume_unused(s, e))) return OP_DONE;
         volumes[n_volumes++] = e->name;
     }
     if (!a || !n) return OP_DONE;
     int r = selection_make_volumes(&o->choice, a, n, volumes, n_volumes, false, &op->err);
-    if (!r) r = describe_snapshot(o, a);
+    if (!r) r = init_salvage_snapshot_entry(o, a);
     if (r < 0) return r;
     Orlop__CaptureRequest *q = map_get(&o->choice.nodes, n->name);
     q->at_rest = true;
     snap_gc_hold(snapshots_of(op->sched), n->name, a->name);
     o->holds_gc = true;
-    return create_capture_begin(&o->capture, op, &o->choice, &o->entry, log_salvage);
+    return create_capture_begin(&o->capture, op, &o->choice, &o->entry, propose_salvage_snapshot);
 }
 
 static void finish_salvage(struct operation *op) {
@@ -160,7 +161,7 @@ static void finish_salvage(struct operation *op) {
     map_del(&standby_leader(op->sched)->salvages, o->key);
 }
 
-void salvage_tick(struct sched *s) {
+void salvage_diverged_volumes_tick(struct sched *s) {
     static const struct op_kind kind = {.size = sizeof(struct salvage_op),
                                         .arena_bytes = PB_LIST_BUDGET_BYTES,
                                         .action_hours = STANDBY_TIMEOUT_HOURS,
@@ -170,7 +171,7 @@ void salvage_tick(struct sched *s) {
     const Orlop__DataEntry *e;
     for (size_t i = 0;
          map_len(running) < SALVAGES_AT_ONCE && (e = rows_next(&s->state.data_diverged, &i));) {
-        if (!e->salvage || !idle_node(&s->state, e)) continue;
+        if (!e->salvage || !node_if_volume_unused(&s->state, e)) continue;
         snprintf(key, sizeof key, "%016llx", (unsigned long long) e->swap);
         if (map_get(running, key)) continue;
         struct salvage_op *o = op_new(s, &kind, NULL);
@@ -178,6 +179,6 @@ void salvage_tick(struct sched *s) {
         memcpy(o->key, key, sizeof key);
         o->record = arena_copy(&o->op.arena, &e->base);
         o->op.on_error = back_off;
-        op_run(&o->op, is_saved(&s->state, e) ? delete_volume : save_volumes);
+        op_run(&o->op, is_saved(&s->state, e) ? delete_volume : snapshot_diverged_volumes);
     }
 }

@@ -6,6 +6,6 @@
 
 #include "tracker.h"
 
-void salvage_tick(struct sched *s); /* on the leader */
+void salvage_diverged_volumes_tick(struct sched *s); /* on the leader */
 
 #endif

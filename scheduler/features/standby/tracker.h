@@ -45,13 +45,13 @@ static inline struct standby_leader *standby_leader(const struct sched *s) {
 /* NULL: B has none yet. */
 struct standby_tracker *standby_tracker_find(const struct sched *s, const struct standby *b);
 /* Finds or creates the tracker of B, which has a record, and marks it as in use. NULL: its predecessor is ending. */
-struct standby_tracker *standby_tracker_use(struct sched *s, const struct standby *b);
+struct standby_tracker *standby_tracker_find_or_create(struct sched *s, const struct standby *b);
 /* Frees the trackers that were not used since the last call. */
 void standby_trackers_prune(struct sched *s);
 /* Cancels the operation of T (may be NULL). False: its last entry is still pending. */
-bool standby_tracker_cancel(struct standby_tracker *t);
+bool standby_tracker_cancel_copy(struct standby_tracker *t);
 /* Call on each tick, so that the lost interval covers tasks that end during the silence. */
-void standby_tracker_note_fence(struct standby_tracker *t, const struct standby *b);
+void standby_tracker_record_fence_timeout(struct standby_tracker *t, const struct standby *b);
 struct standby_facts standby_facts_of(const struct sched *s, const struct standby *b);
 
 #endif

@@ -23,14 +23,14 @@ static Orlop__Tenant *current_usage(struct sched *s, struct arena *a, const char
     Orlop__Tenant *m = arena_alloc(a, sizeof *m);
     if (!m) return NULL;
     orlop__tenant__init(m);
-    if (quota_all(&s->state, tenant, &u) < 0) return NULL;
+    if (quota_total_usage(&s->state, tenant, &u) < 0) return NULL;
     m->cpu_millis = u.cpu_millis;
     m->memory_bytes = u.memory_bytes;
     m->disk_bytes = u.disk_bytes;
     m->tasks = (uint32_t) u.tasks;
     m->volumes = (uint32_t) u.volumes;
     m->ports = (uint32_t) u.ports;
-    m->requests = request_limit_used(s, tenant);
+    m->requests = request_limit_used_last_second(s, tenant);
     return m;
 }
 
@@ -45,7 +45,7 @@ static Orlop__Tenant *wanted(struct arena *a, const Orlop__Tenant *t) {
 }
 
 /* Whether A has plain containers, or would start some after a restart. */
-static bool shares_a_kernel(const struct app *a) {
+static bool has_non_vm_containers(const struct app *a) {
     void *value;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;
@@ -61,7 +61,7 @@ static bool shares_a_kernel(const struct app *a) {
     return false;
 }
 
-static int add_names(const struct state *s, struct arena *a, Orlop__TenantInfo *m) {
+static int add_app_and_user_names(const struct state *s, struct arena *a, Orlop__TenantInfo *m) {
     const Orlop__StoredPrincipal *p;
     void *value;
     m->apps = arena_alloc(a, (map_len(&s->apps) + 1) * sizeof *m->apps);
@@ -72,7 +72,7 @@ static int add_names(const struct state *s, struct arena *a, Orlop__TenantInfo *
         const Orlop__App *app = ((const struct app *) value)->spec->app;
         if (!str_eq(app->tenant, m->wanted->name)) continue;
         m->apps[m->n_apps++] = app->name;
-        if (str_eq(m->wanted->isolation, "microvm") && shares_a_kernel(value))
+        if (str_eq(m->wanted->isolation, "microvm") && has_non_vm_containers(value))
             m->apps_on_shared_kernel[m->n_apps_on_shared_kernel++] = app->name;
     }
     for (size_t i = 0; (p = identities_next(&s->identities.principals, &i));)
@@ -81,14 +81,15 @@ static int add_names(const struct state *s, struct arena *a, Orlop__TenantInfo *
     return 0;
 }
 
-static Orlop__TenantInfo *describe(struct sched *s, struct arena *a, const Orlop__Tenant *t) {
+static Orlop__TenantInfo *build_tenant_info(struct sched *s, struct arena *a,
+                                            const Orlop__Tenant *t) {
     Orlop__TenantInfo *m = arena_alloc(a, sizeof *m);
     if (!m) return NULL;
     orlop__tenant_info__init(m);
     m->wanted = wanted(a, t);
     m->used = current_usage(s, a, t->name);
     m->image_bytes = agents_image_bytes(s->agents, t->name);
-    return m->wanted && m->used && add_names(&s->state, a, m) == 0 ? m : NULL;
+    return m->wanted && m->used && add_app_and_user_names(&s->state, a, m) == 0 ? m : NULL;
 }
 
 static void list_tenants(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
@@ -105,10 +106,10 @@ static void list_tenants(struct sched *s, struct bus_stream *stream, const Proto
     arena_init(&a, API_BUDGET_BYTES);
     m.own = *r->tenant != 0;
     m.tenants = arena_alloc(&a, (map_len(&s->state.tenants) + 1) * sizeof *m.tenants);
-    bool ok = m.tenants && tenants_put(&a, &s->state, &all) == 0;
+    bool ok = m.tenants && tenants_save_state(&a, &s->state, &all) == 0;
     for (size_t i = 0; ok && i < all.n_tenants; i++) {
         if (*only && !str_eq(only, all.tenants[i]->name)) continue;
-        m.tenants[m.n_tenants] = describe(s, &a, all.tenants[i]);
+        m.tenants[m.n_tenants] = build_tenant_info(s, &a, all.tenants[i]);
         ok = m.tenants[m.n_tenants++] != NULL;
     }
     if (ok)
@@ -121,13 +122,13 @@ static void list_tenants(struct sched *s, struct bus_stream *stream, const Proto
 static int admit_images(const struct sched *s, const Orlop__App *app, char *const *only,
                         size_t n_only, struct err *why) {
     (void) s;
-    return tenants_pin(app, only, n_only, why);
+    return tenants_check_images_pinned(app, only, n_only, why);
 }
 
 static int prepare_app(const struct state *s, const Orlop__App *app, struct arena *a,
                        struct err *why) {
-    int r = untrusted_admit_app(s, app, why);
-    if (!r) r = tenants_isolate(s, app, why);
+    int r = untrusted_check_app_egress(s, app, why);
+    if (!r) r = tenants_enforce_isolation(s, app, why);
     if (!r && tenants_set_default_limits(s, app, a) < 0) r = err_set(why, -ENOMEM, "app");
     return r;
 }
@@ -143,7 +144,7 @@ static int admit_request(struct sched *s, const struct scope *q, bool writes, st
     return r < 0 ? r : request_limit_admit(s, q, writes, why);
 }
 
-static int check_asker(void *state, const char *asker, struct err *why) {
+static int check_client_tenant_unlocked(void *state, const char *asker, struct err *why) {
     char tenant[TENANT_NAME_MAX];
     if (!str_ends(asker, SCOPE_TENANT_SUFFIX)) return 0;
     snprintf(tenant, sizeof tenant, "%.*s", (int) strcspn(asker, SCOPE_TENANT_SUFFIX), asker);
@@ -158,12 +159,13 @@ static bool has_locked_tenant(const struct state *s) {
 }
 
 /* Ends the sessions that were open before a lock, such as `exec` and `logs --follow`. */
-static void end_locked_streams(struct sched *s, bool may_plan) {
+static void close_streams_of_locked_tenants(struct sched *s, bool may_plan) {
     (void) may_plan;
-    if (s->bus && has_locked_tenant(&s->state)) bus_check_askers(s->bus, check_asker, &s->state);
+    if (s->bus && has_locked_tenant(&s->state))
+        bus_check_askers(s->bus, check_client_tenant_unlocked, &s->state);
 }
 
-static int view_task(const struct task *t, struct arena *a, Orlop__TaskSpec *out) {
+static int add_tenant_limits_to_task(const struct task *t, struct arena *a, Orlop__TaskSpec *out) {
     const Orlop__Tenant *tenant = state_tenant(t->service->app->state, t->spec->app->tenant);
     (void) a;
     if (!tenant) return 0;
@@ -185,9 +187,9 @@ const struct feature tenants_feature = {
     .methods = methods,
     .data_size = sizeof(struct map), /* request_limit.c */
     .fini = request_limit_fini,
-    .tick = end_locked_streams,
+    .tick = close_streams_of_locked_tenants,
     .admit_request = admit_request,
     .admit_images = admit_images,
     .prepare_app = prepare_app,
-    .view_task = view_task,
+    .view_task = add_tenant_limits_to_task,
 };

@@ -23,7 +23,7 @@ uint32_t request_limit_of(const Orlop__Tenant *t) {
     return t->requests ? t->requests : DEFAULT_TENANT_REQUESTS;
 }
 
-static void start_second(struct limiter *l, int64_t now_ns) {
+static void roll_over_second_counter(struct limiter *l, int64_t now_ns) {
     int64_t second = now_ns / SECOND_NS;
     if (second == l->second) return;
     l->previous = second == l->second + 1 ? l->current : 0;
@@ -42,7 +42,7 @@ int request_limit_admit(struct sched *s, const struct scope *q, bool changes, st
     const Orlop__Tenant *t = q->own ? state_tenant(&s->state, q->tenant) : NULL;
     if (!t) return 0;
     struct limiter *a =
-        tenant_limit_row(s, feature_data(s, &tenants_feature), q->tenant, sizeof *a);
+        tenant_limit_find_or_add_row(s, feature_data(s, &tenants_feature), q->tenant, sizeof *a);
     uint32_t limit = request_limit_of(t), cost = cost_of(q, changes, limit);
     int64_t now = clock_mono_ns();
     if (!a) return err_say(why, -EAGAIN, "out of memory");
@@ -50,20 +50,20 @@ int request_limit_admit(struct sched *s, const struct scope *q, bool changes, st
                        (int64_t) REQUEST_LIMIT_BURST_S * SECOND_NS, now)) {
         char text[EVENTS_TEXT_MAX];
         snprintf(text, sizeof text, "requests: more than %u a second", limit);
-        tenant_limit_report(s, &a->events, t->name, text);
+        tenant_limit_emit_event(s, &a->events, t->name, text);
         return err_say(why, -EAGAIN,
                        "tenant %s exceeded its rate limit of %u requests a second (a write counts "
                        "as %d, each %d KiB as one more); retry",
                        t->name, limit, REQUEST_LIMIT_WRITE_COST, REQUEST_LIMIT_BYTES >> 10);
     }
-    start_second(a, now);
+    roll_over_second_counter(a, now);
     a->current += cost;
     return 0;
 }
 
-uint32_t request_limit_used(struct sched *s, const char *tenant) {
+uint32_t request_limit_used_last_second(struct sched *s, const char *tenant) {
     struct limiter *a = map_get(feature_data(s, &tenants_feature), tenant);
-    if (a) start_second(a, clock_mono_ns());
+    if (a) roll_over_second_counter(a, clock_mono_ns());
     return a ? a->previous : 0;
 }
 

@@ -16,8 +16,9 @@ enum {
 /* -EAGAIN: the rate limit is exceeded. Also emits an event, at most once a minute. */
 must_use int request_limit_admit(struct sched *s, const struct scope *q, bool changes,
                                  struct err *why);
-uint32_t request_limit_of(const Orlop__Tenant *t);                /* per second */
-uint32_t request_limit_used(struct sched *s, const char *tenant); /* in the last whole second */
+uint32_t request_limit_of(const Orlop__Tenant *t); /* per second */
+uint32_t request_limit_used_last_second(struct sched *s,
+                                        const char *tenant); /* in the last whole second */
 void request_limit_fini(struct sched *s);
 
 #endif

@@ -11,8 +11,8 @@ void api__route_stats(struct sched *s, struct bus_stream *stream, const Protobuf
 void api__route_logs(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 
 /* Sends REQ to every route node. */
-void traffic_ask_proxies(struct gather *g, uint32_t method, const ProtobufCMessage *req,
-                         const ProtobufCMessageDescriptor *response);
+void traffic_query_proxies(struct gather *g, uint32_t method, const ProtobufCMessage *req,
+                           const ProtobufCMessageDescriptor *response);
 /* The route that a node's M describes; NULL if its service has no such route. */
 const Orlop__Route *traffic_route_of(const struct state *s, const Orlop__RouteStats *m);
 

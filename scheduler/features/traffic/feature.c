@@ -8,17 +8,17 @@
 #include "scheduler/features/ingress/state/ingress_config.h"
 #include "scheduler/features/ingress/state/routes.h"
 
-void traffic_ask_proxies(struct gather *g, uint32_t method, const ProtobufCMessage *req,
-                         const ProtobufCMessageDescriptor *response) {
+void traffic_query_proxies(struct gather *g, uint32_t method, const ProtobufCMessage *req,
+                           const ProtobufCMessageDescriptor *response) {
     const Orlop__Routing *routing = ingress_settings(&g->sched->state)->routing;
     for (size_t i = 0; i < routing->n_nodes && i < ROUTE_NODES_MAX; i++)
-        gather_add(g, routing->nodes[i]);
+        gather_add_node(g, routing->nodes[i]);
     gather_send(g, method, req, response);
 }
 
 const Orlop__Route *traffic_route_of(const struct state *s, const Orlop__RouteStats *m) {
     const struct service *svc = state_service(s, m->app, m->service);
-    const struct spec_service *def = svc ? routes_def(svc) : NULL;
+    const struct spec_service *def = svc ? routes_active_definition(svc) : NULL;
     for (size_t i = 0; def && i < def->def->n_routes; i++) {
         const Orlop__Route *r = def->def->routes[i];
         if (str_starts(m->route, r->host) && str_eq(m->route + strlen(r->host), r->path)) return r;
@@ -26,8 +26,8 @@ const Orlop__Route *traffic_route_of(const struct state *s, const Orlop__RouteSt
     return NULL;
 }
 
-static int view_revisions(const struct service *svc, const struct node *node, struct arena *a,
-                          Orlop__ViewService *out) {
+static int add_task_revisions_to_view(const struct service *svc, const struct node *node,
+                                      struct arena *a, Orlop__ViewService *out) {
     size_t n = 1;
     (void) node;
     if (!out->n_routes) return 0;
@@ -64,5 +64,5 @@ const struct feature traffic_feature = {
     .tick = route_errors_tick,
     .app_problems = route_errors_problems,
     .why_service = route_errors_explain,
-    .view_service = view_revisions,
+    .view_service = add_task_revisions_to_view,
 };

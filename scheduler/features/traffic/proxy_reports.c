@@ -17,7 +17,7 @@ static void on_report(void *ctx, struct node_call *call, const void *message) {
     n->received_ms = clock_mono_ms();
 }
 
-static struct proxy_report *report_of(struct proxy_reports *r, const char *node) {
+static struct proxy_report *get_or_add_report(struct proxy_reports *r, const char *node) {
     struct proxy_report *n = map_get(&r->nodes, node);
     if (n || !(n = mem_zalloc(sizeof *n))) return n;
     arena_init(&n->arena, REPORT_BYTES);
@@ -33,7 +33,7 @@ void proxy_reports_poll(struct proxy_reports *r, struct sched *s, uint32_t metho
     const Orlop__Empty request = ORLOP__EMPTY__INIT;
     const Orlop__Routing *routing = ingress_settings(&s->state)->routing;
     for (size_t i = 0; i < routing->n_nodes; i++) {
-        struct proxy_report *n = report_of(r, routing->nodes[i]);
+        struct proxy_report *n = get_or_add_report(r, routing->nodes[i]);
         if (n && !n->call &&
             node_call_start(s, routing->nodes[i], method, &request.base, &r->ops, n, &n->call) == 0)
             node_call_set_timeout(s, n->call, REPORT_TIMEOUT_MS);

@@ -17,8 +17,8 @@ struct logs_call {
     char *missing[ROUTE_NODES_MAX];
 };
 
-static Orlop__RequestRecord *adopt_record(struct gather *g, const Orlop__RequestRecord *from,
-                                          char *node) {
+static Orlop__RequestRecord *copy_record_from_node(struct gather *g,
+                                                   const Orlop__RequestRecord *from, char *node) {
     Orlop__RequestRecord *m = arena_copy(&g->arena, &from->base);
     if (!m) return NULL;
     m->app += tenant_bare(m->app) - m->app;
@@ -37,7 +37,7 @@ static void merge_records(struct gather *g, const Orlop__RouteLogs *from, char *
                                     from->requests[theirs - 1]->time_unix_ms))
             m = to->requests[--ours];
         else if (names_app(call->request.app, from->requests[--theirs]->app))
-            m = adopt_record(g, from->requests[theirs], node);
+            m = copy_record_from_node(g, from->requests[theirs], node);
         if (!m) continue;
         out[--at] = m;
         bytes += orlop__request_record__get_packed_size(m);
@@ -90,7 +90,7 @@ void api__route_logs(struct sched *s, struct bus_stream *stream, const ProtobufC
         return;
     }
     /* Nodes know a tenant by its name, which an earlier tenant may have had. */
-    int64_t created_ms = scope_since_ms(s, q.app);
+    int64_t created_ms = scope_tenant_start_ms(s, q.app);
     if (q.since_unix_ms < created_ms) q.since_unix_ms = created_ms;
     if (!q.tail) q.tail = REQUEST_TAIL_DEFAULT;
     pb_forget_unknown(&q.base);
@@ -104,6 +104,6 @@ void api__route_logs(struct sched *s, struct bus_stream *stream, const ProtobufC
     call->merged.missing_nodes = call->missing;
     for (size_t i = 0; i < 2; i++)
         call->buffers[i] = arena_alloc(&g->arena, q.tail * sizeof *call->buffers[i]);
-    traffic_ask_proxies(g, ORLOP__TRAFFIC_METHOD__ROUTE_LOGS, &call->request.base,
-                        &orlop__route_logs__descriptor);
+    traffic_query_proxies(g, ORLOP__TRAFFIC_METHOD__ROUTE_LOGS, &call->request.base,
+                          &orlop__route_logs__descriptor);
 }

@@ -29,7 +29,7 @@ struct stats_call {
     protobuf_c_boolean measured[REQUEST_STEPS];
 };
 
-static struct route_sum *sum_for(struct gather *g, const Orlop__RouteStats *m) {
+static struct route_sum *get_or_add_route_sum(struct gather *g, const Orlop__RouteStats *m) {
     struct stats_call *call = g->ctx;
     auto_free char *key = mem_printf("%s %s %s", m->app, m->service, m->route);
     if (!key) return NULL;
@@ -44,7 +44,7 @@ static struct route_sum *sum_for(struct gather *g, const Orlop__RouteStats *m) {
     return sum;
 }
 
-static void add_steps(uint64_t sum[static REQUEST_STEPS], const uint64_t *v, size_t n) {
+static void add_time_series(uint64_t sum[static REQUEST_STEPS], const uint64_t *v, size_t n) {
     for (size_t i = 0; i < n && i < REQUEST_STEPS; i++) sum[i] += v[i];
 }
 
@@ -57,9 +57,9 @@ static void add_stats(struct route_sum *sum, const Orlop__RouteStats *m) {
         request_counts_merge(&to->counts, from->total);
         if (from->last_unix_ms > to->last_ms) to->last_ms = from->last_unix_ms;
     }
-    add_steps(sum->requests, m->step_requests, m->n_step_requests);
-    add_steps(sum->errors, m->step_errors, m->n_step_errors);
-    add_steps(sum->latency_ms, m->step_latency_sum_ms, m->n_step_latency_sum_ms);
+    add_time_series(sum->requests, m->step_requests, m->n_step_requests);
+    add_time_series(sum->errors, m->step_errors, m->n_step_errors);
+    add_time_series(sum->latency_ms, m->step_latency_sum_ms, m->n_step_latency_sum_ms);
 }
 
 static void on_node_stats(struct gather *g, const char *node, const void *message) {
@@ -77,7 +77,7 @@ static void on_node_stats(struct gather *g, const char *node, const void *messag
         if (!names_app(call->request.app, m->app) ||
             (!is_past && !traffic_route_of(&g->sched->state, m)))
             continue;
-        struct route_sum *sum = sum_for(g, m);
+        struct route_sum *sum = get_or_add_route_sum(g, m);
         if (sum)
             add_stats(sum, m);
         else
@@ -143,8 +143,8 @@ void api__route_stats(struct sched *s, struct bus_stream *stream, const Protobuf
     call->request.history = q->history;
     call->request.now_unix_ms = clock_unix_ms();
     call->request.hours = q->hours;
-    call->request.since_unix_ms = scope_since_ms(s, q->app);
+    call->request.since_unix_ms = scope_tenant_start_ms(s, q->app);
     call->window = series_window_of(q->hours, call->request.now_unix_ms, 0);
-    traffic_ask_proxies(g, ORLOP__TRAFFIC_METHOD__ROUTE_STATS, &call->request.base,
-                        &orlop__route_stats_list__descriptor);
+    traffic_query_proxies(g, ORLOP__TRAFFIC_METHOD__ROUTE_STATS, &call->request.base,
+                          &orlop__route_stats_list__descriptor);
 }

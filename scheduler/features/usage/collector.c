@@ -43,27 +43,27 @@ static void add_starting_sandboxes(const struct state *s, const char *tenant, st
     }
 }
 
-static void add_if_due(const struct state *s, const Orlop__Tenant *t, int64_t now_ms,
-                       struct arena *a, Orlop__UsageChange *change) {
+static void add_reservation_if_due(const struct state *s, const Orlop__Tenant *t, int64_t now_ms,
+                                   struct arena *a, Orlop__UsageChange *change) {
     char key[USAGE_KEY_MAX], prefix[TENANT_FULL_MAX];
     Orlop__UsageReservation now = ORLOP__USAGE_RESERVATION__INIT;
     const Orlop__UsageAccount *m =
         map_get(&s->usage_accounts, usage_account_key(t->name, t->created_unix_ms, key));
     struct quota_use use;
-    if (quota_billed(s, t->name, &use) < 0) return;
+    if (quota_billable_usage(s, t->name, &use) < 0) return;
     add_starting_sandboxes(s, t->name, &use);
     now.tenant = t->name;
     now.cpu_millis = use.cpu_millis;
     now.memory_mib = use.memory_bytes >> 20;
     now.disk_mib = (use.disk_bytes >> 20) +
-                   (snaps_count(s, tenant_full(t->name, "", prefix)).own.file_bytes >> 20);
+                   (snaps_sum_usage(s, tenant_full(t->name, "", prefix)).own.file_bytes >> 20);
     const bool stale = m && !usage_reservations_equal(m->reserved, NULL) &&
                        now_ms - m->counted_unix_ms >= USAGE_CHECKPOINT_MS;
     if (stale || !usage_reservations_equal(m ? m->reserved : NULL, &now))
         PB_LIST_ADD(a, change, reservations, arena_copy(a, &now.base));
 }
 
-static void log_reservations(struct sched *s, struct usage_collector *c) {
+static void propose_changed_reservations(struct sched *s, struct usage_collector *c) {
     Orlop__UsageChange change = ORLOP__USAGE_CHANGE__INIT;
     const int64_t end_ms = clock_mono_ms() + SCAN_MS;
     const char *name;
@@ -73,7 +73,8 @@ static void log_reservations(struct sched *s, struct usage_collector *c) {
     if (c->proposing || (!c->position && c->scanned_idx == s->state.applied_idx)) return;
     if (!c->position) c->scanned_idx = s->state.applied_idx;
     while ((more = map_next(&s->state.tenants, &c->position, &name, NULL))) {
-        add_if_due(&s->state, state_tenant(&s->state, name), sched_now_ms(s), &a, &change);
+        add_reservation_if_due(&s->state, state_tenant(&s->state, name), sched_now_ms(s), &a,
+                               &change);
         if (clock_mono_ms() > end_ms) break;
     }
     if (!more) c->position = 0;
@@ -113,7 +114,7 @@ static void on_poll_done(void *ctx, const struct node_call *call, const struct e
     ((struct usage_poll *) ctx)->failed = err->code != 0;
 }
 
-static struct usage_poll *poll_of(struct usage_collector *c, const char *node) {
+static struct usage_poll *get_or_add_poll(struct usage_collector *c, const char *node) {
     struct usage_poll *p = map_get(&c->polls, node);
     if (!p && (p = mem_zalloc(sizeof *p)) && map_set(&c->polls, node, p) < 0)
         mem_free(steal_ptr(&p));
@@ -143,14 +144,14 @@ static void poll_due_nodes(struct sched *s, struct usage_collector *c) {
     for (size_t i = 0; started < POLLS_PER_TICK && map_next(&s->state.nodes, &i, NULL, &value);) {
         const struct node *n = value;
         struct usage_poll *p =
-            n->up && n->inventory->rules >= RULES_USAGE ? poll_of(c, n->name) : NULL;
+            n->up && n->inventory->rules >= RULES_USAGE ? get_or_add_poll(c, n->name) : NULL;
         if (!p || p->call || clock_mono_ms() < p->next_ms) continue;
         poll_node(s, p, n->name);
         started++;
     }
 }
 
-bool usage_node_is_silent(const struct sched *s, const struct node *n) {
+bool usage_node_is_not_reporting(const struct sched *s, const struct node *n) {
     const struct usage_collector *c = feature_data(s, &usage_feature);
     const struct usage_poll *p = map_get(&c->polls, n->name);
     return !n->up || n->inventory->rules < RULES_USAGE || (p && p->failed);
@@ -177,6 +178,6 @@ void usage_collector_tick(struct sched *s, bool may_plan) {
         usage_collector_stop(s);
         return;
     }
-    log_reservations(s, c);
+    propose_changed_reservations(s, c);
     poll_due_nodes(s, c);
 }

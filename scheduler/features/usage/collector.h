@@ -16,6 +16,6 @@ struct usage_collector {
 void usage_collector_tick(struct sched *s, bool may_plan);
 void usage_collector_stop(struct sched *s);
 /* Whether the totals lack what N has measured, beyond the usual delay. */
-bool usage_node_is_silent(const struct sched *s, const struct node *n);
+bool usage_node_is_not_reporting(const struct sched *s, const struct node *n);
 
 #endif

@@ -100,7 +100,7 @@ static int run_query(const struct sched *s, struct usage_query *q, struct err *w
     if (q->first_day > q->last_day) return err_say(why, -EINVAL, "the first day is after the last");
     for (size_t i = 0; map_next(&s->state.nodes, &i, NULL, &value);) {
         struct node *n = value;
-        if (!usage_node_is_silent(s, n)) continue;
+        if (!usage_node_is_not_reporting(s, n)) continue;
         q->list.incomplete = true;
         if (!*q->request->tenant) PB_LIST_ADD(q->arena, &q->list, silent_nodes, n->name);
     }

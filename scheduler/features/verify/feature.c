@@ -30,7 +30,7 @@ static void handle_verify(struct sched *s, struct bus_stream *stream, const Prot
     struct err why = {0};
     if (!r->backup) {
         const Orlop__Snap *m = *r->snapshot ? snap_lookup(&s->state, r->app, r->snapshot, &why)
-                                            : verify_newest(&s->state, r->app, NULL);
+                                            : verify_newest_snapshot(&s->state, r->app, NULL);
         if (m) o.app = m->app;
         if (m) o.snapshot = m->name;
         if (!m && !why.code)

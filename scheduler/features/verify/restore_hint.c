@@ -20,7 +20,8 @@ static bool has_lost_data(const struct service *svc) {
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
         if (t->newer || rule_final(t)) continue;
-        const struct node *n = data_home(svc->app->state, svc, t->spec, t->def, t->slot, what);
+        const struct node *n =
+            data_required_node(svc->app->state, svc, t->spec, t->def, t->slot, what);
         if (n && (n->up ? n->has_lost && locality_check_volumes(t, NULL) < 0 : !n->returning_idx))
             return true;
     }
@@ -37,15 +38,16 @@ static struct restorable examine_snapshot(const struct service *svc, const struc
     struct restorable c = {.snap = m, .reachable = true};
     for (size_t i = 0; i < m->n_parts; i++) {
         const Orlop__SnapPart *p = m->parts[i];
-        if (!snaps_is_volume_data(p->place) || !subset_has_place(state_spec_of(svc), def, p->place))
+        if (!snaps_is_volume_data(p->place) ||
+            !subset_service_uses_place(state_spec_of(svc), def, p->place))
             continue;
         c.has_data = true;
-        c.reachable &= snap_holder(svc->app->state, p, NULL) != NULL;
+        c.reachable &= snap_live_node_with_part(svc->app->state, p, NULL) != NULL;
     }
     return c;
 }
 
-static int64_t moment_of(const struct restorable *c) {
+static int64_t snapshot_time_ms(const struct restorable *c) {
     return c->snap ? c->snap->moment_unix_ms : 0;
 }
 
@@ -62,8 +64,8 @@ static const char *age_text(struct why *w, int64_t unix_ms, char buf[static 32])
     return buf;
 }
 
-static void print_command(struct why *w, const struct service *svc, const char *source,
-                          int64_t unix_ms) {
+static void print_restore_command(struct why *w, const struct service *svc, const char *source,
+                                  int64_t unix_ms) {
     const struct app *a = svc->app;
     char age[32];
     why_printf(w,
@@ -74,13 +76,14 @@ static void print_command(struct why *w, const struct service *svc, const char *
 }
 
 /* A restore would discard the standby, which is usually newer than any snapshot. */
-static bool print_failover(struct why *w, const struct service *svc) {
+static bool print_failover_command(struct why *w, const struct service *svc) {
     const struct app *a = svc->app;
     const struct task *t = state_newest(svc, 1);
     const Orlop__Standby *m;
     char age[32];
     for (size_t i = 0; t && (m = snaps_next_standby(w->d.s, &i));) {
-        if (!standbys_is_mounted(m->ready, t) || !standbys_is_last_copy(w->d.s, m)) continue;
+        if (!standbys_task_mounts_volume(m->ready, t) || !standbys_is_last_copy(w->d.s, m))
+            continue;
         why_printf(w,
                    "%s: its standby on node %s is %s old; `orlop %s%s%sfailover -p %s %s` starts "
                    "it from that copy",
@@ -99,27 +102,29 @@ void restore_hint(struct why *w, const struct service *svc) {
     const Orlop__Snap *m;
     char age[32];
     size_t parts = 0;
-    if (!def || w->n == WHY_LINES_MAX || !has_lost_data(svc) || print_failover(w, svc)) return;
+    if (!def || w->n == WHY_LINES_MAX || !has_lost_data(svc) || print_failover_command(w, svc))
+        return;
     for (size_t i = 0; parts < HINT_PARTS_MAX && (m = snaps_next(w->d.s, &i));) {
         if (!str_eq(m->app, svc->app->name) || !snap_covers(m, svc->name) || m->slot) continue;
         if (m->replaced || snap_is_temporary(m->name)) continue;
         const struct restorable c = examine_snapshot(svc, def, m);
         struct restorable *best = c.reachable ? &on_node : &in_store;
-        if (c.has_data && (c.reachable || m->n_copies) && moment_of(&c) >= moment_of(best))
+        if (c.has_data && (c.reachable || m->n_copies) &&
+            snapshot_time_ms(&c) >= snapshot_time_ms(best))
             *best = c;
         parts += m->n_parts;
     }
     bool opts_out = def->def->snapshot && def->def->snapshot->no_backup;
-    int64_t backup_ms = opts_out ? 0 : backups_app_time(w->d.s, svc->app->name);
-    if (backup_ms > moment_of(&on_node))
-        print_command(w, svc, "latest", backup_ms);
+    int64_t backup_ms = opts_out ? 0 : backups_last_app_backup_ms(w->d.s, svc->app->name);
+    if (backup_ms > snapshot_time_ms(&on_node))
+        print_restore_command(w, svc, "latest", backup_ms);
     else if (on_node.snap)
-        print_command(w, svc, on_node.snap->name, moment_of(&on_node));
-    if (in_store.snap && moment_of(&in_store) > backup_ms &&
-        moment_of(&in_store) > moment_of(&on_node))
+        print_restore_command(w, svc, on_node.snap->name, snapshot_time_ms(&on_node));
+    if (in_store.snap && snapshot_time_ms(&in_store) > backup_ms &&
+        snapshot_time_ms(&in_store) > snapshot_time_ms(&on_node))
         why_printf(w,
                    "%s: %s has snapshot %s, which is %s old; to use it, download it and run `orlop "
                    "restore --from FILE`",
                    svc->name, in_store.snap->copies[0], in_store.snap->name,
-                   age_text(w, moment_of(&in_store), age));
+                   age_text(w, snapshot_time_ms(&in_store), age));
 }

@@ -62,14 +62,15 @@ static Orlop__RequestId new_request_id(uint8_t client[static 16]) {
     return id;
 }
 
-static bool is_temporary(const Orlop__Snap *m) {
+static bool is_fetched_for_verify(const Orlop__Snap *m) {
     return m->imported && str_starts(m->name, VERIFY_PREFIX) && strlen(m->name) == VERIFY_NAME_LEN;
 }
 
-const Orlop__Snap *verify_newest(const struct state *s, const char *app, const char *service) {
+const Orlop__Snap *verify_newest_snapshot(const struct state *s, const char *app,
+                                          const char *service) {
     const Orlop__Snap *m, *newest = NULL;
     for (size_t i = 0; (m = snaps_next(s, &i));)
-        if (str_eq(m->app, app) && !m->slot && !m->replaced && !is_temporary(m) &&
+        if (str_eq(m->app, app) && !m->slot && !m->replaced && !is_fetched_for_verify(m) &&
             !snap_is_temporary(m->name) && (!service || snap_covers(m, service)) &&
             (!newest || m->moment_unix_ms >= newest->moment_unix_ms))
             newest = m;
@@ -79,8 +80,8 @@ const Orlop__Snap *verify_newest(const struct state *s, const char *app, const c
 /* --- the steps ------------------------------------------------------------------------------- */
 
 /* The clone has the services of the original, in their order, except for those that are left out. */
-static void list_left_out(struct verification *v, const Orlop__App *original,
-                          const Orlop__App *clone) {
+static void list_skipped_services(struct verification *v, const Orlop__App *original,
+                                  const Orlop__App *clone) {
     for (size_t i = 0, k = 0; i < original->n_services; i++) {
         if (k < clone->n_services && str_eq(clone->services[k]->name, original->services[i]->name))
             k++;
@@ -99,26 +100,26 @@ static int start_clone(struct operation *op) {
     const Orlop__Snap *m =
         snaps_find(s, v->of_backup ? v->clone : tenant_beside(v->app, v->answer.snapshot, key));
     if (!m) return err_say(&op->err, -ENOENT, "there is no snapshot to verify");
-    int r = clone_plan_verification(&a, s, m, (char *) (uintptr_t) tenant_bare(v->clone), &begin,
+    int r = clone_plan_test_restore(&a, s, m, (char *) (uintptr_t) tenant_bare(v->clone), &begin,
                                     &op->err);
     if (r < 0) return r;
-    list_left_out(v, snaps_manifest(s, m->manifest), begin.manifest);
+    list_skipped_services(v, snaps_manifest(s, m->manifest), begin.manifest);
     begin.request = &id;
     begin.swap->verification = s->rules >= RULES_VERIFY_NO_QUOTA;
     fill_random(&begin.swap->id, sizeof begin.swap->id);
     begin.swap->id |= 1;
-    op->on_error = NULL; /* a failure of the log says nothing about the data */
+    op->on_error = NULL; /* a Raft log failure is not a verification result */
     return op_propose(op, ORLOP__ENTRY__WHAT_SWAP_BEGIN, &begin, poll_clone);
 }
 
-static void check_services(struct verification *v, const struct app *a) {
+static void check_clone_health(struct verification *v, const struct app *a) {
     bool late = clock_mono_ms() > v->deadline_ms;
     struct describe d;
     void *value;
     describe_init(&d, v->x->sched);
     for (size_t i = 0; !v->err.code && map_next(&a->services, &i, NULL, &value);) {
         const Orlop__ServiceStatus *st = describe_service(&d, value, false);
-        const struct task *t = swaps_placed(value, 1);
+        const struct task *t = swaps_placed_task(value, 1);
         bool unhealthy = t && t->status.health == ORLOP__HEALTH__HEALTH_UNHEALTHY;
         if (st && (unhealthy || (st->failed && !st->blocked) || (late && !st->settled)))
             err_say(&v->err, -EIO, "%s did not become healthy: %s", st->service, st->detail);
@@ -128,7 +129,7 @@ static void check_services(struct verification *v, const struct app *a) {
         err_say(&v->err, -EIO, "the app did not become healthy within %u s", v->timeout_s);
 }
 
-static void list_results(struct verification *v, const struct app *a) {
+static void list_service_results(struct verification *v, const struct app *a) {
     const char *name;
     void *svc;
     for (size_t i = 0; map_next(&a->services, &i, &name, &svc);) {
@@ -145,10 +146,10 @@ static void list_results(struct verification *v, const struct app *a) {
         err_say(&v->err, -EIO, "no service has run");
 }
 
-/* True: the clone has run. A failure is left in V->err. */
-static bool watch_clone(struct verification *v) {
+/* Returns true once the clone's test run is complete. Stores a failure in V->err. */
+static bool check_clone_progress(struct verification *v) {
     const struct state *s = &v->x->sched->state;
-    const Orlop__Swap *w = snaps_swap(s, v->clone);
+    const Orlop__Swap *w = snaps_find_app_swap(s, v->clone);
     const struct app *a = state_app(s, v->clone);
     const struct client *refused = state_client(s, v->client);
     if (!w || w->back || w->phase == ORLOP__SWAP__PHASE__FAILED) {
@@ -164,9 +165,9 @@ static bool watch_clone(struct verification *v) {
     if (!a || a->removing)
         err_say(&v->err, -ECANCELED, "the clone was removed");
     else if (w->phase == ORLOP__SWAP__PHASE__DONE)
-        list_results(v, a);
+        list_service_results(v, a);
     else
-        check_services(v, a);
+        check_clone_health(v, a);
     return w->phase == ORLOP__SWAP__PHASE__DONE;
 }
 
@@ -187,7 +188,7 @@ static int record_result(struct operation *op) {
     str_make_printable(v->err.text, "");
     log_info("snapshot.verify", "app=%s snapshot=%s error=\"%s\"", v->app, v->answer.snapshot,
              v->err.text);
-    /* An interruption says nothing about the data. */
+    /* An interrupted verification is not recorded as a failure. */
     if (v->err.code == -ECANCELED || v->err.code == -EAGAIN || v->err.code == -EBUSY) {
         if (v->err.code != -ECANCELED) v->x->not_before_ms = clock_mono_ms() + VERIFY_RETRY_MS;
         return await_removal(op);
@@ -205,8 +206,8 @@ static int record_failure(struct operation *op) {
 
 static int poll_clone(struct operation *op) {
     struct verification *v = verification_of(op);
-    return watch_clone(v) || v->err.code ? record_result(op)
-                                         : op_delay(op, VERIFY_POLL_MS, poll_clone);
+    return check_clone_progress(v) || v->err.code ? record_result(op)
+                                                  : op_delay(op, VERIFY_POLL_MS, poll_clone);
 }
 
 static void on_verify_fetched(void *ctx, const struct err *err) {
@@ -292,15 +293,16 @@ static bool is_verify_due(const struct app *a, const Orlop__SnapshotPolicy *p, i
     return since_s > now_s + CRON_CORRECTION_S || schedule_next(&when, since_s) <= now_s;
 }
 
-/* One at a time, because each runs a second copy of an app. */
+/* Only one verification runs at a time, because each starts a second copy of an app. */
 static void start_if_due(struct verifier *x, const struct app *a) {
     if (map_len(&x->verifications) || clock_mono_ms() < x->not_before_ms) return;
     for (size_t i = 0; i < a->spec->app->n_services; i++) {
         const Orlop__Service *def = a->spec->app->services[i];
         if (!is_verify_due(a, def->snapshot, sched_now_ms(x->sched) / 1000)) continue;
-        const Orlop__Snap *m = verify_newest(a->state, a->name, def->name);
+        const Orlop__Snap *m = verify_newest_snapshot(a->state, a->name, def->name);
         struct verify_order o = {.app = a->name, .snapshot = m ? m->name : ""};
-        if (backups_app_time(a->state, a->name) && !def->snapshot->no_backup) o.snapshot = NULL;
+        if (backups_last_app_backup_ms(a->state, a->name) && !def->snapshot->no_backup)
+            o.snapshot = NULL;
         if (verify_begin(x, &o, NULL) < 0) x->not_before_ms = clock_mono_ms() + VERIFY_RETRY_MS;
         return;
     }
@@ -320,7 +322,8 @@ void verify_tick(struct verifier *x, bool may_plan) {
             start_if_due(x, a);
     }
     for (size_t i = 0; (m = snaps_next(s, &i));)
-        if (is_temporary(m) && !is_under_test(x, m->name)) temporary_remove(x->sched, m);
+        if (is_fetched_for_verify(m) && !is_under_test(x, m->name))
+            temporary_propose_snapshot_removal(x->sched, m);
 }
 
 void verify_fini(struct verifier *x) {

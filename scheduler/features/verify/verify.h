@@ -24,7 +24,8 @@ struct verify_order {
 /* Copies O. On failure, the caller responds on the stream. */
 must_use int verify_begin(struct verifier *x, const struct verify_order *o, struct err *why);
 /* APP's newest snapshot with SERVICE (NULL: any), or NULL. */
-const Orlop__Snap *verify_newest(const struct state *s, const char *app, const char *service);
+const Orlop__Snap *verify_newest_snapshot(const struct state *s, const char *app,
+                                          const char *service);
 void verify_tick(struct verifier *x, bool may_plan); /* once a second */
 void verify_fini(struct verifier *x);
 

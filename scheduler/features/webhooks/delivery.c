@@ -15,10 +15,10 @@ struct delivery_queue {
     uv_loop_t *loop;
     struct arena arena;
     Orlop__StoredWebhook *to;
-    struct list queue; /* struct webhook_payload; the first is being tried */
+    struct list queue; /* struct webhook_payload; the first is being delivered */
     uint32_t waiting, of_tenants;
     unsigned tries; /* failed attempts for the first payload */
-    bool throttled; /* the receiver has asked for the current pause */
+    bool throttled; /* the current delay comes from the receiver's Retry-After */
     bool posted;    /* a request is in flight */
     struct sender *sender;
     int64_t sender_since_ms;
@@ -30,10 +30,10 @@ struct delivery_queue {
     char last[ERR_TEXT_MAX + 32];
 };
 
-static void on_due(void *ctx);
+static void on_delivery_timer(void *ctx);
 
-static void wake_in(struct delivery_queue *c, int64_t ms) {
-    timer_start(&c->timer, c->loop, ms, on_due, c);
+static void start_delivery_timer(struct delivery_queue *c, int64_t ms) {
+    timer_start(&c->timer, c->loop, ms, on_delivery_timer, c);
 }
 
 static void remove_payload(struct delivery_queue *c, struct list *link) {
@@ -60,7 +60,7 @@ static bool is_urgent(const struct list *link) {
     return list_entry(link, struct webhook_payload, link)->urgent;
 }
 
-/* Moves the first payload, which has failed, behind the urgent ones. False: none is waiting. */
+/* Moves the first payload, which has failed, behind the urgent ones. True: send the next one now. */
 static bool yield_to_urgent(struct delivery_queue *c) {
     struct list *first = c->queue.next, *at = first->next;
     if (is_urgent(first) || at == &c->queue || !is_urgent(at)) return false;
@@ -73,21 +73,21 @@ static bool yield_to_urgent(struct delivery_queue *c) {
 
 static void finish_attempt(struct delivery_queue *c, const struct webhook_result *r) {
     bool accepted = payload_is_accepted(r);
-    int64_t pause_ms = accepted ? -1 : payload_pause_ms(++c->tries, r);
+    int64_t pause_ms = accepted ? -1 : payload_retry_delay_ms(++c->tries, r);
     c->posted = false;
     record_result(c, r, !accepted && pause_ms < 0);
     if (!accepted || clock_mono_ms() - c->sender_since_ms > DELIVERY_SENDER_MS)
         sender_end(steal_ptr(&c->sender));
     c->throttled = pause_ms >= 0 && r->retry_after_s > 0;
     if (pause_ms >= 0) {
-        wake_in(c, yield_to_urgent(c) ? 0 : pause_ms);
+        start_delivery_timer(c, yield_to_urgent(c) ? 0 : pause_ms);
         return;
     }
     c->delivered += accepted;
     c->dropped += !accepted;
     c->tries = 0;
     remove_payload(c, c->queue.next);
-    wake_in(c, c->waiting ? 0 : DELIVERY_IDLE_MS);
+    start_delivery_timer(c, c->waiting ? 0 : DELIVERY_IDLE_MS);
 }
 
 static void on_sender_result(void *ctx, const struct webhook_result *r) {
@@ -99,26 +99,26 @@ static void on_sender_result(void *ctx, const struct webhook_result *r) {
         sender_end(steal_ptr(&c->sender));
 }
 
-static int post_first(struct delivery_queue *c, struct err *err) {
+static int post_first_payload(struct delivery_queue *c, struct err *err) {
     struct webhook_post post;
-    if (!payload_post(list_entry(c->queue.next, struct webhook_payload, link), c->to,
-                      clock_unix_ms() / 1000, &post))
+    if (!payload_build_signed_post(list_entry(c->queue.next, struct webhook_payload, link), c->to,
+                                   clock_unix_ms() / 1000, &post))
         return err_set(err, -ENOMEM, "sign");
     if (!c->sender) c->sender_since_ms = clock_mono_ms();
     int r = c->sender ? 0 : sender_start(c->loop, on_sender_result, c, &c->sender, err);
     return r < 0 ? r : sender_post(c->sender, &post, err);
 }
 
-static void on_due(void *ctx) {
+static void on_delivery_timer(void *ctx) {
     struct delivery_queue *c = ctx;
     struct webhook_result failed = {.err.text = "orlop-fetch timed out"};
     if (!c->waiting) {
         sender_end(steal_ptr(&c->sender));
-    } else if (c->posted || post_first(c, &failed.err) < 0) {
+    } else if (c->posted || post_first_payload(c, &failed.err) < 0) {
         finish_attempt(c, &failed);
     } else {
         c->posted = true;
-        wake_in(c, SENDER_TIMEOUT_MS);
+        start_delivery_timer(c, SENDER_TIMEOUT_MS);
     }
 }
 
@@ -140,7 +140,7 @@ void delivery_add(struct delivery_queue *c, struct webhook_payload *l) {
     while (before != &c->queue && is_urgent(before)) before = before->next;
     list_add_tail(before, &l->link);
     c->of_tenants += l->of_tenant;
-    if (!c->waiting++ || (!c->posted && yield_to_urgent(c))) wake_in(c, 0);
+    if (!c->waiting++ || (!c->posted && yield_to_urgent(c))) start_delivery_timer(c, 0);
     if (c->waiting > DELIVERY_QUEUE_MAX) remove_payload(c, payload_to_evict(c));
 }
 

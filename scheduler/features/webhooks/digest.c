@@ -18,7 +18,7 @@ struct digest {
     uint64_t idx, revision;
     int64_t time_ms;
     unsigned events;
-    char service[SERVICE_NAME_MAX]; /* "" if the events are of several */
+    char service[SERVICE_NAME_MAX]; /* "" if the events concern several services */
     char head[TEXT_MAX / 2];
     char failure[TEXT_MAX / 2]; /* the first one */
     char outcome[TEXT_MAX / 2]; /* of a single service */
@@ -26,13 +26,13 @@ struct digest {
 };
 
 /* The acceptance or revert of a release is a revision of its own, without an author. */
-static const struct spec *release_of(const struct app *a) {
+static const struct spec *release_spec_of(const struct app *a) {
     const struct spec *before = app_history_at(a, 1);
     return a->spec->cause >= SPEC_REVERT && before ? before : a->spec;
 }
 
 static void describe_release(const struct service *svc, char *to, size_t size) {
-    const struct spec *p = release_of(svc->app);
+    const struct spec *p = release_spec_of(svc->app);
     const struct spec_service *def = spec_find(p, svc->name);
     if (p->commit)
         snprintf(to, size, "revision %" PRIu64 " (commit %.7s by %.60s: %.100s)", p->revision,
@@ -42,14 +42,14 @@ static void describe_release(const struct service *svc, char *to, size_t size) {
                  def ? def->def->image : "unknown", *p->author ? ", deployed by " : "", p->author);
 }
 
-static bool is_under_way(const struct app *a) {
+static bool is_rollout_in_progress(const struct app *a) {
     void *svc;
     for (size_t i = 0; a && !a->removing && map_next(&a->services, &i, NULL, &svc);)
-        if (update_is_under_way(svc) || added_is_on_trial(svc)) return true;
+        if (update_is_under_way(svc) || added_service_is_on_probation(svc)) return true;
     return false;
 }
 
-static void describe(const struct digest *g, struct buf *b) {
+static void format_digest_text(const struct digest *g, struct buf *b) {
     char names[TEXT_MAX / 4];
     str_join(g->done.v, g->done.n, names, sizeof names);
     buf_printf(b, "%s%s", g->head, *g->head ? ": " : "");
@@ -73,7 +73,7 @@ static void send_digest(struct digests *d, const char *app, digest_send *send, v
     Orlop__Event e = ORLOP__EVENT__INIT;
     struct buf text;
     buf_init(&text, (size_t) 2 * TEXT_MAX);
-    describe(g, &text);
+    format_digest_text(g, &text);
     e.kind = kind;
     e.app = (char *) (uintptr_t) app;
     e.service = g->service;
@@ -92,7 +92,8 @@ int digests_add(struct digests *d, const struct state *s, const Orlop__Event *e,
     if (svc && svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING)
         return 0; /* no result yet */
     if (g && svc &&
-        g->revision != release_of(svc->app)->revision) { /* a later release has replaced its own */
+        g->revision !=
+            release_spec_of(svc->app)->revision) { /* the digest is for an older release */
         send_digest(d, e->app, send, ctx);
         g = NULL;
     }
@@ -103,7 +104,7 @@ int digests_add(struct digests *d, const struct state *s, const Orlop__Event *e,
     if (!g->events++) {
         snprintf(g->service, sizeof g->service, "%s", e->service);
         if (svc) describe_release(svc, g->head, sizeof g->head);
-        if (svc) g->revision = release_of(svc->app)->revision;
+        if (svc) g->revision = release_spec_of(svc->app)->revision;
     }
     if (!str_eq(g->service, e->service)) *g->service = '\0';
     g->idx = e->idx;
@@ -120,7 +121,7 @@ int digests_add(struct digests *d, const struct state *s, const Orlop__Event *e,
 void digests_flush(struct digests *d, const struct state *s, digest_send *send, void *ctx) {
     const char *app;
     for (size_t i = 0; map_next(&d->apps, &i, &app, NULL);)
-        if (!is_under_way(state_app(s, app))) send_digest(d, app, send, ctx);
+        if (!is_rollout_in_progress(state_app(s, app))) send_digest(d, app, send, ctx);
 }
 
 void digests_fini(struct digests *d) {

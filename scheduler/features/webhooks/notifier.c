@@ -11,7 +11,7 @@
 #include "scheduler/features/silences/state/silences.h"
 #include "scheduler/features/webhooks/state/webhooks.h"
 
-static void close_all(struct notifier *c) {
+static void close_all_queues(struct notifier *c) {
     void *one;
     for (size_t i = 0; map_next(&c->all, &i, NULL, &one);) delivery_close(one);
     map_fini(&c->all);
@@ -41,13 +41,13 @@ static void sync_queues(struct notifier *c) {
 static void reset_for_leadership(struct notifier *c) {
     const struct sched *s = c->sched;
     Orlop__Event e;
-    close_all(c);
+    close_all_queues(c);
     c->started_idx = s->started_idx;
     (void) !getrandom(&c->chance, sizeof c->chance, 0); /* no short reads at this size */
     while (events_get(s->events, &c->next, &e) && e.idx < s->started_idx) c->next++;
 }
 
-static bool is_wanted(const Orlop__StoredWebhook *to, const Orlop__Event *e) {
+static bool webhook_wants_event(const Orlop__StoredWebhook *to, const Orlop__Event *e) {
     return !(e->idx && e->idx < to->created_idx) && webhooks_wants(to, e->kind, e->app);
 }
 
@@ -58,7 +58,8 @@ static void enqueue_digest(void *ctx, const Orlop__Event *e) {
     snprintf(id, sizeof id, "msg_%016" PRIx64 "_d%" PRIu64, c->chance, c->n_digests++);
     for (size_t i = 0; map_next(&c->all, &i, NULL, &one);) {
         const Orlop__StoredWebhook *to = delivery_webhook(one);
-        if (*to->format && is_wanted(to, e)) delivery_add(one, payload_new(e, id, to->format));
+        if (*to->format && webhook_wants_event(to, e))
+            delivery_add(one, payload_new(e, id, to->format));
     }
 }
 
@@ -89,7 +90,7 @@ static void enqueue_event(struct notifier *c, const Orlop__Event *e, uint64_t nu
     snprintf(id, sizeof id, "msg_%016" PRIx64 "_%" PRIu64, c->chance, number);
     for (size_t i = 0; map_next(&c->all, &i, NULL, &one);) {
         const Orlop__StoredWebhook *to = delivery_webhook(one);
-        if ((gap || is_wanted(to, e)) && !((in_digest || silenced) && *to->format))
+        if ((gap || webhook_wants_event(to, e)) && !((in_digest || silenced) && *to->format))
             delivery_add(one, payload_new(e, id, to->format));
     }
 }
@@ -110,7 +111,7 @@ static void dispatch_events(struct sched_waiter *w) {
     const struct sched *s = c->sched;
     Orlop__Event e;
     if (!s->ready) {
-        close_all(c);
+        close_all_queues(c);
         return;
     }
     if (c->started_idx != s->started_idx) reset_for_leadership(c);
@@ -131,7 +132,7 @@ void notifier_start(struct notifier *c, struct sched *s) {
 
 void notifier_close(struct notifier *c) {
     sched_drop_waiter(&c->waiter);
-    close_all(c);
+    close_all_queues(c);
 }
 
 void notifier_stats(const struct notifier *c, const char *name, Orlop__WebhookInfo *ret) {

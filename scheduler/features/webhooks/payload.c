@@ -13,7 +13,7 @@
 #include "proto/model/tenant.h"
 
 /* Event text may have been truncated inside a UTF-8 sequence. */
-static void put_string(struct buf *b, const char *s, size_t len) {
+static void put_json_string(struct buf *b, const char *s, size_t len) {
     buf_putc(b, '"');
     for (size_t i = 0, n; i < len; i += n ? n : 1) {
         uint32_t c;
@@ -28,12 +28,12 @@ static void put_string(struct buf *b, const char *s, size_t len) {
     buf_putc(b, '"');
 }
 
-static void put_field(struct buf *b, const char *name, const char *value) {
+static void put_json_field(struct buf *b, const char *name, const char *value) {
     buf_printf(b, ",\"%s\":", name);
-    put_string(b, value, strlen(value));
+    put_json_string(b, value, strlen(value));
 }
 
-static void put_body(struct buf *b, const Orlop__Event *e) {
+static void put_standard_body(struct buf *b, const Orlop__Event *e) {
     const char *const fields[][2] = {
         {"app", tenant_bare(e->app)}, {"service", e->service}, {"name", e->name}, {"task", e->task},
         {"container", e->container},  {"image", e->image},     {"text", e->text}};
@@ -44,13 +44,13 @@ static void put_body(struct buf *b, const Orlop__Event *e) {
     buf_printf(b, "{\"type\":\"%s\",\"timestamp\":\"%s.%03dZ\",\"data\":{\"tenant\":", e->kind,
                when, (int) (e->time_unix_ms % 1000));
     const struct tenant_id tenant = tenant_of(e->app);
-    put_string(b, tenant.name, strlen(tenant.name));
-    for (size_t i = 0; i < array_len(fields); i++) put_field(b, fields[i][0], fields[i][1]);
+    put_json_string(b, tenant.name, strlen(tenant.name));
+    for (size_t i = 0; i < array_len(fields); i++) put_json_field(b, fields[i][0], fields[i][1]);
     if (e->exited) buf_printf(b, ",\"exit_code\":%d", e->exit_code);
     const char *const problem[][2] = {
         {"code", e->code}, {"severity", e->severity}, {"remedy", e->remedy}};
     for (size_t i = 0; *e->code && i < array_len(problem); i++)
-        put_field(b, problem[i][0], problem[i][1]);
+        put_json_field(b, problem[i][0], problem[i][1]);
     buf_puts(b, "}}");
 }
 
@@ -92,7 +92,7 @@ static void put_chat_body(struct buf *b, const Orlop__Event *e, bool slack) {
     escape_markup(&text, buf_str(&plain), slack);
     if (!slack) buf_puts(&text, "\n```");
     buf_puts(b, slack ? "{\"text\":" : "{\"content\":");
-    put_string(b, buf_str(&text), text.len);
+    put_json_string(b, buf_str(&text), text.len);
     buf_puts(b, slack ? ",\"mrkdwn\":false,\"unfurl_links\":false,\"unfurl_media\":false}"
                       : ",\"allowed_mentions\":{\"parse\":[]}}");
     if (buf_error(&plain) || buf_error(&text)) b->error = -ENOMEM;
@@ -106,7 +106,7 @@ struct webhook_payload *payload_new(const Orlop__Event *e, const char *id, const
     if (*format)
         put_chat_body(&b, e, str_eq(format, "slack"));
     else
-        put_body(&b, e);
+        put_standard_body(&b, e);
     struct webhook_payload *l = buf_error(&b) ? NULL : mem_zalloc(sizeof *l + b.len + 1);
     if (l) snprintf(l->id, sizeof l->id, "%s", id);
     if (l) l->of_tenant = tenant_of(e->app).set;
@@ -116,8 +116,8 @@ struct webhook_payload *payload_new(const Orlop__Event *e, const char *id, const
     return l;
 }
 
-bool payload_post(const struct webhook_payload *l, const Orlop__StoredWebhook *to, int64_t now_s,
-                  struct webhook_post *ret) {
+bool payload_build_signed_post(const struct webhook_payload *l, const Orlop__StoredWebhook *to,
+                               int64_t now_s, struct webhook_post *ret) {
     unsigned char mac[EVP_MAX_MD_SIZE], text[EVP_MAX_MD_SIZE / 3 * 4 + 5];
     unsigned n;
     auto_free char *content = mem_printf("%s.%" PRId64 ".%s", l->id, now_s, l->body);
@@ -134,7 +134,7 @@ bool payload_post(const struct webhook_payload *l, const Orlop__StoredWebhook *t
     return true;
 }
 
-int64_t payload_pause_ms(unsigned tries, const struct webhook_result *r) {
+int64_t payload_retry_delay_ms(unsigned tries, const struct webhook_result *r) {
     enum { GONE = 410 };
     static const int64_t pauses_s[PAYLOAD_TRIES - 1] = {1, 5, 15, 60, 300, 900, 1800};
     if (r->status == GONE || !tries || tries >= PAYLOAD_TRIES) return -1;

@@ -21,13 +21,14 @@ struct webhook_payload {
 struct webhook_payload *payload_new(const Orlop__Event *e, const char *id, const char *format);
 
 /* Builds the signed request for an attempt at NOW_S. False: out of memory. */
-must_use bool payload_post(const struct webhook_payload *l, const Orlop__StoredWebhook *to,
-                           int64_t now_s, struct webhook_post *ret);
+must_use bool payload_build_signed_post(const struct webhook_payload *l,
+                                        const Orlop__StoredWebhook *to, int64_t now_s,
+                                        struct webhook_post *ret);
 
 static inline bool payload_is_accepted(const struct webhook_result *r) {
     return r->status >= 200 && r->status < 300;
 }
 /* The back-off after failure number TRIES, with result R; -1: do not retry. */
-int64_t payload_pause_ms(unsigned tries, const struct webhook_result *r);
+int64_t payload_retry_delay_ms(unsigned tries, const struct webhook_result *r);
 
 #endif

@@ -31,7 +31,7 @@ void sender_end(struct sender *s) {
 }
 
 /* The helper has parsed an untrusted response, so its error text is terminated and sanitized. */
-static void on_control(uv_poll_t *poll, int status, int events) {
+static void on_helper_result(uv_poll_t *poll, int status, int events) {
     struct sender *s = poll->data;
     struct webhook_result r;
     (void) events;
@@ -53,7 +53,7 @@ int sender_start(uv_loop_t *loop, sender_result_cb heard, void *ctx, struct send
     s->ctx = ctx;
     ensure(uv_poll_init(loop, &s->poll, s->process.control) == 0);
     s->poll.data = s;
-    ensure(uv_poll_start(&s->poll, UV_READABLE, on_control) == 0);
+    ensure(uv_poll_start(&s->poll, UV_READABLE, on_helper_result) == 0);
     *ret = steal_ptr(&s);
     return 0;
 }

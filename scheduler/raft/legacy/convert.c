@@ -265,8 +265,8 @@ static int carry_entry(void *ctx, const struct segment_entry *e) {
     if (!raftlog_is_entry(e->term, e->type)) return -EBADMSG;
     if (idx < c->from) return 0;
     if (c->record.len > RECORD_BYTES) r = end_record(c);
-    if (r == 0 && !c->record.len) r = raftlog_begin(&c->record, idx);
-    return r < 0 ? r : raftlog_put(&c->record, e->term, e->type, e->data, e->len);
+    if (r == 0 && !c->record.len) r = raftlog_encode_record_header(&c->record, idx);
+    return r < 0 ? r : raftlog_encode_entry(&c->record, e->term, e->type, e->data, e->len);
 }
 
 static int carry_segment(struct verify *v, const struct piece *p, struct carrying *c) {
@@ -317,7 +317,7 @@ static int carry_all(struct verify *v, bool may_be_empty) {
             v->err, -EBADMSG,
             "it was in use but is empty now: its segments were deleted; restore the directory "
             "from a backup");
-    if (r == 0) r = raftlog_make(v->dirfd, &c.file, v->err);
+    if (r == 0) r = raftlog_create_file(v->dirfd, &c.file, v->err);
     buf_fini(&c.record);
     buf_fini(&c.file);
     return r;
@@ -347,7 +347,7 @@ int convert_old_log(int dirfd, bool may_be_empty, struct strv *said, struct err 
     struct verify v = {
         .dirfd = dirfd, .said = said, .err = err, .installing = read_installing(dirfd)};
     struct term term;
-    int r = carry_term(dirfd, said, &term, err);
+    int r = convert_load_term_and_vote(dirfd, said, &term, err);
     if (r == 0) r = collect(&v);
     if (r == 0) r = check_snapshots(&v);
     if (r == 0) r = check_segments(&v);

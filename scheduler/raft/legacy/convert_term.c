@@ -68,7 +68,7 @@ static int load_raft_metadata(int dirfd, struct term *ret) {
     return 1;
 }
 
-int carry_term(int dirfd, struct strv *said, struct term *ret, struct err *err) {
+int convert_load_term_and_vote(int dirfd, struct strv *said, struct term *ret, struct err *err) {
     struct term ours = {0}, theirs = {0};
     int have_ours = load_orlop_term(dirfd, &ours), have_theirs = load_raft_metadata(dirfd, &theirs);
     int r = 0;

@@ -8,6 +8,7 @@
 #include "scheduler/raft/term.h"
 
 /* Adds a warning to SAID if one source is damaged. -EBADMSG: both are. */
-must_use int carry_term(int dirfd, struct strv *said, struct term *ret, struct err *err);
+must_use int convert_load_term_and_vote(int dirfd, struct strv *said, struct term *ret,
+                                        struct err *err);
 
 #endif

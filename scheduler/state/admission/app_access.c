@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* One walk lists the access of a manifest as texts. It first fills a set from the administrator's revision, and then looks up the
- * texts of the new manifest. */
+/* A walk lists a manifest's privileges as strings. It fills a set from the administrator's revision, then looks up the
+ * privileges of the new manifest in that set. */
 #include "app_access.h"
 
 #include <errno.h>
@@ -32,7 +32,7 @@ struct walk {
 };
 
 /* A staged revision still has what its release removes. */
-static const Orlop__App *granted_manifest(const struct app *a) {
+static const Orlop__App *last_admin_manifest(const struct app *a) {
     const struct spec *p;
     size_t i = 0;
     while ((p = app_history_at(a, i++)) && p->restricted) continue;
@@ -41,7 +41,7 @@ static const Orlop__App *granted_manifest(const struct app *a) {
 }
 
 /* Lists every refusal, because approving a deployment grants all of them. */
-static void refuse(struct walk *w, const char *item) {
+static void add_denied_item(struct walk *w, const char *item) {
     const size_t len = strlen(w->refused), shown = strcspn(item, "\n");
     char one[REFUSED_MAX];
     snprintf(one, sizeof one, "%.*s%s%.40s", (int) (shown < SHOWN_MAX ? shown : SHOWN_MAX), item,
@@ -53,21 +53,21 @@ static void refuse(struct walk *w, const char *item) {
 }
 
 /* Records ITEM, or returns whether it was recorded. Messages omit what follows a newline. */
-static bool has(struct walk *w, const char *item) {
+static bool record_or_is_granted(struct walk *w, const char *item) {
     if (!item || (w->recording && map_set(&w->given, item, w) < 0)) w->result = -ENOMEM;
     return !item || w->recording || map_get(&w->given, item);
 }
 
-static printf_like(2, 3) void require(struct walk *w, const char *fmt, ...) {
+static printf_like(2, 3) void require_grant(struct walk *w, const char *fmt, ...) {
     char item[PATH_MAX + 256]; /* only an invalid setting is truncated */
     va_list args;
     va_start(args, fmt);
     vsnprintf(item, sizeof item, fmt, args);
     va_end(args);
-    if (!has(w, item)) refuse(w, item);
+    if (!record_or_is_granted(w, item)) add_denied_item(w, item);
 }
 
-static void add_packed(struct buf *b, const ProtobufCMessage *m) {
+static void append_message_as_hex(struct buf *b, const ProtobufCMessage *m) {
     size_t len;
     auto_free uint8_t *packed = pb_pack(m, &len);
     if (!packed) b->error = -ENOMEM;
@@ -80,13 +80,15 @@ static bool is_confined(const Orlop__Service *s) {
     return microvm_wanted(s) || *s->userns_mode;
 }
 
-static char *host_item(const Orlop__Service *s, const char *text, bool confined, bool placed) {
+static char *build_host_access_key(const Orlop__Service *s, const char *text, bool confined,
+                                   bool placed) {
     struct buf b;
     buf_init(&b, ITEM_MAX);
     buf_printf(&b, "%s\n%d", text, confined);
     for (size_t i = 0; placed && s->placement && i < s->placement->n_constraints; i++)
         buf_printf(&b, "\n%s", s->placement->constraints[i]);
-    if (s->seccomp_profile && strstr(text, "seccomp")) add_packed(&b, &s->seccomp_profile->base);
+    if (s->seccomp_profile && strstr(text, "seccomp"))
+        append_message_as_hex(&b, &s->seccomp_profile->base);
     char *item = buf_take(&b);
     buf_fini(&b);
     return item;
@@ -100,10 +102,10 @@ static bool require_host_access(void *ctx, const char *what, const char *detail)
     bool found = false;
     if (!text) w->result = -ENOMEM;
     for (int i = 0; text && i < (w->recording ? 1 : 4) && !found; i++) {
-        auto_free char *item = host_item(s, text, is_confined(s) && !(i & 1), !(i & 2));
-        found = has(w, item);
+        auto_free char *item = build_host_access_key(s, text, is_confined(s) && !(i & 1), !(i & 2));
+        found = record_or_is_granted(w, item);
     }
-    if (text && !found) refuse(w, text);
+    if (text && !found) add_denied_item(w, text);
     if (text && w->recording && str_ends(detail, ":rw")) {
         text[strlen(text) - 1] = 'o';
         (void) require_host_access(w, what, text + strlen(what) + 1);
@@ -122,26 +124,26 @@ static void walk_privileges(struct walk *w, const Orlop__Service *s) {
                      (snapshot->after && snapshot->after->privileged)))
         (void) require_host_access(w, "a privileged hook", "");
     for (size_t i = 0; snapshot && i < snapshot->n_copies; i++)
-        require(w, "snapshot copies to %s", snapshot->copies[i]);
+        require_grant(w, "snapshot copies to %s", snapshot->copies[i]);
     for (size_t i = 0; snapshot && i < snapshot->n_binds; i++)
-        require(w, "snapshots of %s", snapshot->binds[i]);
+        require_grant(w, "snapshots of %s", snapshot->binds[i]);
     const bool on_host = str_eq(s->network_mode, "host") || *s->ipc_mode;
     for (size_t i = 0; on_host && i < s->n_sysctls; i++)
-        require(w, "the sysctl %s=%s", s->sysctls[i]->key, s->sysctls[i]->value);
-    if (s->choice && s->choice->priority) require(w, "the priority %u", s->choice->priority);
-    if (*s->cloned_from) require(w, "the DNS names of app %s", s->cloned_from);
-    if (*s->sandbox) require(w, "the sandbox %s", s->sandbox);
+        require_grant(w, "the sysctl %s=%s", s->sysctls[i]->key, s->sysctls[i]->value);
+    if (s->choice && s->choice->priority) require_grant(w, "the priority %u", s->choice->priority);
+    if (*s->cloned_from) require_grant(w, "the DNS names of app %s", s->cloned_from);
+    if (*s->sandbox) require_grant(w, "the sandbox %s", s->sandbox);
 }
 
 /* An administrator may have confined all of the app's services. */
 static void walk_confinement(struct walk *w, const Orlop__Service *s) {
     static const char any_egress[] = "unrestricted egress";
-    if (!microvm_wanted(s)) require(w, "a container instead of a micro-VM");
-    if (!is_confined(s)) require(w, "the host's user namespace");
+    if (!microvm_wanted(s)) require_grant(w, "a container instead of a micro-VM");
+    if (!is_confined(s)) require_grant(w, "the host's user namespace");
     if (!*s->egress)
-        require(w, "%s", any_egress);
-    else if (!str_eq(s->egress, "none") && (w->recording || !has(w, any_egress)))
-        require(w, "egress to %s", s->egress);
+        require_grant(w, "%s", any_egress);
+    else if (!str_eq(s->egress, "none") && (w->recording || !record_or_is_granted(w, any_egress)))
+        require_grant(w, "egress to %s", s->egress);
 }
 
 /* --- ports and host names -------------------------------------------------------------------- */
@@ -164,11 +166,11 @@ static bool is_host_shared(const struct walk *w, const char *host) {
 static void walk_route(struct walk *w, const Orlop__Route *r) {
     auto_free char *host = mem_printf("the host name %s", r->host);
     if (!w->app && !is_host_shared(w, r->host)) return;
-    if (!has(w, host))
-        refuse(w, host);
+    if (!record_or_is_granted(w, host))
+        add_denied_item(w, host);
     else if (w->recording || is_host_shared(w, r->host))
-        require(w, "the route %s%s, on a host of another app\n%u", r->host, r->path,
-                (unsigned) r->match);
+        require_grant(w, "the route %s%s, on a host of another app\n%u", r->host, r->path,
+                      (unsigned) r->match);
 }
 
 /* A Traefik that runs as an app reads these labels, whether or not Orlop makes routes of them. */
@@ -176,7 +178,7 @@ static void walk_labels(struct walk *w, Orlop__KeyValue *const *labels, size_t n
     for (size_t i = 0; i < n; i++)
         if (strncasecmp(labels[i]->key, "traefik.", strlen("traefik.")) == 0 &&
             strcasestr(labels[i]->key, ".rule"))
-            require(w, "the Traefik rule %s", labels[i]->value);
+            require_grant(w, "the Traefik rule %s", labels[i]->value);
 }
 
 static void walk_addresses(struct walk *w, const Orlop__Service *s) {
@@ -188,12 +190,12 @@ static void walk_addresses(struct walk *w, const Orlop__Service *s) {
         const Orlop__Port *p = s->ports[i];
         const char *protocol = p->protocol == ORLOP__PORT__PROTOCOL__UDP ? "udp" : "tcp";
         const char *ip = *p->host_ip ? p->host_ip : "every address";
-        if (p->first) require(w, "ports %u-%u/%s on %s", p->first, p->last, protocol, ip);
+        if (p->first) require_grant(w, "ports %u-%u/%s on %s", p->first, p->last, protocol, ip);
         /* The scheduler chooses a replica's own port again. */
         const bool fixed = p->published && (w->recording || !p->slot);
-        if (fixed) require(w, "port %u/%s on %s", p->published, protocol, ip);
+        if (fixed) require_grant(w, "port %u/%s on %s", p->published, protocol, ip);
         if (w->recording || (!p->first && !fixed))
-            require(w, "a port for %u/%s on %s", p->target, protocol, ip);
+            require_grant(w, "a port for %u/%s on %s", p->target, protocol, ip);
     }
 }
 
@@ -212,7 +214,7 @@ static bool is_recorded_as_own(const struct walk *w, const char *volume) {
 }
 
 /* "a_b_c" is the default name of volume b_c in app a, and of volume c in app a_b. */
-static bool is_taken(const struct walk *w, const char *volume) {
+static bool is_volume_used_by_other_app(const struct walk *w, const char *volume) {
     if (volname_user(w->state, volume, w->app)) return true;
     return locality_node(w->state, volume) && !is_recorded_as_own(w, volume);
 }
@@ -223,12 +225,13 @@ static bool is_own_volume(const struct walk *w, const Orlop__Volume *v) {
 
 static void walk_volume(struct walk *w, const Orlop__Volume *v) {
     const bool own = is_own_volume(w, v);
-    if (!w->recording && own && !is_taken(w, v->name)) return;
+    if (!w->recording && own && !is_volume_used_by_other_app(w, v->name)) return;
     struct buf b;
     buf_init(&b, ITEM_MAX);
     buf_printf(&b, "the %svolume %s\n", own ? "existing " : "", v->name);
-    for (size_t i = 0; i < v->n_options; i++) add_packed(&b, &v->options[i]->base);
-    if (!has(w, buf_error(&b) ? NULL : buf_str(&b))) refuse(w, buf_str(&b));
+    for (size_t i = 0; i < v->n_options; i++) append_message_as_hex(&b, &v->options[i]->base);
+    if (!record_or_is_granted(w, buf_error(&b) ? NULL : buf_str(&b)))
+        add_denied_item(w, buf_str(&b));
     buf_fini(&b);
 }
 
@@ -237,14 +240,14 @@ static bool is_foreign_network(const struct walk *w, const Orlop__Network *n) {
 }
 
 static void walk_network(struct walk *w, const Orlop__Network *n) {
-    if (is_foreign_network(w, n)) require(w, "the network %s", n->name);
-    if (n->macvlan) require(w, "a macvlan on %s\n%s", n->macvlan->parent, n->macvlan->mode);
-    if (*n->subnet) require(w, "the subnet %s", n->subnet);
-    if (n->ipv6 && *n->ipv6->subnet) require(w, "the subnet %s", n->ipv6->subnet);
+    if (is_foreign_network(w, n)) require_grant(w, "the network %s", n->name);
+    if (n->macvlan) require_grant(w, "a macvlan on %s\n%s", n->macvlan->parent, n->macvlan->mode);
+    if (*n->subnet) require_grant(w, "the subnet %s", n->subnet);
+    if (n->ipv6 && *n->ipv6->subnet) require_grant(w, "the subnet %s", n->ipv6->subnet);
 }
 
 /* `run` gives its container an alias that ends with a random ID. */
-static bool is_name_of_run(const struct walk *w, const Orlop__Service *s, const char *name) {
+static bool is_oneoff_alias(const struct walk *w, const Orlop__Service *s, const char *name) {
     auto_free char *start =
         s->oneoff ? mem_printf("%s-%s-run-", w->manifest->name, s->oneoff->service) : NULL;
     return start && str_starts(name, start);
@@ -261,8 +264,8 @@ static void walk_attachment(struct walk *w, const Orlop__Service *s, const Orlop
                                  m->mac_address};
     for (size_t i = 0; i < array_len(names) + m->n_aliases; i++) {
         const char *name = i < array_len(names) ? names[i] : m->aliases[i - array_len(names)];
-        if (*name && !is_name_of_run(w, s, name))
-            require(w, "the name or address %s on network %s", name, network);
+        if (*name && !is_oneoff_alias(w, s, name))
+            require_grant(w, "the name or address %s on network %s", name, network);
     }
 }
 
@@ -310,9 +313,11 @@ static void walk_app(struct walk *w, const Orlop__App *app, const struct strv *o
     for (size_t i = 0; i < app->n_volumes && !w->result; i++) walk_volume(w, app->volumes[i]);
     for (size_t i = 0; i < app->n_networks; i++) walk_network(w, app->networks[i]);
     for (size_t i = 0; i < app->n_secrets; i++)
-        if (*app->secrets[i]->external) require(w, "the secret %s", app->secrets[i]->external);
+        if (*app->secrets[i]->external)
+            require_grant(w, "the secret %s", app->secrets[i]->external);
     for (size_t i = 0; i < app->n_configs; i++)
-        if (*app->configs[i]->external) require(w, "the config %s", app->configs[i]->external);
+        if (*app->configs[i]->external)
+            require_grant(w, "the config %s", app->configs[i]->external);
     for (size_t i = 0; i < app->n_services && !w->result; i++) {
         w->service = app->services[i];
         if (only->n && !strv_has(only, w->service->name)) continue;
@@ -326,7 +331,7 @@ static void walk_app(struct walk *w, const Orlop__App *app, const struct strv *o
 int app_access_check(const struct state *s, const struct app *a, const Orlop__App *next,
                      const struct strv *only, struct err *why) {
     struct walk w = {.state = s, .app = a, .recording = true};
-    if (a) walk_app(&w, granted_manifest(a), &(struct strv){0});
+    if (a) walk_app(&w, last_admin_manifest(a), &(struct strv){0});
     if (a) record_own_volumes(&w);
     w.recording = false;
     walk_app(&w, next, only);

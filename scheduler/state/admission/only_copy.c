@@ -13,7 +13,7 @@
 enum { SUMMARY_MAX = 120 };
 
 /* KEY is a key of state.homes. */
-static int add_home(const char *key, struct strv *list) {
+static int add_data_description(const char *key, struct strv *list) {
     char text[DATA_TEXT_MAX];
     if (locality_is_bind_key(key))
         snprintf(text, sizeof text, "the bind mounts of %s", key + 1);
@@ -44,18 +44,18 @@ static int add_v8_global_volumes(const struct node *n, const struct service *svc
         char name[TEMPLATE_VOLUME_MAX];
         const Orlop__Volume *v = volname_mounted(state_spec_of(svc), def->def->mounts[i]);
         if (v && !locality_is_remote(v))
-            r = add_home(volname_of(v, def->def, n->number, name), list);
+            r = add_data_description(volname_of(v, def->def, n->number, name), list);
     }
     return r;
 }
 
-static int add_v8_entries(const struct node *n, struct strv *list) {
+static int list_v8_data_without_copy(const struct node *n, struct strv *list) {
     const char *key;
     void *value;
     int r = 0;
     for (size_t i = 0; !r && map_next(&n->state->homes, &i, &key, &value);) {
         const struct home *h = value;
-        if (!h->lost && str_eq(h->node, n->name)) r = add_home(key, list);
+        if (!h->lost && str_eq(h->node, n->name)) r = add_data_description(key, list);
     }
     list_each (it, &n->tasks)
         if (!r) r = add_v8_anonymous(list_entry(it, struct task, node_link), list);
@@ -67,7 +67,7 @@ static int add_v8_entries(const struct node *n, struct strv *list) {
 /* --- the list --- */
 
 /* A user who has restored the data of a dead node elsewhere has already given up that copy. */
-static bool is_at_stake(const Orlop__DataEntry *e) {
+static bool would_be_lost_with_node(const Orlop__DataEntry *e) {
     return !e->lost && !e->node_away;
 }
 
@@ -88,17 +88,17 @@ static int add_unrecorded_binds(const struct node *n, const struct data_list *da
         bool known = data_deployed_app(n->state, app);
         for (size_t k = 0; !known && k < data->n; k++)
             known = data->v[k]->kind == DATA_KIND(BIND) && str_eq(data->v[k]->app, app);
-        if (!known) r = add_home(key, list);
+        if (!known) r = add_data_description(key, list);
     }
     return r;
 }
 
-static int add_entries(const struct node *n, struct strv *list) {
+static int list_data_without_copy(const struct node *n, struct strv *list) {
     char text[DATA_TEXT_MAX], command[ERR_TEXT_MAX];
     auto_data_list struct data_list data = {0};
     int r = data_list(n->state, (struct data_filter){.node = n->name, .unsaved = true}, &data);
     for (size_t i = 0; !r && i < data.n; i++)
-        if (is_at_stake(data.v[i]) && !has_standby(n->state, data.v[i], command) &&
+        if (would_be_lost_with_node(data.v[i]) && !has_standby(n->state, data.v[i], command) &&
             !STATE_FEATURES_CALL(find_backup, n->state, data.v[i], command))
             r = strv_add(list, data_describe(data.v[i], text));
     return r < 0 ? r : add_unrecorded_binds(n, &data, list);
@@ -106,7 +106,8 @@ static int add_entries(const struct node *n, struct strv *list) {
 
 int only_copy_list(const struct node *n, struct strv *ret) {
     auto_strv struct strv all = {0};
-    int r = n->state->rules >= RULES_DATA_RECORDS ? add_entries(n, &all) : add_v8_entries(n, &all);
+    int r = n->state->rules >= RULES_DATA_RECORDS ? list_data_without_copy(n, &all)
+                                                  : list_v8_data_without_copy(n, &all);
     if (!r) r = STATE_FEATURES_CALL(list_only_on, n, &all);
     strv_sort(&all);
     for (size_t i = 0; !r && i < all.n; i++)
@@ -136,17 +137,17 @@ int only_copy_check_node(const struct node *n, struct err *why) {
     return r;
 }
 
-int only_copy_check_backed_up(const struct node *n, struct err *why) {
+int only_copy_check_restore_first(const struct node *n, struct err *why) {
     char text[DATA_TEXT_MAX], command[ERR_TEXT_MAX];
     auto_data_list struct data_list data = {0};
     if (n->state->rules < RULES_DATA_RECORDS) return 0;
     int r = data_list(n->state, (struct data_filter){.node = n->name}, &data);
     for (size_t i = 0; !r && i < data.n; i++)
-        if (is_at_stake(data.v[i]) && has_standby(n->state, data.v[i], command))
+        if (would_be_lost_with_node(data.v[i]) && has_standby(n->state, data.v[i], command))
             r = err_say(why, -EBUSY, "node %s has %.60s: first %s; --force also keeps that copy",
                         n->name, data_describe(data.v[i], text), command);
     for (size_t i = 0; !r && i < data.n; i++)
-        if (is_at_stake(data.v[i]) &&
+        if (would_be_lost_with_node(data.v[i]) &&
             STATE_FEATURES_CALL(find_backup, n->state, data.v[i], command))
             r = err_say(why, -EBUSY,
                         "node %s has %.60s: first restore it on another node with `%s`, or use "
@@ -157,12 +158,13 @@ int only_copy_check_backed_up(const struct node *n, struct err *why) {
 
 /* A volume stays on its disk, but without a record of its node the next container may start on
  * another one, with an empty volume. */
-static int list_missing(const struct state *s, const struct state *backup, struct strv *ret) {
+static int list_data_missing_from_backup(const struct state *s, const struct state *backup,
+                                         struct strv *ret) {
     const char *key;
     int r = STATE_FEATURES_CALL(list_not_in, s, backup, ret);
     for (size_t i = 0; !r && map_len(&s->nodes) > 1 && map_next(&s->homes, &i, &key, NULL);) {
         if (!locality_is_lost(s, key) && !locality_is_on(backup, key, locality_node(s, key)))
-            r = add_home(key, ret);
+            r = add_data_description(key, ret);
     }
     strv_sort(ret);
     return r;
@@ -171,7 +173,7 @@ static int list_missing(const struct state *s, const struct state *backup, struc
 int only_copy_check_restore(const struct state *s, const struct state *backup, struct err *why) {
     char text[ERR_TEXT_MAX];
     struct strv list = {0};
-    int r = list_missing(s, backup, &list);
+    int r = list_data_missing_from_backup(s, backup, &list);
     if (!r && list.n)
         r = err_say(why, -EBUSY, "the backup has no record of %s; --force gives up that data",
                     summarize(&list, text));

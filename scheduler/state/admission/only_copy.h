@@ -15,7 +15,7 @@ must_use int only_copy_list(const struct node *n, struct strv *ret);
 /* -EBUSY: removing N would lose data. -ENOMEM. */
 must_use int only_copy_check_node(const struct node *n, struct err *why);
 /* -EBUSY, with the restore command: N has data that a backup has too. -ENOMEM. */
-must_use int only_copy_check_backed_up(const struct node *n, struct err *why);
+must_use int only_copy_check_restore_first(const struct node *n, struct err *why);
 /* -EBUSY: replacing S with BACKUP would lose data. -ENOMEM. */
 must_use int only_copy_check_restore(const struct state *s, const struct state *backup,
                                      struct err *why);

@@ -8,16 +8,16 @@
 
 /* --- in the snapshot ------------------------------------------------------------------------- */
 
-static bool counts_all(const struct state *s, const struct spec *p) {
+static bool counts_sealed_size_and_logins(const struct state *s, const struct spec *p) {
     return *p->app->tenant && s->rules >= RULES_SHARES_HOLD;
 }
 
-static size_t packed(const struct state *s, const struct spec *p) {
-    return (counts_all(s, p) ? p->sealed_bytes : p->bytes) +
-           (p->requested ? packed(s, p->requested) : 0);
+static size_t spec_stored_bytes(const struct state *s, const struct spec *p) {
+    return (counts_sealed_size_and_logins(s, p) ? p->sealed_bytes : p->bytes) +
+           (p->requested ? spec_stored_bytes(s, p->requested) : 0);
 }
 
-static size_t packed_login(const Orlop__RegistryLogin *l) {
+static size_t login_stored_bytes(const Orlop__RegistryLogin *l) {
     return l ? protobuf_c_message_get_packed_size(&l->base) : 0;
 }
 
@@ -35,17 +35,18 @@ static size_t sum_revisions(const struct app *a, measure_cb of) {
 }
 
 static size_t bytes_of(const struct app *a) {
-    size_t n = sum_revisions(a, packed);
-    for (size_t i = 0; counts_all(a->state, a->spec) && i < a->logins.n; i++)
-        n += packed_login(a->logins.v[i]);
+    size_t n = sum_revisions(a, spec_stored_bytes);
+    for (size_t i = 0; counts_sealed_size_and_logins(a->state, a->spec) && i < a->logins.n; i++)
+        n += login_stored_bytes(a->logins.v[i]);
     return n;
 }
 
-/* The oldest revision makes room for the next one, unless a task or an update still needs it. */
+/* A new revision evicts the oldest one, unless a task or an update still needs it. */
 static size_t freed_bytes(const struct app *a, measure_cb of) {
     size_t n = 0;
     if (!a || a->n_history < STATE_HISTORY) return 0;
-    if (!counts_all(a->state, a->spec)) return of(a->state, a->history[a->n_history - 1]);
+    if (!counts_sealed_size_and_logins(a->state, a->spec))
+        return of(a->state, a->history[a->n_history - 1]);
     for (size_t i = STATE_HISTORY - 1; i < a->n_history; i++)
         if (a->history[i]->refs == 1) n += of(a->state, a->history[i]);
     return n;
@@ -58,13 +59,13 @@ uint64_t quota_bytes_all(const struct state *s) {
     return all;
 }
 
-void quota_bytes_note(const struct app *a) {
+void quota_bytes_add_to_cached_total(const struct app *a) {
     struct derived_most *m = &a->state->derived.most;
     m->has_bytes &= m->rules == a->state->rules;
     m->bytes += bytes_of(a);
 }
 
-static bool all_have_room(const struct state *s, size_t more) {
+static bool fits_cluster_total(const struct state *s, size_t more) {
     struct derived_most *m = (struct derived_most *) (uintptr_t) &s->derived.most;
     if (!m->has_bytes || m->rules != s->rules || m->bytes + more > QUOTA_BYTES_ALL)
         m->bytes = quota_bytes_all(s);
@@ -77,7 +78,7 @@ static bool all_have_room(const struct state *s, size_t more) {
 static int check_stored_bytes(const struct state *s, const char *tenant, size_t more, size_t room,
                               struct err *why) {
     if (s->admitted || s->rules < RULES_BYTES_OF_APPS || more <= room) return 0;
-    if (!*tenant && all_have_room(s, more - room)) return 0;
+    if (!*tenant && fits_cluster_total(s, more - room)) return 0;
     size_t own = more - room, tenants = own, all = own;
     void *value;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
@@ -102,16 +103,17 @@ static int check_stored_bytes(const struct state *s, const char *tenant, size_t 
 
 int quota_bytes_check(const struct state *s, const struct app *a, const struct spec *p, bool oneoff,
                       struct err *why) {
-    return check_stored_bytes(s, p->app->tenant, packed(s, p), oneoff ? 0 : freed_bytes(a, packed),
-                              why);
+    return check_stored_bytes(s, p->app->tenant, spec_stored_bytes(s, p),
+                              oneoff ? 0 : freed_bytes(a, spec_stored_bytes), why);
 }
 
 int quota_bytes_check_logins(const struct state *s, const struct quota_nodes *q, struct err *why) {
     const struct credentials *old = q->app ? &q->app->logins : NULL;
     size_t more = 0, room = 0;
-    for (size_t i = 0; counts_all(s, q->spec) && i < q->n_logins; i++) {
-        more += packed_login(q->logins[i]);
-        if (old) room += packed_login(credentials_find(old->v, old->n, q->logins[i]->registry));
+    for (size_t i = 0; counts_sealed_size_and_logins(s, q->spec) && i < q->n_logins; i++) {
+        more += login_stored_bytes(q->logins[i]);
+        if (old)
+            room += login_stored_bytes(credentials_find(old->v, old->n, q->logins[i]->registry));
     }
     return check_stored_bytes(s, q->spec->app->tenant, more, room, why);
 }
@@ -128,7 +130,7 @@ enum {
  * that on the event loop, so this many hashed bytes count as one byte of memory. */
 enum { HASHED_FOR_ONE = 8 };
 
-static size_t unpacked(const struct state *s, const struct spec *p) {
+static size_t spec_memory_bytes(const struct state *s, const struct spec *p) {
     size_t hashed = p->hashed_bytes / HASHED_FOR_ONE;
     (void) s;
     return hashed > p->arena.used ? hashed : p->arena.used;
@@ -144,13 +146,14 @@ static int refuse_memory(const char *what, const char *tenant, size_t bytes, siz
 
 int quota_bytes_check_memory(const struct state *s, const struct quota_nodes *q, struct err *why) {
     const char *tenant = q->spec->app->tenant;
-    size_t more = unpacked(s, q->spec), room = q->oneoff ? 0 : freed_bytes(q->app, unpacked);
+    size_t more = spec_memory_bytes(s, q->spec),
+           room = q->oneoff ? 0 : freed_bytes(q->app, spec_memory_bytes);
     size_t own = more, all = more;
     if (!*tenant) return 0;
     void *value;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
         const struct app *a = value;
-        size_t n = *a->spec->app->tenant ? sum_revisions(a, unpacked) : 0;
+        size_t n = *a->spec->app->tenant ? sum_revisions(a, spec_memory_bytes) : 0;
         all += n;
         if (str_eq(a->spec->app->tenant, tenant)) own += n;
     }
@@ -164,14 +167,15 @@ int quota_bytes_check_memory(const struct state *s, const struct quota_nodes *q,
     return refuse_memory("the apps of all tenants", "", all, ALL, why);
 }
 
-size_t quota_bytes_runs_left(const struct state *s, const char *tenant) {
+size_t quota_bytes_job_runs_left(const struct state *s, const char *tenant) {
     size_t own = 0, each = 0;
     void *value;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
         const struct app *a = value;
         if (!str_eq(a->spec->app->tenant, tenant)) continue;
-        own += sum_revisions(a, unpacked);
-        if (a->spec->has_jobs) each += unpacked(s, a->spec); /* an upper bound for one run */
+        own += sum_revisions(a, spec_memory_bytes);
+        if (a->spec->has_jobs)
+            each += spec_memory_bytes(s, a->spec); /* an upper bound for one run */
     }
     return own < OWN ? (OWN - own) / (each + 1) : 0;
 }

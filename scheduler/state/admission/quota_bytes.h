@@ -23,10 +23,10 @@ must_use int quota_bytes_check_logins(const struct state *s, const struct quota_
 must_use int quota_bytes_check_memory(const struct state *s, const struct quota_nodes *q,
                                       struct err *why);
 /* How many more job runs the leader may create for each app of TENANT within that memory limit. */
-size_t quota_bytes_runs_left(const struct state *s, const char *tenant);
+size_t quota_bytes_job_runs_left(const struct state *s, const char *tenant);
 
 /* Call after A gains a revision, a one-off or registry credentials. */
-void quota_bytes_note(const struct app *a);
+void quota_bytes_add_to_cached_total(const struct app *a);
 uint64_t quota_bytes_all(const struct state *s);
 
 #endif

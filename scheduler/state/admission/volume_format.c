@@ -55,8 +55,8 @@ static int record_app_uses(struct uses *all, const struct app *a) {
 }
 
 /* An unchanged size is accepted: after a rollback, a service runs with a larger disk than it requests. */
-static int check_size(const struct state *s, const char *name, const Orlop__Volume *v,
-                      const struct last_use *use, struct err *why) {
+static int check_disk_not_shrunk(const struct state *s, const char *name, const Orlop__Volume *v,
+                                 const struct last_use *use, struct err *why) {
     if (!v->size_bytes || (use && use->volume->size_bytes == v->size_bytes)) return 0;
     const struct home *home = map_get(&s->homes, name);
     uint64_t bytes = home ? home->size_bytes : 0;
@@ -70,15 +70,15 @@ static int check_size(const struct state *s, const char *name, const Orlop__Volu
                    tenant_bare(name), (unsigned long long) ((bytes + (1 << 20) - 1) >> 20));
 }
 
-static int check_named(const struct state *s, const Orlop__AppApplyRequest *r,
-                       const struct uses *all, const Orlop__Service *d, const Orlop__Volume *v,
-                       struct err *why) {
+static int check_named_volume_format(const struct state *s, const Orlop__AppApplyRequest *r,
+                                     const struct uses *all, const Orlop__Service *d,
+                                     const Orlop__Volume *v, struct err *why) {
     const bool vm = microvm_wanted(d), is_rollback = r->skip_canary;
     const bool global =
         d->mode == ORLOP__SERVICE__MODE__GLOBAL || d->mode == ORLOP__SERVICE__MODE__GLOBAL_JOB;
-    const uint32_t slots = volname_slots(v, global        ? s->last_number
-                                            : d->replicas ? d->replicas
-                                                          : 1);
+    const uint32_t slots = volname_count_expansions(v, global        ? s->last_number
+                                                       : d->replicas ? d->replicas
+                                                                     : 1);
     int e = 0;
     for (uint32_t slot = 1; !e && slot <= slots; slot++) {
         char buf[TEMPLATE_VOLUME_MAX], full[TENANT_FULL_MAX];
@@ -91,23 +91,24 @@ static int check_named(const struct state *s, const Orlop__AppApplyRequest *r,
                            "it: copy the data to a new volume; " MIGRATION_HELP,
                            d->name, tenant_bare(name), vm ? "micro-VM" : "container",
                            vm ? "containers" : "micro-VMs");
-        if (vm && !is_rollback) e = check_size(s, name, v, use, why);
+        if (vm && !is_rollback) e = check_disk_not_shrunk(s, name, v, use, why);
     }
     return e;
 }
 
 /* --- anonymous volumes --- */
 
-/* Unchanged ones count too: they may hold the image's files, and the node's last scan may be stale. */
-static bool passes_anonymous(const struct task *t) {
+/* Unmodified anonymous volumes count too: they may hold the image's files, and the node's last scan may be stale. */
+static bool hands_over_anonymous_volumes(const struct task *t) {
     return t->status.anonymous && rule_started(t) && !t->anonymous_released && !t->superseded &&
            !t->more->orders.renew_volumes && !t->forget && !rule_forgotten(t);
 }
 
-static int check_anonymous(const struct service *svc, const Orlop__Service *d, struct err *why) {
+static int check_anonymous_volume_format(const struct service *svc, const Orlop__Service *d,
+                                         struct err *why) {
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        if (passes_anonymous(t) && microvm_wanted(t->def->def) != microvm_wanted(d))
+        if (hands_over_anonymous_volumes(t) && microvm_wanted(t->def->def) != microvm_wanted(d))
             return err_say(
                 why, -EEXIST,
                 "service %.40s cannot keep its anonymous volumes when its isolation changes: copy "
@@ -146,9 +147,9 @@ int volume_format_admit(const struct state *s, const Orlop__AppApplyRequest *r, 
         for (size_t k = 0; !e && k < d->n_mounts; k++) {
             const Orlop__Volume *v = map_get(&volumes, d->mounts[k]->source);
             if (v && d->mounts[k]->kind == ORLOP__MOUNT__KIND__VOLUME)
-                e = check_named(s, r, &all, d, v, why);
+                e = check_named_volume_format(s, r, &all, d, v, why);
         }
-        if (!e && svc && !r->renew_volumes) e = check_anonymous(svc, d, why);
+        if (!e && svc && !r->renew_volumes) e = check_anonymous_volume_format(svc, d, why);
     }
     map_fini(&volumes);
     map_fini(&all.by_name);

@@ -54,10 +54,10 @@ static bool is_client_write(const Orlop__Entry *e, const Orlop__RequestId **ret_
 }
 
 static int keep_definition(struct state *s, const struct app *a) {
-    if (a->removing || !data_apps_wants(s, a->name)) return 0;
-    struct spec *accepted = accepted_release(a);
+    if (a->removing || !data_apps_needs_manifest_kept(s, a->name)) return 0;
+    struct spec *accepted = accepted_pin_combined_spec(a);
     if (!accepted) return -ENOMEM;
-    int r = accepted->app->n_services ? data_apps_put(s, accepted->app) : 0;
+    int r = accepted->app->n_services ? data_apps_keep_removed_manifest(s, accepted->app) : 0;
     spec_unpin(accepted);
     return r;
 }
@@ -100,7 +100,7 @@ static int write_of(struct state *s, const Orlop__Entry *e, struct buf *answer, 
     if (e->what_case == ORLOP__ENTRY__WHAT_CONTENT_REMOVE)
         return apply__content_remove(s, e->content_remove, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_APP_LIFE)
-        return apply__app_life(s, e->app_life, answer, why);
+        return apply__app_lifecycle(s, e->app_life, answer, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_APP_RUN) return apply__app_run(s, e->app_run, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_NETWORK_CREATE)
         return apply__network_create(s, e->network_create, why);
@@ -127,7 +127,7 @@ static int admit_deployment(const struct state *s, const Orlop__AppApplyRequest 
 }
 
 static int admit_life(const struct state *s, const Orlop__AppLifeRequest *r, struct err *why) {
-    int e = apply__may_life(s, r, why);
+    int e = apply__check_lifecycle_request(s, r, why);
     if (e || r->verb != ORLOP__LIFE_VERB__LIFE_RENAME) return e;
     return apply__admits_rename(s, state_app(s, r->app), r, why);
 }
@@ -144,10 +144,10 @@ static int admit_by_type(const struct state *s, Orlop__Entry__WhatCase what, con
     if (what == ORLOP__ENTRY__WHAT_CONTENT_REMOVE) return secret_store_may_remove(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_NETWORK_CREATE) return net_may_create(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_NETWORK_REMOVE) return net_may_remove(s, r, why);
-    if (what == ORLOP__ENTRY__WHAT_TOKEN_CREATE) return identities_admit_token(s, r, why);
+    if (what == ORLOP__ENTRY__WHAT_TOKEN_CREATE) return identities_admit_token_create(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_USER_REVOKE) return users_admit_revoke(s, r, why);
     if (what == ORLOP__ENTRY__WHAT_NODE_PLACEMENT)
-        return place_policy_is_known(s, "`orlop node placement`", why);
+        return place_policy_check_state_version(s, "`orlop node placement`", why);
     return STATE_FEATURES_CALL(admit, s, what, r, why);
 }
 
@@ -355,7 +355,7 @@ static int one(struct state *s, const Orlop__Entry *e, struct quota_tally *tally
     case ORLOP__ENTRY__WHAT_PRINCIPAL:
         return apply__principal(s, e->principal, why);
     case ORLOP__ENTRY__WHAT_POOLS: {
-        struct pools p = pools_take(e->pools);
+        struct pools p = pools_from_pb(e->pools);
         return apply__pools(s, &p, why);
     }
     case ORLOP__ENTRY__WHAT_RESTORE:

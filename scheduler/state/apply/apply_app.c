@@ -159,7 +159,7 @@ static int keep_networks(struct arena *arena, const struct spec *now, Orlop__App
     bool changes = false;
     for (size_t i = 0; i < app->n_networks; i++) {
         const Orlop__Network *n = spec_network(now, app->networks[i]->key);
-        changes |= n && !draft_same(n, app->networks[i]);
+        changes |= n && !draft_messages_equal(n, app->networks[i]);
     }
     if (!changes) return 0;
     struct draft d;
@@ -175,13 +175,13 @@ static int answer_apply(struct state *s, struct app *a, const Orlop__AppApplyReq
     Orlop__AppApplyAnswer m = ORLOP__APP_APPLY_ANSWER__INIT;
     m.revision = a->spec->revision;
     m.changed = changed;
-    accepted__submit(a, r, changed);
-    credentials_take(&a->logins, logins);
-    apply__note_usage(a);
-    if (r->create && apply__create_only(s, a, r) < 0) return -ENOMEM;
+    accepted__on_deploy_request(a, r, changed);
+    credentials_replace_with_merged(&a->logins, logins);
+    apply__update_quota_usage(a);
+    if (r->create && apply__create_without_start(s, a, r) < 0) return -ENOMEM;
     if (r->has_timeout && apply__stop_timeout(s, a, r) < 0) return -ENOMEM;
-    if (r->renew_volumes && apply__renew_volumes(s, a) < 0) return -ENOMEM;
-    m.started = r->start ? apply__start_again(s, a, r) : 0;
+    if (r->renew_volumes && apply__renew_anonymous_volumes(s, a) < 0) return -ENOMEM;
+    m.started = r->start ? apply__start_stopped_containers(s, a, r) : 0;
     return apply__respond(s, &m.base, &m.version, answer);
 }
 
@@ -195,7 +195,8 @@ static int check_whose(const struct state *s, const Orlop__AppApplyRequest *r, s
 static int check_merged(const struct state *s, const Orlop__App *app, bool asked, struct err *why) {
     int e = asked ? check_app(app, why) : check_app_kept(app, why);
     if (e < 0) return e;
-    return asked ? state_policy.admit_app(s, app, why) : apply__check_work(s, app, why);
+    return asked ? state_policy.admit_app(s, app, why)
+                 : apply__check_manifest_complexity(s, app, why);
 }
 
 /* Replaces *P with its staged form, if it has one that is valid and within the quotas. That choice is part of applying
@@ -229,7 +230,8 @@ static int stage(const struct state *s, const struct app *a, const Orlop__AppApp
 /* What R is merged with; NULL: nothing. */
 static const Orlop__App *merge_base(const struct app *a, const Orlop__AppApplyRequest *r) {
     if (!a || a->removing) return NULL;
-    return a->spec->requested && staged_applies(a, r) ? a->spec->requested->app : a->spec->app;
+    return a->spec->requested && staged_may_defer_removals(a, r) ? a->spec->requested->app
+                                                                 : a->spec->app;
 }
 
 static int make_merged(const struct state *s, const struct app *a, const Orlop__AppApplyRequest *r,
@@ -252,7 +254,7 @@ static int make_merged(const struct state *s, const struct app *a, const Orlop__
     if (!e) e = spec_seal(p);
     if (!e) e = apply__check_in_place(s, a, p, r, asked, why);
     if (!e) e = apply__check_spec(s, a, p, r->create && (!a || a->removing), why);
-    if (!e && staged_applies(a, r)) e = stage(s, a, r, &p);
+    if (!e && staged_may_defer_removals(a, r)) e = stage(s, a, r, &p);
     if (e < 0) {
         spec_unref(p);
         return e;
@@ -264,7 +266,7 @@ static int make_merged(const struct state *s, const struct app *a, const Orlop__
 static int make_spec(const struct state *s, const struct app *a, const Orlop__AppApplyRequest *r,
                      bool asked, struct spec **ret, struct err *why) {
     struct spec *requested = NULL;
-    int e = staged_survives(a, r)
+    int e = staged_survives_restore(a, r)
                 ? make_merged(s, a, r, a->spec->requested->app, asked, &requested, why)
                 : 0;
     if (!e) e = make_merged(s, a, r, merge_base(a, r), asked, ret, why);
@@ -277,9 +279,9 @@ static int make_spec(const struct state *s, const struct app *a, const Orlop__Ap
 }
 
 static bool is_same(const struct app *a, const struct spec *p) {
-    if (!a || a->removing || !draft_same(a->spec->app, p->app)) return false;
+    if (!a || a->removing || !draft_messages_equal(a->spec->app, p->app)) return false;
     const struct spec *was = a->spec->requested, *is = p->requested;
-    return was && is ? draft_same(was->app, is->app) : was == is;
+    return was && is ? draft_messages_equal(was->app, is->app) : was == is;
 }
 
 static bool waits_for_routes(const struct spec *p) {
@@ -312,7 +314,7 @@ static int admit_revision(const struct state *s, const Orlop__AppApplyRequest *r
     char key[TENANT_FULL_MAX];
     const struct app *a = state_app(s, state_app_key(s, r->app, key));
     struct spec *p;
-    e = swaps_check_none(s, key, why);
+    e = swaps_check_none_in_progress(s, key, why);
     if (!e) e = make_spec(s, a, r, true, &p, why);
     if (e < 0) return e;
     const struct quota_nodes q = {a, p, NULL, r->logins, r->n_logins, r->in_place};
@@ -341,9 +343,9 @@ static int find_or_add(struct state *s, struct app *a, const char *name, struct 
     int r = state__add_app(s, name, &a);
     if (r < 0) return r;
     a->spec = spec_ref(p);
-    derived_note_names(a, p);
+    derived_index_container_names(a, p);
     *ret = a;
-    return app_history_begin(a);
+    return app_history_init_new_app(a);
 }
 
 static int note(char **what, const char *text) {
@@ -368,7 +370,7 @@ static int take_in(struct state *s, struct app **a, const char *name, struct spe
     if (e < 0) return e;
     e = find_or_add(s, *a, name, p, a);
     if (!e) e = apply__take_spec(s, *a, p, r, why);
-    if (!e && r->in_place) e = apply__take_in_place(s, *a);
+    if (!e && r->in_place) e = apply__update_tasks_in_place(s, *a);
     if (!e) e = note_origin(*a, r);
     return e < 0 ? -ENOMEM : 0; /* it was checked before */
 }
@@ -376,7 +378,7 @@ static int take_in(struct state *s, struct app **a, const char *name, struct spe
 int apply__app_apply(struct state *s, const Orlop__AppApplyRequest *r, struct buf *answer,
                      struct err *why) {
     char key[TENANT_FULL_MAX];
-    int e = r->app ? swaps_check_none(s, state_app_key(s, r->app, key), why) : 0;
+    int e = r->app ? swaps_check_none_in_progress(s, state_app_key(s, r->app, key), why) : 0;
     return e < 0 ? e : apply__take_app(s, r, answer, why);
 }
 
@@ -432,7 +434,7 @@ static int set_replicas(const struct spec *old, Orlop__App *app, const Orlop__Ap
         if (!svc)
             return err_say(why, -ENOENT, "app %s has no service %s", app->name,
                            r->services[i]->service);
-        int e = check_may_scale(svc->def, why);
+        int e = check_manual_scaling_allowed(svc->def, why);
         if (e < 0) return e;
         app->services[svc - old->services]->replicas = r->services[i]->replicas;
     }
@@ -455,15 +457,16 @@ static int scale_requested(const struct spec *old, const Orlop__AppScaleRequest 
 static int make_scaled(const struct state *s, const struct app *a, const Orlop__AppScaleRequest *r,
                        struct spec **ret, struct err *why) {
     struct spec *p;
-    int e = swaps_check_none(s, a->name, why);
+    int e = swaps_check_none_in_progress(s, a->name, why);
     if (!e) e = spec_copy(a->spec->app, a->spec->revision + 1, &p);
     if (e < 0) return e;
     e = set_replicas(a->spec, p->app, r, why);
     if (!e) e = check_app_kept(p->app, why);
-    if (!e && apply__check_work(s, a->spec->app, NULL) == 0) e = apply__check_work(s, p->app, why);
+    if (!e && apply__check_manifest_complexity(s, a->spec->app, NULL) == 0)
+        e = apply__check_manifest_complexity(s, p->app, why);
     if (!e && !s->admitted) e = state_policy.check_quota(s, a, p->app, NULL, why);
     if (!e) e = apply__choose_ports(s, p, a, why);
-    if (!e) e = apply__check_start(s, a, why);
+    if (!e) e = apply__check_ports_for_start(s, a, why);
     if (!e) e = spec_seal(p);
     if (!e && a->spec->requested) e = scale_requested(a->spec->requested, r, p);
     if (!e && p->requested && !s->admitted)
@@ -552,7 +555,7 @@ int apply__may_restart(const struct state *s, const Orlop__AppRestartRequest *r,
                            r->services[i]);
     e = net_check_start(s, a, why);
     if (!e && !s->admitted) e = state_policy.check_start(&(struct starting){.app = a}, why);
-    return e < 0 ? e : apply__check_start(s, a, why);
+    return e < 0 ? e : apply__check_ports_for_start(s, a, why);
 }
 
 int apply__app_restart(struct state *s, const Orlop__AppRestartRequest *r, struct err *why) {
@@ -565,12 +568,12 @@ int apply__app_restart(struct state *s, const Orlop__AppRestartRequest *r, struc
         if (svc->restarted_idx == s->applied_idx) continue;
         bool named = listed(r->services, r->n_services, svc->name);
         /* A completed one-shot runs again only when it is asked for by name. */
-        if (r->n_services ? !named : state__has_fact(svc, def->hash)) continue;
+        if (r->n_services ? !named : state__has_completed_hash(svc, def->hash)) continue;
         apply__restart_service(s, a, svc, false);
     }
     a->mod = s->applied_idx;
     state__emit(s, CHANGE_APP_RESTARTED, a, NULL, NULL, NULL);
-    return net_reattach(s, a);
+    return net_reattach_stopped_container(s, a);
 }
 
 /* --- remove, delete -------------------------------------------------------------------------- */
@@ -655,9 +658,9 @@ static int delete_volume(struct state *s, const struct app *a, const char *name,
         buf_printf(kept, "%s%s", kept->len ? "; " : "", why.text);
         return 0;
     }
-    if (!user) user = volname_older_user(older, name);
+    if (!user) user = volname_find_app_in_old_specs(older, name);
     if (!user) locality_forget_everywhere(s, name);
-    if (!user) return state__volume_gone(s, name, s->applied_idx);
+    if (!user) return state__add_volume_tombstone(s, name, s->applied_idx);
     buf_printf(kept, "%svolume %s is kept: app %s uses it", kept->len ? "; " : "",
                tenant_bare(name), tenant_bare(user->name));
     return 0;
@@ -668,13 +671,13 @@ static int delete_volumes(struct state *s, const struct app *a, struct buf *kept
     bool more = false, counted = a->owner.set && s->rules >= RULES_VOLUMES_ON_NODES;
     size_t left = counted ? CHECK_TENANT_VOLUMES : SIZE_MAX; /* one that is kept takes as long */
     /* A node keeps a volume until its last container has ended, which may take a day: so long a tenant's must count. */
-    int r = counted ? volname_older(a, &older) : 0;
+    int r = counted ? volname_collect_old_running_specs(a, &older) : 0;
     for (size_t i = 0; i < a->spec->app->n_volumes && !r && !more; i++) {
         const Orlop__Volume *v = a->spec->app->volumes[i];
         struct strv names = {0};
-        if (!v->external) r = volname_list(s, a, v, &names);
+        if (!v->external) r = volname_list_expansions(s, a, v, &names);
         for (size_t k = 0; k < names.n && !r && !more; k++) {
-            more = !left-- || !state__volume_can_go(s, names.v[k]);
+            more = !left-- || !state__can_add_volume_tombstone(s, names.v[k]);
             if (!more) r = delete_volume(s, a, names.v[k], &older, kept);
         }
         strv_fini(&names);
@@ -694,11 +697,11 @@ static int delete_networks(struct state *s, struct app *a, struct buf *kept) {
     list_each_safe (it, &a->networks) {
         struct network *n = list_entry(it, struct network, app_link);
         bool left = (a->leave_networks || n->n_users) && !n->retired;
-        const struct app *user = left ? net_user(s, n, a) : NULL;
+        const struct app *user = left ? net_find_app_using(s, n, a) : NULL;
         if (user)
             buf_printf(kept, "%snetwork %s is kept: app %s is joined to it", kept->len ? "; " : "",
                        n->name, tenant_bare(user->name));
-        int r = user || n->n_users ? net_leave(s, n) : net_retire(s, n);
+        int r = user || n->n_users ? net_detach_from_app(s, n) : net_retire(s, n);
         if (r < 0) return r;
     }
     return buf_error(kept) == -ENOMEM ? -ENOMEM : 0;

@@ -29,11 +29,12 @@ int apply__check_capacity(const struct state *s, const struct quota_nodes *q, st
                : 0;
 }
 
-int apply__check_work(const struct state *s, const Orlop__App *app, struct err *why) {
+int apply__check_manifest_complexity(const struct state *s, const Orlop__App *app,
+                                     struct err *why) {
     return *app->tenant && s->rules >= RULES_SHARES_HOLD ? check_app_work(app, why) : 0;
 }
 
-void apply__note_usage(const struct app *a) {
-    quota_bytes_note(a);
-    quota_nodes_note(a);
+void apply__update_quota_usage(const struct app *a) {
+    quota_bytes_add_to_cached_total(a);
+    quota_nodes_add_to_cached_total(a);
 }

@@ -9,7 +9,7 @@
 #include "scheduler/state/preemption.h"
 #include "scheduler/state/release/canary.h"
 
-static bool is_named(const Orlop__EntryTaskClaim *e, const struct task *t) {
+static bool is_listed_victim(const Orlop__EntryTaskClaim *e, const struct task *t) {
     for (size_t i = 0; i < e->n_victims; i++)
         if (strcmp(e->victims[i], t->id) == 0) return true;
     return false;
@@ -18,15 +18,15 @@ static bool is_named(const Orlop__EntryTaskClaim *e, const struct task *t) {
 /* Checks that all victims may be preempted, and that T fits on N without them. */
 static int check_victims(const struct claimant *c, const struct task *t, const struct node *n,
                          const Orlop__EntryTaskClaim *e, struct err *why) {
-    struct node then = rule_node_for(n, t);
+    struct node then = rule_node_without_own_claim(n, t);
     size_t found = 0;
     list_each (it, &n->tasks) {
         const struct task *o = list_entry(it, struct task, node_link);
-        bool taken = is_named(e, o) && preemption_may_take(c, o);
+        bool taken = is_listed_victim(e, o) && preemption_may_take(c, o);
         found += taken;
         if (!taken && !preemption_is_leaving(c, o)) continue;
-        then.cpu_reserved_millis -= rule_room(o->def).cpu_millis;
-        then.memory_reserved_bytes -= rule_room(o->def).memory_bytes;
+        then.cpu_reserved_millis -= rule_resource_reservation(o->def).cpu_millis;
+        then.memory_reserved_bytes -= rule_resource_reservation(o->def).memory_bytes;
     }
     if (found != e->n_victims)
         return err_say(why, -ESTALE,
@@ -42,9 +42,9 @@ static int may_claim(const struct task *t, const struct node *n, const Orlop__En
     if (e->n_victims > PREEMPTION_VICTIMS_MAX)
         return err_say(why, -EINVAL, "cannot preempt more than %d tasks for one task",
                        PREEMPTION_VICTIMS_MAX);
-    if (!(rule_current(t) || canary_keeps(t)) || !rule_wants(t->service, t->slot))
+    if (!(rule_current(t) || canary_keeps_old_replica(t)) || !rule_wants(t->service, t->slot))
         return err_say(why, -ECANCELED, "task %s is not wanted", t->id);
-    int r = rule_belongs(n, t->service, t->def, 0, why);
+    int r = rule_check_node_constraints(n, t->service, t->def, 0, why);
     if (!r) r = preemption_claimant(t->service, &c);
     if (r) return r;
     r = c.priority
@@ -60,8 +60,8 @@ static int preempt_task(struct state *s, struct task *victim, const struct task 
     char text[sizeof whom + 8];
     if (tenant_eq(&t->service->app->owner, &victim->service->app->owner))
         snprintf(whom, sizeof whom, "%s, which has priority %u", state_task_name(t, name),
-                 preemption_choice(t->service)->priority);
-    if (preemption__mark(victim, whom) < 0) return -ENOMEM;
+                 preemption_priority_and_affinity(t->service)->priority);
+    if (preemption__mark_victim(victim, whom) < 0) return -ENOMEM;
     snprintf(text, sizeof text, "for %s", whom);
     state__emit(s, CHANGE_TASK_PREEMPTED, victim->service->app, victim->service, victim, text);
     apply__drain_task(s, victim);
@@ -71,12 +71,12 @@ static int preempt_task(struct state *s, struct task *victim, const struct task 
 int apply__task_claim(struct state *s, const Orlop__EntryTaskClaim *e, struct err *why) {
     struct task *t = state_task(s, e->task);
     struct node *n = state_node(s, e->node);
-    int r = place_policy_is_known(s, "priorities", why);
+    int r = place_policy_check_state_version(s, "priorities", why);
     if (r < 0) return r;
     if (!t || t->node || !rule_lives(t))
         return err_say(why, -ECANCELED, "task %s is not pending", e->task);
     if (!*e->node) {
-        preemption__give_up(t);
+        preemption__drop_claim(t);
         return 0;
     }
     r = may_claim(t, n, e, why);

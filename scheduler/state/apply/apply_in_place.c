@@ -72,8 +72,8 @@ static int choose_address(const struct state *s, const struct task *t, const str
     orlop__task_address__init(ret);
     ret->network = n->id;
     ret->address = address_in(t, n->id);
-    if (ret->address &&
-        ((is_fixed && fixed != ret->address) || !net_ipv6_satisfies(n, ret->address, sn)))
+    if (ret->address && ((is_fixed && fixed != ret->address) ||
+                         !net_ipv6_matches_static_setting(n, ret->address, sn)))
         return err_say(why, -EBUSY,
                        "cannot change the container's address while it is connected to network %s",
                        n->name);
@@ -99,7 +99,7 @@ static void emit_network_event(struct state *s, const struct task *t, const char
     state__emit(s, CHANGE_TASK_TOLD, t->service->app, t->service, t, text);
 }
 
-static int move_addresses(struct state *s, struct task *t, const struct spec *p) {
+static int update_task_addresses(struct state *s, struct task *t, const struct spec *p) {
     Orlop__TaskAddress all[LIMIT_NETWORKS], *list[LIMIT_NETWORKS];
     struct task_address before[LIMIT_NETWORKS];
     const Orlop__Service *def = spec_find(p, t->service->name)->def;
@@ -113,7 +113,7 @@ static int move_addresses(struct state *s, struct task *t, const struct spec *p)
         if (r < 0 || address_in(t, all[i].network)) continue;
         struct network *net = state_network(s, all[i].network);
         r = net_hold(s, net, all[i].address, t->node);
-        if (!r) r = net_ipv6_hold(s, net, all[i].address, def->networks[i]);
+        if (!r) r = net_ipv6_reserve_static(s, net, all[i].address, def->networks[i]);
         emit_network_event(s, t, "connected to", all[i].network);
         same = false;
     }
@@ -161,8 +161,8 @@ static bool has_macvlan(const struct state *s, const struct spec *p) {
     return false;
 }
 
-static int check_running(const struct state *s, const struct task *t, const struct spec *p,
-                         struct err *why) {
+static int check_live_update_allowed(const struct state *s, const struct task *t,
+                                     const struct spec *p, struct err *why) {
     const struct spec_service *def = spec_find(p, t->service->name);
     Orlop__TaskAddress address;
     int r = 0;
@@ -201,7 +201,7 @@ static int check_service(const struct state *s, const struct service *svc, const
         size_t n = 0, m = 0;
         bool stays_down = t->newer || rule_over(t) || slots_has(&svc->resting, t->slot);
         bool live = keeps_running(t) || is_restarting(s, t);
-        int r = live ? check_running(s, t, p, why) : 0;
+        int r = live ? check_live_update_allowed(s, t, p, why) : 0;
         if (r < 0) return r;
         if (!live && (!rule_final(t) || t->holds || !stays_down))
             return err_say(why, -EBUSY, "a container of %s is starting or stopping; retry",
@@ -239,14 +239,14 @@ int apply__check_in_place(const struct state *s, const struct app *a, const stru
 /* --- applying the update ---------------------------------------------------------------------- */
 
 static int update_task(struct state *s, struct task *t, struct spec *p) {
-    int r = t->holds ? move_addresses(s, t, p) : task__set_addresses(t, NULL, 0);
-    state__respec(t, p);
+    int r = t->holds ? update_task_addresses(s, t, p) : task__set_addresses(t, NULL, 0);
+    state__set_task_spec(t, p);
     t->generation = t->service->generation;
     state__touch_task(s, t);
     return r;
 }
 
-int apply__take_in_place(struct state *s, struct app *a) {
+int apply__update_tasks_in_place(struct state *s, struct app *a) {
     void *value;
     int r = 0;
     if (s->rules < RULES_IN_PLACE) return 0;

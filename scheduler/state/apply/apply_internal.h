@@ -20,18 +20,20 @@ int apply__app_apply(struct state *s, const Orlop__AppApplyRequest *r, struct bu
 int apply__app_remove(struct state *s, const Orlop__AppRemoveRequest *r, struct err *why);
 int apply__app_scale(struct state *s, const Orlop__AppScaleRequest *r, struct err *why);
 int apply__app_restart(struct state *s, const Orlop__AppRestartRequest *r, struct err *why);
-int apply__app_life(struct state *s, const Orlop__AppLifeRequest *r, struct buf *answer,
-                    struct err *why);
+int apply__app_lifecycle(struct state *s, const Orlop__AppLifeRequest *r, struct buf *answer,
+                         struct err *why);
 int apply__app_run(struct state *s, const Orlop__AppRunRequest *r, struct err *why);
 /* Their preconditions, which admission also checks. */
 int apply__admits_oneoff(const struct state *s, const Orlop__AppRunRequest *r, struct err *why);
 int apply__may_remove(const struct state *s, const Orlop__AppRemoveRequest *r, struct err *why);
 int apply__may_restart(const struct state *s, const Orlop__AppRestartRequest *r, struct err *why);
-int apply__may_life(const struct state *s, const Orlop__AppLifeRequest *r, struct err *why);
+int apply__check_lifecycle_request(const struct state *s, const Orlop__AppLifeRequest *r,
+                                   struct err *why);
 /* Checks AppApplyRequest.revision and in_place for P, the next spec of A (may be NULL). ASKED: at admission. */
 int apply__check_in_place(const struct state *s, const struct app *a, const struct spec *p,
                           const Orlop__AppApplyRequest *r, bool asked, struct err *why);
-must_use int apply__take_in_place(struct state *s, struct app *a); /* A already has its new spec */
+must_use int apply__update_tasks_in_place(struct state *s,
+                                          struct app *a); /* A already has its new spec */
 /* LIFE_RENAME, of A. */
 int apply__may_rename(const struct state *s, const struct app *a, const Orlop__AppLifeRequest *r,
                       struct err *why);
@@ -46,15 +48,17 @@ must_use int apply__remove_app(struct state *s, struct app *a, const Orlop__AppR
 /* apply_scale.c */
 int apply__autoscale(struct state *s, const Orlop__EntryAutoscale *e, struct err *why);
 /* Call after A's spec has replaced OLD, before its services are updated. */
-void apply__take_scales(struct state *s, struct app *a, const struct spec *old);
+void apply__carry_over_replica_counts(struct state *s, struct app *a, const struct spec *old);
 /* For `up`: starts the stopped and exited containers of the services in R. */
-uint32_t apply__start_again(struct state *s, struct app *a, const Orlop__AppApplyRequest *r);
+uint32_t apply__start_stopped_containers(struct state *s, struct app *a,
+                                         const Orlop__AppApplyRequest *r);
 /* For `up --no-start`: creates the containers of the services in R, and leaves them stopped. */
-must_use int apply__create_only(struct state *s, struct app *a, const Orlop__AppApplyRequest *r);
+must_use int apply__create_without_start(struct state *s, struct app *a,
+                                         const Orlop__AppApplyRequest *r);
 /* Applies R's stop timeout to the tasks that R replaces. */
 int apply__stop_timeout(struct state *s, struct app *a, const Orlop__AppApplyRequest *r);
 /* Keeps replaced tasks from passing on their anonymous volumes. */
-int apply__renew_volumes(struct state *s, struct app *a);
+int apply__renew_anonymous_volumes(struct state *s, struct app *a);
 /* Clears the stopped mark of all slots. */
 void apply__clear_stopped(struct service *svc);
 int apply__app_delete(struct state *s, const Orlop__EntryAppDelete *e, struct err *why);
@@ -90,8 +94,8 @@ int apply__update_revert(struct state *s, struct service *svc, const char *reaso
 /* Deploys the requested manifest of SVC's app (staged.h). -ECANCELED, -ENOMEM. */
 must_use int apply__accept_release(struct service *svc, struct err *why);
 /* Accepts the added service SVC, or reverts its release, which may free SVC (added.h). -ECANCELED, -EBUSY, -ENOMEM. */
-must_use int apply__decide_added(struct service *svc, const Orlop__EntryUpdateStep *e,
-                                 struct err *why);
+must_use int apply__accept_or_revert_new_service(struct service *svc,
+                                                 const Orlop__EntryUpdateStep *e, struct err *why);
 /* The update of SVC has failed: reverts the rest of its release, or appends to REASON why that is impossible.
  * 1: a new revision has ended the update. 0 or -ENOMEM. */
 must_use int apply__revert_release(struct service *svc, char *reason, size_t size);
@@ -123,7 +127,7 @@ int apply__check_ports(const struct state *s, const struct spec *p, struct err *
 /* The same for a P that is not started yet: only other tenants' ports conflict. */
 int apply__check_stopped_ports(const struct state *s, const struct spec *p, struct err *why);
 /* Checks that A's stopped services can reclaim the ports that they released. */
-int apply__check_start(const struct state *s, const struct app *a, struct err *why);
+int apply__check_ports_for_start(const struct state *s, const struct app *a, struct err *why);
 int apply__choose_ports(const struct state *s, struct spec *p, const struct app *old,
                         struct err *why);
 /* Raises the generation of SVC and of its dependents with depends_on.restart. ONLY_FAILED: working tasks join the
@@ -137,12 +141,13 @@ must_use int apply__admit_capacity(const struct state *s, const struct quota_nod
 must_use int apply__check_capacity(const struct state *s, const struct quota_nodes *q,
                                    struct err *why);
 /* Bounds the cost of sealing APP, which may have grown since admission through a merge or a larger secret. */
-must_use int apply__check_work(const struct state *s, const Orlop__App *app, struct err *why);
+must_use int apply__check_manifest_complexity(const struct state *s, const Orlop__App *app,
+                                              struct err *why);
 /* Admission check; call after apply__may_rename(). */
 must_use int apply__admits_rename(const struct state *s, const struct app *a,
                                   const Orlop__AppLifeRequest *r, struct err *why);
 
 /* Updates the cached totals after A gains a revision, a one-off or registry credentials. */
-void apply__note_usage(const struct app *a);
+void apply__update_quota_usage(const struct app *a);
 
 #endif

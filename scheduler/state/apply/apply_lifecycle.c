@@ -65,9 +65,10 @@ void apply__clear_stopped(struct service *svc) {
     svc->n_resting = 0;
 }
 
-/* --- the verbs ------------------------------------------------------------------------------- */
+/* --- commands -------------------------------------------------------------------------------- */
 
-static int order_timeout(struct state *s, struct task *t, bool has_timeout, uint64_t timeout_ms) {
+static int set_stop_timeout(struct state *s, struct task *t, bool has_timeout,
+                            uint64_t timeout_ms) {
     Orlop__TaskOrders orders = t->more->orders;
     orders.has_timeout = has_timeout;
     orders.timeout_ms = timeout_ms;
@@ -75,25 +76,25 @@ static int order_timeout(struct state *s, struct task *t, bool has_timeout, uint
     return task__set_orders(t, &orders);
 }
 
-static int order_kill(struct task *t) {
-    Orlop__TaskOrders *orders = task__orders(t);
+static int set_kill_flag(struct task *t) {
+    Orlop__TaskOrders *orders = task__mutable_orders(t);
     if (orders) orders->kill = true;
     return orders ? 0 : -ENOMEM;
 }
 
-static int order_signal(struct task *t, int32_t signal) {
-    Orlop__TaskOrders *orders = task__orders(t);
+static int set_stop_signal(struct task *t, int32_t signal) {
+    Orlop__TaskOrders *orders = task__mutable_orders(t);
     if (orders) orders->stop_signal = signal;
     return orders ? 0 : -ENOMEM;
 }
 
-static int order_stop(struct life *l) {
+static int set_stop_timeout_and_signal(struct life *l) {
     int r = 0;
     for (struct task *t = oldest_task(l->svc, l->slot); t && !r; t = t->newer) {
         if (rule_final(t)) continue;
-        r = order_timeout(l->s, t, l->r->has_timeout, l->r->timeout_ms);
+        r = set_stop_timeout(l->s, t, l->r->has_timeout, l->r->timeout_ms);
         if (!r && l->r->signal && l->s->rules >= RULES_STOP_SIGNAL)
-            r = order_signal(t, l->r->signal);
+            r = set_stop_signal(t, l->r->signal);
     }
     return r;
 }
@@ -106,7 +107,7 @@ static void emit_action(struct life *l, const char *what) {
 static int stop_container(struct life *l) {
     bool rests = slots_has(&l->svc->resting, l->slot); /* a second stop may shorten the timeout */
     if (rule_over(l->newest) || (rests && rule_final(l->newest))) return 0;
-    if (order_stop(l) < 0) return -ENOMEM;
+    if (set_stop_timeout_and_signal(l) < 0) return -ENOMEM;
     mark_stopped(l);
     emit_action(l, "stopped by `orlop stop`");
     return 0;
@@ -132,7 +133,7 @@ static int start_container(struct life *l) {
 static int restart_container(struct life *l) {
     if (rule_final(l->newest) || slots_has(&l->svc->resting, l->slot)) return start_container(l);
     if (!l->newest->node || l->newest->want != ORLOP__WANT__WANT_RUN) return 0;
-    if (order_stop(l) < 0) return -ENOMEM;
+    if (set_stop_timeout_and_signal(l) < 0) return -ENOMEM;
     run_again(l);
     l->svc->restarted_idx = l->s->applied_idx;
     emit_action(l, "restarted by `orlop restart`");
@@ -150,7 +151,7 @@ static int kill_now(struct life *l) {
     emit_action(l, "killed by `orlop kill`");
     for (struct task *t = next_unended(oldest_task(l->svc, l->slot)), *next; t; t = next) {
         next = next_unended(t->newer); /* stopping T may delete finished tasks */
-        int r = order_kill(t);
+        int r = set_kill_flag(t);
         if (!r) r = apply__stop_task(l->s, t);
         if (r < 0) return r;
     }
@@ -167,7 +168,7 @@ static int send_signal(struct life *l) {
     if (!l->r->signal || l->r->signal == SIGKILL) return kill_now(l);
     if (t->status.state != ORLOP__TASK_STATE__RUNNING || t->want == ORLOP__WANT__WANT_STOP)
         return 0;
-    Orlop__TaskOrders *orders = task__orders(t);
+    Orlop__TaskOrders *orders = task__mutable_orders(t);
     if (!orders) return -ENOMEM;
     orders->signals++;
     orders->last_signals = orders->last_signals << 8 | (uint8_t) l->r->signal;
@@ -184,7 +185,7 @@ static int set_paused(struct life *l, bool paused) {
     if (rule_paused(t) == paused || t->status.state != ORLOP__TASK_STATE__RUNNING ||
         t->want != ORLOP__WANT__WANT_RUN)
         return 0;
-    Orlop__TaskOrders *orders = task__orders(t);
+    Orlop__TaskOrders *orders = task__mutable_orders(t);
     if (!orders) return -ENOMEM;
     orders->pause_boot = paused ? t->status.boot : 0;
     orders->pause_attempt = paused ? t->status.attempt : 0;
@@ -206,7 +207,7 @@ static int remove_ended(struct life *l) {
     return 0;
 }
 
-static int apply_verb(struct life *l) {
+static int apply_lifecycle_command(struct life *l) {
     switch (l->r->verb) {
     case ORLOP__LIFE_VERB__LIFE_STOP:
         return stop_container(l);
@@ -236,7 +237,7 @@ static void mark_changed(struct state *s, struct service *svc) {
 
 /* --- `up` ------------------------------------------------------------------------------------ */
 
-static bool includes(const Orlop__AppApplyRequest *r, const char *service) {
+static bool request_includes_service(const Orlop__AppApplyRequest *r, const char *service) {
     for (size_t i = 0; i < r->n_only; i++)
         if (str_eq(r->only[i], service)) return true;
     for (size_t i = 0; !r->n_only && i < r->app->n_services; i++)
@@ -248,10 +249,11 @@ static bool includes(const Orlop__AppApplyRequest *r, const char *service) {
 static bool is_completed_step(const struct state *s, const struct service *svc,
                               const struct spec_service *def) {
     return s->rules >= RULES_PRE_START && *def->def->pre_start_of &&
-           state__has_fact(svc, def->hash);
+           state__has_completed_hash(svc, def->hash);
 }
 
-uint32_t apply__start_again(struct state *s, struct app *a, const Orlop__AppApplyRequest *r) {
+uint32_t apply__start_stopped_containers(struct state *s, struct app *a,
+                                         const Orlop__AppApplyRequest *r) {
     static const Orlop__AppLifeRequest none = ORLOP__APP_LIFE_REQUEST__INIT;
     uint32_t all = 0;
     for (size_t i = 0; i < a->spec->app->n_services; i++) {
@@ -259,7 +261,7 @@ uint32_t apply__start_again(struct state *s, struct app *a, const Orlop__AppAppl
         uint32_t n = 0;
         l.svc = map_get(&a->services, a->spec->app->services[i]->name);
         if (is_completed_step(s, l.svc, &a->spec->services[i])) continue;
-        uint32_t replicas = includes(r, l.svc->name) ? rule_replicas(l.svc) : 0;
+        uint32_t replicas = request_includes_service(r, l.svc->name) ? rule_replicas(l.svc) : 0;
         for (l.slot = 1; l.slot <= replicas; l.slot++) {
             l.newest = current_task(s, l.svc, l.slot);
             l.touched = false;
@@ -273,7 +275,7 @@ uint32_t apply__start_again(struct state *s, struct app *a, const Orlop__AppAppl
                 (void) start_container(&l);
             n += l.touched;
         }
-        if (l.svc->job.stopped && includes(r, l.svc->name))
+        if (l.svc->job.stopped && request_includes_service(r, l.svc->name))
             STATE_FEATURES_NOTIFY(service_stopped, s, l.svc, false);
         if (n) mark_changed(s, l.svc);
         all += n;
@@ -314,14 +316,14 @@ static int select_services(const struct app *a, const Orlop__AppLifeRequest *r, 
 
 /* Stop, kill, pause and unpause on a job apply to its runs. Runs are never restarted, and `rm`
  * keeps the job's history. */
-static bool reaches_runs(const Orlop__AppLifeRequest *r) {
+static bool applies_to_job_runs(const Orlop__AppLifeRequest *r) {
     return r->verb == ORLOP__LIFE_VERB__LIFE_STOP || r->verb == ORLOP__LIFE_VERB__LIFE_KILL ||
            r->verb == ORLOP__LIFE_VERB__LIFE_PAUSE || r->verb == ORLOP__LIFE_VERB__LIFE_UNPAUSE;
 }
 
-static bool is_named(const struct life *l) {
+static bool is_container_selected(const struct life *l) {
     char name[STATE_NAME_MAX];
-    bool of_service = !l->svc->oneoff || (jobs_run_of(l->svc) && reaches_runs(l->r));
+    bool of_service = !l->svc->oneoff || (jobs_run_of(l->svc) && applies_to_job_runs(l->r));
     if (of_service && (!l->r->n_names || map_get(l->chosen, jobs_service_name(l->svc))))
         return true;
     state_task_name(l->newest, name);
@@ -330,21 +332,22 @@ static bool is_named(const struct life *l) {
     return false;
 }
 
-static bool starts(const Orlop__AppLifeRequest *r) {
+static bool is_start_or_restart(const Orlop__AppLifeRequest *r) {
     return r->verb == ORLOP__LIFE_VERB__LIFE_START || r->verb == ORLOP__LIFE_VERB__LIFE_RESTART;
 }
 
-static bool kills(const Orlop__AppLifeRequest *r) {
+static bool is_sigkill_request(const Orlop__AppLifeRequest *r) {
     return r->verb == ORLOP__LIFE_VERB__LIFE_KILL && (!r->signal || r->signal == SIGKILL);
 }
 
 /* Only stop and kill are allowed on an app that is being removed. */
 static bool speeds_up_removal(const struct state *s, const Orlop__AppLifeRequest *r) {
-    return s->rules >= RULES_SHARES && (kills(r) || r->verb == ORLOP__LIFE_VERB__LIFE_STOP);
+    return s->rules >= RULES_SHARES &&
+           (is_sigkill_request(r) || r->verb == ORLOP__LIFE_VERB__LIFE_STOP);
 }
 
-static bool hurries_undo(const struct state *s, const Orlop__AppLifeRequest *r) {
-    return kills(r) && swaps_undo_stops(snaps_swap(s, r->app));
+static bool is_kill_during_swap_undo(const struct state *s, const Orlop__AppLifeRequest *r) {
+    return is_sigkill_request(r) && swaps_is_undo_stopping_tasks(snaps_find_app_swap(s, r->app));
 }
 
 /* Returns the task with the ID NAME if it was replaced in its slot but has not ended yet. */
@@ -356,13 +359,13 @@ static struct task *find_replaced_task(const struct state *s, const struct app *
     return is ? t : NULL;
 }
 
-static int check_older(const Orlop__AppLifeRequest *r, const char *name, struct err *why) {
-    if (kills(r)) return 0;
+static int check_is_kill(const Orlop__AppLifeRequest *r, const char *name, struct err *why) {
+    if (is_sigkill_request(r)) return 0;
     return err_say(why, -EINVAL, "%s has been replaced and is stopping: it can only be killed",
                    name);
 }
 
-static bool halts(const Orlop__AppLifeRequest *r) {
+static bool is_stopping_command(const Orlop__AppLifeRequest *r) {
     if (r->verb == ORLOP__LIFE_VERB__LIFE_KILL)
         return !r->signal || r->signal == SIGKILL || is_termination_signal(r->signal);
     return r->verb == ORLOP__LIFE_VERB__LIFE_STOP || r->verb == ORLOP__LIFE_VERB__LIFE_PAUSE ||
@@ -371,18 +374,18 @@ static bool halts(const Orlop__AppLifeRequest *r) {
 
 /* Rejects stopping a service during a swap, which would start it again. One-offs may be stopped,
  * since the swap waits for them. */
-static int check_halt_would_hold(const struct state *s, const struct app *a,
-                                 const Orlop__AppLifeRequest *r, struct err *why) {
-    const Orlop__Swap *w = snaps_swap(s, r->app);
-    if (!w || a->removing || !halts(r) || hurries_undo(s, r)) return 0;
+static int check_stop_not_during_swap(const struct state *s, const struct app *a,
+                                      const Orlop__AppLifeRequest *r, struct err *why) {
+    const Orlop__Swap *w = snaps_find_app_swap(s, r->app);
+    if (!w || a->removing || !is_stopping_command(r) || is_kill_during_swap_undo(s, r)) return 0;
     bool meets = !r->n_names;
     for (size_t i = 0; !meets && i < r->n_names; i++) {
         char full[TENANT_FULL_MAX];
         const struct task *t = state_task_named(s, tenant_beside(r->app, r->names[i], full));
-        meets = snaps_swap_is_of(w, r->names[i]) ||
-                (t && !t->service->oneoff && snaps_swap_is_of(w, t->service->name));
+        meets = snaps_swap_includes_service(w, r->names[i]) ||
+                (t && !t->service->oneoff && snaps_swap_includes_service(w, t->service->name));
     }
-    return meets ? swaps_check_none(s, r->app, why) : 0;
+    return meets ? swaps_check_none_in_progress(s, r->app, why) : 0;
 }
 
 static bool selects_slot(const void *ctx, const struct service *svc, uint32_t slot) {
@@ -390,7 +393,7 @@ static bool selects_slot(const void *ctx, const struct service *svc, uint32_t sl
     l.newest = current_task(svc->app->state, svc, slot);
     if (!l.newest) return false;
     l.svc = l.newest->service;
-    return is_named(&l);
+    return is_container_selected(&l);
 }
 
 static int check_start_quota(const struct app *a, const Orlop__AppLifeRequest *r, struct err *why) {
@@ -402,7 +405,8 @@ static int check_start_quota(const struct app *a, const Orlop__AppLifeRequest *r
     return e;
 }
 
-int apply__may_life(const struct state *s, const Orlop__AppLifeRequest *r, struct err *why) {
+int apply__check_lifecycle_request(const struct state *s, const Orlop__AppLifeRequest *r,
+                                   struct err *why) {
     const struct app *a = state_app(s, r->app);
     if (!a) return err_say(why, -ENOENT, "there is no app %s", tenant_bare(r->app));
     if (a->removing && !speeds_up_removal(s, r))
@@ -415,22 +419,22 @@ int apply__may_life(const struct state *s, const Orlop__AppLifeRequest *r, struc
     for (size_t i = 0; i < r->n_names; i++) {
         char full[TENANT_FULL_MAX];
         const struct task *t = state_task_named(s, tenant_beside(r->app, r->names[i], full));
-        if (t && t->service->oneoff && starts(r))
+        if (t && t->service->oneoff && is_start_or_restart(r))
             return err_say(why, -EINVAL, "%s is %s: it runs once", r->names[i],
                            jobs_run_of(t->service) ? "a run of a job" : "a one-off container");
         if (spec_find(a->spec, r->names[i]) || (t && t->service->app == a)) continue;
         if (find_replaced_task(s, a, r->names[i])) {
-            int e = check_older(r, r->names[i], why);
+            int e = check_is_kill(r, r->names[i], why);
             if (e < 0) return e;
             continue;
         }
         return err_say(why, -ENOENT, "app %s has no service or container %s", tenant_bare(a->name),
                        r->names[i]);
     }
-    if (!starts(r)) return check_halt_would_hold(s, a, r, why);
+    if (!is_start_or_restart(r)) return check_stop_not_during_swap(s, a, r, why);
     int e = net_check_start(s, a, why);
     if (!e && a->owner.set && !s->admitted) e = check_start_quota(a, r, why);
-    return e < 0 ? e : apply__check_start(s, a, why);
+    return e < 0 ? e : apply__check_ports_for_start(s, a, why);
 }
 
 /* --- the response ----------------------------------------------------------------------------- */
@@ -441,7 +445,7 @@ struct answer {
     size_t bytes;
 };
 
-static int list_container(struct answer *out, const struct life *l) {
+static int add_container_to_response(struct answer *out, const struct life *l) {
     if (out->bytes > ANSWER_LIST_MAX) {
         out->m.unlisted++;
         return 0;
@@ -466,9 +470,9 @@ static int apply_to_service(struct life *l, struct answer *out) {
     for (l->slot = 1; l->slot <= replicas; l->slot++) {
         l->newest = current_task(l->s, l->svc, l->slot);
         l->touched = false;
-        if (!l->newest || !is_named(l)) continue;
-        int r = apply_verb(l);
-        if (r == 0 && l->touched) r = list_container(out, l);
+        if (!l->newest || !is_container_selected(l)) continue;
+        int r = apply_lifecycle_command(l);
+        if (r == 0 && l->touched) r = add_container_to_response(out, l);
         if (r == 0 && l->newest->forget) r = apply__settle_ended(l->s, l->svc, l->slot);
         if (r < 0) return r;
         any |= l->touched;
@@ -485,9 +489,9 @@ static int apply_to_oneoffs(struct state *s, const struct app *a, const Orlop__A
                             const struct map *chosen, struct answer *out) {
     void *value;
     int e = 0;
-    /* Never restart a one-off, even if it shares a name that apply__may_life resolved to another
+    /* Never restart a one-off, even if it shares a name that apply__check_lifecycle_request resolved to another
      * container. */
-    if (starts(r) && s->rules >= RULES_ONEOFFS_RUN_ONCE) return 0;
+    if (is_start_or_restart(r) && s->rules >= RULES_ONEOFFS_RUN_ONCE) return 0;
     for (size_t i = 0;
          !e && (r->n_names || a->spec->has_jobs) && map_next(&a->services, &i, NULL, &value);) {
         struct life l = {.s = s, .r = r, .chosen = chosen, .svc = value};
@@ -506,11 +510,13 @@ static int apply_to_stopping(struct state *s, const struct app *a, const Orlop__
         list_each_safe (it, &l.svc->tasks) {
             l.newest = list_entry(it, struct task, service_link);
             l.slot = l.newest->slot;
-            if (rule_final(l.newest) || !l.newest->node || (r->n_names && !is_named(&l))) continue;
-            if (r->has_timeout && order_stop(&l) < 0) return -ENOMEM;
+            if (rule_final(l.newest) || !l.newest->node ||
+                (r->n_names && !is_container_selected(&l)))
+                continue;
+            if (r->has_timeout && set_stop_timeout_and_signal(&l) < 0) return -ENOMEM;
             if (r->verb != ORLOP__LIFE_VERB__LIFE_KILL) continue;
             if (!a->removing && l.newest->more->orders.kill) continue; /* already killed */
-            int e = order_kill(l.newest);
+            int e = set_kill_flag(l.newest);
             if (!e) e = apply__stop_task(s, l.newest);
             if (e < 0) return e;
         }
@@ -519,21 +525,22 @@ static int apply_to_stopping(struct state *s, const struct app *a, const Orlop__
 }
 
 /* Kills replaced tasks, such as one that ignores its stop signal, without stopping their slots. */
-static int kill_older(struct state *s, const struct app *a, const Orlop__AppLifeRequest *r) {
+static int kill_replaced_tasks(struct state *s, const struct app *a,
+                               const Orlop__AppLifeRequest *r) {
     int e = 0;
     for (size_t i = 0; i < r->n_names && !e; i++) {
         struct task *t = find_replaced_task(s, a, r->names[i]);
         if (!t) continue;
-        if (order_kill(t) < 0) return -ENOMEM;
+        if (set_kill_flag(t) < 0) return -ENOMEM;
         state__emit(s, CHANGE_TASK_TOLD, t->service->app, t->service, t, "killed by `orlop kill`");
         e = apply__stop_task(s, t);
     }
     return e;
 }
 
-int apply__app_life(struct state *s, const Orlop__AppLifeRequest *r, struct buf *answer,
-                    struct err *why) {
-    int e = apply__may_life(s, r, why);
+int apply__app_lifecycle(struct state *s, const Orlop__AppLifeRequest *r, struct buf *answer,
+                         struct err *why) {
+    int e = apply__check_lifecycle_request(s, r, why);
     if (e < 0) return e;
     struct app *a = state_app(s, r->app);
     if (r->verb == ORLOP__LIFE_VERB__LIFE_RENAME) return apply__rename(s, a, r, why);
@@ -542,19 +549,20 @@ int apply__app_life(struct state *s, const Orlop__AppLifeRequest *r, struct buf 
     arena_init(&out.arena, SPEC_BUDGET_BYTES);
     out.m.containers = arena_alloc(&out.arena, (ANSWER_LIST_MAX + 1) * sizeof(void *));
     e = out.m.containers ? select_services(a, r, &chosen) : -ENOMEM;
-    if (!e) e = kill_older(s, a, r);
-    if (!e && starts(r)) e = net_reattach(s, a);
+    if (!e) e = kill_replaced_tasks(s, a, r);
+    if (!e && is_start_or_restart(r)) e = net_reattach_stopped_container(s, a);
     if (!e && a->removing) e = apply_to_stopping(s, a, r, &chosen);
     for (size_t i = 0; i < a->spec->app->n_services && !e && !a->removing; i++) {
         struct life l = {.s = s, .r = r, .chosen = &chosen};
         l.svc = map_get(&a->services, a->spec->app->services[i]->name);
-        if ((starts(r) || r->verb == ORLOP__LIFE_VERB__LIFE_STOP) &&
+        if ((is_start_or_restart(r) || r->verb == ORLOP__LIFE_VERB__LIFE_STOP) &&
             (!r->n_names || map_get(&chosen, l.svc->name)))
-            STATE_FEATURES_NOTIFY(service_stopped, s, l.svc, !starts(r));
+            STATE_FEATURES_NOTIFY(service_stopped, s, l.svc, !is_start_or_restart(r));
         e = apply_to_service(&l, &out);
     }
     if (!e && !a->removing) e = apply_to_oneoffs(s, a, r, &chosen, &out);
-    if (!e && !a->removing && hurries_undo(s, r)) e = apply_to_stopping(s, a, r, &chosen);
+    if (!e && !a->removing && is_kill_during_swap_undo(s, r))
+        e = apply_to_stopping(s, a, r, &chosen);
     if (!e) e = apply__respond(s, &out.m.base, &out.m.version, answer);
     arena_fini(&out.arena);
     map_fini(&chosen);
@@ -584,7 +592,7 @@ static int create_stopped(struct life *l) {
 /* For `up --no-start`: the container has exited, or its definition has changed. */
 static int keep_stopped(struct life *l) {
     if (!rule_final(l->newest)) {
-        if (order_stop(l) < 0) return -ENOMEM;
+        if (set_stop_timeout_and_signal(l) < 0) return -ENOMEM;
         emit_action(l, "stopped by `orlop up --no-start`: the file has changed");
     }
     l->touched = true;
@@ -592,13 +600,13 @@ static int keep_stopped(struct life *l) {
     return 0;
 }
 
-int apply__create_only(struct state *s, struct app *a, const Orlop__AppApplyRequest *r) {
+int apply__create_without_start(struct state *s, struct app *a, const Orlop__AppApplyRequest *r) {
     static const Orlop__AppLifeRequest none = ORLOP__APP_LIFE_REQUEST__INIT;
     for (size_t i = 0; i < a->spec->app->n_services; i++) {
         struct life l = {.s = s, .r = &none};
         bool any = false;
         l.svc = map_get(&a->services, a->spec->app->services[i]->name);
-        uint32_t replicas = includes(r, l.svc->name) ? rule_replicas(l.svc) : 0;
+        uint32_t replicas = request_includes_service(r, l.svc->name) ? rule_replicas(l.svc) : 0;
         for (l.slot = 1; l.slot <= replicas; l.slot++) {
             int e = 0;
             if (rule_is_gap(l.svc, l.slot)) continue;
@@ -612,7 +620,7 @@ int apply__create_only(struct state *s, struct app *a, const Orlop__AppApplyRequ
             if (e < 0) return e;
             any |= l.touched;
         }
-        if (!l.svc->job.last_s && includes(r, l.svc->name))
+        if (!l.svc->job.last_s && request_includes_service(r, l.svc->name))
             STATE_FEATURES_NOTIFY(service_stopped, s, l.svc, true);
         if (any) mark_changed(s, l.svc);
     }
@@ -626,14 +634,14 @@ int apply__stop_timeout(struct state *s, struct app *a, const Orlop__AppApplyReq
         list_each (it, &svc->tasks) {
             struct task *t = list_entry(it, struct task, service_link);
             if (rule_final(t) || (rule_current(t) && !svc->removed)) continue;
-            if (order_timeout(s, t, true, r->timeout_ms) < 0) return -ENOMEM;
+            if (set_stop_timeout(s, t, true, r->timeout_ms) < 0) return -ENOMEM;
         }
     }
     return 0;
 }
 
 /* Includes finished tasks, because the node keeps their anonymous volumes for the successor. */
-int apply__renew_volumes(struct state *s, struct app *a) {
+int apply__renew_anonymous_volumes(struct state *s, struct app *a) {
     void *value;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
         struct service *svc = value;
@@ -642,7 +650,7 @@ int apply__renew_volumes(struct state *s, struct app *a) {
             if (rule_current(t) || svc->removed || t->more->orders.renew_volumes ||
                 data_outlives_task(t))
                 continue;
-            Orlop__TaskOrders *orders = task__orders(t);
+            Orlop__TaskOrders *orders = task__mutable_orders(t);
             if (!orders) return -ENOMEM;
             orders->renew_volumes = true;
             state__touch_task(s, t);

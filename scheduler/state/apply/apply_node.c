@@ -51,10 +51,10 @@ static int lose_state_directory(struct state *s, struct node *n) {
     int r = data_list(
         s, (struct data_filter){.node = n->name, .project_files = true, .losses = true}, &before);
     if (r < 0) return r;
-    locality_lose_disk(s, n);
+    locality_mark_node_volumes_lost(s, n);
     data__disk_lost(n);
     r = STATE_FEATURES_CALL(disk_lost, s, n);
-    return r ? r : data_records_node_reset(s, &before);
+    return r ? r : data_records_on_node_disk_lost(s, &before);
 }
 
 int apply__node_register(struct state *s, const Orlop__EntryNodeRegister *e, struct err *why) {
@@ -71,7 +71,7 @@ int apply__node_register(struct state *s, const Orlop__EntryNodeRegister *e, str
     int r = !n ? state__add_node(s, e->node, &n) : fresh ? lose_state_directory(s, n) : 0;
     /* Its agent has deleted the sandboxes before it said Hello. */
     if (!r && fresh) r = apply__end_all(s, n, "the node rejoined with an empty state directory");
-    if (!r) r = state__take_inventory(n, e->inventory);
+    if (!r) r = state__set_node_inventory(n, e->inventory);
     if (r < 0) return r;
     memcpy(n->store, e->store.data, 16);
     if (fresh && STATE_FEATURES_CALL(disk_found, s, n) < 0) return -ENOMEM;
@@ -102,7 +102,7 @@ static int forget_volume(struct state *s, const char *key) {
     for (size_t i = 0; !r && i < n_tasks; i++) {
         const struct task *t = tasks[i];
         if (!rule_final(t) && tenant_same(volume, t->service->app->name) &&
-            volname_of_task(t, volume))
+            volname_is_mounted_by_task(t, volume))
             r = locality_record_task(s, t);
     }
     return r;
@@ -112,7 +112,7 @@ static int forget_volume(struct state *s, const char *key) {
 int apply__volume(struct state *s, const Orlop__EntryVolume *e) {
     if (!*e->node) return forget_volume(s, e->volume);
     if (!state_node(s, e->node) && s->rules >= RULES_GONE_MAKES_NOTHING) return 0;
-    int r = locality_remember(s, e->volume, e->node, 0);
+    int r = locality_record_volume_node(s, e->volume, e->node, 0);
     if (!r && str_eq(locality_node(s, e->volume), e->node)) locality_set_lost(s, e->volume, false);
     return r;
 }

@@ -87,10 +87,11 @@ static int may_remove(const struct state *s, const struct node *n, bool force, s
         return err_say(why, -EBUSY,
                        "node %s is up: drain it and stop it first, or remove it with --force",
                        n->name);
-    int r = only_copy_check_backed_up(n, why);
+    int r = only_copy_check_restore_first(n, why);
     if (r < 0) return r;
     const struct task *t = find_pinned_task(n, what);
-    const char *volume = !t && s->rules >= RULES_LOST_VOLUMES ? locality_named_on(s, n) : NULL;
+    const char *volume =
+        !t && s->rules >= RULES_LOST_VOLUMES ? locality_find_used_volume_on(s, n) : NULL;
     if (volume) /* of a stopped or pending service */
         return err_say(why, -EBUSY,
                        "an app needs volume %s of node %s; with --force, it starts with an empty "
@@ -130,7 +131,7 @@ int apply__node_remove(struct state *s, const Orlop__NodeRemoveRequest *r, struc
     }
     if (!e) e = detach_all_tasks(s, n);
     if (!e) e = STATE_FEATURES_CALL(disk_lost, s, n);
-    if (!e) e = state__tomb(s, TOMB_NODE, 0, n->name, NULL);
+    if (!e) e = state__add_tombstone(s, TOMB_NODE, 0, n->name, NULL);
     if (e < 0) return e;
     locality_forget_node(s, n->name);
     state__emit_node(s, CHANGE_NODE_REMOVED, n, NULL);

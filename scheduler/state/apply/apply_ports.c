@@ -56,12 +56,13 @@ static void index_port(struct ports *x, const Orlop__Port *port, const Orlop__Se
     first->last = p;
 }
 
-static void add_service(struct ports *x, const Orlop__Service *d, const Orlop__App *app) {
+static void index_service_ports(struct ports *x, const Orlop__Service *d, const Orlop__App *app) {
     for (size_t i = 0; i < d->n_ports; i++) index_port(x, d->ports[i], d, app);
 }
 
-static void add_spec(struct ports *x, const struct spec *p) {
-    for (size_t i = 0; i < p->app->n_services; i++) add_service(x, p->app->services[i], p->app);
+static void index_spec_ports(struct ports *x, const struct spec *p) {
+    for (size_t i = 0; i < p->app->n_services; i++)
+        index_service_ports(x, p->app->services[i], p->app);
 }
 
 static bool has_ports(const struct app *a, const char *service) {
@@ -70,10 +71,11 @@ static bool has_ports(const struct app *a, const char *service) {
 }
 
 /* RESTING also includes the ports of stopped containers. */
-static void add_app(struct ports *x, const struct app *a, bool resting) {
+static void index_app_ports(struct ports *x, const struct app *a, bool resting) {
     const Orlop__App *app = a->spec->app;
     for (size_t i = 0; i < app->n_services; i++)
-        if (resting || has_ports(a, app->services[i]->name)) add_service(x, app->services[i], app);
+        if (resting || has_ports(a, app->services[i]->name))
+            index_service_ports(x, app->services[i], app);
 }
 
 /* Adds ports that A's current revision does not list: those of one-offs, and of revisions to which
@@ -85,7 +87,7 @@ static void add_extra_ports(struct ports *x, const struct app *a, bool oneoffs_o
         const struct spec *p = svc->oneoff ? svc->oneoff : svc->update.good;
         if (svc->oneoff ? rule_oneoff_over(svc) : oneoffs_only) continue;
         const struct spec_service *def = p ? spec_find(p, svc->name) : NULL;
-        if (def) add_service(x, def->def, a->spec->app);
+        if (def) index_service_ports(x, def->def, a->spec->app);
     }
 }
 
@@ -109,14 +111,14 @@ static int ports_init(struct ports *x, const struct state *s, const struct spec 
     void *value;
     *x = (struct ports){.s = s, .own = own};
     arena_init(&x->arena, SIZE_MAX / 2); /* bounded by the state's size */
-    add_spec(x, own);
+    index_spec_ports(x, own);
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
         const struct app *a = value;
         if (a->removing) continue;
         bool same = is_same_app(a->spec->app, own->app); /* the app being updated */
         if (same && !a->owner.set && s->rules >= RULES_PORTS_OF_OTHERS) x->kept = a->spec;
         if (!same || is_oneoff_spec(own))
-            add_app(x, a, resting || is_other_tenant(x, a->spec->app));
+            index_app_ports(x, a, resting || is_other_tenant(x, a->spec->app));
         add_extra_ports(x, a, same && !is_oneoff_spec(own));
     }
     return x->no_memory ? -ENOMEM : 0;
@@ -129,7 +131,7 @@ static void ports_fini(struct ports *x) {
 
 /* Whether the administrator's app already has PORT. If an older release also gave it to a tenant,
  * the tenant must change. */
-static bool is_kept(const struct ports *x, const Orlop__Port *port) {
+static bool admin_app_already_has_port(const struct ports *x, const Orlop__Port *port) {
     for (size_t i = 0; x->kept && i < x->kept->app->n_services; i++)
         for (size_t k = 0; k < x->kept->app->services[i]->n_ports; k++) {
             const Orlop__Port *p = x->kept->app->services[i]->ports[k];
@@ -140,7 +142,7 @@ static bool is_kept(const struct ports *x, const Orlop__Port *port) {
     return false;
 }
 
-/* Host-mode ports only conflict on the same node, which placement checks (rule_belongs). Between
+/* Host-mode ports only conflict on the same node, which placement checks (rule_check_node_constraints). Between
  * tenants they always conflict, or a waiting task would take over the port as soon as the other
  * container stops. */
 static bool conflicts(const struct ports *x, const struct published *a, const Orlop__Port *b) {
@@ -148,7 +150,8 @@ static bool conflicts(const struct ports *x, const struct published *a, const Or
     bool apart = a->port->host && b->host && map_len(&x->s->nodes) > 1 &&
                  !(cross_tenant && x->s->rules >= RULES_PORTS_OF_OTHERS);
     return !apart && (cross_tenant || !x->cross_tenant_only) &&
-           rule_ports_conflict(x->s, a->port, b, cross_tenant) && !(cross_tenant && is_kept(x, b));
+           rule_ports_conflict(x->s, a->port, b, cross_tenant) &&
+           !(cross_tenant && admin_app_already_has_port(x, b));
 }
 
 /* Returns another published port that conflicts with PORT, or NULL. */
@@ -212,7 +215,7 @@ int apply__check_stopped_ports(const struct state *s, const struct spec *p, stru
     return map_len(&s->tenants) ? check_ports(s, p, true, why) : 0;
 }
 
-int apply__check_start(const struct state *s, const struct app *a, struct err *why) {
+int apply__check_ports_for_start(const struct state *s, const struct app *a, struct err *why) {
     bool all = true;
     for (size_t i = 0; i < a->spec->app->n_services; i++)
         all &= has_ports(a, a->spec->app->services[i]->name);
@@ -222,8 +225,8 @@ int apply__check_start(const struct state *s, const struct app *a, struct err *w
 /* --- allocation ------------------------------------------------------------------------------- */
 
 /* Returns the port number that the old revision was allocated, or 0. */
-static uint32_t chosen_before(const struct app *old, const char *service, const Orlop__Port *port,
-                              uint32_t first, uint32_t last) {
+static uint32_t previously_allocated_port(const struct app *old, const char *service,
+                                          const Orlop__Port *port, uint32_t first, uint32_t last) {
     const struct spec_service *def = old ? spec_find(old->spec, service) : NULL;
     for (size_t i = 0; def && i < def->def->n_ports; i++) {
         const Orlop__Port *p = def->def->ports[i];
@@ -255,7 +258,7 @@ static int choose_port(const struct ports *x, const struct app *old, const Orlop
     char seed[256];
     int n = snprintf(seed, sizeof seed, "%s/%s/%u", x->own->app->name, svc->name, port->target);
     uint32_t start = port->slot ? 0 : (uint32_t) (str_hash(seed, (size_t) n) % count);
-    port->published = chosen_before(old, svc->name, port, first, last);
+    port->published = previously_allocated_port(old, svc->name, port, first, last);
     if (port->published && is_free(x, port)) return 0;
     if (*searched && is_same_range(*searched, port)) start = (*searched)->published - first;
     *searched = port;
@@ -266,7 +269,7 @@ static int choose_port(const struct ports *x, const struct app *old, const Orlop
     return err_say(why, -EADDRINUSE, "no port of %u to %u is free", first, last);
 }
 
-static int choose_all(struct ports *x, const struct app *old, struct err *why) {
+static int allocate_unassigned_ports(struct ports *x, const struct app *old, struct err *why) {
     const Orlop__App *app = x->own->app;
     const Orlop__Port *searched = NULL;
     int r = 0;
@@ -297,7 +300,7 @@ int apply__choose_ports(const struct state *s, struct spec *p, const struct app 
         }
     if (!open) return 0;
     int r = ports_init(&x, s, p, true);
-    if (!r) r = choose_all(&x, old, why);
+    if (!r) r = allocate_unassigned_ports(&x, old, why);
     ports_fini(&x);
     return r;
 }

@@ -14,7 +14,8 @@
 #include "scheduler/state/release/app_history.h"
 #include "scheduler/state/release/staged.h"
 
-static struct task *container(const struct state *s, const struct app *a, const char *name) {
+static struct task *find_app_container(const struct state *s, const struct app *a,
+                                       const char *name) {
     char full[TENANT_FULL_MAX];
     struct task *t = state_task_named(s, tenant_beside(a->name, name, full));
     return t && t->service->app == a ? t : NULL;
@@ -25,7 +26,7 @@ int apply__may_rename(const struct state *s, const struct app *a, const Orlop__A
     char full[TENANT_FULL_MAX];
     if (s->rules < RULES_RENAME)
         return err_say(why, -ENOTSUP, "cannot rename a container until all nodes are upgraded");
-    const struct task *t = r->n_names == 1 ? container(s, a, r->names[0]) : NULL;
+    const struct task *t = r->n_names == 1 ? find_app_container(s, a, r->names[0]) : NULL;
     if (!t)
         return err_say(why, -ENOENT, "app %s has no container %s", tenant_bare(a->name),
                        r->n_names ? r->names[0] : "");
@@ -41,50 +42,53 @@ int apply__may_rename(const struct state *s, const struct app *a, const Orlop__A
     return e < 0 ? e : staged_check_none(a, why);
 }
 
-static void replace(char **at, const char *from, char *to) {
+static void replace_if_equal(char **at, const char *from, char *to) {
     if (str_eq(*at, from)) *at = to;
 }
 
-/* Where it was called so by itself, others find it by the new name, too. */
-static int name_it(struct spec *p, const char *service, const char *from, const char *to) {
+/* Sets the container name, and updates a hostname or network alias that equals the old name. */
+static int set_container_name(struct spec *p, const char *service, const char *from,
+                              const char *to) {
     char *name = arena_strdup(&p->arena, to);
     if (!name) return -ENOMEM;
     for (size_t i = 0; i < p->app->n_services; i++) {
         Orlop__Service *svc = p->app->services[i];
         if (!str_eq(svc->name, service)) continue;
         svc->container_name = name;
-        if (value_hostname(name, NULL) == 0) replace(&svc->hostname, from, name);
+        if (value_hostname(name, NULL) == 0) replace_if_equal(&svc->hostname, from, name);
         for (size_t k = 0; k < svc->n_networks; k++)
             for (size_t m = 0; m < svc->networks[k]->n_aliases; m++)
-                replace(&svc->networks[k]->aliases[m], from, name);
+                replace_if_equal(&svc->networks[k]->aliases[m], from, name);
     }
     return 0;
 }
 
-static int take_along(struct state *s, struct app *a, struct service *svc, struct spec *p) {
+static int switch_to_renamed_revision(struct state *s, struct app *a, struct service *svc,
+                                      struct spec *p) {
     struct spec *old = a->spec;
     const struct spec_service *before = spec_find(old, svc->name);
     list_each (it, &svc->tasks) {
         struct task *t = list_entry(it, struct task, service_link);
         if (!str_eq(t->def->hash, before->hash)) continue;
-        state__respec(t, p);
+        state__set_task_spec(t, p);
         state__touch_task(s, t);
     }
     a->spec = spec_ref(p);
-    derived_note_names(a, p);
-    apply__note_usage(a);
+    derived_index_container_names(a, p);
+    apply__update_quota_usage(a);
     int r = state__push_history(a, old);
     if (!r) r = app_history_record_revision(a);
     state__trim_history(a);
     return r;
 }
 
-static int make_renamed(const struct state *s, const struct app *a, const Orlop__AppLifeRequest *r,
-                        struct spec **ret, struct err *why) {
+static int make_renamed_spec(const struct state *s, const struct app *a,
+                             const Orlop__AppLifeRequest *r, struct spec **ret, struct err *why) {
     struct spec *p;
     int e = spec_copy(a->spec->app, a->spec->revision + 1, &p);
     if (e < 0) return e;
-    e = name_it(p, container(s, a, r->names[0])->service->name, r->names[0], r->to);
+    e = set_container_name(p, find_app_container(s, a, r->names[0])->service->name, r->names[0],
+                           r->to);
     if (!e) e = check_app_kept(p->app, why);
     if (!e) e = spec_seal(p);
     if (!e) e = quota_bytes_check(s, a, p, false, why);
@@ -101,18 +105,18 @@ int apply__admits_rename(const struct state *s, const struct app *a, const Orlop
                          struct err *why) {
     struct spec *p = NULL;
     if (!*a->spec->app->tenant) return 0;
-    int e = make_renamed(s, a, r, &p, why);
+    int e = make_renamed_spec(s, a, r, &p, why);
     if (!e) e = apply__admit_capacity(s, &(struct quota_nodes){.app = a, .spec = p}, false, why);
     spec_unref(p);
     return e;
 }
 
 int apply__rename(struct state *s, struct app *a, const Orlop__AppLifeRequest *r, struct err *why) {
-    struct task *t = container(s, a, r->names[0]);
+    struct task *t = find_app_container(s, a, r->names[0]);
     struct service *svc = t->service;
     struct spec *p = NULL;
-    int e = make_renamed(s, a, r, &p, why);
-    if (!e && take_along(s, a, svc, p) < 0) e = -ENOMEM;
+    int e = make_renamed_spec(s, a, r, &p, why);
+    if (!e && switch_to_renamed_revision(s, a, svc, p) < 0) e = -ENOMEM;
     spec_unref(p);
     if (e < 0) return e;
     state__bump(&svc->mod, &svc->mod_before, s->applied_idx);

@@ -59,13 +59,13 @@ int apply__restore(struct state *s, const Orlop__EntryRestore *e, struct err *wh
     identities_fini(none);
     if (none != &who)
         s->identities = who;
-    else if (identities_forget_keys(s) < 0 || identities_vacate(s) < 0)
+    else if (identities_forget_keys(s) < 0 || identities_unpin_scheduler_key(s) < 0)
         return -ENOMEM;
     s->next_member = next_member;
     s->members_idx = members_idx;
     /* First, because a service that a swap keeps stopped would adopt no container. */
     if (STATE_FEATURES_CALL(backup_restored, s, &replaced) < 0) return -ENOMEM;
-    if (old && restore_running(s, old, old_len) < 0) return -ENOMEM;
+    if (old && restore_adopt_running_tasks(s, old, old_len) < 0) return -ENOMEM;
     state_observe(s, observer, ctx);
     state__emit(s, CHANGE_RESTORED, NULL, NULL, NULL, NULL);
     return 0;

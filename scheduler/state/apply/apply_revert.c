@@ -21,7 +21,7 @@
 
 enum { RESPONSE_BYTES = 1024 };
 
-/* 1: APP is a new revision of A. WITHIN_QUOTA: it needs no check, which the leader has not made either. */
+/* Returns 1 if APP became a new revision of A. WITHIN_QUOTA skips the quota checks. */
 static int deploy_manifest(const struct app *a, Orlop__App *app, bool within_quota,
                            struct err *why) {
     Orlop__AppApplyRequest request = ORLOP__APP_APPLY_REQUEST__INIT;
@@ -43,7 +43,7 @@ static int deploy_manifest(const struct app *a, Orlop__App *app, bool within_quo
 
 int apply__accept_release(struct service *svc, struct err *why) {
     struct app *a = svc->app;
-    if (!staged_is_due(a))
+    if (!staged_is_ready_to_accept(a))
         return err_say(why, -ECANCELED, "the release of %s is not complete", a->name);
     struct spec *requested = steal_ptr(&a->spec->requested);
     const bool restricted = a->spec->restricted;
@@ -65,31 +65,31 @@ int apply__accept_release(struct service *svc, struct err *why) {
 }
 
 /* The migrations of A that are accepted and have completed. */
-static int list_completed(const struct app *a, struct map *ret) {
+static int list_completed_migrations(const struct app *a, struct map *ret) {
     for (size_t i = 0; i < a->spec->app->n_services; i++) {
         const struct spec_service *def = &a->spec->services[i];
         struct service *svc = map_get(&a->services, def->def->name);
-        if (def->awaited && !accepted_has_candidate(svc) && state__has_fact(svc, def->hash) &&
-            map_set(ret, def->def->name, svc) < 0)
+        if (def->awaited && !accepted_has_candidate(svc) &&
+            state__has_completed_hash(svc, def->hash) && map_set(ret, def->def->name, svc) < 0)
             return -ENOMEM;
     }
     return 0;
 }
 
 /* A revert changes the definition of a completed migration, such as its network, but must not run it again. */
-static int keep_completed(struct service *svc) {
+static int keep_migration_completed(struct service *svc) {
     const struct spec_service *def = svc ? rule_wanted(svc) : NULL;
-    if (!def || state__has_fact(svc, def->hash)) return 0;
+    if (!def || state__has_completed_hash(svc, def->hash)) return 0;
     list_each (it, &svc->tasks) {
         struct task *t = list_entry(it, struct task, service_link);
         if (t->newer || !rule_final(t)) continue;
         if (t->holds) return 0; /* its resources are accounted for by its present definition */
         if (task__set_addresses(t, NULL, 0) < 0) return -ENOMEM;
-        state__respec(t, svc->app->spec);
+        state__set_task_spec(t, svc->app->spec);
         t->generation = svc->generation;
         state__touch_task(svc->app->state, t);
     }
-    state__add_fact(svc, def->hash);
+    state__record_completed_hash(svc, def->hash);
     return 0;
 }
 
@@ -100,11 +100,11 @@ static int deploy_accepted(struct app *a, const struct spec *networks, const cha
     Orlop__App app;
     struct map completed = {0};
     const char *name;
-    int r = list_completed(a, &completed);
+    int r = list_completed_migrations(a, &completed);
     if (!r) r = accepted_manifest(a, networks, &arena, &app);
     if (!r) r = deploy_manifest(a, &app, false, &(struct err){0});
     for (size_t i = 0; r > 0 && map_next(&completed, &i, &name, NULL);)
-        if (keep_completed(map_get(&a->services, name)) < 0) r = -ENOMEM;
+        if (keep_migration_completed(map_get(&a->services, name)) < 0) r = -ENOMEM;
     map_fini(&completed);
     if (r <= 0) return r == -ENOMEM ? r : 0;
     app_history_record_revert(a, failed, SPEC_REVERT, reason);
@@ -112,29 +112,30 @@ static int deploy_accepted(struct app *a, const struct spec *networks, const cha
 }
 
 /* Accepts the added services that must survive the revert which FAILED causes. */
-static void keep_added_data(const struct service *failed) {
+static void keep_added_services_with_data(const struct service *failed) {
     void *value;
     for (size_t i = 0; map_next(&failed->app->services, &i, NULL, &value);) {
         struct service *svc = value;
-        if (svc != failed && added_survives_revert(svc))
+        if (svc != failed && added_service_survives_revert(svc))
             spec_unref(steal_ptr(&svc->acceptance.spec));
     }
 }
 
-static int reject_added(struct service *svc, const char *reason) {
+static int revert_failed_new_service(struct service *svc, const char *reason) {
     struct app *a = svc->app;
     char text[UPDATE_REASON_MAX + 40];
     snprintf(text, sizeof text, "rolling back with its release: %s", reason);
     state__emit(a->state, CHANGE_UPDATE, a, svc, NULL, text);
     staged_discard(a->spec);
-    keep_added_data(svc);
+    keep_added_services_with_data(svc);
     return deploy_accepted(a, svc->acceptance.spec, rule_wanted(svc)->def->name, reason);
 }
 
-int apply__decide_added(struct service *svc, const Orlop__EntryUpdateStep *e, struct err *why) {
+int apply__accept_or_revert_new_service(struct service *svc, const Orlop__EntryUpdateStep *e,
+                                        struct err *why) {
     struct state *s = svc->app->state;
     struct update_count c;
-    Orlop__UpdatePhase verdict = added_verdict(svc, s->now_ms, false, &c);
+    Orlop__UpdatePhase verdict = added_service_rollout_phase(svc, s->now_ms, false, &c);
     if (*e->failed_peer) {
         verdict = ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
         snprintf(c.reason, sizeof c.reason, "%s, which %s depends on, failed", e->failed_peer,
@@ -143,12 +144,12 @@ int apply__decide_added(struct service *svc, const Orlop__EntryUpdateStep *e, st
     if (verdict != e->phase || verdict == ORLOP__UPDATE_PHASE__UPDATE_ROLLING)
         return err_say(why, -ECANCELED, "the planned update step of %s is stale", svc->name);
     const bool works = verdict == ORLOP__UPDATE_PHASE__UPDATE_DONE;
-    int r = swaps_check_none(s, svc->app->name, why);
-    if (!r && !works) r = reject_added(svc, c.reason);
+    int r = swaps_check_none_in_progress(s, svc->app->name, why);
+    if (!r && !works) r = revert_failed_new_service(svc, c.reason);
     if (r) return r < 0 ? r : 0;
     spec_unref(steal_ptr(&svc->acceptance.spec));
     svc->acceptance.proven = works && c.standing;
-    accepted__settle(svc->app);
+    accepted__promote_ready_candidates(svc->app);
     state__bump(&svc->mod, &svc->mod_before, s->applied_idx);
     state__touch_service(s, svc);
     state__emit(s, CHANGE_UPDATE, svc->app, svc, NULL,
@@ -156,9 +157,9 @@ int apply__decide_added(struct service *svc, const Orlop__EntryUpdateStep *e, st
     return 0;
 }
 
-static int revert_whole(struct service *svc, bool with_networks, const char *reason) {
+static int revert_whole_release(struct service *svc, bool with_networks, const char *reason) {
     struct app *a = svc->app;
-    keep_added_data(svc);
+    keep_added_services_with_data(svc);
     int r = deploy_accepted(a, with_networks ? svc->update.good : NULL, svc->name, reason);
     if (r <= 0) return r;
     char text[SPEC_REASON_MAX + 40];
@@ -183,20 +184,20 @@ static int revert_settings(struct service *svc, struct err *why) {
 int apply__revert_release(struct service *svc, char *reason, size_t size) {
     struct err why = {0};
     /* A newer release removes SVC and has replaced the settings of its failed update. */
-    if (staged_removes(svc) && !network_change_reverts(svc)) return 0;
-    /* It serves its clients until acceptance, which it cannot do from the old network. */
-    if (staged_removes(svc)) {
+    if (staged_will_remove_service(svc) && !network_change_needs_full_revert(svc)) return 0;
+    /* SVC must serve its clients until the release is accepted, which it cannot do from the old network. */
+    if (staged_will_remove_service(svc)) {
         const size_t at = strnlen(reason, size / 2);
         snprintf(reason + at, size - at, "; remove %s before you change the network", svc->name);
     }
     if (!update_has_failed(svc)) staged_discard(svc->app->spec);
-    int r = network_change_reverts(svc) ? revert_whole(svc, true, reason) : 0;
+    int r = network_change_needs_full_revert(svc) ? revert_whole_release(svc, true, reason) : 0;
     if (r || !release_settings_changed(svc)) return r;
     r = revert_settings(svc, &why);
     if (r == -ENOMEM) return r;
     if (r >= 0) return svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_DONE;
     if (!*reason) return 0; /* the containers are back, and the first attempt has been reported */
-    r = revert_whole(svc, false, reason);
+    r = revert_whole_release(svc, false, reason);
     const size_t len = strnlen(reason, size / 2);
     snprintf(reason + len, size - len, "; its other changes cannot be reverted: %.150s", why.text);
     return r;

@@ -61,20 +61,21 @@ static void inherit_lease(const struct app *a, const Orlop__App *app, Orlop__Ser
     for (size_t i = 0; map_next(&a->services, &i, NULL, &svc);) {
         const struct spec_service *owner = standby_owner_def(svc);
         if (owner && standby_group(owner->app, owner->def, &g) &&
-            standby_group_is_mounted(&g, app, oneoff))
+            standby_service_uses_group_volume(&g, app, oneoff))
             standby_set_lease(oneoff, owner->def->standby);
     }
 }
 
-static int make_spec(const struct state *s, const struct app *a, const Orlop__AppRunRequest *r,
-                     const Orlop__Service *def, struct spec **ret, struct err *why) {
+static int make_oneoff_spec(const struct state *s, const struct app *a,
+                            const Orlop__AppRunRequest *r, const Orlop__Service *def,
+                            struct spec **ret, struct err *why) {
     struct arena arena;
     arena_init(&arena, SPEC_BUDGET_BYTES);
     Orlop__App app = *r->app;
     struct spec *p = NULL;
     int e = secret_store_fill(s, &arena, &app, why);
     if (!e) e = check_app_kept(&app, why);
-    if (!e) e = apply__check_work(s, &app, why);
+    if (!e) e = apply__check_manifest_complexity(s, &app, why);
     if (!e) e = spec_copy(&app, 0, &p);
     arena_fini(&arena);
     if (!e) keep_own_ports(p->app, def->name);
@@ -109,7 +110,7 @@ static int prepare_oneoff(const struct state *s, const Orlop__AppRunRequest *r,
     if (!a) return err_say(why, -ENOENT, "there is no app %s", r->app->name);
     if (a->removing) return err_say(why, -EBUSY, "app %s is being removed", r->app->name);
     *ret_app = a;
-    return make_spec(s, a, r, def, ret, why);
+    return make_oneoff_spec(s, a, r, def, ret, why);
 }
 
 int apply__admits_oneoff(const struct state *s, const Orlop__AppRunRequest *r, struct err *why) {
@@ -165,9 +166,9 @@ int apply__app_run(struct state *s, const Orlop__AppRunRequest *r, struct err *w
         return e;
     }
     svc->oneoff = p;
-    derived_note_names(svc->app, p);
-    credentials_take(&a->logins, &logins);
-    apply__note_usage(a);
+    derived_index_container_names(svc->app, p);
+    credentials_replace_with_merged(&a->logins, &logins);
+    apply__update_quota_usage(a);
     svc->id = s->next_service++;
     state__bump(&svc->mod, &svc->mod_before, s->applied_idx);
     state__touch_service(s, svc);

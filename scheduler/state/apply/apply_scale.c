@@ -9,7 +9,7 @@
 
 int apply__autoscale(struct state *s, const Orlop__EntryAutoscale *e, struct err *why) {
     struct service *svc = state_service(s, e->app, e->service);
-    if (!svc || !scale_def(svc) || rule_replicas(svc) != e->from)
+    if (!svc || !scale_def_if_autoscaled(svc) || rule_replicas(svc) != e->from)
         return err_say(why, -ESTALE, "service %s has changed meanwhile", e->service);
     int r = scale_may_step(svc, e->to, why);
     if (r < 0) return r;
@@ -31,7 +31,7 @@ static uint32_t replicas_before(const struct service *svc, const struct spec *ol
 }
 
 /* An autoscaled service keeps its replica count, clamped to the new range. */
-void apply__take_scales(struct state *s, struct app *a, const struct spec *old) {
+void apply__carry_over_replica_counts(struct state *s, struct app *a, const struct spec *old) {
     void *value;
     for (size_t i = 0;
          (old->scales || a->spec->scales) && map_next(&a->services, &i, NULL, &value);) {

@@ -79,7 +79,7 @@ static int check_network(const struct state *s, const struct app *a, const struc
                          const Orlop__Network *def, struct err *why) {
     if (def->external) return check_external(s, a, p, def, why);
     const struct network *named = state_network_of(s, p, def->key);
-    if (net_left(s, p->app, def)) return check_left(s, named, def, why);
+    if (net_find_left_by_app(s, p->app, def)) return check_left(s, named, def, why);
     if (named && !named->app)
         return err_say(why, -EEXIST, "network %s already exists (external: true joins it)",
                        def->name);
@@ -192,11 +192,11 @@ int apply__check_spec(const struct state *s, const struct app *a, const struct s
 static int create_networks(struct state *s, struct app *a, bool with_subnet, struct err *why) {
     for (size_t i = 0; i < a->spec->app->n_networks; i++) {
         const Orlop__Network *def = a->spec->app->networks[i];
-        struct network *n = net_left(s, a->spec->app, def);
+        struct network *n = net_find_left_by_app(s, a->spec->app, def);
         if (def->external || !*def->subnet == with_subnet || own_network(a, def->key)) continue;
         int r = 0;
         if (n)
-            net_take_back(s, a, n);
+            net_return_to_app(s, a, n);
         else if ((n = net_find_retired(a, def)))
             r = net_reinstate(s, n);
         else
@@ -271,8 +271,8 @@ static int take_service(struct state *s, struct app *a, struct spec *old,
     if (ret->fresh || edited || scaled || a->removing)
         state__bump(&svc->mod, &svc->mod_before, s->applied_idx);
     if (ret->fresh || scaled || a->removing) apply__clear_stopped(svc);
-    if (a->remove_volumes) unsaved__keep_running(svc);
-    accepted__revise(svc, old);
+    if (a->remove_volumes) unsaved__cancel_data_removal(svc);
+    accepted__on_new_revision(svc, old);
     if (ret->on_trial) svc->acceptance.spec = spec_ref(old);
     const bool updated = edited || ret->forced;
     if (updated && (!ret->revocable || update_has_failed(svc))) svc->update.first_revision = 0;
@@ -293,7 +293,7 @@ static int drop_services(struct state *s, struct app *a, struct spec *old) {
         if (svc->oneoff || spec_find(a->spec, svc->name)) continue;
         if (!svc->removed) state__bump(&svc->mod, &svc->mod_before, s->applied_idx);
         svc->removed = true;
-        accepted__revise(svc, old);
+        accepted__on_new_revision(svc, old);
         update_end(svc);
         state__touch_service(s, svc);
         int r = net_settle_vips(s, svc);
@@ -329,8 +329,8 @@ static void replace_more(struct state *s, struct app *a, const struct taken *tak
 static void keep_volumes(struct state *s, const struct app *a) {
     list_each_safe (it, &s->volumes_gone) {
         const struct tomb *t = list_entry(it, struct tomb, link);
-        if (!locality_removal_is_final(s, t->name) && volname_in(a->spec, t->name))
-            state__volume_back(s, t->name);
+        if (!locality_removal_is_final(s, t->name) && volname_is_in_spec(a->spec, t->name))
+            state__drop_volume_tombstone(s, t->name);
     }
 }
 
@@ -360,14 +360,14 @@ int apply__take_spec(struct state *s, struct app *a, struct spec *p,
     if (s->rules >= RULES_SOURCES &&
         app_history_set_origin(p, restricted, asked ? asked->commit : NULL) < 0)
         return -ENOMEM;
-    leftovers_reset(a);
+    leftovers_clear_completions(a);
     for (size_t i = 0; old && map_next(&a->services, &i, NULL, &value);) net_unreserve(s, value);
     if (old) {
         staged_discard(old);
         a->spec = spec_ref(p);
-        derived_note_names(a, p);
-        apply__note_usage(a);
-        apply__take_scales(s, a, old);
+        derived_index_container_names(a, p);
+        apply__update_quota_usage(a);
+        apply__carry_over_replica_counts(s, a, old);
         if (s->rules >= RULES_LEADER_ADMITS) touch_changed_mtus(s, a, old);
         int r = state__push_history(a, old);
         if (!r) r = app_history_record_revision(a);
@@ -382,8 +382,8 @@ int apply__take_spec(struct state *s, struct app *a, struct spec *p,
         for (size_t k = 0; asked && k < asked->n_force_recreate; k++)
             taken[i].forced |= str_eq(asked->force_recreate[k], p->app->services[i]->name);
         taken[i].revocable = is_revocable(s, p, asked);
-        taken[i].on_trial = old && asked && (p->staged || staged_applies(a, asked)) &&
-                            added_needs_trial(a, old, p, &p->services[i]);
+        taken[i].on_trial = old && asked && (p->staged || staged_may_defer_removals(a, asked)) &&
+                            added_service_needs_probation(a, old, p, &p->services[i]);
         r = take_service(s, a, old, &p->services[i], &taken[i]);
     }
     if (r < 0) return r;

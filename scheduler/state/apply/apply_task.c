@@ -49,10 +49,11 @@ static void wanted_changed(struct state *s, struct task *t) {
 /* The predecessor on a down node: given up here, not at NodeDown. Its address stays held. */
 static int orphan(struct state *s, struct task *t) {
     if (!t || rule_final(t)) return 0;
-    if (t->want == ORLOP__WANT__WANT_RUN && !rule_abandoned(t)) return 0; /* it stays beside */
+    if (t->want == ORLOP__WANT__WANT_RUN && !rule_is_replaceable_on_down_node(t))
+        return 0; /* it stays beside */
     if (t->want != ORLOP__WANT__WANT_RUN && data_in_task(t) && !t->superseded) return 0;
-    if (rule_healthy(t)) accepted__prove(t);
-    data__orphaned(t);
+    if (rule_healthy(t)) accepted__mark_known_good(t);
+    data__on_task_orphaned(t);
     t->status.state = ORLOP__TASK_STATE__ORPHANED;
     t->ended_ms = s->now_ms;
     state__touch_task(s, t);
@@ -127,7 +128,7 @@ static int follow(struct task *t, const struct task *old, bool continues) {
     orders.new_volumes = old->more->orders.renew_volumes || data_outlives_task(old);
     orders.client = old->more->orders.next_client;
     int r = task__set_orders(t, &orders);
-    return !r && continues ? task__set_root(t, task_root(old)) : r;
+    return !r && continues ? task__set_first_task_id(t, task_root(old)) : r;
 }
 
 static int service_for(const struct state *s, const char *app, const char *name, uint64_t mod,
@@ -142,7 +143,7 @@ static int service_for(const struct state *s, const char *app, const char *name,
 
 /* Else a few moves would have the next reboot wait for the longest pause. */
 static uint32_t tries_after(const struct task *old) {
-    if (old && rule_final(old) && canary_keeps(old)) return old->tries + 1;
+    if (old && rule_final(old) && canary_keeps_old_replica(old)) return old->tries + 1;
     if (!old || !rule_current(old) || !rule_replaceable(old)) return 0;
     bool was_stopped = old->want == ORLOP__WANT__WANT_STOP && !old->lost;
     return was_stopped && state_version_at_least(old->service, RULES_STOP_IS_NO_TRY)
@@ -158,11 +159,13 @@ static int create(struct state *s, struct service *svc, uint32_t slot, const cha
     if (r < 0) return r;
     struct task *old = rule_newest(s, svc, slot);
     uint32_t tries = tries_after(old);
-    int accepted = canary_withholds(svc, slot) ? may_go_back(s, svc, &(struct update_count){0}) : 0;
+    int accepted = canary_slot_needs_old_version(svc, slot)
+                       ? may_go_back(s, svc, &(struct update_count){0})
+                       : 0;
     if (accepted < 0) return accepted;
     struct spec *spec = accepted ? accepted_spec_of(svc) : state_spec_of(svc);
-    bool continues = old && !accepted && rule_continues(old);
-    r = orphan(s, old ? rule_kept_is_abandoned(old) : NULL);
+    bool continues = old && !accepted && rule_successor_reuses_files(old);
+    r = orphan(s, old ? rule_find_abandoned_older_task(old) : NULL);
     if (!r) r = orphan(s, old);
     if (r < 0) return r;
     char id[STATE_TASK_ID_MAX];
@@ -175,7 +178,7 @@ static int create(struct state *s, struct service *svc, uint32_t slot, const cha
     t->created_ms = s->now_ms;
     t->tries = tries;
     r = old ? follow(t, old, continues) : 0;
-    if (!r) r = swaps__order(s, t);
+    if (!r) r = swaps__tag_task_with_swap(s, t);
     if (r < 0) return r;
     state__bump(&svc->mod, &svc->mod_before, s->applied_idx); /* nodes hear of it once it has one */
     state__emit(s, CHANGE_TASK_CREATED, svc->app, svc, t, NULL);
@@ -192,18 +195,19 @@ static int assign(struct state *s, struct task *t, struct node *n,
                   Orlop__TaskAddress *const *addresses, size_t n_addresses,
                   struct quota_tally *tally, struct err *why) {
     int r = rule_may_assign(s, t, n, addresses, n_addresses, why);
-    if (!r) r = quota_tally_take(tally, t, n, why);
+    if (!r) r = quota_tally_check_and_add(tally, t, n, why);
     if (!r) r = devices__choose(t, n);
     if (!r) r = task__set_addresses(t, addresses, n_addresses);
     for (size_t i = 0; i < n_addresses && !r; i++) {
         struct network *net = state_network(s, addresses[i]->network);
         r = net_hold(s, net, addresses[i]->address, n);
-        if (!r) r = net_ipv6_hold(s, net, addresses[i]->address, t->def->def->networks[i]);
+        if (!r)
+            r = net_ipv6_reserve_static(s, net, addresses[i]->address, t->def->def->networks[i]);
     }
     if (r < 0) return r;
     t->status.state = ORLOP__TASK_STATE__ASSIGNED;
     t->assigned_idx = s->applied_idx;
-    state__place(t, n, true);
+    state__assign_task_to_node(t, n, true);
     r = locality_record_task(s, t);
     if (r < 0) return r;
     state__touch_task(s, t);
@@ -221,9 +225,9 @@ int apply__task_assign(struct state *s, const Orlop__EntryTaskAssign *e, struct 
         return err_say(why, -ESTALE, "node %s has changed meanwhile", n->name);
     /* It would make volumes whose room a change on its way has given to others. */
     if (s->rules >= RULES_WANTED_IS_PLACED &&
-        !((rule_current(t) || canary_keeps(t)) && rule_wants(t->service, t->slot)))
+        !((rule_current(t) || canary_keeps_old_replica(t)) && rule_wants(t->service, t->slot)))
         return err_say(why, -ECANCELED, "task %s is not wanted", t->id);
-    int r = rule_has_networks(s, t->spec, t->def->def, e->addresses, e->n_addresses, why);
+    int r = rule_check_address_networks(s, t->spec, t->def->def, e->addresses, e->n_addresses, why);
     return r < 0 ? r : assign(s, t, n, e->addresses, e->n_addresses, tally, why);
 }
 
@@ -280,15 +284,15 @@ int apply__tasks_make(struct state *s, const Orlop__EntryTasksMake *e, struct qu
         addresses[k].network = e->networks[k];
     }
     const struct spec_service *def = rule_wanted(svc);
-    bool has_networks =
-        def && rule_has_networks(s, state_spec_of(svc), def->def, list, e->n_networks, NULL) == 0;
+    bool has_networks = def && rule_check_address_networks(s, state_spec_of(svc), def->def, list,
+                                                           e->n_networks, NULL) == 0;
     for (size_t i = 0; i < e->n_slots && r != -ENOMEM; i++) {
         struct node *n = state_node_numbered(s, e->nodes[i]);
         if (i % AHEAD == 0) expect_next(s, e, i, def);
         r = create(s, svc, e->slots[i], "", NULL);
         made += r == 0;
         if (r < 0 || !has_networks || !n || n->mod > e->planned_idx) continue;
-        if (svc->newest[e->slots[i]]->def != def) continue; /* canary_withholds() */
+        if (svc->newest[e->slots[i]]->def != def) continue; /* canary_slot_needs_old_version() */
         for (size_t k = 0; k < e->n_networks; k++)
             addresses[k].address = e->addresses[i * e->n_networks + k];
         r = assign(s, state_newest(svc, e->slots[i]), n, list, e->n_networks, tally, NULL);
@@ -305,9 +309,9 @@ int apply__task_place(struct state *s, const Orlop__EntryTaskPlace *e, struct er
     if (t->node || !rule_final(t) || rule_started(t) || rule_is_gap(t->service, t->slot))
         return err_say(why, -ECANCELED, "task %s is not waiting for its first start", e->task);
     int r = state_policy.check_place(t, n, why);
-    if (!r) r = quota_nodes_check_place(t, n, why);
+    if (!r) r = quota_nodes_check_assignment(t, n, why);
     if (r < 0) return r;
-    state__place(t, n, false);
+    state__assign_task_to_node(t, n, false);
     state__touch_task(s, t);
     /* The copy creates its volumes. */
     return s->rules >= RULES_DATA_RECORDS ? locality_record_task(s, t) : 0;
@@ -352,8 +356,8 @@ int apply__task_stop(struct state *s, const Orlop__EntryTaskStop *e, struct err 
 /* A one-shot is done when all its replicas are: a fact that outlives them. */
 static void look_for_fact(struct state *s, struct task *last) {
     struct service *svc = last->service;
-    if (accepted_repeat_failed(last) && !state__has_fact(svc, last->def->hash)) {
-        state__add_fact(svc, last->def->hash);
+    if (accepted_migration_rerun_failed(last) && !state__has_completed_hash(svc, last->def->hash)) {
+        state__record_completed_hash(svc, last->def->hash);
         state__emit(s, CHANGE_FACT, svc->app, svc, last, "it had succeeded before the rollback");
     }
     if (last->status.state != ORLOP__TASK_STATE__COMPLETE || !rule_current(last)) return;
@@ -366,9 +370,9 @@ static void look_for_fact(struct state *s, struct task *last) {
             slots_add(&seen, t->slot))
             done++;
     }
-    if (done < rule_active(svc) || state__has_fact(svc, last->def->hash)) return;
-    state__add_fact(svc, last->def->hash);
-    if (svc->acceptance.spec) accepted__settle(svc->app);
+    if (done < rule_active(svc) || state__has_completed_hash(svc, last->def->hash)) return;
+    state__record_completed_hash(svc, last->def->hash);
+    if (svc->acceptance.spec) accepted__promote_ready_candidates(svc->app);
     state__emit(s, CHANGE_FACT, svc->app, svc, last, NULL);
 }
 
@@ -378,7 +382,7 @@ static int now_gone(struct state *s, struct task *t) {
     state__touch_service(s, t->service);
     struct service *svc = t->service;
     uint32_t slot = t->slot;
-    int r = state__release(s, t);
+    int r = state__release_task_resources(s, t);
     if (r < 0) return r;
     state__emit(s, CHANGE_TASK_GONE, svc->app, svc, t, NULL);
     return apply__settle_ended(s, svc, slot);
@@ -447,21 +451,21 @@ int apply__merge_status(struct state *s, struct node *n, const Orlop__TaskStatus
     if (!t || t->node != n) return 0;
     if (st->state == ORLOP__TASK_STATE__ASSIGNED) return take_waiting(s, t, st);
     bool gone = st->gone && rule_state_is_final(st->state);
-    if (rule_final(t)) data__reported(t, st);
+    if (rule_final(t)) data__on_task_status(t, st);
     if (rule_final(t)) return gone && !t->status.gone ? now_gone(s, t) : 0;
     if (st->state < ORLOP__TASK_STATE__PREPARING || st->state > ORLOP__TASK_STATE__REJECTED ||
         !newer(&t->status, st))
         return 0;
     if (t->ready_ms && (t->status.health == ORLOP__HEALTH__HEALTH_HEALTHY ||
                         s->now_ms >= t->ready_ms + UPDATE_CANARY_MS))
-        accepted__prove(t);
+        accepted__mark_known_good(t);
     bool ran_well = rule_healthy(t);
     size_t silent = t->status.n_silent_ports;
     struct task_status before = t->status; /* its numbers; its texts are gone after the next line */
     bool new_reason = !str_eq(t->status.reason, st->reason);
     int r = set_status(t, st);
     if (r < 0) return r;
-    data__reported(t, st);
+    data__on_task_status(t, st);
     if (!rule_healthy(t))
         t->ready_ms = 0;
     else if (!t->ready_ms || before.attempt != t->status.attempt || before.boot != t->status.boot ||
@@ -502,7 +506,7 @@ static int may_go_back(const struct state *s, struct service *svc, struct update
     if (!update_can_roll_back(s, svc, NULL)) return 0;
     if (!svc->app->owner.set || s->rules < RULES_BACK_IN_QUOTA) return 1;
     int r = state_policy.check_rollback(svc, &why);
-    if (!r) r = quota_nodes_check_back(svc, &why);
+    if (!r) r = quota_nodes_check_rollback(svc, &why);
     if (r == 0 || r == -ENOMEM) return r ? r : 1;
     size_t len = strnlen(c->reason, sizeof c->reason / 2);
     snprintf(c->reason + len, sizeof c->reason - len, "; it cannot be reverted: %.150s", why.text);
@@ -559,7 +563,7 @@ static int set_blocked(struct state *s, struct service *svc, bool blocked, struc
 static Orlop__UpdatePhase follow_peer(const struct service *svc, const char *peer,
                                       struct update_count *c) {
     const struct service *failed = map_get(&svc->app->services, peer);
-    if (failed && (network_change_reverts(svc) ||
+    if (failed && (network_change_needs_full_revert(svc) ||
                    (rule_is_oneshot(failed) && release_settings_changed(svc)))) {
         snprintf(c->reason, sizeof c->reason, "%s, in the same release, failed", peer);
         return ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
@@ -575,7 +579,7 @@ static int step_to(struct state *s, struct service *svc, Orlop__UpdatePhase phas
     if (phase == ORLOP__UPDATE_PHASE__UPDATE_DONE) {
         update_end(svc);
         svc->acceptance.proven = c->standing && s->rules >= RULES_ACCEPTED;
-        if (svc->app->spec->has_jobs) accepted__settle(svc->app);
+        if (svc->app->spec->has_jobs) accepted__promote_ready_candidates(svc->app);
     } else {
         r = apply__revert_release(svc, c->reason, sizeof c->reason);
         if (r) return r < 0 ? r : 0;
@@ -598,7 +602,7 @@ int apply__update_step(struct state *s, const Orlop__EntryUpdateStep *e, struct 
     int r = service_for(s, e->app, e->service, e->mod, &svc, why);
     if (r < 0) return r;
     if (e->accept_release) return apply__accept_release(svc, why);
-    if (added_is_candidate(svc)) return apply__decide_added(svc, e, why);
+    if (added_service_is_unaccepted(svc)) return apply__accept_or_revert_new_service(svc, e, why);
     bool rolling = s->rules >= RULES_LAST_GOOD && rule_wanted(svc) &&
                    svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING;
     if (rolling && e->phase == svc->update.phase) return set_blocked(s, svc, e->blocked, why);

@@ -8,7 +8,7 @@ bool binds_is_host_path(const Orlop__Service *def, const Orlop__Mount *m) {
     return m->kind == ORLOP__MOUNT__KIND__BIND && !m->is_socket && !docker_socket_is(def, m);
 }
 
-bool binds_is_listed(const Orlop__Service *def, const Orlop__Mount *m) {
+bool binds_is_in_snapshot_policy(const Orlop__Service *def, const Orlop__Mount *m) {
     for (size_t i = 0; def->snapshot && i < def->snapshot->n_binds; i++)
         if (subpath_of(m->source, def->snapshot->binds[i])) return true;
     return false;
@@ -36,7 +36,7 @@ bool binds_is_in_project(const struct app *a, const Orlop__Service *def, const O
 }
 
 bool binds_is_data(const Orlop__Service *def, const Orlop__Mount *m) {
-    return binds_is_host_path(def, m) && (!m->read_only || binds_is_listed(def, m));
+    return binds_is_host_path(def, m) && (!m->read_only || binds_is_in_snapshot_policy(def, m));
 }
 
 bool binds_contain_data(const Orlop__App *app, const char *path) {
@@ -51,7 +51,7 @@ bool binds_contain_data(const Orlop__App *app, const char *path) {
 
 bool binds_is_backed_up(const struct app *a, const Orlop__Service *def, const Orlop__Mount *m) {
     if (a->owner.set || !subpath_is_clean_absolute(m->source)) return false;
-    if (binds_is_listed(def, m)) return true;
+    if (binds_is_in_snapshot_policy(def, m)) return true;
     /* A node captures nested paths with the outermost one, whose size limit must not apply to data. */
     return binds_is_in_project(a, def, m) &&
            (!m->read_only || !binds_contain_data(a->spec->app, m->source));

@@ -8,7 +8,7 @@
 /* M mounts a host path other than a container engine's socket. */
 bool binds_is_host_path(const Orlop__Service *def, const Orlop__Mount *m);
 /* x-orlop.snapshot.binds includes M. */
-bool binds_is_listed(const Orlop__Service *def, const Orlop__Mount *m);
+bool binds_is_in_snapshot_policy(const Orlop__Service *def, const Orlop__Mount *m);
 /* M is at or below A's project directory. */
 bool binds_is_in_project(const struct app *a, const Orlop__Service *def, const Orlop__Mount *m);
 /* M is writable or listed. Other host paths are project files, which a restore never overwrites. */

@@ -10,7 +10,7 @@
 
 enum { DATA_APPS_BYTES = 16 << 20, DATA_APPS_ITEM_BYTES = 32 };
 
-const Orlop__App *data_apps_find(const struct state *s, const char *app) {
+const Orlop__App *data_apps_find_removed_manifest(const struct state *s, const char *app) {
     return map_get(&s->data_apps, app);
 }
 
@@ -28,20 +28,20 @@ static bool has_room(const struct state *s, const char *app, size_t bytes) {
             (own <= shares_one(DATA_APPS_BYTES) && tenants <= shares_all(DATA_APPS_BYTES)));
 }
 
-static void drop_external_data(Orlop__Content **v, size_t n) {
+static void clear_external_secret_values(Orlop__Content **v, size_t n) {
     for (size_t i = 0; i < n; i++)
         if (*v[i]->external) v[i]->data.len = 0;
 }
 
-int data_apps_put(struct state *s, const Orlop__App *app) {
+int data_apps_keep_removed_manifest(struct state *s, const Orlop__App *app) {
     char buf[TENANT_FULL_MAX];
     const char *name = tenant_full(app->tenant, app->name, buf);
     void *row;
     SCOPED_ARENA(a, SPEC_BUDGET_BYTES);
     Orlop__App *copy = arena_copy(&a, &app->base);
     if (!copy) return -ENOMEM;
-    drop_external_data(copy->secrets, copy->n_secrets);
-    drop_external_data(copy->configs, copy->n_configs);
+    clear_external_secret_values(copy->secrets, copy->n_secrets);
+    clear_external_secret_values(copy->configs, copy->n_configs);
     const size_t bytes =
         orlop__app__get_packed_size(copy) + DATA_APPS_ITEM_BYTES * pb_count_items(&copy->base);
     row_free(map_del(&s->data_apps, name));
@@ -53,7 +53,7 @@ int data_apps_put(struct state *s, const Orlop__App *app) {
     return -ENOMEM;
 }
 
-bool data_apps_wants(const struct state *s, const char *app) {
+bool data_apps_needs_manifest_kept(const struct state *s, const char *app) {
     const Orlop__DataEntry *e;
     for (size_t i = 0; s->backups && (e = rows_next(&s->data_records, &i));)
         if (str_eq(e->app, app)) return true;
@@ -67,7 +67,8 @@ void data_apps_prune(struct state *s) {
     for (size_t i = 0; map_len(&s->data_apps) && (e = rows_next(&s->data_records, &i));)
         if ((row = map_get(&s->data_apps, e->app))) row_usage(row)->users++;
     for (size_t i = 0; map_next(&s->data_apps, &i, &name, &row);) {
-        const Orlop__Swap *w = snaps_swap(s, name); /* a restore records its data at the end */
+        const Orlop__Swap *w =
+            snaps_find_app_swap(s, name); /* a restore records its data at the end */
         const bool has_data =
             row_usage(row)->users || (w && w->phase < ORLOP__SWAP__PHASE__STARTING);
         row_usage(row)->users = 0;

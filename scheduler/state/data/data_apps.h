@@ -7,14 +7,14 @@
 #include "scheduler/state/state.h"
 
 /* NULL: none is kept. */
-const Orlop__App *data_apps_find(const struct state *s, const char *app);
+const Orlop__App *data_apps_find_removed_manifest(const struct state *s, const char *app);
 
 /* For apply. Only -ENOMEM is returned. */
 
 /* Stores APP without the contents of its external secrets and configs, unless the table or its tenant's share is full. */
-must_use int data_apps_put(struct state *s, const Orlop__App *app);
+must_use int data_apps_keep_removed_manifest(struct state *s, const Orlop__App *app);
 /* Whether APP has recorded data, and backups are set up. Without them, nothing justifies keeping its secrets. */
-bool data_apps_wants(const struct state *s, const char *app);
+bool data_apps_needs_manifest_kept(const struct state *s, const char *app);
 /* Deletes the definitions of apps that are deployed again, or have no data left. */
 void data_apps_prune(struct state *s);
 

@@ -17,7 +17,7 @@ static bool keeps_files(const struct task *t) {
            !t->forget && t->slot <= rule_replicas(t->service);
 }
 
-bool data_in_anonymous(const struct task *t) {
+bool data_in_anonymous_volumes(const struct task *t) {
     return t->status.anonymous && !t->status.anonymous_unchanged && !t->anonymous_released &&
            !t->more->orders.renew_volumes && keeps_files(t);
 }
@@ -27,11 +27,11 @@ static int64_t used_until_ms(const struct task *t) {
 }
 
 /* A restart keeps a container's root; an update or a recreation starts from the image. */
-static bool passes_root_to(const struct task *t, const struct spec_service *def) {
+static bool rootfs_survives_under_def(const struct task *t, const struct spec_service *def) {
     return def && t->generation >= t->service->fresh_from && spec_is_alike(def, t->def);
 }
 
-/* It also counts while the VM is awake. Otherwise one packet would let a pending drain discard it. */
+/* The disk is data even while the VM is awake. Otherwise one packet would let a pending drain discard it. */
 bool data_in_vm_disk(const struct task *t) {
     if (!microvm_disk_is_data(t->def->def) || !rule_started(t) || !keeps_files(t)) return false;
     if (t->superseded) return !t->anonymous_released;
@@ -40,22 +40,22 @@ bool data_in_vm_disk(const struct task *t) {
         if (next->more->orders.swap ||
             (rule_started(next) && used_until_ms(next) >= used_until_ms(t)))
             return false;
-    return passes_root_to(t, rule_wanted(t->service));
+    return rootfs_survives_under_def(t, rule_wanted(t->service));
 }
 
 bool data_update_replaces_vm_disk(const struct task *t) {
     return microvm_disk_is_data(t->def->def) && rule_started(t) && keeps_files(t) &&
-           !t->superseded && !passes_root_to(t, rule_wanted(t->service));
+           !t->superseded && !rootfs_survives_under_def(t, rule_wanted(t->service));
 }
 
 bool data_in_task(const struct task *t) {
-    return data_in_anonymous(t) || data_in_vm_disk(t);
+    return data_in_anonymous_volumes(t) || data_in_vm_disk(t);
 }
 
 /* --- placement ------------------------------------------------------------------------------- */
 
 /* The task with the replica's current anonymous volumes. After a cancelled replacement it is not the newest. */
-static const struct task *anonymous_holder(const struct service *svc, uint32_t slot) {
+static const struct task *anonymous_volumes_holder(const struct service *svc, uint32_t slot) {
     const struct task *holder = NULL;
     for (const struct task *t = state_newest(svc, slot); t; t = t->older)
         if (t->status.anonymous && !t->superseded && !data_outlives_task(t) &&
@@ -66,8 +66,9 @@ static const struct task *anonymous_holder(const struct service *svc, uint32_t s
 
 bool data_has_diverged(const struct task *t) {
     if (t->superseded) return data_in_task(t);
-    if (!rule_final(t) || !data_in_anonymous(t) || rule_is_oneshot(t->service)) return false;
-    const struct task *holder = anonymous_holder(t->service, t->slot);
+    if (!rule_final(t) || !data_in_anonymous_volumes(t) || rule_is_oneshot(t->service))
+        return false;
+    const struct task *holder = anonymous_volumes_holder(t->service, t->slot);
     return holder && holder->node != t->node;
 }
 
@@ -79,14 +80,14 @@ bool data_may_be_in_tasks(const struct service *svc, const struct spec_service *
 static const struct node *task_data_node(const struct service *svc, const struct spec_service *def,
                                          uint32_t slot, char what[static LOCALITY_TEXT_MAX]) {
     if (!data_may_be_in_tasks(svc, def)) return NULL;
-    const struct task *t = anonymous_holder(svc, slot);
-    if (t && data_in_anonymous(t) && !spec_is_global(def) && !rule_is_oneshot(svc)) {
+    const struct task *t = anonymous_volumes_holder(svc, slot);
+    if (t && data_in_anonymous_volumes(t) && !spec_is_global(def) && !rule_is_oneshot(svc)) {
         snprintf(what, LOCALITY_TEXT_MAX, "its anonymous volume");
         return t->node;
     }
     if (!microvm_disk_is_data(def->def) || spec_is_global(def)) return NULL;
     for (t = state_newest(svc, slot); t; t = t->older) {
-        if (t->superseded || !data_in_vm_disk(t) || !passes_root_to(t, def)) continue;
+        if (t->superseded || !data_in_vm_disk(t) || !rootfs_survives_under_def(t, def)) continue;
         snprintf(what, LOCALITY_TEXT_MAX, "its micro-VM's disk");
         return t->node;
     }
@@ -100,18 +101,18 @@ bool data_pins_task(const struct task *t, char *what) {
            (t->node && task_data_node(t->service, t->def, t->slot, what) == t->node);
 }
 
-const struct node *data_home(const struct state *s, const struct service *svc,
-                             const struct spec *spec, const struct spec_service *def, uint32_t slot,
-                             char what[static LOCALITY_TEXT_MAX]) {
-    const struct node *n = locality_home(s, svc, spec, def, slot, what);
+const struct node *data_required_node(const struct state *s, const struct service *svc,
+                                      const struct spec *spec, const struct spec_service *def,
+                                      uint32_t slot, char what[static LOCALITY_TEXT_MAX]) {
+    const struct node *n = locality_required_node(s, svc, spec, def, slot, what);
     return n ? n : task_data_node(svc, def, slot, what);
 }
 
 /* --- swaps ----------------------------------------------------------------------------------- */
 
 /* The newest task of the replica whose anonymous volumes F replaces, or NULL. */
-static struct task *replica_of_fill(const struct state *s, const Orlop__Swap *w,
-                                    const Orlop__SwapFill *f) {
+static struct task *task_of_replaced_volumes(const struct state *s, const Orlop__Swap *w,
+                                             const Orlop__SwapFill *f) {
     if (f->place->kind != ORLOP__SNAP_PLACE__KIND__ANONYMOUS) return NULL;
     const struct service *svc = state_service(s, w->app, f->place->service);
     return svc ? state_newest(svc, f->place->slot) : NULL;
@@ -120,8 +121,9 @@ static struct task *replica_of_fill(const struct state *s, const Orlop__Swap *w,
 int data_check_swap(const struct state *s, const Orlop__Swap *w, struct err *why) {
     for (size_t i = 0; i < w->n_fills; i++) {
         const Orlop__SwapFill *f = w->fills[i];
-        for (const struct task *t = f->was_here ? NULL : replica_of_fill(s, w, f); t; t = t->older)
-            if (data_in_anonymous(t) && str_eq(t->node->name, f->node))
+        for (const struct task *t = f->was_here ? NULL : task_of_replaced_volumes(s, w, f); t;
+             t = t->older)
+            if (data_in_anonymous_volumes(t) && str_eq(t->node->name, f->node))
                 return err_say(
                     why, -EBUSY,
                     "this would overwrite older anonymous volumes of %.40s on node %.40s; see "
@@ -131,42 +133,42 @@ int data_check_swap(const struct state *s, const Orlop__Swap *w, struct err *why
     return data_records_check_swap(s, w, why);
 }
 
-static bool swap_fills_node(const Orlop__Swap *w, const struct node *n) {
+static bool swap_writes_to_node(const Orlop__Swap *w, const struct node *n) {
     for (size_t i = 0; n && i < w->n_fills; i++)
         if (str_eq(w->fills[i]->node, n->name)) return true;
     return false;
 }
 
-/* A node that is down has no fill, so it still has the data that the restore W replaces. */
-static void supersede_unreachable(const struct state *s, const Orlop__Swap *w,
-                                  const Orlop__SnapPlace *place) {
+/* The restore W does not write to a node that is down, so that node keeps the old data. */
+static void supersede_data_on_down_nodes(const struct state *s, const Orlop__Swap *w,
+                                         const Orlop__SnapPlace *place) {
     const struct service *svc = state_service(s, w->app, place->service);
     for (struct task *t = svc ? state_newest(svc, place->slot) : NULL; t; t = t->older)
-        if (t->node && !t->node->up && !swap_fills_node(w, t->node) &&
-            (place->kind == ORLOP__SNAP_PLACE__KIND__ANONYMOUS ? data_in_anonymous(t)
+        if (t->node && !t->node->up && !swap_writes_to_node(w, t->node) &&
+            (place->kind == ORLOP__SNAP_PLACE__KIND__ANONYMOUS ? data_in_anonymous_volumes(t)
                                                                : data_in_vm_disk(t)))
             t->superseded = true;
 }
 
-int data__swapped(struct state *s, const Orlop__Swap *w) {
+int data__on_swap_applied(struct state *s, const Orlop__Swap *w) {
     if (s->rules < RULES_TASK_DATA) return 0;
     for (size_t i = 0; !w->back && i < w->n_fills; i++)
-        supersede_unreachable(s, w, w->fills[i]->place);
+        supersede_data_on_down_nodes(s, w, w->fills[i]->place);
     for (size_t i = 0; i < w->n_fills; i++) {
-        struct task *t = replica_of_fill(s, w, w->fills[i]);
-        const struct task *holder = t ? anonymous_holder(t->service, t->slot) : NULL;
+        struct task *t = task_of_replaced_volumes(s, w, w->fills[i]);
+        const struct task *holder = t ? anonymous_volumes_holder(t->service, t->slot) : NULL;
         for (; t; t = t->older)
             if (w->back ? t->more->orders.swap == w->id
-                        : t == holder && swap_fills_node(w, t->node))
+                        : t == holder && swap_writes_to_node(w, t->node))
                 t->anonymous_released = true;
     }
-    return data_records_swapped(s, w);
+    return data_records_on_swap_applied(s, w);
 }
 
 /* --- reports --------------------------------------------------------------------------------- */
 
 /* The agent gives a task the anonymous volumes of its predecessors on the same node. */
-static void release_inherited(const struct task *t) {
+static void release_predecessor_volumes(const struct task *t) {
     for (struct task *old = t->older; old; old = old->older)
         if (old->status.anonymous && old->node == t->node && rule_final(old) &&
             !data_outlives_task(old))
@@ -174,19 +176,20 @@ static void release_inherited(const struct task *t) {
 }
 
 /* If no start was reported, it is unknown whether T has anonymous volumes. */
-void data__orphaned(struct task *t) {
+void data__on_task_orphaned(struct task *t) {
     if (keeps_files(t) && !rule_is_oneshot(t->service) && (t->status.anonymous || !rule_started(t)))
         t->superseded = true;
 }
 
-void data__reported(struct task *t, const Orlop__TaskStatus *st) {
+void data__on_task_status(struct task *t, const Orlop__TaskStatus *st) {
     if (t->superseded && st->anonymous) task__set_anonymous(t, true);
     /* The node's last scan can finish after the task has ended. */
     if (st->anonymous && rule_final(t)) t->status.anonymous_unchanged = st->anonymous_unchanged;
     if (!state_version_at_least(t->service, RULES_TASK_DATA) || !t->status.anonymous) return;
     if (st->anonymous)
-        release_inherited(t);
-    else if (t != anonymous_holder(t->service, t->slot)) /* wait for its successor's report */
+        release_predecessor_volumes(t);
+    else if (t !=
+             anonymous_volumes_holder(t->service, t->slot)) /* wait for its successor's report */
         t->anonymous_released = true;
 }
 
@@ -199,13 +202,13 @@ void data__disk_lost(struct node *n) {
 }
 
 /* An older scheduler has dropped `anonymous_unchanged` from the reports, so E has the leader's values. */
-void data__upgrade(struct state *s, const Orlop__EntryRules *e) {
+void data__init_on_version_upgrade(struct state *s, const Orlop__EntryRules *e) {
     void *value;
     for (size_t i = 0; map_next(&s->tasks, &i, NULL, &value);) {
         struct task *t = value;
         t->status.anonymous_unchanged = false;
         if (!t->status.anonymous) continue;
-        release_inherited(t);
+        release_predecessor_volumes(t);
         if (t->newer && t->newer->more->orders.swap) t->anonymous_released = true;
     }
     for (size_t i = 0; i < e->n_anonymous_unchanged; i++) {

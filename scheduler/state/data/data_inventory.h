@@ -19,7 +19,7 @@ static inline bool data_outlives_task(const struct task *t) {
     return t->unsaved && t->forget;
 }
 /* Whether T has anonymous volumes with data that no user has asked to delete. */
-bool data_in_anonymous(const struct task *t);
+bool data_in_anonymous_volumes(const struct task *t);
 /* Whether T has the current or a diverged root disk of a micro-VM with `suspend_after`. */
 bool data_in_vm_disk(const struct task *t);
 /* Whether the newest definition of T's service replaces T, and the root disk of its micro-VM with `suspend_after`. */
@@ -32,19 +32,19 @@ bool data_has_diverged(const struct task *t);
 bool data_may_be_in_tasks(const struct service *svc, const struct spec_service *def);
 /* Whether T's replica is pinned to T's node. WHAT (LOCALITY_TEXT_MAX bytes, or NULL) gets the cause. */
 bool data_pins_task(const struct task *t, char *what);
-/* The only node on which a new task in SLOT finds its data, or NULL. WHAT is as for locality_home(). */
-const struct node *data_home(const struct state *s, const struct service *svc,
-                             const struct spec *spec, const struct spec_service *def, uint32_t slot,
-                             char what[static LOCALITY_TEXT_MAX]);
+/* The only node on which a new task in SLOT finds its data, or NULL. WHAT is as for locality_required_node(). */
+const struct node *data_required_node(const struct state *s, const struct service *svc,
+                                      const struct spec *spec, const struct spec_service *def,
+                                      uint32_t slot, char what[static LOCALITY_TEXT_MAX]);
 /* -EBUSY if the planned swap W would overwrite a diverged copy. */
 must_use int data_check_swap(const struct state *s, const Orlop__Swap *w, struct err *why);
 
 /* For apply: T's node has reported ST; T is replaced on a node that is down; the files of W are swapped; N has a new disk. */
-void data__reported(struct task *t, const Orlop__TaskStatus *st);
-void data__orphaned(struct task *t);
-must_use int data__swapped(struct state *s, const Orlop__Swap *w);
+void data__on_task_status(struct task *t, const Orlop__TaskStatus *st);
+void data__on_task_orphaned(struct task *t);
+must_use int data__on_swap_applied(struct state *s, const Orlop__Swap *w);
 void data__disk_lost(struct node *n);
 /* Migrates the tasks to RULES_TASK_DATA. */
-void data__upgrade(struct state *s, const Orlop__EntryRules *e);
+void data__init_on_version_upgrade(struct state *s, const Orlop__EntryRules *e);
 
 #endif

@@ -65,8 +65,8 @@ static bool contains_path(const Orlop__Snap *snap, const char *outer, const char
     return true;
 }
 
-bool data_is_in_part(const Orlop__DataEntry *e, const Orlop__Snap *snap,
-                     const Orlop__SnapPart *part) {
+bool data_is_in_snapshot_part(const Orlop__DataEntry *e, const Orlop__Snap *snap,
+                              const Orlop__SnapPart *part) {
     const Orlop__SnapPlace *p = part->place;
     if (e->diverged || (e->per_node && !str_eq(e->node, part->node))) return false;
     if (e->kind == DATA_KIND(VOLUME)) return str_eq(p->volume, e->name);
@@ -97,7 +97,7 @@ static bool selects_owner(const struct collector *c, const char *owner) {
 }
 
 /* Data that several services use is backed up if that holds for any of them. */
-static void collect(struct collector *c, Orlop__DataEntry e) {
+static void add_entry_if_selected(struct collector *c, Orlop__DataEntry e) {
     char key[DATA_KEY_MAX], owner[TENANT_FULL_MAX];
     if (!selects_owner(c, *e.app ? e.app : tenant_beside(e.name, DATA_NO_APP, owner)) ||
         (!str_empty(c->filter.node) && !str_eq(c->filter.node, e.node)) ||
@@ -115,12 +115,13 @@ static void collect(struct collector *c, Orlop__DataEntry e) {
 
 /* --- volumes --- */
 
-static void match_mounts(Orlop__DataEntry *e, const struct spec *p, const char *service) {
+static void set_service_from_mounts(Orlop__DataEntry *e, const struct spec *p,
+                                    const char *service) {
     const struct spec_service *found = spec_find(p, service);
     const Orlop__Service *def = found ? found->def : NULL;
     for (size_t k = 0; def && k < def->n_mounts && (!*e->service || *e->excluded); k++) {
         const Orlop__Volume *v = volname_mounted(p, def->mounts[k]);
-        if (!v || !volname_is(p, v, e->name)) continue;
+        if (!v || !volname_expands_to(p, v, e->name)) continue;
         e->service = def->name;
         e->per_node |= spec_is_global(found);
         e->excluded = v->n_options                ? stored_elsewhere
@@ -136,15 +137,15 @@ static void set_volume_user(Orlop__DataEntry *e, const struct app *a) {
     for (size_t i = 0; i < a->spec->app->n_services; i++) {
         const char *name = a->spec->app->services[i]->name;
         const struct service *svc = map_get(&a->services, name);
-        match_mounts(e, a->spec, name);
+        set_service_from_mounts(e, a->spec, name);
         if (svc && svc->update.good && a->state->rules >= RULES_ACCEPTED)
-            match_mounts(e, svc->update.good, name);
+            set_service_from_mounts(e, svc->update.good, name);
     }
 }
 
 static bool is_external(const struct spec *p, const char *volume) {
     for (size_t i = 0; i < p->app->n_volumes; i++)
-        if (volname_is(p, p->app->volumes[i], volume)) return p->app->volumes[i]->external;
+        if (volname_expands_to(p, p->app->volumes[i], volume)) return p->app->volumes[i]->external;
     return false;
 }
 
@@ -153,7 +154,7 @@ static void collect_volume(struct collector *c, Orlop__DataEntry e) {
     if (!str_empty(filter) && !tenant_same(filter, e.name)) return;
     const struct app *a = str_empty(filter) ? NULL : data_deployed_app(c->s, filter);
     if (a) set_volume_user(&e, a);
-    if (a && !*e.service && !volname_in(a->spec, e.name)) return;
+    if (a && !*e.service && !volname_is_in_spec(a->spec, e.name)) return;
     if (!a) a = volname_user(c->s, e.name, NULL);
     const struct app *other = a ? volname_user(c->s, e.name, a) : NULL;
     if (a && !other && a->remove_volumes && !is_external(a->spec, e.name)) return;
@@ -161,10 +162,10 @@ static void collect_volume(struct collector *c, Orlop__DataEntry e) {
     if (other && !*e.excluded) e.excluded = shared_volume;
     if (!a && data_deployed_app(c->s, e.app)) e.app = e.service = no_text;
     if (!a && str_eq(e.excluded, shared_volume)) e.excluded = no_text;
-    collect(c, e);
+    add_entry_if_selected(c, e);
 }
 
-static void collect_homes(struct collector *c) {
+static void collect_located_volumes(struct collector *c) {
     char name[LOCALITY_COPY_MAX], record_key[DATA_KEY_MAX];
     const char *key;
     void *value;
@@ -217,8 +218,9 @@ static void collect_binds(struct collector *c, const struct service *svc,
         Orlop__DataEntry e = entry_of_service(svc, def, n);
         e.kind = d.kind;
         e.name = d.name;
-        if (data_mount_omission(&d, &other)) e.excluded = outside_project;
-        if (!*e.excluded || (d.kind == DATA_KIND(BIND) && d.node_local)) collect(c, e);
+        if (data_mount_backup_exclusion(&d, &other)) e.excluded = outside_project;
+        if (!*e.excluded || (d.kind == DATA_KIND(BIND) && d.node_local))
+            add_entry_if_selected(c, e);
     }
 }
 
@@ -230,16 +232,16 @@ static void collect_task_parts(struct collector *c, const struct task *t, Orlop_
     e.slot = t->slot;
     e.task = t->id;
     e.kind = DATA_KIND(ANONYMOUS);
-    if (parts & UNSAVED_ANONYMOUS) collect(c, e);
+    if (parts & UNSAVED_ANONYMOUS) add_entry_if_selected(c, e);
     e.kind = DATA_KIND(VM_DISK);
-    if (parts & UNSAVED_DISK) collect(c, e);
+    if (parts & UNSAVED_DISK) add_entry_if_selected(c, e);
 }
 
 static void collect_task_data(struct collector *c, const struct task *t, Orlop__DataEntry e) {
     e.diverged = data_has_diverged(t);
     e.node_away = t->superseded && t->holds && !t->node->up;
     collect_task_parts(c, t, e,
-                       (data_in_anonymous(t) ? UNSAVED_ANONYMOUS : 0) |
+                       (data_in_anonymous_volumes(t) ? UNSAVED_ANONYMOUS : 0) |
                            (data_in_vm_disk(t) ? UNSAVED_DISK : 0));
 }
 
@@ -249,7 +251,7 @@ static void collect_unsaved(struct collector *c, const struct service *svc) {
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
         const bool removed = t->forget || t->slot > replicas;
-        const unsigned parts = removed || t->unsaved ? unsaved_parts(t, removed) : 0;
+        const unsigned parts = removed || t->unsaved ? unsaved_data_kinds_of_task(t, removed) : 0;
         if (!parts) continue;
         Orlop__DataEntry e = entry_of_service(svc, t->def, t->node);
         e.diverged = e.unsaved = true;
@@ -279,7 +281,8 @@ static void collect_service(struct collector *c, const struct service *svc) {
     }
     /* Such as a job, or a service that is scaled to zero. */
     if (!placed && !svc->oneoff)
-        collect_binds(c, svc, def, locality_home(c->s, svc, state_spec_of(svc), def, 1, what));
+        collect_binds(c, svc, def,
+                      locality_required_node(c->s, svc, state_spec_of(svc), def, 1, what));
 }
 
 static void collect_compose_files(struct collector *c, const struct app *a) {
@@ -297,11 +300,11 @@ static void collect_compose_files(struct collector *c, const struct app *a) {
                  file);
         /* Such as /dev/stdin, which means another file to the agent. */
         bool is_special = subpath_of(path, "/dev") || subpath_of(path, "/proc");
-        if (subpath_is_clean_absolute(path) && !is_special) collect(c, e);
+        if (subpath_is_clean_absolute(path) && !is_special) add_entry_if_selected(c, e);
     }
     size_t len = binds_project_directory(a, a->spec->app->services[0], &dir);
     snprintf(path, sizeof path, "%.*s/.env", (int) len, dir);
-    if (len && subpath_is_clean_absolute(path)) collect(c, e);
+    if (len && subpath_is_clean_absolute(path)) add_entry_if_selected(c, e);
 }
 
 static void collect_apps(struct collector *c) {
@@ -322,14 +325,15 @@ static void collect_apps(struct collector *c) {
 static void collect_records(struct collector *c) {
     const Orlop__DataEntry *e;
     for (size_t i = 0; (e = rows_next(&c->s->data_records, &i));) {
-        if (e->kind != DATA_KIND(VOLUME) && !data_deployed_app(c->s, e->app)) collect(c, *e);
+        if (e->kind != DATA_KIND(VOLUME) && !data_deployed_app(c->s, e->app))
+            add_entry_if_selected(c, *e);
         if (e->kind == DATA_KIND(VOLUME) && e->per_node) collect_volume(c, *e);
     }
     for (size_t i = 0; (e = rows_next(&c->s->data_diverged, &i));) {
         const struct node *n = state_node(c->s, e->node);
         Orlop__DataEntry copy = *e;
         copy.node_away = n && !n->up && n->down_ms <= e->since_unix_ms;
-        collect(c, copy);
+        add_entry_if_selected(c, copy);
     }
 }
 
@@ -337,7 +341,7 @@ int data_list(const struct state *s, struct data_filter filter, struct data_list
     struct collector c = {.s = s, .filter = filter, .arena = &ret->arena};
     *ret = (struct data_list){0};
     arena_init(&ret->arena, SIZE_MAX / 2); /* bounded by the state */
-    collect_homes(&c);
+    collect_located_volumes(&c);
     collect_apps(&c);
     collect_records(&c);
     ret->v = rows_list(&ret->arena, &c.entries, &ret->n);

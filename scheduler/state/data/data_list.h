@@ -43,8 +43,8 @@ int data_compare(const void *a, const void *b);
 /* "volume shop_data" */
 const char *data_describe(const Orlop__DataEntry *e, char buf[static DATA_TEXT_MAX]);
 /* Whether PART, of the snapshot SNAP, has a copy of E. */
-bool data_is_in_part(const Orlop__DataEntry *e, const Orlop__Snap *snap,
-                     const Orlop__SnapPart *part);
+bool data_is_in_snapshot_part(const Orlop__DataEntry *e, const Orlop__Snap *snap,
+                              const Orlop__SnapPart *part);
 /* Whether backups exclude E although no user has asked for that. */
 bool data_cannot_be_saved(const struct state *s, const Orlop__DataEntry *e);
 /* The app NAME, unless it is down or being removed. */

@@ -7,7 +7,8 @@
 #include "scheduler/state/swap_locks.h"
 
 static bool next_replica(struct data_mount *d) {
-    if (d->only_slot || !d->volume || d->slot >= volname_slots(d->volume, rule_replicas(d->svc)))
+    if (d->only_slot || !d->volume ||
+        d->slot >= volname_count_expansions(d->volume, rule_replicas(d->svc)))
         return false;
     d->slot++;
     return true;
@@ -33,21 +34,22 @@ bool data_mounts_next(struct data_mount *d) {
     } else {
         d->kind = binds_is_data(d->def->def, d->mount) ? DATA_KIND(BIND) : DATA_KIND(PROJECT_FILE);
         d->name = d->mount->source;
-        d->node_local = !locality_is_everywhere(d->mount);
+        d->node_local = !locality_is_system_mount(d->mount);
     }
     return true;
 }
 
-const struct task *swaps_placed(const struct service *svc, uint32_t slot) {
+const struct task *swaps_placed_task(const struct service *svc, uint32_t slot) {
     return swaps_last_assigned(rule_container(svc->app->state, svc, slot));
 }
 
 const struct node *swaps_bind_node(const struct service *svc, uint32_t slot) {
     char what[LOCALITY_TEXT_MAX];
-    const struct task *t = swaps_placed(svc, slot);
+    const struct task *t = swaps_placed_task(svc, slot);
     const struct spec_service *def = rule_wanted(svc);
     if (t) return t->node;
-    return def ? locality_home(svc->app->state, svc, state_spec_of(svc), def, slot, what) : NULL;
+    return def ? locality_required_node(svc->app->state, svc, state_spec_of(svc), def, slot, what)
+               : NULL;
 }
 
 const struct node *data_mount_node(const struct data_mount *d) {
@@ -55,11 +57,12 @@ const struct node *data_mount_node(const struct data_mount *d) {
     if (!d->volume) return swaps_bind_node(d->svc, d->slot);
     const char *home = spec_is_global(d->def) ? NULL : locality_node(s, d->name);
     if (home) return state_node(s, home);
-    const struct task *t = swaps_placed(d->svc, d->slot);
+    const struct task *t = swaps_placed_task(d->svc, d->slot);
     return t ? t->node : NULL;
 }
 
-enum data_omission data_mount_omission(const struct data_mount *d, const struct app **ret_other) {
+enum data_omission data_mount_backup_exclusion(const struct data_mount *d,
+                                               const struct app **ret_other) {
     const struct app *a = d->svc->app;
     *ret_other = NULL;
     if (!d->volume)

@@ -42,10 +42,11 @@ bool data_mounts_next(struct data_mount *d);
 /* NULL: no node has it yet. */
 const struct node *data_mount_node(const struct data_mount *d);
 /* For DATA_SHARED, *RET_OTHER is another app that uses it. */
-enum data_omission data_mount_omission(const struct data_mount *d, const struct app **ret_other);
+enum data_omission data_mount_backup_exclusion(const struct data_mount *d,
+                                               const struct app **ret_other);
 
 /* The task of SLOT whose node has the container's files; NULL: none has had a node. */
-const struct task *swaps_placed(const struct service *svc, uint32_t slot);
+const struct task *swaps_placed_task(const struct service *svc, uint32_t slot);
 /* The node that has the bind mounts of SLOT; NULL: unknown. */
 const struct node *swaps_bind_node(const struct service *svc, uint32_t slot);
 static inline bool data_has_backups_off(const Orlop__Service *def) {

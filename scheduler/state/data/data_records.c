@@ -120,7 +120,7 @@ const Orlop__DataEntry *data_records_find_loss(const struct state *s) {
 }
 
 /* A service waits for any other volume (locality.h). The scheduler cannot tell whether a host path has survived. */
-static bool restarts_empty(const Orlop__DataEntry *e) {
+static bool restarts_empty_after_loss(const Orlop__DataEntry *e) {
     return !e->diverged && !e->lost && !*e->excluded &&
            (*e->task || e->kind == DATA_KIND(BIND) ||
             (e->kind == DATA_KIND(VOLUME) && e->per_node));
@@ -134,13 +134,13 @@ static int record_loss(struct state *s, Orlop__DataEntry e) {
     return map_get(&s->data_diverged, data_key(&e, key)) ? 0 : add_record(s, &e);
 }
 
-int data_records_node_reset(struct state *s, const struct data_list *before) {
+int data_records_on_node_disk_lost(struct state *s, const struct data_list *before) {
     static char no_task[] = "";
     int r = 0;
     for (size_t i = 0; !r && s->rules >= RULES_DATA_RECORDS && i < before->n; i++) {
         Orlop__DataEntry e = *before->v[i];
         const bool on_host = e.kind == DATA_KIND(BIND) || e.kind == DATA_KIND(PROJECT_FILE);
-        const bool is_new_loss = restarts_empty(&e);
+        const bool is_new_loss = restarts_empty_after_loss(&e);
         e.task = no_task;
         e.node_away = false;
         if (data_is_loss(&e)) e.swap = 0; /* a running restore has lost its files too */
@@ -167,7 +167,7 @@ static bool is_host_path_of(const Orlop__DataEntry *e, const void *app) {
     return e->kind != DATA_KIND(VOLUME) && !e->diverged && str_eq(e->app, app);
 }
 
-/* What a lone container has mounted from the host belongs to no project. */
+/* The bind mounts of a standalone container belong to no project. */
 static bool outlives_app(const Orlop__DataEntry *e, const struct app *a) {
     return !*e->task && !e->diverged && (e->kind == DATA_KIND(VOLUME) || a->files || !*e->excluded);
 }
@@ -190,7 +190,7 @@ int data_records_app_removing(struct state *s, const struct app *a, bool volumes
 
 /* --- swaps --- */
 
-static bool fill_replaces(const Orlop__SwapFill *f, const Orlop__DataEntry *e) {
+static bool swap_item_overwrites_entry(const Orlop__SwapFill *f, const Orlop__DataEntry *e) {
     if (e->kind == DATA_KIND(VOLUME)) return str_eq(f->place->volume, e->name);
     const char *rest = e->kind == DATA_KIND(BIND) ? subpath_of(e->name, f->place->path) : NULL;
     return rest && (!*f->subpath || subpath_of(rest, f->subpath));
@@ -200,7 +200,8 @@ int data_records_check_swap(const struct state *s, const Orlop__Swap *w, struct 
     const Orlop__DataEntry *e;
     for (size_t i = 0; (e = rows_next(&s->data_diverged, &i));)
         for (size_t k = 0; k < w->n_fills; k++)
-            if (!e->lost && str_eq(w->fills[k]->node, e->node) && fill_replaces(w->fills[k], e))
+            if (!e->lost && str_eq(w->fills[k]->node, e->node) &&
+                swap_item_overwrites_entry(w->fills[k], e))
                 return err_say(why, -EBUSY,
                                "this would overwrite the diverged copy of %.100s on node %.64s; "
                                "see `orlop status`",
@@ -212,11 +213,12 @@ int data_records_check_swap(const struct state *s, const Orlop__Swap *w, struct 
 /* Records the copy of E that the fill F has left behind on a node that is down. */
 static int record_diverged(struct state *s, const Orlop__Swap *w, const Orlop__SwapFill *f,
                            Orlop__DataEntry e) {
-    if (e.diverged || e.per_node || f->was_lost || !fill_replaces(f, &e)) return 0;
+    if (e.diverged || e.per_node || f->was_lost || !swap_item_overwrites_entry(f, &e)) return 0;
     if (e.kind == DATA_KIND(VOLUME)) e.node = w->failover ? w->failover->from : f->awaited;
     const struct node *n = state_node(s, e.node);
     if (!n || str_eq(e.node, f->node) || (e.kind == DATA_KIND(BIND) && n->up)) return 0;
-    if (w->kind == ORLOP__SWAP__KIND__MOVE && n->up) return 0; /* it has removed its copy */
+    if (w->kind == ORLOP__SWAP__KIND__MOVE && n->up)
+        return 0; /* the source node has removed its copy */
     e.salvage = w->failover != NULL;
     e.diverged = true;
     e.lost = false;
@@ -252,14 +254,14 @@ static bool swap_replaces_loss(const Orlop__Swap *w, const Orlop__DataEntry *e) 
         const Orlop__SnapPlace *p = f->place;
         if (!*f->tree || f->if_missing) continue;
         if (e->kind == DATA_KIND(BIND)) {
-            if (fill_replaces(f, e) &&
+            if (swap_item_overwrites_entry(f, e) &&
                 (str_eq(f->node, e->node) || (!e->per_node && str_eq(w->app, e->app))))
                 return true;
             continue;
         }
         if (!f->bytes || *f->subpath) continue;
         if (e->kind == DATA_KIND(VOLUME)
-                ? fill_replaces(f, e) && str_eq(f->node, e->node)
+                ? swap_item_overwrites_entry(f, e) && str_eq(f->node, e->node)
                 : p->kind == kind && p->slot == e->slot && str_eq(p->service, e->service) &&
                       str_eq(w->app, e->app))
             return true;
@@ -290,7 +292,7 @@ void data_records_swap_done(struct state *s, const Orlop__Swap *w) {
     if (data_records_find_loss(s)) data_records_remove(s, is_restored_loss, w);
 }
 
-int data_records_swapped(struct state *s, const Orlop__Swap *w) {
+int data_records_on_swap_applied(struct state *s, const Orlop__Swap *w) {
     auto_data_list struct data_list list = {0};
     int r = 0;
     if (w->back) data_records_remove(s, diverged_in_swap, w);

@@ -29,13 +29,13 @@ must_use int data_records_put(struct state *s, const Orlop__DataEntry *e);
 must_use int data_records_add_global(struct state *s, const char *volume, const struct node *n);
 /* Call before A loses its tasks. VOLUMES: the user gives up its data. */
 must_use int data_records_app_removing(struct state *s, const struct app *a, bool volumes);
-must_use int data_records_swapped(struct state *s, const Orlop__Swap *w);
+must_use int data_records_on_swap_applied(struct state *s, const Orlop__Swap *w);
 /* A restore resolves a loss if SOURCE (may be NULL) is older, and only when it can no longer be undone. SOURCE may have
  * been deleted by then, so the first call stores W's ID in the loss's `swap`. */
 void data_records_swap_begun(struct state *s, const Orlop__Swap *w, const Orlop__Snap *source);
 void data_records_swap_done(struct state *s, const Orlop__Swap *w);
 /* A node has returned with an empty state directory. BEFORE lists what it had, with project files and losses. */
-must_use int data_records_node_reset(struct state *s, const struct data_list *before);
+must_use int data_records_on_node_disk_lost(struct state *s, const struct data_list *before);
 
 /* Removes the rows of both tables for which MATCHES is true, and project files that no data needs any more. */
 void data_records_remove(struct state *s,

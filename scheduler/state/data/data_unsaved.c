@@ -40,7 +40,7 @@ static bool is_disk_replaced(const struct task *t) {
     return t->newer && !str_eq(task_root(t->newer), task_root(t)) && !data_in_vm_disk(t);
 }
 
-static unsigned parts_to_keep(const struct task *t, bool removed) {
+static unsigned data_kinds_to_keep(const struct task *t, bool removed) {
     unsigned parts = 0;
     removed |= t->forget;
     if (removed && t->status.anonymous && !t->status.anonymous_unchanged &&
@@ -50,18 +50,18 @@ static unsigned parts_to_keep(const struct task *t, bool removed) {
     return parts && !is_disposable(t) && !is_scaled_in(t) ? parts : 0;
 }
 
-unsigned unsaved_parts(const struct task *t, bool removed) {
-    const unsigned parts = parts_to_keep(t, removed);
+unsigned unsaved_data_kinds_of_task(const struct task *t, bool removed) {
+    const unsigned parts = data_kinds_to_keep(t, removed);
     return parts && can_be_saved(t) ? parts : 0;
 }
 
 /* A task that has passed its anonymous volumes on is marked as such only from RULES_TASK_DATA on. */
 bool unsaved_would_be_lost(const struct task *t) {
-    return parts_to_keep(t, true) && !can_be_saved(t) && (!t->newer || !t->newer->node);
+    return data_kinds_to_keep(t, true) && !can_be_saved(t) && (!t->newer || !t->newer->node);
 }
 
 int unsaved__update(struct state *s, struct task *t, bool removed) {
-    const bool unsaved = unsaved_parts(t, removed) != 0;
+    const bool unsaved = unsaved_data_kinds_of_task(t, removed) != 0;
     /* If its replica is wanted again, it gets a new container, just as after T's deletion. */
     if (unsaved && removed) t->forget = t->renew = true;
     return unsaved__set(s, t, unsaved);
@@ -73,7 +73,7 @@ void unsaved__release(struct task *t, unsigned parts) {
     if (parts & UNSAVED_DISK) t->disk_released = true;
 }
 
-void unsaved__keep_running(struct service *svc) {
+void unsaved__cancel_data_removal(struct service *svc) {
     list_each (it, &svc->tasks) {
         struct task *t = list_entry(it, struct task, service_link);
         if (rule_lives(t)) t->anonymous_released = t->disk_released = false;

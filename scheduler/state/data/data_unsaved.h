@@ -16,7 +16,7 @@ enum {
 };
 
 /* The UNSAVED_* parts of T. REMOVED: as if its container had been removed. */
-unsigned unsaved_parts(const struct task *t, bool removed);
+unsigned unsaved_data_kinds_of_task(const struct task *t, bool removed);
 /* Whether T has such data, but its removal would delete it: T is a one-off, or its node or a scheduler is older. */
 bool unsaved_would_be_lost(const struct task *t);
 
@@ -25,7 +25,7 @@ must_use int unsaved__update(struct state *s, struct task *t, bool removed);
 /* For apply: PARTS of T are saved, or a user has asked to delete them. */
 void unsaved__release(struct task *t, unsigned parts);
 /* For apply: a deployment has cancelled the removal of SVC with its volumes. */
-void unsaved__keep_running(struct service *svc);
+void unsaved__cancel_data_removal(struct service *svc);
 /* Sets the flag, and maintains state.unsaved_tasks. */
 must_use int unsaved__set(struct state *s, struct task *t, bool unsaved);
 

@@ -27,7 +27,7 @@ static bool is_below(const char *path, const char *const *roots, size_t n) {
     return false;
 }
 
-bool locality_is_everywhere(const Orlop__Mount *m) {
+bool locality_is_system_mount(const Orlop__Mount *m) {
     static const char *const roots[] = {"/dev", "/etc/localtime", "/etc/timezone", "/etc/ssl",
                                         "/lib", "/proc",          "/run",          "/sys",
                                         "/usr", "/var/run"};
@@ -63,7 +63,7 @@ static const char *local_volume(const struct spec *spec, const Orlop__Service *d
 static bool needs_host_path(const Orlop__Service *def, char *what) {
     for (size_t i = 0; i < def->n_mounts; i++) {
         const Orlop__Mount *m = def->mounts[i];
-        if (m->kind != ORLOP__MOUNT__KIND__BIND || locality_is_everywhere(m)) continue;
+        if (m->kind != ORLOP__MOUNT__KIND__BIND || locality_is_system_mount(m)) continue;
         snprintf(what, LOCALITY_TEXT_MAX, "directory %s", m->source);
         return true;
     }
@@ -75,20 +75,21 @@ static bool needs_host_path(const Orlop__Service *def, char *what) {
     return false;
 }
 
-bool locality_is_bound(const Orlop__Service *def, char *what) {
+bool locality_needs_host_resource(const Orlop__Service *def, char *what) {
     if (needs_host_path(def, what)) return true;
     if (def->n_device_requests) snprintf(what, LOCALITY_TEXT_MAX, "its GPU");
     return def->n_device_requests > 0;
 }
 
 /* A CDI device pins a container only to a node that does not report its devices. */
-static bool is_bound_to(const struct node *n, const Orlop__Service *def, char *what) {
-    return def->n_device_requests && !devices_are_known(n) ? locality_is_bound(def, what)
+static bool is_pinned_by_host_resource(const struct node *n, const Orlop__Service *def,
+                                       char *what) {
+    return def->n_device_requests && !devices_are_known(n) ? locality_needs_host_resource(def, what)
                                                            : needs_host_path(def, what);
 }
 
 /* A static address that an unreachable node holds cannot move to another node. */
-static bool holds_address(const struct task *t, char *what) {
+static bool holds_static_address_on_down_node(const struct task *t, char *what) {
     const Orlop__Service *def = t->def->def;
     for (size_t i = 0; t->node && !t->node->up && i < def->n_networks; i++) {
         const Orlop__ServiceNetwork *use = def->networks[i];
@@ -108,7 +109,8 @@ bool locality_is_pinned(const struct task *t, char *what) {
         if (volume) snprintf(what, LOCALITY_TEXT_MAX, "volume %s", tenant_bare(volume));
         if (volume) return true;
     }
-    return is_bound_to(t->node, t->def->def, what) || holds_address(t, what);
+    return is_pinned_by_host_resource(t->node, t->def->def, what) ||
+           holds_static_address_on_down_node(t, what);
 }
 
 const char *locality_bind_key(const char *app, const char *service,
@@ -117,10 +119,10 @@ const char *locality_bind_key(const char *app, const char *service,
     return buf;
 }
 
-/* Where its bind mounts were moved or restored to, or else where its app was applied. For an app
- * from a remote client or an older release, where the service has been. */
-static const struct node *host_of(const struct state *s, const struct service *svc,
-                                  const Orlop__Service *def) {
+/* The node that SVC's bind mounts were moved or restored to, else the one its app was deployed from. For an app
+ * from a remote client or an older release, the node of SVC's last task. */
+static const struct node *node_of_bind_mounts(const struct state *s, const struct service *svc,
+                                              const Orlop__Service *def) {
     char key[LOCALITY_COPY_MAX];
     const char *service = def->oneoff ? def->oneoff->service : def->name;
     const char *name = locality_node(s, locality_bind_key(svc->app->name, service, key));
@@ -131,9 +133,9 @@ static const struct node *host_of(const struct state *s, const struct service *s
     return n;
 }
 
-const struct node *locality_volume_home(const struct state *s, const struct spec *spec,
-                                        const struct spec_service *def, uint32_t slot,
-                                        char what[static LOCALITY_TEXT_MAX]) {
+const struct node *locality_node_of_volumes(const struct state *s, const struct spec *spec,
+                                            const struct spec_service *def, uint32_t slot,
+                                            char what[static LOCALITY_TEXT_MAX]) {
     for (size_t i = 0; i < def->def->n_mounts; i++) {
         char buf[TEMPLATE_VOLUME_MAX];
         const char *volume = local_volume(spec, def->def, slot, i, buf);
@@ -144,16 +146,16 @@ const struct node *locality_volume_home(const struct state *s, const struct spec
     return NULL;
 }
 
-const struct node *locality_home(const struct state *s, const struct service *svc,
-                                 const struct spec *spec, const struct spec_service *def,
-                                 uint32_t slot, char what[static LOCALITY_TEXT_MAX]) {
+const struct node *locality_required_node(const struct state *s, const struct service *svc,
+                                          const struct spec *spec, const struct spec_service *def,
+                                          uint32_t slot, char what[static LOCALITY_TEXT_MAX]) {
     *what = '\0';
     if (spec_is_global(def)) return NULL; /* each node has its own */
-    const struct node *n = locality_volume_home(s, spec, def, slot, what);
+    const struct node *n = locality_node_of_volumes(s, spec, def, slot, what);
     if (n) return n;
     if (!def->def->n_device_requests && !needs_host_path(def->def, what)) return NULL;
-    n = host_of(s, svc, def->def);
-    return is_bound_to(n, def->def, what) ? n : NULL;
+    n = node_of_bind_mounts(s, svc, def->def);
+    return is_pinned_by_host_resource(n, def->def, what) ? n : NULL;
 }
 
 /* --- homes of volumes ------------------------------------------------------------------------ */
@@ -195,7 +197,7 @@ void locality_forget_node(struct state *s, const char *node) {
         if (str_eq(((const struct home *) home)->node, node)) locality_forget(s, volume);
 }
 
-const char *locality_named_on(const struct state *s, const struct node *n) {
+const char *locality_find_used_volume_on(const struct state *s, const struct node *n) {
     const char *volume;
     void *home;
     for (size_t i = 0; map_next(&s->homes, &i, &volume, &home);)
@@ -224,23 +226,25 @@ bool locality_removal_is_final(const struct state *s, const char *volume) {
     return tenant_of(volume).set && s->rules >= RULES_VOLUMES_ON_NODES;
 }
 
-/* KEY names a new volume or copy. Its old tombstone must go, or a node that receives it late would
+/* KEY names a new volume or copy. Its old tombstone must be removed, or a node that receives it late would
  * delete the new data. */
 static void cancel_removal(struct state *s, const char *key) {
     char volume[LOCALITY_COPY_MAX];
     snprintf(volume, sizeof volume, "%.*s", (int) strcspn(key, "/"), key);
-    state__volume_back(s, volume);
+    state__drop_volume_tombstone(s, volume);
 }
 
-int locality_remember(struct state *s, const char *volume, const char *node, uint64_t size_bytes) {
+int locality_record_volume_node(struct state *s, const char *volume, const char *node,
+                                uint64_t size_bytes) {
     if (locality_removal_is_final(s, volume) && !locality_node(s, volume))
         cancel_removal(s, volume);
     const char *old = locality_node(s, volume) ? NULL : home_to_evict(s, volume);
     if (old) locality_forget(s, old);
-    return locality_restore(s, volume, node, size_bytes);
+    return locality_insert_volume_record(s, volume, node, size_bytes);
 }
 
-int locality_restore(struct state *s, const char *volume, const char *node, uint64_t size_bytes) {
+int locality_insert_volume_record(struct state *s, const char *volume, const char *node,
+                                  uint64_t size_bytes) {
     size_t len = strlen(node) + 1;
     struct home *h = map_get(&s->homes, volume);
     if (h && size_bytes) h->size_bytes = size_bytes; /* it may have grown */
@@ -281,10 +285,10 @@ static int record_tenant_volume(struct state *s, const struct task *t, const cha
     uint64_t size_bytes = larger(v->external ? 0 : v->size_bytes, copy);
     if (v->external && !copy) return 0; /* nodes do not create external volumes */
     if (home ? !str_eq(home->node, node) : spec_is_global(t->def))
-        return locality_remember(s, key, node, size_bytes);
+        return locality_record_volume_node(s, key, node, size_bytes);
     size_bytes = larger(size_bytes, home);
     locality_forget(s, key);
-    return locality_remember(s, volume, node, size_bytes);
+    return locality_record_volume_node(s, volume, node, size_bytes);
 }
 
 int locality_record_task(struct state *s, const struct task *t) {
@@ -296,7 +300,7 @@ int locality_record_task(struct state *s, const struct task *t) {
         if (volume && tenant_of(volume).set && s->rules >= RULES_VOLUMES_ON_NODES)
             r = record_tenant_volume(s, t, volume, spec_volume(t->spec, key));
         else if (volume && !spec_is_global(t->def))
-            r = locality_remember(s, volume, t->node->name, size_of(s, t->spec, key));
+            r = locality_record_volume_node(s, volume, t->node->name, size_of(s, t->spec, key));
         else if (volume)
             r = data_records_add_global(s, volume, t->node);
     }
@@ -315,7 +319,7 @@ void locality_set_lost(struct state *s, const char *volume, bool lost) {
 
 /* Copies are dropped instead of marked lost: no task waits for them, and they must not count
  * against a quota. */
-void locality_lose_disk(struct state *s, const struct node *n) {
+void locality_mark_node_volumes_lost(struct state *s, const struct node *n) {
     const char *key;
     void *home;
     for (size_t i = 0; s->rules >= RULES_LOST_VOLUMES && map_next(&s->homes, &i, &key, &home);) {
@@ -332,7 +336,7 @@ bool locality_is_lost(const struct state *s, const char *volume) {
     return h && h->lost;
 }
 
-int locality_check_volume(const struct state *s, const char *volume, struct err *why) {
+int locality_check_volume_not_lost(const struct state *s, const char *volume, struct err *why) {
     if (!locality_is_lost(s, volume)) return 0;
     const char *node = locality_node(s, volume);
     return err_say(why, -ENODATA,
@@ -353,24 +357,26 @@ static int check_lost(const struct state *s, const struct task *t, const char *v
     if (!locality_is_lost(s, volume)) return 0;
     const struct node *home = state_node(s, locality_node(s, volume));
     bool is_meant = !spec_is_global(t->def) || (home && home->number == t->slot);
-    return is_meant ? locality_check_volume(s, volume, why) : 0;
+    return is_meant ? locality_check_volume_not_lost(s, volume, why) : 0;
 }
 
-static bool is_there_for(const struct state *s, const struct task *t, const char *volume) {
+static bool volume_exists_for_task(const struct state *s, const struct task *t,
+                                   const char *volume) {
     char key[LOCALITY_COPY_MAX];
     const struct node *n = spec_is_global(t->def) ? state_node_numbered(s, t->slot) : NULL;
     return locality_node(s, volume) ||
            (n && locality_node(s, locality_copy_key(volume, n->name, key)));
 }
 
-static int check_swapped(const struct state *s, const struct task *t, const char *volume,
-                         struct err *why) {
+static int check_volume_not_swap_locked(const struct state *s, const struct task *t,
+                                        const char *volume, struct err *why) {
     const Orlop__Swap *w = snaps_swap_of_volume(s, volume);
     if (!w || w->phase >= ORLOP__SWAP__PHASE__STARTING) return 0;
-    if (!snaps_swap_holds(w) && str_eq(w->app, t->service->app->name) && is_there_for(s, t, volume))
+    if (!snaps_swap_holds(w) && str_eq(w->app, t->service->app->name) &&
+        volume_exists_for_task(s, t, volume))
         return 0;
     return err_say(why, -ENODATA, "waits for the %s of app %s, which has locked volume %s",
-                   snaps_swap_word(w), tenant_bare(w->app), tenant_bare(volume));
+                   snaps_swap_kind_name(w), tenant_bare(w->app), tenant_bare(volume));
 }
 
 int locality_check_volumes(const struct task *t, struct err *why) {
@@ -380,16 +386,16 @@ int locality_check_volumes(const struct task *t, struct err *why) {
         char buf[TEMPLATE_VOLUME_MAX];
         const char *volume = local_volume(t->spec, t->def->def, t->slot, i, buf);
         if (volume) r = check_lost(s, t, volume, why);
-        if (volume && !r) r = check_swapped(s, t, volume, why);
+        if (volume && !r) r = check_volume_not_swap_locked(s, t, volume, why);
     }
     return r;
 }
 
 /* Refuses to create another copy of a tenant's volume on N. Older releases made such copies, so one
  * without a size is allowed while no tenant can be at its limit of homes. */
-int locality_check_copies(const struct state *s, const struct spec *spec,
-                          const struct spec_service *def, uint32_t slot, const struct node *n,
-                          struct err *why) {
+int locality_check_no_second_copy(const struct state *s, const struct spec *spec,
+                                  const struct spec_service *def, uint32_t slot,
+                                  const struct node *n, struct err *why) {
     if (!*spec->app->tenant || s->rules < RULES_VOLUMES_ON_NODES || spec_is_global(def)) return 0;
     for (size_t i = 0; i < def->def->n_mounts; i++) {
         char buf[TEMPLATE_VOLUME_MAX];
@@ -412,7 +418,7 @@ static bool has_unacked_removal(const struct state *s, const char *volume, uint6
     return false;
 }
 
-int locality_check_removals(const struct task *t, uint64_t acked_idx, struct err *why) {
+int locality_check_removals_acked(const struct task *t, uint64_t acked_idx, struct err *why) {
     const struct state *s = t->service->app->state;
     for (size_t i = 0; t->service->app->owner.set && i < t->def->def->n_mounts; i++) {
         char buf[TEMPLATE_VOLUME_MAX];

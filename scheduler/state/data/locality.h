@@ -27,10 +27,10 @@ bool locality_is_on(const struct state *s, const char *volume, const char *node)
 uint64_t locality_size_on(const struct state *s, const char *volume, const char *node);
 
 /* Whether the bind mount M, or the device at PATH, is equivalent on every node. */
-bool locality_is_everywhere(const Orlop__Mount *m);
+bool locality_is_system_mount(const Orlop__Mount *m);
 bool locality_is_common_device(const char *path);
 /* Whether DEF needs a host path or device. WHAT (LOCALITY_TEXT_MAX bytes) gets its description. */
-bool locality_is_bound(const Orlop__Service *def, char *what);
+bool locality_needs_host_resource(const Orlop__Service *def, char *what);
 bool locality_is_remote(const Orlop__Volume *v); /* on a file server */
 
 /* Whether T uses something on its node that outlives its container. WHAT (may be NULL) gets that, such as
@@ -38,37 +38,39 @@ bool locality_is_remote(const Orlop__Volume *v); /* on a file server */
 bool locality_is_pinned(const struct task *t, char *what);
 
 /* The node that a new task in SLOT is pinned to, or NULL. WHAT gets the resource that it needs, or "". */
-const struct node *locality_home(const struct state *s, const struct service *svc,
-                                 const struct spec *spec, const struct spec_service *def,
-                                 uint32_t slot, char what[static LOCALITY_TEXT_MAX]);
-/* The same for named volumes only. Placement uses rule_home(), which also considers swaps. */
-const struct node *locality_volume_home(const struct state *s, const struct spec *spec,
-                                        const struct spec_service *def, uint32_t slot,
-                                        char what[static LOCALITY_TEXT_MAX]);
+const struct node *locality_required_node(const struct state *s, const struct service *svc,
+                                          const struct spec *spec, const struct spec_service *def,
+                                          uint32_t slot, char what[static LOCALITY_TEXT_MAX]);
+/* The same for named volumes only. Placement uses rule_required_node(), which also considers swaps. */
+const struct node *locality_node_of_volumes(const struct state *s, const struct spec *spec,
+                                            const struct spec_service *def, uint32_t slot,
+                                            char what[static LOCALITY_TEXT_MAX]);
 
 bool locality_is_lost(const struct state *s, const char *volume);
 /* Return -ENODATA, with a remedy, if VOLUME or a volume that T mounts is lost. */
-must_use int locality_check_volume(const struct state *s, const char *volume, struct err *why);
+must_use int locality_check_volume_not_lost(const struct state *s, const char *volume,
+                                            struct err *why);
 must_use int locality_check_volumes(const struct task *t,
                                     struct err *why); /* or locked by a swap */
 /* -ENOSPC if a tenant's task would create on N a second copy of a volume, which no quota check has counted. */
-must_use int locality_check_copies(const struct state *s, const struct spec *spec,
-                                   const struct spec_service *def, uint32_t slot,
-                                   const struct node *n, struct err *why);
+must_use int locality_check_no_second_copy(const struct state *s, const struct spec *spec,
+                                           const struct spec_service *def, uint32_t slot,
+                                           const struct node *n, struct err *why);
 /* Whether the removal of a tenant's VOLUME is irrevocable. Cancelling it would leave files that no quota counts. */
 bool locality_removal_is_final(const struct state *s, const char *volume);
 /* -ENODATA if T would recreate such a volume, and its removal is later than ACKED_IDX. Planner only. */
-must_use int locality_check_removals(const struct task *t, uint64_t acked_idx, struct err *why);
+must_use int locality_check_removals_acked(const struct task *t, uint64_t acked_idx,
+                                           struct err *why);
 /* A volume of N that an app names; NULL: there is none. */
-const char *locality_named_on(const struct state *s, const struct node *n);
+const char *locality_find_used_volume_on(const struct state *s, const struct node *n);
 
 /* Records T's node as the home of its volumes. */
 must_use int locality_record_task(struct state *s, const struct task *t);
-must_use int locality_remember(struct state *s, const char *volume, const char *node,
-                               uint64_t size_bytes);
-/* locality_remember() for loading a Raft snapshot: it evicts nothing. */
-must_use int locality_restore(struct state *s, const char *volume, const char *node,
-                              uint64_t size_bytes);
+must_use int locality_record_volume_node(struct state *s, const char *volume, const char *node,
+                                         uint64_t size_bytes);
+/* locality_record_volume_node() for loading a Raft snapshot: it evicts nothing. */
+must_use int locality_insert_volume_record(struct state *s, const char *volume, const char *node,
+                                           uint64_t size_bytes);
 const char *locality_copy_key(const char *volume, const char *node,
                               char buf[static LOCALITY_COPY_MAX]);
 const char *locality_bind_key(const char *app, const char *service,
@@ -80,7 +82,7 @@ void locality_forget(struct state *s, const char *volume); /* or one copy, by it
 void locality_forget_everywhere(struct state *s, const char *volume);
 void locality_forget_node(struct state *s, const char *node);
 /* Marks the volumes on N as lost. */
-void locality_lose_disk(struct state *s, const struct node *n);
+void locality_mark_node_volumes_lost(struct state *s, const struct node *n);
 void locality_set_lost(struct state *s, const char *volume, bool lost);
 
 #endif

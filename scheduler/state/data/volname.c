@@ -24,11 +24,11 @@ const Orlop__Volume *volname_mounted(const struct spec *p, const Orlop__Mount *m
     return m->kind == ORLOP__MOUNT__KIND__VOLUME ? spec_volume(p, m->source) : NULL;
 }
 
-uint32_t volname_slots(const Orlop__Volume *v, uint32_t replicas) {
+uint32_t volname_count_expansions(const Orlop__Volume *v, uint32_t replicas) {
     return replicas > 1 && !template_has(v->name, TEMPLATE_TASK_SLOT) ? 1 : replicas;
 }
 
-static bool mounts(const Orlop__Service *def, const Orlop__Volume *v) {
+static bool service_mounts_volume(const Orlop__Service *def, const Orlop__Volume *v) {
     for (size_t i = 0; i < def->n_mounts; i++)
         if (def->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME &&
             str_eq(def->mounts[i]->source, v->key))
@@ -64,7 +64,7 @@ static bool matches_pattern(const char *pattern, const char *name) {
     return false;
 }
 
-/* Like volname_is, for templated names in a sealed P. If V is NULL, any volume matches. */
+/* Like volname_expands_to, for templated names in a sealed P. If V is NULL, any volume matches. */
 static bool matches_template(const struct spec *p, const Orlop__Volume *v, const char *name) {
     for (size_t i = 0; i < p->n_templates; i++)
         if ((!v || p->templates[i].volume == v) && matches_pattern(p->templates[i].pattern, name))
@@ -72,18 +72,18 @@ static bool matches_template(const struct spec *p, const Orlop__Volume *v, const
     return false;
 }
 
-bool volname_is(const struct spec *p, const Orlop__Volume *v, const char *name) {
+bool volname_expands_to(const struct spec *p, const Orlop__Volume *v, const char *name) {
     if (str_eq(v->name, name)) return true;
     if (!strstr(v->name, "{{")) return false;
     if (p->services) return matches_template(p, v, name);
     for (size_t i = 0; i < p->app->n_services; i++)
-        if (mounts(p->app->services[i], v) &&
+        if (service_mounts_volume(p->app->services[i], v) &&
             template_gives_volume(v->name, service_of(p->app->services[i]), name))
             return true;
     return false;
 }
 
-bool volname_of_task(const struct task *t, const char *name) {
+bool volname_is_mounted_by_task(const struct task *t, const char *name) {
     char buf[TEMPLATE_VOLUME_MAX];
     const Orlop__Service *def = t->def->def;
     for (size_t i = 0; i < def->n_mounts; i++) {
@@ -96,12 +96,12 @@ bool volname_of_task(const struct task *t, const char *name) {
 }
 
 /* Whether A's volumes are tracked per node, and its templated volumes count against a quota. */
-static bool is_counted(const struct app *a) {
+static bool is_tracked_for_quota(const struct app *a) {
     return a->owner.set && a->state->rules >= RULES_VOLUMES_ON_NODES;
 }
 
-static int add_known(const struct state *s, const struct app *a, const Orlop__Volume *v,
-                     struct strv *ret) {
+static int add_existing_volume_names(const struct state *s, const struct app *a,
+                                     const Orlop__Volume *v, struct strv *ret) {
     char name[TEMPLATE_VOLUME_MAX];
     const char *key;
     int r = 0;
@@ -116,11 +116,14 @@ static int add_known(const struct state *s, const struct app *a, const Orlop__Vo
 
 /* A global service's slots are node numbers. For a tenant only existing nodes are listed, as its
  * quota counts them. */
-static int add_wanted(const struct state *s, const struct app *a, const Orlop__Volume *v,
-                      const Orlop__Service *def, struct strv *ret) {
+static int add_replica_volume_names(const struct state *s, const struct app *a,
+                                    const Orlop__Volume *v, const Orlop__Service *def,
+                                    struct strv *ret) {
     char name[TEMPLATE_VOLUME_MAX];
-    bool global = def->mode == ORLOP__SERVICE__MODE__GLOBAL, counted = global && is_counted(a);
-    uint32_t last = global ? s->last_number : def->replicas, left = volname_slots(v, last);
+    bool global = def->mode == ORLOP__SERVICE__MODE__GLOBAL,
+         counted = global && is_tracked_for_quota(a);
+    uint32_t last = global ? s->last_number : def->replicas,
+             left = volname_count_expansions(v, last);
     int r = 0;
     if (counted && !def->replicas) return 0;
     for (uint32_t slot = 1; !r && left && slot <= last; slot++) {
@@ -144,30 +147,30 @@ static void sort_uniquely(struct strv *l) {
     l->n = kept;
 }
 
-int volname_list(const struct state *s, const struct app *a, const Orlop__Volume *v,
-                 struct strv *ret) {
+int volname_list_expansions(const struct state *s, const struct app *a, const Orlop__Volume *v,
+                            struct strv *ret) {
     if (!strstr(v->name, "{{")) return strv_add(ret, v->name);
-    int r = add_known(s, a, v, ret);
+    int r = add_existing_volume_names(s, a, v, ret);
     for (size_t i = 0; !r && i < a->spec->app->n_services; i++)
-        if (mounts(a->spec->app->services[i], v))
-            r = add_wanted(s, a, v, a->spec->app->services[i], ret);
+        if (service_mounts_volume(a->spec->app->services[i], v))
+            r = add_replica_volume_names(s, a, v, a->spec->app->services[i], ret);
     sort_uniquely(ret);
     return r;
 }
 
-static bool is_in(const struct spec *p, const char *name, uint64_t hash) {
+static bool spec_declares_volume(const struct spec *p, const char *name, uint64_t hash) {
     return spec_has_volume(p, name, hash) || matches_template(p, NULL, name);
 }
 
-bool volname_in(const struct spec *p, const char *name) {
-    return is_in(p, name, spec_hash_of(name));
+bool volname_is_in_spec(const struct spec *p, const char *name) {
+    return spec_declares_volume(p, name, spec_hash_of(name));
 }
 
 /* Searches SVC's rollback revision. Each service can have a different one, so for a tenant only the
  * service's own templates are checked. */
-static bool is_in_good(const struct service *svc, const char *name, uint64_t hash) {
+static bool is_in_last_good_spec(const struct service *svc, const char *name, uint64_t hash) {
     const struct spec *p = svc->update.good;
-    if (!is_counted(svc->app)) return is_in(p, name, hash);
+    if (!is_tracked_for_quota(svc->app)) return spec_declares_volume(p, name, hash);
     const struct spec_service *def = p->n_templates ? spec_find(p, svc->name) : NULL;
     for (uint32_t i = 0; def && i < def->n_templates; i++)
         if (matches_pattern(p->templates[def->first_template + i].pattern, name)) return true;
@@ -175,18 +178,18 @@ static bool is_in_good(const struct service *svc, const char *name, uint64_t has
 }
 
 /* Whether A uses VOLUME now, or would after a failed update rolls back. */
-static bool names_volume(const struct app *a, const char *volume, uint64_t hash) {
+static bool app_uses_volume(const struct app *a, const char *volume, uint64_t hash) {
     const struct spec *seen = NULL; /* services often share a rollback revision */
     void *value;
     if (a->owner.set && !tenant_same(a->name, volume)) return false;
-    if (is_in(a->spec, volume, hash)) return true;
+    if (spec_declares_volume(a->spec, volume, hash)) return true;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;
         if (svc->update.good && svc->update.good != seen) {
-            if (is_in_good(svc, volume, hash)) return true;
-            if (!is_counted(a)) seen = svc->update.good;
+            if (is_in_last_good_spec(svc, volume, hash)) return true;
+            if (!is_tracked_for_quota(a)) seen = svc->update.good;
         }
-        if (svc->oneoff && is_in(svc->oneoff, volume, hash)) return true;
+        if (svc->oneoff && spec_declares_volume(svc->oneoff, volume, hash)) return true;
     }
     return false;
 }
@@ -200,7 +203,7 @@ static bool has_released(const struct app *a, const char *volume) {
         const struct service *svc = value;
         list_each (it, &svc->tasks) {
             const struct task *t = list_entry(it, struct task, service_link);
-            if (!t->node || t->node->up || volname_of_task(t, volume)) return false;
+            if (!t->node || t->node->up || volname_is_mounted_by_task(t, volume)) return false;
         }
     }
     return true;
@@ -210,12 +213,12 @@ const struct app *volname_user(const struct state *s, const char *volume, const 
     const uint64_t hash = spec_hash_of(volume);
     void *value;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);)
-        if (value != but && names_volume(value, volume, hash) && !has_released(value, volume))
+        if (value != but && app_uses_volume(value, volume, hash) && !has_released(value, volume))
             return value;
     return NULL;
 }
 
-int volname_older(const struct app *a, struct index *ret) {
+int volname_collect_old_running_specs(const struct app *a, struct index *ret) {
     list_each (at, &a->state->services_changed) {
         const struct service *svc = list_entry(at, struct service, changed);
         if (!tenant_same(a->name, svc->app->name)) continue;
@@ -228,10 +231,10 @@ int volname_older(const struct app *a, struct index *ret) {
     return 0;
 }
 
-const struct app *volname_older_user(const struct index *older, const char *volume) {
+const struct app *volname_find_app_in_old_specs(const struct index *older, const char *volume) {
     const uint64_t hash = spec_hash_of(volume);
     const struct task *t;
     for (size_t i = 0; (t = index_next(older, &i));)
-        if (is_in(t->spec, volume, hash)) return t->service->app;
+        if (spec_declares_volume(t->spec, volume, hash)) return t->service->app;
     return NULL;
 }

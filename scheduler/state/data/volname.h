@@ -14,23 +14,23 @@ const char *volname_of(const Orlop__Volume *v, const Orlop__Service *def, uint32
 /* NULL unless M mounts a named volume. */
 const Orlop__Volume *volname_mounted(const struct spec *p, const Orlop__Mount *m);
 /* How many slots must be expanded to get all of V's names. */
-uint32_t volname_slots(const Orlop__Volume *v, uint32_t replicas);
+uint32_t volname_count_expansions(const Orlop__Volume *v, uint32_t replicas);
 /* Whether V expands to NAME for any current or former replica. */
-bool volname_is(const struct spec *p, const Orlop__Volume *v, const char *name);
+bool volname_expands_to(const struct spec *p, const Orlop__Volume *v, const char *name);
 /* Appends V's expanded names for current replicas, and for former ones whose location is known. No duplicates; the
  * order is deterministic. -ENOMEM. */
-must_use int volname_list(const struct state *s, const struct app *a, const Orlop__Volume *v,
-                          struct strv *ret);
+must_use int volname_list_expansions(const struct state *s, const struct app *a,
+                                     const Orlop__Volume *v, struct strv *ret);
 
 /* The sealed revision P names the volume of this full NAME. */
-bool volname_in(const struct spec *p, const char *name);
+bool volname_is_in_spec(const struct spec *p, const char *name);
 /* An app, not BUT (may be NULL), that names the volume of this full name; NULL = none. */
 const struct app *volname_user(const struct state *s, const char *volume, const struct app *but);
 /* Fills the empty RET with one task for each older revision that A's tenant still runs. -ENOMEM. */
-must_use int volname_older(const struct app *a, struct index *ret);
+must_use int volname_collect_old_running_specs(const struct app *a, struct index *ret);
 /* The app of one of these that names VOLUME; NULL: none does. */
-const struct app *volname_older_user(const struct index *older, const char *volume);
+const struct app *volname_find_app_in_old_specs(const struct index *older, const char *volume);
 /* T mounts the volume NAME. */
-bool volname_of_task(const struct task *t, const char *name);
+bool volname_is_mounted_by_task(const struct task *t, const char *name);
 
 #endif

@@ -13,16 +13,17 @@ static struct block *page_of(const struct network *n, uint32_t address) {
     return index_get(&n->blocks, address / PAGE_ADDRESSES);
 }
 
-static size_t place_of(uint32_t address) {
+static size_t block_index_in_page(uint32_t address) {
     return address % PAGE_ADDRESSES / BLOCK_SIZE;
 }
 
 const struct block *blocks_of(const struct network *n, uint32_t address) {
     const struct block *page = page_of(n, address);
-    return page && page[place_of(address)].held ? &page[place_of(address)] : NULL;
+    return page && page[block_index_in_page(address)].held ? &page[block_index_in_page(address)]
+                                                           : NULL;
 }
 
-size_t blocks_most(const struct network *n) {
+size_t blocks_count_upper_bound(const struct network *n) {
     return n->blocks.n * PAGE_BLOCKS;
 }
 
@@ -80,7 +81,8 @@ static void set_holder(struct state *s, struct network *n, struct block *b, uint
     if ((news || affects_routes(b)) && map_len(&s->nodes) > 1) state__touch_network(s, n);
 }
 
-int blocks_take(struct state *s, struct network *n, uint32_t address, const struct node *node) {
+int blocks_assign_address(struct state *s, struct network *n, uint32_t address,
+                          const struct node *node) {
     struct block *page = page_of(n, address);
     if (!page) {
         page = mem_array(PAGE_BLOCKS, sizeof *page);
@@ -89,17 +91,17 @@ int blocks_take(struct state *s, struct network *n, uint32_t address, const stru
             return -ENOMEM;
         }
     }
-    struct block *b = &page[place_of(address)];
+    struct block *b = &page[block_index_in_page(address)];
     b->address = blocks_first(address);
     ensure(!b->holders[address - b->address]);
     set_holder(s, n, b, address, node->number);
     return 0;
 }
 
-void blocks_leave(struct state *s, struct network *n, uint32_t address) {
+void blocks_release_address(struct state *s, struct network *n, uint32_t address) {
     struct block *page = page_of(n, address);
     if (!blocks_of(n, address)) return;
-    set_holder(s, n, &page[place_of(address)], address, 0);
+    set_holder(s, n, &page[block_index_in_page(address)], address, 0);
     for (size_t i = 0; i < PAGE_BLOCKS; i++)
         if (page[i].held) return;
     mem_free(index_del(&n->blocks, address / PAGE_ADDRESSES));

@@ -17,9 +17,9 @@ struct block {
 };
 
 /* Record that a task on NODE acquired or released ADDRESS, and notify nodes of changed IP routes. */
-must_use int blocks_take(struct state *s, struct network *n, uint32_t address,
-                         const struct node *node);
-void blocks_leave(struct state *s, struct network *n, uint32_t address);
+must_use int blocks_assign_address(struct state *s, struct network *n, uint32_t address,
+                                   const struct node *node);
+void blocks_release_address(struct state *s, struct network *n, uint32_t address);
 void blocks_fini(struct network *n);
 
 /* The number of the node whose task has ADDRESS; 0: none has. */
@@ -27,13 +27,13 @@ uint32_t blocks_holder(const struct network *n, uint32_t address);
 /* The block of ADDRESS; NULL if it is unused. */
 const struct block *blocks_of(const struct network *n, uint32_t address);
 
-/* Iterates over used blocks in no order; NULL at the end. W starts zeroed. blocks_most() bounds their number. */
+/* Iterates over used blocks in no order; NULL at the end. W starts zeroed. blocks_count_upper_bound() bounds their number. */
 struct blocks_walk {
     const struct block *page;
     size_t pos, left;
 };
 const struct block *blocks_next(const struct network *n, struct blocks_walk *w);
-size_t blocks_most(const struct network *n);
+size_t blocks_count_upper_bound(const struct network *n);
 
 static inline uint32_t blocks_first(uint32_t address) {
     return address & ~(uint32_t) (BLOCK_SIZE - 1);

@@ -77,7 +77,7 @@ void net_expire(struct state *s) {
 int net_hold(struct state *s, struct network *n, uint32_t address, const struct node *node) {
     if (state_holding(s, n->id, address))
         forget(s, index_get(&s->addresses, index_pair(n->id, address)));
-    int r = blocks_take(s, n, address, node);
+    int r = blocks_assign_address(s, n, address, node);
     if (r < 0) return r;
     n->n_users++;
     n->next_host = (address & ~net_mask(n->prefix_len)) + 1;
@@ -128,14 +128,14 @@ bool net_is_compatible(const struct state *s, const struct network *n, const Orl
 int net_check_pools(const struct state *s, uint32_t subnet, uint32_t prefix_len, struct err *why) {
     const struct pools *p = &s->pools;
     char text[POOLS_CIDR_MAX], pool[POOLS_CIDR_MAX];
-    pools_cidr(subnet, prefix_len, text);
+    pools_format_cidr(subnet, prefix_len, text);
     if (value_subnets_overlap(subnet, prefix_len, p->vips, p->vips_len))
         return err_say(why, -EINVAL, "subnet %s overlaps the services' virtual addresses, %s", text,
-                       pools_cidr(p->vips, p->vips_len, pool));
+                       pools_format_cidr(p->vips, p->vips_len, pool));
     if (prefix_len <= p->networks_len &&
         value_subnets_overlap(subnet, prefix_len, p->networks, p->networks_len))
         return err_say(why, -EINVAL, "subnet %s covers the whole default address pool, %s", text,
-                       pools_cidr(p->networks, p->networks_len, pool));
+                       pools_format_cidr(p->networks, p->networks_len, pool));
     return 0;
 }
 
@@ -292,7 +292,7 @@ int net_widen(struct state *s, struct network *n, uint32_t prefix_len) {
 static int say_used_up(const struct state *s, struct err *why) {
     char pool[POOLS_CIDR_MAX];
     return err_say(why, -ENOSPC, "no subnet is free in the pool %s",
-                   pools_cidr(s->pools.networks, s->pools.networks_len, pool));
+                   pools_format_cidr(s->pools.networks, s->pools.networks_len, pool));
 }
 
 static bool is_named_by(const Orlop__App *app, uint32_t subnet) {
@@ -323,7 +323,7 @@ bool net_node_meets(const struct state *s, const struct node *n, size_t i,
     const Orlop__Reach *m = n->inventory->reaches[i];
     struct host_subnet r = {.subnet = m->subnet, .prefix_len = m->prefix_len};
     snprintf(r.by, sizeof r.by, "%s", m->by);
-    return pools_overlap(&s->pools, &r, ret);
+    return pools_describe_overlap(&s->pools, &r, ret);
 }
 
 int apply__pools(struct state *s, const struct pools *p, struct err *why) {
@@ -510,7 +510,7 @@ static int delete_network(struct state *s, struct network *n) {
     if (map_get(&s->network_names, name) == n) map_del(&s->network_names, name);
     index_del(&s->networks, n->id);
     let_rest(s, 0, n->subnet, s->applied_idx, n->tenant);
-    int r = state__tomb(s, TOMB_NETWORK, n->id, NULL, NULL);
+    int r = state__add_tombstone(s, TOMB_NETWORK, n->id, NULL, NULL);
     net_free_network(n);
     return r;
 }
@@ -551,7 +551,7 @@ int net_release(struct state *s, uint32_t network, uint32_t address, uint64_t ba
     int r = hold(s, n->id, address); /* what rests has a row */
     if (r < 0) return r;
     let_rest(s, n->id, address, barrier_idx, ""); /* its own network's */
-    blocks_leave(s, n, address);
+    blocks_release_address(s, n, address);
     net_ipv6_release(s, n, address);
     return leave(s, n);
 }
@@ -654,7 +654,7 @@ int net_drop_vips(struct state *s, struct service *svc,
             continue;
         }
         let_rest(s, 0, v.address, s->applied_idx, svc->app->spec->app->tenant);
-        r = state__tomb(s, TOMB_SERVICE, state_view_id(svc, v.network), NULL, NULL);
+        r = state__add_tombstone(s, TOMB_SERVICE, state_view_id(svc, v.network), NULL, NULL);
         if (!r) r = leave(s, state_network(s, v.network));
     }
     svc->n_vips = kept;

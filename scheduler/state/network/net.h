@@ -47,7 +47,7 @@ must_use int net_check_room_beside(const struct state *s, const Orlop__App *app,
 
 /* Whether any node reports an address, IP route or name server in the subnet. */
 bool net_is_reached(const struct state *s, uint32_t subnet, uint32_t prefix_len);
-/* Whether entry I of N's `reaches` overlaps a pool. If so, RET gets the message of pools_overlap(). */
+/* Whether entry I of N's `reaches` overlaps a pool. If so, RET gets the message of pools_describe_overlap(). */
 bool net_node_meets(const struct state *s, const struct node *n, size_t i,
                     char ret[static POOLS_TEXT_MAX]);
 

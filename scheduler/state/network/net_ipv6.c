@@ -9,7 +9,7 @@
 #include "proto/base/str.h"
 #include "scheduler/state/changes.h"
 
-static char *text_in(struct arena *a, const struct cidr *c) {
+static char *cidr_to_arena_string(struct arena *a, const struct cidr *c) {
     char text[CIDR_TEXT_MAX];
     return arena_strdup(a, cidr_text(c, text));
 }
@@ -25,12 +25,12 @@ int net_ipv6_init(struct network *n, const Orlop__Ipv6Config *config) {
     v6->aux = arena_alloc(&v6->arena, (config->n_aux_addresses + 1) * sizeof *v6->aux);
     if (!c || !v6->aux) return -ENOMEM;
     const struct cidr pooled = ipv6_pool_subnet(n->id);
-    if (!*c->subnet && !(c->subnet = text_in(&v6->arena, &pooled))) return -ENOMEM;
+    if (!*c->subnet && !(c->subnet = cidr_to_arena_string(&v6->arena, &pooled))) return -ENOMEM;
     if (!ipv6_network_parse(c, &v6->parsed)) return -EINVAL;
     for (size_t i = 0; i < c->n_aux_addresses; i++)
         if (!ipv6_parse(c->aux_addresses[i], &v6->aux[i])) return -EINVAL;
     qsort(v6->aux, c->n_aux_addresses, sizeof *v6->aux, cidr_compare);
-    c->gateway = text_in(&v6->arena, &v6->parsed.gateway);
+    c->gateway = cidr_to_arena_string(&v6->arena, &v6->parsed.gateway);
     return c->gateway ? 0 : -ENOMEM;
 }
 
@@ -73,15 +73,15 @@ static struct ipv6_static *static_of(const struct net_ipv6 *v6, uint32_t ipv4) {
 
 bool net_ipv6_automatic_is_free(const struct network *n, uint32_t ipv4) {
     if (!n->ipv6) return true;
-    const struct cidr address = ipv6_automatic(&n->ipv6->parsed, ipv4);
+    const struct cidr address = ipv6_derive_from_ipv4(&n->ipv6->parsed, ipv4);
     return cidr_compare(&address, &n->ipv6->parsed.gateway) != 0 && !is_aux(n->ipv6, &address) &&
            !static_holder(n->ipv6, &address);
 }
 
-uint32_t net_ipv6_automatic_owner(const struct network *n, const char *text) {
+uint32_t net_ipv6_automatic_to_ipv4(const struct network *n, const char *text) {
     struct cidr address;
     if (!n->ipv6 || !ipv6_parse(text, &address)) return 0;
-    return ipv6_automatic_owner(&n->ipv6->parsed, n->subnet, n->prefix_len, &address);
+    return ipv6_recover_ipv4(&n->ipv6->parsed, n->subnet, n->prefix_len, &address);
 }
 
 int net_ipv6_check_free(const struct network *n, uint32_t ipv4, const Orlop__ServiceNetwork *use,
@@ -95,15 +95,15 @@ int net_ipv6_check_free(const struct network *n, uint32_t ipv4, const Orlop__Ser
                          "the automatic IPv6 address in network %s is in use: set an ipv6_address",
                          n->name);
     if (!n->ipv6) return err_say(why, -EINVAL, "network %s has no IPv6", n->name);
-    uint32_t owner = net_ipv6_automatic_owner(n, use->ipv6_address);
+    uint32_t owner = net_ipv6_automatic_to_ipv4(n, use->ipv6_address);
     if (static_holder(n->ipv6, &address) ||
         (owner && blocks_holder(n, owner) && !static_of(n->ipv6, owner)))
         return err_say(why, -EADDRINUSE, "address %s is in use", use->ipv6_address);
     return ipv6_check_static(n->ipv6->config, use->ipv6_address, why);
 }
 
-int net_ipv6_hold(struct state *s, struct network *n, uint32_t ipv4,
-                  const Orlop__ServiceNetwork *use) {
+int net_ipv6_reserve_static(struct state *s, struct network *n, uint32_t ipv4,
+                            const Orlop__ServiceNetwork *use) {
     struct ipv6_static held = {.ipv4 = ipv4};
     if (!n->ipv6 || !ipv6_parse(use->ipv6_address, &held.address)) return 0;
     state__touch_network(s, n);
@@ -117,7 +117,8 @@ void net_ipv6_release(struct state *s, struct network *n, uint32_t ipv4) {
     state__touch_network(s, n);
 }
 
-bool net_ipv6_satisfies(const struct network *n, uint32_t ipv4, const Orlop__ServiceNetwork *use) {
+bool net_ipv6_matches_static_setting(const struct network *n, uint32_t ipv4,
+                                     const Orlop__ServiceNetwork *use) {
     struct cidr address;
     if (!ipv6_parse(use->ipv6_address, &address)) return !static_of(n->ipv6, ipv4);
     return n->ipv6 && static_holder(n->ipv6, &address) == ipv4;
@@ -131,14 +132,14 @@ char *net_ipv6_task_address(const struct state *s, const struct task *t, size_t 
     const struct network *n = state_network(s, t->addresses[i].network);
     const Orlop__Service *def = t->def->def;
     if (!n || !n->ipv6) return none;
-    struct cidr address = ipv6_automatic(&n->ipv6->parsed, t->addresses[i].address);
+    struct cidr address = ipv6_derive_from_ipv4(&n->ipv6->parsed, t->addresses[i].address);
     if (i < def->n_networks) (void) ipv6_parse(def->networks[i]->ipv6_address, &address);
-    return text_in(a, &address);
+    return cidr_to_arena_string(a, &address);
 }
 
 Orlop__TaskAddress **net_ipv6_task_addresses(const struct state *s, const struct task *t,
                                              struct arena *a) {
-    Orlop__TaskAddress **v = task_addresses_in(t, a);
+    Orlop__TaskAddress **v = task_addresses_to_messages(t, a);
     for (size_t i = 0; v && i < t->n_addresses; i++)
         if (!(v[i]->address6 = net_ipv6_task_address(s, t, i, a))) return NULL;
     return v;
@@ -154,7 +155,7 @@ int net_ipv6_fill_view(const struct network *n, struct arena *a, Orlop__ViewNetw
     for (size_t i = 0; i < count; i++) {
         orlop__task_address__init(&v[i]);
         v[i].address = n->ipv6->statics.v[i].ipv4;
-        v[i].address6 = text_in(a, &n->ipv6->statics.v[i].address);
+        v[i].address6 = cidr_to_arena_string(a, &n->ipv6->statics.v[i].address);
         if (!v[i].address6) return -ENOMEM;
         out->static_ipv6[out->n_static_ipv6++] = &v[i];
     }

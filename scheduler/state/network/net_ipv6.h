@@ -24,20 +24,21 @@ bool net_ipv6_is_compatible(const struct network *n, const Orlop__Ipv6Config *co
 /* False if the automatic address of IPV4 is the gateway, an aux address, or held as a static address. */
 bool net_ipv6_automatic_is_free(const struct network *n, uint32_t ipv4);
 /* Returns the IPv4 address whose automatic address is TEXT, or 0. */
-uint32_t net_ipv6_automatic_owner(const struct network *n, const char *text);
+uint32_t net_ipv6_automatic_to_ipv4(const struct network *n, const char *text);
 
 /* Checks the IPv6 address that a task would get with IPV4: static if USE has an ipv6_address, or automatic. */
 must_use int net_ipv6_check_free(const struct network *n, uint32_t ipv4,
                                  const Orlop__ServiceNetwork *use, struct err *why);
-must_use int net_ipv6_hold(struct state *s, struct network *n, uint32_t ipv4,
-                           const Orlop__ServiceNetwork *use);
+must_use int net_ipv6_reserve_static(struct state *s, struct network *n, uint32_t ipv4,
+                                     const Orlop__ServiceNetwork *use);
 void net_ipv6_release(struct state *s, struct network *n, uint32_t ipv4);
 /* Whether the holder of IPV4 already has the address that USE requests. */
-bool net_ipv6_satisfies(const struct network *n, uint32_t ipv4, const Orlop__ServiceNetwork *use);
+bool net_ipv6_matches_static_setting(const struct network *n, uint32_t ipv4,
+                                     const Orlop__ServiceNetwork *use);
 
 /* These allocate in A, and return NULL or -ENOMEM if it is full. The first returns "" without IPv6. */
 char *net_ipv6_task_address(const struct state *s, const struct task *t, size_t i, struct arena *a);
-/* Like task_addresses_in, with `address6`. */
+/* Like task_addresses_to_messages, with `address6`. */
 Orlop__TaskAddress **net_ipv6_task_addresses(const struct state *s, const struct task *t,
                                              struct arena *a);
 must_use int net_ipv6_fill_view(const struct network *n, struct arena *a, Orlop__ViewNetwork *out);

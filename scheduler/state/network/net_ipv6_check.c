@@ -39,7 +39,7 @@ int net_ipv6_check_new(const struct state *s, const char *tenant, const Orlop__N
     return 0;
 }
 
-static int check_siblings(const Orlop__App *app, size_t i, struct err *why) {
+static int check_no_overlap_within_app(const Orlop__App *app, size_t i, struct err *why) {
     struct ipv6_network a, b;
     if (!ipv6_network_parse(app->networks[i]->ipv6, &a)) return 0;
     for (size_t k = 0; k < i; k++)
@@ -50,8 +50,8 @@ static int check_siblings(const Orlop__App *app, size_t i, struct err *why) {
 }
 
 /* Validation has covered the app's own networks. */
-static int check_external(const struct state *s, const struct spec *p,
-                          const Orlop__ServiceNetwork *use, struct err *why) {
+static int check_static_on_external_network(const struct state *s, const struct spec *p,
+                                            const Orlop__ServiceNetwork *use, struct err *why) {
     if (!*use->ipv6_address || !spec_network(p, use->network)->external) return 0;
     const struct network *n = state_network_of(s, p, use->network);
     return ipv6_check_static(n && n->ipv6 ? n->ipv6->config : NULL, use->ipv6_address, why);
@@ -67,10 +67,10 @@ int net_ipv6_check_spec(const struct state *s, const struct app *a, const struct
         const struct network *n = state_network_of(s, p, def->key);
         bool kept = n && !n->retired && str_eq(n->key, def->key) && net_is_compatible(s, n, def);
         if (!kept && !net_find_retired(a, def)) r = net_ipv6_check_new(s, app->tenant, def, why);
-        if (!r) r = check_siblings(app, i, why);
+        if (!r) r = check_no_overlap_within_app(app, i, why);
     }
     for (size_t i = 0; i < app->n_services; i++)
         for (size_t k = 0; !r && k < app->services[i]->n_networks; k++)
-            r = check_external(s, p, app->services[i]->networks[k], why);
+            r = check_static_on_external_network(s, p, app->services[i]->networks[k], why);
     return r;
 }

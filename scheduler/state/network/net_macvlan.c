@@ -41,18 +41,20 @@ static bool is_macvlan(const struct state *s, const Orlop__App *app, const Orlop
 }
 
 /* Returns a copy of LIST, an array of N pointers, with room for one more. */
-static void *grow(struct arena *a, const void *list, size_t n) {
+static void *copy_list_with_spare_element(struct arena *a, const void *list, size_t n) {
     void *longer = arena_alloc(a, (n + 1) * sizeof(void *));
     return longer ? memcpy(longer, list, n * sizeof(void *)) : NULL;
 }
 
-/* One for each LAN, so that it connects no containers that were separate. */
-static const Orlop__Network *dns_network(Orlop__App *app, const char *lan, struct arena *a) {
+/* Each LAN gets its own DNS network, so that containers on separate LANs stay separate. */
+static const Orlop__Network *find_or_add_dns_network(Orlop__App *app, const char *lan,
+                                                     struct arena *a) {
     auto_free char *key = mem_printf("%s-" MACVLAN_DNS_INTERFACE, lan);
     auto_free char *name = key ? mem_printf("%s_%s", app->name, key) : NULL;
     if (!name) return NULL;
     if (find_network(app, key)) return find_network(app, key);
-    Orlop__Network *n = arena_alloc(a, sizeof *n), **all = grow(a, app->networks, app->n_networks);
+    Orlop__Network *n = arena_alloc(a, sizeof *n),
+                   **all = copy_list_with_spare_element(a, app->networks, app->n_networks);
     if (!n || !all) return NULL;
     orlop__network__init(n);
     n->key = arena_strdup(a, key);
@@ -65,9 +67,9 @@ static const Orlop__Network *dns_network(Orlop__App *app, const char *lan, struc
 
 static int join_dns_network(Orlop__App *app, Orlop__Service *s, struct arena *a) {
     static char interface[] = MACVLAN_DNS_INTERFACE;
-    const Orlop__Network *n = dns_network(app, s->networks[0]->network, a);
+    const Orlop__Network *n = find_or_add_dns_network(app, s->networks[0]->network, a);
     Orlop__ServiceNetwork *use = arena_alloc(a, sizeof *use),
-                          **all = grow(a, s->networks, s->n_networks);
+                          **all = copy_list_with_spare_element(a, s->networks, s->n_networks);
     if (!n || !use || !all) return -ENOMEM;
     orlop__service_network__init(use);
     use->network = n->key;

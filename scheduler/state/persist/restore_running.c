@@ -39,7 +39,7 @@ static int by_revision(const void *a, const void *b) {
     return strcmp(x->task, y->task);
 }
 
-static bool serves(const Orlop__SnapshotTask *t) {
+static bool is_running_and_healthy(const Orlop__SnapshotTask *t) {
     return t->want == ORLOP__WANT__WANT_RUN && !t->lost && !t->forget && *t->node &&
            t->status->state == ORLOP__TASK_STATE__RUNNING &&
            (t->status->health == ORLOP__HEALTH__HEALTH_NONE ||
@@ -123,7 +123,8 @@ static int insert_into_history(struct app *a, struct spec *p) {
 /* --- one container --------------------------------------------------------------------------- */
 
 static int adopt_task(struct running *r, Orlop__SnapshotTask *m) {
-    struct service *svc = serves(m) ? state_service(r->s, m->app, m->service) : NULL;
+    struct service *svc =
+        is_running_and_healthy(m) ? state_service(r->s, m->app, m->service) : NULL;
     const struct spec_service *wanted = svc && !svc->oneoff ? rule_wanted(svc) : NULL;
     if (!wanted || state_task(r->s, m->task) || !state_node(r->s, m->node) ||
         !rule_wants(svc, m->slot) || rule_is_oneshot(svc))
@@ -143,7 +144,7 @@ static int adopt_task(struct running *r, Orlop__SnapshotTask *m) {
     return e;
 }
 
-int restore_running(struct state *s, const uint8_t *old, size_t len) {
+int restore_adopt_running_tasks(struct state *s, const uint8_t *old, size_t len) {
     struct arena a;
     arena_init(&a, STATE_DECODE_BUDGET(len));
     Orlop__Snapshot *m = arena_unpack(&a, &orlop__snapshot__descriptor, old, len);

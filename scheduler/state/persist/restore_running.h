@@ -8,6 +8,6 @@
 #include "scheduler/state/state.h"
 
 /* OLD is a Raft snapshot of the state before the restore. */
-must_use int restore_running(struct state *s, const uint8_t *old, size_t len);
+must_use int restore_adopt_running_tasks(struct state *s, const uint8_t *old, size_t len);
 
 #endif

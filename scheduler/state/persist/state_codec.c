@@ -101,7 +101,8 @@ static int put_service(struct arena *a, const struct service *svc, Orlop__Snapsh
     out->unreserved = net_unreserved(svc->app->state, svc);
     if (svc->oneoff) out->oneoff = svc->oneoff->app;
     accepted_encode(svc, out);
-    if (jobs_put(a, svc, out) < 0 || scale_put(a, svc, out) < 0) return -ENOMEM;
+    if (jobs_save_to_snapshot(a, svc, out) < 0 || scale_save_to_snapshot(a, svc, out) < 0)
+        return -ENOMEM;
     if (svc->n_resting && put_resting_slots(a, svc, out) < 0) return -ENOMEM;
     if (svc->update.phase && !(out->update = update(a, &svc->update))) return -ENOMEM;
     if (!NEW_LIST(a, out, vips, svc->n_vips, Orlop__TaskAddress)) return -ENOMEM;
@@ -121,7 +122,7 @@ static int put_task(struct arena *a, struct task *t, Orlop__SnapshotTask *out) {
     out->revision = t->spec->revision;
     if (t->node) out->node = t->node->name;
     out->want = t->want;
-    out->status = task_status_in(t, a);
+    out->status = task_status_to_message(t, a);
     out->created_unix_ms = t->created_ms;
     out->assigned_idx = t->assigned_idx;
     out->drain_idx = t->drain_idx;
@@ -147,7 +148,7 @@ static int put_task(struct arena *a, struct task *t, Orlop__SnapshotTask *out) {
         out->n_devices = t->more->devices->n;
     }
     out->root = (char *) (uintptr_t) task_root(t);
-    out->addresses = task_addresses_in(t, a);
+    out->addresses = task_addresses_to_messages(t, a);
     out->n_addresses = t->n_addresses;
     return out->status && out->addresses ? 0 : -ENOMEM;
 }
@@ -389,10 +390,10 @@ int state_encode_with_journal(const struct state *s, ProtobufCBinaryData journal
     m.next_service = s->next_service;
     m.next_vip = s->next_vip;
     Orlop__Pools pools;
-    pools_put(&s->pools, &pools);
+    pools_to_pb(&s->pools, &pools);
     if (s->pools.chosen) m.pools = &pools;
     Orlop__Placing placing;
-    place_policy_put(&s->placing, &placing);
+    place_policy_to_message(&s->placing, &placing);
     if (s->rules >= RULES_CHOICE) m.placing = &placing;
     m.next_node = s->next_node;
     m.time_unix_ms = s->now_ms;
@@ -408,7 +409,7 @@ int state_encode_with_journal(const struct state *s, ProtobufCBinaryData journal
     if (!r) r = put_contents(&a, s, &m);
     if (!r) r = members_list(s, &a, &m.members, &m.n_members);
     m.next_member = s->next_member;
-    if (!r) r = identities_put(&a, s, &m);
+    if (!r) r = identities_save_to_snapshot(&a, s, &m);
     if (!r) r = put_homes(&a, s, &m);
     if (!r) r = STATE_FEATURES_CALL(save, &a, s, &m);
     if (!r) *ret = pb_pack(&m.base, ret_len);

@@ -168,8 +168,8 @@ static int get_service(struct state *s, const Orlop__SnapshotService *m, struct 
     }
     if (m->update) r = get_update(svc, m->update, err);
     if (!r) r = accepted_decode(svc, m, err);
-    if (!r) r = jobs_get(svc, m->job, err);
-    if (!r) r = scale_get(svc, m->scale);
+    if (!r) r = jobs_load_from_snapshot(svc, m->job, err);
+    if (!r) r = scale_load_from_snapshot(svc, m->scale);
     if (!r) r = get_vips(s, svc, m, err);
     return r < 0 ? r : net_reserve_but(s, svc, m->unreserved);
 }
@@ -179,7 +179,7 @@ static int take_number(struct state *s, struct node *n, const Orlop__SnapshotNod
     const struct node *other = state_node_numbered(s, m->number);
     if (m->number > STATE_NODES_MAX || (other && other != n))
         return BAD(err, "the number of node %s is damaged", m->name);
-    return state__number_node(n, m->number);
+    return state__set_node_number(n, m->number);
 }
 
 static int get_node(struct state *s, const Orlop__SnapshotNode *m, struct err *err) {
@@ -189,7 +189,7 @@ static int get_node(struct state *s, const Orlop__SnapshotNode *m, struct err *e
     struct node *n;
     int r = state__add_node(s, m->name, &n);
     if (r < 0) return r;
-    r = state__take_inventory(n, m->inventory);
+    r = state__set_node_inventory(n, m->inventory);
     if (r < 0) return r;
     memcpy(n->store, m->store.data, 16);
     if (m->number) r = take_number(s, n, m, err);
@@ -225,7 +225,7 @@ static int get_addresses(struct state *s, struct task *t, const Orlop__SnapshotT
         uint32_t next_host = n->next_host;
         int r = net_hold(s, n, to->address, t->node);
         if (!r && i < t->def->def->n_networks)
-            r = net_ipv6_hold(s, n, to->address, t->def->def->networks[i]);
+            r = net_ipv6_reserve_static(s, n, to->address, t->def->def->networks[i]);
         if (r < 0) return r;
         n->next_host = next_host;
     }
@@ -250,7 +250,7 @@ static int check_task(const struct state *s, const Orlop__SnapshotTask *m, struc
 static int get_preemption(struct state *s, struct task *t, const Orlop__SnapshotTask *m,
                           struct err *err) {
     struct node *n = state_node(s, m->claim);
-    if (!*m->claim) return *m->preempted_for ? preemption__mark(t, m->preempted_for) : 0;
+    if (!*m->claim) return *m->preempted_for ? preemption__mark_victim(t, m->preempted_for) : 0;
     if (!n || t->node || rule_final(t))
         return BAD(err, "the preemption record of task %s is damaged", m->task);
     return preemption__claim(t, n);
@@ -268,7 +268,7 @@ int state_decode_task(struct state *s, const Orlop__SnapshotTask *m, struct err 
     if (!r) r = task__set_status(t, m->status);
     if (!r && *m->node) r = devices__set(t, m->devices, m->n_devices);
     if (!r && m->orders) r = task__set_orders(t, m->orders);
-    if (!r && *m->root) r = task__set_root(t, m->root);
+    if (!r && *m->root) r = task__set_first_task_id(t, m->root);
     if (r < 0) return r;
     t->status.gone = m->status->gone;
     t->want = m->want;
@@ -290,7 +290,7 @@ int state_decode_task(struct state *s, const Orlop__SnapshotTask *m, struct err 
     t->drain_ms = m->drain_unix_ms;
     t->ended_ms = m->ended_unix_ms;
     struct node *n = *m->node ? state_node(s, m->node) : NULL;
-    if (n) state__place(t, n, !t->status.gone);
+    if (n) state__assign_task_to_node(t, n, !t->status.gone);
     r = get_preemption(s, t, m, err);
     return r < 0 ? r : get_addresses(s, t, m, err);
 }
@@ -321,14 +321,14 @@ static int get_fact(struct state *s, const Orlop__ViewFact *m, struct err *err) 
     struct service *svc = state_service(s, m->app, m->service);
     if (!svc || strlen(m->spec_hash) != SPEC_HASH_MAX - 1)
         return BAD(err, "a completion record of %.80s is damaged", m->service);
-    state__add_fact(svc, m->spec_hash);
+    state__record_completed_hash(svc, m->spec_hash);
     return 0;
 }
 
 static int get_home(struct state *s, const Orlop__SnapshotHome *m, struct err *err) {
     if (!*m->volume || !check_is_name(m->node, CHECK_NAME_MAX))
         return BAD(err, "the location of a volume is damaged");
-    int r = locality_restore(s, m->volume, m->node, m->size_bytes);
+    int r = locality_insert_volume_record(s, m->volume, m->node, m->size_bytes);
     if (!r && m->lost) locality_set_lost(s, m->volume, true);
     return r;
 }
@@ -358,8 +358,8 @@ static int fill(struct state *s, const Orlop__Snapshot *m, struct err *err) {
     s->now_ms = m->time_unix_ms;
     s->next_node = m->next_node; /* what is free from there on is not in the snapshot */
     s->node_up_ms = m->node_up_unix_ms;
-    s->pools = pools_take(m->pools);
-    if (place_policy_take(&s->placing, m->placing, NULL) < 0)
+    s->pools = pools_from_pb(m->pools);
+    if (place_policy_update_from_message(&s->placing, m->placing, NULL) < 0)
         return BAD(err, "the placement settings are damaged");
     r = STATE_FEATURES_CALL(load_before_apps, s, m, err);
     EACH(m->apps, m->n_apps, get_app);
@@ -368,7 +368,7 @@ static int fill(struct state *s, const Orlop__Snapshot *m, struct err *err) {
     EACH(m->nodes, m->n_nodes, get_node);
     EACH(m->tasks, m->n_tasks, state_decode_task);
     for (size_t i = 0; i < m->n_volumes_gone && !r; i++)
-        r = state__volume_gone(s, m->volumes_gone[i]->name, m->volumes_gone[i]->idx);
+        r = state__add_volume_tombstone(s, m->volumes_gone[i]->name, m->volumes_gone[i]->idx);
     EACH(m->homes, m->n_homes, get_home);
     if (!m->next_node && !r) r = settle_all(s);
     EACH(m->clients, m->n_clients, get_client);

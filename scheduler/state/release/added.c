@@ -25,8 +25,8 @@ static bool shares_route(const Orlop__Service *a, const Orlop__Service *b) {
     return false;
 }
 
-bool added_needs_trial(const struct app *a, const struct spec *before, const struct spec *after,
-                       const struct spec_service *def) {
+bool added_service_needs_probation(const struct app *a, const struct spec *before,
+                                   const struct spec *after, const struct spec_service *def) {
     const char *name = def->def->name;
     after = requested_of(after);
     def = spec_find(after, name);
@@ -38,23 +38,23 @@ bool added_needs_trial(const struct app *a, const struct spec *before, const str
         const bool removed = !spec_find(after, was->name);
         if (!svc || !is_long_running(&before->services[i])) continue;
         /* A revert would start the old service on files that the new one still has open. */
-        if (removed && draft_takes_data(before, was, after, name)) return false;
+        if (removed && draft_takes_over_writable_mount(before, was, after, name)) return false;
         replaces = replaces || ((removed || shares_route(was, def->def)) &&
                                 (svc->update.good || update_has_served(svc, before)));
     }
     return replaces;
 }
 
-bool added_is_candidate(const struct service *svc) {
+bool added_service_is_unaccepted(const struct service *svc) {
     return svc->acceptance.spec && is_long_running(rule_wanted(svc));
 }
 
-bool added_is_on_trial(const struct service *svc) {
-    return added_is_candidate(svc) && rule_active(svc);
+bool added_service_is_on_probation(const struct service *svc) {
+    return added_service_is_unaccepted(svc) && rule_active(svc);
 }
 
-bool added_delays_jobs(const struct service *svc) {
-    if (!added_is_candidate(svc)) return false;
+bool added_service_delays_jobs(const struct service *svc) {
+    if (!added_service_is_unaccepted(svc)) return false;
     void *value;
     for (size_t i = 0; map_next(&svc->app->services, &i, NULL, &value);) {
         const struct service *other = value;
@@ -68,7 +68,7 @@ bool added_delays_jobs(const struct service *svc) {
 }
 
 /* Whether DEF gets a route, port or address that clients already use. */
-static bool takes_clients(const struct spec *before, const Orlop__Service *def) {
+static bool takes_over_route_or_port(const struct spec *before, const Orlop__Service *def) {
     for (size_t i = 0; (def->n_routes || def->n_ports) && i < before->app->n_services; i++)
         if (shares_route(before->app->services[i], def) ||
             draft_services_collide(before->app->services[i], def))
@@ -76,8 +76,9 @@ static bool takes_clients(const struct spec *before, const Orlop__Service *def) 
     return false;
 }
 
-bool added_survives_revert(const struct service *svc) {
-    if (!added_is_candidate(svc) || takes_clients(svc->acceptance.spec, rule_wanted(svc)->def))
+bool added_service_survives_revert(const struct service *svc) {
+    if (!added_service_is_unaccepted(svc) ||
+        takes_over_route_or_port(svc->acceptance.spec, rule_wanted(svc)->def))
         return false;
     const bool stateful = !update_is_stateless(svc);
     list_each (it, &svc->tasks) {
@@ -111,11 +112,11 @@ static void wait_for_port(const struct task *t, int64_t now_ms, struct update_co
              t->more->silent_ports[0], state_task_name(t, name));
 }
 
-Orlop__UpdatePhase added_verdict(const struct service *svc, int64_t now_ms, bool waits,
-                                 struct update_count *ret) {
+Orlop__UpdatePhase added_service_rollout_phase(const struct service *svc, int64_t now_ms,
+                                               bool waits, struct update_count *ret) {
     const struct wish wish = rule_desired(svc);
     const struct spec_service *def = spec_find(requested_of(svc->app->spec), svc->name);
-    const bool has_clients = def && takes_clients(svc->acceptance.spec, def->def);
+    const bool has_clients = def && takes_over_route_or_port(svc->acceptance.spec, def->def);
     *ret = (struct update_count){.wake_ms = INT64_MAX};
     for (uint32_t slot = 1; slot < svc->n_slots && !ret->failed; slot++) {
         const struct task *t = svc->newest[slot];
@@ -135,8 +136,8 @@ Orlop__UpdatePhase added_verdict(const struct service *svc, int64_t now_ms, bool
                                                        : ORLOP__UPDATE_PHASE__UPDATE_DONE;
 }
 
-bool added_skips_canary(const struct spec *before, const struct spec *after, const char *service,
-                        struct err *warning) {
+bool added_service_skips_canary(const struct spec *before, const struct spec *after,
+                                const char *service, struct err *warning) {
     const struct spec_service *def = spec_find(requested_of(after), service);
     if (!def || !def->def->canary) return false;
     for (size_t i = 0; i < before->app->n_services; i++) {

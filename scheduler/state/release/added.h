@@ -8,24 +8,24 @@
 #include "update.h"
 
 /* Whether the deployment that replaces BEFORE with AFTER adds DEF as a candidate. */
-bool added_needs_trial(const struct app *a, const struct spec *before, const struct spec *after,
-                       const struct spec_service *def);
-bool added_is_candidate(const struct service *svc);
+bool added_service_needs_probation(const struct app *a, const struct spec *before,
+                                   const struct spec *after, const struct spec_service *def);
+bool added_service_is_unaccepted(const struct service *svc);
 /* A candidate that is not stopped. */
-bool added_is_on_trial(const struct service *svc);
+bool added_service_is_on_probation(const struct service *svc);
 /* Scheduled jobs wait for a candidate, unless a stateless service has already been accepted with the release's code. */
-bool added_delays_jobs(const struct service *svc);
+bool added_service_delays_jobs(const struct service *svc);
 /* Whether SVC is a candidate that has data, and holds no route, port or address that a revert must return. */
-bool added_survives_revert(const struct service *svc);
+bool added_service_survives_revert(const struct service *svc);
 
 /* The verdict on a candidate: DONE, ROLLING_BACK with ret->reason, or ROLLING with ret->wake_ms. WAITS: its
  * dependencies are not ready. */
-Orlop__UpdatePhase added_verdict(const struct service *svc, int64_t now_ms, bool waits,
-                                 struct update_count *ret);
+Orlop__UpdatePhase added_service_rollout_phase(const struct service *svc, int64_t now_ms,
+                                               bool waits, struct update_count *ret);
 
 /* Whether SERVICE of AFTER has a canary setting that cannot apply, because it takes a route from another service of
  * BEFORE. WARNING then says so. */
-bool added_skips_canary(const struct spec *before, const struct spec *after, const char *service,
-                        struct err *warning);
+bool added_service_skips_canary(const struct spec *before, const struct spec *after,
+                                const char *service, struct err *warning);
 
 #endif

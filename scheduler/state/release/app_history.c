@@ -48,8 +48,8 @@ static bool is_failing(const struct app *a, const struct spec_service *def) {
            (t && t->status.state == ORLOP__TASK_STATE__FAILED && spec_is_alike(t->def, def));
 }
 
-char **app_history_failures(const struct app *a, const struct spec *p, bool changed,
-                            struct arena *arena, size_t *ret_n) {
+char **app_history_list_failed_services(const struct app *a, const struct spec *p, bool changed,
+                                        struct arena *arena, size_t *ret_n) {
     char **names = arena_alloc(arena, (p->app->n_services + 1) * sizeof *names);
     *ret_n = 0;
     for (size_t i = 0; names && i < p->app->n_services; i++) {
@@ -83,38 +83,40 @@ static bool same_release(const struct spec *a, const struct spec *b) {
     return !revisions_differ(a->app, b->app, NULL, 0);
 }
 
-static struct spec *retained(const struct app *a, size_t index) {
+static struct spec *revision_at(const struct app *a, size_t index) {
     ensure(index <= a->n_history);
     return index ? a->history[index - 1] : a->spec;
 }
 
 /* The index of the newest revision that the rollback at INDEX has not undone. A rollback of single services may equal no
  * older revision; it undoes the release that it replaced. */
-static size_t undone_until(const struct app *a, size_t index) {
+static size_t index_after_undone_revisions(const struct app *a, size_t index) {
     size_t i;
     for (i = index + 1; i <= a->n_history; i++)
-        if (same_release(retained(a, index), retained(a, i))) return i;
+        if (same_release(revision_at(a, index), revision_at(a, i))) return i;
     for (i = index + 2; i <= a->n_history; i++)
-        if (!same_release(retained(a, index + 1), retained(a, i))) break;
+        if (!same_release(revision_at(a, index + 1), revision_at(a, i))) break;
     return i;
 }
 
 /* The index of the release before that at INDEX. */
 static size_t previous_release(const struct app *a, size_t index) {
-    size_t i = retained(a, index)->cause == SPEC_ROLLBACK ? undone_until(a, index) : index + 1;
-    while (i <= a->n_history && retained(a, i)->staged) i++;
+    size_t i = revision_at(a, index)->cause == SPEC_ROLLBACK
+                   ? index_after_undone_revisions(a, index)
+                   : index + 1;
+    while (i <= a->n_history && revision_at(a, i)->staged) i++;
     return i;
 }
 
-bool app_history_passes_over(const struct app *a, const struct spec *p) {
+bool app_history_rollback_skips(const struct app *a, const struct spec *p) {
     for (size_t i = 0; i <= a->n_history; i = previous_release(a, i))
-        if (retained(a, i) == p) return false;
+        if (revision_at(a, i) == p) return false;
     return true;
 }
 
 const struct spec *app_history_as_accepted(const struct app *a, const struct spec *p) {
     for (size_t i = a->n_history + 1; p->staged && i-- > 0;) {
-        const struct spec *later = retained(a, i);
+        const struct spec *later = revision_at(a, i);
         if (later->revision <= p->revision) continue;
         if (later->cause == SPEC_ACCEPT) return later;
         if (!later->staged || !same_release(p, later)) break;
@@ -133,7 +135,7 @@ struct spec *app_history_rollback_target(const struct app *a) {
         if (p && (!served || p->revision < served->revision)) served = p;
     }
     for (size_t i = 0; (i = served ? i + 1 : previous_release(a, i)) <= a->n_history;) {
-        struct spec *p = retained(a, i);
+        struct spec *p = revision_at(a, i);
         if ((served ? p->revision <= served->revision
                     : revisions_differ(a->spec->app, p->app, NULL, 0)) &&
             !has_unaccepted(a, p))
@@ -178,7 +180,7 @@ static void record_result(const struct app *a, struct spec_service *def) {
 enum spec_cause app_history_cause(const struct app *a, const Orlop__AppApplyRequest *r) {
     if (!r || a->state->rules < RULES_ACCEPTED) return SPEC_DEPLOY;
     /* Only the swap itself can write a revision in this phase. */
-    const Orlop__Swap *w = snaps_swap(a->state, a->name);
+    const Orlop__Swap *w = snaps_find_app_swap(a->state, a->name);
     if (w && w->phase == ORLOP__SWAP__PHASE__SWAPPING && w->kind == ORLOP__SWAP__KIND__ROLLBACK)
         return SPEC_RESTORE;
     return r->skip_canary ? SPEC_ROLLBACK : SPEC_DEPLOY;
@@ -220,7 +222,7 @@ int app_history_record_revision(struct app *a) {
     struct spec *previous = app_history_at(a, 1);
     for (size_t i = 0; previous && i < previous->app->n_services; i++)
         record_result(a, &previous->services[i]);
-    const Orlop__Swap *w = snaps_swap(s, a->name);
+    const Orlop__Swap *w = snaps_find_app_swap(s, a->name);
     if (w && w->phase == ORLOP__SWAP__PHASE__SWAPPING) set_author(a->spec, w->user);
     return app_history_entry_user(s, a->spec->author, sizeof a->spec->author);
 }
@@ -241,7 +243,7 @@ int app_history_entry_user(const struct state *s, char *user, size_t size) {
     return arena.exhausted && !arena.over ? -ENOMEM : 0;
 }
 
-int app_history_begin(struct app *a) {
+int app_history_init_new_app(struct app *a) {
     const struct state *s = a->state;
     /* The time tells clusters apart, for a node that moves to another. */
     if (s->rules >= RULES_HISTORY) a->instance = ((uint64_t) s->now_ms << 20) + s->applied_idx;
@@ -254,7 +256,7 @@ bool app_history_has_logs_on(const struct app *a, const struct node *n) {
     return false;
 }
 
-int app_history_record_deletion(const struct task *t) {
+int app_history_record_log_node(const struct task *t) {
     struct app *a = t->service->app;
     if (a->state->rules < RULES_HISTORY || !t->node || t->service->oneoff ||
         app_history_has_logs_on(a, t->node))
@@ -267,7 +269,7 @@ int app_history_record_deletion(const struct task *t) {
 }
 
 struct spec *app_history_at(const struct app *a, size_t index) {
-    return index > a->n_history ? NULL : retained(a, index);
+    return index > a->n_history ? NULL : revision_at(a, index);
 }
 
 int app_history_encode(const struct app *a, struct arena *arena, Orlop__SnapshotApp *out) {
@@ -279,7 +281,7 @@ int app_history_encode(const struct app *a, struct arena *arena, Orlop__Snapshot
     if (!out->authors) return -ENOMEM;
     for (size_t i = 0; (p = app_history_at(a, i)); i++) {
         size_t n_failed = 0;
-        char **failed = i ? app_history_failures(a, p, false, arena, &n_failed) : NULL;
+        char **failed = i ? app_history_list_failed_services(a, p, false, arena, &n_failed) : NULL;
         if (i && !failed) return -ENOMEM;
         if (!p->created_ms && !n_failed && !p->cause && !p->staged) continue;
         Orlop__SnapshotAuthor *m = arena_alloc(arena, sizeof *m);

@@ -9,7 +9,7 @@
 /* Call when A's newest revision has been replaced. The author comes from the entry's audit record. -ENOMEM. */
 must_use int app_history_record_revision(struct app *a);
 /* The same for a new app. Also sets its instance, so that it does not inherit the logs of a removed app of its name. */
-must_use int app_history_begin(struct app *a);
+must_use int app_history_init_new_app(struct app *a);
 /* Copies the user from the audit record of the entry being applied. Leaves USER unchanged if there is none. -ENOMEM. */
 must_use int app_history_entry_user(const struct state *s, char *user, size_t size);
 /* Stores the fields of these names in AppApplyRequest. -ENOMEM. */
@@ -19,20 +19,20 @@ enum spec_cause app_history_cause(const struct app *a, const Orlop__AppApplyRequ
 /* The newest revision has reverted the previous one, because SERVICE failed. */
 void app_history_record_revert(const struct app *a, const char *service, enum spec_cause cause,
                                const char *reason);
-must_use int app_history_record_deletion(const struct task *t);
+must_use int app_history_record_log_node(const struct task *t);
 bool app_history_has_logs_on(const struct app *a, const struct node *n);
 
 /* Lists, in ARENA, the services of A's revision P whose update or one-shot run failed. CHANGED: only those that the
  * newest revision defines differently, so that a rollback to P would fail again. NULL: out of memory. */
-char **app_history_failures(const struct app *a, const struct spec *p, bool changed,
-                            struct arena *arena, size_t *ret_n);
+char **app_history_list_failed_services(const struct app *a, const struct spec *p, bool changed,
+                                        struct arena *arena, size_t *ret_n);
 /* Whether an update or a migration of A's newest revision has failed. */
 bool app_history_is_rejected(const struct app *a);
 
 /* The last revision that was accepted as a whole, and that differs from the newest. NULL: none is retained. */
 struct spec *app_history_rollback_target(const struct app *a);
 /* Whether the search for that target skips P, because a rollback has undone it or it was staged. */
-bool app_history_passes_over(const struct app *a, const struct spec *p);
+bool app_history_rollback_skips(const struct app *a, const struct spec *p);
 /* The revision that completed the staged revision P by removing what P had kept; P itself if there is none. */
 const struct spec *app_history_as_accepted(const struct app *a, const struct spec *p);
 /* Why the whole release was reverted, until the next deployment. NULL for all but the first of its rejected services. */

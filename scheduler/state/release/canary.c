@@ -21,13 +21,13 @@ bool canary_is_undecided(const struct service *svc) {
 }
 
 bool canary_is_active(const struct service *svc) {
-    return canary_is_undecided(svc) && !network_change_reverts(svc);
+    return canary_is_undecided(svc) && !network_change_needs_full_revert(svc);
 }
 
 bool canary_is_unproven(const struct task *t) {
     const struct service *svc = t->service;
     return awaits_promotion(svc) && !spec_is_alike(state_def_in(svc->update.good, svc), t->def) &&
-           !network_change_reverts(svc);
+           !network_change_needs_full_revert(svc);
 }
 
 bool canary_is_superseded(const struct task *t) {
@@ -36,7 +36,7 @@ bool canary_is_superseded(const struct task *t) {
     const struct spec_service *good = state_def_in(svc->update.good, svc),
                               *wanted = rule_wanted(svc);
     return good && wanted && !spec_is_alike(good, t->def) && !spec_is_alike(wanted, t->def) &&
-           !network_change_reverts(svc);
+           !network_change_needs_full_revert(svc);
 }
 
 bool canary_is_stopped(const struct service *svc) {
@@ -52,7 +52,7 @@ void canary_skip(struct app *a) {
     }
 }
 
-uint32_t canary_replicas(const struct service *svc) {
+uint32_t canary_wanted_replicas(const struct service *svc) {
     return (uint32_t) (((uint64_t) rule_active(svc) * canary_config(svc)->percent + 99) / 100);
 }
 
@@ -67,29 +67,29 @@ uint32_t canary_count(const struct service *svc) {
     return n;
 }
 
-bool canary_keeps(const struct task *t) {
+bool canary_keeps_old_replica(const struct task *t) {
     const struct service *svc = t->service;
     return canary_is_active(svc) && state_version_at_least(svc, RULES_ACCEPTED) && !t->renew &&
            t->generation >= svc->update.good_from && !canary_is_unproven(t) && !rule_current(t);
 }
 
 /* The accepted replica that runs, or ran, beside the canary T. NULL: T started alone in its slot. */
-static const struct task *partner_of(const struct task *t) {
+static const struct task *accepted_replica_in_slot(const struct task *t) {
     const struct task *old = t->older;
     while (old && canary_is_unproven(old)) old = old->older;
     return old && (!rule_final(old) || old->ended_ms > t->created_ms) ? old : NULL;
 }
 
-bool canary_lost_partner(const struct task *t) {
-    const struct task *old = partner_of(t);
+bool canary_lost_old_replica(const struct task *t) {
+    const struct task *old = accepted_replica_in_slot(t);
     return old && old->want == ORLOP__WANT__WANT_RUN &&
            state_version_at_least(t->service, RULES_ACCEPTED) &&
-           (rule_replaceable(old) || rule_abandoned(old));
+           (rule_replaceable(old) || rule_is_replaceable_on_down_node(old));
 }
 
 bool canary_must_restart(const struct task *t) {
     return rule_lives(t) && t->node && t->node->up && canary_is_active(t->service) &&
-           canary_is_unproven(t) && canary_lost_partner(t);
+           canary_is_unproven(t) && canary_lost_old_replica(t);
 }
 
 bool canary_can_be_spared(const struct task *t) {
@@ -101,20 +101,20 @@ bool canary_can_be_spared(const struct task *t) {
         ready +=
             o != t && rule_ready(o) && rule_desires(&wish, o->slot) && slots_add(&seen, o->slot);
     }
-    return !rule_ready(t) || ready + canary_replicas(t->service) >= rule_active(t->service);
+    return !rule_ready(t) || ready + canary_wanted_replicas(t->service) >= rule_active(t->service);
 }
 
-bool canary_withholds(const struct service *svc, uint32_t slot) {
+bool canary_slot_needs_old_version(const struct service *svc, uint32_t slot) {
     if (!canary_is_active(svc) || !state_version_at_least(svc, RULES_ACCEPTED)) return false;
     const struct spec_service *accepted = state_def_in(svc->update.good, svc);
     if (accepted->def->mode != rule_wanted(svc)->def->mode ||
         (slot > 1 && rule_allows_one_replica(accepted->def)))
         return false;
     const struct task *last = state_newest(svc, slot), *live = rule_beside(svc, slot, NULL);
-    if (live) return rule_abandoned(live) || rule_displaced(live);
+    if (live) return rule_is_replaceable_on_down_node(live) || rule_must_leave_node(live);
     if (last && last->want == ORLOP__WANT__WANT_STOP && canary_is_unproven(last) &&
-        partner_of(last))
+        accepted_replica_in_slot(last))
         return true;
     /* The canary takes the place of a replica that was stopped for it, or that has failed. */
-    return !last || rule_went_with_node(last) || canary_count(svc) >= canary_replicas(svc);
+    return !last || rule_went_with_node(last) || canary_count(svc) >= canary_wanted_replicas(svc);
 }

@@ -25,15 +25,15 @@ bool canary_is_stopped(const struct service *svc);
 void canary_skip(struct app *a);
 
 /* Whether T has the accepted definition during a canary stage. It is outdated, but stays until the promotion. */
-bool canary_keeps(const struct task *t);
+bool canary_keeps_old_replica(const struct task *t);
 /* Whether the accepted replica that ran beside the canary T has been lost with its node. */
-bool canary_lost_partner(const struct task *t);
+bool canary_lost_old_replica(const struct task *t);
 /* A slot has at most two tasks, the accepted one first. So such a canary stops, and starts again beside the replacement. */
 bool canary_must_restart(const struct task *t);
 /* That restart waits until the update's limit on unavailable replicas allows it. */
 bool canary_can_be_spared(const struct task *t);
 /* Whether the next task in SLOT gets the accepted definition, because it adds or replaces a replica during the stage. */
-bool canary_withholds(const struct service *svc, uint32_t slot);
+bool canary_slot_needs_old_version(const struct service *svc, uint32_t slot);
 
 /* The rest requires canary_is_undecided(). */
 
@@ -42,7 +42,7 @@ static inline int64_t canary_id(const struct service *svc) {
     return svc->update.since_ms;
 }
 /* How many new replicas it takes to serve the share at the load of the old ones. */
-uint32_t canary_replicas(const struct service *svc);
+uint32_t canary_wanted_replicas(const struct service *svc);
 /* How many there are, not counting those on nodes that are down. */
 uint32_t canary_count(const struct service *svc);
 

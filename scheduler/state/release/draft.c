@@ -75,7 +75,7 @@ void draft_use_networks(struct draft *d, const struct spec *p) {
     }
 }
 
-bool draft_same(const void *a, const void *b) {
+bool draft_messages_equal(const void *a, const void *b) {
     if (!a || !b) return a == b;
     size_t na, nb;
     auto_free uint8_t *pa = pb_pack(a, &na);
@@ -109,7 +109,7 @@ bool draft_services_collide(const Orlop__Service *a, const Orlop__Service *b) {
 }
 
 /* The name of the volume or host path that M writes to; "": none. */
-static const char *written_by(const struct spec *p, const Orlop__Mount *m) {
+static const char *writable_mount_source(const struct spec *p, const Orlop__Mount *m) {
     const Orlop__Volume *v =
         m->kind == ORLOP__MOUNT__KIND__VOLUME ? spec_volume(p, m->source) : NULL;
     return m->read_only ? "" : v ? v->name : m->kind == ORLOP__MOUNT__KIND__BIND ? m->source : "";
@@ -118,14 +118,14 @@ static const char *written_by(const struct spec *p, const Orlop__Mount *m) {
 static bool writes_to(const struct spec *p, const char *service, const char *data) {
     const struct spec_service *def = spec_find(p, service);
     for (size_t i = 0; def && *data && i < def->def->n_mounts; i++)
-        if (str_eq(written_by(p, def->def->mounts[i]), data)) return true;
+        if (str_eq(writable_mount_source(p, def->def->mounts[i]), data)) return true;
     return false;
 }
 
-bool draft_takes_data(const struct spec *before, const Orlop__Service *owner,
-                      const struct spec *after, const char *service) {
+bool draft_takes_over_writable_mount(const struct spec *before, const Orlop__Service *owner,
+                                     const struct spec *after, const char *service) {
     for (size_t i = 0; i < owner->n_mounts; i++) {
-        const char *data = written_by(before, owner->mounts[i]);
+        const char *data = writable_mount_source(before, owner->mounts[i]);
         if (writes_to(after, service, data) && !writes_to(before, service, data)) return true;
     }
     return false;

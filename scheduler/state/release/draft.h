@@ -29,12 +29,12 @@ void draft_add_definitions(struct draft *d, const Orlop__App *app);
 void draft_use_networks(struct draft *d, const struct spec *p);
 
 /* Whether two protobuf messages, which may be NULL, are equal. */
-bool draft_same(const void *a, const void *b);
+bool draft_messages_equal(const void *a, const void *b);
 /* Whether two services need the same published port, container name or static address. */
 bool draft_services_collide(const Orlop__Service *a, const Orlop__Service *b);
 /* Whether SERVICE begins, in AFTER, to write to a volume or host path that OWNER wrote to in BEFORE. */
-bool draft_takes_data(const struct spec *before, const Orlop__Service *owner,
-                      const struct spec *after, const char *service);
+bool draft_takes_over_writable_mount(const struct spec *before, const Orlop__Service *owner,
+                                     const struct spec *after, const char *service);
 /* DEF's route for the host and path of R, or NULL. */
 const Orlop__Route *draft_find_route(const Orlop__Service *def, const Orlop__Route *r);
 /* Removes the routes of OWNER from the other services. */

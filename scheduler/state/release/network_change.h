@@ -13,11 +13,11 @@ const char *network_change_since(const struct service *svc, const struct spec *o
 /* The warning about the downtime. CANARY: a service on that network has a canary stage. */
 void network_change_describe(const char *key, bool canary, struct err *ret);
 /* Whether a failure of SVC's update returns the whole app to its previous networks. */
-bool network_change_reverts(const struct service *svc);
+bool network_change_needs_full_revert(const struct service *svc);
 /* -EBUSY: a restore or a move prevents that for now, so the update must not be declared failed yet. WHY may be NULL. */
 must_use int network_change_check_revert(const struct service *svc, struct err *why);
 /* The network KEY of P, a revision of A, or the network that has replaced it under another name. */
-const Orlop__Network *network_change_follow(const struct app *a, const struct spec *p,
-                                            const char *key);
+const Orlop__Network *network_change_effective_def(const struct app *a, const struct spec *p,
+                                                   const char *key);
 
 #endif

@@ -14,7 +14,8 @@ struct repeated {
     size_t n;
 };
 
-static struct repeated list_of(const ProtobufCMessage *m, const ProtobufCFieldDescriptor *f) {
+static struct repeated get_repeated_field(const ProtobufCMessage *m,
+                                          const ProtobufCFieldDescriptor *f) {
     struct repeated l;
     memcpy(&l.n, (const char *) m + f->quantifier_offset, sizeof l.n);
     memcpy(&l.v, (const char *) m + f->offset, sizeof l.v);
@@ -22,7 +23,7 @@ static struct repeated list_of(const ProtobufCMessage *m, const ProtobufCFieldDe
 }
 
 /* Returns the key field if a list of D represents a mapping, otherwise NULL. */
-static const ProtobufCFieldDescriptor *key_of(const ProtobufCMessageDescriptor *d) {
+static const ProtobufCFieldDescriptor *map_key_field(const ProtobufCMessageDescriptor *d) {
     const char *name = d == &orlop__key_value__descriptor         ? "key"
                        : d == &orlop__service_network__descriptor ? "network"
                        : d == &orlop__dependency__descriptor      ? "service"
@@ -73,8 +74,8 @@ static void align_lists(const ProtobufCMessage *m, const ProtobufCMessage *old, 
         const ProtobufCFieldDescriptor *f = &m->descriptor->fields[i];
         if (f->label != PROTOBUF_C_LABEL_REPEATED || f->type != PROTOBUF_C_TYPE_MESSAGE) continue;
         if (ranked && f->descriptor == &orlop__service_network__descriptor) continue;
-        struct repeated l = list_of(m, f), before = list_of(old, f);
-        const ProtobufCFieldDescriptor *key = key_of(f->descriptor);
+        struct repeated l = get_repeated_field(m, f), before = get_repeated_field(old, f);
+        const ProtobufCFieldDescriptor *key = map_key_field(f->descriptor);
         if (key) reorder_like(l, before, key);
         /* Recurse, because hooks have environment lists too. */
         for (size_t k = 0; !key && k < l.n && k < before.n; k++)
@@ -88,7 +89,7 @@ static void align_once(struct map *old, const char *name, const ProtobufCMessage
     if (before) align_lists(m, before, ranked);
 }
 
-void order_as_before(const Orlop__AppApplyRequest *r, const Orlop__App *old) {
+void order_lists_like_old_manifest(const Orlop__AppApplyRequest *r, const Orlop__App *old) {
     const Orlop__App *app = r->app;
     struct map services = {0}, networks = {0}, volumes = {0}, ranked = {0};
     int e = 0;

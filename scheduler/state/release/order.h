@@ -8,6 +8,6 @@
 #include "api.pb-c.h"
 
 /* Reorders the lists of R's app in place to match OLD. Services in R's `ranked` keep their network order. */
-void order_as_before(const Orlop__AppApplyRequest *r, const Orlop__App *old);
+void order_lists_like_old_manifest(const Orlop__AppApplyRequest *r, const Orlop__App *old);
 
 #endif

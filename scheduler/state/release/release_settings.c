@@ -21,25 +21,26 @@ struct undo {
 
 /* --- comparisons ----------------------------------------------------------------------------- */
 
-static bool same_count(const Orlop__Service *a, const Orlop__Service *b) {
-    return a->replicas == b->replicas && draft_same(a->autoscale, b->autoscale);
+static bool same_replica_settings(const Orlop__Service *a, const Orlop__Service *b) {
+    return a->replicas == b->replicas && draft_messages_equal(a->autoscale, b->autoscale);
 }
 
 static bool same_routes(const Orlop__Service *a, const Orlop__Service *b) {
     if (a->n_routes != b->n_routes) return false;
     for (size_t i = 0; i < a->n_routes; i++)
-        if (!draft_same(a->routes[i], b->routes[i])) return false;
+        if (!draft_messages_equal(a->routes[i], b->routes[i])) return false;
     return true;
 }
 
 static bool same_policies(const Orlop__Service *a, const Orlop__Service *b) {
-    return draft_same(a->snapshot, b->snapshot) && draft_same(a->choice, b->choice);
+    return draft_messages_equal(a->snapshot, b->snapshot) &&
+           draft_messages_equal(a->choice, b->choice);
 }
 
 /* A change of the lease is not a setting: it replaces the containers, so their update reverts it. */
 static bool differs_in_standby_settings(const Orlop__Service *a, const Orlop__Service *b) {
     return a->standby && b->standby && a->lease_extra_ms == b->lease_extra_ms &&
-           !draft_same(a->standby, b->standby);
+           !draft_messages_equal(a->standby, b->standby);
 }
 
 static bool is_redefined(const struct undo *u, const char *service) {
@@ -49,8 +50,8 @@ static bool is_redefined(const struct undo *u, const char *service) {
 }
 
 static bool is_part_of_update(const struct undo *u, const struct service *svc) {
-    const uint64_t first =
-        added_is_candidate(svc) ? svc->acceptance.spec->revision + 1 : svc->update.first_revision;
+    const uint64_t first = added_service_is_unaccepted(svc) ? svc->acceptance.spec->revision + 1
+                                                            : svc->update.first_revision;
     if (!first || u->after->revision < first || u->after->cause != SPEC_DEPLOY) return false;
     if (u->before->revision < first || is_redefined(u, svc->name)) return true;
     const struct spec_service *def = spec_find(u->after, svc->name);
@@ -93,8 +94,8 @@ static void restore_routes(struct undo *u, Orlop__Service *def, const Orlop__Ser
 
 static void undo_service(struct undo *u, Orlop__Service *def, const Orlop__Service *was,
                          const Orlop__Service *is) {
-    if (!same_count(was, is) && same_count(def, is) && was->mode == def->mode &&
-        !was->schedule == !def->schedule) {
+    if (!same_replica_settings(was, is) && same_replica_settings(def, is) &&
+        was->mode == def->mode && !was->schedule == !def->schedule) {
         def->replicas = was->replicas;
         def->autoscale = was->autoscale;
         u->changed = true;
@@ -104,7 +105,7 @@ static void undo_service(struct undo *u, Orlop__Service *def, const Orlop__Servi
         def->choice = was->choice;
         u->changed = true;
     }
-    if (differs_in_standby_settings(was, is) && draft_same(def->standby, is->standby)) {
+    if (differs_in_standby_settings(was, is) && draft_messages_equal(def->standby, is->standby)) {
         def->standby = was->standby;
         u->changed = true;
     }
@@ -114,7 +115,7 @@ static void undo_service(struct undo *u, Orlop__Service *def, const Orlop__Servi
 /* A mounted secret is part of a container's definition, so the update of that container reverts it. */
 static bool is_changed_route_secret(const struct undo *u, const Orlop__Content *was) {
     const Orlop__Content *is = spec_secret(u->after, was->name);
-    if (!u->before->has_routes || !is || draft_same(was, is)) return false;
+    if (!u->before->has_routes || !is || draft_messages_equal(was, is)) return false;
     const Orlop__App *app = u->app->spec->app;
     for (size_t i = 0; i < app->n_services; i++)
         for (size_t k = 0; k < app->services[i]->n_secrets; k++)
@@ -124,7 +125,8 @@ static bool is_changed_route_secret(const struct undo *u, const Orlop__Content *
 
 static void undo_secret(struct undo *u, const Orlop__Content *was) {
     if (!is_changed_route_secret(u, was) ||
-        !draft_same(map_get(&u->draft->secrets, was->name), spec_secret(u->after, was->name)))
+        !draft_messages_equal(map_get(&u->draft->secrets, was->name),
+                              spec_secret(u->after, was->name)))
         return;
     draft_put(u->draft, &u->draft->secrets, was->name, was);
     u->changed = true;
@@ -159,13 +161,13 @@ static void remove_added(struct undo *u) {
 }
 
 /* A renamed database must not start a second time on the same files. */
-static bool has_successor(const struct undo *u, const Orlop__Service *removed) {
+static bool conflicts_with_kept_service(const struct undo *u, const Orlop__Service *removed) {
     const char *name;
     void *def;
     for (size_t i = 0; map_next(&u->draft->services, &i, &name, &def);) {
         if (is_redefined(u, name) && !keeps_new_definition(u, name)) continue;
         if (draft_services_collide(removed, def) ||
-            draft_takes_data(u->before, removed, u->app->spec, name))
+            draft_takes_over_writable_mount(u->before, removed, u->app->spec, name))
             return true;
     }
     return false;
@@ -191,7 +193,8 @@ static const struct spec_service *accepted_before(const struct undo *u, const ch
 /* An old migration is saved with the accepted release, but a rejection does not run it again. */
 static void restore_removed(struct undo *u, const char *service) {
     const struct spec_service *was = accepted_before(u, service);
-    if (!was || (u->failed && was->once && !was->def->schedule) || has_successor(u, was->def))
+    if (!was || (u->failed && was->once && !was->def->schedule) ||
+        conflicts_with_kept_service(u, was->def))
         return;
     draft_add_definitions(u->draft, was->app);
     const Orlop__Service *def = draft_put_service(u->draft, was->def);
@@ -246,7 +249,7 @@ static bool changes_settings(const struct undo *u) {
     for (size_t i = 0; i < u->before->app->n_services; i++) {
         const Orlop__Service *was = u->before->app->services[i];
         const struct spec_service *is = spec_find(u->after, was->name);
-        if (!is || !same_count(was, is->def) || !same_routes(was, is->def) ||
+        if (!is || !same_replica_settings(was, is->def) || !same_routes(was, is->def) ||
             !same_policies(was, is->def) || differs_in_standby_settings(was, is->def))
             return true;
     }

@@ -12,56 +12,58 @@
 #include "scheduler/state/slots.h"
 #include "update.h"
 
-/* It may take requests, though its node is not heard. */
+/* Whether T may be serving requests, even if its node is not responding. */
 static bool may_serve(const struct task *t) {
     return rule_ready(t) ||
            (state_version_at_least(t->service, RULES_SERVING_STAYS) && rule_healthy(t));
 }
 
 /* A return to the accepted release has no update that could fail. That release may never have listened on all the
- * ports of the rejected OLD, so NEWER takes over once it has had the time to. */
-static bool overrules_rejected(const struct task *old, const struct task *newer, int64_t now_ms) {
+ * ports of the rejected OLD, so NEWER takes over once it has had time to listen. */
+static bool may_replace_rejected_task(const struct task *old, const struct task *newer,
+                                      int64_t now_ms) {
     return old->def->failed && !old->service->update.phase &&
            state_version_at_least(old->service, RULES_ACCEPTED) &&
            !spec_is_alike(old->def, newer->def) && update_never_listened(newer, now_ms) &&
-           !reach_lost_by(newer, NULL);
+           !reach_is_worse_than_predecessor(newer, NULL);
 }
 
-const struct task *rule_stays(const struct task *old, const struct task *newer, int64_t now_ms,
-                              int64_t *wake_ms) {
-    if (rule_abandoned(newer) && rule_settled(old)) return old;
+const struct task *rule_choose_task_to_keep(const struct task *old, const struct task *newer,
+                                            int64_t now_ms, int64_t *wake_ms) {
+    if (rule_is_replaceable_on_down_node(newer) && rule_settled(old)) return old;
     /* OLD wrote its first data after its replacement was planned. */
-    if (data_in_anonymous(old) && newer->node && newer->node != old->node) return old;
-    if (canary_keeps(newer) && !rule_abandoned(newer) && !rule_displaced(newer) &&
-        (rule_abandoned(old) || rule_displaced(old)))
+    if (data_in_anonymous_volumes(old) && newer->node && newer->node != old->node) return old;
+    if (canary_keeps_old_replica(newer) && !rule_is_replaceable_on_down_node(newer) &&
+        !rule_must_leave_node(newer) &&
+        (rule_is_replaceable_on_down_node(old) || rule_must_leave_node(old)))
         return rule_ready(newer) || !may_serve(old) ? newer : NULL;
     if (rule_settled(newer) && newer->node && !rule_ready(newer) && update_reverts_crashed(old))
         return NULL;
-    if (rule_settled(newer) && overrules_rejected(old, newer, now_ms)) return newer;
+    if (rule_settled(newer) && may_replace_rejected_task(old, newer, now_ms)) return newer;
     if (rule_settled(newer))
         return update_is_stable(newer, now_ms, wake_ms) || !may_serve(old) ? newer : NULL;
-    if (state_version_at_least(old->service, RULES_LAST_GOOD) && rule_abandoned(old) &&
-        rule_ready(newer))
+    if (state_version_at_least(old->service, RULES_LAST_GOOD) &&
+        rule_is_replaceable_on_down_node(old) && rule_ready(newer))
         return newer; /* OLD cannot take over again; NEWER is replaced in turn */
     if (rule_settled(old)) return rule_ready(old) || !rule_ready(newer) ? old : NULL;
     if (state_version_at_least(old->service, RULES_LAST_GOOD) && rule_ready(old) &&
         update_is_last_good(old) && !update_is_last_good(newer))
-        return old; /* NEWER was superseded before it had stood */
+        return old; /* NEWER was superseded before it became stable */
     return rule_ready(newer) ? newer : old;
 }
 
-bool rule_blocks(const struct task *old) {
+bool rule_must_stop_before_successor(const struct task *old) {
     return !rule_slot_free(old) && !update_starts_first(old);
 }
 
 bool rule_move_cancelled(const struct task *t) {
     const struct task *old = !t->node && t->older ? rule_beside(t->service, t->slot, t) : NULL;
     return old && state_version_at_least(t->service, RULES_MOVE_CALLED_OFF) && rule_settled(old) &&
-           rule_healthy(old) && rule_blocks(old);
+           rule_healthy(old) && rule_must_stop_before_successor(old);
 }
 
-/* Slots with two tasks that live. */
-static uint32_t doubled(const struct service *svc) {
+/* Counts the slots that have two live tasks. */
+static uint32_t count_slots_with_two_tasks(const struct service *svc) {
     struct slots seen = {0};
     uint32_t n = 0;
     list_each (it, &svc->tasks) {
@@ -71,12 +73,12 @@ static uint32_t doubled(const struct service *svc) {
     return n;
 }
 
-/* An entry changes one slot: it takes one of what the update has to SPARE, and one more if that slot had failed. */
-static uint64_t entries_within(uint64_t spare) {
+/* A log entry changes one slot, and uses one unit of the update's SPARE budget, or two if that slot had failed. */
+static uint64_t entries_allowed_by_budget(uint64_t spare) {
     return spare / 2;
 }
 
-static void look_at(struct budget_cache *l, const struct service *svc) {
+static void select_budget_cache_service(struct budget_cache *l, const struct service *svc) {
     if (l->svc != svc) *l = (struct budget_cache){.svc = svc};
 }
 
@@ -85,52 +87,53 @@ void rule_use_budget(struct budget_cache *l) {
     l->away -= l->away > 0;
 }
 
-bool rule_lets_in(const struct task *old) {
+bool rule_allows_start_first(const struct task *old) {
     if (update_reverts_crashed(old)) return true;
     return !rule_settled(old) && rule_ready(old) && update_starts_first(old);
 }
 
-/* Start first: a second task in the slot of SERVES, which goes on until that one stands. */
-static int may_create_beside(const struct state *s, const struct task *serves,
-                             const struct task *newest, struct budget_cache *l, struct err *why) {
+/* start-first update: checks for a second task in the slot of SERVES, which runs until the new task is stable. */
+static int check_start_first_allowed(const struct state *s, const struct task *serves,
+                                     const struct task *newest, struct budget_cache *l,
+                                     struct err *why) {
     const struct service *svc = serves->service;
     bool alone = newest == serves || rule_out(newest);
-    if (!alone || !rule_lets_in(serves))
+    if (!alone || !rule_allows_start_first(serves))
         return err_say(why, -EBUSY, "slot %u of %s is taken by task %s", serves->slot, svc->name,
                        serves->id);
     if (update_reverts_crashed(serves) || l->beside) return 0;
-    uint64_t are = doubled(svc),
+    uint64_t are = count_slots_with_two_tasks(svc),
              most = update_budget(s, svc, s->now_ms, newest == serves ? NULL : newest);
     if (are >= most)
         return err_say(why, -EBUSY, "other replicas of %s are being replaced", svc->name);
-    if (s->now_ms < rule_update_at_ms(svc))
+    if (s->now_ms < rule_next_update_step_ms(svc))
         return err_say(why, -EAGAIN, "the update delay of %s has not elapsed", svc->name);
-    l->beside = entries_within(most - are);
+    l->beside = entries_allowed_by_budget(most - are);
     return 0;
 }
 
-struct task *rule_kept_is_abandoned(const struct task *newest) {
+struct task *rule_find_abandoned_older_task(const struct task *newest) {
     if (!state_version_at_least(newest->service, RULES_KEPT_GOES_ON) || !rule_out(newest) ||
         rule_over(newest))
         return NULL;
     struct task *kept = newest->older;
     while (kept && !rule_lives(kept)) kept = kept->older;
-    return kept && rule_abandoned(kept) ? kept : NULL;
+    return kept && rule_is_replaceable_on_down_node(kept) ? kept : NULL;
 }
 
 int rule_may_create(const struct state *s, const struct service *svc, uint32_t slot,
                     const char *replaces, struct budget_cache *l, struct err *why) {
-    look_at(l, svc);
+    select_budget_cache_service(l, svc);
     if (!rule_wants(svc, slot))
         return err_say(why, -ECANCELED, "slot %u of %s is not wanted", slot, svc->name);
     const struct task *t = rule_newest(s, svc, slot);
     if (!str_eq(replaces, t ? t->id : ""))
         return err_say(why, -ESTALE, "slot %u of %s has another task now", slot, svc->name);
-    if (!t || rule_kept_is_abandoned(t)) return 0;
+    if (!t || rule_find_abandoned_older_task(t)) return 0;
     const struct task *older = rule_beside(svc, slot, t);
-    if (rule_abandoned(t) && !(older && rule_settled(older))) return 0;
+    if (rule_is_replaceable_on_down_node(t) && !(older && rule_settled(older))) return 0;
     const struct task *serves = rule_beside(svc, slot, NULL);
-    int r = serves ? may_create_beside(s, serves, t, l, why) : 0;
+    int r = serves ? check_start_first_allowed(s, serves, t, l, why) : 0;
     if (r < 0) return r;
     if (!serves && !rule_out(t))
         return err_say(why, -EBUSY, "slot %u of %s is taken by task %s", slot, svc->name, t->id);
@@ -141,7 +144,7 @@ int rule_may_create(const struct state *s, const struct service *svc, uint32_t s
     return 0;
 }
 
-/* Its node says when, by a clock of its own: but it was not after the schedulers heard of it. */
+/* T's start time by its node's clock, capped at the time when the schedulers learned of the start. */
 static int64_t started_ms(const struct task *t) {
     int64_t said = t->status.started_unix_ms;
     if (!state_version_at_least(t->service, RULES_STARTS_ARE_PAST)) return said;
@@ -149,7 +152,7 @@ static int64_t started_ms(const struct task *t) {
     return said <= t->service->app->state->now_ms ? said : t->created_ms;
 }
 
-int64_t rule_update_at_ms(const struct service *svc) {
+int64_t rule_next_update_step_ms(const struct service *svc) {
     int64_t last = 0, delay = (int64_t) update_config(svc)->delay_ms;
     if (!delay) return 0;
     list_each (it, &svc->tasks) {
@@ -159,19 +162,20 @@ int64_t rule_update_at_ms(const struct service *svc) {
     return last && last <= INT64_MAX - delay ? last + delay : 0;
 }
 
-bool rule_is_left(const struct task *t) {
+bool rule_is_kept_by_paused_update(const struct task *t) {
     const struct service *svc = t->service;
     if (update_is_blocked(svc))
-        return rule_lives(t) && t->node && !rule_displaced(t) && rule_is_as(t, update_target(svc));
+        return rule_lives(t) && t->node && !rule_must_leave_node(t) &&
+               rule_is_as(t, update_target(svc));
     if (update_reverts_crashed(t)) return false;
     if (t->renew && state_version_at_least(svc, RULES_ACCEPTED)) return false; /* `restart` */
     return svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_PAUSED && rule_ready(t) &&
-           !rule_displaced(t) && (!svc->update.good || t->generation >= svc->current_from);
+           !rule_must_leave_node(t) && (!svc->update.good || t->generation >= svc->current_from);
 }
 
-/* Stop first, as many slots at a time as the update says (one): never more of the service away at
- * once. How many more than VICTIM may go; negative: not even that one. */
-static int64_t spare_beside(const struct state *s, const struct task *victim) {
+/* stop-first update: at most `parallelism` slots may be unavailable at once. Returns how many tasks besides VICTIM
+ * may stop, or a negative number if not even VICTIM may. */
+static int64_t spare_unavailability_budget(const struct state *s, const struct task *victim) {
     uint32_t ready = 0;
     struct slots seen = {0};
     const struct wish wish = rule_desired(victim->service);
@@ -188,23 +192,23 @@ static int64_t spare_beside(const struct state *s, const struct task *victim) {
 static int may_replace(const struct state *s, const struct task *t, bool alone,
                        struct budget_cache *l, struct err *why) {
     if (rule_settled(t)) return err_say(why, -ECANCELED, "task %s is wanted", t->id);
-    if (rule_is_left(t))
+    if (rule_is_kept_by_paused_update(t))
         return err_say(why, -ECANCELED, "the update of %s is paused", t->service->name);
     if (rule_ready(t) && !alone && update_starts_first(t))
         return err_say(why, -EBUSY, "task %s serves until its replacement does", t->id);
-    if (!rule_ready(t) || l->away) return 0; /* what does not serve anyway costs nothing */
-    int64_t spare = spare_beside(s, t);
+    if (!rule_ready(t) || l->away) return 0; /* stopping a task that is not ready uses no budget */
+    int64_t spare = spare_unavailability_budget(s, t);
     if (spare < 0)
         return err_say(why, -EBUSY, "another replica of %s is not ready", t->service->name);
-    if (s->now_ms < rule_update_at_ms(t->service))
+    if (s->now_ms < rule_next_update_step_ms(t->service))
         return err_say(why, -EAGAIN, "the update delay of %s has not elapsed", t->service->name);
-    l->away = entries_within((uint64_t) spare);
+    l->away = entries_allowed_by_budget((uint64_t) spare);
     return 0;
 }
 
 int rule_may_drain(const struct state *s, const struct task *t, bool alone, struct budget_cache *l,
                    struct err *why) {
-    look_at(l, t->service);
+    select_budget_cache_service(l, t->service);
     if (!rule_lives(t) || !t->node)
         return err_say(why, -ECANCELED, "task %s is not running, or is already draining", t->id);
     if (!rule_wants(t->service, t->slot) || (canary_must_restart(t) && canary_can_be_spared(t)))
@@ -214,7 +218,8 @@ int rule_may_drain(const struct state *s, const struct task *t, bool alone, stru
     const struct task *o =
         older && rule_has_slot(newest) ? newest : rule_beside(t->service, t->slot, t);
     if (!o || (alone && !o->node)) return may_replace(s, t, alone, l, why);
-    const struct task *stays = rule_stays(older ? t : o, older ? o : t, s->now_ms, NULL);
+    const struct task *stays =
+        rule_choose_task_to_keep(older ? t : o, older ? o : t, s->now_ms, NULL);
     return stays == o ? 0 : err_say(why, -EBUSY, "task %s must keep running for now", t->id);
 }
 
@@ -231,6 +236,7 @@ int rule_may_stop(const struct state *s, const struct task *t, struct err *why) 
 }
 
 int64_t rule_backoff_ms(const struct task *t) {
-    if (t->want != ORLOP__WANT__WANT_RUN || !(rule_current(t) || canary_keeps(t))) return 0;
+    if (t->want != ORLOP__WANT__WANT_RUN || !(rule_current(t) || canary_keeps_old_replica(t)))
+        return 0;
     return backoff_nth(t->tries, 1000, 60000);
 }

@@ -9,7 +9,7 @@
 #include "scheduler/state/rules.h"
 #include "update.h"
 
-const Orlop__Service *scale_def(const struct service *svc) {
+const Orlop__Service *scale_def_if_autoscaled(const struct service *svc) {
     if (!svc->app->spec->scales || svc->oneoff || svc->removed || svc->app->removing) return NULL;
     const struct spec_service *now = spec_find(svc->app->spec, svc->name);
     return now && now->def->autoscale ? now->def : NULL;
@@ -17,7 +17,7 @@ const Orlop__Service *scale_def(const struct service *svc) {
 
 int scale_may_step(const struct service *svc, uint32_t to, struct err *why) {
     const struct app *a = svc->app;
-    if (autoscale_within(scale_def(svc), to) != to)
+    if (autoscale_within(scale_def_if_autoscaled(svc), to) != to)
         return err_say(why, -ERANGE, "%u replicas is outside the service's autoscaling range", to);
     if (update_is_under_way(svc)) return err_say(why, -EBUSY, "it is being updated");
     if (svc->n_resting) return err_say(why, -EBUSY, "some replicas have been stopped");
@@ -26,7 +26,8 @@ int scale_may_step(const struct service *svc, uint32_t to, struct err *why) {
                                    : 0;
 }
 
-int scale_put(struct arena *a, const struct service *svc, Orlop__SnapshotService *out) {
+int scale_save_to_snapshot(struct arena *a, const struct service *svc,
+                           Orlop__SnapshotService *out) {
     if (!svc->scale.replicas) return 0;
     Orlop__SnapshotScale *m = out->scale = arena_alloc(a, sizeof *m);
     if (!m) return -ENOMEM;
@@ -37,7 +38,7 @@ int scale_put(struct arena *a, const struct service *svc, Orlop__SnapshotService
     return 0;
 }
 
-int scale_get(struct service *svc, const Orlop__SnapshotScale *m) {
+int scale_load_from_snapshot(struct service *svc, const Orlop__SnapshotScale *m) {
     if (!m) return 0;
     svc->scale = (struct scale){.replicas = m->replicas,
                                 .step_ms = m->step_unix_ms > 0 ? m->step_unix_ms : 0};

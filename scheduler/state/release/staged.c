@@ -16,7 +16,7 @@
 
 /* --- whether a deployment has a candidate ---------------------------------------------------- */
 
-bool staged_applies(const struct app *a, const Orlop__AppApplyRequest *r) {
+bool staged_may_defer_removals(const struct app *a, const Orlop__AppApplyRequest *r) {
     return a && !a->removing && a->state->rules >= RULES_ACCEPTED && !r->in_place && !r->create &&
            (!r->has_revision || a->spec->requested) && app_history_cause(a, r) == SPEC_DEPLOY;
 }
@@ -39,8 +39,9 @@ static bool is_candidate(const struct app *a, const struct spec *requested,
     const bool edited = differs_from(a->spec, def);
     if (!edited && !a->spec->requested && r->n_only && !is_listed(r->only, r->n_only, name))
         return false;
-    if (!svc || svc->removed) return def->awaited || added_needs_trial(a, a->spec, requested, def);
-    if (added_is_candidate(svc)) return true;
+    if (!svc || svc->removed)
+        return def->awaited || added_service_needs_probation(a, a->spec, requested, def);
+    if (added_service_is_unaccepted(svc)) return true;
     if (!differs_from(accepted_spec_of(svc), def)) return false;
     if (def->once) return def->awaited;
     if (!svc->update.good) return edited && update_has_served(svc, a->spec);
@@ -69,29 +70,30 @@ struct stage {
     bool keeps;
 };
 
-/* The manifest does not say which ports of the host or which devices they will use. */
-static bool may_compete(const Orlop__Service *a, const Orlop__Service *b) {
+/* A and B may conflict, because the manifest does not list the host ports or devices that they will use. */
+static bool may_share_host_ports_or_devices(const Orlop__Service *a, const Orlop__Service *b) {
     return (str_eq(a->network_mode, "host") && str_eq(b->network_mode, "host")) ||
            (a->n_devices && b->n_devices) || (a->n_device_requests && b->n_device_requests);
 }
 
-static bool has_successor(const struct stage *x, const Orlop__Service *removed) {
+static bool conflicts_with_new_service(const struct stage *x, const Orlop__Service *removed) {
     const struct spec *before = x->app->spec, *after = x->requested;
     for (size_t i = 0; i < after->app->n_services; i++) {
         const Orlop__Service *def = after->app->services[i];
         const struct spec_service *was = spec_find(before, def->name);
         if (was && spec_is_alike(was, &after->services[i])) continue;
         if (draft_services_collide(removed, def) ||
-            draft_takes_data(before, removed, after, def->name) ||
-            (may_compete(removed, def) && !(was && may_compete(removed, was->def))))
+            draft_takes_over_writable_mount(before, removed, after, def->name) ||
+            (may_share_host_ports_or_devices(removed, def) &&
+             !(was && may_share_host_ports_or_devices(removed, was->def))))
             return true;
     }
     return false;
 }
 
 static void keep_service(struct stage *x, const struct spec_service *was) {
-    if (was->awaited || has_successor(x, was->def) ||
-        added_is_candidate(map_get(&x->app->services, was->def->name)))
+    if (was->awaited || conflicts_with_new_service(x, was->def) ||
+        added_service_is_unaccepted(map_get(&x->app->services, was->def->name)))
         return;
     const Orlop__Service *def = draft_put_service(&x->draft, was->def);
     if (def) draft_claim_routes(&x->draft, def);
@@ -115,29 +117,31 @@ static void keep_routes(struct stage *x, Orlop__Service *def, const Orlop__Servi
         if (!draft_find_route(def, was->routes[i]) &&
             (!def->canary || routes_to(def, was->routes[i]->port)))
             both.routes[both.n_routes++] = was->routes[i];
-    if (both.n_routes == def->n_routes || route_check_target(x->requested->app, &both, NULL) < 0)
+    if (both.n_routes == def->n_routes ||
+        route_check_service_is_routable(x->requested->app, &both, NULL) < 0)
         return;
     *def = both;
     draft_claim_routes(&x->draft, def);
     x->keeps = true;
 }
 
-static bool has_data_above(const struct service *svc, uint32_t replicas) {
+static bool surplus_replicas_have_data(const struct service *svc, uint32_t replicas) {
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        if (t->slot > replicas && data_in_anonymous(t)) return true;
+        if (t->slot > replicas && data_in_anonymous_volumes(t)) return true;
     }
     return false;
 }
 
-/* Surplus replicas of a changed service would be updated too, and its new definition may not fit that often. */
+/* Surplus replicas of a changed service would be updated too, and that many new replicas may not fit. */
 static void keep_replicas(struct stage *x, Orlop__Service *def, const Orlop__Service *was) {
     const struct service *svc = map_get(&x->app->services, def->name);
     const struct spec_service *is = spec_find(x->requested, def->name);
     if (def->replicas >= was->replicas || def->mode != was->mode || def->autoscale ||
         was->autoscale || is->once || (was->replicas > 1 && rule_allows_one_replica(def)))
         return;
-    if (differs_from(accepted_spec_of(svc), is) && !has_data_above(svc, def->replicas)) return;
+    if (differs_from(accepted_spec_of(svc), is) && !surplus_replicas_have_data(svc, def->replicas))
+        return;
     def->replicas = was->replicas;
     x->keeps = true;
 }
@@ -167,16 +171,16 @@ int staged_manifest(const struct app *a, const struct spec *requested,
 
 /* --- during the rollout ---------------------------------------------------------------------- */
 
-bool staged_is_due(const struct app *a) {
+bool staged_is_ready_to_accept(const struct app *a) {
     if (!a->spec->requested || a->removing || *a->spec->revert_reason) return false;
     for (size_t i = 0; i < a->spec->requested->app->n_services; i++) {
         const struct spec_service *def = &a->spec->requested->services[i];
         const struct service *svc = map_get(&a->services, def->def->name);
         if (svc && (svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING ||
-                    (def->awaited && svc->acceptance.spec) || added_is_candidate(svc)))
+                    (def->awaited && svc->acceptance.spec) || added_service_is_unaccepted(svc)))
             return false;
     }
-    return swaps_check_none(a->state, a->name, NULL) == 0;
+    return swaps_check_none_in_progress(a->state, a->name, NULL) == 0;
 }
 
 const char *staged_failure(const struct service *svc) {
@@ -189,11 +193,11 @@ const char *staged_failure(const struct service *svc) {
     return NULL;
 }
 
-bool staged_survives(const struct app *a, const Orlop__AppApplyRequest *r) {
+bool staged_survives_restore(const struct app *a, const Orlop__AppApplyRequest *r) {
     if (!a || a->removing || !a->spec->requested || !r->n_only ||
         app_history_cause(a, r) != SPEC_RESTORE)
         return false;
-    const Orlop__Swap *w = snaps_swap(a->state, a->name);
+    const Orlop__Swap *w = snaps_find_app_swap(a->state, a->name);
     for (size_t i = 0; w && i < w->n_services; i++) {
         const struct service *svc = map_get(&a->services, w->services[i]);
         if (svc && accepted_has_candidate(svc)) return false;
@@ -201,13 +205,13 @@ bool staged_survives(const struct app *a, const Orlop__AppApplyRequest *r) {
     return true;
 }
 
-bool staged_removes(const struct service *svc) {
+bool staged_will_remove_service(const struct service *svc) {
     const struct spec *requested = svc->app->spec->requested;
     return requested && !spec_find(requested, svc->name);
 }
 
 bool staged_is_stopped(const struct service *svc) {
-    if (!svc->app->spec->requested || staged_removes(svc) ||
+    if (!svc->app->spec->requested || staged_will_remove_service(svc) ||
         svc->update.phase != ORLOP__UPDATE_PHASE__UPDATE_ROLLING)
         return false;
     const struct spec_service *def = state_def_in(svc->app->spec, svc);

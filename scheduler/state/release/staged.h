@@ -8,7 +8,7 @@
 #include "scheduler/state/state.h"
 
 /* Whether R is a deployment to A (may be NULL) that can be staged. */
-bool staged_applies(const struct app *a, const Orlop__AppApplyRequest *r);
+bool staged_may_defer_removals(const struct app *a, const Orlop__AppApplyRequest *r);
 /* 1: RET is REQUESTED with what A keeps, shallow and not validated. 0: A keeps nothing. -ENOMEM. */
 must_use int staged_manifest(const struct app *a, const struct spec *requested,
                              const Orlop__AppApplyRequest *r, struct arena *arena, Orlop__App *ret);
@@ -16,15 +16,15 @@ must_use int staged_manifest(const struct app *a, const struct spec *requested,
 bool staged_stays_rejected(const struct app *a, const struct spec *requested,
                            const Orlop__AppApplyRequest *r);
 /* Whether the requested manifest of A waits for nothing any more. */
-bool staged_is_due(const struct app *a);
+bool staged_is_ready_to_accept(const struct app *a);
 /* Why the requested manifest was refused when it was due, or NULL. One service of the app reports that. The removals
  * stay pending, and the next deployment retries them. */
 const char *staged_failure(const struct service *svc);
 /* Whether R is a partial restore after which the staged release of A (may be NULL) continues. Restoring a candidate or its
  * files withdraws the release instead, because the restored service may need what the release removes. */
-bool staged_survives(const struct app *a, const Orlop__AppApplyRequest *r);
+bool staged_survives_restore(const struct app *a, const Orlop__AppApplyRequest *r);
 /* Whether SVC is kept only until the staged release is accepted. */
-bool staged_removes(const struct service *svc);
+bool staged_will_remove_service(const struct service *svc);
 /* Whether a user has stopped SVC or scaled it to 0 during its staged update. The update continues after a start. */
 bool staged_is_stopped(const struct service *svc);
 /* -EBUSY if A (may be NULL) has pending removals. For requests whose new revision would discard them. */

@@ -71,13 +71,13 @@ static const char *keeps_to_itself(const struct spec_service *s, bool moves, boo
 
 bool update_can_overlap(const struct task *old, struct err *why) {
     const struct spec_service *wanted = rule_wanted(old->service);
-    bool moves = rule_displaced(old);
+    bool moves = rule_must_leave_node(old);
     if (wanted && wanted->def->on_partition == ORLOP__SERVICE__ON_PARTITION__STOP) {
         err_say(why, -EBUSY, "`on_partition: stop` forbids two containers at once");
         return false;
     }
     if (moves && rule_replicas(old->service) > 1) return true; /* they share what they have */
-    if (rule_continues(old)) {
+    if (rule_successor_reuses_files(old)) {
         err_say(why, -EBUSY, "the new container reuses the files of the old one");
         return false;
     }
@@ -96,7 +96,7 @@ bool update_can_overlap(const struct task *old, struct err *why) {
 
 bool update_starts_first(const struct task *old) {
     return (state_version_at_least(old->service, RULES_SERVING_STAYS) ||
-            update_config(old->service)->start_first || rule_displaced(old)) &&
+            update_config(old->service)->start_first || rule_must_leave_node(old)) &&
            update_can_overlap(old, NULL);
 }
 
@@ -127,13 +127,13 @@ bool update_reverts_crashed(const struct task *t) {
     if (!wanted || spec_is_alike(t->def, wanted)) return false;
     bool reverts = update_has_failed(svc) ? svc->update.good != NULL
                                           : !rule_ready(t) && returns_to_older(t, wanted);
-    return reverts && !rule_displaced(t) && update_can_overlap(t, NULL);
+    return reverts && !rule_must_leave_node(t) && update_can_overlap(t, NULL);
 }
 
 /* --- what the new tasks do ------------------------------------------------------------------- */
 
 bool update_is_silent(const struct task *t) {
-    if (reach_lost_by(t, NULL)) return true;
+    if (reach_is_worse_than_predecessor(t, NULL)) return true;
     if (!t->status.n_silent_ports || !state_version_at_least(t->service, RULES_SERVING_STAYS))
         return false;
     const struct task *old = rule_beside(t->service, t->slot, t);
@@ -160,7 +160,7 @@ static bool is_tried(const struct service *svc, int64_t now_ms, int64_t watch_ms
 static int64_t monitor_ms(const struct task *t, int64_t now_ms) {
     const struct service *svc = t->service;
     const Orlop__UpdateConfig *how = update_config(svc);
-    if (how != &one_by_one || !(update_is_advancing(svc) || added_is_candidate(svc)) ||
+    if (how != &one_by_one || !(update_is_advancing(svc) || added_service_is_unaccepted(svc)) ||
         now_ms >= t->ready_ms + UPDATE_CANARY_MS ||
         !state_version_at_least(svc, RULES_FIRST_IS_TRIED))
         return (int64_t) how->monitor_ms;
@@ -284,7 +284,7 @@ static void describe_failure(const struct task *t, char ret[static UPDATE_REASON
     if (!rule_final(t) && crashes(t) >= UPDATE_FAILURES)
         snprintf(ret, UPDATE_REASON_MAX, "%s ended %u times in a row%s%.*s", name, crashes(t),
                  *st->reason ? ": " : "", len < 200 ? len : 200, st->reason);
-    else if (rule_ready(t) && reach_lost_by(t, &link))
+    else if (rule_ready(t) && reach_is_worse_than_predecessor(t, &link))
         snprintf(ret, UPDATE_REASON_MAX, "%s%s: %.200s",
                  link.code == -ENOLINK ? "" : "clients cannot reach ", name, link.text);
     else if (update_is_silent(t) && rule_ready(t))
@@ -393,7 +393,7 @@ static bool has_failed(const struct state *s, const struct task *t) {
 
 uint64_t update_budget(const struct state *s, const struct service *svc, int64_t now_ms,
                        const struct task *but) {
-    if (canary_is_active(svc)) return canary_replicas(svc);
+    if (canary_is_active(svc)) return canary_wanted_replicas(svc);
     const Orlop__UpdateConfig *how = update_config(svc);
     uint64_t most = how->parallelism ? how->parallelism : UINT32_MAX;
     bool goes_on = failure_action(svc) == ORLOP__UPDATE_CONFIG__ACTION__CONTINUE;
@@ -470,7 +470,7 @@ static bool is_expected_back(const struct task *t) {
 }
 
 bool update_has_served(const struct service *svc, const struct spec *old) {
-    if (added_is_candidate(svc)) return false;
+    if (added_service_is_unaccepted(svc)) return false;
     const struct spec_service *def = old ? spec_find(old, svc->name) : NULL;
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);

@@ -1,7 +1,7 @@
 #!/bin/bash
 # A tenant has more on its way to the disk than its --disk-rate lets through in four minutes. Others' containers end all the same,
 # images arrive, volumes are made, the node stops; it gets its rate back. STATE is a disk of its own: no other test waits.
-# Seen to fail without agent/host/disk_rates.c, and without each of agent_blocked_in_sync, cgroup_each_exiting and disk_rates_halt.
+# Seen to fail without agent/host/disk_rates.c, and without each of agent_blocked_in_sync, cgroup_each_exiting and disk_rates_lift_for_shutdown.
 . "$(dirname "$0")/../../lib/node.sh"
 cd "$test_dir" || exit 1
 mkdir "$ORLOP_STATE_DIR"

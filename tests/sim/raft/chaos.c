@@ -191,7 +191,7 @@ static bool is_forgotten(uint64_t id) {
         struct store_view v;
         if (!members[m].wanted) continue;
         if (!members[m].store || members[m].tally.idx != check_committed()) return false;
-        store_get_view(members[m].store, &v);
+        store_get_membership_status(members[m].store, &v);
         for (size_t i = 0; i < v.n; i++)
             if (v.changing || v.members[i].id == id) return false;
     }
@@ -202,7 +202,8 @@ static unsigned voters_wanted(void) {
     unsigned n = 0;
     for (unsigned m = 0; m < chaos.machines; m++) {
         struct store_view v = {0};
-        if (members[m].wanted && members[m].store) store_get_view(members[m].store, &v);
+        if (members[m].wanted && members[m].store)
+            store_get_membership_status(members[m].store, &v);
         for (size_t i = 0; i < v.n; i++)
             n += v.members[i].id == v.self && v.members[i].role == STORE_VOTER &&
                  members[m].tally.idx == check_committed();

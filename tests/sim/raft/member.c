@@ -65,7 +65,8 @@ static void propose(bool vital, size_t len, store_cb cb) {
     memset(data, filling(write), len);
     memcpy(data, &write, sizeof write);
     void *ctx = (void *) (uintptr_t) write; /* NOLINT(performance-no-int-to-ptr) */
-    int r = (vital ? store_propose_vital : store_propose)(here->store, data, len, cb, ctx);
+    int r =
+        (vital ? store_propose_using_disk_reserve : store_propose)(here->store, data, len, cb, ctx);
     if (r < 0) check_answered(write, r, 0);
 }
 
@@ -81,7 +82,7 @@ static void on_confirmed(void *ctx, int status) {
 
 void member_read(void) {
     void *known = (void *) (uintptr_t) check_acknowledged(); /* NOLINT(performance-no-int-to-ptr) */
-    if (here->ready) (void) !store_confirm(here->store, on_confirmed, known);
+    if (here->ready) (void) !store_confirm_leadership(here->store, on_confirmed, known);
 }
 
 static void write_first(void *arg);
@@ -91,7 +92,7 @@ static void on_first_written(void *ctx, int status, uint64_t idx) {
     if (!here->store) return;
     here->ready = status == 0;
     if (!here->ready) sim_after_us(SIM_SCHED, 100 * MS, write_first, NULL);
-    if (here->ready && store_is_recovering(here->store)) store_recovered(here->store);
+    if (here->ready && store_is_recovering(here->store)) store_finish_recovery(here->store);
 }
 
 static void write_first(void *arg) {
@@ -121,7 +122,7 @@ static bool is_wanted(uint64_t id) {
 /* 0: all are what they are wanted to be. */
 static enum store_change next_change(uint64_t *ret_id) {
     struct store_view v;
-    store_get_view(here->store, &v);
+    store_get_membership_status(here->store, &v);
     for (size_t i = 0; i < v.n; i++)
         if (v.members[i].id != v.self && !is_wanted(*ret_id = v.members[i].id)) return STORE_REMOVE;
     enum store_change what = 0;
@@ -145,7 +146,7 @@ static enum store_change next_change(uint64_t *ret_id) {
 bool member_is_arranged(void) {
     uint64_t id;
     struct store_view v;
-    store_get_view(here->store, &v);
+    store_get_membership_status(here->store, &v);
     return !v.changing && !next_change(&id);
 }
 
@@ -157,7 +158,7 @@ static void on_changed(void *ctx, int status) {
 
 static bool is_heard(uint64_t id) {
     struct store_view v;
-    store_get_view(here->store, &v);
+    store_get_membership_status(here->store, &v);
     for (size_t i = 0; i < v.n; i++)
         if (v.members[i].id == id) return v.members[i].heard;
     return false;
@@ -168,7 +169,7 @@ static void on_handed_over(void *ctx) {
 }
 
 void member_hand_over(void) {
-    if (!here->store || store_transfer(here->store, on_handed_over, NULL) < 0) return;
+    if (!here->store || store_transfer_leadership(here->store, on_handed_over, NULL) < 0) return;
     sim_trace("hands over");
     chaos_leader_acts();
 }
@@ -204,7 +205,7 @@ static void start(void *arg) {
     if (!here->id || SIM_PROCESS(SIM_SCHED)->up) return;
     SIM_PROCESS(SIM_SCHED)->up = true;
     sim_trace("starts");
-    int r = here->joined ? 0 : store_join("raft", here->id, &err);
+    int r = here->joined ? 0 : store_init_joining_member("raft", here->id, &err);
     here->joined = r == 0;
     if (r == 0) r = store_open(&loop, "raft", &ops, NULL, &store, &err);
     if (r < 0) {
@@ -280,7 +281,7 @@ void member_recover(void) {
     sim.chaos = false;
     calls_arm(0, 0);
     disk_set_free(1 << 30);
-    ensure(store_recover(here->store, &err) == 0);
+    ensure(store_request_quorum_recovery(here->store, &err) == 0);
     sim.chaos = true;
     for (sim.machine = 0; sim.machine < SIM_MACHINES; sim.machine++) {
         if (sim.machine == self || !here->id) continue;

@@ -28,7 +28,7 @@ static void put(const char *path, const char *text) {
 }
 
 static bool unchanged(void) {
-    return anonymous_are_unchanged("anon", &(struct anonymous_scan){0});
+    return anonymous_volumes_are_unchanged("anon", &(struct anonymous_scan){0});
 }
 
 static int setup(void **state) {

@@ -57,7 +57,7 @@ static void test_a_tenants_nameserver_is_one_that_it_reaches(void **state) {
         t.app = (char *) (uintptr_t) cases[i].app;
         s.dns = &server;
         s.n_dns = 1;
-        if (dns_client_servers(&t, &networks, &pools, got) != cases[i].n)
+        if (dns_client_allowed_servers(&t, &networks, &pools, got) != cases[i].n)
             fail_msg("%s, %s", cases[i].app, cases[i].server);
     }
     map_fini(&networks);
@@ -75,9 +75,9 @@ static void test_a_task_that_has_ended_has_its_address_until_it_is_gone(void **s
     spec.addresses = addresses;
     spec.n_addresses = 1;
     assert_int_equal(map_set(&tasks, "1.1.0", &t), 0);
-    assert_ptr_equal(dns_client_find(&tasks, &places, own.address), &spec);
+    assert_ptr_equal(dns_client_find_task_by_address(&tasks, &places, own.address), &spec);
     end.gone = true;
-    assert_null(dns_client_find(&tasks, &places, own.address));
+    assert_null(dns_client_find_task_by_address(&tasks, &places, own.address));
     map_fini(&places);
     map_fini(&tasks);
 }
@@ -93,11 +93,11 @@ static void test_who_asks_again_is_not_searched_for(void **state) {
     spec.n_addresses = 1;
     assert_int_equal(map_set(&tasks, "1.1.0", &before), 0);
     assert_int_equal(map_set(&tasks, "1.1.1", &t), 0);
-    assert_ptr_equal(dns_client_find(&tasks, &places, own.address), &spec);
+    assert_ptr_equal(dns_client_find_task_by_address(&tasks, &places, own.address), &spec);
     other.n_addresses = 1; /* a search would end here */
-    assert_ptr_equal(dns_client_find(&tasks, &places, own.address), &spec);
+    assert_ptr_equal(dns_client_find_task_by_address(&tasks, &places, own.address), &spec);
     assert_ptr_equal(map_del(&tasks, "1.1.1"), &t);
-    assert_ptr_equal(dns_client_find(&tasks, &places, own.address), &other);
+    assert_ptr_equal(dns_client_find_task_by_address(&tasks, &places, own.address), &other);
     map_fini(&places);
     map_fini(&tasks);
 }

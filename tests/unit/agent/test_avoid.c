@@ -14,7 +14,7 @@
 enum { NODES = 3 };
 static Orlop__ViewNetwork network = ORLOP__VIEW_NETWORK__INIT;
 
-const Orlop__ViewNetwork *desired_net_network(const struct astore *s, uint32_t id) {
+const Orlop__ViewNetwork *desired_net_find_network(const struct astore *s, uint32_t id) {
     (void) s;
     (void) id;
     return &network;
@@ -26,7 +26,7 @@ struct astore_task *astore_task(const struct astore *s, const char *id) {
     return NULL;
 }
 
-void *core_must(void *p) {
+void *core_require_alloc(void *p) {
     assert_non_null(p);
     return p;
 }
@@ -58,10 +58,11 @@ static const char *shares(const char *roles, const char *failed, bool routes) {
     traffic.canary_percent = 20;
     service.endpoints = list;
     service.traffic = &traffic;
-    (void) (routes ? avoid_unreachable_backends : avoid_unreachable)(&core, &s, 1, &storage);
-    const struct weights w = weights_for(s);
+    (void) (routes ? avoid_unreachable_backends : avoid_unreachable_endpoints)(&core, &s, 1,
+                                                                               &storage);
+    const struct weights w = weights_compute_canary_split(s);
     for (size_t i = 0; i < NODES; i++)
-        result[i] = (char) ('0' + (routes ? weights_of(&w, s->endpoints[i])
+        result[i] = (char) ('0' + (routes ? weights_of_endpoint(&w, s->endpoints[i])
                                           : (uint32_t) s->endpoints[i]->serving));
     arena_fini(&storage);
     map_fini(&core.unreachable);

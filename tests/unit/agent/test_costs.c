@@ -104,7 +104,7 @@ static int set_up(void **state) {
     if (streams_open(serve) < 0) return -1;
     agent.core.loop = &streams.loop;
     snprintf(agent.core.paths.state, sizeof agent.core.paths.state, "%s", streams.dir);
-    core_init_threads(&agent.core);
+    core_init_work_queues(&agent.core);
     return 0;
 }
 

@@ -20,7 +20,7 @@ static void expect_refusal(char *app, Orlop__Service *s, int code, const char *w
     struct err err = {0};
     task.app = app;
     task.spec = s;
-    assert_int_equal(criu_admit(&task, &programs, &err), code);
+    assert_int_equal(criu_check_task_supported(&task, &programs, &err), code);
     assert_non_null(strstr(err.text, words));
     orlop__service__init(s);
 }
@@ -52,7 +52,8 @@ static void test_admit_names_the_obstacle(void **state) {
     volume.n_options = task.n_volumes = 1;
     task.volumes = volumes;
     task.spec = &s;
-    assert_int_equal(criu_admit(&task, &(struct criu_programs){0}, &err), -EOPNOTSUPP);
+    assert_int_equal(criu_check_task_supported(&task, &(struct criu_programs){0}, &err),
+                     -EOPNOTSUPP);
     assert_non_null(strstr(err.text, "driver_opts"));
 }
 
@@ -68,8 +69,8 @@ static void test_other_rights_do_not_get_the_memory(void **state) {
     then.mounts = mounts;
     then.n_cap_add = then.n_mounts = 1;
     then.seccomp_unconfined = then.new_privileges = true;
-    assert_int_equal(criu_check_rights(&then, folder, &err), -ENOENT);
-    assert_int_equal(criu_note_rights(&then, folder, &err), 0);
+    assert_int_equal(criu_check_privileges_unchanged(&then, folder, &err), -ENOENT);
+    assert_int_equal(criu_save_privileges(&then, folder, &err), 0);
     Orlop__Service now[] = {then, then, then, then, then, then};
     now[0].n_cap_add = 0;
     now[1].seccomp_unconfined = false;
@@ -78,11 +79,11 @@ static void test_other_rights_do_not_get_the_memory(void **state) {
     now[4].user = "nobody";
     now[5].image_digest = "sha256:other";
     for (size_t i = 0; i < sizeof now / sizeof *now; i++)
-        assert_int_equal(criu_check_rights(&now[i], folder, &err), -EPERM);
+        assert_int_equal(criu_check_privileges_unchanged(&now[i], folder, &err), -EPERM);
     then.replicas = 3;
-    assert_int_equal(criu_check_rights(&then, folder, &err), 0);
+    assert_int_equal(criu_check_privileges_unchanged(&then, folder, &err), 0);
     mount.read_only = true;
-    assert_int_equal(criu_check_rights(&then, folder, &err), -EPERM);
+    assert_int_equal(criu_check_privileges_unchanged(&then, folder, &err), -EPERM);
     assert_int_equal(fd_remove_tree(AT_FDCWD, dir), 0);
 }
 
@@ -101,11 +102,11 @@ static void test_outside_is_all_but_its_own(void **state) {
          cut[] = "10 9 0:43 /\n", odd[] = "11 10 254:0 / /a]:b rw - ext4 /dev/vda rw\n", all[128];
     struct strv got = {0};
     struct err err;
-    assert_int_equal(criu_parse_mounts(its, host, &got, &err), 0);
+    assert_int_equal(criu_parse_external_mounts(its, host, &got, &err), 0);
     str_join(got.v, got.n, all, sizeof all);
     assert_string_equal(all, "/with blank /run/secrets/key /host/proc /image");
-    assert_int_equal(criu_parse_mounts(cut, host, &got, &err), -EBADMSG);
-    assert_int_equal(criu_parse_mounts(odd, host, &got, &err), -EINVAL);
+    assert_int_equal(criu_parse_external_mounts(cut, host, &got, &err), -EBADMSG);
+    assert_int_equal(criu_parse_external_mounts(odd, host, &got, &err), -EINVAL);
     strv_fini(&got);
 }
 

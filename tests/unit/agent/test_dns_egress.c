@@ -46,7 +46,7 @@ static enum dns_access access_of(const char *tenant, const char *service, const 
     struct dns_query q = {.plain = plain};
     client_init(&c, tenant, service);
     snprintf(q.name, sizeof q.name, "%s", name);
-    enum dns_access access = dns_client_access(&c.task, &c.networks, &q);
+    enum dns_access access = dns_client_check_egress_policy(&c.task, &c.networks, &q);
     map_fini(&c.networks);
     return access;
 }
@@ -71,7 +71,7 @@ static bool uses_server(const char *tenant, const char *service, const char *ser
     client_init(&c, tenant, service);
     c.service.dns = &listed;
     c.service.n_dns = 1;
-    size_t n = dns_client_servers(&c.task, &c.networks, &pools, used);
+    size_t n = dns_client_allowed_servers(&c.task, &c.networks, &pools, used);
     map_fini(&c.networks);
     return n == 1;
 }

@@ -193,11 +193,11 @@ static const struct execs_ops execs_ops = {
 static void serve(struct bus_stream *s, const uint8_t *body, size_t len) {
     t.served = s;
     if (t.copies)
-        copy_open(t.execs, s, body, len);
+        copy_handle_request(t.execs, s, body, len);
     else if (t.attaches)
-        attach_open(t.execs, s, body, len);
+        attach_handle_request(t.execs, s, body, len);
     else
-        execs_open(t.execs, s, body, len);
+        execs_handle_request(t.execs, s, body, len);
 }
 
 /* ---- the client ---- */
@@ -522,7 +522,7 @@ static void test_input_that_is_gone_keeps_no_memory(void **state) {
         assert_int_equal(
             bus_request_pb(streams.conn, ORLOP__METHOD__ATTACH, &r.base, &waiter, NULL, &s), 0);
         streams_run_until(is_served);
-        attach_started(t.execs, r.task, false);
+        attach_on_container_started(t.execs, r.task, false);
         while ((e = bus_send_pb(s, &m.base)) == -EAGAIN) uv_run(&streams.loop, UV_RUN_ONCE);
         assert_int_equal(e, 0);
     }
@@ -553,7 +553,7 @@ static void test_copy_without_a_thread_fails_alone(void **state) {
 static int ends[3];
 
 static bool pipes_are_taken(void) {
-    return ends[1] >= 0 || attach_take(t.execs, "1.1.1", true, ends) == 0;
+    return ends[1] >= 0 || attach_create_stdio_for_start(t.execs, "1.1.1", true, ends) == 0;
 }
 
 /* Its first ones went with a start that was not sent. */
@@ -564,7 +564,7 @@ static void test_a_client_gets_pipes_once(void **state) {
     attach_with_input((char[]){"1.1.1"}, 1, &exec_client, &streams.stream);
     streams_run_until(pipes_are_taken);
     for (size_t i = 0; i < array_len(ends); i++) fd_close(&ends[i]);
-    assert_int_equal(attach_take(t.execs, "1.1.1", true, ends), -EAGAIN);
+    assert_int_equal(attach_create_stdio_for_start(t.execs, "1.1.1", true, ends), -EAGAIN);
     streams_run_until(streams_closed);
     assert_int_equal(streams.err.code, -ECHILD);
 }

@@ -98,8 +98,8 @@ static void capture_source(void) {
     auto_fd int dir = open("source", O_PATH | O_CLOEXEC);
     assert_int_equal(snapstore_begin(&store, &(struct snapstore_source){dir, NULL}, 1, &c, NULL),
                      0);
-    assert_int_equal(snapstore_settle(c, NULL), 0);
-    assert_int_equal(snapstore_seal(c, &t, NULL), 0);
+    assert_int_equal(snapstore_final_pass(c, NULL), 0);
+    assert_int_equal(snapstore_commit_capture(c, &t, NULL), 0);
     snapstore_capture_free(c);
     snapstore_id_hex(&t.id, tree);
 }
@@ -451,8 +451,8 @@ static void test_a_machines_memory_has_nothing_for_criu(void **state) {
     const Orlop__Service service = ORLOP__SERVICE__INIT;
     auto_fd int staged = open("swaps/1/v/new", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     auto_fd int source = open("source", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    assert_int_equal(criu_check_rights(&service, staged, NULL), -ENOENT);
-    assert_int_equal(criu_note_rights(&service, source, NULL), 0);
+    assert_int_equal(criu_check_privileges_unchanged(&service, staged, NULL), -ENOENT);
+    assert_int_equal(criu_save_privileges(&service, source, NULL), 0);
     capture_source();
     begin(ORLOP__SNAP_PLACE__KIND__MEMORY, true);
     assert_int_equal(restore_dir_stage(&fill, &store, NULL), -EBADMSG);
@@ -544,7 +544,7 @@ static void test_a_guest_does_not_speak_as_criu(void **state) {
 
 static bool gets_memory(const struct prepare_input *in) {
     auto_fd int folder = -1;
-    assert_int_equal(prepare_memory_open(in, &folder, NULL), 0);
+    assert_int_equal(prepare_memory_claim_snapshot(in, &folder, NULL), 0);
     return folder >= 0;
 }
 
@@ -566,15 +566,19 @@ static void test_memory_is_for_one_attempt(void **state) {
         put(memory, "state", "");
         assert_true(gets_memory(&in));
         assert_true(gets_memory(&in)); /* it is prepared again */
-        assert_int_equal(prepare_memory_read(&paths, &t, why_not), PREPARE_MEMORY_UNKNOWN);
-        if (after != 1) prepare_memory_record(&paths, id, after ? "it is too old" : NULL);
+        assert_int_equal(prepare_memory_read_resume_result(&paths, &t, why_not),
+                         PREPARE_MEMORY_UNKNOWN);
+        if (after != 1)
+            prepare_memory_save_resume_result(&paths, id, after ? "it is too old" : NULL);
         if (after == 0)
-            assert_int_equal(prepare_memory_read(&paths, &t, why_not), PREPARE_MEMORY_RESUMED);
+            assert_int_equal(prepare_memory_read_resume_result(&paths, &t, why_not),
+                             PREPARE_MEMORY_RESUMED);
         t.attempt = in.attempt += after == 0;
         t.boot = in.boot += after == 1;
         assert_false(gets_memory(&in));
         assert_int_equal(access(memory, F_OK), -1);
-        assert_int_equal(prepare_memory_read(&paths, &t, why_not), PREPARE_MEMORY_COLD);
+        assert_int_equal(prepare_memory_read_resume_result(&paths, &t, why_not),
+                         PREPARE_MEMORY_COLD);
         assert_non_null(strstr(
             why_not, (const char *[]){"has exited since", "already used", "too old"}[after]));
     }

@@ -59,7 +59,7 @@ void core_event(struct core *c, const struct rec_event *ev) {
     t.verdicts++;
 }
 
-void *core_must(void *p) {
+void *core_require_alloc(void *p) {
     assert_non_null(p);
     return p;
 }

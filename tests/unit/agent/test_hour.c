@@ -35,7 +35,7 @@ static void expect_lines(const struct series *s, enum series_kind kind, const ch
         const Orlop__UsageSeries *one = s->answer.series[i];
         buf_printf(&b, "%s/%s/%u/%s:", one->app, one->service, one->slot, one->node);
         for (size_t at = 0; at < s->points; at++)
-            buf_printf(&b, " %lld", (long long) series_list(one, kind)[at]);
+            buf_printf(&b, " %lld", (long long) series_values_of_kind(one, kind)[at]);
         buf_putc(&b, ';');
     }
     assert_string_equal(buf_str(&b), expected);

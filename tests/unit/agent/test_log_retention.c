@@ -103,7 +103,8 @@ static void test_a_search_reads_the_newest_logs_of_its_own_app(void **state) {
     add("a", 1)->app_instance = 7;
     q.retained = apps;
     q.n_retained = 1;
-    for (size_t i = 0; i < n_logs; i++) assert_int_equal(retention_select(&q, logs[i], &s), 0);
+    for (size_t i = 0; i < n_logs; i++)
+        assert_int_equal(retention_select_if_matching(&q, logs[i], &s), 0);
     assert_int_equal(s.n, LOGGING_SEARCH_MAX);
     assert_int_equal(s.expired_ns, 1);
     assert_int_equal(s.skipped_ns, 3);

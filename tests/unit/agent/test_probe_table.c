@@ -45,15 +45,15 @@ static bool round_trip(void) {
 static void deliver(void) {
     for (size_t i = 0; i < net.n_sent; i++) {
         struct probe_peer *p = probe_table_find(&table, net.sent[i].number);
-        if (net.sent[i].diagnose && round_trip()) probe_table_response(&table, p, false);
-        if (!net.black_hole && round_trip()) probe_table_response(&table, p, true);
+        if (net.sent[i].diagnose && round_trip()) probe_table_handle_response(&table, p, false);
+        if (!net.black_hole && round_trip()) probe_table_handle_response(&table, p, true);
     }
     net.n_sent = 0;
 }
 
 static void rounds(unsigned n) {
     while (n--) {
-        probe_table_round(&table);
+        probe_table_run_round(&table);
         deliver();
     }
 }
@@ -90,7 +90,7 @@ static void test_each_fault_is_classified_and_cleared(void **state) {
     assert_fault(NONE);
     rounds(1);
     assert_fault(NO_RESPONSE);
-    probe_table_notice(&table, table.peers);
+    probe_table_handle_fault_notice(&table, table.peers);
     rounds(1);
     assert_fault(ONE_WAY);
     rounds(PROBE_LIMIT);
@@ -104,7 +104,7 @@ static void test_each_fault_is_classified_and_cleared(void **state) {
     net.black_hole = false;
     rounds(1);
     assert_fault(NONE);
-    assert_false(probe_table_round(&table));
+    assert_false(probe_table_run_round(&table));
 }
 
 static void test_a_day_of_packet_loss_is_no_fault(void **state) {
@@ -120,7 +120,7 @@ static void test_a_day_of_packet_loss_is_no_fault(void **state) {
 static void test_a_round_is_bounded_and_all_peers_get_a_turn(void **state) {
     (void) state;
     set_peers(4000);
-    probe_table_round(&table);
+    probe_table_run_round(&table);
     assert_int_equal(net.n_sent, PROBE_BATCH);
     deliver();
     rounds(1000);
@@ -160,7 +160,7 @@ static void test_many_notices_cause_one_probe(void **state) {
     (void) state;
     net.blocked = true;
     rounds(1);
-    for (int i = 0; i < 100; i++) probe_table_notice(&table, table.peers);
+    for (int i = 0; i < 100; i++) probe_table_handle_fault_notice(&table, table.peers);
     assert_int_equal(net.n_sent, 1);
 }
 

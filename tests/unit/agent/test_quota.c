@@ -70,8 +70,8 @@ static int fill(const char *app, size_t bytes, struct err *err) {
         snprintf(dir, sizeof dir, "/tmp/%d", next++);
         snprintf(file, sizeof file, "%s/0", dir);
         assert_int_equal(mkdir(dir, 0700), 0);
-        assert_int_equal(tmpfs_quota_open(&room, dir, app, err), 0);
-        int r = tmpfs_quota_take(&room, bytes, err);
+        assert_int_equal(tmpfs_quota_load_usage(&room, dir, app, err), 0);
+        int r = tmpfs_quota_reserve(&room, bytes, err);
         if (r == -ENOSPC) return n;
         assert_int_equal(r, 0);
         auto_fd int fd = open(file, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
@@ -111,11 +111,12 @@ static void test_files_of_an_ended_container_take_no_room_while_they_are_open(vo
     assert_int_equal(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL), 0);
     assert_int_equal(mount("test", "/tmp", "tmpfs", 0, NULL), 0);
     assert_int_equal(paths_init(&p, "/tmp/state", "/tmp/run", NULL), 0);
-    assert_int_equal(prepare_mount_private(&p, NULL), 0);
+    assert_int_equal(prepare_mount_private_tmpfs(&p, NULL), 0);
     assert_int_equal(statfs("/tmp/run/private", &before), 0);
     for (int stray = 0; stray < 2; stray++) {
         assert_int_equal(mkdir("/tmp/run/private/1.1.1-1.1", 0700), 0);
-        assert_int_equal(tmpfs_quota_open(&room, "/tmp/run/private/1.1.1-1.1", "a@one", NULL), 0);
+        assert_int_equal(tmpfs_quota_load_usage(&room, "/tmp/run/private/1.1.1-1.1", "a@one", NULL),
+                         0);
         auto_fd int kept = open("/tmp/run/private/1.1.1-1.1/0", O_RDWR | O_CREAT | O_CLOEXEC, 0400);
         assert_int_equal(posix_fallocate(kept, 0, 1 << 16), 0);
         assert_int_equal(stray ? cleanup_strays(&p, &(struct strv){0}, NULL)
@@ -151,17 +152,18 @@ static void test_anonymous_disks_of_a_tenant_do_not_pile_up(void **state) {
     for (int i = 0; i < 4; i++) {
         snprintf(dir, sizeof dir, "%s/%d", parent, i);
         snprintf(disk, sizeof disk, "%s/disk", dir);
-        answers[i] = microvm_admit_anonymous(&vm, parent, dir, &err);
+        answers[i] = microvm_check_anonymous_quota(&vm, parent, dir, &err);
         auto_fd int fd =
             mkdir(dir, 0700) < 0 ? -1 : open(disk, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
         if (ftruncate(fd, 1 << 30) < 0) answers[i] = -errno;
     }
-    answers[4] = microvm_admit_anonymous(&vm, parent, dir, &err); /* one that is there */
+    answers[4] = microvm_check_anonymous_quota(&vm, parent, dir, &err); /* one that is there */
     task.disk_bytes = limits.root_bytes /= 2;
-    answers[5] = microvm_admit_anonymous(&vm, parent, dir, &err); /* but not for a smaller root */
+    answers[5] =
+        microvm_check_anonymous_quota(&vm, parent, dir, &err); /* but not for a smaller root */
     answers[6] =
         truncate(disk, (off_t) DEFAULT_DISK_GIB << 30); /* unless it is of before the quota */
-    if (!answers[6]) answers[6] = microvm_admit_anonymous(&vm, parent, dir, &err);
+    if (!answers[6]) answers[6] = microvm_check_anonymous_quota(&vm, parent, dir, &err);
     assert_int_equal(fd_remove_tree(AT_FDCWD, parent), 0);
     assert_memory_equal(answers, ((int[]){0, 0, 0, -EFBIG, 0, -EFBIG, 0}), sizeof answers);
 }
@@ -188,7 +190,7 @@ static void test_disks_that_an_image_takes_over_count_together(void **state) {
         assert_int_equal(mkdir(dir, 0700), 0);
         auto_fd int fd = i < 3 ? open(disk, O_WRONLY | O_CREAT | O_CLOEXEC, 0600) : -1;
         assert_true(i == 3 || ftruncate(fd, 1 << 30) == 0);
-        answers[i] = microvm_admit_anonymous(i < 3 ? &vm : &next, parent, dir, &err);
+        answers[i] = microvm_check_anonymous_quota(i < 3 ? &vm : &next, parent, dir, &err);
     }
     assert_int_equal(fd_remove_tree(AT_FDCWD, parent), 0);
     assert_memory_equal(answers, ((int[]){0, 0, -EFBIG, -EFBIG}), sizeof answers);
@@ -425,7 +427,7 @@ static uint32_t run_with(const Orlop__TaskSpec *task, const char *dir) {
     assert_int_equal(fd_mkdirs(AT_FDCWD, paths_state(&paths, dir, path), 0700), 0);
     assert_int_equal(quota_limit_volume(&paths, path, 1 << 20, 1, NULL), 0);
     marked = with_files[with_files[0] != 0] = limited;
-    assert_int_equal(orphans_note(&paths, task, path, NULL), 0);
+    assert_int_equal(orphans_record_project_owner(&paths, task, path, NULL), 0);
     n_limits_set = 0;
     return marked;
 }
@@ -442,11 +444,12 @@ static void test_what_stays_of_removed_roots_and_volumes_counts_until_it_is_gone
     other.app = (char[]){"other@shop"};
     their_bytes = 11 << 20;
     (void) run_with(&task, "volumes/acme@data/_data");
-    assert_int_equal(orphans_admit(&paths, &task, &err), 0); /* its `size` was larger */
+    assert_int_equal(orphans_check_within_quota(&paths, &task, &err),
+                     0); /* its `size` was larger */
     assert_int_equal(n_limits_set, 0);
     assert_int_equal(fd_remove_tree(AT_FDCWD, "volumes/acme@data"), 0);
-    assert_int_equal(orphans_admit(&paths, &other, &err), 0);
-    assert_int_equal(orphans_admit(&paths, &task, &err), -EDQUOT);
+    assert_int_equal(orphans_check_within_quota(&paths, &other, &err), 0);
+    assert_int_equal(orphans_check_within_quota(&paths, &task, &err), -EDQUOT);
     assert_non_null(strstr(err.text, "still take 11 MiB"));
     assert_int_equal(limits_set[0].dqb_bhardlimit, 11 << 10);
 
@@ -457,18 +460,18 @@ static void test_what_stays_of_removed_roots_and_volumes_counts_until_it_is_gone
     assert_int_equal(cleanup_task(&paths, "1.1.1", &err), -EXDEV); /* gone, though never empty */
     assert_true(umount("tasks/1.1.1/upper.gone/busy") == 0 ||
                 umount("tasks/1.1.1/upper/busy") == 0);
-    assert_int_equal(orphans_admit(&paths, &task, &err), 0);
+    assert_int_equal(orphans_check_within_quota(&paths, &task, &err), 0);
     assert_int_equal(n_limits_set, 2);
     assert_int_equal(limits_set[0].dqb_bhardlimit + limits_set[1].dqb_bhardlimit, 10 << 10);
     assert_int_equal(limits_set[0].dqb_ihardlimit + limits_set[1].dqb_ihardlimit, 65536);
 
     with_files[0] = with_files[1] = 0;
-    assert_int_equal(orphans_admit(&paths, &other, &err), 0);
+    assert_int_equal(orphans_check_within_quota(&paths, &other, &err), 0);
     assert_int_equal(rmdir("projects"), 0);
 
     their_bytes = 12 << 20; /* anonymous volumes that were too large for it */
     (void) run_with(&task, "tasks/1.1.2/upper");
-    assert_int_equal(orphans_admit(&paths, &task, &err), -EDQUOT);
+    assert_int_equal(orphans_check_within_quota(&paths, &task, &err), -EDQUOT);
 }
 
 /* An update goes on with all of them, and a quota counts those that it mounts. */
@@ -488,26 +491,26 @@ static void test_anonymous_disks_that_no_task_has_room_for_count(void **state) {
     auto_fd int disk =
         open("tasks/1.1.1/" PREPARE_ANONYMOUS "/a/disk", O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     assert_int_equal(fallocate(disk, 0, 0, 2 << 20), 0);
-    assert_int_equal(orphans_note_inherited(&paths, &task, NULL), 0);
-    assert_int_equal(orphans_admit(&paths, &task, NULL), 0);
+    assert_int_equal(orphans_record_volume_allowance(&paths, &task, NULL), 0);
+    assert_int_equal(orphans_check_within_quota(&paths, &task, NULL), 0);
 
-    assert_int_equal(prepare_inherit(&paths, PREPARE_ANONYMOUS, "1.1.1", "1.1.2"), 1);
+    assert_int_equal(prepare_move_task_subdir(&paths, PREPARE_ANONYMOUS, "1.1.1", "1.1.2"), 1);
     task.task = (char[]){"1.1.2"};
     limits.root_bytes = 4096;
-    assert_int_equal(orphans_note_inherited(&paths, &task, NULL), 0);
-    assert_int_equal(orphans_admit(&paths, &task, NULL), -EDQUOT);
+    assert_int_equal(orphans_record_volume_allowance(&paths, &task, NULL), 0);
+    assert_int_equal(orphans_check_within_quota(&paths, &task, NULL), -EDQUOT);
 
-    assert_int_equal(prepare_inherit(&paths, PREPARE_ANONYMOUS, "1.1.2", "1.1.3"), 1);
+    assert_int_equal(prepare_move_task_subdir(&paths, PREPARE_ANONYMOUS, "1.1.2", "1.1.3"), 1);
     task.task = (char[]){"1.1.3"};
     limits.root_bytes = 2 << 20;
     service.isolation = (char[]){""};
-    assert_int_equal(orphans_note_inherited(&paths, &task, NULL), 0);
-    assert_int_equal(orphans_admit(&paths, &task, NULL), -EDQUOT);
+    assert_int_equal(orphans_record_volume_allowance(&paths, &task, NULL), 0);
+    assert_int_equal(orphans_check_within_quota(&paths, &task, NULL), -EDQUOT);
     Orlop__TaskSpec other = task;
     other.app = (char[]){"other@shop"};
-    assert_int_equal(orphans_admit(&paths, &other, NULL), 0);
+    assert_int_equal(orphans_check_within_quota(&paths, &other, NULL), 0);
     assert_int_equal(ftruncate(disk, (off_t) DEFAULT_DISK_GIB << 30), 0); /* of before the quota */
-    assert_int_equal(orphans_admit(&paths, &task, NULL), 0);
+    assert_int_equal(orphans_check_within_quota(&paths, &task, NULL), 0);
 }
 
 /* A tenant can import any tree. */
@@ -528,24 +531,24 @@ static void test_all_among_anonymous_disks_counts_whatever_its_name(void **state
     assert_int_equal(fd_mkdirs(AT_FDCWD, "tasks/1.1.1/" PREPARE_ANONYMOUS "/a/b", 0700), 0);
     auto_fd int all = open("tasks/1.1.1/" PREPARE_ANONYMOUS, O_PATH | O_CLOEXEC);
     assert_int_equal(fd_mkdirs(all, ".a/_data", 0700), 0);
-    assert_int_equal(orphans_note_inherited(&paths, &task, NULL), 0);
+    assert_int_equal(orphans_record_volume_allowance(&paths, &task, NULL), 0);
     for (size_t i = 0; i < array_len(names); i++) {
         auto_fd int fd = openat(all, names[i], O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-        assert_int_equal(orphans_admit(&paths, &task, NULL), 0);
+        assert_int_equal(orphans_check_within_quota(&paths, &task, NULL), 0);
         assert_int_equal(fallocate(fd, 0, 0, 2 << 20), 0);
-        assert_int_equal(orphans_admit(&paths, &task, NULL), -EDQUOT);
+        assert_int_equal(orphans_check_within_quota(&paths, &task, NULL), -EDQUOT);
         assert_int_equal(unlinkat(all, names[i], 0), 0);
     }
 
-    assert_int_equal(prepare_inherit(&paths, PREPARE_ANONYMOUS, "1.1.1", "1.1.2"), 1);
+    assert_int_equal(prepare_move_task_subdir(&paths, PREPARE_ANONYMOUS, "1.1.1", "1.1.2"), 1);
     task.task = (char[]){"1.1.2"};
     service.isolation = (char[]){""}; /* it has no room for what is in no project */
-    assert_int_equal(orphans_note_inherited(&paths, &task, NULL), 0);
+    assert_int_equal(orphans_record_volume_allowance(&paths, &task, NULL), 0);
     for (unsigned i = 0; i < quota_files(task.disk_bytes); i++) {
         snprintf(name, sizeof name, "a/%u", i);
         assert_int_equal(mknodat(all, name, S_IFREG | 0600, 0), 0);
     }
-    assert_int_equal(orphans_admit(&paths, &task, NULL), -EDQUOT);
+    assert_int_equal(orphans_check_within_quota(&paths, &task, NULL), -EDQUOT);
 }
 
 /* PART of swap 1, as a folder without a project; and FILE in it, if there is one. */
@@ -565,7 +568,7 @@ static int take(Orlop__TaskSpec *task) {
     task->task = (char *) (uintptr_t) "1.1.1";
     task->service = (char *) (uintptr_t) "web";
     task->slot = 1;
-    return snapdir_take_swapped(&paths, &t, NULL);
+    return snapdir_install_restored_parts(&paths, &t, NULL);
 }
 
 /* The app may have been updated since they were staged, and the quota counts the new definition. */
@@ -619,7 +622,7 @@ static void test_what_a_task_takes_of_a_swap_counts_before_it_starts(void **stat
     marked = with_files[0] = limited;
     their_bytes = 2 << 20;
     assert_int_equal(take(&task), 0);
-    assert_int_equal(orphans_admit(&paths, &task, NULL), -EDQUOT);
+    assert_int_equal(orphans_check_within_quota(&paths, &task, NULL), -EDQUOT);
 
     place.kind = ORLOP__SNAP_PLACE__KIND__ROOT; /* and no more are copied */
     what.place = &place;
@@ -631,12 +634,12 @@ static void test_what_a_task_takes_of_a_swap_counts_before_it_starts(void **stat
     marked = 1; /* a container's volume that has come with a micro-VM's is in no project */
     with_files[0] = 0;
     assert_int_equal(fd_mkdirs(AT_FDCWD, "tasks/1.1.1/" PREPARE_ANONYMOUS "/a/_data", 0700), 0);
-    assert_int_equal(orphans_note_inherited(&paths, &task, NULL), 0);
-    assert_int_equal(orphans_admit(&paths, &task, NULL), 0);
+    assert_int_equal(orphans_record_volume_allowance(&paths, &task, NULL), 0);
+    assert_int_equal(orphans_check_within_quota(&paths, &task, NULL), 0);
     auto_fd int file = open("tasks/1.1.1/" PREPARE_ANONYMOUS "/a/_data/file",
                             O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     assert_int_equal(fallocate(file, 0, 0, 2 << 20), 0);
-    assert_int_equal(orphans_admit(&paths, &task, NULL), -EDQUOT);
+    assert_int_equal(orphans_check_within_quota(&paths, &task, NULL), -EDQUOT);
 }
 
 /* mke2fs would take gigabytes of memory, and none of the tenant's. */

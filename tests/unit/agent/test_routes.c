@@ -264,11 +264,11 @@ static void test_auth_service_needs_the_tenant_a_network_and_the_port(void **sta
                                    .route_ports = &port,
                                    .n_route_ports = 1};
         Orlop__ViewService twin = auth, *all[] = {&web, &auth, &twin};
-        assert_ptr_equal(route_options_find_auth(&wanted, &web, all, 2),
+        assert_ptr_equal(route_options_find_auth_service(&wanted, &web, all, 2),
                          cases[i].found ? &auth : NULL);
         twin.app = "acme@twin";
         if (cases[i].found)
-            assert_ptr_equal(route_options_find_auth(&wanted, &web, all, 3),
+            assert_ptr_equal(route_options_find_auth_service(&wanted, &web, all, 3),
                              str_eq(auth.app, web.app) ? &auth : NULL);
     }
 }
@@ -290,8 +290,8 @@ static void test_mutated_htpasswd_files_yield_only_valid_users(void **state) {
             int count = 0;
             memcpy(copy, file, sizeof file);
             copy[at] = bytes[i];
-            int r = route_read_users((ProtobufCBinaryData){sizeof file - 1, copy}, count_user,
-                                     &count, NULL);
+            int r = route_parse_htpasswd((ProtobufCBinaryData){sizeof file - 1, copy}, count_user,
+                                         &count, NULL);
             assert_true(r < 0 || count > 0);
             if (at == sizeof file - 1) assert_int_equal(count, 2);
         }
@@ -334,16 +334,16 @@ static void test_older_releases_refuse_or_close_a_route_with_cors(void **state) 
     (void) state;
     o.cors = &cors;
     assert_int_equal(route_options_check(&o, NULL), -EINVAL);
-    route_options_close_for_older(&o);
+    route_options_disable_on_old_nodes(&o);
     assert_int_equal(route_options_check(&o, NULL), 0);
-    assert_int_equal(route_downgrade(&service, 9, NULL), 0);
-    assert_null(route_options_closed(&o));
+    assert_int_equal(route_downgrade_for_state_version(&service, 9, NULL), 0);
+    assert_null(route_options_disabled_reason(&o));
     assert_string_not_equal(o.closed, ""); /* what 0.4.0 reads */
 
-    assert_int_equal(route_downgrade(&service, 8, NULL), -ENOTSUP);
+    assert_int_equal(route_downgrade_for_state_version(&service, 8, NULL), -ENOTSUP);
     route.of_labels = true;
-    assert_int_equal(route_downgrade(&service, 8, NULL), 0);
-    assert_non_null(route_options_closed(&o));
+    assert_int_equal(route_downgrade_for_state_version(&service, 8, NULL), 0);
+    assert_non_null(route_options_disabled_reason(&o));
 }
 
 static void test_a_failed_peer_does_not_fail_every_health_url(void **state) {

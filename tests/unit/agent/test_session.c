@@ -104,7 +104,7 @@ static void perform(void *ctx, const struct rec_action *action) {
 
 static void settled(void *ctx) {
     (void) ctx;
-    asession_poll(w.session);
+    asession_open_due_streams(w.session);
 }
 
 static const struct core_ops core_ops = {.perform = perform, .settled = settled};
@@ -306,10 +306,10 @@ static struct identity *join(const char *dir) {
                                .now_s = clock_unix_ms() / 1000,
                                .days = CERT_DAYS};
     assert_int_equal(cert_new_key(&key, &err), 0);
-    assert_int_equal(cert_request(key, &request, &err), 0);
+    assert_int_equal(cert_create_csr(key, &request, &err), 0);
     assert_int_equal(cert_issue(w.ca.cert, w.ca.key, request, &grant, &cert, &err), 0);
     assert_int_equal(identity_save(dir, w.ca.cert, cert, key, &err), 0);
-    cert_forget_key(key);
+    cert_wipe_and_free_key(key);
     assert_int_equal(identity_load(dir, &id, &err), 0);
     return id;
 }
@@ -462,7 +462,7 @@ static void test_no_heartbeat_waits_for_the_kernels_routes(void **state) {
     UNTIL(w.s[0].hellos && w.s[1].hellos && w.s[2].hellos && !w.core.jobs);
     assert_int_equal(uv_sem_init(&w.kernel, 0), 0);
     w.slow = w.moved = true;
-    asession_rescan(w.session);
+    asession_rescan_host_network(w.session);
     welcome(&w.s[1], 1, 10);
     UNTIL(w.s[1].beats);
     assert_int_equal(w.s[1].hellos, 1);
@@ -475,9 +475,9 @@ static void test_standby_support_follows_the_keeper(void **state) {
     (void) state;
     UNTIL(w.s[1].hellos && !w.core.jobs);
     assert_true(w.s[1].standby);
-    asession_set_keeper(w.session, false);
+    asession_set_keeper_lease_support(w.session, false);
     UNTIL(!w.s[1].standby);
-    asession_set_keeper(w.session, true);
+    asession_set_keeper_lease_support(w.session, true);
     UNTIL(w.s[1].standby);
 }
 
@@ -502,7 +502,7 @@ static void test_a_tenant_has_a_share_of_what_the_node_says(void **state) {
         memset(t->command, 'c', sizeof t->command - 1);
         memset(t->run.last.how, 'h', sizeof t->run.last.how - 1);
         assert_int_equal(map_set(&w.core.rec.tasks, t->id, t), 0);
-        asession_status(w.session, t);
+        asession_queue_task_status(w.session, t);
     }
     UNTIL(w.s[1].statuses >= array_len(tasks)); /* none is lost */
     map_fini(&w.core.rec.tasks);

@@ -12,11 +12,11 @@
 static void test_hear_takes_what_others_reach_from_the_silent_ports(void **state) {
     (void) state;
     struct task_ports p = {.silent = {80, 443}, .n_silent = 2};
-    listen_check__found(&p, 8080, false);
-    listen_check__found(&p, 9229, true); /* on loopback: the container's own affair */
-    listen_check__found(&p, 443, true);  /* there as well, but it should not be */
-    listen_check__found(&p, 80, false);
-    listen_check__found(&p, 80, false); /* IPv6 */
+    listen_check__record_listener(&p, 8080, false);
+    listen_check__record_listener(&p, 9229, true); /* on loopback: the container's own affair */
+    listen_check__record_listener(&p, 443, true);  /* there as well, but it should not be */
+    listen_check__record_listener(&p, 80, false);
+    listen_check__record_listener(&p, 80, false); /* IPv6 */
     assert_int_equal(p.n_silent, 1);
     assert_int_equal(p.silent[0], 443);
     assert_int_equal(p.n_heard, 3);
@@ -27,10 +27,10 @@ static void test_hear_takes_what_others_reach_from_the_silent_ports(void **state
 static void test_hear_remembers_as_many_ports_as_a_status_names(void **state) {
     (void) state;
     struct task_ports p = {.silent = {80}, .n_silent = 1};
-    for (uint32_t port = 1000; port < 1100; port++) listen_check__found(&p, port, false);
+    for (uint32_t port = 1000; port < 1100; port++) listen_check__record_listener(&p, port, false);
     assert_int_equal(p.n_heard, LIMIT_STATUS_PORTS);
     assert_int_equal(p.heard[LIMIT_STATUS_PORTS - 1], 1000 + LIMIT_STATUS_PORTS - 1);
-    listen_check__found(&p, 80, false);
+    listen_check__record_listener(&p, 80, false);
     assert_int_equal(p.n_silent, 0);
 }
 
@@ -72,10 +72,11 @@ static void test_a_look_waits_for_its_tenants_thread(void **state) {
     t.run.pid = getpid();
     assert_int_equal(uv_loop_init(&loop) | uv_sem_init(&go_on, 0), 0);
     core.loop = &loop;
-    core_init_threads(&core);
-    core_queue(&core, CORE_QUERIES, app, hang, NULL, NULL);
+    core_init_work_queues(&core);
+    core_queue_job(&core, CORE_QUERIES, app, hang, NULL, NULL);
     listen_check_watch(&core, &t);
-    while (!workq_waiting(&core.threads[CORE_QUERIES], app)) (void) uv_run(&loop, UV_RUN_ONCE);
+    while (!workq_count_tenant_waiting(&core.threads[CORE_QUERIES], app))
+        (void) uv_run(&loop, UV_RUN_ONCE);
     listen_check_unwatch(&t); /* this core takes no event */
     uv_sem_post(&go_on);
     assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT) | uv_loop_close(&loop), 0);

@@ -59,13 +59,13 @@ static void quick_over(void *ctx) {
 static void queue_hung(enum core_work kind, const char *app, size_t n) {
     for (size_t i = 0; i < n; i++) {
         w.n_hung++;
-        core_queue(&w.core, kind, app, hang, hung_over, NULL);
+        core_queue_job(&w.core, kind, app, hang, hung_over, NULL);
     }
 }
 
 static void queue_quick(enum core_work kind, const char *app) {
     w.n_quick++;
-    core_queue(&w.core, kind, app, nothing, quick_over, NULL);
+    core_queue_job(&w.core, kind, app, nothing, quick_over, NULL);
 }
 
 static int begin(void **state) {
@@ -73,7 +73,7 @@ static int begin(void **state) {
     memset(&w, 0, sizeof w);
     w.core.loop = &w.loop;
     if (uv_loop_init(&w.loop) < 0 || uv_sem_init(&w.answered, 0) < 0) return -1;
-    core_init_threads(&w.core);
+    core_init_work_queues(&w.core);
     uv_timer_init(&w.loop, &w.patience);
     return uv_timer_start(&w.patience, on_patience, PATIENCE_MS, 0);
 }
@@ -113,11 +113,11 @@ static void test_a_tenant_leaves_room(void **state) {
 static void test_a_tenants_questions_do_not_pile_up(void **state) {
     (void) state;
     queue_hung(CORE_WALKS, "acme@shop", USAGE_FILES_WAITING_MAX); /* one has its thread */
-    assert_true(usage_has_room(&w.core, "acme@blog", true));
+    assert_true(usage_queue_has_capacity(&w.core, "acme@blog", true));
     queue_hung(CORE_WALKS, "acme@shop", 1);
-    assert_false(usage_has_room(&w.core, "acme@blog", true));
-    assert_true(usage_has_room(&w.core, "acme@blog", false));
-    assert_true(usage_has_room(&w.core, "other@shop", true));
+    assert_false(usage_queue_has_capacity(&w.core, "acme@blog", true));
+    assert_true(usage_queue_has_capacity(&w.core, "acme@blog", false));
+    assert_true(usage_queue_has_capacity(&w.core, "other@shop", true));
     queue_quick(CORE_WALKS, "other@shop");
     queue_quick(CORE_QUERIES, "acme@shop");
     assert_quick();
@@ -127,8 +127,8 @@ static void test_a_tenants_questions_do_not_pile_up(void **state) {
 static void test_walks_do_not_pile_up(void **state) {
     (void) state;
     queue_hung(CORE_WALKS, "", WORKQ_WALKS + WORKQ_WAITING_MAX);
-    assert_false(usage_has_room(&w.core, "shop", true));
-    assert_true(usage_has_room(&w.core, "shop", false));
+    assert_false(usage_queue_has_capacity(&w.core, "shop", true));
+    assert_true(usage_queue_has_capacity(&w.core, "shop", false));
     queue_quick(CORE_QUERIES, "");
     assert_quick();
 }
@@ -136,8 +136,8 @@ static void test_walks_do_not_pile_up(void **state) {
 static void test_looks_do_not_pile_up(void **state) {
     (void) state;
     queue_hung(CORE_QUERIES, "", WORKQ_QUERIES + WORKQ_OTHERS_WAITING_MAX);
-    bool has_room = usage_has_room(&w.core, "shop", false);
-    int admitted = workq_admit(&w.core.threads[CORE_QUERIES], "", NULL);
+    bool has_room = usage_queue_has_capacity(&w.core, "shop", false);
+    int admitted = workq_check_queue_limit(&w.core.threads[CORE_QUERIES], "", NULL);
     queue_quick(CORE_QUERIES, "acme@shop");
     assert_quick();
     assert_false(has_room);
@@ -147,7 +147,7 @@ static void test_looks_do_not_pile_up(void **state) {
 #define T(t) cmocka_unit_test_setup_teardown(t, begin, end)
 
 int main(void) {
-    workq_make();
+    workq_set_threadpool_size();
     const struct CMUnitTest tests[] = {T(test_no_kind_of_work_waits_for_another),
                                        T(test_a_tenant_leaves_room),
                                        T(test_a_tenants_questions_do_not_pile_up),

@@ -84,10 +84,10 @@ static void test_weights_give_the_share(void **state) {
                 addresses[i] = i;
                 list[i] = &endpoints[i];
             }
-            const struct weights w = weights_for(&s);
+            const struct weights w = weights_compute_canary_split(&s);
             for (uint32_t i = 0; i < s.n_endpoints; i++) {
-                assert_in_range(weights_of(&w, list[i]), 1, WEIGHT_MAX);
-                sums[i >= olds] += weights_of(&w, list[i]);
+                assert_in_range(weights_of_endpoint(&w, list[i]), 1, WEIGHT_MAX);
+                sums[i >= olds] += weights_of_endpoint(&w, list[i]);
             }
             assert_in_range(sums[1] * 10000, (percent * 100 - 5) * (sums[0] + sums[1]),
                             (percent * 100 + 5) * (sums[0] + sums[1]));
@@ -95,9 +95,9 @@ static void test_weights_give_the_share(void **state) {
 }
 
 static void apply_view(struct meters *m, const Orlop__ViewService *s) {
-    meters_begin(m);
-    if (s) assert_int_equal(meters_add(m, s), 0);
-    meters_end(m);
+    meters_begin_route_update(m);
+    if (s) assert_int_equal(meters_add_service_routes(m, s), 0);
+    meters_remove_stale_routes(m);
 }
 
 static void test_meters_follow_the_view(void **state) {
@@ -125,13 +125,13 @@ static void test_meters_follow_the_view(void **state) {
     apply_view(&m, &s);
     t.n_canaries = 0; /* it has crashed */
     apply_view(&m, &s);
-    assert_true(meters_count(&m, id, &line, &owner));
+    assert_true(meters_count_request(&m, id, &line, &owner));
     assert_int_equal(owner.revision, 8);
-    assert_int_equal(meters_canaries(&m, &a).canaries[0]->counts->new_errors, 1);
+    assert_int_equal(meters_canary_counts(&m, &a).canaries[0]->counts->new_errors, 1);
 
     t.canary_id++;
     apply_view(&m, &s);
-    assert_int_equal(meters_canaries(&m, &a).canaries[0]->counts->new_errors, 0);
+    assert_int_equal(meters_canary_counts(&m, &a).canaries[0]->counts->new_errors, 0);
     const Orlop__RouteStats *stats = meters_stats(&m, "acme@", NOW_MS, &a).routes[0];
     assert_int_equal(stats->step_errors[REQUEST_STEPS - 1], 1);
     assert_in_range(stats->revisions[0]->total->p50_ms, 25, 50);
@@ -140,7 +140,7 @@ static void test_meters_follow_the_view(void **state) {
     assert_int_equal(meters_stats(&m, "", 0, &a).n_routes, 0);
 
     apply_view(&m, NULL);
-    assert_false(meters_count(&m, id, &line, &owner));
+    assert_false(meters_count_request(&m, id, &line, &owner));
     meters_fini(&m);
 }
 

@@ -46,26 +46,26 @@ static void test_user(void **state) {
     (void) state;
     assert_int_equal(process_parse_uid("Name:\tsh\nUid:\t33\t33\t33\t33\nGid:\t1\n"), 33);
     assert_int_equal(process_parse_uid("Name:\tsh\n"), -1);
-    process_user(passwd, 33, name, sizeof name);
+    process_lookup_user_name(passwd, 33, name, sizeof name);
     assert_string_equal(name, "www-data");
-    process_user(passwd, 0, name, sizeof name);
+    process_lookup_user_name(passwd, 0, name, sizeof name);
     assert_string_equal(name, "root");
-    process_user(passwd, 7, name, sizeof name);
+    process_lookup_user_name(passwd, 7, name, sizeof name);
     assert_string_equal(name, "7");
-    process_user("", 1000, name, sizeof name);
+    process_lookup_user_name("", 1000, name, sizeof name);
     assert_string_equal(name, "1000");
 }
 
 static void test_accepted(void **state) {
     uint64_t n = 0;
     (void) state;
-    assert_true(process_parse_accepted(
+    assert_true(process_parse_tcp_passive_opens(
         "Ip: A\nIp: 1\nTcp: MaxConn ActiveOpens PassiveOpens Fails\nTcp: -1 7 42 3\n", &n));
     assert_int_equal(n, 42);
-    assert_false(
-        process_parse_accepted("\nTcp: MaxConn ActiveOpens PassiveOpens Fails\nTcp: -1 7\n", &n));
-    assert_false(process_parse_accepted("\nTcp: MaxConn\nTcp: -1 7 42\n", &n));
-    assert_false(process_parse_accepted("", &n));
+    assert_false(process_parse_tcp_passive_opens(
+        "\nTcp: MaxConn ActiveOpens PassiveOpens Fails\nTcp: -1 7\n", &n));
+    assert_false(process_parse_tcp_passive_opens("\nTcp: MaxConn\nTcp: -1 7 42\n", &n));
+    assert_false(process_parse_tcp_passive_opens("", &n));
 }
 
 static void test_net(void **state) {
@@ -94,11 +94,12 @@ static void test_net(void **state) {
 
 static void test_io(void **state) {
     (void) state;
-    assert_int_equal(cgroup__sum("8:0 Read 10\n8:0 Write 5\n8:16 Read 7\nTotal 22\n", " Read "),
-                     17);
     assert_int_equal(
-        cgroup__sum("8:0 rbytes=4096 wbytes=3 rios=1\n254:0 rbytes=1 wbytes=4\n", " wbytes="), 7);
-    assert_int_equal(cgroup__sum("", " Read "), 0);
+        cgroup__sum_key_values("8:0 Read 10\n8:0 Write 5\n8:16 Read 7\nTotal 22\n", " Read "), 17);
+    assert_int_equal(cgroup__sum_key_values(
+                         "8:0 rbytes=4096 wbytes=3 rios=1\n254:0 rbytes=1 wbytes=4\n", " wbytes="),
+                     7);
+    assert_int_equal(cgroup__sum_key_values("", " Read "), 0);
 }
 
 static struct {
@@ -140,8 +141,8 @@ static void flood(uint32_t method, const ProtobufCMessage *tenants,
     node.agent.logs = (void *) &node; /* it is not about to end */
     c->loop = &streams.loop;
     snprintf(c->paths.state, sizeof c->paths.state, "%s", streams.dir);
-    core_init_threads(c);
-    core_queue(c, CORE_QUERIES, "acme@shop", hang, NULL, NULL);
+    core_init_work_queues(c);
+    core_queue_job(c, CORE_QUERIES, "acme@shop", hang, NULL, NULL);
     for (size_t i = 0; i < WORKQ_WAITING_MAX + 3; i++)
         assert_int_equal(bus_request_pb(streams.conn, method, tenants, &waits, NULL, &s), 0);
     assert_int_equal(bus_request_pb(streams.conn, method, others, &served, NULL, &s), 0);
@@ -176,7 +177,7 @@ static void test_a_node_that_has_halted_takes_no_more_work(void **state) {
     c->stop = CORE_HALTS;
     c->rec.keeper_up = true;
     snprintf(c->paths.state, sizeof c->paths.state, "%s", streams.dir);
-    core_init_threads(c);
+    core_init_work_queues(c);
     assert_int_equal(bus_request(streams.conn, node.method, NULL, 0, &ops, NULL, &s), 0);
     streams_run_until(streams_closed);
     assert_int_equal(streams.err.code, -ESHUTDOWN);
@@ -240,7 +241,7 @@ static void test_processes_tell_a_tenant_nothing_of_the_node(void **state) {
     node.agent.logs = (void *) &node;
     node.agent.core.loop = &streams.loop;
     node.agent.core.rec = w.rec; /* borrowed */
-    core_init_threads(&node.agent.core);
+    core_init_work_queues(&node.agent.core);
     q.processes = true;
     assert_int_equal(setresuid(1, 0, 0), 0); /* daemon */
     assert_int_equal(bus_request_pb(streams.conn, node.method, &q.base, &ops, NULL, &s), 0);
@@ -311,7 +312,7 @@ static void test_what_a_tenant_leaves_unread_keeps_the_place_of_its_forward(void
     list_init(&node.agent.port_forwards.others);
     node.agent.billing.core = &node.agent.core;
     node.agent.port_forwards.billing = &node.agent.billing;
-    core_init_threads(&node.agent.core);
+    core_init_work_queues(&node.agent.core);
     q.task = (char[]){"1.1.0"};
     q.port = ntohs(at.sin_port);
     assert_int_equal(bus_request_pb(streams.conn, node.method, &q.base, &ops, NULL, &s), 0);

@@ -34,7 +34,7 @@ static void add_counter(const char *attempt, int64_t cpu_usec, bool ended) {
 static uint64_t expect_report(uint64_t counted, uint64_t cpu_usec) {
     Orlop__UsageReport report;
     SCOPED_ARENA(a, 1 << 20);
-    assert_int_equal(ledger_report(ledger, counted, &a, &report), 0);
+    assert_int_equal(ledger_ack_and_get_report(ledger, counted, &a, &report), 0);
     assert_int_equal(report.n_tenants, cpu_usec != 0);
     if (cpu_usec) assert_int_equal(report.tenants[0]->cpu_usec, cpu_usec);
     return report.id;

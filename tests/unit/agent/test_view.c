@@ -594,12 +594,12 @@ static void test_the_search_for_a_holder_is_not_behind_viewers(void **state) {
     publish(&s, 9002, "", 1);
     take(&s);
     for (size_t i = 0; i < WORKQ_QUERIES + 1; i++)
-        core_queue(&core, CORE_QUERIES, "", look_long, NULL, NULL);
+        core_queue_job(&core, CORE_QUERIES, "", look_long, NULL, NULL);
     proxy_begin();
     proxy.error = EADDRINUSE;
-    while (workq_waiting(threads, "") < 2) turn();
+    while (workq_count_tenant_waiting(threads, "") < 2) turn();
     uv_sem_post(&may_end);
-    while (workq_waiting(threads, "") == 2) turn();
+    while (workq_count_tenant_waiting(threads, "") == 2) turn();
     bool is_behind = !list_empty(&threads->waiting) &&
                      *list_entry(threads->waiting.next, struct workq_job, share.node)->share.app;
     for (size_t i = 1; i < WORKQ_QUERIES + 1; i++) uv_sem_post(&may_end);
@@ -616,30 +616,32 @@ static void test_a_port_is_kept_until_it_was_free_for_long(void **state) {
     static const char any[] = "00000000", loopback[] = "0100007F";
     static char text[RESERVED_PORTS_TEXT_MAX];
     static struct reserved_ports k, later;
-    reserved_ports_note(&k, TCP, 5432, any, 1000);
-    reserved_ports_note(&k, TCP, 6379, loopback, 1000);
-    assert_true(reserved_ports_has(&k, TCP, 5432, "", AFTER - 1));
-    assert_true(reserved_ports_has(&k, TCP, 5432, "127.0.0.3", AFTER - 1));
-    assert_true(reserved_ports_has(&k, TCP, 6379, "", AFTER - 1));
-    assert_false(reserved_ports_has(&k, TCP, 6379, "127.0.0.3", AFTER - 1));
-    assert_false(reserved_ports_has(&k, TCP, 5432, "::", AFTER - 1)); /* both can listen */
-    assert_false(reserved_ports_has(&k, IPPROTO_UDP, 5432, "", AFTER - 1));
-    assert_false(reserved_ports_has(&k, TCP, 5432, "", AFTER));
-    reserved_ports_write(&k, text);
-    reserved_ports_read(&later, text, 5); /* after a reboot */
-    assert_true(reserved_ports_has(&later, TCP, 5432, "", 5));
-    assert_true(reserved_ports_has(&later, TCP, 6379, "127.0.0.1", 5));
-    reserved_ports_read(&later, (char[]){"6 80\n\nsix 80 00000000\n6 80 -\n"}, 5);
+    reserved_ports_record_use(&k, TCP, 5432, any, 1000);
+    reserved_ports_record_use(&k, TCP, 6379, loopback, 1000);
+    assert_true(reserved_ports_recently_used(&k, TCP, 5432, "", AFTER - 1));
+    assert_true(reserved_ports_recently_used(&k, TCP, 5432, "127.0.0.3", AFTER - 1));
+    assert_true(reserved_ports_recently_used(&k, TCP, 6379, "", AFTER - 1));
+    assert_false(reserved_ports_recently_used(&k, TCP, 6379, "127.0.0.3", AFTER - 1));
+    assert_false(
+        reserved_ports_recently_used(&k, TCP, 5432, "::", AFTER - 1)); /* both can listen */
+    assert_false(reserved_ports_recently_used(&k, IPPROTO_UDP, 5432, "", AFTER - 1));
+    assert_false(reserved_ports_recently_used(&k, TCP, 5432, "", AFTER));
+    reserved_ports_serialize(&k, text);
+    reserved_ports_parse(&later, text, 5); /* after a reboot */
+    assert_true(reserved_ports_recently_used(&later, TCP, 5432, "", 5));
+    assert_true(reserved_ports_recently_used(&later, TCP, 6379, "127.0.0.1", 5));
+    reserved_ports_parse(&later, (char[]){"6 80\n\nsix 80 00000000\n6 80 -\n"}, 5);
     assert_int_equal(later.n, 2);
-    reserved_ports_taken(&k, TCP, 5432, "", AFTER - 1);
+    reserved_ports_drop_expired(&k, TCP, 5432, "", AFTER - 1);
     assert_int_equal(k.n, 2);
-    reserved_ports_taken(&k, TCP, 5432, "", AFTER);
+    reserved_ports_drop_expired(&k, TCP, 5432, "", AFTER);
     assert_int_equal(k.n, 1);
     for (uint32_t i = 0; i < RESERVED_PORTS_MAX; i++)
-        reserved_ports_note(&k, IPPROTO_UDP, i + 1, any, 3000 + i);
+        reserved_ports_record_use(&k, IPPROTO_UDP, i + 1, any, 3000 + i);
     assert_int_equal(k.n, RESERVED_PORTS_MAX);
-    assert_false(reserved_ports_has(&k, TCP, 6379, "", 3000)); /* it was seen least lately */
-    reserved_ports_note_all(&later, &(struct port_owners){0}, AFTER);
+    assert_false(
+        reserved_ports_recently_used(&k, TCP, 6379, "", 3000)); /* it was seen least lately */
+    reserved_ports_record_host_sockets(&later, &(struct port_owners){0}, AFTER);
     assert_int_equal(later.n, 0);
 }
 
@@ -660,7 +662,7 @@ static int setup(void **state) {
     if (!mkdtemp(dir) || unshare(CLONE_NEWNET) < 0) return -1;
     core = (struct core){.loop = uv_default_loop(), .stepping = true}; /* events only wait */
     list_init(&core.events);
-    core_init_threads(&core);
+    core_init_work_queues(&core);
     memcpy(core.paths.state, dir, sizeof dir);
     if (astore_open(dir, "boot", "n1", &core.store, &err) < 0) return -1;
     if (astore_stage_inc(core.store, 1, &err) < 0 || astore_flush(core.store, &err) < 0) return -1;

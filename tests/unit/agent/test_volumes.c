@@ -134,7 +134,8 @@ static void *give_to_machine(void *name) {
     const struct prepare_input in = {.task = &task, .microvm = &node};
     struct microvm vm = {.in = &in, .out = prepared_new(), .private_dir = dir};
     snprintf(volume, sizeof volume, "%s/%s", dir, m.source);
-    bool has = microvm_begin(&vm, &err) == 0 && microvm_add_volume(&vm, volume, &m, &err) == 0;
+    bool has =
+        microvm_init_config(&vm, &err) == 0 && microvm_add_volume(&vm, volume, &m, &err) == 0;
     prepared_free(vm.out);
     return has ? name : NULL;
 }
@@ -223,7 +224,7 @@ static int mount_external(bool machine) {
         .task = &task, .owner = tenant_of(task.app), .microvm = &node, .paths = &paths};
     struct microvm vm = {.in = &in, .out = prepared_new(), .private_dir = dir};
     struct mounts all = {.in = &in, .out = vm.out, .image = &image, .vm = machine ? &vm : NULL};
-    int r = microvm_begin(&vm, NULL);
+    int r = microvm_init_config(&vm, NULL);
     if (r == 0) r = mounts_add_service(&all, NULL);
     prepared_free(vm.out);
     return r < 0 ? r : 0;
@@ -485,8 +486,8 @@ static void test_an_exec_in_a_jail_has_not_the_monitors_group(void **state) {
     char user[24], *group;
     uint32_t monitor;
     (void) state;
-    assert_int_equal(microvm_user(dir, &monitor), 0);
-    auto_fd int fd = microvm_enter(dir, &asked, &in_jail, user, sizeof user);
+    assert_int_equal(microvm_jail_uid(dir, &monitor), 0);
+    auto_fd int fd = microvm_wrap_exec_request(dir, &asked, &in_jail, user, sizeof user);
     assert_true(fd >= 0);
     assert_int_equal(strtoul(in_jail.user, &group, 10), monitor);
     assert_true(strtoul(group + 1, NULL, 10) > monitor);
@@ -521,7 +522,7 @@ static int queue_of_tap(char *app) {
     vm.out->spec.fd_seccomp = -1;
     auto_fd int here = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     /* It fails for want of the task's folder, when it has its taps. */
-    bool has = microvm_begin(&vm, NULL) == 0 && microvm_finish(&vm, NULL) == -ENOENT &&
+    bool has = microvm_init_config(&vm, NULL) == 0 && microvm_finish_config(&vm, NULL) == -ENOENT &&
                ioctl(here, SIOCGIFTXQLEN, &asked) == 0;
     prepared_free(vm.out);
     assert_int_equal(setns(home, CLONE_NEWNET), 0);

@@ -218,14 +218,14 @@ static void test_untagged_backups_stay_with_their_cluster(void **state) {
     assert_int_equal(catalogs.n, 0);
     const Orlop__NodeBackupRequest refused = {.cluster_id = id_a, .last_attempt = 1};
     assert_int_equal(backup_select_latest(&index, &refused, &other)->number, 1);
-    assert_false(backup_next_claim(&index, &from_b, &claim));
-    assert_true(backup_next_claim(&index, &from_a, &claim) && claim.generation == 2 &&
+    assert_false(backup_next_ownership_claim(&index, &from_b, &claim));
+    assert_true(backup_next_ownership_claim(&index, &from_a, &claim) && claim.generation == 2 &&
                 claim.adopts_untagged);
 
     index = index_of(&a, history, 5);
     assert_int_equal(backup_index_expired(&index, &policy, 3, &catalogs, &data, NULL), 0);
     assert_true(catalogs.n == 1 && str_ends(catalogs.v[0], "0"));
-    assert_true(backup_next_claim(&index, &from_b, &claim) && !claim.adopts_untagged);
+    assert_true(backup_next_ownership_claim(&index, &from_b, &claim) && !claim.adopts_untagged);
     assert_int_equal(backup_select_latest(&index, &from_b, &other)->number, 2);
     assert_int_equal(other->number, 3);
     const Orlop__NodeBackupRequest restored = {.cluster_id = id_b, .restored = 3};
@@ -259,7 +259,7 @@ static void test_errors_carry_the_cause(void **state) {
     struct err err;
     (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
-        assert_true(restic_explain(cases[i][0], &err) < 0);
+        assert_true(restic_output_to_error(cases[i][0], &err) < 0);
         assert_string_equal(err.text, cases[i][1]);
     }
 }
@@ -275,18 +275,18 @@ static void test_label_errors_hide_no_other_error(void **state) {
     for (size_t i = 0; i < array_len(texts); i++) {
         struct restic_messages m = {0};
         for (const char *c = texts[i]; *c; c++) restic_messages_add(&m, c, 1);
-        assert_int_equal(restic_messages_only_labels(&m), i == 0);
+        assert_int_equal(restic_messages_only_xattr_errors(&m), i == 0);
     }
 }
 
 static void test_restic_messages_become_one_printable_line(void **state) {
     struct err err;
     (void) state;
-    assert_int_equal(restic_explain("retrying\nFatal: no \033[1mluck\nmore", &err), -EIO);
+    assert_int_equal(restic_output_to_error("retrying\nFatal: no \033[1mluck\nmore", &err), -EIO);
     assert_string_equal(err.text, "restic: no ?[1mluck");
-    assert_int_equal(restic_explain("Fatal: wrong password or no key found\n", &err),
+    assert_int_equal(restic_output_to_error("Fatal: wrong password or no key found\n", &err),
                      -EKEYREJECTED);
-    assert_int_equal(restic_explain("", &err), -EIO);
+    assert_int_equal(restic_output_to_error("", &err), -EIO);
 }
 
 static void test_failed_backups_are_retried_and_become_overdue(void **state) {
@@ -303,11 +303,11 @@ static void test_failed_backups_are_retried_and_become_overdue(void **state) {
     assert_int_equal(backups_next_ms(&m), DAY_MS + 60 * minute);
     record.failures = 4;
     assert_int_equal(backups_next_ms(&m), 2 * DAY_MS);
-    assert_int_equal(backups_overdue_ms(&m), DAY_MS + 60 * minute);
+    assert_int_equal(backups_overdue_at_ms(&m), DAY_MS + 60 * minute);
     record = (Orlop__BackupRecord){
         .attempt_unix_ms = DAY_MS, .success_unix_ms = DAY_MS, .duration_ms = minute};
     assert_int_equal(backups_next_ms(&m), 2 * DAY_MS);
-    assert_int_equal(backups_overdue_ms(&m), 2 * DAY_MS + 62 * minute);
+    assert_int_equal(backups_overdue_at_ms(&m), 2 * DAY_MS + 62 * minute);
 }
 
 int main(void) {

@@ -42,7 +42,7 @@ static void copy_node(struct tree_view *v, uint64_t node, int dir, const char *n
     assert_int_equal(mkdirat(dir, name, 0700), 0);
     auto_fd int below = openat(dir, name, O_PATH | O_CLOEXEC);
     assert_int_equal(tree_view_lookup(v, node, "no such name"), 0);
-    for (uint64_t position = 0, child; (child = tree_view_next(v, node, &position, &name));) {
+    for (uint64_t position = 0, child; (child = tree_view_readdir(v, node, &position, &name));) {
         assert_int_equal(tree_view_lookup(v, node, name), child);
         copy_node(v, child, below, name);
     }
@@ -64,9 +64,9 @@ static struct snapstore_tree capture_source(void) {
     await_clock_tick();
     assert_int_equal(
         snapstore_begin(&old_store, &(struct snapstore_source){.folder = source}, 1, &c, NULL), 0);
-    assert_int_equal(snapstore_warm(c, NULL), 0);
-    assert_int_equal(snapstore_settle(c, NULL), 0);
-    assert_int_equal(snapstore_seal(c, &tree, NULL), 0);
+    assert_int_equal(snapstore_precopy(c, NULL), 0);
+    assert_int_equal(snapstore_final_pass(c, NULL), 0);
+    assert_int_equal(snapstore_commit_capture(c, &tree, NULL), 0);
     snapstore_capture_free(c);
     return tree;
 }

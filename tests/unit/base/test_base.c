@@ -194,7 +194,8 @@ static void test_map_spreads_keys_that_were_chosen_to_collide(void **state) {
     size_t at_one = 0;
     for (size_t i = 0; i < m.n; i++) at_one += m.entries[i].hash % PLACES == 0;
     assert_true(at_one < KEYS / 4);
-    assert_int_equal(m.entries[0].hash, siphash_secret(m.entries[0].key, strlen(m.entries[0].key)));
+    assert_int_equal(m.entries[0].hash,
+                     siphash_with_process_key(m.entries[0].key, strlen(m.entries[0].key)));
     map_fini(&m);
 }
 

@@ -215,7 +215,7 @@ static void test_flood_that_never_reads_costs_its_own_connection(void **state) {
     memset(name, 'x', sizeof name); /* each refusal repeats it */
     for (; f.requests.len < 8 * CONTROL_MAX; open.stream += 2) {
         size_t n = frame_head(&open, head);
-        uint8_t *p = bytes_append(&f.requests, n + sizeof name);
+        uint8_t *p = bytes_append_uninitialized(&f.requests, n + sizeof name);
         assert_non_null(p);
         memcpy(mempcpy(p, head, n), name, sizeof name);
         f.last = open.stream;

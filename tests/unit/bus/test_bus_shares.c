@@ -134,9 +134,9 @@ static void test_who_was_disowned_has_the_place_of_a_stranger(void **state) {
     rig_dial(r);
     assert_ptr_not_equal(r->accepted->group, &r->listener->strangers);
     assert_int_equal(map_len(&r->listener->members), 1);
-    assert_int_equal(peer__frames(r->accepted), FRAMES_PER_TURN);
+    assert_int_equal(peer__max_frames_per_turn(r->accepted), FRAMES_PER_TURN);
     bus_conn_revoke(r->accepted);
-    assert_int_equal(peer__frames(r->accepted), 1);
+    assert_int_equal(peer__max_frames_per_turn(r->accepted), 1);
     assert_ptr_equal(r->accepted->group, &r->listener->strangers);
     assert_int_equal(map_len(&r->listener->members), 0);
     assert_echo(r);
@@ -197,7 +197,7 @@ static void test_connections_of_a_name_share_their_streams(void **state) {
     assert_true(rig_until(r, has_all, &answered));
     struct bus_conn *second = dial_more(r, ann, NULL);
     assert_int_equal(ask_once(r), -EMFILE);
-    assert_int_equal(peer__frames(second), FRAMES_PER_TURN / 2);
+    assert_int_equal(peer__max_frames_per_turn(second), FRAMES_PER_TURN / 2);
     bus_conn_close(first);
     assert_true(rig_until(r, one_has_left, NULL));
     assert_int_equal(r->listener->tenants_streams, 0);
@@ -219,7 +219,7 @@ static void test_who_fills_the_queues_by_many_connections_goes_first(void **stat
         assert_non_null(wire_reserve(hers[i]->wire, BUS_QUEUE_BYTES / 2));
         hers[i]->moved_at = other->moved_at + 1;
     }
-    queues__keep_bounded(r->server);
+    queues__close_slow_readers(r->server);
     assert_true(bus_conn_is_up(other));
     assert_true(r->server->pool.held <= BUS_QUEUE_BYTES);
     identity_free(ann);
@@ -236,7 +236,7 @@ static void test_a_long_queue_to_whom_we_have_dialed_ends_no_client(void **state
     assert_true(rig_until(r, have_come, &(unsigned){2}));
     assert_non_null(wire_reserve(leader->wire, QUEUE_HARD + 1));
     assert_non_null(wire_reserve(client->wire, 1));
-    queues__keep_bounded(r->server);
+    queues__close_slow_readers(r->server);
     assert_true(bus_conn_is_up(client));
     bus_conn_close(leader); /* what was reserved is no frame */
     bus_conn_close(client);
@@ -252,9 +252,9 @@ static void test_a_node_that_reads_nothing_has_no_answer_to_others_refused(void 
     slow->urgent = taken->urgent = 1; /* as with a session */
     assert_non_null(wire_reserve(slow->wire, QUEUE_HARD));
     assert_non_null(wire_reserve(taken->wire, BUS_QUEUE_BYTES + 1));
-    queues__keep_bounded(r->server);
-    assert_true(queues__take_answer(follower, BUS_FRAME_MAX));
-    assert_true(queues__take_request(slow, BUS_WINDOW));
+    queues__close_slow_readers(r->server);
+    assert_true(queues__can_queue_response(follower, BUS_FRAME_MAX));
+    assert_true(queues__can_queue_request(slow, BUS_WINDOW));
     assert_true(bus_conn_is_up(slow));
     bus_conn_close(slow); /* what was reserved is no frame */
     identity_free(gamma);

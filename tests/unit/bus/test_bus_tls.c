@@ -97,8 +97,8 @@ static void test_nor_is_it_in_a_request_to_join(void **state) {
     auto_free char *key = key_that_spells_out_its_curve(), *request = NULL;
     uint8_t hash[CERT_KEY_LEN];
     (void) state;
-    assert_int_equal(cert_request(key, &request, NULL), 0);
-    assert_int_equal(cert_request_key(request, hash, NULL), -EBADMSG);
+    assert_int_equal(cert_create_csr(key, &request, NULL), 0);
+    assert_int_equal(cert_csr_key_hash(request, hash, NULL), -EBADMSG);
 }
 
 static void test_a_long_chain_is_not_read(void **state) {
@@ -129,10 +129,10 @@ static void test_certificate_of_another_cluster_is_refused(void **state) {
     struct cert_grant grant = {ROLE_ADMIN, "eve", 1, clock_unix_ms() / 1000, CERT_DAYS};
     struct identity *eve;
     assert_int_equal(cert_new_key(&key, NULL), 0);
-    assert_int_equal(cert_request(key, &request, NULL), 0);
+    assert_int_equal(cert_create_csr(key, &request, NULL), 0);
     assert_int_equal(cert_issue(mixed.cert, mixed.key, request, &grant, &cert, NULL), 0);
     assert_int_equal(identity_new(both, cert, key, &eve, NULL), 0);
-    cert_forget_key(key);
+    cert_wipe_and_free_key(key);
     r->client_id = eve;
     rig_listen(r);
     assert_refused(r, "does not trust the local certificate");
@@ -211,7 +211,7 @@ static void test_pinned_ca_is_trusted_and_no_other(void **state) {
     struct rig *r = *state;
     uint8_t pin[CERT_PIN_LEN];
     struct identity *pinned;
-    assert_int_equal(cert_pin(ours.cert, pin, NULL), 0);
+    assert_int_equal(cert_pem_fingerprint(ours.cert, pin, NULL), 0);
     assert_int_equal(identity_new_pinned(pin, &pinned, NULL), 0);
     r->client_id = pinned;
     rig_listen(r);

@@ -29,7 +29,7 @@ struct ends {
 
 static void carry(struct tls *from, struct tls *to) {
     size_t n = bytes_left(&from->out);
-    uint8_t *room = n ? bytes_append(&to->in, n) : NULL;
+    uint8_t *room = n ? bytes_append_uninitialized(&to->in, n) : NULL;
     if (room) memcpy(room, from->out.p + from->out.at, n);
     from->out.at = from->out.len;
 }
@@ -79,7 +79,7 @@ static void send_text(struct ends *e, size_t n) {
     auto_free uint8_t *text = mem_zalloc(n);
     struct wire_bytes plain = {.p = text, .len = n, .cap = n};
     memset(text, 'x', n);
-    while (bytes_left(&plain)) assert_int_equal(tls_seal(e->client, &plain), 0);
+    while (bytes_left(&plain)) assert_int_equal(tls_encrypt_output(e->client, &plain), 0);
     carry(e->client, e->server);
 }
 
@@ -89,7 +89,7 @@ static int receive(struct ends *e, size_t *ret_n) {
     *ret_n = 0;
     do {
         struct wire_bytes rx = {.p = room, .cap = sizeof room};
-        r = tls_open(e->server, &rx, NULL);
+        r = tls_decrypt_input(e->server, &rx, NULL);
         *ret_n += rx.len;
     } while (r == 1);
     return r;
@@ -151,7 +151,7 @@ static void test_a_pipe_whose_client_does_not_read_is_seen_to_be_left(void **sta
     struct tls_pipe *p = tls_pipe_new(&loop, &e->there, outer[0], &ops, &worker);
     for (int i = 0; i < 8 && worker < 0; i++) {
         ssize_t n = read(outer[1], block, sizeof block);
-        if (n > 0) memcpy(bytes_append(&client->in, (size_t) n), block, (size_t) n);
+        if (n > 0) memcpy(bytes_append_uninitialized(&client->in, (size_t) n), block, (size_t) n);
         assert_true(client->up || tls_handshake(client, NULL) >= 0);
         n = write(outer[1], client->out.p + client->out.at, bytes_left(&client->out));
         client->out.at += n > 0 ? (size_t) n : 0;
@@ -193,9 +193,9 @@ static void test_the_address_with_most_handshakes_makes_room(void **state) {
         int fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
         pipes[i] = tls_pipe_new(&loop, &e->there, fd, &ops, &clients[i]);
     }
-    assert_ptr_equal(tls_pipe_victim(pipes, 3), &clients[0]);
-    assert_ptr_equal(tls_pipe_victim(pipes, 5), &clients[1]);
-    assert_ptr_equal(tls_pipe_victim(pipes, 6), &clients[2]);
+    assert_ptr_equal(tls_pipe_choose_to_evict(pipes, 3), &clients[0]);
+    assert_ptr_equal(tls_pipe_choose_to_evict(pipes, 5), &clients[1]);
+    assert_ptr_equal(tls_pipe_choose_to_evict(pipes, 6), &clients[2]);
     for (size_t i = 0; i < array_len(senders); i++) {
         tls_pipe_close(pipes[i]);
         close(clients[i]);
@@ -209,9 +209,9 @@ static void test_the_address_with_most_handshakes_makes_room(void **state) {
 static void test_what_may_wait_fits_the_queue(void **state) {
     struct wire_bytes b = {0};
     (void) state;
-    assert_non_null(bytes_append(&b, BUS_QUEUE_BYTES - (1 << 20)));
+    assert_non_null(bytes_append_uninitialized(&b, BUS_QUEUE_BYTES - (1 << 20)));
     b.at = (BUS_QUEUE_BYTES / 2) - 1;
-    assert_non_null(bytes_append(&b, BUS_FRAME_MAX));
+    assert_non_null(bytes_append_uninitialized(&b, BUS_FRAME_MAX));
     assert_int_equal(b.cap, BUS_QUEUE_BYTES);
     mem_free(b.p);
 }

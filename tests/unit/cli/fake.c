@@ -490,7 +490,7 @@ static void on_copy(struct bus_stream *s) {
     Orlop__ExecExit exit = ORLOP__EXEC_EXIT__INIT;
     struct buf tar;
     buf_init(&tar, 4 * TAR_BLOCK);
-    ensure(tar_put(&tar, &planted) == 0 && buf_add(&tar, end, sizeof end) == 0);
+    ensure(tar_append_header(&tar, &planted) == 0 && buf_add(&tar, end, sizeof end) == 0);
     bus_stream_accept(s, &nobody, NULL);
     m.what_case = ORLOP__EXEC_OUTPUT__WHAT_STARTED;
     m.started = true;

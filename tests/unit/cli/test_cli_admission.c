@@ -41,8 +41,9 @@ static void test_addresses_have_a_port_and_ipv6_has_brackets(void **state) {
     };
     for (size_t i = 0; i < array_len(cases); i++) {
         char full[ADDRESS_MAX], shorter[ADDRESS_MAX];
-        assert_string_equal(address_full(cases[i].typed, full), cases[i].full);
-        if (cases[i].shorter) assert_string_equal(address_short(full, shorter), cases[i].shorter);
+        assert_string_equal(address_with_port(cases[i].typed, full), cases[i].full);
+        if (cases[i].shorter)
+            assert_string_equal(address_without_default_port(full, shorter), cases[i].shorter);
     }
 }
 

@@ -72,15 +72,15 @@ static void test_attached_ends_as_it_is_asked_for(void **state) {
         int code = -1;
         make(&a, cases[i].first, cases[i].second);
         struct attached how = {.services = &web, .shown = &web, .jobs = &none, .end = cases[i].end};
-        assert_int_equal(attached_is_over(&how, &a.now, &code), cases[i].over);
+        assert_int_equal(attached_should_exit(&how, &a.now, &code), cases[i].over);
         assert_int_equal(code, cases[i].code);
         make(&before, ORLOP__TASK_STATE__FAILED, ORLOP__TASK_STATE__FAILED);
         how.before = &before.now; /* these are to be started again */
-        assert_false(attached_is_over(&how, &a.now, &code));
+        assert_false(attached_should_exit(&how, &a.now, &code));
         how.before = NULL;
         how.jobs = &web; /* others wait for it */
         if (cases[i].end != ATTACHED_ALL)
-            assert_int_equal(attached_is_over(&how, &a.now, &code), cases[i].code != 0);
+            assert_int_equal(attached_should_exit(&how, &a.now, &code), cases[i].code != 0);
     }
 }
 
@@ -92,15 +92,15 @@ static void test_attached_ends_when_nothing_can_come(void **state) {
     int code;
     (void) state;
     make(&a, ORLOP__TASK_STATE__PENDING, ORLOP__TASK_STATE__PENDING);
-    assert_false(attached_is_over(&how, &a.now, &code));
+    assert_false(attached_should_exit(&how, &a.now, &code));
     a.task[0].waiting = a.task[1].waiting = waits;
     a.web.failed = true;
-    assert_true(attached_is_over(&how, &a.now, &code));
+    assert_true(attached_should_exit(&how, &a.now, &code));
     how.end = ATTACHED_ANY;
-    assert_true(attached_is_over(&how, &a.now, &code));
+    assert_true(attached_should_exit(&how, &a.now, &code));
     assert_int_equal(code, 1);
     a.now.removing = true;
-    assert_true(attached_is_over(&how, &a.now, &code));
+    assert_true(attached_should_exit(&how, &a.now, &code));
 }
 
 static void test_started_is_what_has_run_since(void **state) {

@@ -58,7 +58,7 @@ static void test_a_folder_or_services_are_built_by_what_is_there(void **state) {
     for (size_t i = 0; i < array_len(cases); i++) {
         int n = 0;
         while (cases[i].operands[n]) n++;
-        if (build_dir_choose(cases[i].o, cases[i].operands, n, cases[i].services) !=
+        if (build_dir_classify_operands(cases[i].o, cases[i].operands, n, cases[i].services) !=
             cases[i].choice)
             fail_msg("case %zu", i);
     }
@@ -196,7 +196,7 @@ static void test_a_step_reaches_no_container_and_no_metadata(void **state) {
     struct buf closed;
     (void) state;
     buf_init(&closed, 4096);
-    build_net_blocked(routes, &POOLS_FIXED, &closed);
+    build_net_format_block_routes(routes, &POOLS_FIXED, &closed);
     assert_string_equal(buf_str(&closed), "route replace prohibit 169.254.0.0/16\n"
                                           "route replace prohibit 10.80.0.0/12\n"
                                           "route replace prohibit 10.96.0.0/16\n"
@@ -211,7 +211,7 @@ static void test_a_step_reaches_no_container_and_no_metadata(void **state) {
 static char *blob_in(const char *dir, char *text, bool private) {
     char hex[FILES_HEX];
     files_sha256(text, strlen(text), hex);
-    assert_int_equal(files_put(dir, text, strlen(text), NULL, "blobs/sha256/%s", hex), 0);
+    assert_int_equal(files_write_in_dir(dir, text, strlen(text), NULL, "blobs/sha256/%s", hex), 0);
     auto_free char *path = mem_printf("%s/blobs/sha256/%s", dir, hex);
     if (private) assert_int_equal(setxattr(path, IMAGE_PRIVATE_XATTR, "y", 1, 0), 0);
     mem_free(text);
@@ -258,7 +258,8 @@ static bool builds_on(const char *dir, const Orlop__ImageListAnswer *all, size_t
     auto_free char *text = mem_printf("{\"manifests\":[{\"digest\":\"%s\"}]}", made);
     snprintf(b.dir, sizeof b.dir, "%s/base%zu", dir, base);
     snprintf(b.images, sizeof b.images, "%s", dir);
-    if (strv_add(&names, "app") || files_put(out, text, strlen(text), &err, "index.json") ||
+    if (strv_add(&names, "app") ||
+        files_write_in_dir(out, text, strlen(text), &err, "index.json") ||
         build_base_open(&b, all, &err))
         fail_msg("%s", err.text);
     for (size_t i = 0; i < base; i++)
@@ -266,7 +267,7 @@ static bool builds_on(const char *dir, const Orlop__ImageListAnswer *all, size_t
             assert_int_equal(build_base_add(&b, all->images[i], "tool", &err), 0);
     json_auto_t *settings = json_pack("{s:{}}", "config");
     if (build_base_add(&b, all->images[base], "base", &err) ||
-        build_result_prepare(&b, out, &err) ||
+        build_result_add_placeholders(&b, out, &err) ||
         build_result_finish(&b, all, out, settings, &names, &err))
         fail_msg("%s", err.text);
     json_t *index = json_load_file(path, 0, NULL);
@@ -299,7 +300,7 @@ static void test_a_tenants_image_is_no_base_unless_it_is_named(void **state) {
     auto_free char *ours = blob_in(dir, mem_strdup("[2]"), false);
     auto_free char *tenants = image_in(dir, diff, theirs, "\"/etc\":{}", true);
     auto_free char *own = image_in(dir, diff, ours, "\"/data\":{}", false);
-    assert_int_equal(files_put(dir, "", 0, NULL, "layers/%064d/file", 1), 0);
+    assert_int_equal(files_write_in_dir(dir, "", 0, NULL, "layers/%064d/file", 1), 0);
     for (size_t i = 0; i < IMAGES; i++) {
         orlop__image_info__init(each[i] = &infos[i]);
         infos[i].digest = i == OURS ? own : i == TENANTS ? tenants : away;
@@ -325,7 +326,7 @@ static void test_a_pulled_image_is_no_base_unless_from_names_it(void **state) {
     auto_free char *right = blob_in(dir, mem_strdup("[2]"), false);
     auto_free char *other = image_in(dir, diff, wrong, "\"/etc\":{}", false);
     auto_free char *base = image_in(dir, diff, right, "\"/data\":{}", false);
-    assert_int_equal(files_put(dir, "", 0, NULL, "layers/%064d/file", 1), 0);
+    assert_int_equal(files_write_in_dir(dir, "", 0, NULL, "layers/%064d/file", 1), 0);
     for (size_t i = 0; i < array_len(infos); i++) {
         orlop__image_info__init(each[i] = &infos[i]);
         infos[i].digest = i ? base : other;
@@ -352,14 +353,15 @@ static void test_a_list_says_neither_names_nor_layers(void **state) {
     auto_free char *layer = mem_printf("sha256:%s", hex), *out = mem_printf("%s/out", dir),
                    *text = mem_printf("{\"rootfs\":{\"diff_ids\":[\"%s\"]}}", layer),
                    *kept = mem_printf("%s/kept", dir);
-    assert_int_equal(files_put(b.images, "", 0, &err, "layers/%s/file", hex), 0);
+    assert_int_equal(files_write_in_dir(b.images, "", 0, &err, "layers/%s/file", hex), 0);
     files_sha256(text, strlen(text), config);
-    assert_int_equal(files_put(b.images, text, strlen(text), &err, "blobs/sha256/%s", config), 0);
+    assert_int_equal(
+        files_write_in_dir(b.images, text, strlen(text), &err, "blobs/sha256/%s", config), 0);
     auto_free char *manifest = mem_printf("{\"config\":{\"digest\":\"sha256:%s\"}}", config);
     files_sha256(manifest, strlen(manifest), hex);
-    assert_int_equal(files_put(b.images, manifest, strlen(manifest), &err, "blobs/sha256/%s", hex),
-                     0);
-    assert_int_equal(files_put(dir, "whole", 5, &err, "kept"), 0);
+    assert_int_equal(
+        files_write_in_dir(b.images, manifest, strlen(manifest), &err, "blobs/sha256/%s", hex), 0);
+    assert_int_equal(files_write_in_dir(dir, "whole", 5, &err, "kept"), 0);
     snprintf(digest, sizeof digest, "sha256:%s", hex);
 
     auto_free char *path = mem_printf("sha256:../../../../../..%s", kept);
@@ -371,9 +373,9 @@ static void test_a_list_says_neither_names_nor_layers(void **state) {
     said.names = (char *[]){(char[]){"debian"}};
     said.n_names = all.n_images = 1;
     all.images = (Orlop__ImageInfo *[]){&said};
-    build_base_sanitize(&b, &all, &a);
+    build_base_sanitize_image_list(&b, &all, &a);
     assert_int_equal(build_base_open(&b, &all, &err), 0);
-    assert_int_equal(build_result_prepare(&b, out, &err), 0);
+    assert_int_equal(build_result_add_placeholders(&b, out, &err), 0);
     struct stat st;
     assert_true(stat(kept, &st) == 0 && st.st_size == 5);
     assert_true(said.n_names == 0 && said.n_layers == 1);
@@ -392,8 +394,8 @@ static void test_no_link_leads_out_of_the_context(void **state) {
     auto_fd int at = open(dir, O_PATH | O_CLOEXEC);
     auto_free char *context = mem_printf("%s/app", dir), *views = mem_printf("%s/views", dir),
                    *seen = NULL;
-    assert_int_equal(files_put(dir, "", 0, &err, "app/sub/a"), 0);
-    assert_int_equal(files_put(dir, "", 0, &err, "app-private/a"), 0);
+    assert_int_equal(files_write_in_dir(dir, "", 0, &err, "app/sub/a"), 0);
+    assert_int_equal(files_write_in_dir(dir, "", 0, &err, "app-private/a"), 0);
     assert_int_equal(symlinkat("../app-private", at, "app/out"), 0);
     assert_int_equal(symlinkat("sub", at, "app/in"), 0);
     struct view v = {.context = context, .patterns = &none, .root = "out"};

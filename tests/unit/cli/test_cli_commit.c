@@ -14,7 +14,7 @@
 static const char *config_after(const char *line) {
     static char text[512];
     json_t *config = json_pack("{s:[s]}", "Env", "PATH=/bin");
-    bool taken = commit_change(config, line);
+    bool taken = commit_apply_instruction(config, line);
     char *dumped = json_dumps(config, JSON_COMPACT | JSON_SORT_KEYS);
     snprintf(text, sizeof text, "%s", taken ? dumped : "refused");
     mem_free(dumped);
@@ -46,8 +46,10 @@ static void test_a_member_of_another_type_is_replaced(void **state) {
     json_t *config =
         json_pack("{s:i, s:[], s:s, s:b}", "Env", 1, "Labels", "Volumes", "v", "ExposedPorts", 1);
     (void) state;
-    assert_true(commit_change(config, "LABEL a=b") && commit_change(config, "ENV A=1") &&
-                commit_change(config, "VOLUME /v") && commit_change(config, "EXPOSE 80"));
+    assert_true(commit_apply_instruction(config, "LABEL a=b") &&
+                commit_apply_instruction(config, "ENV A=1") &&
+                commit_apply_instruction(config, "VOLUME /v") &&
+                commit_apply_instruction(config, "EXPOSE 80"));
     auto_free char *text = json_dumps(config, JSON_COMPACT | JSON_SORT_KEYS);
     assert_string_equal(text, "{\"Env\":[\"A=1\"],\"ExposedPorts\":{\"80/tcp\":{}},"
                               "\"Labels\":{\"a\":\"b\"},\"Volumes\":{\"/v\":{}}}");

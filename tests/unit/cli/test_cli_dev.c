@@ -43,7 +43,7 @@ static int bound(const char *address, uint16_t port) {
 static void expect_ports(int family, unsigned n, unsigned sum) {
     struct found f = {0};
     auto_fd int diag = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
-    assert_int_equal(ports_listening(diag, family, keep, &f), 0);
+    assert_int_equal(ports_for_each_listening(diag, family, keep, &f), 0);
     assert_int_equal(f.n, n);
     assert_int_equal(f.sum, sum);
 }

@@ -60,7 +60,7 @@ static void ask(const char *name, struct line *l) {
     char *argv[] = {(char *) (uintptr_t) name, NULL};
     struct args args;
     const struct cli_command *v = cli_commands;
-    const char *why = mode_missing_command(name);
+    const char *why = mode_why_command_unsupported(name);
     while (v->name && !str_eq(v->name, name)) v++;
     if (!*name)
         assert_int_equal(args_parse_global(&cli, 1, argv, &args), ARGS_HELP);

@@ -85,7 +85,7 @@ static json_t *listed(struct world *w) {
     docker_index_init(&x, &networks, &w->volumes);
     buf_init(&text, 1 << 20);
     dump_raw(&d, "{");
-    docker_write_listed(&d, &w->task, &x);
+    docker_write_container_list_entry(&d, &w->task, &x);
     dump_raw(&d, "}");
     dump_flush(&d);
     json_t *j = json_loads(buf_str(&text), JSON_REJECT_DUPLICATES, NULL);
@@ -224,26 +224,26 @@ static void test_processes_are_texts_below_titles(void **state) {
     Orlop__Process p = ORLOP__PROCESS__INIT, *all[] = {&p};
     (void) state;
     p.pid = 42, p.user = "root", p.command = "sleep inf", u.processes = all, u.n_processes = 1;
-    json_t *j = docker_ps(&u, "", NULL);
+    json_t *j = docker_top_table(&u, "", NULL);
     expect(j, "Titles", "[\"UID\",\"PID\",\"PPID\",\"C\",\"STIME\",\"TTY\",\"TIME\",\"CMD\"]");
     expect(j, "Processes 0 1", "\"42\"");
     expect(j, "Processes 0 7", "\"sleep inf\"");
     json_decref(j);
     p.command = "/bin/sleep a/b", p.resident_bytes = 4096, p.memory_permille = 15;
-    j = docker_ps(&u, "-eopid,comm  -o rss=KIB,%mem", NULL);
+    j = docker_top_table(&u, "-eopid,comm  -o rss=KIB,%mem", NULL);
     expect(j, "Titles", "[\"PID\",\"COMMAND\",\"KIB\",\"%MEM\"]");
     expect(j, "Processes 0", "[\"42\",\"sleep\",\"4\",\"1.5\"]");
     json_decref(j);
     static const char *const wrong[] = {"-o", "-o user", "-o pid,wchan", "-L", "--sort=rss"};
-    for (size_t i = 0; i < array_len(wrong); i++) assert_null(docker_ps(&u, wrong[i], NULL));
+    for (size_t i = 0; i < array_len(wrong); i++) assert_null(docker_top_table(&u, wrong[i], NULL));
 }
 
 static void test_an_images_layers_count_as_values(void **state) {
     Orlop__ImageInfo m = ORLOP__IMAGE_INFO__INIT;
     (void) state;
-    assert_int_equal(docker_image_admit(&m, NULL), 0);
+    assert_int_equal(docker_image_check_config_size(&m, NULL), 0);
     m.n_layers = DOCKER_IMAGE_VALUES_MAX + 1;
-    assert_int_not_equal(docker_image_admit(&m, NULL), 0);
+    assert_int_not_equal(docker_image_check_config_size(&m, NULL), 0);
 }
 
 int main(void) {

@@ -40,11 +40,11 @@ static int find(void *ctx, const char *glob, struct strv *ret, struct err *err) 
     (void) ctx;
     (void) err;
     for (size_t i = 0; i < array_len(files); i++) {
-        auto_free char *path = ignore_clean(files[i]);
+        auto_free char *path = ignore_normalize_path(files[i]);
         const char *slash = strrchr(path, '/'), *of_glob = strrchr(glob, '/');
         size_t n = slash ? (size_t) (slash - path) : 0, m = of_glob ? (size_t) (of_glob - glob) : 0;
         if (n == m && strncmp(path, glob, n) == 0 &&
-            ignore_glob(of_glob ? of_glob + 1 : glob, slash ? slash + 1 : path))
+            ignore_glob_matches(of_glob ? of_glob + 1 : glob, slash ? slash + 1 : path))
             assert_int_equal(strv_add(ret, path), 0);
     }
     return 0;
@@ -259,17 +259,17 @@ static void test_stages_that_are_not_needed_are_empty(void **state) {
     char *needed;
     (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
-        assert_int_equal(
-            dockerfile_needed(text, &(struct dockerfile_ops){.target = cases[i][0]}, &needed, NULL),
-            0);
+        assert_int_equal(dockerfile_blank_unused_stages(
+                             text, &(struct dockerfile_ops){.target = cases[i][0]}, &needed, NULL),
+                         0);
         if (!strstr(needed, cases[i][1])) fail_msg("%zu:\n%s", i, needed);
         mem_free(needed);
     }
-    assert_int_equal(
-        dockerfile_needed(text, &(struct dockerfile_ops){.target = "five"}, &needed, &err),
-        -EINVAL);
+    assert_int_equal(dockerfile_blank_unused_stages(
+                         text, &(struct dockerfile_ops){.target = "five"}, &needed, &err),
+                     -EINVAL);
     assert_string_equal(err.text, "target stage 'five' not found");
-    assert_int_equal(dockerfile_needed("# nothing\n", &asks, &needed, &err), -EINVAL);
+    assert_int_equal(dockerfile_blank_unused_stages("# nothing\n", &asks, &needed, &err), -EINVAL);
     assert_string_equal(err.text, "no FROM instruction");
 }
 
@@ -279,9 +279,10 @@ static void test_platforms_as_docker_takes_them(void **state) {
                              *const others[] = {"linux/386", "windows/amd64",
                                                 "linux/amd64/v2,linux/arm64", "linux/amd6"};
     (void) state;
-    for (size_t i = 0; i < array_len(ours); i++) assert_true(dockerfile_is_for(ours[i], "amd64"));
+    for (size_t i = 0; i < array_len(ours); i++)
+        assert_true(dockerfile_platform_matches(ours[i], "amd64"));
     for (size_t i = 0; i < array_len(others); i++)
-        assert_false(dockerfile_is_for(others[i], "amd64"));
+        assert_false(dockerfile_platform_matches(others[i], "amd64"));
 }
 
 static void test_dockerfile_refuses_what_would_be_wrong(void **state) {
@@ -341,11 +342,11 @@ static void test_output_refers_to_the_users_instructions(void **state) {
     assert_int_equal(dockerfile_translate(text, &with, &d, NULL), 0);
     dockerfile_fini(&d);
     for (size_t i = 0; i < array_len(lines); i++) {
-        auto_free char *shown = build_progress_line(&progress, lines[i][0]);
+        auto_free char *shown = build_progress_rewrite_line(&progress, lines[i][0]);
         assert_string_equal(shown, lines[i][lines[i][1] != NULL]);
     }
-    auto_free char *error =
-        build_progress_error(&progress, "building at STEP \"RUN --mount=internal x\": failed");
+    auto_free char *error = build_progress_locate_error(
+        &progress, "building at STEP \"RUN --mount=internal x\": failed");
     assert_string_equal(error, "Dockerfile:8: RUN x: failed");
 }
 
@@ -417,7 +418,7 @@ static void test_ignored_folders_may_have_more(void **state) {
     for (size_t i = 0; i < array_len(cases); i++) {
         struct strv p = {0};
         ignore_parse(cases[i].file, &p);
-        if (ignore_may_return(&p, cases[i].folder) != cases[i].more)
+        if (ignore_may_reinclude_below(&p, cases[i].folder) != cases[i].more)
             fail_msg("%s: %s", cases[i].file, cases[i].folder);
         strv_fini(&p);
     }
@@ -472,11 +473,11 @@ static void test_symbolic_modes(void **state) {
     (void) state;
     for (size_t i = 0; i < array_len(valid); i++) {
         mode_t mode = valid[i].before;
-        if (!staged_mode_apply(valid[i].text, &mode) || mode != valid[i].after)
+        if (!staged_mode_apply_symbolic(valid[i].text, &mode) || mode != valid[i].after)
             fail_msg("%s: %o", valid[i].text, mode);
     }
     for (size_t i = 0; i < array_len(invalid); i++)
-        if (staged_mode_apply(invalid[i], &(mode_t){0})) fail_msg("%s", invalid[i]);
+        if (staged_mode_apply_symbolic(invalid[i], &(mode_t){0})) fail_msg("%s", invalid[i]);
 }
 
 static void test_an_image_adds_nothing_to_a_mount(void **state) {

@@ -135,7 +135,7 @@ static void test_only_what_is_surely_meant_is_pruned(void **state) {
     struct arena a;
     (void) state;
     arena_init(&a, 1 << 20);
-    image_filter_prune(&all, &meant, &a, &q);
+    image_filter_fill_prune_request(&all, &meant, &a, &q);
     assert_true(q.filtered);
     assert_int_equal(q.n_only, 1);
     assert_string_equal(q.only[0], "sure");

@@ -48,9 +48,9 @@ static void test_life_is_for_those_that_docker_means(void **state) {
         s.state = cases[i].state;
         t.status = &s;
         t.paused = cases[i].paused;
-        assert_int_equal(lifecycle_applies(cases[i].verb, &t), cases[i].concerned);
-        const char *service = lifecycle_refusal(cases[i].verb, &t, false);
-        const char *container = lifecycle_refusal(cases[i].verb, &t, true);
+        assert_int_equal(lifecycle_command_applies(cases[i].verb, &t), cases[i].concerned);
+        const char *service = lifecycle_refusal_reason(cases[i].verb, &t, false);
+        const char *container = lifecycle_refusal_reason(cases[i].verb, &t, true);
         assert_string_equal(service ? service : "", cases[i].of_service ? cases[i].of_service : "");
         assert_string_equal(container ? container : "",
                             cases[i].of_container ? cases[i].of_container : "");
@@ -64,7 +64,7 @@ static void test_unpause_cancels_a_pending_pause(void **state) {
     s.state = STATE(RUNNING);
     t.status = &s;
     t.pausing = true;
-    assert_true(lifecycle_applies(VERB(UNPAUSE), &t));
+    assert_true(lifecycle_command_applies(VERB(UNPAUSE), &t));
 }
 
 static void test_life_is_followed_until_it_is_done(void **state) {
@@ -148,10 +148,10 @@ static void test_wait_ends_only_when_a_blocker_persists(void **state) {
     struct wait w = wait_start(0, 0);
     assert_int_equal(wait_check(&w, true, 0), WAIT_CONTINUE);
     assert_int_equal(wait_check(&w, false, DAY_MS), WAIT_CONTINUE);
-    assert_int_equal(wait_hold_ms(&w, DAY_MS), WAIT_POLL_MS);
+    assert_int_equal(wait_long_poll_ms(&w, DAY_MS), WAIT_POLL_MS);
     assert_int_equal(wait_check(&w, true, DAY_MS), WAIT_CONTINUE);
     assert_int_equal(wait_check(&w, true, DAY_MS + WAIT_BLOCKED_MS - 1), WAIT_CONTINUE);
-    assert_int_equal(wait_hold_ms(&w, DAY_MS + WAIT_BLOCKED_MS - 1), 1);
+    assert_int_equal(wait_long_poll_ms(&w, DAY_MS + WAIT_BLOCKED_MS - 1), 1);
     assert_int_equal(wait_check(&w, true, DAY_MS + WAIT_BLOCKED_MS), WAIT_BLOCKED);
 }
 
@@ -161,7 +161,7 @@ static void test_wait_with_a_timeout_outlasts_blockers(void **state) {
     assert_int_equal(wait_check(&w, true, 0), WAIT_CONTINUE);
     assert_int_equal(wait_check(&w, true, 59999), WAIT_CONTINUE);
     assert_int_equal(wait_check(&w, false, 60000), WAIT_TIMED_OUT);
-    assert_int_equal(wait_hold_ms(&w, 60001), 0);
+    assert_int_equal(wait_long_poll_ms(&w, 60001), 0);
 }
 
 static void test_life_is_blocked_by_other_replicas_only_while_queued(void **state) {
@@ -194,12 +194,12 @@ static void test_life_says_what_it_waits_for(void **state) {
     t.status = &status;
     t.want = ORLOP__WANT__WANT_RUN;
     t.task = old;
-    assert_string_equal(lifecycle_waits_for(VERB(RESTART), &s, &t, old), pace);
+    assert_string_equal(lifecycle_wait_reason(VERB(RESTART), &s, &t, old), pace);
     assert_string_equal(lifecycle_blocker(VERB(RESTART), &s, &t, old), "");
     s.settled = true; /* the planner has nothing left to do */
     assert_string_not_equal(lifecycle_blocker(VERB(RESTART), &s, &t, old), "");
     t.want = ORLOP__WANT__WANT_STOP;
-    assert_string_equal(lifecycle_waits_for(VERB(STOP), &s, &t, old), "waiting for it to exit");
+    assert_string_equal(lifecycle_wait_reason(VERB(STOP), &s, &t, old), "waiting for it to exit");
 }
 
 int main(void) {

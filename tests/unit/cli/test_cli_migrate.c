@@ -78,10 +78,10 @@ static void load(void) {
 static void describe(void) {
     const json_t *all = json_object_get(t.found, "All");
     if (schema_flag(t.found, "Stack"))
-        inventory_sort_stack(t.found, all, json_object_get(t.found, "AllTasks"));
+        inventory_select_stack_containers(t.found, all, json_object_get(t.found, "AllTasks"));
     else
-        inventory_sort_project(t.found, all);
-    t.file = describe_app(t.found, &t.plan.obstacles);
+        inventory_select_project_containers(t.found, all);
+    t.file = describe_app_as_compose_file(t.found, &t.plan.obstacles);
     load();
 }
 
@@ -105,7 +105,7 @@ static json_t *parsed(const char *text) {
 }
 
 static void expect_at(const json_t *of, const char *path, const char *text) {
-    json_t *wanted = parsed(text), *is = swarm_get(of, path);
+    json_t *wanted = parsed(text), *is = swarm_json_get_path(of, path);
     if (!json_equal(wanted, is ? is : json_null()))
         fail_msg("%s is %s", path, is ? json_dumps(is, JSON_ENCODE_ANY) : "missing");
     json_decref(wanted);
@@ -171,8 +171,8 @@ static void test_differences_are_named(void **state) {
     };
     (void) state;
     describe();
-    json_t *db = swarm_get(t.file, "services.db"), *before = json_deep_copy(db);
-    json_t *host = json_object_get(inventory_first(t.found, "db"), "HostConfig");
+    json_t *db = swarm_json_get_path(t.file, "services.db"), *before = json_deep_copy(db);
+    json_t *host = json_object_get(inventory_first_container(t.found, "db"), "HostConfig");
     create_set(host, "CapAdd", parsed("['CAP_NET_ADMIN']"));
     create_set(host, "SecurityOpt", parsed("['apparmor=mine']"));
     for (size_t i = 0; i < array_len(cases); i++) {
@@ -193,25 +193,25 @@ static void test_other_ways_to_the_node_are_differences(void **state) {
     struct strv said = {0};
     (void) state;
     describe();
-    json_t *mounts = json_object_get(inventory_first(t.found, "db"), "Mounts"), *each;
+    json_t *mounts = json_object_get(inventory_first_container(t.found, "db"), "Mounts"), *each;
     size_t i;
     json_array_foreach(mounts, i, each) {
         if (str_eq(schema_text(each, "Destination"), "/site")) create_set(each, "RW", json_false());
     }
-    create_set(swarm_get(t.file, "volumes.app_data"), "driver_opts",
+    create_set(swarm_json_get_path(t.file, "volumes.app_data"), "driver_opts",
                parsed("{'type':'none','o':'bind','device':'/srv'}"));
     create_set(json_object_get(t.file, "services"), "new",
                parsed("{'image':'redis','privileged':true,'network_mode':'none'}"));
-    create_set(swarm_get(t.file, "services.web"), "depends_on", parsed("['new']"));
+    create_set(swarm_json_get_path(t.file, "services.web"), "depends_on", parsed("['new']"));
     load();
     describe_differences(t.found, t.app, &said);
     expect_said(&said, "db: the mount at /site");
     expect_said(&said, "db: the mount at /data");
     expect_said(&said, "new: only the file has privileged");
-    swarm_put(t.file, "volumes.theirs", parsed("{'name':'theirs','external':true}"));
-    swarm_put(t.file, "networks.theirs", parsed("{'name':'theirs','external':true}"));
-    swarm_put(t.file, "services.new",
-              parsed("{'image':'redis','volumes':['theirs:/v'],'networks':['theirs']}"));
+    swarm_json_set_path(t.file, "volumes.theirs", parsed("{'name':'theirs','external':true}"));
+    swarm_json_set_path(t.file, "networks.theirs", parsed("{'name':'theirs','external':true}"));
+    swarm_json_set_path(t.file, "services.new",
+                        parsed("{'image':'redis','volumes':['theirs:/v'],'networks':['theirs']}"));
     load();
     describe_differences(t.found, t.app, &said);
     expect_said(&said, "new: only the file has the volume theirs");
@@ -229,14 +229,14 @@ static void test_project_steps(void **state) {
     expect_at(t.plan.steps, "Networks", "{'proxy':{'Internal':false}}");
     expect_at(step_with("Volumes", "Target", "/scratch"), "To", "''");
     expect_at(step_with("Volumes", "To", "shared"), "Service", "''");
-    expect_at(inventory_first(t.found, "web"), "Name", "'/app-web-1'");
-    assert_false(inventory_has(json_object_get(t.plan.steps, "Start"), "init"));
+    expect_at(inventory_first_container(t.found, "web"), "Name", "'/app-web-1'");
+    assert_false(inventory_has_string(json_object_get(t.plan.steps, "Start"), "init"));
     expect_said(&t.plan.notes, "/srv/app/site is mounted in place");
     json_t *each;
     size_t i;
     json_array_foreach(json_object_get(t.found, "Containers"), i,
                        each) { /* there is no app-web-2 */
-        if (str_eq(inventory_name(each), "app-web-3")) expect_at(each, "Slot", "2");
+        if (str_eq(inventory_container_name(each), "app-web-3")) expect_at(each, "Slot", "2");
     }
 }
 
@@ -246,11 +246,14 @@ static void test_project_obstacles(void **state) {
     t.has_files = true;
     json_decref(t.ours);
     t.ours = parsed("{'Apps':['app'], 'Volumes':['shared'], 'Cluster':true}");
-    swarm_put(t.found, "Volumes.app_data.Driver", json_string("other"));
-    swarm_put(t.found, "Networks.app_default.IPAM.Config", parsed("[{'Subnet':'10.1.0.0/24'}]"));
-    swarm_put(t.file, "networks.app_default.ipam", parsed("{'config':[{'subnet':'10.1.0.0/24'}]}"));
-    swarm_put(t.file, "services.web.volumes", parsed("['/srv/web:/data']"));
-    swarm_put(inventory_first(t.found, "init"), "Image", json_string("sha256:other"));
+    swarm_json_set_path(t.found, "Volumes.app_data.Driver", json_string("other"));
+    swarm_json_set_path(t.found, "Networks.app_default.IPAM.Config",
+                        parsed("[{'Subnet':'10.1.0.0/24'}]"));
+    swarm_json_set_path(t.file, "networks.app_default.ipam",
+                        parsed("{'config':[{'subnet':'10.1.0.0/24'}]}"));
+    swarm_json_set_path(t.file, "services.web.volumes", parsed("['/srv/web:/data']"));
+    swarm_json_set_path(inventory_first_container(t.found, "init"), "Image",
+                        json_string("sha256:other"));
     load();
     plan();
     expect_said(&t.plan.obstacles, "app app already exists in Orlop");
@@ -322,7 +325,8 @@ static bool reads_env_file(void) {
     struct source s;
     bool reads = false;
     migration_fini(&t.plan);
-    assert_int_equal(source_choose(&(struct cli){0}, t.found, "compose.yaml", &t.plan, &s), 0);
+    assert_int_equal(
+        source_choose_compose_files(&(struct cli){0}, t.found, "compose.yaml", &t.plan, &s), 0);
     source_fini(&s);
     for (size_t i = 0; i < t.plan.notes.n; i++)
         reads |= strstr(t.plan.notes.v[i], "/nowhere/chosen.env") != NULL;
@@ -333,12 +337,12 @@ static bool reads_env_file(void) {
 static void test_no_image_chooses_an_env_file(void **state) {
     static const char key[] = INVENTORY_PROJECT ".environment_file";
     (void) state;
-    inventory_sort_project(t.found, json_object_get(t.found, "All"));
+    inventory_select_project_containers(t.found, json_object_get(t.found, "All"));
     json_t *first = json_array_get(json_object_get(t.found, "Containers"), 0);
     json_t *labels = json_object_get(json_object_get(first, "Config"), "Labels");
     json_object_set_new(labels, key, json_string("/nowhere/chosen.env"));
     assert_true(reads_env_file());
-    json_object_set_new(inventory_image(t.found, first), "Labels",
+    json_object_set_new(inventory_image_config(t.found, first), "Labels",
                         json_pack("{s:s}", key, "/nowhere/chosen.env"));
     assert_false(reads_env_file());
 }
@@ -350,11 +354,11 @@ static bool secret_differs(const char *declared) {
     struct source s;
     bool differs = false;
     auto_fd int fd = mkstemp(path);
-    swarm_put(t.file, "secrets.s", parsed(declared));
-    swarm_put(t.file, "services.db.secrets", parsed("['s']"));
+    swarm_json_set_path(t.file, "secrets.s", parsed(declared));
+    swarm_json_set_path(t.file, "services.db.secrets", parsed("['s']"));
     assert_int_equal(json_dumpfd(t.file, fd, 0), 0);
     migration_fini(&t.plan);
-    int r = source_choose(&cli, t.found, "compose.yaml", &t.plan, &s);
+    int r = source_choose_compose_files(&cli, t.found, "compose.yaml", &t.plan, &s);
     assert_int_equal(unlink(path), 0);
     assert_true(r == 0 && s.app);
     source_fini(&s);
@@ -369,7 +373,7 @@ static void test_secrets_are_those_that_docker_has_mounted(void **state) {
     assert_true(secret_differs("{'file':'/etc/group'}"));
     assert_true(secret_differs("{'external':true}"));
     assert_false(secret_differs("{'environment':'PATH'}")); /* Docker Compose copies it in */
-    create_push(json_object_get(inventory_first(t.found, "db"), "Mounts"),
+    create_push(json_object_get(inventory_first_container(t.found, "db"), "Mounts"),
                 parsed("{'Type':'bind','Source':'/etc/group','Destination':'/run/secrets/s'}"));
     assert_false(secret_differs("{'file':'/etc/group'}"));
     assert_true(secret_differs("{'file':'/etc/passwd'}"));
@@ -378,7 +382,7 @@ static void test_secrets_are_those_that_docker_has_mounted(void **state) {
 static bool is_written(const char *dir, const char *name) {
     auto_free char *path = mem_printf("%s/%s", dir, name);
     const struct source s = {.place = json_pack("{s:[s]}", "Files", path), .made = (char[]){"{}"}};
-    int r = source_write(&s);
+    int r = source_write_generated_file(&s);
     json_decref(s.place);
     return r == 0;
 }

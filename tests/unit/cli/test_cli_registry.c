@@ -168,7 +168,7 @@ static void test_keys(void **state) {
         {"localhost:5000", "localhost:5000"}};
     (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
-        auto_free char *key = registry_key(cases[i][0]);
+        auto_free char *key = registry_canonical_key(cases[i][0]);
         assert_string_equal(key, cases[i][1]);
     }
 }
@@ -273,9 +273,9 @@ static void test_a_logout_takes_every_spelling(void **state) {
         "\"h.io/team\": {\"auth\": \"YTpi\"}}}",
         0600);
     assert_int_equal(registry_auths_open(&a, &err), 0);
-    assert_string_equal(registry_auths_where(&a, "h.io"), r->path);
+    assert_string_equal(registry_auths_source_path(&a, "h.io"), r->path);
     assert_int_equal(registry_auths_erase(&a, "h.io", &err), 0);
-    assert_null(registry_auths_where(&a, "h.io"));
+    assert_null(registry_auths_source_path(&a, "h.io"));
     assert_string_equal(login_in(&a, "h.io/team/x:1"), "a:b");
     registry_auths_close(&a);
 }
@@ -291,7 +291,7 @@ static void test_a_damaged_file_is_left_as_it_is(void **state) {
     const struct registry_login l = {(char[]){"u"}, (char[]){"p"}, false};
     put(r->path, "{\"a\": 1,}", 0600);
     assert_int_equal(registry_auths_open(&a, &err), 0);
-    assert_null(registry_auths_home(&a)->doc);
+    assert_null(registry_auths_writable_file(&a)->doc);
     assert_int_equal(registry_auths_store(&a, "h.io", &l, &plain, &err), -EBADMSG);
     assert_int_equal(registry_auths_erase(&a, "h.io", &err), -EBADMSG);
     assert_non_null(strstr(login_in(&a, "h.io/x:1"), "config.json: invalid JSON at line 1"));
@@ -324,7 +324,7 @@ static void test_podmans_logins_are_found_behind_dockers(void **state) {
     assert_int_equal(registry_auths_open(&a, &err), 0);
     assert_non_null(strstr(login_in(&a, "x.io/x:1"), named));
     assert_int_equal(registry_auths_store(&a, "h.io", &l, &plain, &err), 0);
-    assert_string_equal(registry_auths_where(&a, "h.io"), named);
+    assert_string_equal(registry_auths_source_path(&a, "h.io"), named);
     registry_auths_close(&a);
     assert_int_equal(registry_auths_open(&a, &err), 0);
     assert_string_equal(login_in(&a, "h.io/x:1"), "u:p");

@@ -108,8 +108,8 @@ static void test_excluded_directory_is_sent_only_for_an_exception(void **state) 
     auto_strv struct strv patterns = {0};
     (void) state;
     ignore_parse("*\n!**/*.ts\n", &patterns);
-    assert_int_equal(files_put("from", "x", 1, NULL, "src/a.ts"), 0);
-    assert_int_equal(files_put("from", "x", 1, NULL, "out/a.js"), 0);
+    assert_int_equal(files_write_in_dir("from", "x", 1, NULL, "src/a.ts"), 0);
+    assert_int_equal(files_write_in_dir("from", "x", 1, NULL, "out/a.js"), 0);
     assert_int_equal(synchronize(&patterns, UINT32_MAX), 3);
     assert_int_equal(access("to/src/a.ts", F_OK), 0);
     assert_int_equal(access("to/out", F_OK), -1);
@@ -150,16 +150,16 @@ static void test_build_node_has_the_architecture_of_the_eligible_nodes(void **st
                                   {"d", "arm64", false, false, true, true},
                                   {"e", "arm64", false, false, true, true}};
     (void) state;
-    assert_int_equal(builds_choose(v, 5, NULL), 2);
+    assert_int_equal(builds_pick_candidate(v, 5, NULL), 2);
     v[2].active = false;
-    assert_int_equal(builds_choose(v, 5, NULL), 1);
+    assert_int_equal(builds_pick_candidate(v, 5, NULL), 1);
     v[1].connected = v[2].connected = false;
-    assert_int_equal(builds_choose(v, 5, NULL), -EAGAIN);
+    assert_int_equal(builds_pick_candidate(v, 5, NULL), -EAGAIN);
     v[4].eligible = true;
-    assert_int_equal(builds_choose(v, 5, NULL), -EINVAL);
+    assert_int_equal(builds_pick_candidate(v, 5, NULL), -EINVAL);
     v[0].eligible = false;
-    assert_int_equal(builds_choose(v, 5, NULL), 4);
-    assert_int_equal(builds_choose(v, 4, NULL), -ENODEV);
+    assert_int_equal(builds_pick_candidate(v, 5, NULL), 4);
+    assert_int_equal(builds_pick_candidate(v, 4, NULL), -ENODEV);
 }
 
 static void test_ssh_url_never_yields_an_option_or_shell_syntax(void **state) {
@@ -194,7 +194,7 @@ static void test_damaged_deploy_token_writes_nothing(void **state) {
 
 static int load_release(const char *sums, const char *arch) {
     auto_release struct release_files r = {0};
-    assert_int_equal(files_put(".", sums, strlen(sums), NULL, "SHA256SUMS"), 0);
+    assert_int_equal(files_write_in_dir(".", sums, strlen(sums), NULL, "SHA256SUMS"), 0);
     int result = release_files_load(&(struct release_source){0}, arch, false, &r, NULL);
     if (result == 0) assert_string_equal(r.version, "1.10.0");
     return result;
@@ -204,8 +204,8 @@ static void test_release_is_chosen_by_architecture_and_verified(void **state) {
     char hex[FILES_HEX];
     (void) state;
     files_sha256("x", 1, hex);
-    assert_int_equal(files_put(".", "x", 1, NULL, "install.sh"), 0);
-    assert_int_equal(files_put(".", "x", 1, NULL, "orlop-1.10.0-linux-arm64.tar.gz"), 0);
+    assert_int_equal(files_write_in_dir(".", "x", 1, NULL, "install.sh"), 0);
+    assert_int_equal(files_write_in_dir(".", "x", 1, NULL, "orlop-1.10.0-linux-arm64.tar.gz"), 0);
     auto_free char *sums =
         mem_printf("\xef\xbb\xbf%s *install.sh\r\n%s  orlop-1.10.0-linux-arm64.tar.gz", hex, hex);
     assert_int_equal(load_release(sums, "arm64"), 0);

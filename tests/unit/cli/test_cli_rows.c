@@ -113,7 +113,7 @@ static void test_a_container_is_shown_as_docker_shows_it(void **state) {
     t.name = name, t.service = web, t.app = shop, t.command = command, t.slot = 1;
     t.labels = labels, t.n_labels = 1, t.ports = ports, t.n_ports = 1;
     const struct rows rows = {.fields = docker_fields};
-    json_t *given = docker_row(&t, NULL), *row = rows_shown(&rows, given);
+    json_t *given = docker_container_row(&t, NULL), *row = rows_format_fields(&rows, given);
     struct buf b;
     struct err err;
     buf_init(&b, GO_TEMPLATE_OUT_MAX);
@@ -135,22 +135,24 @@ static void test_formats_are_looked_at_before_anything_is_asked_for(void **state
                                         "table {{.Name}}\\t{{.ID}}"},
                              *const wrong[] = {"yaml", "", "table x", "{{.Name", "{{if .Name}}"};
     (void) state;
-    for (size_t i = 0; i < array_len(right); i++) assert_int_equal(rows_check(&u, right[i]), 0);
+    for (size_t i = 0; i < array_len(right); i++)
+        assert_int_equal(rows_check_format(&u, right[i]), 0);
     for (size_t i = 0; i < array_len(wrong); i++)
-        assert_int_equal(rows_check(&u, wrong[i]), EXIT_USAGE);
+        assert_int_equal(rows_check_format(&u, wrong[i]), EXIT_USAGE);
 }
 
 static void test_a_field_is_in_text_template_and_json(void **state) {
-    static const struct field fields[] = {{"Size", "disk.size_bytes", rows_bytes, COLUMN, NULL},
-                                          {"InUse", NULL, rows_yes, COLUMN_OF_SEVERAL, NULL},
-                                          {"Labels", "labels", rows_labels, COLUMN_NONE, NULL},
-                                          {0}};
+    static const struct field fields[] = {
+        {"Size", "disk.size_bytes", rows_bytes, COLUMN, NULL},
+        {"InUse", NULL, rows_format_yes_no, COLUMN_OF_SEVERAL, NULL},
+        {"Labels", "labels", rows_labels_to_string, COLUMN_NONE, NULL},
+        {0}};
     const struct rows rows = {.fields = fields};
     json_t *row =
         json_loads("{\"disk\": {\"size_bytes\": 1536}, \"InUse\": true, \"labels\": "
                    "[{\"key\": \"a\", \"value\": \"1\"}, {\"key\": \"b\", \"value\": \"\"}]}",
                    0, NULL);
-    json_t *shown = rows_shown(&rows, row);
+    json_t *shown = rows_format_fields(&rows, row);
     char *text = json_dumps(shown, JSON_COMPACT);
     (void) state;
     assert_string_equal(text, "{\"Size\":\"1.5 KiB\",\"InUse\":\"yes\",\"Labels\":\"a=1,b=\"}");
@@ -203,7 +205,7 @@ static void test_an_image_of_many_names_is_listed_soon(void **state) {
     m.names = names.v;
     m.n_names = names.n;
     looks = 0;
-    json_t *j = docker_listed_image(&m);
+    json_t *j = docker_image_list_entry(&m);
     assert_in_range(looks, 0, FEW * MANY);
     assert_int_equal(json_array_size(json_object_get(j, "RepoDigests")), MANY);
     json_decref(j);
@@ -226,7 +228,7 @@ static void test_many_images_are_measured_soon(void **state) {
         sizes[i] = (Orlop__ImageUsage){.digest = digests.v[i], .own_bytes = i, .shared_bytes = 1};
     }
     looks = 0;
-    json_t *j = docker_measured_images(&list, &usage, NULL);
+    json_t *j = docker_images_with_disk_usage(&list, &usage, NULL);
     assert_in_range(looks, 0, FEW * MANY);
     assert_int_equal(json_integer_value(json_object_get(json_array_get(j, 7), "Size")), 8);
     json_decref(j);
@@ -239,7 +241,7 @@ static void test_many_variables_of_an_image_are_shown_soon(void **state) {
     struct strv env = many("=a");
     (void) state;
     assert_int_equal(strv_add(&env, "7=b"), 0);
-    json_t *image = json_pack("{s:o}", "Env", docker_texts(env.v, env.n));
+    json_t *image = json_pack("{s:o}", "Env", docker_json_string_array(env.v, env.n));
     looks = 0;
     json_t *j = docker_container_full(&a, &(struct docker_related){0}, image);
     assert_in_range(looks, 0, FEW * MANY);
@@ -257,7 +259,7 @@ static void test_many_volumes_of_an_image_are_refused_soon(void **state) {
     (void) state;
     for (size_t i = 0; i < MANY; i++) json_object_set_new(volumes, paths.v[i], json_object());
     const struct docker_create_options wish = {.container = "c", .app = "c", .image = image};
-    assert_null(docker_container_file(body, &wish, &err));
+    assert_null(docker_container_to_compose(body, &wish, &err));
     assert_int_equal(err.code, -EINVAL);
     assert_non_null(strstr(err.text, "Volumes"));
     json_decref(body);

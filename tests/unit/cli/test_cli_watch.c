@@ -47,7 +47,7 @@ static const char *none[] = {NULL};
 static bool wants(const struct trigger *t, const char *dir, const char *name) {
     char path[256];
     snprintf(path, sizeof path, "%s/%s", dir, name);
-    return trigger_wants(t, path);
+    return trigger_matches_path(t, path);
 }
 
 /* Dockerfile.dockerignore wins over .dockerignore, and "!" brings files back. */
@@ -74,11 +74,11 @@ static void test_trigger(void **state) {
     assert_false(wants(&t, dir, "src/.a.c.swp"));
     assert_false(wants(&t, dir, "src/.git/index"));
     snprintf(path, sizeof path, "%s/gen", src);
-    assert_true(trigger_enters(&t, path)); /* keep.c is in it */
+    assert_true(trigger_should_watch_dir(&t, path)); /* keep.c is in it */
     snprintf(path, sizeof path, "%s/deep/a.c", src);
-    assert_true(trigger_target(&t, path, to, sizeof to));
+    assert_true(trigger_container_path(&t, path, to, sizeof to));
     assert_string_equal(to, "/app/deep/a.c");
-    assert_false(trigger_target(&t, path, to, 8));
+    assert_false(trigger_container_path(&t, path, to, 8));
     trigger_fini(&t);
 }
 

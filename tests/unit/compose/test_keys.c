@@ -64,7 +64,7 @@ static void put_build(FILE *f, const struct compose_build *b) {
 static void put_watch(FILE *f, struct compose_project *p, const char *service) {
     const struct compose_watch *list;
     size_t n;
-    assert_int_equal(compose_watch_of(p, service, &list, &n), 0);
+    assert_int_equal(compose_get_watch_rules(p, service, &list, &n), 0);
     for (size_t i = 0; i < n; i++) {
         const struct compose_watch *w = &list[i];
         fprintf(f, "%d %s %s %d\n", w->action, w->path, w->target, w->initial_sync);

@@ -153,8 +153,9 @@ static void test_once_a_day(void **state) {
     (void) state;
     for (size_t i = 0; i < array_len(zones) * array_len(texts); i++) {
         const struct schedule s = parsed(texts[i % array_len(texts)], zones[i / array_len(texts)]);
-        assert_int_equal(schedule_count(&s, utc("2027-01-10 12:07"), utc("2028-01-10 12:07"), 999),
-                         365);
+        assert_int_equal(
+            schedule_count_runs_between(&s, utc("2027-01-10 12:07"), utc("2028-01-10 12:07"), 999),
+            365);
     }
 }
 
@@ -162,11 +163,14 @@ static void test_the_last_one(void **state) {
     const struct schedule s = parsed("10,11 2 * * mon", "Europe/Berlin");
     int64_t from = utc("2027-01-01 00:00");
     (void) state;
-    assert_int_equal(schedule_last(&s, from, utc("2027-01-04 01:10") - 1), 0);
-    assert_int_equal(schedule_last(&s, from, utc("2027-01-04 01:10")), utc("2027-01-04 01:10"));
-    assert_int_equal(schedule_last(&s, utc("2027-01-04 01:11"), utc("2027-01-05 00:00")), 0);
-    assert_int_equal(schedule_last(&s, from, utc("2077-01-09 00:00")), utc("2077-01-04 01:11"));
-    assert_int_equal(schedule_last(&s, from, from - 5), 0);
+    assert_int_equal(schedule_last_run_between(&s, from, utc("2027-01-04 01:10") - 1), 0);
+    assert_int_equal(schedule_last_run_between(&s, from, utc("2027-01-04 01:10")),
+                     utc("2027-01-04 01:10"));
+    assert_int_equal(
+        schedule_last_run_between(&s, utc("2027-01-04 01:11"), utc("2027-01-05 00:00")), 0);
+    assert_int_equal(schedule_last_run_between(&s, from, utc("2077-01-09 00:00")),
+                     utc("2077-01-04 01:11"));
+    assert_int_equal(schedule_last_run_between(&s, from, from - 5), 0);
     assert_int_equal(schedule_next(&s, ZONE_LAST_S), INT64_MAX);
 }
 
@@ -179,8 +183,9 @@ static void test_no_zone_makes_the_search_long(void **state) {
     struct schedule s;
     (void) state;
     for (int i = 0; i < CHANGES; i++) {
-        untils[i] =
-            zone_days((struct zone_date){2030 + i / 2, i % 2 ? 7 : 1, 1}) * ZONE_DAY_S + HALF_S;
+        untils[i] = zone_date_to_epoch_days((struct zone_date){2030 + i / 2, i % 2 ? 7 : 1, 1}) *
+                        ZONE_DAY_S +
+                    HALF_S;
         offsets[i] = i % 2 ? HALF_S : -HALF_S;
     }
     z.until_unix_s = untils;

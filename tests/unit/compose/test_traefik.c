@@ -108,7 +108,7 @@ static void print_routes(const Orlop__Service *s, struct buf *out) {
         const char *secure = r->http == ORLOP__ROUTE__HTTP__SERVE ? "both" : "https";
         buf_printf(out, "%s://%s%s>%u", r->plain ? "http" : secure, r->host, r->path, r->port);
         if (r->options && r->options->n_allow) buf_puts(out, " restricted");
-        if (r->options && route_options_closed(r->options))
+        if (r->options && route_options_disabled_reason(r->options))
             buf_printf(out, " closed: %s", r->options->closed);
         buf_putc(out, ';');
     }

@@ -681,7 +681,7 @@ static void test_a_volume_gets_no_host_ids_from_a_mapped_root(void **state) {
     assert_int_equal(setxattr("mapped/f", "security.capability", &caps, sizeof caps, 0), 0);
     assert_int_equal(setxattr("mapped/f", "system.posix_acl_access", &acl, sizeof acl, 0), 0);
     auto_fd int root = open("mapped", O_PATH | O_CLOEXEC);
-    assert_int_equal(copy_into_empty(root, "/", "volume", NULL), 0);
+    assert_int_equal(copy_image_dir_if_volume_empty(root, "/", "volume", NULL), 0);
     /* The kernel shows a capability of the host's root without an ID. */
     assert_int_equal(getxattr("volume/f", "security.capability", &caps, sizeof caps),
                      XATTR_CAPS_SZ_2);

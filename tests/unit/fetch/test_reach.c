@@ -130,7 +130,7 @@ static int ask_by_name(struct http *h, int hosts, const struct server *s) {
     assert_int_equal(lseek(hosts, 0, SEEK_SET), 0);
     assert_true(dprintf(hosts, "%-16.*s reg.example\n", (int) (port - s->host), s->host) > 0);
     (void) snprintf(url, sizeof url, "http://reg.example%s/", port);
-    return http_do(h, &(struct http_call){.url = url}, &answer, &err);
+    return http_request_with_redirects(h, &(struct http_call){.url = url}, &answer, &err);
 }
 
 /* Its owner says what the name means, each time anew. A registry that is here may be known by a name, too. */

@@ -215,7 +215,7 @@ static void test_certificates_in_files_of_all_kinds(void **state) {
         char *text = i < 0 ? NULL : pem(cases[i].before, cases[i].between, cases[i].behind);
         size_t n = text ? strlen(text) : 0;
         if (i < 0) text = in_utf16(good, &n);
-        int found = fetch_certificates(&text, n, fd), want = i < 0 ? 1 : cases[i].n;
+        int found = fetch_write_valid_certs_as_pem(&text, n, fd), want = i < 0 ? 1 : cases[i].n;
         assert_true(pread(fd, got, sizeof got - 1, 0) >= 0);
         if (found != want || !str_eq(got, want ? good : ""))
             fail_msg("%s: %d: %s", i < 0 ? "UTF-16" : cases[i].name, found, got);
@@ -259,7 +259,7 @@ static void test_whom_no_proxy_names(void **state) {
     };
     (void) state;
     for (size_t i = 0; i < array_len(cases); i++)
-        if (fetch_goes_direct(cases[i].list, cases[i].host, cases[i].port) != cases[i].direct)
+        if (fetch_no_proxy_matches(cases[i].list, cases[i].host, cases[i].port) != cases[i].direct)
             fail_msg("\"%s\" for %s:%s", cases[i].list ? cases[i].list : "", cases[i].host,
                      cases[i].port);
 }
@@ -320,13 +320,13 @@ static void test_where_a_registry_may_send_us(void **state) {
 static void test_pauses(void **state) {
     const struct fetch_retry p = {.pause_ms = 2000, .wait_ms = 300000, .tries = 5};
     (void) state;
-    assert_int_equal(fetch_pause_ms(&p, 1, 0, 503, 0), 2000);
-    assert_int_equal(fetch_pause_ms(&p, 3, -ECONNRESET, 200, 0), 8000);
-    assert_int_equal(fetch_pause_ms(&p, 5, 0, 503, 0), -1);
-    assert_int_equal(fetch_pause_ms(&p, 1, 0, 429, 40), 40000);
-    assert_int_equal(fetch_pause_ms(&p, 1, 0, 429, 301), -1);
-    assert_int_equal(fetch_pause_ms(&p, 1, 0, 404, 0), -1);
-    assert_int_equal(fetch_pause_ms(&p, 1, -EKEYREJECTED, 0, 0), -1);
+    assert_int_equal(fetch_retry_delay_ms(&p, 1, 0, 503, 0), 2000);
+    assert_int_equal(fetch_retry_delay_ms(&p, 3, -ECONNRESET, 200, 0), 8000);
+    assert_int_equal(fetch_retry_delay_ms(&p, 5, 0, 503, 0), -1);
+    assert_int_equal(fetch_retry_delay_ms(&p, 1, 0, 429, 40), 40000);
+    assert_int_equal(fetch_retry_delay_ms(&p, 1, 0, 429, 301), -1);
+    assert_int_equal(fetch_retry_delay_ms(&p, 1, 0, 404, 0), -1);
+    assert_int_equal(fetch_retry_delay_ms(&p, 1, -EKEYREJECTED, 0, 0), -1);
 }
 
 static void test_platform_of_an_index(void **state) {
@@ -376,7 +376,8 @@ static void test_a_32_bit_image_is_refused_with_the_reason(void **state) {
         struct image_platform p;
         struct err err = {0};
         assert_int_equal(image__platform_parse(cases[i].want, &p, NULL), 0);
-        assert_int_equal(image__platform_refuse(&p, cases[i].there, -ENOEXEC, &err), -ENOEXEC);
+        assert_int_equal(image__platform_mismatch_error(&p, cases[i].there, -ENOEXEC, &err),
+                         -ENOEXEC);
         if (!strstr(err.text, cases[i].there) ||
             str_ends(err.text, "does not allow 32-bit programs") != cases[i].sibling)
             fail_msg("%s", err.text);

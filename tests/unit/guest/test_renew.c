@@ -43,7 +43,7 @@ static int renew_without(uint32_t refused) {
     Orlop__GuestRenew r = ORLOP__GUEST_RENEW__INIT;
     struct err err = {0};
     int status;
-    assert_int_equal(renew_fill(&r, &err), 0);
+    assert_int_equal(renew_set_time_entropy_and_id(&r, &err), 0);
     r.unix_ns = 0; /* the clock stays */
     pid_t pid = fork();
     assert_true(pid >= 0);
@@ -51,7 +51,7 @@ static int renew_without(uint32_t refused) {
         if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 ||
             prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter) < 0)
             _exit(255);
-        _exit(-renew_machine(&r, &err));
+        _exit(-renew_clock_and_entropy(&r, &err));
     }
     assert_int_equal(waitpid(pid, &status, 0), pid);
     assert_true(WIFEXITED(status));
@@ -69,10 +69,10 @@ static void test_each_machine_gets_bytes_of_its_own(void **state) {
     Orlop__GuestRenew one = ORLOP__GUEST_RENEW__INIT, two = ORLOP__GUEST_RENEW__INIT;
     uint8_t first[32];
     (void) state;
-    assert_int_equal(renew_fill(&one, NULL), 0);
+    assert_int_equal(renew_set_time_entropy_and_id(&one, NULL), 0);
     assert_true(one.entropy.len >= sizeof first);
     memcpy(first, one.entropy.data, sizeof first);
-    assert_int_equal(renew_fill(&two, NULL), 0);
+    assert_int_equal(renew_set_time_entropy_and_id(&two, NULL), 0);
     assert_memory_not_equal(first, two.entropy.data, sizeof first);
 }
 
@@ -85,9 +85,10 @@ static void test_the_id_goes_into_a_plain_file_only(void **state) {
     auto_fd int root = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
     bool made = mkdirat(root, "etc", 0700) == 0 && mkfifoat(root, "etc/machine-id", 0600) == 0;
     auto_fd int fifo = openat(root, "etc/machine-id", O_RDWR | O_NONBLOCK | O_CLOEXEC);
-    int beside_fifo = renew_id(root, id, NULL);
+    int beside_fifo = renew_write_machine_id(root, id, NULL);
     ssize_t n = read(fifo, got, sizeof got);
-    made = made && unlinkat(root, "etc/machine-id", 0) == 0 && renew_id(root, id, NULL) == 0 &&
+    made = made && unlinkat(root, "etc/machine-id", 0) == 0 &&
+           renew_write_machine_id(root, id, NULL) == 0 &&
            fstatat(root, "etc/machine-id", &st, 0) == 0;
     assert_int_equal(fd_remove_tree(AT_FDCWD, dir), 0);
     assert_true(made && fifo >= 0);
@@ -114,7 +115,7 @@ static void test_the_checked_file_is_written(void **state) {
     assert_non_null(mkdtemp(dir));
     auto_fd int root = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
     bool made = mkdirat(root, "etc", 0700) == 0 &&
-                renew_id(root, "ffffffffffffffffffffffffffffffff", NULL) == 0;
+                renew_write_machine_id(root, "ffffffffffffffffffffffffffffffff", NULL) == 0;
     rename_in = root;
     int r = machine_id_replace(root, id, NULL);
     auto_fd int checked = openat(root, "checked", O_RDONLY | O_CLOEXEC);

@@ -88,8 +88,8 @@ struct host {
 static int tell(struct host *h, uint64_t process, Orlop__GuestDown *m) {
     struct err err = {0};
     m->process = process;
-    if (guest_session_down(&h->session, m, &err) < 0) fail_msg("%s", err.text);
-    assert_int_equal(guest_channel_add(&h->channel, &m->base), 0);
+    if (guest_session_check_host_frame(&h->session, m, &err) < 0) fail_msg("%s", err.text);
+    assert_int_equal(guest_channel_queue_frame(&h->channel, &m->base), 0);
     return guest_channel_flush(&h->channel);
 }
 
@@ -139,7 +139,8 @@ static bool hear(struct host *h) {
         (void) poll(&p, 1, -1);
         if ((r = guest_channel_read(&h->channel)) < 0) break;
     }
-    if (r == 1 && guest_session_up(&h->session, m, &err) < 0) fail_msg("%s", err.text);
+    if (r == 1 && guest_session_check_guest_frame(&h->session, m, &err) < 0)
+        fail_msg("%s", err.text);
     if (r == 1) keep(h, m);
     arena_fini(&a);
     assert_true(r == 1 || is_gone(r));

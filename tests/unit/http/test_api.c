@@ -63,8 +63,8 @@ static void test_json_that_is_refused(void **state) {
         struct err err = {0};
         struct arena a;
         arena_init(&a, MESSAGE_BYTES);
-        assert_null(message_of_text(&orlop__app_life_request__descriptor, cases[i][0],
-                                    strlen(cases[i][0]), &a, &err));
+        assert_null(message_parse_json(&orlop__app_life_request__descriptor, cases[i][0],
+                                       strlen(cases[i][0]), &a, &err));
         if (!str_starts(err.text, cases[i][1])) fail_msg("%s: %s", cases[i][0], err.text);
         arena_fini(&a);
     }
@@ -82,12 +82,12 @@ static void test_an_answer_is_what_the_command_prints(void **state) {
     buf_init(&got, 1 << 20);
     buf_init(&wanted, 1 << 20);
     const ProtobufCMessage *m =
-        message_of_text(&orlop__task_list_answer__descriptor, text, strlen(text), &a, NULL);
+        message_parse_json(&orlop__task_list_answer__descriptor, text, strlen(text), &a, NULL);
     assert_non_null(m);
     auto_free uint8_t *body = pb_pack(m, &len);
     json_t *tree = render_json_of(m);
     dump_json(tree, &wanted);
-    assert_true(reply_add_packed(&got, m->descriptor, body, len));
+    assert_true(reply_append_packed_as_json(&got, m->descriptor, body, len));
     assert_string_equal(buf_str(&got), buf_str(&wanted));
     json_decref(tree);
     buf_fini(&got);
@@ -102,7 +102,8 @@ static void test_an_answer_that_swells_is_refused(void **state) {
     (void) state;
     for (size_t i = 0; i < sizeof list; i += 2) list[i] = 1 << 3 | 2;
     buf_init(&b, 1 << 20);
-    assert_false(reply_add_packed(&b, &orlop__task_list_answer__descriptor, list, sizeof list));
+    assert_false(
+        reply_append_packed_as_json(&b, &orlop__task_list_answer__descriptor, list, sizeof list));
     buf_fini(&b);
 }
 
@@ -176,7 +177,7 @@ static void on_viewer(void *ctx, struct http_request *r) {
         docker_serve(ctx, r);
         return;
     }
-    assert_true(http_authenticate(r, HTTP_RATE_VIEWERS, SERVE_OF_VIEWERS));
+    assert_true(http_mark_authenticated(r, HTTP_RATE_VIEWERS, SERVE_OF_VIEWERS));
     serve_ops.request(ctx, r);
     w.call = r->ctx;
     w.arena_used = w.call->arena.used;
@@ -204,7 +205,7 @@ static void send_profile(struct bus_stream *s) {
     Orlop__ExecOutput m = ORLOP__EXEC_OUTPUT__INIT;
     struct buf tar;
     buf_init(&tar, TAR_BLOCK);
-    assert_int_equal(tar_put(&tar, &file), 0);
+    assert_int_equal(tar_append_header(&tar, &file), 0);
     m.what_case = ORLOP__EXEC_OUTPUT__WHAT_OUT;
     m.out = (ProtobufCBinaryData){tar.len, (uint8_t *) tar.data};
     assert_int_equal(bus_send_pb(s, &m.base), 0);
@@ -385,7 +386,7 @@ static int detach_exec(void) {
     int64_t end = clock_mono_ms() + DEADLINE_MS;
     auto_fd int made = send_body("POST /containers/a/exec", "{\"Cmd\": [\"true\"]}");
     assert_answer("201", made);
-    json_t *ids = docker_exec_ids(&w.orlop, "");
+    json_t *ids = docker_active_exec_ids(&w.orlop, "");
     auto_free char *line =
         mem_printf("POST /exec/%s/start", json_string_value(json_array_get(ids, 0)));
     json_decref(ids);

@@ -28,7 +28,7 @@ static void make(struct made *m, const json_t *body) {
     const struct docker_create_options wish = {.container = "web", .app = "web-1"};
     *m = (struct made){.warnings = json_array()};
     arena_init(&m->arena, 64 << 20);
-    m->result = docker_create(body, &wish, &m->arena, &m->app, m->warnings, &m->err);
+    m->result = docker_create_request_to_app(body, &wish, &m->arena, &m->app, m->warnings, &m->err);
 }
 
 static void unmake(struct made *m) {
@@ -81,8 +81,8 @@ static void test_what_every_client_sends_is_a_service(void **state) {
     assert_string_equal(m.app->networks[0]->name, "bridge");
     assert_true(m.app->networks[0]->external);
     assert_false(s->has_command || m.app->remove_ended);
-    assert_true(docker_made(s->service_labels, s->n_service_labels, "stdout"));
-    assert_false(docker_made(s->service_labels, s->n_service_labels, "stdin"));
+    assert_true(docker_is_standalone(s->service_labels, s->n_service_labels, "stdout"));
+    assert_false(docker_is_standalone(s->service_labels, s->n_service_labels, "stdin"));
     assert_int_equal(json_array_size(m.warnings), 0);
     unmake(&m);
 }
@@ -376,15 +376,16 @@ static void test_a_path_is_what_its_tar_begins_with(void **state) {
     header(tar, 'x', "644", "00000000012"); /* says more of what follows */
     header(tar + 1024, '2', "0001777", "00000000000");
     for (size_t n = 0; n < sizeof tar; n++)
-        assert_int_equal(docker_tar_read((uint8_t *) tar, n, &m), -EAGAIN);
-    assert_int_equal(docker_tar_read((uint8_t *) tar, sizeof tar, &m), 0);
-    json_t *j = docker_tar_stat(&m, "a");
+        assert_int_equal(docker_tar_parse_first_entry((uint8_t *) tar, n, &m), -EAGAIN);
+    assert_int_equal(docker_tar_parse_first_entry((uint8_t *) tar, sizeof tar, &m), 0);
+    json_t *j = docker_tar_path_stat_json(&m, "a");
     auto_free char *text = json_dumps(j, JSON_COMPACT);
     assert_string_equal(text,
                         "{\"name\":\"a\",\"size\":0,\"mode\":135266815,"
                         "\"mtime\":\"1970-01-01T00:01:00.000000000Z\",\"linkTarget\":\"to\"}");
     json_decref(j);
-    assert_int_equal(docker_tar_read((uint8_t *) nothing, sizeof nothing, &m), -EINVAL);
+    assert_int_equal(docker_tar_parse_first_entry((uint8_t *) nothing, sizeof nothing, &m),
+                     -EINVAL);
 }
 
 /* --- many -------------------------------------------------------------------------------------- */

@@ -33,7 +33,7 @@ static void test_path_version_is_optional_and_checked(void **state) {
     (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         struct err err = {0};
-        const char *rest = endpoint_path(cases[i].path, &err);
+        const char *rest = endpoint_strip_api_version(cases[i].path, &err);
         if (cases[i].rest) {
             assert_non_null(rest);
             assert_string_equal(rest, cases[i].rest);
@@ -80,13 +80,13 @@ static void test_filters_of_old_and_new_clients(void **state) {
     json_t *labels = json_pack("{s:s, s:s}", "a", "b", "c", ""), *none = json_object();
     (void) state;
     for (size_t i = 0; i < array_len(texts); i++) {
-        json_t *f = endpoint_filters(texts[i], ",label,name,", NULL);
+        json_t *f = endpoint_parse_filters(texts[i], ",label,name,", NULL);
         assert_non_null(f);
-        assert_true(endpoint_allows_labels(f, labels));
-        assert_false(endpoint_allows_labels(f, none));
-        assert_true(endpoint_allows_part(f, "name", "web"));
-        assert_false(endpoint_allows_part(f, "name", "web2"));
-        assert_true(endpoint_allows(f, "status", "running"));
+        assert_true(endpoint_filter_matches_labels(f, labels));
+        assert_false(endpoint_filter_matches_labels(f, none));
+        assert_true(endpoint_filter_matches_regex(f, "name", "web"));
+        assert_false(endpoint_filter_matches_regex(f, "name", "web2"));
+        assert_true(endpoint_filter_equals(f, "status", "running"));
         json_decref(f);
     }
     json_decref(labels);
@@ -114,7 +114,7 @@ static void test_filters_that_are_refused(void **state) {
     (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         struct err err = {0};
-        assert_null(endpoint_filters(cases[i].text, ",label,name,", &err));
+        assert_null(endpoint_parse_filters(cases[i].text, ",label,name,", &err));
         assert_int_equal(err.code, -EINVAL);
         assert_true(str_starts(err.text, cases[i].why));
     }
@@ -137,21 +137,23 @@ static void test_images_by_name(void **state) {
     (void) state;
     for (size_t i = 0; i < array_len(cases); i++) {
         json_t *f = json_pack("{s:[s]}", "ancestor", cases[i].asked);
-        assert_int_equal(endpoint_allows_image(f, "ancestor", cases[i].image), cases[i].allowed);
-        assert_true(endpoint_allows_image(f, "reference", cases[i].image)); /* nobody asked */
+        assert_int_equal(endpoint_filter_matches_image(f, "ancestor", cases[i].image),
+                         cases[i].allowed);
+        assert_true(
+            endpoint_filter_matches_image(f, "reference", cases[i].image)); /* nobody asked */
         json_decref(f);
     }
 }
 
 static void test_flags(void **state) {
     (void) state;
-    assert_true(endpoint_flag(NULL, true));
-    assert_false(endpoint_flag(NULL, false));
-    assert_true(endpoint_flag("1", false));
-    assert_true(endpoint_flag("True", false));
-    assert_false(endpoint_flag("False", true));
-    assert_false(endpoint_flag("0", true));
-    assert_false(endpoint_flag("", true));
+    assert_true(endpoint_parse_bool(NULL, true));
+    assert_false(endpoint_parse_bool(NULL, false));
+    assert_true(endpoint_parse_bool("1", false));
+    assert_true(endpoint_parse_bool("True", false));
+    assert_false(endpoint_parse_bool("False", true));
+    assert_false(endpoint_parse_bool("0", true));
+    assert_false(endpoint_parse_bool("", true));
 }
 
 static void test_json_is_written_as_jansson_does(void **state) {

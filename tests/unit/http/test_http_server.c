@@ -69,21 +69,25 @@ static void on_request(void *ctx, struct http_request *r) {
     struct buf b;
     (void) ctx;
     w.came++;
-    http_on_gone(r, on_gone, NULL);
+    http_set_cleanup_callback(r, on_gone, NULL);
     if (str_eq(path, "/slow")) w.slow_until_ms = clock_mono_ms() + SLOW_MS;
     while (clock_mono_ms() < w.slow_until_ms) continue;
     if (str_eq(path, "/hold")) {
-        if (x) assert_true(http_authenticate(r, str_eq(x, "admin") ? "" : x, HTTP_CONNECTIONS_MAX));
+        if (x)
+            assert_true(
+                http_mark_authenticated(r, str_eq(x, "admin") ? "" : x, HTTP_CONNECTIONS_MAX));
         w.held = r;
         return;
     }
     if (str_eq(path, "/take")) {
         w.held = r;
-        http_take(r, on_piece);
+        http_set_body_callback(r, on_piece);
         return;
     }
     if (str_eq(path, "/stream")) {
-        if (x) assert_true(http_authenticate(r, str_eq(x, "admin") ? "" : x, HTTP_CONNECTIONS_MAX));
+        if (x)
+            assert_true(
+                http_mark_authenticated(r, str_eq(x, "admin") ? "" : x, HTTP_CONNECTIONS_MAX));
         w.held = r;
         http_stream(r, 200, "text/plain", NULL);
         return;
@@ -251,13 +255,13 @@ static void test_a_body_may_come_piece_by_piece(void **state) {
         turn(deadline);
         if (!w.held) continue;
         assert_true(w.taken - before <= sizeof much);
-        http_more(w.held);
+        http_resume_input(w.held);
     }
     while (w.taken < 2 * HTTP_BODY_MAX) {
-        http_more(w.held);
+        http_resume_input(w.held);
         turn(deadline);
     }
-    http_more(w.held);
+    http_resume_input(w.held);
     assert_has(hear(fd, "taken"), "2097152 taken");
 }
 
@@ -274,14 +278,14 @@ static void test_chunks_wait_for_their_turn(void **state) {
     w.held = NULL;
     say(fd, chunks, sizeof chunks - 1);
     while (w.taken < 7) {
-        if (w.held) http_more(w.held);
+        if (w.held) http_resume_input(w.held);
         turn(deadline);
     }
     struct http_request *r = w.held;
     say(other, "Host: d\r\n\r\n", 11);
     assert_has(hear(other, "body="), "GET /other");
     w.held = r; /* the other one is gone */
-    http_more(r);
+    http_resume_input(r);
     assert_has(hear(fd, "taken"), "7 taken");
 }
 
@@ -337,8 +341,8 @@ static void test_who_never_reads_is_cut_off(void **state) {
     http_write(r[1], "a little", 8);
     for (size_t sent = 0; sent <= HTTP_QUEUE_BYTES; sent += sizeof much)
         http_write(r[0], much, sizeof much);
-    assert_int_equal(http_waiting(r[0]), 0);
-    assert_int_equal(http_waiting(r[1]), 8);
+    assert_int_equal(http_unsent_bytes(r[0]), 0);
+    assert_int_equal(http_unsent_bytes(r[1]), 8);
     int64_t deadline = clock_mono_ms() + DEADLINE_MS;
     while (w.gone == before) turn(deadline);
     assert_has(ask("GET /a HTTP/1.0\r\n\r\n", NULL), "200 OK");
@@ -377,8 +381,8 @@ static void test_many_small_ones_have_no_large_one_cut_off(void **state) {
     for (size_t i = 0; i <= VIEWERS; i++) r[i] = stream(i < VIEWERS ? "viewers" : "acme", &fds[i]);
     size_t all = 0;
     for (size_t i = 0; i <= VIEWERS; i++) http_write(r[i], much, i < VIEWERS ? EACH : sizeof much);
-    for (size_t i = 0; i <= VIEWERS; i++) all += http_waiting(r[i]);
-    assert_int_equal(http_waiting(r[VIEWERS]), sizeof much);
+    for (size_t i = 0; i <= VIEWERS; i++) all += http_unsent_bytes(r[i]);
+    assert_int_equal(http_unsent_bytes(r[VIEWERS]), sizeof much);
     assert_int_equal(all, HTTP_QUEUE_BYTES);
     for (size_t i = 0; i <= VIEWERS; i++) fd_close(&fds[i]);
 }
@@ -395,11 +399,11 @@ static void test_strangers_admins_and_groups_have_room_of_their_own(void **state
     while (http_server_connections(w.server)) turn(deadline);
     for (size_t i = 0; i < array_len(r); i++) r[i] = stream(groups[i % array_len(groups)], &fds[i]);
     for (size_t i = 0; i < array_len(groups); i++) http_write(r[i], much, MOST);
-    for (size_t i = 0; i < array_len(groups); i++) assert_int_equal(http_waiting(r[i]), MOST);
+    for (size_t i = 0; i < array_len(groups); i++) assert_int_equal(http_unsent_bytes(r[i]), MOST);
     for (size_t i = 0; i < array_len(groups); i++) { /* and no more */
         http_write(r[array_len(groups) + i], much, MOST / 2);
         for (size_t k = 0; k < array_len(groups); k++)
-            assert_int_equal(http_waiting(r[k]), k <= i ? 0 : MOST);
+            assert_int_equal(http_unsent_bytes(r[k]), k <= i ? 0 : MOST);
     }
     for (size_t i = 0; i < array_len(r); i++) fd_close(&fds[i]);
 }
@@ -470,7 +474,7 @@ static void test_an_upgraded_connection_closes_by_half(void **state) {
     for (unsigned i = 0; i < 10; i++) (void) uv_run(&w.loop, UV_RUN_NOWAIT);
     assert_string_equal(buf_str(&w.input), "early"); /* it is not asked for */
     w.one_at_a_time = false;
-    http_more(w.held);
+    http_resume_input(w.held);
     wait_for_input("early late");
     assert_int_equal(shutdown(fd, SHUT_WR), 0);
     while (!w.input_over) turn(deadline);

@@ -34,7 +34,7 @@ static void make(struct made *m, json_t *body) {
     *m = (struct made){0};
     arena_init(&m->arena, 64 << 20);
     json_t *spec = schema_validate(body, swarm_service_schema, &m->err), *warnings = json_array();
-    if (spec && swarm_read_service(spec, &m->arena, &m->app, warnings, &m->err) < 0) m->app = NULL;
+    if (spec && swarm_spec_to_app(spec, &m->arena, &m->app, warnings, &m->err) < 0) m->app = NULL;
     json_decref(warnings);
     json_decref(spec);
     json_decref(body);
@@ -85,7 +85,7 @@ static void test_what_was_sent_is_shown(void **state) {
     (void) state;
     make(&m, parse(full));
     assert_string_equal(m.err.text, "");
-    json_t *sent = parse(full), *shown = swarm_spec(m.app, m.app->services[0]);
+    json_t *sent = parse(full), *shown = swarm_render_spec(m.app, m.app->services[0]);
     auto_free char *a = json_dumps(sent, JSON_SORT_KEYS), *b = json_dumps(shown, JSON_SORT_KEYS);
     assert_string_equal(a, b);
     json_decref(sent);
@@ -106,7 +106,7 @@ static void test_what_is_shown_makes_the_same_app(void **state) {
         size_t n, k;
         make(&first, parse(cases[i]));
         assert_string_equal(first.err.text, "");
-        make(&second, swarm_spec(first.app, first.app->services[0]));
+        make(&second, swarm_render_spec(first.app, first.app->services[0]));
         assert_string_equal(second.err.text, "");
         auto_free uint8_t *x = pb_pack(&first.app->base, &n), *y = pb_pack(&second.app->base, &k);
         assert_int_equal(n, k);

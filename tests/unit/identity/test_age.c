@@ -39,7 +39,7 @@ static int take(void *ctx, const uint8_t *data, size_t len) {
 static struct age_keys reader(void) {
     struct age_keys w = {0};
     struct err err = {0};
-    if (age_add_private(&w, private_key, &err) < 0) fail_msg("%s", err.text);
+    if (age_add_private_key(&w, private_key, &err) < 0) fail_msg("%s", err.text);
     return w;
 }
 
@@ -48,12 +48,12 @@ static struct buf write_file(const struct age_keys *w, const uint8_t *data, size
     struct buf out;
     struct err err = {0};
     buf_init(&out, 1 << 20);
-    if (age_begin(w, take, &out, &a, &err) < 0) fail_msg("%s", err.text);
+    if (age_encrypt_begin(w, take, &out, &a, &err) < 0) fail_msg("%s", err.text);
     for (size_t at = 0, n; at < len; at += n) { /* as it comes, in pieces of any size */
         n = len - at < 50001 ? len - at : 50001;
-        assert_int_equal(age_add(a, data + at, n), 0);
+        assert_int_equal(age_encrypt_update(a, data + at, n), 0);
     }
-    assert_int_equal(age_end(a), 0);
+    assert_int_equal(age_encrypt_finish(a), 0);
     age_free(a);
     return out;
 }
@@ -77,7 +77,7 @@ static int read_file(const struct buf *file, const struct age_keys *w, const uin
     uint8_t *got = NULL;
     size_t len;
     struct err err = {0};
-    int r = age_open((const uint8_t *) file->data, file->len, w, &got, &len, &err);
+    int r = age_decrypt((const uint8_t *) file->data, file->len, w, &got, &len, &err);
     assert_null(unwiped_key);
     if (r == 0) {
         assert_int_equal(len, want_len);
@@ -104,9 +104,9 @@ static void test_age_opens_what_age_wrote(void **state) {
                     wrong = {.passphrase = "correct house"};
     struct buf k = decode(for_key), p = decode(for_passphrase);
     (void) state;
-    assert_int_equal(age_detect((uint8_t *) k.data, k.len), AGE_KEY);
-    assert_int_equal(age_detect((uint8_t *) p.data, p.len), AGE_PASSPHRASE);
-    assert_int_equal(age_detect((const uint8_t *) "orlop backup 1", 14), AGE_OPEN);
+    assert_int_equal(age_detect_encryption((uint8_t *) k.data, k.len), AGE_KEY);
+    assert_int_equal(age_detect_encryption((uint8_t *) p.data, p.len), AGE_PASSPHRASE);
+    assert_int_equal(age_detect_encryption((const uint8_t *) "orlop backup 1", 14), AGE_OPEN);
     assert_int_equal(read_file(&k, &by_key, plain, sizeof plain - 1), 0);
     assert_int_equal(read_file(&p, &by_word, plain, sizeof plain - 1), 0);
     assert_int_equal(read_file(&p, &wrong, plain, 0), -EACCES);
@@ -121,7 +121,7 @@ static void test_age_opens_its_own_of_any_length(void **state) {
     struct age_keys to = {0}, by = reader();
     (void) state;
     for (size_t i = 0; i < sizeof data; i++) data[i] = (uint8_t) (i * 31 + i / PART);
-    assert_int_equal(age_add_public(&to, public_key, NULL), 0);
+    assert_int_equal(age_add_public_key(&to, public_key, NULL), 0);
     for (size_t i = 0; i < array_len(lengths); i++) {
         struct buf file = write_file(&to, data, lengths[i]);
         assert_int_equal(read_file(&file, &by, data, lengths[i]), 0);
@@ -144,7 +144,7 @@ static void test_age_takes_nothing_that_was_changed(void **state) {
     static uint8_t data[2 * PART + 5];
     struct age_keys to = {0}, by = reader();
     (void) state;
-    assert_int_equal(age_add_public(&to, public_key, NULL), 0);
+    assert_int_equal(age_add_public_key(&to, public_key, NULL), 0);
     struct buf file = write_file(&to, data, sizeof data);
     size_t head = file.len - sizeof data - 3 * 16;
     for (size_t i = 0; i < file.len; i += i < head + 64 ? 1 : 4099) {
@@ -171,11 +171,11 @@ static void test_age_keys_are_checked(void **state) {
     (void) state;
     memcpy(text, public_key, sizeof text);
     text[20] = text[20] == 'q' ? 'p' : 'q';
-    assert_int_equal(age_add_public(&w, text, &err), -EINVAL);
-    assert_int_equal(age_add_public(&w, private_key, &err), -EINVAL);
+    assert_int_equal(age_add_public_key(&w, text, &err), -EINVAL);
+    assert_int_equal(age_add_public_key(&w, private_key, &err), -EINVAL);
     assert_null(strstr(err.text, private_key + 20));
-    assert_int_equal(age_add_public(&w, "", &err), -EINVAL);
-    assert_int_equal(age_add_private(&w, public_key, &err), -EINVAL);
+    assert_int_equal(age_add_public_key(&w, "", &err), -EINVAL);
+    assert_int_equal(age_add_private_key(&w, public_key, &err), -EINVAL);
     assert_int_equal(w.n_keys, 0);
 }
 

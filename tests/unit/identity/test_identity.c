@@ -45,7 +45,7 @@ static void test_certificate_says_what_was_granted(void **state) {
     struct cert_grant grant = {ROLE_SCHEDULER, "web-2.example", 0xfedcba9876543210, now, 10};
     struct cert_info info;
     assert_int_equal(cert_new_key(&key, NULL), 0);
-    assert_int_equal(cert_request(key, &request, NULL), 0);
+    assert_int_equal(cert_create_csr(key, &request, NULL), 0);
     assert_int_equal(cert_issue(ca.cert, ca.key, request, &grant, &cert, NULL), 0);
     assert_int_equal(cert_inspect(cert, &info, NULL), 0);
     assert_int_equal(info.role, ROLE_SCHEDULER);
@@ -57,7 +57,7 @@ static void test_certificate_says_what_was_granted(void **state) {
     assert_int_equal(cert_inspect(ca.cert, &of_ca, NULL), 0);
     assert_string_equal(info.issuer, of_ca.name);
     assert_int_equal(of_ca.role, ROLE_NONE);
-    cert_forget_key(key);
+    cert_wipe_and_free_key(key);
     authority_fini(&ca);
 }
 
@@ -71,14 +71,14 @@ static void test_request_is_proven(void **state) {
     struct cert_grant grant = {ROLE_NODE, "x", 1, clock_unix_ms() / 1000, 10};
     struct err err = {0};
     assert_int_equal(cert_new_key(&key, NULL), 0);
-    assert_int_equal(cert_request(key, &request, NULL), 0);
+    assert_int_equal(cert_create_csr(key, &request, NULL), 0);
     char *body = strchr(request, '\n') + 1;
     body[strlen(body) / 2] ^= 1;
     assert_int_equal(cert_issue(ca.cert, ca.key, request, &grant, &cert, &err), -EBADMSG);
     assert_null(cert);
     assert_int_equal(cert_issue(ca.cert, ca.key, "", &grant, &cert, &err), -EBADMSG);
     assert_int_equal(cert_issue(ca.cert, ca.key, ca.cert, &grant, &cert, &err), -EBADMSG);
-    cert_forget_key(key);
+    cert_wipe_and_free_key(key);
     authority_fini(&ca);
 }
 
@@ -93,7 +93,7 @@ static void test_identity_is_kept_in_files(void **state) {
     struct err err = {0};
     assert_int_equal(identity_load(path, &id, &err), -ENOENT);
     assert_int_equal(cert_new_key(&key, NULL), 0);
-    assert_int_equal(cert_request(key, &request, NULL), 0);
+    assert_int_equal(cert_create_csr(key, &request, NULL), 0);
     assert_int_equal(cert_issue(ca.cert, ca.key, request, &grant, &cert, NULL), 0);
     assert_int_equal(identity_save(path, ca.cert, cert, key, NULL), 0);
     assert_int_equal(identity_load(path, &id, NULL), 0);
@@ -104,8 +104,8 @@ static void test_identity_is_kept_in_files(void **state) {
     assert_int_equal(cert_new_key(&other, NULL), 0);
     assert_int_equal(identity_new(ca.cert, cert, other, &id, &err), -EBADMSG);
     assert_string_equal(err.text, "the certificate does not belong to its key");
-    cert_forget_key(other);
-    cert_forget_key(key);
+    cert_wipe_and_free_key(other);
+    cert_wipe_and_free_key(key);
     authority_fini(&ca);
 }
 
@@ -113,8 +113,8 @@ static void test_token_reads_as_written(void **state) {
     (void) state;
     struct token t = {.pin = {0xab, 1}}, back;
     char text[TOKEN_TEXT_MAX];
-    assert_int_equal(token_new(&t, NULL), 0);
-    token_print(&t, text);
+    assert_int_equal(token_generate_secret(&t, NULL), 0);
+    token_format(&t, text);
     assert_int_equal(token_parse(text, &back, NULL), 0);
     assert_memory_equal(&t, &back, sizeof t);
     auto_free char *saved = mem_printf(" %.20s\r\n %s\r\n", text, text + 20);
@@ -153,11 +153,11 @@ static void test_sealed_bytes_outlive_their_key(void **state) {
     struct err err = {0};
     assert_int_equal(seal_new(a, &s, NULL), 0);
     uint8_t *before = sealed(s, "before", &n);
-    assert_int_equal(seal_key(s, first, NULL), 0);
-    seal_name(next, name);
-    assert_int_equal(seal_use(s, name, &err), -ENOKEY);
-    assert_int_equal(seal_add(s, next, NULL), 0);
-    assert_int_equal(seal_use(s, name, NULL), 0);
+    assert_int_equal(seal_get_or_create_key(s, first, NULL), 0);
+    seal_key_id(next, name);
+    assert_int_equal(seal_activate_key(s, name, &err), -ENOKEY);
+    assert_int_equal(seal_add_key(s, next, NULL), 0);
+    assert_int_equal(seal_activate_key(s, name, NULL), 0);
     seal_free(s);
     assert_int_equal(seal_new(a, &s, NULL), 0); /* from its files */
     uint8_t *after = sealed(s, "after", &m);
@@ -166,7 +166,7 @@ static void test_sealed_bytes_outlive_their_key(void **state) {
     mem_free(back);
     assert_int_equal(seal_decrypt(s, after, m, &back, &len, NULL), 0);
     mem_free(back);
-    const uint8_t *others = seal_others(s, &len);
+    const uint8_t *others = seal_other_keys(s, &len);
     assert_int_equal(len, SEAL_KEY_LEN);
     assert_memory_equal(others, first, len);
     assert_int_equal(seal_save_key(b, first, NULL), 0);
@@ -187,14 +187,14 @@ static void test_the_log_gets_a_new_key_however_many_it_has(void **state) {
     (void) state;
     for (size_t i = 0; i < array_len(many); i++) many[i][0] = (uint8_t) i;
     assert_int_equal(seal_save_key(a, many[0], NULL), 0);
-    assert_int_equal(seal_save_others(a, (uint8_t *) many, sizeof many, NULL), 0);
+    assert_int_equal(seal_save_other_keys(a, (uint8_t *) many, sizeof many, NULL), 0);
     assert_int_equal(seal_new(a, &s, NULL), 0);
-    assert_int_equal(seal_add(s, next, NULL), 0);
-    seal_name(next, name);
-    assert_int_equal(seal_use(s, name, NULL), 0);
+    assert_int_equal(seal_add_key(s, next, NULL), 0);
+    seal_key_id(next, name);
+    assert_int_equal(seal_activate_key(s, name, NULL), 0);
     seal_free(s);
     assert_int_equal(seal_new(a, &s, NULL), 0);
-    assert_memory_equal(seal_others(s, &len), many, sizeof many);
+    assert_memory_equal(seal_other_keys(s, &len), many, sizeof many);
     assert_int_equal(len, sizeof many);
     seal_free(s);
 }
@@ -219,7 +219,7 @@ static void test_sealed_bytes_open_with_the_same_key_only(void **state) {
     assert_int_equal(seal_decrypt(other, data, n, &back, &m, &err), -ENOKEY);
     assert_non_null(strstr(err.text, "key is missing"));
     uint8_t key[SEAL_KEY_LEN];
-    assert_int_equal(seal_key(other, key, NULL), 0); /* made anew */
+    assert_int_equal(seal_get_or_create_key(other, key, NULL), 0); /* made anew */
     assert_int_equal(seal_decrypt(other, data, n, &back, &m, &err), -ENOKEY);
     data[n - 1] ^= 1;
     assert_int_equal(seal_decrypt(s, data, n, &back, &m, &err), -EBADMSG);
@@ -249,7 +249,7 @@ static void test_who_joins_anew_forgets_its_key_for_wireguard(void **state) {
     snprintf(p.state, sizeof p.state, "%s", dir);
     auto_free char *cluster = mem_printf("%s/cluster", dir),
                    *key = mem_printf("%s/wireguard.key", cluster);
-    assert_int_equal(state_reset_mark(cluster, NULL), 0);
+    assert_int_equal(state_reset_write_markers(cluster, NULL), 0);
     for (int starts = 0; starts < 2; starts++) {
         assert_int_equal(fd_replace_file(AT_FDCWD, key, "k", 1, 0600), 0);
         assert_int_equal(state_reset_apply(&p, "agent", NULL), 0);

@@ -81,8 +81,9 @@ static int round_trip(const char *key, const char *file, size_t len) {
     auto_free uint8_t *plain = NULL;
     buf_init(&encrypted, 4096);
     assert_int_equal(
-        age_begin(&(struct age_keys){.passphrase = key}, append, &encrypted, &age, NULL), 0);
-    assert_int_equal(age_end(age), 0);
+        age_encrypt_begin(&(struct age_keys){.passphrase = key}, append, &encrypted, &age, NULL),
+        0);
+    assert_int_equal(age_encrypt_finish(age), 0);
     age_free(age);
     passphrase_parse(file, len, &p);
     int r = passphrase_decrypt(&p, (uint8_t *) encrypted.data, encrypted.len, &plain, &len, NULL);

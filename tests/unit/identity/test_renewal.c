@@ -69,12 +69,12 @@ static const struct bus_conn_ops scheduler_ops = {.request = on_request};
 /* --- the node -------------------------------------------------------------------------------- */
 
 static void on_up(void *ctx, struct bus_conn *c) {
-    renewal_up(((struct fixture *) ctx)->renewal, c);
+    renewal_on_connected(((struct fixture *) ctx)->renewal, c);
 }
 
 static void on_down(void *ctx, struct bus_conn *c, const struct err *why) {
     (void) why;
-    renewal_down(((struct fixture *) ctx)->renewal, c);
+    renewal_on_disconnected(((struct fixture *) ctx)->renewal, c);
 }
 
 static const struct bus_conn_ops node_ops = {.up = on_up, .down = on_down};
@@ -154,7 +154,7 @@ static void test_young_certificate_stays(void **state) {
     start(f, ROLE_NODE, CERT_DAYS / 2 - 2);
     until(f, &f->asked, 1);
     while (f->asked < 2) { /* the next question is the same one, not for a certificate */
-        renewal_up(f->renewal, f->conn);
+        renewal_on_connected(f->renewal, f->conn);
         uv_run(&f->loop, UV_RUN_ONCE);
     }
     assert_int_equal(f->signed_for, 0);

@@ -265,7 +265,7 @@ bool want(struct rig *r, struct bus_conn *c, const char *digest, struct err *why
                                           .name = name,
                                           .image_bytes = r->share_bytes,
                                           .machines = true};
-    return agent_images_want(r->fetching, c, &w, why);
+    return agent_images_start_or_poll_fetch(r->fetching, c, &w, why);
 }
 
 bool wait_for_image(struct rig *r, const char *digest, struct err *why) {

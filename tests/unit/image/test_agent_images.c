@@ -133,7 +133,7 @@ static bool ask_for_task(struct rig *r, struct registry *g, char *user, char *pa
     l.password = password;
     const struct agent_images_wanted w = {
         .digest = g->digest, .name = g->name, .logins = logins, .n_logins = 2};
-    return agent_images_want(r->fetching, NULL, &w, why);
+    return agent_images_start_or_poll_fetch(r->fetching, NULL, &w, why);
 }
 
 static bool pull_as(struct rig *r, struct registry *g, char *user, char *password,
@@ -549,7 +549,7 @@ static void test_a_filtered_prune_spares_what_it_does_not_name(void **state) {
 }
 
 int main(void) {
-    workq_make();
+    workq_set_threadpool_size();
     const struct CMUnitTest tests[] = {
         T(test_import_large_then_list_inspect_resolve),
         T(test_image_is_fetched_from_who_has_it),

@@ -130,7 +130,7 @@ static ino_t use_disk(const char *root) {
     struct err err = {0};
     struct stat st;
     int at = open(root, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int fd = image_disk(store.store, digest, at, NULL, &err);
+    int fd = image_open_vm_root_disk(store.store, digest, at, NULL, &err);
     if (fd < 0) fail_msg("%s", err.text);
     assert_int_equal(fstat(fd, &st), 0);
     fd_close(&fd);

@@ -22,21 +22,21 @@ static void test_the_longest_unused_goes_first(void **state) {
         {.pulled = true, .idle_ms = 7 * HOUR},
         {.pulled = true, .idle_ms = HOUR - 1}, /* no app names it yet */
     };
-    assert_int_equal(image__evict_next(v, 5), 3);
+    assert_int_equal(image__pick_eviction_victim(v, 5), 3);
     v[3].used = true;
-    assert_int_equal(image__evict_next(v, 5), 0);
+    assert_int_equal(image__pick_eviction_victim(v, 5), 0);
     v[0].used = true;
-    assert_int_equal(image__evict_next(v, 5), 5);
-    assert_int_equal(image__evict_next(v, 0), 0);
+    assert_int_equal(image__pick_eviction_victim(v, 5), 5);
+    assert_int_equal(image__pick_eviction_victim(v, 0), 0);
 }
 
 static void test_excess_is_what_is_above_the_watermark(void **state) {
     (void) state;
-    assert_int_equal(image__evict_excess(100 * GIB, 50 * GIB), 0);
-    assert_int_equal(image__evict_excess(100 * GIB, 15 * GIB), 0);
-    assert_int_equal(image__evict_excess(100 * GIB, 5 * GIB), 10 * GIB);
-    assert_int_equal(image__evict_excess(0, 0), 0);
-    assert_true(image_garbage_ms(1) < image_garbage_ms(0));
+    assert_int_equal(image__bytes_above_disk_limit(100 * GIB, 50 * GIB), 0);
+    assert_int_equal(image__bytes_above_disk_limit(100 * GIB, 15 * GIB), 0);
+    assert_int_equal(image__bytes_above_disk_limit(100 * GIB, 5 * GIB), 10 * GIB);
+    assert_int_equal(image__bytes_above_disk_limit(0, 0), 0);
+    assert_true(image_gc_min_idle_ms(1) < image_gc_min_idle_ms(0));
 }
 
 int main(void) {

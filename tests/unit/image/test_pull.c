@@ -49,7 +49,7 @@ static void rig_start(struct rig *r) {
 }
 
 static void rig_end(struct rig *r) {
-    pull__stop(&r->pull, &r->blob, false);
+    pull__abort_blob(&r->pull, &r->blob, false);
     image__stage_discard(&r->pull.stage);
     fd_close(&r->pull.fetcher.control);
     fd_close(&r->fetcher);
@@ -64,12 +64,14 @@ static void test_silence_counts_from_the_first_order(void **state) {
     (void) state;
     rig_start(&r);
     r.pull.heard_ms = clock_mono_ms() - 2 * (int64_t) FETCH_SILENT_MS;
-    assert_int_equal(image__part_take(r.store.store, pull__part(&r.pull, &r.blob), &other, &err),
+    assert_int_equal(image__partial_acquire(
+                         r.store.store, pull__partial_download_key(&r.pull, &r.blob), &other, &err),
                      0);
-    assert_int_equal(pull__advance(&r.pull, &r.blob, &err), 0);
+    assert_int_equal(pull__advance_blob(&r.pull, &r.blob, &err), 0);
     assert_int_equal(r.blob.state, IMAGE_LAYER_WAITING);
-    image__part_give(r.store.store, pull__part(&r.pull, &r.blob), &other, true);
-    assert_int_equal(pull__advance(&r.pull, &r.blob, &err), 0);
+    image__partial_release(r.store.store, pull__partial_download_key(&r.pull, &r.blob), &other,
+                           true);
+    assert_int_equal(pull__advance_blob(&r.pull, &r.blob, &err), 0);
     assert_int_equal(r.blob.state, IMAGE_LAYER_LOADING);
     assert_true(clock_mono_ms() - r.pull.heard_ms < FETCH_SILENT_MS);
     rig_end(&r);
@@ -83,10 +85,10 @@ static void test_a_layer_from_another_source_is_not_waited_for(void **state) {
     (void) state;
     rig_start(&r);
     struct image_part strangers = {.hex = r.blob.hex, .source = "elsewhere"};
-    assert_int_equal(image__part_take(r.store.store, strangers, &other, &err), 0);
-    assert_int_equal(pull__advance(&r.pull, &r.blob, &err), 0);
+    assert_int_equal(image__partial_acquire(r.store.store, strangers, &other, &err), 0);
+    assert_int_equal(pull__advance_blob(&r.pull, &r.blob, &err), 0);
     assert_int_equal(r.blob.state, IMAGE_LAYER_LOADING);
-    image__part_give(r.store.store, strangers, &other, true);
+    image__partial_release(r.store.store, strangers, &other, true);
     rig_end(&r);
 }
 
@@ -97,22 +99,23 @@ static void test_what_is_loaded_is_not_written_again(void **state) {
     struct stat st;
     (void) state;
     rig_start(&r);
-    assert_int_equal(pull__advance(&r.pull, &r.blob, &err), 0);
+    assert_int_equal(pull__advance_blob(&r.pull, &r.blob, &err), 0);
     assert_int_equal(write(r.blob.part, "layer", 5), 5);
-    assert_int_equal(pull__loaded(&r.pull, &r.blob, &err), 0);
+    assert_int_equal(pull__finish_download(&r.pull, &r.blob, &err), 0);
     for (uint64_t size = 5; size <= 6; size++) {
         struct pull next = r.pull;
         struct pull_blob b = {.size = size, .state = IMAGE_LAYER_WAITING, .part = -1};
         memcpy(b.hex, r.blob.hex, sizeof b.hex);
         next.blobs = &b;
         assert_int_equal(image__stage_open(r.store.store, &next.stage, NULL), 0);
-        while (b.state == IMAGE_LAYER_WAITING) assert_int_equal(pull__advance(&next, &b, &err), 0);
+        while (b.state == IMAGE_LAYER_WAITING)
+            assert_int_equal(pull__advance_blob(&next, &b, &err), 0);
         if (b.part >= 0) assert_int_equal(ftruncate(b.part, 0), 0); /* as orlop-fetch may */
         auto_fd int first = image__stage_blob(&r.pull.stage, b.hex);
         assert_true(fstat(first, &st) == 0 && st.st_size == 5);
         assert_int_equal(b.state, size == 5 ? IMAGE_LAYER_LOADED : IMAGE_LAYER_LOADING);
         assert_true(b.new);
-        pull__stop(&next, &b, false);
+        pull__abort_blob(&next, &b, false);
         image__stage_discard(&next.stage);
     }
     rig_end(&r);
@@ -122,12 +125,12 @@ static void test_what_is_loaded_is_not_written_again(void **state) {
 static void test_sources_are_told_apart_by_tenant_and_registry(void **state) {
     char a[IMAGE_SOURCE_MAX], b[IMAGE_SOURCE_MAX];
     (void) state;
-    assert_int_equal(image__part_source("acme@", "docker.io", a), 0);
-    assert_int_equal(image__part_source("acme@", "docker.io", b), 0);
+    assert_int_equal(image__partial_source_hash("acme@", "docker.io", a), 0);
+    assert_int_equal(image__partial_source_hash("acme@", "docker.io", b), 0);
     assert_string_equal(a, b);
-    assert_int_equal(image__part_source("", "docker.io", b), 0);
+    assert_int_equal(image__partial_source_hash("", "docker.io", b), 0);
     assert_string_not_equal(a, b);
-    assert_int_equal(image__part_source("acme@", "ghcr.io", b), 0);
+    assert_int_equal(image__partial_source_hash("acme@", "ghcr.io", b), 0);
     assert_string_not_equal(a, b);
 }
 

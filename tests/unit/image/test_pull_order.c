@@ -66,13 +66,13 @@ int64_t image_age_ms(struct image_store *s, const char *digest) {
 void image_info_fini(struct image_info *i) {
     strv_fini(&i->names);
 }
-void agent_images__share_init(struct images_share *s, const struct agent_images *a, const char *app,
+void agent_images__quota_init(struct images_share *s, const struct agent_images *a, const char *app,
                               uint64_t bytes) {
     (void) a, (void) bytes;
     tenant_beside(app, "", s->tenant);
     s->of.tenant = *s->tenant ? s->tenant : NULL;
 }
-void agent_images__evict(struct agent_images *a, const struct image_quota *share) {
+void agent_images__evict_over_quota(struct agent_images *a, const struct image_quota *share) {
     (void) a, (void) share;
 }
 void agent_images__unref(struct agent_images *a) {

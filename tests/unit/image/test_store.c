@@ -207,11 +207,11 @@ static void test_removed_image_gets_no_name(void **state) {
     put(t, "a", "1", a);
     put(t, "b", "2", b);
     assert_int_equal(image__index_add(&x, a + 7, 1, "t", "docker.io/library/new:latest"), 0);
-    assert_int_equal(image__import_names(t->store, &x, &err), 0);
+    assert_int_equal(image__add_names_if_stored(t->store, &x, &err), 0);
     assert_int_equal(drop(t, "new", NULL, false, &untagged, &deleted), 0);
     assert_int_equal(drop(t, "a", NULL, false, &untagged, &deleted), 0);
     assert_int_equal(deleted, 1);
-    assert_int_equal(image__import_names(t->store, &x, &err), -ENOENT);
+    assert_int_equal(image__add_names_if_stored(t->store, &x, &err), -ENOENT);
     assert_int_equal(images(t), 1);
     assert_int_equal(drop(t, "b", NULL, false, &untagged, &deleted), 0); /* garbage still goes */
     assert_int_equal(test_store_count(t, "blobs/sha256"), 0);

@@ -14,9 +14,9 @@ static bool is_here(struct rig *r, const struct registry *g) {
 /* Whole MiB that heartbeats say of TENANT, once all is measured. */
 static uint64_t told_mib(struct rig *r, const char *tenant) {
     uint64_t serial;
-    (void) agent_images_use(r->images, &serial);
+    (void) agent_images_tenant_usage(r->images, &serial);
     while (r->images->refs > 1) uv_run(&r->loop, UV_RUN_ONCE);
-    const Orlop__ImageUse *m = agent_images_use(r->images, &serial);
+    const Orlop__ImageUse *m = agent_images_tenant_usage(r->images, &serial);
     assert_int_equal(r->images->refs, 1); /* nothing has changed, so nothing is measured */
     for (size_t i = 0; i < m->n_tenants; i++)
         if (str_eq(m->tenants[i]->tenant, tenant)) return m->tenants[i]->bytes / MIB;
@@ -67,12 +67,12 @@ static void test_no_part_stays_that_is_larger_than_said(void **state) {
     char source[IMAGE_SOURCE_MAX];
     const struct image_part part = {g->image.layer_hex, source};
     struct err why;
-    assert_int_equal(image__part_source("acme@", g->server.host, source), 0);
+    assert_int_equal(image__partial_source_hash("acme@", g->server.host, source), 0);
     for (size_t more = 0; more < 2; more++) {
         int fd = -1;
-        assert_int_equal(image__part_take(s, part, &fd, NULL), 0);
+        assert_int_equal(image__partial_acquire(s, part, &fd, NULL), 0);
         assert_int_equal(ftruncate(fd, (off_t) (g->image.layer.len + more)), 0);
-        image__part_give(s, part, &fd, true);
+        image__partial_release(s, part, &fd, true);
         assert_int_equal(pull_for(r, acme, g->name, 1, &why), -EDQUOT);
         assert_int_equal(test_store_count(&r->store, "tmp"), !more);
     }
@@ -121,7 +121,7 @@ static int take_for(struct rig *r, const char *tenant, uint64_t bytes, struct re
 }
 
 static void make_room(struct rig *r, const char *app, uint64_t bytes) {
-    agent_images_make_room(r->images, app, bytes);
+    agent_images_enforce_quota(r->images, app, bytes);
     while (r->images->refs > 1) uv_run(&r->loop, UV_RUN_ONCE);
 }
 
@@ -141,9 +141,9 @@ static void test_an_image_counts_for_who_runs_it(void **state) {
     assert_true(is_here(r, g[0]) && is_here(r, g[1]));
     assert_int_equal(told_mib(r, "globex"), 0); /* it is told at all */
     assert_int_equal(pull_for(r, globex, g[2]->name, SHARE, &why), -EDQUOT);
-    assert_int_equal(
-        image__quota_layers(r->store.store, &(struct image_quota){.tenant = "globex@"}, &layers),
-        0);
+    assert_int_equal(image__quota_list_pulled_layers(
+                         r->store.store, &(struct image_quota){.tenant = "globex@"}, &layers),
+                     0);
     assert_int_equal(layers.n, 0);
 
     make_room(r, "globex@app", SHARE);
@@ -193,14 +193,14 @@ static void test_a_disk_counts_for_who_runs_it(void **state) {
     assert_int_equal(pull_for(r, acme, g[0]->name, of_acme.bytes, &why), 0);
     memcpy(r->used, g[0]->digest, sizeof r->used); /* in acme's containers */
     r->user = "acme@";
-    int first = image_disk(s, g[0]->digest, root, &of_globex, &why);
+    int first = image_open_vm_root_disk(s, g[0]->digest, root, &of_globex, &why);
     assert_true(first >= 0);
     assert_int_equal(pull_for(r, acme, g[1]->name, of_acme.bytes, &why), 0);
     assert_int_equal(pull_for(r, acme, g[1]->name, 0, &why), 0); /* if it was shed */
-    assert_int_equal(image_disk(s, g[1]->digest, root, &of_globex, &why), -EDQUOT);
-    auto_fd int second = image_disk(s, g[1]->digest, root, &of_acme, &why);
+    assert_int_equal(image_open_vm_root_disk(s, g[1]->digest, root, &of_globex, &why), -EDQUOT);
+    auto_fd int second = image_open_vm_root_disk(s, g[1]->digest, root, &of_acme, &why);
     assert_true(second >= 0);
-    assert_int_equal(image_disk(s, g[1]->digest, root, &of_globex, &why), -EDQUOT);
+    assert_int_equal(image_open_vm_root_disk(s, g[1]->digest, root, &of_globex, &why), -EDQUOT);
     fd_close(&first);
     make_room(r, "globex@app", of_globex.bytes);
     assert_int_equal(test_store_count(&r->store, "vmroot"), 1);
@@ -279,9 +279,9 @@ static void test_what_comes_from_another_machine_counts_for_the_tenant(void **st
     assert_int_equal(why.code, -EDQUOT);
     r->share_bytes = 5 * MIB;
     if (!wait_for_image(r, digest, &why)) fail_msg("%s", why.text);
-    assert_int_equal(
-        image_quota_excess(r->lacking.store, &(struct image_quota){"acme@", MIB, &none}, &excess),
-        0);
+    assert_int_equal(image_quota_list_over_quota(
+                         r->lacking.store, &(struct image_quota){"acme@", MIB, &none}, &excess),
+                     0);
     assert_true(strv_has(&excess, digest));
     strv_fini(&excess);
     buf_fini(&tar);
@@ -299,11 +299,11 @@ static void test_a_tenants_image_is_no_larger_as_a_disk(void **state) {
     auto_fd int root = open(files, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     auto_fd int holes = openat(root, "holes", O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     assert_int_equal(ftruncate(holes, 80 * MIB), 0);
-    assert_int_equal(image_disk(r->store.store, g->digest, root, NULL, &why), -EFBIG);
+    assert_int_equal(image_open_vm_root_disk(r->store.store, g->digest, root, NULL, &why), -EFBIG);
     assert_non_null(strstr(why.text, "must not take more than 64 MiB as a disk"));
     assert_int_equal(ftruncate(holes, MIB), 0);
     why = (struct err){0};
-    auto_fd int disk = image_disk(r->store.store, g->digest, root, NULL, &why);
+    auto_fd int disk = image_open_vm_root_disk(r->store.store, g->digest, root, NULL, &why);
     if (disk < 0) fail_msg("%s", why.text);
     registries_end(&g, 1);
 }
@@ -325,20 +325,21 @@ static void test_disks_stay_within_the_share(void **state) {
         assert_int_equal(pull_for(r, acme, g[i]->name, share.bytes, &why), 0);
     }
     for (size_t i = 0; i < 3; i++)
-        disks[i] = image_disk(r->store.store, g[i]->digest, root, &share, &why);
+        disks[i] = image_open_vm_root_disk(r->store.store, g[i]->digest, root, &share, &why);
     assert_true(disks[0] >= 0 && disks[1] >= 0);
     assert_int_equal(disks[2], -EDQUOT);
     assert_non_null(strstr(why.text, "disk quota of tenant acme"));
 
     fd_close(&disks[1]);
-    disks[3] = image_disk(r->store.store, g[3]->digest, root, &share, &why);
+    disks[3] = image_open_vm_root_disk(r->store.store, g[3]->digest, root, &share, &why);
     assert_true(disks[3] >= 0);
     assert_int_equal(test_store_count(&r->store, "vmroot"), 2);
     assert_int_equal(faccessat(r->store.store->disks, g[0]->image.manifest_hex, F_OK, 0), 0);
 
     fd_close(&disks[3]);
     why = (struct err){0};
-    disks[1] = image_disk(r->store.store, g[1]->digest, root, &share, &why); /* made again */
+    disks[1] =
+        image_open_vm_root_disk(r->store.store, g[1]->digest, root, &share, &why); /* made again */
     assert_true(disks[1] >= 0);
     fd_close(&disks[0]);
     fd_close(&disks[1]);
@@ -383,7 +384,7 @@ static struct registry *registry_with(const struct rig *r, const char *config, c
 static bool is_acmes(const struct rig *r, const struct registry *g) {
     struct strv none = {0}, excess = {0};
     const struct image_quota share = {"acme@", 1, &none};
-    assert_int_equal(image_quota_excess(r->store.store, &share, &excess), 0);
+    assert_int_equal(image_quota_list_over_quota(r->store.store, &share, &excess), 0);
     bool is = strv_has(&excess, g->digest);
     strv_fini(&excess);
     return is;
@@ -450,8 +451,9 @@ static void test_pulls_do_not_put_off_what_is_shed(void **state) {
     struct err why;
     assert_int_equal(pull_for(r, acme, g->name, 0, &why), 0);
     for (int i = 10; i >= 0; i--)
-        agent_images__evict(r->images, &(struct image_quota){"acme@", i ? MIB : 1, NULL});
-    size_t waiting = workq_waiting(&r->images->threads, "acme@");
+        agent_images__evict_over_quota(r->images,
+                                       &(struct image_quota){"acme@", i ? MIB : 1, NULL});
+    size_t waiting = workq_count_tenant_waiting(&r->images->threads, "acme@");
     while (r->images->refs > 1) uv_run(&r->loop, UV_RUN_ONCE);
     assert_int_equal(waiting, 0);
     assert_false(is_here(r, g)); /* the last one has counted */
@@ -478,7 +480,7 @@ static void test_what_is_taken_while_a_removal_waits_stays(void **state) {
     r->images->in_use = note_look;
     r->images->ctx = &looks;
     pthread_mutex_lock(&s->ingest);
-    agent_images__evict(r->images, &tiny);
+    agent_images__evict_over_quota(r->images, &tiny);
     while (looks < 2) uv_run(&r->loop, UV_RUN_ONCE);
     uint64_t before = image_takes(s);
     int taken = image_take(s, g->digest, digest, NULL);
@@ -489,7 +491,7 @@ static void test_what_is_taken_while_a_removal_waits_stays(void **state) {
     bool has_stayed = is_here(r, g);
     int refused = image_remove(s, g->digest, NULL, before, false, &removed, NULL);
 
-    agent_images__evict(r->images, &tiny); /* that task is gone */
+    agent_images__evict_over_quota(r->images, &tiny); /* that task is gone */
     while (r->images->refs > 1) uv_run(&r->loop, UV_RUN_ONCE);
     bool stays_for_ever = is_here(r, g);
     registries_end(&g, 1);

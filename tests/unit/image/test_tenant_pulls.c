@@ -73,7 +73,7 @@ static bool begins_to_fetch(struct rig *r, const char *app, int number) {
     (void) snprintf(digest, sizeof digest, "sha256:%064d", number);
     const struct agent_images_wanted w = {
         .digest = digest, .app = app, .name = "app", .machines = true};
-    assert_true(agent_images_want(r->fetching, r->dialed, &w, &why));
+    assert_true(agent_images_start_or_poll_fetch(r->fetching, r->dialed, &w, &why));
     return strstr(why.text, "fetching the image") != NULL;
 }
 
@@ -165,7 +165,8 @@ static void test_disks_are_made_and_layers_deleted_beside_others(void **state) {
     struct err why;
     assert_int_equal(pull_for(r, acme, g->name, 0, &why), 0);
     lock_seen.store = r->store.store;
-    auto_fd int disk = image_disk(r->store.store, g->digest, r->store.store->layers, NULL, &why);
+    auto_fd int disk =
+        image_open_vm_root_disk(r->store.store, g->digest, r->store.store->layers, NULL, &why);
     int made = lock_seen.free;
     int gone = image_remove(r->store.store, g->digest, NULL, image_takes(r->store.store), false,
                             &removed, &why);

@@ -359,12 +359,12 @@ static void test_what_is_over_is_forgotten(void **state) {
             .to = {htonl(1), htonl(5), htons(3), htons(4)}, .bits = cases[i].bits, .seen = now};
         struct conntrack_entry e = {0}, *ret = &e;
         assert_int_equal(bpf_map_update_elem(p.flows, &t, &flow, BPF_ANY), 0);
-        fastpath_sweep(&p, now + cases[i].stays);
-        assert_int_equal(fastpath_forget(&p, note, &ret), 0);
+        fastpath_delete_expired_flows(&p, now + cases[i].stays);
+        assert_int_equal(fastpath_delete_matching_flows(&p, note, &ret), 0);
         assert_int_equal(e.source, 1);
         assert_int_equal(e.destination, 2);
         assert_int_equal(e.reply_source, 5);
-        fastpath_sweep(&p, now + cases[i].goes);
+        fastpath_delete_expired_flows(&p, now + cases[i].goes);
         assert_int_equal(bpf_map_lookup_elem(p.flows, &t, &flow), -ENOENT);
     }
     fastpath_close(&p);

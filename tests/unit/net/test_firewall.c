@@ -107,15 +107,16 @@ static void test_plan_puts_ours_first(void **state) {
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct firewall_chain c = cases[i].chain;
         for (size_t k = 0; k < 5 && cases[i].rules[k]; k++)
-            firewall__rule(&c, cases[i].rules[k], strlen(cases[i].rules[k]), 100 + k);
-        if (firewall_lets_through(&c, FIREWALL_ALONE) == cases[i].cut_off)
+            firewall__record_scanned_rule(&c, cases[i].rules[k], strlen(cases[i].rules[k]),
+                                          100 + k);
+        if (firewall_allows_orlop_traffic(&c, FIREWALL_ALONE) == cases[i].cut_off)
             fail_msg("%s: cut off?", cases[i].name);
         const char *texts[] = {cases[i].removed, cases[i].wanted,
                                cases[i].cluster ? cases[i].cluster : cases[i].wanted};
         for (int wanted = FIREWALL_NOTHING; wanted <= FIREWALL_CLUSTER; wanted++) {
             struct buf out;
             buf_init(&out, FIREWALL_TEXT_MAX);
-            firewall_plan(&c, wanted, &out);
+            firewall_write_update_commands(&c, wanted, &out);
             if (!str_eq(buf_str(&out), texts[wanted]))
                 fail_msg("%s: wanted=%d:\n%s", cases[i].name, wanted, buf_str(&out));
             buf_fini(&out);
@@ -132,7 +133,7 @@ static void test_plan_asks_firewalld(void **state) {
                 .tool = FIREWALL_FIREWALLD, .hook = NF_INET_FORWARD, .n_ours = n_ours};
             struct buf out;
             buf_init(&out, FIREWALL_TEXT_MAX);
-            firewall_plan(&c, wanted, &out);
+            firewall_write_update_commands(&c, wanted, &out);
             const char *text = n_ours == (size_t) wanted ? ""
                                : wanted                  ? "--add-interface"
                                                          : "--remove-interface";
@@ -145,12 +146,13 @@ static void test_plan_asks_firewalld(void **state) {
 static void test_rules_beyond_the_limit_are_others(void **state) {
     (void) state;
     struct firewall_chain c = {.tool = FIREWALL_IPTABLES, .hook = NF_INET_FORWARD};
-    for (int i = 0; i < 3 * FIREWALL_OURS_MAX; i++) firewall__rule(&c, "orlop:to", 8, 1);
+    for (int i = 0; i < 3 * FIREWALL_OURS_MAX; i++)
+        firewall__record_scanned_rule(&c, "orlop:to", 8, 1);
     assert_int_equal(c.n_ours, FIREWALL_OURS_MAX);
     assert_int_equal(c.n_rules, 3 * FIREWALL_OURS_MAX);
     struct buf out;
     buf_init(&out, FIREWALL_TEXT_MAX);
-    firewall_plan(&c, true, &out);
+    firewall_write_update_commands(&c, true, &out);
     assert_int_equal(buf_error(&out), 0);
     buf_fini(&out);
 }

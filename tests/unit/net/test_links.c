@@ -90,7 +90,7 @@ static void test_a_fully_removed_link_has_left_sysfs(void **state) {
         assert_int_equal(fsconfig(context, FSCONFIG_CMD_CREATE, NULL, NULL, 0), 0);
         auto_fd int sys = fsmount(context, FSMOUNT_CLOEXEC, 0);
         assert_int_equal(faccessat(sys, "class/net/eth0", F_OK, 0), 0);
-        assert_int_equal(link_remove_fully(if_nametoindex("olvtest")), 0);
+        assert_int_equal(link_remove_and_await_cleanup(if_nametoindex("olvtest")), 0);
         assert_int_equal(faccessat(sys, "class/net/eth0", F_OK, 0), -1);
     }
 }

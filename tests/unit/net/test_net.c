@@ -382,7 +382,7 @@ static void test_a_tenants_networks_share_what_they_may_hold(void **state) {
     assert_int_equal(hold_one(B1, ends), -ECONNREFUSED);
     assert_int_equal(world_connect(w.outside, SOCK_STREAM, HOST, 8080), -ECONNREFUSED);
     assert_int_equal(net_over_quota(w.net, crowded), 1);
-    assert_int_equal(crowded[0], net_owner(w.view->networks.v[1]));
+    assert_int_equal(crowded[0], net_tenant_conn_limit_key(w.view->networks.v[1]));
     auto_fd int other = world_connect(w.outside, SOCK_STREAM, HOST, 22);
     assert_true(other >= 0);
     for (int i = 0; i < 2; i++) w.view->networks.v[i]->connections = 2 * MAY;

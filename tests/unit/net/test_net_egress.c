@@ -55,8 +55,9 @@ static void commit(void) {
 
 static void record(const char *name, uint32_t ipv4, uint32_t ttl_s) {
     const struct cidr address = cidr_of_ipv4(ipv4);
-    assert_int_equal(
-        egress_filter_resolved(net_egress_filter(w.net), addresses[A1], name, &address, ttl_s), 0);
+    assert_int_equal(egress_filter_allow_dns_result(net_egress_filter(w.net), addresses[A1], name,
+                                                    &address, ttl_s),
+                     0);
 }
 
 static void resolve(const char *name, uint32_t address) {
@@ -153,8 +154,8 @@ static void test_a_connection_outlives_its_name_but_not_its_policy(void **state)
     auto_fd int server = -1;
     assert_true(world_expect(w.outside_tcp) &&
                 world_take(w.outside_tcp, SOCK_STREAM, &from, &server));
-    egress_filter_expire(net_egress_filter(w.net),
-                         clock_mono_ms() + INT64_C(1000) * EGRESS_TTL_MIN_S);
+    egress_filter_expire_dns_results(net_egress_filter(w.net),
+                                     clock_mono_ms() + INT64_C(1000) * EGRESS_TTL_MIN_S);
     commit();
     assert_false(reaches(A1, PUBLIC, 80));
     assert_int_equal(send(client, &byte, 1, MSG_NOSIGNAL), 1);
@@ -195,7 +196,8 @@ static void test_each_denial_is_reported_once(void **state) {
     for (uint64_t sent = 1; sent <= 3; sent++) {
         auto_fd int fd = world_connect(w.task[A1], SOCK_DGRAM, OUTSIDE, 81);
         assert_true(fd == -EHOSTUNREACH || world_expect(fd)); /* the ICMP error */
-        assert_int_equal(egress_filter_denials(net_egress_filter(w.net), add_denials, &total), 0);
+        assert_int_equal(
+            egress_filter_report_denials(net_egress_filter(w.net), add_denials, &total), 0);
         assert_int_equal(total, sent);
     }
 }

@@ -33,9 +33,9 @@ static void expect_probe_response(int from, int to) {
     struct probe_packet in = {0};
     world_enter(f.machine[from]);
     assert_int_equal(probe_socket_open(&s), 0);
-    probe_socket_refresh(&s);
+    probe_socket_refresh_device(&s);
     const struct probe_packet out = {(uint32_t) to + 1, PROBE_REQUEST,
-                                     probe_socket_full_bytes(&s, f.sealed)};
+                                     probe_socket_max_payload_bytes(&s, f.sealed)};
     for (int i = 0; i < TRIES && !probe_socket_receive(&s, &in); i++) {
         probe_socket_send(&s, out);
         (void) world_await(s.fd);

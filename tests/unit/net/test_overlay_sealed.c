@@ -128,14 +128,14 @@ static void test_a_key_has_the_bits_that_the_kernel_sets(void **state) {
     (void) state;
     uint8_t key[NET_KEY_BYTES], same[NET_KEY_BYTES];
     memset(key, 0xff, sizeof key);
-    wireguard__clamp(key);
+    wireguard__clamp_private_key(key);
     assert_int_equal(key[0], 0xf8);
     assert_int_equal(key[31], 0x7f);
     memcpy(same, key, sizeof key);
-    wireguard__clamp(key);
+    wireguard__clamp_private_key(key);
     assert_memory_equal(key, same, sizeof key);
     memset(key, 0, sizeof key);
-    wireguard__clamp(key);
+    wireguard__clamp_private_key(key);
     assert_int_equal(key[0], 0);
     assert_int_equal(key[31], 0x40);
 }

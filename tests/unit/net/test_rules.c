@@ -367,13 +367,13 @@ static void test_what_is_wrong_is_left_out_by_itself(void **state) {
         view_endpoint(other, "o", IP(10, 80, 16, 2), true);
         cases[i].spoil(v);
         struct net__state *s = state_of(v);
-        const char *why = net__state_left(s, v->services.v[0]->id);
+        const char *why = net__state_service_rejection(s, v->services.v[0]->id);
         assert_int_equal(why == NULL, cases[i].service == NULL);
         if (why) assert_string_equal(why, cases[i].service);
         const struct net__network *n = net__state_network(s, NET_A);
         assert_int_equal(n ? n->refused : NET__WANTED, cases[i].network);
         assert_int_equal(s->n_forwards, why ? 1 : 2);
-        assert_null(net__state_left(s, other->id));
+        assert_null(net__state_service_rejection(s, other->id));
         assert_int_equal(s->forwards[s->n_forwards - 1].service, other->id);
         net__state_free(s);
         view_free(v);
@@ -420,7 +420,7 @@ static void test_what_has_most_is_left_out_first(void **state) {
         assert_int_equal(s->n_forwards, fits ? ports + 2 : 1);
         assert_int_equal(s->forwards[0].n_live, 2);
         if (fits) assert_int_equal(s->forwards[1].n_live, LIMIT_REPLICAS);
-        assert_int_equal(net__state_left(s, big->id) == NULL, fits);
+        assert_int_equal(net__state_service_rejection(s, big->id) == NULL, fits);
         net__state_free(s);
         view_free(v);
     }
@@ -452,8 +452,8 @@ static void test_a_tenant_gives_way_by_all_that_it_has(void **state) {
     add_large(v, "acme@b", 8100, 3);
     const Orlop__ViewService *last = add_large(v, "acme@c", 8200, 4);
     struct net__state *s = state_of(v);
-    assert_null(net__state_left(s, largest->id));
-    assert_non_null(net__state_left(s, last->id));
+    assert_null(net__state_service_rejection(s, largest->id));
+    assert_non_null(net__state_service_rejection(s, last->id));
     assert_int_equal(s->n_left, 1);
     net__state_free(s);
     view_free(v);

@@ -124,7 +124,7 @@ static void test_a_service_can_only_narrow(void **state) {
     for (size_t i = 0; i < array_len(cases); i++) {
         assert_int_equal(egress_check(cases[i].tenant, NULL), 0);
         assert_int_equal(egress_check(cases[i].service, NULL), 0);
-        if ((egress_check_narrows(cases[i].tenant, cases[i].service, NULL) == 0) !=
+        if ((egress_check_within_tenant_policy(cases[i].tenant, cases[i].service, NULL) == 0) !=
             cases[i].narrows)
             fail_msg("%s within %s", cases[i].service, cases[i].tenant);
     }
@@ -143,11 +143,12 @@ static void test_random_policies(void **state) {
             end = stpcpy(end, parts[(size_t) rand_r(&seed) % array_len(parts)]);
         size_t read = 0, written = !str_eq(text, EGRESS_NONE);
         const char *at = text;
-        for (struct egress_rule r; egress_next(&at, &r);) read++;
+        for (struct egress_rule r; egress_next_rule(&at, &r);) read++;
         for (at = text; *at; at++) written += *at == ',';
         assert_int_equal(egress_check(text, NULL) == 0, read == written);
-        assert_int_equal(egress_check_narrows(text, text, NULL), 0);
-        assert_int_equal(egress_check_narrows(EGRESS_NONE, text, NULL), read ? -EPERM : 0);
+        assert_int_equal(egress_check_within_tenant_policy(text, text, NULL), 0);
+        assert_int_equal(egress_check_within_tenant_policy(EGRESS_NONE, text, NULL),
+                         read ? -EPERM : 0);
         accepted += read == written;
     }
     assert_true(accepted > 1000);

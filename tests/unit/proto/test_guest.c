@@ -52,7 +52,7 @@ static void test_large_frame_arrives_whole(void **state) {
     Orlop__GuestDown m = ORLOP__GUEST_DOWN__INIT, *got = NULL;
     m.what_case = ORLOP__GUEST_DOWN__WHAT_START;
     m.start = &start;
-    assert_int_equal(guest_channel_add(&e.host, &m.base), 0);
+    assert_int_equal(guest_channel_queue_frame(&e.host, &m.base), 0);
     struct arena a;
     arena_init(&a, GUEST_DOWN_BUDGET);
     struct err err;
@@ -79,7 +79,7 @@ static void test_several_frames_of_one_read(void **state) {
     Orlop__GuestUp m = ORLOP__GUEST_UP__INIT, *got = NULL;
     m.what_case = ORLOP__GUEST_UP__WHAT_CREDIT;
     for (m.credit = 1; m.credit <= 3; m.credit++)
-        assert_int_equal(guest_channel_add(&e.guest, &m.base), 0);
+        assert_int_equal(guest_channel_queue_frame(&e.guest, &m.base), 0);
     assert_int_equal(guest_channel_flush(&e.guest), 0);
     assert_int_equal(guest_channel_read(&e.host), 0);
     struct arena a;
@@ -130,7 +130,7 @@ static void test_peer_that_takes_nothing_is_given_up(void **state) {
     int r = 0;
     size_t n = 0;
     for (; r == 0; n++) {
-        r = guest_channel_add(&e.host, &m.base);
+        r = guest_channel_queue_frame(&e.host, &m.base);
         assert_int_equal(guest_channel_flush(&e.host), 0);
     }
     assert_int_equal(r, -ENOBUFS);
@@ -163,7 +163,7 @@ static Orlop__GuestUp up(uint64_t process, Orlop__GuestUp__WhatCase what) {
 static int says(struct guest_session *s, uint64_t process, Orlop__GuestUp__WhatCase what) {
     Orlop__GuestUp m = up(process, what);
     struct err err = {0};
-    int r = guest_session_up(s, &m, &err);
+    int r = guest_session_check_guest_frame(s, &m, &err);
     assert_true(r == 0 || err.text[0]);
     return r;
 }
@@ -188,7 +188,7 @@ static Orlop__GuestDown down(uint64_t process, Orlop__GuestDown__WhatCase what) 
 }
 static int told(struct guest_session *s, uint64_t process, Orlop__GuestDown__WhatCase what) {
     Orlop__GuestDown m = down(process, what);
-    return guest_session_down(s, &m, NULL);
+    return guest_session_check_host_frame(s, &m, NULL);
 }
 
 #define UP(x) ORLOP__GUEST_UP__WHAT_##x
@@ -274,13 +274,13 @@ static void test_input_waits_for_credit_and_ends_once(void **state) {
     assert_int_equal(told(&s, 0, DOWN(INPUT)), -EAGAIN);
     Orlop__GuestUp more = up(0, UP(CREDIT));
     more.credit = GUEST_CREDIT_MAX + 1;
-    assert_int_equal(guest_session_up(&s, &more, NULL), -EPROTO);
+    assert_int_equal(guest_session_check_guest_frame(&s, &more, NULL), -EPROTO);
     more.credit = GUEST_DATA_MAX;
-    assert_int_equal(guest_session_up(&s, &more, NULL), 0);
+    assert_int_equal(guest_session_check_guest_frame(&s, &more, NULL), 0);
     Orlop__GuestDown end = down(0, DOWN(INPUT));
     end.input.len = 0;
-    assert_int_equal(guest_session_down(&s, &end, NULL), 0);
-    assert_int_equal(guest_session_down(&s, &end, NULL), -EPROTO);
+    assert_int_equal(guest_session_check_host_frame(&s, &end, NULL), 0);
+    assert_int_equal(guest_session_check_host_frame(&s, &end, NULL), -EPROTO);
 }
 
 static void test_execs_are_counted_and_never_numbered_again(void **state) {

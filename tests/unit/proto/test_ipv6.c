@@ -82,7 +82,7 @@ static void check_round_trips(unsigned prefix_len) {
         if (ipv4 == SHADOWED) continue; /* the scheduler skips it in a small subnet */
         assert_true(ipv6_map_to_ipv6(m, ipv4, &address));
         assert_int_equal(ipv6_map_to_ipv4(m, &address), ipv4);
-        assert_true(ipv6_map_block(m, ipv4 & ~15u, 28, &block));
+        assert_true(ipv6_map_subnet_to_ipv6(m, ipv4 & ~15u, 28, &block));
         assert_true(cidr_contains(&range, &block));
         assert_int_equal(cidr_contains(&block, &address), ipv4 != STATIC);
         if (ipv4 == STATIC) assert_string_equal(cidr_text(&address, text), fixed);

@@ -43,7 +43,7 @@ static void test_what_lies_in_one_site_is_one_entry(void **state) {
         size_t n = 0;
         reach(&r, cases[i].added);
         for (; cases[i].expected[n]; n++)
-            assert_string_equal(pools_cidr(r.v[n].subnet, r.v[n].prefix_len, text),
+            assert_string_equal(pools_format_cidr(r.v[n].subnet, r.v[n].prefix_len, text),
                                 cases[i].expected[n]);
         assert_int_equal(r.n, n);
     }
@@ -58,7 +58,7 @@ static void test_there_is_room_for_all_sites_there_are(void **state) {
                 host_subnets_add(&r, host_subnets_ranges[i].subnet + (k << 16) + host, 32, "eth0");
     assert_int_equal(r.n, HOST_SUBNETS_MAX);
     struct pools p;
-    assert_false(pools_choose(&r, &p));
+    assert_false(pools_choose_free_ranges(&r, &p));
     assert_int_equal(p.networks, POOLS_FIXED.networks);
 }
 
@@ -87,9 +87,9 @@ static void test_pools_are_where_nobody_is_reached(void **state) {
         struct pools p;
         char text[POOLS_CIDR_MAX];
         reach(&r, cases[i].reached);
-        assert_true(pools_choose(&r, &p));
-        if (!str_eq(pools_cidr(p.networks, p.networks_len, text), cases[i].networks) ||
-            !str_eq(pools_cidr(p.vips, p.vips_len, text), cases[i].vips))
+        assert_true(pools_choose_free_ranges(&r, &p));
+        if (!str_eq(pools_format_cidr(p.networks, p.networks_len, text), cases[i].networks) ||
+            !str_eq(pools_format_cidr(p.vips, p.vips_len, text), cases[i].vips))
             fail_msg("%s: %x/%u %x/%u", cases[i].name, p.networks, p.networks_len, p.vips,
                      p.vips_len);
         assert_int_equal(pools_check(&p, NULL), 0);
@@ -126,8 +126,9 @@ static void test_what_people_say(void **state) {
             continue;
         }
         assert_int_equal(r, 0);
-        assert_string_equal(pools_cidr(p.networks, p.networks_len, text), cases[i].got_networks);
-        assert_string_equal(pools_cidr(p.vips, p.vips_len, text), cases[i].got_vips);
+        assert_string_equal(pools_format_cidr(p.networks, p.networks_len, text),
+                            cases[i].got_networks);
+        assert_string_equal(pools_format_cidr(p.vips, p.vips_len, text), cases[i].got_vips);
     }
 }
 
@@ -137,12 +138,12 @@ static void test_who_is_met_is_told(void **state) {
     char text[POOLS_TEXT_MAX];
     struct host_subnets r;
     reach(&r, (const char *const[]){"10.1.0.0/24", "10.84.1.0/24", "10.96.0.0/12", NULL});
-    assert_false(pools_overlap(&p, &r.v[0], text));
-    assert_true(pools_overlap(&p, &r.v[1], text));
+    assert_false(pools_describe_overlap(&p, &r.v[0], text));
+    assert_true(pools_describe_overlap(&p, &r.v[1], text));
     assert_string_equal(text,
                         "reaches 10.84.1.0/24 via eth0, which overlaps the cluster's network pool "
                         "(10.80.0.0/12): containers may be unable to reach hosts there");
-    assert_true(pools_overlap(&p, &r.v[2], text));
+    assert_true(pools_describe_overlap(&p, &r.v[2], text));
     assert_non_null(strstr(text, "virtual IP pool (10.96.0.0/16)"));
 }
 

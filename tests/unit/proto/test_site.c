@@ -71,7 +71,7 @@ static void expect_key(EVP_PKEY *key, enum key_form form, const char *refusal) {
                                              form == FORM_LOCKED ? EVP_aes_128_cbc() : NULL,
                                              (const uint8_t *) "word", 4, NULL, NULL));
     long len = BIO_get_mem_data(out, &pem);
-    int r = route_cert_read(pem, (size_t) len, "shop.test", &times, NULL, &why);
+    int r = route_cert_validate_and_normalize(pem, (size_t) len, "shop.test", &times, NULL, &why);
     assert_string_equal(why.text, refusal);
     assert_int_equal(r < 0, *refusal != 0);
     BIO_free(out);
@@ -123,7 +123,9 @@ static void expect_refusal(BIO *in, const char *refusal) {
     struct err why = {0};
     char *pem = NULL;
     long len = BIO_get_mem_data(in, &pem);
-    assert_int_equal(route_cert_read(pem, (size_t) len, "shop.test", &times, NULL, &why), -EINVAL);
+    assert_int_equal(
+        route_cert_validate_and_normalize(pem, (size_t) len, "shop.test", &times, NULL, &why),
+        -EINVAL);
     assert_string_equal(why.text, refusal);
     BIO_free(in);
 }

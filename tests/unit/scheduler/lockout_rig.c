@@ -28,7 +28,7 @@ int renew(struct members *w, const struct who *p, char *name, struct who *ret) {
     const Orlop__RenewAnswer *m = NULL;
     struct err err;
     assert_int_equal(cert_new_key(&ret->key, &err), 0);
-    assert_int_equal(cert_request(ret->key, &q.request, &err), 0);
+    assert_int_equal(cert_create_csr(ret->key, &q.request, &err), 0);
     if (name) q.name = name;
     int r = members_ask(w, c, ORLOP__METHOD__RENEW, &q.base, &orlop__renew_answer__descriptor, &m,
                         &err);
@@ -39,7 +39,7 @@ int renew(struct members *w, const struct who *p, char *name, struct who *ret) {
         ret->cert = m->cert;
         ret->cas = m->cas;
     } else {
-        cert_forget_key(ret->key);
+        cert_wipe_and_free_key(ret->key);
         ret->key = NULL;
     }
     return r;

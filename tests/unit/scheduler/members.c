@@ -102,7 +102,7 @@ struct token members_token(struct members *w, char *role) {
     bool of_tenant = str_starts(role, "tenant");
     Orlop__RequestId id;
     Orlop__TokenCreateRequest q = ORLOP__TOKEN_CREATE_REQUEST__INIT;
-    assert_int_equal(token_new(&t, &err), 0);
+    assert_int_equal(token_generate_secret(&t, &err), 0);
     token_hash(t.secret, hash);
     if (of_tenant) make_tenant(w);
     client_request_id(w->root, &id);
@@ -119,7 +119,7 @@ int members_try_join(struct members *w, struct token *t, const char *key, char *
     struct identity *pinned;
     struct client *c;
     Orlop__JoinRequest j = ORLOP__JOIN_REQUEST__INIT;
-    assert_int_equal(cert_request(key, &j.request, err), 0);
+    assert_int_equal(cert_create_csr(key, &j.request, err), 0);
     assert_int_equal(identity_new_pinned(w->cluster->pin.data, &pinned, err), 0);
     assert_int_equal(client_dial(members_url, pinned, MEMBERS_PATIENCE_MS, &c, err), 0);
     identity_free(pinned);
@@ -148,7 +148,7 @@ struct who members_join(struct members *w, char *role, char *name) {
 }
 
 void members_forget(struct who *p, bool forged) {
-    cert_forget_key(p->key);
+    cert_wipe_and_free_key(p->key);
     if (forged) mem_free(p->cert);
 }
 

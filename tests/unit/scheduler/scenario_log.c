@@ -108,7 +108,7 @@ static int admit(const struct state *s, const Orlop__Entry *e, struct err *why) 
     char buf[TENANT_NAME_MAX];
     const char *tenant = apply_tenant_of(e, buf);
     if (*tenant && !state_tenant(s, tenant)) return err_say(why, -1, "no tenant %s", tenant);
-    int r = app ? tenants_isolate(s, app, why) : 0;
+    int r = app ? tenants_enforce_isolation(s, app, why) : 0;
     return r < 0 ? r : apply_admits(s, e->what_case, &e->app_apply->base, why);
 }
 

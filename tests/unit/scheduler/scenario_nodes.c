@@ -147,7 +147,7 @@ void scenario__rebalance(struct scenario *sc, bool dry_run) {
     arena_init(&a, 1 << 20);
     scenario__request_id(sc, &id);
     r.request = &id;
-    ensure(rebalance_find(&sc->s, &a, &r.moves, &r.n_moves) == 0);
+    ensure(rebalance_find_moves(&sc->s, &a, &r.moves, &r.n_moves) == 0);
     for (size_t i = 0; dry_run && i < r.n_moves; i++)
         buf_printf(sc->out, "  %s from %s to %s\n", r.moves[i]->name, r.moves[i]->from,
                    r.moves[i]->to);
@@ -206,7 +206,7 @@ static void show_part(struct scenario *sc, const struct view_part *part) {
     for (size_t i = 0; i < w->n_networks; i++) show_network(sc, w->networks[i]);
     for (size_t i = 0; i < w->n_services; i++) {
         Orlop__ViewService whole;
-        ensure(endpoints_apply(NULL, w->services[i], &a, &whole) == 0);
+        ensure(endpoints_apply_changes(NULL, w->services[i], &a, &whole) == 0);
         show_service(sc, &whole);
     }
     arena_fini(&a);

@@ -99,7 +99,7 @@ static void write_removals(struct buf *b, const struct state *s) {
     /* An undo waits for one-offs that use its volumes, and tells the user to kill them. */
     for (size_t i = 0; map_next(&s->tasks, &i, NULL, &value);) {
         const struct task *t = value;
-        swap = snaps_swap(s, t->service->app->name);
+        swap = snaps_find_app_swap(s, t->service->app->name);
         if (swap && swap->back && !snaps_swap_is_over(swap) && t->service->oneoff &&
             t->status.state == ORLOP__TASK_STATE__RUNNING)
             buf_printf(b, "$ say %s failed exit=137 gone\n", t->id);

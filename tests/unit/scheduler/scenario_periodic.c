@@ -109,7 +109,7 @@ static void tell(struct scenario *sc, const struct service *svc) {
 static void show_accepted(struct scenario *sc, const struct app *a) {
     static const char *const causes[] = {"deployment", "rollback",           "restore",
                                          "revert",     "revert of settings", "staged release"};
-    struct spec *p = accepted_release(a);
+    struct spec *p = accepted_pin_combined_spec(a);
     void *value;
     ensure(p);
     buf_printf(sc->out, "  after a %s:", causes[a->spec->cause]);
@@ -138,7 +138,7 @@ static void show_settings(struct scenario *sc, const char *title, const Orlop__A
 
 static void show_releases(struct scenario *sc, const struct app *a) {
     const struct spec *target = app_history_rollback_target(a);
-    struct spec *accepted = accepted_release(a);
+    struct spec *accepted = accepted_pin_combined_spec(a);
     ensure(accepted);
     show_settings(sc, "newest", a->spec->app);
     show_settings(sc, "accepted", accepted->app);

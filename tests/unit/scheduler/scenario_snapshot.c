@@ -32,7 +32,7 @@ static void capture(struct scenario *sc, struct choice *c, char *node,
         p->node = node;
         PB_LIST_ADD(&c->arena, p, nodes, node);
         PB_LIST_ADD(&c->arena, &c->snap, parts, p);
-        buf_printf(sc->out, "  %s: %s\n", node, snap_place_name(q->app, p->place, name));
+        buf_printf(sc->out, "  %s: %s\n", node, snap_describe_place(q->app, p->place, name));
     }
 }
 
@@ -45,7 +45,7 @@ static void take(struct scenario *sc, char **w, size_t n) {
     struct err why = {0};
     struct choice c;
     void *q;
-    if (selection_subject(&sc->s, w[2], n > 3 ? w[3] : "", &a, &service, &slot, &why) < 0) {
+    if (selection_resolve_subject(&sc->s, w[2], n > 3 ? w[3] : "", &a, &service, &slot, &why) < 0) {
         buf_printf(sc->out, "  refused: %s\n", why.text);
         return;
     }
@@ -70,14 +70,14 @@ static void save_task(struct scenario *sc, const struct task *t) {
     struct choice c;
     const char *node;
     void *q;
-    ensure(removed_select(t, &c, &e) == 0);
+    ensure(removed_select_snapshot_data(t, &c, &e) == 0);
     for (size_t i = 0; map_next(&c.nodes, &i, &node, &q);)
         capture(sc, &c, arena_strdup(&c.arena, node), q);
     snprintf(name, sizeof name, "removed-%llu", (unsigned long long) sc->s.applied_idx);
     c.snap.name = name;
     c.snap.id = sc->s.applied_idx;
     c.snap.moment_unix_ms = sc->now_ms;
-    removed_expire(&sc->s, &c.arena, &e, 0);
+    removed_choose_expired_snapshots(&sc->s, &c.arena, &e, 0);
     if (!c.snap.n_parts) e.snap = NULL;
     scenario__apply_one(sc, ORLOP__ENTRY__WHAT_SNAP_ADD, &e);
     selection_fini(&c);
@@ -87,7 +87,7 @@ bool scenario__save_removed(struct scenario *sc) {
     void *value;
     for (size_t i = 0; map_next(&sc->s.unsaved_tasks, &i, NULL, &value);) {
         const struct task *t = value;
-        if (!removed_can_save(t) || removed_awaits_more(t->service->app)) continue;
+        if (!removed_can_save(t) || removed_more_tasks_are_ending(t->service->app)) continue;
         save_task(sc, t);
         return true;
     }
@@ -138,7 +138,7 @@ static void swap_files(struct scenario *sc, char **w, size_t n) {
     for (size_t i = 0; !why.code && i < r.swap->n_fills; i++) {
         Orlop__SwapFill *f = r.swap->fills[i];
         buf_printf(sc->out, "  %s %s %s\n", f->node, fill_verb(f),
-                   snap_place_name(r.swap->app, f->place, name));
+                   snap_describe_place(r.swap->app, f->place, name));
         if (!f->was_here && *f->place->volume) f->tree = tree; /* as a move captures it later */
     }
     for (size_t i = 0; !why.code && i < r.swap->n_notes; i++)
@@ -158,7 +158,7 @@ static void end(struct scenario *sc, char *app, bool undo) {
 }
 
 static void step(struct scenario *sc, char **w, size_t n) {
-    const Orlop__Swap *swap = snaps_swap(&sc->s, w[1]);
+    const Orlop__Swap *swap = snaps_find_app_swap(&sc->s, w[1]);
     Orlop__EntrySwapStep e = ORLOP__ENTRY_SWAP_STEP__INIT;
     if (!swap) return;
     e.app = w[1];

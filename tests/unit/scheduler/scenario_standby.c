@@ -28,7 +28,7 @@ static int record_copy(struct scenario *sc, const struct standby *b, struct err 
     Orlop__Standby row = ORLOP__STANDBY__INIT;
     Orlop__EntryStandby e = ORLOP__ENTRY_STANDBY__INIT;
     const struct node *n = b->node ? b->node : standby_choose_node(b, why);
-    if (!n || standby_check_source(b, why) < 0) return -1;
+    if (!n || standby_check_primary_volumes(b, why) < 0) return -1;
     for (size_t i = 0; i < b->n_volumes; i++) {
         Orlop__SnapPart *p = pb_list_new(&a, &orlop__snap_part__descriptor);
         ensure(p && (p->place = pb_list_new(&a, &orlop__snap_place__descriptor)));
@@ -63,7 +63,7 @@ static int fail_over(struct scenario *sc, const struct standby *b, char **w, siz
                                         .age_known = n > 5,
                                         .age_ms = n > 5 ? strtoll(w[5], NULL, 10) : 0};
     const bool automatic = str_eq(w[3], "auto");
-    int r = automatic ? failover_plan_due(&a, b, &facts, &begin, why)
+    int r = automatic ? failover_plan_if_due(&a, b, &facts, &begin, why)
                       : failover_plan(&a, b, &facts, &plan, &begin, why);
     if (r < 0) return r;
     if (automatic && !r) return err_say(why, -1, "not due");

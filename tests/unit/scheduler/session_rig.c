@@ -107,10 +107,10 @@ void events_repeat(struct events *e, const struct change *c) {
 void sched_acks_changed(struct sched *s) {
     (void) s;
 }
-void sched__soon(struct sched *s) {
+void sched__wake_loop(struct sched *s) {
     (void) s;
 }
-int store_confirm(struct store *s, void (*cb)(void *ctx, int status), void *ctx) {
+int store_confirm_leadership(struct store *s, void (*cb)(void *ctx, int status), void *ctx) {
     (void) s;
     f.confirmed = cb;
     f.confirmed_ctx = ctx;

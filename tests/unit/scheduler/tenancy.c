@@ -168,7 +168,7 @@ struct task *tenancy_run_task_of(struct fixture *f, struct service *svc, uint32_
     struct task *t;
     if (!n) {
         assert_int_equal(state__add_node(&f->state, "node", &n), 0);
-        assert_int_equal(state__take_inventory(n, NULL), 0);
+        assert_int_equal(state__set_node_inventory(n, NULL), 0);
     }
     n->up = true;
     char id[32];
@@ -176,7 +176,7 @@ struct task *tenancy_run_task_of(struct fixture *f, struct service *svc, uint32_
     assert_int_equal(state__add_task(&f->state, svc, id, slot, state_newest_spec(svc), &t), 0);
     t->status.state = ORLOP__TASK_STATE__RUNNING;
     t->want = ORLOP__WANT__WANT_RUN;
-    state__place(t, n, true);
+    state__assign_task_to_node(t, n, true);
     return t;
 }
 
@@ -202,7 +202,7 @@ void tenancy_tell_to_end(struct task *t) {
 void tenancy_end(struct fixture *f, struct task *t) {
     t->status.state = ORLOP__TASK_STATE__SHUTDOWN;
     t->status.gone = true;
-    assert_int_equal(state__release(&f->state, t), 0);
+    assert_int_equal(state__release_task_resources(&f->state, t), 0);
 }
 
 struct err tenancy_down(struct fixture *f, char *app) {

@@ -114,7 +114,7 @@ static void test_a_removed_volume_that_was_made_anew_keeps_its_home(void **state
     struct fixture *f = *state;
     struct shop s;
     open_shop(f, &s);
-    assert_int_equal(state__volume_gone(&f->state, "acme@old", f->state.applied_idx), 0);
+    assert_int_equal(state__add_volume_tombstone(&f->state, "acme@old", f->state.applied_idx), 0);
     s.volume.name = "old";
     assert_int_equal(tenancy_run_once(f, &s, "once").code, 0);
     struct task *t = tenancy_run_task_of(f, state_service(&f->state, "acme@shop", "once"), 1);

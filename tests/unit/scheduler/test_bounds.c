@@ -159,11 +159,11 @@ static void test_a_tenant_pushes_out_no_volumes_of_others(void **unused) {
     char name[32];
     (void) unused;
     state.rules = RULES_NEWEST;
-    assert_int_equal(locality_remember(&state, "data", "n1", 0), 0);
-    assert_int_equal(locality_remember(&state, "umbra@data", "n1", 0), 0);
+    assert_int_equal(locality_record_volume_node(&state, "data", "n1", 0), 0);
+    assert_int_equal(locality_record_volume_node(&state, "umbra@data", "n1", 0), 0);
     for (int i = 0; i < PART + 10; i++) {
         snprintf(name, sizeof name, "acme@v%d", i);
-        assert_int_equal(locality_remember(&state, name, "n1", 0), 0);
+        assert_int_equal(locality_record_volume_node(&state, name, "n1", 0), 0);
     }
     assert_int_equal(map_len(&state.homes), PART + 2);
     assert_non_null(locality_node(&state, "data"));
@@ -294,7 +294,7 @@ static void test_a_snapshot_pushes_out_no_volumes(void **unused) {
     (void) unused;
     for (int i = 0; i < VOLUMES; i++) {
         snprintf(name, sizeof name, "acme@v%d", i);
-        assert_int_equal(locality_remember(&state, name, "n1", 0), 0);
+        assert_int_equal(locality_record_volume_node(&state, name, "n1", 0), 0);
     }
     state.rules = RULES_NEWEST;
     assert_int_equal(state_encode(&state, &data, &len), 0);

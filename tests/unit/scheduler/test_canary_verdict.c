@@ -64,7 +64,7 @@ static void test_an_unreachable_canary_is_reverted_at_the_end(void **state) {
 static bool missed_share(uint64_t new_requests, uint64_t old_requests) {
     char reason[VERDICT_REASON_MAX];
     const Orlop__CanaryCounts c = {.new_requests = new_requests, .old_requests = old_requests};
-    return verdict_missed_share(&c, 10, reason);
+    return verdict_got_too_few_requests(&c, 10, reason);
 }
 
 static void test_a_canary_must_get_its_share(void **state) {
@@ -80,12 +80,12 @@ static void test_limits_without_an_old_revision(void **state) {
     char reason[VERDICT_REASON_MAX];
     Orlop__CanaryCounts c = {.new_requests = 100, .new_errors = 10};
     (void) state;
-    assert_int_equal(verdict_decide_alone(&c, true, reason), VERDICT_PROMOTE);
+    assert_int_equal(verdict_decide_without_baseline(&c, true, reason), VERDICT_PROMOTE);
     c.new_errors = 11;
-    assert_int_equal(verdict_decide_alone(&c, false, reason), VERDICT_WAIT);
-    assert_int_equal(verdict_decide_alone(&c, true, reason), VERDICT_REVERT);
+    assert_int_equal(verdict_decide_without_baseline(&c, false, reason), VERDICT_WAIT);
+    assert_int_equal(verdict_decide_without_baseline(&c, true, reason), VERDICT_REVERT);
     c.new_errors = 51;
-    assert_int_equal(verdict_decide_alone(&c, false, reason), VERDICT_REVERT);
+    assert_int_equal(verdict_decide_without_baseline(&c, false, reason), VERDICT_REVERT);
 }
 
 /* How many of 1000 releases are reverted within SECONDS, at ten requests a second and a share of 10%. */

@@ -125,7 +125,8 @@ static void test_pasted_pem_reads_like_the_original(void **state) {
             else if (round % 3 || !str_starts(at, "\n-----BEGIN"))
                 buf_puts(&in, line_ends[(size_t) rand_r(&seed) % array_len(line_ends)]);
         }
-        assert_int_equal(route_cert_read(in.data, in.len, "a.test", &times, &out, NULL), 0);
+        assert_int_equal(
+            route_cert_validate_and_normalize(in.data, in.len, "a.test", &times, &out, NULL), 0);
         assert_string_equal(out.data, original);
         assert_int_equal(route_cert_check_chain(in.data, in.len, times.from_s, true, NULL), 1);
     }
@@ -139,7 +140,7 @@ static void test_the_identifier_keeps_the_serial_numbers_leading_zero(void **sta
     struct pem pem = issue("a.test", "ca", -1, 9, NID_authority_key_identifier,
                            "DER:3016801469885B6B87464041E1B37B847BA0AE2CDE01C8D4");
     (void) state;
-    route_cert_id(pem.text, strlen(pem.text), id);
+    route_cert_acme_renewal_id(pem.text, strlen(pem.text), id);
     assert_string_equal(id, "aYhba4dGQEHhs3uEe6CuLN4ByNQ.AIdlQyE");
 }
 
@@ -147,7 +148,7 @@ static int64_t pick(const Orlop__EntryCertificate *c, int64_t start_s, int64_t e
     static struct acme_result result;
     result.window_start_s = start_s;
     result.window_end_s = end_s;
-    return renewal_info_pick(c, &result);
+    return renewal_info_pick_renewal_time(c, &result);
 }
 
 static void test_the_renewal_time_is_in_the_window_and_before_expiry(void **state) {
@@ -207,6 +208,6 @@ int main(void) {
     };
     if (cert_new_key(&key, NULL) < 0) return 1;
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
-    cert_forget_key(key);
+    cert_wipe_and_free_key(key);
     return failed;
 }

@@ -111,7 +111,7 @@ static int tear_down(void **state) {
         end_scheduler(w, i, SIGKILL);
     }
     mem_free(w->ca);
-    cert_forget_key(w->ca_key);
+    cert_wipe_and_free_key(w->ca_key);
     return fd_remove_tree(AT_FDCWD, w->dir);
 }
 
@@ -122,7 +122,7 @@ static void give_key(struct world *w, const char *dir) {
     uint8_t key[SEAL_KEY_LEN];
     snprintf(first, sizeof first, "%s/cluster", w->s[1].state);
     assert_int_equal(seal_new(first, &s, NULL), 0);
-    assert_int_equal(seal_key(s, key, NULL), 0);
+    assert_int_equal(seal_get_or_create_key(s, key, NULL), 0);
     assert_int_equal(seal_save_key(dir, key, NULL), 0);
     seal_free(s);
 }
@@ -137,11 +137,11 @@ static void give_identity(struct world *w, int i) {
         .role = ROLE_SCHEDULER, .name = w->s[i].name, .now_s = now, .days = 1};
     snprintf(dir, sizeof dir, "%s/cluster", w->s[i].state);
     assert_int_equal(cert_new_key(&key, &err), 0);
-    assert_int_equal(cert_request(key, &request, &err), 0);
+    assert_int_equal(cert_create_csr(key, &request, &err), 0);
     assert_int_equal(cert_issue(w->ca, w->ca_key, request, &grant, &cert, &err), 0);
     if (identity_save(dir, w->ca, cert, key, &err) < 0) fail_msg("%s", err.text);
     give_key(w, dir);
-    cert_forget_key(key);
+    cert_wipe_and_free_key(key);
     mem_free(request);
     mem_free(cert);
     Orlop__Members m = ORLOP__MEMBERS__INIT;

@@ -38,9 +38,10 @@ static void test_a_copy_goes_where_what_runs_from_it_can_go(void **state) {
     inventory[3].arch = arm64;
     for (unsigned refused = 0; refused < REFUSALS; refused++)
         assert_ptr_equal(
-            image_copies_choose(&s, "sha256:1", &nodes[0], refused, is_there, names[4]), &nodes[5]);
+            image_copies_choose_node(&s, "sha256:1", &nodes[0], refused, is_there, names[4]),
+            &nodes[5]);
     nodes[5].up = false;
-    assert_null(image_copies_choose(&s, "sha256:1", &nodes[0], 0, is_there, names[4]));
+    assert_null(image_copies_choose_node(&s, "sha256:1", &nodes[0], 0, is_there, names[4]));
     map_fini(&s.nodes);
 }
 
@@ -59,7 +60,8 @@ static void test_after_refusals_all_nodes_are_asked(void **state) {
     }
     for (unsigned refused = 0; refused < REFUSALS; refused++)
         asked |=
-            1u << (image_copies_choose(&s, "sha256:1", &nodes[0], refused, is_there, none) - nodes);
+            1u << (image_copies_choose_node(&s, "sha256:1", &nodes[0], refused, is_there, none) -
+                   nodes);
     assert_int_equal(asked, (1u << NODES) - 2);
     map_fini(&s.nodes);
 }
@@ -154,7 +156,7 @@ static void test_who_does_not_answer_gives_up_its_place(void **state) {
     struct service svc = {0};
     list_init(&svc.tasks);
     f.ops->closed(f.ctx, NULL, &(struct err){.code = -ENOSYS, .text = "no method 620"});
-    assert_true(image_copies_lack(&c, &svc, digest, text));
+    assert_true(image_copies_warn_if_single(&c, &svc, digest, text));
     assert_non_null(strstr(text, "silent must be upgraded to store a copy"));
     assert_int_equal(open_after(&c, IMAGE_COPIES_RETRY_MS), 1);
 

@@ -72,7 +72,7 @@ static void test_a_digest_beside_a_volume_gives_no_image(void **state) {
     e.what_case = ORLOP__ENTRY__WHAT_APP_APPLY;
     e.app_apply = &r;
     assert_int_equal(tenancy_apply_one(f, &e).code, 0);
-    assert_int_equal(images_of_app(state_app(&f->state, "acme@shop"), &images), 0);
+    assert_int_equal(images_collect_app_digests(state_app(&f->state, "acme@shop"), &images), 0);
     assert_null(map_get(&images, s.mount.image_digest));
     map_fini(&images);
 }
@@ -274,7 +274,7 @@ static void test_a_port_of_a_node_is_for_who_was_placed_with_it(void **state) {
     struct shop s, other;
     struct node *second;
     assert_int_equal(state__add_node(&f->state, "second", &second), 0);
-    assert_int_equal(state__take_inventory(second, NULL), 0);
+    assert_int_equal(state__set_node_inventory(second, NULL), 0);
     assert_int_equal(tenancy_set(f, tenancy_tenant("other"), true).code, 0);
     tenancy_shop_init(&s, "acme");
     tenancy_shop_init(&other, "other");
@@ -303,7 +303,7 @@ static void test_an_administrator_keeps_a_port_that_a_tenant_has_too(void **stat
     struct shop s, admins;
     struct node *second;
     assert_int_equal(state__add_node(&f->state, "second", &second), 0);
-    assert_int_equal(state__take_inventory(second, NULL), 0);
+    assert_int_equal(state__set_node_inventory(second, NULL), 0);
     tenancy_shop_init(&s, "acme");
     tenancy_shop_init(&admins, "");
     publish_8080(&s, true);
@@ -377,7 +377,7 @@ static void test_a_oneoff_does_not_follow_whose_namespace_it_had(void **state) {
     once.app.n_services = 2;
     struct task *t = run_to_its_end(f, &once);
     assert_int_equal(state__add_node(&f->state, "before", &before), 0);
-    state__place(t, before, false);
+    state__assign_task_to_node(t, before, false);
     tenancy_run_task(f, "acme@shop", 1)->status.attempt = 1;
     assert_true(rule_over(t));
 }
@@ -455,8 +455,8 @@ static int enter(const struct task *own, const struct task *t) {
     struct arena a;
     arena_init(&a, 1 << 20);
     r.task = t->id;
-    int e = socket__app_narrow(own->service->app->state, own->service->app->name, own,
-                               ORLOP__METHOD__EXEC, &r.base, &a, &(struct err){0});
+    int e = socket__app_restrict_request(own->service->app->state, own->service->app->name, own,
+                                         ORLOP__METHOD__EXEC, &r.base, &a, &(struct err){0});
     arena_fini(&a);
     return e;
 }
@@ -592,7 +592,7 @@ static void test_who_does_not_get_ready_holds_up_nobodys_drain(void **state) {
         s.web.update = &all_at_once;
         assert_string_equal(tenancy_up(f, &s).text, "");
         plan_thrice(&f->state, apps[i]);
-        assert_true(predict_report(&f->state, apps[i], f->state.now_ms) > 0);
+        assert_true(predict_task_statuses(&f->state, apps[i], f->state.now_ms) > 0);
     }
     made_node(&f->state, "n2", &inv, NULL, 0);
     state_node(&f->state, "n1")->mode = ORLOP__NODE_MODE__NODE_DRAINING;

@@ -91,7 +91,8 @@ struct node *state_node(const struct state *s, const char *name) {
     return map_get(&s->nodes, name);
 }
 
-bool image_authz_peer(const struct sched *s, const struct bus_conn *c, const char *digest) {
+bool image_authz_peer_may_fetch(const struct sched *s, const struct bus_conn *c,
+                                const char *digest) {
     (void) s;
     assert_ptr_equal(c, &f.asker);
     return !f.unneeded && *digest;

@@ -16,12 +16,12 @@ static void test_members(void **state) {
         "bo:x:1002:1002::/:/\neve:x:1003:7::/:/\nprimary:x:1004:990::/:/\n";
     (void) state;
     assert_int_equal(group_parse_id(group), 990);
-    assert_true(group_parse_member(group, passwd, 1000));
-    assert_true(group_parse_member(group, passwd, 1001));
-    assert_true(group_parse_member(group, passwd, 1004));
-    assert_false(group_parse_member(group, passwd, 1002));
-    assert_false(group_parse_member(group, passwd, 1003));
-    assert_false(group_parse_member(group, passwd, 5));
+    assert_true(group_text_has_member(group, passwd, 1000));
+    assert_true(group_text_has_member(group, passwd, 1001));
+    assert_true(group_text_has_member(group, passwd, 1004));
+    assert_false(group_text_has_member(group, passwd, 1002));
+    assert_false(group_text_has_member(group, passwd, 1003));
+    assert_false(group_text_has_member(group, passwd, 5));
 }
 
 static void test_none(void **state) {
@@ -29,9 +29,9 @@ static void test_none(void **state) {
     assert_int_equal(group_parse_id("root:x:0:\n"), -1);
     assert_int_equal(group_parse_id("orlop:x:"), -1);
     assert_int_equal(group_parse_id("orlop:x::ann"), -1);
-    assert_false(group_parse_member("orlop:x::ann", "ann:x:1000:1000::/:/\n", 1000));
-    assert_false(group_parse_member("orlop:x:990:", ":x:1000:1000::/:/\n", 1000));
-    assert_false(group_parse_member("", "", 1000));
+    assert_false(group_text_has_member("orlop:x::ann", "ann:x:1000:1000::/:/\n", 1000));
+    assert_false(group_text_has_member("orlop:x:990:", ":x:1000:1000::/:/\n", 1000));
+    assert_false(group_text_has_member("", "", 1000));
 }
 
 int main(void) {

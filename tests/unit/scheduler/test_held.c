@@ -99,7 +99,7 @@ char *blocker_of_service(struct blockers *b, const struct service *svc,
     (void) b, (void) svc, (void) st;
     return "";
 }
-char *blocker_of_node(struct blockers *b, const struct task *t) {
+char *blocker_of_task_node(struct blockers *b, const struct task *t) {
     (void) b, (void) t;
     return "";
 }

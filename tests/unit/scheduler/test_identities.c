@@ -279,7 +279,7 @@ static void test_api_tokens_do_not_block_join_tokens(void **state) {
     assert_int_equal(add_token_of_kind(f, node), -ENOSPC);
     assert_int_equal(add_token_of_kind(f, api), -ENOSPC);
     state_init(&loaded);
-    assert_int_equal(identities_put(&a, &f->state, &m), 0);
+    assert_int_equal(identities_save_to_snapshot(&a, &f->state, &m), 0);
     assert_int_equal(identities_restore(&loaded, &m, NULL), 0);
     assert_int_equal(map_len(&loaded.identities.tokens), 2 * IDENTITIES_TOKENS_MAX);
     state_fini(&loaded);
@@ -298,14 +298,14 @@ static void test_each_tenant_has_its_own_tokens(void **state) {
     tenant.name = name;
     for (int k = 0; k <= FULL_TENANTS; k++) {
         snprintf(name, sizeof name, "t%d", k);
-        assert_int_equal(tenants_restore(&f->state, &tenant, NULL), 0);
+        assert_int_equal(tenants_validate_and_store(&f->state, &tenant, NULL), 0);
         for (int i = 0; k < FULL_TENANTS && i < IDENTITIES_TOKENS_MAX; i++)
             assert_int_equal(add_token_of_tenant(f, api, name), 0);
         assert_int_equal(add_token_of_tenant(f, api, name), -ENOSPC);
     }
     assert_int_equal(add_token_of_tenant(f, api, ""), 0);
     state_init(&loaded);
-    assert_int_equal(identities_put(&a, &f->state, &m), 0);
+    assert_int_equal(identities_save_to_snapshot(&a, &f->state, &m), 0);
     assert_int_equal(identities_restore(&loaded, &m, NULL), 0);
     assert_int_equal(map_len(&loaded.identities.tokens), IDENTITIES_TENANT_TOKENS_MAX + 1);
     state_fini(&loaded);
@@ -343,11 +343,11 @@ static void test_who_has_left_is_remembered_until_the_certificates_end(void **st
     assert_int_equal(leave(f, "beta").code, 0);
     assert_refused(leave(f, "beta"), -ENOENT, "beta has no certificate");
     assert_null(identities_find(&f->state, "beta"));
-    assert_non_null(identities_row(&f->state, "beta"));
+    assert_non_null(identities_find_including_removed(&f->state, "beta"));
     assert_int_equal(join(f, 'x', "gamma", 3, 'c', "CA 1").code, 0);
     f->now_ms += (int64_t) (CERT_DAYS + 2) * 24 * HOUR_MS;
     assert_int_equal(leave(f, "gamma").code, 0);
-    assert_null(identities_row(&f->state, "beta"));
+    assert_null(identities_find_including_removed(&f->state, "beta"));
     assert_string_equal(f->events, "+alpha+beta-beta+gamma-gamma");
 }
 
@@ -371,11 +371,11 @@ static void test_first_scheduler_is_one_that_has_not_left(void **state) {
     assert_int_equal(join(f, 'x', "beta", 2, 'b', "CA 1").code, 0);
     assert_int_equal(join(f, 'y', "gamma", 3, 'c', "CA 1").code, 0);
     assert_int_equal(join(f, 'y', "delta", 4, 'd', "CA 1").code, 0);
-    assert_string_equal(identities_scheduler(&f->state)->name, "alpha");
+    assert_string_equal(identities_first_scheduler(&f->state)->name, "alpha");
     assert_int_equal(leave(f, "alpha").code, 0);
-    assert_string_equal(identities_scheduler(&f->state)->name, "gamma");
+    assert_string_equal(identities_first_scheduler(&f->state)->name, "gamma");
     assert_int_equal(identities_demote(&f->state, "gamma"), 0);
-    assert_string_equal(identities_scheduler(&f->state)->name, "delta");
+    assert_string_equal(identities_first_scheduler(&f->state)->name, "delta");
 }
 
 static void test_older_ca_goes_when_nobody_needs_it(void **state) {
@@ -498,7 +498,7 @@ static const char *taken_keys(struct fixture *f) {
     uint8_t key[CERT_KEY_LEN];
     size_t n = 0;
     for (const char *c = "abc"; *c; c++)
-        if (!identities_knows_keys(p) || identities_has_key(p, memset(key, *c, sizeof key)))
+        if (!identities_has_recorded_keys(p) || identities_has_key(p, memset(key, *c, sizeof key)))
             text[n++] = *c;
     text[n] = 0;
     return text;
@@ -528,7 +528,7 @@ static void test_key_that_is_kept_is_changed_by_nothing(void **state) {
     assert_int_equal(apply_one(f, &e).code, 0);
     assert_string_equal(taken_keys(f), "a");
 
-    assert_int_equal(identities_vacate(&f->state), 0);
+    assert_int_equal(identities_unpin_scheduler_key(&f->state), 0);
     assert_int_equal(give_key(f, "alpha", 1, 'a', 'b').code, 0);
     assert_string_equal(taken_keys(f), "");
     fix_key(f, "alpha", 'c');
@@ -539,7 +539,7 @@ static const char *role_of(struct fixture *f, const char *name) {
     struct node *n = state_node(&f->state, name);
     if (!n) {
         assert_int_equal(state__add_node(&f->state, name, &n), 0);
-        assert_int_equal(state__take_inventory(n, NULL), 0);
+        assert_int_equal(state__set_node_inventory(n, NULL), 0);
     }
     bool manager = rule_meets(n, "node.role == manager");
     assert_int_equal(rule_meets(n, "node.role != manager"), !manager);
@@ -583,7 +583,7 @@ static void test_snapshot_has_all_of_it(void **state) {
     assert_int_equal(n, m);
     assert_memory_equal(one, two, n);
     assert_string_equal(identities_ca(&copy)->name, "CA 2");
-    assert_true(identities_row(&copy, "ada@desk")->removed_unix_ms > 0);
+    assert_true(identities_find_including_removed(&copy, "ada@desk")->removed_unix_ms > 0);
     mem_free(one);
     mem_free(two);
     state_fini(&copy);
@@ -598,10 +598,11 @@ static void test_certificate_is_of_today_in_a_quiet_cluster(void **state) {
     char *key, *ca, *request, *cert;
     assert_int_equal(cert_new_key(&key, &err), 0);
     assert_int_equal(cert_new_ca(key, &ca, &err), 0);
-    assert_int_equal(cert_request(key, &request, &err), 0);
+    assert_int_equal(cert_create_csr(key, &request, &err), 0);
     assert_int_equal(put_ca(f, "CA 1", ca, key, "").code, 0);
     assert_int_equal(join(f, 0, "alpha", 1, 'a', "CA 1").code, 0);
-    if (sign_issue(&f->state, identities_find(&f->state, "alpha"), request, &cert, &err) < 0)
+    if (sign_issue_certificate(&f->state, identities_find(&f->state, "alpha"), request, &cert,
+                               &err) < 0)
         fail_msg("%s", err.text);
     assert_int_equal(cert_inspect(cert, &got, &err), 0);
     assert_string_equal(got.name, "alpha");
@@ -609,7 +610,7 @@ static void test_certificate_is_of_today_in_a_quiet_cluster(void **state) {
     mem_free(cert);
     mem_free(request);
     mem_free(ca);
-    cert_forget_key(key);
+    cert_wipe_and_free_key(key);
 }
 
 /* N members of TENANT, as in a snapshot; their names begin with LETTER. */
@@ -638,15 +639,15 @@ static void test_members_of_a_tenant_leave_room_to_others(void **state) {
     struct fixture *f = *state;
     struct err why = {0};
     fill(f, "acme", 'a', IDENTITIES_MAX / 8 - 1);
-    assert_int_equal(identities_have_room(&f->state, "acme", &why), 0);
+    assert_int_equal(identities_check_member_limit(&f->state, "acme", &why), 0);
     fill(f, "acme", 'a', IDENTITIES_MAX / 8);
-    assert_int_equal(identities_have_room(&f->state, "acme", &why), -EDQUOT);
-    assert_int_equal(identities_have_room(&f->state, "globex", &why), 0);
+    assert_int_equal(identities_check_member_limit(&f->state, "acme", &why), -EDQUOT);
+    assert_int_equal(identities_check_member_limit(&f->state, "globex", &why), 0);
     fill(f, "many", 'b', IDENTITIES_MAX / 8 * 5);
-    assert_int_equal(identities_have_room(&f->state, "globex", &why), -ENOSPC);
-    assert_int_equal(identities_have_room(&f->state, "", &why), 0);
+    assert_int_equal(identities_check_member_limit(&f->state, "globex", &why), -ENOSPC);
+    assert_int_equal(identities_check_member_limit(&f->state, "", &why), 0);
     fill(f, "", 'c', IDENTITIES_MAX / 4 - 1);
-    assert_int_equal(identities_have_room(&f->state, "", &why), -ENOSPC);
+    assert_int_equal(identities_check_member_limit(&f->state, "", &why), -ENOSPC);
     assert_int_equal(join(f, 0, "c1", 2, 'k', "").code, 0); /* another certificate for who is in */
 }
 

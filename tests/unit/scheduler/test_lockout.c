@@ -75,7 +75,7 @@ static struct who forge(const struct who *p, const Orlop__StoredCa *ca) {
                                .now_s = clock_unix_ms() / 1000,
                                .days = CERT_DAYS};
     assert_int_equal(cert_new_key(&ret.key, &err), 0);
-    assert_int_equal(cert_request(ret.key, &request, &err), 0);
+    assert_int_equal(cert_create_csr(ret.key, &request, &err), 0);
     assert_int_equal(cert_issue(ca->cert, ca->key, request, &grant, &ret.cert, &err), 0);
     mem_free(request);
     return ret;
@@ -198,7 +198,7 @@ static int renew_same_key(struct members *w, struct who *p) {
     struct client *c = members_dial(p);
     const Orlop__RenewAnswer *m = NULL;
     struct err err;
-    assert_int_equal(cert_request(p->key, &q.request, &err), 0);
+    assert_int_equal(cert_create_csr(p->key, &q.request, &err), 0);
     q.keeps_key = true;
     int r = members_ask(w, c, ORLOP__METHOD__RENEW, &q.base, &orlop__renew_answer__descriptor, &m,
                         &err);
@@ -309,7 +309,7 @@ static void test_log_gets_another_key_with_the_ca(void **state) {
 
     auto_free char *dir = mem_printf("%s/cluster", w->state);
     assert_int_equal(seal_save_key(dir, before, NULL), 0);
-    assert_int_equal(seal_save_others(dir, before, 0, NULL), 0);
+    assert_int_equal(seal_save_other_keys(dir, before, 0, NULL), 0);
     members_run(w);
     assert_int_equal(waitpid(w->pid, &status, 0), w->pid);
     w->pid = 0;

@@ -293,7 +293,7 @@ static void hear(struct hearer *h, const struct state *s, const struct node *n,
         if (!d->wanted->n_services) continue;
         const Orlop__ViewService *now = d->wanted->services[0], old = h->has;
         if (n->inventory->rules < RULES_ENDPOINT_CHANGES) assert_false(now->endpoint_changes.len);
-        assert_int_equal(endpoints_apply(&old, now, &h->arena, &h->has), 0);
+        assert_int_equal(endpoints_apply_changes(&old, now, &h->arena, &h->has), 0);
     }
     view_free_parts(&parts);
     h->idx = s->applied_idx;
@@ -302,7 +302,7 @@ static void hear(struct hearer *h, const struct state *s, const struct node *n,
 static void expect_all_endpoints(const struct hearer *h, const struct state *s,
                                  const struct node *n) {
     const struct service *svc = state_service(s, "a", "web");
-    const struct serving v = serving_of(svc, n);
+    const struct serving v = serving_summarize_service(svc, n);
     size_t count = 0;
     list_each (it, &svc->tasks) {
         Orlop__Endpoint e;

@@ -57,7 +57,7 @@ static bool takes_a_tenant(const struct method *m) {
     ProtobufCMessage *req = arena_alloc(&a, m->request->sizeof_message);
     assert_non_null(req);
     protobuf_c_message_init(m->request, req);
-    int r = scope_fill("acme", req, &a, NULL);
+    int r = scope_apply_tenant("acme", req, &a, NULL);
     arena_fini(&a);
     return r == 0;
 }

@@ -34,13 +34,13 @@ static void test_a_node_needs_what_runs_there(void **state) {
         list_add_tail(&tasks[i].node->tasks, &tasks[i].node_link);
         assert_int_equal(map_set(&s.state.nodes, tasks[i].node->name, tasks[i].node), 0);
     }
-    assert_true(image_authz_node(&s, "a", mine));
-    assert_true(image_authz_node(&s, "a", volume));
-    assert_false(image_authz_node(&s, "a", theirs));
-    assert_false(image_authz_node(&s, "a", ""));
-    assert_false(image_authz_node(&s, "b", mine));
-    assert_true(image_authz_node(&s, "b", theirs));
-    assert_false(image_authz_node(&s, "c", theirs));
+    assert_true(image_authz_node_may_fetch(&s, "a", mine));
+    assert_true(image_authz_node_may_fetch(&s, "a", volume));
+    assert_false(image_authz_node_may_fetch(&s, "a", theirs));
+    assert_false(image_authz_node_may_fetch(&s, "a", ""));
+    assert_false(image_authz_node_may_fetch(&s, "b", mine));
+    assert_true(image_authz_node_may_fetch(&s, "b", theirs));
+    assert_false(image_authz_node_may_fetch(&s, "c", theirs));
     map_fini(&s.state.nodes);
 }
 

@@ -93,7 +93,7 @@ static bool call_next(void *ctx, struct node_call **handle) {
 }
 
 static bool fill(void) {
-    return node_calls_fill(f.calls, WIDTH, call_next, NULL);
+    return node_calls_start_in_free_slots(f.calls, WIDTH, call_next, NULL);
 }
 
 static int setup(void **state) {

@@ -50,7 +50,7 @@ static struct path_end hello(const char *node, uint32_t source) {
     e.node = arena_strdup(&a, node);
     e.store = (ProtobufCBinaryData){16, key};
     e.inventory = &inv;
-    assert_int_equal(nat_complete(&sched.state, node, source, &a, &inv), 0);
+    assert_int_equal(nat_detect_public_address(&sched.state, node, source, &a, &inv), 0);
     assert_int_equal(apply__node_register(&sched.state, &e, NULL), 0);
     return path_end_of_inventory(node, &inv);
 }
@@ -112,10 +112,10 @@ static void test_a_slow_or_down_peer_is_no_path_fault(void **state) {
     h.n_path_faults = 1;
     fault.kind = ORLOP__PATH_FAULT__KIND__NO_RESPONSE;
     fault.number = UINT32_MAX;
-    path_faults_note(&agent[0], &h);
+    path_faults_record(&agent[0], &h);
     assert_int_equal(path_faults_of(&agents, n[0], out), 0);
     fault.number = n[1]->number;
-    path_faults_note(&agent[0], &h);
+    path_faults_record(&agent[0], &h);
     assert_int_equal(path_faults_of(&agents, n[0], out), 1);
 
     n[1]->up = false;
@@ -130,7 +130,7 @@ static void test_a_slow_or_down_peer_is_no_path_fault(void **state) {
 
     fault.kind = ORLOP__PATH_FAULT__KIND__ONE_WAY;
     fault.number = n[0]->number;
-    path_faults_note(&agent[1], &h);
+    path_faults_record(&agent[1], &h);
     assert_int_equal(path_faults_of(&agents, n[0], out), 0);
     assert_int_equal(path_faults_of(&agents, n[1], out), 1);
     map_fini(&agents.by_node);

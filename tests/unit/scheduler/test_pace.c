@@ -104,25 +104,25 @@ void bus_relay(struct bus_stream *a, struct bus_stream *b) {
     (void) b;
     a->relayed++;
 }
-void store_get_view(struct store *s, struct store_view *ret) {
+void store_get_membership_status(struct store *s, struct store_view *ret) {
     (void) s;
     *ret = (struct store_view){.self = 1, .leader = 2};
 }
-int store_transfer(struct store *s, void (*cb)(void *ctx), void *ctx) {
+int store_transfer_leadership(struct store *s, void (*cb)(void *ctx), void *ctx) {
     (void) s, (void) cb, (void) ctx;
     return 0;
 }
 bool cluster_lacks_quorum(const struct store_view *v) {
     return !v->leader;
 }
-struct bus_conn *peers_conn(const struct cluster *c, uint64_t id) {
+struct bus_conn *peers_request_conn(const struct cluster *c, uint64_t id) {
     (void) c, (void) id;
     return &leader;
 }
 bool peers_checks_callers(const struct cluster *c, uint64_t id) {
     return c && id;
 }
-bool join_is_invited(struct sched *s, const uint8_t *body, size_t len) {
+bool join_has_valid_cluster_token(struct sched *s, const uint8_t *body, size_t len) {
     return s && body && len;
 }
 
@@ -137,7 +137,7 @@ static int passed_on(uint32_t method, bool by_worker) {
     struct bus_stream stream = {.conn.peer = {.uid = (uid_t) -1, .bears = by_worker}};
     s.store = (void *) &s;
     c = (struct cluster){.sched = &s};
-    for (int i = 0; i < ASKED; i++) cluster_forward(&c, &stream, method, NULL, 0);
+    for (int i = 0; i < ASKED; i++) cluster_forward_to_leader(&c, &stream, method, NULL, 0);
     cert_limit_fini(&c.strangers);
     return stream.relayed;
 }
@@ -163,8 +163,8 @@ static void test_a_viewer_leaves_others_their_way_to_the_leader(void **state) {
     s.store = (void *) &s;
     for (size_t len = 1; len <= BUS_FRAME_MAX; len *= 2)
         for (int i = 0; i < 2; i++)
-            cluster_forward(&c, &viewer, ORLOP__METHOD__APP_LIST, NULL, len);
-    cluster_forward(&c, &tenant, ORLOP__METHOD__APP_APPLY, NULL, BUS_FRAME_MAX);
+            cluster_forward_to_leader(&c, &viewer, ORLOP__METHOD__APP_LIST, NULL, len);
+    cluster_forward_to_leader(&c, &tenant, ORLOP__METHOD__APP_APPLY, NULL, BUS_FRAME_MAX);
     leader.queued = 0;
     assert_true(viewer.relayed > 0);
     assert_int_equal(tenant.relayed, 1);

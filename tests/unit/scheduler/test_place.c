@@ -167,7 +167,7 @@ static void pick_wildly(const struct state *s) {
         }
         if (n && chance(8)) {
             struct given *g = &given[below(n)];
-            assert_int_equal(loads_take(&loads, g->node, g->svc, g->def), 0);
+            assert_int_equal(loads_subtract(&loads, g->node, g->svc, g->def), 0);
             *g = given[--n];
         }
     }

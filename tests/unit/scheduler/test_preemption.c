@@ -141,7 +141,7 @@ static void test_the_index_survives_a_lack_of_memory(void **state) {
                                 .loads = &loads};
         const struct node *n;
         derived_invalidate(&f->state);
-        derived_forget_mates(svc);
+        derived_drop_replica_counts(svc);
         mem_fail_after(nth);
         r = fit_pick(&p, &n);
         mem_fail_after(0);

@@ -93,7 +93,7 @@ static const char *after(const char *commands) {
     scenario__lines(&sc, commands);
     struct describe d = {
         .s = &sc.s, .agents = &agents, .acked_idx = UINT64_MAX, .now_ms = sc.now_ms};
-    const struct app_facts facts = problem_list_facts(&d);
+    const struct app_facts facts = problem_list_app_callbacks(&d);
     const struct problem_sink to = collector();
     arena_init(&d.arena, DESCRIBE_BUDGET_BYTES);
     assert_int_equal(problems_derive_app(&to, state_app(&sc.s, "a"), &facts), 0);
@@ -162,7 +162,7 @@ static const char *with_host_subnet(uint32_t subnet, uint32_t prefix_len) {
     lan.prefix_len = prefix_len;
     inventory.reaches = (Orlop__Reach *[]){&lan};
     inventory.n_reaches = 1;
-    assert_int_equal(state__take_inventory(state_node(&sc.s, "n1"), &inventory), 0);
+    assert_int_equal(state__set_node_inventory(state_node(&sc.s, "n1"), &inventory), 0);
     return after("");
 }
 
@@ -194,11 +194,11 @@ static void test_tenant_hints(void **state) {
     static const char hint[] = "`orlop up`, `orlop node ls`, `orlop ps`";
     char text[100];
     (void) state;
-    tenant_hint_add(hint, "", text, sizeof text);
+    tenant_hint_insert_option(hint, "", text, sizeof text);
     assert_string_equal(text, hint);
-    tenant_hint_add(hint, "t", text, sizeof text);
+    tenant_hint_insert_option(hint, "t", text, sizeof text);
     assert_string_equal(text, "`orlop --tenant t up`, `orlop node ls`, `orlop --tenant t ps`");
-    tenant_hint_add(hint, "t", text, 10);
+    tenant_hint_insert_option(hint, "t", text, 10);
     assert_string_equal(text, "`orlop --");
 }
 

@@ -131,9 +131,10 @@ static void test_what_is_to_end_keeps_no_port_from_strangers(void **state) {
     s.app.tenant = "";
     assert_int_equal(tenancy_up(f, &s).code, 0);
     const struct service *web = state_service(&f->state, "shop", "web");
-    assert_int_equal(rule_belongs(old->node, web, rule_wanted(web), 0, NULL), 0);
+    assert_int_equal(rule_check_node_constraints(old->node, web, rule_wanted(web), 0, NULL), 0);
     f->state.rules = RULES_PORTS_OF_OTHERS - 1;
-    assert_int_equal(rule_belongs(old->node, web, rule_wanted(web), 0, NULL), -ENOSPC);
+    assert_int_equal(rule_check_node_constraints(old->node, web, rule_wanted(web), 0, NULL),
+                     -ENOSPC);
 }
 
 static void test_no_port_of_a_range_is_the_machines_own(void **state) {
@@ -191,7 +192,7 @@ static void test_what_is_ending_counts(void **state) {
                         "this would exceed the quota of cpus of tenant acme: 2 of 1; 1 in use, "
                         "including shop-web-1 and 1 more, still being removed");
     struct quota_use u;
-    assert_int_equal(quota_all(&f->state, "acme", &u), 0);
+    assert_int_equal(quota_total_usage(&f->state, "acme", &u), 0);
     assert_int_equal(u.tasks, 2);
     tenancy_end(f, first);
     s.web.replicas = 1;
@@ -302,10 +303,10 @@ static void test_the_largest_of_a_replicas_containers_counts(void **state) {
     tenancy_tell_to_end(tenancy_run_task(f, "acme@shop", 1));
     s.resources.cpu_limit_millis = 100;
     assert_int_equal(tenancy_up(f, &s).code, 0);
-    assert_int_equal(quota_all(&f->state, "acme", &u), 0);
+    assert_int_equal(quota_total_usage(&f->state, "acme", &u), 0);
     assert_int_equal(u.cpu_millis, 500);
     f->state.rules = RULES_LARGEST_COUNTS - 1;
-    assert_int_equal(quota_all(&f->state, "acme", &u), 0);
+    assert_int_equal(quota_total_usage(&f->state, "acme", &u), 0);
     assert_int_equal(u.cpu_millis, 101);
 }
 
@@ -445,11 +446,11 @@ static void test_no_node_prolongs_the_pause_of_an_update(void **state) {
     t->created_ms = 1000;
     t->status.started_unix_ms = 2000;
     t->ready_ms = f->state.now_ms = 3000;
-    assert_int_equal(rule_update_at_ms(t->service), 2050);
+    assert_int_equal(rule_next_update_step_ms(t->service), 2050);
     t->status.started_unix_ms = INT64_MAX;
-    assert_int_equal(rule_update_at_ms(t->service), 3050);
+    assert_int_equal(rule_next_update_step_ms(t->service), 3050);
     t->ready_ms = 0;
-    assert_int_equal(rule_update_at_ms(t->service), 1050);
+    assert_int_equal(rule_next_update_step_ms(t->service), 1050);
 }
 
 static void test_routes_times_replicas_are_limited(void **state) {

@@ -19,7 +19,7 @@
 static void say_size(struct fixture *f, const char *app, size_t bytes) {
     struct spec *p = state_app(&f->state, app)->spec;
     p->bytes = p->sealed_bytes = bytes;
-    quota_bytes_note(state_app(&f->state, app));
+    quota_bytes_add_to_cached_total(state_app(&f->state, app));
 }
 
 /* A snapshot that nobody can read any more would be the end of the cluster. */

@@ -31,11 +31,11 @@ static void test_volumes_count_without_their_app(void **state) {
     assert_int_equal(tenancy_up(f, &s).code, 0);
     struct task *one = tenancy_run_task(f, "acme@shop", 1);
     assert_int_equal(locality_record_task(&f->state, one), 0);
-    assert_int_equal(quota_all(&f->state, "acme", &u), 0);
+    assert_int_equal(quota_total_usage(&f->state, "acme", &u), 0);
     assert_int_equal(u.volumes, 1);
     assert_int_equal(tenancy_down(f, "acme@shop").code, 0);
     tenancy_end(f, one);
-    assert_int_equal(quota_all(&f->state, "acme", &u), 0);
+    assert_int_equal(quota_total_usage(&f->state, "acme", &u), 0);
     assert_int_equal(u.volumes, 1);
 
     tenancy_shop_init(&other, "acme");
@@ -73,10 +73,10 @@ static void test_a_volume_that_is_wanted_again_during_its_removal_counts(void **
     assert_int_equal(tenancy_apply_one(f, &e).code, 0);
     assert_int_equal(tenancy_down(f, "acme@shop").code, 0);
     tenancy_end(f, one);
-    assert_int_equal(quota_all(&f->state, "acme", &u), 0);
+    assert_int_equal(quota_total_usage(&f->state, "acme", &u), 0);
     assert_int_equal(u.volumes, 1);
     assert_int_equal(tenancy_apply_one(f, &e).code, 0);
-    assert_int_equal(quota_all(&f->state, "acme", &u), 0);
+    assert_int_equal(quota_total_usage(&f->state, "acme", &u), 0);
     assert_int_equal(u.volumes, 0);
 }
 
@@ -100,7 +100,7 @@ static void test_disk_is_the_sum_of_limits(void **state) {
     assert_int_equal(a->spec->app->services[0]->resources->root_bytes, gib);
     assert_int_equal(a->spec->app->volumes[0]->size_bytes, gib);
     struct quota_use u;
-    assert_int_equal(quota_all(&f->state, "acme", &u), 0);
+    assert_int_equal(quota_total_usage(&f->state, "acme", &u), 0);
     assert_int_equal(u.disk_bytes, 3 * gib + 2 * logs);
     why = tenancy_scale(f, "acme@shop", 3);
     assert_int_equal(why.code, -EDQUOT);
@@ -121,7 +121,7 @@ static void test_disk_is_the_sum_of_limits(void **state) {
     assert_int_equal(locality_record_task(&f->state, one), 0);
     assert_int_equal(tenancy_down(f, "acme@shop").code, 0);
     tenancy_end(f, one);
-    assert_int_equal(quota_all(&f->state, "acme", &u), 0);
+    assert_int_equal(quota_total_usage(&f->state, "acme", &u), 0);
     assert_int_equal(u.disk_bytes, gib);
     tenancy_call_it(&s, "second", "second_default", "second_data");
     s.volume.size_bytes = 2 * gib;
@@ -138,7 +138,7 @@ static void test_disk_is_the_sum_of_limits(void **state) {
     assert_int_equal(state_encode(&f->state, &bytes, &len), 0);
     why = (struct err){0};
     if (state_decode(&restored, bytes, len, &why) < 0) fail_msg("%s", why.text);
-    assert_int_equal(quota_all(&restored, "acme", &u), 0);
+    assert_int_equal(quota_total_usage(&restored, "acme", &u), 0);
     assert_int_equal(u.disk_bytes, gib);
     mem_free(bytes);
     state_fini(&restored);
@@ -256,7 +256,7 @@ static struct service *open_among_gaps(struct fixture *f, struct shop *s) {
     open_small_disk(f, s);
     f->state.next_node = 8;
     assert_int_equal(state__add_node(&f->state, "node", &n), 0);
-    assert_int_equal(state__take_inventory(n, NULL), 0);
+    assert_int_equal(state__set_node_inventory(n, NULL), 0);
     n->up = true;
     return state_service(&f->state, "acme@shop", "web");
 }
@@ -287,7 +287,7 @@ static void test_a_global_service_keeps_nothing_in_the_slots_of_no_node(void **s
     s.web.mode = ORLOP__SERVICE__MODE__GLOBAL;
     s.web.replicas = 1;
     assert_int_equal(tenancy_up(f, &s).code, 0);
-    assert_int_equal(quota_all(&f->state, "acme", &use), 0);
+    assert_int_equal(quota_total_usage(&f->state, "acme", &use), 0);
     assert_int_equal(use.tasks, 2);
     assert_int_equal(svc->app->n_tasks, 1);
     assert_int_equal(apply__end_task(&f->state, runs, ORLOP__TASK_STATE__SHUTDOWN, false, ""), 0);
@@ -355,7 +355,7 @@ static void use_volume(struct fixture *f, uint32_t slot, const char *node) {
     struct node *was = t->node;
     if (!(t->node = state_node(&f->state, node))) {
         assert_int_equal(state__add_node(&f->state, node, &t->node), 0);
-        assert_int_equal(state__take_inventory(t->node, NULL), 0);
+        assert_int_equal(state__set_node_inventory(t->node, NULL), 0);
     }
     assert_int_equal(locality_record_task(&f->state, t), 0);
     t->node = was;
@@ -364,7 +364,7 @@ static void use_volume(struct fixture *f, uint32_t slot, const char *node) {
 
 static void expect_use(struct fixture *f, uint64_t volumes, uint64_t gib) {
     struct quota_use u;
-    assert_int_equal(quota_all(&f->state, "acme", &u), 0);
+    assert_int_equal(quota_total_usage(&f->state, "acme", &u), 0);
     assert_int_equal(u.volumes, volumes);
     assert_int_equal(u.disk_bytes / GIB, gib);
 }
@@ -531,7 +531,8 @@ static void test_no_volume_is_made_again_beside_another(void **state) {
     s.app.volumes = (Orlop__Volume *[]){&first, &s.volume};
     s.web.mounts = (Orlop__Mount *[]){&at, &s.mount};
     s.app.n_volumes = s.web.n_mounts = 2;
-    assert_int_equal(locality_remember(&f->state, "acme@first", "node", first.size_bytes), 0);
+    assert_int_equal(locality_record_volume_node(&f->state, "acme@first", "node", first.size_bytes),
+                     0);
     assert_int_equal(tenancy_up(f, &s).code, 0);
     assert_int_equal(tenancy_create_task(f, "acme@shop"), 0);
     const struct task *t = state_task_named(&f->state, "acme@shop-web-1");
@@ -542,7 +543,7 @@ static void test_no_volume_is_made_again_beside_another(void **state) {
                         "volume shop_data is on node other; volume first is on node node: "
                         "use `orlop move` to migrate it");
     locality_copy_key("acme@shop_data", "node", key); /* one that is there counts already */
-    assert_int_equal(locality_remember(&f->state, key, "node", 4 * GIB), 0);
+    assert_int_equal(locality_record_volume_node(&f->state, key, "node", 4 * GIB), 0);
     assert_int_equal(rule_may_assign(&f->state, t, n, NULL, 0, NULL), 0);
 }
 
@@ -560,7 +561,8 @@ static void test_a_global_service_goes_back_with_a_copy_on_each_node(void **stat
     s.web.mode = ORLOP__SERVICE__MODE__REPLICATED;
     s.web.replicas = 3;
     assert_int_equal(tenancy_up(f, &s).code, 0);
-    assert_int_equal(quota_check_back(state_service(&f->state, "acme@shop", "web"), NULL), -EDQUOT);
+    assert_int_equal(
+        quota_check_update_rollback(state_service(&f->state, "acme@shop", "web"), NULL), -EDQUOT);
 }
 
 static void test_a_rollback_counts_a_copy_where_there_is_none(void **state) {
@@ -570,8 +572,8 @@ static void test_a_rollback_counts_a_copy_where_there_is_none(void **state) {
     Orlop__Swap w = ORLOP__SWAP__INIT;
     struct shop s;
     limit_disk(f, &s);
-    assert_int_equal(locality_remember(&f->state, "acme@data", "a", 4 * GIB), 0);
-    assert_int_equal(locality_remember(&f->state, "acme@data/b", "b", 4 * GIB), 0);
+    assert_int_equal(locality_record_volume_node(&f->state, "acme@data", "a", 4 * GIB), 0);
+    assert_int_equal(locality_record_volume_node(&f->state, "acme@data/b", "b", 4 * GIB), 0);
     place.volume = "acme@data";
     fill.place = &place;
     fill.tree = "1";

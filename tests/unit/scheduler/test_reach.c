@@ -59,7 +59,7 @@ static const char *block(const char *pairs) {
     SCOPED_ARENA(a, 1 << 20);
     for (size_t i = 0; i < strlen(pairs); i += 3)
         links[n++] = (struct blocked_link){node(pairs[i]), node(pairs[i + 1])};
-    Orlop__BlockedLinks *m = isolation_decide(&sc.s, links, n, &a);
+    Orlop__BlockedLinks *m = isolation_find_isolated_nodes(&sc.s, links, n, &a);
     scenario__apply_one(&sc, ORLOP__ENTRY__WHAT_BLOCKED_LINKS, m);
     buf_reset(&text);
     for (size_t i = 0; i < m->n_nodes; i++)
@@ -93,12 +93,13 @@ static const struct service *web(void) {
 /* The nodes of the live tasks after COMMANDS, oldest task first. In brackets: it gets no requests. */
 static const char *after(const char *commands) {
     scenario__lines(&sc, commands);
-    const struct serving v = serving_of(web(), NULL);
+    const struct serving v = serving_summarize_service(web(), NULL);
     buf_reset(&text);
     list_each (it, &web()->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
         if (rule_lives(t) && t->node)
-            buf_printf(&text, serving_takes(&v, t, 0) ? "%u" : "(%u)", t->node->number);
+            buf_printf(&text, serving_task_gets_requests(&v, t, 0) ? "%u" : "(%u)",
+                       t->node->number);
     }
     return buf_str(&text);
 }
@@ -236,7 +237,7 @@ static void collect_problem(void *ctx, const Orlop__Problem *m, int64_t delay_ms
 
 static const char *problems_of_web(void) {
     struct describe d = {.s = &sc.s, .acked_idx = UINT64_MAX, .now_ms = sc.now_ms};
-    const struct app_facts facts = problem_list_facts(&d);
+    const struct app_facts facts = problem_list_app_callbacks(&d);
     const struct problem_sink to = {.add = collect_problem, .ctx = &text, .now_ms = sc.now_ms};
     buf_reset(&text);
     arena_init(&d.arena, DESCRIBE_BUDGET_BYTES);

@@ -35,7 +35,7 @@ static struct task *add_task(struct service *svc, uint32_t slot) {
 static struct node *add_node(void) {
     struct node *n;
     assert_int_equal(state__add_node(&sched.state, "node", &n), 0);
-    assert_int_equal(state__take_inventory(n, NULL), 0);
+    assert_int_equal(state__set_node_inventory(n, NULL), 0);
     n->up = true;
     return n;
 }
@@ -48,7 +48,7 @@ static int door_for(Orlop__App *app, const char *tenant, bool dry) {
     app->tenant = "";
     dry_run.apply = &apply;
     arena_init(&a, 1 << 20);
-    int r = scope_fill(tenant, dry ? &dry_run.base : &apply.base, &a, NULL);
+    int r = scope_apply_tenant(tenant, dry ? &dry_run.base : &apply.base, &a, NULL);
     arena_fini(&a);
     return r;
 }
@@ -100,7 +100,7 @@ static void test_long_mappings_are_put_in_order_at_once(void **state) {
     old.volume.n_labels = new.volume.n_labels = N;
     r.app = &new.app;
     seen.compared = 0;
-    order_as_before(&r, &old.app);
+    order_lists_like_old_manifest(&r, &old.app);
     assert_in_range(seen.compared, 0, FEW * N);
     for (int i = 0; i < N; i++) assert_ptr_equal(falling[i], &labels[i ^ 1]);
 }
@@ -133,7 +133,7 @@ static void test_a_service_that_many_need_is_looked_at_few_times(void **state) {
     struct task *first = add_task(web, 1);
     first->status.state = ORLOP__TASK_STATE__RUNNING;
     first->status.started_unix_ms = 1;
-    state__place(first, add_node(), true);
+    state__assign_task_to_node(first, add_node(), true);
     for (uint32_t slot = 2; slot <= REPLICAS; slot++) add_task(web, slot);
     for (int i = 1; i < N; i++) add_task(state_service(&sched.state, "deep", names[i]), 1);
     memset(&seen, 0, sizeof seen);
@@ -240,7 +240,7 @@ static void test_who_follows_logs_forgets_tasks_that_are_gone(void **state) {
     struct node *n = add_node();
     for (uint32_t i = 0; i < N; i++) {
         tasks[i] = add_task(state_service(&sched.state, "acme@shop", "web"), i + 1);
-        state__place(tasks[i], n, true);
+        state__assign_task_to_node(tasks[i], n, true);
     }
     q.app = "acme@shop";
     q.follow = true;
@@ -276,9 +276,9 @@ static void test_a_container_that_has_moved_has_one_tail(void **state) {
     struct service *web = state_service(&sched.state, "acme@shop", "web");
     struct task *old = add_task(web, 1), *new = add_task(web, 1);
     assert_int_equal(state__add_node(&sched.state, "other", &other), 0);
-    assert_int_equal(state__take_inventory(other, NULL), 0);
-    state__place(old, add_node(), true);
-    state__place(new, other, true);
+    assert_int_equal(state__set_node_inventory(other, NULL), 0);
+    state__assign_task_to_node(old, add_node(), true);
+    state__assign_task_to_node(new, other, true);
     old->status.state = ORLOP__TASK_STATE__FAILED;
     assert_int_equal(logs_read("web", 1), 2); /* the new one has nothing to say yet */
     new->status.state = ORLOP__TASK_STATE__RUNNING;
@@ -297,7 +297,7 @@ static int copy_into_new(char *app) {
     q.app = app;
     q.task = t->id;
     memset(&seen, 0, sizeof seen);
-    api__copy(&sched, client, &q.base);
+    api__copy_container_files(&sched, client, &q.base);
     return seen.code;
 }
 
@@ -316,7 +316,7 @@ static void test_no_pools_are_set_beside_an_older_scheduler(void **state) {
     start(*state, 2);
     for (uint32_t rules = RULES_FIRST; rules <= RULES_SERVING_STAYS; rules++) {
         sched.state.rules = rules;
-        api__pools(&sched, client, &q.base);
+        api__set_address_pools(&sched, client, &q.base);
         assert_int_equal(seen.code, rules == RULES_FIRST ? -ENOTSUP : -EINVAL);
     }
 }

@@ -124,12 +124,13 @@ static void test_sets_wait_until_those_before_have_left(void **state) {
     begin_sessions(MANY);
     f.set_bytes = PUSH_UNSENT_BYTES / 4;
     f.sched.state.applied_idx++;
-    assert_true(push_serve(f.agents, 0, false) && push_serve(f.agents, 1, false));
+    assert_true(push_send_due_updates(f.agents, 0, false) &&
+                push_send_due_updates(f.agents, 1, false));
     assert_int_equal(count_sets(), 4);
     many[0].conn.queued = 0;
-    assert_true(push_serve(f.agents, 1, false));
+    assert_true(push_send_due_updates(f.agents, 1, false));
     assert_int_equal(count_sets(), 5);
-    assert_true(push_serve(f.agents, 1 + PUSH_UNSENT_MS, false)); /* these do not read */
+    assert_true(push_send_due_updates(f.agents, 1 + PUSH_UNSENT_MS, false)); /* these do not read */
     assert_int_equal(count_sets(), 9);
     end_sessions(MANY);
 }
@@ -140,10 +141,11 @@ static void test_a_long_round_waits_a_moment_for_the_planner(void **state) {
     f.set_bytes = PUSH_SHORT_BYTES + 1;
     f.own = state_node(&f.sched.state, "n7");
     f.sched.state.applied_idx++;
-    assert_true(push_serve(f.agents, 1, true) && push_serve(f.agents, PUSH_PLANS_MS, true));
+    assert_true(push_send_due_updates(f.agents, 1, true) &&
+                push_send_due_updates(f.agents, PUSH_PLANS_MS, true));
     assert_true(count_sets() == 1 && many[7].sets == 1);
-    assert_true(push_serve(f.agents, 1 + PUSH_PLANS_MS, true));
-    assert_false(push_serve(f.agents, 1 + PUSH_PLANS_MS, true));
+    assert_true(push_send_due_updates(f.agents, 1 + PUSH_PLANS_MS, true));
+    assert_false(push_send_due_updates(f.agents, 1 + PUSH_PLANS_MS, true));
     assert_int_equal(count_sets(), MANY);
     end_sessions(MANY);
 }
@@ -153,13 +155,13 @@ static void test_an_entry_and_its_plan_share_one_update(void **state) {
     begin_sessions(1);
     f.own = state_node(&f.sched.state, "n0");
     f.sched.state.applied_idx++;
-    assert_true(push_serve(f.agents, 1, true));
+    assert_true(push_send_due_updates(f.agents, 1, true));
     f.sched.planning = true;
-    assert_true(push_serve(f.agents, 2, true));
+    assert_true(push_send_due_updates(f.agents, 2, true));
     assert_int_equal(many[0].sets, 0);
     f.sched.planning = false;
     f.sched.state.applied_idx++;
-    assert_false(push_serve(f.agents, 2, true)); /* a second plan does not delay it */
+    assert_false(push_send_due_updates(f.agents, 2, true)); /* a second plan does not delay it */
     assert_int_equal(many[0].sets, 1);
     end_sessions(1);
 }
@@ -169,8 +171,8 @@ static void test_a_slow_commit_does_not_block_updates(void **state) {
     begin_sessions(1);
     f.sched.planning = true;
     f.sched.state.applied_idx++;
-    assert_true(push_serve(f.agents, 1, true));
-    assert_false(push_serve(f.agents, 1 + PUSH_COMMIT_MS, true));
+    assert_true(push_send_due_updates(f.agents, 1, true));
+    assert_false(push_send_due_updates(f.agents, 1 + PUSH_COMMIT_MS, true));
     assert_int_equal(many[0].sets, 1);
     end_sessions(1);
 }

@@ -120,20 +120,21 @@ static void test_when_a_certificate_is_due(void **state) {
     const struct state *s = &f->state;
     char turn[TENANT_NAME_MAX] = "";
     assert_int_equal(up_with(f, "", "a", "a.test", false).code, 0);
-    assert_null(ingress_next_due(s, NOW_MS, turn));
+    assert_null(ingress_next_host_to_order(s, NOW_MS, turn));
     assert_int_equal(set_server(f, "http://acme.test", "first"), -EINVAL);
     assert_int_equal(set_server(f, "https://acme.test", "first"), 0);
-    assert_string_equal(ingress_next_due(s, NOW_MS, turn), "a.test");
+    assert_string_equal(ingress_next_host_to_order(s, NOW_MS, turn), "a.test");
     hear(f, "a.test", "");
-    assert_null(ingress_next_due(s, NOW_MS, turn));
-    assert_int_equal(ingress_due_ms(s, "a.test"), NOW_MS + 60 * DAY_S * 1000);
+    assert_null(ingress_next_host_to_order(s, NOW_MS, turn));
+    assert_int_equal(ingress_certificate_due_ms(s, "a.test"), NOW_MS + 60 * DAY_S * 1000);
     hear(f, "a.test", "no");
     hear(f, "a.test", "no");
-    assert_int_equal(ingress_due_ms(s, "a.test"), NOW_MS + 2 * (int64_t) INGRESS_PAUSE_MS);
+    assert_int_equal(ingress_certificate_due_ms(s, "a.test"),
+                     NOW_MS + 2 * (int64_t) INGRESS_PAUSE_MS);
     for (int i = 0; i < 70; i++) hear(f, "a.test", "no");
-    assert_int_equal(ingress_due_ms(s, "a.test"), NOW_MS + INGRESS_PAUSE_MAX_MS);
+    assert_int_equal(ingress_certificate_due_ms(s, "a.test"), NOW_MS + INGRESS_PAUSE_MAX_MS);
     assert_int_equal(set_server(f, "https://other.test", "second"), 0);
-    assert_string_equal(ingress_next_due(s, NOW_MS, turn), "a.test");
+    assert_string_equal(ingress_next_host_to_order(s, NOW_MS, turn), "a.test");
 
     static struct state again;
     auto_free uint8_t *bytes = NULL;
@@ -175,12 +176,12 @@ static void test_tenants_take_turns_with_the_acme_server(void **state) {
     assert_int_equal(set_server(f, "https://acme.test", "key"), 0);
     assert_int_equal(up_with(f, "acme", "a", "a1.test", false).code, 0);
     assert_int_equal(up_with(f, "beta", "a", "b.test", false).code, 0);
-    assert_string_equal(ingress_next_due(&f->state, NOW_MS, turn), "a1.test");
+    assert_string_equal(ingress_next_host_to_order(&f->state, NOW_MS, turn), "a1.test");
     assert_int_equal(up_with(f, "acme", "a", "a2.test", false).code, 0);
-    assert_string_equal(ingress_next_due(&f->state, NOW_MS, turn), "b.test");
-    assert_string_equal(ingress_next_due(&f->state, NOW_MS, turn), "a2.test");
+    assert_string_equal(ingress_next_host_to_order(&f->state, NOW_MS, turn), "b.test");
+    assert_string_equal(ingress_next_host_to_order(&f->state, NOW_MS, turn), "a2.test");
     assert_int_equal(up_with(f, "", "a", "own.test", false).code, 0);
-    assert_string_equal(ingress_next_due(&f->state, NOW_MS, turn), "own.test");
+    assert_string_equal(ingress_next_host_to_order(&f->state, NOW_MS, turn), "own.test");
 }
 
 static void test_a_tenant_does_not_publish_the_proxies_ports(void **state) {
@@ -195,7 +196,7 @@ static void test_a_tenant_does_not_publish_the_proxies_ports(void **state) {
     wanted.https_port = 8443;
     stored.routing = &wanted;
     m.routing = &stored;
-    assert_int_equal(ingress_restore(&f->state, &m, NULL), 0);
+    assert_int_equal(ingress_load_state(&f->state, &m, NULL), 0);
     give_hosts(f, "acme");
     tenancy_shop_init(&s, "acme");
     s.web.ports = s.ports;
@@ -231,8 +232,8 @@ static void test_no_secret_gets_to_the_proxies_unchecked(void **state) {
     s.web.n_routes = 0;
     assert_int_equal(tenancy_up(f, &s).code, 0);
     arena_init(&a, SPEC_BUDGET_BYTES);
-    assert_int_equal(routes_given_pem(state_app(&f->state, "shop")->spec, &r, &a, &pem, NULL),
-                     -EINVAL);
+    assert_int_equal(
+        routes_pem_from_secrets(state_app(&f->state, "shop")->spec, &r, &a, &pem, NULL), -EINVAL);
     assert_int_equal(pem.len, 0);
     arena_fini(&a);
 }

@@ -87,8 +87,8 @@ static uint32_t step_of(const uint32_t *wants, size_t n, int64_t apart_ms) {
     const Orlop__Autoscale a = aims();
     struct trend t = {0};
     for (size_t i = 0; i < n; i++)
-        if (autoscaler_follow(&t, &a, 10, &(struct advice){.replicas = wants[i]},
-                              1000000 + (int64_t) i * apart_ms))
+        if (autoscaler_update_trend(&t, &a, 10, &(struct advice){.replicas = wants[i]},
+                                    1000000 + (int64_t) i * apart_ms))
             return t.to;
     return 0;
 }

@@ -32,7 +32,7 @@ static void test_who_is_not_known_gets_no_session_of_the_leader(void **state) {
     hello(&s, "ghost", NULL);
     assert_int_equal(s.failed, 0);
     f.sched.ready = true;
-    session_lead(s.ctx);
+    session_start_if_waiting(s.ctx);
     assert_int_equal(s.failed, -EKEYREVOKED);
     assert_int_equal(f.proposed[ORLOP__ENTRY__WHAT_NODE_REGISTER], 0);
     close_stream(&s);
@@ -226,7 +226,7 @@ static void begin_session(struct bus_stream *s) {
 
 /* The next look at the leases, AGENTS_VIEW_LAG_MS later, with n1 just heard. */
 static void tick(void) {
-    struct agent *g = agents__agent(f.agents, "n1");
+    struct agent *g = agents__find_or_create(f.agents, "n1");
     g->heard_ms = f.agents->tick_due_ms = clock_mono_ms() + AGENTS_VIEW_LAG_MS;
     if (g->lag.since_ms) g->lag.since_ms -= AGENTS_VIEW_LAG_MS + 1;
     f.agents->tick.fn(f.agents);
@@ -295,9 +295,9 @@ static void test_a_volume_is_found_once(void **state) {
     begin_session(&s);
     sync_is_applied();
     v.name = "data";
-    assert_int_equal(locality_remember(&f.sched.state, v.name, "n1", 0), 0);
+    assert_int_equal(locality_record_volume_node(&f.sched.state, v.name, "n1", 0), 0);
     locality_set_lost(&f.sched.state, v.name, true);
-    session_find_volumes(s.ctx);
+    session_search_lost_volumes(s.ctx);
     m.volumes = list;
     m.n_volumes = array_len(list);
     auto_free uint8_t *data = pb_pack(&m.base, &len);
@@ -316,7 +316,7 @@ static void test_a_question_ends_with_its_session(void **state) {
     begin_session(&first);
     sync_is_applied();
     state_node(&f.sched.state, "n1")->has_lost = true;
-    session_find_volumes(first.ctx);
+    session_search_lost_volumes(first.ctx);
     assert_true(f.asked.ops && !f.asked.failed);
     begin_session(&second);
     int ended = f.asked.failed;
@@ -365,7 +365,7 @@ static void test_a_full_cluster_accepts_only_its_own_nodes(void **state) {
         struct node *n;
         snprintf(name, sizeof name, "node%zu", map_len(&f.sched.state.nodes));
         assert_int_equal(state__add_node(&f.sched.state, name, &n), 0);
-        assert_int_equal(state__take_inventory(n, NULL), 0);
+        assert_int_equal(state__set_node_inventory(n, NULL), 0);
     }
     hello(&another, "another", NULL);
     hello(&known, "n1", NULL);

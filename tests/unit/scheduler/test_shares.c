@@ -265,7 +265,7 @@ static void test_a_tenant_cancels_no_removal_of_others(void **state) {
     state_fini(&restored);
 
     /* Nor its own, by names that were never made: what no node is told to remove goes on counting. */
-    assert_int_equal(locality_remember(&f->state, "a@real-999", "node", 0), 0);
+    assert_int_equal(locality_record_volume_node(&f->state, "a@real-999", "node", 0), 0);
     state_observe(&f->state, keep_text, kept);
     remove_volumes(f, "a", "real", 999);
     assert_non_null(locality_node(&f->state, "a@real-999"));
@@ -308,12 +308,13 @@ static void test_a_volume_is_removed_once_for_all_its_replicas(void **state) {
 
     /* Most numbers are no node's. A global service has copies, also when it has no replicas any more. */
     assert_int_equal(state__add_node(&f->state, "last", &n), 0);
-    assert_int_equal(state__take_inventory(n, NULL), 0);
-    assert_int_equal(state__number_node(n, 15000), 0);
+    assert_int_equal(state__set_node_inventory(n, NULL), 0);
+    assert_int_equal(state__set_node_number(n, 15000), 0);
     s.volume.name = "data-{{.Task.Slot}}";
     s.web.mode = ORLOP__SERVICE__MODE__GLOBAL;
     for (s.web.replicas = 0; s.web.replicas < 2; s.web.replicas++) {
-        assert_int_equal(locality_remember(&f->state, "acme@data-15000/last", "last", 0), 0);
+        assert_int_equal(locality_record_volume_node(&f->state, "acme@data-15000/last", "last", 0),
+                         0);
         come_and_go(f, &s);
         assert_int_equal(asked, 1);
         assert_null(locality_node(&f->state, "acme@data-15000/last"));
@@ -495,7 +496,7 @@ static void test_a_tenant_sends_nodes_no_unknown_fields(void **state) {
     route.base.n_unknown_fields = 1;
     s.web.routes = (Orlop__Route *[]){&route};
     s.web.n_routes = 1;
-    assert_int_equal(tenants_isolate(&f->state, &s.app, NULL), 0);
+    assert_int_equal(tenants_enforce_isolation(&f->state, &s.app, NULL), 0);
     assert_int_equal(route.base.n_unknown_fields, 0);
 }
 

@@ -214,10 +214,10 @@ static void test_a_tenants_swaps_keep_to_its_share_of_time(void **state) {
     lead(f);
     cpu_budget_charge(&sched, "acme@", CPU_BUDGET_SWAPS, INT64_C(3600000000000));
     swapper_poll(&x);
-    assert_string_equal(swapper_waiting(&x, w.app), "");
+    assert_string_equal(swapper_wait_reason(&x, w.app), "");
     cpu_budget_fini(&sched);
     swapper_poll(&x);
-    assert_string_equal(swapper_waiting(&x, w.app), "the app was removed before it ran");
+    assert_string_equal(swapper_wait_reason(&x, w.app), "the app was removed before it ran");
     assert_int_equal(map_len(&sched.tenants_times), 1);
     sched.ready = false;
     swapper_poll(&x);
@@ -228,7 +228,7 @@ static void test_a_tenants_swaps_keep_to_its_share_of_time(void **state) {
 static void add_node(struct fixture *f, const char *name, bool of_scheduler) {
     struct node *n;
     assert_int_equal(state__add_node(&f->state, name, &n), 0);
-    assert_int_equal(state__take_inventory(n, NULL), 0);
+    assert_int_equal(state__set_node_inventory(n, NULL), 0);
     n->up = true;
     if (of_scheduler) strcpy(f->state.members[f->state.n_members++].node, name);
 }
@@ -259,7 +259,7 @@ static void test_a_silent_node_keeps_no_app_of_other_nodes_from_its_snapshot(voi
     assert_int_equal(state__add_task(&f->state, svc, "2.1.1", 1, state_newest_spec(svc), &t), 0);
     t->status.state = ORLOP__TASK_STATE__RUNNING;
     t->want = ORLOP__WANT__WANT_RUN;
-    state__place(t, state_node(&f->state, "db"), true);
+    state__assign_task_to_node(t, state_node(&f->state, "db"), true);
     lead(f);
     for (int i = 0; i < CREATE_AT_ONCE; i++) schedule_snapshot(apps[i]);
     schedule_snapshot(apps[ELSEWHERE]);
@@ -332,7 +332,7 @@ static void add_snapshot_to_copy(struct state *s, char *app, char *name, char *n
     m.manifest = digest;
     m.parts = (Orlop__SnapPart *[]){&part};
     m.n_parts = 1;
-    assert_int_equal(snaps__keep_manifest(s, &shop.app, digest), 0);
+    assert_int_equal(snaps__store_manifest(s, &shop.app, digest), 0);
     assert_int_equal(snaps__set(s, &m), 0);
 }
 
@@ -376,7 +376,8 @@ static void test_an_import_goes_where_all_its_services_may(void **state) {
     lead(f);
     snap.app = "shop";
     c.snap = &snap;
-    assert_int_equal(snap_file_row(&seen.arena, &f->state, &q, &c, &e, &node, NULL), 0);
+    assert_int_equal(snap_file_build_import_entry(&seen.arena, &f->state, &q, &c, &e, &node, NULL),
+                     0);
     assert_string_equal(node, "node");
     Orlop__Service db = s.web;
     db.name = "db";
@@ -386,7 +387,8 @@ static void test_an_import_goes_where_all_its_services_may(void **state) {
     s.app.services = (Orlop__Service *[]){&db, &s.web};
     s.app.n_services = 2;
     assert_int_equal(tenancy_up(f, &s).code, 0);
-    assert_int_equal(snap_file_row(&seen.arena, &f->state, &q, &c, &e, &node, NULL), 0);
+    assert_int_equal(snap_file_build_import_entry(&seen.arena, &f->state, &q, &c, &e, &node, NULL),
+                     0);
     assert_string_equal(node, "lead");
 }
 
@@ -438,7 +440,7 @@ static void add_snapshots(struct state *s, char *app) {
         }
         assert_int_equal(snaps__set(s, &m), 0);
     }
-    assert_in_range(snaps_count(s, app).own.state_bytes, 0, shares_one(SNAPS_BYTES));
+    assert_in_range(snaps_sum_usage(s, app).own.state_bytes, 0, shares_one(SNAPS_BYTES));
 }
 
 static void expect_sweep(const char *of, const char *not_of) {
@@ -457,7 +459,7 @@ static void test_tenants_with_many_trees_keep_no_node_from_being_swept(void **st
     add_snapshots(&f->state, "acme@shop");
     add_snapshots(&f->state, "other@shop");
     lead(f);
-    assert_int_equal(snaps__stale(&f->state, "n"), 0);
+    assert_int_equal(snaps__queue_node_for_gc(&f->state, "n"), 0);
     expect_sweep("acme", "other");
     expect_sweep("other", "acme");
     snap_gc_tick(&x);

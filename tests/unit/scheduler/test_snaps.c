@@ -79,7 +79,7 @@ static struct err add(struct fixture *f, struct order o) {
         shop.web.snapshot = o.policy;
         m.schedule = o.policy->schedule;
         m.id = (uint64_t) o.hour;
-        assert_int_equal(retention_choose(&f->state, o.policy, o.elapsed_ms, &a, &e), 0);
+        assert_int_equal(retention_choose_expired(&f->state, o.policy, o.elapsed_ms, &a, &e), 0);
     }
     struct err result = tenancy_apply_one(f, &entry);
     arena_fini(&a);
@@ -157,10 +157,10 @@ static void test_a_split_schedule_keeps_the_old_series(void **state) {
     hourly.schedule = "@hourly", hourly.keep_count = 1, weekly.schedule = "@weekly";
     cache.snapshot = &hourly, db.snapshot = &weekly;
     arena_init(&a, 1 << 20);
-    assert_int_equal(retention_choose(&f->state, &hourly, 0, &a, &e), 0);
+    assert_int_equal(retention_choose_expired(&f->state, &hourly, 0, &a, &e), 0);
     assert_int_equal(e.n_expired_ids, 0);
     db.snapshot = &hourly;
-    assert_int_equal(retention_choose(&f->state, &hourly, 0, &a, &e), 0);
+    assert_int_equal(retention_choose_expired(&f->state, &hourly, 0, &a, &e), 0);
     assert_int_equal(e.n_expired_ids, 1);
     arena_fini(&a);
 }
@@ -226,8 +226,8 @@ static void test_standbys_and_snapshots_share_a_quota(void **state) {
     assert_int_equal(snaps__set_standby(&f->state, &m), 0);
     assert_int_equal(add(f, (struct order){"acme", .bytes = 50 << 20}).code, -EDQUOT);
     assert_int_equal(add(f, (struct order){"acme", .bytes = 30 << 20}).code, 0);
-    assert_int_equal(snaps_quota_standby_room(&f->state, snaps_standby(&f->state, m.app, "db")),
-                     70 << 20);
+    assert_int_equal(
+        snaps_quota_standby_bytes_left(&f->state, snaps_standby(&f->state, m.app, "db")), 70 << 20);
 }
 
 /* A few bytes each in the log, and many times that in memory. */
@@ -266,7 +266,7 @@ static void test_a_manifest_is_kept_once_and_without_external_secrets(void **sta
     assert_int_equal(drop(f, "", "s1"), 0);
     assert_int_equal(snaps_next_manifest(&f->state, &at)->secrets[0]->data.len, 0);
     assert_null(snaps_next_manifest(&f->state, &at));
-    assert_int_equal(images_of_snapshots(&f->state, &images), 0);
+    assert_int_equal(images_collect_snapshot_digests(&f->state, &images), 0);
     assert_non_null(map_get(&images, shop.web.image_digest));
     map_fini(&images);
     assert_int_equal(drop(f, "", "s2"), 0);
@@ -284,14 +284,14 @@ static void test_a_tenant_begins_few_while_a_sweep_is_due(void **state) {
     s.state.tenants = f->state.tenants;
     snap_gc_hold(&x, "n", "acme@shop");
     for (int i = 0; i <= SNAP_GC_BEGUN_MAX; i++)
-        assert_int_equal(snap_gc_admit(&x, "n", "acme@shop", NULL), 0);
+        assert_int_equal(snap_gc_admit_operation(&x, "n", "acme@shop", NULL), 0);
     snap_gc_release(&x, "n", "acme@shop", true);
     for (int i = 0; i <= SNAP_GC_BEGUN_MAX; i++) {
-        assert_int_equal(snap_gc_admit(&x, "n", i % 2 ? "acme@shop" : "acme@blog", NULL),
+        assert_int_equal(snap_gc_admit_operation(&x, "n", i % 2 ? "acme@shop" : "acme@blog", NULL),
                          i < SNAP_GC_BEGUN_MAX ? 0 : -EBUSY);
-        assert_int_equal(snap_gc_admit(&x, "n", "shop", NULL), 0);
+        assert_int_equal(snap_gc_admit_operation(&x, "n", "shop", NULL), 0);
     }
-    assert_int_equal(snap_gc_admit(&x, "n", "other@shop", NULL), 0);
+    assert_int_equal(snap_gc_admit_operation(&x, "n", "other@shop", NULL), 0);
     snap_gc_fini(&x);
 }
 
@@ -309,7 +309,7 @@ static void test_a_tenant_has_only_its_own_files_decrypted(void **state) {
     c.key.len = SNAP_FILE_KEY_BYTES;
     for (int i = 0; i < 3; i++) {
         snap.app = apps[i];
-        assert_int_equal(snap_file_row(&a, &f->state, &q, &c, &e, &node, NULL),
+        assert_int_equal(snap_file_build_import_entry(&a, &f->state, &q, &c, &e, &node, NULL),
                          i ? -EPERM : -ENOENT); /* its own lacks only the app */
     }
     arena_fini(&a);
@@ -369,7 +369,7 @@ static void test_a_volume_comes_back_with_the_largest_size_it_had(void **state) 
     s.volume.size_bytes = 16 << 20;
     assert_int_equal(tenancy_up(f, &s).code, 0);
     (void) tenancy_run_task(f, "shop", 1);
-    assert_int_equal(locality_remember(&f->state, "shop_data", "node", 64 << 20), 0);
+    assert_int_equal(locality_record_volume_node(&f->state, "shop_data", "node", 64 << 20), 0);
     assert_int_equal(add(f, (struct order){"", .hour = 1, .manifest = &s.app}).code, 0);
     arena_init(&a, 1 << 20);
     (void) !rollback_plan(&a, &f->state, snaps_find(&f->state, "s1"), &r, &err);
@@ -392,7 +392,7 @@ static void step(struct fixture *f, char *app, char *failed) {
     Orlop__Entry e = ORLOP__ENTRY__INIT;
     m.app = app;
     m.id = 1;
-    m.from = snaps_swap(&f->state, app)->phase;
+    m.from = snaps_find_app_swap(&f->state, app)->phase;
     m.failed = failed;
     e.what_case = ORLOP__ENTRY__WHAT_SWAP_STEP;
     e.swap_step = &m;
@@ -416,7 +416,7 @@ static uint64_t begin_rollback(struct fixture *f, uint64_t size_bytes) {
     s.volume.name = "acme@shop_data";
     s.volume.size_bytes = size_bytes;
     s.volume.external = !size_bytes;
-    assert_int_equal(locality_remember(&f->state, s.volume.name, "node", 16 << 20), 0);
+    assert_int_equal(locality_record_volume_node(&f->state, s.volume.name, "node", 16 << 20), 0);
     assert_int_equal(add(f, (struct order){"acme", .hour = 1, .manifest = &s.app}).code, 0);
     arena_init(&a, 1 << 20);
     assert_int_equal(rollback_plan(&a, &f->state, snaps_find(&f->state, "acme@s1"), &r, NULL), 0);
@@ -442,7 +442,7 @@ static void test_a_swap_fails_with_any_sentence(void **state) {
     struct fixture *f = *state;
     (void) begin_rollback(f, 1 << 30);
     step(f, "acme@shop", "cut \xc3");
-    assert_string_equal(snaps_swap(&f->state, "acme@shop")->text, "cut ?");
+    assert_string_equal(snaps_find_app_swap(&f->state, "acme@shop")->text, "cut ?");
 }
 
 /* Each keeps its app's revision only once the files are swapped. */
@@ -587,7 +587,7 @@ static void test_no_memory_is_of_a_node_that_was_removed_meanwhile(void **state)
     place.slot = 1;
     assert_int_equal(add(f, (struct order){"", .hour = 1, .place = &place}).code, -ENOENT);
     assert_int_equal(state__add_node(&f->state, "node", &n), 0);
-    assert_int_equal(state__take_inventory(n, NULL), 0);
+    assert_int_equal(state__set_node_inventory(n, NULL), 0);
     assert_int_equal(add(f, (struct order){"", .hour = 1, .place = &place}).code, 0);
 }
 
@@ -605,7 +605,7 @@ static void test_swaps_that_are_over_go_with_their_tenant(void **state) {
     remove.name = "acme";
     assert_int_equal(apply__tenant_remove(&f->state, &remove, NULL), 0);
     for (size_t i = 0; i < array_len(apps); i++)
-        assert_int_equal(snaps_swap(&f->state, apps[i]) != NULL, i > 0);
+        assert_int_equal(snaps_find_app_swap(&f->state, apps[i]) != NULL, i > 0);
 }
 
 static void test_a_tenant_gets_no_snapshot_of_before_its_time(void **state) {

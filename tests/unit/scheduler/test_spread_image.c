@@ -101,10 +101,10 @@ void bus_end(struct bus_stream *s) {
     (void) s;
 }
 
-bool roles_speaks_for(const struct bus_peer *p, const char *node) {
+bool roles_may_act_as_node(const struct bus_peer *p, const char *node) {
     return p && node;
 }
-bool image_authz_node(const struct sched *s, const char *node, const char *digest) {
+bool image_authz_node_may_fetch(const struct sched *s, const char *node, const char *digest) {
     return s && node && digest;
 }
 bool image_authz_task_uses(const struct task *t, const char *digest) {
@@ -138,7 +138,7 @@ static struct bus_stream *want(void) {
     struct bus_stream *s = open_stream(&f.conns[ASKER], ORLOP__IMAGES_METHOD__IMAGE_SOURCE);
     m.digest = digest;
     m.node = names[ASKER];
-    distribute_request(&f.sched, s, &m.base);
+    distribute_handle_source_request(&f.sched, s, &m.base);
     settle();
     return s;
 }

@@ -317,7 +317,7 @@ static void test_the_newest_logins_are_kept(void **state) {
         snprintf(name, sizeof name, "reg%d", i);
         struct credentials merged;
         assert_int_equal(credentials_merge(&l, &list, 1, &merged, NULL), 0);
-        credentials_take(&l, &merged);
+        credentials_replace_with_merged(&l, &merged);
     }
     assert_int_equal(l.n, CHECK_LOGINS_MAX);
     assert_string_equal(l.v[0]->registry, "reg3");
@@ -348,18 +348,18 @@ static void test_names_of_images_are_bounded_and_outlive_a_start(void **state) {
     m.digest = one;
     for (int i = 0; i < STATE_IMAGES_MAX; i++) {
         snprintf(name, sizeof name, "docker.io/library/app:%d", i);
-        assert_int_equal(images_take(&s, &m, &err), 0);
+        assert_int_equal(images_store_name(&s, &m, &err), 0);
     }
     m.digest = two;
     m.name = "docker.io/library/app:0"; /* it moves, so it is young again */
-    assert_int_equal(images_take(&s, &m, &err), 0);
+    assert_int_equal(images_store_name(&s, &m, &err), 0);
     m.name = "docker.io/library/new:1";
-    assert_int_equal(images_take(&s, &m, &err), 0);
+    assert_int_equal(images_store_name(&s, &m, &err), 0);
     m.digest = "";
     m.name = "docker.io/library/app:9";
-    assert_int_equal(images_take(&s, &m, &err), 0);
+    assert_int_equal(images_store_name(&s, &m, &err), 0);
     m.digest = "sha256:1";
-    assert_int_equal(images_take(&s, &m, &err), -EINVAL);
+    assert_int_equal(images_store_name(&s, &m, &err), -EINVAL);
     assert_int_equal(state_encode(&s, &data, &len), 0);
     if (state_decode(&copy, data, len, &err) < 0) fail_msg("%s", err.text);
     assert_string_equal(digest_of(&copy, "docker.io/library/app:0"), two);
@@ -510,19 +510,19 @@ static void test_another_order_of_a_mapping_is_no_change(void **state) {
     hash_of(&before, was);
     hash_of(&after, is);
     assert_string_not_equal(was, is);
-    order_as_before(&r, &before);
+    order_lists_like_old_manifest(&r, &before);
     hash_of(&after, is);
     assert_string_equal(was, is);
 
     new.networks = (Orlop__ServiceNetwork *[]){&b, &a};
     r.ranked = (char *[]){"web"}; /* its networks are in order of priority */
     r.n_ranked = 1;
-    order_as_before(&r, &before);
+    order_lists_like_old_manifest(&r, &before);
     assert_string_equal(new.networks[0]->network, "b");
 
     new.environment = (Orlop__KeyValue *[]){&z, &y, &x}; /* what is new comes behind */
     new.n_environment = 3;
-    order_as_before(&r, &before);
+    order_lists_like_old_manifest(&r, &before);
     assert_ptr_equal(new.environment[0], &x);
     assert_ptr_equal(new.environment[1], &y);
     assert_ptr_equal(new.environment[2], &z);
@@ -576,7 +576,7 @@ static void take_tag(struct state *s, const char *tenant, int number) {
     m.tenant = (char *) (uintptr_t) tenant;
     m.name = name;
     m.digest = digest;
-    assert_int_equal(tenant_tags_take(s, &m, NULL), 0);
+    assert_int_equal(tenant_tags_store(s, &m, NULL), 0);
 }
 
 static void test_a_tenant_evicts_only_its_own_tags(void **state) {

@@ -106,7 +106,7 @@ static struct node *make_cluster(int nodes) {
         struct node *n;
         snprintf(name, sizeof name, "n%d", i);
         assert_int_equal(state__add_node(&state, name, &n), 0);
-        assert_int_equal(state__take_inventory(n, NULL), 0);
+        assert_int_equal(state__set_node_inventory(n, NULL), 0);
         n->up = true;
     }
     return state_node(&state, "n0");
@@ -141,7 +141,7 @@ static int up_with(struct large *l, Orlop__RegistryLogin *login, bool obeys) {
     tenant_full(r.tenant, l->app.name, app);
     for (int quiet = 0; quiet < 2;) {
         int planned = predict_plan(&state, app, state.now_ms + DEFAULT_MONITOR_MS, &apps, NULL);
-        int said = obeys ? predict_report(&state, app, state.now_ms) : 0;
+        int said = obeys ? predict_task_statuses(&state, app, state.now_ms) : 0;
         assert_true(planned >= 0 && said >= 0);
         quiet = planned || said ? 0 : quiet + 1;
     }

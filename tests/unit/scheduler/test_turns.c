@@ -37,7 +37,7 @@ static void test_a_viewer_asks_at_no_tenants_cost(void **state) {
     for (int passed_on = 0; passed_on < 2; passed_on++) {
         const struct bus_peer peer = {.role = passed_on ? ROLE_SCHEDULER : ROLE_VIEWER};
         struct scope q = {.method = ORLOP__METHOD__FOR_TENANT, .body = body, .len = len};
-        assert_int_equal(scope_open(&sched, &peer, &a, &q, NULL), 0);
+        assert_int_equal(scope_resolve_tenant(&sched, &peer, &a, &q, NULL), 0);
         assert_int_equal(q.own, passed_on);
     }
     arena_fini(&a);
@@ -49,15 +49,15 @@ static void test_requests_wait_when_their_time_is_used(void **state) {
     struct err why = {0};
     start(*state, 2);
     cpu_budget_charge(&sched, "acme@shop", CPU_BUDGET_PLANS, HOUR_NS); /* it can still say `down` */
-    assert_int_equal(scope_begin_work(&sched, &acme, &w, &why), 0);
+    assert_int_equal(scope_begin_cpu_budget(&sched, &acme, &w, &why), 0);
     w.began_ns -= HOUR_NS;
     cpu_budget_end(&sched, &w, CPU_BUDGET_REQUESTS);
-    assert_int_equal(scope_begin_work(&sched, &acme, &w, &why), -EAGAIN);
+    assert_int_equal(scope_begin_cpu_budget(&sched, &acme, &w, &why), -EAGAIN);
     assert_non_null(strstr(why.text, "tenant acme exceeded their share of scheduler CPU time"));
     assert_non_null(strstr(events_limit(sched.events, "acme@", 0), "scheduler CPU time"));
-    assert_int_equal(scope_begin_work(&sched, &globex, &w, NULL), 0);
+    assert_int_equal(scope_begin_cpu_budget(&sched, &globex, &w, NULL), 0);
     acme.own = false; /* an administrator acts for it */
-    assert_int_equal(scope_begin_work(&sched, &acme, &w, NULL), 0);
+    assert_int_equal(scope_begin_cpu_budget(&sched, &acme, &w, NULL), 0);
 }
 
 static void test_a_large_request_counts_for_more(void **state) {
@@ -65,7 +65,7 @@ static void test_a_large_request_counts_for_more(void **state) {
     Orlop__Tenant t = tenancy_tenant("acme");
     start(*state, 2);
     t.requests = 1; /* it gets through at all, and takes all that was saved */
-    assert_int_equal(tenants_restore(&sched.state, &t, NULL), 0);
+    assert_int_equal(tenants_validate_and_store(&sched.state, &t, NULL), 0);
     assert_int_equal(request_limit_admit(&sched, &q, false, NULL), 0);
     assert_int_equal(request_limit_admit(&sched, &q, false, NULL), -EAGAIN);
 }
@@ -79,7 +79,7 @@ static void test_tenants_together_leave_time(void **state) {
     for (char name[] = "a"; *name < 'e'; ++*name) { /* six tenants: 32 parts */
         Orlop__Tenant t = tenancy_tenant(name);
         char of[] = {*name, '@', 0};
-        assert_int_equal(tenants_restore(&sched.state, &t, NULL), 0);
+        assert_int_equal(tenants_validate_and_store(&sched.state, &t, NULL), 0);
         cpu_budget_charge(&sched, of, CPU_BUDGET_PLANS, 1);
     }
     cpu_budget_charge(&sched, "globex@", CPU_BUDGET_PLANS, HOUR_NS);
@@ -115,10 +115,10 @@ static void test_a_follower_forgets_an_app_that_is_gone(void **state) {
 static void test_an_idle_app_leaves_the_work_table(void **state) {
     auto_free struct plan *p = mem_alloc(sizeof *p);
     start(*state, 2);
-    sched__work_of(&sched, "acme@shop")->dirty = true;
+    sched__app_planning_state(&sched, "acme@shop")->dirty = true;
     for (int i = 0; i < 100 && map_get(&sched.apps, "acme@shop"); i++) {
         plan_init(p, &sched.state, sched.state.now_ms, UINT64_MAX);
-        fairness_plan(&sched, p);
+        fairness_plan_dirty_apps(&sched, p);
         assert_int_equal(made_apply_all(&sched.state, p->entries, p->n, NULL), 0);
         plan_fini(p);
     }
@@ -136,12 +136,12 @@ static void test_container_names_are_found_without_a_scan(void **state) {
     for (int i = 0; i < 200; i++) {
         snprintf(name, sizeof name, "c%d", i);
         snprintf(line, sizeof line, "service s container=%s", name);
-        assert_true(derived_app_of_name(s, name, &found) && !found);
+        assert_true(derived_app_of_container_name(s, name, &found) && !found);
         made_app(s, name, (const char *[]){line}, 1);
-        assert_true(derived_app_of_name(s, name, &found) && found == state_app(s, name));
+        assert_true(derived_app_of_container_name(s, name, &found) && found == state_app(s, name));
     }
     made_app(s, "twin", (const char *[]){line}, 1);
-    assert_false(derived_app_of_name(s, name, &found));
+    assert_false(derived_app_of_container_name(s, name, &found));
     state_fini(s);
 }
 
@@ -184,7 +184,7 @@ static void test_waiters_are_put_off_and_come_first_then(void **state) {
 
 static void turn_that_wants_more(struct sched_waiter *w) {
     count_turn(w);
-    if (container_of(w, struct counted, waiter)->turns < 3) sched__soon(&sched);
+    if (container_of(w, struct counted, waiter)->turns < 3) sched__wake_loop(&sched);
 }
 
 static void test_the_loop_polls_between_two_turns(void **state) {
@@ -192,7 +192,7 @@ static void test_the_loop_polls_between_two_turns(void **state) {
     start(*state, 2);
     sched.ready = false; /* nothing is planned: there is no log */
     sched_add_waiter(&sched, &w.waiter);
-    sched__soon(&sched);
+    sched__wake_loop(&sched);
     for (unsigned polls = 1; polls <= 3; polls++) {
         (void) uv_run(&loop, UV_RUN_NOWAIT);
         assert_int_equal(w.turns, polls);
@@ -205,9 +205,9 @@ static void test_the_loop_polls_between_two_turns(void **state) {
 static size_t planned_for(const char *app) {
     auto_free struct plan *p = mem_alloc(sizeof *p);
     size_t n = 0;
-    sched_plan_all(&sched);
+    sched_replan_all_apps(&sched);
     plan_init(p, &sched.state, sched_now_ms(&sched), UINT64_MAX);
-    fairness_plan(&sched, p);
+    fairness_plan_dirty_apps(&sched, p);
     for (size_t i = 0; i < p->n; i++)
         n += p->entries[i]->what_case == ORLOP__ENTRY__WHAT_TASK_CREATE &&
              str_eq(p->entries[i]->task_create->app, app);
@@ -229,7 +229,7 @@ static void test_plans_are_put_off(void **state) {
     cpu_budget_charge(&sched, "acme@", CPU_BUDGET_PLANS, HOUR_NS);
     assert_int_equal(planned_for("acme@shop"), 0);
     assert_int_equal(planned_for("shop"), 2);
-    assert_in_range(sched__work_of(&sched, "acme@shop")->wake_ms - sched_now_ms(&sched),
+    assert_in_range(sched__app_planning_state(&sched, "acme@shop")->wake_ms - sched_now_ms(&sched),
                     7 * HOUR_MS, 9 * HOUR_MS);
 }
 
@@ -329,7 +329,7 @@ static void test_warnings_count_for_who_has_asked(void **state) {
     tenancy_shop_init(&s, r.tenant = "acme");
     r.app = &s.app;
     r.request = tenancy_request(*state);
-    api__write_app(&sched, client, &r, warn_for_an_hour);
+    api__propose_app_apply(&sched, client, &r, warn_for_an_hour);
     seen.applied(seen.ctx, 0, sched.state.applied_idx);
     close_client();
     assert_true(cpu_budget_wait_ms(&sched, "acme@", CPU_BUDGET_REQUESTS) > HOUR_MS);

@@ -34,7 +34,7 @@ static void set_node(struct node *n, uint32_t rules, char *microvms) {
     inventory.rules = rules;
     inventory.microvms = microvms;
     inventory.no_microvms = "QEMU is missing";
-    assert_int_equal(state__take_inventory(n, &inventory), 0);
+    assert_int_equal(state__set_node_inventory(n, &inventory), 0);
 }
 
 /* The node runs the administrator's app "shop". */

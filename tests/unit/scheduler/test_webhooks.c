@@ -83,7 +83,7 @@ static void test_a_letter_is_json_and_signed(void **state) {
     e.exited = true;
     e.exit_code = 3;
     auto_free struct webhook_payload *l = payload_new(&e, "msg_1", "");
-    assert_true(payload_post(l, &m, 1700000000, &post));
+    assert_true(payload_build_signed_post(l, &m, 1700000000, &post));
     assert_string_equal(
         post.body,
         "{\"type\":\"task.failed\",\"timestamp\":\"2023-11-14T22:13:20.007Z\",\"data\":{"
@@ -132,16 +132,16 @@ static void test_chat_messages_contain_no_markup(void **state) {
 static void test_pauses_grow_and_end(void **state) {
     struct webhook_result r = {.status = 503};
     (void) state;
-    assert_int_equal(payload_pause_ms(1, &r), 1000);
+    assert_int_equal(payload_retry_delay_ms(1, &r), 1000);
     for (unsigned i = 2; i < PAYLOAD_TRIES; i++)
-        assert_true(payload_pause_ms(i, &r) > payload_pause_ms(i - 1, &r));
-    assert_int_equal(payload_pause_ms(PAYLOAD_TRIES, &r), -1);
+        assert_true(payload_retry_delay_ms(i, &r) > payload_retry_delay_ms(i - 1, &r));
+    assert_int_equal(payload_retry_delay_ms(PAYLOAD_TRIES, &r), -1);
     r.retry_after_s = 120;
-    assert_int_equal(payload_pause_ms(1, &r), 120000);
+    assert_int_equal(payload_retry_delay_ms(1, &r), 120000);
     r.retry_after_s = INT64_MAX;
-    assert_int_equal(payload_pause_ms(1, &r), PAYLOAD_PAUSE_MAX_MS);
+    assert_int_equal(payload_retry_delay_ms(1, &r), PAYLOAD_PAUSE_MAX_MS);
     r.status = 410;
-    assert_int_equal(payload_pause_ms(1, &r), -1);
+    assert_int_equal(payload_retry_delay_ms(1, &r), -1);
 }
 
 /* It is closed before its loop has a turn: nothing is sent. */

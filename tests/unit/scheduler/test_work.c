@@ -212,7 +212,7 @@ static void test_placeholders_are_not_filled_in_for_each_name(void **state) {
         tenant_full("acme", names[i], full);
         assert_int_equal(template_gives_volume(p->app->volumes[0]->name, "web", full), i < 2);
         filled = 0;
-        assert_int_equal(volname_in(p, full), i < 2);
+        assert_int_equal(volname_is_in_spec(p, full), i < 2);
         assert_int_equal(filled, 0);
     }
 }
@@ -297,7 +297,7 @@ static void test_a_dry_run_does_not_hold_each_service_against_each(void **state)
     struct fixture *f = *state;
     up_chain(f);
     compared = 0;
-    assert_int_equal(predict_report(&f->state, "acme@shop", f->state.now_ms), 0);
+    assert_int_equal(predict_task_statuses(&f->state, "acme@shop", f->state.now_ms), 0);
     assert_in_range(compared, 0, 20 * CHAIN);
 }
 
@@ -350,7 +350,8 @@ static void test_a_run_does_not_try_each_name_that_is_taken(void **state) {
         tenancy_run_task_of(f, state_service(&f->state, "acme@shop", services[i].name), 1);
     arena_init(&a, 1 << 20);
     compared = 0;
-    assert_int_equal(job_app_make(state_service(&f->state, "acme@shop", "s0"), 0, &a, &r, NULL), 0);
+    assert_int_equal(
+        job_app_make_run_request(state_service(&f->state, "acme@shop", "s0"), 0, &a, &r, NULL), 0);
     assert_in_range(compared, 0, 20 * CHAIN);
     assert_true(r.app->services[0]->oneoff->run >= CHAIN);
     arena_fini(&a);
@@ -549,7 +550,7 @@ static void test_services_without_copies_are_not_looked_for_each_second(void **s
     m.manifest = digest;
     m.services = names;
     m.n_services = array_len(names);
-    assert_int_equal(snaps__keep_manifest(&f->state, &big.shop.app, digest), 0);
+    assert_int_equal(snaps__store_manifest(&f->state, &big.shop.app, digest), 0);
     assert_int_equal(snaps__set(&f->state, &m), 0);
     s.state.snaps = f->state.snaps;
     compared = 0;
@@ -579,15 +580,15 @@ static void test_all_tasks_are_not_gone_through_for_each_id(void **state) {
     for (unsigned i = 0; i < TASKS; i++) t[i] = add_task_to(web, i);
     searched = 0;
     for (unsigned i = 0; i < TASKS; i++) {
-        assert_ptr_equal(names_task(&f->state, "acme@", task_container(t[i], id)), t[i]);
-        assert_null(names_task(&f->state, "other@", id));
+        assert_ptr_equal(names_find_task(&f->state, "acme@", task_container(t[i], id)), t[i]);
+        assert_null(names_find_task(&f->state, "other@", id));
     }
     assert_in_range(searched, 0, 20 * TASKS);
     assert_int_equal(state__delete_task(&f->state, t[TASKS - 1]), 0);
-    for (unsigned i = 0; i < 20; i++) assert_null(names_task(&f->state, "acme@", id));
+    for (unsigned i = 0; i < 20; i++) assert_null(names_find_task(&f->state, "acme@", id));
     t[0] = add_task_to(web, TASKS);
     for (unsigned i = 0; i < 20; i++)
-        assert_ptr_equal(names_task(&f->state, "acme@", task_container(t[0], id)), t[0]);
+        assert_ptr_equal(names_find_task(&f->state, "acme@", task_container(t[0], id)), t[0]);
 }
 
 static void test_no_task_is_held_against_each_length_of_an_id(void **state) {
@@ -634,7 +635,8 @@ static void test_an_import_asks_each_node_once(void **state) {
     content.snap = &snap;
     arena_init(&a, 1 << 20);
     compared = 0;
-    assert_int_equal(snap_file_row(&a, &f->state, &q, &content, &e, &node, NULL), -ENOENT);
+    assert_int_equal(snap_file_build_import_entry(&a, &f->state, &q, &content, &e, &node, NULL),
+                     -ENOENT);
     assert_in_range(compared, CHAIN, 20 * CHAIN);
     arena_fini(&a);
 }
@@ -656,10 +658,10 @@ static void test_a_swap_does_not_hold_each_mount_against_each_fill(void **state)
     w.fills = fills;
     w.n_fills = CHAIN;
     compared = 0;
-    assert_int_equal(swaps_may_advance(&f->state, &w, 0, NULL), 0);
+    assert_int_equal(swaps_check_can_advance(&f->state, &w, 0, NULL), 0);
     assert_in_range(compared, 0, 20 * CHAIN);
     place.volume = "acme@v7";
-    assert_int_equal(swaps_may_advance(&f->state, &w, 0, NULL), -EAGAIN);
+    assert_int_equal(swaps_check_can_advance(&f->state, &w, 0, NULL), -EAGAIN);
 }
 
 static void add_nodes(struct fixture *f, size_t count) {
@@ -668,7 +670,7 @@ static void add_nodes(struct fixture *f, size_t count) {
         struct node *n;
         snprintf(name, sizeof name, "n%zu", i);
         assert_int_equal(state__add_node(&f->state, name, &n), 0);
-        assert_int_equal(state__take_inventory(n, NULL), 0);
+        assert_int_equal(state__set_node_inventory(n, NULL), 0);
         n->up = true;
     }
 }
@@ -685,7 +687,7 @@ static void test_a_move_does_not_hold_each_service_against_each(void **state) {
         services[i].n_mounts = i % 2 == 0;
     }
     assert_string_equal(tenancy_up(f, &big.shop).text, "");
-    assert_int_equal(locality_remember(&f->state, "acme@shop_data", "n0", 0), 0);
+    assert_int_equal(locality_record_volume_node(&f->state, "acme@shop_data", "n0", 0), 0);
     q.app = "acme@shop";
     q.service = "s0";
     q.node = "n1";
@@ -740,9 +742,9 @@ static void test_aux_addresses_are_not_read_for_each_address(void **state) {
     const struct network *n = state_network_named(&f->state, "acme", s.network.name);
     plan_init(&p, &f->state, f->state.now_ms, 0);
     parsed = 0;
-    for (uint32_t address; (address = address_take(&p, n, 1, NULL)); given++)
+    for (uint32_t address; (address = address_allocate(&p, n, 1, NULL)); given++)
         assert_not_in_range(address - n->subnet, FIRST, FIRST + AUX - 1);
-    assert_int_equal(address_none(&p, n, &why), -ENOSPC);
+    assert_int_equal(address_explain_exhaustion(&p, n, &why), -ENOSPC);
     assert_int_equal(given, HOSTS - AUX);
     assert_non_null(strstr(why.text, "has room for 189 containers"));
     assert_in_range(parsed, 0, 2 * AUX);

@@ -88,7 +88,7 @@ static char *describe(void) {
 }
 
 static void expect_finally(const char *expected) {
-    OK(restore_path_clean("state/swaps/1"));
+    OK(restore_path_remove_host_work_dirs("state/swaps/1"));
     auto_free char *found = describe();
     assert_string_equal(found, expected);
 }
@@ -98,8 +98,8 @@ static struct snapstore_tree capture(void) {
     struct snapstore_tree t;
     auto_fd int dir = open(host_path, O_PATH | O_CLOEXEC);
     OK(snapstore_begin(&store, &(struct snapstore_source){dir, NULL}, 1, &c, NULL));
-    OK(snapstore_settle(c, NULL));
-    OK(snapstore_seal(c, &t, NULL));
+    OK(snapstore_final_pass(c, NULL));
+    OK(snapstore_commit_capture(c, &t, NULL));
     snapstore_capture_free(c);
     return t;
 }
@@ -271,7 +271,7 @@ static void test_undo_leaves_a_new_mount(void **state) {
     put("photos", "cat", "precious");
     bind_directory("photos", "project/data/new");
     OK(undo());
-    OK(restore_path_clean("state/swaps/1"));
+    OK(restore_path_remove_host_work_dirs("state/swaps/1"));
     OK(access("project/data/new/cat", F_OK));
     OK(access("project/data/current", F_OK));
 }

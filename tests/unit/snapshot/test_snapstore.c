@@ -74,13 +74,13 @@ static int try_begin(const char *path, struct snapstore_capture **ret) {
 static struct snapstore_capture *warmed(void) {
     struct snapstore_capture *c;
     ok(try_begin("data", &c));
-    ok(snapstore_warm(c, &err));
+    ok(snapstore_precopy(c, &err));
     return c;
 }
 
 static struct snapstore_tree sealed(struct snapstore_capture *c) {
     struct snapstore_tree t;
-    ok(snapstore_seal(c, &t, &err));
+    ok(snapstore_commit_capture(c, &t, &err));
     snapstore_capture_free(c);
     return t;
 }
@@ -88,9 +88,9 @@ static struct snapstore_tree sealed(struct snapstore_capture *c) {
 static int try_capture(struct snapstore_tree *ret) {
     struct snapstore_capture *c = NULL;
     int r = try_begin("data", &c);
-    if (r == 0) r = snapstore_warm(c, &err);
-    if (r == 0) r = snapstore_settle(c, &err);
-    if (r == 0) r = snapstore_seal(c, ret, &err);
+    if (r == 0) r = snapstore_precopy(c, &err);
+    if (r == 0) r = snapstore_final_pass(c, &err);
+    if (r == 0) r = snapstore_commit_capture(c, ret, &err);
     snapstore_capture_free(c);
     return r;
 }
@@ -153,10 +153,10 @@ static void changes_between_all_steps(void **state) {
         if (round % 3) let_time_pass();
         struct snapstore_capture *c = warmed();
         folders_change("data", 15);
-        if (round % 4 == 1) ok(snapstore_warm(c, &err));
+        if (round % 4 == 1) ok(snapstore_precopy(c, &err));
         folders_change("data", 5);
         auto_free char *text = folders_describe("data");
-        ok(snapstore_settle(c, &err));
+        ok(snapstore_final_pass(c, &err));
         folders_change("data", 15);
         ids[1] = sealed(c).id;
         ok(try_restore(&store, &ids[1], round ? &ids[0] : NULL, "follower"));
@@ -179,7 +179,7 @@ static void large_files_that_are_being_written(void **state) {
         folders_write("data/table", 0, 2 * MIB + folders_chance(9000));
         ok(try_begin("data", &c));
         for (int pass = 0; pass < 2; pass++) {
-            ok(snapstore_warm(c, &err));
+            ok(snapstore_precopy(c, &err));
             auto_fd int fd = open("data/table", O_WRONLY | O_CLOEXEC);
             for (int k = 0; k < 4; k++) folders_write("data/table", folders_chance(2 * MIB), 5000);
             ok(fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
@@ -188,7 +188,7 @@ static void large_files_that_are_being_written(void **state) {
             if (folders_chance(2)) ok(ftruncate(fd, (off_t) (MIB + folders_chance(2 * MIB))));
         }
         auto_free char *text = folders_describe("data");
-        ok(snapstore_settle(c, &err));
+        ok(snapstore_final_pass(c, &err));
         folders_write("data/table", 0, MIB);
         const struct snapstore_tree t = sealed(c);
         restores_as(&store, &t.id, text);
@@ -212,11 +212,11 @@ static void changes_during_warm(void **state) {
         enough = false;
         assert_int_equal(pthread_create(&thread, NULL, keep_changing, NULL), 0);
         int r = try_begin("data", &c);
-        for (int i = 0; r == 0 && i < 3; i++) r = snapstore_warm(c, &err);
+        for (int i = 0; r == 0 && i < 3; i++) r = snapstore_precopy(c, &err);
         enough = true;
         pthread_join(thread, NULL);
         ok(r);
-        ok(snapstore_settle(c, &err));
+        ok(snapstore_final_pass(c, &err));
         const struct snapstore_tree t = sealed(c);
         restores_as_data(&store, &t.id);
     }
@@ -231,7 +231,7 @@ static void a_write_through_a_dirty_mapping_is_seen(void **state) {
     let_time_pass();
     struct snapstore_capture *c = warmed();
     map[MIB] = 2;
-    ok(snapstore_settle(c, &err));
+    ok(snapstore_final_pass(c, &err));
     struct snapstore_tree t = sealed(c);
     restores_as_data(&store, &t.id);
     map[MIB] = 3; /* and from one capture to the next */
@@ -261,9 +261,9 @@ static void only_idle_files_settle_without_a_freeze(void **state) {
         if (change == RENAME) ok(rename("data/a", "data/b"));
         if (change == REMOVE) ok(unlink("data/b"));
         let_time_pass();
-        int settled = snapstore_settle_if_idle(c, &err);
+        int settled = snapstore_final_pass_if_idle(c, &err);
         assert_int_equal(settled, reliable_ctime && change == NO_CHANGE);
-        if (!settled) ok(snapstore_settle(c, &err));
+        if (!settled) ok(snapstore_final_pass(c, &err));
         const struct snapstore_tree t = sealed(c);
         restores_as_data(&store, &t.id);
     }
@@ -290,9 +290,9 @@ static void it_costs_what_has_changed(void **state) {
     folders_write("data/hot", MIB, 10);
     uint64_t before = bytes_read();
     struct snapstore_capture *c = warmed();
-    assert_in_range(snapstore_estimate(c), 1, MIB);
+    assert_in_range(snapstore_estimated_bytes(c), 1, MIB);
     folders_write("data/hot", MIB, 10);
-    ok(snapstore_settle(c, &err));
+    ok(snapstore_final_pass(c, &err));
     again = sealed(c);
     ok(statfs(".", &fs));
     if (fs.f_type == EXT4_SUPER_MAGIC || fs.f_type == XFS_SUPER_MAGIC)
@@ -326,8 +326,8 @@ static void several_folders_and_one_name(void **state) {
     const struct snapstore_source s[] = {{fd, "disk"}, {fd, NULL}, {fd, "none"}, {fd, "../data"}};
     assert_int_equal(snapstore_begin(&store, s, 4, &c, &err), -EINVAL);
     ok(snapstore_begin(&store, s, 3, &c, &err));
-    ok(snapstore_settle(c, &err));
-    ok(snapstore_seal(c, t, &err));
+    ok(snapstore_final_pass(c, &err));
+    ok(snapstore_commit_capture(c, t, &err));
     snapstore_capture_free(c);
     assert_true(t[0].bytes == 100 && t[1].bytes == 300 && t[1].new_bytes == 200 && t[2].files == 1);
     restores_as_data(&store, &t[1].id);
@@ -373,7 +373,7 @@ static void a_sweep_gives_room_back(void **state) {
     let_time_pass();
     struct snapstore_capture *c = warmed();
     assert_int_equal(snapstore_sweep(&store, &young, &swept, &err), -EBUSY);
-    ok(snapstore_settle(c, &err));
+    ok(snapstore_final_pass(c, &err));
     const struct snapstore_tree t = sealed(c);
     ok(snapstore_sweep(&store, &young, &swept, &err));
     assert_true(swept.spared == 1 && swept.freed_bytes == 2 * MIB && swept.kept_bytes == 4 * MIB);
@@ -388,8 +388,8 @@ static void captures_side_by_side_keep_one_of_each(void **state) {
     (void) state;
     folders_write("data/file", 0, MIB);
     struct snapstore_capture *a = warmed(), *b = warmed();
-    ok(snapstore_settle(a, &err));
-    ok(snapstore_settle(b, &err));
+    ok(snapstore_final_pass(a, &err));
+    ok(snapstore_final_pass(b, &err));
     sealed(a);
     const struct snapstore_tree t = sealed(b);
     assert_int_equal(sweep(&t.id, 1).freed_bytes, MIB);
@@ -438,7 +438,7 @@ static void refusals_leave_nothing(void **state) {
     store.cancel = &cancel;
     c = warmed();
     cancel = true;
-    assert_int_equal(snapstore_settle(c, &err), -ECANCELED);
+    assert_int_equal(snapstore_final_pass(c, &err), -ECANCELED);
     snapstore_capture_free(c);
     assert_int_equal(on_disk("stores/one/*/*"), 0);
 }
@@ -611,10 +611,10 @@ static int parse_lines(const struct line *lines) {
     auto_listing struct listing l = {0};
     buf_init(&b, 4096);
     buf_puts(&b, LISTING_MAGIC);
-    listing_put(&b, 0, ".", &(struct listing_head){.mode = S_IFDIR});
+    listing_append_entry(&b, 0, ".", &(struct listing_head){.mode = S_IFDIR});
     for (const struct line *n = lines; n < lines + 2 && n->name; n++)
-        listing_put(&b, n->depth, n->name,
-                    &(struct listing_head){.mode = n->mode, .size = n->size});
+        listing_append_entry(&b, n->depth, n->name,
+                             &(struct listing_head){.mode = n->mode, .size = n->size});
     size_t len = b.len;
     return listing_parse(buf_take(&b), len, &l, &err);
 }

@@ -270,7 +270,7 @@ static void on_changed(void *ctx, int status) {
 /* By the last attempt, whose leader has lost its place before it knew. */
 static bool is_changed(const struct member *leader, enum store_change what, uint64_t id) {
     struct store_view v;
-    store_get_view(leader->store, &v);
+    store_get_membership_status(leader->store, &v);
     for (size_t i = 0; i < v.n && !v.changing; i++)
         if (v.members[i].id == id)
             return v.members[i].role >= (what == STORE_ADD     ? STORE_NEW
@@ -300,7 +300,7 @@ static void change(struct cluster *c, enum store_change what, uint64_t id) {
 
 void member_join(struct cluster *c, uint64_t id, bool learner) {
     struct err err = {0};
-    if (store_join(c->members[id].dir, id, &err) < 0) fail_msg("%s", err.text);
+    if (store_init_joining_member(c->members[id].dir, id, &err) < 0) fail_msg("%s", err.text);
     member_open(c, id);
     change(c, STORE_ADD, id);
     change(c, STORE_LEARN, id);

@@ -133,10 +133,10 @@ static int set_up(void **state) {
     buf_init(&file, 1 << 20);
     buf_init(&record, 1 << 20);
     int r = raft_configuration_encode(&conf, &b);
-    if (r == 0) r = raftlog_begin(&record, 1);
-    if (r == 0) r = raftlog_put(&record, 1, RAFT_CHANGE, b.base, b.len);
+    if (r == 0) r = raftlog_encode_record_header(&record, 1);
+    if (r == 0) r = raftlog_encode_entry(&record, 1, RAFT_CHANGE, b.base, b.len);
     if (r == 0) r = storelog_frame(&file, record.data, record.len);
-    if (r == 0) r = raftlog_make(disk, &file, NULL);
+    if (r == 0) r = raftlog_create_file(disk, &file, NULL);
     buf_fini(&file);
     buf_fini(&record);
     raft_free(b.base);

@@ -198,10 +198,10 @@ static void make_first(void) {
     struct raft_buffer conf = alone();
     buf_init(&file, 1 << 20);
     buf_init(&record, 1 << 20);
-    assert_int_equal(raftlog_begin(&record, 1), 0);
-    assert_int_equal(raftlog_put(&record, 1, RAFT_CHANGE, conf.base, conf.len), 0);
+    assert_int_equal(raftlog_encode_record_header(&record, 1), 0);
+    assert_int_equal(raftlog_encode_entry(&record, 1, RAFT_CHANGE, conf.base, conf.len), 0);
     assert_int_equal(storelog_frame(&file, record.data, record.len), 0);
-    assert_int_equal(raftlog_make(disk, &file, NULL), 0);
+    assert_int_equal(raftlog_create_file(disk, &file, NULL), 0);
     buf_fini(&file);
     buf_fini(&record);
     raft_free(conf.base);

@@ -404,7 +404,7 @@ static void fill_disk(int fd) {
 static void propose_vital(struct machine *m, size_t len, int status) {
     static uint8_t data[1 << 20] = {1};
     int acked = m->acked, failed = m->failed;
-    if (store_propose_vital(m->store, data, len, on_done, m) < 0) _exit(97);
+    if (store_propose_using_disk_reserve(m->store, data, len, on_done, m) < 0) _exit(97);
     while (m->acked + m->failed == acked + failed) uv_run(&m->loop, UV_RUN_ONCE);
     if ((m->acked > acked) != (status == 0)) _exit(98);
 }
@@ -431,9 +431,9 @@ static void start_on_a_full_disk(void) {
         }
         propose(&m, 1);
         while (m.failed == 0) uv_run(&m.loop, UV_RUN_ONCE);
-        if (store_reserve_is_low(m.store)) _exit(90);
+        if (store_disk_reserve_is_low(m.store)) _exit(90);
         for (int i = 0; i < 3; i++) propose_vital(&m, 300 << 10, 0);
-        if (!store_reserve_is_low(m.store)) _exit(91);
+        if (!store_disk_reserve_is_low(m.store)) _exit(91);
         propose_vital(&m, 300 << 10, -ENOSPC);
         if (m.count != 1 + 3 * (start + 1)) _exit(94);
         if (start < 2) close_machine(&m);

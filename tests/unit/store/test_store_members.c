@@ -42,7 +42,7 @@ static void test_members_join_one_that_began_alone(void **state) {
     member_join(&c, 3, false);
     cluster_write(&c, 7);
     cluster_same(&c, 12);
-    store_get_view(cluster_leader(&c)->store, &v);
+    store_get_membership_status(cluster_leader(&c)->store, &v);
     assert_int_equal(v.n, 3);
     for (size_t i = 0; i < v.n; i++) {
         assert_int_equal(v.members[i].role, STORE_VOTER);
@@ -129,7 +129,8 @@ static int confirm(struct cluster *c, struct member *m, int n) {
     int said[2] = {0};
     confirmations = said;
     wanted = n;
-    for (int i = 0; i < n; i++) assert_int_equal(store_confirm(m->store, on_confirmed, said), 0);
+    for (int i = 0; i < n; i++)
+        assert_int_equal(store_confirm_leadership(m->store, on_confirmed, said), 0);
     assert_int_equal(said[0], 0); /* never within the call */
     cluster_until(c, are_confirmed);
     return said[1];
@@ -157,7 +158,7 @@ static void test_members_confirm_who_leads(void **state) {
     struct member *leader = confirmed_leader(&c, 100);
     member_cut(&c, leader->id, true);
     assert_int_equal(confirm(&c, leader, 2), -EAGAIN);
-    assert_int_equal(store_confirm(leader->store, on_confirmed, NULL), -EAGAIN);
+    assert_int_equal(store_confirm_leadership(leader->store, on_confirmed, NULL), -EAGAIN);
     cluster_end(&c);
 }
 
@@ -248,7 +249,7 @@ static void on_transferred(void *ctx) {
 static void hand_over(struct cluster *c) {
     struct member *old = cluster_leader(c);
     while (cluster_leader(c) == old) { /* again when an election's time was too short */
-        bool done = store_transfer(old->store, on_transferred, &done) < 0;
+        bool done = store_transfer_leadership(old->store, on_transferred, &done) < 0;
         do uv_run(&c->loop, UV_RUN_ONCE);
         while (!done);
         if (c->late) fail_msg("nobody else leads");
@@ -383,10 +384,10 @@ static void test_message_commits_nothing_behind_its_last_entry(void **state) {
         struct rpc_in in;
         uint8_t bytes[256];
         assert_int_equal(rpc_encode(&m, &out), 0);
-        size_t len = rpc_read(&out, bytes, sizeof bytes);
+        size_t len = rpc_copy_encoded_bytes(&out, bytes, sizeof bytes);
         const uint8_t *at = bytes;
         rpc_in_init(&in);
-        assert_int_equal(rpc_take(&in, &at, &len), 1);
+        assert_int_equal(rpc_feed_input(&in, &at, &len), 1);
         assert_int_equal(rpc_decode(&in, 2, "2", &got), 0);
         assert_int_equal(got.append_entries.leader_commit, 861 + n);
         rpc_free(&got);

@@ -37,7 +37,7 @@ static int tear_down(void **state) {
 
 static int copy(void) {
     auto_fd int root = open(".", O_PATH | O_CLOEXEC);
-    return copy_into_empty(root, "/data", "volume", NULL);
+    return copy_image_dir_if_volume_empty(root, "/data", "volume", NULL);
 }
 
 static struct stat stat_of(const char *path) {
@@ -101,7 +101,7 @@ static void test_fifos_are_kept_and_sockets_skipped(void **state) {
     assert_int_equal(stat_of("volume/fifo").st_mode, S_IFIFO | 0662);
     assert_int_equal(stat_of("volume/fifo").st_mtime, 2000);
     ok(unlink("volume/fifo"));
-    assert_true(copy_is_empty("volume"));
+    assert_true(copy_directory_is_empty("volume"));
 }
 
 static void test_attributes_are_kept(void **state) {

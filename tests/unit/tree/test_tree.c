@@ -120,7 +120,7 @@ static void member(struct buf *b, char type, const char *path, const char *link,
     m->size = strlen(text);
     snprintf(m->path, sizeof m->path, "%s", path);
     snprintf(m->link, sizeof m->link, "%s", link);
-    assert_int_equal(tar_put(b, m), 0);
+    assert_int_equal(tar_append_header(b, m), 0);
     assert_int_equal(buf_add(b, text, strlen(text)), 0);
     assert_int_equal(buf_add(b, zeros, tar_padding(strlen(text))), 0);
 }
@@ -164,13 +164,13 @@ static void test_never_leaves(void **state) {
     buf_fini(&b);
 }
 
-/* The file "tar" through tree_pass, and what has passed into the folder "passed". */
+/* The file "tar" through tree_forward_validated_tar, and what has passed into the folder "passed". */
 static int pass(struct err *err) {
     struct err cut = {0};
     auto_fd int in = open("tar", O_RDONLY | O_CLOEXEC);
     auto_fd int out = open("out", O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     const char *name = steal_ptr(&asked);
-    int r = tree_pass(in, out, name, err);
+    int r = tree_forward_validated_tar(in, out, name, err);
     assert_int_equal(lseek(out, 0, SEEK_SET), 0);
     assert_int_equal(unpack(out, -1, "passed", &cut), r < 0 ? -ENODATA : 0);
     asked = name;
@@ -241,7 +241,7 @@ static void test_passes_only_what_a_folder_can_be(void **state) {
         keep(&b);
         auto_fd int in = open("tar", O_RDONLY | O_CLOEXEC);
         auto_fd int out = open("out", O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-        int r = tree_pass(in, out, "logs", &err);
+        int r = tree_forward_validated_tar(in, out, "logs", &err);
         assert_int_equal(lseek(out, 0, SEEK_SET), 0);
         int unpacked = unpack(out, root, "/", &cut);
         holds("root/.profile", "safe");
@@ -273,7 +273,7 @@ static void test_what_was_packed_passes_in_any_pieces(void **state) {
         struct tree_filter *s = tree_filter_new(paths[i][0]);
         buf_init(&passed, len);
         for (size_t at = 0; at < len; at++)
-            assert_int_equal(tree_filter_add(s, tar + at, 1, &passed, &err),
+            assert_int_equal(tree_filter_feed(s, tar + at, 1, &passed, &err),
                              at + 1 >= len - TAR_BLOCK);
         assert_int_equal(passed.len, len);
         assert_memory_equal(passed.data, tar, len);
@@ -413,14 +413,14 @@ static void test_numbers_and_names_survive(void **state) {
     memset(m->path, 'p', 300);
     memset(m->link, 'l', 101);
     buf_init(&b, 1 << 20);
-    assert_int_equal(tar_put(&b, m), 0);
+    assert_int_equal(tar_append_header(&b, m), 0);
     const uint8_t *at = (const uint8_t *) b.data;
-    assert_int_equal(tar_get(at, back, &err), 1);
+    assert_int_equal(tar_parse_header(at, back, &err), 1);
     assert_int_equal(back->type, 'x');
-    assert_int_equal(tar_parse_extra(x, 'x', b.data + TAR_BLOCK, back->size, &err), 0);
+    assert_int_equal(tar_parse_extended_header(x, 'x', b.data + TAR_BLOCK, back->size, &err), 0);
     at += TAR_BLOCK + back->size + tar_padding(back->size);
-    assert_int_equal(tar_get(at, back, &err), 1);
-    tar_apply(x, back);
+    assert_int_equal(tar_parse_header(at, back, &err), 1);
+    tar_apply_extended_header(x, back);
     assert_string_equal(back->path, m->path);
     assert_string_equal(back->link, m->link);
     assert_int_equal(back->uid, m->uid);
@@ -434,7 +434,7 @@ static void test_file_header_holds_any_size(void **state) {
     (void) state;
     for (uint64_t size = 1; size < UINT64_C(1) << 50; size *= 2) {
         tar_file_header(block, "layer.tar", size);
-        assert_int_equal(tar_get(block, &m, NULL), 1);
+        assert_int_equal(tar_parse_header(block, &m, NULL), 1);
         assert_true(m.size == size && m.type == '0' && m.mode == 0644);
     }
 }

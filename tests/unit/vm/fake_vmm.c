@@ -41,7 +41,7 @@ static void flush(void) {
 }
 
 static void say(Orlop__GuestUp *m) {
-    if (guest_channel_add(&channel, &m->base) < 0) abort();
+    if (guest_channel_queue_frame(&channel, &m->base) < 0) abort();
     flush();
 }
 

@@ -187,9 +187,9 @@ static void test_drivers_come_after_what_they_need(void **state) {
     assert_int_equal(modules_choose(dep, builtin, &paths, NULL), 0);
     assert_int_equal(paths.n, array_len(expected));
     for (size_t i = 0; i < paths.n; i++) assert_string_equal(paths.v[i], expected[i]);
-    assert_false(modules_lack_disks(&paths));
+    assert_false(modules_lack_virtio_blk(&paths));
     paths.v[2][2] = 'x';
-    assert_true(modules_lack_disks(&paths));
+    assert_true(modules_lack_virtio_blk(&paths));
     strv_fini(&paths);
     char name[MODULE_NAME_MAX];
     module_name("k/virtio-blk.ko.xz", name);
@@ -216,9 +216,9 @@ static void test_signatures_are_left_out(void **state) {
     static const char lies[] = "code"
                                "\0\0\2\0\0\0\0\0\xff\0\0\3"
                                "~Module signature appended~\n";
-    assert_int_equal(module_unsigned(with, sizeof with - 1), 4);
-    assert_int_equal(module_unsigned(lies, sizeof lies - 1), sizeof lies - 1);
-    assert_int_equal(module_unsigned("code", 4), 4);
+    assert_int_equal(module_size_without_signature(with, sizeof with - 1), 4);
+    assert_int_equal(module_size_without_signature(lies, sizeof lies - 1), sizeof lies - 1);
+    assert_int_equal(module_size_without_signature("code", 4), 4);
 }
 
 /* --- the initramfs --- */

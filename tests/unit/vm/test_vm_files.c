@@ -37,7 +37,7 @@ static void test_versions(void **state) {
 static void test_kvm_is_probed(void **state) {
     (void) state;
     struct err err = {0};
-    int r = vm_kvm_runs(&err);
+    int r = vm_check_kvm_works(&err);
     print_message("KVM: %s\n", r == 0 ? "runs" : err.text);
     assert_true(r == 0 || *err.text);
 }

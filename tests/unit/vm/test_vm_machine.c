@@ -161,7 +161,7 @@ static void wait_for_ready(const struct vm *v) {
 /* --- the monitor --- */
 
 static int take(struct vmm_monitor *m, const char *line) {
-    return qmp_take_line(m, line, strlen(line), NULL);
+    return qmp_handle_line(m, line, strlen(line), NULL);
 }
 
 /* QEMU answers our greeting, too: that is no command's answer. */
@@ -571,7 +571,7 @@ static pid_t start_exec(const char *word, int *ret_out) {
         int fd = memfd_create("exec", 0);
         if (fd < 0 || write(fd, bytes, n) != (ssize_t) n || dup2(out[1], 1) < 0) _exit(99);
         if (fd != VM_SPEC_FD && dup2(fd, VM_SPEC_FD) < 0) _exit(99);
-        _exit(client_run(socket_path));
+        _exit(client_run_exec(socket_path));
     }
     close(out[1]);
     *ret_out = out[0];

@@ -66,7 +66,7 @@ static void test_kvm_guest_has_an_rtc_and_no_nested_virtualization(void **state)
 
 static int event(struct vmm_monitor *m, const char *name, struct err *err) {
     auto_free char *line = mem_printf("{\"event\": \"%s\", \"data\": {\"nospace\": true}}", name);
-    return qmp_take_line(m, line, strlen(line), err);
+    return qmp_handle_line(m, line, strlen(line), err);
 }
 
 static void test_an_unrequested_stop_is_a_failure(void **state) {

@@ -99,7 +99,7 @@ static void test_a_copy_has_what_the_machine_had(void **state) {
         int copy;
         memset(loaded, 0, sizeof loaded);
         assert_int_equal(template_memory(&f.order, &copy, NULL), 0);
-        assert_int_equal(template_use(&stub, NULL, &f.template, copy, NULL), 0);
+        assert_int_equal(template_restore_vm(&stub, NULL, &f.template, copy, NULL), 0);
         assert_string_equal(loaded, "state");
         assert_int_equal(pread(copy, page, PAGE, MIB + PAGE), PAGE);
         assert_int_equal(page[0], 'x');
@@ -207,7 +207,7 @@ static void test_no_more_is_copied_than_its_memory(void **state) {
     (void) state;
     struct fixture f;
     set_up(&f);
-    assert_int_equal(template_copy_data(f.memory, f.template.fd_memory, MIB), 0);
+    assert_int_equal(template_copy_sparse_file(f.memory, f.template.fd_memory, MIB), 0);
     assert_int_equal(lseek(f.template.fd_memory, 0, SEEK_END), MIB);
     tear_down(&f);
 }

@@ -40,7 +40,7 @@ struct control {
 };
 
 /* Browsers and curl resolve every name below "localhost" to the loopback address. */
-static void find_domain(const char *host, char ret[static DOMAIN_MAX]) {
+static void derive_sandbox_domain(const char *host, char ret[static DOMAIN_MAX]) {
     const char *port = host ? strrchr(host, ':') : NULL;
     if (!host || http_auth_is_loopback(host))
         snprintf(ret, DOMAIN_MAX, "localhost%s", port && !strchr(port, ']') ? port : "");
@@ -49,8 +49,8 @@ static void find_domain(const char *host, char ret[static DOMAIN_MAX]) {
     str_make_printable(ret, "");
 }
 
-static void send_method(struct call *c, Orlop__SandboxMethod method,
-                        const ProtobufCMessage *request, void (*next)(struct call *c)) {
+static void call_scheduler_then(struct call *c, Orlop__SandboxMethod method,
+                                const ProtobufCMessage *request, void (*next)(struct call *c)) {
     call_request_untyped(c, method, request, &((struct control *) c->data)->response);
     call_then(c, next);
 }
@@ -99,28 +99,28 @@ typedef int control_handler(struct call *c, struct control *x, struct err *err);
 static int create_sandbox(struct call *c, struct control *x, struct err *err) {
     Orlop__SandboxCreateRequest q = ORLOP__SANDBOX_CREATE_REQUEST__INIT;
     (void) x;
-    if (e2b_read_creation(&c->arena, c->body, &q, err) < 0) return -EINVAL;
-    q.request = call_request_id(c);
-    send_method(c, ORLOP__SANDBOX_METHOD__SANDBOX_CREATE, &q.base, respond_created);
+    if (e2b_parse_create_request(&c->arena, c->body, &q, err) < 0) return -EINVAL;
+    q.request = call_next_request_id(c);
+    call_scheduler_then(c, ORLOP__SANDBOX_METHOD__SANDBOX_CREATE, &q.base, respond_created);
     return 0;
 }
 
 static int list_sandboxes(struct call *c, struct control *x, struct err *err) {
     (void) err;
-    send_method(c, ORLOP__SANDBOX_METHOD__SANDBOX_LIST, &x->request.base,
-                *x->request.id ? respond_details : respond_sandboxes);
+    call_scheduler_then(c, ORLOP__SANDBOX_METHOD__SANDBOX_LIST, &x->request.base,
+                        *x->request.id ? respond_details : respond_sandboxes);
     return 0;
 }
 
 static int kill_sandbox(struct call *c, struct control *x, struct err *err) {
     (void) err;
-    send_method(c, ORLOP__SANDBOX_METHOD__SANDBOX_REMOVE, &x->request.base, respond_empty);
+    call_scheduler_then(c, ORLOP__SANDBOX_METHOD__SANDBOX_REMOVE, &x->request.base, respond_empty);
     return 0;
 }
 
 static int read_options(struct call *c, struct control *x, const char *known, struct err *err) {
     bool memory = true;
-    if (e2b_check_members(c->body, known, err) < 0 ||
+    if (e2b_reject_unknown_members(c->body, known, err) < 0 ||
         e2b_read_timeout(c->body, &x->request.timeout_ms, err) < 0 ||
         e2b_read_flag(c->body, "memory", &memory, err) < 0)
         return -EINVAL;
@@ -130,7 +130,8 @@ static int read_options(struct call *c, struct control *x, const char *known, st
 
 static int connect_sandbox(struct call *c, struct control *x, struct err *err) {
     if (read_options(c, x, "timeout memory", err) < 0) return -EINVAL;
-    send_method(c, ORLOP__SANDBOX_METHOD__SANDBOX_CONNECT, &x->request.base, respond_connected);
+    call_scheduler_then(c, ORLOP__SANDBOX_METHOD__SANDBOX_CONNECT, &x->request.base,
+                        respond_connected);
     return 0;
 }
 
@@ -138,19 +139,19 @@ static int set_timeout(struct call *c, struct control *x, struct err *err) {
     if (read_options(c, x, "timeout", err) < 0) return -EINVAL;
     if (!json_is_integer(json_object_get(c->body, "timeout"))) /* 0 would end the sandbox */
         return err_say(err, -EINVAL, "`timeout` is required");
-    send_method(c, ORLOP__SANDBOX_METHOD__SANDBOX_TIMEOUT, &x->request.base, respond_empty);
+    call_scheduler_then(c, ORLOP__SANDBOX_METHOD__SANDBOX_TIMEOUT, &x->request.base, respond_empty);
     return 0;
 }
 
 static int pause_sandbox(struct call *c, struct control *x, struct err *err) {
     if (read_options(c, x, "memory", err) < 0) return -EINVAL;
-    send_method(c, ORLOP__SANDBOX_METHOD__SANDBOX_PAUSE, &x->request.base, respond_empty);
+    call_scheduler_then(c, ORLOP__SANDBOX_METHOD__SANDBOX_PAUSE, &x->request.base, respond_empty);
     return 0;
 }
 
 static int update_network(struct call *c, struct control *x, struct err *err) {
     if (e2b_read_network_update(&c->arena, c->body, &x->request.network, err) < 0) return -EINVAL;
-    send_method(c, ORLOP__SANDBOX_METHOD__SANDBOX_NETWORK, &x->request.base, respond_empty);
+    call_scheduler_then(c, ORLOP__SANDBOX_METHOD__SANDBOX_NETWORK, &x->request.base, respond_empty);
     return 0;
 }
 
@@ -175,25 +176,26 @@ static void relay_metrics(struct call *c) {
 static int get_metrics(struct call *c, struct control *x, struct err *err) {
     (void) err;
     x->request.only_token = true;
-    send_method(c, ORLOP__SANDBOX_METHOD__SANDBOX_CONNECT, &x->request.base, relay_metrics);
+    call_scheduler_then(c, ORLOP__SANDBOX_METHOD__SANDBOX_CONNECT, &x->request.base, relay_metrics);
     return 0;
 }
 
 static int create_snapshot(struct call *c, struct control *x, struct err *err) {
     Orlop__SandboxSnapshotRequest q = ORLOP__SANDBOX_SNAPSHOT_REQUEST__INIT;
-    if (e2b_check_members(c->body, "name", err) < 0 ||
+    if (e2b_reject_unknown_members(c->body, "name", err) < 0 ||
         e2b_read_text(&c->arena, c->body, "name", &q.name, err) < 0)
         return -EINVAL;
-    q.request = call_request_id(c);
+    q.request = call_next_request_id(c);
     q.id = x->request.id;
-    send_method(c, ORLOP__SANDBOX_METHOD__SANDBOX_SNAPSHOT, &q.base, respond_snapshot);
+    call_scheduler_then(c, ORLOP__SANDBOX_METHOD__SANDBOX_SNAPSHOT, &q.base, respond_snapshot);
     return 0;
 }
 
 static int list_snapshots(struct call *c, struct control *x, struct err *err) {
     static const Orlop__SandboxTemplateRequest all = ORLOP__SANDBOX_TEMPLATE_REQUEST__INIT;
     (void) x, (void) err;
-    send_method(c, ORLOP__SANDBOX_METHOD__SANDBOX_TEMPLATE_LIST, &all.base, respond_snapshots);
+    call_scheduler_then(c, ORLOP__SANDBOX_METHOD__SANDBOX_TEMPLATE_LIST, &all.base,
+                        respond_snapshots);
     return 0;
 }
 
@@ -201,7 +203,7 @@ static int delete_template(struct call *c, struct control *x, struct err *err) {
     Orlop__SandboxTemplateRequest q = ORLOP__SANDBOX_TEMPLATE_REQUEST__INIT;
     (void) err;
     q.name = x->request.id;
-    send_method(c, ORLOP__SANDBOX_METHOD__SANDBOX_TEMPLATE_REMOVE, &q.base, respond_empty);
+    call_scheduler_then(c, ORLOP__SANDBOX_METHOD__SANDBOX_TEMPLATE_REMOVE, &q.base, respond_empty);
     return 0;
 }
 
@@ -243,7 +245,7 @@ static void create_forks(struct call *c) {
         return;
     }
     for (int i = 0; i < FORKS_AT_ONCE && f->begun < f->wanted; i++, f->begun++) {
-        q.request = call_request_id(c);
+        q.request = call_next_request_id(c);
         call_try(c, ORLOP__SANDBOX_METHOD__SANDBOX_CREATE, &q, &f->made[f->begun],
                  &f->errors[f->begun]);
     }
@@ -257,10 +259,10 @@ static int fork_sandbox(struct call *c, struct control *x, struct err *err) {
     if (read_options(c, x, "timeout count", err) < 0 ||
         e2b_read_number(c->body, "count", FORKS_MAX, &x->forks->wanted, err) < 0)
         return -EINVAL;
-    q.request = call_request_id(c);
+    q.request = call_next_request_id(c);
     q.id = x->request.id;
     q.temporary = true;
-    send_method(c, ORLOP__SANDBOX_METHOD__SANDBOX_SNAPSHOT, &q.base, create_forks);
+    call_scheduler_then(c, ORLOP__SANDBOX_METHOD__SANDBOX_SNAPSHOT, &q.base, create_forks);
     return 0;
 }
 
@@ -319,11 +321,12 @@ static int dispatch_control(struct call *c, struct control *x, struct err *err) 
         return err_say(err, -EINVAL, "the body must be a JSON object without NUL characters");
     str_make_printable(c->name, "");
     x->request.id = c->name;
-    find_domain(http_header(c->http, "Host"), x->domain);
+    derive_sandbox_domain(http_header(c->http, "Host"), x->domain);
     return handler(c, x, err);
 }
 
-void e2b_control(struct call *c, const struct api_call *what, ProtobufCMessage *request) {
+void e2b_handle_control_request(struct call *c, const struct api_call *what,
+                                ProtobufCMessage *request) {
     struct control *x = c->data = need(arena_alloc(&c->arena, sizeof *x));
     struct err err = {0};
     (void) what, (void) request;

@@ -20,11 +20,11 @@ static bool is_unset(const json_t *value) {
            (json_is_array(value) && !json_array_size(value));
 }
 
-int e2b_check_members(json_t *body, const char *known, struct err *err) {
+int e2b_reject_unknown_members(json_t *body, const char *known, struct err *err) {
     const char *name;
     json_t *value;
     json_object_foreach(body, name, value) {
-        if (!is_unset(value) && !http_auth_lists(known, name))
+        if (!is_unset(value) && !http_auth_list_contains(known, name))
             return err_say(err, -EINVAL, "Orlop does not support the option `%.64s`", name);
     }
     return 0;
@@ -103,7 +103,7 @@ static int read_pairs(struct arena *a, const json_t *body, const char *name, Orl
 /* --- requests --- */
 
 /* An egress policy lists only what is allowed. */
-static int read_denials(const json_t *rules, Orlop__SandboxNetwork *n, struct err *err) {
+static int read_deny_out_list(const json_t *rules, Orlop__SandboxNetwork *n, struct err *err) {
     json_t *list;
     if (read_member(rules, "denyOut", JSON_ARRAY, &list, err) < 0) return -EINVAL;
     for (size_t i = 0; i < json_array_size(list); i++) {
@@ -133,12 +133,12 @@ static int read_network(struct arena *a, const json_t *outer, const json_t *rule
             return err_say(err, -EINVAL, "`allowOut` must list addresses and names");
         n->allow[n->n_allow] = need(arena_strdup(a, entry));
     }
-    return read_denials(rules, n, err);
+    return read_deny_out_list(rules, n, err);
 }
 
 int e2b_read_network_update(struct arena *a, json_t *body, Orlop__SandboxNetwork **ret,
                             struct err *err) {
-    int r = e2b_check_members(body, "allowOut denyOut allow_internet_access", err);
+    int r = e2b_reject_unknown_members(body, "allowOut denyOut allow_internet_access", err);
     return r < 0 ? r : read_network(a, body, body, ret, err);
 }
 
@@ -148,7 +148,7 @@ static int read_lifecycle(const json_t *body, Orlop__SandboxSettings *s, struct 
     if (e2b_read_flag(body, "autoPause", &pause, err) < 0 ||
         e2b_read_flag(body, "autoPauseMemory", &with_memory, err) < 0 ||
         read_member(body, "autoResume", JSON_OBJECT, &auto_resume, err) < 0 ||
-        e2b_check_members(auto_resume, "enabled", err) < 0 ||
+        e2b_reject_unknown_members(auto_resume, "enabled", err) < 0 ||
         e2b_read_flag(auto_resume, "enabled", &resume, err) < 0)
         return -EINVAL;
     s->pause_on_timeout = pause;
@@ -158,22 +158,23 @@ static int read_lifecycle(const json_t *body, Orlop__SandboxSettings *s, struct 
 }
 
 /* `secure` is accepted with either value: the SDK sends an access token whenever it gets one. */
-int e2b_read_creation(struct arena *a, json_t *body, Orlop__SandboxCreateRequest *ret,
-                      struct err *err) {
+int e2b_parse_create_request(struct arena *a, json_t *body, Orlop__SandboxCreateRequest *ret,
+                             struct err *err) {
     Orlop__SandboxSettings *s = ret->settings =
         new_message(a, &orlop__sandbox_settings__descriptor);
     bool public_ports = true;
     json_t *network;
-    if (e2b_check_members(body,
-                          "templateID timeout metadata envVars secure allow_internet_access "
-                          "network autoPause autoPauseMemory autoResume",
-                          err) < 0 ||
+    if (e2b_reject_unknown_members(
+            body,
+            "templateID timeout metadata envVars secure allow_internet_access "
+            "network autoPause autoPauseMemory autoResume",
+            err) < 0 ||
         e2b_read_text(a, body, "templateID", &ret->template_, err) < 0 ||
         e2b_read_timeout(body, &ret->timeout_ms, err) < 0 ||
         read_pairs(a, body, "metadata", &s->metadata, &s->n_metadata, err) < 0 ||
         read_pairs(a, body, "envVars", &s->environment, &s->n_environment, err) < 0 ||
         read_member(body, "network", JSON_OBJECT, &network, err) < 0 ||
-        e2b_check_members(network, "allowOut denyOut allowPublicTraffic", err) < 0 ||
+        e2b_reject_unknown_members(network, "allowOut denyOut allowPublicTraffic", err) < 0 ||
         e2b_read_flag(network, "allowPublicTraffic", &public_ports, err) < 0 ||
         read_network(a, body, network, &s->network, err) < 0)
         return -EINVAL;

@@ -11,7 +11,7 @@
 #include "sandbox.pb-c.h"
 
 /* KNOWN: names, separated by spaces. Others may be null, false or empty. */
-must_use int e2b_check_members(json_t *body, const char *known, struct err *err);
+must_use int e2b_reject_unknown_members(json_t *body, const char *known, struct err *err);
 /* These leave *RET unchanged if the member is absent or null. */
 must_use int e2b_read_flag(const json_t *body, const char *name, bool *ret, struct err *err);
 must_use int e2b_read_number(const json_t *body, const char *name, uint64_t max, uint64_t *ret,
@@ -20,8 +20,8 @@ must_use int e2b_read_text(struct arena *a, const json_t *body, const char *name
                            struct err *err);
 must_use int e2b_read_timeout(const json_t *body, uint64_t *ret_ms, struct err *err);
 
-must_use int e2b_read_creation(struct arena *a, json_t *body, Orlop__SandboxCreateRequest *ret,
-                               struct err *err);
+must_use int e2b_parse_create_request(struct arena *a, json_t *body,
+                                      Orlop__SandboxCreateRequest *ret, struct err *err);
 must_use int e2b_read_network_update(struct arena *a, json_t *body, Orlop__SandboxNetwork **ret,
                                      struct err *err);
 

@@ -15,7 +15,7 @@ void e2b_relay_get(struct call *c, char *id, char *token, const char *target);
 
 /* control.c. The handler needs a verified token, and reads the request itself. */
 bool e2b_is_control_call(const struct http_request *r);
-api_handler e2b_control;
+api_handler e2b_handle_control_request;
 /* Both send an error in E2B's format. */
 void e2b_refuse(struct call *c, const struct err *err);
 void e2b_respond_error(struct call *c, unsigned status, const char *text);

@@ -100,7 +100,7 @@ static int read_time_filter(const char *text, int64_t *ret_ms, struct err *err) 
     return 0;
 }
 
-static bool has_pair(const Orlop__SandboxSettings *s, const char *key, const char *value) {
+static bool has_metadata_pair(const Orlop__SandboxSettings *s, const char *key, const char *value) {
     for (size_t i = 0; s && i < s->n_metadata; i++)
         if (str_eq(s->metadata[i]->key, key)) return str_eq(s->metadata[i]->value, value);
     return false;
@@ -108,8 +108,8 @@ static bool has_pair(const Orlop__SandboxSettings *s, const char *key, const cha
 
 static bool matches_filter(const struct filter *f, const Orlop__SandboxInfo *m) {
     for (size_t i = 0; i < f->n_metadata; i++)
-        if (!has_pair(m->settings, f->metadata[i].key, f->metadata[i].value)) return false;
-    return (str_empty(f->states) || http_auth_lists(f->states, e2b_state(m))) &&
+        if (!has_metadata_pair(m->settings, f->metadata[i].key, f->metadata[i].value)) return false;
+    return (str_empty(f->states) || http_auth_list_contains(f->states, e2b_state(m))) &&
            (str_empty(f->template) || str_eq(f->template, m->template_)) &&
            m->created_unix_ms >= f->after_ms;
 }
@@ -126,7 +126,7 @@ void e2b_list_sandboxes(struct call *c, const Orlop__SandboxInfoList *all, const
                        .template = http_query(c->http, "template")};
     struct page p = {.domain = domain, .describe = describe_sandbox};
     struct err err = {0};
-    if ((metadata && read_metadata_filter(call_text(c, metadata), &f, &err) < 0) ||
+    if ((metadata && read_metadata_filter(call_strdup(c, metadata), &f, &err) < 0) ||
         (after && read_time_filter(after, &f.after_ms, &err) < 0)) {
         call_fail(c, &err);
         return;

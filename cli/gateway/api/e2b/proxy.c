@@ -21,7 +21,7 @@ enum {
     RETRY_MS = 100,
     PATIENCE_MS = (HTTP_UNAUTH_TIMEOUT_S - 5) * 1000,
     CONNECTIONS_OF_TENANT = 512,
-    /* Anyone may visit a public port, so visitors have limits of their own. */
+    /* Visitors (clients of any port but the daemon's) may be anonymous, so they have separate limits. */
     VISITORS_OF_TENANT = 256,
     VISITORS_MAX = 512,
     INTERIM_RESPONSES_MAX = 8,
@@ -41,7 +41,7 @@ struct relay {
 
 static unsigned n_visitors;
 
-static bool is_visitor(const struct relay *x) {
+static bool targets_non_daemon_port(const struct relay *x) {
     return x->open.port != SANDBOX_DAEMON_PORT;
 }
 
@@ -66,8 +66,8 @@ bool e2b_is_guest_call(const struct http_request *r) {
 }
 
 /* Scheduler requests must be UTF-8, and can only be compared with ASCII. */
-static char *copy_text(struct call *c, const char *text) {
-    return call_text(c, text && str_is_utf8(text, strlen(text)) ? text : "");
+static char *copy_utf8_or_empty(struct call *c, const char *text) {
+    return call_strdup(c, text && str_is_utf8(text, strlen(text)) ? text : "");
 }
 
 static int read_signature(struct call *c, Orlop__SandboxOpenRequest *q, struct err *err) {
@@ -76,8 +76,8 @@ static int read_signature(struct call *c, Orlop__SandboxOpenRequest *q, struct e
     struct strv paths = {0}, users = {0};
     uint64_t unix_s;
     if (!str_eq(http_path(c->http), "/files") || !http_query(c->http, "signature")) return 0;
-    http_query_each(c->http, "path", &paths);
-    http_query_each(c->http, "username", &users);
+    http_query_values(c->http, "path", &paths);
+    http_query_values(c->http, "username", &users);
     const bool repeats = paths.n > 1 || users.n > 1;
     strv_fini(&paths);
     strv_fini(&users);
@@ -88,25 +88,27 @@ static int read_signature(struct call *c, Orlop__SandboxOpenRequest *q, struct e
         need(mem_printf("%s:%s:%s:", path ? path : "",
                         str_eq(http_method(c->http), "GET") ? "read" : "write", user ? user : ""));
     auto_free char *after = need(mem_printf("%s%s", expires ? ":" : "", expires ? expires : ""));
-    q->signature = copy_text(c, http_query(c->http, "signature"));
-    q->before = copy_text(c, before);
-    q->after = call_text(c, after);
+    q->signature = copy_utf8_or_empty(c, http_query(c->http, "signature"));
+    q->before = copy_utf8_or_empty(c, before);
+    q->after = call_strdup(c, after);
     return 0;
 }
 
-static int read_target(struct call *c, Orlop__SandboxOpenRequest *q, struct err *err) {
+static int parse_sandbox_and_credentials(struct call *c, Orlop__SandboxOpenRequest *q,
+                                         struct err *err) {
     const char *id, *port = http_header(c->http, "E2b-Sandbox-Port");
     if (parse_host(http_header(c->http, "Host"), &q->port, &id)) {
         q->id = need(arena_strndup(&c->arena, id, SANDBOX_ID_LEN));
         ((struct relay *) c->data)->by_host = true;
     } else {
-        q->id = copy_text(c, http_header(c->http, "E2b-Sandbox-Id"));
+        q->id = copy_utf8_or_empty(c, http_header(c->http, "E2b-Sandbox-Id"));
         q->port = SANDBOX_DAEMON_PORT;
         if (*q->id && port && str_to_u32(port, UINT16_MAX, &q->port) < 0)
             return err_say(err, -EINVAL, "E2b-Sandbox-Port must be a port number");
     }
     const bool daemon = q->port == SANDBOX_DAEMON_PORT;
-    q->token = copy_text(c, http_header(c->http, daemon ? "X-Access-Token" : TRAFFIC_TOKEN_HEADER));
+    q->token = copy_utf8_or_empty(
+        c, http_header(c->http, daemon ? "X-Access-Token" : TRAFFIC_TOKEN_HEADER));
     int r = daemon ? read_signature(c, q, err) : 0;
     if (r == 0 && !*q->id && !*q->signature) r = err_say(err, -ENOKEY, "the URL has no signature");
     return r;
@@ -115,13 +117,14 @@ static int read_target(struct call *c, Orlop__SandboxOpenRequest *q, struct err 
 /* --- the request --- */
 
 static bool is_hop_by_hop(const char *name) {
-    return http_auth_lists("Connection Keep-Alive Proxy-Connection TE Trailer Transfer-Encoding "
-                           "Upgrade Expect Content-Length",
-                           name);
+    return http_auth_list_contains(
+        "Connection Keep-Alive Proxy-Connection TE Trailer Transfer-Encoding "
+        "Upgrade Expect Content-Length",
+        name);
 }
 
 /* The daemon gets the parameters that a signature covers as they were decoded here. */
-static void add_daemon_target(struct buf *to, const struct http_request *r) {
+static void append_daemon_request_uri(struct buf *to, const struct http_request *r) {
     static const char *const names[] = {"path", "username", "start", "end"};
     const char *uri = http_uri(r);
     buf_add(to, uri, strcspn(uri, "?"));
@@ -139,24 +142,26 @@ static void write_request_head(struct call *c, struct relay *x) {
     auto_strv struct strv headers = {0};
     buf_printf(&x->up, "%s ", http_method(r));
     if (x->open.port == SANDBOX_DAEMON_PORT)
-        add_daemon_target(&x->up, r);
+        append_daemon_request_uri(&x->up, r);
     else
         buf_puts(&x->up, http_uri(r));
     buf_puts(&x->up, " HTTP/1.1\r\n");
     http_header_all(r, &headers);
     for (size_t i = 0; i < headers.n; i += 2)
         if (!is_hop_by_hop(headers.v[i]) && !strpbrk(headers.v[i + 1], "\r\n") &&
-            !http_auth_lists("X-API-Key X-Access-Token " TRAFFIC_TOKEN_HEADER, headers.v[i]))
+            !http_auth_list_contains("X-API-Key X-Access-Token " TRAFFIC_TOKEN_HEADER,
+                                     headers.v[i]))
             buf_printf(&x->up, "%s: %s\r\n", headers.v[i], headers.v[i + 1]);
     x->chunked = http_header(r, "Transfer-Encoding") != NULL;
-    x->wants_upgrade = x->open.port != SANDBOX_DAEMON_PORT && http_auth_lists(upgrade, "websocket");
+    x->wants_upgrade =
+        x->open.port != SANDBOX_DAEMON_PORT && http_auth_list_contains(upgrade, "websocket");
     if (x->chunked) buf_puts(&x->up, "Transfer-Encoding: chunked\r\n");
     if (!x->chunked && length) buf_printf(&x->up, "Content-Length: %s\r\n", length);
     buf_puts(&x->up, x->wants_upgrade ? "Connection: Upgrade\r\nUpgrade: websocket\r\n\r\n"
                                       : "Connection: close\r\n\r\n");
 }
 
-/* Returns false if the client must wait. */
+/* Returns false if reading from the client must pause. */
 static bool flush_to_guest(struct call *c) {
     struct relay *x = c->data;
     Orlop__PortForwardData m = ORLOP__PORT_FORWARD_DATA__INIT;
@@ -171,7 +176,7 @@ static bool flush_to_guest(struct call *c) {
 }
 
 static void on_guest_writable(struct call *c) {
-    if (flush_to_guest(c)) http_more(c->http);
+    if (flush_to_guest(c)) http_resume_input(c->http);
 }
 
 static bool on_request_body(void *ctx, const char *data, size_t n) {
@@ -186,7 +191,7 @@ static bool on_request_body(void *ctx, const char *data, size_t n) {
 static bool on_upgraded_input(void *ctx, const char *data, size_t n) {
     struct call *c = ctx;
     if (n) return on_request_body(c, data, n);
-    call_feed_stop(c);
+    call_cancel_scheduler_stream(c);
     http_end(c->http);
     return false;
 }
@@ -194,15 +199,15 @@ static bool on_upgraded_input(void *ctx, const char *data, size_t n) {
 /* --- the response --- */
 
 static void fail_relay(struct call *c, unsigned status, const char *text) {
-    call_feed_stop(c);
+    call_cancel_scheduler_stream(c);
     if (http_has_responded(c->http))
-        http_break(c->http);
+        http_abort_connection(c->http);
     else
         e2b_respond_error(c, status, text);
 }
 
 /* The daemon's responses may share the dashboard's origin, and the guest can replace the daemon. */
-static const char *harmless_type(const struct http1_head *h) {
+static const char *safe_content_type(const struct http1_head *h) {
     static const char *const types[] = {"application/json", "application/connect+json"};
     const char *type = http1_field(h, "Content-Type");
     for (size_t i = 0; type && i < array_len(types); i++)
@@ -216,8 +221,9 @@ static void relay_headers(struct call *c, const struct http1_head *h, bool upgra
     http_omit_common_headers(c->http);
     for (size_t i = 0; i < h->n_fields; i++)
         if (!is_hop_by_hop(h->fields[i].name) &&
-            (x->by_host || !http_auth_lists("Set-Cookie Cache-Control Content-Security-Policy",
-                                            h->fields[i].name)))
+            (x->by_host ||
+             !http_auth_list_contains("Set-Cookie Cache-Control Content-Security-Policy",
+                                      h->fields[i].name)))
             http_add_header(c->http, h->fields[i].name, h->fields[i].value);
     if (!upgrades) http_set_header(c->http, "Connection", "close");
     if (x->by_host) return;
@@ -250,7 +256,7 @@ static int begin_response(struct call *c, const struct http1_head *h) {
     }
     if (status == 204 || status == 304) x->body = (struct http1_body){.state = HTTP1_DONE};
     const bool sized = x->body.state == HTTP1_DONE || x->body.state == HTTP1_SIZED;
-    http_stream_sized(c->http, status, daemon ? harmless_type(h) : NULL,
+    http_stream_sized(c->http, status, daemon ? safe_content_type(h) : NULL,
                       sized ? x->body.left : HTTP_SIZE_UNKNOWN, call_drained);
     if (str_eq(http_method(c->http), "HEAD")) x->body.state = HTTP1_DONE;
     return 0;
@@ -289,15 +295,16 @@ static int relay_response(struct call *c, const char *data, size_t len) {
 
 static void on_guest_connected(struct call *c, const char *tenant) {
     struct relay *x = c->data;
-    const bool visits = is_visitor(x);
+    const bool visits = targets_non_daemon_port(x);
     char group[HTTP_GROUP_MAX];
     snprintf(group, sizeof group, E2B_GROUP_PREFIX "%s%.61s", visits ? "/" : "", tenant);
     snprintf(c->group, sizeof c->group, "%s", visits ? group : tenant);
     x->connected = true;
     n_visitors += visits;
-    if (visits) http_deauthenticate(c->http); /* it may have come with a token before */
+    if (visits) http_deauthenticate(c->http); /* an earlier request may have had a token */
     if ((!visits || n_visitors <= VISITORS_MAX) &&
-        http_authenticate(c->http, group, visits ? VISITORS_OF_TENANT : CONNECTIONS_OF_TENANT))
+        http_mark_authenticated(c->http, group,
+                                visits ? VISITORS_OF_TENANT : CONNECTIONS_OF_TENANT))
         on_guest_writable(c);
     else
         fail_relay(c, 429, "too many open connections to sandboxes");
@@ -314,7 +321,7 @@ static void on_guest_message(struct call *c, const uint8_t *body, size_t len) {
         fail_relay(c, 502, "the sandbox's response is not valid HTTP");
     } else if (http_has_responded(c->http) &&
                (x->body.state == HTTP1_DONE || (m->eof && x->body.state == HTTP1_UNTIL_CLOSE))) {
-        call_feed_stop(c);
+        call_cancel_scheduler_stream(c);
         http_end(c->http);
     } else if (m->eof || m->reset) {
         fail_relay(c, 502, "the sandbox has closed the connection");
@@ -323,7 +330,7 @@ static void on_guest_message(struct call *c, const uint8_t *body, size_t len) {
 
 static void open_stream(void *ctx);
 
-/* To the SDK, 502 means that the sandbox is not running, so a passing fault must have another status. */
+/* To the SDK, 502 means that the sandbox is not running, so a transient error must have another status. */
 static void on_guest_closed(struct call *c, const struct err *err) {
     struct relay *x = c->data;
     const int code = -err->code;
@@ -342,13 +349,14 @@ static void on_guest_closed(struct call *c, const struct err *err) {
 
 static void open_stream(void *ctx) {
     struct call *c = ctx;
-    call_feed(c, ORLOP__SANDBOX_METHOD__SANDBOX_OPEN, &((struct relay *) c->data)->open.base,
-              on_guest_message, on_guest_closed);
+    call_open_scheduler_stream(c, ORLOP__SANDBOX_METHOD__SANDBOX_OPEN,
+                               &((struct relay *) c->data)->open.base, on_guest_message,
+                               on_guest_closed);
 }
 
 static void free_relay(struct call *c) {
     struct relay *x = c->data;
-    n_visitors -= x->connected && is_visitor(x);
+    n_visitors -= x->connected && targets_non_daemon_port(x);
     timer_stop(&x->retry);
     buf_fini(&x->up);
     buf_fini(&x->head);
@@ -370,12 +378,12 @@ static struct relay *new_relay(struct call *c) {
 void e2b_relay(struct call *c) {
     struct relay *x = new_relay(c);
     struct err err = {0};
-    if (read_target(c, &x->open, &err) < 0) {
+    if (parse_sandbox_and_credentials(c, &x->open, &err) < 0) {
         call_fail(c, &err);
         return;
     }
     write_request_head(c, x);
-    http_take(c->http, on_request_body);
+    http_set_body_callback(c->http, on_request_body);
     open_stream(c);
 }
 

@@ -11,7 +11,7 @@ const Orlop__BackupState *backups_get(const struct state *s);
 /* This cluster's name in the repository; "": it has none yet. */
 char *backups_cluster_id(const Orlop__BackupState *m);
 /* When the oldest part of APP's newest backup was captured, in Unix ms; 0: there is none. */
-int64_t backups_app_time(const struct state *s, const char *app);
+int64_t backups_last_app_backup_ms(const struct state *s, const char *app);
 /* Whether APP waits for its data after a cluster restore. */
 bool backups_is_restoring(const struct state *s, const char *app);
 
@@ -19,6 +19,6 @@ must_use int backups_check_settings(const Orlop__BackupSettings *m, struct err *
 /* When the next backup should start, which may be in the past. A failed one is retried three times. */
 int64_t backups_next_ms(const Orlop__BackupState *m);
 /* The time by which another backup should have succeeded. */
-int64_t backups_overdue_ms(const Orlop__BackupState *m);
+int64_t backups_overdue_at_ms(const Orlop__BackupState *m);
 
 #endif

@@ -23,20 +23,21 @@ struct saved_part {
     size_t index;
 };
 
-static struct saved_part find_saved(const Orlop__BackupCatalog *c, const Orlop__DataEntry *e) {
+static struct saved_part find_part_in_catalog(const Orlop__BackupCatalog *c,
+                                              const Orlop__DataEntry *e) {
     for (size_t i = 0; c && i < c->n_apps; i++) {
         Orlop__BackupApp *app = c->apps[i];
         for (size_t k = 0; k < app->n_uploads; k++) {
             Orlop__BackupUpload *u = app->uploads[k];
             for (size_t p = 0; p < u->n_parts && p < u->n_names; p++)
-                if (data_is_in_part(e, app->snap, u->parts[p]))
+                if (data_is_in_snapshot_part(e, app->snap, u->parts[p]))
                     return (struct saved_part){app, u, p};
         }
     }
     return (struct saved_part){0};
 }
 
-static uint64_t upload_number(const Orlop__BackupApp *app, const Orlop__BackupUpload *u) {
+static uint64_t backup_number_of_upload(const Orlop__BackupApp *app, const Orlop__BackupUpload *u) {
     return u->backup ? u->backup : app->backup;
 }
 
@@ -44,12 +45,14 @@ static int64_t saved_time_ms(struct saved_part p) {
     return p.upload->backup ? p.upload->time_unix_ms : p.app->snap->moment_unix_ms;
 }
 
-bool contents_lack(const Orlop__BackupCatalog *catalog, const Orlop__DataEntry *e) {
-    return e->kind != DATA_KIND(PROJECT_FILE) && !*e->excluded && !find_saved(catalog, e).app;
+bool contents_catalog_lacks_entry(const Orlop__BackupCatalog *catalog, const Orlop__DataEntry *e) {
+    return e->kind != DATA_KIND(PROJECT_FILE) && !*e->excluded &&
+           !find_part_in_catalog(catalog, e).app;
 }
 
 /* Why its node has omitted the project file E, or NULL. Deleting one is an ordinary edit of the project. */
-static const char *omission_on_node(const Orlop__BackupRecord *found, const Orlop__DataEntry *e) {
+static const char *why_project_file_omitted(const Orlop__BackupRecord *found,
+                                            const Orlop__DataEntry *e) {
     char prefix[TENANT_FULL_MAX + ERR_TEXT_MAX];
     snprintf(prefix, sizeof prefix, "%s: host path %.100s: ", e->app, e->name);
     for (size_t i = 0; i < found->n_notes; i++) {
@@ -60,12 +63,15 @@ static const char *omission_on_node(const Orlop__BackupRecord *found, const Orlo
     return NULL;
 }
 
-const char *contents_why_dropped(const struct state *s, const Orlop__BackupCatalog *catalog,
-                                 const Orlop__BackupRecord *found, const Orlop__DataEntry *e) {
-    const char *reason = e->kind == DATA_KIND(PROJECT_FILE) ? omission_on_node(found, e)
+const char *contents_why_no_longer_saved(const struct state *s, const Orlop__BackupCatalog *catalog,
+                                         const Orlop__BackupRecord *found,
+                                         const Orlop__DataEntry *e) {
+    const char *reason = e->kind == DATA_KIND(PROJECT_FILE) ? why_project_file_omitted(found, e)
                          : data_cannot_be_saved(s, e)       ? e->excluded
                                                             : NULL;
-    return reason && contents_find_entry(s, e) && !find_saved(catalog, e).app ? reason : NULL;
+    return reason && contents_find_in_last_backup(s, e) && !find_part_in_catalog(catalog, e).app
+               ? reason
+               : NULL;
 }
 
 const char *contents_app_of(const Orlop__DataEntry *e, char buf[static TENANT_FULL_MAX]) {
@@ -74,8 +80,8 @@ const char *contents_app_of(const Orlop__DataEntry *e, char buf[static TENANT_FU
 
 /* --- selecting --- */
 
-int contents_select(struct choice *c, const struct state *s, const char *app,
-                    const Orlop__BackupCatalog *catalog, struct err *why) {
+int contents_select_app_data(struct choice *c, const struct state *s, const char *app,
+                             const Orlop__BackupCatalog *catalog, struct err *why) {
     auto_data_list struct data_list data = {0};
     const struct app *a = data_deployed_app(s, app);
     int r = a ? selection_make_for_backup(c, a, why) : selection_make_data_only(c, s, app, why);
@@ -85,8 +91,9 @@ int contents_select(struct choice *c, const struct state *s, const char *app,
     /* Project files sort last. For an app without data, the cluster state is enough. */
     for (size_t i = 0; !r && i < data.n; i++) {
         const Orlop__DataEntry *e = data.v[i];
-        bool wanted = e->kind == DATA_KIND(PROJECT_FILE) ? c->n_places > 0
-                                                         : !*e->task && contents_lack(catalog, e);
+        bool wanted = e->kind == DATA_KIND(PROJECT_FILE)
+                          ? c->n_places > 0
+                          : !*e->task && contents_catalog_lacks_entry(catalog, e);
         if (wanted) r = selection_add_entry(c, s, e, why);
     }
     return r;
@@ -95,8 +102,9 @@ int contents_select(struct choice *c, const struct state *s, const char *app,
 /* --- keeping earlier copies --- */
 
 /* The app of the new catalog that gets data of OLD. Without newer data, it keeps OLD's definition. */
-static Orlop__BackupApp *app_for_kept(struct contents *c, const Orlop__BackupApp *old) {
-    Orlop__BackupApp *app = backup_catalog_app(c->catalog, old->status->app);
+static Orlop__BackupApp *find_or_add_app_for_old_data(struct contents *c,
+                                                      const Orlop__BackupApp *old) {
+    Orlop__BackupApp *app = backup_catalog_find_app(c->catalog, old->status->app);
     if (!app) {
         app = pb_list_new(c->arena, &orlop__backup_app__descriptor);
         if (!app || !(app->status = pb_list_new(c->arena, &orlop__backup_app_status__descriptor)))
@@ -112,8 +120,8 @@ static Orlop__BackupApp *app_for_kept(struct contents *c, const Orlop__BackupApp
     return app;
 }
 
-static void keep_part(struct contents *c, struct saved_part old) {
-    Orlop__BackupApp *app = app_for_kept(c, old.app);
+static void carry_over_previous_part(struct contents *c, struct saved_part old) {
+    Orlop__BackupApp *app = find_or_add_app_for_old_data(c, old.app);
     Orlop__BackupUpload *u = NULL;
     if (!app) return;
     for (size_t i = 0; i < app->n_uploads; i++)
@@ -121,7 +129,7 @@ static void keep_part(struct contents *c, struct saved_part old) {
     if (!u) {
         if (!(u = arena_copy(c->arena, &old.upload->base))) return;
         u->n_parts = u->n_names = 0;
-        u->backup = upload_number(old.app, old.upload);
+        u->backup = backup_number_of_upload(old.app, old.upload);
         u->time_unix_ms = saved_time_ms(old);
         PB_LIST_ADD(c->arena, app, uploads, u);
     }
@@ -135,21 +143,23 @@ static void keep_part(struct contents *c, struct saved_part old) {
 }
 
 /* The previous copy of a nested host path is of no use if this backup has the outer one. */
-static struct saved_part find_previous(const struct contents *c, const Orlop__DataEntry *e) {
-    const struct saved_part old = find_saved(c->previous, e);
+static struct saved_part find_part_in_previous_backup(const struct contents *c,
+                                                      const Orlop__DataEntry *e) {
+    const struct saved_part old = find_part_in_catalog(c->previous, e);
     Orlop__DataEntry outer = *e;
     if (!old.app || *e->task || e->kind == DATA_KIND(VOLUME)) return old;
     outer.name = old.upload->parts[old.index]->place->path;
-    return find_saved(c->catalog, &outer).app ? (struct saved_part){0} : old;
+    return find_part_in_catalog(c->catalog, &outer).app ? (struct saved_part){0} : old;
 }
 
-/* DROPPED is from contents_why_dropped. */
-static void keep_or_name(struct contents *c, const Orlop__DataEntry *e, const char *dropped) {
+/* DROPPED is from contents_why_no_longer_saved. */
+static void carry_over_and_report_missing(struct contents *c, const Orlop__DataEntry *e,
+                                          const char *dropped) {
     char what[DATA_TEXT_MAX], time[ZONE_TEXT_MAX], name[TENANT_FULL_MAX];
-    const struct saved_part old = find_previous(c, e);
+    const struct saved_part old = find_part_in_previous_backup(c, e);
     const char *app = contents_app_of(e, name);
     data_describe(e, what);
-    if (old.app) keep_part(c, old);
+    if (old.app) carry_over_previous_part(c, old);
     if (old.app && !c->missing.code && dropped)
         err_say(&c->missing, -ENODATA,
                 "%.100s is no longer saved (%.*s); fix that, or accept it with `orlop data rm`",
@@ -161,34 +171,36 @@ static void keep_or_name(struct contents *c, const Orlop__DataEntry *e, const ch
                                                  : ", or give it up with `orlop data rm`");
     if (c->found->n_notes >= CONTENTS_NOTES_MAX) return;
     const char *note =
-        old.app ? backup_text(c->arena, "%s: changes to %s on node %s since %s", app, what, e->node,
-                              zone_format(&(struct zone){0}, saved_time_ms(old) / 1000, time))
-                : backup_text(c->arena, "%s: %s on node %s, which could not be saved", app, what,
-                              e->node);
+        old.app
+            ? backup_printf(c->arena, "%s: changes to %s on node %s since %s", app, what, e->node,
+                            zone_format(&(struct zone){0}, saved_time_ms(old) / 1000, time))
+            : backup_printf(c->arena, "%s: %s on node %s, which could not be saved", app, what,
+                            e->node);
     PB_LIST_ADD(c->arena, c->found, notes, note);
 }
 
 /* A project file that is absent from a node that was backed up has been deleted. */
-static void keep_project_file(struct contents *c, const Orlop__DataEntry *e) {
-    const Orlop__BackupApp *app = backup_catalog_app(c->catalog, e->app);
+static void carry_over_project_file(struct contents *c, const Orlop__DataEntry *e) {
+    const Orlop__BackupApp *app = backup_catalog_find_app(c->catalog, e->app);
     const struct node *n = state_node(c->state, e->node);
     if (!app || (n && n->up && app->backup == c->catalog->info->number)) return;
-    const struct saved_part old = find_previous(c, e);
-    if (old.app) keep_part(c, old);
+    const struct saved_part old = find_part_in_previous_backup(c, e);
+    if (old.app) carry_over_previous_part(c, old);
 }
 
 /* An app that could not be saved at all keeps everything, also what the inventory does not know yet. */
-static void keep_failed_app(struct contents *c, const Orlop__BackupApp *app) {
-    Orlop__BackupApp *old = c->previous ? backup_catalog_app(c->previous, app->status->app) : NULL;
+static void carry_over_failed_app(struct contents *c, const Orlop__BackupApp *app) {
+    Orlop__BackupApp *old =
+        c->previous ? backup_catalog_find_app(c->previous, app->status->app) : NULL;
     if (!old || app->n_uploads || !data_deployed_app(c->state, app->status->app)) return;
     for (size_t i = 0; i < old->n_uploads; i++)
         for (size_t k = 0; k < old->uploads[i]->n_parts && k < old->uploads[i]->n_names; k++)
-            keep_part(c, (struct saved_part){old, old->uploads[i], k});
+            carry_over_previous_part(c, (struct saved_part){old, old->uploads[i], k});
 }
 
 /* --- completing a catalog --- */
 
-/* Names E whichever node it moves to, and whether or not it is mounted read-only. */
+/* Returns a key for E that stays the same if E moves to another node or is mounted read-only. */
 static const char *entry_key(Orlop__DataEntry e, char buf[static DATA_KEY_MAX]) {
     static char any[] = "*";
     if (!e.per_node) e.node = any;
@@ -198,7 +210,7 @@ static const char *entry_key(Orlop__DataEntry e, char buf[static DATA_KEY_MAX]) 
 
 static void add_entry_record(struct contents *c, const Orlop__DataEntry *e, bool dropped) {
     char key[DATA_KEY_MAX];
-    const struct saved_part saved = find_saved(c->catalog, e);
+    const struct saved_part saved = find_part_in_catalog(c->catalog, e);
     Orlop__BackupContents *all = c->catalog->contents;
     if (!saved.app) return;
     const bool full = all->n_entries == CONTENTS_ENTRIES_MAX;
@@ -214,7 +226,7 @@ static void add_entry_record(struct contents *c, const Orlop__DataEntry *e, bool
     PB_LIST_ADD(c->arena, all, entries, m);
 }
 
-/* Project files get the room that the data leaves. */
+/* The number of entries is limited, so project files are added last. */
 static void add_entry_records(struct contents *c, const char *const *dropped) {
     c->catalog->contents = pb_list_new(c->arena, &orlop__backup_contents__descriptor);
     for (int project_files = 0; c->catalog->contents && project_files <= 1; project_files++)
@@ -223,22 +235,22 @@ static void add_entry_records(struct contents *c, const char *const *dropped) {
                 add_entry_record(c, c->data->v[i], dropped[i]);
 }
 
-static bool has_entry_of(const struct contents *c, const Orlop__BackupApp *app) {
+static bool app_has_inventory_data(const struct contents *c, const Orlop__BackupApp *app) {
     Orlop__BackupApp *apps[] = {(Orlop__BackupApp *) (uintptr_t) app};
     const Orlop__BackupCatalog only = {.n_apps = 1, .apps = apps};
     for (size_t i = 0; i < c->data->n; i++)
-        if (find_saved(&only, c->data->v[i]).app) return true;
+        if (find_part_in_catalog(&only, c->data->v[i]).app) return true;
     return false;
 }
 
 /* The saved state lacks an app that is down, even if it was up when its data was captured. */
-static void settle_removed_apps(struct contents *c) {
+static void drop_or_mark_removed_apps(struct contents *c) {
     Orlop__BackupCatalog *m = c->catalog;
     size_t kept = 0;
     for (size_t i = 0; i < m->n_apps; i++) {
         Orlop__BackupApp *app = m->apps[i];
         if (!data_deployed_app(c->state, app->status->app)) {
-            if (c->state->rules < RULES_DATA_RECORDS || !has_entry_of(c, app)) continue;
+            if (c->state->rules < RULES_DATA_RECORDS || !app_has_inventory_data(c, app)) continue;
             app->snap->data_only = true;
         }
         m->apps[kept++] = app;
@@ -246,7 +258,7 @@ static void settle_removed_apps(struct contents *c) {
     m->n_apps = kept;
 }
 
-static void add_use(Orlop__BackupInfo *info, uint64_t number) {
+static void add_referenced_backup(Orlop__BackupInfo *info, uint64_t number) {
     for (size_t i = 0; i < info->n_uses; i++)
         if (info->uses[i] == number) return;
     if (number != info->number) info->uses[info->n_uses++] = number;
@@ -262,12 +274,12 @@ static void summarize_catalog(struct contents *c) {
         m->info->bytes += app->status->bytes;
         if (app->n_uploads) PB_LIST_ADD(c->arena, m->info, apps, app->status->app);
         for (size_t k = 0; k < app->n_uploads; k++)
-            add_use(m->info, upload_number(app, app->uploads[k]));
+            add_referenced_backup(m->info, backup_number_of_upload(app, app->uploads[k]));
     }
 }
 
-/* The service has started empty. A complete backup of that would let the last one with its data expire. */
-static void check_losses(struct contents *c) {
+/* After a data loss the backup counts as incomplete. Otherwise the last backup with that data could expire. */
+static void flag_unresolved_data_loss(struct contents *c) {
     char what[DATA_TEXT_MAX];
     const Orlop__DataEntry *e = data_records_find_loss(c->state);
     if (e && !c->missing.code)
@@ -276,28 +288,30 @@ static void check_losses(struct contents *c) {
                 data_describe(e, what), e->node);
 }
 
-void contents_complete(struct contents *c) {
+void contents_finalize_catalog(struct contents *c) {
     const bool has_records = c->state->rules >= RULES_DATA_RECORDS;
     const char **dropped = arena_alloc(c->arena, (c->data->n + 1) * sizeof *dropped);
     if (!dropped) return;
-    /* First, because the catalog then gets the earlier copies. */
+    /* Computed before the earlier copies are added to the catalog, which would hide what is missing. */
     for (size_t i = 0; i < c->data->n; i++)
-        dropped[i] = contents_why_dropped(c->state, c->catalog, c->found, c->data->v[i]);
-    for (size_t i = 0; i < c->catalog->n_apps; i++) keep_failed_app(c, c->catalog->apps[i]);
+        dropped[i] = contents_why_no_longer_saved(c->state, c->catalog, c->found, c->data->v[i]);
+    for (size_t i = 0; i < c->catalog->n_apps; i++) carry_over_failed_app(c, c->catalog->apps[i]);
     for (size_t i = 0; has_records && i < c->data->n; i++) {
         const Orlop__DataEntry *e = c->data->v[i];
-        if (dropped[i] || contents_lack(c->catalog, e)) keep_or_name(c, e, dropped[i]);
-        if (e->kind == DATA_KIND(PROJECT_FILE)) keep_project_file(c, e);
+        if (dropped[i] || contents_catalog_lacks_entry(c->catalog, e))
+            carry_over_and_report_missing(c, e, dropped[i]);
+        if (e->kind == DATA_KIND(PROJECT_FILE)) carry_over_project_file(c, e);
     }
-    check_losses(c);
-    settle_removed_apps(c);
+    flag_unresolved_data_loss(c);
+    drop_or_mark_removed_apps(c);
     summarize_catalog(c);
     if (has_records) add_entry_records(c, dropped);
 }
 
 /* --- the last backup --- */
 
-const Orlop__BackupEntry *contents_find_entry(const struct state *s, const Orlop__DataEntry *e) {
+const Orlop__BackupEntry *contents_find_in_last_backup(const struct state *s,
+                                                       const Orlop__DataEntry *e) {
     char key[DATA_KEY_MAX];
     const Orlop__BackupState *m = backups_get(s);
     const Orlop__BackupContents *all = m && !e->diverged ? m->record->contents : NULL;
@@ -307,13 +321,13 @@ const Orlop__BackupEntry *contents_find_entry(const struct state *s, const Orlop
     return NULL;
 }
 
-bool contents_is_dropped(const struct state *s, const Orlop__DataEntry *e) {
-    const Orlop__BackupEntry *m = contents_find_entry(s, e);
+bool contents_is_no_longer_saved(const struct state *s, const Orlop__DataEntry *e) {
+    const Orlop__BackupEntry *m = contents_find_in_last_backup(s, e);
     return m && m->dropped;
 }
 
-void contents_accept_drop(struct state *s, const Orlop__DataEntry *e) {
-    const Orlop__BackupEntry *m = contents_find_entry(s, e);
+void contents_forget_backup_entry(struct state *s, const Orlop__DataEntry *e) {
+    const Orlop__BackupEntry *m = contents_find_in_last_backup(s, e);
     if (!m) return;
     Orlop__BackupContents *all = backups_get(s)->record->contents;
     size_t kept = 0;
@@ -327,9 +341,9 @@ bool contents_are_known(const struct state *s) {
     return !m || (m->record->contents ? !m->record->contents->truncated : !m->record->attempt);
 }
 
-/* The command replaces as little other data as possible. */
-int contents_find_backup(const struct state *s, const Orlop__DataEntry *e, char *command) {
-    const Orlop__BackupEntry *m = contents_find_entry(s, e);
+/* Formats the `orlop restore` command for E that replaces the least other data. Returns 0 if E has no backup. */
+int contents_restore_command(const struct state *s, const Orlop__DataEntry *e, char *command) {
+    const Orlop__BackupEntry *m = contents_find_in_last_backup(s, e);
     if (!m) return 0;
     const struct tenant_id owner = tenant_of(m->app);
     const char *part = m->data_only ? (e->kind == DATA_KIND(VOLUME) ? tenant_bare(e->name) : "")

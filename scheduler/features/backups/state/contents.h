@@ -10,14 +10,15 @@
 /* The app under which E is backed up. */
 const char *contents_app_of(const Orlop__DataEntry *e, char buf[static TENANT_FULL_MAX]);
 /* Selects the data of APP, deployed or not, except volumes that CATALOG has. Call selection_fini even after a failure. */
-must_use int contents_select(struct choice *c, const struct state *s, const char *app,
-                             const Orlop__BackupCatalog *catalog, struct err *why);
+must_use int contents_select_app_data(struct choice *c, const struct state *s, const char *app,
+                                      const Orlop__BackupCatalog *catalog, struct err *why);
 /* If the last backup has E, and CATALOG omits it although it exists: the reason. Otherwise NULL.
  * FOUND has the notes of the nodes. */
-const char *contents_why_dropped(const struct state *s, const Orlop__BackupCatalog *catalog,
-                                 const Orlop__BackupRecord *found, const Orlop__DataEntry *e);
+const char *contents_why_no_longer_saved(const struct state *s, const Orlop__BackupCatalog *catalog,
+                                         const Orlop__BackupRecord *found,
+                                         const Orlop__DataEntry *e);
 /* Whether CATALOG lacks E, although backups do not exclude it. */
-bool contents_lack(const Orlop__BackupCatalog *catalog, const Orlop__DataEntry *e);
+bool contents_catalog_lacks_entry(const Orlop__BackupCatalog *catalog, const Orlop__DataEntry *e);
 
 struct contents {
     struct arena *arena;
@@ -30,17 +31,18 @@ struct contents {
 };
 
 /* Adds the previous copy of each entry that the catalog lacks, and fills in its `contents` and `info`. */
-void contents_complete(struct contents *c);
+void contents_finalize_catalog(struct contents *c);
 
 /* E in the last backup, or NULL. */
-const Orlop__BackupEntry *contents_find_entry(const struct state *s, const Orlop__DataEntry *e);
-/* Whether the last backup has kept an earlier copy of E because of contents_why_dropped. */
-bool contents_is_dropped(const struct state *s, const Orlop__DataEntry *e);
+const Orlop__BackupEntry *contents_find_in_last_backup(const struct state *s,
+                                                       const Orlop__DataEntry *e);
+/* Whether the last backup has kept an earlier copy of E because of contents_why_no_longer_saved. */
+bool contents_is_no_longer_saved(const struct state *s, const Orlop__DataEntry *e);
 /* For apply: lets the next backup omit such an entry, and be complete. */
-void contents_accept_drop(struct state *s, const Orlop__DataEntry *e);
-/* False: the last backup may have entries that contents_find_entry does not find. */
+void contents_forget_backup_entry(struct state *s, const Orlop__DataEntry *e);
+/* False: the last backup may have entries that contents_find_in_last_backup does not find. */
 bool contents_are_known(const struct state *s);
 /* As state_feature.find_backup. */
-int contents_find_backup(const struct state *s, const Orlop__DataEntry *e, char *command);
+int contents_restore_command(const struct state *s, const Orlop__DataEntry *e, char *command);
 
 #endif

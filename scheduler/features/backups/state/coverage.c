@@ -16,7 +16,7 @@
 
 enum { BACKUP_TEXT_MAX = 640, COVERAGE_LINES_MAX = 1000 };
 
-char *backup_text(struct arena *a, const char *fmt, ...) {
+char *backup_printf(struct arena *a, const char *fmt, ...) {
     char text[BACKUP_TEXT_MAX];
     va_list args;
     va_start(args, fmt);
@@ -26,7 +26,7 @@ char *backup_text(struct arena *a, const char *fmt, ...) {
     return arena_strdup(a, text);
 }
 
-const char *backup_size(uint64_t bytes, char buf[static BACKUP_SIZE_MAX]) {
+const char *backup_format_size(uint64_t bytes, char buf[static BACKUP_SIZE_MAX]) {
     static const char units[] = "KMGTPE";
     const char *unit = units;
     for (; bytes >> 20; bytes >>= 10) unit++;
@@ -40,34 +40,35 @@ const char *backup_size(uint64_t bytes, char buf[static BACKUP_SIZE_MAX]) {
 char *backup_part_name(struct arena *a, const Orlop__BackupUpload *u,
                        const Orlop__SnapPlace *place) {
     char *name =
-        *place->volume ? backup_text(a, "volume-%.200s", tenant_bare(place->volume))
+        *place->volume ? backup_printf(a, "volume-%.200s", tenant_bare(place->volume))
         : *place->path
-            ? backup_text(a, "bind%.200s", place->path)
-            : backup_text(a, "%s-%s-%u",
-                          place->kind == ORLOP__SNAP_PLACE__KIND__ROOT ? "disk" : "anonymous",
-                          place->service, place->slot);
+            ? backup_printf(a, "bind%.200s", place->path)
+            : backup_printf(a, "%s-%s-%u",
+                            place->kind == ORLOP__SNAP_PLACE__KIND__ROOT ? "disk" : "anonymous",
+                            place->service, place->slot);
     for (char *c = name; c && *c; c++)
         if (*c == '/' || *c == '~') *c = '-';
     bool taken = name && pb_list_has(u->names, u->n_names, name);
-    return taken ? backup_text(a, "%s~%zu", name, u->n_names) : name;
+    return taken ? backup_printf(a, "%s~%zu", name, u->n_names) : name;
 }
 
-Orlop__BackupApp *backup_catalog_app(const Orlop__BackupCatalog *c, const char *app) {
+Orlop__BackupApp *backup_catalog_find_app(const Orlop__BackupCatalog *c, const char *app) {
     for (size_t i = 0; i < c->n_apps; i++)
         if (str_eq(c->apps[i]->status->app, app)) return c->apps[i];
     return NULL;
 }
 
-static void list_omitted_of(struct arena *a, const struct app *app, Orlop__BackupStatus *out) {
+static void list_omitted_data_of_app(struct arena *a, const struct app *app,
+                                     Orlop__BackupStatus *out) {
     struct choice c;
     /* An app that cannot be saved now is reported as a failure. Its notes may then be incomplete. */
     if (selection_make_for_backup(&c, app, NULL) == -ENOMEM) a->exhausted = true;
     for (size_t i = 0; i < c.snap.n_left_out; i++)
-        PB_LIST_ADD(a, out, not_covered, backup_text(a, "%s: %s", app->name, c.snap.left_out[i]));
+        PB_LIST_ADD(a, out, not_covered, backup_printf(a, "%s: %s", app->name, c.snap.left_out[i]));
     selection_fini(&c);
 }
 
-/* The notes of its app already name what a deployed service mounts. */
+/* Skips data that a deployed service mounts, because the app's own notes already list it. */
 static void list_if_excluded(struct arena *a, const struct state *s, const Orlop__DataEntry *e,
                              Orlop__BackupStatus *out) {
     char what[DATA_TEXT_MAX];
@@ -75,7 +76,7 @@ static void list_if_excluded(struct arena *a, const struct state *s, const Orlop
     const char *reason = !app && s->rules < RULES_DATA_RECORDS ? "no app uses it" : e->excluded;
     if (!*reason || (app && !e->diverged && spec_find(app->spec, e->service))) return;
     PB_LIST_ADD(a, out, not_covered,
-                backup_text(a, "%s on node %s: %s", data_describe(e, what), e->node, reason));
+                backup_printf(a, "%s on node %s: %s", data_describe(e, what), e->node, reason));
 }
 
 void coverage_list_omitted(struct arena *a, const struct state *s,
@@ -84,22 +85,23 @@ void coverage_list_omitted(struct arena *a, const struct state *s,
     void *app;
     for (size_t i = 0;
          out->n_not_covered < COVERAGE_LINES_MAX && map_next(&s->apps, &i, NULL, &app);)
-        if (coverage_has_app(app)) list_omitted_of(a, app, out);
+        if (coverage_has_app(app)) list_omitted_data_of_app(a, app, out);
     if (data_list(s, (struct data_filter){0}, &data) < 0) a->exhausted = true;
     for (size_t i = 0; out->n_not_covered < COVERAGE_LINES_MAX && i < data.n; i++)
         list_if_excluded(a, s, data.v[i], out);
-    const size_t saved_sandboxes = snaps_count(s, "").all.of_sandboxes;
+    const size_t saved_sandboxes = snaps_sum_usage(s, "").all.of_sandboxes;
     if (saved_sandboxes)
-        PB_LIST_ADD(a, out, not_covered,
-                    backup_text(a, "paused sandboxes and sandbox snapshots: %zu", saved_sandboxes));
+        PB_LIST_ADD(
+            a, out, not_covered,
+            backup_printf(a, "paused sandboxes and sandbox snapshots: %zu", saved_sandboxes));
     for (size_t i = 0; out->n_not_covered < COVERAGE_LINES_MAX && i < record->n_notes; i++)
         PB_LIST_ADD_WORD(a, out, not_covered, record->notes[i]);
     if (out->n_not_covered >= COVERAGE_LINES_MAX) PB_LIST_ADD_WORD(a, out, not_covered, "and more");
 }
 
 /* The name's digest is not compared, because a newer build may have taken the name. */
-static int add_if_local(const struct state *s, const char *tenant, char *image, const char *digest,
-                        struct map *images) {
+static int add_image_if_not_in_registry(const struct state *s, const char *tenant, char *image,
+                                        const char *digest, struct map *images) {
     auto_free char *name = NULL;
     char hex[IMAGE_HEX_MAX];
     if (!*digest) return 0;
@@ -116,17 +118,19 @@ static int add_images_of(const struct service *svc, const struct spec *spec, str
     const struct spec_service *found = spec ? spec_find(spec, svc->name) : NULL;
     if (!found) return 0;
     const Orlop__Service *def = found->def;
-    int r = add_if_local(svc->app->state, spec->app->tenant, def->image, def->image_digest, images);
+    int r = add_image_if_not_in_registry(svc->app->state, spec->app->tenant, def->image,
+                                         def->image_digest, images);
     for (size_t i = 0; !r && i < def->n_mounts; i++)
-        r = add_if_local(svc->app->state, spec->app->tenant, def->mounts[i]->source,
-                         def->mounts[i]->image_digest, images);
+        r = add_image_if_not_in_registry(svc->app->state, spec->app->tenant, def->mounts[i]->source,
+                                         def->mounts[i]->image_digest, images);
     return r;
 }
 
-static int add_if_still_named(const struct state *s, const char *tenant, char *image,
-                              const char *digest, struct map *images) {
+static int add_image_if_still_tagged(const struct state *s, const char *tenant, char *image,
+                                     const char *digest, struct map *images) {
     const Orlop__ImageName *own = images_of_tenant(s, tenant, image);
-    const bool named = (own && str_eq(own->digest, digest)) || images_given(s, image, digest);
+    const bool named =
+        (own && str_eq(own->digest, digest)) || images_find_imported(s, image, digest);
     return *digest && named ? map_set(images, digest, image) : 0;
 }
 
@@ -136,20 +140,20 @@ int coverage_add_images_of_removed(const struct state *s, struct map *images) {
     for (size_t i = 0; (app = rows_next(&s->data_apps, &i));)
         for (size_t k = 0; !r && k < app->n_services; k++) {
             const Orlop__Service *def = app->services[k];
-            r = add_if_still_named(s, app->tenant, def->image, def->image_digest, images);
+            r = add_image_if_still_tagged(s, app->tenant, def->image, def->image_digest, images);
             for (size_t m = 0; !r && m < def->n_mounts; m++)
-                r = add_if_still_named(s, app->tenant, def->mounts[m]->source,
-                                       def->mounts[m]->image_digest, images);
+                r = add_image_if_still_tagged(s, app->tenant, def->mounts[m]->source,
+                                              def->mounts[m]->image_digest, images);
         }
     const Orlop__SandboxTemplate *t;
     for (size_t i = 0; !r && (t = rows_next(&s->sandbox_templates, &i));) {
         const Orlop__Service *def = t->program->app->services[0];
-        r = add_if_still_named(s, t->tenant, def->image, def->image_digest, images);
+        r = add_image_if_still_tagged(s, t->tenant, def->image, def->image_digest, images);
     }
     return r;
 }
 
-int coverage_add_images(const struct app *app, struct map *images) {
+int coverage_add_local_images(const struct app *app, struct map *images) {
     void *value;
     int r = 0;
     for (size_t i = 0; !r && map_next(&app->services, &i, NULL, &value);) {

@@ -22,7 +22,7 @@ char *backups_cluster_id(const Orlop__BackupState *m) {
     return m->settings->paused ? m->record->paused_cluster_id : m->record->cluster_id;
 }
 
-int64_t backups_app_time(const struct state *s, const char *app) {
+int64_t backups_last_app_backup_ms(const struct state *s, const char *app) {
     const Orlop__BackupState *m = backups_get(s);
     for (size_t i = 0; m && i < m->record->n_apps; i++)
         if (str_eq(m->record->apps[i]->app, app)) return m->record->apps[i]->time_unix_ms;
@@ -53,7 +53,7 @@ static int store_backups(struct state *s, const Orlop__BackupState *m, struct er
 }
 
 /* The volumes of a removed app stay marked as lost. */
-static int stop_restoring(struct state *s, const char *app, bool volumes) {
+static int remove_app_from_pending_restore(struct state *s, const char *app, bool volumes) {
     (void) volumes;
     if (!backups_is_restoring(s, app)) return 0;
     Orlop__BackupRecovery *m = s->backups->m->recovery;
@@ -74,7 +74,7 @@ static int apply_backups_entry(struct state *s, const Orlop__Entry *e, struct bu
     const Orlop__BackupChange *c = arena_unpack(&a, &orlop__backup_change__descriptor,
                                                 e->backup->change.data, e->backup->change.len);
     if (!c) return arena_error(&a, "the backup entry", why);
-    if (*c->restored_app) return stop_restoring(s, c->restored_app, false);
+    if (*c->restored_app) return remove_app_from_pending_restore(s, c->restored_app, false);
     if (c->disable) {
         free_backups(s);
         return 0;
@@ -132,7 +132,7 @@ const struct state_feature backups_state = {
     .fini = free_backups,
     .clamp_times = clamp_backup_times,
     .backup_restored = pause_backups,
-    .app_removing = stop_restoring,
-    .find_backup = contents_find_backup,
+    .app_removing = remove_app_from_pending_restore,
+    .find_backup = contents_restore_command,
     .check_task_data = check_data_is_restored,
 };

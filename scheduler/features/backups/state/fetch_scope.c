@@ -9,8 +9,9 @@
 #include "scheduler/state/data/data_records.h"
 #include "scheduler/state/data/locality.h"
 
-static char *path_in_place(struct arena *a, const struct spec *spec, const struct spec_service *def,
-                           const char *path, const Orlop__SnapPlace *place) {
+static char *container_path_to_part_subpath(struct arena *a, const struct spec *spec,
+                                            const struct spec_service *def, const char *path,
+                                            const Orlop__SnapPlace *place) {
     const Orlop__Mount *m =
         subpath_is_clean_absolute(path) ? subset_innermost_mount(def->def, path) : NULL;
     if (!m) return NULL;
@@ -23,8 +24,9 @@ static char *path_in_place(struct arena *a, const struct spec *spec, const struc
     return found ? arena_strdup(a, found) : NULL;
 }
 
-char *fetch_scope_path(struct arena *a, const struct spec *spec, const Orlop__BackupFetchRequest *q,
-                       const Orlop__SnapPlace *place) {
+char *fetch_scope_requested_subpath(struct arena *a, const struct spec *spec,
+                                    const Orlop__BackupFetchRequest *q,
+                                    const Orlop__SnapPlace *place) {
     for (size_t i = 0; i < q->n_services; i++) {
         const struct spec_service *def = spec_find(spec, q->services[i]);
         if (*place->volume && str_eq(tenant_bare(place->volume), q->services[i])) {
@@ -32,14 +34,16 @@ char *fetch_scope_path(struct arena *a, const struct spec *spec, const Orlop__Ba
             if (!def)
                 return subpath_is_clean_absolute(q->path) ? arena_strdup(a, q->path + 1) : NULL;
         }
-        if (def && subset_has_place(spec, def, place))
-            return *q->path ? path_in_place(a, spec, def, q->path, place) : arena_strdup(a, "");
+        if (def && subset_service_uses_place(spec, def, place))
+            return *q->path ? container_path_to_part_subpath(a, spec, def, q->path, place)
+                            : arena_strdup(a, "");
     }
     return NULL;
 }
 
-const struct node *fetch_scope_node(const struct state *s, const Orlop__BackupFetchRequest *q,
-                                    const Orlop__SnapPlace *place) {
+const struct node *fetch_scope_destination_node(const struct state *s,
+                                                const Orlop__BackupFetchRequest *q,
+                                                const Orlop__SnapPlace *place) {
     if (*place->volume) {
         const char *name = locality_node(s, place->volume);
         return name ? state_node(s, name) : NULL;

@@ -9,10 +9,12 @@
 
 /* The path that Q needs from the tree of PLACE; "": all of it; NULL: nothing. SPEC is the saved app.
  * An invalid selection needs nothing, and the rollback reports it. */
-char *fetch_scope_path(struct arena *a, const struct spec *spec, const Orlop__BackupFetchRequest *q,
-                       const Orlop__SnapPlace *place);
-/* For a request with a path: the node that has PLACE now, or NULL. A part of a tree cannot be sent on to it. */
-const struct node *fetch_scope_node(const struct state *s, const Orlop__BackupFetchRequest *q,
+char *fetch_scope_requested_subpath(struct arena *a, const struct spec *spec,
+                                    const Orlop__BackupFetchRequest *q,
                                     const Orlop__SnapPlace *place);
+/* For a request with a path: the node that has PLACE now, or NULL. A part of a tree cannot be sent on to it. */
+const struct node *fetch_scope_destination_node(const struct state *s,
+                                                const Orlop__BackupFetchRequest *q,
+                                                const Orlop__SnapPlace *place);
 
 #endif

@@ -19,9 +19,9 @@
 #include "scheduler/state/state_feature.h"
 
 #define ADD_LINE(p, list, ...)                                                                     \
-    PB_LIST_ADD((p)->arena, &(p)->plan, list, backup_text((p)->arena, __VA_ARGS__))
+    PB_LIST_ADD((p)->arena, &(p)->plan, list, backup_printf((p)->arena, __VA_ARGS__))
 
-char *restore_plan_lookup(Orlop__KeyValue *const *pairs, size_t n, const char *key) {
+char *restore_plan_lookup_value(Orlop__KeyValue *const *pairs, size_t n, const char *key) {
     for (size_t i = 0; i < n; i++)
         if (str_eq(pairs[i]->key, key)) return pairs[i]->value;
     return NULL;
@@ -47,7 +47,7 @@ static char *add_mapping(struct restore_plan *p, char *old, const char *name) {
 }
 
 /* The usable node that replaces the fewest old ones; NULL if there is none. */
-static const struct node *least_mapped(const struct restore_plan *p) {
+static const struct node *node_with_fewest_mappings(const struct restore_plan *p) {
     const struct node *best = NULL;
     size_t fewest = SIZE_MAX;
     void *value;
@@ -64,25 +64,25 @@ static const struct node *least_mapped(const struct restore_plan *p) {
 }
 
 /* Chooses a replacement on first use. */
-static char *new_node_name(struct restore_plan *p, char *old) {
-    char *name = restore_plan_lookup(p->plan.nodes, p->plan.n_nodes, old);
-    const struct node *n = name ? NULL : least_mapped(p);
+static char *map_to_replacement_node(struct restore_plan *p, char *old) {
+    char *name = restore_plan_lookup_value(p->plan.nodes, p->plan.n_nodes, old);
+    const struct node *n = name ? NULL : node_with_fewest_mappings(p);
     return name ? name : add_mapping(p, old, n ? n->name : old);
 }
 
-static Orlop__SnapshotNode *saved_node(const Orlop__Snapshot *m, const char *name) {
+static Orlop__SnapshotNode *find_node_in_snapshot(const Orlop__Snapshot *m, const char *name) {
     for (size_t i = 0; i < m->n_nodes; i++)
         if (str_eq(m->nodes[i]->name, name)) return m->nodes[i];
     return NULL;
 }
 
-static int map_named_nodes(struct restore_plan *p, struct err *why) {
-    if (!least_mapped(p)) return err_say(why, -EHOSTDOWN, "no node is up and active");
+static int map_explicit_and_same_name_nodes(struct restore_plan *p, struct err *why) {
+    if (!node_with_fewest_mappings(p)) return err_say(why, -EHOSTDOWN, "no node is up and active");
     for (size_t i = 0; i < p->request->n_nodes; i++) {
         const Orlop__KeyValue *m = p->request->nodes[i];
-        if (!saved_node(p->state, m->key))
+        if (!find_node_in_snapshot(p->state, m->key))
             return err_say(why, -EINVAL, "the backup has no node %.64s", m->key);
-        if (restore_plan_lookup(p->plan.nodes, p->plan.n_nodes, m->key))
+        if (restore_plan_lookup_value(p->plan.nodes, p->plan.n_nodes, m->key))
             return err_say(why, -EINVAL, "node %.64s is mapped twice", m->key);
         if (!can_take_data(state_node(p->present, m->value)))
             return err_say(why, -EINVAL, "this cluster has no active node %.64s", m->value);
@@ -91,7 +91,7 @@ static int map_named_nodes(struct restore_plan *p, struct err *why) {
     for (size_t i = 0; i < p->state->n_nodes; i++) {
         char *name = p->state->nodes[i]->name;
         if (can_take_data(state_node(p->present, name)) &&
-            !restore_plan_lookup(p->plan.nodes, p->plan.n_nodes, name))
+            !restore_plan_lookup_value(p->plan.nodes, p->plan.n_nodes, name))
             add_mapping(p, name, name);
     }
     return 0;
@@ -102,7 +102,7 @@ static void inherit_labels(struct arena *a, Orlop__SnapshotNode *to,
     Orlop__SnapshotNode merged = ORLOP__SNAPSHOT_NODE__INIT;
     for (size_t i = 0; i < to->n_labels; i++) PB_LIST_ADD(a, &merged, labels, to->labels[i]);
     for (size_t i = 0; i < from->n_labels && merged.n_labels < STATE_LABELS_MAX; i++)
-        if (!restore_plan_lookup(to->labels, to->n_labels, from->labels[i]->key))
+        if (!restore_plan_lookup_value(to->labels, to->n_labels, from->labels[i]->key))
             PB_LIST_ADD(a, &merged, labels, from->labels[i]);
     to->labels = merged.labels;
     to->n_labels = merged.n_labels;
@@ -117,7 +117,8 @@ static int replace_nodes(struct restore_plan *p) {
         arena_unpack(p->arena, &orlop__snapshot__descriptor, data, len);
     if (!present) return -ENOMEM;
     for (size_t i = 0; i < m->n_nodes; i++) {
-        Orlop__SnapshotNode *to = saved_node(present, new_node_name(p, m->nodes[i]->name));
+        Orlop__SnapshotNode *to =
+            find_node_in_snapshot(present, map_to_replacement_node(p, m->nodes[i]->name));
         if (to) inherit_labels(p->arena, to, m->nodes[i]);
     }
     m->nodes = present->nodes;
@@ -133,25 +134,25 @@ static int replace_nodes(struct restore_plan *p) {
 }
 
 /* A != constraint stays: after two nodes have merged, it could exclude the node with the data. */
-static bool rename_constraint(struct arena *a, Orlop__KeyValue *const *nodes, size_t n,
-                              char **text) {
+static bool remap_node_in_constraint(struct arena *a, Orlop__KeyValue *const *nodes, size_t n,
+                                     char **text) {
     struct constraint c;
     if (constraint_parse(*text, &c, NULL) < 0 || c.differs ||
         (!str_eq(c.key, "node.hostname") && !str_eq(c.key, "node.id")))
         return false;
-    const char *name = restore_plan_lookup(nodes, n, c.value);
-    char *renamed = name && !str_eq(name, c.value) ? backup_text(a, "node.id == %s", name) : NULL;
+    const char *name = restore_plan_lookup_value(nodes, n, c.value);
+    char *renamed = name && !str_eq(name, c.value) ? backup_printf(a, "node.id == %s", name) : NULL;
     if (renamed) *text = renamed;
     return renamed;
 }
 
-size_t restore_plan_rename(struct arena *a, Orlop__KeyValue *const *nodes, size_t n,
-                           Orlop__App *app) {
+size_t restore_plan_remap_constraints(struct arena *a, Orlop__KeyValue *const *nodes, size_t n,
+                                      Orlop__App *app) {
     size_t changed = 0;
     for (size_t i = 0; i < app->n_services; i++) {
         const Orlop__Placement *placement = app->services[i]->placement;
         for (size_t k = 0; placement && k < placement->n_constraints; k++)
-            changed += rename_constraint(a, nodes, n, &placement->constraints[k]);
+            changed += remap_node_in_constraint(a, nodes, n, &placement->constraints[k]);
     }
     return changed;
 }
@@ -185,10 +186,10 @@ bool restore_plan_add_part(struct arena *a, const Orlop__BackupApp *app,
     return true;
 }
 
-static void plan_upload(struct restore_plan *p, const Orlop__BackupApp *app,
-                        const Orlop__BackupUpload *u, Orlop__Snap *placed) {
+static void plan_restore_of_upload(struct restore_plan *p, const Orlop__BackupApp *app,
+                                   const Orlop__BackupUpload *u, Orlop__Snap *placed) {
     char size[BACKUP_SIZE_MAX];
-    const struct node *node = state_node(p->present, new_node_name(p, u->node));
+    const struct node *node = state_node(p->present, map_to_replacement_node(p, u->node));
     for (size_t i = 0; node && i < u->n_parts; i++) {
         const Orlop__SnapPlace *place = u->parts[i]->place;
         const char *kind = *place->volume                                 ? "volume"
@@ -200,7 +201,7 @@ static void plan_upload(struct restore_plan *p, const Orlop__BackupApp *app,
                                           : place->service;
         if (restore_plan_add_part(p->arena, app, u->parts[i], node, placed))
             ADD_LINE(p, steps, "%s: restore %s %s (%s) on %s", app->status->app, kind, name,
-                     backup_size(u->parts[i]->bytes, size), node->name);
+                     backup_format_size(u->parts[i]->bytes, size), node->name);
         else
             ADD_LINE(p, warnings,
                      "%s: %s %s of node %s is not restored, because %s gets another node's copy",
@@ -210,7 +211,8 @@ static void plan_upload(struct restore_plan *p, const Orlop__BackupApp *app,
 
 static void plan_app_data(struct restore_plan *p, const Orlop__BackupApp *app) {
     Orlop__Snap placed = ORLOP__SNAP__INIT;
-    for (size_t i = 0; i < app->n_uploads; i++) plan_upload(p, app, app->uploads[i], &placed);
+    for (size_t i = 0; i < app->n_uploads; i++)
+        plan_restore_of_upload(p, app, app->uploads[i], &placed);
     if (!app->n_uploads)
         ADD_LINE(p, warnings, "%s will not start, because its data could not be backed up: %s",
                  app->status->app, app->status->error);
@@ -236,7 +238,7 @@ static bool restore_plan_overwrites(const struct restore_plan *p, const char *no
         for (size_t k = 0; k < p->catalog->apps[i]->n_uploads; k++) {
             const Orlop__BackupUpload *u = p->catalog->apps[i]->uploads[k];
             if (!upload_overlaps(u, name)) continue;
-            const char *target = restore_plan_lookup(p->plan.nodes, p->plan.n_nodes, u->node);
+            const char *target = restore_plan_lookup_value(p->plan.nodes, p->plan.n_nodes, u->node);
             if (target && str_eq(target, node)) return true;
         }
     return false;
@@ -252,22 +254,22 @@ static bool has_host_path(const Orlop__BackupApp *data, const char *path) {
 }
 
 /* Otherwise a service would start on an empty directory in place of a path that the backup lacks. */
-static void require_host_paths(const struct restore_plan *p, const Orlop__App *app) {
+static void forbid_creating_unsaved_binds(const struct restore_plan *p, const Orlop__App *app) {
     char name[TENANT_FULL_MAX];
     const Orlop__BackupApp *data =
-        backup_catalog_app(p->catalog, tenant_full(app->tenant, app->name, name));
+        backup_catalog_find_app(p->catalog, tenant_full(app->tenant, app->name, name));
     for (size_t i = 0; i < app->n_services; i++)
         for (size_t k = 0; k < app->services[i]->n_mounts; k++) {
             Orlop__Mount *m = app->services[i]->mounts[k];
-            if (m->create_host_path && !locality_is_everywhere(m))
+            if (m->create_host_path && !locality_is_system_mount(m))
                 m->create_host_path = has_host_path(data, m->source);
         }
 }
 
 /* Returns whether a constraint has changed. */
 static bool rewrite_revision(struct restore_plan *p, Orlop__App *app) {
-    require_host_paths(p, app);
-    return restore_plan_rename(p->arena, p->plan.nodes, p->plan.n_nodes, app);
+    forbid_creating_unsaved_binds(p, app);
+    return restore_plan_remap_constraints(p->arena, p->plan.nodes, p->plan.n_nodes, app);
 }
 
 /* `snapshot.copies` targets are not renamed: after two nodes have merged, a copy could be on the
@@ -312,7 +314,7 @@ static void rewrite_apps(struct restore_plan *p) {
     size_t kept = 0;
     for (size_t i = 0; i < m->n_apps; i++) {
         Orlop__SnapshotApp *app = m->apps[i];
-        if (*app->origin) app->origin = new_node_name(p, app->origin);
+        if (*app->origin) app->origin = map_to_replacement_node(p, app->origin);
         for (size_t k = 0; k < app->n_history; k++) rewrite_revision(p, app->history[k]);
         if (app->spec) warn_of_copy_targets(p, app->spec);
         if (app->spec && rewrite_revision(p, app->spec))
@@ -344,20 +346,20 @@ static void rewrite_data_records(struct restore_plan *p) {
                 p, warnings,
                 "the loss of %s on node %s was unresolved; an earlier backup may have that data",
                 data_describe(e, what), e->node);
-        e->node = new_node_name(p, e->node);
+        e->node = map_to_replacement_node(p, e->node);
         e->swap = 0; /* the restored state has no swaps */
         m->data[kept++] = e;
     }
     m->n_data = kept;
 }
 
-static void rewrite_locations(struct restore_plan *p) {
+static void remap_data_and_route_nodes(struct restore_plan *p) {
     Orlop__Snapshot *m = p->state;
     Orlop__Routing *routing = m->routing ? m->routing->routing : NULL;
     size_t kept = 0;
     for (size_t i = 0; i < m->n_homes; i++) {
         Orlop__SnapshotHome *home = m->homes[i];
-        home->node = new_node_name(p, home->node);
+        home->node = map_to_replacement_node(p, home->node);
         home->lost = !strchr(home->volume, '/');
         if (home->lost || locality_is_bind_key(home->volume)) m->homes[kept++] = home;
     }
@@ -368,7 +370,7 @@ static void rewrite_locations(struct restore_plan *p) {
     if (!routing) return;
     kept = 0;
     for (size_t i = 0; i < routing->n_nodes; i++) {
-        char *name = new_node_name(p, routing->nodes[i]);
+        char *name = map_to_replacement_node(p, routing->nodes[i]);
         if (pb_list_has(routing->nodes, kept, name)) continue;
         routing->nodes[kept++] = name;
         ADD_LINE(p, steps, "serve routes on %s; point your DNS records to it", name);
@@ -402,7 +404,7 @@ static int rewrite_backup_state(struct restore_plan *p, struct err *why) {
     if (c->info->complete) m->record->success_unix_ms = c->info->time_unix_ms;
     for (size_t i = 0; i < c->n_apps; i++) {
         Orlop__BackupAppStatus *status = arena_copy(p->arena, &c->apps[i]->status->base);
-        if (status) status->error = NULL; /* it concerns the old nodes */
+        if (status) status->error = NULL; /* the error was about the old nodes */
         PB_LIST_ADD(p->arena, m->record, apps, status);
         PB_LIST_ADD(p->arena, &restore, apps, c->apps[i]->status->app);
     }
@@ -424,7 +426,7 @@ static void warn_if_unplaceable(struct restore_plan *p, const struct app *a,
                                 const struct spec_service *def) {
     char what[LOCALITY_TEXT_MAX];
     const struct node *home =
-        spec_is_global(def) ? NULL : locality_volume_home(a->state, a->spec, def, 1, what);
+        spec_is_global(def) ? NULL : locality_node_of_volumes(a->state, a->spec, def, 1, what);
     void *n;
     for (size_t i = 0; map_next(&a->state->nodes, &i, NULL, &n);)
         if ((!home || n == home) && rule_allows(n, def, NULL) == 0) return;
@@ -468,7 +470,7 @@ static int check_new_state(struct restore_plan *p, struct err *why) {
     return r;
 }
 
-static int check_target(const struct restore_plan *p, struct err *why) {
+static int check_cluster_accepts_restore(const struct restore_plan *p, struct err *why) {
     if (p->state->rules > p->present->rules)
         return err_say(why, -ENOTSUP,
                        "the backup is from a newer version of Orlop; upgrade all schedulers first");
@@ -486,8 +488,8 @@ int restore_plan_make(struct restore_plan *p, ProtobufCBinaryData saved, struct 
     p->plan.time_unix_ms = c->info->time_unix_ms;
     p->state = arena_unpack(p->arena, &orlop__snapshot__descriptor, saved.data, saved.len);
     if (!p->state) return arena_error(p->arena, "the backup's state", why);
-    int r = check_target(p, why);
-    if (!r) r = map_named_nodes(p, why);
+    int r = check_cluster_accepts_restore(p, why);
+    if (!r) r = map_explicit_and_same_name_nodes(p, why);
     if (r < 0) return r;
     ADD_LINE(p, steps, "replace the cluster state (apps: %zu, tenants: %zu, images: %zu)",
              p->state->n_apps, p->state->n_tenants, c->n_images);
@@ -500,7 +502,7 @@ int restore_plan_make(struct restore_plan *p, ProtobufCBinaryData saved, struct 
         plan_app_data(p, c->apps[i]); /* first, to spread the data */
     r = replace_nodes(p);
     rewrite_apps(p);
-    rewrite_locations(p);
+    remap_data_and_route_nodes(p);
     for (size_t i = 0; i < c->n_not_covered; i++)
         ADD_LINE(p, warnings, "not in the backup: %s", c->not_covered[i]);
     if (!r && !p->arena->exhausted) r = rewrite_backup_state(p, why);

@@ -27,13 +27,13 @@ struct restore_plan {
 must_use int restore_plan_make(struct restore_plan *p, ProtobufCBinaryData saved, struct err *why);
 
 /* The value of KEY among the N PAIRS, or NULL. */
-char *restore_plan_lookup(Orlop__KeyValue *const *pairs, size_t n, const char *key);
+char *restore_plan_lookup_value(Orlop__KeyValue *const *pairs, size_t n, const char *key);
 /* Adds PART of APP to SNAP, as stored on NODE. False: NODE already has that volume or path, which
  * happens when several nodes' copies are mapped to one node. */
 bool restore_plan_add_part(struct arena *a, const Orlop__BackupApp *app,
                            const Orlop__SnapPart *part, const struct node *node, Orlop__Snap *snap);
 /* Renames the nodes in the placement constraints of APP. Returns how many it has changed. */
-size_t restore_plan_rename(struct arena *a, Orlop__KeyValue *const *nodes, size_t n,
-                           Orlop__App *app);
+size_t restore_plan_remap_constraints(struct arena *a, Orlop__KeyValue *const *nodes, size_t n,
+                                      Orlop__App *app);
 
 #endif

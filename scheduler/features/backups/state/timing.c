@@ -18,7 +18,7 @@ int backups_check_settings(const Orlop__BackupSettings *m, struct err *why) {
     return check_backup_repository(m->repository, why);
 }
 
-static int64_t scheduled_after(const Orlop__BackupSettings *m, int64_t unix_ms) {
+static int64_t next_scheduled_time_after(const Orlop__BackupSettings *m, int64_t unix_ms) {
     struct schedule s;
     int64_t from_s = MAX(0, MAX(unix_ms, m->since_unix_ms)) / 1000, next_s = ZONE_LAST_S;
     if (from_s < ZONE_LAST_S && schedule_parse(m->schedule, NULL, &s, NULL) == 0)
@@ -29,13 +29,13 @@ static int64_t scheduled_after(const Orlop__BackupSettings *m, int64_t unix_ms) 
 int64_t backups_next_ms(const Orlop__BackupState *m) {
     static const int64_t retry_minutes[] = {1, 10, 60};
     const Orlop__BackupRecord *r = m->record;
-    int64_t next_ms = scheduled_after(m->settings, r->attempt_unix_ms);
-    bool missed = scheduled_after(m->settings, r->success_unix_ms) <= r->attempt_unix_ms;
+    int64_t next_ms = next_scheduled_time_after(m->settings, r->attempt_unix_ms);
+    bool missed = next_scheduled_time_after(m->settings, r->success_unix_ms) <= r->attempt_unix_ms;
     if (!missed || !r->failures || r->failures > array_len(retry_minutes)) return next_ms;
     return MIN(next_ms, r->attempt_unix_ms + retry_minutes[r->failures - 1] * 60000);
 }
 
-int64_t backups_overdue_ms(const Orlop__BackupState *m) {
-    return scheduled_after(m->settings, m->record->success_unix_ms) + BACKUP_GRACE_MS +
+int64_t backups_overdue_at_ms(const Orlop__BackupState *m) {
+    return next_scheduled_time_after(m->settings, m->record->success_unix_ms) + BACKUP_GRACE_MS +
            2 * m->record->duration_ms;
 }

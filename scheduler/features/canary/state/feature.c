@@ -18,7 +18,8 @@ static int end_canary_stage(struct state *s, struct service *svc, bool promote,
     return 0;
 }
 
-static bool is_selected(const struct service *svc, const Orlop__CanaryDecideRequest *r) {
+static bool decision_applies_to_service(const struct service *svc,
+                                        const Orlop__CanaryDecideRequest *r) {
     return canary_is_undecided(svc) && rule_wanted(svc) &&
            (!*r->service || str_eq(r->service, svc->name));
 }
@@ -34,7 +35,7 @@ static int check_decision(const struct state *s, const Orlop__CanaryDecideReques
         return err_say(why, -EBUSY, "app %s has changed: it is at revision %llu now",
                        tenant_bare(a->name), (unsigned long long) a->spec->revision);
     for (size_t i = 0; map_next(&a->services, &i, NULL, &svc);)
-        if (is_selected(svc, r)) return network_change_check_revert(svc, why);
+        if (decision_applies_to_service(svc, r)) return network_change_check_revert(svc, why);
     return err_say(why, -ENOENT, "%.64s has no canary release in progress",
                    *r->service ? r->service : tenant_bare(a->name));
 }
@@ -48,7 +49,7 @@ static int apply_decision(struct state *s, const Orlop__CanaryDecideRequest *r, 
     const struct app *a = state_app(s, r->app);
     for (size_t i = 0; !e && a && map_next(&a->services, &i, NULL, &svc);) {
         const uint64_t revision = a->spec->revision;
-        if (is_selected(svc, r)) e = end_canary_stage(s, svc, promote, reason);
+        if (decision_applies_to_service(svc, r)) e = end_canary_stage(s, svc, promote, reason);
         if (a->spec->revision != revision) i = 0; /* a revert can add and delete services */
     }
     return e;

@@ -31,7 +31,7 @@ static int check_removable(const struct state *s, const Orlop__DataEntry *e, str
 }
 
 /* Accepting a loss must not also remove the current data of that name. */
-static void prefer_losses(struct data_list *list) {
+static void keep_only_losses_if_any(struct data_list *list) {
     size_t n = 0;
     for (size_t i = 0; i < list->n; i++)
         if (data_is_loss(list->v[i])) list->v[n++] = list->v[i];
@@ -39,8 +39,8 @@ static void prefer_losses(struct data_list *list) {
 }
 
 /* Leaves in LIST the entries that R removes. */
-static int select_removed(const struct state *s, const Orlop__DataRemoveRequest *r,
-                          struct data_list *list, struct err *why) {
+static int select_entries_to_remove(const struct state *s, const Orlop__DataRemoveRequest *r,
+                                    struct data_list *list, struct err *why) {
     char owner[TENANT_FULL_MAX];
     struct err refusal = {0};
     size_t n = 0;
@@ -58,20 +58,20 @@ static int select_removed(const struct state *s, const Orlop__DataRemoveRequest 
         if (is_requested(list->v[i], r) && check_removable(s, list->v[i], &refusal) == 0)
             list->v[n++] = list->v[i];
     list->n = n;
-    prefer_losses(list);
+    keep_only_losses_if_any(list);
     return n ? 0 : err_say(why, refusal.code, "%s", refusal.text);
 }
 
 /* Leaves in LIST the entries that backups no longer save, and for which R accepts that. R then removes nothing. */
-static int select_dropped(const struct state *s, const Orlop__DataRemoveRequest *r,
-                          struct data_list *list, struct err *why) {
+static int select_no_longer_backed_up(const struct state *s, const Orlop__DataRemoveRequest *r,
+                                      struct data_list *list, struct err *why) {
     char owner[TENANT_FULL_MAX];
     const struct data_filter filter = {
         .app = tenant_full(r->tenant, "", owner), .node = r->node, .project_files = true};
     size_t n = 0;
     if (data_list(s, filter, list) < 0) return err_set(why, -ENOMEM, "cannot list the data");
     for (size_t i = 0; i < list->n; i++)
-        if (is_requested(list->v[i], r) && contents_is_dropped(s, list->v[i]))
+        if (is_requested(list->v[i], r) && contents_is_no_longer_saved(s, list->v[i]))
             list->v[n++] = list->v[i];
     list->n = n;
     return 0;
@@ -99,9 +99,9 @@ static int apply_data_entry(struct state *s, const Orlop__Entry *e, struct buf *
     (void) response;
     if (e->what_case != ORLOP__ENTRY__WHAT_DATA_REMOVE) return ENTRY_NOT_HANDLED;
     auto_data_list struct data_list dropped = {0}, list = {0};
-    int r = select_dropped(s, e->data_remove, &dropped, why);
-    for (size_t i = 0; i < dropped.n; i++) contents_accept_drop(s, dropped.v[i]);
-    if (!r && !dropped.n) r = select_removed(s, e->data_remove, &list, why);
+    int r = select_no_longer_backed_up(s, e->data_remove, &dropped, why);
+    for (size_t i = 0; i < dropped.n; i++) contents_forget_backup_entry(s, dropped.v[i]);
+    if (!r && !dropped.n) r = select_entries_to_remove(s, e->data_remove, &list, why);
     for (size_t i = 0; !r && i < list.n; i++) r = remove_entry(s, list.v[i]);
     return r;
 }
@@ -110,8 +110,8 @@ static int admit_data_write(const struct state *s, Orlop__Entry__WhatCase what, 
                             struct err *why) {
     if (what != ORLOP__ENTRY__WHAT_DATA_REMOVE) return 0;
     auto_data_list struct data_list dropped = {0}, list = {0};
-    int r = select_dropped(s, request, &dropped, why);
-    return r < 0 || dropped.n ? r : select_removed(s, request, &list, why);
+    int r = select_no_longer_backed_up(s, request, &dropped, why);
+    return r < 0 || dropped.n ? r : select_entries_to_remove(s, request, &list, why);
 }
 
 static void data_entry_owner(const Orlop__Entry *e, const char **tenant, const char **app) {
@@ -147,7 +147,7 @@ static int load_data(struct state *s, const Orlop__Snapshot *m, struct err *why)
         r = is_valid_record(m->data[i]) ? data_records_put(s, m->data[i]) : -EINVAL;
     for (size_t i = 0; !r && i < m->n_data_apps; i++) {
         r = check_app_stored(m->data_apps[i], why);
-        if (!r) r = data_apps_put(s, m->data_apps[i]);
+        if (!r) r = data_apps_keep_removed_manifest(s, m->data_apps[i]);
     }
     return state_load_result(r, "a data record", why);
 }
@@ -158,7 +158,7 @@ static void free_data(struct state *s) {
     rows_fini(&s->data_apps, row_free);
 }
 
-/* A loss outlives its node: its record keeps the last complete backup from expiring. */
+/* A record of lost data stays after its node is removed, because it keeps the last complete backup from expiring. */
 static bool is_on_node(const Orlop__DataEntry *e, const void *node) {
     return !data_is_loss(e) && str_eq(e->node, node);
 }

@@ -7,23 +7,24 @@
 static int apply_images_entry(struct state *s, const Orlop__Entry *e, struct buf *response,
                               struct err *why) {
     (void) response;
-    if (e->what_case == ORLOP__ENTRY__WHAT_IMAGE_NAME) return images_take(s, e->image_name, why);
+    if (e->what_case == ORLOP__ENTRY__WHAT_IMAGE_NAME)
+        return images_store_name(s, e->image_name, why);
     if (e->what_case == ORLOP__ENTRY__WHAT_TENANT_TAG)
-        return tenant_tags_take(s, e->tenant_tag, why);
+        return tenant_tags_store(s, e->tenant_tag, why);
     return ENTRY_NOT_HANDLED;
 }
 
 static int load_images(struct state *s, const Orlop__Snapshot *m, struct err *why) {
     int r = 0;
-    for (size_t i = 0; !r && i < m->n_images; i++) r = images_take(s, m->images[i], why);
+    for (size_t i = 0; !r && i < m->n_images; i++) r = images_store_name(s, m->images[i], why);
     for (size_t i = 0; !r && i < m->n_tenant_tags; i++)
-        r = tenant_tags_take(s, m->tenant_tags[i], why);
+        r = tenant_tags_store(s, m->tenant_tags[i], why);
     return state_load_result(r, "the name of an image", why);
 }
 
 const struct state_feature images_state = {
     .apply = apply_images_entry,
-    .save = images_put,
+    .save = images_save_state,
     .load = load_images,
     .fini = images_fini,
     .check_tenant_removal = images_check_tenant_removal,

@@ -30,27 +30,27 @@ static int check_image_name(const Orlop__ImageName *m, struct err *why) {
     return *m->digest ? image_digest_parse(m->digest, hex, why) : 0;
 }
 
-/* Without its row, a tenant could not use its image. */
-static bool is_tenant_name(const struct state *s, const char *name) {
+/* Such a name is never evicted, because the tenant could not use its image without it. */
+static bool is_tenant_image_name(const struct state *s, const char *name) {
     return s->rules >= RULES_TENANT_IMAGES && image_name_is_of_tenant(name);
 }
 
 static void evict_oldest_name(struct state *s) {
     const char *name;
     for (size_t i = 0; map_next(&s->images, &i, &name, NULL);) {
-        if (is_tenant_name(s, name)) continue;
+        if (is_tenant_image_name(s, name)) continue;
         row_free(map_del(&s->images, name));
         return;
     }
 }
 
-int images_take(struct state *s, const Orlop__ImageName *m, struct err *why) {
+int images_store_name(struct state *s, const Orlop__ImageName *m, struct err *why) {
     void *row;
     int r = check_image_name(m, why);
     if (!r) r = row_new(&m->base, ROW_BYTES, "the name of an image", &row, why);
     if (r < 0) return r;
     row_free(map_del(&s->images, m->name)); /* reinserting makes it the newest entry */
-    if (!*m->digest && is_tenant_name(s, m->name)) {
+    if (!*m->digest && is_tenant_image_name(s, m->name)) {
         row_free(row);
         return 0;
     }
@@ -60,7 +60,7 @@ int images_take(struct state *s, const Orlop__ImageName *m, struct err *why) {
     return -ENOMEM;
 }
 
-int images_put(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
+int images_save_state(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
     out->images = rows_list(a, &s->images, &out->n_images);
     out->tenant_tags = rows_list(a, &s->tenant_tags, &out->n_tenant_tags);
     return out->images && out->tenant_tags ? 0 : -ENOMEM;
@@ -71,7 +71,8 @@ void images_fini(struct state *s) {
     rows_fini(&s->tenant_tags, row_free);
 }
 
-const Orlop__ImageName *images_given(const struct state *s, const char *image, const char *digest) {
+const Orlop__ImageName *images_find_imported(const struct state *s, const char *image,
+                                             const char *digest) {
     auto_free char *name = NULL;
     char hex[IMAGE_HEX_MAX];
     if (image_name_parse(image, &name, hex, NULL) < 0) return NULL;
@@ -83,60 +84,61 @@ const Orlop__ImageName *images_given(const struct state *s, const char *image, c
 const Orlop__ImageName *images_of_tenant(const struct state *s, const char *tenant,
                                          const char *image) {
     auto_free char *stored = tenant_image_stored_name(tenant, image);
-    return stored && is_tenant_name(s, stored) ? images_find(s, stored) : NULL;
+    return stored && is_tenant_image_name(s, stored) ? images_find(s, stored) : NULL;
 }
 
 int images_check_tenant_removal(const struct state *s, const char *tenant, struct err *why) {
     const Orlop__ImageName *m;
     for (size_t i = 0; (m = images_next(s, &i));) {
-        if (!is_tenant_name(s, m->name) || !tenant_image_is_of(m->name, tenant)) continue;
-        auto_free char *own = tenant_image_own_name(m->name);
+        if (!is_tenant_image_name(s, m->name) || !tenant_image_is_of(m->name, tenant)) continue;
+        auto_free char *own = tenant_image_name_from_stored(m->name);
         return own ? state_tenant_in_use(why, tenant, "images", "image rm", own) : -ENOMEM;
     }
     return 0;
 }
 
 static bool are_all_imported(const struct state *s, const Orlop__Service *d) {
-    bool all = images_given(s, d->image, d->image_digest) != NULL;
+    bool all = images_find_imported(s, d->image, d->image_digest) != NULL;
     for (size_t i = 0; all && i < d->n_mounts; i++)
         all = !*d->mounts[i]->image_digest ||
-              images_given(s, d->mounts[i]->source, d->mounts[i]->image_digest);
+              images_find_imported(s, d->mounts[i]->source, d->mounts[i]->image_digest);
     return all;
 }
 
-uint64_t images_share_bytes(const struct state *s, const Orlop__Tenant *tenant,
-                            const Orlop__Service *d) {
+uint64_t images_tenant_quota_bytes(const struct state *s, const Orlop__Tenant *tenant,
+                                   const Orlop__Service *d) {
     if (!tenant || are_all_imported(s, d)) return 0;
     return tenant->disk_bytes ? tenant->disk_bytes : UINT64_MAX;
 }
 
 /* --- images in app revisions ------------------------------------------------------------------ */
 
-static bool has_full_name(const char *image, const char *full) {
+static bool image_expands_to(const char *image, const char *full) {
     auto_free char *name = NULL;
     char hex[IMAGE_HEX_MAX];
     return image_name_parse(image, &name, hex, NULL) == 0 && !*hex && str_eq(name, full);
 }
 
-static const char *digest_in(const struct spec *p, const char *full) {
+static const char *find_digest_in_revision(const struct spec *p, const char *full) {
     for (size_t i = 0; i < p->app->n_services; i++) {
         const Orlop__Service *d = p->app->services[i];
-        if (*d->image_digest && has_full_name(d->image, full)) return d->image_digest;
+        if (*d->image_digest && image_expands_to(d->image, full)) return d->image_digest;
         for (size_t k = 0; k < d->n_mounts; k++)
-            if (*d->mounts[k]->image_digest && has_full_name(d->mounts[k]->source, full))
+            if (*d->mounts[k]->image_digest && image_expands_to(d->mounts[k]->source, full))
                 return d->mounts[k]->image_digest;
     }
     return NULL;
 }
 
-const char *images_of_apps(const struct state *s, const char *full) {
+const char *images_newest_deployed_digest(const struct state *s, const char *full) {
     const char *newest = NULL;
     int64_t newest_ms = INT64_MIN;
     void *value;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
         const struct app *a = value;
-        const char *digest =
-            *a->spec->app->tenant || a->updated_ms < newest_ms ? NULL : digest_in(a->spec, full);
+        const char *digest = *a->spec->app->tenant || a->updated_ms < newest_ms
+                                 ? NULL
+                                 : find_digest_in_revision(a->spec, full);
         if (!digest) continue;
         newest = digest;
         newest_ms = a->updated_ms;
@@ -148,7 +150,7 @@ bool images_used_by_tenants(const struct state *s, const char *full) {
     void *value;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
         const struct app *a = value;
-        if (*a->spec->app->tenant && digest_in(a->spec, full)) return true;
+        if (*a->spec->app->tenant && find_digest_in_revision(a->spec, full)) return true;
     }
     return false;
 }
@@ -166,12 +168,12 @@ static int add_digests(const Orlop__App *app, struct map *ret) {
     return r;
 }
 
-int images_of_app(const struct app *a, struct map *ret) {
+int images_collect_app_digests(const struct app *a, struct map *ret) {
     int r = a->spec ? add_digests(a->spec->app, ret) : 0;
     for (size_t k = 0; k < a->n_history && !r; k++) r = add_digests(a->history[k]->app, ret);
     return r;
 }
 
-int images_of_snapshots(const struct state *s, struct map *ret) {
+int images_collect_snapshot_digests(const struct state *s, struct map *ret) {
     return STATE_FEATURES_CALL(list_saved_apps, s, add_digests, ret);
 }

@@ -9,30 +9,31 @@
 /* FULL is normalized by image_name_parse(). NULL: unknown, or tagged by an older release. */
 const Orlop__ImageName *images_find(const struct state *s, const char *full);
 /* Returns the row if IMAGE, as named in a Compose file, was loaded from a file and has DIGEST; otherwise NULL. */
-const Orlop__ImageName *images_given(const struct state *s, const char *image, const char *digest);
+const Orlop__ImageName *images_find_imported(const struct state *s, const char *image,
+                                             const char *digest);
 /* The row of the image that TENANT (may be "") has imported as IMAGE, or NULL. */
 const Orlop__ImageName *images_of_tenant(const struct state *s, const char *tenant,
                                          const char *image);
 must_use int images_check_tenant_removal(const struct state *s, const char *tenant,
                                          struct err *why);
-/* TaskSpec.image_bytes for D of TENANT (may be NULL). 0 if images_given() finds all of D's images. */
-uint64_t images_share_bytes(const struct state *s, const Orlop__Tenant *tenant,
-                            const Orlop__Service *d);
+/* TaskSpec.image_bytes for D of TENANT (may be NULL). 0 if images_find_imported() finds all of D's images. */
+uint64_t images_tenant_quota_bytes(const struct state *s, const Orlop__Tenant *tenant,
+                                   const Orlop__Service *d);
 /* Iterates like map_next(). */
 const Orlop__ImageName *images_next(const struct state *s, size_t *pos);
 /* The digest of FULL in the most recently deployed non-tenant app that uses it, or NULL. */
-const char *images_of_apps(const struct state *s, const char *full);
+const char *images_newest_deployed_digest(const struct state *s, const char *full);
 /* Whether a tenant's app runs or mounts an image of that name. */
 bool images_used_by_tenants(const struct state *s, const char *full);
 
 /* Adds the digests of all images that A's revisions run or mount to RET, as borrowed keys. -ENOMEM. */
-must_use int images_of_app(const struct app *a, struct map *ret);
-must_use int images_of_snapshots(const struct state *s,
-                                 struct map *ret); /* the same for all snapshots */
+must_use int images_collect_app_digests(const struct app *a, struct map *ret);
+must_use int images_collect_snapshot_digests(const struct state *s,
+                                             struct map *ret); /* the same for all snapshots */
 
 /* Stores a name from a log entry or Raft snapshot. Returns 0, -ENOMEM (fatal), or a rejection. */
-must_use int images_take(struct state *s, const Orlop__ImageName *m, struct err *why);
-must_use int images_put(struct arena *a, const struct state *s, Orlop__Snapshot *out);
+must_use int images_store_name(struct state *s, const Orlop__ImageName *m, struct err *why);
+must_use int images_save_state(struct arena *a, const struct state *s, Orlop__Snapshot *out);
 void images_fini(struct state *s);
 
 #endif

@@ -32,7 +32,7 @@ static void delete_tag(struct state *s, const Orlop__TenantTag *m) {
     row_free(map_del(&s->tenant_tags, key_of(m->tenant, m->name, key)));
 }
 
-static void make_room(struct state *s, const char *tenant) {
+static void evict_oldest_tag_if_full(struct state *s, const char *tenant) {
     const Orlop__TenantTag *m, *oldest = NULL, *oldest_own = NULL;
     size_t own = 0;
     for (size_t i = 0; (m = tenant_tags_next(s, &i));) {
@@ -45,7 +45,7 @@ static void make_room(struct state *s, const char *tenant) {
         delete_tag(s, oldest);
 }
 
-int tenant_tags_take(struct state *s, const Orlop__TenantTag *m, struct err *why) {
+int tenant_tags_store(struct state *s, const Orlop__TenantTag *m, struct err *why) {
     char hex[IMAGE_HEX_MAX], key[KEY_MAX];
     void *row;
     if (!*m->tenant || strlen(m->tenant) > TENANT_NAME_MAX || !*m->name ||
@@ -55,7 +55,7 @@ int tenant_tags_take(struct state *s, const Orlop__TenantTag *m, struct err *why
     if (!r) r = row_new(&m->base, ROW_BYTES, "a tenant's image tag", &row, why);
     if (r < 0) return r;
     delete_tag(s, m); /* reinserting makes it the newest */
-    if (map_len(&s->tenant_tags) >= TENANT_TAGS_EACH) make_room(s, m->tenant);
+    if (map_len(&s->tenant_tags) >= TENANT_TAGS_EACH) evict_oldest_tag_if_full(s, m->tenant);
     if (map_set(&s->tenant_tags, key_of(m->tenant, m->name, key), row) == 0) return 0;
     row_free(row);
     return -ENOMEM;

@@ -15,7 +15,7 @@ const Orlop__TenantTag *tenant_tags_find(const struct state *s, const char *tena
 const Orlop__TenantTag *tenant_tags_next(const struct state *s, size_t *pos);
 
 /* Stores a tag from a log entry or Raft snapshot. Returns 0, -ENOMEM (fatal), or a rejection. */
-must_use int tenant_tags_take(struct state *s, const Orlop__TenantTag *m, struct err *why);
+must_use int tenant_tags_store(struct state *s, const Orlop__TenantTag *m, struct err *why);
 void tenant_tags_forget(struct state *s, const char *tenant);
 
 #endif

@@ -33,8 +33,8 @@ static bool is_ascii_word(const char *s, size_t size) {
     return !s[n] && n < size;
 }
 
-/* The names become file names. */
-static bool are_credentials(const ProtobufCBinaryData *text) {
+/* TEXT must consist of NAME=VALUE lines. Each NAME becomes a file name. */
+static bool is_valid_credentials_text(const ProtobufCBinaryData *text) {
     size_t name_len = 0;
     bool in_value = false;
     for (size_t i = 0; i < text->len; i++) {
@@ -60,7 +60,7 @@ static int check_dns_settings(const Orlop__AcmeDns *dns, const ProtobufCBinaryDa
                        dns->provider);
     if (!is_ascii_word(dns->resolver, ACME_NAME_MAX))
         return err_say(why, -EINVAL, "invalid DNS resolver: use HOST or HOST:PORT");
-    if (!are_credentials(credentials))
+    if (!is_valid_credentials_text(credentials))
         return err_say(why, -EINVAL,
                        "DNS credentials must be at most %d KiB of NAME=VALUE lines, with "
                        "upper-case names",

@@ -18,7 +18,7 @@ static int apply_ingress_entry(struct state *s, const Orlop__Entry *e, struct bu
 
 static int admit_ingress_write(const struct state *s, Orlop__Entry__WhatCase what,
                                const void *request, struct err *why) {
-    if (what == ORLOP__ENTRY__WHAT_ROUTE_SET) return ingress_admits(s, request, why);
+    if (what == ORLOP__ENTRY__WHAT_ROUTE_SET) return ingress_admit_settings(s, request, why);
     return 0;
 }
 
@@ -30,14 +30,14 @@ static bool is_proxy_port(const struct state *s, const Orlop__Port *port) {
            (port->published == r->http_port || port->published == r->https_port);
 }
 
-/* The tenant may gain or lose hosts. */
+/* A tenant update may change the host names that its routes can use. */
 static void resend_routes(struct state *s) {
-    routes_touch(s, NULL);
+    routes_mark_services_changed(s, NULL);
 }
 
 /* Unusable labels are not an error as such, but a typo must not take a served site offline. */
-static int check_lost_routes(const struct state *s, const struct app *a, const struct spec *p,
-                             struct err *why) {
+static int check_labels_keep_routes(const struct state *s, const struct app *a,
+                                    const struct spec *p, struct err *why) {
     if (!a || a->removing || !ingress_settings(s)->routing->n_nodes) return 0;
     for (size_t i = 0; i < p->app->n_services; i++) {
         const Orlop__Service *d = p->app->services[i];
@@ -52,16 +52,16 @@ static int check_lost_routes(const struct state *s, const struct app *a, const s
 
 static int prepare_routes(const struct state *s, const struct app *a, struct spec *p,
                           bool at_admission, struct err *why) {
-    int e = routes_take(s, a, p, at_admission, why);
-    if (!e && at_admission) e = check_lost_routes(s, a, p, why);
+    int e = routes_claim_for_revision(s, a, p, at_admission, why);
+    if (!e && at_admission) e = check_labels_keep_routes(s, a, p, why);
     return !e && at_admission ? given_certificate_admit(s, p, why) : e;
 }
 
 const struct state_feature ingress_state = {
     .apply = apply_ingress_entry,
     .admit = admit_ingress_write,
-    .save = ingress_put,
-    .load = ingress_restore,
+    .save = ingress_save_state,
+    .load = ingress_load_state,
     .fini = ingress_fini,
     .clamp_times = ingress_clamp_times,
     .admit_app = routes_admit,

@@ -13,12 +13,12 @@ struct current_certificates {
     const char *host;
     const ProtobufCBinaryData *next;
     int64_t now_s;
-    bool unchanged;  /* one of them is NEXT */
+    bool unchanged;  /* a current certificate equals NEXT */
     bool working;    /* one is valid and complete */
     bool has_issuer; /* a working one includes its issuer */
 };
 
-static bool note_current(void *ctx, struct service *svc, const Orlop__Route *r) {
+static bool inspect_current_certificate(void *ctx, struct service *svc, const Orlop__Route *r) {
     struct current_certificates *c = ctx;
     if (r->plain || !str_eq(r->host, c->host)) return false;
     const Orlop__Content *given = spec_secret(svc->app->spec, r->certificate);
@@ -39,7 +39,7 @@ static int check_new_chain(const struct state *s, const char *host, const Protob
     struct site_times times;
     struct err defect = {0};
     int e = route_cert_inspect(pem->data, pem->len, host, &times, why);
-    if (e < 0 || routes_each(s, note_current, &c)) return e;
+    if (e < 0 || routes_each(s, inspect_current_certificate, &c)) return e;
     e = route_cert_check_chain(pem->data, pem->len, c.now_s, c.has_issuer, &defect);
     if (e == -EBADMSG) return err_say(why, -EINVAL, "%s", defect.text);
     if (e >= 0 || !c.working) return 0;
@@ -54,10 +54,10 @@ static int admit_route_certificate(const struct state *s, const struct spec *p,
     const Orlop__Content *chain = spec_secret(p, r->certificate);
     const char *secret = r->certificate;
     arena_init(&a, SPEC_BUDGET_BYTES);
-    int e = routes_given_pem(p, r, &a, &both, why);
+    int e = routes_pem_from_secrets(p, r, &a, &both, why);
     if (!e && chain) e = check_new_chain(s, r->host, &chain->data, why);
     if (!e && both.len) {
-        e = route_cert_read(both.data, both.len, r->host, &times, NULL, why);
+        e = route_cert_validate_and_normalize(both.data, both.len, r->host, &times, NULL, why);
         if (e < 0 && route_cert_check_key(both.data, both.len, NULL) < 0) secret = r->key;
     }
     if (both.len) explicit_bzero(both.data, both.len);

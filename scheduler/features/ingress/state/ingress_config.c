@@ -41,7 +41,7 @@ const Orlop__StoredRouting *ingress_settings(const struct state *s) {
     return s->routing ? s->routing->m : &unsaid;
 }
 
-uint64_t ingress_ver(const struct state *s) {
+uint64_t ingress_settings_version(const struct state *s) {
     return s->routing ? s->routing->ver : 0;
 }
 
@@ -65,12 +65,13 @@ static int check_settings(const Orlop__StoredRouting *m, struct err *why) {
         (r->http_port ? r->http_port : ROUTE_HTTP_PORT) ==
             (r->https_port ? r->https_port : ROUTE_HTTPS_PORT))
         return err_say(why, -EINVAL, "HTTP and HTTPS need a port each, from 1 to 65535");
-    int e = route_check_ranges(r->trusted_proxies, r->n_trusted_proxies, why);
-    if (!e) e = route_check_ranges(r->proxy_protocol, r->n_proxy_protocol, why);
+    int e = route_check_ip_ranges(r->trusted_proxies, r->n_trusted_proxies, why);
+    if (!e) e = route_check_ip_ranges(r->proxy_protocol, r->n_proxy_protocol, why);
     return e ? e : acme_settings_check(m, why);
 }
 
-static int check_wanted(const struct state *s, const Orlop__StoredRouting *m, struct err *why) {
+static int check_requested_settings(const struct state *s, const Orlop__StoredRouting *m,
+                                    struct err *why) {
     if (s->rules < RULES_ROUTES)
         return err_say(why, -ENOTSUP,
                        "some schedulers do not support routes: upgrade them all first");
@@ -86,10 +87,11 @@ static int check_wanted(const struct state *s, const Orlop__StoredRouting *m, st
     return e;
 }
 
-int ingress_admits(const struct state *s, const Orlop__RouteSetRequest *r, struct err *why) {
+int ingress_admit_settings(const struct state *s, const Orlop__RouteSetRequest *r,
+                           struct err *why) {
     const Orlop__StoredRouting m = acme_settings_merge(ingress_settings(s), r);
     if (r->wanted) pb_forget_unknown(&r->wanted->base);
-    int e = check_wanted(s, &m, why);
+    int e = check_requested_settings(s, &m, why);
     if (!e && s->rules < RULES_ACME && (m.routing->acme_dns || m.eab_key.len))
         e = err_say(why, -ENOTSUP,
                     "some schedulers do not support DNS challenges and external account binding: "
@@ -123,13 +125,13 @@ int apply__route_set(struct state *s, const Orlop__RouteSetRequest *r, struct er
     const Orlop__StoredRouting m = acme_settings_merge(ingress_settings(s), r);
     char nodes[ERR_TEXT_MAX], text[ROUTING_TEXT_MAX];
     void *value;
-    int e = check_wanted(s, &m, why);
+    int e = check_requested_settings(s, &m, why);
     if (!e) e = store_settings(s, &m, why);
     if (e < 0) return e;
     s->routing->ver = s->applied_idx;
     for (size_t i = 0; map_next(&s->routing->certificates, &i, NULL, &value);)
         ((Orlop__StoredCertificate *) value)->refusals = 0; /* the cause may be fixed */
-    routes_touch(s, NULL);
+    routes_mark_services_changed(s, NULL);
     str_join(r->wanted->nodes, r->wanted->n_nodes, nodes, sizeof nodes);
     snprintf(text, sizeof text, "proxies on %s; ACME server: %.200s", *nodes ? nodes : "no node",
              *r->wanted->acme_server ? r->wanted->acme_server : "none");
@@ -143,7 +145,7 @@ const Orlop__StoredCertificate *ingress_certificate(const struct state *s, const
     return s->routing ? map_get(&s->routing->certificates, host) : NULL;
 }
 
-const Orlop__EntryCertificate *ingress_issued(const struct state *s, const char *host) {
+const Orlop__EntryCertificate *ingress_acme_certificate(const struct state *s, const char *host) {
     const Orlop__StoredCertificate *c = ingress_certificate(s, host);
     const char *server = ingress_settings(s)->routing->acme_server;
     return c && c->last->pem.len && *server && str_eq(c->last->server, server) ? c->last : NULL;
@@ -151,17 +153,17 @@ const Orlop__EntryCertificate *ingress_issued(const struct state *s, const char 
 
 bool ingress_needs_certificate(const struct service *svc, const Orlop__Route *r) {
     return !r->plain && !*r->certificate &&
-           routes_is_allowed(svc->app->state, svc->app->spec->app->tenant, r->host);
+           routes_tenant_may_use_host(svc->app->state, svc->app->spec->app->tenant, r->host);
 }
 
-int64_t ingress_due_ms(const struct state *s, const char *host) {
+int64_t ingress_certificate_due_ms(const struct state *s, const char *host) {
     const Orlop__StoredCertificate *c = ingress_certificate(s, host);
     if (c && c->refusals) {
         int64_t ours_ms = backoff_nth(c->refusals - 1, INGRESS_PAUSE_MS, INGRESS_PAUSE_MAX_MS);
         int64_t servers_ms = (int64_t) c->last->retry_after_s * 1000;
         return c->refused_unix_ms + (servers_ms > ours_ms ? servers_ms : ours_ms);
     }
-    const Orlop__EntryCertificate *last = ingress_issued(s, host);
+    const Orlop__EntryCertificate *last = ingress_acme_certificate(s, host);
     if (!last) return 0;
     if (last->renew_unix_s) return last->renew_unix_s * 1000;
     return last->until_unix_s * 1000 - (last->until_unix_s - last->from_unix_s) * 1000 / 3;
@@ -176,7 +178,7 @@ struct most_due {
 
 /* A tenant can add any number of hosts and must not starve others. Hosts without a tenant come
  * first; tenants follow round-robin by name. */
-static int by_turn(const char *turn, const char *a, const char *b) {
+static int compare_tenants_round_robin(const char *turn, const char *a, const char *b) {
     if (!*a || !*b) return !*b - !*a;
     int had = (strcmp(a, turn) <= 0) - (strcmp(b, turn) <= 0);
     return had ? had : strcmp(a, b);
@@ -188,9 +190,9 @@ static bool select_if_more_urgent(void *ctx, struct service *svc, const Orlop__R
     if (!ingress_needs_certificate(svc, r) ||
         !acme_settings_can_order(ingress_settings(d->s)->routing, r->host))
         return false;
-    int64_t ms = ingress_due_ms(d->s, r->host);
+    int64_t ms = ingress_certificate_due_ms(d->s, r->host);
     if (!ms && *tenant) ms = d->now_ms; /* renewals precede a tenant's new hosts */
-    int order = d->host ? by_turn(d->turn, tenant, d->tenant) : -1;
+    int order = d->host ? compare_tenants_round_robin(d->turn, tenant, d->tenant) : -1;
     if (ms > d->now_ms || order > 0 || (!order && ms >= d->ms)) return false;
     d->tenant = tenant;
     d->host = r->host;
@@ -198,8 +200,8 @@ static bool select_if_more_urgent(void *ctx, struct service *svc, const Orlop__R
     return false;
 }
 
-const char *ingress_next_due(const struct state *s, int64_t now_ms,
-                             char turn[static TENANT_NAME_MAX]) {
+const char *ingress_next_host_to_order(const struct state *s, int64_t now_ms,
+                                       char turn[static TENANT_NAME_MAX]) {
     struct most_due d = {.s = s, .now_ms = now_ms, .turn = turn, .tenant = ""};
     if (*ingress_settings(s)->routing->acme_server)
         (void) routes_each(s, select_if_more_urgent, &d);
@@ -220,7 +222,7 @@ static int check_certificate(const Orlop__EntryCertificate *e, struct err *why) 
         e->renew_unix_s < 0 || e->renew_unix_s > ROUTING_LAST_S ||
         (*e->challenge_token && !acme_is_token(e->challenge_token)))
         return err_say(why, -EINVAL, "a certificate is damaged");
-    return route_check_pattern(e->host, why);
+    return route_check_host_pattern(e->host, why);
 }
 
 static int store_certificate(struct routing *r, const Orlop__StoredCertificate *m,
@@ -295,21 +297,21 @@ int apply__certificate(struct state *s, const Orlop__EntryCertificate *e, struct
         r = drop_unused_certificate(s);
     if (!r) r = store_certificate(s->routing, &m, why);
     if (r < 0) return r;
-    if (e->pem.len) routes_touch(s, e->host);
+    if (e->pem.len) routes_mark_services_changed(s, e->host);
     (void) routes_each(s, emit_certificate_event, (void *) (uintptr_t) e);
     return 0;
 }
 
 /* --- snapshots ------------------------------------------------------------------------------- */
 
-int ingress_put(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
+int ingress_save_state(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
     if (!s->routing) return 0;
     out->routing = s->routing->m;
     out->certificates = rows_list(a, &s->routing->certificates, &out->n_certificates);
     return out->certificates ? 0 : -ENOMEM;
 }
 
-int ingress_restore(struct state *s, const Orlop__Snapshot *m, struct err *why) {
+int ingress_load_state(struct state *s, const Orlop__Snapshot *m, struct err *why) {
     if (!m->routing) return 0;
     int e = check_settings(m->routing, why);
     if (!e) e = store_settings(s, m->routing, why);

@@ -19,31 +19,31 @@ enum {
 
 /* Never NULL, nor is its `routing`, whose ports are never 0. */
 const Orlop__StoredRouting *ingress_settings(const struct state *s);
-uint64_t ingress_ver(const struct state *s);      /* idx of their last change */
-uint64_t ingress_view_ver(const struct state *s); /* also counts a new challenge token */
+uint64_t ingress_settings_version(const struct state *s); /* idx of their last change */
+uint64_t ingress_view_ver(const struct state *s);         /* also counts a new challenge token */
 bool ingress_is_proxy(const struct state *s, const char *node);
 
 /* NULL if none was ever requested. Its `last` is never NULL. */
 const Orlop__StoredCertificate *ingress_certificate(const struct state *s, const char *host);
 /* HOST's certificate if the configured ACME server issued it, else NULL. */
-const Orlop__EntryCertificate *ingress_issued(const struct state *s, const char *host);
+const Orlop__EntryCertificate *ingress_acme_certificate(const struct state *s, const char *host);
 /* Whether Orlop must provide the certificate for route R of SVC. */
 bool ingress_needs_certificate(const struct service *svc, const Orlop__Route *r);
 /* When to request or renew HOST's certificate, in Unix ms. */
-int64_t ingress_due_ms(const struct state *s, const char *host);
+int64_t ingress_certificate_due_ms(const struct state *s, const char *host);
 /* A host that is due at NOW_MS (borrowed), or NULL. TURN (in and out) is the tenant served last. */
-const char *ingress_next_due(const struct state *s, int64_t now_ms,
-                             char turn[static TENANT_NAME_MAX]);
+const char *ingress_next_host_to_order(const struct state *s, int64_t now_ms,
+                                       char turn[static TENANT_NAME_MAX]);
 
 /* Admission check. */
-must_use int ingress_admits(const struct state *s, const Orlop__RouteSetRequest *r,
-                            struct err *why);
+must_use int ingress_admit_settings(const struct state *s, const Orlop__RouteSetRequest *r,
+                                    struct err *why);
 must_use int apply__route_set(struct state *s, const Orlop__RouteSetRequest *r, struct err *why);
 must_use int apply__certificate(struct state *s, const Orlop__EntryCertificate *e, struct err *why);
 
 /* For Raft snapshots. OUT borrows from the state. */
-must_use int ingress_put(struct arena *a, const struct state *s, Orlop__Snapshot *out);
-must_use int ingress_restore(struct state *s, const Orlop__Snapshot *m, struct err *why);
+must_use int ingress_save_state(struct arena *a, const struct state *s, Orlop__Snapshot *out);
+must_use int ingress_load_state(struct state *s, const Orlop__Snapshot *m, struct err *why);
 void ingress_fini(struct state *s);
 /* For clock_set.h: the back-off after a refused certificate. */
 int ingress_clamp_times(struct state *s);

@@ -10,29 +10,29 @@
 #include "scheduler/features/tenants/state/tenants.h"
 #include "scheduler/state/changes.h"
 
-const struct spec_service *routes_def(const struct service *svc) {
+const struct spec_service *routes_active_definition(const struct service *svc) {
     if (svc->removed || svc->oneoff || svc->app->removing) return NULL;
     return state_def_in(svc->app->spec, svc);
 }
 
-bool routes_is_allowed(const struct state *s, const char *tenant, const char *host) {
+bool routes_tenant_may_use_host(const struct state *s, const char *tenant, const char *host) {
     const Orlop__Tenant *t = *tenant ? state_tenant(s, tenant) : NULL;
     for (size_t i = 0; t && i < t->n_hosts; i++)
         if (route_matches_pattern(host, t->hosts[i])) return true;
     return !*tenant;
 }
 
-bool routes_is_restricted(const Orlop__App *app, const char *host) {
+bool routes_host_has_extended_route(const Orlop__App *app, const char *host) {
     for (size_t i = 0; i < app->n_services; i++)
         for (size_t k = 0; k < app->services[i]->n_routes; k++) {
             const Orlop__Route *r = app->services[i]->routes[k];
-            if (route_is_extended(r) && str_eq(r->host, host)) return true;
+            if (route_uses_extended_features(r) && str_eq(r->host, host)) return true;
         }
     return false;
 }
 
-int routes_given_pem(const struct spec *p, const Orlop__Route *r, struct arena *a,
-                     ProtobufCBinaryData *ret, struct err *why) {
+int routes_pem_from_secrets(const struct spec *p, const Orlop__Route *r, struct arena *a,
+                            ProtobufCBinaryData *ret, struct err *why) {
     *ret = (ProtobufCBinaryData){0};
     if (!*r->certificate) return 0;
     const Orlop__Content *cert = spec_secret(p, r->certificate), *key = spec_secret(p, r->key);
@@ -53,14 +53,14 @@ int routes_given_pem(const struct spec *p, const Orlop__Route *r, struct arena *
     return 0;
 }
 
-int routes_users(const struct spec *p, const Orlop__Route *r, ProtobufCBinaryData *ret,
-                 struct err *why) {
+int routes_basic_auth_users(const struct spec *p, const Orlop__Route *r, ProtobufCBinaryData *ret,
+                            struct err *why) {
     const Orlop__RouteBasicAuth *auth = r->options ? r->options->basic_auth : NULL;
     *ret = (ProtobufCBinaryData){0};
     if (!auth || !*auth->secret) return 0;
     const Orlop__Content *file = spec_secret(p, auth->secret);
     if (!file) return err_say(why, -ENOENT, "there is no secret %.100s", auth->secret);
-    if (route_read_users(file->data, NULL, NULL, why) < 0)
+    if (route_parse_htpasswd(file->data, NULL, NULL, why) < 0)
         return err_wrap(why, -EINVAL, "secret %.100s", auth->secret);
     *ret = file->data;
     return 0;
@@ -81,13 +81,13 @@ bool routes_each(const struct state *s, routes_visit fn, void *ctx) {
     return false;
 }
 
-static bool touch_routed(void *host, struct service *svc, const Orlop__Route *r) {
+static bool mark_routed_service_changed(void *host, struct service *svc, const Orlop__Route *r) {
     if (!host || str_eq(host, r->host)) state__touch_service(svc->app->state, svc);
     return false;
 }
 
-void routes_touch(struct state *s, const char *host) {
-    (void) routes_each(s, touch_routed, (void *) (uintptr_t) host);
+void routes_mark_services_changed(struct state *s, const char *host) {
+    (void) routes_each(s, mark_routed_service_changed, (void *) (uintptr_t) host);
 }
 
 /* --- a new revision -------------------------------------------------------------------------- */
@@ -103,7 +103,7 @@ int routes_admit(const struct state *s, const Orlop__App *app, struct err *why) 
     }
     int e = 0;
     for (size_t i = 0; !e && i < app->n_services; i++)
-        e = route_downgrade(app->services[i], s->rules, why);
+        e = route_downgrade_for_state_version(app->services[i], s->rules, why);
     return e;
 }
 
@@ -140,12 +140,12 @@ static int check_route_limits(const struct claims *c, size_t more, struct err *w
     return err_say(why, -ENOSPC, "a cluster has at most %d routes", ROUTES_MAX);
 }
 
-static int check_claim(const struct claims *c, const Orlop__Service *d, size_t at,
-                       struct err *why) {
+static int check_route_is_available(const struct claims *c, const Orlop__Service *d, size_t at,
+                                    struct err *why) {
     const Orlop__Route *r = d->routes[at];
     const Orlop__App *app = c->spec->app;
     char key[ROUTE_KEY_MAX];
-    if (!routes_is_allowed(c->s, app->tenant, r->host))
+    if (!routes_tenant_may_use_host(c->s, app->tenant, r->host))
         return err_say(why, -EPERM,
                        "tenant %s must not have the host %.100s: it is given by `orlop tenant "
                        "update --host`",
@@ -166,9 +166,9 @@ static int claim_service_routes(struct claims *c, const Orlop__Service *d, bool 
                                 struct err *why) {
     const Orlop__App *app = c->spec->app;
     int e = check_route_limits(c, d->n_routes, why);
-    for (size_t i = 0; !e && i < d->n_routes; i++) e = check_claim(c, d, i, why);
+    for (size_t i = 0; !e && i < d->n_routes; i++) e = check_route_is_available(c, d, i, why);
     for (size_t i = 0; !e && asked && i < d->n_routes; i++)
-        e = routes_users(c->spec, d->routes[i], &(ProtobufCBinaryData){0}, why);
+        e = routes_basic_auth_users(c->spec, d->routes[i], &(ProtobufCBinaryData){0}, why);
     for (size_t i = 0; !e && i < d->n_routes; i++)
         e = add_claim(c, app->tenant, app->name, d->routes[i]);
     return e;
@@ -190,8 +190,8 @@ static int claim_routes_of_kind(struct claims *c, struct spec *p, bool of_labels
     return 0;
 }
 
-int routes_take(const struct state *s, const struct app *a, struct spec *p, bool asked,
-                struct err *why) {
+int routes_claim_for_revision(const struct state *s, const struct app *a, struct spec *p,
+                              bool asked, struct err *why) {
     struct claims c = {.s = s, .app = a, .spec = p};
     bool any = false;
     for (size_t i = 0; i < p->app->n_services; i++) any |= p->app->services[i]->n_routes > 0;

@@ -34,7 +34,7 @@ static int find_job(const struct state *s, const char *app, const char *service,
 /* Stops RUN as `orlop stop` would. A run that has no task yet is removed. */
 static int stop_run(struct state *s, struct service *run, const char *reason) {
     if (rule_oneoff_over(run) || run->n_resting) return 0;
-    const struct task *t = jobs_task(run);
+    const struct task *t = jobs_task_of_run(run);
     state__emit(s, CHANGE_JOB_TOLD, run->app, run, t, reason);
     if (!t) return apply__drop_oneoff(s, run);
     run->n_resting += slots_add(&run->resting, 1);
@@ -48,7 +48,7 @@ static int stop_replaced_runs(struct state *s, const Orlop__Schedule *def, const
     char text[ERR_TEXT_MAX];
     int e = 0;
     for (size_t i = 0; i < runs->n && !e; i++) {
-        bool lost = jobs_is_lost(runs->v[i], s->now_ms);
+        bool lost = jobs_run_is_on_lost_node(runs->v[i], s->now_ms);
         snprintf(text, sizeof text, "%s%s%s", lost ? "its node is down, and " : "", next,
                  jobs_stop_encode(JOB_STOP_REPLACED));
         if (lost || def->overlap == ORLOP__SCHEDULE__OVERLAP__REPLACE)
@@ -62,7 +62,7 @@ static int evict_runs_for_quota(struct state *s, const struct service *job, stru
     uint64_t excess = 0;
     int e = quota_disk_excess(s, job->app->spec->app->tenant, &excess);
     for (size_t i = runs->n; !e && excess && i--;) {
-        uint64_t bytes = quota_lingering_files(runs->v[i]);
+        uint64_t bytes = quota_lingering_oneoff_disk_bytes(runs->v[i]);
         if (!bytes) continue;
         excess -= bytes < excess ? bytes : excess;
         e = apply__drop_oneoff(s, runs->v[i]);
@@ -78,11 +78,11 @@ static int start_run(struct state *s, struct service *job, int64_t for_s,
     struct runs all;
     struct arena arena;
     Orlop__AppRunRequest r;
-    if (jobs_runs(job->app, &all) < 0) return -ENOMEM;
+    if (jobs_list_app_runs(job->app, &all) < 0) return -ENOMEM;
     struct runs before = jobs_runs_of(&all, job->name);
     arena_init(&arena, SPEC_BUDGET_BYTES);
-    int e = jobs_may_run(def, &before, s->now_ms, why);
-    if (!e) e = job_app_make(job, for_s, &arena, &r, why);
+    int e = jobs_check_overlap(def, &before, s->now_ms, why);
+    if (!e) e = job_app_make_run_request(job, for_s, &arena, &r, why);
     if (!e) e = apply__app_run(s, &r, why);
     if (!e) {
         job->job.runs = r.app->services[0]->oneoff->run;
@@ -97,11 +97,12 @@ static int start_run(struct state *s, struct service *job, int64_t for_s,
 
 /* A run stores a copy of its job and the job's dependencies, so it gets the same tenant quota
  * checks as `orlop run`. */
-static int admit_copy(const struct state *s, const struct service *job, struct err *why) {
+static int check_run_tenant_quota(const struct state *s, const struct service *job,
+                                  struct err *why) {
     struct arena arena;
     Orlop__AppRunRequest r;
     arena_init(&arena, SPEC_BUDGET_BYTES);
-    int e = job_app_make(job, 0, &arena, &r, why);
+    int e = job_app_make_run_request(job, 0, &arena, &r, why);
     if (!e) e = apply__admits_oneoff(s, &r, why);
     arena_fini(&arena);
     return e;
@@ -111,12 +112,12 @@ int apply__admits_job_run(const struct state *s, const Orlop__JobRunRequest *r, 
     struct service *job;
     struct runs all;
     int e = find_job(s, r->app, r->service, &job, why);
-    if (!e) e = jobs_runs(job->app, &all);
+    if (!e) e = jobs_list_app_runs(job->app, &all);
     if (e < 0) return e;
     const struct runs own = jobs_runs_of(&all, job->name);
-    e = jobs_may_run(jobs_schedule(job, NULL), &own, s->now_ms, why);
+    e = jobs_check_overlap(jobs_schedule(job, NULL), &own, s->now_ms, why);
     mem_free(all.v);
-    return e || !*job->app->spec->app->tenant ? e : admit_copy(s, job, why);
+    return e || !*job->app->spec->app->tenant ? e : check_run_tenant_quota(s, job, why);
 }
 
 int apply__job_run(struct state *s, const Orlop__JobRunRequest *r, struct buf *answer,
@@ -190,7 +191,7 @@ int apply__job_due(struct state *s, const Orlop__EntryJobDue *e, struct err *why
     return r < 0 ? r : start_or_skip_run(s, job, e);
 }
 
-void apply__job_hold(struct state *s, struct service *svc, bool stopped) {
+void apply__job_set_suspended(struct state *s, struct service *svc, bool stopped) {
     if (!jobs_schedule(svc, NULL) || svc->job.stopped == stopped) return;
     svc->job.stopped = stopped;
     svc->job.last_s = 0; /* runs missed while suspended are not caught up */
@@ -212,7 +213,7 @@ static bool same_schedule(const Orlop__Schedule *a, const Orlop__Schedule *b) {
 
 /* Removes the runs of jobs that no longer exist, and of an app that was being removed: reviving
  * those would run them a second time. */
-int apply__take_jobs(struct state *s, struct app *a, const struct spec *old) {
+int apply__sync_jobs_to_revision(struct state *s, struct app *a, const struct spec *old) {
     void *value;
     int e = 0;
     for (size_t i = 0; old->has_jobs && !e && map_next(&a->services, &i, NULL, &value);) {

@@ -11,8 +11,8 @@ int apply__admits_job_run(const struct state *s, const Orlop__JobRunRequest *r, 
 int apply__job_due(struct state *s, const Orlop__EntryJobDue *e, struct err *why);
 int apply__job_stop(struct state *s, const Orlop__EntryJobStop *e, struct err *why);
 /* Suspends or resumes SVC's schedule, if it has one. */
-void apply__job_hold(struct state *s, struct service *svc, bool stopped);
+void apply__job_set_suspended(struct state *s, struct service *svc, bool stopped);
 /* Call after A's spec has replaced OLD, before its services are updated. */
-must_use int apply__take_jobs(struct state *s, struct app *a, const struct spec *old);
+must_use int apply__sync_jobs_to_revision(struct state *s, struct app *a, const struct spec *old);
 
 #endif

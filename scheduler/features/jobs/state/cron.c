@@ -25,7 +25,8 @@ struct job_scan {
     bool clearing; /* a stuck run is being stopped: the next run waits instead of being skipped */
 };
 
-static void add_due(const struct job_scan *l, Orlop__EntryJobDue__What what, int64_t at_s) {
+static void add_job_due_entry(const struct job_scan *l, Orlop__EntryJobDue__What what,
+                              int64_t at_s) {
     Orlop__EntryJobDue *e =
         plan__add(l->p, ORLOP__ENTRY__WHAT_JOB_DUE, &orlop__entry_job_due__descriptor);
     if (!e) return;
@@ -35,29 +36,30 @@ static void add_due(const struct job_scan *l, Orlop__EntryJobDue__What what, int
     e->at_unix_s = at_s;
     e->what = what;
     if (what != ORLOP__ENTRY_JOB_DUE__WHAT__BEGIN)
-        e->missed = schedule_count(&l->when, e->after_unix_s, at_s, JOBS_MISSED_MAX);
+        e->missed = schedule_count_runs_between(&l->when, e->after_unix_s, at_s, JOBS_MISSED_MAX);
 }
 
 /* Compares whole seconds, the resolution of the schedule. */
-static bool is_late(const struct job_scan *l, int64_t at_s) {
+static bool is_past_start_deadline(const struct job_scan *l, int64_t at_s) {
     return l->def->deadline_ms && (l->wall_s - at_s) * 1000 > (int64_t) l->def->deadline_ms;
 }
 
 static void plan_next_run(struct job_scan *l) {
     int64_t last_s = l->job->job.last_s;
     if (!last_s || last_s > l->wall_s + CRON_CORRECTION_S) {
-        add_due(l, ORLOP__ENTRY_JOB_DUE__WHAT__BEGIN, l->wall_s);
+        add_job_due_entry(l, ORLOP__ENTRY_JOB_DUE__WHAT__BEGIN, l->wall_s);
         return;
     }
-    int64_t at_s = schedule_last(&l->when, last_s, l->wall_s);
+    int64_t at_s = schedule_last_run_between(&l->when, last_s, l->wall_s);
     if (!at_s || !l->left) return;
-    bool late = is_late(l, at_s), blocked = jobs_may_run(l->def, &l->runs, l->p->now_ms, NULL) < 0;
+    bool late = is_past_start_deadline(l, at_s),
+         blocked = jobs_check_overlap(l->def, &l->runs, l->p->now_ms, NULL) < 0;
     if (blocked && (l->def->deadline_ms || l->clearing) && !late)
         return; /* the run may still start later */
     l->left--;
-    add_due(l,
-            late && !blocked ? ORLOP__ENTRY_JOB_DUE__WHAT__LATE : ORLOP__ENTRY_JOB_DUE__WHAT__RUN,
-            at_s);
+    add_job_due_entry(
+        l, late && !blocked ? ORLOP__ENTRY_JOB_DUE__WHAT__LATE : ORLOP__ENTRY_JOB_DUE__WHAT__RUN,
+        at_s);
 }
 
 /* T is waiting for a restart, or was just restarted. A retry that keeps running may still succeed. */
@@ -69,36 +71,37 @@ static bool is_retrying(const struct job_scan *l, const struct task *t) {
 }
 
 static bool is_outdated(const struct job_scan *l, const struct service *run) {
-    int r = job_app_is_outdated(l->job, run);
+    int r = job_app_run_is_outdated(l->job, run);
     if (r < 0) l->p->error = r;
     return r > 0;
 }
 
 /* A run that makes no progress must not block the schedule. */
 static enum job_stop why_stuck(const struct job_scan *l, const struct service *run) {
-    const struct task *t = jobs_task(run);
+    const struct task *t = jobs_task_of_run(run);
     const Orlop__RestartPolicy *policy = t->def->def->restart;
     bool retrying = is_retrying(l, t);
     if (!retrying && rule_started(t)) return JOB_STOP_NONE;
     if (retrying && is_outdated(l, run)) return JOB_STOP_FAILING_OUTDATED;
     int64_t created_s = l->wall_s - (l->p->now_ms - t->created_ms) / 1000;
-    if (!schedule_last(&l->when, created_s, l->wall_s)) return JOB_STOP_NONE;
+    if (!schedule_last_run_between(&l->when, created_s, l->wall_s)) return JOB_STOP_NONE;
     if (!retrying) return is_outdated(l, run) ? JOB_STOP_UNSTARTED_OUTDATED : JOB_STOP_NONE;
     bool exhausted = policy && !policy->max_attempts && t->status.restarts >= RETRIES_MAX;
     return exhausted ? JOB_STOP_RETRIES_EXHAUSTED : JOB_STOP_NONE;
 }
 
 static enum job_stop why_to_stop(const struct job_scan *l, const struct service *run) {
-    const struct task *t = jobs_task(run);
+    const struct task *t = jobs_task_of_run(run);
     int64_t for_s = jobs_run_of(run)->for_unix_s;
     if (!t || run->n_resting) return JOB_STOP_NONE;
-    if (!t->node && for_s && is_late(l, for_s)) return JOB_STOP_DEADLINE;
+    if (!t->node && for_s && is_past_start_deadline(l, for_s)) return JOB_STOP_DEADLINE;
     bool too_long =
         l->def->timeout_ms && l->p->now_ms - t->created_ms >= (int64_t) l->def->timeout_ms;
     return too_long ? JOB_STOP_TIMEOUT : why_stuck(l, run);
 }
 
-static void add_stop(const struct job_scan *l, const struct service *run, enum job_stop reason) {
+static void add_job_stop_entry(const struct job_scan *l, const struct service *run,
+                               enum job_stop reason) {
     Orlop__EntryJobStop *e =
         plan__add(l->p, ORLOP__ENTRY__WHAT_JOB_STOP, &orlop__entry_job_stop__descriptor);
     if (!e) return;
@@ -108,8 +111,8 @@ static void add_stop(const struct job_scan *l, const struct service *run, enum j
 }
 
 /* RUN is stopped as stuck, and its node can end it. */
-static bool is_being_cleared(const struct service *run, enum job_stop reason) {
-    const struct task *t = jobs_task(run);
+static bool is_stuck_run_stopping(const struct service *run, enum job_stop reason) {
+    const struct task *t = jobs_task_of_run(run);
     if (!t || rule_final(t) || (t->node && !t->node->up)) return false;
     return reason == JOB_STOP_FAILING_OUTDATED || reason == JOB_STOP_UNSTARTED_OUTDATED ||
            reason == JOB_STOP_RETRIES_EXHAUSTED;
@@ -123,18 +126,18 @@ static void plan_run_cleanup(struct job_scan *l) {
         const struct service *run = l->runs.v[i];
         bool over = rule_oneoff_over(run);
         const enum job_stop reason = over ? JOB_STOP_NONE : why_to_stop(l, run);
-        if (reason) add_stop(l, run, reason);
-        l->clearing |= is_being_cleared(run, reason ? reason : jobs_stop_code(run));
+        if (reason) add_job_stop_entry(l, run, reason);
+        l->clearing |= is_stuck_run_stopping(run, reason ? reason : jobs_stop_code(run));
         if (over && (jobs_completed(run) ? ++completed : ++others) > l->def->keep)
             plan__remove_oneoff(l->p, run);
     }
 }
 
-int cron_plan_some(struct plan *p, const struct app *a, int64_t wall_ms, size_t most) {
+int cron_plan_limited(struct plan *p, const struct app *a, int64_t wall_ms, size_t most) {
     struct job_scan l = {.p = p, .wall_s = wall_ms / 1000, .left = most};
     struct runs all;
     if (!a->spec->has_jobs || l.wall_s <= 0 || l.wall_s > ZONE_LAST_S) return 0;
-    if (jobs_runs(a, &all) < 0) return -ENOMEM;
+    if (jobs_list_app_runs(a, &all) < 0) return -ENOMEM;
     for (size_t i = 0; i < a->spec->app->n_services; i++) {
         l.job = map_get(&a->services, a->spec->app->services[i]->name);
         l.def = l.job ? jobs_schedule(l.job, &l.when) : NULL;
@@ -148,5 +151,5 @@ int cron_plan_some(struct plan *p, const struct app *a, int64_t wall_ms, size_t 
 }
 
 int cron_plan(struct plan *p, const struct app *a, int64_t wall_ms) {
-    return cron_plan_some(p, a, wall_ms, SIZE_MAX);
+    return cron_plan_limited(p, a, wall_ms, SIZE_MAX);
 }

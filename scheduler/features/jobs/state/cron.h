@@ -13,6 +13,6 @@ enum { CRON_CORRECTION_S = 3 * 3600 };
 /* Call once a second; it sets no wake-up time. Returns 0 or -ENOMEM. */
 must_use int cron_plan(struct plan *p, const struct app *a, int64_t wall_ms);
 /* Like cron_plan(), but handles at most MOST scheduled times. The others stay due. */
-must_use int cron_plan_some(struct plan *p, const struct app *a, int64_t wall_ms, size_t most);
+must_use int cron_plan_limited(struct plan *p, const struct app *a, int64_t wall_ms, size_t most);
 
 #endif

@@ -36,7 +36,7 @@ const struct state_feature jobs_state = {
     .admit = admit_jobs_write,
     .entry_owner = job_entry_owner,
     .backup_restored = restart_schedules,
-    .revision_installed = apply__take_jobs,
-    .service_stopped = apply__job_hold,
-    .oneoff_waits = jobs_waits,
+    .revision_installed = apply__sync_jobs_to_revision,
+    .service_stopped = apply__job_set_suspended,
+    .oneoff_waits = jobs_run_waits_for_previous,
 };

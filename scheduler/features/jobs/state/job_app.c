@@ -31,9 +31,9 @@ static uint64_t pick_unused_names(const struct service *job, char service[static
     }
 }
 
-static Orlop__Service *make_run(const struct service *job, int64_t for_s, struct arena *a) {
+static Orlop__Service *make_run_service(const struct service *job, int64_t for_s, struct arena *a) {
     char service[STATE_NAME_MAX], container[STATE_NAME_MAX];
-    Orlop__Service *s = arena_copy(a, &accepted_job(job)->def->base);
+    Orlop__Service *s = arena_copy(a, &accepted_scheduled_job_def(job)->def->base);
     Orlop__OneOff *of = arena_alloc(a, sizeof *of);
     if (!s || !of) return NULL;
     orlop__one_off__init(of);
@@ -52,9 +52,9 @@ static Orlop__Service *make_run(const struct service *job, int64_t for_s, struct
     return s->name && s->container_name ? s : NULL;
 }
 
-/* Reverts what make_run() has changed, and compares the hashes. */
-int job_app_is_outdated(const struct service *job, const struct service *run) {
-    const struct spec_service *now = accepted_job(job);
+/* Compares the hashes of RUN and JOB, ignoring the fields that are specific to a run. */
+int job_app_run_is_outdated(const struct service *job, const struct service *run) {
+    const struct spec_service *now = accepted_scheduled_job_def(job);
     Orlop__Service def = *spec_find(run->oneoff, run->name)->def;
     struct spec_service then = {.def = &def};
     if (!now || def.n_networks != now->def->n_networks) return 1;
@@ -96,11 +96,11 @@ static void add_dependencies(const struct spec *p, const Orlop__Service *s, bool
     }
 }
 
-static void add_definitions(const struct app *a, const struct spec *p, const Orlop__Service *s,
-                            Orlop__App *to) {
+static void add_referenced_resources(const struct app *a, const struct spec *p,
+                                     const Orlop__Service *s, Orlop__App *to) {
     for (size_t i = 0; i < s->n_networks; i++)
         ADD_ONCE(to->networks, to->n_networks,
-                 network_change_follow(a, p, s->networks[i]->network));
+                 network_change_effective_def(a, p, s->networks[i]->network));
     for (size_t i = 0; i < s->n_mounts; i++)
         if (s->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME)
             ADD_ONCE(to->volumes, to->n_volumes, spec_volume(p, s->mounts[i]->source));
@@ -110,14 +110,15 @@ static void add_definitions(const struct app *a, const struct spec *p, const Orl
         ADD_ONCE(to->configs, to->n_configs, spec_config(p, s->configs[i]->source));
 }
 
-/* A dependency is only awaited, and its static addresses in P may lie outside a network that the candidate has replaced. */
+/* A run only waits for its dependency S. S's static addresses may be invalid in a network that has since changed. */
 static Orlop__Service *without_stale_addresses(const struct app *app, const struct spec *p,
                                                Orlop__Service *s, struct arena *a) {
     static char none[] = "";
     for (size_t i = 0; i < s->n_networks; i++) {
         const Orlop__ServiceNetwork *n = s->networks[i];
         if (!*n->ipv4_address && !*n->ipv6_address) continue;
-        if (network_change_follow(app, p, n->network) == spec_network(p, n->network)) continue;
+        if (network_change_effective_def(app, p, n->network) == spec_network(p, n->network))
+            continue;
         if (!(s = arena_copy(a, &s->base))) return NULL;
         s->networks[i]->ipv4_address = s->networks[i]->ipv6_address = none;
     }
@@ -128,15 +129,15 @@ static void *alloc_pointers(struct arena *a, size_t n) {
     return arena_alloc(a, (n + 1) * sizeof(void *));
 }
 
-int job_app_make(const struct service *job, int64_t for_s, struct arena *a,
-                 Orlop__AppRunRequest *ret, struct err *why) {
-    if (!accepted_job(job))
+int job_app_make_run_request(const struct service *job, int64_t for_s, struct arena *a,
+                             Orlop__AppRunRequest *ret, struct err *why) {
+    if (!accepted_scheduled_job_def(job))
         return err_say(why, -EBUSY, "the release that adds job %s has not been accepted",
                        job->name);
     const struct spec *p = accepted_job_spec(job);
     char full[TENANT_FULL_MAX];
     Orlop__App *app = arena_alloc(a, sizeof *app);
-    Orlop__Service *run = make_run(job, for_s, a);
+    Orlop__Service *run = make_run_service(job, for_s, a);
     auto_free bool *added = mem_zalloc(p->app->n_services * sizeof *added);
     if (!app || !run || !added) return -ENOMEM;
     orlop__app__init(app);
@@ -152,7 +153,7 @@ int job_app_make(const struct service *job, int64_t for_s, struct arena *a,
     app->services[app->n_services++] = run;
     for (size_t i = 0; i < app->n_services; i++) { /* the loop appends dependencies */
         add_dependencies(p, app->services[i], added, app);
-        add_definitions(job->app, p, app->services[i], app);
+        add_referenced_resources(job->app, p, app->services[i], app);
         if (i) app->services[i] = without_stale_addresses(job->app, p, app->services[i], a);
         if (!app->services[i]) return -ENOMEM;
     }

@@ -31,7 +31,7 @@ enum job_stop jobs_stop_code(const struct service *run) {
     return JOB_STOP_UNKNOWN;
 }
 
-const struct task *jobs_task(const struct service *run) {
+const struct task *jobs_task_of_run(const struct service *run) {
     return rule_newest(run->app->state, run, 1);
 }
 
@@ -40,12 +40,12 @@ const char *jobs_container_name(const struct service *run) {
 }
 
 bool jobs_completed(const struct service *run) {
-    const struct task *t = jobs_task(run);
+    const struct task *t = jobs_task_of_run(run);
     return t && t->status.state == ORLOP__TASK_STATE__COMPLETE && !run->n_resting;
 }
 
-bool jobs_is_lost(const struct service *run, int64_t now_ms) {
-    const struct task *t = jobs_task(run);
+bool jobs_run_is_on_lost_node(const struct service *run, int64_t now_ms) {
+    const struct task *t = jobs_task_of_run(run);
     return t && !rule_final(t) && t->node && !t->node->up && !t->node->returning_idx &&
            now_ms - t->node->down_ms >= JOBS_LOST_MS && map_len(&run->app->state->nodes) > 1 &&
            !locality_is_pinned(t, NULL) &&
@@ -60,7 +60,7 @@ static int by_job(const void *a, const void *b) {
     return order ? order : (x->id < y->id) - (x->id > y->id);
 }
 
-int jobs_runs(const struct app *a, struct runs *ret) {
+int jobs_list_app_runs(const struct app *a, struct runs *ret) {
     struct runs all = {mem_array(map_len(&a->services) + 1, sizeof *all.v), 0};
     void *value;
     if (!all.v) return -ENOMEM;
@@ -89,11 +89,11 @@ struct runs jobs_runs_of(const struct runs *all, const char *job) {
 /* --- overlapping runs ------------------------------------------------------------------------- */
 
 static bool blocks_next_run(const struct service *run, int64_t now_ms) {
-    return !rule_oneoff_over(run) && !jobs_is_lost(run, now_ms);
+    return !rule_oneoff_over(run) && !jobs_run_is_on_lost_node(run, now_ms);
 }
 
-int jobs_may_run(const Orlop__Schedule *def, const struct runs *runs, int64_t now_ms,
-                 struct err *why) {
+int jobs_check_overlap(const Orlop__Schedule *def, const struct runs *runs, int64_t now_ms,
+                       struct err *why) {
     size_t active = 0;
     for (size_t i = 0; i < runs->n; i++) {
         if (def->overlap == ORLOP__SCHEDULE__OVERLAP__FORBID && blocks_next_run(runs->v[i], now_ms))
@@ -106,9 +106,9 @@ int jobs_may_run(const Orlop__Schedule *def, const struct runs *runs, int64_t no
     return err_say(why, -EBUSY, "%zu runs are still active, which is the limit for a job", active);
 }
 
-bool jobs_waits(const struct service *svc, struct err *why) {
+bool jobs_run_waits_for_previous(const struct service *svc, struct err *why) {
     const Orlop__OneOff *of = jobs_run_of(svc);
-    const struct task *t = of ? jobs_task(svc) : NULL;
+    const struct task *t = of ? jobs_task_of_run(svc) : NULL;
     const struct service *job =
         of && !(t && (t->node || rule_final(t))) ? map_get(&svc->app->services, of->service) : NULL;
     const Orlop__Schedule *def = job ? jobs_schedule(job, NULL) : NULL;

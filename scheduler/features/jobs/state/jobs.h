@@ -30,26 +30,26 @@ const char *jobs_stop_encode(enum job_stop code);
 enum job_stop jobs_stop_code(const struct service *run);
 
 /* The container of RUN; NULL: it is not made yet. */
-const struct task *jobs_task(const struct service *run);
+const struct task *jobs_task_of_run(const struct service *run);
 const char *jobs_container_name(const struct service *run);
 /* False for a run that was told to stop, whatever its exit code. */
 bool jobs_completed(const struct service *run);
 /* Whether RUN's node has been down for JOBS_LOST_MS, and the next run could start elsewhere. */
-bool jobs_is_lost(const struct service *run, int64_t now_ms);
+bool jobs_run_is_on_lost_node(const struct service *run, int64_t now_ms);
 
 /* An app's retained runs, grouped by job, newest first. */
 struct runs {
     struct service **v; /* the caller frees it */
     size_t n;
 };
-must_use int jobs_runs(const struct app *a, struct runs *ret);
+must_use int jobs_list_app_runs(const struct app *a, struct runs *ret);
 /* Returns JOB's runs as a borrowed slice of ALL. */
 struct runs jobs_runs_of(const struct runs *all, const char *job);
 
 /* May another run begin beside RUNS, those of one job? -EBUSY. */
-must_use int jobs_may_run(const Orlop__Schedule *def, const struct runs *runs, int64_t now_ms,
-                          struct err *why);
+must_use int jobs_check_overlap(const Orlop__Schedule *def, const struct runs *runs, int64_t now_ms,
+                                struct err *why);
 /* Whether SVC is a run that replaces one which has not ended yet. WHY may be NULL. */
-bool jobs_waits(const struct service *svc, struct err *why);
+bool jobs_run_waits_for_previous(const struct service *svc, struct err *why);
 
 #endif

@@ -14,7 +14,7 @@
 enum { ROW_BUDGET_BYTES = 1 << 20, ANSWER_BYTES = 4096, RESTORE_GRACE_MS = 3600000 };
 
 /* For an action that may be rejected because it is not needed. */
-static int only_fatal(int result) {
+static int ignore_unless_enomem(int result) {
     return result == -ENOMEM ? result : 0;
 }
 
@@ -24,7 +24,9 @@ static int remove_snapshot(struct state *s, char *tenant, char *name) {
     Orlop__SnapRemoveRequest r = ORLOP__SNAP_REMOVE_REQUEST__INIT;
     r.tenant = tenant;
     r.name = name;
-    return sandbox_snapshot(s, tenant, name) ? only_fatal(apply__snap_remove(s, &r, NULL)) : 0;
+    return sandbox_find_snapshot(s, tenant, name)
+               ? ignore_unless_enomem(apply__snap_remove(s, &r, NULL))
+               : 0;
 }
 
 static int remove_unused_network(struct state *s, char *tenant) {
@@ -32,22 +34,23 @@ static int remove_unused_network(struct state *s, char *tenant) {
     Orlop__NetworkRemoveRequest r = ORLOP__NETWORK_REMOVE_REQUEST__INIT;
     const struct network *n = state_network_named(s, tenant, name);
     if (!n || !net_definition(n) || !net_definition(n)->isolated ||
-        sandbox_any_of(&s->sandboxes, tenant) || sandbox_any_of(&s->sandbox_templates, tenant))
+        sandbox_first_id_of_tenant(&s->sandboxes, tenant) ||
+        sandbox_first_id_of_tenant(&s->sandbox_templates, tenant))
         return 0;
     r.tenant = tenant;
     r.name = name;
-    return only_fatal(apply__network_remove(s, &r, NULL));
+    return ignore_unless_enomem(apply__network_remove(s, &r, NULL));
 }
 
 /* Concurrent requests may have chosen the same node. The loser then plans again. */
 static int begin_swap(struct state *s, const Orlop__SwapBeginRequest *q, struct err *why) {
     const struct node *n = q->swap->n_fills ? state_node(s, q->swap->fills[0]->node) : NULL;
-    if (!n || sandbox_check_room(n, q->manifest->services[0], NULL) < 0)
+    if (!n || sandbox_check_node_capacity(n, q->manifest->services[0], NULL) < 0)
         return err_say(why, -ESTALE, "the node has no room any more");
     return apply__swap_begin(s, q, why);
 }
 
-static int begin_run(struct state *s, const Orlop__SandboxChange *c, struct err *why) {
+static int deploy_sandbox_app(struct state *s, const Orlop__SandboxChange *c, struct err *why) {
     struct buf answer;
     if (c->swap) return begin_swap(s, c->swap, why);
     if (!c->deploy) return 0;
@@ -62,16 +65,16 @@ static int accept_swap(struct state *s, const Orlop__Sandbox *m) {
     char key[TENANT_FULL_MAX];
     Orlop__SwapBeginRequest r = ORLOP__SWAP_BEGIN_REQUEST__INIT;
     Orlop__Swap swap = ORLOP__SWAP__INIT;
-    if (!sandbox_swap(s, m)) return 0;
+    if (!sandbox_active_swap(s, m)) return 0;
     (void) sandbox_app_key(m, key);
     swap.app = key;
     r.swap = &swap;
     r.accept = true;
-    return only_fatal(apply__swap_begin(s, &r, NULL));
+    return ignore_unless_enomem(apply__swap_begin(s, &r, NULL));
 }
 
-/* A swap may forbid it for a moment. The leader then repeats the change. */
-static int end_run(struct state *s, const Orlop__Sandbox *m) {
+/* A swap may briefly block the app's removal. The leader then repeats the change. */
+static int remove_sandbox_app(struct state *s, const Orlop__Sandbox *m) {
     char key[TENANT_FULL_MAX];
     Orlop__AppRemoveRequest removal = ORLOP__APP_REMOVE_REQUEST__INIT;
     Orlop__AppLifeRequest kill = ORLOP__APP_LIFE_REQUEST__INIT;
@@ -82,31 +85,33 @@ static int end_run(struct state *s, const Orlop__Sandbox *m) {
     removal.volumes = true;
     kill.verb = ORLOP__LIFE_VERB__LIFE_KILL;
     int r = a ? apply__remove_app(s, a, &removal) : 0;
-    if (!r) r = apply__swap_without_app(s, key, true);
+    if (!r) r = apply__end_swap_on_app_removal(s, key, true);
     buf_init(&answer, ANSWER_BYTES);
-    if (!r) r = only_fatal(apply__app_life(s, &kill, &answer, NULL));
+    if (!r) r = ignore_unless_enomem(apply__app_lifecycle(s, &kill, &answer, NULL));
     buf_fini(&answer);
     return r;
 }
 
-static int follow_phase(struct state *s, const Orlop__Sandbox *m) {
+static int apply_phase_effects(struct state *s, const Orlop__Sandbox *m) {
     struct task *t = sandbox_task(s, m);
     if (t) state__touch_task(s, t); /* for its SandboxOrders */
     if (m->phase == SANDBOX_RUNNING) return accept_swap(s, m);
-    return m->phase == SANDBOX_PAUSED || m->phase == SANDBOX_REMOVING ? end_run(s, m) : 0;
+    return m->phase == SANDBOX_PAUSED || m->phase == SANDBOX_REMOVING ? remove_sandbox_app(s, m)
+                                                                      : 0;
 }
 
 /* --- rows --- */
 
-static int check_mod(const struct state *s, const struct map *table, const char *tenant,
-                     uint64_t has, uint64_t expected, struct err *why) {
+static int check_row_version_and_limits(const struct state *s, const struct map *table,
+                                        const char *tenant, uint64_t has, uint64_t expected,
+                                        struct err *why) {
     if (has != expected) return err_say(why, -ESTALE, "the sandbox or template has changed");
     if (*tenant && !state_tenant(s, tenant))
         return err_say(why, -ENOENT, "there is no tenant %.64s", tenant);
     return has ? 0 : sandbox_check_count(s, table, tenant, why);
 }
 
-/* TAKES ROW; NULL deletes ID. The previous row is the caller's. */
+/* Takes ownership of ROW; NULL deletes ID. The caller frees the previous row. */
 static int replace_row(struct map *table, const char *id, void *row) {
     if (!row) map_del(table, id);
     if (!row || map_set(table, id, row) == 0) return 0;
@@ -118,16 +123,17 @@ static int change_sandbox(struct state *s, const Orlop__SandboxChange *c, struct
     const Orlop__Sandbox *m = c->sandbox;
     Orlop__Sandbox *old = map_get(&s->sandboxes, m->id);
     void *row = NULL;
-    int r = check_mod(s, &s->sandboxes, m->tenant, old ? old->mod : 0, m->mod, why);
+    int r =
+        check_row_version_and_limits(s, &s->sandboxes, m->tenant, old ? old->mod : 0, m->mod, why);
     if (!r && !c->remove) r = row_new(&m->base, ROW_BUDGET_BYTES, "a sandbox", &row, why);
-    if (!r) r = begin_run(s, c, why);
+    if (!r) r = deploy_sandbox_app(s, c, why);
     if (r < 0) {
         row_free(row);
         return r;
     }
     if (row) ((Orlop__Sandbox *) row)->mod = s->applied_idx;
     if (replace_row(&s->sandboxes, m->id, row) < 0) return -ENOMEM;
-    r = c->remove ? remove_unused_network(s, m->tenant) : follow_phase(s, m);
+    r = c->remove ? remove_unused_network(s, m->tenant) : apply_phase_effects(s, m);
     if (!r && old && (c->remove || !str_eq(old->snapshot, m->snapshot)))
         r = remove_snapshot(s, old->tenant, old->snapshot);
     row_free(old);
@@ -147,7 +153,8 @@ static int change_template(struct state *s, const Orlop__SandboxChange *c, struc
     const Orlop__SandboxTemplate *t = c->template_;
     Orlop__SandboxTemplate *old = map_get(&s->sandbox_templates, t->id);
     void *row = NULL;
-    int r = check_mod(s, &s->sandbox_templates, t->tenant, old ? old->mod : 0, t->mod, why);
+    int r = check_row_version_and_limits(s, &s->sandbox_templates, t->tenant, old ? old->mod : 0,
+                                         t->mod, why);
     if (r < 0) return r;
     if (c->remove)
         return remove_template(s, t->id) < 0 ? -ENOMEM : remove_unused_network(s, t->tenant);
@@ -239,7 +246,7 @@ static int extend_deadlines(struct state *s, struct replaced_state *old) {
 }
 
 /* A sandbox's egress policy depends on whether its tenant has one. */
-static void resend_orders(struct state *s) {
+static void resend_sandbox_tasks(struct state *s) {
     const Orlop__Sandbox *m;
     for (size_t i = 0; (m = rows_next(&s->sandboxes, &i));) {
         struct task *t = sandbox_task(s, m);
@@ -247,7 +254,7 @@ static void resend_orders(struct state *s) {
     }
 }
 
-static void find_owner(const Orlop__Entry *e, const char **tenant, const char **app) {
+static void sandbox_entry_owner(const Orlop__Entry *e, const char **tenant, const char **app) {
     const Orlop__SandboxChange *c = e->what_case == ORLOP__ENTRY__WHAT_SANDBOX ? e->sandbox : NULL;
     (void) app;
     if (c && c->sandbox) *tenant = c->sandbox->tenant;
@@ -258,13 +265,14 @@ static int check_disk_exists(const struct task *t, struct err *why) {
     char what[LOCALITY_TEXT_MAX];
     const Orlop__Sandbox *m = sandbox_of_service(t->service);
     if (!m || m->phase == SANDBOX_STARTING ||
-        data_home(t->service->app->state, t->service, t->spec, t->def, t->slot, what))
+        data_required_node(t->service->app->state, t->service, t->spec, t->def, t->slot, what))
         return 0;
     return err_say(why, -ENODATA, "the disk of sandbox %s is lost", m->id);
 }
 
-static int list_templates(const struct state *s, int (*add)(const Orlop__App *app, struct map *ret),
-                          struct map *ret) {
+static int visit_template_apps(const struct state *s,
+                               int (*add)(const Orlop__App *app, struct map *ret),
+                               struct map *ret) {
     const Orlop__SandboxTemplate *t;
     int r = 0;
     for (size_t i = 0; !r && (t = rows_next(&s->sandbox_templates, &i));)
@@ -274,24 +282,24 @@ static int list_templates(const struct state *s, int (*add)(const Orlop__App *ap
 
 static int check_tenant_has_no_sandboxes(const struct state *s, const char *tenant,
                                          struct err *why) {
-    const char *id = sandbox_any_of(&s->sandboxes, tenant);
+    const char *id = sandbox_first_id_of_tenant(&s->sandboxes, tenant);
     if (id) return state_tenant_in_use(why, tenant, "sandboxes", "sandbox rm", id);
-    id = sandbox_any_of(&s->sandbox_templates, tenant);
+    id = sandbox_first_id_of_tenant(&s->sandbox_templates, tenant);
     return id ? state_tenant_in_use(why, tenant, "sandbox templates", "sandbox template rm", id)
               : 0;
 }
 
 const struct state_feature sandboxes_state = {
     .apply = apply_change,
-    .guard = sandbox_guard,
+    .guard = sandbox_guard_generic_request,
     .save = save_sandboxes,
     .load = load_sandboxes,
     .fini = free_sandboxes,
-    .entry_owner = find_owner,
+    .entry_owner = sandbox_entry_owner,
     .backup_restored = extend_deadlines,
-    .tenant_changing = resend_orders,
+    .tenant_changing = resend_sandbox_tasks,
     .clamp_times = clamp_deadlines,
     .check_task_data = check_disk_exists,
-    .list_saved_apps = list_templates,
+    .list_saved_apps = visit_template_apps,
     .check_tenant_removal = check_tenant_has_no_sandboxes,
 };

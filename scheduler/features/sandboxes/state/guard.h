@@ -5,7 +5,7 @@
 #include "table.h"
 
 /* Implements state_feature.guard: clients cannot change or imitate the apps and snapshots of sandboxes. */
-must_use int sandbox_guard(const struct state *s, Orlop__Entry__WhatCase what, const void *request,
-                           struct err *why);
+must_use int sandbox_guard_generic_request(const struct state *s, Orlop__Entry__WhatCase what,
+                                           const void *request, struct err *why);
 
 #endif

@@ -57,25 +57,26 @@ struct task *sandbox_task(const struct state *s, const Orlop__Sandbox *m) {
     return svc ? state_newest(svc, 1) : NULL;
 }
 
-const Orlop__Swap *sandbox_swap(const struct state *s, const Orlop__Sandbox *m) {
+const Orlop__Swap *sandbox_active_swap(const struct state *s, const Orlop__Sandbox *m) {
     char key[TENANT_FULL_MAX];
-    const Orlop__Swap *w = snaps_swap(s, sandbox_app_key(m, key));
+    const Orlop__Swap *w = snaps_find_app_swap(s, sandbox_app_key(m, key));
     return w && !snaps_swap_is_over(w) ? w : NULL;
 }
 
-bool sandbox_run_is_gone(const struct state *s, const Orlop__Sandbox *m) {
-    return !sandbox_app(s, m) && !sandbox_swap(s, m);
+bool sandbox_app_is_gone(const struct state *s, const Orlop__Sandbox *m) {
+    return !sandbox_app(s, m) && !sandbox_active_swap(s, m);
 }
 
-int sandbox_check_room(const struct node *n, const Orlop__Service *def, struct err *why) {
-    struct node after = rule_node_for(n, NULL);
+int sandbox_check_node_capacity(const struct node *n, const Orlop__Service *def, struct err *why) {
+    struct node after = rule_node_without_own_claim(n, NULL);
     const Orlop__Sandbox *m;
     for (size_t i = 0; (m = rows_next(&n->state->sandboxes, &i));) {
-        const Orlop__Swap *w = m->phase == SANDBOX_STARTING ? sandbox_swap(n->state, m) : NULL;
+        const Orlop__Swap *w =
+            m->phase == SANDBOX_STARTING ? sandbox_active_swap(n->state, m) : NULL;
         if (!w || !w->n_fills || !str_eq(w->fills[0]->node, n->name)) continue;
         const struct task *t = sandbox_task(n->state, m);
         if (!t || !t->node)
-            after.memory_reserved_bytes += rule_memory(m->program->app->services[0]);
+            after.memory_reserved_bytes += rule_reserved_memory_bytes(m->program->app->services[0]);
     }
     return rule_fits(&after, &(struct spec_service){.def = def}, why);
 }
@@ -89,7 +90,8 @@ const char *sandbox_snapshot_name(const struct state *s, const char *owner,
     return buf;
 }
 
-const Orlop__Snap *sandbox_snapshot(const struct state *s, const char *tenant, const char *name) {
+const Orlop__Snap *sandbox_find_snapshot(const struct state *s, const char *tenant,
+                                         const char *name) {
     char key[TENANT_FULL_MAX];
     const Orlop__Snap *m = *name ? snaps_find(s, tenant_full(tenant, name, key)) : NULL;
     return m && m->of_sandbox ? m : NULL;
@@ -97,11 +99,11 @@ const Orlop__Snap *sandbox_snapshot(const struct state *s, const char *tenant, c
 
 int sandbox_check_saved_disk(const struct state *s, const char *tenant, const char *name,
                              struct err *why) {
-    const Orlop__Snap *m = sandbox_snapshot(s, tenant, name);
+    const Orlop__Snap *m = sandbox_find_snapshot(s, tenant, name);
     for (size_t i = 0; m && i < m->n_parts; i++) {
         const Orlop__SnapPart *part = m->parts[i];
-        if (snap_is_memory(part->place) || snap_holder(s, part, NULL)) continue;
-        if (!snap_part_is_omitted(s, part))
+        if (snap_is_memory(part->place) || snap_live_node_with_part(s, part, NULL)) continue;
+        if (!snap_part_is_lost_but_optional(s, part))
             return err_say(why, -EHOSTDOWN, "the node with the sandbox's saved disk is down");
         m = NULL;
     }
@@ -145,7 +147,7 @@ int sandbox_check_count(const struct state *s, const struct map *table, const ch
     return 0;
 }
 
-const char *sandbox_any_of(const struct map *table, const char *tenant) {
+const char *sandbox_first_id_of_tenant(const struct map *table, const char *tenant) {
     const char *id;
     void *row;
     for (size_t i = 0; map_next(table, &i, &id, &row);)

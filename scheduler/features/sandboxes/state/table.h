@@ -36,17 +36,19 @@ const Orlop__Sandbox *sandbox_of_service(const struct service *svc);
 const char *sandbox_app_key(const Orlop__Sandbox *m, char buf[static TENANT_FULL_MAX]);
 struct app *sandbox_app(const struct state *s, const Orlop__Sandbox *m);
 struct task *sandbox_task(const struct state *s, const Orlop__Sandbox *m);
-const Orlop__Swap *sandbox_swap(const struct state *s, const Orlop__Sandbox *m);
+const Orlop__Swap *sandbox_active_swap(const struct state *s, const Orlop__Sandbox *m);
 /* Whether nothing is left of M's last run. */
-bool sandbox_run_is_gone(const struct state *s, const Orlop__Sandbox *m);
+bool sandbox_app_is_gone(const struct state *s, const Orlop__Sandbox *m);
 
 /* -ENOSPC unless DEF fits on N, beside the sandboxes whose saved disks are on their way to N. */
-must_use int sandbox_check_room(const struct node *n, const Orlop__Service *def, struct err *why);
+must_use int sandbox_check_node_capacity(const struct node *n, const Orlop__Service *def,
+                                         struct err *why);
 
 /* A snapshot's name contains the ID of its OWNER, a sandbox or a template. */
 const char *sandbox_snapshot_name(const struct state *s, const char *owner,
                                   char buf[static SANDBOX_SNAPSHOT_NAME_MAX]);
-const Orlop__Snap *sandbox_snapshot(const struct state *s, const char *tenant, const char *name);
+const Orlop__Snap *sandbox_find_snapshot(const struct state *s, const char *tenant,
+                                         const char *name);
 /* -EHOSTDOWN or -ENODATA unless a node that is up has the disk in the snapshot NAME. */
 must_use int sandbox_check_saved_disk(const struct state *s, const char *tenant, const char *name,
                                       struct err *why);
@@ -56,6 +58,6 @@ bool sandbox_snapshot_is_owned(const struct state *s, const Orlop__Snap *m);
 must_use int sandbox_check_count(const struct state *s, const struct map *table, const char *tenant,
                                  struct err *why);
 /* The ID of one of TENANT's rows in such a table, or NULL. */
-const char *sandbox_any_of(const struct map *table, const char *tenant);
+const char *sandbox_first_id_of_tenant(const struct map *table, const char *tenant);
 
 #endif

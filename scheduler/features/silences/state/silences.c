@@ -58,7 +58,7 @@ static int add_silence(struct state *s, const Orlop__SilenceAddRequest *r, struc
     int e = check_add(s, r, why);
     if (e < 0) return e;
     Orlop__Silence m = *r->silence;
-    /* A restored backup can have any number. */
+    /* Silences from a restored backup can already use this ID. */
     for (uint64_t n = s->applied_idx; snprintf(id, sizeof id, "%" PRIu64, n) > 0; n++)
         if (!map_get(&s->silences, id)) break;
     m.id = id;
@@ -110,7 +110,7 @@ static int load(struct state *s, const Orlop__Snapshot *m, struct err *why) {
 }
 
 /* A silence from a clock that was far ahead would hide problems until that time. */
-static int clamp_times(struct state *s) {
+static int expire_all_silences(struct state *s) {
     Orlop__Silence *m;
     for (size_t i = 0; (m = rows_next(&s->silences, &i));)
         if (m->until_unix_ms > s->now_ms) m->until_unix_ms = s->now_ms;
@@ -126,6 +126,6 @@ const struct state_feature silences_state = {
     .admit = admit_write,
     .save = save,
     .load = load,
-    .clamp_times = clamp_times,
+    .clamp_times = expire_all_silences,
     .fini = fini,
 };

@@ -12,7 +12,8 @@
 #include "snaps_quota.h"
 #include "standbys.h"
 
-void apply__emit_app(struct state *s, enum change_kind kind, const char *app, const char *text) {
+void apply__emit_app_event(struct state *s, enum change_kind kind, const char *app,
+                           const char *text) {
     const struct tenant_id owner = tenant_of(app);
     const struct change c = {.kind = kind,
                              .idx = s->applied_idx,
@@ -32,7 +33,7 @@ int apply__check_manifest(const Orlop__App *manifest, const char *app, struct er
 
 static int remove_snap(struct state *s, const Orlop__Snap *m) {
     char key[TENANT_FULL_MAX];
-    apply__emit_app(s, CHANGE_SNAP_REMOVED, m->app, m->name);
+    apply__emit_app_event(s, CHANGE_SNAP_REMOVED, m->app, m->name);
     return snaps__delete(s, tenant_beside(m->app, m->name, key));
 }
 
@@ -58,14 +59,14 @@ static int add_snap(struct state *s, const Orlop__EntrySnapAdd *e, struct err *w
         r = err_say(why, -EEXIST, "snapshot %s already exists", e->snap->name);
     if (!r) r = snaps_quota_check(s, e, NULL, why);
     for (size_t i = 0; !r && (old = snaps_next(s, &i));)
-        if (snaps_quota_outdated(s, e, old)) r = remove_snap(s, old);
-    if (!r) r = snaps__keep_manifest(s, e->manifest, digest);
+        if (snaps_quota_entry_expires(s, e, old)) r = remove_snap(s, old);
+    if (!r) r = snaps__store_manifest(s, e->manifest, digest);
     if (r < 0) return r;
     Orlop__Snap m = *e->snap;
     m.manifest = digest;
     r = snaps__set(s, &m);
-    if (!r && *e->salvaged_node) r = standbys__salvaged(s, &m, e->salvaged_node);
-    if (!r) apply__emit_app(s, CHANGE_SNAP_TAKEN, m.app, m.name);
+    if (!r && *e->salvaged_node) r = standbys__record_diverged_saved(s, &m, e->salvaged_node);
+    if (!r) apply__emit_app_event(s, CHANGE_SNAP_TAKEN, m.app, m.name);
     return r;
 }
 
@@ -86,8 +87,8 @@ int apply__snap_add(struct state *s, const Orlop__EntrySnapAdd *e, struct err *w
     return r;
 }
 
-int apply__may_remove_snap(const struct state *s, const Orlop__SnapRemoveRequest *r,
-                           struct err *why) {
+int apply__check_snap_removal(const struct state *s, const Orlop__SnapRemoveRequest *r,
+                              struct err *why) {
     char key[TENANT_FULL_MAX];
     if (check_is_name(r->name, SNAPS_NAME_MAX) &&
         snaps_find(s, tenant_full(r->tenant, r->name, key)))
@@ -97,7 +98,7 @@ int apply__may_remove_snap(const struct state *s, const Orlop__SnapRemoveRequest
 
 int apply__snap_remove(struct state *s, const Orlop__SnapRemoveRequest *r, struct err *why) {
     char key[TENANT_FULL_MAX];
-    int e = apply__may_remove_snap(s, r, why);
+    int e = apply__check_snap_removal(s, r, why);
     return e < 0 ? e : remove_snap(s, snaps_find(s, tenant_full(r->tenant, r->name, key)));
 }
 
@@ -114,7 +115,7 @@ static int set_list_member(struct arena *a, char ***v, size_t *n, char *word, bo
     return 0;
 }
 
-static bool is_copied(const Orlop__EntrySnapCopy *e, const char *tree) {
+static bool entry_includes_tree(const Orlop__EntrySnapCopy *e, const char *tree) {
     for (size_t i = 0; i < e->n_trees; i++)
         if (str_eq(e->trees[i], tree)) return true;
     return !e->n_trees;
@@ -132,9 +133,9 @@ int apply__snap_copy(struct state *s, const Orlop__EntrySnapCopy *e, struct err 
     int r = m ? 0 : -ENOMEM;
     if (!r && *e->store) r = set_list_member(&a, &m->copies, &m->n_copies, e->store, e->gone);
     for (size_t i = 0; !r && !*e->store && i < m->n_parts; i++)
-        if (is_copied(e, m->parts[i]->tree))
+        if (entry_includes_tree(e, m->parts[i]->tree))
             r = set_list_member(&a, &m->parts[i]->nodes, &m->parts[i]->n_nodes, e->node, e->gone);
-    if (!r && e->gone) r = snaps__stale(s, e->node);
+    if (!r && e->gone) r = snaps__queue_node_for_gc(s, e->node);
     if (!r) r = snaps__set(s, m);
     arena_fini(&a);
     return r;
@@ -155,7 +156,7 @@ int apply__snap_verified(struct state *s, const Orlop__SnapVerification *e) {
 
 enum { FORMER_DISK_MAX = STATE_NAME_MAX + 34 };
 
-static char *former_disk(const struct node *n, char buf[static FORMER_DISK_MAX]) {
+static char *format_former_disk_id(const struct node *n, char buf[static FORMER_DISK_MAX]) {
     char hex[2 * sizeof n->store + 1];
     for (size_t i = 0; i < sizeof n->store; i++) snprintf(hex + 2 * i, 3, "%02x", n->store[i]);
     snprintf(buf, FORMER_DISK_MAX, "%s/%s", n->name, hex);
@@ -183,7 +184,8 @@ static void forget_oldest_disks(Orlop__SnapPart *p, const char *node) {
     p->n_nodes = kept;
 }
 
-static int rename_holder_of(struct state *s, const Orlop__Snap *old, const char *from, char *to) {
+static int rename_holder_in_snapshot(struct state *s, const Orlop__Snap *old, const char *from,
+                                     char *to) {
     struct arena a;
     arena_init(&a, SPEC_BUDGET_BYTES);
     Orlop__Snap *m = arena_copy(&a, &old->base);
@@ -197,20 +199,20 @@ static int rename_holder_of(struct state *s, const Orlop__Snap *old, const char 
     return r;
 }
 
-static int rename_holder(struct state *s, const char *from, char *to) {
+static int rename_holder_in_all_snapshots(struct state *s, const char *from, char *to) {
     const Orlop__Snap *m;
     int r = 0;
     for (size_t i = 0; !r && (m = snaps_next(s, &i));)
-        if (is_held_by(m, from)) r = rename_holder_of(s, m, from, to);
+        if (is_held_by(m, from)) r = rename_holder_in_snapshot(s, m, from, to);
     return r;
 }
 
-int apply__snaps_lose_disk(struct state *s, const struct node *n) {
+int apply__snaps_on_disk_lost(struct state *s, const struct node *n) {
     char disk[FORMER_DISK_MAX];
-    return rename_holder(s, n->name, former_disk(n, disk));
+    return rename_holder_in_all_snapshots(s, n->name, format_former_disk_id(n, disk));
 }
 
-int apply__snaps_find_disk(struct state *s, const struct node *n) {
+int apply__snaps_on_disk_found(struct state *s, const struct node *n) {
     char disk[FORMER_DISK_MAX];
-    return rename_holder(s, former_disk(n, disk), n->name);
+    return rename_holder_in_all_snapshots(s, format_former_disk_id(n, disk), n->name);
 }

@@ -45,7 +45,7 @@ static const char *phase_text(const Orlop__Swap *w) {
 }
 
 /* Triggers replanning, because the swap's services are being held or released. */
-static void wake_services(struct state *s, const Orlop__Swap *w) {
+static void trigger_service_replanning(struct state *s, const Orlop__Swap *w) {
     const struct app *a = state_app(s, w->app);
     for (size_t i = 0; a && i < w->n_services; i++) {
         struct service *svc = map_get(&a->services, w->services[i]);
@@ -62,25 +62,25 @@ static int enter_phase(struct state *s, Orlop__Swap next, Orlop__Swap__Phase pha
     snprintf(said, sizeof said, "%s", next.text);
     str_make_printable(said, ""); /* truncated UTF-8 could not be stored */
     next.text = said;
-    /* swaps_restarts() needs the services that an aborted swap has stopped. */
+    /* swaps_will_restart_slot() needs the services that an aborted swap has stopped. */
     const bool keeps_services =
         s->rules >= RULES_RESTORE_CORDONED && next.phase == ORLOP__SWAP__PHASE__STOPPING;
     next.phase = phase;
     next.since_unix_ms = s->now_ms;
     snprintf(app, sizeof app, "%s", next.app);
-    snprintf(text, sizeof text, "%s%s: %s%s%s", snaps_swap_word(&next),
+    snprintf(text, sizeof text, "%s%s: %s%s%s", snaps_swap_kind_name(&next),
              next.back ? " is undone" : "", phase_text(&next), *next.text ? ": " : "", next.text);
-    if (phase != ORLOP__SWAP__PHASE__STAGING) wake_services(s, &next);
+    if (phase != ORLOP__SWAP__PHASE__STAGING) trigger_service_replanning(s, &next);
     if (phase == ORLOP__SWAP__PHASE__DONE) data_records_swap_done(s, &next);
     if (snaps_swap_is_over(&next)) {
         for (size_t i = 0; i < next.n_fills; i++)
-            if (snaps__stale(s, next.fills[i]->node) < 0) return -ENOMEM;
+            if (snaps__queue_node_for_gc(s, next.fills[i]->node) < 0) return -ENOMEM;
         if (!keeps_services) next.n_services = 0;
         next.n_fills = next.n_only = next.n_notes = next.n_bind_homes = 0;
         next.manifest = next.before = none;
     }
     int r = snaps__set_swap(s, &next);
-    if (!r) apply__emit_app(s, CHANGE_SWAP, app, text);
+    if (!r) apply__emit_app_event(s, CHANGE_SWAP, app, text);
     return r;
 }
 
@@ -99,17 +99,17 @@ static int abort_swap(struct state *s, Orlop__Swap next, const char *why) {
 
 /* After an undo, points F's volume back at its unavailable node, so that no container starts on an
  * empty replacement. */
-static int restore_awaited_home(struct state *s, const Orlop__SwapFill *f) {
+static int restore_unavailable_volume_node(struct state *s, const Orlop__SwapFill *f) {
     locality_forget(s, f->place->volume);
     if (!state_node(s, f->awaited)) return 0;
-    int r = locality_remember(s, f->place->volume, f->awaited, f->limit_bytes);
+    int r = locality_record_volume_node(s, f->place->volume, f->awaited, f->limit_bytes);
     if (!r) locality_set_lost(s, f->place->volume, f->was_lost);
     return r;
 }
 
 /* Records the node that now has VOLUME as its home. A global service's volume exists on several
  * nodes, so its home is left unchanged. */
-static int move_home(struct state *s, const Orlop__Swap *w, const char *volume) {
+static int update_volume_node(struct state *s, const Orlop__Swap *w, const char *volume) {
     const Orlop__SwapFill *at = NULL;
     const char *home = locality_node(s, volume);
     bool is_touched = false;
@@ -125,11 +125,11 @@ static int move_home(struct state *s, const Orlop__Swap *w, const char *volume) 
     if (!w->back && n) locality_set_lost(s, volume, false);
     if (n > 1 || (at ? home && str_eq(home, at->node) : !is_touched)) return 0;
     locality_forget(s, volume);
-    return at ? locality_remember(s, volume, at->node, at->limit_bytes) : 0;
+    return at ? locality_record_volume_node(s, volume, at->node, at->limit_bytes) : 0;
 }
 
 /* A tenant's quota counts the copy on each node, even if no container ever runs there. */
-static int remember_copies(struct state *s, const Orlop__Swap *w) {
+static int record_volume_copies_for_quota(struct state *s, const Orlop__Swap *w) {
     char key[LOCALITY_COPY_MAX];
     int r = 0;
     for (size_t i = 0; !r && tenant_of(w->app).set && i < w->n_fills; i++) {
@@ -140,16 +140,16 @@ static int remember_copies(struct state *s, const Orlop__Swap *w) {
                    *copy = locality_copy_key(volume, f->node, key);
         uint64_t had = locality_size_on(s, volume, f->node);
         if (!w->back)
-            r = locality_remember(s, home && str_eq(home, f->node) ? volume : copy, f->node,
-                                  had > f->limit_bytes ? had : f->limit_bytes);
+            r = locality_record_volume_node(s, home && str_eq(home, f->node) ? volume : copy,
+                                            f->node, had > f->limit_bytes ? had : f->limit_bytes);
         else if (w->kind == ORLOP__SWAP__KIND__CLONE)
             locality_forget(s, copy);
     }
     return r;
 }
 
-static int write_revision(struct state *s, const Orlop__Swap *w, const Orlop__App *manifest,
-                          struct err *why) {
+static int deploy_swap_manifest(struct state *s, const Orlop__Swap *w, const Orlop__App *manifest,
+                                struct err *why) {
     Orlop__AppApplyRequest r = ORLOP__APP_APPLY_REQUEST__INIT;
     struct buf answer;
     r.app = (Orlop__App *) (uintptr_t) manifest;
@@ -167,10 +167,10 @@ static int write_revision(struct state *s, const Orlop__Swap *w, const Orlop__Ap
 static int apply_swap_revision(struct state *s, Orlop__Swap *next,
                                char before[static SNAPS_DIGEST_MAX], struct err *why) {
     const struct app *a = state_app(s, next->app);
-    struct spec *was = a && !a->removing ? accepted_release(a) : NULL;
+    struct spec *was = a && !a->removing ? accepted_pin_combined_spec(a) : NULL;
     if (a && !a->removing && !was) return -ENOMEM;
-    int r = write_revision(s, next, snaps_manifest(s, next->manifest), why);
-    if (!r && was) r = snaps__keep_manifest(s, was->app, before);
+    int r = deploy_swap_manifest(s, next, snaps_manifest(s, next->manifest), why);
+    if (!r && was) r = snaps__store_manifest(s, was->app, before);
     if (!r && was) next->before = before;
     if (!r) next->revision = state_app(s, next->app)->spec->revision;
     spec_unpin(was);
@@ -183,7 +183,7 @@ static int revert_swap_revision(struct state *s, Orlop__Swap *next, struct err *
     Orlop__AppRemoveRequest remove = ORLOP__APP_REMOVE_REQUEST__INIT;
     struct app *a = state_app(s, next->app);
     remove.leave_networks = true;
-    if (*next->before) return write_revision(s, next, snaps_manifest(s, next->before), why);
+    if (*next->before) return deploy_swap_manifest(s, next, snaps_manifest(s, next->before), why);
     return a ? apply__remove_app(s, a, &remove) : 0;
 }
 
@@ -200,8 +200,8 @@ static void start_services(struct state *s, const Orlop__Swap *w) {
         struct service *svc = map_get(&a->services, w->services[i]);
         if (svc && update_is_advancing(svc)) update_end(svc);
     }
-    accepted__settle(a);
-    (void) apply__start_again(s, a, &r);
+    accepted__promote_ready_candidates(a);
+    (void) apply__start_stopped_containers(s, a, &r);
 }
 
 static int finish_swapping(struct state *s, Orlop__Swap next) {
@@ -219,14 +219,17 @@ static int finish_swapping(struct state *s, Orlop__Swap next) {
     for (size_t i = 0; i < next.n_fills; i++) {
         const Orlop__SwapFill *f = next.fills[i];
         if (!*f->place->volume) continue;
-        r = next.back && *f->awaited ? restore_awaited_home(s, f)
-                                     : move_home(s, &next, f->place->volume);
+        r = next.back && *f->awaited ? restore_unavailable_volume_node(s, f)
+                                     : update_volume_node(s, &next, f->place->volume);
         if (r < 0) return r;
     }
-    if (remember_copies(s, &next) < 0 || binds_apply_homes(s, &next) < 0) return -ENOMEM;
+    if (record_volume_copies_for_quota(s, &next) < 0 || binds_record_service_nodes(s, &next) < 0)
+        return -ENOMEM;
     if (next.failover && !next.back)
-        apply__emit_app(s, CHANGE_SWAP, next.app, standbys_describe(next.failover, event));
-    if (data__swapped(s, &next) < 0 || standbys__swapped(s, &next) < 0) return -ENOMEM;
+        apply__emit_app_event(s, CHANGE_SWAP, next.app,
+                              standbys_describe_failover(next.failover, event));
+    if (data__on_swap_applied(s, &next) < 0 || standbys__update_after_swap(s, &next) < 0)
+        return -ENOMEM;
     start_services(s, &next);
     return enter_phase(s, next, ORLOP__SWAP__PHASE__STARTING);
 }
@@ -234,7 +237,7 @@ static int finish_swapping(struct state *s, Orlop__Swap next) {
 /* --- entries --------------------------------------------------------------------------------- */
 
 int apply__swap_step(struct state *s, const Orlop__EntrySwapStep *e, struct err *why) {
-    const Orlop__Swap *w = snaps_swap(s, e->app);
+    const Orlop__Swap *w = snaps_find_app_swap(s, e->app);
     if (!w || w->id != e->id || w->phase != e->from || w->back != e->back ||
         snaps_swap_is_over(w) || (*e->failed && w->back))
         return err_say(
@@ -244,20 +247,22 @@ int apply__swap_step(struct state *s, const Orlop__EntrySwapStep *e, struct err 
     struct err returned;
     if (*e->failed) return abort_swap(s, next, e->failed);
     if (w->phase == ORLOP__SWAP__PHASE__SWAPPING) return finish_swapping(s, next);
-    if (standbys_check_still_down(s, w, &returned) < 0) return abort_swap(s, next, returned.text);
+    if (standbys_check_primary_still_down(s, w, &returned) < 0)
+        return abort_swap(s, next, returned.text);
     if (e->n_fills && w->phase <= ORLOP__SWAP__PHASE__STOPPING && !w->back) {
         next.fills = e->fills;
         next.n_fills = e->n_fills;
     }
     int r = snaps_check_swap(&next, why);
-    if (!r) r = swaps_may_advance(s, w, s->now_ms, why);
+    if (!r) r = swaps_check_can_advance(s, w, s->now_ms, why);
     if (!r && w->phase == ORLOP__SWAP__PHASE__STOPPING) r = standbys__stop_old_tasks(s, w);
     if (r < 0) return r;
     bool is_back = w->back && w->phase == ORLOP__SWAP__PHASE__STARTING;
     return enter_phase(s, next, is_back ? ORLOP__SWAP__PHASE__FAILED : w->phase + 1);
 }
 
-static int may_end(const Orlop__Swap *w, const Orlop__SwapBeginRequest *r, struct err *why) {
+static int check_can_undo_or_accept(const Orlop__Swap *w, const Orlop__SwapBeginRequest *r,
+                                    struct err *why) {
     const char *app = tenant_bare(r->swap->app);
     if (!w || snaps_swap_is_over(w))
         return err_say(why, -ENOENT,
@@ -266,21 +271,22 @@ static int may_end(const Orlop__Swap *w, const Orlop__SwapBeginRequest *r, struc
                        app, r->undo ? "undo" : "accept", SWAPS_PROVEN_MS / 1000);
     if (r->undo && w->back)
         return err_say(why, -EALREADY, "the %s of app %s is being undone already",
-                       snaps_swap_word(w), app);
+                       snaps_swap_kind_name(w), app);
     if (r->undo || w->phase == ORLOP__SWAP__PHASE__STARTING) return 0;
-    return err_say(why, -EBUSY, "the %s of app %s is still under way", snaps_swap_word(w), app);
+    return err_say(why, -EBUSY, "the %s of app %s is still under way", snaps_swap_kind_name(w),
+                   app);
 }
 
 /* Ending W deletes the files that it has set aside, and the anonymous volumes that no container has taken yet. */
 static bool may_supersede(const struct state *s, const Orlop__Swap *w, const Orlop__Swap *next) {
-    /* It has set nothing aside, and waits for a node that is down. */
+    /* W has set nothing aside, and waits for a node that is down. */
     if (standbys_is_promotion(w) && w->back) return true;
-    /* The service's node has died before the last failover was proven. The standby is newer than those files. */
+    /* The service's node died before the last failover finished. The standby is newer than W's undo files. */
     if (w->failover && standbys_is_promotion(next) && !w->back)
         return str_eq(w->failover->service, next->failover->service);
     if (s->rules < RULES_KEEP_REPLACED || w->back || w->kind != ORLOP__SWAP__KIND__ROLLBACK)
         return false;
-    const bool saved = keep_find(s, w) != NULL;
+    const bool saved = keep_find_pre_restore_snapshot(s, w) != NULL;
     for (size_t i = 0; i < w->n_fills; i++) {
         const Orlop__SwapFill *f = w->fills[i];
         if (keep_is_replaced(f) && !saved) return false;
@@ -288,27 +294,28 @@ static bool may_supersede(const struct state *s, const Orlop__Swap *w, const Orl
             (*next->keep_as && !next->n_only))
             continue;
         const struct service *svc = state_service(s, w->app, f->place->service);
-        if (svc && swaps_files_unclaimed(w, svc, f->place->slot)) return false;
+        if (svc && swaps_restored_files_are_unused(w, svc, f->place->slot)) return false;
     }
     return true;
 }
 
+/* Checks that NEXT may begin after W, the app's previous data replacement (rollback, clone or move). */
 int apply__may_follow_swap(const struct state *s, const Orlop__Swap *w, const Orlop__Swap *next,
                            struct err *why) {
-    int r = swaps_check_none(s, w->app, why);
+    int r = swaps_check_none_in_progress(s, w->app, why);
     if (r < 0 || snaps_swap_is_over(w) || swaps_is_irreversible(s, w) ||
-        may_supersede(s, w, next) || swaps_may_advance(s, w, INT64_MAX, NULL) == 0)
+        may_supersede(s, w, next) || swaps_check_can_advance(s, w, INT64_MAX, NULL) == 0)
         return r;
     return err_say(
         why, -EBUSY,
         "the last %s of app %s did not start successfully, and the previous data is still kept: "
         "`orlop %s` restores it with --undo%s, or deletes it with --accept",
-        snaps_swap_word(w), tenant_bare(w->app), swaps_command(s),
+        snaps_swap_kind_name(w), tenant_bare(w->app), swaps_cli_command_name(s),
         s->rules >= RULES_KEEP_REPLACED ? ", discarding all writes since" : "");
 }
 
 /* Rejects a tenant's volume that is in another swap, or was created after this one was planned. */
-static int check_volumes(const struct state *s, const Orlop__Swap *next, struct err *why) {
+static int check_volume_conflicts(const struct state *s, const Orlop__Swap *next, struct err *why) {
     for (size_t i = 0; tenant_of(next->app).set && i < next->n_fills; i++) {
         const Orlop__SwapFill *f = next->fills[i];
         const char *volume = f->place->volume;
@@ -322,16 +329,17 @@ static int check_volumes(const struct state *s, const Orlop__Swap *next, struct 
     return 0;
 }
 
-int apply__may_swap(const struct state *s, const Orlop__SwapBeginRequest *r, struct err *why) {
+int apply__check_swap_request(const struct state *s, const Orlop__SwapBeginRequest *r,
+                              struct err *why) {
     if (!r->swap) return err_say(why, -EINVAL, "the request has no swap");
-    const Orlop__Swap *w = snaps_swap(s, r->swap->app);
+    const Orlop__Swap *w = snaps_find_app_swap(s, r->swap->app);
     const struct app *a = leftovers_visible_app(s, r->swap->app);
     if (r->undo && w && swaps_is_irreversible(s, w))
         return err_say(why, -EINVAL, "app %s has its data from a %s, which cannot be undone",
                        tenant_bare(w->app), w->failover ? "failover" : "cluster restore");
-    if (r->undo || r->accept) return may_end(w, r, why);
+    if (r->undo || r->accept) return check_can_undo_or_accept(w, r, why);
     int e = snaps_check_swap(r->swap, why);
-    if (!e && (r->manifest || (!a && !data_only_swap(s, r->swap))))
+    if (!e && (r->manifest || (!a && !data_only_is_files_only_swap(s, r->swap))))
         e = apply__check_manifest(r->manifest, r->swap->app, why);
     if (!e && a && a->removing)
         e = err_say(why, -EBUSY, "app %s is being removed", tenant_bare(a->name));
@@ -339,7 +347,7 @@ int apply__may_swap(const struct state *s, const Orlop__SwapBeginRequest *r, str
         e = err_say(why, -EEXIST, "app %s already exists", tenant_bare(a->name));
     if (!e && w) e = apply__may_follow_swap(s, w, r->swap, why);
     if (!e) e = standbys_check_swap(s, r->swap, why);
-    if (!e) e = check_volumes(s, r->swap, why);
+    if (!e) e = check_volume_conflicts(s, r->swap, why);
     if (!e && !r->swap->verification) e = quota_check_swap(s, r->swap, why);
     return e < 0 ? e : snaps_quota_check_swap(s, r, why);
 }
@@ -368,10 +376,10 @@ static void prune_finished_swaps(struct state *s) {
 int apply__swap_begin(struct state *s, const Orlop__SwapBeginRequest *r, struct err *why) {
     char digest[SNAPS_DIGEST_MAX] = "", none[] = "", key[TENANT_FULL_MAX];
     char user[sizeof((struct spec *) NULL)->author] = "";
-    int e = apply__may_swap(s, r, why);
+    int e = apply__check_swap_request(s, r, why);
     if (!e && s->rules >= RULES_ACCEPTED) e = app_history_entry_user(s, user, sizeof user);
     if (e < 0) return e;
-    const Orlop__Swap *w = snaps_swap(s, r->swap->app);
+    const Orlop__Swap *w = snaps_find_app_swap(s, r->swap->app);
     Orlop__Swap next = r->undo ? *w : *r->swap;
     next.user = user;
     if (r->undo)
@@ -381,12 +389,12 @@ int apply__swap_begin(struct state *s, const Orlop__SwapBeginRequest *r, struct 
     if (w && !snaps_swap_is_over(w)) e = accept_swap(s, w);
     if (e < 0 || r->accept) return e;
     prune_finished_swaps(s);
-    if (r->manifest && (e = snaps__keep_manifest(s, r->manifest, digest)) < 0) return e;
+    if (r->manifest && (e = snaps__store_manifest(s, r->manifest, digest)) < 0) return e;
     next.manifest = digest;
     next.before = next.text = none;
     next.back = false;
     next.revision = 0;
-    next.aside_bytes = snaps_quota_aside(s, &next);
+    next.aside_bytes = snaps_quota_undo_bytes(s, &next);
     data_records_swap_begun(s, &next, snaps_find(s, tenant_beside(next.app, next.snapshot, key)));
     e = data_only_keep_definition(s, &next);
     if (!e) e = standbys__swap_begun(s, &next);
@@ -395,8 +403,8 @@ int apply__swap_begin(struct state *s, const Orlop__SwapBeginRequest *r, struct 
 
 /* --- app removal during a swap ---------------------------------------------------------------- */
 
-int apply__swap_without_app(struct state *s, const char *app, bool volumes) {
-    const Orlop__Swap *w = snaps_swap(s, app);
+int apply__end_swap_on_app_removal(struct state *s, const char *app, bool volumes) {
+    const Orlop__Swap *w = snaps_find_app_swap(s, app);
     if (!w || snaps_swap_is_over(w)) return 0;
     if (w->phase < ORLOP__SWAP__PHASE__SWAPPING)
         return abort_swap(s, *w, "the app is being removed");

@@ -7,19 +7,19 @@
 #include "proto/model/state_version.h"
 #include "scheduler/state/data/locality.h"
 
-bool binds_uses(const Orlop__Service *def, const char *path) {
+bool binds_mounts_at_or_below(const Orlop__Service *def, const char *path) {
     for (size_t i = 0; i < def->n_mounts; i++)
         if (binds_is_host_path(def, def->mounts[i]) && subpath_of(def->mounts[i]->source, path))
             return true;
     return false;
 }
 
-bool binds_reaches(const Orlop__Service *def, const char *path) {
+bool binds_can_access_path(const Orlop__Service *def, const char *path) {
     for (size_t i = 0; i < def->n_mounts; i++) {
         const Orlop__Mount *m = def->mounts[i];
         if (binds_is_host_path(def, m) && !m->read_only && subpath_of(path, m->source)) return true;
     }
-    return binds_uses(def, path);
+    return binds_mounts_at_or_below(def, path);
 }
 
 bool binds_can_restore_missing(const struct node *n) {
@@ -36,14 +36,15 @@ const Orlop__SnapPart *binds_find_part(const Orlop__Snap *snap, const char *path
 int binds_check_unshared(const struct node *n, const char *app, const char *path, struct err *why) {
     list_each (it, &n->tasks) {
         const struct task *t = list_entry(it, struct task, node_link);
-        if (t->holds && !str_eq(t->service->app->name, app) && binds_uses(t->def->def, path))
+        if (t->holds && !str_eq(t->service->app->name, app) &&
+            binds_mounts_at_or_below(t->def->def, path))
             return err_say(why, -EBUSY, "app %s also uses host path %.120s; stop that app first",
                            tenant_bare(t->service->app->name), path);
     }
     return 0;
 }
 
-int binds_check_release(const struct node *n, struct err *why) {
+int binds_check_version_support(const struct node *n, struct err *why) {
     if (n->state->rules >= RULES_PARTIAL_RESTORE && n->inventory->rules >= RULES_PARTIAL_RESTORE)
         return 0;
     return err_say(why, -ENOTSUP,
@@ -52,7 +53,8 @@ int binds_check_release(const struct node *n, struct err *why) {
                    n->name);
 }
 
-void binds_plan_home(struct arena *a, Orlop__Swap *w, const char *service, const struct node *n) {
+void binds_plan_service_node(struct arena *a, Orlop__Swap *w, const char *service,
+                             const struct node *n) {
     char key[LOCALITY_COPY_MAX];
     const char *previous = locality_node(n->state, locality_bind_key(w->app, service, key));
     const struct app *app = state_app(n->state, w->app);
@@ -65,19 +67,19 @@ void binds_plan_home(struct arena *a, Orlop__Swap *w, const char *service, const
     PB_LIST_ADD(a, w, bind_homes, home);
 }
 
-int binds_apply_homes(struct state *s, const Orlop__Swap *w) {
+int binds_record_service_nodes(struct state *s, const Orlop__Swap *w) {
     char key[LOCALITY_COPY_MAX];
     int r = 0;
     for (size_t i = 0; !r && i < w->n_bind_homes; i++) {
         const Orlop__BindHome *home = w->bind_homes[i];
         const char *node = w->back ? home->previous : home->node;
         locality_forget(s, locality_bind_key(w->app, home->service, key));
-        if (state_node(s, node)) r = locality_remember(s, key, node, 0);
+        if (state_node(s, node)) r = locality_record_volume_node(s, key, node, 0);
     }
     return r;
 }
 
-void binds_forget_homes(struct state *s, const char *app) {
+void binds_forget_service_nodes(struct state *s, const char *app) {
     char prefix[LOCALITY_COPY_MAX];
     const char *key;
     locality_bind_key(app, "", prefix);

@@ -49,15 +49,15 @@ static const char *target_node(struct cloning *c, const struct spec_service *def
     return c->substitute ? c->substitute : was;
 }
 
-/* Adds a fill that copies the snapshot part P for the service DEF. */
-static int add_clone_fill(struct cloning *c, const Orlop__SnapPart *p,
-                          const struct spec_service *def, Orlop__SwapFill **ret, struct err *why) {
+/* Adds a SwapFill that copies the snapshot part P for the service DEF. */
+static int plan_part_clone(struct cloning *c, const Orlop__SnapPart *p,
+                           const struct spec_service *def, Orlop__SwapFill **ret, struct err *why) {
     char name[TENANT_FULL_MAX];
     const struct node *n;
-    if (!snap_holder(c->s, p, NULL))
-        return snap_refuse_unreachable(c->s, snap_place_name(c->snap->app, p->place, name),
-                                       p->nodes, p->n_nodes, why);
-    int r = target_fit_node(c->s, target_node(c, def, p->node), &n, why);
+    if (!snap_live_node_with_part(c->s, p, NULL))
+        return snap_fail_part_unavailable(c->s, snap_describe_place(c->snap->app, p->place, name),
+                                          p->nodes, p->n_nodes, why);
+    int r = target_fit_find_live_node(c->s, target_node(c, def, p->node), &n, why);
     if (r < 0)
         return err_wrap(why, r, "cannot place %s (--node selects another node)", def->def->name);
     Orlop__SwapFill *f = *ret = pb_list_new(c->arena, &orlop__swap_fill__descriptor);
@@ -73,18 +73,18 @@ static int add_clone_fill(struct cloning *c, const Orlop__SnapPart *p,
 
 /* --- volumes --------------------------------------------------------------------------------- */
 
-static int check_name_is_free(const struct cloning *c, const char *volume, struct err *why) {
+static int check_volume_name_is_free(const struct cloning *c, const char *volume, struct err *why) {
     if (!locality_node(c->s, volume) && !volname_user(c->s, volume, NULL)) return 0;
     return err_say(why, -EEXIST, "volume %s already exists, and the clone would overwrite it",
                    tenant_bare(volume));
 }
 
-/* Fills the volume V, which replaces a bind mount. A global service has one on each node. */
+/* Plans the contents of volume V, which replaces a bind mount. A global service has one on each node. */
 static int clone_bind(struct cloning *c, const struct spec_service *def, const Orlop__Volume *v,
                       struct err *why) {
     char key[CLONE_KEY_MAX];
     Orlop__SwapFill *f = NULL;
-    int r = check_name_is_free(c, v->name, why);
+    int r = check_volume_name_is_free(c, v->name, why);
     for (size_t i = 0; !r && i < c->snap->n_parts; i++) {
         const Orlop__SnapPart *p = c->snap->parts[i];
         if (!snap_is_bind(p->place) || !str_eq(clone_bind_key(p->place->path, key), v->key))
@@ -92,7 +92,7 @@ static int clone_bind(struct cloning *c, const struct spec_service *def, const O
         if (f && !spec_is_global(def))
             return err_say(why, -EINVAL, "cannot clone host path %.160s: several nodes have it",
                            p->place->path);
-        r = add_clone_fill(c, p, def, &f, why);
+        r = plan_part_clone(c, p, def, &f, why);
         if (r < 0 || !f) return r;
         orlop__snap_place__init(f->place);
         f->place->kind = ORLOP__SNAP_PLACE__KIND__VOLUME;
@@ -112,11 +112,11 @@ static int clone_volume(struct cloning *c, const struct spec_service *def, const
     if (!old) return clone_bind(c, def, v, why);
     const size_t had = c->swap->n_fills;
     volname_of(old, def->def, slot, was);
-    int r = check_name_is_free(c, name, why);
+    int r = check_volume_name_is_free(c, name, why);
     for (size_t i = 0; !r && i < c->snap->n_parts; i++) {
         Orlop__SwapFill *f = NULL;
         if (!str_eq(c->snap->parts[i]->place->volume, was)) continue;
-        r = add_clone_fill(c, c->snap->parts[i], def, &f, why);
+        r = plan_part_clone(c, c->snap->parts[i], def, &f, why);
         if (r < 0 || !f) return r;
         f->limit_bytes = v->size_bytes;
         if (!(f->place->volume = arena_strdup(c->arena, name))) return -ENOMEM;
@@ -145,7 +145,7 @@ static int check_clone_placement(struct cloning *c, const struct spec_service *d
     char what[LOCALITY_TEXT_MAX];
     const char *name = def->def->name;
     uint32_t most = def->def->placement ? def->def->placement->max_replicas_per_node : 0;
-    if (was && !str_eq(was, n->name) && locality_is_bound(def->def, what))
+    if (was && !str_eq(was, n->name) && locality_needs_host_resource(def->def, what))
         return err_say(why, -EINVAL, "%s needs %s, which is on node %s", name, what, was);
     int r = check_node_accepts(n, def, why);
     if (r < 0) return r;
@@ -155,8 +155,8 @@ static int check_clone_placement(struct cloning *c, const struct spec_service *d
     return target_fit_reserve(c->arena, &c->taken, n, def, why);
 }
 
-static int clone_files(struct cloning *c, const struct spec_service *def, const Orlop__SnapPart *p,
-                       struct err *why) {
+static int plan_container_files_clone(struct cloning *c, const struct spec_service *def,
+                                      const Orlop__SnapPart *p, struct err *why) {
     static const char anew[] = "a clone starts from the snapshot's files; memory is not restored";
     Orlop__SwapFill *f = NULL;
     if (snap_is_memory(p->place)) { /* the clone would duplicate keys and RNG state */
@@ -166,14 +166,14 @@ static int clone_files(struct cloning *c, const struct spec_service *def, const 
     if (p->place->machine != microvm_wanted(def->def))
         return err_say(why, -EINVAL, "the isolation mode of %s has changed since the snapshot",
                        def->def->name);
-    int r = add_clone_fill(c, p, def, &f, why);
+    int r = plan_part_clone(c, p, def, &f, why);
     if (f && def->def->resources &&
         (p->place->kind == ORLOP__SNAP_PLACE__KIND__ROOT || tenant_of(c->swap->app).set))
         f->limit_bytes = def->def->resources->root_bytes;
     return r;
 }
 
-/* Adds an empty fill, which pins a container without saved files to the requested node. */
+/* Adds an empty SwapFill, which pins a container without saved files to the requested node. */
 static int pin_container(struct cloning *c, const struct spec_service *def, uint32_t slot) {
     Orlop__SwapFill *f = pb_list_new(c->arena, &orlop__swap_fill__descriptor);
     if (!f || !(f->place = pb_list_new(c->arena, &orlop__snap_place__descriptor))) return -ENOMEM;
@@ -196,12 +196,12 @@ static int clone_container(struct cloning *c, const struct spec_service *def, ui
     for (size_t i = 0; !r && i < c->snap->n_parts; i++) {
         const Orlop__SnapPart *p = c->snap->parts[i];
         if (p->place->slot != slot || !str_eq(p->place->service, def->def->name)) continue;
-        if (snap_part_is_omitted(c->s, p)) {
+        if (snap_part_is_lost_but_optional(c->s, p)) {
             PB_LIST_ADD_WORD(c->arena, c->swap, notes,
                              "containers whose files the snapshot has lost start from their image");
             continue;
         }
-        r = clone_files(c, def, p, why);
+        r = plan_container_files_clone(c, def, p, why);
         was = p->node;
     }
     if (!r && !was && is_asked) r = pin_container(c, def, slot);
@@ -260,13 +260,13 @@ static int admit_clone(struct cloning *c, Orlop__App *manifest, struct err *why)
     q.tenant = manifest->tenant;
     if (leftovers_visible_app(c->s, c->swap->app))
         return err_say(why, -EEXIST, "app %s already exists", manifest->name);
-    int r = *c->asked->node ? target_fit_node(c->s, c->asked->node, &n, why) : 0;
-    if (!r) r = tenants_isolate(c->s, manifest, why);
+    int r = *c->asked->node ? target_fit_find_live_node(c->s, c->asked->node, &n, why) : 0;
+    if (!r) r = tenants_enforce_isolation(c->s, manifest, why);
     /* Apply admits a test restore later, when the swap exempts it from the quota. */
     if (!r && !c->verification) r = apply_admits_app(c->s, &q, why);
     if (!r) r = spec_copy(manifest, 1, &c->spec);
-    if (!r) r = tenants_name_volumes(c->s, c->spec);
-    if (!r) r = quota_disk_limit(c->s, c->spec);
+    if (!r) r = tenants_prefix_volume_names(c->s, c->spec);
+    if (!r) r = quota_disk_set_default_sizes(c->s, c->spec);
     return r < 0 ? r : spec_seal(c->spec);
 }
 
@@ -321,7 +321,7 @@ int clone_plan(struct arena *a, const struct state *s, const Orlop__Snap *m,
     return plan_clone_of(&c, snaps_manifest(s, m->manifest), ret, why);
 }
 
-int clone_plan_verification(struct arena *a, const struct state *s, const Orlop__Snap *m,
+int clone_plan_test_restore(struct arena *a, const struct state *s, const Orlop__Snap *m,
                             char *name, Orlop__SwapBeginRequest *ret, struct err *why) {
     Orlop__AppCloneRequest q = ORLOP__APP_CLONE_REQUEST__INIT;
     struct cloning c = {.arena = a, .s = s, .snap = m, .asked = &q, .verification = true};
@@ -330,7 +330,7 @@ int clone_plan_verification(struct arena *a, const struct state *s, const Orlop_
 }
 
 /* The parts that C will have, without their trees. */
-static void predict_parts(struct choice *c) {
+static void add_expected_snapshot_parts(struct choice *c) {
     const char *node;
     void *value;
     for (size_t i = 0; map_next(&c->nodes, &i, &node, &value);) {
@@ -356,7 +356,7 @@ int clone_precheck(struct arena *a, const struct state *s, const Orlop__AppClone
     struct cloning c = {.arena = a, .s = s, .snap = &choice.snap, .asked = q};
     if (!app) return err_say(why, -ENOENT, "no such app: %s", tenant_bare(q->app));
     int r = selection_make_with(&choice, app, NULL, 0, 0, q->binds ? SELECT_BINDS : 0, why);
-    if (!r) predict_parts(&choice);
+    if (!r) add_expected_snapshot_parts(&choice);
     if (!r && choice.arena.exhausted) r = err_set(why, -ENOMEM, "clone");
     if (!r) r = plan_clone_of(&c, choice.spec->app, &unused, why);
     selection_fini(&choice);

@@ -13,7 +13,7 @@ must_use int clone_plan(struct arena *a, const struct state *s, const Orlop__Sna
                         const Orlop__AppCloneRequest *q, Orlop__SwapBeginRequest *ret,
                         struct err *why);
 /* The same for a test restore: the clone NAME has no egress and no published ports. */
-must_use int clone_plan_verification(struct arena *a, const struct state *s, const Orlop__Snap *m,
+must_use int clone_plan_test_restore(struct arena *a, const struct state *s, const Orlop__Snap *m,
                                      char *name, Orlop__SwapBeginRequest *ret, struct err *why);
 /* Runs the same checks before the snapshot is taken. */
 must_use int clone_precheck(struct arena *a, const struct state *s, const Orlop__AppCloneRequest *q,

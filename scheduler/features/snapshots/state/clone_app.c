@@ -69,7 +69,7 @@ static char *add_bind_volume(struct renaming *c, const char *path) {
 }
 
 /* With volumes, the clone writes to no host path, and `down -v` removes all of it. */
-static void replace_binds(struct renaming *c, Orlop__Service *d) {
+static void replace_binds_with_volumes(struct renaming *c, Orlop__Service *d) {
     for (size_t i = 0; !microvm_wanted(d) && i < d->n_mounts; i++) {
         Orlop__Mount *m = d->mounts[i], volume = ORLOP__MOUNT__INIT;
         const Orlop__SnapPart *p =
@@ -90,7 +90,7 @@ static void replace_binds(struct renaming *c, Orlop__Service *d) {
 /* --- isolation checks ------------------------------------------------------------------------- */
 
 /* Driver options store such a volume outside Orlop, so the clone would share its files. */
-static bool has_files_elsewhere(const Orlop__Volume *v) {
+static bool is_stored_by_driver_options(const Orlop__Volume *v) {
     for (size_t i = 0; i < v->n_options; i++)
         if (str_eq(v->options[i]->key, "type") && str_eq(v->options[i]->value, "tmpfs"))
             return false;
@@ -103,7 +103,8 @@ static const char *shared_source(const struct renaming *c, const Orlop__Service 
     if (m->kind == ORLOP__MOUNT__KIND__BIND)
         return m->is_socket || docker_socket_is(d, m) ? NULL : m->source;
     for (size_t i = 0; m->kind == ORLOP__MOUNT__KIND__VOLUME && i < c->app->n_volumes; i++)
-        if (str_eq(c->app->volumes[i]->key, m->source) && has_files_elsewhere(c->app->volumes[i]))
+        if (str_eq(c->app->volumes[i]->key, m->source) &&
+            is_stored_by_driver_options(c->app->volumes[i]))
             return m->source;
     return NULL;
 }
@@ -126,7 +127,7 @@ static int check_mounts(struct renaming *c, const Orlop__Service *d, struct err 
     return 0;
 }
 
-static bool controls_node(const Orlop__Service *d) {
+static bool has_host_access(const Orlop__Service *d) {
     for (size_t i = 0; i < d->n_mounts; i++)
         if (d->mounts[i]->is_socket || docker_socket_is_path(d->mounts[i]->source)) return true;
     return d->privileged || *d->pid_mode || *d->ipc_mode;
@@ -136,7 +137,7 @@ static int check_isolated(struct renaming *c, const Orlop__Service *d, struct er
     if (str_eq(d->network_mode, "host"))
         return err_say(why, -EINVAL,
                        "%s uses the host network, so its clone's ports would conflict", d->name);
-    if (c->options->verification && controls_node(d))
+    if (c->options->verification && has_host_access(d))
         return err_say(why, -EINVAL, "%s has access to its node, so its clone cannot be isolated",
                        d->name);
     if (shared_ns_any_container(d))
@@ -163,7 +164,7 @@ static void use_ephemeral_ports(struct renaming *c, Orlop__Service *d) {
 }
 
 /* With these labels, Traefik would route the original's requests to the clone. */
-static bool drop_traefik(Orlop__KeyValue **labels, size_t *n) {
+static bool drop_traefik_labels(Orlop__KeyValue **labels, size_t *n) {
     size_t had = *n;
     *n = 0;
     for (size_t i = 0; i < had; i++)
@@ -172,8 +173,8 @@ static bool drop_traefik(Orlop__KeyValue **labels, size_t *n) {
 }
 
 static void drop_routes(struct renaming *c, Orlop__Service *d) {
-    bool had = drop_traefik(d->labels, &d->n_labels);
-    had |= drop_traefik(d->service_labels, &d->n_service_labels);
+    bool had = drop_traefik_labels(d->labels, &d->n_labels);
+    had |= drop_traefik_labels(d->service_labels, &d->n_service_labels);
     if (had || d->n_routes) note_change(c, "%s has no routes: the original keeps them", d->name);
     d->n_routes = 0;
     d->unread_labels = dropped;
@@ -196,7 +197,7 @@ static void rename_container(struct renaming *c, Orlop__Service *d) {
 }
 
 /* Without an alias, a route's host name would lead to the original. */
-static void keep_names(struct renaming *c, Orlop__Service *d) {
+static void keep_original_dns_names(struct renaming *c, Orlop__Service *d) {
     if (!*d->cloned_from) d->cloned_from = c->original;
     for (size_t i = 0; i < d->n_networks; i++)
         for (size_t k = 0; k < d->n_routes; k++) add_alias(c, d->networks[i], d->routes[k]->host);
@@ -239,9 +240,9 @@ static void isolate_service(Orlop__Service *d) {
     if (d->choice) d->choice->priority = 0;
 }
 
-static void rename_service(struct renaming *c, Orlop__Service *d) {
+static void adapt_service_for_clone(struct renaming *c, Orlop__Service *d) {
     if (c->options->verification) isolate_service(d);
-    keep_names(c, d);
+    keep_original_dns_names(c, d);
     use_ephemeral_ports(c, d);
     drop_routes(c, d);
     if (*d->container_name) rename_container(c, d);
@@ -271,7 +272,7 @@ static bool has_volumes(const Orlop__Service *d) {
 }
 
 /* 1: D is part of the clone; 0: it is left out. */
-static int admit_service(struct renaming *c, Orlop__Service *d, struct err *why) {
+static int decide_if_service_is_cloned(struct renaming *c, Orlop__Service *d, struct err *why) {
     const struct clone_options *o = c->options;
     struct err refusal = {0};
     bool saved = snap_covers(o->snap, d->name);
@@ -287,7 +288,7 @@ static int admit_service(struct renaming *c, Orlop__Service *d, struct err *why)
     if (!saved && has_volumes(d))
         return err_say(why, -ENOENT, "snapshot %s does not have the volumes of %s", o->snap->name,
                        d->name);
-    replace_binds(c, d);
+    replace_binds_with_volumes(c, d);
     if (check_isolated(c, d, &refusal) == 0) return 1;
     return o->verification && !has_volumes(d) ? 0 : err_say(why, refusal.code, "%s", refusal.text);
 }
@@ -300,7 +301,7 @@ static void drop_dependencies(Orlop__Service *d, const struct map *omitted) {
             d->depends_on[d->n_depends_on++] = d->depends_on[i];
 }
 
-static int rename_services(struct renaming *c, struct err *why) {
+static int select_and_adapt_services(struct renaming *c, struct err *why) {
     Orlop__App *app = c->app;
     struct map omitted = {0};
     size_t had = app->n_services;
@@ -308,9 +309,9 @@ static int rename_services(struct renaming *c, struct err *why) {
     app->n_services = 0;
     for (size_t i = 0; r >= 0 && i < had; i++) {
         Orlop__Service *d = app->services[i];
-        r = admit_service(c, d, why);
+        r = decide_if_service_is_cloned(c, d, why);
         if (r == 1) {
-            rename_service(c, d);
+            adapt_service_for_clone(c, d);
             app->services[app->n_services++] = d;
         } else if (r == 0) {
             r = map_set(&omitted, d->name, d);
@@ -329,7 +330,7 @@ static int rename_services(struct renaming *c, struct err *why) {
 
 /* On a shared network, the clone would answer to the original's DNS names and connect to the
  * original's peers. */
-static void rename_network(struct renaming *c, Orlop__Network *n) {
+static void adapt_network_for_clone(struct renaming *c, Orlop__Network *n) {
     if (n->macvlan)
         note_change(c, "the clone uses a private network instead of macvlan network %s", n->key);
     n->macvlan = NULL;
@@ -367,8 +368,8 @@ int clone_app(struct arena *a, Orlop__App *app, const struct clone_options *o, O
                        name, CHECK_NAME_MAX);
     app->name = name;
     app->verification = o->verification;
-    int r = rename_services(&c, why);
-    for (size_t i = 0; i < app->n_networks; i++) rename_network(&c, app->networks[i]);
+    int r = select_and_adapt_services(&c, why);
+    for (size_t i = 0; i < app->n_networks; i++) adapt_network_for_clone(&c, app->networks[i]);
     for (size_t i = 0; i < n_volumes; i++) rename_volume(&c, app->volumes[i], c.original);
     return a->exhausted ? -ENOMEM : r;
 }

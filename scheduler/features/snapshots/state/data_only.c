@@ -13,7 +13,7 @@
 #include "scheduler/state/data/data_list.h"
 
 Orlop__App *data_only_manifest(struct arena *a, const struct state *s, const char *app) {
-    const Orlop__App *last = data_apps_find(s, app);
+    const Orlop__App *last = data_apps_find_removed_manifest(s, app);
     if (last) return arena_copy(a, &last->base);
     Orlop__App *m = pb_list_new(a, &orlop__app__descriptor);
     if (!m) return NULL;
@@ -22,35 +22,36 @@ Orlop__App *data_only_manifest(struct arena *a, const struct state *s, const cha
     return m;
 }
 
-bool data_only_swap(const struct state *s, const Orlop__Swap *w) {
+bool data_only_is_files_only_swap(const struct state *s, const Orlop__Swap *w) {
     return s->rules >= RULES_DATA_RECORDS && w->kind == ORLOP__SWAP__KIND__ROLLBACK &&
            !w->n_services && !*w->manifest;
 }
 
 int data_only_keep_definition(struct state *s, const Orlop__Swap *w) {
     char key[TENANT_FULL_MAX];
-    if (!data_only_swap(s, w) || data_deployed_app(s, w->app) || data_apps_find(s, w->app))
+    if (!data_only_is_files_only_swap(s, w) || data_deployed_app(s, w->app) ||
+        data_apps_find_removed_manifest(s, w->app))
         return 0;
     const Orlop__Snap *m = snaps_find(s, tenant_beside(w->app, w->snapshot, key));
     const Orlop__App *saved = m ? snaps_manifest(s, m->manifest) : NULL;
-    return saved && !lacks_definition(saved) ? data_apps_put(s, saved) : 0;
+    return saved && !lacks_definition(saved) ? data_apps_keep_removed_manifest(s, saved) : 0;
 }
 
 static bool is_mounted_by_any(const Orlop__App *app, const char *path) {
     for (size_t i = 0; i < app->n_services; i++)
-        if (binds_uses(app->services[i], path)) return true;
+        if (binds_mounts_at_or_below(app->services[i], path)) return true;
     return false;
 }
 
-int data_only_fill_project_files(struct rollback *b) {
+int data_only_plan_project_files(struct rollback *b) {
     for (size_t i = 0; !b->options->n_services && i < b->snap->n_parts; i++) {
         const Orlop__SnapPart *p = b->snap->parts[i];
         const struct node *n = state_node(b->s, p->node);
         if (!p->place->project_file ||
             (!b->snap->data_only && is_mounted_by_any(b->spec->app, p->place->path)) ||
-            !binds_can_restore_missing(n) || !snap_holder(b->s, p, NULL))
+            !binds_can_restore_missing(n) || !snap_live_node_with_part(b->s, p, NULL))
             continue;
-        Orlop__SwapFill *f = rollback__add_fill(b, p->place, n, p);
+        Orlop__SwapFill *f = rollback__add_part_restore(b, p->place, n, p);
         if (!f) return -ENOMEM;
         f->if_missing = true;
     }
@@ -58,24 +59,24 @@ int data_only_fill_project_files(struct rollback *b) {
 }
 
 /* A host path returns to the node that has it now, or else stays where it was downloaded. */
-static int fill_unmounted_path(struct rollback *b, const struct data_list *present,
-                               const Orlop__SnapPart *p, struct err *why) {
-    const struct node *n = snap_holder(b->s, p, state_node(b->s, p->node));
+static int plan_unmounted_restore(struct rollback *b, const struct data_list *present,
+                                  const Orlop__SnapPart *p, struct err *why) {
+    const struct node *n = snap_live_node_with_part(b->s, p, state_node(b->s, p->node));
     bool relocates = false;
-    if (!n) return rollback__refuse_away(b, p, why);
+    if (!n) return rollback__fail_part_unavailable(b, p, why);
     for (size_t i = 0; i < present->n; i++) {
         const Orlop__DataEntry *e = present->v[i];
         const struct node *home = state_node(b->s, e->node);
-        if (!home || !data_is_in_part(e, b->snap, p)) continue;
+        if (!home || !data_is_in_snapshot_part(e, b->snap, p)) continue;
         if (home->up) n = home;
         relocates |= !home->up;
-        if (!home->up && *e->service) binds_plan_home(b->arena, b->swap, e->service, n);
+        if (!home->up && *e->service) binds_plan_service_node(b->arena, b->swap, e->service, n);
     }
     int r = binds_check_unshared(n, b->snap->app, p->place->path, why);
     if (r < 0) return r;
     if (!binds_can_restore_missing(n))
         return err_say(why, -ENOTSUP, "upgrade node %s first", n->name);
-    Orlop__SwapFill *f = rollback__add_fill(b, p->place, n, p);
+    Orlop__SwapFill *f = rollback__add_part_restore(b, p->place, n, p);
     if (!f) return -ENOMEM;
     f->overwrite = b->options->binds == ROLLBACK_BINDS_OVERWRITE;
     f->if_missing = b->options->binds == ROLLBACK_BINDS_LEAVE && !relocates;
@@ -91,8 +92,8 @@ static bool has_volume(const Orlop__Snap *m, const char *name) {
     return false;
 }
 
-/* If a service and a volume have the same name, a path is one in the service's containers. */
-bool data_only_names_volumes(const struct rollback *b) {
+/* If a service and a volume have the same name, --path refers to the service's containers. */
+bool data_only_args_are_volumes(const struct rollback *b) {
     const struct rollback_options *o = b->options;
     if (!o->n_services) return false;
     if (lacks_definition(b->spec->app)) return true;
@@ -110,7 +111,7 @@ int data_only_check_volumes(const struct rollback *b, struct err *why) {
     return 0;
 }
 
-int data_only_fill(struct rollback *b, struct err *why) {
+int data_only_plan_restore(struct rollback *b, struct err *why) {
     const struct rollback_options *o = b->options;
     auto_data_list struct data_list present = {0};
     int r = data_list(b->s, (struct data_filter){.app = b->snap->app}, &present);
@@ -119,17 +120,17 @@ int data_only_fill(struct rollback *b, struct err *why) {
         if (b->by_volume && !pb_list_has(o->services, o->n_services, tenant_bare(p->place->volume)))
             continue;
         if (*p->place->volume)
-            r = rollback__fill_volume(b, p, why);
+            r = rollback__plan_volume_restore(b, p, why);
         else if (snap_is_bind(p->place) && !p->place->project_file && !o->n_services)
-            r = fill_unmounted_path(b, &present, p, why);
+            r = plan_unmounted_restore(b, &present, p, why);
     }
-    if (!r && o->n_services && !b->by_volume) r = rollback__fill_binds(b, why);
+    if (!r && o->n_services && !b->by_volume) r = rollback__plan_bind_restores(b, why);
     if (!r && o->n_services && !b->swap->n_fills)
         r = err_say(why, -ENOENT, "the app was down, and no data of %.64s was saved",
                     o->services[0]);
     if (!b->app && !str_eq(tenant_bare(b->snap->app), DATA_NO_APP))
         rollback__note(b,
                        "only its data is restored, because the app was down; `orlop up` starts it");
-    if (!r) r = data_only_fill_project_files(b);
+    if (!r) r = data_only_plan_project_files(b);
     return r < 0 ? r : data_check_swap(b->s, b->swap, why);
 }

@@ -16,17 +16,17 @@ static inline bool lacks_definition(const Orlop__App *manifest) {
 /* The manifest for APP, which is down, in A, whose `exhausted` flag reports a failure. */
 Orlop__App *data_only_manifest(struct arena *a, const struct state *s, const char *app);
 /* Whether W restores only files, and so needs no app. */
-bool data_only_swap(const struct state *s, const Orlop__Swap *w);
+bool data_only_is_files_only_swap(const struct state *s, const Orlop__Swap *w);
 /* For apply, when W begins: the data that it restores keeps the definition that was saved with it. */
 must_use int data_only_keep_definition(struct state *s, const Orlop__Swap *w);
 
 /* Whether the options name saved volumes instead of services. */
-bool data_only_names_volumes(const struct rollback *b);
+bool data_only_args_are_volumes(const struct rollback *b);
 /* -ENOENT if one of those was not saved. */
 must_use int data_only_check_volumes(const struct rollback *b, struct err *why);
 /* Plans the fills of a data-only snapshot. */
-must_use int data_only_fill(struct rollback *b, struct err *why);
+must_use int data_only_plan_restore(struct rollback *b, struct err *why);
 /* Plans to restore the project files that no service mounts, if they are missing. */
-must_use int data_only_fill_project_files(struct rollback *b);
+must_use int data_only_plan_project_files(struct rollback *b);
 
 #endif

@@ -24,8 +24,8 @@ static int apply_snapshots_entry(struct state *s, const Orlop__Entry *e, struct 
 
 static int admit_snapshots_write(const struct state *s, Orlop__Entry__WhatCase what,
                                  const void *request, struct err *why) {
-    if (what == ORLOP__ENTRY__WHAT_SNAP_REMOVE) return apply__may_remove_snap(s, request, why);
-    if (what == ORLOP__ENTRY__WHAT_SWAP_BEGIN) return apply__may_swap(s, request, why);
+    if (what == ORLOP__ENTRY__WHAT_SNAP_REMOVE) return apply__check_snap_removal(s, request, why);
+    if (what == ORLOP__ENTRY__WHAT_SWAP_BEGIN) return apply__check_swap_request(s, request, why);
     return 0;
 }
 
@@ -36,18 +36,18 @@ static void snapshot_entry_owner(const Orlop__Entry *e, const char **tenant, con
 }
 
 static int load_snapshots(struct state *s, const Orlop__Snapshot *m, struct err *why) {
-    int r = m->snaps ? snaps_restore(s, m->snaps, why) : 0;
-    if (!r) r = snaps_restore_keys(s, m->snapshot_keys);
+    int r = m->snaps ? snaps_load_state(s, m->snaps, why) : 0;
+    if (!r) r = snaps_load_keys(s, m->snapshot_keys);
     return state_load_result(r, "a snapshot of an app", why);
 }
 
 static int on_app_removing(struct state *s, const char *app, bool volumes) {
     snaps__delete_verification(s, app);
-    if (volumes) binds_forget_homes(s, app);
-    return apply__swap_without_app(s, app, volumes);
+    if (volumes) binds_forget_service_nodes(s, app);
+    return apply__end_swap_on_app_removal(s, app, volumes);
 }
 
-static int clamp_swaps(struct state *s) {
+static int clamp_swap_timestamps(struct state *s) {
     const Orlop__Swap *w;
     int r = 0;
     for (size_t i = 0; !r && (w = snaps_next_swap(s, &i));) {
@@ -90,8 +90,9 @@ static void describe_saved_data(const struct state *s, const struct app *a, stru
 }
 
 /* `down --rmi` and a full disk must be able to remove the images of removed containers. */
-static int list_saved_apps(const struct state *s,
-                           int (*add)(const Orlop__App *app, struct map *ret), struct map *ret) {
+static int visit_saved_manifests(const struct state *s,
+                                 int (*add)(const Orlop__App *app, struct map *ret),
+                                 struct map *ret) {
     const Orlop__Snap *m;
     const Orlop__Swap *w;
     int r = 0;
@@ -127,7 +128,7 @@ static int check_tenant_has_no_snapshots(const struct state *s, const char *tena
     return 0;
 }
 
-/* A holder that is down still counts: removing that node is checked in turn. */
+/* A copy on a node that is down still counts: removing that node gets the same check. */
 static bool is_only_on(const struct node *n, const Orlop__SnapPart *p) {
     bool here = false;
     for (size_t i = 0; i < p->n_nodes; i++) {
@@ -139,7 +140,7 @@ static bool is_only_on(const struct node *n, const Orlop__SnapPart *p) {
     return here;
 }
 
-static int add_snapshot(const struct node *n, const Orlop__Snap *m, struct strv *list) {
+static int list_snapshot_if_only_on(const struct node *n, const Orlop__Snap *m, struct strv *list) {
     char name[TENANT_FULL_MAX], item[ONLY_COPY_ITEM_MAX];
     bool any = false, volumes = false;
     if (m->n_copies || snap_is_automatic(m))
@@ -158,13 +159,14 @@ static int add_snapshot(const struct node *n, const Orlop__Snap *m, struct strv 
 static int list_snapshots_only_on(const struct node *n, struct strv *list) {
     const Orlop__Snap *m;
     int r = 0;
-    for (size_t i = 0; !r && (m = snaps_next(n->state, &i));) r = add_snapshot(n, m, list);
+    for (size_t i = 0; !r && (m = snaps_next(n->state, &i));)
+        r = list_snapshot_if_only_on(n, m, list);
     return r;
 }
 
 /* Nodes delete snapshots that the state does not name. */
-static int list_snapshots_not_in(const struct state *s, const struct state *backup,
-                                 struct strv *list) {
+static int list_snapshots_not_in_backup(const struct state *s, const struct state *backup,
+                                        struct strv *list) {
     char name[TENANT_FULL_MAX], item[ONLY_COPY_ITEM_MAX];
     const Orlop__Snap *m;
     int r = 0;
@@ -181,18 +183,18 @@ const struct state_feature snapshots_state = {
     .apply = apply_snapshots_entry,
     .admit = admit_snapshots_write,
     .entry_owner = snapshot_entry_owner,
-    .save = snaps_put,
+    .save = snaps_save_state,
     .load = load_snapshots,
     .fini = snaps_fini,
-    .clamp_times = clamp_swaps,
+    .clamp_times = clamp_swap_timestamps,
     .backup_restored = delete_restored_swaps,
     .app_removing = on_app_removing,
     .describe_kept = describe_saved_data,
-    .list_saved_apps = list_saved_apps,
-    .disk_lost = apply__snaps_lose_disk,
-    .disk_found = apply__snaps_find_disk,
+    .list_saved_apps = visit_saved_manifests,
+    .disk_lost = apply__snaps_on_disk_lost,
+    .disk_found = apply__snaps_on_disk_found,
     .list_only_on = list_snapshots_only_on,
-    .list_not_in = list_snapshots_not_in,
+    .list_not_in = list_snapshots_not_in_backup,
     .check_tenant_removal = check_tenant_has_no_snapshots,
     .tenant_removed = forget_tenant,
 };

@@ -8,7 +8,7 @@
 #include "proto/validate/snapshot_file.h"
 #include "scheduler/state/names.h"
 
-static char *as_field(const char *text) {
+static char *cast_away_const(const char *text) {
     return (char *) (uintptr_t) text;
 }
 
@@ -26,8 +26,8 @@ const Orlop__Snap *snap_lookup(const struct state *s, const char *app, const cha
     return NULL;
 }
 
-const struct node *snap_holder(const struct state *s, const Orlop__SnapPart *p,
-                               const struct node *preferred) {
+const struct node *snap_live_node_with_part(const struct state *s, const Orlop__SnapPart *p,
+                                            const struct node *preferred) {
     const struct node *first = NULL;
     for (size_t i = 0; i < p->n_nodes; i++) {
         const struct node *n = state_node(s, p->nodes[i]);
@@ -36,14 +36,14 @@ const struct node *snap_holder(const struct state *s, const Orlop__SnapPart *p,
     return first;
 }
 
-static const char *kind_of_place(const Orlop__SnapPlace *p) {
+static const char *part_kind_name(const Orlop__SnapPlace *p) {
     static const char *const kinds[] = {"",       "volume",    "files", "anonymous volumes",
                                         "memory", "bind mount"};
     return kinds[p->kind];
 }
 
-static const char *owner_of_place(const char *app, const Orlop__SnapPlace *p,
-                                  char buf[static STATE_NAME_MAX]) {
+static const char *part_owner_name(const char *app, const Orlop__SnapPlace *p,
+                                   char buf[static STATE_NAME_MAX]) {
     if (p->kind == ORLOP__SNAP_PLACE__KIND__VOLUME) return tenant_bare(p->volume);
     if (p->kind == ORLOP__SNAP_PLACE__KIND__BIND) return p->path;
     snprintf(buf, STATE_NAME_MAX, "%s-%s-%u", tenant_bare(app), p->service, p->slot);
@@ -56,7 +56,7 @@ static bool part_is_lost(const struct state *s, const Orlop__SnapPart *p) {
     return true;
 }
 
-bool snap_part_is_omitted(const struct state *s, const Orlop__SnapPart *p) {
+bool snap_part_is_lost_but_optional(const struct state *s, const Orlop__SnapPart *p) {
     return !snaps_is_volume_data(p->place) && part_is_lost(s, p);
 }
 
@@ -75,7 +75,7 @@ bool snap_is_on(const struct state *s, const Orlop__Snap *m, const char *node) {
     for (size_t i = 0; i < m->n_parts; i++) {
         if (pb_list_has(m->parts[i]->nodes, m->parts[i]->n_nodes, node))
             any = true;
-        else if (!snap_part_is_omitted(s, m->parts[i]))
+        else if (!snap_part_is_lost_but_optional(s, m->parts[i]))
             return false;
     }
     return any;
@@ -97,9 +97,9 @@ bool snap_was_taken_on(const Orlop__Snap *m, const char *node) {
     return false;
 }
 
-const struct node *snap_holder_of_all(const struct state *s, const Orlop__Snap *m) {
+const struct node *snap_live_node_with_all_parts(const struct state *s, const Orlop__Snap *m) {
     size_t first = 0;
-    while (first < m->n_parts && snap_part_is_omitted(s, m->parts[first])) first++;
+    while (first < m->n_parts && snap_part_is_lost_but_optional(s, m->parts[first])) first++;
     for (size_t i = 0; first < m->n_parts && i < m->parts[first]->n_nodes; i++) {
         const struct node *n = state_node(s, m->parts[first]->nodes[i]);
         if (n && n->up && snap_is_on(s, m, n->name)) return n;
@@ -107,7 +107,7 @@ const struct node *snap_holder_of_all(const struct state *s, const Orlop__Snap *
     return NULL;
 }
 
-const struct node *snap_trusted_node(const struct state *s) {
+const struct node *snap_pick_scheduler_node(const struct state *s) {
     const struct node *cordoned = NULL;
     for (size_t i = 0; i < s->n_members; i++) {
         const struct node *n = state_node(s, s->members[i].node);
@@ -117,18 +117,18 @@ const struct node *snap_trusted_node(const struct state *s) {
     return cordoned;
 }
 
-const char *snap_place_name(const char *app, const Orlop__SnapPlace *p,
-                            char buf[static TENANT_FULL_MAX]) {
+const char *snap_describe_place(const char *app, const Orlop__SnapPlace *p,
+                                char buf[static TENANT_FULL_MAX]) {
     char owner[STATE_NAME_MAX];
     bool of_container = *p->service != 0;
-    snprintf(buf, TENANT_FULL_MAX, "%s%s %s%s", of_container ? "the " : "", kind_of_place(p),
-             of_container ? "of " : "", owner_of_place(app, p, owner));
+    snprintf(buf, TENANT_FULL_MAX, "%s%s %s%s", of_container ? "the " : "", part_kind_name(p),
+             of_container ? "of " : "", part_owner_name(app, p, owner));
     str_make_printable(buf, "");
     return buf;
 }
 
-int snap_refuse_unreachable(const struct state *s, const char *what, char *const *holders, size_t n,
-                            struct err *why) {
+int snap_fail_part_unavailable(const struct state *s, const char *what, char *const *holders,
+                               size_t n, struct err *why) {
     for (size_t i = 0; i < n; i++) {
         const struct node *node = state_node(s, holders[i]);
         if (!node) continue;
@@ -148,8 +148,8 @@ static void add_part_info(struct arena *a, Orlop__SnapInfo *to, const Orlop__Sna
     char owner[STATE_NAME_MAX];
     Orlop__SnapPartInfo *one = pb_list_new(a, &orlop__snap_part_info__descriptor);
     if (!one) return;
-    one->kind = as_field(kind_of_place(p->place));
-    one->of = arena_strdup(a, owner_of_place(m->app, p->place, owner));
+    one->kind = cast_away_const(part_kind_name(p->place));
+    one->of = arena_strdup(a, part_owner_name(m->app, p->place, owner));
     one->tree = p->tree;
     one->bytes = p->bytes;
     for (size_t i = 0; i < p->n_nodes; i++)
@@ -191,7 +191,7 @@ Orlop__SnapInfo *snap_info(struct arena *a, const struct state *s, const Orlop__
     bool away = false, partial = false;
     if (!out) return NULL;
     out->name = m->name;
-    out->app = as_field(tenant_bare(m->app));
+    out->app = cast_away_const(tenant_bare(m->app));
     out->services = m->services;
     out->n_services = m->n_services;
     out->moment_unix_ms = m->moment_unix_ms;
@@ -216,13 +216,13 @@ Orlop__SnapInfo *snap_info(struct arena *a, const struct state *s, const Orlop__
             anywhere = true;
         }
         partial |= !anywhere;
-        away |= anywhere && !snap_holder(s, p, NULL);
+        away |= anywhere && !snap_live_node_with_part(s, p, NULL);
         if (whole) add_part_info(a, out, m, p);
     }
-    out->state = as_field(snap_is_lost(s, m) ? "lost"
-                          : away             ? "away"
-                          : partial          ? "partial"
-                                             : "whole");
+    out->state = cast_away_const(snap_is_lost(s, m) ? "lost"
+                                 : away             ? "away"
+                                 : partial          ? "partial"
+                                                    : "whole");
     add_copy_infos(a, s, out, m);
     if (whole) add_image_infos(a, out, m, snaps_manifest(s, m->manifest));
     return a->exhausted ? NULL : out;

@@ -36,9 +36,9 @@ struct tie {
     const struct tie *next;
 };
 
-/* Adds a source and a destination fill. Returns the latter, or NULL if memory runs out. */
-static Orlop__SwapFill *add_fill_pair(struct moving *m, const Orlop__SnapPlace *place,
-                                      const struct node *from) {
+/* Adds a source and a destination SwapFill. Returns the latter, or NULL if memory runs out. */
+static Orlop__SwapFill *plan_source_and_destination(struct moving *m, const Orlop__SnapPlace *place,
+                                                    const struct node *from) {
     Orlop__SwapFill *f = NULL;
     for (int i = 0; i < 2; i++) {
         f = pb_list_new(m->arena, &orlop__swap_fill__descriptor);
@@ -56,7 +56,8 @@ static struct data_mount mounts_of(const struct service *svc) {
 
 /* --- services that move together -------------------------------------------------------------- */
 
-static int add_tie(struct moving *m, struct map *ties, const char *to, const struct service *svc) {
+static int add_colocation_link(struct moving *m, struct map *ties, const char *to,
+                               const struct service *svc) {
     const struct tie *last = map_get(ties, to);
     if (last && last->svc == svc) return 0;
     struct tie *t = arena_alloc(m->arena, sizeof *t);
@@ -66,34 +67,35 @@ static int add_tie(struct moving *m, struct map *ties, const char *to, const str
 }
 
 /* SVC runs in the namespaces of the service NAME, or on its anonymous volumes. */
-static int tie_services(struct moving *m, const struct service *svc, const char *name) {
+static int link_colocated_services(struct moving *m, const struct service *svc, const char *name) {
     const struct service *other = map_get(&m->app->services, name);
     if (!other || other->oneoff || !rule_wanted(other)) return 0;
-    int r = add_tie(m, &m->leaned, other->name, svc);
-    return r < 0 ? r : add_tie(m, &m->leaned, svc->name, other);
+    int r = add_colocation_link(m, &m->leaned, other->name, svc);
+    return r < 0 ? r : add_colocation_link(m, &m->leaned, svc->name, other);
 }
 
-static int index_service_ties(struct moving *m, const struct service *svc,
-                              const Orlop__Service *def) {
+static int index_service_colocation(struct moving *m, const struct service *svc,
+                                    const Orlop__Service *def) {
     const char *joined[SHARED_NS_MAX];
     int r = 0;
     for (size_t n = shared_ns_services(def, joined); !r && n > 0; n--)
-        r = tie_services(m, svc, joined[n - 1]);
+        r = link_colocated_services(m, svc, joined[n - 1]);
     for (size_t i = 0; !r && i < def->n_mounts; i++)
-        r = tie_services(m, svc, def->mounts[i]->of_service);
+        r = link_colocated_services(m, svc, def->mounts[i]->of_service);
     for (struct data_mount d = mounts_of(svc); !r && data_mounts_next(&d);)
-        if (d.volume && locality_node(m->s, d.name)) r = add_tie(m, &m->mounted, d.name, svc);
+        if (d.volume && locality_node(m->s, d.name))
+            r = add_colocation_link(m, &m->mounted, d.name, svc);
     return r;
 }
 
 /* Built once, because a move can include a thousand services. Ties are prepended, so iterating
  * backwards keeps the app's order. */
-static int index_ties(struct moving *m) {
+static int index_app_colocation(struct moving *m) {
     int r = 0;
     for (size_t i = m->app->spec->app->n_services; !r && i--;) {
         const struct service *svc =
             map_get(&m->app->services, m->app->spec->app->services[i]->name);
-        r = index_service_ties(m, svc, rule_wanted(svc)->def);
+        r = index_service_colocation(m, svc, rule_wanted(svc)->def);
     }
     return r;
 }
@@ -109,14 +111,14 @@ static int include_in_move(struct moving *m, const struct tie *t) {
 
 /* --- volumes --------------------------------------------------------------------------------- */
 
-static int move_volume(struct moving *m, const struct data_mount *d, struct err *why) {
+static int plan_volume_move(struct moving *m, const struct data_mount *d, struct err *why) {
     const char *name = d->name;
     const struct home *home = map_get(&m->s->homes, name);
     const struct node *from = home ? data_mount_node(d) : NULL;
     const struct app *other;
-    if (home && home->lost) return locality_check_volume(m->s, name, why);
+    if (home && home->lost) return locality_check_volume_not_lost(m->s, name, why);
     if (!from || from == m->to || map_get(&m->volumes, name)) return 0;
-    const enum data_omission omission = data_mount_omission(d, &other);
+    const enum data_omission omission = data_mount_backup_exclusion(d, &other);
     if (omission == DATA_STORED_ELSEWHERE)
         return err_say(why, -EINVAL, "volume %s cannot move: driver_opts stores it elsewhere",
                        tenant_bare(name));
@@ -133,7 +135,7 @@ static int move_volume(struct moving *m, const struct data_mount *d, struct err 
     Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
     place.kind = ORLOP__SNAP_PLACE__KIND__VOLUME;
     place.volume = d->name;
-    Orlop__SwapFill *f = add_fill_pair(m, &place, from);
+    Orlop__SwapFill *f = plan_source_and_destination(m, &place, from);
     if (!f) return -ENOMEM;
     f->limit_bytes =
         home->size_bytes > d->volume->size_bytes ? home->size_bytes : d->volume->size_bytes;
@@ -142,16 +144,16 @@ static int move_volume(struct moving *m, const struct data_mount *d, struct err 
                                              : include_in_move(m, map_get(&m->mounted, name));
 }
 
-static int move_volumes(struct moving *m, const struct service *svc, struct err *why) {
+static int plan_volume_moves(struct moving *m, const struct service *svc, struct err *why) {
     int r = 0;
     for (struct data_mount d = mounts_of(svc); !r && data_mounts_next(&d);)
-        if (d.volume && d.node_local) r = move_volume(m, &d, why);
+        if (d.volume && d.node_local) r = plan_volume_move(m, &d, why);
     return r;
 }
 
 /* --- bind mounts ----------------------------------------------------------------------------- */
 
-static bool writes_below(const struct service *svc, const char *path) {
+static bool writes_overlapping_host_path(const struct service *svc, const char *path) {
     for (struct data_mount d = mounts_of(svc); data_mounts_next(&d);)
         if (!d.volume && !d.mount->read_only &&
             (subpath_of(d.name, path) || subpath_of(path, d.name)))
@@ -160,29 +162,30 @@ static bool writes_below(const struct service *svc, const char *path) {
 }
 
 /* Services that only read a path can each have their own copy. */
-static int take_bind_users(struct moving *m, const Orlop__Mount *mount) {
+static int include_services_sharing_bind(struct moving *m, const Orlop__Mount *mount) {
     int r = 0;
     for (size_t i = 0; !r && i < m->app->spec->app->n_services; i++) {
         const struct service *svc =
             map_get(&m->app->services, m->app->spec->app->services[i]->name);
         const Orlop__Service *def = rule_wanted(svc)->def;
-        if (mount->read_only ? writes_below(svc, mount->source) : binds_reaches(def, mount->source))
+        if (mount->read_only ? writes_overlapping_host_path(svc, mount->source)
+                             : binds_can_access_path(def, mount->source))
             r = include_in_move(m, &(struct tie){.svc = svc});
     }
     return r;
 }
 
-static int move_bind(struct moving *m, const Orlop__Mount *mount, const struct node *from,
-                     struct err *why) {
+static int plan_bind_move(struct moving *m, const Orlop__Mount *mount, const struct node *from,
+                          struct err *why) {
     Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
     if (!from->up)
         return err_say(why, -EHOSTDOWN,
                        "node %s is down, and has host path %.100s; start the node first",
                        from->name, mount->source);
-    int r = binds_check_release(from, why);
-    if (!r) r = binds_check_release(m->to, why);
+    int r = binds_check_version_support(from, why);
+    if (!r) r = binds_check_version_support(m->to, why);
     if (!r && !mount->read_only) r = binds_check_unshared(from, m->app->name, mount->source, why);
-    if (!r) r = take_bind_users(m, mount);
+    if (!r) r = include_services_sharing_bind(m, mount);
     if (r < 0) return r;
     for (size_t i = 0; i < m->swap->n_fills; i++)
         if (str_eq(m->swap->fills[i]->place->path, mount->source)) return 0;
@@ -190,27 +193,27 @@ static int move_bind(struct moving *m, const Orlop__Mount *mount, const struct n
     place.path = mount->source;
     PB_LIST_ADD_WORD(m->arena, m->swap, notes,
                      "bind mounts are copied to the same host paths; the old node keeps its files");
-    return add_fill_pair(m, &place, from) ? 0 : -ENOMEM;
+    return plan_source_and_destination(m, &place, from) ? 0 : -ENOMEM;
 }
 
-static int move_binds(struct moving *m, const struct service *svc, struct err *why) {
+static int plan_bind_moves(struct moving *m, const struct service *svc, struct err *why) {
     bool any = false;
     int r = 0;
     for (struct data_mount d = mounts_of(svc); !r && data_mounts_next(&d);) {
         const struct node *from = !d.volume && d.node_local ? data_mount_node(&d) : NULL;
         if (!from || from == m->to) continue;
-        r = move_bind(m, d.mount, from, why);
+        r = plan_bind_move(m, d.mount, from, why);
         any = true;
     }
-    if (!r && any) binds_plan_home(m->arena, m->swap, svc->name, m->to);
+    if (!r && any) binds_plan_service_node(m->arena, m->swap, svc->name, m->to);
     return r;
 }
 
 /* --- containers ------------------------------------------------------------------------------ */
 
 /* Skips the writable layer of an outdated task, which the update would discard anyway. */
-static int move_files(struct moving *m, const struct task *t, const struct spec_service *def,
-                      struct err *why) {
+static int plan_container_files_move(struct moving *m, const struct task *t,
+                                     const struct spec_service *def, struct err *why) {
     char name[STATE_NAME_MAX];
     Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
     uint64_t root_bytes = def->def->resources ? def->def->resources->root_bytes : 0;
@@ -220,25 +223,26 @@ static int move_files(struct moving *m, const struct task *t, const struct spec_
     place.service = t->service->name;
     place.slot = t->slot;
     place.kind = ORLOP__SNAP_PLACE__KIND__ANONYMOUS;
-    Orlop__SwapFill *f = add_fill_pair(m, &place, t->node);
+    Orlop__SwapFill *f = plan_source_and_destination(m, &place, t->node);
     if (f && m->app->owner.set) f->limit_bytes = root_bytes;
     place.kind = ORLOP__SNAP_PLACE__KIND__ROOT;
-    if (f && str_eq(t->def->hash, def->hash) && (f = add_fill_pair(m, &place, t->node)) != NULL)
+    if (f && str_eq(t->def->hash, def->hash) &&
+        (f = plan_source_and_destination(m, &place, t->node)) != NULL)
         f->limit_bytes = root_bytes;
     return f ? 0 : -ENOMEM;
 }
 
-static int move_containers(struct moving *m, const struct service *svc,
-                           const struct spec_service *def, struct err *why) {
+static int plan_container_moves(struct moving *m, const struct service *svc,
+                                const struct spec_service *def, struct err *why) {
     uint32_t coming = 0;
     int r = 0;
     PB_LIST_ADD(m->arena, m->swap, only, svc->name);
     for (uint32_t slot = 1; !r && slot <= rule_replicas(svc); slot++) {
-        const struct task *t = swaps_placed(svc, slot);
+        const struct task *t = swaps_placed_task(svc, slot);
         if (t && t->node == m->to) continue;
-        r = rule_belongs(m->to, svc, def, coming++, why);
+        r = rule_check_node_constraints(m->to, svc, def, coming++, why);
         if (!r) r = target_fit_reserve(m->arena, &m->taken, m->to, def, why);
-        if (!r && t) r = move_files(m, t, def, why);
+        if (!r && t) r = plan_container_files_move(m, t, def, why);
     }
     return r;
 }
@@ -247,7 +251,7 @@ static int move_containers(struct moving *m, const struct service *svc,
 
 /* A stopped or completed service is not restarted just because another one moves. The exception is
  * one with anonymous volumes, which only move when the container starts. */
-static bool has_ended(const struct service *svc) {
+static bool can_stay_stopped(const struct service *svc) {
     for (uint32_t slot = 1; slot <= rule_replicas(svc); slot++) {
         const struct task *t = rule_container(svc->app->state, svc, slot);
         if (rule_wants(svc, slot) && !(t && rule_over(t))) return false;
@@ -262,9 +266,9 @@ static int check_movable(const struct moving *m, const struct spec_service *def,
         return err_say(why, -EINVAL, "%s is global and cannot move", def->def->name);
     Orlop__Service without_mounts = *def->def;
     without_mounts.n_mounts = 0;
-    if (locality_is_bound(&without_mounts, what))
+    if (locality_needs_host_resource(&without_mounts, what))
         return err_say(why, -EINVAL, "%s cannot move: %s stays on its node", def->def->name, what);
-    if (!m->binds && locality_is_bound(def->def, what))
+    if (!m->binds && locality_needs_host_resource(def->def, what))
         return err_say(why, -EINVAL, "%s cannot move: %s stays on its node, unless you add --binds",
                        def->def->name, what);
     if (shared_ns_any_container(def->def))
@@ -274,15 +278,15 @@ static int check_movable(const struct moving *m, const struct spec_service *def,
     return rule_allows(m->to, def, why);
 }
 
-static int move_service(struct moving *m, const struct service *svc, struct err *why) {
+static int plan_service_move(struct moving *m, const struct service *svc, struct err *why) {
     char note[ERR_TEXT_MAX];
     const struct spec_service *def = rule_wanted(svc);
     const char *asked = m->swap->services[0];
-    bool is_asked = str_eq(svc->name, asked), starts = is_asked || !has_ended(svc);
+    bool is_asked = str_eq(svc->name, asked), starts = is_asked || !can_stay_stopped(svc);
     int r = check_movable(m, def, why);
-    if (!r) r = move_volumes(m, svc, why);
-    if (!r && m->binds) r = move_binds(m, svc, why);
-    if (!r && starts) r = move_containers(m, svc, def, why);
+    if (!r) r = plan_volume_moves(m, svc, why);
+    if (!r && m->binds) r = plan_bind_moves(m, svc, why);
+    if (!r && starts) r = plan_container_moves(m, svc, def, why);
     if (r < 0 && r != -ENOMEM && !is_asked)
         return err_wrap(why, r, "%s would have to move with %s", svc->name, asked);
     if (!r) r = include_in_move(m, map_get(&m->leaned, svc->name));
@@ -315,10 +319,10 @@ static int note_volumes_left(struct moving *m) {
 static int plan_move(struct moving *m, const struct service *svc, struct err *why) {
     m->swap->kind = ORLOP__SWAP__KIND__MOVE;
     m->swap->app = m->app->name;
-    int r = index_ties(m);
+    int r = index_app_colocation(m);
     if (!r) r = include_in_move(m, &(struct tie){.svc = svc});
     for (size_t i = 0; !r && i < m->swap->n_services; i++)
-        r = move_service(m, map_get(&m->app->services, m->swap->services[i]), why);
+        r = plan_service_move(m, map_get(&m->app->services, m->swap->services[i]), why);
     if (!r && !m->swap->n_fills)
         return err_say(why, -EALREADY, "%s is on %s already, or has nothing to move", svc->name,
                        m->to->name);
@@ -339,8 +343,8 @@ int move_plan(struct arena *a, const struct state *s, const Orlop__ServiceMoveRe
     if (!svc || svc->oneoff || !rule_wanted(svc))
         return err_say(why, -ENOENT, "app %s has no service %.100s", tenant_bare(q->app),
                        q->service);
-    int r = swaps_check_none(s, q->app, why);
-    if (!r) r = target_fit_node(s, q->node, &m.to, why);
+    int r = swaps_check_none_in_progress(s, q->app, why);
+    if (!r) r = target_fit_find_live_node(s, q->node, &m.to, why);
     if (r < 0) return r;
     m.swap = ret->swap = pb_list_new(a, &orlop__swap__descriptor);
     r = m.swap ? plan_move(&m, svc, why) : -ENOMEM;
@@ -352,9 +356,9 @@ int move_plan(struct arena *a, const struct state *s, const Orlop__ServiceMoveRe
     return r == -ENOMEM || a->exhausted ? err_set(why, -ENOMEM, "move") : r;
 }
 
-const char *move_hint(const struct task *t, char buf[static MOVE_HINT_MAX]) {
+const char *move_format_command_hint(const struct task *t, char buf[static MOVE_HINT_MAX]) {
     char what[LOCALITY_TEXT_MAX];
-    if (t->service->oneoff || locality_is_bound(t->def->def, what)) return "";
+    if (t->service->oneoff || locality_needs_host_resource(t->def->def, what)) return "";
     const struct app *a = t->service->app;
     /* Without --tenant, the command would act on the administrator's app of that name. */
     snprintf(buf, MOVE_HINT_MAX, "; `orlop %s%s%smove -p %.64s %.64s NODE` moves it with its data",

@@ -14,6 +14,6 @@ enum { MOVE_HINT_MAX = 256 };
 must_use int move_plan(struct arena *a, const struct state *s, const Orlop__ServiceMoveRequest *q,
                        Orlop__SwapBeginRequest *ret, struct err *why);
 /* A message suffix that suggests `orlop move` for T; "" if a move would not help. */
-const char *move_hint(const struct task *t, char buf[static MOVE_HINT_MAX]);
+const char *move_format_command_hint(const struct task *t, char buf[static MOVE_HINT_MAX]);
 
 #endif

@@ -11,7 +11,7 @@
 #include "scheduler/state/rules.h"
 #include "snaps.h"
 
-bool removed_awaits_more(const struct app *a) {
+bool removed_more_tasks_are_ending(const struct app *a) {
     void *value;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;
@@ -22,7 +22,7 @@ bool removed_awaits_more(const struct app *a) {
             const struct task *t = list_entry(it, struct task, service_link);
             /* The node's last scan may yet find data in volumes that seem unchanged. */
             if (t->holds && t->node->up && (t->slot > replicas || t->forget) &&
-                (t->status.anonymous || unsaved_parts(t, true)))
+                (t->status.anonymous || unsaved_data_kinds_of_task(t, true)))
                 return true;
         }
     }
@@ -32,25 +32,26 @@ bool removed_awaits_more(const struct app *a) {
 /* --- selection --- */
 
 /* Data is restored with the definition that has last used it. */
-static bool defines_task(const struct spec *p, const struct task *t) {
+static bool revision_matches_task(const struct spec *p, const struct task *t) {
     const struct spec_service *def = spec_find(p, t->service->name);
     return def && str_eq(def->hash, t->def->hash);
 }
 
 /* Prefers the newest, which most likely also defines the other unsaved tasks. */
-static struct spec *revision_defining(const struct task *t) {
+static struct spec *find_revision_matching_task(const struct task *t) {
     const struct app *a = t->service->app;
     for (size_t i = 0; i < a->n_history; i++)
-        if (defines_task(a->history[i], t)) return a->history[i];
+        if (revision_matches_task(a->history[i], t)) return a->history[i];
     return t->spec;
 }
 
-static int add_task_place(struct choice *c, const struct task *t, Orlop__SnapPlace__Kind kind) {
+static int add_task_data_to_capture(struct choice *c, const struct task *t,
+                                    Orlop__SnapPlace__Kind kind) {
     Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
     place.kind = kind;
     place.service = t->service->name;
     place.slot = t->slot;
-    int r = selection_add_place(c, t->node, place, t->id);
+    int r = selection_add_capture_target(c, t->node, place, t->id);
     if (r < 0) return r;
     Orlop__CaptureRequest *q = map_get(&c->nodes, t->node->name);
     q->at_rest = q->places[q->n_places - 1]->task_only = true;
@@ -58,7 +59,7 @@ static int add_task_place(struct choice *c, const struct task *t, Orlop__SnapPla
 }
 
 /* A restore must start the replica that gets the data. */
-static void include_replica(Orlop__App *manifest, const struct task *t) {
+static void raise_replicas_to_task_slot(Orlop__App *manifest, const struct task *t) {
     for (size_t i = 0; !spec_is_global(t->def) && i < manifest->n_services; i++) {
         Orlop__Service *def = manifest->services[i];
         if (!str_eq(def->name, t->service->name)) continue;
@@ -71,10 +72,10 @@ static void include_replica(Orlop__App *manifest, const struct task *t) {
 /* Leaves T for the next snapshot if it does not fit into this one. */
 static int add_task(struct choice *c, const struct task *t, Orlop__EntrySnapAdd *e) {
     char replica[STATE_NAME_MAX + 16];
-    const unsigned parts = unsaved_parts(t, false);
+    const unsigned parts = unsaved_data_kinds_of_task(t, false);
     snprintf(replica, sizeof replica, "%u %s", t->slot, t->service->name);
     if (!removed_can_save(t) || map_get(&c->tasks, t->id) || c->n_places + 2 > SNAPS_PARTS_MAX ||
-        (parts && (!defines_task(c->spec, t) || map_get(&c->visited, replica))))
+        (parts && (!revision_matches_task(c->spec, t) || map_get(&c->visited, replica))))
         return 0;
     Orlop__SavedTask *saved = pb_list_new(&c->arena, &orlop__saved_task__descriptor);
     if (!saved || map_set(&c->tasks, t->id, c) < 0) return -ENOMEM;
@@ -83,24 +84,26 @@ static int add_task(struct choice *c, const struct task *t, Orlop__EntrySnapAdd 
     saved->disk = (parts & UNSAVED_DISK) != 0;
     PB_LIST_ADD(&c->arena, e, saved_tasks, saved);
     if (!parts) return 0;
-    include_replica(e->manifest, t);
+    raise_replicas_to_task_slot(e->manifest, t);
     PB_LIST_ADD_WORD(&c->arena, &c->snap, services, t->service->name);
     int r = map_set(&c->visited, replica, c);
-    if (!r && saved->anonymous) r = add_task_place(c, t, ORLOP__SNAP_PLACE__KIND__ANONYMOUS);
-    if (!r && saved->disk) r = add_task_place(c, t, ORLOP__SNAP_PLACE__KIND__ROOT);
+    if (!r && saved->anonymous)
+        r = add_task_data_to_capture(c, t, ORLOP__SNAP_PLACE__KIND__ANONYMOUS);
+    if (!r && saved->disk) r = add_task_data_to_capture(c, t, ORLOP__SNAP_PLACE__KIND__ROOT);
     return r;
 }
 
-int removed_select(const struct task *first, struct choice *c, Orlop__EntrySnapAdd *ret) {
+int removed_select_snapshot_data(const struct task *first, struct choice *c,
+                                 Orlop__EntrySnapAdd *ret) {
     const struct app *a = first->service->app;
     void *t;
     *c = (struct choice){.snap = ORLOP__SNAP__INIT, .unfrozen = true};
     arena_init(&c->arena, PB_LIST_BUDGET_BYTES);
     orlop__entry_snap_add__init(ret);
-    if (!(c->spec = accepted_release(a))) return -ENOMEM;
-    if (!defines_task(c->spec, first)) {
+    if (!(c->spec = accepted_pin_combined_spec(a))) return -ENOMEM;
+    if (!revision_matches_task(c->spec, first)) {
         spec_unpin(c->spec);
-        c->spec = spec_pin(revision_defining(first));
+        c->spec = spec_pin(find_revision_matching_task(first));
     }
     ret->snap = &c->snap;
     ret->manifest = arena_copy(&c->arena, &c->spec->app->base);
@@ -108,7 +111,8 @@ int removed_select(const struct task *first, struct choice *c, Orlop__EntrySnapA
     c->snap.revision = c->spec->revision;
     c->snap.replaced = c->snap.of_removal = true;
     if (a->files && !a->owner.set) c->snap.compose_files = arena_strdup(&c->arena, a->files);
-    selection_note(c, "named volumes, bind mounts and other containers, which a restore keeps");
+    selection_note_omission(
+        c, "named volumes, bind mounts and other containers, which a restore keeps");
     int r = c->arena.exhausted ? -ENOMEM : add_task(c, first, ret);
     for (size_t i = 0; !r && map_next(&a->state->unsaved_tasks, &i, NULL, &t);)
         if (((const struct task *) t)->service->app == a) r = add_task(c, t, ret);
@@ -117,11 +121,11 @@ int removed_select(const struct task *first, struct choice *c, Orlop__EntrySnapA
 
 /* --- expiry --- */
 
-static bool is_of_same_owner(const Orlop__Snap *m, const char *app) {
+static bool is_automatic_of_same_tenant(const Orlop__Snap *m, const char *app) {
     return snap_is_automatic(m) && tenant_same(m->app, app);
 }
 
-/* Since when the first of E's tasks has waited. */
+/* The earliest time at which one of E's tasks ended. */
 static int64_t waiting_since_ms(const struct state *s, const Orlop__EntrySnapAdd *e) {
     int64_t since_ms = INT64_MAX;
     for (size_t i = 0; i < e->n_saved_tasks; i++) {
@@ -131,15 +135,15 @@ static int64_t waiting_since_ms(const struct state *s, const Orlop__EntrySnapAdd
     return since_ms;
 }
 
-void removed_expire(const struct state *s, struct arena *a, Orlop__EntrySnapAdd *e,
-                    size_t at_least) {
+void removed_choose_expired_snapshots(const struct state *s, struct arena *a,
+                                      Orlop__EntrySnapAdd *e, size_t at_least) {
     const char *app = e->snap->app;
     const int64_t since_ms = waiting_since_ms(s, e);
     const Orlop__Snap *m;
     size_t of_app = 1, of_owner = 1;
     for (size_t i = 0; (m = snaps_next(s, &i));) {
-        of_owner += is_of_same_owner(m, app);
-        of_app += is_of_same_owner(m, app) && str_eq(m->app, app);
+        of_owner += is_automatic_of_same_tenant(m, app);
+        of_app += is_automatic_of_same_tenant(m, app) && str_eq(m->app, app);
     }
     e->n_expired_ids = 0;
     e->expired_ids = arena_alloc(a, of_owner * sizeof *e->expired_ids);
@@ -147,7 +151,8 @@ void removed_expire(const struct state *s, struct arena *a, Orlop__EntrySnapAdd 
     for (size_t i = 0; e->expired_ids && (m = snaps_next(s, &i));) { /* the oldest first */
         const bool is_of_app = str_eq(m->app, app);
         /* One removal may need several snapshots, which must not displace each other. */
-        if (!is_of_same_owner(m, app) || (is_of_app && m->moment_unix_ms >= since_ms)) continue;
+        if (!is_automatic_of_same_tenant(m, app) || (is_of_app && m->moment_unix_ms >= since_ms))
+            continue;
         if (is_of_app && of_app > REMOVED_PER_APP)
             of_app--;
         else if (e->n_expired_ids < at_least || of_owner > REMOVED_PER_OWNER)

@@ -14,13 +14,14 @@ static inline bool removed_can_save(const struct task *t) {
     return t->unsaved && (!t->node || t->node->up);
 }
 /* Whether A is still removing or replacing containers whose data belongs into the same snapshot. */
-bool removed_awaits_more(const struct app *a);
+bool removed_more_tasks_are_ending(const struct app *a);
 
 /* Selects FIRST, and the other tasks of its app that fit into one snapshot with it. Prepares the entry, without the
  * snapshot's name and time. Neither borrows from the state. Call selection_fini even after -ENOMEM. */
-must_use int removed_select(const struct task *first, struct choice *c, Orlop__EntrySnapAdd *ret);
+must_use int removed_select_snapshot_data(const struct task *first, struct choice *c,
+                                          Orlop__EntrySnapAdd *ret);
 /* Sets the `expired_ids` of E. AT_LEAST: how many of the owner's older ones must make room. */
-void removed_expire(const struct state *s, struct arena *a, Orlop__EntrySnapAdd *e,
-                    size_t at_least);
+void removed_choose_expired_snapshots(const struct state *s, struct arena *a,
+                                      Orlop__EntrySnapAdd *e, size_t at_least);
 
 #endif

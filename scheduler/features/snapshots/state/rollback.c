@@ -38,8 +38,8 @@ void rollback__note(struct rollback *b, const char *fmt, ...) {
     PB_LIST_ADD_WORD(b->arena, b->swap, notes, text);
 }
 
-Orlop__SwapFill *rollback__add_fill(struct rollback *b, const Orlop__SnapPlace *place,
-                                    const struct node *n, const Orlop__SnapPart *p) {
+Orlop__SwapFill *rollback__add_part_restore(struct rollback *b, const Orlop__SnapPlace *place,
+                                            const struct node *n, const Orlop__SnapPart *p) {
     Orlop__SwapFill *f = pb_list_new(b->arena, &orlop__swap_fill__descriptor);
     if (!f || !(f->place = arena_copy(b->arena, &place->base))) return NULL;
     f->node = n->name;
@@ -53,60 +53,64 @@ Orlop__SwapFill *rollback__add_fill(struct rollback *b, const Orlop__SnapPlace *
     return f;
 }
 
-int rollback__refuse_away(const struct rollback *b, const Orlop__SnapPart *p, struct err *why) {
+int rollback__fail_part_unavailable(const struct rollback *b, const Orlop__SnapPart *p,
+                                    struct err *why) {
     char name[TENANT_FULL_MAX];
     bool is_lost = true;
     for (size_t i = 0; i < p->n_nodes; i++) is_lost &= snaps_is_former_disk(p->nodes[i]);
-    if (b->s->rules >= RULES_ONLY_COPY && b->snap->n_copies && !snap_holder(b->s, p, NULL))
+    if (b->s->rules >= RULES_ONLY_COPY && b->snap->n_copies &&
+        !snap_live_node_with_part(b->s, p, NULL))
         return err_say(
             why, -EHOSTDOWN,
             "no running node has %.60s of this snapshot; download its copy from %.40s, and run "
             "`orlop restore --from FILE`",
-            snap_place_name(b->snap->app, p->place, name), b->snap->copies[0]);
+            snap_describe_place(b->snap->app, p->place, name), b->snap->copies[0]);
     if (is_lost)
         return err_say(
             why, -EHOSTDOWN,
             "the snapshot has lost %.120s: node %s was removed, or its disk was replaced",
-            snap_place_name(b->snap->app, p->place, name), p->node);
-    snap_place_name(b->snap->app, p->place, name);
-    if (snap_holder(b->s, p, NULL)) /* a global service's part can only return to its own node */
+            snap_describe_place(b->snap->app, p->place, name), p->node);
+    snap_describe_place(b->snap->app, p->place, name);
+    if (snap_live_node_with_part(
+            b->s, p, NULL)) /* a global service's part can only return to its own node */
         return err_say(why, -EHOSTDOWN, "cannot restore %.120s while node %s is not up", name,
                        p->node);
-    return snap_refuse_unreachable(b->s, name, p->nodes, p->n_nodes, why);
+    return snap_fail_part_unavailable(b->s, name, p->nodes, p->n_nodes, why);
 }
 
 /* --- volumes --------------------------------------------------------------------------------- */
 
-static bool is_on_each_node(const struct rollback *b, const Orlop__SnapPart *p) {
+static bool volume_has_per_node_copies(const struct rollback *b, const Orlop__SnapPart *p) {
     for (size_t i = 0; i < b->snap->n_parts; i++)
         if (b->snap->parts[i] != p && str_eq(b->snap->parts[i]->place->volume, p->place->volume))
             return true;
     return false;
 }
 
-int rollback__fill_volume(struct rollback *b, const Orlop__SnapPart *p, struct err *why) {
+int rollback__plan_volume_restore(struct rollback *b, const Orlop__SnapPart *p, struct err *why) {
     const char *name = p->place->volume,
-               *at = is_on_each_node(b, p) ? p->node : locality_node(b->s, name);
+               *at = volume_has_per_node_copies(b, p) ? p->node : locality_node(b->s, name);
     const struct node *home = at ? state_node(b->s, at) : NULL,
-                      *holder = snap_holder(b->s, p, state_node(b->s, p->node));
+                      *holder = snap_live_node_with_part(b->s, p, state_node(b->s, p->node));
     const struct app *other = volname_user(b->s, name, b->app);
     if (other)
         return err_say(why, -EBUSY, "app %s now uses volume %s", tenant_bare(other->name),
                        tenant_bare(name));
-    if (!holder || (is_on_each_node(b, p) && !(home && home->up)))
-        return rollback__refuse_away(b, p, why);
-    Orlop__SwapFill *f = rollback__add_fill(b, p->place, home && home->up ? home : holder, p);
+    if (!holder || (volume_has_per_node_copies(b, p) && !(home && home->up)))
+        return rollback__fail_part_unavailable(b, p, why);
+    Orlop__SwapFill *f =
+        rollback__add_part_restore(b, p->place, home && home->up ? home : holder, p);
     if (!f) return -ENOMEM;
     f->was_here = home && home->up;
-    f->was_lost = !is_on_each_node(b, p) && locality_is_lost(b->s, name);
+    f->was_lost = !volume_has_per_node_copies(b, p) && locality_is_lost(b->s, name);
     if (home && (!home->up || f->was_lost)) f->awaited = home->name;
     for (size_t i = 0; i < b->spec->app->n_volumes; i++)
-        if (volname_is(b->spec, b->spec->app->volumes[i], name))
+        if (volname_expands_to(b->spec, b->spec->app->volumes[i], name))
             f->limit_bytes = b->spec->app->volumes[i]->size_bytes;
     /* Lowering `size` deletes no data, so the limit must cover the previous size. External volumes
      * and those older than the quota have no size. */
     uint64_t had = locality_size_on(b->s, name, f->node),
-             usual = quota_disk_default(b->s, b->spec->app->tenant);
+             usual = quota_disk_default_size(b->s, b->spec->app->tenant);
     if ((f->limit_bytes || usual) && had > f->limit_bytes) f->limit_bytes = had;
     if (!f->limit_bytes) f->limit_bytes = usual;
     return map_set(&b->volumes, name, f);
@@ -114,13 +118,14 @@ int rollback__fill_volume(struct rollback *b, const Orlop__SnapPart *p, struct e
 
 /* --- containers ------------------------------------------------------------------------------ */
 
-static bool is_of_container(const Orlop__SnapPlace *a, const Orlop__SnapPlace *b) {
+static bool is_same_replica(const Orlop__SnapPlace *a, const Orlop__SnapPlace *b) {
     return a->slot == b->slot && str_eq(a->service, b->service);
 }
 
-static const struct task *present_container(const struct rollback *b, const Orlop__SnapPlace *p) {
+static const struct task *current_replica_task(const struct rollback *b,
+                                               const Orlop__SnapPlace *p) {
     const struct service *svc = b->app ? map_get(&b->app->services, p->service) : NULL;
-    return svc ? swaps_placed(svc, p->slot) : NULL;
+    return svc ? swaps_placed_task(svc, p->slot) : NULL;
 }
 
 static bool node_accepts(const struct node *n, const struct spec_service *def) {
@@ -131,7 +136,7 @@ static bool node_accepts(const struct node *n, const struct spec_service *def) {
 static bool may_relocate(const struct spec_service *def) {
     char what[LOCALITY_TEXT_MAX];
     const char *joined[SHARED_NS_MAX];
-    return !locality_is_bound(def->def, what) && !def->sharers &&
+    return !locality_needs_host_resource(def->def, what) && !def->sharers &&
            !shared_ns_services(def->def, joined);
 }
 
@@ -148,23 +153,24 @@ static const struct node *next_accepting_node(struct rollback *b, const struct s
 /* Returns NULL if the container cannot be restored on any node. */
 static const struct node *node_for_container(struct rollback *b, const Orlop__SnapPart *p,
                                              const struct spec_service *def) {
-    const struct task *now = present_container(b, p->place);
-    const struct node *holder = snap_holder(b->s, p, now ? now->node : NULL);
-    const Orlop__SwapFill *volume = swaps_mounts(b->spec, def->def, p->place->slot, &b->volumes);
+    const struct task *now = current_replica_task(b, p->place);
+    const struct node *holder = snap_live_node_with_part(b->s, p, now ? now->node : NULL);
+    const Orlop__SwapFill *volume =
+        swaps_lookup_mounted_volume(b->spec, def->def, p->place->slot, &b->volumes);
     if (!holder) return NULL;
     if (spec_is_global(def)) {
         const struct node *own = state_node_numbered(b->s, p->place->slot);
         return own && own->up ? own : NULL;
     }
     for (size_t i = 0; i < b->swap->n_fills; i++)
-        if (is_of_container(b->swap->fills[i]->place, p->place))
+        if (is_same_replica(b->swap->fills[i]->place, p->place))
             return state_node(b->s, b->swap->fills[i]->node);
     if (volume) return state_node(b->s, volume->node);
     const struct node *with_binds = map_get(&b->bind_nodes, def->def->name);
     if (with_binds) return with_binds;
     /* A move may have taken its bind mounts away from the node with the snapshot. */
     char what[LOCALITY_TEXT_MAX];
-    if (now && now->node->up && locality_is_bound(def->def, what)) return now->node;
+    if (now && now->node->up && locality_needs_host_resource(def->def, what)) return now->node;
     if (node_accepts(holder, def)) return holder;
     if (now && node_accepts(now->node, def)) return now->node;
     const struct node *other = may_relocate(def) ? next_accepting_node(b, def) : NULL;
@@ -174,19 +180,19 @@ static const struct node *node_for_container(struct rollback *b, const Orlop__Sn
 
 /* An unavailable writable layer is only a warning, since any rescheduled container loses it too.
  * Unavailable anonymous volumes are an error. */
-static int fill_container(struct rollback *b, const Orlop__SnapPart *p, struct err *why) {
+static int plan_container_restore(struct rollback *b, const Orlop__SnapPart *p, struct err *why) {
     const struct spec_service *def = spec_find(b->spec, p->place->service);
     char name[TENANT_FULL_MAX];
     bool is_root = p->place->kind == ORLOP__SNAP_PLACE__KIND__ROOT;
     if (!def) return err_say(why, -EINVAL, "the snapshot is damaged");
     const struct node *n = node_for_container(b, p, def);
-    if (!n && !is_root) return rollback__refuse_away(b, p, why);
+    if (!n && !is_root) return rollback__fail_part_unavailable(b, p, why);
     if (!n) {
         rollback__note(b, "%s cannot be restored: no available node has them",
-                       snap_place_name(b->snap->app, p->place, name));
+                       snap_describe_place(b->snap->app, p->place, name));
         return 0;
     }
-    Orlop__SwapFill *f = rollback__add_fill(b, p->place, n, p);
+    Orlop__SwapFill *f = rollback__add_part_restore(b, p->place, n, p);
     if (!f) return -ENOMEM;
     if (f->place->machine != microvm_wanted(def->def))
         return err_say(why, -EINVAL, "the isolation mode of %s has changed since the snapshot",
@@ -206,19 +212,19 @@ static bool source_node_replaced(const Orlop__SnapPart *p) {
 
 /* A memory image is only valid with the container's saved files. Except for a micro-VM, it is
  * loaded as root without validation, so it is only restored on the node that captured it. */
-static int fill_memory(struct rollback *b, const Orlop__SnapPart *p) {
+static int plan_memory_restore(struct rollback *b, const Orlop__SnapPart *p) {
     char name[TENANT_FULL_MAX];
     const struct node *n = NULL;
     for (size_t i = 0; i < b->swap->n_fills; i++) {
         const Orlop__SwapFill *f = b->swap->fills[i];
-        if (f->place->kind == ORLOP__SNAP_PLACE__KIND__ROOT && is_of_container(f->place, p->place))
+        if (f->place->kind == ORLOP__SNAP_PLACE__KIND__ROOT && is_same_replica(f->place, p->place))
             n = state_node(b->s, f->node);
     }
-    bool is_there = n && snap_holder(b->s, p, NULL);
+    bool is_there = n && snap_live_node_with_part(b->s, p, NULL);
     bool gone = source_node_replaced(p);
     if (is_there && (p->place->machine || (str_eq(n->name, p->node) && !gone)))
-        return rollback__add_fill(b, p->place, n, p) ? 0 : -ENOMEM;
-    rollback__note(b, "%s is not restored: %s%s", snap_place_name(b->snap->app, p->place, name),
+        return rollback__add_part_restore(b, p->place, n, p) ? 0 : -ENOMEM;
+    rollback__note(b, "%s is not restored: %s%s", snap_describe_place(b->snap->app, p->place, name),
                    !is_there ? "no available node has it, or its files"
                    : gone    ? "it needs the former disk of node "
                              : "it is valid only on node ",
@@ -227,7 +233,7 @@ static int fill_memory(struct rollback *b, const Orlop__SnapPart *p) {
 }
 
 /* The snapshot may be from a cluster backup, which has the definition of SERVICE but not its data. */
-static bool may_be_excluded(const struct rollback *b, const char *service) {
+static bool backup_may_omit_service(const struct rollback *b, const char *service) {
     const struct spec_service *def = b->snap->imported ? spec_find(b->spec, service) : NULL;
     return def && def->def->snapshot && def->def->snapshot->no_backup;
 }
@@ -235,9 +241,9 @@ static bool may_be_excluded(const struct rollback *b, const char *service) {
 static int check_selected_are_saved(const struct rollback *b, struct err *why) {
     for (size_t i = 0; i < b->options->n_services; i++) {
         const struct spec_service *def = spec_find(b->spec, b->options->services[i]);
-        bool saved = !may_be_excluded(b, def->def->name);
+        bool saved = !backup_may_omit_service(b, def->def->name);
         for (size_t k = 0; !saved && k < b->snap->n_parts; k++)
-            saved = subset_has_place(b->spec, def, b->snap->parts[k]->place);
+            saved = subset_service_uses_place(b->spec, def, b->snap->parts[k]->place);
         if (!saved)
             return err_say(why, -ENOENT, "no data of %s was saved: it has `backup: false`",
                            def->def->name);
@@ -245,7 +251,8 @@ static int check_selected_are_saved(const struct rollback *b, struct err *why) {
     return 0;
 }
 
-static int put_aside(struct rollback *b, const struct task *t, Orlop__SnapPlace__Kind kind) {
+static int plan_keep_files_for_undo(struct rollback *b, const struct task *t,
+                                    Orlop__SnapPlace__Kind kind) {
     Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
     Orlop__SwapFill *f = NULL;
     place.kind = kind;
@@ -253,15 +260,16 @@ static int put_aside(struct rollback *b, const struct task *t, Orlop__SnapPlace_
     place.slot = t->slot;
     for (size_t i = 0; i < b->swap->n_fills; i++) {
         Orlop__SwapFill *other = b->swap->fills[i];
-        if (other->place->kind == kind && is_of_container(other->place, &place) &&
+        if (other->place->kind == kind && is_same_replica(other->place, &place) &&
             str_eq(other->node, t->node->name))
             f = other;
     }
     if (!f && pb_list_has(b->snap->unreachable, b->snap->n_unreachable, place.service)) return 0;
     if (!f && kind == ORLOP__SNAP_PLACE__KIND__ANONYMOUS &&
-        (!swaps_has_anonymous(t) || b->snap->of_removal || may_be_excluded(b, place.service)))
+        (!swaps_has_anonymous(t) || b->snap->of_removal ||
+         backup_may_omit_service(b, place.service)))
         return 0;
-    if (!f && !(f = rollback__add_fill(b, &place, t->node, NULL))) return -ENOMEM;
+    if (!f && !(f = rollback__add_part_restore(b, &place, t->node, NULL))) return -ENOMEM;
     f->was_here = true;
     if (kind == ORLOP__SNAP_PLACE__KIND__ROOT && t->newer &&
         !(f->root = arena_strdup(b->arena, task_root(t))))
@@ -270,7 +278,7 @@ static int put_aside(struct rollback *b, const struct task *t, Orlop__SnapPlace_
 }
 
 /* An older agent ignores SwapFill.root and keeps the newest writable layer, even that of a stopped canary. */
-static int check_agent_keeps_root(const struct task *t, struct err *why) {
+static int check_agent_can_keep_old_layer(const struct task *t, struct err *why) {
     if (t->node->inventory->rules >= RULES_ACCEPTED) return 0;
     for (const struct task *newer = t->newer; newer; newer = newer->newer)
         if (newer->node == t->node && !rule_forgotten(newer) &&
@@ -284,15 +292,19 @@ static int check_agent_keeps_root(const struct task *t, struct err *why) {
 
 /* An undo returns to the accepted release, so it needs the files of that release's replica. The replica restarts on
  * one node, and its anonymous volumes decide which. */
-static int put_replica_aside(struct rollback *b, const struct task *newest, struct err *why) {
+static int plan_keep_replica_for_undo(struct rollback *b, const struct task *newest,
+                                      struct err *why) {
     const struct service *svc = newest->service;
     const struct spec_service *def = spec_find(accepted_spec_of(svc), svc->name);
-    struct saved_replica replica = selection_replica(newest, def ? def : newest->def);
+    struct saved_replica replica =
+        selection_tasks_with_replica_data(newest, def ? def : newest->def);
     if (!replica.root || replica.root->node != replica.anonymous->node)
         replica.root = replica.anonymous;
-    int r = check_agent_keeps_root(replica.root, why);
-    if (!r) r = put_aside(b, replica.root, ORLOP__SNAP_PLACE__KIND__ROOT);
-    return r < 0 ? r : put_aside(b, replica.anonymous, ORLOP__SNAP_PLACE__KIND__ANONYMOUS);
+    int r = check_agent_can_keep_old_layer(replica.root, why);
+    if (!r) r = plan_keep_files_for_undo(b, replica.root, ORLOP__SNAP_PLACE__KIND__ROOT);
+    return r < 0
+               ? r
+               : plan_keep_files_for_undo(b, replica.anonymous, ORLOP__SNAP_PLACE__KIND__ANONYMOUS);
 }
 
 /* --- services -------------------------------------------------------------------------------- */
@@ -301,21 +313,21 @@ static bool restores_only_files(const struct rollback *b) {
     return !str_empty(b->options->path) || b->snap->data_only;
 }
 
-/* SERVICE gets the snapshot's revision and container files. */
-static bool is_of_snapshot(const struct rollback *b, const char *service) {
+/* Whether SERVICE gets the snapshot's revision and container files. */
+static bool service_is_fully_restored(const struct rollback *b, const char *service) {
     return !restores_only_files(b) && snap_covers(b->snap, service);
 }
 
-static bool shares_files(const struct rollback *b, const struct service *svc) {
+static bool uses_restored_data(const struct rollback *b, const struct service *svc) {
     const struct spec_service *def = rule_wanted(svc);
     char name[TEMPLATE_VOLUME_MAX];
     for (size_t i = 0; def && i < b->host_paths.n; i++)
-        if (binds_reaches(def->def, b->host_paths.v[i])) return true;
+        if (binds_can_access_path(def->def, b->host_paths.v[i])) return true;
     for (size_t i = 0; def && i < def->def->n_mounts; i++) {
         const Orlop__Mount *m = def->def->mounts[i];
         const Orlop__Volume *v = volname_mounted(state_spec_of(svc), m);
-        uint32_t last = v ? volname_slots(v, rule_replicas(svc)) : 0;
-        if (*m->of_service && is_of_snapshot(b, m->of_service)) return true;
+        uint32_t last = v ? volname_count_expansions(v, rule_replicas(svc)) : 0;
+        if (*m->of_service && service_is_fully_restored(b, m->of_service)) return true;
         for (uint32_t slot = 1; slot <= last; slot++)
             if (map_get(&b->volumes, volname_of(v, def->def, slot, name))) return true;
     }
@@ -329,7 +341,7 @@ static bool has_accepting_node(const struct state *s, const struct spec_service 
     return false;
 }
 
-/* Only a replica with data returns to a node that is cordoned or drained (rule_belongs). */
+/* Only a replica with data returns to a node that is cordoned or drained (rule_check_node_constraints). */
 static int check_can_restart(const struct rollback *b, const struct service *svc, struct err *why) {
     char what[LOCALITY_TEXT_MAX];
     list_each (it, &svc->tasks) {
@@ -337,7 +349,7 @@ static int check_can_restart(const struct rollback *b, const struct service *svc
         if (!rule_lives(t) || !t->node || !t->node->up ||
             t->node->mode == ORLOP__NODE_MODE__NODE_ACTIVE || spec_is_global(t->def))
             continue;
-        if (data_home(b->s, svc, t->spec, t->def, t->slot, what)
+        if (data_required_node(b->s, svc, t->spec, t->def, t->slot, what)
                 ? b->s->rules >= RULES_RESTORE_CORDONED
                 : has_accepting_node(b->s, t->def))
             continue;
@@ -357,19 +369,20 @@ static bool restores_replica(const Orlop__Snap *m, const struct task *t) {
     return !m->of_removal && (!m->slot || m->slot == t->slot);
 }
 
-static int hold_service(struct rollback *b, const struct service *svc, struct err *why) {
+static int plan_service_stop(struct rollback *b, const struct service *svc, struct err *why) {
     int r = 0;
     if (svc->oneoff) return 0;
-    if (is_of_snapshot(b, svc->name) || shares_files(b, svc)) {
+    if (service_is_fully_restored(b, svc->name) || uses_restored_data(b, svc)) {
         PB_LIST_ADD_WORD(b->arena, b->swap, services, svc->name);
         r = check_can_restart(b, svc, why);
     }
-    for (uint32_t slot = 1; !r && is_of_snapshot(b, svc->name) && slot <= rule_replicas(svc);
-         slot++) {
-        const struct task *t = swaps_placed(svc, slot);
+    for (uint32_t slot = 1;
+         !r && service_is_fully_restored(b, svc->name) && slot <= rule_replicas(svc); slot++) {
+        const struct task *t = swaps_placed_task(svc, slot);
         if (!t || !t->node->up || !restores_replica(b->snap, t)) continue;
-        r = put_replica_aside(b, t, why);
-        if (!r && b->swap->n_fills > SNAPS_FILLS_MAX) /* fail early: put_aside is quadratic */
+        r = plan_keep_replica_for_undo(b, t, why);
+        if (!r && b->swap->n_fills >
+                      SNAPS_FILLS_MAX) /* fail early: plan_keep_files_for_undo is quadratic */
             r = err_say(why, -E2BIG,
                         "a rollback replaces at most %d parts: scale the app down first",
                         SNAPS_FILLS_MAX);
@@ -389,24 +402,24 @@ static int admit_revision(const struct rollback *b, struct err *why) {
     return apply_admits_restore(b->s, &r, why);
 }
 
-static int plan_fills(struct rollback *b, struct err *why) {
+static int plan_all_part_restores(struct rollback *b, struct err *why) {
     const Orlop__Snap *m = b->snap;
     void *svc;
     int r = 0;
     for (size_t i = 0; !r && i < m->n_parts; i++)
         if (m->parts[i]->place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME)
-            r = rollback__fill_volume(b, m->parts[i], why);
-    if (!r) r = rollback__fill_binds(b, why);
-    if (!r) r = data_only_fill_project_files(b);
+            r = rollback__plan_volume_restore(b, m->parts[i], why);
+    if (!r) r = rollback__plan_bind_restores(b, why);
+    if (!r) r = data_only_plan_project_files(b);
     for (size_t i = 0; !r && i < m->n_parts; i++)
         if (*m->parts[i]->place->service && !snap_is_memory(m->parts[i]->place))
-            r = fill_container(b, m->parts[i], why);
+            r = plan_container_restore(b, m->parts[i], why);
     for (size_t i = 0; !r && i < m->n_parts; i++)
-        if (snap_is_memory(m->parts[i]->place)) r = fill_memory(b, m->parts[i]);
+        if (snap_is_memory(m->parts[i]->place)) r = plan_memory_restore(b, m->parts[i]);
     for (size_t i = 0; !r && b->app && map_next(&b->app->services, &i, NULL, &svc);)
-        r = hold_service(b, svc, why);
+        r = plan_service_stop(b, svc, why);
     for (size_t i = 0; i < b->spec->app->n_services; i++)
-        if (is_of_snapshot(b, b->spec->app->services[i]->name))
+        if (service_is_fully_restored(b, b->spec->app->services[i]->name))
             PB_LIST_ADD_WORD(b->arena, b->swap, services, b->spec->app->services[i]->name);
     return r;
 }
@@ -416,7 +429,8 @@ static void note_newer_services(struct rollback *b) {
     for (size_t i = 0; b->app && b->snap->n_services && i < b->app->spec->app->n_services; i++) {
         const struct spec_service *now = &b->app->spec->services[i],
                                   *then = spec_find(b->spec, now->def->name);
-        if ((then && str_eq(then->hash, now->hash)) || is_of_snapshot(b, now->def->name)) continue;
+        if ((then && str_eq(then->hash, now->hash)) || service_is_fully_restored(b, now->def->name))
+            continue;
         rollback__note(b,
                        "%s has changed since the snapshot and is not rolled back; if it needs a "
                        "newer schema, rerun your migrations",
@@ -424,23 +438,24 @@ static void note_newer_services(struct rollback *b) {
     }
 }
 
-static int plan_services(struct rollback *b, struct err *why) {
+static int plan_full_restore(struct rollback *b, struct err *why) {
     b->swap->only = b->snap->services;
     b->swap->n_only = b->snap->n_services;
     if (!b->app) b->swap->compose_files = b->snap->compose_files;
     int r = check_selected_are_saved(b, why);
     if (!r) r = admit_revision(b, why);
-    if (!r) r = plan_fills(b, why);
+    if (!r) r = plan_all_part_restores(b, why);
     if (!r) r = data_check_swap(b->s, b->swap, why);
     if (!r) note_newer_services(b);
     return r;
 }
 
-static int plan_files(struct rollback *b, struct err *why) {
+static int plan_files_only_restore(struct rollback *b, struct err *why) {
     void *svc;
-    int r = str_empty(b->options->path) ? data_only_fill(b, why) : rollback__fill_path(b, why);
+    int r = str_empty(b->options->path) ? data_only_plan_restore(b, why)
+                                        : rollback__plan_path_restore(b, why);
     for (size_t i = 0; !r && b->app && map_next(&b->app->services, &i, NULL, &svc);)
-        r = hold_service(b, svc, why);
+        r = plan_service_stop(b, svc, why);
     b->swap->only = b->swap->services;
     b->swap->n_only = b->swap->n_services;
     return r;
@@ -466,15 +481,16 @@ int rollback_plan_with(struct arena *a, const struct state *s, const Orlop__Snap
     b.swap->kind = ORLOP__SWAP__KIND__ROLLBACK;
     b.swap->app = m->app;
     b.swap->snapshot = m->name;
-    int r = tenants_isolate(s, ret->manifest, why);
+    int r = tenants_enforce_isolation(s, ret->manifest, why);
     if (!r) r = spec_copy(ret->manifest, m->revision, &b.spec);
     if (!r) r = spec_seal(b.spec);
     selected.data_only |= lacks_definition(ret->manifest);
-    b.by_volume = !r && data_only_names_volumes(&b);
+    b.by_volume = !r && data_only_args_are_volumes(&b);
     if (b.by_volume) r = data_only_check_volumes(&b, why);
     if (!r && o->n_services && !b.by_volume)
-        r = subset_make(a, b.spec, m, o->services, o->n_services, &selected, why);
-    if (!r) r = restores_only_files(&b) ? plan_files(&b, why) : plan_services(&b, why);
+        r = subset_filter_by_services(a, b.spec, m, o->services, o->n_services, &selected, why);
+    if (!r)
+        r = restores_only_files(&b) ? plan_files_only_restore(&b, why) : plan_full_restore(&b, why);
     if (!r && restores_only_files(&b)) ret->manifest = NULL;
     spec_unref(b.spec);
     map_fini(&b.volumes);
@@ -486,7 +502,7 @@ int rollback_plan_with(struct arena *a, const struct state *s, const Orlop__Snap
 /* --- results of memory restores --------------------------------------------------------------- */
 
 /* Only meaningful during the swap, because a finished swap has no fills. */
-static bool has_memory_fill(const Orlop__Swap *w, const struct task *t) {
+static bool restores_task_memory(const Orlop__Swap *w, const struct task *t) {
     for (size_t i = 0; i < w->n_fills; i++) {
         const Orlop__SnapPlace *p = w->fills[i]->place;
         if (snap_is_memory(p) && p->slot == t->slot && str_eq(p->service, t->service->name))
@@ -495,8 +511,8 @@ static bool has_memory_fill(const Orlop__Swap *w, const struct task *t) {
     return false;
 }
 
-static void report_resume(struct arena *a, const Orlop__Swap *w, const struct task *t,
-                          Orlop__SwapStatusAnswer *ret) {
+static void report_memory_resume(struct arena *a, const Orlop__Swap *w, const struct task *t,
+                                 Orlop__SwapStatusAnswer *ret) {
     char name[STATE_NAME_MAX], text[STATE_NAME_MAX + 2 * ERR_TEXT_MAX];
     if (!t || t->more->orders.swap != w->id || t->more->orders.swap_back) return;
     state_task_name(t, name);
@@ -510,7 +526,7 @@ static void report_resume(struct arena *a, const Orlop__Swap *w, const struct ta
         snprintf(text, sizeof text, "%s resumed from saved memory", name);
     else if (*t->more->not_resumed)
         snprintf(text, sizeof text, "%s restarted from its files: %s", name, t->more->not_resumed);
-    else if (rule_started(t) && has_memory_fill(w, t))
+    else if (rule_started(t) && restores_task_memory(w, t))
         snprintf(text, sizeof text, "it is not known whether %s resumed from saved memory", name);
     else
         return;
@@ -523,5 +539,5 @@ void rollback_report_resumes(struct arena *a, const struct state *s, const Orlop
     void *svc;
     for (size_t i = 0; app && map_next(&app->services, &i, NULL, &svc);)
         for (uint32_t slot = 1, n = rule_replicas(svc); slot <= n; slot++)
-            report_resume(a, w, swaps_placed(svc, slot), ret);
+            report_memory_resume(a, w, swaps_placed_task(svc, slot), ret);
 }

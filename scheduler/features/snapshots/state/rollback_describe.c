@@ -18,7 +18,7 @@ static void list_overwrites(struct arena *a, const Orlop__Swap *w, Orlop__SnapRo
         const Orlop__SwapFill *f = w->fills[i];
         if (f->if_missing || (!f->was_here && !snaps_is_volume_data(f->place))) continue;
         snprintf(text, sizeof text, "%s%s%s%s on node %s", *f->subpath ? "path " : "", f->subpath,
-                 *f->subpath ? " in " : "", snap_place_name(w->app, f->place, name), f->node);
+                 *f->subpath ? " in " : "", snap_describe_place(w->app, f->place, name), f->node);
         str_make_printable(text, "");
         PB_LIST_ADD(a, ret, overwrites, arena_strdup(a, text));
     }
@@ -32,8 +32,9 @@ static void warn_of_second_writer(struct arena *a, const struct service *svc,
     if (!def || spec_is_global(def)) return;
     for (uint32_t slot = 1; slot <= rule_replicas(svc) && ret->n_warnings < PLAN_WARNINGS_MAX;
          slot++) {
-        const struct node *n = data_home(svc->app->state, svc, state_spec_of(svc), def, slot, what);
-        const struct task *t = swaps_placed(svc, slot);
+        const struct node *n =
+            data_required_node(svc->app->state, svc, state_spec_of(svc), def, slot, what);
+        const struct task *t = swaps_placed_task(svc, slot);
         if (!n || n->up || (t && rule_final(t) && !rule_forgotten(t))) continue;
         if ((t ? t->def : def)->def->on_partition == ORLOP__SERVICE__ON_PARTITION__STOP &&
             n->leased)
@@ -49,15 +50,16 @@ static void warn_of_second_writer(struct arena *a, const struct service *svc,
 
 /* A seed job on which nothing depends looks like any other service, until it has exited. SVC may be NULL. */
 static bool runs_once(const struct spec_service *def, const struct service *svc) {
-    const struct task *t = svc ? swaps_placed(svc, 1) : NULL;
+    const struct task *t = svc ? swaps_placed_task(svc, 1) : NULL;
     return def && def->def->replicas &&
            (def->once || (t && t->want == ORLOP__WANT__WANT_RUN &&
                           t->status.state == ORLOP__TASK_STATE__COMPLETE));
 }
 
 /* NOW and SAVED may be NULL. */
-static void list_definition(struct arena *a, const struct spec_service *now,
-                            const struct spec_service *saved, Orlop__SnapRollbackPlan *ret) {
+static void list_service_definition_change(struct arena *a, const struct spec_service *now,
+                                           const struct spec_service *saved,
+                                           Orlop__SnapRollbackPlan *ret) {
     char text[PLAN_LINE_MAX];
     if (!now || (saved && str_eq(now->hash, saved->hash))) return;
     snprintf(text, sizeof text, "service %s, which %s", now->def->name,
@@ -79,7 +81,7 @@ void rollback_describe(struct arena *a, const struct state *s, const Orlop__Swap
         const struct spec_service *def = restored ? spec_find(restored, w->services[i]) : NULL;
         const struct spec_service *now = svc ? rule_wanted(svc) : NULL;
         if (!restored || (w->n_only && !pb_list_has(w->only, w->n_only, w->services[i]))) def = now;
-        list_definition(a, now, def, ret);
+        list_service_definition_change(a, now, def, ret);
         if (def) PB_LIST_ADD(a, ret, restarts, w->services[i]);
         if (runs_once(def, svc)) PB_LIST_ADD(a, ret, reruns, w->services[i]);
         if (svc) warn_of_second_writer(a, svc, ret);

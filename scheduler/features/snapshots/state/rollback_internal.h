@@ -22,17 +22,18 @@ struct rollback {
 };
 
 /* P NULL: PLACE is only set aside. NULL: out of memory. */
-Orlop__SwapFill *rollback__add_fill(struct rollback *b, const Orlop__SnapPlace *place,
-                                    const struct node *n, const Orlop__SnapPart *p);
-must_use int rollback__fill_volume(struct rollback *b, const Orlop__SnapPart *p, struct err *why);
+Orlop__SwapFill *rollback__add_part_restore(struct rollback *b, const Orlop__SnapPlace *place,
+                                            const struct node *n, const Orlop__SnapPart *p);
+must_use int rollback__plan_volume_restore(struct rollback *b, const Orlop__SnapPart *p,
+                                           struct err *why);
 /* Explains why no node can supply P. */
-must_use int rollback__refuse_away(const struct rollback *b, const Orlop__SnapPart *p,
-                                   struct err *why);
+must_use int rollback__fail_part_unavailable(const struct rollback *b, const Orlop__SnapPart *p,
+                                             struct err *why);
 void rollback__note(struct rollback *b, const char *fmt, ...) printf_like(2, 3);
 
 /* Adds fills for the bind mounts, and notes for those that stay. Volumes must be planned first. */
-must_use int rollback__fill_binds(struct rollback *b, struct err *why);
+must_use int rollback__plan_bind_restores(struct rollback *b, struct err *why);
 /* Adds the fills for options->path. */
-must_use int rollback__fill_path(struct rollback *b, struct err *why);
+must_use int rollback__plan_path_restore(struct rollback *b, struct err *why);
 
 #endif

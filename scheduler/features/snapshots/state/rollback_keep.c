@@ -11,15 +11,15 @@
 #include "scheduler/state/rules.h"
 #include "swaps.h"
 
-const Orlop__Snap *keep_find(const struct state *s, const Orlop__Swap *w) {
+const Orlop__Snap *keep_find_pre_restore_snapshot(const struct state *s, const Orlop__Swap *w) {
     char key[TENANT_FULL_MAX];
     const Orlop__Snap *m =
         *w->keep_as ? snaps_find(s, tenant_beside(w->app, w->keep_as, key)) : NULL;
     return m && m->id == w->id ? m : NULL;
 }
 
-static int keep_place(struct choice *c, const char *node, Orlop__SnapPlace place,
-                      const char *task) {
+static int add_place_to_capture(struct choice *c, const char *node, Orlop__SnapPlace place,
+                                const char *task) {
     Orlop__CaptureRequest *q = map_get(&c->nodes, node);
     if (!q) q = pb_list_new(&c->arena, &orlop__capture_request__descriptor);
     Orlop__CapturePlace *p = pb_list_new(&c->arena, &orlop__capture_place__descriptor);
@@ -35,28 +35,28 @@ static int keep_place(struct choice *c, const char *node, Orlop__SnapPlace place
 
 /* Container files are saved even when only one path is restored: restoring a snapshot that lacks
  * them would empty them. */
-static int keep_containers(struct choice *c, const struct service *svc,
-                           const struct spec_service *def) {
+static int add_container_files_to_capture(struct choice *c, const struct service *svc,
+                                          const struct spec_service *def) {
     char name[STATE_NAME_MAX];
     int r = 0;
     for (uint32_t slot = 1, n = rule_replicas(svc); !r && slot <= n; slot++) {
-        const struct task *t = swaps_placed(svc, slot);
+        const struct task *t = swaps_placed_task(svc, slot);
         Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
         if (!t) continue;
-        const struct saved_replica replica = selection_replica(t, def);
+        const struct saved_replica replica = selection_tasks_with_replica_data(t, def);
         t = replica.anonymous;
         if (!t->node->up || rule_forgotten(t)) {
-            selection_note(c, "the files of %s on node %s, which are unavailable",
-                           state_task_name(t, name), t->node->name);
+            selection_note_omission(c, "the files of %s on node %s, which are unavailable",
+                                    state_task_name(t, name), t->node->name);
             continue;
         }
         place.service = svc->name;
         place.slot = slot;
         place.kind = ORLOP__SNAP_PLACE__KIND__ANONYMOUS;
-        r = keep_place(c, t->node->name, place, t->id);
+        r = add_place_to_capture(c, t->node->name, place, t->id);
         place.kind = ORLOP__SNAP_PLACE__KIND__ROOT;
         if (!r && replica.root)
-            r = keep_place(c, replica.root->node->name, place, replica.root->id);
+            r = add_place_to_capture(c, replica.root->node->name, place, replica.root->id);
     }
     return r;
 }
@@ -70,8 +70,8 @@ static const struct app *deployed_app(const struct state *s, const Orlop__Swap *
 }
 
 /* The accepted release of A, unless that lacks a service with anonymous volumes to save. Call spec_unpin. */
-static struct spec *release_to_keep(const struct app *a, const Orlop__Swap *w) {
-    struct spec *accepted = accepted_release(a);
+static struct spec *pin_release_for_snapshot(const struct app *a, const Orlop__Swap *w) {
+    struct spec *accepted = accepted_pin_combined_spec(a);
     for (size_t i = 0; accepted && i < w->n_fills; i++) {
         const Orlop__SnapPlace *p = w->fills[i]->place;
         if (p->kind != ORLOP__SNAP_PLACE__KIND__ANONYMOUS || !w->fills[i]->was_here ||
@@ -83,15 +83,15 @@ static struct spec *release_to_keep(const struct app *a, const Orlop__Swap *w) {
     return accepted;
 }
 
-int keep_select(const struct state *s, const Orlop__Swap *w, struct choice *c,
-                Orlop__EntrySnapAdd *ret) {
+int keep_select_pre_restore_data(const struct state *s, const Orlop__Swap *w, struct choice *c,
+                                 Orlop__EntrySnapAdd *ret) {
     const struct app *a = deployed_app(s, w);
     char name[TENANT_FULL_MAX];
     *c = (struct choice){.snap = ORLOP__SNAP__INIT, .unfrozen = true};
     arena_init(&c->arena, PB_LIST_BUDGET_BYTES);
     orlop__entry_snap_add__init(ret);
     ret->snap = &c->snap;
-    if (a && !(c->spec = release_to_keep(a, w))) return -ENOMEM;
+    if (a && !(c->spec = pin_release_for_snapshot(a, w))) return -ENOMEM;
     const Orlop__App *manifest = a ? c->spec->app : snaps_manifest(s, w->manifest);
     c->snap.data_only = !manifest;
     ret->manifest = manifest ? arena_copy(&c->arena, &manifest->base)
@@ -107,19 +107,22 @@ int keep_select(const struct state *s, const Orlop__Swap *w, struct choice *c,
         if (!a || spec_find(a->spec, w->only[i]))
             PB_LIST_ADD_WORD(&c->arena, &c->snap, services, w->only[i]);
     if (!*w->manifest && w->n_only)
-        selection_note(c, "volumes and bind mounts that the restore of one path did not change");
+        selection_note_omission(
+            c, "volumes and bind mounts that the restore of one path did not change");
     int r = c->arena.exhausted ? -ENOMEM : 0;
     for (size_t i = 0; !r && i < w->n_fills; i++) {
         const Orlop__SwapFill *f = w->fills[i];
         if (*f->awaited)
-            selection_note(c, "%s on node %s, which is unavailable",
-                           snap_place_name(w->app, f->place, name), f->awaited);
-        if (keep_is_replaced(f) && !*f->place->service) r = keep_place(c, f->node, *f->place, "");
+            selection_note_omission(c, "%s on node %s, which is unavailable",
+                                    snap_describe_place(w->app, f->place, name), f->awaited);
+        if (keep_is_replaced(f) && !*f->place->service)
+            r = add_place_to_capture(c, f->node, *f->place, "");
     }
     for (size_t i = 0; !r && a && i < c->spec->app->n_services; i++) {
         const struct spec_service *def = &c->spec->services[i];
         const struct service *svc = map_get(&a->services, def->def->name);
-        if (svc && snap_covers(&c->snap, svc->name)) r = keep_containers(c, svc, def);
+        if (svc && snap_covers(&c->snap, svc->name))
+            r = add_container_files_to_capture(c, svc, def);
     }
     return c->arena.exhausted ? -ENOMEM : r;
 }

@@ -11,10 +11,10 @@ static inline bool keep_is_replaced(const Orlop__SwapFill *f) {
 }
 
 /* The snapshot that W has made, or NULL. */
-const Orlop__Snap *keep_find(const struct state *s, const Orlop__Swap *w);
+const Orlop__Snap *keep_find_pre_restore_snapshot(const struct state *s, const Orlop__Swap *w);
 /* Selects what W replaces, and prepares the entry that records it. Neither borrows from S or W. Call
  * selection_fini even after -ENOMEM. */
-must_use int keep_select(const struct state *s, const Orlop__Swap *w, struct choice *c,
-                         Orlop__EntrySnapAdd *ret);
+must_use int keep_select_pre_restore_data(const struct state *s, const Orlop__Swap *w,
+                                          struct choice *c, Orlop__EntrySnapAdd *ret);
 
 #endif

@@ -19,7 +19,7 @@
 #include "scheduler/state/names.h"
 #include "scheduler/state/rules.h"
 
-void selection_note(struct choice *c, const char *fmt, ...) {
+void selection_note_omission(struct choice *c, const char *fmt, ...) {
     char text[ERR_TEXT_MAX] = "and more";
     va_list args;
     va_start(args, fmt);
@@ -29,13 +29,13 @@ void selection_note(struct choice *c, const char *fmt, ...) {
     PB_LIST_ADD_WORD(&c->arena, &c->snap, left_out, text);
 }
 
-static bool opts_out(const struct choice *c, const char *service) {
+static bool is_excluded_from_backup(const struct choice *c, const char *service) {
     const struct spec_service *def = c->flags & SELECT_BACKUP ? spec_find(c->spec, service) : NULL;
     return def && data_has_backups_off(def->def);
 }
 
-static bool is_chosen(const struct choice *c, const char *service, uint32_t slot) {
-    if (c->flags & SELECT_VOLUMES || opts_out(c, service)) return false;
+static bool is_replica_selected(const struct choice *c, const char *service, uint32_t slot) {
+    if (c->flags & SELECT_VOLUMES || is_excluded_from_backup(c, service)) return false;
     return !c->snap.n_services ||
            (map_get(&c->services, service) && (!c->snap.slot || c->snap.slot == slot));
 }
@@ -48,8 +48,8 @@ static Orlop__CaptureRequest *request_for_node(struct choice *c, const struct no
     return map_set(&c->nodes, n->name, q) < 0 ? NULL : q;
 }
 
-int selection_add_place(struct choice *c, const struct node *n, Orlop__SnapPlace what,
-                        const char *task) {
+int selection_add_capture_target(struct choice *c, const struct node *n, Orlop__SnapPlace what,
+                                 const char *task) {
     Orlop__CaptureRequest *q = request_for_node(c, n);
     Orlop__CapturePlace *p = pb_list_new(&c->arena, &orlop__capture_place__descriptor);
     if (!q || !p || !(p->place = arena_copy(&c->arena, &what.base)) ||
@@ -61,56 +61,59 @@ int selection_add_place(struct choice *c, const struct node *n, Orlop__SnapPlace
 }
 
 /* A snapshot fails for data that is unavailable. A backup saves the rest. */
-static int skip_unavailable(struct choice *c, const struct err *cause, struct err *why) {
+static int fail_or_skip_unavailable(struct choice *c, const struct err *cause, struct err *why) {
     if (!(c->flags & SELECT_BACKUP)) return err_say(why, cause->code, "%s", cause->text);
     if (!c->unavailable.code) c->unavailable = *cause;
     return 0;
 }
 
-static int skip_down(struct choice *c, const struct node *n, const char *what, const char *name,
-                     struct err *why) {
+static int fail_or_skip_down_node(struct choice *c, const struct node *n, const char *what,
+                                  const char *name, struct err *why) {
     struct err cause = {0};
     err_say(&cause, -EHOSTDOWN, "node %s is down, and has %s %s; start the node first", n->name,
             what, name);
-    return skip_unavailable(c, &cause, why);
+    return fail_or_skip_unavailable(c, &cause, why);
 }
 
 /* --- volumes --------------------------------------------------------------------------------- */
 
-static int add_volume_place(struct choice *c, const struct node *n, const char *name,
-                            struct err *why) {
+static int add_volume_target(struct choice *c, const struct node *n, const char *name,
+                             struct err *why) {
     struct err lost = {0};
-    if (!n->up) return skip_down(c, n, "volume", tenant_bare(name), why);
-    if (locality_check_volume(n->state, name, &lost) < 0 && locality_is_on(n->state, name, n->name))
-        return skip_unavailable(c, &lost, why);
+    if (!n->up) return fail_or_skip_down_node(c, n, "volume", tenant_bare(name), why);
+    if (locality_check_volume_not_lost(n->state, name, &lost) < 0 &&
+        locality_is_on(n->state, name, n->name))
+        return fail_or_skip_unavailable(c, &lost, why);
     Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
     place.kind = ORLOP__SNAP_PLACE__KIND__VOLUME;
     place.volume = (char *) (uintptr_t) name;
-    return map_set(&c->volumes, name, c) < 0 ? -ENOMEM : selection_add_place(c, n, place, "");
+    return map_set(&c->volumes, name, c) < 0 ? -ENOMEM
+                                             : selection_add_capture_target(c, n, place, "");
 }
 
 static int add_volume(struct choice *c, const struct data_mount *d, const struct node *n,
                       struct err *why) {
     const struct app *other;
-    const enum data_omission omission = data_mount_omission(d, &other);
+    const enum data_omission omission = data_mount_backup_exclusion(d, &other);
     if (omission == DATA_STORED_ELSEWHERE)
-        selection_note(c, "volume %s, which driver_opts stores elsewhere", tenant_bare(d->name));
+        selection_note_omission(c, "volume %s, which driver_opts stores elsewhere",
+                                tenant_bare(d->name));
     if (omission == DATA_SHARED && n)
-        selection_note(c, "volume %s, which app %s also uses", tenant_bare(d->name),
-                       tenant_bare(other->name));
-    return omission || !n ? 0 : add_volume_place(c, n, d->name, why);
+        selection_note_omission(c, "volume %s, which app %s also uses", tenant_bare(d->name),
+                                tenant_bare(other->name));
+    return omission || !n ? 0 : add_volume_target(c, n, d->name, why);
 }
 
 static bool wants_bind(const struct choice *c, const struct data_mount *d) {
     const struct app *other;
-    if (data_mount_omission(d, &other)) return false;
-    return binds_is_listed(d->def->def, d->mount) ||
+    if (data_mount_backup_exclusion(d, &other)) return false;
+    return binds_is_in_snapshot_policy(d->def->def, d->mount) ||
            c->flags & (d->kind == DATA_KIND(BIND) ? SELECT_BINDS : SELECT_BACKUP);
 }
 
-static int add_bind_place(struct choice *c, const struct node *n, char *path, bool is_data,
-                          struct err *why) {
-    if (!n->up) return skip_down(c, n, "host path", path, why);
+static int add_bind_target(struct choice *c, const struct node *n, char *path, bool is_data,
+                           struct err *why) {
+    if (!n->up) return fail_or_skip_down_node(c, n, "host path", path, why);
     const Orlop__CaptureRequest *q = request_for_node(c, n);
     if (!q) return -ENOMEM;
     for (size_t i = 0; i < q->n_places; i++)
@@ -119,9 +122,9 @@ static int add_bind_place(struct choice *c, const struct node *n, char *path, bo
     place.kind = ORLOP__SNAP_PLACE__KIND__BIND;
     place.path = path;
     place.project_file = !is_data;
-    int r = binds_check_release(n, why);
+    int r = binds_check_version_support(n, why);
     if (!r && is_data && !strv_has(&c->binds, path)) r = strv_add(&c->binds, path);
-    if (!r) r = selection_add_place(c, n, place, "");
+    if (!r) r = selection_add_capture_target(c, n, place, "");
     if (!r && !is_data && !c->arena.exhausted)
         q->places[q->n_places - 1]->max_bytes = SELECTION_PROJECT_FILES_BYTES;
     return r;
@@ -131,10 +134,10 @@ static int add_bind(struct choice *c, const struct data_mount *d, const struct n
                     struct err *why) {
     const bool is_data = d->kind == DATA_KIND(BIND);
     if (n && wants_bind(c, d) && (is_data || binds_can_restore_missing(n)))
-        return add_bind_place(c, n, d->name, is_data, why);
+        return add_bind_target(c, n, d->name, is_data, why);
     if (!(c->flags & SELECT_BACKUP) || d->node_local || !d->mount->read_only)
-        selection_note(c, "%s: the bind mount at %s (host path %s)", d->svc->name, d->mount->target,
-                       d->name);
+        selection_note_omission(c, "%s: the bind mount at %s (host path %s)", d->svc->name,
+                                d->mount->target, d->name);
     return 0;
 }
 
@@ -167,8 +170,9 @@ static const struct task *data_holder_on_node(const struct task *t) {
     return NULL;
 }
 
-/* It may have ended, because a restore stops both tasks before it saves their files. */
-static const struct task *older_task_beside(const struct task *t, const struct spec_service *def) {
+/* The returned task may have ended, because a restore stops both tasks before it saves their files. */
+static const struct task *find_overlapping_older_task(const struct task *t,
+                                                      const struct spec_service *def) {
     for (const struct task *old = t->older; old; old = old->older)
         if (str_eq(old->def->hash, def->hash) && old->node && old->node->up && !old->forget &&
             !old->superseded && !rule_forgotten(old) &&
@@ -177,17 +181,19 @@ static const struct task *older_task_beside(const struct task *t, const struct s
     return NULL;
 }
 
-struct saved_replica selection_replica(const struct task *newest, const struct spec_service *def) {
+struct saved_replica selection_tasks_with_replica_data(const struct task *newest,
+                                                       const struct spec_service *def) {
     const struct task *root =
-        str_eq(newest->def->hash, def->hash) ? newest : older_task_beside(newest, def);
+        str_eq(newest->def->hash, def->hash) ? newest : find_overlapping_older_task(newest, def);
     /* A task inherits anonymous volumes only on the same node. */
-    const bool kept_volumes = root && root->node != newest->node &&
-                              (data_in_anonymous(root) || !data_in_anonymous(newest));
+    const bool kept_volumes =
+        root && root->node != newest->node &&
+        (data_in_anonymous_volumes(root) || !data_in_anonymous_volumes(newest));
     return (struct saved_replica){.root = root, .anonymous = kept_volumes ? root : newest};
 }
 
-static int add_files(struct choice *c, struct saved_replica replica, const struct spec_service *def,
-                     struct err *why) {
+static int add_container_files(struct choice *c, struct saved_replica replica,
+                               const struct spec_service *def, struct err *why) {
     const struct task *t = replica.anonymous, *root = replica.root;
     char name[STATE_NAME_MAX];
     Orlop__SnapPlace place = ORLOP__SNAP_PLACE__INIT;
@@ -201,27 +207,28 @@ static int add_files(struct choice *c, struct saved_replica replica, const struc
         PB_LIST_ADD_WORD(&c->arena, &c->snap, unreachable, t->service->name);
     if (!t->node->up &&
         (t->node->state->rules >= RULES_TASK_DATA ? holder != NULL : swaps_has_anonymous(t)))
-        return skip_down(c, t->node, has_disk ? "the disk of" : "anonymous volumes of", name, why);
+        return fail_or_skip_down_node(c, t->node, has_disk ? "the disk of" : "anonymous volumes of",
+                                      name, why);
     if (!t->node->up)
-        selection_note(c, "%s of %s, whose node %s is down", what, name, t->node->name);
+        selection_note_omission(c, "%s of %s, whose node %s is down", what, name, t->node->name);
     if (!t->node->up) return 0;
     place.service = t->service->name;
     place.slot = t->slot;
     place.kind = ORLOP__SNAP_PLACE__KIND__ANONYMOUS;
-    int r = selection_add_place(c, t->node, place, t->id);
+    int r = selection_add_capture_target(c, t->node, place, t->id);
     if (c->flags & SELECT_BACKUP && !has_disk) return r;
     place.kind = ORLOP__SNAP_PLACE__KIND__ROOT;
     if (!root) {
-        selection_note(c, "%s of %s, which is at revision %llu", what, name,
-                       (unsigned long long) t->spec->revision);
+        selection_note_omission(c, "%s of %s, which is at revision %llu", what, name,
+                                (unsigned long long) t->spec->revision);
         return r;
     }
-    if (r == 0) r = selection_add_place(c, root->node, place, root->id);
+    if (r == 0) r = selection_add_capture_target(c, root->node, place, root->id);
     place.kind = ORLOP__SNAP_PLACE__KIND__MEMORY;
-    return r < 0 || !memory ? r : selection_add_place(c, root->node, place, root->id);
+    return r < 0 || !memory ? r : selection_add_capture_target(c, root->node, place, root->id);
 }
 
-static int check_size(const struct choice *c, struct err *why) {
+static int check_part_count(const struct choice *c, struct err *why) {
     if (c->n_places <= SNAPS_PARTS_MAX) return 0;
     return err_say(why, -E2BIG,
                    "a snapshot has at most %d parts, %s for each container and one for each "
@@ -236,20 +243,24 @@ static int add_service(struct choice *c, const struct service *svc, const struct
     uint32_t replicas = rule_replicas(svc);
     if (!spec_is_global(def) && def->def->replicas > replicas) replicas = def->def->replicas;
     int r = 0;
-    if (opts_out(c, svc->name)) selection_note(c, "%s, which has `backup: false`", svc->name);
+    if (is_excluded_from_backup(c, svc->name))
+        selection_note_omission(c, "%s, which has `backup: false`", svc->name);
     if (svc->update.good && c->spec == svc->app->spec &&
-        is_chosen(c, svc->name, c->snap.slot ? c->snap.slot : 1))
-        selection_note(c,
-                       "the last good revision of %s (%llu): a restore deploys revision %llu, "
-                       "whose update has not succeeded",
-                       svc->name, (unsigned long long) svc->update.good->revision,
-                       (unsigned long long) c->spec->revision);
+        is_replica_selected(c, svc->name, c->snap.slot ? c->snap.slot : 1))
+        selection_note_omission(
+            c,
+            "the last good revision of %s (%llu): a restore deploys revision %llu, "
+            "whose update has not succeeded",
+            svc->name, (unsigned long long) svc->update.good->revision,
+            (unsigned long long) c->spec->revision);
     for (uint32_t slot = 1; !r && (slot <= replicas || slot == 1); slot++) {
-        const struct task *t = slot <= replicas ? swaps_placed(svc, slot) : NULL;
-        if ((!t && slot > 1 && spec_is_global(def)) || !is_chosen(c, svc->name, slot)) continue;
+        const struct task *t = slot <= replicas ? swaps_placed_task(svc, slot) : NULL;
+        if ((!t && slot > 1 && spec_is_global(def)) || !is_replica_selected(c, svc->name, slot))
+            continue;
         r = add_mounts(c, svc, def, slot, why);
-        if (!r && t) r = add_files(c, selection_replica(t, def), def, why);
-        if (!r) r = check_size(c, why);
+        if (!r && t)
+            r = add_container_files(c, selection_tasks_with_replica_data(t, def), def, why);
+        if (!r) r = check_part_count(c, why);
     }
     return r;
 }
@@ -268,22 +279,24 @@ static bool must_freeze(const struct choice *c, const struct task *t) {
     const Orlop__Service *def = t->def->def;
     if (c->unfrozen || !t->node || !t->node->up || !t->holds) return false;
     if (c->flags & SELECT_VOLUMES && !map_get(&c->nodes, t->node->name)) return false;
-    if (!t->service->oneoff && is_chosen(c, t->service->name, t->slot)) return true;
+    if (!t->service->oneoff && is_replica_selected(c, t->service->name, t->slot)) return true;
     for (size_t i = 0; i < def->n_mounts; i++)
-        if (*def->mounts[i]->of_service && is_chosen(c, def->mounts[i]->of_service, 1)) return true;
+        if (*def->mounts[i]->of_service && is_replica_selected(c, def->mounts[i]->of_service, 1))
+            return true;
     for (size_t i = 0; i < c->binds.n; i++)
-        if (binds_reaches(def, c->binds.v[i])) return true;
-    return swaps_mounts(t->spec, def, t->slot, &c->volumes);
+        if (binds_can_access_path(def, c->binds.v[i])) return true;
+    return swaps_lookup_mounted_volume(t->spec, def, t->slot, &c->volumes);
 }
 
 static void note_running_migration(struct choice *c, const struct task *t) {
     char name[STATE_NAME_MAX];
     if (t->def->awaited && t->status.state == ORLOP__TASK_STATE__RUNNING &&
         !(c->flags & SELECT_BACKUP))
-        selection_note(c,
-                       "the remaining changes of %s, which is still running: the saved data may be "
-                       "partly migrated",
-                       state_task_name(t, name));
+        selection_note_omission(
+            c,
+            "the remaining changes of %s, which is still running: the saved data may be "
+            "partly migrated",
+            state_task_name(t, name));
 }
 
 /* Hooks can change without replacing a task, so they come from the saved revision. */
@@ -319,53 +332,55 @@ static bool has_visited(const struct choice *c, const Orlop__DataEntry *e) {
     if (!*e->task) return map_get(&c->visited, visit_key(e->name, e->node, key));
     const Orlop__CaptureRequest *q = map_get(&c->nodes, e->node);
     for (size_t i = 0; q && i < q->n_places; i++)
-        if (data_is_in_part(e, &c->snap,
-                            &(Orlop__SnapPart){.place = q->places[i]->place, .node = e->node}))
+        if (data_is_in_snapshot_part(
+                e, &c->snap, &(Orlop__SnapPart){.place = q->places[i]->place, .node = e->node}))
             return true;
     return false;
 }
 
 /* Reports other omitted data, such as the volume of a replica removed by scaling down. A backup
  * does save it (backups/state/contents.h). */
-static int note_other_entries(struct choice *c, const struct app *a) {
+static int note_unselected_data(struct choice *c, const struct app *a) {
     char what[DATA_TEXT_MAX];
     auto_data_list struct data_list data = {0};
     int r = data_list(a->state, (struct data_filter){.app = a->name}, &data);
     for (size_t i = 0; i < data.n; i++) {
         Orlop__DataEntry e = *data.v[i];
-        if (e.lost || !is_chosen(c, e.service, e.slot) || has_visited(c, &e)) continue;
+        if (e.lost || !is_replica_selected(c, e.service, e.slot) || has_visited(c, &e)) continue;
         if (e.kind != DATA_KIND(BIND)) e.name = (char *) (uintptr_t) tenant_bare(e.name);
-        selection_note(c, "%s on node %s, which %s", data_describe(&e, what), e.node,
-                       e.diverged ? "is a diverged copy" : "no saved replica uses");
+        selection_note_omission(c, "%s on node %s, which %s", data_describe(&e, what), e.node,
+                                e.diverged ? "is a diverged copy" : "no saved replica uses");
     }
     return r;
 }
 
 /* The mounts of DEF that are not its data. */
-static void note_other_mounts(struct choice *c, const Orlop__Service *def) {
-    for (size_t i = 0; is_chosen(c, def->name, c->snap.slot) && i < def->n_mounts; i++) {
+static void note_unsaved_mounts(struct choice *c, const Orlop__Service *def) {
+    for (size_t i = 0; is_replica_selected(c, def->name, c->snap.slot) && i < def->n_mounts; i++) {
         const Orlop__Mount *m = def->mounts[i];
         if (m->kind == ORLOP__MOUNT__KIND__TMPFS && !(c->flags & (SELECT_MEMORY | SELECT_BACKUP)))
-            selection_note(c, "%s: the tmpfs at %s", def->name, m->target);
-        else if (*m->of_service && !*m->source && !is_chosen(c, m->of_service, 1))
-            selection_note(c, "%s: the volume of %s at %s", def->name, m->of_service, m->target);
+            selection_note_omission(c, "%s: the tmpfs at %s", def->name, m->target);
+        else if (*m->of_service && !*m->source && !is_replica_selected(c, m->of_service, 1))
+            selection_note_omission(c, "%s: the volume of %s at %s", def->name, m->of_service,
+                                    m->target);
     }
 }
 
 /* --- selections ------------------------------------------------------------------------------ */
 
-static int check_app_is_quiet(const struct state *s, const char *app, struct err *why) {
+static int check_not_removing_or_swapping(const struct state *s, const char *app, struct err *why) {
     const struct app *a = state_app(s, app);
-    const Orlop__Swap *w = snaps_swap(s, app);
+    const Orlop__Swap *w = snaps_find_app_swap(s, app);
     if (!a || a->removing) return err_say(why, -EBUSY, "app %s is being removed", tenant_bare(app));
-    return w && w->phase == ORLOP__SWAP__PHASE__SWAPPING ? swaps_check_none(s, app, why) : 0;
+    return w && w->phase == ORLOP__SWAP__PHASE__SWAPPING ? swaps_check_none_in_progress(s, app, why)
+                                                         : 0;
 }
 
 int selection_make_with(struct choice *c, const struct app *a, char *const *services, size_t n,
                         uint32_t slot, unsigned flags, struct err *why) {
     void *svc;
     *c = (struct choice){.snap = ORLOP__SNAP__INIT, .flags = flags};
-    c->spec = accepted_release(a);
+    c->spec = accepted_pin_combined_spec(a);
     arena_init(&c->arena, PB_LIST_BUDGET_BYTES);
     if (!c->spec) return err_set(why, -ENOMEM, "snapshot");
     c->snap.app = arena_strdup(&c->arena, a->name);
@@ -379,21 +394,22 @@ int selection_make_with(struct choice *c, const struct app *a, char *const *serv
         c->snap.compose_files = arena_strdup(&c->arena, a->files);
     for (size_t i = 0; (slot || n < a->spec->app->n_services) && i < n; i++)
         PB_LIST_ADD_WORD(&c->arena, &c->snap, services, services[i]);
-    int r = c->arena.exhausted ? -ENOMEM : check_app_is_quiet(a->state, a->name, why);
+    int r = c->arena.exhausted ? -ENOMEM : check_not_removing_or_swapping(a->state, a->name, why);
     for (size_t i = 0; !r && i < c->snap.n_services; i++)
         r = map_set(&c->services, c->snap.services[i], c);
     for (size_t i = 0; !r && i < c->spec->app->n_services; i++)
         r = add_accepted_service(c, a, &c->spec->services[i], why);
     if (accepted_is_older_revision(a, c->spec))
-        selection_note(c,
-                       "services, volumes and changes after revision %llu, which do not form a "
-                       "valid app without the unfinished update",
-                       (unsigned long long) c->spec->revision);
+        selection_note_omission(
+            c,
+            "services, volumes and changes after revision %llu, which do not form a "
+            "valid app without the unfinished update",
+            (unsigned long long) c->spec->revision);
     for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &svc);) r = add_frozen_tasks(c, svc);
-    if (!r && !(flags & SELECT_BACKUP)) r = note_other_entries(c, a);
+    if (!r && !(flags & SELECT_BACKUP)) r = note_unselected_data(c, a);
     /* Last, because the number of notes is limited. */
     for (size_t i = 0; !r && i < c->spec->app->n_services; i++)
-        note_other_mounts(c, c->spec->app->services[i]);
+        note_unsaved_mounts(c, c->spec->app->services[i]);
     if (r == -ENOMEM || c->arena.exhausted) return err_set(why, -ENOMEM, "snapshot");
     return r;
 }
@@ -414,17 +430,18 @@ int selection_make_volumes(struct choice *c, const struct app *a, const struct n
     *c = (struct choice){.snap = ORLOP__SNAP__INIT, .flags = SELECT_VOLUMES, .unfrozen = !freeze};
     arena_init(&c->arena, PB_LIST_BUDGET_BYTES);
     c->snap.app = arena_strdup(&c->arena, a->name);
-    int r = check_app_is_quiet(a->state, a->name, why);
-    for (size_t i = 0; !r && i < n_volumes; i++) r = add_volume_place(c, n, volumes[i], why);
+    int r = check_not_removing_or_swapping(a->state, a->name, why);
+    for (size_t i = 0; !r && i < n_volumes; i++) r = add_volume_target(c, n, volumes[i], why);
     for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &svc);) r = add_frozen_tasks(c, svc);
     return r == -ENOMEM || c->arena.exhausted ? err_set(why, -ENOMEM, "snapshot") : r;
 }
 
 static int check_app_is_down(const struct state *s, const char *app, struct err *why) {
-    const Orlop__Swap *w = snaps_swap(s, app);
+    const Orlop__Swap *w = snaps_find_app_swap(s, app);
     if (leftovers_visible_app(s, app))
         return err_say(why, -EBUSY, "app %s is being deployed or removed", tenant_bare(app));
-    return w && w->phase == ORLOP__SWAP__PHASE__SWAPPING ? swaps_check_none(s, app, why) : 0;
+    return w && w->phase == ORLOP__SWAP__PHASE__SWAPPING ? swaps_check_none_in_progress(s, app, why)
+                                                         : 0;
 }
 
 int selection_make_data_only(struct choice *c, const struct state *s, const char *app,
@@ -443,10 +460,12 @@ int selection_make_data_only(struct choice *c, const struct state *s, const char
 }
 
 /* A container that C does not freeze, such as a one-off of another app, could write during the capture. */
-static bool has_unfrozen_user(const struct choice *c, const struct node *n, const char *volume) {
+static bool is_mounted_by_unfrozen_task(const struct choice *c, const struct node *n,
+                                        const char *volume) {
     list_each (it, &n->tasks) {
         const struct task *t = list_entry(it, struct task, node_link);
-        if (n->up && t->holds && !map_get(&c->tasks, t->id) && volname_of_task(t, volume))
+        if (n->up && t->holds && !map_get(&c->tasks, t->id) &&
+            volname_is_mounted_by_task(t, volume))
             return true;
     }
     return false;
@@ -460,10 +479,10 @@ int selection_add_entry(struct choice *c, const struct state *s, const Orlop__Da
     if (!n || c->n_places >= SNAPS_PARTS_MAX) return 0;
     if (e->kind == DATA_KIND(VOLUME)) {
         if (!e->lost && !map_get(&c->visited, visit_key(e->name, e->node, key)) &&
-            !has_unfrozen_user(c, n, e->name))
-            r = add_volume_place(c, n, e->name, why);
+            !is_mounted_by_unfrozen_task(c, n, e->name))
+            r = add_volume_target(c, n, e->name, why);
     } else if (e->kind == DATA_KIND(BIND) || binds_can_restore_missing(n)) {
-        r = add_bind_place(c, n, e->name, e->kind == DATA_KIND(BIND), why);
+        r = add_bind_target(c, n, e->name, e->kind == DATA_KIND(BIND), why);
     }
     return r == -ENOMEM || c->arena.exhausted ? err_set(why, -ENOMEM, "backup") : r;
 }
@@ -479,12 +498,12 @@ void selection_fini(struct choice *c) {
     arena_fini(&c->arena);
 }
 
-int selection_check(const struct choice *c, const struct state *s, struct err *why) {
+int selection_check_still_valid(const struct choice *c, const struct state *s, struct err *why) {
     if (c->unfrozen) return 0; /* its app need not exist */
     char name[STATE_NAME_MAX];
     void *svc;
     if (c->snap.data_only) return check_app_is_down(s, c->snap.app, why);
-    int r = check_app_is_quiet(s, c->snap.app, why);
+    int r = check_not_removing_or_swapping(s, c->snap.app, why);
     for (size_t i = 0; !r && map_next(&state_app(s, c->snap.app)->services, &i, NULL, &svc);)
         list_each (it, &((const struct service *) svc)->tasks) {
             const struct task *t = list_entry(it, struct task, service_link);
@@ -495,9 +514,9 @@ int selection_check(const struct choice *c, const struct state *s, struct err *w
     return r;
 }
 
-int selection_subject(const struct state *s, const char *app, const char *subject,
-                      const struct app **ret, char **ret_service, uint32_t *ret_slot,
-                      struct err *why) {
+int selection_resolve_subject(const struct state *s, const char *app, const char *subject,
+                              const struct app **ret, char **ret_service, uint32_t *ret_slot,
+                              struct err *why) {
     char full[TENANT_FULL_MAX];
     const struct app *here = state_app(s, app);
     const struct spec_service *def = here ? spec_find(here->spec, subject) : NULL;
@@ -508,7 +527,7 @@ int selection_subject(const struct state *s, const char *app, const char *subjec
                                     : state_app(s, tenant_beside(app, subject, full));
     if (*ret) return 0;
     if (!*subject) return err_say(why, -ENOENT, "no such app: %s", tenant_bare(app));
-    const struct task *t = names_task(s, app, subject);
+    const struct task *t = names_find_task(s, app, subject);
     if (!t) return err_say(why, -ENOENT, "no such app, service or container: %.100s", subject);
     if (t->service->oneoff || !spec_find(t->service->app->spec, t->service->name) ||
         t->slot > rule_replicas(t->service))

@@ -59,25 +59,27 @@ must_use int selection_make_data_only(struct choice *c, const struct state *s, c
 must_use int selection_add_entry(struct choice *c, const struct state *s, const Orlop__DataEntry *e,
                                  struct err *why);
 /* Adds WHAT on N; TASK has the files, or is "". Copies both. */
-must_use int selection_add_place(struct choice *c, const struct node *n, Orlop__SnapPlace what,
-                                 const char *task);
+must_use int selection_add_capture_target(struct choice *c, const struct node *n,
+                                          Orlop__SnapPlace what, const char *task);
 /* The tasks whose files are saved for a replica. During an update, its slot has tasks of two definitions. */
 struct saved_replica {
     const struct task *root; /* has the writable layer for the saved definition; NULL: none has */
     const struct task *anonymous;
 };
-/* NEWEST is from swaps_placed(), and DEF is the definition that the snapshot saves. */
-struct saved_replica selection_replica(const struct task *newest, const struct spec_service *def);
+/* NEWEST is from swaps_placed_task(), and DEF is the definition that the snapshot saves. */
+struct saved_replica selection_tasks_with_replica_data(const struct task *newest,
+                                                       const struct spec_service *def);
 void selection_fini(struct choice *c);
 /* Adds a note about something that the snapshot excludes. */
-void selection_note(struct choice *c, const char *fmt, ...) printf_like(2, 3);
+void selection_note_omission(struct choice *c, const char *fmt, ...) printf_like(2, 3);
 /* -EBUSY: a task that would need freezing has started since the selection. */
-must_use int selection_check(const struct choice *c, const struct state *s, struct err *why);
+must_use int selection_check_still_valid(const struct choice *c, const struct state *s,
+                                         struct err *why);
 
 /* Resolves SUBJECT to a service, app or container, relative to APP, which carries the tenant. Either may be "".
  * *RET_SERVICE NULL: the whole app. */
-must_use int selection_subject(const struct state *s, const char *app, const char *subject,
-                               const struct app **ret, char **ret_service, uint32_t *ret_slot,
-                               struct err *why);
+must_use int selection_resolve_subject(const struct state *s, const char *app, const char *subject,
+                                       const struct app **ret, char **ret_service,
+                                       uint32_t *ret_slot, struct err *why);
 
 #endif

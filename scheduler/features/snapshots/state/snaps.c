@@ -13,7 +13,7 @@
 #include "proto/validate/check.h"
 #include "scheduler/state/rows.h"
 
-/* A row's bytes are its packed size; a manifest's include snaps_bytes_of_items(). */
+/* A row's bytes are its packed size; a manifest's include snaps_manifest_overhead_bytes(). */
 struct snaps {
     struct map manifests, snaps, verifications, standbys; /* rows.h */
     struct map stale;                                     /* nodes that need garbage collection */
@@ -87,19 +87,19 @@ uint64_t snaps_file_bytes(const Orlop__Snap *m) {
     return bytes;
 }
 
-size_t snaps_bytes_of_items(const Orlop__App *manifest) {
+size_t snaps_manifest_overhead_bytes(const Orlop__App *manifest) {
     enum { ITEM_BYTES = 32 };
     return manifest && *manifest->tenant ? ITEM_BYTES * pb_count_items(&manifest->base) : 0;
 }
 
-size_t snaps_bytes_to_keep(const struct state *s, const Orlop__Swap *w) {
+size_t snaps_undo_manifest_bytes(const struct state *s, const Orlop__Swap *w) {
     const struct app *a = state_app(s, w->app);
     bool comes = w->kind == ORLOP__SWAP__KIND__ROLLBACK && !w->back &&
                  w->phase <= ORLOP__SWAP__PHASE__SWAPPING;
-    return a && comes ? a->spec->sealed_bytes + snaps_bytes_of_items(a->spec->app) : 0;
+    return a && comes ? a->spec->sealed_bytes + snaps_manifest_overhead_bytes(a->spec->app) : 0;
 }
 
-struct snaps_uses snaps_count(const struct state *s, const char *of) {
+struct snaps_uses snaps_sum_usage(const struct state *s, const char *of) {
     const struct snaps *t = tables_of(s);
     struct snaps_uses u = {0};
     char app[TENANT_FULL_MAX];
@@ -114,10 +114,10 @@ struct snaps_uses snaps_count(const struct state *s, const char *of) {
     }
     for (size_t i = 0; map_next(&s->swaps, &i, NULL, &value);) {
         const Orlop__Swap *m = value;
-        count_use(
-            &u, of, m->app,
-            (struct snaps_use){.swaps = !snaps_swap_is_over(m),
-                               .state_bytes = row_usage(value)->bytes + snaps_bytes_to_keep(s, m)});
+        count_use(&u, of, m->app,
+                  (struct snaps_use){.swaps = !snaps_swap_is_over(m),
+                                     .state_bytes = row_usage(value)->bytes +
+                                                    snaps_undo_manifest_bytes(s, m)});
     }
     for (size_t i = 0; map_next(&t->manifests, &i, NULL, &value);) {
         count_use(&u, of, tenant_full(((const Orlop__App *) value)->tenant, "", app),
@@ -130,7 +130,7 @@ bool snaps_is_former_disk_of(const char *holder, const char *node) {
     return str_starts(holder, node) && holder[strlen(node)] == '/';
 }
 
-bool snaps_take_stale(struct state *s, char ret[static TENANT_FULL_MAX]) {
+bool snaps_pop_node_needing_gc(struct state *s, char ret[static TENANT_FULL_MAX]) {
     const char *node;
     size_t first = 0;
     if (!s->snaps || !map_next(&s->snaps->stale, &first, &node, NULL)) return false;
@@ -141,7 +141,7 @@ bool snaps_take_stale(struct state *s, char ret[static TENANT_FULL_MAX]) {
 
 /* --- checks ---------------------------------------------------------------------------------- */
 
-bool snaps_is_tree(const char *hex) {
+bool snaps_is_tree_digest(const char *hex) {
     return strspn(hex, "0123456789abcdef") == SNAPS_DIGEST_MAX - 1 && !hex[SNAPS_DIGEST_MAX - 1];
 }
 
@@ -171,7 +171,7 @@ int snaps_check(const Orlop__Snap *m, struct err *why) {
                        m->name, SNAPS_NAME_MAX);
     bool ok = m && is_app_name(m->app) && m->n_parts <= SNAPS_PARTS_MAX;
     for (size_t i = 0; ok && i < m->n_parts; i++)
-        ok = is_valid_place(m->parts[i]->place, m->app) && snaps_is_tree(m->parts[i]->tree);
+        ok = is_valid_place(m->parts[i]->place, m->app) && snaps_is_tree_digest(m->parts[i]->tree);
     return ok ? 0 : err_say(why, -EINVAL, "the snapshot is damaged");
 }
 
@@ -180,24 +180,24 @@ int snaps_check_swap(const Orlop__Swap *m, struct err *why) {
               (unsigned) m->phase <= ORLOP__SWAP__PHASE__FAILED;
     for (size_t i = 0; ok && i < m->n_fills; i++) {
         const Orlop__SwapFill *f = m->fills[i];
-        ok = is_valid_place(f->place, m->app) && (!*f->tree || snaps_is_tree(f->tree)) &&
+        ok = is_valid_place(f->place, m->app) && (!*f->tree || snaps_is_tree_digest(f->tree)) &&
              check_is_name(f->node, CHECK_NAME_MAX);
     }
     return ok ? 0 : err_say(why, -EINVAL, "invalid rollback, clone or move record");
 }
 
-static bool is_valid_copy(const Orlop__StandbyCopy *c, const char *app) {
+static bool is_valid_standby_copy(const Orlop__StandbyCopy *c, const char *app) {
     bool ok = c && c->swap && c->n_parts <= STANDBY_VOLUMES_MAX;
     for (size_t i = 0; ok && i < c->n_parts; i++)
         ok = is_valid_place(c->parts[i]->place, app) && *c->parts[i]->place->volume &&
-             snaps_is_tree(c->parts[i]->tree);
+             snaps_is_tree_digest(c->parts[i]->tree);
     return ok;
 }
 
 int snaps_check_standby(const Orlop__Standby *m, struct err *why) {
     bool ok = m && is_app_name(m->app) && check_is_name(m->service, CHECK_NAME_MAX) &&
-              !str_eq(m->node, m->primary) && is_valid_copy(m->ready, m->app) &&
-              is_valid_copy(m->spare, m->app) && m->ready->swap != m->spare->swap;
+              !str_eq(m->node, m->primary) && is_valid_standby_copy(m->ready, m->app) &&
+              is_valid_standby_copy(m->spare, m->app) && m->ready->swap != m->spare->swap;
     return ok ? 0 : err_say(why, -EINVAL, "invalid standby record");
 }
 
@@ -235,23 +235,23 @@ static int put_manifest(struct state *s, const char *digest, const Orlop__App *a
     int r = make_tables(s);
     return r < 0 || snaps_manifest(s, digest) ? r
                                               : put_row(&s->snaps->manifests, digest, &app->base,
-                                                        snaps_bytes_of_items(app), &none);
+                                                        snaps_manifest_overhead_bytes(app), &none);
 }
 
-static void without_external_data(Orlop__Content **v, size_t n) {
+static void clear_external_data(Orlop__Content **v, size_t n) {
     for (size_t i = 0; i < n; i++)
         if (*v[i]->external) v[i]->data.len = 0;
 }
 
-int snaps__keep_manifest(struct state *s, const Orlop__App *app,
-                         char ret[static SNAPS_DIGEST_MAX]) {
+int snaps__store_manifest(struct state *s, const Orlop__App *app,
+                          char ret[static SNAPS_DIGEST_MAX]) {
     unsigned char digest[SNAPS_DIGEST_MAX / 2];
     struct arena a;
     size_t len;
     arena_init(&a, SPEC_BUDGET_BYTES);
     Orlop__App *bare = arena_copy(&a, &app->base);
-    if (bare) without_external_data(bare->secrets, bare->n_secrets);
-    if (bare) without_external_data(bare->configs, bare->n_configs);
+    if (bare) clear_external_data(bare->secrets, bare->n_secrets);
+    if (bare) clear_external_data(bare->configs, bare->n_configs);
     auto_free uint8_t *data = bare ? pb_pack(&bare->base, &len) : NULL;
     int r = data && EVP_Digest(data, len, digest, NULL, EVP_sha256(), NULL) ? 0 : -ENOMEM;
     for (size_t i = 0; !r && i < sizeof digest; i++) snprintf(ret + 2 * i, 3, "%02x", digest[i]);
@@ -260,7 +260,7 @@ int snaps__keep_manifest(struct state *s, const Orlop__App *app,
     return r;
 }
 
-int snaps__stale(struct state *s, const char *node) {
+int snaps__queue_node_for_gc(struct state *s, const char *node) {
     return state_node(s, node) ? map_set(&s->snaps->stale, node, s) : 0;
 }
 
@@ -285,7 +285,7 @@ int snaps__delete(struct state *s, const char *name) {
     ensure(m);
     for (size_t i = 0; i < m->n_parts; i++)
         for (size_t k = 0; k < m->parts[i]->n_nodes; k++)
-            if (snaps__stale(s, m->parts[i]->nodes[k]) < 0) return -ENOMEM;
+            if (snaps__queue_node_for_gc(s, m->parts[i]->nodes[k]) < 0) return -ENOMEM;
     drop_snap(s->snaps, map_del(&s->snaps->snaps, name));
     return 0;
 }
@@ -308,12 +308,13 @@ static void drop_swap(struct state *s, Orlop__Swap *w) {
     row_free(w);
 }
 
-static void mark_held(struct state *s, const char *app, const Orlop__Swap *w) {
+static void update_service_hold_flags(struct state *s, const char *app, const Orlop__Swap *w) {
     const struct app *a = state_app(s, app);
     void *value;
     for (size_t i = 0; a && map_next(&a->services, &i, NULL, &value);) {
         struct service *svc = value;
-        svc->held = !svc->oneoff && snaps_swap_holds(w) && snaps_swap_is_of(w, svc->name);
+        svc->held =
+            !svc->oneoff && snaps_swap_holds(w) && snaps_swap_includes_service(w, svc->name);
     }
 }
 
@@ -324,14 +325,14 @@ int snaps__set_swap(struct state *s, const Orlop__Swap *m) {
     if (r < 0) return r;
     ref_manifest(s->snaps, m->manifest);
     ref_manifest(s->snaps, m->before);
-    mark_held(s, m->app, m);
+    update_service_hold_flags(s, m->app, m);
     r = lock_volumes(s, map_get(&s->swaps, m->app));
     drop_swap(s, old);
     return r;
 }
 
 void snaps__delete_swap(struct state *s, const char *app) {
-    mark_held(s, app, NULL);
+    update_service_hold_flags(s, app, NULL);
     drop_swap(s, map_del(&s->swaps, app));
 }
 
@@ -360,15 +361,15 @@ int snaps__set_standby(struct state *s, const Orlop__Standby *m) {
 
 int snaps__delete_standby(struct state *s, const Orlop__Standby *m) {
     char key[STANDBY_KEY_MAX];
-    int r = snaps__stale(s, m->node);
-    if (!r) r = snaps__stale(s, m->primary);
+    int r = snaps__queue_node_for_gc(s, m->node);
+    if (!r) r = snaps__queue_node_for_gc(s, m->primary);
     row_free(map_del(&s->snaps->standbys, snaps_standby_key(m->app, m->service, key)));
     return r;
 }
 
 /* --- saving and loading ----------------------------------------------------------------------- */
 
-int snaps_put(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
+int snaps_save_state(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
     const char *digest;
     void *row;
     out->snapshot_keys = s->snapshot_keys;
@@ -400,11 +401,11 @@ static int check_manifest_exists(const struct state *s, const char *digest, bool
                    "the app definition of a snapshot, rollback, clone or move is missing");
 }
 
-int snaps_restore(struct state *s, const Orlop__SnapState *m, struct err *why) {
+int snaps_load_state(struct state *s, const Orlop__SnapState *m, struct err *why) {
     int r = make_tables(s);
     for (size_t i = 0; !r && i < m->n_manifests; i++) {
         const Orlop__SnapManifest *one = m->manifests[i];
-        r = one->app && snaps_is_tree(one->digest) ? 0 : -EINVAL;
+        r = one->app && snaps_is_tree_digest(one->digest) ? 0 : -EINVAL;
         if (!r && !lacks_definition(one->app)) r = check_app_stored(one->app, why);
         if (!r) r = put_manifest(s, one->digest, one->app);
     }
@@ -428,7 +429,7 @@ int snaps_restore(struct state *s, const Orlop__SnapState *m, struct err *why) {
     return r;
 }
 
-int snaps_restore_keys(struct state *s, ProtobufCBinaryData keys) {
+int snaps_load_keys(struct state *s, ProtobufCBinaryData keys) {
     if (!keys.len) return 0;
     if (!(keys.data = mem_dup(keys.data, keys.len))) return -ENOMEM;
     s->snapshot_keys = keys;

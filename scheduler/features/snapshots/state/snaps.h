@@ -12,7 +12,7 @@
 enum {
     SNAPS_MAX = 4096,
     SNAPS_TENANT_MAX = 64,
-    SNAPS_BYTES = 64 << 20, /* rows and manifests: packed, and snaps_bytes_of_items() */
+    SNAPS_BYTES = 64 << 20, /* rows and manifests: packed, and snaps_manifest_overhead_bytes() */
     SNAPS_PARTS_MAX = 2048, /* per snapshot */
     SNAPS_FILLS_MAX = 3 * SNAPS_PARTS_MAX, /* per swap */
     SNAPS_FORMER_DISKS_MAX = 4,            /* per node and part */
@@ -50,11 +50,11 @@ struct snaps_use {
 struct snaps_uses {
     struct snaps_use own, tenants, all;
 };
-struct snaps_uses snaps_count(const struct state *s, const char *of);
+struct snaps_uses snaps_sum_usage(const struct state *s, const char *of);
 /* The memory charged for a tenant's decoded MANIFEST (may be NULL), beyond its packed size. */
-size_t snaps_bytes_of_items(const Orlop__App *manifest);
+size_t snaps_manifest_overhead_bytes(const Orlop__App *manifest);
 /* The size of the tenant's revision that W will keep for an undo. It is charged from the start. */
-size_t snaps_bytes_to_keep(const struct state *s, const Orlop__Swap *w);
+size_t snaps_undo_manifest_bytes(const struct state *s, const Orlop__Swap *w);
 uint64_t snaps_file_bytes(const Orlop__Snap *m); /* includes directory listings */
 
 /* P is a volume or a bind mount. A container can start without its own files or its memory. */
@@ -68,7 +68,7 @@ static inline bool snap_is_automatic(const Orlop__Snap *m) {
     return m->of_removal && !m->imported;
 }
 
-bool snaps_is_tree(const char *hex);
+bool snaps_is_tree_digest(const char *hex);
 must_use int snaps_check(const Orlop__Snap *m, struct err *why);
 must_use int snaps_check_swap(const Orlop__Swap *m, struct err *why);
 
@@ -80,7 +80,7 @@ static inline bool snaps_is_former_disk(const char *holder) {
 bool snaps_is_former_disk_of(const char *holder, const char *node);
 
 /* Pops a node that may hold unreferenced snapshot data; false if none. This queue is not replicated. */
-bool snaps_take_stale(struct state *s, char ret[static TENANT_FULL_MAX]);
+bool snaps_pop_node_needing_gc(struct state *s, char ret[static TENANT_FULL_MAX]);
 
 /* For apply*.c. M is copied, and may borrow from the row that it replaces. */
 must_use int snaps__set(struct state *s, const Orlop__Snap *m);
@@ -91,15 +91,15 @@ must_use int snaps__set_verification(struct state *s, const Orlop__SnapVerificat
 void snaps__delete_verification(struct state *s, const char *app);
 must_use int snaps__set_standby(struct state *s, const Orlop__Standby *m);
 must_use int snaps__delete_standby(struct state *s, const Orlop__Standby *m);
-must_use int snaps__stale(struct state *s, const char *node);
+must_use int snaps__queue_node_for_gc(struct state *s, const char *node);
 /* Stores APP without `external` data. A row must refer to it before any other row is set or deleted. */
-must_use int snaps__keep_manifest(struct state *s, const Orlop__App *app,
-                                  char ret[static SNAPS_DIGEST_MAX]);
+must_use int snaps__store_manifest(struct state *s, const Orlop__App *app,
+                                   char ret[static SNAPS_DIGEST_MAX]);
 
 /* For Raft snapshots. */
-must_use int snaps_put(struct arena *a, const struct state *s, Orlop__Snapshot *out);
-must_use int snaps_restore(struct state *s, const Orlop__SnapState *m, struct err *why);
-must_use int snaps_restore_keys(struct state *s, ProtobufCBinaryData keys);
+must_use int snaps_save_state(struct arena *a, const struct state *s, Orlop__Snapshot *out);
+must_use int snaps_load_state(struct state *s, const Orlop__SnapState *m, struct err *why);
+must_use int snaps_load_keys(struct state *s, ProtobufCBinaryData keys);
 void snaps_fini(struct state *s);
 
 #endif

@@ -8,8 +8,8 @@
 #include "snaps.h"
 
 /* Whether adding E's snapshot prunes OLD. */
-bool snaps_quota_outdated(const struct state *s, const Orlop__EntrySnapAdd *e,
-                          const Orlop__Snap *old);
+bool snaps_quota_entry_expires(const struct state *s, const Orlop__EntrySnapAdd *e,
+                               const Orlop__Snap *old);
 /* RET_BYTES (may be NULL) gets the remaining allowance; UINT64_MAX: unlimited. */
 must_use int snaps_quota_check(const struct state *s, const Orlop__EntrySnapAdd *e,
                                uint64_t *ret_bytes, struct err *why);
@@ -17,9 +17,9 @@ must_use int snaps_quota_check_swap(const struct state *s, const Orlop__SwapBegi
                                     struct err *why);
 
 /* The allowance for the next copy of the stored record M, which counts like a snapshot; UINT64_MAX: unlimited. */
-uint64_t snaps_quota_standby_room(const struct state *s, const Orlop__Standby *m);
+uint64_t snaps_quota_standby_bytes_left(const struct state *s, const Orlop__Standby *m);
 
 /* Computes Swap.aside_bytes for the new swap W. */
-uint64_t snaps_quota_aside(const struct state *s, const Orlop__Swap *w);
+uint64_t snaps_quota_undo_bytes(const struct state *s, const Orlop__Swap *w);
 
 #endif

@@ -10,7 +10,7 @@
 #include "scheduler/state/data/locality.h"
 #include "scheduler/state/data/volname.h"
 
-enum standby_source standbys_source(const struct state *s, const Orlop__Standby *m) {
+enum standby_source standbys_primary_status(const struct state *s, const Orlop__Standby *m) {
     const struct node *n = state_node(s, m->primary);
     for (size_t i = 0; i < m->ready->n_parts; i++) {
         const char *volume = m->ready->parts[i]->place->volume, *home = locality_node(s, volume);
@@ -21,48 +21,50 @@ enum standby_source standbys_source(const struct state *s, const Orlop__Standby 
 }
 
 bool standbys_is_last_copy(const struct state *s, const Orlop__Standby *m) {
-    const enum standby_source source = standbys_source(s, m);
+    const enum standby_source source = standbys_primary_status(s, m);
     return m->ready->n_parts && (source == SOURCE_DOWN || source == SOURCE_LOST);
 }
 
 bool standbys_blocks_redeployment(const struct state *s, const Orlop__Standby *m) {
     const struct app *a = state_app(s, m->app);
-    return a && a->removing && a->remove_volumes && standbys_source(s, m) == SOURCE_DOWN;
+    return a && a->removing && a->remove_volumes && standbys_primary_status(s, m) == SOURCE_DOWN;
 }
 
-const Orlop__SnapPart *standbys_part(const Orlop__StandbyCopy *c, const char *volume) {
+const Orlop__SnapPart *standbys_find_volume_part(const Orlop__StandbyCopy *c, const char *volume) {
     for (size_t i = 0; i < c->n_parts; i++)
         if (str_eq(c->parts[i]->place->volume, volume)) return c->parts[i];
     return NULL;
 }
 
-bool standbys_is_mounted(const Orlop__StandbyCopy *c, const struct task *t) {
+bool standbys_task_mounts_volume(const Orlop__StandbyCopy *c, const struct task *t) {
     for (size_t i = 0; i < c->n_parts; i++)
-        if (volname_of_task(t, c->parts[i]->place->volume)) return true;
+        if (volname_is_mounted_by_task(t, c->parts[i]->place->volume)) return true;
     return false;
 }
 
-static bool affects(const Orlop__Swap *w, const Orlop__Standby *m) {
+static bool swap_affects_standby(const Orlop__Swap *w, const Orlop__Standby *m) {
     for (size_t i = 0; i < w->n_fills; i++)
-        if (standbys_part(m->ready, w->fills[i]->place->volume)) return true;
+        if (standbys_find_volume_part(m->ready, w->fills[i]->place->volume)) return true;
     /* The volumes of a first copy are not recorded yet. */
-    return !m->ready->n_parts && str_eq(w->app, m->app) && snaps_swap_is_of(w, m->service);
+    return !m->ready->n_parts && str_eq(w->app, m->app) &&
+           snaps_swap_includes_service(w, m->service);
 }
 
 bool standbys_is_swapping(const struct state *s, const Orlop__Standby *m) {
-    const Orlop__Swap *w = snaps_swap(s, m->app);
-    return w && w->phase < ORLOP__SWAP__PHASE__STARTING && affects(w, m);
+    const Orlop__Swap *w = snaps_find_app_swap(s, m->app);
+    return w && w->phase < ORLOP__SWAP__PHASE__STARTING && swap_affects_standby(w, m);
 }
 
 /* --- failover -------------------------------------------------------------------------------- */
 
-static const Orlop__Standby *record_of(const struct state *s, const Orlop__Swap *w) {
+static const Orlop__Standby *standby_of_failover(const struct state *s, const Orlop__Swap *w) {
     return w->failover ? snaps_standby(s, w->app, w->failover->service) : NULL;
 }
 
-int standbys_check_still_down(const struct state *s, const Orlop__Swap *w, struct err *why) {
+int standbys_check_primary_still_down(const struct state *s, const Orlop__Swap *w,
+                                      struct err *why) {
     if (!standbys_is_promotion(w) || w->back || w->phase > ORLOP__SWAP__PHASE__STOPPING) return 0;
-    const Orlop__Standby *m = record_of(s, w);
+    const Orlop__Standby *m = standby_of_failover(s, w);
     const struct node *n = state_node(s, w->failover->from);
     if (n && n->returning_idx)
         return err_say(why, -EAGAIN,
@@ -79,7 +81,7 @@ static int check_keeps_last_copies(const struct state *s, const Orlop__Swap *w, 
     const Orlop__Standby *m;
     for (size_t i = 0; (m = snaps_next_standby(s, &i));) {
         const struct node *n = state_node(s, m->node);
-        if (!n || !standbys_is_last_copy(s, m) || !affects(w, m)) continue;
+        if (!n || !standbys_is_last_copy(s, m) || !swap_affects_standby(w, m)) continue;
         if (n->up)
             return err_say(why, -EBUSY,
                            "this would discard the standby of %s, which has its newest data: run "
@@ -96,11 +98,11 @@ static int check_keeps_last_copies(const struct state *s, const Orlop__Swap *w, 
 
 int standbys_check_swap(const struct state *s, const Orlop__Swap *w, struct err *why) {
     if (!w->failover) return check_keeps_last_copies(s, w, why);
-    const Orlop__Standby *m = record_of(s, w);
+    const Orlop__Standby *m = standby_of_failover(s, w);
     const struct app *a = state_app(s, w->app);
     if (!m || m->mod != w->failover->standby_mod || !a || a->spec->revision != w->revision)
         return err_say(why, -EAGAIN, "the app or its standby copy has changed; retry");
-    return standbys_check_still_down(s, w, why);
+    return standbys_check_primary_still_down(s, w, why);
 }
 
 enum { UTC_TEXT_MAX = 32 };
@@ -112,7 +114,8 @@ static const char *format_utc(int64_t unix_ms, char buf[static UTC_TEXT_MAX]) {
     return buf;
 }
 
-const char *standbys_describe(const Orlop__Failover *f, char buf[static FAILOVER_TEXT_MAX]) {
+const char *standbys_describe_failover(const Orlop__Failover *f,
+                                       char buf[static FAILOVER_TEXT_MAX]) {
     char from[UTC_TEXT_MAX], to[UTC_TEXT_MAX], loss[128] = "no writes were lost";
     format_utc(f->copy_unix_ms, from);
     if (!f->loss_known)
@@ -127,7 +130,7 @@ const char *standbys_describe(const Orlop__Failover *f, char buf[static FAILOVER
 
 /* A staging directory cannot be reused once a swap has renamed its files. The copy whose ID W has used gets another,
  * and is staged again from its trees. */
-static int retire_swap_id(struct state *s, const Orlop__Standby *m, const Orlop__Swap *w) {
+static int renew_staging_id(struct state *s, const Orlop__Standby *m, const Orlop__Swap *w) {
     Orlop__Standby next = *m;
     Orlop__StandbyCopy **used = standbys_is_promotion(w) ? &next.ready : &next.spare, copy = **used;
     copy.swap = (copy.swap * UINT64_C(0x9e3779b97f4a7c15) + s->applied_idx) | 1;
@@ -137,38 +140,39 @@ static int retire_swap_id(struct state *s, const Orlop__Standby *m, const Orlop_
 }
 
 int standbys__swap_begun(struct state *s, const Orlop__Swap *w) {
-    const Orlop__Standby *m = record_of(s, w);
-    return m && !standbys_is_promotion(w) ? retire_swap_id(s, m, w) : 0;
+    const Orlop__Standby *m = standby_of_failover(s, w);
+    return m && !standbys_is_promotion(w) ? renew_staging_id(s, m, w) : 0;
 }
 
 /* A swap does not wait for tasks on a node that is down, so the planner may not have stopped them yet. From now on, that
  * node must learn of the stop before it gets a lease. */
 int standbys__stop_old_tasks(struct state *s, const Orlop__Swap *w) {
-    const Orlop__Standby *m = standbys_is_promotion(w) ? record_of(s, w) : NULL;
+    const Orlop__Standby *m = standbys_is_promotion(w) ? standby_of_failover(s, w) : NULL;
     const struct app *a = state_app(s, w->app);
     void *svc;
     for (size_t i = 0; m && a && map_next(&a->services, &i, NULL, &svc);)
         list_each (it, &((struct service *) svc)->tasks) {
             struct task *t = list_entry(it, struct task, service_link);
             if (!t->node || rule_final(t) || t->want == ORLOP__WANT__WANT_STOP) continue;
-            if (standbys_is_mounted(m->ready, t) && apply__stop_task(s, t) < 0) return -ENOMEM;
+            if (standbys_task_mounts_volume(m->ready, t) && apply__stop_task(s, t) < 0)
+                return -ENOMEM;
         }
     return 0;
 }
 
 /* A copy from before a restore or a move must not be promoted. An undo leaves the copy of the original data. */
-int standbys__swapped(struct state *s, const Orlop__Swap *w) {
-    const Orlop__Standby *m = record_of(s, w);
+int standbys__update_after_swap(struct state *s, const Orlop__Swap *w) {
+    const Orlop__Standby *m = standby_of_failover(s, w);
     int r = 0;
-    if (m && w->back && standbys_is_promotion(w)) return retire_swap_id(s, m, w);
+    if (m && w->back && standbys_is_promotion(w)) return renew_staging_id(s, m, w);
     if (m && w->back && str_eq(m->primary, w->failover->from)) return 0;
     for (size_t i = 0; !r && (m = snaps_next_standby(s, &i));)
-        if (affects(w, m) && !(w->back && standbys_is_last_copy(s, m)))
+        if (swap_affects_standby(w, m) && !(w->back && standbys_is_last_copy(s, m)))
             r = snaps__delete_standby(s, m);
     return r;
 }
 
-int standbys__salvaged(struct state *s, const Orlop__Snap *m, const char *node) {
+int standbys__record_diverged_saved(struct state *s, const Orlop__Snap *m, const char *node) {
     int r = 0;
     for (size_t i = 0; !r && i < m->n_parts; i++) {
         const Orlop__DataEntry *e =

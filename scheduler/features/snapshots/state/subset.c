@@ -8,7 +8,7 @@
 #include "pb_list.h"
 #include "scheduler/state/data/volname.h"
 
-enum { SUBSET_SERVICES_MAX = 32 }; /* each is compared with all parts */
+enum { SUBSET_SERVICES_MAX = 32 }; /* each service is compared with all parts */
 
 bool subset_mounts_volume(const struct spec *p, const struct spec_service *def,
                           const Orlop__Mount *mount, const char *volume) {
@@ -39,17 +39,17 @@ const Orlop__Mount *subset_innermost_mount(const Orlop__Service *def, const char
     return found;
 }
 
-bool subset_has_place(const struct spec *p, const struct spec_service *def,
-                      const Orlop__SnapPlace *place) {
+bool subset_service_uses_place(const struct spec *p, const struct spec_service *def,
+                               const Orlop__SnapPlace *place) {
     if (*place->service) return str_eq(place->service, def->def->name);
-    if (snap_is_bind(place)) return binds_uses(def->def, place->path);
+    if (snap_is_bind(place)) return binds_mounts_at_or_below(def->def, place->path);
     for (size_t i = 0; i < def->def->n_mounts; i++)
         if (subset_mounts_volume(p, def, def->def->mounts[i], place->volume)) return true;
     return false;
 }
 
-int subset_make(struct arena *a, const struct spec *p, const Orlop__Snap *m, char *const *services,
-                size_t n, Orlop__Snap *ret, struct err *why) {
+int subset_filter_by_services(struct arena *a, const struct spec *p, const Orlop__Snap *m,
+                              char *const *services, size_t n, Orlop__Snap *ret, struct err *why) {
     if (n > SUBSET_SERVICES_MAX)
         return err_say(why, -E2BIG, "select at most %d services", SUBSET_SERVICES_MAX);
     *ret = *m;
@@ -63,7 +63,9 @@ int subset_make(struct arena *a, const struct spec *p, const Orlop__Snap *m, cha
     }
     for (size_t i = 0; i < m->n_parts; i++) {
         size_t k = 0;
-        while (k < n && !subset_has_place(p, spec_find(p, services[k]), m->parts[i]->place)) k++;
+        while (k < n &&
+               !subset_service_uses_place(p, spec_find(p, services[k]), m->parts[i]->place))
+            k++;
         if (k < n) PB_LIST_ADD(a, ret, parts, m->parts[i]);
     }
     return a->exhausted ? -ENOMEM : 0;

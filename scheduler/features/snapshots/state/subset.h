@@ -11,10 +11,11 @@ bool subset_mounts_volume(const struct spec *p, const struct spec_service *def,
 /* The mount of DEF that has PATH, which is a path in its containers, or NULL. */
 const Orlop__Mount *subset_innermost_mount(const Orlop__Service *def, const char *path);
 /* PLACE has a volume, a bind mount or container files of DEF. */
-bool subset_has_place(const struct spec *p, const struct spec_service *def,
-                      const Orlop__SnapPlace *place);
+bool subset_service_uses_place(const struct spec *p, const struct spec_service *def,
+                               const Orlop__SnapPlace *place);
 /* Makes RET a view of M with only the N SERVICES. P is M's revision. RET borrows from M, and allocates in A. */
-must_use int subset_make(struct arena *a, const struct spec *p, const Orlop__Snap *m,
-                         char *const *services, size_t n, Orlop__Snap *ret, struct err *why);
+must_use int subset_filter_by_services(struct arena *a, const struct spec *p, const Orlop__Snap *m,
+                                       char *const *services, size_t n, Orlop__Snap *ret,
+                                       struct err *why);
 
 #endif

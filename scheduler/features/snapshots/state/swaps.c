@@ -9,20 +9,21 @@
 #include "scheduler/state/data/volname.h"
 #include "scheduler/state/rules.h"
 
-static const char *mounted_name(const struct spec *p, const Orlop__Service *def, uint32_t slot,
-                                size_t i, char buf[static TEMPLATE_VOLUME_MAX]) {
+static const char *mounted_volume_name(const struct spec *p, const Orlop__Service *def,
+                                       uint32_t slot, size_t i,
+                                       char buf[static TEMPLATE_VOLUME_MAX]) {
     const Orlop__Mount *m = def->mounts[i];
     const Orlop__Volume *v =
         m->kind == ORLOP__MOUNT__KIND__VOLUME ? spec_volume(p, m->source) : NULL;
     return v ? volname_of(v, def, slot, buf) : "";
 }
 
-void *swaps_mounts(const struct spec *p, const Orlop__Service *def, uint32_t slot,
-                   const struct map *volumes) {
+void *swaps_lookup_mounted_volume(const struct spec *p, const Orlop__Service *def, uint32_t slot,
+                                  const struct map *volumes) {
     char buf[TEMPLATE_VOLUME_MAX];
     void *found = NULL;
     for (size_t i = 0; !found && i < def->n_mounts; i++)
-        found = map_get(volumes, mounted_name(p, def, slot, i, buf));
+        found = map_get(volumes, mounted_volume_name(p, def, slot, i, buf));
     return found;
 }
 
@@ -33,38 +34,41 @@ bool swaps_is_irreversible(const struct state *s, const Orlop__Swap *w) {
            (!w->n_only || w->failover);
 }
 
-static bool uses_filled(const Orlop__Swap *w, const struct task *t, const struct map *filled) {
+static bool uses_replaced_data(const Orlop__Swap *w, const struct task *t,
+                               const struct map *filled) {
     for (size_t i = 0; !t->service->app->owner.set && i < w->n_fills; i++) {
         const Orlop__SnapPlace *p = w->fills[i]->place;
-        if (snap_is_bind(p) && !w->fills[i]->if_missing && binds_reaches(t->def->def, p->path))
+        if (snap_is_bind(p) && !w->fills[i]->if_missing &&
+            binds_can_access_path(t->def->def, p->path))
             return true;
     }
-    return swaps_mounts(t->spec, t->def->def, t->slot, filled);
+    return swaps_lookup_mounted_volume(t->spec, t->def->def, t->slot, filled);
 }
 
 /* A one-off cannot be restarted, so the swap waits for it to exit before stopping the services. */
-static int check_ended(const Orlop__Swap *w, const struct service *svc, const struct map *filled,
-                       struct err *why) {
+static int check_tasks_stopped(const Orlop__Swap *w, const struct service *svc,
+                               const struct map *filled, struct err *why) {
     char name[STATE_NAME_MAX];
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        if (t->node && !t->node->up) continue; /* the swapper waits for nodes that have fills */
+        if (t->node && !t->node->up)
+            continue; /* the swapper itself waits for nodes with affected data */
         if (svc->held ? t->holds || !rule_final(t)
-                      : svc->oneoff && t->holds && uses_filled(w, t, filled))
+                      : svc->oneoff && t->holds && uses_replaced_data(w, t, filled))
             return err_say(why, -EAGAIN, "waits for %s to end", state_task_name(t, name));
     }
     return 0;
 }
 
-static int check_unused_on(const struct node *n, const Orlop__Swap *w, const struct map *filled,
-                           struct err *why) {
+static int check_volumes_unused_on_node(const struct node *n, const Orlop__Swap *w,
+                                        const struct map *filled, struct err *why) {
     char name[STATE_NAME_MAX];
     list_each (it, &n->tasks) {
         const struct task *t = list_entry(it, struct task, node_link);
         const char *app = t->service->app->name;
         if (!t->holds || !tenant_same(app, w->app)) continue;
-        if (str_eq(app, w->app) && snaps_swap_is_of(w, t->service->name)) continue;
-        if (swaps_mounts(t->spec, t->def->def, t->slot, filled))
+        if (str_eq(app, w->app) && snaps_swap_includes_service(w, t->service->name)) continue;
+        if (swaps_lookup_mounted_volume(t->spec, t->def->def, t->slot, filled))
             return err_say(why, -EAGAIN, "waits for %s to end", state_task_name(t, name));
     }
     return 0;
@@ -80,14 +84,16 @@ static int check_volumes_unused(const struct state *s, const Orlop__Swap *w,
     for (size_t i = 0; !r && i < w->n_fills; i++) {
         const Orlop__SwapFill *f = w->fills[i];
         const struct node *n = tenant_of(f->place->volume).set ? state_node(s, f->node) : NULL;
-        if (n && slots_add(&seen, n->number)) r = check_unused_on(n, w, filled, why);
+        if (n && slots_add(&seen, n->number)) r = check_volumes_unused_on_node(n, w, filled, why);
     }
     return r;
 }
 
-bool swaps_files_unclaimed(const Orlop__Swap *w, const struct service *svc, uint32_t slot) {
+bool swaps_restored_files_are_unused(const Orlop__Swap *w, const struct service *svc,
+                                     uint32_t slot) {
     const struct task *t = rule_container(svc->app->state, svc, slot);
-    if (!t || t->forget) return !slots_has(&svc->resting, slot); /* a user has removed it */
+    if (!t || t->forget)
+        return !slots_has(&svc->resting, slot); /* a user has removed the container */
     while (t && !(t->more->orders.swap == w->id && rule_started(t))) t = t->older;
     return !t;
 }
@@ -110,7 +116,7 @@ static int check_restarted(const Orlop__Swap *w, const struct service *svc, int6
         if (!rule_desires(&wish, slot) && !slots_has(&svc->resting, slot)) continue;
         /* If a snapshot has the previous data, a replica that a user has stopped need not run first. */
         if (*w->keep_as && !w->keep_optional && !w->back && slots_has(&svc->resting, slot) &&
-            !swaps_files_unclaimed(w, svc, slot))
+            !swaps_restored_files_are_unused(w, svc, slot))
             continue;
         if (!t || !task_has_restarted(w, t, now_ms))
             return err_say(why, -EAGAIN, "waits for %s to run", svc->name);
@@ -118,21 +124,21 @@ static int check_restarted(const Orlop__Swap *w, const struct service *svc, int6
     return 0;
 }
 
-static bool is_started_by(const Orlop__Swap *w, const char *service) {
-    if (!swaps_relocates(w)) return snaps_swap_is_of(w, service);
+static bool swap_starts_service(const Orlop__Swap *w, const char *service) {
+    if (!swaps_relocates(w)) return snaps_swap_includes_service(w, service);
     for (size_t i = 0; i < w->n_only; i++)
         if (str_eq(w->only[i], service)) return true;
     return false;
 }
 
-int swaps_may_advance(const struct state *s, const Orlop__Swap *w, int64_t now_ms,
-                      struct err *why) {
+int swaps_check_can_advance(const struct state *s, const Orlop__Swap *w, int64_t now_ms,
+                            struct err *why) {
     const struct app *a = state_app(s, w->app);
     bool starts = w->phase == ORLOP__SWAP__PHASE__STARTING;
     struct map filled = {0}; /* volumes */
     void *value;
     int r = 0;
-    if (starts && data_only_swap(s, w)) return 0;
+    if (starts && data_only_is_files_only_swap(s, w)) return 0;
     if (starts && (!a || a->removing))
         return w->back ? 0 : err_say(why, -EAGAIN, "the app was removed before it ran");
     for (size_t i = 0; !starts && !r && i < w->n_fills; i++)
@@ -141,8 +147,8 @@ int swaps_may_advance(const struct state *s, const Orlop__Swap *w, int64_t now_m
     for (size_t i = 0; a && !r && map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;
         if (!starts)
-            r = check_ended(w, svc, &filled, why);
-        else if (is_started_by(w, svc->name))
+            r = check_tasks_stopped(w, svc, &filled, why);
+        else if (swap_starts_service(w, svc->name))
             r = check_restarted(w, svc, now_ms, why);
     }
     if (!r && !starts) r = check_volumes_unused(s, w, &filled, why);

@@ -10,13 +10,14 @@
 enum { SWAPS_PROVEN_MS = 5000 }; /* how long the app must run before the old data is deleted */
 
 /* Returns 0 if the tasks allow W to enter its next phase; otherwise -EAGAIN or -ENOMEM. */
-must_use int swaps_may_advance(const struct state *s, const Orlop__Swap *w, int64_t now_ms,
-                               struct err *why);
+must_use int swaps_check_can_advance(const struct state *s, const Orlop__Swap *w, int64_t now_ms,
+                                     struct err *why);
 /* Returns the value in VOLUMES for a volume that DEF mounts in SLOT, or NULL. */
-void *swaps_mounts(const struct spec *p, const Orlop__Service *def, uint32_t slot,
-                   const struct map *volumes);
+void *swaps_lookup_mounted_volume(const struct spec *p, const Orlop__Service *def, uint32_t slot,
+                                  const struct map *volumes);
 /* No container of SLOT has started on the files that W has prepared, and one still may. */
-bool swaps_files_unclaimed(const Orlop__Swap *w, const struct service *svc, uint32_t slot);
+bool swaps_restored_files_are_unused(const Orlop__Swap *w, const struct service *svc,
+                                     uint32_t slot);
 /* W is a move or a failover, which starts only the services in `only`. */
 static inline bool swaps_relocates(const Orlop__Swap *w) {
     return w->kind == ORLOP__SWAP__KIND__MOVE || w->failover;

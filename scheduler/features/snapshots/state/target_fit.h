@@ -7,8 +7,8 @@
 #include "scheduler/state/state.h"
 
 /* The node of that NAME, if it is up. */
-must_use int target_fit_node(const struct state *s, const char *name, const struct node **ret,
-                             struct err *why);
+must_use int target_fit_find_live_node(const struct state *s, const char *name,
+                                       const struct node **ret, struct err *why);
 /* Reserves capacity on N for one replica of DEF. TAKEN starts empty and accumulates reservations, in A. */
 must_use int target_fit_reserve(struct arena *a, struct map *taken, const struct node *n,
                                 const struct spec_service *def, struct err *why);

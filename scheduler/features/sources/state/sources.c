@@ -18,7 +18,7 @@ bool source_run_is_rejected(const Orlop__SourceRun *run) {
     return str_eq(run->result, "rejected");
 }
 
-static void take_seed(struct state *s, ProtobufCBinaryData seed) {
+static void set_key_seed_if_unset(struct state *s, ProtobufCBinaryData seed) {
     if (!sources_have_seed(s) && seed.len == sizeof s->source_seed)
         memcpy(s->source_seed, seed.data, seed.len);
 }
@@ -60,8 +60,9 @@ static bool same_list(char *const *a, size_t n_a, char *const *b, size_t n_b) {
     return n_a == n_b;
 }
 
-/* A new credential or interval must not undo a rollback. */
-static bool deploys_the_same(const Orlop__SourceSettings *a, const Orlop__SourceSettings *b) {
+/* Changing only credentials or the interval must not redeploy the commit, which would undo a rollback. */
+static bool selects_same_compose_files(const Orlop__SourceSettings *a,
+                                       const Orlop__SourceSettings *b) {
     return str_eq(a->path, b->path) && same_list(a->files, a->n_files, b->files, b->n_files) &&
            same_list(a->profiles, a->n_profiles, b->profiles, b->n_profiles);
 }
@@ -78,7 +79,8 @@ static int add_source(struct state *s, const Orlop__SourceAddRequest *r, struct 
         m.runs = old->runs;
         m.n_runs = old->n_runs;
         m.paused = old->paused;
-        if (!rejected && deploys_the_same(old->settings, r->settings)) m.handled = old->handled;
+        if (!rejected && selects_same_compose_files(old->settings, r->settings))
+            m.handled = old->handled;
         if (!*credentials.known_hosts && str_eq(old->settings->url, r->settings->url))
             credentials.known_hosts = old->credentials->known_hosts;
     }
@@ -87,12 +89,12 @@ static int add_source(struct state *s, const Orlop__SourceAddRequest *r, struct 
     m.user = r->user;
     m.changed_idx = s->applied_idx;
     e = put_source(s, &m, why);
-    if (!e) take_seed(s, r->seed);
+    if (!e) set_key_seed_if_unset(s, r->seed);
     return e;
 }
 
-static int check_change(const struct state *s, const Orlop__SourceChangeRequest *r,
-                        struct err *why) {
+static int check_change_request(const struct state *s, const Orlop__SourceChangeRequest *r,
+                                struct err *why) {
     if (!sources_find(s, r->app)) return err_say(why, -ENOENT, "app %.64s has no source", r->app);
     if (str_eq(r->action, "pause") || str_eq(r->action, "resume") || str_eq(r->action, "remove"))
         return 0;
@@ -101,7 +103,7 @@ static int check_change(const struct state *s, const Orlop__SourceChangeRequest 
 
 static int change_source(struct state *s, const Orlop__SourceChangeRequest *r, struct err *why) {
     Orlop__StoredSource *m = map_get(&s->sources, r->app);
-    const int e = check_change(s, r, why);
+    const int e = check_change_request(s, r, why);
     if (e < 0) return e;
     if (m->paused != str_eq(r->action, "pause")) m->changed_idx = s->applied_idx;
     m->paused = str_eq(r->action, "pause");
@@ -112,7 +114,7 @@ static int change_source(struct state *s, const Orlop__SourceChangeRequest *r, s
 static int record_progress(struct state *s, const Orlop__SourceProgress *e, struct err *why) {
     const Orlop__StoredSource *old = sources_find(s, e->app);
     Orlop__SourceRun *runs[SOURCE_RUNS_MAX], run;
-    take_seed(s, e->seed);
+    set_key_seed_if_unset(s, e->seed);
     if (!old || old->changed_idx != e->changed_idx) return 0;
     Orlop__StoredSource m = *old;
     Orlop__SourceCredentials credentials = *old->credentials;
@@ -152,14 +154,14 @@ static int apply_entry(struct state *s, const Orlop__Entry *e, struct buf *respo
 static int admit_write(const struct state *s, Orlop__Entry__WhatCase what, const void *request,
                        struct err *why) {
     const Orlop__SourceAddRequest *add = request;
-    if (what == ORLOP__ENTRY__WHAT_SOURCE_CHANGE) return check_change(s, request, why);
+    if (what == ORLOP__ENTRY__WHAT_SOURCE_CHANGE) return check_change_request(s, request, why);
     if (what != ORLOP__ENTRY__WHAT_SOURCE_ADD) return 0;
     const int r = source_settings_check(add->settings, add->credentials, why);
     return r < 0 ? r : check_add(s, add, why);
 }
 
 /* Otherwise the next push would undo `orlop down`. */
-static int pause_with_app(struct state *s, const char *app, bool volumes) {
+static int pause_source_of_removed_app(struct state *s, const char *app, bool volumes) {
     Orlop__StoredSource *m = map_get(&s->sources, app);
     static char none[] = "";
     (void) volumes;
@@ -191,7 +193,7 @@ static int save(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
     return m->sources ? 0 : -ENOMEM;
 }
 
-static bool is_complete(const Orlop__StoredSource *m) {
+static bool is_valid_stored_source(const Orlop__StoredSource *m) {
     for (size_t i = 0; i < m->n_runs; i++)
         if (!m->runs[i]->commit) return false;
     return m->n_runs <= SOURCE_RUNS_MAX &&
@@ -201,9 +203,9 @@ static bool is_complete(const Orlop__StoredSource *m) {
 static int load(struct state *s, const Orlop__Snapshot *snapshot, struct err *why) {
     const Orlop__SourceState *m = snapshot->sources;
     int r = m && m->n_sources > SOURCES_MAX ? -EINVAL : 0;
-    if (m) take_seed(s, m->seed);
+    if (m) set_key_seed_if_unset(s, m->seed);
     for (size_t i = 0; m && !r && i < m->n_sources; i++)
-        r = is_complete(m->sources[i]) ? put_source(s, m->sources[i], why) : -EINVAL;
+        r = is_valid_stored_source(m->sources[i]) ? put_source(s, m->sources[i], why) : -EINVAL;
     return state_load_result(r, "a source", why);
 }
 
@@ -219,5 +221,5 @@ const struct state_feature sources_state = {
     .load = load,
     .fini = fini,
     .backup_restored = pause_all,
-    .app_removing = pause_with_app,
+    .app_removing = pause_source_of_removed_app,
 };

@@ -13,8 +13,8 @@ static bool may_still_run(const struct task *t) {
     return !rule_final(t) || (t->holds && t->status.state == ORLOP__TASK_STATE__ORPHANED);
 }
 
-/* The tasks decide, because the node may not have received the newest policy. */
-int64_t failover_fence_ms(const struct standby *b, struct err *why) {
+/* Uses the leases of the primary's tasks, because the node may not have received the newest policy. */
+int64_t failover_fence_timeout_ms(const struct standby *b, struct err *why) {
     char name[STATE_NAME_MAX];
     int64_t fence_ms = (int64_t) b->policy->after_ms;
     if (!b->policy->max_loss_ms || !b->primary || !b->primary->leased ||
@@ -25,7 +25,8 @@ int64_t failover_fence_ms(const struct standby *b, struct err *why) {
     list_each (it, &b->primary->tasks) {
         const struct task *t = list_entry(it, struct task, node_link);
         const Orlop__Service *def = t->def->def;
-        if (!may_still_run(t) || !standby_group_is_mounted(&b->group, t->spec->app, def)) continue;
+        if (!may_still_run(t) || !standby_service_uses_group_volume(&b->group, t->spec->app, def))
+            continue;
         if (!def->lease_extra_ms) {
             err_say(why, -EPERM, "%s uses its volumes, and was started without `max_loss`",
                     state_task_name(t, name));
@@ -46,8 +47,8 @@ uint64_t failover_loss_ms(const struct standby_facts *facts, int64_t fence_ms) {
 }
 
 /* A restore or move whose services have not started keeps its previous data, and blocks other swaps of the app. */
-static int check_last_swap(const struct standby *b, struct err *why) {
-    const Orlop__Swap *last = snaps_swap(b->state, b->owner->app->name);
+static int check_previous_swap_allows(const struct standby *b, struct err *why) {
+    const Orlop__Swap *last = snaps_find_app_swap(b->state, b->owner->app->name);
     Orlop__Failover f = ORLOP__FAILOVER__INIT;
     Orlop__Swap next = ORLOP__SWAP__INIT;
     f.service = b->owner->name;
@@ -63,14 +64,14 @@ int failover_check_automatic(const struct standby *b, const struct standby_facts
     if (!b->policy->max_loss_ms) return err_say(why, -EPERM, "it has no `max_loss`");
     if (b->state->n_members < FAILOVER_SCHEDULERS_MIN)
         return err_say(why, -EPERM, "the cluster has fewer than three schedulers");
-    if (b->row && standbys_source(b->state, b->row) == SOURCE_LOST)
+    if (b->row && standbys_primary_status(b->state, b->row) == SOURCE_LOST)
         return err_say(why, -EPERM,
                        "its node has lost its disk, and the time of the last write is unknown");
-    const int64_t fence_ms = failover_fence_ms(b, why);
-    if (fence_ms < 0 || standby_check_complete(b, why) < 0) return -EPERM;
+    const int64_t fence_ms = failover_fence_timeout_ms(b, why);
+    if (fence_ms < 0 || standby_check_covers_all_data(b, why) < 0) return -EPERM;
     if (!facts->age_known) return err_say(why, -EPERM, "the age of the copy is unknown");
     const uint64_t loss_ms = failover_loss_ms(facts, fence_ms);
-    if (loss_ms <= b->policy->max_loss_ms) return check_last_swap(b, why);
+    if (loss_ms <= b->policy->max_loss_ms) return check_previous_swap_allows(b, why);
     return err_say(why, -ETIME, "up to %llu s of writes would be lost, which exceeds `max_loss`",
                    (unsigned long long) (loss_ms + 999) / 1000);
 }
@@ -78,8 +79,8 @@ int failover_check_automatic(const struct standby *b, const struct standby_facts
 /* --- plans ----------------------------------------------------------------------------------- */
 
 /* The move stages into the spare directory, so the ready copy survives if the primary dies meanwhile. */
-static int plan_handover(struct arena *a, const struct standby *b, Orlop__SwapBeginRequest *ret,
-                         struct err *why) {
+static int plan_lossless_move(struct arena *a, const struct standby *b,
+                              Orlop__SwapBeginRequest *ret, struct err *why) {
     Orlop__ServiceMoveRequest q = ORLOP__SERVICE_MOVE_REQUEST__INIT;
     q.app = b->row->app;
     q.service = b->row->service;
@@ -97,7 +98,7 @@ static int plan_promotion(struct arena *a, const struct standby *b,
     for (size_t i = 0; i < b->group.n_volumes; i++) {
         const char *volume = b->group.volumes[i]->name;
         /* After the removal of the primary, it is unknown whether the volume ever existed. */
-        if (!standbys_part(b->row->ready, volume) &&
+        if (!standbys_find_volume_part(b->row->ready, volume) &&
             (!b->primary || locality_node(b->state, volume)))
             return err_say(why, -ENODATA,
                            "the copy lacks volume %s; deploy the app without that volume first",
@@ -111,15 +112,15 @@ static int plan_promotion(struct arena *a, const struct standby *b,
     w->id = b->row->ready->swap;
     w->app = b->row->app;
     w->kind = ORLOP__SWAP__KIND__ROLLBACK;
-    int r = standby_check_complete(b, &omitted);
+    int r = standby_check_covers_all_data(b, &omitted);
     if (r == -EINVAL) return err_say(why, r, "%s", omitted.text);
     if (r < 0) PB_LIST_ADD_WORD(a, w, notes, omitted.text);
     for (size_t i = 0; i < b->n_members; i++) {
         const struct service *svc = b->members[i];
         PB_LIST_ADD(a, w, services, svc->name);
-        if (svc == b->owner || standby_should_run(svc)) PB_LIST_ADD(a, w, only, svc->name);
+        if (svc == b->owner || standby_service_should_run(svc)) PB_LIST_ADD(a, w, only, svc->name);
     }
-    standby_add_fills(a, b, b->row->ready, w);
+    standby_add_volumes_to_swap(a, b, b->row->ready, w);
     for (size_t i = 0; !*b->row->primary && !a->exhausted && i < w->n_fills; i++)
         if (!w->fills[i]->was_lost)
             return err_say(why, -EEXIST, "volume %s exists again on node %s",
@@ -127,9 +128,9 @@ static int plan_promotion(struct arena *a, const struct standby *b,
     return 0;
 }
 
-static void plan_fence(const struct standby *b, const struct standby_facts *facts,
-                       Orlop__FailoverPlan *plan, Orlop__Failover *f) {
-    const int64_t fence_ms = failover_fence_ms(b, NULL);
+static void set_fence_wait_and_loss(const struct standby *b, const struct standby_facts *facts,
+                                    Orlop__FailoverPlan *plan, Orlop__Failover *f) {
+    const int64_t fence_ms = failover_fence_timeout_ms(b, NULL);
     plan->needs_force = fence_ms < 0;
     plan->wait_ms = fence_ms > facts->silent_ms ? (uint64_t) (fence_ms - facts->silent_ms) : 0;
     f->from_mod = b->primary->mod;
@@ -140,13 +141,14 @@ static void plan_fence(const struct standby *b, const struct standby_facts *fact
 
 int failover_plan(struct arena *a, const struct standby *b, const struct standby_facts *facts,
                   Orlop__FailoverPlan *ret_plan, Orlop__SwapBeginRequest *ret, struct err *why) {
-    const enum standby_source source = b->row ? standbys_source(b->state, b->row) : SOURCE_REPLACED;
+    const enum standby_source source =
+        b->row ? standbys_primary_status(b->state, b->row) : SOURCE_REPLACED;
     if (source == SOURCE_REPLACED)
         return err_say(why, -ENODATA, "it has no standby copy; see `orlop status`");
-    int r = swaps_check_none(b->state, b->row->app, why);
+    int r = swaps_check_none_in_progress(b->state, b->row->app, why);
     if (!r) r = standby_check_node(b, b->node, why);
     if (!r)
-        r = source == SOURCE_UP ? plan_handover(a, b, ret, why)
+        r = source == SOURCE_UP ? plan_lossless_move(a, b, ret, why)
                                 : plan_promotion(a, b, facts, ret, why);
     if (r < 0) return r;
     Orlop__Failover *f = ret->swap->failover = pb_list_new(a, &orlop__failover__descriptor);
@@ -160,16 +162,17 @@ int failover_plan(struct arena *a, const struct standby *b, const struct standby
     f->loss_known = ret_plan->lossless = source == SOURCE_UP;
     ret_plan->services = ret->swap->services;
     ret_plan->n_services = ret->swap->n_services;
-    if (source == SOURCE_DOWN) plan_fence(b, facts, ret_plan, f);
+    if (source == SOURCE_DOWN) set_fence_wait_and_loss(b, facts, ret_plan, f);
     /* A removed node may still be running, and its tasks are no longer known. */
     if (source == SOURCE_LOST) f->forced = ret_plan->needs_force = !b->primary;
-    return apply__may_swap(b->state, ret, why);
+    return apply__check_swap_request(b->state, ret, why);
 }
 
-int failover_plan_due(struct arena *a, const struct standby *b, const struct standby_facts *facts,
-                      Orlop__SwapBeginRequest *ret, struct err *why) {
+int failover_plan_if_due(struct arena *a, const struct standby *b,
+                         const struct standby_facts *facts, Orlop__SwapBeginRequest *ret,
+                         struct err *why) {
     Orlop__FailoverPlan plan = ORLOP__FAILOVER_PLAN__INIT;
-    if (!b->row || !standby_should_run(b->owner) || standbys_is_swapping(b->state, b->row))
+    if (!b->row || !standby_service_should_run(b->owner) || standbys_is_swapping(b->state, b->row))
         return 0;
     const bool down = standbys_is_last_copy(b->state, b->row);
     if (!down &&

@@ -19,7 +19,7 @@ struct standby_facts {
 };
 
 /* The silence after which no container on the primary can write. -1: no lease guarantees that. */
-int64_t failover_fence_ms(const struct standby *b, struct err *why);
+int64_t failover_fence_timeout_ms(const struct standby *b, struct err *why);
 /* The time from the copy until the primary's lease ends, unless it is renewed, or until its last writer ended. */
 uint64_t failover_loss_ms(const struct standby_facts *facts, int64_t fence_ms);
 /* Checks the conditions that an automatic failover has beyond those of a manual one. */
@@ -32,8 +32,8 @@ must_use int failover_plan(struct arena *a, const struct standby *b,
                            const struct standby_facts *facts, Orlop__FailoverPlan *ret_plan,
                            Orlop__SwapBeginRequest *ret, struct err *why);
 /* Plans the failover that a drain or `max_loss` calls for. Returns 1, 0 if none is due, or why it is blocked. */
-must_use int failover_plan_due(struct arena *a, const struct standby *b,
-                               const struct standby_facts *facts, Orlop__SwapBeginRequest *ret,
-                               struct err *why);
+must_use int failover_plan_if_due(struct arena *a, const struct standby *b,
+                                  const struct standby_facts *facts, Orlop__SwapBeginRequest *ret,
+                                  struct err *why);
 
 #endif

@@ -12,7 +12,7 @@
 
 /* --- records --------------------------------------------------------------------------------- */
 
-static bool has_standby_disk(const struct state *s, const Orlop__Standby *m) {
+static bool standby_node_has_same_disk(const struct state *s, const Orlop__Standby *m) {
     const struct node *n = state_node(s, m->node);
     return n && m->store.len == sizeof n->store &&
            memcmp(m->store.data, n->store, sizeof n->store) == 0;
@@ -21,10 +21,11 @@ static bool has_standby_disk(const struct state *s, const Orlop__Standby *m) {
 static int check_record(const struct state *s, const Orlop__Standby *m, struct err *why) {
     struct standby b;
     if (!standby_of(state_service(s, m->app, m->service), &b) || !b.primary ||
-        !str_eq(b.primary->name, m->primary) || standbys_source(s, m) == SOURCE_REPLACED ||
+        !str_eq(b.primary->name, m->primary) || standbys_primary_status(s, m) == SOURCE_REPLACED ||
         standbys_is_swapping(s, m))
         return err_say(why, -ESTALE, "the service or its volumes have changed");
-    if (!has_standby_disk(s, m)) return err_say(why, -ESTALE, "the standby node has lost its disk");
+    if (!standby_node_has_same_disk(s, m))
+        return err_say(why, -ESTALE, "the standby node has lost its disk");
     return b.row ? 0 : standby_check_limit(s, m->app, why);
 }
 
@@ -64,15 +65,15 @@ static bool adds_max_loss(const struct app *a, const Orlop__Service *def) {
                                                   has_max_loss(spec_find(a->spec, def->name))));
 }
 
-static int admit_group(const struct state *s, const struct app *a, const struct standby_group *g,
-                       struct err *why) {
+static int admit_standby_group(const struct state *s, const struct app *a,
+                               const struct standby_group *g, struct err *why) {
     char what[LOCALITY_TEXT_MAX];
     if (s->n_members < FAILOVER_SCHEDULERS_MIN && adds_max_loss(a, g->services[0]))
         return err_say(
             why, -EINVAL,
             "`max_loss` needs three schedulers; see `orlop token create --role scheduler`");
     for (size_t i = 0; i < g->n_services; i++)
-        if (locality_is_bound(g->services[i], what))
+        if (locality_needs_host_resource(g->services[i], what))
             return err_say(why, -EINVAL, "%s needs %s, which stays on its node",
                            g->services[i]->name, what);
     for (size_t i = 0; i < g->n_volumes; i++) {
@@ -84,23 +85,25 @@ static int admit_group(const struct state *s, const struct app *a, const struct 
     return 0;
 }
 
-static int admit_groups(const struct state *s, const struct app *a, const struct spec *p,
-                        struct err *why) {
+static int admit_standby_groups(const struct state *s, const struct app *a, const struct spec *p,
+                                struct err *why) {
     struct standby_group g;
     for (size_t i = 0; i < p->app->n_services; i++) {
         const Orlop__Service *def = p->app->services[i];
-        int r = def->standby && standby_group(p->app, def, &g) ? admit_group(s, a, &g, why) : 0;
+        int r =
+            def->standby && standby_group(p->app, def, &g) ? admit_standby_group(s, a, &g, why) : 0;
         if (r < 0) return err_wrap(why, r, "%s cannot have a standby", def->name);
     }
     return 0;
 }
 
 /* Without the policy, nothing could promote the copy or keep a container from starting with empty volumes. */
-static int admit_last_copy_user(const Orlop__App *app, const Orlop__Standby *m, struct err *why) {
+static int check_app_keeps_standby_policy(const Orlop__App *app, const Orlop__Standby *m,
+                                          struct err *why) {
     for (size_t i = 0; str_eq(app->name, tenant_bare(m->app)) && i < app->n_services; i++)
         if (app->services[i]->standby && str_eq(app->services[i]->name, m->service)) return 0;
     for (size_t i = 0; i < app->n_volumes; i++)
-        if (standbys_part(m->ready, app->volumes[i]->name))
+        if (standbys_find_volume_part(m->ready, app->volumes[i]->name))
             return err_say(why, -EBUSY,
                            "only the standby of %s in app %s has volume %s: keep its "
                            "x-orlop.standby until `orlop failover` has run",
@@ -113,9 +116,10 @@ static int admit_revision(const struct state *s, const struct app *a, const Orlo
     const Orlop__Standby *m;
     for (size_t i = 0; (m = snaps_next_standby(s, &i));) {
         const struct app *user = state_app(s, m->app);
-        if (standbys_is_last_copy(s, m) && admit_last_copy_user(app, m, why) < 0) return -EBUSY;
+        if (standbys_is_last_copy(s, m) && check_app_keeps_standby_policy(app, m, why) < 0)
+            return -EBUSY;
         for (size_t k = 0; user && user != a && k < app->n_volumes; k++)
-            if (standbys_part(m->ready, app->volumes[k]->name))
+            if (standbys_find_volume_part(m->ready, app->volumes[k]->name))
                 return err_say(why, -EBUSY,
                                "volume %s has a standby in app %s, so no other app can use it",
                                tenant_bare(app->volumes[k]->name), tenant_bare(m->app));
@@ -123,14 +127,14 @@ static int admit_revision(const struct state *s, const struct app *a, const Orlo
     return 0;
 }
 
-static int prepare_leases(const struct state *s, const struct app *a, struct spec *p,
-                          bool at_admission, struct err *why) {
-    if (s->rules >= RULES_STANDBY) standby_derive(p->app);
+static int derive_leases_and_admit(const struct state *s, const struct app *a, struct spec *p,
+                                   bool at_admission, struct err *why) {
+    if (s->rules >= RULES_STANDBY) standby_derive_leases(p->app);
     return at_admission ? admit_revision(s, a, p->app, why) : 0;
 }
 
 /* `down -v` removes the volumes of the newest revision, except external ones. */
-static bool outlives_app(const struct app *a, const char *volume) {
+static bool volume_survives_app_removal(const struct app *a, const char *volume) {
     for (size_t i = 0; a && i < a->spec->app->n_volumes; i++)
         if (str_eq(a->spec->app->volumes[i]->name, volume))
             return a->spec->app->volumes[i]->external;
@@ -144,7 +148,7 @@ static int keep_surviving_parts(struct state *s, const Orlop__Standby *m) {
     ready.parts = parts;
     ready.n_parts = 0;
     for (size_t i = 0; i < m->ready->n_parts && ready.n_parts < array_len(parts); i++)
-        if (outlives_app(state_app(s, m->app), m->ready->parts[i]->place->volume))
+        if (volume_survives_app_removal(state_app(s, m->app), m->ready->parts[i]->place->volume))
             parts[ready.n_parts++] = m->ready->parts[i];
     next.ready = &ready;
     next.mod = s->applied_idx;
@@ -160,34 +164,35 @@ static int drop_app_standbys(struct state *s, const char *app, bool volumes) {
     return r;
 }
 
-static int refuse_empty_volumes(const struct app *a, const Orlop__Standby *m, struct err *why) {
+static int fail_only_standby_has_volumes(const struct app *a, const Orlop__Standby *m,
+                                         struct err *why) {
     bool removable = true;
     for (size_t i = 0; i < m->ready->n_parts; i++)
-        removable &= !outlives_app(a, m->ready->parts[i]->place->volume);
+        removable &= !volume_survives_app_removal(a, m->ready->parts[i]->place->volume);
     return err_say(
         why, -ENODATA, "only the standby on node %s has its volumes: run `orlop failover %s`%s",
         m->node, m->service, removable ? ", or give up that data with `orlop down -v`" : "");
 }
 
-static int check_awaits_failover(const struct task *t, struct err *why) {
+static int check_task_needs_no_failover(const struct task *t, struct err *why) {
     const struct state *s = t->service->app->state;
     if (!snaps_count_standbys(s)) return 0;
-    const Orlop__Swap *w = snaps_swap(s, t->service->app->name);
+    const Orlop__Swap *w = snaps_find_app_swap(s, t->service->app->name);
     const Orlop__Standby *m =
         snaps_swap_holds(w) && w->failover ? snaps_standby(s, w->app, w->failover->service) : NULL;
     /* A swap does not hold one-offs, which would start on the old node. */
-    if (m && standbys_is_mounted(m->ready, t))
+    if (m && standbys_task_mounts_volume(m->ready, t))
         return err_say(why, -ENODATA, "waiting for the failover of %s", m->service);
     /* After `node rm --force`, the service would start with empty volumes, and those would replace the copy. */
     for (size_t i = 0; (m = snaps_next_standby(s, &i));)
-        if (!*m->primary && standbys_is_mounted(m->ready, t) && standbys_is_last_copy(s, m))
-            return refuse_empty_volumes(t->service->app, m, why);
+        if (!*m->primary && standbys_task_mounts_volume(m->ready, t) && standbys_is_last_copy(s, m))
+            return fail_only_standby_has_volumes(t->service->app, m, why);
     return 0;
 }
 
 /* --- nodes, backups and tenants -------------------------------------------------------------- */
 
-static int lose_standby_disk(struct state *s, const struct node *n) {
+static int update_standbys_on_disk_loss(struct state *s, const struct node *n) {
     static char none[] = "";
     const Orlop__Standby *m;
     int r = 0;
@@ -216,10 +221,10 @@ static int list_standbys_only_on(const struct node *n, struct strv *list) {
     return r;
 }
 
-static int advise_failover(const struct state *s, const Orlop__Standby *m, char *advice) {
+static int format_failover_advice(const struct state *s, const Orlop__Standby *m, char *advice) {
     const struct service *svc = state_service(s, m->app, m->service);
     const struct tenant_id owner = tenant_of(m->app);
-    if (standbys_source(s, m) == SOURCE_REPLACED) return 0;
+    if (standbys_primary_status(s, m) == SOURCE_REPLACED) return 0;
     const bool blocked = standbys_blocks_redeployment(s, m);
     snprintf(advice, ERR_TEXT_MAX,
              "run %s%s%s%s`orlop %s%s%sfailover -p %s %s` to use the standby copy on node %s",
@@ -231,22 +236,23 @@ static int advise_failover(const struct state *s, const Orlop__Standby *m, char 
     return 1;
 }
 
-static int find_volume_standby(const struct state *s, const char *volume, char *advice) {
+static int failover_advice_for_volume(const struct state *s, const char *volume, char *advice) {
     const Orlop__Standby *m;
     for (size_t i = 0; (m = snaps_next_standby(s, &i));)
-        if (standbys_part(m->ready, volume)) return advise_failover(s, m, advice);
+        if (standbys_find_volume_part(m->ready, volume))
+            return format_failover_advice(s, m, advice);
     return 0;
 }
 
-static int find_task_standby(const struct task *t, char *advice) {
+static int failover_advice_for_task(const struct task *t, char *advice) {
     const struct state *s = t->service->app->state;
     const Orlop__Standby *m;
     for (size_t i = 0; (m = snaps_next_standby(s, &i));)
-        if (standbys_is_mounted(m->ready, t)) return advise_failover(s, m, advice);
+        if (standbys_task_mounts_volume(m->ready, t)) return format_failover_advice(s, m, advice);
     return 0;
 }
 
-static int add_newest_copy(const Orlop__Standby *m, struct strv *list) {
+static int list_newest_copy(const Orlop__Standby *m, struct strv *list) {
     char item[ONLY_COPY_ITEM_MAX];
     snprintf(item, sizeof item, "the newest standby copy of %s/%s on node %s", m->app, m->service,
              m->node);
@@ -255,14 +261,14 @@ static int add_newest_copy(const Orlop__Standby *m, struct strv *list) {
 
 /* A disk that only the backup knows may rejoin after the restore. Its copy may have outlived the primary, even if it
  * was incomplete at the time of the backup. */
-static int list_standbys_not_in(const struct state *s, const struct state *backup,
-                                struct strv *list) {
+static int list_copies_lost_by_restore(const struct state *s, const struct state *backup,
+                                       struct strv *list) {
     const Orlop__Standby *m;
     int r = 0;
     for (size_t i = 0; !r && (m = snaps_next_standby(s, &i));)
-        if (standbys_is_last_copy(s, m)) r = add_newest_copy(m, list);
+        if (standbys_is_last_copy(s, m)) r = list_newest_copy(m, list);
     for (size_t i = 0; !r && (m = snaps_next_standby(backup, &i));)
-        if (!has_standby_disk(s, m)) r = add_newest_copy(m, list);
+        if (!standby_node_has_same_disk(s, m)) r = list_newest_copy(m, list);
     return r;
 }
 
@@ -284,15 +290,15 @@ static void drop_tenant_standbys(struct state *s, const char *tenant) {
 
 const struct state_feature standby_state = {
     .apply = apply_standby_entry,
-    .prepare_revision = prepare_leases,
-    .admit_deployment = admit_groups,
+    .prepare_revision = derive_leases_and_admit,
+    .admit_deployment = admit_standby_groups,
     .app_removing = drop_app_standbys,
-    .check_task_data = check_awaits_failover,
-    .disk_lost = lose_standby_disk,
+    .check_task_data = check_task_needs_no_failover,
+    .disk_lost = update_standbys_on_disk_loss,
     .list_only_on = list_standbys_only_on,
-    .list_not_in = list_standbys_not_in,
-    .find_standby = find_volume_standby,
-    .find_task_standby = find_task_standby,
+    .list_not_in = list_copies_lost_by_restore,
+    .find_standby = failover_advice_for_volume,
+    .find_task_standby = failover_advice_for_task,
     .backup_restored = drop_restored_standbys,
     .tenant_removed = drop_tenant_standbys,
 };

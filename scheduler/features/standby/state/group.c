@@ -39,7 +39,7 @@ bool standby_next(const struct app *a, size_t *pos, struct standby *ret) {
     return false;
 }
 
-bool standby_should_run(const struct service *svc) {
+bool standby_service_should_run(const struct service *svc) {
     const struct task *t = rule_container(svc->app->state, svc, 1);
     return rule_wants(svc, 1) && !(t && rule_over(t) && !rule_went_with_node(t));
 }
@@ -61,15 +61,15 @@ uint64_t standby_volume_limit(const struct standby *b, const char *volume) {
 
 bool standby_has_copy(const struct standby *b) {
     bool any = false;
-    if (!b->row || standbys_source(b->state, b->row) == SOURCE_REPLACED) return false;
+    if (!b->row || standbys_primary_status(b->state, b->row) == SOURCE_REPLACED) return false;
     for (size_t i = 0; i < b->n_volumes; i++)
-        if (!standbys_part(b->row->ready, b->volumes[i])) return false;
+        if (!standbys_find_volume_part(b->row->ready, b->volumes[i])) return false;
     for (size_t i = 0; i < b->group.n_volumes; i++)
-        any |= standbys_part(b->row->ready, b->group.volumes[i]->name) != NULL;
+        any |= standbys_find_volume_part(b->row->ready, b->group.volumes[i]->name) != NULL;
     return any;
 }
 
-static int check_unshared(const struct standby *b, struct err *why) {
+static int check_volumes_not_shared(const struct standby *b, struct err *why) {
     for (size_t i = 0; i < b->n_volumes; i++) {
         const struct app *other = volname_user(b->state, b->volumes[i], b->owner->app);
         if (other)
@@ -79,35 +79,35 @@ static int check_unshared(const struct standby *b, struct err *why) {
     return 0;
 }
 
-int standby_check_source(const struct standby *b, struct err *why) {
-    if (b->row && standbys_source(b->state, b->row) == SOURCE_LOST)
+int standby_check_primary_volumes(const struct standby *b, struct err *why) {
+    if (b->row && standbys_primary_status(b->state, b->row) == SOURCE_LOST)
         return err_say(why, -ENODATA, "its volumes were lost with their node's disk");
     if (!b->primary) return err_say(why, -EAGAIN, "its volumes do not exist yet");
     if (!b->primary->up) return err_say(why, -EHOSTDOWN, "node %s is down", b->primary->name);
     for (size_t i = 0; i < b->n_volumes; i++) {
-        if (locality_check_volume(b->state, b->volumes[i], why) < 0) return -ENODATA;
+        if (locality_check_volume_not_lost(b->state, b->volumes[i], why) < 0) return -ENODATA;
         if (!str_eq(locality_node(b->state, b->volumes[i]), b->primary->name))
             return err_say(why, -EINVAL, "its volumes are on different nodes");
     }
-    return check_unshared(b, why);
+    return check_volumes_not_shared(b, why);
 }
 
-int standby_check_complete(const struct standby *b, struct err *why) {
+int standby_check_covers_all_data(const struct standby *b, struct err *why) {
     for (size_t i = 0; i < b->n_members; i++)
         list_each (it, &b->members[i]->tasks) {
             const struct task *t = list_entry(it, struct task, service_link);
-            if (t->node == b->primary && data_in_anonymous(t) && !t->superseded &&
+            if (t->node == b->primary && data_in_anonymous_volumes(t) && !t->superseded &&
                 !rule_is_oneshot(t->service))
                 return err_say(why, -ENODATA,
                                "%s has written to an anonymous volume, which is not copied: mount "
                                "a named volume at each VOLUME of its image",
                                t->service->name);
         }
-    return check_unshared(b, why);
+    return check_volumes_not_shared(b, why);
 }
 
-void standby_add_fills(struct arena *a, const struct standby *b, const Orlop__StandbyCopy *copy,
-                       Orlop__Swap *w) {
+void standby_add_volumes_to_swap(struct arena *a, const struct standby *b,
+                                 const Orlop__StandbyCopy *copy, Orlop__Swap *w) {
     for (size_t i = 0; i < copy->n_parts; i++) {
         const Orlop__SnapPart *p = copy->parts[i];
         const char *volume = p->place->volume, *home = locality_node(b->state, volume);
@@ -128,14 +128,14 @@ void standby_add_fills(struct arena *a, const struct standby *b, const Orlop__St
 
 /* --- nodes ----------------------------------------------------------------------------------- */
 
-static int check_room(const struct standby *b, const struct node *n, struct err *why) {
+static int check_node_capacity(const struct standby *b, const struct node *n, struct err *why) {
     SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
     struct map taken = {0};
     int r = 0;
     for (size_t i = 0; !r && i < b->n_members; i++) {
         const struct service *svc = b->members[i];
-        if (svc != b->owner && !standby_should_run(svc)) continue;
-        r = rule_belongs(n, svc, rule_wanted(svc), 0, why);
+        if (svc != b->owner && !standby_service_should_run(svc)) continue;
+        r = rule_check_node_constraints(n, svc, rule_wanted(svc), 0, why);
         if (!r) r = target_fit_reserve(&a, &taken, n, rule_wanted(svc), why);
     }
     map_fini(&taken);
@@ -155,7 +155,7 @@ int standby_check_node(const struct standby *b, const struct node *n, struct err
         if (data_records_diverged_volume(b->state, b->volumes[i], n->name))
             return err_say(why, -EEXIST, "node %s still has a diverged copy of volume %s", n->name,
                            tenant_bare(b->volumes[i]));
-    return check_room(b, n, why);
+    return check_node_capacity(b, n, why);
 }
 
 int standby_check_limit(const struct state *s, const char *app, struct err *why) {

@@ -48,11 +48,12 @@ static int admit_tenants_write(const struct state *s, Orlop__Entry__WhatCase wha
 
 static int load_tenants(struct state *s, const Orlop__Snapshot *m, struct err *why) {
     int r = 0;
-    for (size_t i = 0; !r && i < m->n_tenants; i++) r = tenants_restore(s, m->tenants[i], why);
+    for (size_t i = 0; !r && i < m->n_tenants; i++)
+        r = tenants_validate_and_store(s, m->tenants[i], why);
     return state_load_result(r, "a tenant", why);
 }
 
-static int clamp_tenants(struct state *s) {
+static int clamp_tenant_timestamps(struct state *s) {
     tenants_clamp_times(s);
     return 0;
 }
@@ -64,9 +65,9 @@ static int drop_replaced_tenants(struct state *s, struct replaced_state *old) {
 const struct state_feature tenants_state = {
     .apply = apply_tenants_entry,
     .admit = admit_tenants_write,
-    .save = tenants_put,
+    .save = tenants_save_state,
     .load_before_apps = load_tenants,
     .fini = tenants_fini,
-    .clamp_times = clamp_tenants,
+    .clamp_times = clamp_tenant_timestamps,
     .backup_restored = drop_replaced_tenants,
 };

@@ -47,12 +47,12 @@ static int admit_subnets(const struct state *s, const Orlop__App *a, struct err 
             return err_say(
                 why, -EINVAL,
                 "tenant %s must not have a subnet outside of %s: it would give access to the node",
-                a->tenant, pools_cidr(p->networks, p->networks_len, pool));
+                a->tenant, pools_format_cidr(p->networks, p->networks_len, pool));
         if (len < NET_SUBNET_PREFIX)
             return err_say(why, -EINVAL,
                            "tenant %s must not have a subnet larger than /%d: all tenants share %s",
                            a->tenant, NET_SUBNET_PREFIX,
-                           pools_cidr(p->networks, p->networks_len, pool));
+                           pools_format_cidr(p->networks, p->networks_len, pool));
         if (shadows_node_network(s, a->tenant, a->networks[i], subnet, len))
             return err_say(why, -EADDRINUSE, "subnet %s is taken: choose another one, or none",
                            a->networks[i]->subnet);
@@ -60,7 +60,7 @@ static int admit_subnets(const struct state *s, const Orlop__App *a, struct err 
     return 0;
 }
 
-static int admit_files(const Orlop__AppApplyRequest *r, struct err *why) {
+static int check_compose_paths_length(const Orlop__AppApplyRequest *r, struct err *why) {
     if (!r->app || !*r->app->tenant || strlen(r->files) <= TENANT_FILES_BYTES) return 0;
     return err_say(why, -EINVAL, "the paths of a tenant's Compose files may total at most %d KiB",
                    TENANT_FILES_BYTES >> 10);
@@ -69,9 +69,9 @@ static int admit_files(const Orlop__AppApplyRequest *r, struct err *why) {
 static int admit_request(const struct state *s, Orlop__Entry__WhatCase what, const void *request,
                          struct err *why) {
     const Orlop__NetworkCreateRequest *network = request;
-    if (what == ORLOP__ENTRY__WHAT_APP_APPLY) return admit_files(request, why);
+    if (what == ORLOP__ENTRY__WHAT_APP_APPLY) return check_compose_paths_length(request, why);
     if (what == ORLOP__ENTRY__WHAT_NETWORK_CREATE)
-        return quota_net_check_one(s, network->tenant, why);
+        return quota_net_check_new_network(s, network->tenant, why);
     return 0;
 }
 
@@ -111,7 +111,8 @@ static int revalidate_spec(const struct spec *p, struct err *why) {
     return err_wrap(why, e, "with what the scheduler adds to it");
 }
 
-static int check_shares(const struct state *s, const struct quota_nodes *q, struct err *why) {
+static int check_shared_resource_limits(const struct state *s, const struct quota_nodes *q,
+                                        struct err *why) {
     int e = revalidate_spec(q->spec, why);
     if (!e) e = quota_bytes_check_logins(s, q, why);
     if (!e) e = quota_net_check(s, q->app, q->spec, q->oneoff, why);
@@ -128,7 +129,8 @@ static int check_network_count(const struct state *s, const char *tenant, struct
 }
 
 /* Limits only additions. Existing secrets and configs are kept even above the limit. */
-static int check_secret(const struct state *s, const char *tenant, size_t more, struct err *why) {
+static int check_secret_store_quota(const struct state *s, const char *tenant, size_t more,
+                                    struct err *why) {
     size_t own = more, all = more, n = 0;
     void *value;
     if (!*tenant || s->rules < RULES_SHARES) return 0;
@@ -155,14 +157,14 @@ static int check_rollback(struct service *svc, struct err *why) {
     const struct spec *good = svc->update.good;
     int r = tenants_check_isolation(s, good->app->tenant, spec_find(good, svc->name)->def,
                                     rule_wanted(svc)->def, why);
-    if (!r) r = quota_check_back(svc, why);
-    if (!r) r = quota_net_check_back(svc, why);
+    if (!r) r = quota_check_update_rollback(svc, why);
+    if (!r) r = quota_net_check_update_rollback(svc, why);
     return r;
 }
 
-static int complete_spec(const struct state *s, struct spec *p) {
-    int e = tenants_name_volumes(s, p);
-    return e ? e : quota_disk_limit(s, p);
+static int set_volume_names_and_disk_limits(const struct state *s, struct spec *p) {
+    int e = tenants_prefix_volume_names(s, p);
+    return e ? e : quota_disk_set_default_sizes(s, p);
 }
 
 static int admit_app(const struct state *s, const Orlop__App *app, struct err *why) {
@@ -179,12 +181,12 @@ const struct state_policy state_policy = {
     .check_start = quota_check_start,
     .check_oneoff = quota_check_run,
     .check_isolation = check_isolations,
-    .check_shares = check_shares,
+    .check_shares = check_shared_resource_limits,
     .check_network = check_network_count,
-    .check_secret = check_secret,
-    .check_place = quota_check_place,
+    .check_secret = check_secret_store_quota,
+    .check_place = quota_check_ended_task_placement,
     .check_rollback = check_rollback,
-    .complete_spec = complete_spec,
-    .replica_is_full = quota_lingering_no_place,
+    .complete_spec = set_volume_names_and_disk_limits,
+    .replica_is_full = quota_lingering_replica_is_full,
     .is_over_quota = quota_is_exceeded,
 };

@@ -18,12 +18,13 @@
 #include "tenants.h"
 
 /* STOPPED may be NULL. */
-static void add_service(const struct state *s, struct quota_use *u, const Orlop__Service *d,
-                        size_t nodes, const struct quota_stopped *stopped) {
+static void add_service_usage(const struct state *s, struct quota_use *u, const Orlop__Service *d,
+                              size_t nodes, const struct quota_stopped *stopped) {
     static const Orlop__Resources none = ORLOP__RESOURCES__INIT;
     const Orlop__Resources *r = d->resources ? d->resources : &none;
     uint64_t replicas = quota_replicas(d, nodes);
-    uint64_t running = replicas - (stopped ? quota_stopped_replicas(stopped, d, replicas) : 0);
+    uint64_t running =
+        replicas - (stopped ? quota_stopped_count_replicas(stopped, d, replicas) : 0);
     quota_add(&u->tasks, 1, replicas);
     quota_add(&u->cpu_millis, r->cpu_limit_millis, running);
     quota_add(&u->memory_bytes, r->memory_limit_bytes, running);
@@ -56,11 +57,12 @@ static bool counts_declared_volumes(const struct state *s) {
     return s->rules < RULES_VOLUMES_ON_NODES;
 }
 
-static void add_app(const struct state *s, struct quota_use *u, const Orlop__App *a,
-                    struct quota_stopped stopped) {
+static void add_app_usage(const struct state *s, struct quota_use *u, const Orlop__App *a,
+                          struct quota_stopped stopped) {
     size_t nodes = map_len(&s->nodes);
     u->apps++;
-    for (size_t i = 0; i < a->n_services; i++) add_service(s, u, a->services[i], nodes, &stopped);
+    for (size_t i = 0; i < a->n_services; i++)
+        add_service_usage(s, u, a->services[i], nodes, &stopped);
     for (size_t i = 0; counts_declared_volumes(s) && i < a->n_volumes; i++) {
         uint64_t n = count_volume_instances(a, a->volumes[i], nodes);
         u->volumes += n;
@@ -70,11 +72,11 @@ static void add_app(const struct state *s, struct quota_use *u, const Orlop__App
 }
 
 /* The acceptance of a staged release can move routes to a service with more replicas, and checks no quota. */
-static void add_revision(const struct state *s, struct quota_use *u, const struct spec *p,
-                         struct quota_stopped stopped) {
+static void add_revision_usage(const struct state *s, struct quota_use *u, const struct spec *p,
+                               struct quota_stopped stopped) {
     struct quota_use accepted = *u;
-    add_app(s, u, p->app, stopped);
-    if (p->requested) add_app(s, &accepted, p->requested->app, stopped);
+    add_app_usage(s, u, p->app, stopped);
+    if (p->requested) add_app_usage(s, &accepted, p->requested->app, stopped);
     if (accepted.routed > u->routed) u->routed = accepted.routed;
 }
 
@@ -92,10 +94,10 @@ static const Orlop__Service *find_service(const struct spec *p, const char *name
 }
 
 /* P is the one-off's revision. Volumes that it shares with its app are not counted twice. */
-static void add_oneoff(struct quota_use *u, const struct app *a, const struct spec *p,
-                       const char *service) {
+static void add_oneoff_usage(struct quota_use *u, const struct app *a, const struct spec *p,
+                             const char *service) {
     const Orlop__Service *d = find_service(p, service);
-    if (d) add_service(a->state, u, d, 1, NULL);
+    if (d) add_service_usage(a->state, u, d, 1, NULL);
     for (size_t i = 0; counts_declared_volumes(a->state) && i < p->app->n_volumes; i++) {
         const Orlop__Volume *v = p->app->volumes[i];
         if (v->external || has_volume(a->spec, v->name)) continue;
@@ -104,12 +106,12 @@ static void add_oneoff(struct quota_use *u, const struct app *a, const struct sp
     }
 }
 
-static void add_oneoffs(struct quota_use *u, const struct app *a) {
+static void add_all_oneoff_usage(struct quota_use *u, const struct app *a) {
     void *value;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;
         if (svc->oneoff && !svc->removed && !rule_oneoff_over(svc))
-            add_oneoff(u, a, svc->oneoff, svc->name);
+            add_oneoff_usage(u, a, svc->oneoff, svc->name);
     }
 }
 
@@ -117,7 +119,7 @@ static void add_oneoffs(struct quota_use *u, const struct app *a) {
 static const Orlop__Swap *test_restore_of(const struct state *s, const Orlop__App *app) {
     char key[TENANT_FULL_MAX];
     const Orlop__Swap *w =
-        app->verification ? snaps_swap(s, tenant_full(app->tenant, app->name, key)) : NULL;
+        app->verification ? snaps_find_app_swap(s, tenant_full(app->tenant, app->name, key)) : NULL;
     return w && w->verification && !snaps_swap_is_over(w) ? w : NULL;
 }
 
@@ -131,8 +133,8 @@ static void sum_apps(const struct state *s, const char *tenant, const struct app
         if (a->removing || !str_eq(a->spec->app->tenant, tenant)) continue;
         const Orlop__Swap *test = test_restore_of(s, a->spec->app);
         if (a != but && !(test && test->revision == a->spec->revision))
-            add_revision(s, ret, a->spec, quota_stopped_of(a, starting));
-        add_oneoffs(ret, a);
+            add_revision_usage(s, ret, a->spec, quota_stopped_context(a, starting));
+        add_all_oneoff_usage(ret, a);
     }
     list_each (it, &s->standing)
         ret->networks += str_eq(list_entry(it, struct network, app_link)->tenant, tenant);
@@ -144,8 +146,8 @@ void quota_sum(const struct state *s, const char *tenant, const struct app *but,
 }
 
 /* A service needs a limit for each resource that has a quota, or its usage cannot be summed. */
-static int check_limits(const struct state *s, const Orlop__Tenant *t, const Orlop__Service *d,
-                        struct err *why) {
+static int check_required_limits_are_set(const struct state *s, const Orlop__Tenant *t,
+                                         const Orlop__Service *d, struct err *why) {
     const Orlop__Resources *r = d->resources;
     if (t->disk_bytes && s->rules >= RULES_SHARES && !(r && r->root_bytes))
         return err_say(
@@ -191,8 +193,8 @@ static double in_display_units(const struct line *l, uint64_t n) {
 }
 
 /* Writes a clause for the error message about usage beyond the apps' desired state, or "". */
-static void describe_leftovers(const struct balance *b, const struct line *l, char *ret,
-                               size_t size) {
+static void describe_lingering_usage(const struct balance *b, const struct line *l, char *ret,
+                                     size_t size) {
     char name[STATE_NAME_MAX], more[32] = "";
     const struct quota_lingering *left = &b->left;
     bool disk = str_eq(l->what, "disk"), volumes = str_eq(l->what, "volumes");
@@ -219,7 +221,7 @@ static void describe_leftovers(const struct balance *b, const struct line *l, ch
 
 static int report_exceeded(const struct balance *b, const struct line *l, struct err *why) {
     char by[STATE_NAME_MAX + 64];
-    describe_leftovers(b, l, by, sizeof by);
+    describe_lingering_usage(b, l, by, sizeof by);
     return err_say(why, -EDQUOT,
                    "this would exceed the quota of %s of tenant %s: %.10g of %.10g%s; %.10g%s in "
                    "use%s",
@@ -233,7 +235,7 @@ static uint64_t zero_if_not_growing(bool forgiven, uint64_t wants, uint64_t has)
     return forgiven && wants <= has ? 0 : wants;
 }
 
-static int check_copies(const struct balance *b, struct err *why) {
+static int check_volume_copy_limits(const struct balance *b, struct err *why) {
     const struct quota_volumes *v = &b->next;
     if (v->copies <= b->volumes.copies) return 0;
     if (v->copies > QUOTA_COPIES_MAX)
@@ -250,7 +252,7 @@ unsigned quota_networks_max(uint32_t rules) {
     return rules >= RULES_TENANT_NETWORKS ? QUOTA_NETWORKS_MAX : 64;
 }
 
-static int check_balance(const struct balance *b, struct err *why) {
+static int check_usage_within_quotas(const struct balance *b, struct err *why) {
     const struct quota_use *u = &b->wants, *has = &b->has;
     const Orlop__Tenant *t = b->t;
     bool by_nodes = b->rules >= RULES_VOLUMES_ON_NODES;
@@ -302,8 +304,8 @@ static bool grows(const struct state *s, const struct app *old, const Orlop__App
         const struct spec_service *was =
             old && !old->removing ? spec_find(old->spec, app->services[i]->name) : NULL;
         struct quota_use before = {0}, after = {0};
-        if (was) add_service(s, &before, was->def, nodes, NULL);
-        add_service(s, &after, app->services[i], nodes, NULL);
+        if (was) add_service_usage(s, &before, was->def, nodes, NULL);
+        add_service_usage(s, &after, app->services[i], nodes, NULL);
         if (exceeds_any(&after, &before)) return true;
         before = per_replica(&before);
         after = per_replica(&after);
@@ -313,17 +315,17 @@ static bool grows(const struct state *s, const struct app *old, const Orlop__App
 }
 
 /* Whether WHAT starts a replica that has released its quota. */
-static bool reclaims_quota(const struct starting *what) {
+static bool start_increases_usage(const struct starting *what) {
     const struct app *a = what->app;
     struct quota_use before = {0}, after = {0};
     if (!a) return false;
-    add_app(a->state, &before, a->spec->app, quota_stopped_of(a, NULL));
-    add_app(a->state, &after, a->spec->app, quota_stopped_of(a, what));
+    add_app_usage(a->state, &before, a->spec->app, quota_stopped_context(a, NULL));
+    add_app_usage(a->state, &after, a->spec->app, quota_stopped_context(a, what));
     return exceeds_any(&after, &before);
 }
 
 /* Whether a service of APP publishes more ports than in OLD. */
-static bool publishes_more(const struct app *old, const Orlop__App *app) {
+static bool publishes_more_ports(const struct app *old, const Orlop__App *app) {
     for (size_t i = 0; i < app->n_services; i++) {
         const struct spec_service *was =
             old && !old->removing ? spec_find(old->spec, app->services[i]->name) : NULL;
@@ -333,11 +335,11 @@ static bool publishes_more(const struct app *old, const Orlop__App *app) {
 }
 
 /* Adds the named volumes that quota_sum() omits. */
-static int add_volumes(const struct state *s, const char *tenant, struct quota_change next,
-                       struct quota_use *u, struct quota_volumes *ret) {
+static int add_volume_usage(const struct state *s, const char *tenant, struct quota_change next,
+                            struct quota_use *u, struct quota_volumes *ret) {
     int r = 0;
     if (counts_declared_volumes(s))
-        *ret = quota_disk_left(s, tenant, next.oneoff ? NULL : next.app);
+        *ret = quota_disk_undeclared_volumes(s, tenant, next.oneoff ? NULL : next.app);
     else
         r = quota_volumes_count(s, tenant, next, ret);
     if (r < 0) return r;
@@ -351,17 +353,17 @@ static int sum_current_usage(const struct state *s, const char *tenant, struct b
     quota_lingering(s, tenant, NULL, false, &b->left);
     add_lingering(&b->has, &b->left);
     b->has.ports += quota_lingering_ports(s, tenant, NULL);
-    return add_volumes(s, tenant, (struct quota_change){0}, &b->has, &b->volumes);
+    return add_volume_usage(s, tenant, (struct quota_change){0}, &b->has, &b->volumes);
 }
 
-int quota_all(const struct state *s, const char *tenant, struct quota_use *ret) {
+int quota_total_usage(const struct state *s, const char *tenant, struct quota_use *ret) {
     struct balance b = {0};
     int r = sum_current_usage(s, tenant, &b);
     if (!r) *ret = b.has;
     return r;
 }
 
-int quota_billed(const struct state *s, const char *tenant, struct quota_use *ret) {
+int quota_billable_usage(const struct state *s, const char *tenant, struct quota_use *ret) {
     struct balance b = {0};
     int r = sum_current_usage(s, tenant, &b);
     if (r < 0) return r;
@@ -379,15 +381,15 @@ static int check_change(const struct state *s, struct balance *b, struct quota_c
     int r = sum_current_usage(s, b->t->name, b);
     b->rules = s->rules;
     if (!r && s->rules >= RULES_SHARES) {
-        r = add_volumes(s, b->t->name, next, &b->wants, &b->next);
+        r = add_volume_usage(s, b->t->name, next, &b->wants, &b->next);
         if (next.app && s->rules >= RULES_LARGER_IS_MORE)
             b->grows |= b->next.bytes > b->volumes.bytes;
         quota_lingering(s, b->t->name, next.oneoff ? NULL : next.app, !more && !b->grows, &left);
         left.disk_bytes -= b->yielded_bytes;
         add_lingering(&b->wants, &left);
     }
-    if (!r) r = check_balance(b, why);
-    return r ? r : check_copies(b, why);
+    if (!r) r = check_usage_within_quotas(b, why);
+    return r ? r : check_volume_copy_limits(b, why);
 }
 
 int quota_check(const struct state *s, const struct app *old, const Orlop__App *app,
@@ -397,16 +399,18 @@ int quota_check(const struct state *s, const struct app *old, const Orlop__App *
     int r = 0;
     if (!t) return 0;
     for (size_t i = 0; i < app->n_services && r == 0; i++)
-        r = check_limits(s, t, app->services[i], why);
+        r = check_required_limits_are_set(s, t, app->services[i], why);
     const Orlop__Swap *test = test_restore_of(s, app);
     if (r < 0 || (test && test->phase == ORLOP__SWAP__PHASE__SWAPPING)) return r;
     quota_sum(s, t->name, old, &b.wants);
-    const struct starting starting = {old, request ? quota_deployment_starts : NULL, request};
-    add_app(s, &b.wants, app, quota_stopped_of(old, &starting));
+    const struct starting starting = {old, request ? quota_deployment_starts_replica : NULL,
+                                      request};
+    add_app_usage(s, &b.wants, app, quota_stopped_context(old, &starting));
     const struct quota_change next = {.app = app};
     bool more = grows(s, old, app);
     b.grows = more && s->rules >= RULES_LARGER_IS_MORE;
-    uint64_t kept_ports = publishes_more(old, app) ? quota_lingering_ports(s, t->name, app) : 0;
+    uint64_t kept_ports =
+        publishes_more_ports(old, app) ? quota_lingering_ports(s, t->name, app) : 0;
     b.wants.ports += kept_ports;
     /* A tenant whose quota was lowered may approach it in steps: allow a change that has fewer
      * replicas and increases nothing. */
@@ -416,39 +420,39 @@ int quota_check(const struct state *s, const struct app *old, const Orlop__App *
         quota_sum(s, t->name, NULL, &before);
         if (b.wants.tasks < before.tasks && check_change(s, &less, next, true, NULL) == 0) return 0;
     }
-    return check_change(s, &b, next, more || reclaims_quota(&starting), why);
+    return check_change(s, &b, next, more || start_increases_usage(&starting), why);
 }
 
 int quota_check_start(const struct starting *what, struct err *why) {
     const struct state *s = what->app->state;
     struct balance b = {.t = state_tenant(s, what->app->spec->app->tenant), .adds_nothing = true};
-    if (!b.t || !reclaims_quota(what)) return 0;
+    if (!b.t || !start_increases_usage(what)) return 0;
     sum_apps(s, b.t->name, NULL, what, &b.wants);
     return check_change(s, &b, (struct quota_change){0}, true, why);
 }
 
 /* Returns the disk usage of the finished runs of OF's job. It counts as reclaimable, or a job's
  * history could block its next run forever. */
-static uint64_t history_bytes(const struct app *a, const Orlop__OneOff *of) {
+static uint64_t finished_job_runs_bytes(const struct app *a, const Orlop__OneOff *of) {
     uint64_t bytes = 0;
     void *svc;
     for (size_t i = 0; of && of->run && map_next(&a->services, &i, NULL, &svc);)
         if (jobs_run_of(svc) && str_eq(jobs_service_name(svc), of->service))
-            quota_add(&bytes, quota_lingering_files(svc), 1);
+            quota_add(&bytes, quota_lingering_oneoff_disk_bytes(svc), 1);
     return bytes;
 }
 
 int quota_disk_excess(const struct state *s, const char *tenant, uint64_t *ret_bytes) {
     const Orlop__Tenant *t = state_tenant(s, tenant);
     struct quota_use u = {0};
-    int r = t && t->disk_bytes ? quota_all(s, tenant, &u) : 0;
+    int r = t && t->disk_bytes ? quota_total_usage(s, tenant, &u) : 0;
     *ret_bytes = t && u.disk_bytes > t->disk_bytes ? u.disk_bytes - t->disk_bytes : 0;
     return r;
 }
 
 bool quota_is_exceeded(const struct state *s, const Orlop__Tenant *t) {
     struct quota_use u = {0};
-    if (quota_all(s, t->name, &u) < 0) return true;
+    if (quota_total_usage(s, t->name, &u) < 0) return true;
     return (t->cpu_millis && u.cpu_millis > t->cpu_millis) ||
            (t->memory_bytes && u.memory_bytes > t->memory_bytes) ||
            (t->disk_bytes && u.disk_bytes > t->disk_bytes) || (t->tasks && u.tasks > t->tasks);
@@ -460,17 +464,17 @@ int quota_check_run(const struct state *s, const struct app *a, const struct spe
     const Orlop__Service *d = find_service(p, service);
     struct balance b = {.t = t};
     if (!t || !d) return 0;
-    int r = check_limits(s, t, d, why);
+    int r = check_required_limits_are_set(s, t, d, why);
     if (r < 0) return r;
     quota_sum(s, t->name, NULL, &b.wants);
-    add_oneoff(&b.wants, a, p, service);
+    add_oneoff_usage(&b.wants, a, p, service);
     if (d->n_ports) b.wants.ports += quota_lingering_ports(s, t->name, NULL);
-    b.yielded_bytes = history_bytes(a, d->oneoff);
+    b.yielded_bytes = finished_job_runs_bytes(a, d->oneoff);
     return check_change(s, &b, (struct quota_change){.app = p->app, .oneoff = d}, true, why);
 }
 
 /* Counts the root file systems of a clone, which nothing else counts until its app exists. */
-static void add_staged(struct quota_use *u, const char *of, const Orlop__Swap *w) {
+static void add_pending_clone_usage(struct quota_use *u, const char *of, const Orlop__Swap *w) {
     if (w->kind != ORLOP__SWAP__KIND__CLONE || w->phase > ORLOP__SWAP__PHASE__SWAPPING ||
         !tenant_same(of, w->app))
         return;
@@ -484,15 +488,15 @@ int quota_check_swap(const struct state *s, const Orlop__Swap *next, struct err 
     const Orlop__Swap *w;
     struct balance b = {.t = state_tenant(s, owner.name), .adds_nothing = true};
     if (!b.t || s->admitted) return 0;
-    const struct starting starting = {state_app(s, next->app), quota_swap_starts, next};
+    const struct starting starting = {state_app(s, next->app), quota_swap_starts_replica, next};
     sum_apps(s, owner.name, NULL, &starting, &b.wants);
-    add_staged(&b.wants, next->app, next);
+    add_pending_clone_usage(&b.wants, next->app, next);
     for (size_t i = 0; next->kind == ORLOP__SWAP__KIND__CLONE && (w = snaps_next_swap(s, &i));)
-        add_staged(&b.wants, next->app, w);
+        add_pending_clone_usage(&b.wants, next->app, w);
     return check_change(s, &b, (struct quota_change){.swap = next}, true, why);
 }
 
-int quota_check_place(const struct task *t, const struct node *n, struct err *why) {
+int quota_check_ended_task_placement(const struct task *t, const struct node *n, struct err *why) {
     const struct state *s = n->state;
     struct task *placed = (struct task *) (uintptr_t) t;
     struct balance b = {
@@ -501,19 +505,19 @@ int quota_check_place(const struct task *t, const struct node *n, struct err *wh
     if (!n->up) /* Usage on a node that is down would not be counted. */
         return err_say(why, -EHOSTDOWN, "node %s is down", n->name);
     placed->node = (struct node *) (uintptr_t) n;
-    int r = quota_all(s, b.t->name, &b.wants);
+    int r = quota_total_usage(s, b.t->name, &b.wants);
     placed->node = NULL;
     if (!r) r = sum_current_usage(s, b.t->name, &b);
-    return r ? r : check_balance(&b, why);
+    return r ? r : check_usage_within_quotas(&b, why);
 }
 
-int quota_check_back(struct service *svc, struct err *why) {
+int quota_check_update_rollback(struct service *svc, struct err *why) {
     const struct state *s = svc->app->state;
     const Orlop__Tenant *t = state_tenant(s, svc->app->spec->app->tenant);
     const Orlop__UpdatePhase phase = svc->update.phase;
     struct balance b = {.t = t, .rules = s->rules, .adds_nothing = true};
     if (!t || s->rules < RULES_BACK_IN_QUOTA) return 0;
-    int r = check_limits(s, t, spec_find(svc->update.good, svc->name)->def, why);
+    int r = check_required_limits_are_set(s, t, spec_find(svc->update.good, svc->name)->def, why);
     if (r < 0) return r;
     struct balance then = b;
     svc->update.phase = ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
@@ -522,6 +526,6 @@ int quota_check_back(struct service *svc, struct err *why) {
     if (!r) r = sum_current_usage(s, t->name, &b);
     b.wants = then.has;
     b.next = then.volumes;
-    if (!r) r = check_balance(&b, why);
-    return r ? r : check_copies(&b, why);
+    if (!r) r = check_usage_within_quotas(&b, why);
+    return r ? r : check_volume_copy_limits(&b, why);
 }

@@ -23,9 +23,9 @@ struct quota_use {
 void quota_sum(const struct state *s, const char *tenant, const struct app *but,
                struct quota_use *ret);
 /* Total usage, including named volumes and lingering containers. -ENOMEM. */
-must_use int quota_all(const struct state *s, const char *tenant, struct quota_use *ret);
+must_use int quota_total_usage(const struct state *s, const char *tenant, struct quota_use *ret);
 /* The same, without the CPUs and memory of sandboxes that have ended and are being torn down. */
-must_use int quota_billed(const struct state *s, const char *tenant, struct quota_use *ret);
+must_use int quota_billable_usage(const struct state *s, const char *tenant, struct quota_use *ret);
 
 /* Checks that APP may replace OLD (may be NULL). REQUEST is the deployment, or NULL for scaling. -EDQUOT. */
 must_use int quota_check(const struct state *s, const struct app *old, const Orlop__App *app,
@@ -50,10 +50,11 @@ must_use int quota_check_swap(const struct state *s, const Orlop__Swap *next, st
 
 /* Checks that T, which ended unassigned and is not counted yet, may get a root file system on N for a copy. Modifies
  * T temporarily. */
-must_use int quota_check_place(const struct task *t, const struct node *n, struct err *why);
+must_use int quota_check_ended_task_placement(const struct task *t, const struct node *n,
+                                              struct err *why);
 
 /* Checks the rollback of SVC's rolling update: the old definition at the current replica count. Modifies SVC
  * temporarily. */
-must_use int quota_check_back(struct service *svc, struct err *why);
+must_use int quota_check_update_rollback(struct service *svc, struct err *why);
 
 #endif

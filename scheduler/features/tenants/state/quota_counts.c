@@ -75,7 +75,8 @@ static struct counts count_oneoffs(const struct app *a) {
     return c;
 }
 
-static int refuse(const char *tenant, size_t n, const char *what, size_t limit, struct err *why) {
+static int fail_count_limit(const char *tenant, size_t n, const char *what, size_t limit,
+                            struct err *why) {
     return err_say(why, -EDQUOT, "tenant %s would have %zu %s; at most %zu", tenant, n, what,
                    limit);
 }
@@ -83,7 +84,7 @@ static int refuse(const char *tenant, size_t n, const char *what, size_t limit, 
 /* An explicit port quota, which quota.c enforces, can exceed the tenant's default share. */
 static int check_ports(const Orlop__Tenant *t, size_t own, size_t all, struct err *why) {
     size_t limit = t->ports > shares_one(LIMIT_PORTS) ? t->ports : shares_one(LIMIT_PORTS);
-    if (own > limit) return refuse(t->name, own, "published ports", limit, why);
+    if (own > limit) return fail_count_limit(t->name, own, "published ports", limit, why);
     if (all <= shares_all(LIMIT_PORTS)) return 0;
     return err_say(why, -ENOSPC,
                    "the limit of %zu published ports for all tenants together is reached",
@@ -111,10 +112,11 @@ static int check_pending_removals(const struct state *s, const struct quota_node
             removed += ((const struct service *) svc)->removed;
     }
     if (!q->app && apps > 2 * (size_t) QUOTA_APPS_MAX)
-        return refuse(tenant, apps, "apps, including those being removed",
-                      2 * (size_t) QUOTA_APPS_MAX, why);
+        return fail_count_limit(tenant, apps, "apps, including those being removed",
+                                2 * (size_t) QUOTA_APPS_MAX, why);
     if (removed <= QUOTA_SERVICES_MAX) return 0;
-    return refuse(tenant, removed, "services that are being removed", QUOTA_SERVICES_MAX, why);
+    return fail_count_limit(tenant, removed, "services that are being removed", QUOTA_SERVICES_MAX,
+                            why);
 }
 
 int quota_counts_check(const struct state *s, const struct quota_nodes *q, struct err *why) {
@@ -134,14 +136,15 @@ int quota_counts_check(const struct state *s, const struct quota_nodes *q, struc
         if (str_eq(a->spec->app->tenant, t->name)) add_counts(&own, is);
     }
     if (next.services > was.services && own.services > QUOTA_SERVICES_MAX)
-        return refuse(t->name, own.services, "services, including those of `orlop run`",
-                      QUOTA_SERVICES_MAX, why);
+        return fail_count_limit(t->name, own.services, "services, including those of `orlop run`",
+                                QUOTA_SERVICES_MAX, why);
     if (next.templates > was.templates && own.templates > QUOTA_TEMPLATES_MAX)
-        return refuse(t->name, own.templates, "mounts of volumes with placeholders in their names",
-                      QUOTA_TEMPLATES_MAX, why);
+        return fail_count_limit(t->name, own.templates,
+                                "mounts of volumes with placeholders in their names",
+                                QUOTA_TEMPLATES_MAX, why);
     if (s->rules >= RULES_PERIODIC && next.periodic > was.periodic &&
         own.periodic > QUOTA_PERIODIC_MAX)
-        return refuse(t->name, own.periodic, "scheduled or autoscaled services", QUOTA_PERIODIC_MAX,
-                      why);
+        return fail_count_limit(t->name, own.periodic, "scheduled or autoscaled services",
+                                QUOTA_PERIODIC_MAX, why);
     return next.ports > was.ports ? check_ports(t, own.ports, all.ports, why) : 0;
 }

@@ -13,14 +13,14 @@
 #include "scheduler/state/rules.h"
 #include "tenants.h"
 
-uint64_t quota_disk_default(const struct state *s, const char *tenant) {
+uint64_t quota_disk_default_size(const struct state *s, const char *tenant) {
     const Orlop__Tenant *t = *tenant ? state_tenant(s, tenant) : NULL;
     bool has_quota = t && t->disk_bytes && s->rules >= RULES_SHARES;
     return has_quota ? (uint64_t) DEFAULT_TENANT_DISK_MIB << 20 : 0;
 }
 
-int quota_disk_limit(const struct state *s, struct spec *p) {
-    const uint64_t default_bytes = quota_disk_default(s, p->app->tenant);
+int quota_disk_set_default_sizes(const struct state *s, struct spec *p) {
+    const uint64_t default_bytes = quota_disk_default_size(s, p->app->tenant);
     if (!default_bytes) return 0;
     for (size_t i = 0; i < p->app->n_services; i++) {
         Orlop__Service *d = p->app->services[i];
@@ -56,7 +56,7 @@ uint64_t quota_disk_of_task(const struct state *s, const Orlop__Service *d) {
     uint64_t bytes = root ? log_bytes(s, d->logging) : 0;
     quota_add(&bytes, root, disks);
     if (root && d->suspend_after_ms && !d->oneoff && s->rules >= RULES_SUSPEND)
-        quota_add(&bytes, microvm_bytes(d), 1); /* its saved memory */
+        quota_add(&bytes, microvm_total_memory_bytes(d), 1); /* its saved memory */
     return bytes;
 }
 
@@ -75,7 +75,8 @@ uint64_t quota_disk_of_volume(const Orlop__App *a, const Orlop__Volume *v, uint6
 
 static bool declares_volume(const struct spec *p, const char *volume) {
     for (size_t i = 0; i < p->app->n_volumes; i++)
-        if (!p->app->volumes[i]->external && volname_is(p, p->app->volumes[i], volume)) return true;
+        if (!p->app->volumes[i]->external && volname_expands_to(p, p->app->volumes[i], volume))
+            return true;
     return false;
 }
 
@@ -91,7 +92,8 @@ static bool app_declares_volume(const struct app *a, const char *volume) {
     return false;
 }
 
-static bool is_wanted(const struct state *s, const char *volume, const Orlop__App *next) {
+static bool any_app_declares_volume(const struct state *s, const char *volume,
+                                    const Orlop__App *next) {
     const struct spec p = {.app = (Orlop__App *) (uintptr_t) next};
     void *value;
     if (next && declares_volume(&p, volume)) return true;
@@ -104,8 +106,8 @@ static bool is_wanted(const struct state *s, const char *volume, const Orlop__Ap
     return false;
 }
 
-struct quota_volumes quota_disk_left(const struct state *s, const char *tenant,
-                                     const Orlop__App *next) {
+struct quota_volumes quota_disk_undeclared_volumes(const struct state *s, const char *tenant,
+                                                   const Orlop__App *next) {
     char own[TENANT_FULL_MAX];
     const char *volume;
     struct quota_volumes left = {0};
@@ -113,7 +115,7 @@ struct quota_volumes quota_disk_left(const struct state *s, const char *tenant,
     tenant_full(tenant, "", own);
     for (size_t i = 0; map_next(&s->homes, &i, &volume, &value);) {
         const struct home *h = value;
-        if (!tenant_same(own, volume) || is_wanted(s, volume, next)) continue;
+        if (!tenant_same(own, volume) || any_app_declares_volume(s, volume, next)) continue;
         left.n++;
         quota_add(&left.bytes, h->size_bytes, 1);
         left.one = quota_first_of(left.one, volume);

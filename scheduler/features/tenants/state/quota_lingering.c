@@ -7,7 +7,7 @@
 #include "scheduler/state/rules.h"
 #include "tenants.h"
 
-/* A service's allowance: its slots up to `last`, and the resources of each. */
+/* What the quota already counts for a service: its slots up to `last`, and the resources of each. */
 struct places {
     uint32_t last;
     bool each_node; /* also one slot per node, for a global service */
@@ -70,7 +70,7 @@ static bool occupies_resources(const struct task *t) {
     return (!rule_final(t) || t->holds) && (!t->node || t->node->up);
 }
 
-bool quota_lingering_no_place(const struct task *t) {
+bool quota_lingering_replica_is_full(const struct task *t) {
     enum { CONTAINERS_PER_REPLICA = 3 };
     size_t n = 0;
     for (const struct task *o = t->older; o; o = o->older) n += o->holds && occupies_resources(o);
@@ -96,7 +96,7 @@ static void add_rollback_excess(struct quota_lingering *l, const struct service 
     }
 }
 
-uint64_t quota_lingering_files(const struct service *svc) {
+uint64_t quota_lingering_oneoff_disk_bytes(const struct service *svc) {
     const struct task *t = rule_oneoff_over(svc) ? state_newest(svc, 1) : NULL;
     if (!t || !t->node || !t->node->up || occupies_resources(t) ||
         !state_version_at_least(svc, RULES_ENDED_COUNT))
@@ -106,8 +106,8 @@ uint64_t quota_lingering_files(const struct service *svc) {
 
 /* A node keeps a task's root and logs while the task is in the state, and lowering a limit frees no
  * data. */
-static void add_larger_files(struct quota_lingering *l, const struct task *t,
-                             struct places *counted) {
+static void add_excess_disk_usage(struct quota_lingering *l, const struct task *t,
+                                  struct places *counted) {
     uint64_t bytes = quota_disk_of_task(t->service->app->state, t->def->def);
     if (!t->node || !t->node->up || rule_forgotten(t) || bytes <= counted->disk_bytes) return;
     quota_add(&l->disk_bytes, bytes - counted->disk_bytes, 1);
@@ -116,8 +116,8 @@ static void add_larger_files(struct quota_lingering *l, const struct task *t,
 }
 
 /* Returns true if T needs more than was already COUNTED for its replica. */
-static bool add_larger(struct quota_lingering *l, const struct task *t, const Orlop__Resources *r,
-                       struct places *counted) {
+static bool add_excess_cpu_and_memory(struct quota_lingering *l, const struct task *t,
+                                      const Orlop__Resources *r, struct places *counted) {
     uint64_t cpu = excess(r->cpu_limit_millis, counted->cpu_millis);
     uint64_t memory = excess(r->memory_limit_bytes, counted->memory_bytes);
     add_task_usage(l, t, 0, cpu, memory);
@@ -127,7 +127,8 @@ static bool add_larger(struct quota_lingering *l, const struct task *t, const Or
 }
 
 /* Counts the tasks of one slot. T is the newest. */
-static void add_slot(struct quota_lingering *l, const struct task *t, struct places p, bool piles) {
+static void add_slot_lingering_usage(struct quota_lingering *l, const struct task *t,
+                                     struct places p, bool piles) {
     static const Orlop__Resources none = ORLOP__RESOURCES__INIT;
     const bool is_wanted =
         t->slot <= p.last || (p.each_node && state_node_numbered(t->service->app->state, t->slot));
@@ -141,31 +142,31 @@ static void add_slot(struct quota_lingering *l, const struct task *t, struct pla
                 add_task_usage(l, t, 1, r->cpu_limit_millis, r->memory_limit_bytes);
             continue;
         }
-        if (is_wanted && !piles && largest) add_larger_files(l, t, &p);
+        if (is_wanted && !piles && largest) add_excess_disk_usage(l, t, &p);
         if (!occupies_resources(t)) continue;
         has_ending |= has_newest && !rule_lives(t);
         has_newest = true;
-        if (!piles && (largest || !has_larger)) has_larger = add_larger(l, t, r, &p);
+        if (!piles && (largest || !has_larger)) has_larger = add_excess_cpu_and_memory(l, t, r, &p);
     }
 }
 
-static void add_service(struct quota_lingering *l, const struct service *svc,
-                        const Orlop__App *next, bool piles) {
+static void add_service_lingering_usage(struct quota_lingering *l, const struct service *svc,
+                                        const Orlop__App *next, bool piles) {
     const struct places p = allowance_of(svc, next);
     if (!piles && rule_reverted_def(svc))
         add_rollback_excess(l, svc, rule_reverted_def(svc)->def, next);
-    if (!piles && quota_lingering_files(svc)) {
-        quota_add(&l->disk_bytes, quota_lingering_files(svc), 1);
+    if (!piles && quota_lingering_oneoff_disk_bytes(svc)) {
+        quota_add(&l->disk_bytes, quota_lingering_oneoff_disk_bytes(svc), 1);
         if (!l->ended || svc->id < l->ended->service->id) l->ended = state_newest(svc, 1);
     }
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        if (!t->newer) add_slot(l, t, p, piles);
+        if (!t->newer) add_slot_lingering_usage(l, t, p, piles);
     }
 }
 
 /* Unsaved data has its own allowance, so that a tenant at its quota can replace a container. */
-static uint64_t unsaved_excess(const struct state *s, const char *name) {
+static uint64_t unsaved_bytes_over_quota(const struct state *s, const char *name) {
     const Orlop__Tenant *tenant = state_tenant(s, name);
     uint64_t bytes = 0;
     void *value;
@@ -180,18 +181,18 @@ static uint64_t unsaved_excess(const struct state *s, const char *name) {
 void quota_lingering(const struct state *s, const char *tenant, const Orlop__App *next, bool piles,
                      struct quota_lingering *ret) {
     void *app, *svc;
-    *ret = (struct quota_lingering){.disk_bytes = piles ? 0 : unsaved_excess(s, tenant)};
+    *ret = (struct quota_lingering){.disk_bytes = piles ? 0 : unsaved_bytes_over_quota(s, tenant)};
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &app);) {
         const struct app *a = app;
         if (!str_eq(a->spec->app->tenant, tenant)) continue;
         bool is_next = next && str_eq(a->spec->app->name, next->name);
         for (size_t k = 0; map_next(&a->services, &k, NULL, &svc);)
-            add_service(ret, svc, is_next ? next : NULL, piles);
+            add_service_lingering_usage(ret, svc, is_next ? next : NULL, piles);
     }
 }
 
 /* Counts the ports that A's rollback revisions publish beyond those of APP. */
-static uint64_t rollback_ports(const struct app *a, const Orlop__App *app) {
+static uint64_t count_extra_rollback_ports(const struct app *a, const Orlop__App *app) {
     uint64_t n = 0;
     for (size_t i = 0; i < app->n_services; i++) {
         const struct service *svc = map_get(&a->services, app->services[i]->name);
@@ -210,7 +211,7 @@ uint64_t quota_lingering_ports(const struct state *s, const char *tenant, const 
         const struct app *a = value;
         const Orlop__App *app = a->spec->app;
         if (str_eq(app->tenant, tenant))
-            n += rollback_ports(a, next && str_eq(app->name, next->name) ? next : app);
+            n += count_extra_rollback_ports(a, next && str_eq(app->name, next->name) ? next : app);
     }
     return n;
 }

@@ -24,12 +24,12 @@ void quota_lingering(const struct state *s, const char *tenant, const Orlop__App
                      struct quota_lingering *ret);
 
 /* Whether T belongs to a tenant, and older containers use up its replica's allowance. */
-bool quota_lingering_no_place(const struct task *t);
+bool quota_lingering_replica_is_full(const struct task *t);
 
 /* Counts the extra ports that TENANT's updates reserve for a rollback. NEXT as above. */
 uint64_t quota_lingering_ports(const struct state *s, const char *tenant, const Orlop__App *next);
 
 /* The disk usage of SVC, if it is an exited one-off. */
-uint64_t quota_lingering_files(const struct service *svc);
+uint64_t quota_lingering_oneoff_disk_bytes(const struct service *svc);
 
 #endif

@@ -18,8 +18,8 @@ static const struct network *reusable_network(const struct state *s, const struc
 
 /* Counts the virtual IPs that definition D of P needs and SVC lacks. SVC is NULL for a new
  * service. */
-static size_t new_vips(const struct state *s, const struct service *svc, const struct spec *p,
-                       const Orlop__Service *d) {
+static size_t count_missing_vips(const struct state *s, const struct service *svc,
+                                 const struct spec *p, const Orlop__Service *d) {
     size_t missing = d->n_networks;
     for (size_t i = 0; svc && i < d->n_networks; i++) {
         const struct network *n = reusable_network(s, p, spec_network(p, d->networks[i]->network));
@@ -38,7 +38,8 @@ static bool creates_network(const struct state *s, const struct spec *p, const c
 
 /* A rolled-back service joins the networks of its old revision by name, whatever P defines for it.
  * It needs a new virtual IP in each one that P recreates. */
-static size_t renewed_vips(const struct state *s, const struct service *svc, const struct spec *p) {
+static size_t count_vips_on_recreated_networks(const struct state *s, const struct service *svc,
+                                               const struct spec *p) {
     const struct spec_service *back = rule_reverted_def(svc);
     size_t n = 0;
     for (size_t i = 0; back && i < back->def->n_networks; i++)
@@ -58,7 +59,8 @@ static struct net_use new_allocations(const struct state *s, const struct app *a
         const Orlop__Service *d = p->app->services[i];
         if (oneoff && !str_eq(d->name, oneoff)) continue;
         const struct service *svc = a ? map_get(&a->services, d->name) : NULL;
-        size_t missing = new_vips(s, svc, p, d), renewed = renewed_vips(s, svc, p);
+        size_t missing = count_missing_vips(s, svc, p, d),
+               renewed = count_vips_on_recreated_networks(s, svc, p);
         u.vips += missing > renewed ? missing : renewed;
     }
     return u;
@@ -86,8 +88,8 @@ static struct net_use sum_use(const struct state *s, const char *tenant) {
     return u;
 }
 
-static int refuse(const char *what, size_t wants, size_t limit, const char *owner,
-                  struct err *why) {
+static int fail_pool_limit(const char *what, size_t wants, size_t limit, const char *owner,
+                           struct err *why) {
     return err_say(why, *owner ? -EDQUOT : -ENOSPC,
                    "%s%s would have %zu %s, including those released in the last two minutes; at "
                    "most %zu: remove some, or retry later",
@@ -95,38 +97,39 @@ static int refuse(const char *what, size_t wants, size_t limit, const char *owne
 }
 
 /* Checks only the resources that MORE adds to, so an existing excess blocks nothing else. */
-static int check_pool_share(const struct state *s, const char *tenant, struct net_use more,
-                            struct err *why) {
+static int check_address_pool_quota(const struct state *s, const char *tenant, struct net_use more,
+                                    struct err *why) {
     if (!more.subnets && !more.vips) return 0;
     const struct net_use pool = net_pools(s);
     struct net_use own = sum_use(s, tenant), all = sum_use(s, NULL);
     add_use(&own, &more);
     add_use(&all, &more);
     if (more.subnets && own.subnets > shares_one(pool.subnets))
-        return refuse("networks", own.subnets, shares_one(pool.subnets), tenant, why);
+        return fail_pool_limit("networks", own.subnets, shares_one(pool.subnets), tenant, why);
     if (more.vips && own.vips > shares_one(pool.vips))
-        return refuse("virtual addresses", own.vips, shares_one(pool.vips), tenant, why);
+        return fail_pool_limit("virtual addresses", own.vips, shares_one(pool.vips), tenant, why);
     if (more.subnets && all.subnets > shares_all(pool.subnets))
-        return refuse("networks", all.subnets, shares_all(pool.subnets), "", why);
+        return fail_pool_limit("networks", all.subnets, shares_all(pool.subnets), "", why);
     if (more.vips && all.vips > shares_all(pool.vips))
-        return refuse("virtual addresses", all.vips, shares_all(pool.vips), "", why);
+        return fail_pool_limit("virtual addresses", all.vips, shares_all(pool.vips), "", why);
     return 0;
 }
 
 int quota_net_check(const struct state *s, const struct app *a, const struct spec *p,
                     const char *oneoff, struct err *why) {
     return *p->app->tenant
-               ? check_pool_share(s, p->app->tenant, new_allocations(s, a, p, oneoff), why)
+               ? check_address_pool_quota(s, p->app->tenant, new_allocations(s, a, p, oneoff), why)
                : 0;
 }
 
-int quota_net_check_back(const struct service *svc, struct err *why) {
+int quota_net_check_update_rollback(const struct service *svc, struct err *why) {
     const struct state *s = svc->app->state;
     const struct spec *p = svc->update.good;
-    const struct net_use more = {.vips = new_vips(s, svc, p, spec_find(p, svc->name)->def)};
-    return check_pool_share(s, p->app->tenant, more, why);
+    const struct net_use more = {.vips =
+                                     count_missing_vips(s, svc, p, spec_find(p, svc->name)->def)};
+    return check_address_pool_quota(s, p->app->tenant, more, why);
 }
 
-int quota_net_check_one(const struct state *s, const char *tenant, struct err *why) {
-    return *tenant ? check_pool_share(s, tenant, (struct net_use){.subnets = 1}, why) : 0;
+int quota_net_check_new_network(const struct state *s, const char *tenant, struct err *why) {
+    return *tenant ? check_address_pool_quota(s, tenant, (struct net_use){.subnets = 1}, why) : 0;
 }

@@ -10,8 +10,9 @@
 must_use int quota_net_check(const struct state *s, const struct app *a, const struct spec *p,
                              const char *oneoff, struct err *why);
 /* Checks the rollback of a tenant's SVC. */
-must_use int quota_net_check_back(const struct service *svc, struct err *why);
+must_use int quota_net_check_update_rollback(const struct service *svc, struct err *why);
 /* Checks one more standalone network. */
-must_use int quota_net_check_one(const struct state *s, const char *tenant, struct err *why);
+must_use int quota_net_check_new_network(const struct state *s, const char *tenant,
+                                         struct err *why);
 
 #endif

@@ -21,11 +21,11 @@ static bool has_exited(const struct service *svc, uint32_t slot) {
 
 /* A swap starts its services when it ends or is undone, without another check. */
 static const Orlop__Swap *active_swap(const struct app *a) {
-    const Orlop__Swap *w = snaps_swap(a->state, a->name);
+    const Orlop__Swap *w = snaps_find_app_swap(a->state, a->name);
     return w && !snaps_swap_is_over(w) ? w : NULL;
 }
 
-static bool has_finished(const struct app *a) {
+static bool all_replicas_have_ended(const struct app *a) {
     void *value;
     if (a->spec->requested || active_swap(a)) return false;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
@@ -42,20 +42,20 @@ static bool has_finished(const struct app *a) {
     return true;
 }
 
-struct quota_stopped quota_stopped_of(const struct app *a, const struct starting *starting) {
+struct quota_stopped quota_stopped_context(const struct app *a, const struct starting *starting) {
     if (!a || a->removing || a->state->rules < RULES_STOPPED_QUOTA)
         return (struct quota_stopped){0};
     if (starting && starting->app == a) return (struct quota_stopped){a, starting, false};
-    return (struct quota_stopped){a, NULL, has_finished(a)};
+    return (struct quota_stopped){a, NULL, all_replicas_have_ended(a)};
 }
 
 /* A change of the replica count starts all stopped replicas of a service. */
-static bool is_scaled(const struct spec *p, const Orlop__Service *d) {
+static bool replica_count_differs(const struct spec *p, const Orlop__Service *d) {
     const struct spec_service *other = p ? spec_find(p, d->name) : NULL;
     if (!other || other->def == d) return false;
     const Orlop__Service *o = other->def;
     return o->replicas != d->replicas || o->mode != d->mode || !o->autoscale != !d->autoscale ||
-           (d->autoscale && !draft_same(o->autoscale, d->autoscale));
+           (d->autoscale && !draft_messages_equal(o->autoscale, d->autoscale));
 }
 
 static bool stays_stopped(const struct quota_stopped *q, const struct service *svc, uint32_t slot) {
@@ -65,14 +65,14 @@ static bool stays_stopped(const struct quota_stopped *q, const struct service *s
     return !s || !s->includes || !s->includes(s->ctx, svc, slot);
 }
 
-uint64_t quota_stopped_replicas(const struct quota_stopped *q, const Orlop__Service *d,
-                                uint64_t replicas) {
+uint64_t quota_stopped_count_replicas(const struct quota_stopped *q, const Orlop__Service *d,
+                                      uint64_t replicas) {
     const struct app *a = q->app;
     const struct service *svc = a ? map_get(&a->services, d->name) : NULL;
     if (!svc || svc->oneoff || (!svc->n_resting && !q->finished)) return 0;
     const Orlop__Swap *w = active_swap(a);
-    if ((w && snaps_swap_is_of(w, d->name)) || is_scaled(a->spec, d) ||
-        is_scaled(a->spec->requested, d))
+    if ((w && snaps_swap_includes_service(w, d->name)) || replica_count_differs(a->spec, d) ||
+        replica_count_differs(a->spec->requested, d))
         return 0;
     const uint32_t last = rule_replicas(svc);
     uint64_t n = 0;
@@ -83,8 +83,9 @@ uint64_t quota_stopped_replicas(const struct quota_stopped *q, const Orlop__Serv
     return n < replicas ? n : replicas;
 }
 
-/* A rollback leaves stopped replicas alone. Other requests count even without `start`: a restore is admitted as one. */
-bool quota_deployment_starts(const void *request, const struct service *svc, uint32_t slot) {
+/* A rollback leaves stopped replicas alone. Other requests count even without `start`, as restores use them. */
+bool quota_deployment_starts_replica(const void *request, const struct service *svc,
+                                     uint32_t slot) {
     const Orlop__AppApplyRequest *r = request;
     (void) slot;
     if (r->skip_canary && !r->start) return false;
@@ -95,7 +96,7 @@ bool quota_deployment_starts(const void *request, const struct service *svc, uin
     return false;
 }
 
-bool quota_swap_starts(const void *swap, const struct service *svc, uint32_t slot) {
+bool quota_swap_starts_replica(const void *swap, const struct service *svc, uint32_t slot) {
     (void) slot;
-    return snaps_swap_is_of(swap, svc->name);
+    return snaps_swap_includes_service(swap, svc->name);
 }

@@ -14,13 +14,13 @@ struct quota_stopped {
 };
 
 /* Describes A after the request STARTING, which may be for another app. Both may be NULL. */
-struct quota_stopped quota_stopped_of(const struct app *a, const struct starting *starting);
+struct quota_stopped quota_stopped_context(const struct app *a, const struct starting *starting);
 /* How many of the REPLICAS that the quota counts for D stay stopped if D is its service's definition. */
-uint64_t quota_stopped_replicas(const struct quota_stopped *q, const Orlop__Service *d,
-                                uint64_t replicas);
+uint64_t quota_stopped_count_replicas(const struct quota_stopped *q, const Orlop__Service *d,
+                                      uint64_t replicas);
 
 /* Predicates for struct starting. Their context is an AppApplyRequest and a Swap. */
-bool quota_deployment_starts(const void *request, const struct service *svc, uint32_t slot);
-bool quota_swap_starts(const void *swap, const struct service *svc, uint32_t slot);
+bool quota_deployment_starts_replica(const void *request, const struct service *svc, uint32_t slot);
+bool quota_swap_starts_replica(const void *swap, const struct service *svc, uint32_t slot);
 
 #endif

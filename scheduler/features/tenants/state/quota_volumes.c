@@ -34,7 +34,7 @@ static void add_copies(struct count *c, uint64_t copies, uint64_t size_bytes) {
     quota_add(&c->sum.bytes, size_bytes, copies);
 }
 
-static struct row *row_of(struct count *c, const char *name) {
+static struct row *get_or_add_volume_row(struct count *c, const char *name) {
     struct row *r = map_get(&c->rows, name);
     if (r) return r;
     r = arena_alloc(&c->arena, sizeof *r);
@@ -44,9 +44,9 @@ static struct row *row_of(struct count *c, const char *name) {
 /* --- what apps want -------------------------------------------------------------------------- */
 
 /* D is the service that mounts the volume, or NULL if it is only declared. */
-static int mark_wanted(struct count *c, const char *name, const Orlop__Volume *v,
-                       const Orlop__Service *d) {
-    struct row *r = row_of(c, name);
+static int record_desired_volume(struct count *c, const char *name, const Orlop__Volume *v,
+                                 const Orlop__Service *d) {
+    struct row *r = get_or_add_volume_row(c, name);
     if (!r) return -ENOMEM;
     r->wanted = true;
     if (v->size_bytes > r->size_bytes) r->size_bytes = v->size_bytes;
@@ -56,7 +56,7 @@ static int mark_wanted(struct count *c, const char *name, const Orlop__Volume *v
 }
 
 /* For a global service, the slot is the node's number. */
-static int want_mounted(struct count *c, const Orlop__Volume *v, const Orlop__Service *d) {
+static int count_mounted_volume(struct count *c, const Orlop__Volume *v, const Orlop__Service *d) {
     char name[TEMPLATE_VOLUME_MAX];
     bool each = template_has(v->name, TEMPLATE_TASK_SLOT);
     uint64_t replicas = quota_replicas(d, map_len(&c->s->nodes));
@@ -68,55 +68,57 @@ static int want_mounted(struct count *c, const Orlop__Volume *v, const Orlop__Se
         add_copies(c, each || quota_is_global(d) ? replicas : 1, v->size_bytes);
     } else if (each && quota_is_global(d)) {
         for (size_t i = 0; !r && map_next(&c->s->nodes, &i, NULL, &node);)
-            r = mark_wanted(c, volname_of(v, d, ((const struct node *) node)->number, name), v, d);
+            r = record_desired_volume(
+                c, volname_of(v, d, ((const struct node *) node)->number, name), v, d);
     } else {
         for (uint32_t slot = 1; !r && slot <= (each ? replicas : 1); slot++)
-            r = mark_wanted(c, volname_of(v, d, slot, name), v, d);
+            r = record_desired_volume(c, volname_of(v, d, slot, name), v, d);
     }
     return r;
 }
 
-static int want_declared(struct count *c, const Orlop__Volume *v) {
-    if (c->by_name) return mark_wanted(c, v->name, v, NULL);
+static int count_declared_volume(struct count *c, const Orlop__Volume *v) {
+    if (c->by_name) return record_desired_volume(c, v->name, v, NULL);
     c->sum.n++;
     add_copies(c, 1, v->size_bytes);
     return 0;
 }
 
 /* Counts the volumes that the service ONLY mounts, or all volumes of A if ONLY is NULL. */
-static int want_app(struct count *c, const Orlop__App *a, const Orlop__Service *only) {
+static int count_app_volumes(struct count *c, const Orlop__App *a, const Orlop__Service *only) {
     struct map own = {0};
     int r = 0;
     for (size_t i = 0; i < a->n_volumes && !r; i++) {
         Orlop__Volume *v = a->volumes[i];
         if (!v->external) r = map_set(&own, v->key, v);
-        if (!r && !v->external && !only && !strstr(v->name, "{{")) r = want_declared(c, v);
+        if (!r && !v->external && !only && !strstr(v->name, "{{")) r = count_declared_volume(c, v);
     }
     for (size_t i = 0; i < a->n_services && !r; i++) {
         const Orlop__Service *d = a->services[i];
         for (size_t k = 0; (!only || d == only) && k < d->n_mounts && !r; k++) {
             const Orlop__Volume *v = map_get(&own, d->mounts[k]->source);
-            if (v && d->mounts[k]->kind == ORLOP__MOUNT__KIND__VOLUME) r = want_mounted(c, v, d);
+            if (v && d->mounts[k]->kind == ORLOP__MOUNT__KIND__VOLUME)
+                r = count_mounted_volume(c, v, d);
         }
     }
     map_fini(&own);
     return r;
 }
 
-static int want_oneoffs(struct count *c, const struct app *a) {
+static int count_oneoff_volumes(struct count *c, const struct app *a) {
     void *value;
     int r = 0;
     for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;
         if (svc->oneoff && !svc->removed && !rule_oneoff_over(svc))
-            r = want_app(c, svc->oneoff->app, spec_find(svc->oneoff, svc->name)->def);
+            r = count_app_volumes(c, svc->oneoff->app, spec_find(svc->oneoff, svc->name)->def);
     }
     return r;
 }
 
 /* A rolled-back service mounts the volumes of its old revision, with APP's replica count. If it was
  * global, it still has a copy on every node. */
-static int want_rolled_back(struct count *c, const struct app *a, const Orlop__App *app) {
+static int count_rolled_back_volumes(struct count *c, const struct app *a, const Orlop__App *app) {
     int r = 0;
     for (size_t i = 0; !r && i < app->n_services; i++) {
         const struct service *svc = map_get(&a->services, app->services[i]->name);
@@ -127,14 +129,14 @@ static int want_rolled_back(struct count *c, const struct app *a, const Orlop__A
         if (!quota_is_global(&d)) d.mode = app->services[i]->mode;
         then.services = &one;
         then.n_services = 1;
-        r = want_app(c, &then, &d);
+        r = count_app_volumes(c, &then, &d);
     }
     return r;
 }
 
 /* A rollback or clone also creates volumes that no replica mounts. A move does not change their
  * number. */
-static int want_filled(struct count *c, const char *tenant, const Orlop__Swap *w) {
+static int count_swap_volumes(struct count *c, const char *tenant, const Orlop__Swap *w) {
     char own[TENANT_FULL_MAX];
     if (!c->by_name || w->kind == ORLOP__SWAP__KIND__MOVE || w->back ||
         w->phase > ORLOP__SWAP__PHASE__SWAPPING ||
@@ -143,40 +145,40 @@ static int want_filled(struct count *c, const char *tenant, const Orlop__Swap *w
     for (size_t i = 0; i < w->n_fills; i++) {
         const Orlop__SwapFill *f = w->fills[i];
         if (!*f->place->volume || !*f->tree) continue;
-        struct row *r = row_of(c, f->place->volume);
+        struct row *r = get_or_add_volume_row(c, f->place->volume);
         if (!r) return -ENOMEM;
         r->wanted = true;
-        /* A fill for a copy on an unavailable node replaces that copy. */
+        /* Restoring a volume whose node is unavailable replaces that copy, and adds none. */
         r->fills += !*f->awaited && !locality_is_on(c->s, f->place->volume, f->node);
         if (f->limit_bytes > r->size_bytes) r->size_bytes = f->limit_bytes;
     }
     return 0;
 }
 
-static int want_all(struct count *c, const char *tenant, struct quota_change next) {
+static int count_desired_volumes(struct count *c, const char *tenant, struct quota_change next) {
     void *value;
-    int r = next.app ? want_app(c, next.app, next.oneoff) : 0;
+    int r = next.app ? count_app_volumes(c, next.app, next.oneoff) : 0;
     for (size_t i = 0; !r && map_next(&c->s->apps, &i, NULL, &value);) {
         const struct app *a = value;
         const Orlop__App *app = a->spec->app;
         if (a->removing || !str_eq(app->tenant, tenant)) continue;
         bool replaced = next.app && !next.oneoff && str_eq(app->name, next.app->name);
-        if (!replaced) r = want_app(c, app, NULL);
-        if (!r) r = want_oneoffs(c, a);
-        if (!r) r = want_rolled_back(c, a, replaced ? next.app : app);
+        if (!replaced) r = count_app_volumes(c, app, NULL);
+        if (!r) r = count_oneoff_volumes(c, a);
+        if (!r) r = count_rolled_back_volumes(c, a, replaced ? next.app : app);
     }
     const Orlop__Swap *w;
-    for (size_t i = 0; !r && (w = snaps_next_swap(c->s, &i));) r = want_filled(c, tenant, w);
-    return !r && next.swap ? want_filled(c, tenant, next.swap) : r;
+    for (size_t i = 0; !r && (w = snaps_next_swap(c->s, &i));) r = count_swap_volumes(c, tenant, w);
+    return !r && next.swap ? count_swap_volumes(c, tenant, next.swap) : r;
 }
 
 /* --- what nodes have ------------------------------------------------------------------------- */
 
-static int add_home(struct count *c, const char *key, const struct home *h) {
+static int count_existing_copy(struct count *c, const char *key, const struct home *h) {
     char name[LOCALITY_COPY_MAX];
     size_t len = strcspn(key, "/");
     snprintf(name, sizeof name, "%.*s", (int) len, key);
-    struct row *r = row_of(c, name);
+    struct row *r = get_or_add_volume_row(c, name);
     if (!r) return -ENOMEM;
     r->copies++;
     if (!key[len]) r->lacks_home = false;
@@ -188,7 +190,7 @@ static int add_home(struct count *c, const char *key, const struct home *h) {
     return 0;
 }
 
-static int add_homes(struct count *c, const char *tenant) {
+static int count_existing_copies(struct count *c, const char *tenant) {
     char own[TENANT_FULL_MAX];
     const char *key;
     void *home;
@@ -196,15 +198,15 @@ static int add_homes(struct count *c, const char *tenant) {
     tenant_full(tenant, "", own);
     for (size_t i = 0; !r && map_next(&c->s->homes, &i, &key, &home);) {
         if (tenant_same(own, key))
-            r = add_home(c, key, home);
+            r = count_existing_copy(c, key, home);
         else
             c->sum.of_others += tenant_of(key).set;
     }
     return r;
 }
 
-/* The copies that are wanted, and that no node has yet. */
-static void add_missing(struct count *c) {
+/* Counts the volume copies that apps need, and that no node has yet. */
+static void count_copies_to_create(struct count *c) {
     size_t nodes = map_len(&c->s->nodes);
     void *value;
     for (size_t i = 0; map_next(&c->rows, &i, NULL, &value);) {
@@ -223,12 +225,12 @@ int quota_volumes_count(const struct state *s, const char *tenant, struct quota_
                         struct quota_volumes *ret) {
     struct count c = {.s = s};
     arena_init(&c.arena, SIZE_MAX / 2); /* bounded by the known copies and the first pass */
-    int r = want_all(&c, tenant, next);
+    int r = count_desired_volumes(&c, tenant, next);
     c.by_name = c.sum.n <= STATE_HOMES_MAX;
     if (c.by_name) c.sum = (struct quota_volumes){0};
-    if (!r && c.by_name) r = want_all(&c, tenant, next);
-    if (!r) r = add_homes(&c, tenant);
-    add_missing(&c);
+    if (!r && c.by_name) r = count_desired_volumes(&c, tenant, next);
+    if (!r) r = count_existing_copies(&c, tenant);
+    count_copies_to_create(&c);
     map_fini(&c.rows);
     arena_fini(&c.arena);
     if (!r) *ret = c.sum;

@@ -28,7 +28,7 @@ struct tenant {
     char *hosts[]; /* the strings follow the array */
 };
 
-int tenants_name_volumes(const struct state *s, struct spec *p) {
+int tenants_prefix_volume_names(const struct state *s, struct spec *p) {
     char full[TENANT_FULL_MAX];
     if (!*p->app->tenant || !state_tenant(s, p->app->tenant)) return 0;
     for (size_t i = 0; i < p->app->n_volumes; i++) {
@@ -39,7 +39,7 @@ int tenants_name_volumes(const struct state *s, struct spec *p) {
     return 0;
 }
 
-static void hide_nodes_socket(const Orlop__Service *d) {
+static void hide_host_docker_socket(const Orlop__Service *d) {
     static char nowhere[] = DOCKER_SOCKET_NOWHERE;
     for (size_t i = 0; i < d->n_mounts; i++) {
         if (!docker_socket_is(d, d->mounts[i])) continue;
@@ -54,18 +54,18 @@ static int refuse_isolation(const Orlop__Tenant *t, const Orlop__Service *d, con
                    d->name, t->name, isolation, t->isolation);
 }
 
-int tenants_isolate(const struct state *s, const Orlop__App *app, struct err *why) {
+int tenants_enforce_isolation(const struct state *s, const Orlop__App *app, struct err *why) {
     const Orlop__Tenant *t = *app->tenant ? state_tenant(s, app->tenant) : NULL;
     if (*app->tenant) pb_forget_unknown((ProtobufCMessage *) (uintptr_t) &app->base);
     for (size_t i = 0; *app->tenant && i < app->n_services; i++)
-        hide_nodes_socket(app->services[i]);
+        hide_host_docker_socket(app->services[i]);
     for (size_t i = 0; t && *t->isolation && i < app->n_services; i++) {
         Orlop__Service *d = app->services[i];
         if (*d->isolation && !str_eq(d->isolation, t->isolation))
             return refuse_isolation(t, d, d->isolation, why);
         d->isolation = t->isolation;
     }
-    tenant_userns_require(t, app);
+    tenant_userns_apply_to_services(t, app);
     return 0;
 }
 
@@ -103,8 +103,8 @@ int tenants_check_isolation(const struct state *s, const char *tenant, const Orl
     return refuse_isolation(t, d, machine ? "microvm" : "container", why);
 }
 
-int tenants_images(const Orlop__App *app, char *const *only, size_t n_only, tenants_image ask,
-                   void *ctx, struct err *why) {
+int tenants_for_each_image(const Orlop__App *app, char *const *only, size_t n_only,
+                           tenants_image ask, void *ctx, struct err *why) {
     int r = 0;
     for (size_t i = 0; r == 0 && i < app->n_services; i++) {
         const Orlop__Service *d = app->services[i];
@@ -129,9 +129,10 @@ static int check_pinned(void *ctx, const Orlop__Service *d, const char *image, c
                    d->name, app->tenant, image);
 }
 
-int tenants_pin(const Orlop__App *app, char *const *only, size_t n_only, struct err *why) {
+int tenants_check_images_pinned(const Orlop__App *app, char *const *only, size_t n_only,
+                                struct err *why) {
     void *ctx = (void *) (uintptr_t) app;
-    return *app->tenant ? tenants_images(app, only, n_only, check_pinned, ctx, why) : 0;
+    return *app->tenant ? tenants_for_each_image(app, only, n_only, check_pinned, ctx, why) : 0;
 }
 
 /* --- writes ---------------------------------------------------------------------------------- */
@@ -153,7 +154,7 @@ static int validate_tenant(const Orlop__Tenant *m, struct err *why) {
     if (m->n_hosts > ROUTE_TENANT_HOSTS_MAX)
         return err_say(why, -EINVAL, "a tenant has at most %d hosts", ROUTE_TENANT_HOSTS_MAX);
     int r = egress_check(m->egress, why);
-    for (size_t i = 0; !r && i < m->n_hosts; i++) r = route_check_pattern(m->hosts[i], why);
+    for (size_t i = 0; !r && i < m->n_hosts; i++) r = route_check_host_pattern(m->hosts[i], why);
     return r;
 }
 
@@ -170,7 +171,7 @@ static struct tenant *new_tenant(const Orlop__Tenant *m) {
     return t;
 }
 
-int tenants_restore(struct state *s, const Orlop__Tenant *m, struct err *why) {
+int tenants_validate_and_store(struct state *s, const Orlop__Tenant *m, struct err *why) {
     int r = validate_tenant(m, why);
     if (r < 0) return r;
     struct tenant *old = map_get(&s->tenants, m->name);
@@ -199,13 +200,13 @@ int tenants_restore(struct state *s, const Orlop__Tenant *m, struct err *why) {
 }
 
 /* Marks the tenant's networks as changed, so that nodes receive its new limits and policy. */
-static void touch_networks(struct state *s, const char *tenant) {
+static void mark_networks_changed(struct state *s, const char *tenant) {
     struct network *n;
     for (size_t i = 0; (n = index_next(&s->networks, &i));)
         if (str_eq(n->tenant, tenant)) state__touch_network(s, n);
 }
 
-static int set_access(struct state *s, const Orlop__TenantSetRequest *r, struct err *why) {
+static int set_tenant_lock(struct state *s, const Orlop__TenantSetRequest *r, struct err *why) {
     struct tenant *t = map_get(&s->tenants, r->wanted->name);
     if (!t || r->access > ORLOP__TENANT_SET_REQUEST__ACCESS__UNLOCK)
         return err_say(why, -EINVAL, "`access` must be LOCK or UNLOCK, for an existing tenant");
@@ -219,7 +220,7 @@ int apply__tenant_set(struct state *s, const Orlop__TenantSetRequest *r, struct 
     if (old && r->create) return err_say(why, -EEXIST, "tenant %s already exists", old->name);
     if (!old && !r->create)
         return err_say(why, -ENOENT, "there is no tenant %.64s", r->wanted->name);
-    if (r->access && s->rules >= RULES_TENANT_LOCK) return set_access(s, r, why);
+    if (r->access && s->rules >= RULES_TENANT_LOCK) return set_tenant_lock(s, r, why);
     int e = untrusted_check(r->wanted, old, why);
     if (e < 0) return e;
     Orlop__Tenant m = *r->wanted;
@@ -227,12 +228,12 @@ int apply__tenant_set(struct state *s, const Orlop__TenantSetRequest *r, struct 
     if (s->rules < RULES_TENANT_DEFAULTS) m.default_cpu_millis = m.default_memory_bytes = 0;
     m.created_unix_ms = old ? old->created_unix_ms : s->now_ms;
     tenant_userns_assign(s, old, &m);
-    touch_networks(s, m.name);
-    return tenants_restore(s, &m, why);
+    mark_networks_changed(s, m.name);
+    return tenants_validate_and_store(s, &m, why);
 }
 
 /* Leftover volumes would be visible to a later tenant with the same name. */
-static int check_volumes(const struct state *s, const char *name, struct err *why) {
+static int check_tenant_has_no_volumes(const struct state *s, const char *name, struct err *why) {
     char own[TENANT_FULL_MAX];
     const char *volume, *first = NULL;
     tenant_full(name, "", own);
@@ -245,25 +246,25 @@ static int check_volumes(const struct state *s, const char *name, struct err *wh
 }
 
 /* Returns -EBUSY if the tenant still owns anything. */
-static int check_empty(const struct state *s, const char *name, struct err *why) {
+static int check_tenant_owns_nothing(const struct state *s, const char *name, struct err *why) {
     void *value;
     for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
         const struct app *a = value;
         if (!str_eq(a->spec->app->tenant, name)) continue;
-        if (sandbox_is_app(a->spec->app)) continue; /* it has a sandbox, which a feature reports */
+        if (sandbox_is_app(a->spec->app)) continue; /* the sandboxes feature reports these */
         if (!a->removing) return state_tenant_in_use(why, name, "apps", "down -p", a->name);
         if (leftovers_only(a))
             return err_say(why, -EBUSY,
                            "tenant %s has containers on node %s, which is down: start the node, or "
                            "remove it with `orlop node rm`",
-                           name, leftovers_node(a)->name);
+                           name, leftovers_node_if_only_leftovers(a)->name);
         return err_say(why, -EBUSY, "tenant %s has apps: %s is still being removed", name,
                        tenant_bare(a->name));
     }
     list_each (it, &s->standing) {
         const struct network *n = list_entry(it, struct network, app_link);
         if (!str_eq(n->tenant, name)) continue;
-        /* The network of sandboxes goes with the last of them. */
+        /* The sandbox network is removed with the last sandbox, so report the sandboxes instead. */
         const bool isolated = net_definition(n) && net_definition(n)->isolated;
         int e = isolated ? STATE_FEATURES_CALL(check_tenant_removal, s, name, why) : 0;
         return e ? e : state_tenant_in_use(why, name, "networks", "network rm", n->name);
@@ -275,13 +276,13 @@ static int check_empty(const struct state *s, const char *name, struct err *why)
                                        c->config ? "secret rm --config" : "secret rm", c->name);
     }
     int e = STATE_FEATURES_CALL(check_tenant_removal, s, name, why);
-    return e ? e : check_volumes(s, name, why);
+    return e ? e : check_tenant_has_no_volumes(s, name, why);
 }
 
 int apply__tenant_remove(struct state *s, const Orlop__TenantRemoveRequest *r, struct err *why) {
     struct tenant *t = map_get(&s->tenants, r->name);
     if (!t) return err_say(why, -ENOENT, "there is no tenant %.64s", r->name);
-    int e = check_empty(s, t->name, why);
+    int e = check_tenant_owns_nothing(s, t->name, why);
     if (!e) e = identities_forget_tenant(s, t->name);
     if (e < 0) return e;
     STATE_FEATURES_NOTIFY(tenant_removed, s, t->name);
@@ -291,7 +292,7 @@ int apply__tenant_remove(struct state *s, const Orlop__TenantRemoveRequest *r, s
 
 /* --- snapshots ------------------------------------------------------------------------------- */
 
-int tenants_put(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
+int tenants_save_state(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
     void *value;
     out->tenants = arena_alloc(a, (map_len(&s->tenants) + 1) * sizeof *out->tenants);
     if (!out->tenants) return -ENOMEM;

@@ -53,7 +53,7 @@ static int check_kvm(const struct state *s, struct err *why) {
 }
 
 /* An older agent would ignore the policy for the containers that it already runs. */
-static int check_versions(const struct state *s, struct err *why) {
+static int check_egress_policy_support(const struct state *s, struct err *why) {
     int r = gated_check_schedulers(GATED_EGRESS, s->rules, why);
     return r < 0 ? r : node_support_check_all(s, GATED_EGRESS, why);
 }
@@ -61,17 +61,17 @@ static int check_versions(const struct state *s, struct err *why) {
 int untrusted_admit_tenant(const struct state *s, const Orlop__Tenant *t, struct err *why) {
     const Orlop__Tenant *old = state_tenant(s, t->name);
     int r = untrusted_check(t, NULL, why);
-    if (!r && *t->egress && !(old && *old->egress)) r = check_versions(s, why);
+    if (!r && *t->egress && !(old && *old->egress)) r = check_egress_policy_support(s, why);
     if (!r && t->untrusted && !old) r = check_kvm(s, why);
     return r;
 }
 
-int untrusted_admit_app(const struct state *s, const Orlop__App *app, struct err *why) {
+int untrusted_check_app_egress(const struct state *s, const Orlop__App *app, struct err *why) {
     const Orlop__Tenant *t = *app->tenant ? state_tenant(s, app->tenant) : NULL;
     for (size_t i = 0; t && *t->egress && i < app->n_services; i++) {
         const Orlop__Service *d = app->services[i];
         int r = egress_check(d->egress, why);
-        if (!r) r = egress_check_narrows(t->egress, d->egress, why);
+        if (!r) r = egress_check_within_tenant_policy(t->egress, d->egress, why);
         if (r < 0) return err_wrap(why, r, "service %.64s", d->name);
     }
     return 0;

@@ -10,6 +10,7 @@ must_use int untrusted_check(const Orlop__Tenant *t, const Orlop__Tenant *old, s
 /* Leader only. Returns -ENOTSUP, with the remedy, if the cluster cannot enforce T's settings. */
 must_use int untrusted_admit_tenant(const struct state *s, const Orlop__Tenant *t, struct err *why);
 /* Leader only. Returns -EPERM if a service asks for more egress than its tenant has. Nodes enforce both policies. */
-must_use int untrusted_admit_app(const struct state *s, const Orlop__App *app, struct err *why);
+must_use int untrusted_check_app_egress(const struct state *s, const Orlop__App *app,
+                                        struct err *why);
 
 #endif

@@ -40,7 +40,7 @@ int tenant_userns_admit(const struct state *s, const Orlop__TenantSetRequest *r,
     return 0;
 }
 
-static uint32_t free_range(const struct state *s) {
+static uint32_t find_unused_id_range(const struct state *s) {
     bool taken[TENANTS_MAX + 1] = {true};
     const char *name;
     uint32_t range = 0;
@@ -57,10 +57,10 @@ void tenant_userns_assign(const struct state *s, const Orlop__Tenant *old, Orlop
     if (s->rules < RULES_USERNS) t->userns = tenant_userns_intern("");
     if (old && !*t->userns) t->userns = old->userns;
     t->id_range = old ? old->id_range : 0;
-    if (*t->userns && !t->id_range) t->id_range = free_range(s);
+    if (*t->userns && !t->id_range) t->id_range = find_unused_id_range(s);
 }
 
-void tenant_userns_require(const Orlop__Tenant *t, const Orlop__App *app) {
+void tenant_userns_apply_to_services(const Orlop__Tenant *t, const Orlop__App *app) {
     static char mode[] = USERNS_MODE_PRIVATE;
     for (size_t i = 0; t && str_eq(t->userns, "auto") && i < app->n_services; i++)
         if (!microvm_wanted(app->services[i])) app->services[i]->userns_mode = mode;

@@ -13,6 +13,6 @@ void tenant_userns_assign(const struct state *s, const Orlop__Tenant *old, Orlop
 /* A static copy of the setting. */
 char *tenant_userns_intern(const char *setting);
 /* Gives the services of APP a user namespace if its tenant T (may be NULL) requires one. */
-void tenant_userns_require(const Orlop__Tenant *t, const Orlop__App *app);
+void tenant_userns_apply_to_services(const Orlop__Tenant *t, const Orlop__App *app);
 
 #endif

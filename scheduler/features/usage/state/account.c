@@ -17,8 +17,9 @@ bool usage_reservations_equal(const Orlop__UsageReservation *a, const Orlop__Usa
            a->disk_mib == b->disk_mib;
 }
 
-/* Days ascend, so an earlier DAY is counted as the last one. */
-static Orlop__UsageDay *last_day(Orlop__UsageAccount *m, Orlop__UsageDay *storage, int64_t day) {
+/* Days are sorted, so a DAY before the last stored day is counted in that last day. */
+static Orlop__UsageDay *get_or_append_day(Orlop__UsageAccount *m, Orlop__UsageDay *storage,
+                                          int64_t day) {
     if (m->n_days && m->days[m->n_days - 1]->day >= day) return m->days[m->n_days - 1];
     Orlop__UsageDay *d = m->days[m->n_days] = &storage[m->n_days];
     m->n_days++;
@@ -27,12 +28,12 @@ static Orlop__UsageDay *last_day(Orlop__UsageAccount *m, Orlop__UsageDay *storag
     return d;
 }
 
-static void add_reservation(Orlop__UsageAccount *m, Orlop__UsageDay *storage, int64_t from_ms,
-                            int64_t to_ms) {
+static void accrue_reserved_usage(Orlop__UsageAccount *m, Orlop__UsageDay *storage, int64_t from_ms,
+                                  int64_t to_ms) {
     while (from_ms < to_ms) {
         const int64_t day = from_ms / USAGE_DAY_MS, midnight_ms = (day + 1) * USAGE_DAY_MS;
         const int64_t ms = (to_ms < midnight_ms ? to_ms : midnight_ms) - from_ms;
-        Orlop__UsageDay *d = last_day(m, storage, day);
+        Orlop__UsageDay *d = get_or_append_day(m, storage, day);
         quota_add(&d->reserved_cpu_usec, m->reserved->cpu_millis, (uint64_t) ms);
         quota_add(&d->memory_mib_ms, m->reserved->memory_mib, (uint64_t) ms);
         quota_add(&d->disk_mib_ms, m->reserved->disk_mib, (uint64_t) ms);
@@ -40,7 +41,7 @@ static void add_reservation(Orlop__UsageAccount *m, Orlop__UsageDay *storage, in
     }
 }
 
-static void add_day(Orlop__UsageDay *to, const Orlop__UsageDay *d) {
+static void add_day_totals(Orlop__UsageDay *to, const Orlop__UsageDay *d) {
     quota_add(&to->cpu_usec, d->cpu_usec, 1);
     quota_add(&to->sent_bytes, d->sent_bytes, 1);
     quota_add(&to->reserved_cpu_usec, d->reserved_cpu_usec, 1);
@@ -62,17 +63,19 @@ Orlop__UsageAccount *usage_account_advance(struct arena *a, const Orlop__UsageAc
     next->n_days = 0;
     next->counted_unix_ms = now_ms;
     for (size_t i = 0; i < m->n_days; i++) /* a later day is from a clock that was ahead */
-        add_day(last_day(next, storage, m->days[i]->day < today ? m->days[i]->day : today),
-                m->days[i]);
+        add_day_totals(
+            get_or_append_day(next, storage, m->days[i]->day < today ? m->days[i]->day : today),
+            m->days[i]);
     const bool reserves = !usage_reservations_equal(m->reserved, NULL);
     if (reserves && m->counted_unix_ms >= now_ms - USAGE_GAP_MAX_MS)
-        add_reservation(next, storage, m->counted_unix_ms, now_ms);
+        accrue_reserved_usage(next, storage, m->counted_unix_ms, now_ms);
     else if (reserves)
-        quota_add(&last_day(next, storage, today)->uncounted_ms,
+        quota_add(&get_or_append_day(next, storage, today)->uncounted_ms,
                   (uint64_t) now_ms - (uint64_t) m->counted_unix_ms, 1);
     if (used)
-        add_day(last_day(next, storage, today),
-                &(Orlop__UsageDay){.cpu_usec = used->cpu_usec, .sent_bytes = used->sent_bytes});
+        add_day_totals(
+            get_or_append_day(next, storage, today),
+            &(Orlop__UsageDay){.cpu_usec = used->cpu_usec, .sent_bytes = used->sent_bytes});
     for (; next->n_days > USAGE_DAYS_KEPT; next->n_days--) next->days++;
     return next;
 }

@@ -42,8 +42,9 @@ static Orlop__UsageAccount *newest_account(const struct state *s, const char *te
 }
 
 /* A node's last report about a tenant can follow the tenant's removal. */
-static int update_tenant(struct state *s, const char *tenant, Orlop__UsageReservation *reserved,
-                         const Orlop__UsageAmount *used) {
+static int update_tenant_account(struct state *s, const char *tenant,
+                                 Orlop__UsageReservation *reserved,
+                                 const Orlop__UsageAmount *used) {
     char key[USAGE_KEY_MAX];
     Orlop__UsageAccount first = ORLOP__USAGE_ACCOUNT__INIT;
     const Orlop__Tenant *t = state_tenant(s, tenant);
@@ -66,7 +67,7 @@ static void remove_cursors_of_removed_nodes(struct state *s) {
     }
 }
 
-static int count_report(struct state *s, const Orlop__UsageChange *c, struct err *why) {
+static int apply_node_usage_report(struct state *s, const Orlop__UsageChange *c, struct err *why) {
     const Orlop__UsageCursor *has = map_get(&s->usage_cursors, c->cursor->node);
     Orlop__UsageCursor next = *c->cursor;
     if ((has ? has->report : 0) != c->cursor->report)
@@ -75,7 +76,7 @@ static int count_report(struct state *s, const Orlop__UsageChange *c, struct err
     next.report = c->report->id;
     int r = store_row(&s->usage_cursors, next.node, &next.base);
     for (size_t i = 0; !r && i < c->report->n_tenants; i++)
-        r = update_tenant(s, c->report->tenants[i]->name, NULL, c->report->tenants[i]);
+        r = update_tenant_account(s, c->report->tenants[i]->name, NULL, c->report->tenants[i]);
     return r;
 }
 
@@ -86,9 +87,9 @@ static int apply_usage(struct state *s, const Orlop__Entry *e, struct buf *respo
     const Orlop__UsageChange *c = e->usage;
     if (s->rules < RULES_USAGE)
         return err_say(why, -ENOTSUP, "not every scheduler supports usage totals yet");
-    int r = c->cursor && c->report ? count_report(s, c, why) : 0;
+    int r = c->cursor && c->report ? apply_node_usage_report(s, c, why) : 0;
     for (size_t i = 0; !r && i < c->n_reservations; i++)
-        r = update_tenant(s, c->reservations[i]->tenant, c->reservations[i], NULL);
+        r = update_tenant_account(s, c->reservations[i]->tenant, c->reservations[i], NULL);
     return r;
 }
 

@@ -21,14 +21,15 @@ static int admit_webhooks_write(const struct state *s, Orlop__Entry__WhatCase wh
 
 static int load_webhooks(struct state *s, const Orlop__Snapshot *m, struct err *why) {
     int r = 0;
-    for (size_t i = 0; !r && i < m->n_webhooks; i++) r = webhooks_restore(s, m->webhooks[i], why);
+    for (size_t i = 0; !r && i < m->n_webhooks; i++)
+        r = webhooks_check_and_insert(s, m->webhooks[i], why);
     return state_load_result(r, "a webhook", why);
 }
 
 const struct state_feature webhooks_state = {
     .apply = apply_webhooks_entry,
     .admit = admit_webhooks_write,
-    .save = webhooks_put,
+    .save = webhooks_save_to_snapshot,
     .load = load_webhooks,
     .fini = webhooks_fini,
 };

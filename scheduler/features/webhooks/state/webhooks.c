@@ -70,7 +70,7 @@ static void free_webhook(void *row) {
     row_free(m);
 }
 
-int webhooks_restore(struct state *s, const Orlop__StoredWebhook *m, struct err *why) {
+int webhooks_check_and_insert(struct state *s, const Orlop__StoredWebhook *m, struct err *why) {
     void *row;
     int r = check_webhook(s, m, why);
     if (!r) r = row_new(&m->base, WEBHOOK_BUDGET, "webhook", &row, why);
@@ -80,7 +80,8 @@ int webhooks_restore(struct state *s, const Orlop__StoredWebhook *m, struct err 
     return r;
 }
 
-static int may_add(const struct state *s, const Orlop__WebhookAddRequest *r, struct err *why) {
+static int check_add_request(const struct state *s, const Orlop__WebhookAddRequest *r,
+                             struct err *why) {
     if (s->rules < RULES_WEBHOOKS)
         return err_say(why, -ENOTSUP,
                        "some schedulers do not support webhooks: upgrade them all first");
@@ -88,7 +89,7 @@ static int may_add(const struct state *s, const Orlop__WebhookAddRequest *r, str
 }
 
 int webhooks_admit(const struct state *s, const Orlop__WebhookAddRequest *r, struct err *why) {
-    int e = may_add(s, r, why);
+    int e = check_add_request(s, r, why);
     if (e < 0) return e;
     pb_forget_unknown(&r->webhook->base);
     const char *format = r->webhook->format;
@@ -102,12 +103,12 @@ int webhooks_admit(const struct state *s, const Orlop__WebhookAddRequest *r, str
 }
 
 int apply__webhook_add(struct state *s, const Orlop__WebhookAddRequest *r, struct err *why) {
-    int e = may_add(s, r, why);
+    int e = check_add_request(s, r, why);
     if (e < 0) return e;
     Orlop__StoredWebhook m = *r->webhook;
     m.created_unix_ms = s->now_ms;
     m.created_idx = s->applied_idx;
-    return webhooks_restore(s, &m, why);
+    return webhooks_check_and_insert(s, &m, why);
 }
 
 int apply__webhook_remove(struct state *s, const Orlop__WebhookRemoveRequest *r, struct err *why) {
@@ -117,7 +118,7 @@ int apply__webhook_remove(struct state *s, const Orlop__WebhookRemoveRequest *r,
     return 0;
 }
 
-int webhooks_put(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
+int webhooks_save_to_snapshot(struct arena *a, const struct state *s, Orlop__Snapshot *out) {
     out->webhooks = rows_list(a, &s->webhooks, &out->n_webhooks);
     return out->webhooks ? 0 : -ENOMEM;
 }

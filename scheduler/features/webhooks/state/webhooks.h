@@ -29,8 +29,10 @@ bool webhooks_kind_matches(const char *pattern, const char *kind);
 /* APP: a full name, as events have it. */
 bool webhooks_wants(const Orlop__StoredWebhook *m, const char *kind, const char *app);
 
-must_use int webhooks_put(struct arena *a, const struct state *s, Orlop__Snapshot *out);
-must_use int webhooks_restore(struct state *s, const Orlop__StoredWebhook *m, struct err *why);
+must_use int webhooks_save_to_snapshot(struct arena *a, const struct state *s,
+                                       Orlop__Snapshot *out);
+must_use int webhooks_check_and_insert(struct state *s, const Orlop__StoredWebhook *m,
+                                       struct err *why);
 void webhooks_fini(struct state *s);
 
 #endif
