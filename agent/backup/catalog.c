@@ -236,7 +236,8 @@ static void *prefetch_catalog(void *ctx) {
     return NULL;
 }
 
-/* Two clusters may have written the same number, and then only the restic ID tells their catalogs apart. */
+/* Whether the prefetched DATA is the selected backup's catalog. False if two catalogs have that backup number: two
+ * clusters wrote them, and only the restic ID tells them apart. */
 static bool is_selected_catalog(const struct backup_step *s, const uint8_t *data, size_t len) {
     const uint64_t number = s->response.backups[0]->number;
     size_t n = 0;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A unary request that runs in the pool and responds on the loop. It is freed once the job is done and the stream is
- * closed. */
+/* A unary request that runs in the thread pool and responds on the loop. It is freed once the job is done and the
+ * stream is closed. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The sending side of IMAGE_FETCH, IMAGE_TAKE and IMAGE_SAVE. The pool reads one chunk at a time,
- * and the next only after it is sent. An image that is still downloading is polled every
- * SPOOL_POLL_MS. A node that reads nothing for STALL_MS is disconnected to free its slot. */
+/* The sending side of IMAGE_FETCH, IMAGE_TAKE and IMAGE_SAVE. The thread pool reads one chunk at a time, and the next
+ * only after it is sent. An image that is still downloading is polled every SPOOL_POLL_MS. A node that reads nothing
+ * for STALL_MS is disconnected to free its slot. */
 #include <errno.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -45,7 +45,7 @@ static void free_sending(void *ctx) {
     mem_free(s);
 }
 
-/* Runs in the pool, because it may block on the store's lock. */
+/* Runs in the thread pool, because it may block on the store's lock. */
 static void close_export_in_pool(void *ctx) {
     image_export_close(((struct sending *) ctx)->image);
 }

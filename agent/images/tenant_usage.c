@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Cached per-tenant image usage for `orlop tenant ls`. One pool job refreshes it on request if the store changed. */
+/* Cached per-tenant image usage for `orlop tenant ls`. One thread pool job refreshes it on request if the store
+ * changed. */
 #include "agent/images/internal.h"
 #include "proto/base/mem.h"
 
 struct images_use {
     struct workq_job job;
     struct agent_images *owner;
-    bool measuring; /* the pool owns MEASURED and RESULT meanwhile */
+    bool measuring; /* the thread pool owns MEASURED and RESULT meanwhile */
     struct image_taken measured;
     int result;
     uint64_t changes; /* the store's change counter when the last measurement began */

@@ -23,7 +23,7 @@ struct listen_check {
     Orlop__Ipv4OnlyPort ipv4_only; /* port 0: none */
     int64_t waited_ms;             /* the sum of the intervals so far */
     struct timer timer;
-    bool looking; /* a pool job owns `ports` and the fields below */
+    bool looking; /* a thread pool job owns `ports` and the fields below */
     int pid;
     bool had_closed_ports;
     uint32_t found_ipv4_only;

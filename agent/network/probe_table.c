@@ -158,7 +158,7 @@ void probe_table_handle_fault_notice(struct probe_table *t, struct probe_peer *p
     p->notice_rounds = PROBE_LIMIT / 2;
     if (p->prompted) return;
     p->prompted = true;
-    if (p->missed_full) { /* the path may have just come up */
+    if (p->missed_full) { /* our probes failed, but the peer's notice arrived, so retry now */
         t->ops->send(t->ctx, p, false);
     } else { /* the peer suspects a fault, so check our side next */
         list_del(&p->queue);

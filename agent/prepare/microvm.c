@@ -104,8 +104,8 @@ static int add_boot_template(struct microvm *vm, struct err *err) {
     return 0;
 }
 
-/* The files may come from another node and are untrusted. Only regular files are opened, and they
- * are parsed only in the jail. */
+/* Whether all NAMES are regular files. They may come from another node and are untrusted, so they are parsed only in
+ * the jail. */
 static bool has_saved_vm_files(int folder, const char *const names[static VM_SAVED__COUNT]) {
     struct stat st;
     for (size_t i = 0; i < VM_SAVED__COUNT; i++)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Scans the host's addresses and IP routes in the pool, because the kernel's lock can block for seconds. Hello uses
- * the last result, and a change triggers a new Hello. */
+/* Scans the host's addresses and IP routes in the thread pool, because the kernel's lock can block for seconds. Hello
+ * uses the last result, and a change triggers a new Hello. */
 #include "agent/cdi/cdi.h"
 #include "agent/network/dual_stack.h"
 #include "agent/session/internal.h"
@@ -90,7 +90,7 @@ void host_scan_poll_cdi_and_endpoint(struct asession *s) {
     restart_session(s, "session.endpoint", "public endpoint");
 }
 
-void host_scan_initial(struct asession *s) {
+void host_scan_initial_network_and_devices(struct asession *s) {
     s->survey.devices = fingerprint_cdi_files();
     s->survey.endpoint = load_public_endpoint(s);
     scan_host_network(&s->survey.known);

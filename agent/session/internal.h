@@ -86,7 +86,7 @@ void session__on_leader_lost(struct asession *s); /* the leader's stream has clo
 void session__unref(struct asession *s);
 void session__free_received_message(struct down *d);
 
-void host_scan_initial(struct asession *s); /* blocks; for startup */
+void host_scan_initial_network_and_devices(struct asession *s); /* blocks; for startup */
 /* Starts a new session if a CDI file or the endpoint file has changed. */
 void host_scan_poll_cdi_and_endpoint(struct asession *s);
 

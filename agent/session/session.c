@@ -52,7 +52,8 @@ void session__send_pending_messages(struct asession *s) {
     if (s->applied_due && s->stage == S_SYNCED) s->applied_due = !session_send_applied(s);
 }
 
-/* Other states are soon superseded. An attached container starts only after its client has seen "starting". */
+/* Running and final states are urgent; other states are soon superseded. "starting" is urgent for an attached
+ * container, which starts only after its client has seen that state. */
 static bool is_status_urgent(const struct task *t) {
     if (t->state != TASK_STARTING) return t->state == TASK_RUNNING || t->state >= TASK_FINAL;
     const Orlop__OneOff *oneoff = t->st->spec->spec->oneoff;
@@ -238,7 +239,7 @@ int asession_new(struct core *core, struct aview *view, struct afirewall *firewa
     s->firewall = firewall;
     s->ops = ops;
     s->ctx = ctx;
-    host_scan_initial(s);
+    host_scan_initial_network_and_devices(s);
     list_init(&s->untold);
     list_init(&s->sets.waiting);
     s->refs = 1;

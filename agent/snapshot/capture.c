@@ -75,7 +75,7 @@ struct capture {
     uint64_t memory_bytes;        /* an estimate */
     struct capture_spent *spent;
 
-    /* Owned by the pool job while one runs. */
+    /* Owned by the thread pool job while one runs. */
     enum capture_step job;
     atomic_bool cancel;
     struct snap_sources files;

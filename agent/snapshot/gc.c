@@ -115,7 +115,7 @@ static bool is_swap_kept_by_request(const Orlop__NodeSweepRequest *q, uint64_t i
     return false;
 }
 
-/* Runs on the loop: a pool job could see, and remove, a swap that a later request creates. */
+/* Runs on the loop: a thread pool job could see, and remove, a swap that a later request creates. */
 static void list_removable_swap_dirs(struct trees_sweep *j) {
     const struct paths *p = &j->part->core->paths;
     char path[SNAPDIR_PATH_MAX];

@@ -42,7 +42,7 @@ struct watched_task {
     int64_t not_before_ms;
     struct timer timer;
 
-    /* The pool owns these during a scan. */
+    /* The thread pool owns these during a scan. */
     int inotify, watches[WATCHES_MAX];
     size_t n_watches;
     struct anonymous_scan scan;

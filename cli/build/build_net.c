@@ -49,8 +49,8 @@ void build_net_format_block_routes(char *routes, const struct pools *pools, stru
     block_subnet(METADATA_NET, METADATA_LEN, ret);
     if (pools) block_subnet(pools->networks, pools->networks_len, ret);
     if (pools) block_subnet(pools->vips, pools->vips_len, ret);
-    /* Custom subnets are outside the pools, so block the targets of Orlop's routes too: a local
-     * container, or a range on another node. */
+    /* Custom subnets are outside the address pools, so block the targets of Orlop's routes too: a local container, or a
+     * range on another node. */
     for (const char *line; (line = strsep(&routes, "\n")) != NULL;) {
         unsigned to, mask;
         if (sscanf(line, "ol%*s %x %*x %*x %*d %*d %*d %x", &to, &mask) != 2) continue;

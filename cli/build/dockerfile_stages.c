@@ -76,7 +76,7 @@ static int survey(struct survey *s, struct err *err) {
     return e;
 }
 
-static void free_stage_survey(struct survey *s) {
+static void free_stage_dependencies(struct survey *s) {
     for (size_t i = 0; i < s->reader.stages.n; i++) strv_fini(&s->stages[i].takes);
     mem_free(s->stages);
     dockerfile__reader_fini(&s->reader);
@@ -137,7 +137,7 @@ int dockerfile_blank_unused_stages(const char *text, const struct dockerfile_ops
     if (e == 0 && !mark_needed_stages(&s, str_empty(target) ? NULL : target))
         e = err_say(err, -EINVAL, "target stage '%.80s' not found", target);
     if (e == 0) *ret = render_only_needed_stages(&s, text);
-    free_stage_survey(&s);
+    free_stage_dependencies(&s);
     return e;
 }
 
@@ -153,5 +153,5 @@ void dockerfile__find_mounted_stages(const char *text, const struct dockerfile_o
         while (by < names->n && !depends_on(&s, &s.stages[by], i)) by++;
         ensure(strv_add(ret, by < names->n ? "taken" : "") == 0);
     }
-    free_stage_survey(&s);
+    free_stage_dependencies(&s);
 }

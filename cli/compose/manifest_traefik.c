@@ -193,7 +193,8 @@ static const char *format_origin_url(struct cf_manifest *m, const Orlop__Route *
     return cf_printf(m->c, "%s://%s/", https ? "https" : "http", route->host);
 }
 
-/* Both schemes of a router get the same result, because a route serves HTTP only if they have the same options. */
+/* Whether ROUTE has exactly one redirect rule, which traefik_redirect() supports. Both schemes of a router get the same
+ * result, because a route serves HTTP only if they have the same options. */
 static bool has_simple_redirect(struct cf_manifest *m, const struct router *r,
                                 const Orlop__Route *route) {
     if (route->options->n_redirect_rules != 1 || *route->host == '*') return false;

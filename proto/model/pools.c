@@ -109,7 +109,7 @@ int pools_check(const struct pools *p, struct err *err) {
                    pools_format_cidr(p->vips, p->vips_len, b));
 }
 
-/* If the pools overlap, moves the one that the user did not specify. */
+/* If the address pools overlap, moves the one that the user did not specify. */
 static void move_default_pool_on_overlap(const char *networks, const char *vips, struct pools *p) {
     static const struct host_subnets nobody;
     struct block a = {p->networks, p->networks_len}, b = {p->vips, p->vips_len}, other;

@@ -148,7 +148,7 @@ static int extract_sparse(const struct tree_import *t, const struct sparse_membe
     const struct listing_head *h = t->listing.entries[m->entry].head;
     char name[LOOSE_NAME_MAX];
     size_t n;
-    const struct listing_piece *p = listing_file_chunks(h, &n);
+    const struct listing_chunk *p = listing_file_chunks(h, &n);
     auto_fd int from = open_regular(t->dir, LAYOUT_SPARSE, NULL, err);
     if (from < 0) return from;
     auto_free uint8_t *data = mem_alloc(CHUNK_BYTES);
@@ -157,7 +157,7 @@ static int extract_sparse(const struct tree_import *t, const struct sparse_membe
     int r = to < 0 ? -errno : data ? 0 : -ENOMEM;
     for (size_t i = 0; r == 0 && i < n; i++) {
         const uint64_t offset = m->offset + m->header.len + i * CHUNK_BYTES;
-        ssize_t got = snapdir_pread(from, data, listing_piece_len(h->size, p[i].place), offset);
+        ssize_t got = snapdir_pread(from, data, listing_chunk_len(h->size, p[i].place), offset);
         r = got < 0 ? (int) got : fd_pwrite_all(to, data, (size_t) got, p[i].place * CHUNK_BYTES);
         if (i % IMPORT_PIECES_PER_JOB == 0) loose_punch_hole(t->store, from, 0, offset);
         if (r == 0) r = snapdir_check_cancel(t->store, NULL);
@@ -187,10 +187,10 @@ static int zero_range(int fd, uint64_t from, uint64_t to) {
     return r;
 }
 
-/* No digest covers the bytes between and after the pieces. */
+/* No digest covers the bytes between and after the file's chunks. */
 static int restore_holes(int fd, const struct listing_head *h, uint64_t size) {
     size_t n;
-    const struct listing_piece *p = listing_file_chunks(h, &n);
+    const struct listing_chunk *p = listing_file_chunks(h, &n);
     int r = size != h->size && ftruncate(fd, (off_t) h->size) < 0 ? -errno : 0;
     if (layout_is_sparse(h)) return r;
     for (size_t i = 0; r == 0 && i <= n; i++)
@@ -204,7 +204,7 @@ static int verify_and_store_chunks(const struct crew_job *job, struct chunk_io *
     const struct tree_import *t = job->ctx;
     const struct listing_head *h = ((const struct listing_entry *) job->what)->head;
     size_t n;
-    const struct listing_piece *p = listing_file_chunks(h, &n);
+    const struct listing_chunk *p = listing_file_chunks(h, &n);
     const uint64_t offset = p[job->from].place * CHUNK_BYTES,
                    len = (p[job->to - 1].place + 1) * CHUNK_BYTES - offset;
     /* Writeback overlaps the hashing. The sync reports its failures. */
@@ -212,12 +212,12 @@ static int verify_and_store_chunks(const struct crew_job *job, struct chunk_io *
         (void) sync_file_range(job->fd, (off_t) offset, (off_t) len, SYNC_FILE_RANGE_WRITE);
     for (size_t i = job->from; i < job->to; i++) {
         uint32_t number;
-        int r = snapdir_read_piece(job->fd, h, &p[i], io->data);
+        int r = snapdir_read_file_chunk(job->fd, h, &p[i], io->data);
         if (r < 0)
             return r == -EBADMSG ? damaged_backup_error(err)
                                  : err_set(err, r, "cannot read a downloaded file");
         if (t->chunks)
-            r = chunks_add(t->chunks, io, listing_piece_len(h->size, p[i].place), false, &number,
+            r = chunks_add(t->chunks, io, listing_chunk_len(h->size, p[i].place), false, &number,
                            err);
         if (r < 0) return r;
     }

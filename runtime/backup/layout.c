@@ -14,8 +14,8 @@ enum { SPARSE_MIN_HOLE_BYTES = 32 << 20 };
 
 static uint64_t stored_bytes(const struct listing_head *h) {
     size_t n;
-    const struct listing_piece *p = listing_file_chunks(h, &n);
-    return n ? (n - 1) * CHUNK_BYTES + listing_piece_len(h->size, p[n - 1].place) : 0;
+    const struct listing_chunk *p = listing_file_chunks(h, &n);
+    return n ? (n - 1) * CHUNK_BYTES + listing_chunk_len(h->size, p[n - 1].place) : 0;
 }
 
 bool layout_is_sparse(const struct listing_head *h) {
@@ -68,12 +68,12 @@ static int put_extent_map(const struct listing_head *h, struct buf *out) {
     uint8_t header[TAR_BLOCK];
     struct buf map;
     size_t n;
-    const struct listing_piece *p = listing_file_chunks(h, &n);
+    const struct listing_chunk *p = listing_file_chunks(h, &n);
     buf_init(&map, LISTING_MAX);
     buf_printf(&map, "%zu\n", n + 1);
     for (size_t i = 0; i < n; i++)
         buf_printf(&map, "%" PRIu64 "\n%u\n", p[i].place * CHUNK_BYTES,
-                   listing_piece_len(h->size, p[i].place));
+                   listing_chunk_len(h->size, p[i].place));
     buf_printf(&map, "%" PRIu64 "\n0\n", h->size); /* sets the size of a file that ends in a hole */
     pad_to_block(&map);
     tar_file_header(header, "sparse", map.len + stored_bytes(h));

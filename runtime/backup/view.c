@@ -227,8 +227,8 @@ static ssize_t copy_or_zero(uint8_t *out, size_t len, const void *from, uint64_t
     return (ssize_t) len;
 }
 
-static int read_piece_from_source_file(struct tree_view *v, const struct view_tree *t,
-                                       uint32_t entry, const struct listing_piece *p,
+static int read_chunk_from_source_file(struct tree_view *v, const struct view_tree *t,
+                                       uint32_t entry, const struct listing_chunk *p,
                                        struct err *err) {
     const struct listing_entry *e = &t->listing.entries[entry];
     if (v->open_head != e->head) {
@@ -238,7 +238,7 @@ static int read_piece_from_source_file(struct tree_view *v, const struct view_tr
     }
     int r = v->open_file < 0
                 ? v->open_file
-                : references_read_piece(&v->store, v->open_file, e->head, p, v->io.data);
+                : references_read_file_chunk(&v->store, v->open_file, e->head, p, v->io.data);
     if (r == 0) return 0;
     if (r == -ETXTBSY)
         err_say(err, r, "\"%.60s\" changed before it was uploaded", e->name);
@@ -248,20 +248,20 @@ static int read_piece_from_source_file(struct tree_view *v, const struct view_tr
     return r;
 }
 
-static ssize_t read_piece(struct tree_view *v, const struct view_tree *t, uint32_t entry,
-                          const struct listing_piece *p, uint64_t offset, uint8_t *out, size_t len,
-                          struct err *err) {
-    uint32_t size = listing_piece_len(t->listing.entries[entry].head->size, p->place),
+static ssize_t read_file_chunk(struct tree_view *v, const struct view_tree *t, uint32_t entry,
+                               const struct listing_chunk *p, uint64_t offset, uint8_t *out,
+                               size_t len, struct err *err) {
+    uint32_t size = listing_chunk_len(t->listing.entries[entry].head->size, p->place),
              skip = offset % CHUNK_BYTES;
     uint32_t number = chunks_find(v->chunks, &p->id, size);
     int r = number == CHUNK_NONE && v->store.options.references
-                ? read_piece_from_source_file(v, t, entry, p, err)
+                ? read_chunk_from_source_file(v, t, entry, p, err)
                 : chunks_read(v->chunks, &v->io, number, err);
     return r < 0 ? r : copy_or_zero(out, len, v->io.data + skip, size - skip);
 }
 
 static int compare_chunk_position(const void *key, const void *piece) {
-    uint64_t a = *(const uint64_t *) key, b = ((const struct listing_piece *) piece)->place;
+    uint64_t a = *(const uint64_t *) key, b = ((const struct listing_chunk *) piece)->place;
     return (a > b) - (a < b);
 }
 
@@ -269,9 +269,9 @@ static ssize_t read_data_file(struct tree_view *v, const struct view_tree *t, ui
                               uint64_t offset, uint8_t *out, size_t len, struct err *err) {
     size_t n;
     const uint64_t place = offset / CHUNK_BYTES;
-    const struct listing_piece *p = listing_file_chunks(t->listing.entries[entry].head, &n);
+    const struct listing_chunk *p = listing_file_chunks(t->listing.entries[entry].head, &n);
     p = n ? bsearch(&place, p, n, sizeof *p, compare_chunk_position) : NULL;
-    return p ? read_piece(v, t, entry, p, offset, out, len, err)
+    return p ? read_file_chunk(v, t, entry, p, offset, out, len, err)
              : copy_or_zero(out, len, NULL, CHUNK_BYTES - offset % CHUNK_BYTES);
 }
 
@@ -287,8 +287,8 @@ static ssize_t read_sparse_archive(struct tree_view *v, const struct view_tree *
     if (at >= m->data_bytes)
         return copy_or_zero(out, len, NULL, m == last ? len : m[1].offset - offset);
     const struct listing_head *h = t->listing.entries[m->entry].head;
-    return read_piece(v, t, m->entry, &listing_file_chunks(h, &n)[at / CHUNK_BYTES], at, out, len,
-                      err);
+    return read_file_chunk(v, t, m->entry, &listing_file_chunks(h, &n)[at / CHUNK_BYTES], at, out,
+                           len, err);
 }
 
 ssize_t tree_view_read(struct tree_view *v, uint64_t node, uint64_t offset, uint8_t *out,

@@ -70,7 +70,7 @@ static uint64_t padded_member_size(const struct part *p) {
     return TAR_BLOCK + p->size + tar_padding(p->size);
 }
 
-/* The next piece of the present part: header, content or padding. */
+/* Reads the next bytes of the current tar member: header, content or padding. */
 static ssize_t read_tar_member(struct image_export *e, uint8_t *buf, size_t n, struct err *err) {
     uint64_t size = e->parts[e->at].size, end = padded_member_size(&e->parts[e->at]);
     uint64_t at = e->done, to = at < TAR_BLOCK          ? TAR_BLOCK

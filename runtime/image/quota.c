@@ -170,7 +170,7 @@ int image__quota_list_pulled_layers(struct image_store *s, const struct image_qu
 
 /* --- measuring ------------------------------------------------------------------------------- */
 
-/* Sums the sizes of files and directories in the store, counting each once. */
+/* Sums the disk usage of images. A blob, layer or disk that several images share counts once. */
 struct scale {
     struct map seen;
     uint64_t bytes;

@@ -118,8 +118,8 @@ struct all {
     const struct net__state *state;
 };
 
-/* A network that was just removed may still have entries, so the whole pool counts, except for the
- * parts that the host uses for other networks. */
+/* A network that was just removed may still have entries, so the whole address pool counts, except for the parts that
+ * the host uses for other networks. */
 static bool is_orlop_address(const struct all *a, uint32_t address) {
     const struct net_reached *others = &a->cfg->reached;
     if (is_in_accepted_network(a->state, address)) return true;

@@ -27,7 +27,7 @@ int subnet_check_free(struct netlink *rt, const struct net_config *cfg, const st
     bool pooled = net__in_pool(cfg, n->subnet);
     int r = dual ? ipv6_check_subnet_unused(rt, &dual->v6.subnet, err) : 0;
     if (r < 0 || (pooled && !cfg->pool_is_chosen)) return r;
-    /* A route that covers more than the whole pool does not show that the subnet is in use. */
+    /* A route that covers more than the whole address pool does not show that the subnet is in use. */
     return iproute_check_free(rt, n->subnet, n->prefix_len,
                               pooled ? cfg->task_pool_prefix : IPROUTE_WIDEST, err);
 }

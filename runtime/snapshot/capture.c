@@ -259,13 +259,13 @@ static void append_listing_entry(const struct chunks *chunks, const struct found
     size_t extra = (size_t) head.xattrs_len + head.data_len;
     for (const struct span *s = f->inode->spans; s; s = s->next)
         for (uint32_t k = 0; k < s->n; k++)
-            if (s->chunk[k] != CHUNK_NONE) head.data_len += sizeof(struct listing_piece);
+            if (s->chunk[k] != CHUNK_NONE) head.data_len += sizeof(struct listing_chunk);
     listing_append_entry(b, f->depth, f->name, &head);
     if (extra) buf_add(b, f->inode->extra, extra);
     for (const struct span *s = f->inode->spans; s; s = s->next)
         for (uint32_t k = 0; k < s->n; k++) {
             if (s->chunk[k] == CHUNK_NONE) continue;
-            const struct listing_piece p = {s->place + k,
+            const struct listing_chunk p = {s->place + k,
                                             s->ids ? s->ids[k] : chunks->all[s->chunk[k]].is.id};
             buf_add(b, &p, sizeof p);
         }

@@ -60,7 +60,7 @@ static int read_and_store_span(const struct crew_job *job, struct chunk_io *h, s
     struct span *s = job->what;
     int r = job->to ? flush_dirty_pages(job->fd, s->place * CHUNK_BYTES, job->from, err) : 0;
     for (uint32_t k = 0; r == 0 && k < s->n; k++) {
-        uint32_t len = listing_piece_len(job->from, k);
+        uint32_t len = listing_chunk_len(job->from, k);
         ssize_t n = snapdir_pread(job->fd, h->data, len, (s->place + k) * CHUNK_BYTES);
         if (n < 0) return err_set(err, (int) n, "cannot read a file");
         memset(h->data + n, 0, len - (size_t) n); /* the file has shrunk; the next pass notices */
@@ -99,7 +99,7 @@ static int capture_file_chunks(struct snapstore_capture *c, struct inode *i, int
         n = end - place < SPAN_CHUNKS ? end - place : SPAN_CHUNKS;
         job.what = content_new_span(&tail, place, (uint32_t) n, referenced);
         if (!job.what) return err_set(err, -ENOMEM, "cannot read a file");
-        job.from = (n - 1) * CHUNK_BYTES + listing_piece_len(i->head.size, place + n - 1);
+        job.from = (n - 1) * CHUNK_BYTES + listing_chunk_len(i->head.size, place + n - 1);
         r = h ? read_and_store_span(&job, h, err) : thread_pool_submit(c->crew, &job, err);
         if (r == 0) r = snapdir_check_cancel(&c->shelf, err);
         if (r < 0) return r;

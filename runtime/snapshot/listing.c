@@ -37,9 +37,9 @@ bool listing_keeps_xattr(const char *name) {
            str_starts(name, "security.") || str_starts(name, "system.posix_acl_");
 }
 
-const struct listing_piece *listing_file_chunks(const struct listing_head *h, size_t *ret_n) {
-    *ret_n = S_ISREG(h->mode) ? h->data_len / sizeof(struct listing_piece) : 0;
-    return (const struct listing_piece *) listing_data(h);
+const struct listing_chunk *listing_file_chunks(const struct listing_head *h, size_t *ret_n) {
+    *ret_n = S_ISREG(h->mode) ? h->data_len / sizeof(struct listing_chunk) : 0;
+    return (const struct listing_chunk *) listing_data(h);
 }
 
 bool listing_next_xattr(const struct listing_head *h, size_t *at, struct listing_xattr *ret) {
@@ -59,10 +59,10 @@ bool listing_next_chunk(const struct listing *l, struct listing_cursor *k) {
     for (; k->entry < l->n; k->entry++, k->next = 0) {
         const struct listing_head *h = l->entries[k->entry].head;
         size_t n;
-        const struct listing_piece *p = listing_file_chunks(h, &n);
+        const struct listing_chunk *p = listing_file_chunks(h, &n);
         if (k->next == n) continue;
         k->id = &p[k->next].id;
-        k->len = listing_piece_len(h->size, p[k->next++].place);
+        k->len = listing_chunk_len(h->size, p[k->next++].place);
         return true;
     }
     return false;
@@ -77,12 +77,12 @@ static bool xattrs_are_valid(const struct listing_head *h) {
 
 static bool validate_and_count_chunks(struct listing *l, const struct listing_head *h) {
     size_t n;
-    const struct listing_piece *p = listing_file_chunks(h, &n);
+    const struct listing_chunk *p = listing_file_chunks(h, &n);
     if (h->size > INT64_MAX || h->data_len != n * sizeof *p) return false;
     uint64_t places = (h->size + CHUNK_BYTES - 1) / CHUNK_BYTES;
     for (size_t i = 0; i < n; i++) {
         if (p[i].place >= places || (i && p[i].place <= p[i - 1].place)) return false;
-        l->bytes += listing_piece_len(h->size, p[i].place);
+        l->bytes += listing_chunk_len(h->size, p[i].place);
     }
     l->pieces += n;
     return true;

@@ -32,7 +32,7 @@ struct __attribute__((packed)) listing_head {
     uint32_t xattrs_len, data_len;
 };
 
-struct __attribute__((packed)) listing_piece {
+struct __attribute__((packed)) listing_chunk {
     uint64_t place; /* file offset, in chunks */
     struct snapstore_id id;
 };
@@ -82,8 +82,8 @@ static inline const char *listing_xattrs(const struct listing_head *h) {
 static inline const char *listing_data(const struct listing_head *h) {
     return listing_xattrs(h) + h->xattrs_len;
 }
-const struct listing_piece *listing_file_chunks(const struct listing_head *h, size_t *ret_n);
-static inline uint32_t listing_piece_len(uint64_t size, uint64_t place) {
+const struct listing_chunk *listing_file_chunks(const struct listing_head *h, size_t *ret_n);
+static inline uint32_t listing_chunk_len(uint64_t size, uint64_t place) {
     uint64_t left = size - place * CHUNK_BYTES;
     return left < CHUNK_BYTES ? (uint32_t) left : CHUNK_BYTES;
 }

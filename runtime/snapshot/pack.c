@@ -56,7 +56,7 @@ static void clear_used_chunk_flags(struct packer *p) {
     for (uint32_t i = 0; i < p->chunks->n; i++) p->chunks->all[i].used = false;
 }
 
-static size_t piece_bitmap_bytes(const struct listing *l) {
+static size_t chunk_bitmap_bytes(const struct listing *l) {
     return l->pieces / 8 + 1;
 }
 
@@ -66,20 +66,20 @@ static bool has_bit(const uint8_t *bits, size_t i) {
 
 /* ---- send ---- */
 
-static int send_loose_piece(struct packer *p, int loose, const struct listing *l,
-                            const struct listing_cursor *k) {
+static int send_chunk_from_loose_file(struct packer *p, int loose, const struct listing *l,
+                                      const struct listing_cursor *k) {
     const struct listing_head *h = l->entries[k->entry].head;
     char name[LOOSE_NAME_MAX];
     size_t n;
     auto_fd int fd = openat(loose, loose_name(k->entry, name), O_RDONLY | O_CLOEXEC);
-    int r = fd < 0
-                ? -errno
-                : snapdir_read_piece(fd, h, &listing_file_chunks(h, &n)[k->next - 1], p->io.data);
+    int r = fd < 0 ? -errno
+                   : snapdir_read_file_chunk(fd, h, &listing_file_chunks(h, &n)[k->next - 1],
+                                             p->io.data);
     if (r < 0) return err_set(p->err, r, "cannot read a downloaded file");
     return p->pipe->write(p->pipe->ctx, p->io.data, k->len, p->err);
 }
 
-/* WANTED is the receiver's bitmap of missing pieces, or NULL for a one-way stream. */
+/* WANTED is the receiver's bitmap of missing file chunks, or NULL for a one-way stream. */
 static int send_chunks(struct packer *p, const struct snapstore_id *id, const struct listing *l,
                        const uint8_t *wanted) {
     auto_fd int loose = wanted ? loose_lock(&p->dir, id) : -1;
@@ -90,7 +90,7 @@ static int send_chunks(struct packer *p, const struct snapstore_id *id, const st
             continue;
         int r = snapdir_check_cancel(&p->dir, p->err);
         if (r == 0 && number == CHUNK_NONE && loose >= 0) {
-            if ((r = send_loose_piece(p, loose, l, &k)) < 0) return r;
+            if ((r = send_chunk_from_loose_file(p, loose, l, &k)) < 0) return r;
             continue;
         }
         if (r == 0) r = chunks_read(p->chunks, &p->io, number, p->err);
@@ -110,9 +110,9 @@ static int send_tree(struct packer *p, const struct snapstore_id *id) {
     if (r == 0) r = p->pipe->write(p->pipe->ctx, l.data, l.len, p->err);
     if (r < 0) return r;
     if (!p->pack->dialogue) return send_chunks(p, id, &l, NULL);
-    auto_free uint8_t *wanted = mem_alloc(piece_bitmap_bytes(&l));
+    auto_free uint8_t *wanted = mem_alloc(chunk_bitmap_bytes(&l));
     if (!wanted) return err_set(p->err, -ENOMEM, "cannot send the snapshot");
-    r = p->pipe->read(p->pipe->ctx, wanted, piece_bitmap_bytes(&l), p->err);
+    r = p->pipe->read(p->pipe->ctx, wanted, chunk_bitmap_bytes(&l), p->err);
     return r < 0 ? r : send_chunks(p, id, &l, wanted);
 }
 
@@ -144,7 +144,7 @@ static int receive_listing(struct packer *p, const struct snapstore_id *id, stru
     if (r == 0 && (!len || len > LISTING_MAX || (most && len > most)))
         r = err_say(p->err, -EBADMSG, "the snapshot was changed or damaged in transit");
     while (r == 0 && b.len < len) {
-        uint32_t n = listing_piece_len(len - b.len, 0);
+        uint32_t n = listing_chunk_len(len - b.len, 0);
         r = p->pipe->read(p->pipe->ctx, p->io.data, n, p->err);
         if (r == 0 && buf_add(&b, p->io.data, n) < 0)
             r = err_set(p->err, buf_error(&b), "cannot receive the snapshot");
@@ -155,8 +155,8 @@ static int receive_listing(struct packer *p, const struct snapstore_id *id, stru
     return r;
 }
 
-/* Sets a bit in COMING for each piece that the sender will transmit. */
-static int select_incoming_pieces(struct packer *p, const struct listing *l, uint8_t *coming) {
+/* Sets a bit in COMING for each file chunk in L that the sender will transmit, and reserves the missing chunks. */
+static int mark_chunks_to_receive(struct packer *p, const struct listing *l, uint8_t *coming) {
     uint64_t lacking = 0;
     size_t i = 0;
     for (struct listing_cursor k = {0}; listing_next_chunk(l, &k); i++) {
@@ -174,11 +174,11 @@ static int select_incoming_pieces(struct packer *p, const struct listing *l, uin
 }
 
 static int receive_chunks(struct packer *p, const struct listing *l) {
-    auto_free uint8_t *coming = mem_zalloc(piece_bitmap_bytes(l));
-    int r = coming ? select_incoming_pieces(p, l, coming)
+    auto_free uint8_t *coming = mem_zalloc(chunk_bitmap_bytes(l));
+    int r = coming ? mark_chunks_to_receive(p, l, coming)
                    : err_set(p->err, -ENOMEM, "cannot receive the snapshot");
     if (r == 0 && p->pack->dialogue)
-        r = p->pipe->write(p->pipe->ctx, coming, piece_bitmap_bytes(l), p->err);
+        r = p->pipe->write(p->pipe->ctx, coming, chunk_bitmap_bytes(l), p->err);
     size_t i = 0;
     for (struct listing_cursor k = {0}; r == 0 && listing_next_chunk(l, &k); i++) {
         if (!has_bit(coming, i)) continue;

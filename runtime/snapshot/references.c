@@ -60,10 +60,10 @@ int references_open_source_file(const struct snapdir *s, const struct snapstore_
     return changed ? -ETXTBSY : r;
 }
 
-int references_read_piece(const struct snapdir *s, int fd, const struct listing_head *h,
-                          const struct listing_piece *p, uint8_t *data) {
+int references_read_file_chunk(const struct snapdir *s, int fd, const struct listing_head *h,
+                               const struct listing_chunk *p, uint8_t *data) {
     struct stat st;
-    int r = snapdir_read_piece(fd, h, p, data);
+    int r = snapdir_read_file_chunk(fd, h, p, data);
     if (r != -EBADMSG) return r;
     if (fstat(fd, &st) < 0) return -errno;
     /* If the file changed but its mtime did not, the stat cache would make every later capture fail too. */

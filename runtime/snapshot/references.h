@@ -17,9 +17,10 @@ must_use int references_set_source(const struct snapdir *s, const struct snapsto
 /* Opens the file that is now at the path of ENTRY in L, the listing of TREE. -ETXTBSY: there is none. */
 must_use int references_open_source_file(const struct snapdir *s, const struct snapstore_id *tree,
                                          const struct listing *l, uint32_t entry);
-/* As snapdir_read_piece. -ETXTBSY: the file has changed since the capture. */
-must_use int references_read_piece(const struct snapdir *s, int fd, const struct listing_head *h,
-                                   const struct listing_piece *p, uint8_t *data);
+/* As snapdir_read_file_chunk. -ETXTBSY: the file has changed since the capture. */
+must_use int references_read_file_chunk(const struct snapdir *s, int fd,
+                                        const struct listing_head *h, const struct listing_chunk *p,
+                                        uint8_t *data);
 /* Deletes the captures whose sources are all gone. */
 must_use int references_sweep(const struct snapdir *s);
 

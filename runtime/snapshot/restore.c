@@ -15,7 +15,7 @@
 #include "runtime/snapshot/restore_attrs.h"
 
 enum {
-    PIECES_PER_JOB = 64,
+    CHUNKS_PER_JOB = 64,
     NAMES_PER_SPACE_CHECK = 256, /* inodes need space beyond the tree's byte count */
     SYNC_EACH_MAX = 256,         /* above this, one syncfs replaces the fsync calls */
 };
@@ -53,13 +53,13 @@ static int open_below(int dir, const char *name, int flags) {
 
 /* ---- file data ---- */
 
-static int write_pieces(const struct crew_job *job, struct chunk_io *h, struct err *err) {
+static int write_file_chunks(const struct crew_job *job, struct chunk_io *h, struct err *err) {
     const struct restore *t = job->ctx;
     const struct listing_head *head = ((const struct listing_entry *) job->what)->head;
     size_t n;
-    const struct listing_piece *p = listing_file_chunks(head, &n);
+    const struct listing_chunk *p = listing_file_chunks(head, &n);
     for (size_t k = job->from; k < job->to; k++) {
-        uint32_t len = listing_piece_len(head->size, p[k].place);
+        uint32_t len = listing_chunk_len(head->size, p[k].place);
         uint32_t number = chunks_find(t->chunks, &p[k].id, len);
         if (number == CHUNK_NONE)
             return err_say(err, -EBADMSG,
@@ -70,10 +70,10 @@ static int write_pieces(const struct crew_job *job, struct chunk_io *h, struct e
         r = fd_pwrite_all(job->fd, h->data, len, p[k].place * CHUNK_BYTES);
         if (r < 0) return err_set(err, r, "cannot restore a file");
     }
-    if (job->to - job->from < PIECES_PER_JOB) return 0;
+    if (job->to - job->from < CHUNKS_PER_JOB) return 0;
     /* Start writeback early. The final sync reports errors. */
     (void) sync_file_range(job->fd, (off_t) (p[job->from].place * CHUNK_BYTES),
-                           (off_t) PIECES_PER_JOB * CHUNK_BYTES, SYNC_FILE_RANGE_WRITE);
+                           (off_t) CHUNKS_PER_JOB * CHUNK_BYTES, SYNC_FILE_RANGE_WRITE);
     return snapdir_check_free_space(&t->shelf, t->disk, 0, err);
 }
 
@@ -84,13 +84,13 @@ static int punch_chunk_hole(int fd, uint64_t place) {
                : 0;
 }
 
-/* Queues a write for each run of pieces that differs from OLD, which may be NULL. */
-static int queue_changed_pieces(struct restore *t, int fd, struct listing_entry *e,
+/* Queues a write for each run of file chunks that differs from OLD, which may be NULL. */
+static int queue_changed_chunks(struct restore *t, int fd, struct listing_entry *e,
                                 const struct listing_head *old) {
     size_t n, n_old = 0, o = 0;
-    const struct listing_piece *p = listing_file_chunks(e->head, &n);
-    const struct listing_piece *was = old ? listing_file_chunks(old, &n_old) : NULL;
-    struct crew_job job = {.run = write_pieces, .ctx = t, .what = e, .fd = fd};
+    const struct listing_chunk *p = listing_file_chunks(e->head, &n);
+    const struct listing_chunk *was = old ? listing_file_chunks(old, &n_old) : NULL;
+    struct crew_job job = {.run = write_file_chunks, .ctx = t, .what = e, .fd = fd};
     if (ftruncate(fd, (off_t) e->head->size) < 0) return restore_file_error(t, -errno, e->name);
     for (size_t k = 0; k <= n; k++) {
         uint64_t place = k < n ? p[k].place : (e->head->size + CHUNK_BYTES - 1) / CHUNK_BYTES;
@@ -102,35 +102,36 @@ static int queue_changed_pieces(struct restore *t, int fd, struct listing_entry 
         bool skip = k == n || (there && snapstore_id_eq(&was[o].id, &p[k].id));
         o += there;
         job.to = k + !skip;
-        if (!skip && job.to - job.from < PIECES_PER_JOB) continue;
+        if (!skip && job.to - job.from < CHUNKS_PER_JOB) continue;
         if (job.to > job.from && (r = thread_pool_submit(t->pool, &job, t->err)) < 0) return r;
         job.from = k + 1;
     }
     return 0;
 }
 
-static int copy_loose(const struct restore *t, int from, int to, const struct listing_entry *e) {
+static int copy_loose_file(const struct restore *t, int from, int to,
+                           const struct listing_entry *e) {
     auto_free uint8_t *data = mem_alloc(CHUNK_BYTES);
     size_t n;
-    const struct listing_piece *p = listing_file_chunks(e->head, &n);
+    const struct listing_chunk *p = listing_file_chunks(e->head, &n);
     if (!data) return restore_file_error(t, -ENOMEM, e->name);
     for (size_t k = 0; k < n; k++) {
         const uint64_t offset = p[k].place * CHUNK_BYTES;
-        int r = snapdir_read_piece(from, e->head, &p[k], data);
+        int r = snapdir_read_file_chunk(from, e->head, &p[k], data);
         if (r == 0)
-            r = fd_pwrite_all(to, data, listing_piece_len(e->head->size, p[k].place), offset);
+            r = fd_pwrite_all(to, data, listing_chunk_len(e->head->size, p[k].place), offset);
         if (r < 0) return restore_file_error(t, r, e->name);
-        if ((k + 1) % PIECES_PER_JOB && k + 1 < n) continue;
+        if ((k + 1) % CHUNKS_PER_JOB && k + 1 < n) continue;
         if (t->short_of_room)
             loose_punch_hole(&t->shelf, from, 0,
-                             offset + listing_piece_len(e->head->size, p[k].place));
+                             offset + listing_chunk_len(e->head->size, p[k].place));
         if ((r = snapdir_check_cancel(&t->shelf, t->err)) < 0) return r;
     }
     return ftruncate(to, (off_t) e->head->size) < 0 ? restore_file_error(t, -errno, e->name) : 0;
 }
 
 /* Creates ENTRY in DIR from its loose file. Returns 1 if it has none. */
-static int restore_loose(const struct restore *t, int dir, uint32_t entry) {
+static int restore_from_loose_file(const struct restore *t, int dir, uint32_t entry) {
     const struct listing_entry *e = &t->to.entries[entry];
     char name[LOOSE_NAME_MAX];
     loose_name(t->loose_entries[entry], name);
@@ -141,7 +142,7 @@ static int restore_loose(const struct restore *t, int dir, uint32_t entry) {
     if (t->short_of_room && unlinkat(t->loose, name, 0) < 0)
         return restore_file_error(t, -errno, e->name);
     auto_fd int to = open_below(dir, e->name, O_WRONLY | O_CREAT | O_EXCL);
-    return to < 0 ? restore_file_error(t, to, e->name) : copy_loose(t, from, to, e);
+    return to < 0 ? restore_file_error(t, to, e->name) : copy_loose_file(t, from, to, e);
 }
 
 /* ---- names ---- */
@@ -200,10 +201,10 @@ static int restore_entry(struct restore *t, int dir, uint32_t entry,
     }
     if (same) return 0;
     if (S_ISREG(e->head->mode)) {
-        if (!old && t->loose >= 0 && (r = restore_loose(t, dir, entry)) <= 0) return r;
+        if (!old && t->loose >= 0 && (r = restore_from_loose_file(t, dir, entry)) <= 0) return r;
         auto_fd int fd = open_below(dir, e->name, O_WRONLY | (old ? O_NONBLOCK : O_CREAT | O_EXCL));
         return fd < 0 ? restore_file_error(t, fd, e->name)
-                      : queue_changed_pieces(t, fd, e, old ? old->head : NULL);
+                      : queue_changed_chunks(t, fd, e, old ? old->head : NULL);
     }
     r = make_link_or_special_file(t, dir, e);
     return r < 0 ? restore_file_error(t, r, e->name) : 0;

@@ -105,7 +105,7 @@ static int add_scanned_entry(struct scan *w, const char *name, unsigned depth, s
     if (st) {
         s->bytes += file_data_bytes(st);
         s->listed_bytes += i->head.xattrs_len + i->head.data_len +
-                           file_data_bytes(st) / CHUNK_BYTES * sizeof(struct listing_piece);
+                           file_data_bytes(st) / CHUNK_BYTES * sizeof(struct listing_chunk);
         i->pass = w->capture->pass;
         i->entry = s->n_found;
     }

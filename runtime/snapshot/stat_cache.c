@@ -46,10 +46,10 @@ void stat_cache_save(const struct snapdir *shelf, int folder, const char *only,
     buf_fini(&b);
 }
 
-static bool load_cached_pieces(const struct chunks *chunks, struct inode *i,
-                               const struct listing_head *h) {
+static bool load_cached_file_chunks(const struct chunks *chunks, struct inode *i,
+                                    const struct listing_head *h) {
     size_t n;
-    const struct listing_piece *p = listing_file_chunks(h, &n);
+    const struct listing_chunk *p = listing_file_chunks(h, &n);
     struct span **tail = &i->spans;
     for (size_t from = 0, to; from < n; from = to) {
         for (to = from + 1; to < n && p[to].place == p[to - 1].place + 1;) to++;
@@ -60,7 +60,7 @@ static bool load_cached_pieces(const struct chunks *chunks, struct inode *i,
             if (s->ids) s->ids[k - from] = p[k].id;
             s->chunk[k - from] =
                 s->ids ? CHUNK_REFERENCED
-                       : chunks_find(chunks, &p[k].id, listing_piece_len(h->size, p[k].place));
+                       : chunks_find(chunks, &p[k].id, listing_chunk_len(h->size, p[k].place));
             if (s->chunk[k - from] == CHUNK_NONE) return false;
         }
     }
@@ -76,7 +76,7 @@ static void load_cached_inode(const struct chunks *chunks, struct source *s,
     size_t extra = (size_t) i->head.xattrs_len + i->head.data_len;
     if (extra && !(i->extra = mem_dup(listing_xattrs(h), extra))) return;
     s->extra_bytes += extra;
-    if (load_cached_pieces(chunks, i, h)) i->stamp = *stamp;
+    if (load_cached_file_chunks(chunks, i, h)) i->stamp = *stamp;
 }
 
 uint64_t stat_cache_load(struct snapstore_capture *c, struct source *s) {

@@ -60,15 +60,15 @@ ssize_t snapdir_pread(int fd, void *data, size_t len, uint64_t at) {
     return (ssize_t) done;
 }
 
-int snapdir_read_piece(int fd, const struct listing_head *h, const struct listing_piece *p,
-                       uint8_t *data) {
+int snapdir_read_file_chunk(int fd, const struct listing_head *h, const struct listing_chunk *p,
+                            uint8_t *data) {
     struct snapstore_id id;
     ssize_t n =
-        snapdir_pread(fd, data, listing_piece_len(h->size, p->place), p->place * CHUNK_BYTES);
+        snapdir_pread(fd, data, listing_chunk_len(h->size, p->place), p->place * CHUNK_BYTES);
     if (n < 0) return (int) n;
     int r = snapstore__digest(data, (size_t) n, &id);
     if (r < 0) return r;
-    return n == listing_piece_len(h->size, p->place) && snapstore_id_eq(&id, &p->id) ? 0 : -EBADMSG;
+    return n == listing_chunk_len(h->size, p->place) && snapstore_id_eq(&id, &p->id) ? 0 : -EBADMSG;
 }
 
 static int write_temp_and_rename(const struct snapdir *s, int dir, const char *name,

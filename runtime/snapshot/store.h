@@ -53,8 +53,8 @@ must_use int snapdir_write_atomically(const struct snapdir *s, int dir, const ch
 must_use int snapdir_list_sorted_names(int dir, size_t max, struct strv *ret);
 must_use ssize_t snapdir_pread(int fd, void *data, size_t len, uint64_t at); /* short only at EOF */
 /* Reads piece P of the file H from its place in FD into DATA. -EBADMSG: its digest differs. */
-must_use int snapdir_read_piece(int fd, const struct listing_head *h, const struct listing_piece *p,
-                                uint8_t *data);
+must_use int snapdir_read_file_chunk(int fd, const struct listing_head *h,
+                                     const struct listing_chunk *p, uint8_t *data);
 
 must_use int snapdir_read_tree(const struct snapdir *s, const struct snapstore_id *id,
                                struct listing *ret, struct err *err);

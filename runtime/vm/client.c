@@ -44,7 +44,7 @@ static void pass_signal(int socket, int signals) {
     (void) !packet_send(socket, &p, sizeof p, NULL, 0); /* fails only if the VM is exiting */
 }
 
-static int wait_for_exit(int socket, int signals) {
+static int wait_for_exec_process_exit(int socket, int signals) {
     for (;;) {
         struct pollfd fds[] = {{socket, POLLIN, 0}, {signals, POLLIN, 0}};
         if (poll(fds, array_len(fds), -1) < 0) continue;
@@ -90,5 +90,5 @@ int client_run_exec(const char *path) {
     }
     int r = packet_send(socket, &first, sizeof first, fds, array_len(fds));
     if (r < 0) return report_failure(-r, "cannot send the exec request to the micro-VM");
-    return wait_for_exit(socket, signals);
+    return wait_for_exec_process_exit(socket, signals);
 }

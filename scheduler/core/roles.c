@@ -29,8 +29,8 @@ static bool role_has_permission(enum role role, enum roles_need need) {
     return need == NEED_NOTHING || (has[role] & 1u << need);
 }
 
-/* ROW is of an earlier member with P's name. P must not be rejected as removed: the entries that admit it may have to come
- * from P, or need its vote to be committed. */
+/* Whether P is a scheduler that rejoined under the name of the earlier member ROW. P must not be rejected as removed:
+ * the entries that admit it may have to come from P, or need its vote to be committed. */
 static bool is_rejoined_scheduler(const struct sched *s, const struct bus_peer *p,
                                   const Orlop__StoredPrincipal *row) {
     return row && row->id != p->id && p->role == ROLE_SCHEDULER && !s->ready && s->joined_later &&

@@ -65,8 +65,8 @@ static bool can_take_over_ports(const struct task *t, const struct task *o) {
     return true;
 }
 
-/* A later release's promotion does not validate T. But T's own release may have passed its stage and replaced most
- * replicas, and the rest could not carry that load. */
+/* Whether T is a superseded canary, and such tasks are at most half of those that can serve. A later release's
+ * promotion does not validate T. But if T's release has replaced most replicas, the rest could not carry the load. */
 static bool is_superseded_minority(const struct serving *v, const struct task *t,
                                    uint32_t network) {
     int64_t lead = 0;

@@ -190,7 +190,7 @@ static bool restores_anonymous(const Orlop__Swap *w, const struct service *svc, 
     return false;
 }
 
-/* A swap has stopped a replica of SVC that can only start again on N. */
+/* Whether a swap has stopped a replica of SVC that can only start again on N. */
 static bool is_restored_on(const struct node *n, const struct service *svc,
                            const struct spec_service *def) {
     const struct state *s = svc->app->state;

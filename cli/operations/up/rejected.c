@@ -6,7 +6,8 @@
 #include "proto/base/str.h"
 #include "proto/model/service_diff.h"
 
-/* A scheduled job is accepted only with the updates of its release, and a service only after its migrations. */
+/* Whether revision M rejected DEF. A scheduled job is rejected if any service failed; a service, if it or one of its
+ * migrations failed. */
 static bool is_rejected_in(const Orlop__RevisionInfo *m, const Orlop__Service *def) {
     for (size_t i = 0; i < m->n_failed; i++) {
         if (def->schedule || str_eq(m->failed[i], def->name)) return true;

@@ -8,7 +8,8 @@
 
 enum { EXPIRY_WARNING_S = 14 * 86400 };
 
-/* Longer chains are checked only at admission: parsing them for every status would let a tenant slow the leader. */
+/* Chains of several certificates are checked only at admission: parsing them for every status would let a tenant slow
+ * the leader. */
 static bool is_single_certificate(const ProtobufCBinaryData *pem) {
     static const char begin[] = "-----BEGIN CERTIFICATE";
     const uint8_t *first = memmem(pem->data, pem->len, begin, strlen(begin));

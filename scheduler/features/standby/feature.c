@@ -45,7 +45,8 @@ static int plan_requested_failover(struct sched *s, struct arena *a,
     return r < 0 ? err_wrap(why, r, "%s cannot fail over", svc->name) : 0;
 }
 
-/* The `reason` of a plan is a warning for the user. */
+/* Returns the standby status for a FailoverPlan, with its `reason` replaced by a warning about the failover: data would
+ * be lost, or a stopped service would start. */
 static Orlop__StandbyStatus *describe_standby(struct sched *s, struct arena *a,
                                               const struct requested_failover *f) {
     char text[2 * ERR_TEXT_MAX];

@@ -12,7 +12,7 @@ static bool can_be_saved(const struct task *t) {
            t->node->inventory->rules >= RULES_TASK_DATA && !t->service->oneoff;
 }
 
-/* A job's runs are only kept as its history. */
+/* Whether T's data need not be saved. A job's runs qualify, because they are kept only as its history. */
 static bool is_disposable(const struct task *t) {
     const Orlop__App *app = t->spec->app;
     const Orlop__OneOff *oneoff = t->def->def->oneoff;

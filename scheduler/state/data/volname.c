@@ -166,8 +166,8 @@ bool volname_is_in_spec(const struct spec *p, const char *name) {
     return spec_declares_volume(p, name, spec_hash_of(name));
 }
 
-/* Searches SVC's rollback revision. Each service can have a different one, so for a tenant only the
- * service's own templates are checked. */
+/* Whether SVC's rollback revision declares the volume NAME. Each service can have a different one, so for a tenant only
+ * the service's own templates are checked. */
 static bool is_in_last_good_spec(const struct service *svc, const char *name, uint64_t hash) {
     const struct spec *p = svc->update.good;
     if (!is_tracked_for_quota(svc->app)) return spec_declares_volume(p, name, hash);

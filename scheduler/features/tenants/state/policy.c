@@ -27,8 +27,8 @@ enum {
 
 /* --- only on the leader ---------------------------------------------------------------------- */
 
-/* With the default pool, nodes create every network, even one that hides their own LAN. So a new
- * subnet must not overlap a network that a node can already reach. */
+/* With the default address pool, nodes create every network, even one that hides their own LAN. So a new subnet must
+ * not overlap a network that a node can already reach. */
 static bool shadows_node_network(const struct state *s, const char *tenant,
                                  const Orlop__Network *def, uint32_t subnet, uint32_t len) {
     const struct network *n = state_network_named(s, tenant, def->name);

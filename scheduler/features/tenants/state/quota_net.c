@@ -48,8 +48,8 @@ static size_t count_vips_on_recreated_networks(const struct state *s, const stru
     return n;
 }
 
-/* Counts what P allocates from the pools. Releases are not subtracted, because containers hold them
- * for a while and a cooldown follows. */
+/* Counts the subnets and VIPs that P newly allocates. Those that it frees are not subtracted, because containers hold
+ * them for a while and a cooldown follows. */
 static struct net_use new_allocations(const struct state *s, const struct app *a,
                                       const struct spec *p, const char *oneoff) {
     struct net_use u = {0};
