@@ -8,10 +8,10 @@ from world import World
 async def install(world: World) -> bool:
     async def create() -> Command:
         command = await world.orlop("sandbox create --timeout 24h")
-        world.sandbox = command.output.strip()
+        world.sandbox, world.sandbox_rows = command.output.strip(), {"first"}
         return command
 
-    template = "sandbox template create base --image base --memory 128m --disk 64m --start 'touch rows' --ready 'test -e rows'"
+    template = "sandbox template create base --image base --memory 128m --disk 64m --start 'echo first >rows && sync' --ready 'test -s rows'"
     return await world.require_success(lambda: world.orlop(template)) and await world.require_success(create)
 
 
@@ -28,6 +28,7 @@ async def sandbox_write(world: World) -> None:
     await world.orlop(f"sandbox resume --timeout 24h {world.sandbox}")
     if await run_and_check(world, f"echo {row} >>rows && sync"):
         world.sandbox_rows.add(row)
+        world.clock.log(f"  the sandbox has {len(world.sandbox_rows)} rows")
 
 
 @step("sandbox pause", needs="sandbox", weight=4, share=1, overlap="any")
