@@ -103,7 +103,8 @@ static int begin_store_capture(struct capture *c, const struct snapstore_source 
     if (r < 0 || !c->request->limited || c->room_bytes <= c->request->room_bytes) return r;
     return err_say(&c->err, -EDQUOT,
                    "the tenant's snapshots would be above its quota: %llu MiB are left, and this "
-                   "one needs %llu MiB; free space with `orlop snapshot rm`",
+                   "one needs %llu MiB; free space with `orlop snapshot rm`, or remove paused "
+                   "sandboxes or templates",
                    (unsigned long long) (c->request->room_bytes >> 20),
                    (unsigned long long) ((c->room_bytes + (1 << 20) - 1) >> 20));
 }

@@ -187,6 +187,7 @@ static const struct field fields[] = {{"Name", "name", show_name, COLUMN, NULL},
                                       {"Start", "start", NULL, COLUMN_NONE, NULL},
                                       {"Source", "source", NULL, COLUMN, "SNAPSHOT OF"},
                                       {"CreatedAt", "created_unix_ms", rows_age, COLUMN, "CREATED"},
+                                      {"Error", "reason", NULL, COLUMN, NULL},
                                       {0}};
 
 static int template_ls(struct cli *cli, int argc, char **argv) {

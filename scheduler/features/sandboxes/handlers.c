@@ -89,6 +89,7 @@ static int plan_creation(struct sandbox_request *r, struct sandbox_plan *p, stru
     e = read_timeout(q->timeout_ms, SANDBOX_DEFAULT_TIMEOUT_MS, &m->timeout_ms, why);
     if (!e && t->settings) e = manifest_check_settings(p->state, q->tenant, m->settings, why);
     if (!e) e = sandbox_check_count(p->state, &p->state->sandboxes, q->tenant, why);
+    if (!e) e = sandbox_check_template(p->state, t, why);
     if (!e) e = run_plan_start(p, t->snapshot, true, why);
     return e < 0 ? e : DECIDED_CHANGE;
 }

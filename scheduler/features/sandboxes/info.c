@@ -60,7 +60,7 @@ Orlop__SandboxInfo *sandbox_info(struct arena *a, const struct state *s, const O
     return a->exhausted ? NULL : info;
 }
 
-Orlop__SandboxTemplateInfo *sandbox_template_info(struct arena *a,
+Orlop__SandboxTemplateInfo *sandbox_template_info(struct arena *a, const struct state *s,
                                                   const Orlop__SandboxTemplate *t) {
     const Orlop__Service *d = t->program->app->services[0];
     Orlop__SandboxTemplateInfo *info = pb_list_new(a, &orlop__sandbox_template_info__descriptor);
@@ -75,7 +75,9 @@ Orlop__SandboxTemplateInfo *sandbox_template_info(struct arena *a,
     info->start = t->program->start;
     info->source = t->source;
     info->created_unix_ms = t->created_unix_ms;
-    return info;
+    struct err why = {0};
+    if (sandbox_check_template(s, t, &why) < 0) info->reason = arena_strdup(a, why.text);
+    return a->exhausted ? NULL : info;
 }
 
 static void respond_with_list(struct bus_stream *stream, const struct arena *a,
@@ -120,10 +122,10 @@ void api__sandbox_template_list(struct sched *s, struct bus_stream *stream,
     SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
     const Orlop__SandboxTemplate *t =
         *q->name ? sandbox_template_lookup(&s->state, q->tenant, q->name, &why) : NULL;
-    if (t) PB_LIST_ADD(&a, &list, templates, sandbox_template_info(&a, t));
+    if (t) PB_LIST_ADD(&a, &list, templates, sandbox_template_info(&a, &s->state, t));
     for (size_t i = 0; !*q->name && (t = rows_next(&s->state.sandbox_templates, &i));)
         if (str_eq(t->tenant, q->tenant) && !t->capturing && !t->expires_unix_ms)
-            PB_LIST_ADD(&a, &list, templates, sandbox_template_info(&a, t));
+            PB_LIST_ADD(&a, &list, templates, sandbox_template_info(&a, &s->state, t));
     for (size_t i = 0; q->without_values && !a.exhausted && i < list.n_templates; i++) {
         Orlop__SandboxTemplateInfo *m = list.templates[i];
         m->source = arena_strndup(&a, m->source, strnlen(m->source, SANDBOX_SHORT_ID_LEN));

@@ -8,7 +8,8 @@
 #include "state/table.h"
 
 Orlop__SandboxInfo *sandbox_info(struct arena *a, const struct state *s, const Orlop__Sandbox *m);
-Orlop__SandboxTemplateInfo *sandbox_template_info(struct arena *a, const Orlop__SandboxTemplate *t);
+Orlop__SandboxTemplateInfo *sandbox_template_info(struct arena *a, const struct state *s,
+                                                  const Orlop__SandboxTemplate *t);
 
 void api__sandbox_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void api__sandbox_template_list(struct sched *s, struct bus_stream *stream,

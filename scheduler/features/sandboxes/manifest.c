@@ -68,6 +68,9 @@ int manifest_check_settings(const struct state *s, const char *tenant,
         if (!*name || strchr(name, '='))
             return err_say(why, -EINVAL, "'%.64s' is not a valid name for a variable", name);
     }
+    for (size_t i = 0; i < settings->n_metadata; i++)
+        if (str_starts(settings->metadata[i]->key, "orlop."))
+            return err_say(why, -EINVAL, "metadata keys that begin with 'orlop.' are reserved");
     return manifest_check_network(s, tenant, settings->network, why);
 }
 

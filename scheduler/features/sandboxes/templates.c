@@ -22,7 +22,7 @@ static int respond_with_template(struct sandbox_request *r, struct sandbox_plan 
         return err_say(why, -EEXIST, "another request has used this request ID");
     if (*t->error) return err_say(why, -EIO, "cannot take the snapshot: %.200s", t->error);
     if (t->capturing) return DECIDED_WAIT;
-    const Orlop__SandboxTemplateInfo *info = sandbox_template_info(p->arena, t);
+    const Orlop__SandboxTemplateInfo *info = sandbox_template_info(p->arena, p->state, t);
     r->response = info ? &info->base : NULL;
     return DECIDED_RESPOND;
 }

@@ -8,6 +8,8 @@ export ORLOP_HTTPS='7443,*.sandboxes.test'
 . "$test_root/tests/lib/sandbox.sh"
 # shellcheck source=tests/lib/internet.sh
 . "$test_root/tests/lib/internet.sh"
+# shellcheck source=tests/lib/backup.sh
+. "$test_root/tests/lib/backup.sh"
 mib=${ORLOP_SANDBOX_MIB:-32}
 
 import base
@@ -198,6 +200,22 @@ case_restore_of_the_cluster_state() {
     expect_memory_kept
 }
 
+case_parallel_creations_fill_the_disk_quota() {
+    local pids=() pid
+    small() { orlop --tenant small "$@"; }
+    expect_code 0 orlop tenant create small --cpus 3 --memory 2g --disk 320m
+    expect_code 0 small sandbox template create base --image base --memory 192m --disk 100m --start true --ready true
+    expect_output 1 reserved small sandbox create --metadata orlop.memory_lost=x
+    for _ in 1 2 3; do
+        small sandbox create >>small.ids &
+        pids+=($!)
+    done
+    for pid in "${pids[@]}"; do wait "$pid" || fail "a creation within the quota has failed"; done
+    # shellcheck disable=SC2046 # several IDs
+    expect_code 0 small sandbox rm $(<small.ids)
+    expect_code 0 small sandbox template rm base
+}
+
 case_named_kernels() {
     local kernels=$ORLOP_STATE_DIR/kernels id
     expect_code 0 acme sandbox template create named --image base --memory 192m --kernel lts
@@ -217,6 +235,19 @@ case_named_kernels() {
     expect_output 3 'requires .isolation: microvm' orlop up -d
     echo 'services: {vm: {image: busybox, isolation: microvm, x-orlop: {kernel: ../x}}}' >compose.yaml
     expect_output 3 'lowercase letters' orlop up -d
+}
+
+# Last, because the restore discards all snapshots.
+case_restore_of_a_backup() {
+    backup_local "$test_dir/repository"
+    expect_code 0 orlop backup setup "${repository[@]}" --schedule "$never"
+    expect_code 0 acme sandbox exec "$second" sh -c 'echo running >file'
+    expect_output 0 'running sandboxes: [1-9]' orlop backup run
+    expect_code 0 orlop restore --cluster --force --yes "${repository[@]}"
+    [[ $out != *"lost: the disk of micro-VM"* ]] || fail "a false warning: $out"
+    eventually '^running$' acme sandbox exec "$second" cat file
+    expect_output 0 'template base is lost' acme sandbox template ls
+    expect_output 1 'create the template again' acme sandbox create
 }
 
 run_cases "$@"

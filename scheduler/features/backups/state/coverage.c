@@ -6,6 +6,7 @@
 
 #include "proto/base/image_name.h"
 #include "proto/base/mem.h"
+#include "proto/model/microvm.h"
 #include "proto/model/state_version.h"
 #include "scheduler/features/images/state/images.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
@@ -89,6 +90,12 @@ void coverage_list_omitted(struct arena *a, const struct state *s,
     if (data_list(s, (struct data_filter){0}, &data) < 0) a->exhausted = true;
     for (size_t i = 0; out->n_not_covered < COVERAGE_LINES_MAX && i < data.n; i++)
         list_if_excluded(a, s, data.v[i], out);
+    size_t running_sandboxes = 0;
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &app);)
+        running_sandboxes += sandbox_is_app(((const struct app *) app)->spec->app);
+    if (running_sandboxes)
+        PB_LIST_ADD(a, out, not_covered,
+                    backup_printf(a, "running sandboxes: %zu", running_sandboxes));
     const size_t saved_sandboxes = snaps_sum_usage(s, "").all.of_sandboxes;
     if (saved_sandboxes)
         PB_LIST_ADD(

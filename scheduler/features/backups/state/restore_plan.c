@@ -9,6 +9,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/subpath.h"
 #include "proto/model/constraint.h"
+#include "proto/model/microvm.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/state/admission/only_copy.h"
 #include "scheduler/state/data/data_list.h"
@@ -442,6 +443,8 @@ static int warn_of_discarded_data(struct restore_plan *p, const struct state *re
     int r = data_list(p->present, (struct data_filter){.unsaved = true}, &data);
     for (size_t i = 0; !r && i < data.n; i++) {
         const Orlop__DataEntry *e = data.v[i];
+        const struct app *kept = state_app(restored, e->app);
+        if (kept && sandbox_is_app(kept->spec->app)) continue; /* it keeps running with its disk */
         if (!e->lost && (*e->task || restore_plan_overwrites(p, e->node, e->name)))
             ADD_LINE(p, warnings, "current data will be lost: %s on node %s",
                      data_describe(e, what), e->node);

@@ -110,6 +110,15 @@ int sandbox_check_saved_disk(const struct state *s, const char *tenant, const ch
     return m ? 0 : err_say(why, -ENODATA, "the sandbox's saved disk is lost");
 }
 
+int sandbox_check_template(const struct state *s, const Orlop__SandboxTemplate *t,
+                           struct err *why) {
+    int r = *t->snapshot && !t->capturing ? sandbox_check_saved_disk(s, t->tenant, t->snapshot, why)
+                                          : 0;
+    if (r != -ENODATA) return r;
+    return err_say(why, r, "the saved disk of template %s is lost; create the template again",
+                   *t->name ? t->name : t->id);
+}
+
 bool sandbox_snapshot_is_owned(const struct state *s, const Orlop__Snap *m) {
     char id[SANDBOX_ID_LEN + 1];
     if (!m->of_sandbox || !str_starts(m->name, SNAPSHOT_PREFIX)) return false;

@@ -52,6 +52,9 @@ const Orlop__Snap *sandbox_find_snapshot(const struct state *s, const char *tena
 /* -EHOSTDOWN or -ENODATA unless a node that is up has the disk in the snapshot NAME. */
 must_use int sandbox_check_saved_disk(const struct state *s, const char *tenant, const char *name,
                                       struct err *why);
+/* The same for the snapshot of T, if it has one. */
+must_use int sandbox_check_template(const struct state *s, const Orlop__SandboxTemplate *t,
+                                    struct err *why);
 bool sandbox_snapshot_is_owned(const struct state *s, const Orlop__Snap *m);
 
 /* Checks that TENANT may add a row to TABLE, which is state.sandboxes or state.sandbox_templates. */

@@ -394,7 +394,7 @@ int apply__swap_begin(struct state *s, const Orlop__SwapBeginRequest *r, struct 
     next.before = next.text = none;
     next.back = false;
     next.revision = 0;
-    next.aside_bytes = snaps_quota_undo_bytes(s, &next);
+    next.aside_bytes = snaps_quota_starts_sandbox(r) ? 0 : snaps_quota_undo_bytes(s, &next);
     data_records_swap_begun(s, &next, snaps_find(s, tenant_beside(next.app, next.snapshot, key)));
     e = data_only_keep_definition(s, &next);
     if (!e) e = standbys__swap_begun(s, &next);

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "proto/base/str.h"
+#include "proto/model/microvm.h"
 #include "proto/model/state_version.h"
 #include "scheduler/features/tenants/state/quota_disk.h"
 #include "scheduler/features/tenants/state/tenants.h"
@@ -113,9 +114,10 @@ int snaps_quota_check(const struct state *s, const Orlop__EntrySnapAdd *e, uint6
     if (most && wanted > most)
         return err_say(why, -EDQUOT,
                        "the snapshots of tenant %s would hold %llu MiB, above its quota of %llu "
-                       "MiB: remove some with `orlop snapshot rm`",
+                       "MiB: remove some with `orlop snapshot rm`%s",
                        tenant->name, (unsigned long long) (wanted >> 20),
-                       (unsigned long long) (most >> 20));
+                       (unsigned long long) (most >> 20),
+                       e->snap->of_sandbox ? ", or remove paused sandboxes or templates" : "");
     if (ret_bytes) *ret_bytes = most ? most - wanted : UINT64_MAX;
     size_t more =
         orlop__entry_snap_add__get_packed_size(e) + snaps_manifest_overhead_bytes(e->manifest);
@@ -144,6 +146,10 @@ uint64_t snaps_quota_undo_bytes(const struct state *s, const Orlop__Swap *w) {
     return bytes;
 }
 
+bool snaps_quota_starts_sandbox(const Orlop__SwapBeginRequest *r) {
+    return r->swap->kind == ORLOP__SWAP__KIND__CLONE && r->manifest && sandbox_is_app(r->manifest);
+}
+
 /* A swap whose services never start keeps its undo data, even after the app is removed. A tenant's
  * only swap is always allowed. */
 static int check_undo_quota(const struct state *s, const Orlop__Tenant *t, const Orlop__Swap *next,
@@ -170,7 +176,8 @@ int snaps_quota_check_swap(const struct state *s, const Orlop__SwapBeginRequest 
                            struct err *why) {
     const Orlop__Tenant *tenant;
     int e = check_version_and_find_tenant(s, r->swap->app, &tenant, why);
-    if (!e && tenant && tenant->disk_bytes && !r->swap->verification && !r->swap->failover)
+    if (!e && tenant && tenant->disk_bytes && !r->swap->verification && !r->swap->failover &&
+        !snaps_quota_starts_sandbox(r))
         e = check_undo_quota(s, tenant, r->swap, why);
     if (e < 0) return e;
     struct snaps_uses u = snaps_sum_usage(s, r->swap->app);

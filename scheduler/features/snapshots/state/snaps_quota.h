@@ -19,6 +19,8 @@ must_use int snaps_quota_check_swap(const struct state *s, const Orlop__SwapBegi
 /* The allowance for the next copy of the stored record M, which counts like a snapshot; UINT64_MAX: unlimited. */
 uint64_t snaps_quota_standby_bytes_left(const struct state *s, const Orlop__Standby *m);
 
+/* Such a swap replaces no data, and the new app already counts towards the disk quota. */
+bool snaps_quota_starts_sandbox(const Orlop__SwapBeginRequest *r);
 /* Computes Swap.aside_bytes for the new swap W. */
 uint64_t snaps_quota_undo_bytes(const struct state *s, const Orlop__Swap *w);
 
