@@ -154,7 +154,8 @@ static void collect_volume(struct collector *c, Orlop__DataEntry e) {
     if (!str_empty(filter) && !tenant_same(filter, e.name)) return;
     const struct app *a = str_empty(filter) ? NULL : data_deployed_app(c->s, filter);
     if (a) set_volume_user(&e, a);
-    if (a && !*e.service && !volname_is_in_spec(a->spec, e.name)) return;
+    /* The same test as in volname_user, or a volume would belong to A but be missing from A's list and backup. */
+    if (a && !*e.service && !volname_is_used_by_app(a, e.name)) return;
     if (!a) a = volname_user(c->s, e.name, NULL);
     const struct app *other = a ? volname_user(c->s, e.name, a) : NULL;
     if (a && !other && a->remove_volumes && !is_external(a->spec, e.name)) return;

@@ -177,7 +177,6 @@ static bool is_in_last_good_spec(const struct service *svc, const char *name, ui
     return spec_has_volume(p, name, hash);
 }
 
-/* Whether A uses VOLUME now, or would after a failed update rolls back. */
 static bool app_uses_volume(const struct app *a, const char *volume, uint64_t hash) {
     const struct spec *seen = NULL; /* services often share a rollback revision */
     void *value;
@@ -192,6 +191,10 @@ static bool app_uses_volume(const struct app *a, const char *volume, uint64_t ha
         if (svc->oneoff && spec_declares_volume(svc->oneoff, volume, hash)) return true;
     }
     return false;
+}
+
+bool volname_is_used_by_app(const struct app *a, const char *volume) {
+    return app_uses_volume(a, volume, spec_hash_of(volume));
 }
 
 /* A is removed, apart from tasks on dead nodes that do not mount VOLUME. */

@@ -6,6 +6,8 @@
 . "$test_root/tests/lib/gitea.sh"
 # shellcheck source=tests/lib/registry.sh
 . "$test_root/tests/lib/registry.sh"
+# shellcheck source=tests/lib/backup.sh
+. "$test_root/tests/lib/backup.sh"
 test_cleanup() {
     gitea_stop
     registry_stop_all
@@ -285,6 +287,23 @@ case_bad_settings() {
     expect_code 2 orlop source add bad "$gitea_url/x.git" --token /dev/null
     expect_code 5 orlop source sync bad
     expect_absent "the sources" "^bad" orlop source ls
+}
+
+# Last, because it replaces the node.
+case_backup_has_the_mounted_files() {
+    repository saved
+    mkdir conf && echo one >conf/site
+    compose 1 'volumes: ["./conf:/conf:ro"]' && push first
+    expect_code 0 add saved
+    serves saved 1
+    backup_local "$test_dir/backups"
+    expect_code 0 orlop backup setup "${repository[@]}" --schedule "$never"
+    expect_code 0 orlop backup run
+    expect_code 0 orlop dev --stop
+    rm -rf "$ORLOP_STATE_DIR"
+    node_start >/dev/null
+    expect_code 0 orlop restore --cluster --yes "${repository[@]}"
+    eventually '^one$' orlop exec saved-web-1 cat /conf/site
 }
 
 run_cases "$@"

@@ -6,6 +6,7 @@
 
 #include "proto/base/image_name.h"
 #include "proto/base/mem.h"
+#include "proto/model/bind_image.h"
 #include "proto/model/microvm.h"
 #include "proto/model/state_version.h"
 #include "scheduler/features/images/state/images.h"
@@ -106,13 +107,19 @@ void coverage_list_omitted(struct arena *a, const struct state *s,
     if (out->n_not_covered >= COVERAGE_LINES_MAX) PB_LIST_ADD_WORD(a, out, not_covered, "and more");
 }
 
+/* A copy of bind-mounted files. A deploy token or a source stores it under another tag than the mount names. */
+static bool is_bind_image(const char *image) {
+    return str_starts(image, BIND_IMAGE_PREFIX);
+}
+
 /* The name's digest is not compared, because a newer build may have taken the name. */
 static int add_image_if_not_in_registry(const struct state *s, const char *tenant, char *image,
                                         const char *digest, struct map *images) {
     auto_free char *name = NULL;
     char hex[IMAGE_HEX_MAX];
     if (!*digest) return 0;
-    if (images_of_tenant(s, tenant, image)) return map_set(images, digest, image);
+    if (is_bind_image(image) || images_of_tenant(s, tenant, image))
+        return map_set(images, digest, image);
     int r = image_name_parse(image, &name, hex, NULL);
     if (r == -ENOMEM) return r;
     const Orlop__ImageName *m = r < 0 ? NULL : images_find(s, name);
@@ -138,7 +145,7 @@ static int add_image_if_still_tagged(const struct state *s, const char *tenant, 
     const Orlop__ImageName *own = images_of_tenant(s, tenant, image);
     const bool named =
         (own && str_eq(own->digest, digest)) || images_find_imported(s, image, digest);
-    return *digest && named ? map_set(images, digest, image) : 0;
+    return *digest && (named || is_bind_image(image)) ? map_set(images, digest, image) : 0;
 }
 
 int coverage_add_images_of_removed(const struct state *s, struct map *images) {

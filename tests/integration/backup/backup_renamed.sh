@@ -1,0 +1,25 @@
+#!/bin/bash
+# A release that renames a volume warns that its data stays behind, and backups keep saving that data.
+# shellcheck source=tests/lib/node.sh
+. "$(dirname "$0")/../../lib/node.sh"
+# shellcheck source=tests/lib/backup.sh
+. "$test_root/tests/lib/backup.sh"
+node_start >/dev/null
+import busybox
+backup_local "$test_dir/repository"
+expect_code 0 orlop backup setup "${repository[@]}" --schedule "$never"
+
+# up VOLUME COMMAND-OF-WEB
+up() {
+    orlop -p shop -f - up <<<"{volumes: {$1: {}}, services: {
+        db: {image: busybox, command: [sleep, 1d], stop_signal: SIGKILL, volumes: ['$1:/data']},
+        web: {image: busybox, command: $2, stop_signal: SIGKILL, deploy: {update_config: {failure_action: pause}}}}}"
+}
+expect_code 0 up old "sleep 1d"
+expect_code 0 orlop -p shop exec -T db sh -c 'echo kept >/data/word'
+# The failed update of web keeps the first revision, and with it the old volume, attached to the app.
+out=$(up new 'sh -c false' 2>&1) && fail "the update of web has succeeded"
+expect_match "the warning" "db now mounts volume shop_new at /data; its data stays in volume shop_old" "$out"
+expect_code 0 orlop backup run
+[[ $out != *"not saved"* ]] || fail "$out"
+expect_output 0 '^kept$' plain_restic dump --tag app=shop latest /shop/volume-shop_old/data/word
