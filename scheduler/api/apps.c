@@ -21,6 +21,8 @@
 #include "scheduler/state/credentials.h"
 #include "scheduler/state/data/data_inventory.h"
 #include "scheduler/state/data/data_unsaved.h"
+#include "scheduler/state/data/locality.h"
+#include "scheduler/state/data/volname.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/network/net_macvlan.h"
@@ -122,6 +124,36 @@ static char *removed_container_data(const struct service *svc, struct arena *a) 
     return NULL;
 }
 
+/* The named volume that DEF of revision P mounts at TARGET, for replica SLOT; or NULL. */
+static const char *volume_at(const struct spec *p, const Orlop__Service *def, const char *target,
+                             uint32_t slot, char buf[static TEMPLATE_VOLUME_MAX]) {
+    for (size_t i = 0; i < def->n_mounts; i++) {
+        const Orlop__Volume *v = volname_mounted(p, def->mounts[i]);
+        if (v && str_eq(def->mounts[i]->target, target)) return volname_of(v, def, slot, buf);
+    }
+    return NULL;
+}
+
+/* Renaming a volume in the Compose file does not rename its data. */
+static char *switched_volume(const struct service *svc, struct arena *a) {
+    char old_name[TEMPLATE_VOLUME_MAX], new_name[TEMPLATE_VOLUME_MAX], text[ERR_TEXT_MAX + 200];
+    const struct spec *p = svc->app->spec,
+                      *previous = svc->app->n_history ? svc->app->history[0] : NULL;
+    const struct spec_service *now = spec_find(p, svc->name),
+                              *was = previous ? spec_find(previous, svc->name) : NULL;
+    for (size_t i = 0; now && was && i < now->def->n_mounts; i++) {
+        const char *target = now->def->mounts[i]->target;
+        const char *from = volume_at(previous, was->def, target, 1, old_name);
+        const char *to = volume_at(p, now->def, target, 1, new_name);
+        if (!from || !to || str_eq(from, to) || !locality_node(svc->app->state, from)) continue;
+        snprintf(text, sizeof text,
+                 "%.64s now mounts volume %.100s at %.100s; its data stays in volume %.100s",
+                 svc->name, tenant_bare(to), target, tenant_bare(from));
+        return arena_strdup(a, text);
+    }
+    return NULL;
+}
+
 static char *network_downtime(const struct app *app, struct arena *a) {
     struct err warning = {0};
     const char *key = NULL;
@@ -147,7 +179,7 @@ static bool answer_with_warnings(const struct state *s, const char *app, const s
     Orlop__AppApplyAnswer *m =
         arena_unpack(&a, &orlop__app_apply_answer__descriptor, c->answer, c->answer_len);
     char **warnings =
-        m && of ? arena_alloc(&a, (4 * map_len(&of->services) + 1) * sizeof *warnings) : NULL;
+        m && of ? arena_alloc(&a, (5 * map_len(&of->services) + 1) * sizeof *warnings) : NULL;
     size_t n = 0, steps = 0;
     for (size_t i = 0; warnings && m->changed && map_next(&of->services, &i, NULL, &value);) {
         warnings[n] = gap_of(s, value, &steps, &a);
@@ -155,6 +187,8 @@ static bool answer_with_warnings(const struct state *s, const char *app, const s
         warnings[n] = replaced_vm_disk(value, &a);
         if (warnings[n]) n++;
         warnings[n] = removed_container_data(value, &a);
+        if (warnings[n]) n++;
+        warnings[n] = switched_volume(value, &a);
         if (warnings[n]) n++;
         warnings[n] = skipped_canary(value, &a);
         if (warnings[n]) n++;

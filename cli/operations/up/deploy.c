@@ -120,6 +120,16 @@ static bool is_awaited(const Orlop__ServiceStatus *s) {
     return s->awaited && s->running && !s->settled && !s->outdated;
 }
 
+/* A migration that fails when a rollback repeats it counts as ended. */
+static bool has_ignored_failure(const Orlop__ServiceStatus *s) {
+    for (size_t i = 0; s->awaited && i < s->n_tasks; i++) {
+        const Orlop__TaskStatus *st = s->tasks[i]->status;
+        if (s->tasks[i]->current && st && (st->state == ORLOP__TASK_STATE__FAILED || st->failures))
+            return true;
+    }
+    return false;
+}
+
 static const char *word_of(const Orlop__ServiceStatus *s) {
     if (s->failed) return s->blocked ? "blocked" : "failed";
     if (s->update == ORLOP__UPDATE_PHASE__UPDATE_PAUSED) return "update failed";
@@ -127,7 +137,8 @@ static const char *word_of(const Orlop__ServiceStatus *s) {
     if (s->update == ORLOP__UPDATE_PHASE__UPDATE_ROLLED_BACK) return "rolled back";
     if (is_awaited(s)) return "running";
     if (is_stopped(s)) return "stopped";
-    if (s->settled && s->ended) return "exited with code 0";
+    if (s->settled && s->ended)
+        return has_ignored_failure(s) ? "failed, which is ignored" : "exited with code 0";
     if (s->settled && s->silent) return "running, nothing listens on its port yet";
     if (s->settled) return s->oneshot_done ? "completed" : "ready";
     if (!str_empty(s->blocker)) return "blocked";

@@ -86,11 +86,14 @@ bool update_can_overlap(const struct task *old, struct err *why) {
         err_say(why, -EBUSY, "the new container reuses the anonymous volumes of the old one");
         return false;
     }
-    const char *both = wanted ? keeps_to_itself(old->def, moves, newer) : NULL;
-    if (both) both = keeps_to_itself(wanted, moves, newer);
-    if (!both) return true;
-    err_say(why, -EBUSY, "the old and new containers both need %s%s",
-            spec_volume(old->spec, both) ? "volume " : "", both);
+    const char *before = wanted ? keeps_to_itself(old->def, moves, newer) : NULL;
+    const char *after = before ? keeps_to_itself(wanted, moves, newer) : NULL;
+    if (!after) return true;
+    if (str_eq(before, after))
+        err_say(why, -EBUSY, "the old and new containers both need %s%s",
+                spec_volume(old->spec, after) ? "volume " : "", after);
+    else
+        err_say(why, -EBUSY, "the service has data, devices or addresses of its own");
     return false;
 }
 

@@ -201,7 +201,7 @@ case_restore_of_the_cluster_state() {
 }
 
 case_parallel_creations_fill_the_disk_quota() {
-    local pids=() pid
+    local pids=()
     small() { orlop --tenant small "$@"; }
     expect_code 0 orlop tenant create small --cpus 3 --memory 2g --disk 320m
     expect_code 0 small sandbox template create base --image base --memory 192m --disk 100m --start true --ready true
@@ -210,7 +210,8 @@ case_parallel_creations_fill_the_disk_quota() {
         small sandbox create >>small.ids &
         pids+=($!)
     done
-    for pid in "${pids[@]}"; do wait "$pid" || fail "a creation within the quota has failed"; done
+    wait "${pids[@]}"
+    expect "sandboxes within the quota" 3 "$(wc -l <small.ids)"
     # shellcheck disable=SC2046 # several IDs
     expect_code 0 small sandbox rm $(<small.ids)
     expect_code 0 small sandbox template rm base

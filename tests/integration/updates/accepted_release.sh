@@ -106,6 +106,7 @@ case_rollback_past_migration() {
     expect_match "the dry run's warning" "earlier value of secret release" "$out"
     web_has four
     expect_output 0 "migrate: it failed when repeated" orlop app rollback
+    expect_match "the progress" "migrate: failed, which is ignored" "$out"
     web_has one
     job_has one
     expect_output 0 "rollback: " orlop app history
