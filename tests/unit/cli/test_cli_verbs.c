@@ -119,9 +119,9 @@ static void test_refusals_have_their_code(void **state) {
 static void test_help_shows_pages_and_verbs(void **state) {
     struct rig *r = *state;
     assert_int_equal(verb(r, "help"), EXIT_OK);
-    assert_non_null(strstr(r->out, "\n  cluster      Cluster: "));
+    assert_non_null(strstr(r->out, "\n  cluster             Cluster: "));
     assert_int_equal(verb(r, "help backup"), EXIT_OK); /* a page, and a verb */
-    assert_true(str_starts(r->out, "Backup and recovery: "));
+    assert_true(str_starts(r->out, "Backup: "));
     assert_non_null(strstr(r->out, "\n'orlop backup --help' "));
     assert_int_equal(verb(r, "help up"), EXIT_OK);
     assert_non_null(strstr(r->out, "\nexamples:\n  orlop up "));
