@@ -56,15 +56,16 @@ static int sweep_store(struct trees_sweep *j, const char *tenant) {
     const struct snapstore_sweep what = {roots, of->n_trees, j->since_unix_ms};
     struct snapstore_swept swept = {0};
     struct err err = {0};
-    int r = memory_cache_sweep(&store, roots, of->n_trees);
-    if (r < 0) return err_set(&j->err, r, "cannot remove cached memory from %s", path);
-    r = snapstore_sweep(&store, &what, &swept, &err);
+    const int cached = memory_cache_sweep(&store, roots, of->n_trees);
+    int r = snapstore_sweep(&store, &what, &swept, &err);
     if (r == -ENOSPC) {
         reserve_release_space_if_full(RESERVE_FOR_REMOVAL);
         r = snapstore_sweep(&store, &what, &swept, &err);
     }
     if (r < 0) j->err = err;
     j->freed_bytes += swept.freed_bytes;
+    if (r == 0 && cached < 0)
+        return err_set(&j->err, cached, "cannot remove cached memory from %s", path);
     return r == 0 && swept.spared
                ? err_say(&j->err, -EBUSY, "some snapshot data is too recent to remove")
                : r;

@@ -21,7 +21,6 @@
 #include "scheduler/state/credentials.h"
 #include "scheduler/state/data/data_inventory.h"
 #include "scheduler/state/data/data_unsaved.h"
-#include "scheduler/state/data/locality.h"
 #include "scheduler/state/data/volname.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/names.h"
@@ -145,7 +144,7 @@ static char *switched_volume(const struct service *svc, struct arena *a) {
         const char *target = now->def->mounts[i]->target;
         const char *from = volume_at(previous, was->def, target, 1, old_name);
         const char *to = volume_at(p, now->def, target, 1, new_name);
-        if (!from || !to || str_eq(from, to) || !locality_node(svc->app->state, from)) continue;
+        if (!from || !to || str_eq(from, to)) continue;
         snprintf(text, sizeof text,
                  "%.64s now mounts volume %.100s at %.100s; its data stays in volume %.100s",
                  svc->name, tenant_bare(to), target, tenant_bare(from));

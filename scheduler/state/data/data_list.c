@@ -130,6 +130,14 @@ static void set_service_from_mounts(Orlop__DataEntry *e, const struct spec *p,
     }
 }
 
+/* No service mounts E any more, but P, a revision that the app may return to, says whether backups exclude it. */
+static void inherit_exclusion(Orlop__DataEntry *e, const struct spec *p) {
+    Orlop__DataEntry former = *e;
+    for (size_t i = 0; i < p->app->n_services; i++)
+        set_service_from_mounts(&former, p, p->app->services[i]->name);
+    e->excluded = former.excluded;
+}
+
 /* After a failed update, the running definition can mount a volume that the newest one lacks. */
 static void set_volume_user(Orlop__DataEntry *e, const struct app *a) {
     e->app = a->name;
@@ -140,6 +148,11 @@ static void set_volume_user(Orlop__DataEntry *e, const struct app *a) {
         set_service_from_mounts(e, a->spec, name);
         if (svc && svc->update.good && a->state->rules >= RULES_ACCEPTED)
             set_service_from_mounts(e, svc->update.good, name);
+    }
+    if (*e->service || a->state->rules < RULES_ACCEPTED) return;
+    for (size_t i = 0; !*e->excluded && i < a->spec->app->n_services; i++) {
+        const struct service *svc = map_get(&a->services, a->spec->app->services[i]->name);
+        if (svc && svc->update.good) inherit_exclusion(e, svc->update.good);
     }
 }
 

@@ -25,7 +25,9 @@ int net_ipv6_check_new(const struct state *s, const char *tenant, const Orlop__N
                        struct err *why) {
     struct ipv6_network wanted;
     if (!def->ipv6) return 0;
-    if (gated_check_schedulers(GATED_IPV6, s->rules, why) < 0) return -ENOTSUP;
+    if (s->rules < RULES_IPV6)
+        return err_say(why, -ENOTSUP,
+                       "not every scheduler supports IPv6 yet: upgrade them all first");
     if (*tenant) return check_tenant(s, tenant, def, why);
     if (!ipv6_network_parse(def->ipv6, &wanted)) return 0;
     list_each (it, &s->networks_changed) {

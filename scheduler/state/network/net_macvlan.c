@@ -18,12 +18,14 @@ int macvlan_admit_network(const struct state *s, const char *tenant, const Orlop
         return err_say(
             why, -EINVAL,
             "tenant %s must not have a macvlan network: it gives access to the node's LAN", tenant);
-    if (gated_check_schedulers(GATED_MACVLAN, s->rules, why) < 0) return -ENOTSUP;
+    if (s->rules < RULES_MACVLAN)
+        return err_say(why, -ENOTSUP,
+                       "not every scheduler supports macvlan yet: upgrade them all first");
     for (size_t i = 0; map_next(&s->nodes, &i, NULL, &value);) {
         const struct node *node = value;
-        if (node->up &&
-            gated_check_node(GATED_MACVLAN, node->name, node->inventory->rules, why) < 0)
-            return -ENOTSUP;
+        if (node->up && !gated_node_supports(GATED_MACVLAN, node->inventory->rules))
+            return err_say(why, -ENOTSUP, "node %s does not support macvlan: upgrade it first",
+                           node->name);
     }
     return 0;
 }

@@ -9,10 +9,10 @@ import busybox
 backup_local "$test_dir/repository"
 expect_code 0 orlop backup setup "${repository[@]}" --schedule "$never"
 
-# up VOLUME COMMAND-OF-WEB
+# up VOLUME COMMAND-OF-WEB [KEYS-OF-DB]
 up() {
     orlop -p shop -f - up <<<"{volumes: {$1: {}}, services: {
-        db: {image: busybox, command: [sleep, 1d], stop_signal: SIGKILL, volumes: ['$1:/data']},
+        db: {image: busybox, command: [sleep, 1d], stop_signal: SIGKILL, volumes: ['$1:/data'], ${3-}},
         web: {image: busybox, command: $2, stop_signal: SIGKILL, deploy: {update_config: {failure_action: pause}}}}}"
 }
 expect_code 0 up old "sleep 1d"
@@ -23,3 +23,8 @@ expect_match "the warning" "db now mounts volume shop_new at /data; its data sta
 expect_code 0 orlop backup run
 [[ $out != *"not saved"* ]] || fail "$out"
 expect_output 0 '^kept$' plain_restic dump --tag app=shop latest /shop/volume-shop_old/data/word
+
+expect_code 0 orlop -p shop down -v
+expect_code 0 up private "sleep 1d" 'x-orlop: {backup: false}'
+out=$(up new 'sh -c false' 2>&1) && fail "the update of web has succeeded"
+expect_output 0 "not saved: volume shop_private.*backup: false" orlop backup run

@@ -435,6 +435,16 @@ static void warn_if_unplaceable(struct restore_plan *p, const struct app *a,
              def->def->name, home ? home->name : "every node");
 }
 
+/* A restore keeps a running sandbox that is in the backup, with its disk (persist/restore_running.h). */
+static bool is_kept_sandbox(const struct restore_plan *p, const struct state *restored,
+                            const Orlop__DataEntry *e) {
+    const struct app *a = data_deployed_app(restored, e->app);
+    const struct task *t = *e->task ? state_task(p->present, e->task) : NULL;
+    return a && sandbox_is_app(a->spec->app) && t && t->want == ORLOP__WANT__WANT_RUN && !t->lost &&
+           !t->forget && t->status.state == ORLOP__TASK_STATE__RUNNING && t->node &&
+           state_node(restored, t->node->name);
+}
+
 /* The restored state has no snapshots that could keep this data, so the user must see what --force gives up. */
 static int warn_of_discarded_data(struct restore_plan *p, const struct state *restored) {
     char what[DATA_TEXT_MAX];
@@ -443,8 +453,7 @@ static int warn_of_discarded_data(struct restore_plan *p, const struct state *re
     int r = data_list(p->present, (struct data_filter){.unsaved = true}, &data);
     for (size_t i = 0; !r && i < data.n; i++) {
         const Orlop__DataEntry *e = data.v[i];
-        const struct app *kept = state_app(restored, e->app);
-        if (kept && sandbox_is_app(kept->spec->app)) continue; /* it keeps running with its disk */
+        if (is_kept_sandbox(p, restored, e)) continue;
         if (!e->lost && (*e->task || restore_plan_overwrites(p, e->node, e->name)))
             ADD_LINE(p, warnings, "current data will be lost: %s on node %s",
                      data_describe(e, what), e->node);
