@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* The first byte chooses one of the small parsers; the rest is its text, up to a NUL:
  * interpolation, env files, durations, sizes, ports, volumes, commands, paths; schedules and time zones. */
+#include <errno.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
