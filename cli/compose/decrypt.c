@@ -85,7 +85,10 @@ bool cf_dotenv_load_encrypted(struct compose_project *c, uint32_t file, struct c
         if (str_starts(name, "export ")) name += strlen("export ");
         if (strpbrk(name, " \t"))
             cf_issue(c, &at, "encrypted", "the name '%.100s' has a space; write NAME=value", name);
-        cf_put(c, vars, name, cf_new_str(c, value, &at));
+        else if (!*name || strpbrk(name, "=\r\n"))
+            cf_issue(c, &at, "encrypted", "a variable's name is empty, or has '=' or a line break");
+        else
+            cf_put(c, vars, name, cf_new_str(c, value, &at));
     }
     return n == 0;
 }
