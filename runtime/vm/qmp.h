@@ -10,7 +10,7 @@
 int qmp_receive(struct vmm_monitor *m, struct err *err);
 int qmp_wait_for_greeting(struct vmm_monitor *m, struct err *err);
 int qmp_save(struct vmm_monitor *m, const struct vmm_save *how, struct err *err);
-int qmp_load(struct vmm_monitor *m, int in, struct err *err);
+int qmp_load(struct vmm_monitor *m, int in, struct err *err); /* SIGPIPE must be blocked */
 int qmp_resume(struct vmm_monitor *m, struct err *err);
 
 /* One line, without its end. 0; -EPROTO. */

@@ -3,11 +3,12 @@
  * leaves about 256 KiB of state. The state goes through a socket, because QEMU 11 no longer
  * migrates to a descriptor of a regular file. */
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/sendfile.h>
 #include <sys/socket.h>
-
 #include <unistd.h>
 
 #include "proto/base/clock.h"
@@ -16,7 +17,8 @@
 #include "proto/platform/fd_pass.h"
 #include "qmp.h"
 
-enum { RESPONSE_TIMEOUT_MS = 20000, SLICE_MS = 1000, POLL_INTERVAL_MS = 2, PIECES_AT_ONCE = 64 };
+enum { RESPONSE_TIMEOUT_MS = 20000, SLICE_MS = 1000, POLL_INTERVAL_MS = 2 };
+enum { CHUNK_BYTES = 64 << 10, CHUNKS_AT_ONCE = 64 };
 
 static const char capabilities[] =
     "{\"execute\":\"migrate-set-capabilities\",\"arguments\":{\"capabilities\":"
@@ -56,22 +58,34 @@ static int state_transfer_open(struct flow *f, int file, bool out, int *ret_othe
         return err_set(err, -errno, "cannot create a socket for the VM state");
     *f = (struct flow){.socket = pair[0], .file = file, .out = out};
     *ret_other = pair[1];
-    return 0;
+    return fcntl(f->socket, F_SETFL, O_NONBLOCK) < 0
+               ? err_set(err, -errno, "cannot configure the socket for the VM state")
+               : 0;
+}
+
+/* Like send_chunk(), returns the number of bytes, 0 at the end, or a negative errno. */
+static ssize_t receive_chunk(const struct flow *f) {
+    static char bytes[CHUNK_BYTES];
+    ssize_t n = recv(f->socket, bytes, sizeof bytes, 0);
+    if (n > 0 && (uint64_t) (f->at + n) > f->max_bytes) return -EMSGSIZE;
+    if (n > 0) n = pwrite(f->file, bytes, (size_t) n, f->at);
+    return n < 0 ? -errno : n;
+}
+
+/* The state can include the guest's whole memory, and sendfile avoids copying that twice. */
+static ssize_t send_chunk(const struct flow *f) {
+    off_t at = f->at;
+    const ssize_t n = sendfile(f->socket, f->file, &at, CHUNK_BYTES);
+    return n < 0 ? -errno : n;
 }
 
 /* Transfers a bounded amount of data without blocking. */
 static int state_transfer_pump(struct flow *f, struct err *err) {
-    static char bytes[64 << 10];
-    for (int i = 0; f->socket >= 0 && i < PIECES_AT_ONCE; i++) {
-        ssize_t n = f->out ? recv(f->socket, bytes, sizeof bytes, MSG_DONTWAIT)
-                           : pread(f->file, bytes, sizeof bytes, f->at);
-        if (n > 0 && f->out && (uint64_t) (f->at + n) > f->max_bytes)
-            return err_say(err, -EFBIG, "the VM state exceeds its size limit");
-        if (n > 0)
-            n = f->out ? pwrite(f->file, bytes, (size_t) n, f->at)
-                       : send(f->socket, bytes, (size_t) n, MSG_DONTWAIT | MSG_NOSIGNAL);
-        if (n < 0 && (errno == EAGAIN || errno == EINTR)) return 0;
-        if (n < 0) return err_set(err, -errno, "cannot transfer the VM state");
+    for (int i = 0; f->socket >= 0 && i < CHUNKS_AT_ONCE; i++) {
+        const ssize_t n = f->out ? receive_chunk(f) : send_chunk(f);
+        if (n == -EAGAIN || n == -EINTR) return 0;
+        if (n == -EMSGSIZE) return err_say(err, -EFBIG, "the VM state exceeds its size limit");
+        if (n < 0) return err_set(err, (int) n, "cannot transfer the VM state");
         if (n == 0) fd_close(&f->socket);
         f->at += n;
     }
