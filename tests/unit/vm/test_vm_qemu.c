@@ -64,6 +64,13 @@ static void test_kvm_guest_has_an_rtc_and_no_nested_virtualization(void **state)
     assert_non_null(strstr(text, " -cpu host,vmx=off,svm=off,pmu=off "));
 }
 
+static void test_guest_memory_is_not_offered_to_ksm(void **state) {
+    (void) state;
+    auto_free char *emulated = words(true), *kvm = words(false);
+    assert_non_null(strstr(emulated, ",mem-merge=off"));
+    assert_non_null(strstr(kvm, ",mem-merge=off"));
+}
+
 static int event(struct vmm_monitor *m, const char *name, struct err *err) {
     auto_free char *line = mem_printf("{\"event\": \"%s\", \"data\": {\"nospace\": true}}", name);
     return qmp_handle_line(m, line, strlen(line), err);
@@ -97,6 +104,7 @@ int main(void) {
         cmocka_unit_test(test_an_emulated_machine_has_a_timer_to_measure_by),
         cmocka_unit_test(test_with_kvm_a_machine_has_next_to_nothing),
         cmocka_unit_test(test_kvm_guest_has_an_rtc_and_no_nested_virtualization),
+        cmocka_unit_test(test_guest_memory_is_not_offered_to_ksm),
         cmocka_unit_test(test_an_unrequested_stop_is_a_failure),
         cmocka_unit_test(test_disks_share_one_rate_limit),
     };
