@@ -68,14 +68,35 @@ static void assign_slots(struct multicast_member *v, size_t n,
     }
 }
 
+/* Merges the N sorted members of ADDED into W, which has room for them. */
+static void merge_members(struct multicast_members *w, const struct multicast_member *added,
+                          size_t n) {
+    size_t end = w->n;
+    w->n += n;
+    for (; n > 0; n--) {
+        size_t first = end;
+        while (first > 0 && compare_members(&w->v[first - 1], &added[n - 1]) > 0) first--;
+        memmove(w->v + first + n, w->v + first, (end - first) * sizeof *w->v);
+        w->v[first + n - 1] = added[n - 1];
+        end = first;
+    }
+}
+
 static int add_members(struct multicast *m, const struct net_local *local, size_t n_local) {
     struct multicast_members *w = &m->wanted;
+    auto_free struct multicast_member *added = mem_array(n_local + 1, sizeof *added);
+    size_t n_added = 0;
     /* Reserve memory now, so that multicast_write_pending() cannot fail. */
-    if (vec_reserve(w, n_local) < 0 || vec_reserve(&m->loaded, w->n + n_local) < 0) return -ENOMEM;
+    if (!added || vec_reserve(w, n_local) < 0 || vec_reserve(&m->loaded, w->n + n_local) < 0)
+        return -ENOMEM;
     for (size_t i = 0; i < n_local; i++)
         if (sorted_array_contains(m->networks, m->n_networks, local[i].network))
-            w->v[w->n++] = (struct multicast_member){local[i].network, local[i].address, NO_SLOT};
-    if (w->n) qsort(w->v, w->n, sizeof *w->v, compare_members);
+            added[n_added++] =
+                (struct multicast_member){local[i].network, local[i].address, NO_SLOT};
+    m->pending |= n_added > 0;
+    if (!m->pending) return 0;
+    qsort(added, n_added, sizeof *added, compare_members);
+    merge_members(w, added, n_added);
     size_t unique = 0; /* a task and its replacement can have the same static address */
     for (size_t i = 0; i < w->n; i++)
         if (!unique || compare_members(&w->v[unique - 1], &w->v[i]) != 0) w->v[unique++] = w->v[i];
@@ -92,6 +113,7 @@ int multicast_apply(struct multicast *m, const struct net_view *view) {
     if (!ids) return -ENOMEM;
     m->networks = ids;
     m->n_networks = m->wanted.n = 0;
+    m->pending = true;
     for (size_t i = 0; i < view->n_networks; i++)
         if (!view->networks[i]->of_tenant && !*view->networks[i]->tenant &&
             !view->networks[i]->isolated)
@@ -109,6 +131,7 @@ int multicast_change(struct multicast *m, const struct net_change *change) {
     for (size_t i = 0; i < m->wanted.n; i++)
         if (!sorted_array_contains(changed, change->n_addresses, m->wanted.v[i].address))
             m->wanted.v[kept++] = m->wanted.v[i];
+    m->pending |= kept < m->wanted.n;
     m->wanted.n = kept;
     return add_members(m, change->local, change->n_local);
 }
@@ -138,6 +161,8 @@ static void write_member_difference(struct buf *out, enum set set, bool add,
 
 void multicast_write_pending(struct multicast *m, struct buf *out) {
     uint32_t needed = RULES_MIN;
+    if (!m->pending) return;
+    m->pending = false;
     for (size_t i = 0; i < m->wanted.n; i++)
         while (needed <= m->wanted.v[i].slot && needed < NO_SLOT) needed *= 2;
     for (; m->n_rules < needed; m->n_rules++)
@@ -157,6 +182,7 @@ void multicast_write_all(struct multicast *m, struct buf *out) {
     buf_puts(out, chains);
     m->loaded.n = 0;
     m->n_rules = 0;
+    m->pending = true;
     multicast_write_pending(m, out);
 }
 

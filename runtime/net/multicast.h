@@ -23,6 +23,7 @@ struct multicast {
     uint32_t *networks; /* the IDs of those that are no tenant's, sorted */
     size_t n_networks;
     uint32_t n_rules; /* slots that have a rule */
+    bool pending;     /* `wanted` may differ from `loaded` */
 };
 
 void multicast_clear(struct multicast *m);
