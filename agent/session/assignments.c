@@ -3,12 +3,14 @@
  * assignment is atomic. Stale or foreign ones are dropped, and a gap in the deltas triggers a full resync. */
 #include <errno.h>
 #include <inttypes.h>
+#include <malloc.h>
 
 #include "agent/network/view.h"
 #include "agent/session/internal.h"
 #include "proto/base/log.h"
 
 enum { TOGETHER_BYTES = 1 << 20 }; /* larger assignments are stored one by one */
+enum { TRIM_DELAY_MS = 10000 };
 
 static void store_next_assignment(struct asession *s);
 
@@ -46,6 +48,12 @@ static void drop_first_assignment(struct asession *s) {
     }
 }
 
+/* A deployment leaves free blocks in the middle of the heap, which glibc would keep. */
+static void trim_heap(void *ctx) {
+    (void) ctx;
+    (void) malloc_trim(0);
+}
+
 static void on_stored(void *ctx) {
     struct asession *s = ctx;
     struct core *core = s->core;
@@ -59,6 +67,7 @@ static void on_stored(void *ctx) {
     core_event(core, &(struct rec_event){.kind = REC_EV_SET});
     /* Renew now: the lease may be close to expiry after a leader change. */
     if (synced) session_send_heartbeat(s);
+    timer_start(&s->sets.trim, s->core->loop, TRIM_DELAY_MS, trim_heap, NULL);
     store_next_assignment(s);
 }
 

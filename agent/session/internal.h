@@ -37,6 +37,7 @@ struct assignments {
     struct list waiting; /* struct down */
     size_t bytes;
     bool storing, storing_full;
+    struct timer trim; /* restarted by each assignment */
 };
 
 struct survey {

@@ -261,5 +261,6 @@ void asession_close(struct asession *s) {
     timer_stop(&s->heartbeat);
     timer_stop(&s->status);
     timer_stop(&s->reopen);
+    timer_stop(&s->sets.trim);
     session__unref(s);
 }
