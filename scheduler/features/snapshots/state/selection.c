@@ -459,31 +459,53 @@ int selection_make_data_only(struct choice *c, const struct state *s, const char
     return check_app_is_down(s, app, why);
 }
 
-/* A container that C does not freeze, such as a one-off of another app, could write during the capture. */
-static bool is_mounted_by_unfrozen_task(const struct choice *c, const struct node *n,
-                                        const char *volume) {
+static bool is_unfrozen_user(const struct choice *c, const struct task *t, const char *volume) {
+    return t->node->up && t->holds && !map_get(&c->tasks, t->id) &&
+           volname_is_mounted_by_task(t, volume);
+}
+
+/* No saved replica mounts the volume NAME, but another container may, such as a one-off. A capture can freeze only
+ * the containers of its own app. */
+static int add_unselected_volume(struct choice *c, const struct node *n, const char *name,
+                                 struct err *why) {
+    char user[STATE_NAME_MAX];
+    struct err cause = {0};
     list_each (it, &n->tasks) {
         const struct task *t = list_entry(it, struct task, node_link);
-        if (n->up && t->holds && !map_get(&c->tasks, t->id) &&
-            volname_is_mounted_by_task(t, volume))
-            return true;
+        if (is_unfrozen_user(c, t, name) &&
+            (c->snap.data_only || !str_eq(t->service->app->name, c->snap.app))) {
+            err_say(&cause, -EBUSY, "volume %s is in use by %s, which belongs to another app",
+                    tenant_bare(name), state_task_name(t, user));
+            return fail_or_skip_unavailable(c, &cause, why);
+        }
     }
-    return false;
+    list_each (it, &n->tasks) {
+        const struct task *t = list_entry(it, struct task, node_link);
+        if (is_unfrozen_user(c, t, name) && add_frozen_task(c, t) < 0) return -ENOMEM;
+    }
+    return add_volume_target(c, n, name, why);
+}
+
+static int skip_beyond_part_limit(struct choice *c, struct err *why) {
+    struct err cause = {0};
+    err_say(&cause, -E2BIG, "a backup saves at most %d volumes and host paths of one app",
+            SNAPS_PARTS_MAX);
+    return fail_or_skip_unavailable(c, &cause, why);
 }
 
 int selection_add_entry(struct choice *c, const struct state *s, const Orlop__DataEntry *e,
                         struct err *why) {
     char key[DATA_KEY_MAX];
     const struct node *n = state_node(s, e->node);
+    const bool visited = map_get(&c->visited, visit_key(e->name, e->node, key)) != NULL;
     int r = 0;
-    if (!n || c->n_places >= SNAPS_PARTS_MAX) return 0;
-    if (e->kind == DATA_KIND(VOLUME)) {
-        if (!e->lost && !map_get(&c->visited, visit_key(e->name, e->node, key)) &&
-            !is_mounted_by_unfrozen_task(c, n, e->name))
-            r = add_volume_target(c, n, e->name, why);
-    } else if (e->kind == DATA_KIND(BIND) || binds_can_restore_missing(n)) {
+    if (!n || (e->kind == DATA_KIND(VOLUME) && (e->lost || visited))) return 0;
+    if (c->n_places >= SNAPS_PARTS_MAX)
+        return visited || e->kind == DATA_KIND(PROJECT_FILE) ? 0 : skip_beyond_part_limit(c, why);
+    if (e->kind == DATA_KIND(VOLUME))
+        r = add_unselected_volume(c, n, e->name, why);
+    else if (e->kind == DATA_KIND(BIND) || binds_can_restore_missing(n))
         r = add_bind_target(c, n, e->name, e->kind == DATA_KIND(BIND), why);
-    }
     return r == -ENOMEM || c->arena.exhausted ? err_set(why, -ENOMEM, "backup") : r;
 }
 

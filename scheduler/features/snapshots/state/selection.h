@@ -26,19 +26,18 @@ enum {
 
 struct choice {
     struct arena arena;
-    struct spec *spec;   /* pinned */
-    Orlop__Snap snap;    /* without its name and its parts */
-    struct map services; /* those of `snap` */
-    struct map nodes;    /* name -> Orlop__CaptureRequest */
-    size_t n_places;     /* volumes, root file systems and memory images to capture */
-    struct map volumes;  /* full names */
-    struct map visited;  /* the volumes and host paths that are selected, or named in a note */
-    struct map tasks;    /* IDs of the tasks to freeze */
-    bool unfrozen;       /* capture without freezing */
-    struct strv binds;   /* host paths */
-    unsigned flags;      /* SELECT_* */
-    struct err
-        unavailable; /* SELECT_BACKUP: the first data that was skipped because it is lost or its node is down */
+    struct spec *spec;      /* pinned */
+    Orlop__Snap snap;       /* without its name and its parts */
+    struct map services;    /* those of `snap` */
+    struct map nodes;       /* name -> Orlop__CaptureRequest */
+    size_t n_places;        /* volumes, root file systems and memory images to capture */
+    struct map volumes;     /* full names */
+    struct map visited;     /* the volumes and host paths that are selected, or named in a note */
+    struct map tasks;       /* IDs of the tasks to freeze */
+    bool unfrozen;          /* capture without freezing */
+    struct strv binds;      /* host paths */
+    unsigned flags;         /* SELECT_* */
+    struct err unavailable; /* SELECT_BACKUP: why the first data that cannot be saved was skipped */
 };
 
 /* Selects N SERVICES of A (0: all), or one service's replica SLOT. Call selection_fini even after a failure. */
