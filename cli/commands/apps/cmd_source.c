@@ -76,6 +76,7 @@ static int report_sync(Orlop__SourceInfo *m) {
     if (!rejected) fputs(last->log, stderr);
     if (!rejected && !m->attempted) {
         printf("%s: no new commit; %.7s was revision %" PRIu64 "\n", app, id, last->revision);
+        if (*m->detail) render_message("Note: %s.", render_printable(m->detail));
         if (m->app_revision != last->revision)
             render_message("The app is at revision %" PRIu64
                            " now; --redeploy deploys the commit again.",

@@ -12,6 +12,7 @@
 #include "proto/platform/os.h"
 #include "proto/validate/source_settings.h"
 #include "scheduler/features/descriptors.h"
+#include "scheduler/state/release/app_history.h"
 #include "scheduler/state/rows.h"
 #include "state/sources.h"
 
@@ -73,8 +74,16 @@ static void schedule_due_jobs(struct sched *s, int64_t delay_ms) {
 
 /* --- status ---------------------------------------------------------------------------------- */
 
-static const char *state_of(const struct watch *w, const Orlop__StoredSource *m,
-                            const char **ret_detail) {
+static bool last_rollout_has_failed(const struct state *s, const Orlop__StoredSource *m) {
+    const struct app *a = state_app(s, m->settings->app);
+    const struct spec *p;
+    for (size_t i = 0; a && m->n_runs && (p = app_history_at(a, i)); i++)
+        if (p->revision == m->runs[0]->revision) return app_history_has_failed(a, p);
+    return false;
+}
+
+static const char *state_of(const struct state *s, const struct watch *w,
+                            const Orlop__StoredSource *m, const char **ret_detail) {
     const int64_t stale_ms = 3 * interval_ms(m) > STALE_MIN_MS ? 3 * interval_ms(m) : STALE_MIN_MS;
     const bool rejected = m->n_runs && source_run_is_rejected(m->runs[0]) &&
                           str_eq(m->runs[0]->commit->id, m->handled);
@@ -89,6 +98,10 @@ static const char *state_of(const struct watch *w, const Orlop__StoredSource *m,
     if (w && (w->phase == QUEUED || (w->phase == LOGGING && !str_eq(w->head, m->handled))))
         return "deploying";
     if (rejected) return "rejected";
+    if (last_rollout_has_failed(s, m)) {
+        *ret_detail = "the commit's update has failed; see `orlop app history`";
+        return "rollout-failed";
+    }
     return w && w->checked_ms ? "current" : "checking";
 }
 
@@ -107,7 +120,7 @@ void poller_describe(struct sched *s, const Orlop__StoredSource *m, Orlop__Sourc
     orlop__source_info__init(out);
     out->app = m->settings->app;
     out->settings = m->settings;
-    out->state = (char *) (uintptr_t) state_of(w, m, &detail);
+    out->state = (char *) (uintptr_t) state_of(&s->state, w, m, &detail);
     out->detail = (char *) (uintptr_t) detail;
     out->checked_unix_ms = w ? w->checked_ms : 0;
     if (w) out->head = w->head;

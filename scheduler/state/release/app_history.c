@@ -61,6 +61,14 @@ char **app_history_list_failed_services(const struct app *a, const struct spec *
     return names;
 }
 
+bool app_history_has_failed(const struct app *a, const struct spec *p) {
+    for (size_t i = 0; i < p->app->n_services; i++) {
+        const struct spec_service *def = &p->services[i];
+        if (p == a->spec ? is_failing(a, def) : def->failed && !def->superseded) return true;
+    }
+    return false;
+}
+
 bool app_history_is_rejected(const struct app *a) {
     for (size_t i = 0; i < a->spec->app->n_services; i++) {
         const struct spec_service *def = &a->spec->services[i];

@@ -26,6 +26,8 @@ bool app_history_has_logs_on(const struct app *a, const struct node *n);
  * newest revision defines differently, so that a rollback to P would fail again. NULL: out of memory. */
 char **app_history_list_failed_services(const struct app *a, const struct spec *p, bool changed,
                                         struct arena *arena, size_t *ret_n);
+/* Whether that list has a service for P that was not merely superseded. */
+bool app_history_has_failed(const struct app *a, const struct spec *p);
 /* Whether an update or a migration of A's newest revision has failed. */
 bool app_history_is_rejected(const struct app *a);
 

@@ -89,6 +89,20 @@ case_broken_commit_and_force_push() {
     finish broken
 }
 
+case_failed_rollout_is_not_current() {
+    start crashes
+    compose 2 'entrypoint: ["false"]' && push "web exits at once"
+    sed -i 's/monitor: 1ms/monitor: 1h/' compose.yaml && push "so that the update sees the exit"
+    expect_code 0 orlop source sync crashes
+    eventually '^rollout-failed$' field crashes .state
+    expect_output 0 "update has failed" orlop source ls
+    compose 3 && push repaired
+    expect_code 0 orlop source sync crashes
+    serves crashes 3
+    eventually '^current$' field crashes .state
+    finish crashes
+}
+
 case_polls_do_not_undo_the_operator() {
     start hands
     compose 2 && push second && expect_code 0 orlop source sync hands && serves hands 2

@@ -22,6 +22,7 @@ const TONES: Record<string, Status["tone"]> = {
   deploying: "busy",
   rejected: "bad",
   failed: "bad",
+  "rollout-failed": "bad",
   stale: "warn",
 };
 const statusOf = (word: string): Status => ({ tone: TONES[word] ?? "idle", word });
@@ -45,7 +46,7 @@ const change = (app: string, verb: "Pause" | "Resume"): Action => ({
 
 const COLUMNS: Column<SourceInfo>[] = [
   { name: "App", text: (s) => s.app, cell: (s) => <a href={href(["sources", s.app])}>{s.app}</a> },
-  { name: "Status", width: 8, text: (s) => s.state, cell: (s) => <State of={statusOf(s.state)} /> },
+  { name: "Status", width: 10, text: (s) => s.state, cell: (s) => <State of={statusOf(s.state)} /> },
   { name: "Repository", look: "mono wider", text: (s) => s.settings?.url ?? "" },
   { name: "Deployed commit", look: "wide", text: (s) => commitText(s.deployed) },
   {
