@@ -24,6 +24,11 @@ static void set_running_info(struct arena *a, const struct state *s, const Orlop
     const struct task *t = sandbox_task(s, m);
     struct err why = {0};
     info->app = m->app;
+    if (m->pause_failed_unix_ms && *m->error) {
+        (void) err_say(&why, -EIO, "the last pause has failed: %.200s", m->error);
+        info->reason = arena_strdup(a, why.text);
+        why = (struct err){0};
+    }
     if (t && t->node) info->node = t->node->name;
     if (t && m->phase == SANDBOX_STARTING) info->reason = t->status.reason;
     if (t && *t->more->not_resumed) info->memory_lost = t->more->not_resumed;

@@ -114,6 +114,20 @@ case_a_pause_frees_quota() {
     expect_code 0 orlop tenant update acme --cpus 3
 }
 
+case_a_failed_pause_loses_nothing() {
+    local store=$ORLOP_STATE_DIR/snapshots
+    mount --bind -o ro "$store" "$store" || fail "cannot make the store read-only"
+    trap 'umount -l "$store"' EXIT
+    expect_output 1 'cannot pause the sandbox' acme sandbox pause "$first"
+    trap - EXIT
+    expect_code 0 umount -l "$store"
+    expect_output 0 "$first .*running .*the last pause has failed" acme sandbox ls
+    expect_memory_kept
+    expect_code 0 acme sandbox pause "$first"
+    expect_memory_kept
+    expect_absent "an old error" failed acme sandbox ls
+}
+
 # Its image needs a registry, so the program runs on the host.
 case_example_app() {
     local example=$test_root/deploy/examples/code-runner server
