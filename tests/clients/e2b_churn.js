@@ -1,6 +1,7 @@
 // e2b_churn.js COUNT SEED: runs COUNT sandboxes, ten at a time, for tests/full/sandbox_churn.sh. Some clients are separate
 // processes, which are killed at random and leave their sandbox to expire.
-// Prints the sum of the sandboxes' lifetimes in ms, as a poll of the list has seen them, and a summary.
+// Prints "kill" whenever a daemon should be killed: after a share of the completed sandboxes, so that a slow machine gets no more kills.
+// The last line has the sum of the sandboxes' lifetimes in ms, as a poll of the list has seen them, and a summary.
 const assert = require("node:assert/strict");
 const { fork } = require("node:child_process");
 const { once } = require("node:events");
@@ -59,6 +60,7 @@ async function main(count, seed) {
         try {
           await runSandbox(number, 20_000);
           tally.completed++;
+          if (random() < 0.045) console.log("kill");
         } catch (error) {
           if (error instanceof assert.AssertionError) throw error;
           tally.interrupted++;

@@ -30,10 +30,10 @@ before=$(total)
 files_before=$(find "$ORLOP_STATE_DIR" -size +4M | wc -l)
 
 as_tenant acme
-node "$test_root/tests/clients/e2b_churn.js" "${ORLOP_SANDBOXES:-1000}" "$seed" >measured &
+exec {reports}< <(node "$test_root/tests/clients/e2b_churn.js" "${ORLOP_SANDBOXES:-1000}" "$seed")
 churn=$!
 kills=0
-while nap $((15 + RANDOM % 20)) && kill -0 $churn 2>/dev/null; do
+while read -r -u "$reports" measured summary && [ "$measured" = kill ]; do
     roles=(gateway agent scheduler)
     role=${roles[RANDOM % 3]}
     pid=$([ "$role" = gateway ] && gateway_pid || holder "$role")
@@ -42,7 +42,6 @@ done
 wait $churn || fail "the clients"
 
 wait_until 60 is_settled || fail "something is still billed"
-read -r measured summary <measured
 billed=$(($(total) - before))
 echo "$summary; $kills kills of daemons; reserved CPU time: $billed ms billed, $measured ms measured"
 
