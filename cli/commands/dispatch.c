@@ -64,7 +64,7 @@ static int flush_stdout_and_check_errors(int r) {
 }
 
 int cli_dispatch(int argc, char **argv, const struct simulator *simulator) {
-    struct cli cli = {.argv = argv, .simulator = simulator};
+    struct cli cli = {.argv = argv, .simulator = simulator, .held = need(compose_frozen_new())};
     auto_args struct args args = {0};
     (void) signal(SIGPIPE, SIG_IGN); /* writes fail with EPIPE instead */
     /* An inherited SIG_IGN would discard the exit statuses of children. */

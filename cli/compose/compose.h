@@ -45,11 +45,10 @@ struct compose_options {
     /* Used instead of local files, unless NULL. Must outlive the project. */
     const struct compose_upload *sent;
     size_t n_sent;
-    struct compose_frozen
-        *held;        /* from compose_freeze_writable_files(), or NULL; must outlive the project */
-    unsigned time_ms; /* CPU time limit for loading and conversion; 0: none */
-    sops_decrypt_fn *decrypt; /* NULL: sops_decrypt */
-    bool stay_in_directory;   /* look for the Compose file only in the working directory */
+    struct compose_frozen *held; /* may be NULL; must outlive the project */
+    unsigned time_ms;            /* CPU time limit for loading and conversion; 0: none */
+    sops_decrypt_fn *decrypt;    /* NULL: sops_decrypt */
+    bool stay_in_directory;      /* look for the Compose file only in the working directory */
     bool no_interpolate, no_path_resolution, no_env_resolution, no_consistency;
     bool permissive; /* list refused keys as warnings and go on */
     bool variables;  /* only collect the referenced variables */
@@ -79,10 +78,12 @@ struct compose_project;
 must_use int compose_load(const struct compose_options *o, struct compose_project **ret);
 void compose_project_free(struct compose_project *p);
 
-/* Freezes the files that the app's containers can write through a mount. Unattended reloads with options.held use
- * their current contents, and reject new files there. Returns NULL if out of memory. */
-struct compose_frozen *compose_freeze_writable_files(const struct compose_options *o);
+/* Loads that share one as options.held can all read the same pipe. NULL: out of memory. */
+struct compose_frozen *compose_frozen_new(void);
 void compose_frozen_free(struct compose_frozen *h); /* NULL allowed */
+/* Freezes in o->held the files that the app's containers can write through a mount. Later loads use their current
+ * contents, and reject new files there. Only the first call has an effect. */
+void compose_freeze_writable_files(const struct compose_options *o);
 size_t compose_issues(const struct compose_project *p, const struct compose_issue **ret);
 /* "file:line:col: path: text", then the source line and a caret, like a compiler: each issue that
  * has not been printed before. */

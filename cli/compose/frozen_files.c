@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Freezes project files that containers can write, so that unattended reloads ignore their changes. */
+/* Keeps project files between the loads of one command: pipes, which can be read only once, and on request the files that
+ * containers can write, so that unattended reloads ignore their changes. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -20,6 +21,7 @@ struct held_file {
 struct compose_frozen {
     struct map files;          /* path -> struct held_file, as it was read last */
     struct strv writable_dirs; /* writable by containers, both as written and resolved */
+    bool freezes;              /* otherwise it keeps only pipes */
     bool begun;                /* the first load is over */
 };
 
@@ -57,6 +59,7 @@ static void add_writable_dir(struct compose_project *c, const char *written) {
 
 void cf_frozen_add_writable_mounts(struct compose_project *c, const struct cf_node *model) {
     const struct cf_node *services = cf_get(model, "services"), *all = cf_get(model, "volumes");
+    if (!c->held->freezes) return;
     for (uint32_t i = 0; i < services->n; i++) {
         const struct cf_node *mounts = cf_get(services->entries[i].value, "volumes");
         for (uint32_t k = 0; mounts && k < mounts->n; k++) {
@@ -82,14 +85,18 @@ static void free_held_file(struct held_file *f) {
     mem_free(f);
 }
 
+static bool is_pipe(const char *path) {
+    struct stat st;
+    return stat(path, &st) == 0 && !S_ISREG(st.st_mode);
+}
+
 static int read_and_cache(struct compose_project *c, const char *path, size_t max,
                           struct held_file **ret) {
     struct held_file *before = map_get(&c->held->files, path);
     auto_free struct held_file *f = mem_zalloc(sizeof *f);
     int r = f ? fd_read_file(AT_FDCWD, path, max, &f->text, &f->len) : -ENOMEM;
     if (r < 0) return r;
-    struct stat st;
-    f->piped = stat(path, &st) == 0 && !S_ISREG(st.st_mode);
+    f->piped = is_pipe(path);
     f->exposed = is_writable_by_container(c->held, path);
     r = map_set(&c->held->files, path, f);
     if (r < 0) {
@@ -121,6 +128,8 @@ int cf_frozen_read_file(struct compose_project *c, const char *path, size_t max,
                         size_t *ret_len) {
     struct held_file *f = map_get(&c->held->files, path);
     bool held = cf_is_frozen(c, path);
+    if (!held && !c->held->freezes && !is_pipe(path))
+        return fd_read_file(AT_FDCWD, path, max, ret, ret_len);
     if (held ? has_changed(path, f) : c->held->begun && is_writable_by_container(c->held, path)) {
         cf_warn(c, NULL, "held",
                 "%.300s %s, and is ignored because a container can write it: review it, then "
@@ -139,16 +148,19 @@ int cf_frozen_read_file(struct compose_project *c, const char *path, size_t max,
 
 /* --- interface -------------------------------------------------------------------------------- */
 
+struct compose_frozen *compose_frozen_new(void) {
+    return mem_zalloc(sizeof(struct compose_frozen));
+}
+
 /* Errors are ignored, because the next load reports them. Building the manifest also reads the
  * secret files. */
-struct compose_frozen *compose_freeze_writable_files(const struct compose_options *o) {
-    struct compose_options first = *o;
+void compose_freeze_writable_files(const struct compose_options *o) {
     struct compose_project *p = NULL;
-    if (!(first.held = mem_zalloc(sizeof *first.held))) return NULL;
-    if (compose_load(&first, &p) == 0) (void) compose_check_manifest(p);
+    if (o->held->freezes) return;
+    o->held->freezes = true;
+    if (compose_load(o, &p) == 0) (void) compose_check_manifest(p);
     compose_project_free(p);
-    first.held->begun = true;
-    return first.held;
+    o->held->begun = true;
 }
 
 void compose_frozen_free(struct compose_frozen *h) {

@@ -21,7 +21,7 @@ static struct compose_options options_of(struct cli *cli, const struct compose_o
 
 void project_freeze(struct cli *cli, const struct strv *services) {
     struct compose_options o = options_of(cli, &(struct compose_options){.services = *services});
-    if (!cli->held) cli->held = need(compose_freeze_writable_files(&o));
+    compose_freeze_writable_files(&o);
 }
 
 /* The one finding is that there is no file at all. */

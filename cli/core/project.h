@@ -18,7 +18,7 @@ must_use int project_load_quietly(struct cli *cli, const struct compose_options 
                                   struct compose_project **ret);
 
 /* Freezes the files that containers can write (compose_freeze_writable_files). A command that redeploys automatically calls this
- * before its first load. The command's caller frees cli->held. */
+ * before its first load. */
 void project_freeze(struct cli *cli, const struct strv *services);
 
 /* Lists the active services, or ALL. False if no file can be read. */

@@ -29,6 +29,10 @@ wait_until 30 has_no_task || fail "run --rm leaves a task"
 expect_match "an image that prune keeps" " yes " "$(orlop image ls)"
 expect_match "what prune would free" "--all: 0 B" "$(orlop system df)"
 
+# `run` loads the project twice, but a pipe can be read only once.
+expect "a Compose file on standard input" file "$(orlop -f - run --quiet --rm -T --no-deps web <<<"$(<compose.yaml)")"
+expect "a Compose file from a command" file "$(orlop -f <(cat compose.yaml) run --quiet --rm -T --no-deps web </dev/null)"
+
 # When its output is closed, a container is stopped and removed with --rm, and otherwise keeps running.
 orlop run --rm -T db sh -c 'trap exit TERM; while sleep 0.05; do echo y; done' 2>"$test_dir/err" </dev/null | head -1 >/dev/null
 wait_until 30 has_no_task || fail "run --rm | head leaves a task: $(cat "$test_dir/err")"

@@ -305,7 +305,8 @@ static void test_files_that_containers_can_write_are_held(void **state) {
         put(".env", "V=1\n");
         put("sub/s", "ours");
         put("other", "other");
-        o.held = compose_freeze_writable_files(&o);
+        o.held = compose_frozen_new();
+        compose_freeze_writable_files(&o);
         assert_deployed(&o, "first 1 ours");
         put_project("second", mounts[i].mount);
         assert_int_equal(unlink(".env") | unlink("sub/s"), 0);
