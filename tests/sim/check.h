@@ -86,7 +86,9 @@ extern struct check_world {
 struct check_service {                      /* what ever was, as long as the service has this id */
     bool started, healthy, completed, idle; /* idle: no replica was wanted of it */
     uint64_t went_back;                     /* the generation whose update was rolled back */
-    unsigned accepted; /* the last release that it had without an unfinished or failed update */
+    unsigned accepted;   /* the last release that it had without an unfinished or failed update */
+    bool worker_updates; /* while it has `accepted`, a worker's update is unfinished */
+    unsigned skipped_by_jobs; /* an accepted release that was replaced in that state */
     /* Of a job. */
     int64_t ran_for_s, last_s;
     uint64_t runs, told; /* of a run: its containers; runs and skipped moments up to last_s */

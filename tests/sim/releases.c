@@ -31,10 +31,10 @@ static bool adds_capacity(const struct task *t) {
 
 /* A job waits for every update of its release, so it can lag behind the API. A worker that is being removed is no
  * part of the release. */
-static bool waits_for_worker(const struct service *api, unsigned release) {
+static bool job_waits_for_worker(const struct service *api) {
     const struct spec *requested = api->app->spec->requested;
     void *value;
-    if (api->update.phase || !was_accepted(release)) return false;
+    if (api->update.phase) return false;
     for (size_t i = 0; map_next(&api->app->services, &i, NULL, &value);) {
         const struct service *svc = value;
         if (svc->update.phase && (!requested || spec_find(requested, svc->name))) return true;
@@ -71,13 +71,18 @@ void check_release(const struct change *c) {
     if (newest < check.last_release && !was_accepted(newest))
         sim_violated("I38", "a restore or a revert deploys release %u, which was never accepted",
                      newest);
+    if (newest > check.last_release && known->worker_updates)
+        known->skipped_by_jobs = known->accepted;
     if (newest > check.last_release) check.last_release = newest;
+    known->worker_updates = job_waits_for_worker(api);
     if (!api->update.phase && (!known->accepted || was_accepted(newest) || is_migrated(c->app)))
         known->accepted = newest;
     check.accepted_releases |= UINT64_C(1) << known->accepted % 64;
     unsigned release = known->accepted;
     if (c->kind == CHANGE_JOB_RUN) release = release_of(c->service->oneoff, c->service);
-    if (c->kind == CHANGE_JOB_RUN && release < newest && waits_for_worker(api, release)) return;
+    if (c->kind == CHANGE_JOB_RUN && release < newest && was_accepted(release) &&
+        (known->worker_updates || (known->accepted && known->skipped_by_jobs == known->accepted)))
+        return;
     if (c->kind == CHANGE_TASK_CREATED && c->service == api &&
         (update_has_failed(api) || (canary_is_active(api) && adds_capacity(c->task))))
         release = release_of(c->task->spec, api);
