@@ -24,6 +24,13 @@ case_code_and_output() {
     expect_output 1 "expected exit code 3, got 0" expect_output 3 a echo a
     expect_output 1 "something like 'b'" expect_output 0 b echo a
 }
+case_own_exit_trap_keeps_variables() {
+    # shellcheck disable=SC2016 # for the script
+    expect_output 0 "^sees 1$" script 'case_variables+=(kept)
+        case_z() { trap true EXIT; kept=1; }
+        case_a() { echo "sees ${kept-}"; }
+        run_cases'
+}
 case_failure_does_not_hide_later_cases() {
     local cases='case_variables+=(kept)
         case_z() { kept=1 lost=2; fail broken; }

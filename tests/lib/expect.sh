@@ -92,6 +92,7 @@ run_cases() {
         if (
             trap save_case_variables EXIT
             "case_$case_name"
+            save_case_variables # the case may have replaced the trap
             exit 0
         ); then
             echo "ok: $case_name ($((SECONDS - case_start)) s)"
