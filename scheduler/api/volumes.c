@@ -125,14 +125,36 @@ static void filter_and_redact_volumes(const ProtobufCMessage *req, ProtobufCMess
     m->n_volumes = n;
 }
 
+/* Nodes ignore the tombstone of a volume that was created by hand, which has no app. */
+static int mark_removed_volumes(const struct sched *s, const ProtobufCMessage *req,
+                                ProtobufCMessage *sum) {
+    const char *tenant = ((const Orlop__VolumeListRequest *) (const void *) req)->tenant;
+    Orlop__VolumeListAnswer *m = (void *) sum;
+    struct map removed = {0};
+    int r = 0;
+    list_each (it, &s->state.volumes_gone) {
+        struct tomb *t = list_entry(it, struct tomb, link);
+        if (!r) r = map_set(&removed, t->name, t);
+    }
+    for (size_t i = 0; i < m->n_volumes; i++) {
+        Orlop__VolumeInfo *v = m->volumes[i];
+        char full[TENANT_FULL_MAX];
+        v->removing = *v->app && map_get(&removed, tenant_full(tenant, v->name, full));
+    }
+    map_fini(&removed);
+    return r;
+}
+
 void api__volume_list(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     static const struct fanout_ops all = {.answer = &orlop__volume_list_answer__descriptor,
                                           .merge = merge_volumes,
-                                          .sift = drop_invalid_volumes},
+                                          .sift = drop_invalid_volumes,
+                                          .mark = mark_removed_volumes},
                                    some = {.answer = &orlop__volume_list_answer__descriptor,
                                            .merge = merge_volumes,
                                            .sift = drop_invalid_volumes,
-                                           .narrow = filter_and_redact_volumes};
+                                           .narrow = filter_and_redact_volumes,
+                                           .mark = mark_removed_volumes};
     const Orlop__VolumeListRequest *r = (const void *) req;
     bool narrow = *r->tenant || r->without_values || *r->of_app;
     fanout_all(s, stream, ORLOP__METHOD__VOLUME_LIST, req, narrow ? &some : &all);

@@ -349,7 +349,7 @@ static void respond_with_merged_result(struct round *r, struct bus_stream *clien
     if (fail_if_node_missing(r)) failed = true;
     if (absent && r->kind->nobody && r->kind->nobody(r->sched, client, r->req, &r->err)) return;
     int e = !failed && r->kind->finish ? r->kind->finish(r->sched, &r->arena, r->sum) : 0;
-    if (!failed && e >= 0 && r->kind->mark) e = r->kind->mark(r->sched, r->sum);
+    if (!failed && e >= 0 && r->kind->mark) e = r->kind->mark(r->sched, r->req, r->sum);
     if (failed)
         bus_fail(client, r->err.code, "%s", r->err.text);
     else if (e < 0)

@@ -60,7 +60,7 @@ struct fanout_ops {
     /* Post-processes the merged response. -ENOMEM. */
     int (*finish)(const struct sched *s, struct arena *a, ProtobufCMessage *sum);
     /* Then adds data that only the scheduler has, also on a single node. -ENOMEM. */
-    int (*mark)(const struct sched *s, ProtobufCMessage *sum);
+    int (*mark)(const struct sched *s, const ProtobufCMessage *req, ProtobufCMessage *sum);
     /* No node has the object. True: the callback responds on STREAM instead of the error WHY. */
     bool (*nobody)(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req,
                    const struct err *why);

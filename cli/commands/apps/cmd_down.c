@@ -12,9 +12,11 @@
 #include "cli/operations/up/deploy.h"
 #include "cli/operations/up/lifecycle.h"
 #include "cli/operations/up/orphans.h"
+#include "cli/operations/up/removed_volumes.h"
 #include "cli/operations/up/up.h"
 #include "cli/output/render.h"
 #include "data.pb-c.h"
+#include "proto/base/clock.h"
 #include "proto/base/mem.h"
 
 static const struct usage usage = {
@@ -191,7 +193,9 @@ static int remove_all(struct cli *cli, struct client *c, const struct down *d, c
         if (!r && !left && !images.n)
             fprintf(stderr, "orlop: no such app %s: nothing to remove\n", app);
     } else if (r == 0 && !d->detach) {
+        const struct wait w = wait_start(d->wait_s, clock_mono_ms());
         r = deploy_follow_removal(c, app, d->wait_s);
+        if (r == EXIT_OK && d->volumes) r = removed_volumes_wait(c, app, w);
         if (r == EXIT_OK) fprintf(stderr, "%s: removed\n", app);
         if (r == EXIT_OK) say_kept(c, app, a);
         if (r == EXIT_OK) remove_images(c, &images);

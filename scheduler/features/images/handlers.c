@@ -110,7 +110,9 @@ static int add_rollback_image_digests(struct map *keep, const struct state *stat
 
 /* Nodes only know which images their containers use. Images that are protected from pruning count
  * as in use too. */
-static int mark_protected_images_in_use(const struct sched *s, ProtobufCMessage *sum) {
+static int mark_protected_images_in_use(const struct sched *s, const ProtobufCMessage *req,
+                                        ProtobufCMessage *sum) {
+    (void) req;
     const Orlop__ImageListAnswer *m = (const void *) sum;
     struct map keep = {0};
     int r = add_rollback_image_digests(&keep, &s->state);
@@ -335,7 +337,9 @@ static int merge_usage(struct arena *a, struct map *seen, ProtobufCMessage *into
 }
 
 /* Images that are protected from pruning count as in use, as in the image list. */
-static int mark_protected_usage_in_use(const struct sched *s, ProtobufCMessage *sum) {
+static int mark_protected_usage_in_use(const struct sched *s, const ProtobufCMessage *req,
+                                       ProtobufCMessage *sum) {
+    (void) req;
     const Orlop__ImageUsageAnswer *m = (const void *) sum;
     struct map keep = {0};
     int r = add_rollback_image_digests(&keep, &s->state);

@@ -99,7 +99,7 @@ case_down_removes_volumes_that_a_copy_created() {
     expect_code 0 orlop create
     expect_code 0 orlop cp note app:/data
     expect_code 0 orlop down -v
-    wait_until 30 test ! -e "$test_dir/2/state/volumes/${PWD##*/}_data" || fail "the volume remains"
+    test ! -e "$test_dir/2/state/volumes/${PWD##*/}_data" || fail "the volume remains"
 }
 
 case_recreated_container_keeps_anonymous_volumes() {

@@ -125,7 +125,7 @@ expect_code 0 two up
 one exec a sh -c 'echo both >/d/f'
 expect_code 0 one down -v
 expect_match "the other's volume" "volume c1_data is kept: app c2 uses it" "$out"
-wait_until 20 volumes_are c1_data || fail "volumes: $(ls "$ORLOP_STATE_DIR/volumes")"
+volumes_are c1_data || fail "volumes: $(ls "$ORLOP_STATE_DIR/volumes")"
 expect_code 0 two restart b
 expect "kept for the other" both "$(two exec b cat /d/f)"
 
@@ -161,7 +161,7 @@ sed -i 's/external: true, name: hand}, there: .*/name: hand}, there: }/' c3/comp
 expect_code 0 orlop volume rm there
 expect_code 0 three up
 expect_code 0 three down -v
-wait_until 20 volumes_are "c1_data hand" || fail "volumes: $(ls "$ORLOP_STATE_DIR/volumes")"
+volumes_are "c1_data hand" || fail "volumes: $(ls "$ORLOP_STATE_DIR/volumes")"
 expect_match "prune: all" "^hand$" "$(orlop volume prune -a -f)"
 expect "elsewhere is not ours" y "$(cat hand/f)"
 
@@ -239,7 +239,7 @@ wait_until 20 again || fail "a replica that comes back has another volume"
 expect_code 1 orlop volume rm s_data-2
 orlop down -v >/dev/null 2>&1 || fail "down -v"
 none_left() { [ -z "$(orlop volume ls -q | grep -E '^(s_|own)')" ]; }
-wait_until 20 none_left || fail "down -v leaves $(orlop volume ls -q)"
+none_left || fail "down -v leaves $(orlop volume ls -q)"
 bad "volume names support only .*Task.Slot.* and .*Service.Name" "x-{{.Task.ID}}:/data"
 bad "/etc/passwd is a file in the container" vol:/etc/passwd
 bad "cannot mount on /proc/sys" vol:/proc/sys
