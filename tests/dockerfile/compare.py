@@ -20,6 +20,7 @@ import image
 HERE = Path(__file__).resolve().parent
 CONTEXT = Path("context")
 FAILS = ["fails"]
+SHORT_FORM_EVERY = 4  # all cases take up to twenty minutes beside other tests
 
 
 def read_sections(name):
@@ -137,7 +138,9 @@ def main(mode, client, pattern=""):
     cases = read_sections("cases.txt")
     if not any(re.search(pattern, name) for name in cases):
         return f"no case matches {pattern}"
-    selected = {name: case for name, case in cases.items() if name.startswith("parent") or re.search(pattern, name)}
+    every = 1 if pattern or mode == "record" or os.environ.get("ORLOP_FULL") else SHORT_FORM_EVERY
+    selected = {name: case for i, (name, case) in enumerate(cases.items())
+                if name.startswith("parent") or (re.search(pattern, name) and i % every == 0)}
     return {"record": record, "check": check}[mode](Builder(client), selected)
 
 
