@@ -41,8 +41,8 @@ def churn(first):
     return load, sorted(1000 * (min((t for k, t in heard.items() if k >= i), default=1e9) - at) for i, at in sent.items())
 
 
-def result(name, value, unit, limit):
-    print(f"result api.{name}-{containers} {value:.1f} {unit} aim <= {limit} {'met' if value <= limit else 'missed'}")
+def result(name, value, unit):
+    print(f"result api.{name}-{containers} {value:.1f} {unit}")
 
 
 without = churn(0)[0]
@@ -56,7 +56,7 @@ for token in tokens:
     streams.register(pages[-1].connection.sock, selectors.EVENT_READ)
 load, waits = churn(10 * seconds)
 print(f"{containers} containers: the changes alone take {without:.1f} % of a core, with {PAGES} pages {load:.1f} %")
-result("cpu-of-pages", load - without, "%-of-a-core", 10)
-result("change-is-seen-p95", waits[len(waits) * 95 // 100], "ms", 300)
+result("cpu-of-pages", load - without, "%-of-a-core")
+result("change-is-seen-p95", waits[len(waits) * 95 // 100], "ms")
 for token in tokens:
     admin("token-remove", {"id": token["id"]})

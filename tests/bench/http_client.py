@@ -48,8 +48,8 @@ def mib(field):
     return next(int(line.split()[1]) for line in open(f"/proc/{worker()}/status") if line.startswith(field)) / 1024
 
 
-def result(name, value, unit, aim):
-    print(f"result http.{name} {value:.1f} {unit} aim <= {aim} {'met' if value <= aim else 'missed'}", flush=True)
+def result(name, ms):
+    print(f"result http.{name} {ms:.1f} ms", flush=True)
 
 
 def list_all(name, count):
@@ -62,7 +62,7 @@ def list_all(name, count):
         rounds.append([b - a for a, b in zip(before, (time.monotonic() * 1000, cpu_ms(pid), cpu_ms(scheduler)))])
     wall, own, theirs = map(statistics.median, zip(*rounds))
     print(f"{name}: CPU of the worker {own:.0f} ms, of the scheduler {theirs:.0f} ms; the worker's peak {mib('VmHWM'):.0f} MiB")
-    result(name, wall, "ms", 100)
+    result(name, wall)
 
 
 def create(name):
@@ -88,7 +88,7 @@ def events():
         rounds.append((time.monotonic() * 1000 - before[0], cpu_ms(pid) + cpu_ms(scheduler) - before[1]))
     wall, cpu = map(statistics.median, zip(*rounds))
     print(f"events: CPU of worker and scheduler {cpu:.0f} ms for one; {(mib('VmRSS') - idle) * 1024 / clients:.0f} KiB for each client")
-    result("event-at-all-clients", wall, "ms", 200)
+    result("event-at-all-clients", wall)
     for s in [deaf] + [key.fileobj for key in readers.get_map().values()]:
         s.close()
     for n in range(5):

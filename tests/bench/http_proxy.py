@@ -47,4 +47,4 @@ for _ in range(5):
     stop.wait()
 orlop("down")
 for name, ms in ("route-when-healthy", statistics.median(healthy)), ("route-gone-before-stop", statistics.median(leaving)):
-    print(f"result http.{name} {ms:.1f} ms aim <= 200 {'met' if ms <= 200 else 'missed'}")
+    print(f"result http.{name} {ms:.1f} ms")

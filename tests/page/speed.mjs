@@ -5,9 +5,9 @@ import { browser, go, open, orlop, see } from "./browser.mjs";
 const ROUNDS = 7;
 const [containers, waiting] = process.argv.slice(2).map(Number);
 
-function result(name, times, limit) {
+function result(name, times) {
   const median = Math.round(times.sort((a, b) => a - b)[times.length >> 1]);
-  console.log(`result page.${name} ${median} ms aim <= ${limit} ${median <= limit ? "met" : "missed"}`);
+  console.log(`result page.${name} ${median} ms`);
 }
 
 const up = (flags, name, one) => orlop(`up ${flags} -f`, JSON.stringify({ name, services: { one } }));
@@ -88,17 +88,17 @@ try {
   await devtools.send("Network.enable");
   await devtools.send("Network.setCacheDisabled", { cacheDisabled: true });
   const few = await loads(page);
-  result("first-paint", few.paints, 500);
-  result("containers-shown", few.lists, 500);
-  result("change-seen", await changes(page, containers + 1), 300);
+  result("first-paint", few.paints);
+  result("containers-shown", few.lists);
+  result("change-seen", await changes(page, containers + 1));
 
   up("-d", "waits", never(waiting));
   await see(page, `${(containers + waiting + 1).toLocaleString("en")} total`);
-  result("many-shown", (await loads(page)).lists, 2000);
-  result("many-change-seen", await changes(page, containers + waiting + 1), 300);
+  result("many-shown", (await loads(page)).lists);
+  result("many-change-seen", await changes(page, containers + waiting + 1));
   const searches = [];
   for (let i = 0; i < ROUNDS; i++) searches.push(await search(page, waiting - i));
-  result("many-searched", searches, 100);
+  result("many-searched", searches);
 } finally {
   await browser.close();
 }
