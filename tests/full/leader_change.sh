@@ -22,7 +22,7 @@ home=$(orlop -p notes ps --format '{{.Node}}')
 other=m$((${home#m} % 3 + 1))
 
 # The callbacks for a step of the runner, a phase of a swap, and a node's progress in a capture. They cannot be inlined.
-callbacks=(run_next_step on_step_applied on_leg_response)
+callbacks=(run_next_step on_step_applied on_node_capture_response)
 endings=(kill detach)
 
 attach_at_step() { # MACHINE STEP
