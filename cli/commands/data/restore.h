@@ -44,5 +44,7 @@ int restore_cluster(struct cli *cli, const struct usage *u, char *url, struct re
 /* From a file of `orlop backup state`. */
 int restore_state(struct cli *cli, const char *file, const struct restore_cluster *how,
                   bool show_plan);
+/* A restore of the cluster pauses all Git sources. Prints how to resume each. */
+void restore_report_paused_sources(struct client *c);
 
 #endif

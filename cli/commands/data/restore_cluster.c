@@ -58,6 +58,18 @@ static int check_not_finished(struct client *c, Orlop__BackupRestoreRequest q, s
                     plan->backup);
 }
 
+/* A scheduler before 0.5.0 has no sources, and rejects the request. */
+void restore_report_paused_sources(struct client *c) {
+    Orlop__SourceListRequest q = ORLOP__SOURCE_LIST_REQUEST__INIT;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    const Orlop__SourceList *list;
+    if (client_try(c, ORLOP__SOURCE_METHOD__SOURCE_LIST, &q, &a, &list, NULL) < 0) return;
+    for (size_t i = 0; i < list->n_sources; i++)
+        if (str_eq(list->sources[i]->state, "paused"))
+            printf("Deployments from Git are paused; resume with 'orlop source resume %s'.\n",
+                   render_printable(list->sources[i]->app));
+}
+
 static int plan_and_restore(struct cli *cli, Orlop__BackupRestoreRequest *q,
                             const struct restore_cluster *how, struct arena *a) {
     auto_client struct client *c = NULL;
@@ -76,10 +88,11 @@ static int plan_and_restore(struct cli *cli, Orlop__BackupRestoreRequest *q,
     q->backup = plan->backup;
     q->resume = plan->resumes;
     r = backup_request(c, ORLOP__BACKUP_METHOD__BACKUP_RESTORE, &q->base, NULL);
-    if (!r)
-        puts("The data is restored; 'orlop app ls' shows the apps as they start.\n"
-             "Backups are paused. Once the old cluster is gone, resume with 'orlop backup setup'.");
-    return r;
+    if (r) return r;
+    puts("The data is restored; 'orlop app ls' shows the apps as they start.\n"
+         "Backups are paused. Once the old cluster is gone, resume with 'orlop backup setup'.");
+    restore_report_paused_sources(c);
+    return 0;
 }
 
 int restore_cluster(struct cli *cli, const struct usage *u, char *url,

@@ -83,6 +83,7 @@ static int upload(struct client *c, struct upload *u, bool force) {
     if (u->err.code) return cli_fail(cli_exit_of(u->err.code), "%s", u->err.text);
     wait_for_nodes(c);
     puts("restored: containers start as capacity allows; 'orlop ps' shows them");
+    restore_report_paused_sources(c);
     return EXIT_OK;
 }
 
