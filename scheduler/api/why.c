@@ -14,10 +14,10 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/tenant.h"
+#include "scheduler/core/command_hint.h"
 #include "scheduler/core/events.h"
 #include "scheduler/core/feature.h"
 #include "scheduler/core/task_report.h"
-#include "scheduler/core/tenant_hint.h"
 #include "scheduler/plan/autoscaler.h"
 #include "scheduler/plan/gate.h"
 #include "scheduler/problems/network_faults.h"
@@ -78,9 +78,8 @@ void why_restarts(struct why *w, const struct task *t, const char *name) {
 static void explain_next(struct why *w, const struct task *t, const char *name) {
     if (t->want != ORLOP__WANT__WANT_RUN || !rule_current(t)) return;
     int64_t left_ms = t->ended_ms + rule_backoff_ms(t) - w->d.now_ms;
-    why_printf(
-        w, "%s: that was attempt %u; retrying in %lld s, even if `orlop up` has stopped waiting",
-        name, t->tries + 1, (long long) (left_ms > 0 ? (left_ms + 999) / 1000 : 0));
+    why_printf(w, "%s: that was attempt %u; retrying in %lld s, even if no client is waiting", name,
+               t->tries + 1, (long long) (left_ms > 0 ? (left_ms + 999) / 1000 : 0));
 }
 
 /* A policy that says "again" is not why: its node saw at the start that it will not get better by
@@ -431,10 +430,10 @@ static void explain_node_problems(struct why *w, const struct app *a, const stru
     }
 }
 
-static void add_tenant_to_hints(struct why *w, const char *tenant) {
+static void adapt_hints(struct why *w, struct hint_target target) {
     char text[2048];
     for (size_t i = 0; i < w->n; i++) {
-        tenant_hint_insert_option(w->lines[i], tenant, text, sizeof text);
+        command_hint_adapt(w->lines[i], target, text, sizeof text);
         char *line = arena_strdup(&w->d.arena, text);
         if (line) w->lines[i] = line;
     }
@@ -466,7 +465,7 @@ static bool explain(struct why *w, const Orlop__WhyRequest *r) {
     }
     feature_each (f, why_app) f->why_app(w, a);
     explain_surroundings(w, a);
-    if (a->owner.set) add_tenant_to_hints(w, a->owner.name);
+    adapt_hints(w, command_hint_target(a));
     return true;
 }
 

@@ -7,7 +7,7 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "scheduler/core/tenant_hint.h"
+#include "scheduler/core/command_hint.h"
 
 enum { PROBLEM_TEXT_MAX = 640, PROBLEM_REMEDY_MAX = 400 };
 
@@ -46,10 +46,11 @@ void problem_report(const struct problem_sink *to, struct finding f, const char 
         m.app = (char *) (uintptr_t) tenant_bare(f.service->app->name);
         m.service = f.service->name;
     }
-    tenant_hint_insert_option(draft, m.tenant, text, sizeof text);
+    const struct hint_target target = command_hint_target(f.service ? f.service->app : NULL);
+    command_hint_adapt(draft, target, text, sizeof text);
     str_make_printable(text, ""); /* parts of it come from nodes and containers */
     expand_remedy(f.remedy ? f.remedy : def->remedy, &m, draft);
-    tenant_hint_insert_option(draft, m.tenant, remedy, sizeof remedy);
+    command_hint_adapt(draft, target, remedy, sizeof remedy);
     m.text = text;
     m.remedy = remedy;
     to->add(to->ctx, &m, f.delay_ms);

@@ -64,6 +64,8 @@ struct state_feature {
     int (*app_removing)(struct state *s, const char *app, bool volumes);
     /* The removal of A ends: appends to KEPT, which is empty, a sentence on what the feature has kept of it. */
     void (*describe_kept)(const struct state *s, const struct app *a, struct buf *kept);
+    /* Whether the feature deploys the revisions of A, rather than a user. */
+    bool (*deploys_app)(const struct app *a);
     /* A user has stopped or started SVC as a whole. */
     void (*service_stopped)(struct state *s, struct service *svc, bool stopped);
     /* Whether the one-off SVC must not start yet. WHY may be NULL. */

@@ -34,6 +34,7 @@ revision() { orlop app history "$1" --format json | jq '.[0].revision'; }
 serves() { eventually "^$2\$" variable "$1-web-1" VERSION && eventually "^$1 +running" orlop app ls; }
 container() { orlop inspect "$1" --format '{{.Id}}'; }
 problems() { orlop status --format json | jq -r --arg app "$1" '.problems[] | select(.app == $app) | .code + " " + .text'; }
+remedies() { orlop status --format json | jq -r --arg app "$1" '.problems[] | select(.app == $app) | .remedy'; }
 no_problems() { [ -z "$(problems "$1")" ]; }
 start() { repository "$1" && compose 1 && push first && expect_code 0 add "$@" && serves "$1" 1; }
 finish() { expect_code 0 orlop source rm "$1" && expect_code 0 orlop -p "$1" down -v; }
@@ -96,8 +97,13 @@ case_failed_rollout_is_not_current() {
     expect_code 0 orlop source sync crashes
     eventually '^rollout-failed$' field crashes .state
     expect_output 0 "update has failed" orlop source ls
+    eventually 'orlop source sync --redeploy crashes' remedies crashes
+    expect_output 0 'orlop source sync --redeploy crashes' orlop -p crashes why
+    expect_code 0 orlop source pause crashes
+    eventually 'orlop up' remedies crashes
+    expect_code 0 orlop source resume crashes
     compose 3 && push repaired
-    expect_code 0 orlop source sync crashes
+    expect_code 0 orlop source sync --redeploy crashes
     serves crashes 3
     eventually '^current$' field crashes .state
     finish crashes
@@ -316,8 +322,11 @@ case_backup_has_the_mounted_files() {
     expect_code 0 orlop dev --stop
     rm -rf "$ORLOP_STATE_DIR"
     node_start >/dev/null
-    expect_code 0 orlop restore --cluster --yes "${repository[@]}"
+    expect_output 0 "orlop source resume saved" orlop restore --cluster --yes "${repository[@]}"
     eventually '^one$' orlop exec saved-web-1 cat /conf/site
+    expect_code 0 orlop source resume saved
+    expect_code 0 orlop backup state "$test_dir/state.backup"
+    expect_output 0 "orlop source resume saved" orlop restore --cluster --force --yes --from "$test_dir/state.backup"
 }
 
 run_cases "$@"

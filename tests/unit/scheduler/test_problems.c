@@ -12,7 +12,7 @@
 #include "proto/model/state_version.h"
 #include "scenario_int.h"
 #include "scheduler/api/problem_list.h"
-#include "scheduler/core/tenant_hint.h"
+#include "scheduler/core/command_hint.h"
 #include "scheduler/features/audit/audit_target.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/tables.h"
@@ -194,12 +194,22 @@ static void test_tenant_hints(void **state) {
     static const char hint[] = "`orlop up`, `orlop node ls`, `orlop ps`";
     char text[100];
     (void) state;
-    tenant_hint_insert_option(hint, "", text, sizeof text);
+    command_hint_adapt(hint, (struct hint_target){"", ""}, text, sizeof text);
     assert_string_equal(text, hint);
-    tenant_hint_insert_option(hint, "t", text, sizeof text);
+    command_hint_adapt(hint, (struct hint_target){"t", ""}, text, sizeof text);
     assert_string_equal(text, "`orlop --tenant t up`, `orlop node ls`, `orlop --tenant t ps`");
-    tenant_hint_insert_option(hint, "t", text, 10);
+    command_hint_adapt(hint, (struct hint_target){"t", ""}, text, 10);
     assert_string_equal(text, "`orlop --");
+}
+
+static void test_hints_for_a_git_app(void **state) {
+    const struct hint_target shop = {"", "shop"};
+    char text[100];
+    (void) state;
+    command_hint_adapt("`orlop up`, not `orlop up --no-start`", shop, text, sizeof text);
+    assert_string_equal(text, "`orlop source sync --redeploy shop`, not `orlop up --no-start`");
+    command_hint_adapt("`orlop up`, `orlop up`", shop, text, 10);
+    assert_string_equal(text, "`orlop so");
 }
 
 static void test_availability(void **state) {
@@ -487,6 +497,7 @@ int main(void) {
         TEST(test_subnet_conflict),
         TEST(test_connection_limit),
         TEST(test_tenant_hints),
+        TEST(test_hints_for_a_git_app),
         TEST(test_late_snapshots_and_copies),
         TEST(test_no_capacity),
         TEST(test_route_without_proxy),

@@ -172,6 +172,11 @@ static int pause_source_of_removed_app(struct state *s, const char *app, bool vo
     return 0;
 }
 
+static bool has_active_source(const struct app *a) {
+    const Orlop__StoredSource *m = sources_find(a->state, a->name);
+    return m && !m->paused;
+}
+
 /* The restored cluster may be a copy beside the original, or have data that the newest commit would migrate again. */
 static int pause_all(struct state *s, struct replaced_state *old) {
     Orlop__StoredSource *m;
@@ -222,4 +227,5 @@ const struct state_feature sources_state = {
     .fini = fini,
     .backup_restored = pause_all,
     .app_removing = pause_source_of_removed_app,
+    .deploys_app = has_active_source,
 };

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "command_hint.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "scheduler/state/state_feature.h"
+
+/* Cluster-wide commands reject --tenant. */
+static bool command_needs_tenant_option(const char *command) {
+    static const char *const exempt[] = {"--tenant", "doctor",      "join",      "node ",
+                                         "recover",  "route retry", "route set", "status",
+                                         "system ",  "tenant "};
+    for (size_t i = 0; i < array_len(exempt); i++)
+        if (str_starts(command, exempt[i])) return false;
+    return !str_starts(command, "backup ") || str_starts(command, "backup verify");
+}
+
+struct hint_target command_hint_target(const struct app *a) {
+    if (!a) return (struct hint_target){"", ""};
+    const bool from_git = STATE_FEATURES_CALL(deploys_app, a);
+    return (struct hint_target){a->owner.set ? a->owner.name : "", from_git ? a->name : ""};
+}
+
+void command_hint_adapt(const char *text, struct hint_target target, char *to, size_t size) {
+    static const char program[] = "`orlop ";
+    size_t len = 0;
+    for (const char *at = text; len < size && (at = strstr(at, program));) {
+        at += strlen(program);
+        const int before = (int) (at - text);
+        if (*target.git_app && str_starts(at, "up`")) {
+            len += (size_t) snprintf(to + len, size - len, "%.*ssource sync --redeploy %s", before,
+                                     text, target.git_app);
+            text = at + strlen("up");
+        } else if (*target.tenant && command_needs_tenant_option(at)) {
+            len += (size_t) snprintf(to + len, size - len, "%.*s--tenant %s ", before, text,
+                                     target.tenant);
+            text = at;
+        }
+    }
+    if (len < size) snprintf(to + len, size - len, "%s", text);
+}
