@@ -643,7 +643,7 @@ static bool passes_task_rules(const struct fit *f, const struct place *p, uint32
     if (f->of_tenant && place__check_tenant_quota(p, f->nodes.rows[row].node, NULL) < 0)
         return false;
     if (f->reserves &&
-        loads_check_reservations(p->loads, f->nodes.rows[row].node, p->def, NULL) < 0)
+        loads_check_reservations(p->loads, f->nodes.rows[row].node, p->def, p->claimant, NULL) < 0)
         return false;
     if (!f->most && !f->has_ports && !f->joined) return true;
     const struct local l = replica_counts_on(f, row);

@@ -44,9 +44,12 @@ static int plan_reservation(struct loads *l, const struct node *n, const Orlop__
 }
 
 int loads_check_reservations(const struct loads *l, const struct node *n,
-                             const struct spec_service *def, struct err *why) {
+                             const struct spec_service *def, const struct task *claimant,
+                             struct err *why) {
     if (!devices_reserves(def->def)) return 0;
-    return devices_check_free(n, def->def, l ? index_get(&l->reservations, n->number) : NULL, why);
+    const struct planned_devices planned = {l ? index_get(&l->reservations, n->number) : NULL,
+                                            claimant};
+    return devices_check_free(n, def->def, &planned, why);
 }
 
 static int add_step(struct loads *l, const struct node *n, const struct service *svc,
@@ -55,8 +58,7 @@ static int add_step(struct loads *l, const struct node *n, const struct service 
     const struct service *other = l->n ? l->steps[l->n - 1].svc : svc;
     if (other != svc && index_set(&l->last, (uintptr_t) other, (void *) (uintptr_t) l->n) < 0)
         return -ENOMEM;
-    if (!of_claim && devices_reserves(def->def) && plan_reservation(l, n, def->def, by) < 0)
-        return -ENOMEM;
+    if (devices_reserves(def->def) && plan_reservation(l, n, def->def, by) < 0) return -ENOMEM;
     l->steps[l->n] =
         (struct load_step){n, svc, def, by, loads_last_step_of(l, svc) & INT32_MAX, of_claim};
     l->n++;

@@ -14,7 +14,7 @@ struct load_step {
     const struct spec_service *def;
     int32_t by;           /* 1: a task is added; -1: it leaves */
     uint32_t before : 31; /* 1 + the step of SVC before this one; 0: none */
-    bool of_claim : 1;    /* a claim holds no devices or generic resources */
+    bool of_claim : 1;    /* a claim is not part of the GPU load */
 };
 
 /* A zeroed struct is empty. */
@@ -54,9 +54,11 @@ uint32_t loads_last_step_of(const struct loads *l, const struct service *svc);
 struct quota_spec_bytes loads_spec_bytes(struct loads *l, const struct node *n, const struct app *a,
                                          const struct spec_service *def);
 
-/* Whether the generic_resources of DEF fit on N, with the steps. L may be NULL. -ENOSPC. */
+/* Whether the generic_resources of DEF fit on N, with the steps and the claims of all tasks except CLAIMANT. L and CLAIMANT
+ * may be NULL. -ENOSPC. */
 must_use int loads_check_reservations(const struct loads *l, const struct node *n,
-                                      const struct spec_service *def, struct err *why);
+                                      const struct spec_service *def, const struct task *claimant,
+                                      struct err *why);
 
 struct load load_of(const struct spec_service *def);
 struct load load_of_step(const struct load_step *s);

@@ -164,7 +164,7 @@ int place__check_tenant_quota(const struct place *p, const struct node *n, struc
 static int check_quota_devices_data_sharers(const struct place *p, const struct node *n,
                                             bool joined, struct err *why) {
     int r = place__check_tenant_quota(p, n, why);
-    if (!r) r = loads_check_reservations(p->loads, n, p->def, why);
+    if (!r) r = loads_check_reservations(p->loads, n, p->def, p->claimant, why);
     if (!r) r = locality_check_no_second_copy(p->s, p->spec, p->def, p->slot, n, why);
     return !r && joined ? check_namespace_sharers(p, n, why) : r;
 }

@@ -94,7 +94,7 @@ static enum barrier rejection_reason(const struct place *p, const struct node *n
     if (rule_check_node_constraints(n, p->svc, p->def, loads_planned_replicas(p->loads, n, p->svc),
                                     NULL) < 0)
         return TAKEN;
-    if (loads_check_reservations(p->loads, n, p->def, NULL) < 0) return RESERVED;
+    if (loads_check_reservations(p->loads, n, p->def, p->claimant, NULL) < 0) return RESERVED;
     if (gap->memory_bytes || gap->cpu_millis) return gap->memory_bytes ? MEMORY : CPU;
     return place__check_tenant_quota(p, n, NULL) < 0 ? TOLD : JOINED;
 }
