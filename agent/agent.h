@@ -51,6 +51,7 @@ struct agent {
     bool swept, sweeping;     /* the orphan cleanup is done, is running */
     struct map volumes_going; /* removals in progress, by name */
     struct map volumes_held;  /* blocked removals: name -> ID of a task that uses it */
+    struct timer volume_retry;
 };
 
 #endif

@@ -134,6 +134,7 @@ static void begin_end(struct process *p) {
     writer_close(a->core.writer);
     a->core.writer = NULL;
     core_close(&a->core);
+    timer_stop(&a->volume_retry);
     timer_stop(&p->check);
     uv_close((uv_handle_t *) &p->sigterm, NULL);
     uv_close((uv_handle_t *) &p->sigint, NULL);

@@ -267,6 +267,8 @@ void actions__delete(struct agent *a, struct task *t) {
 
 /* ---- volumes of removed apps ---- */
 
+enum { VOLUME_RETRY_MS = 5000 };
+
 struct volume_job {
     struct agent *agent;
     char *name;
@@ -308,6 +310,10 @@ static void volume_run(void *ctx) {
     j->status = volumes_is_made(dir, j->name) ? -ENOENT : volumes_remove(dir, j->name, &j->err);
 }
 
+static void retry_volume_removals(void *ctx) {
+    actions_remove_volumes(ctx);
+}
+
 static void volume_done(void *ctx) {
     struct volume_job *j = ctx;
     struct agent *a = j->agent;
@@ -316,6 +322,9 @@ static void volume_done(void *ctx) {
     bool done = j->status == 0 || j->status == -ENOENT;
     if (!done)
         log_warn("volume.remove", "volume=%s err=\"%s\" next=\"retry\"", j->name, j->err.text);
+    /* An idle node has no event that would cause the retry. */
+    if (!done && a->core.stop == CORE_RUNS)
+        timer_start(&a->volume_retry, a->core.loop, VOLUME_RETRY_MS, retry_volume_removals, a);
     if (j->status == 0) log_info("volume.removed", "volume=%s", j->name);
     if (done) {
         int r = astore_stage_volume_deleted(a->core.store, j->name, &err);

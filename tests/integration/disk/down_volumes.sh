@@ -24,11 +24,9 @@ case_waits_for_the_node() {
     orlop -p slow down -v >down.out 2>&1 &
     local waiting=$!
     eventually '"removing": true' orlop volume inspect slow_data
+    eventually 'ev=volume.remove volume=slow_data' cat "$test_dir/2/run/logs/agent.log"
     unblock slow_data
-    expect_code 0 orlop -p other up # the node retries at its next event
     wait $waiting || fail "down -v: $(cat down.out)"
-    expect "volumes" other_data "$(ls "$volumes")"
-    expect_code 0 orlop -p other down -v
     expect_empty "volumes" ls "$volumes"
 }
 
