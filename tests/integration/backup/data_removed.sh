@@ -95,6 +95,36 @@ case_scale_down_restores_only_that_replica() {
     restore_snapshot
     expect "the words" "first second" "$(get /data/word --index 1) $(get /data/word --index 2)"
 }
+case_service_becomes_a_job() {
+    app=nightly
+    up
+    put /data/word precious
+    up 'x-orlop: {schedule: "0 0 1 1 *"}'
+    await_snapshot
+    restore_snapshot
+    expect "the word" precious "$(get /data/word)"
+}
+case_scale_down_with_a_port_range() {
+    app=ranged
+    up 'scale: 2, ports: ["8100-8101:80"]'
+    put /data/word precious --index 2
+    up 'scale: 1, ports: ["8100-8101:80"]'
+    await_snapshot
+    restore_snapshot
+    expect "the word" precious "$(get /data/word --index 2)"
+}
+case_scale_down_of_a_sidecar() {
+    app=sidecar
+    pair() { up_with "web: {$service, scale: $1}, db: {$service, volumes: [/data], network_mode: 'service:web', scale: $1}"; }
+    pair 2
+    put /data/word precious --index 2
+    pair 1
+    await_snapshot
+    expect_output 1 "has 2 replicas while web has 1" o restore --from "$(snapshots)"
+    expect_code 0 o scale web=2
+    restore_snapshot
+    expect "the word" precious "$(get /data/word --index 2)"
+}
 case_old_snapshots_expire() {
     app=loop
     for round in 1 2 3 4 5 6; do

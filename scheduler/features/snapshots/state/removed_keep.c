@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "pb_list.h"
+#include "proto/validate/check.h"
 #include "scheduler/state/accepted.h"
 #include "scheduler/state/data/data_unsaved.h"
 #include "scheduler/state/release/update.h"
@@ -37,11 +38,41 @@ static bool revision_matches_task(const struct spec *p, const struct task *t) {
     return def && str_eq(def->hash, t->def->hash);
 }
 
+static Orlop__Service *find_service(const Orlop__App *manifest, const char *name) {
+    for (size_t i = 0; i < manifest->n_services; i++)
+        if (str_eq(manifest->services[i]->name, name)) return manifest->services[i];
+    return NULL;
+}
+
+/* A restore must start the replica that gets the data. Returns false, and changes nothing, if MANIFEST cannot have it. For
+ * example, the service has become a scheduled job, or shares the namespaces of one with fewer replicas. */
+static bool add_replica_to_manifest(Orlop__App *manifest, const struct task *t) {
+    Orlop__Service *def = find_service(manifest, t->service->name);
+    if (!def || spec_is_global(t->def)) return true;
+    const uint32_t replicas = def->replicas;
+    Orlop__Autoscale none = {.min = replicas}, *scale = def->autoscale ? def->autoscale : &none;
+    const Orlop__Autoscale before = *scale;
+    if (scale->min >= t->slot) return true;
+    scale->min = t->slot;
+    if (scale->max < t->slot) scale->max = t->slot;
+    if (def->replicas < t->slot) def->replicas = t->slot;
+    if (check_app_stored(manifest, NULL) == 0) return true;
+    def->replicas = replicas;
+    *scale = before;
+    return false;
+}
+
+static bool revision_can_restore_task(const struct spec *p, const struct task *t) {
+    SCOPED_ARENA(a, PB_LIST_BUDGET_BYTES);
+    Orlop__App *manifest = revision_matches_task(p, t) ? arena_copy(&a, &p->app->base) : NULL;
+    return manifest && add_replica_to_manifest(manifest, t);
+}
+
 /* Prefers the newest, which most likely also defines the other unsaved tasks. */
-static struct spec *find_revision_matching_task(const struct task *t) {
+static struct spec *find_revision_for_task(const struct task *t) {
     const struct app *a = t->service->app;
     for (size_t i = 0; i < a->n_history; i++)
-        if (revision_matches_task(a->history[i], t)) return a->history[i];
+        if (revision_can_restore_task(a->history[i], t)) return a->history[i];
     return t->spec;
 }
 
@@ -58,17 +89,6 @@ static int add_task_data_to_capture(struct choice *c, const struct task *t,
     return 0;
 }
 
-/* A restore must start the replica that gets the data. */
-static void raise_replicas_to_task_slot(Orlop__App *manifest, const struct task *t) {
-    for (size_t i = 0; !spec_is_global(t->def) && i < manifest->n_services; i++) {
-        Orlop__Service *def = manifest->services[i];
-        if (!str_eq(def->name, t->service->name)) continue;
-        if (def->replicas < t->slot) def->replicas = t->slot;
-        if (def->autoscale && def->autoscale->min < t->slot) def->autoscale->min = t->slot;
-        if (def->autoscale && def->autoscale->max < t->slot) def->autoscale->max = t->slot;
-    }
-}
-
 /* Leaves T for the next snapshot if it does not fit into this one. */
 static int add_task(struct choice *c, const struct task *t, Orlop__EntrySnapAdd *e) {
     char replica[STATE_NAME_MAX + 16];
@@ -77,6 +97,8 @@ static int add_task(struct choice *c, const struct task *t, Orlop__EntrySnapAdd 
     if (!removed_can_save(t) || map_get(&c->tasks, t->id) || c->n_places + 2 > SNAPS_PARTS_MAX ||
         (parts && (!revision_matches_task(c->spec, t) || map_get(&c->visited, replica))))
         return 0;
+    /* The first task's revision is the best that there is. */
+    if (parts && !add_replica_to_manifest(e->manifest, t) && e->n_saved_tasks) return 0;
     Orlop__SavedTask *saved = pb_list_new(&c->arena, &orlop__saved_task__descriptor);
     if (!saved || map_set(&c->tasks, t->id, c) < 0) return -ENOMEM;
     saved->task = arena_strdup(&c->arena, t->id);
@@ -84,7 +106,6 @@ static int add_task(struct choice *c, const struct task *t, Orlop__EntrySnapAdd 
     saved->disk = (parts & UNSAVED_DISK) != 0;
     PB_LIST_ADD(&c->arena, e, saved_tasks, saved);
     if (!parts) return 0;
-    raise_replicas_to_task_slot(e->manifest, t);
     PB_LIST_ADD_WORD(&c->arena, &c->snap, services, t->service->name);
     int r = map_set(&c->visited, replica, c);
     if (!r && saved->anonymous)
@@ -101,9 +122,9 @@ int removed_select_snapshot_data(const struct task *first, struct choice *c,
     arena_init(&c->arena, PB_LIST_BUDGET_BYTES);
     orlop__entry_snap_add__init(ret);
     if (!(c->spec = accepted_pin_combined_spec(a))) return -ENOMEM;
-    if (!revision_matches_task(c->spec, first)) {
+    if (!revision_can_restore_task(c->spec, first)) {
         spec_unpin(c->spec);
-        c->spec = spec_pin(find_revision_matching_task(first));
+        c->spec = spec_pin(find_revision_for_task(first));
     }
     ret->snap = &c->snap;
     ret->manifest = arena_copy(&c->arena, &c->spec->app->base);
