@@ -12,6 +12,7 @@ PATIENCE = 120  # seconds; more than oracle.STATUS_GRACE plus clients.REQUEST_LI
 # A probe works after this many successes in a row. Requests to web are spread over its replicas.
 STREAKS = {"route": 10, "port": 6}
 STORE_STREAK = 2
+EXIT_NOT_READY = 6
 # These problems describe a failed operation, and last until the operator repeats it.
 OPERATION_PROBLEMS = ("rollout.", "job.", "backup.", "snapshot.", "service.")
 
@@ -29,9 +30,17 @@ async def eventually(world: World, check: Callable[[], Awaitable[Complaints]]) -
     return True
 
 
+def cordon_blocked_a_command(world: World) -> bool:
+    """A cordon or drain came during a command. If that had stopped a store already, its successor waits for the node."""
+    cordons = [cordon.start for cordon, until in world.open if until == "activate"]
+    steps = [step for step in world.history.spans if step.name in ("cordon", "drain") and any(step.start <= t <= step.end for t in cordons)]
+    return any(command.code == EXIT_NOT_READY and step.overlaps(command) for step in steps for command in world.history.commands)
+
+
 def switched_off(world: World) -> set[str]:
-    """The targets that the operator has stopped, or whose restart a failure may be blocking."""
-    return {target for span, until in world.open if isinstance(span, Span) and (until == "start" or world.failures) for target in span.downtime}
+    """The targets that the operator has stopped, or whose restart a failure or a cordon may be blocking."""
+    blocked = world.failures or cordon_blocked_a_command(world)
+    return {target for span, until in world.open if isinstance(span, Span) and (until == "start" or blocked) for target in span.downtime}
 
 
 def must_work(world: World, probe: Probe) -> bool:

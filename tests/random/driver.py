@@ -18,10 +18,10 @@ from world import World
 async def install(world: World) -> bool:
     world.span("install", downtime=world.everything)
     world.history.statuses.append(await world.status(world.witness()))
-    await world.clients.start()
     await nodes.proxies(world, "m1,m2")
     if "sandbox" in world.features and not await sandboxes.install(world):
         return False
+    await world.clients.start()  # not earlier: a template takes long, and `status` is rightly healthy without the app
     return await world.require_success(lambda: releases.roll_out(world)) and await checkpoint(world, healthy=True)
 
 
