@@ -192,6 +192,14 @@ static bool advance_preparing(struct rec *r, struct task *t) {
     return true;
 }
 
+/* A deadline that is noticed late means that the agent was not running, so the keeper's response may be unread. */
+static void extend_start_deadline_after_stall(const struct rec *r, struct task *t) {
+    enum { LATE_MS = 100, READ_RESPONSE_MS = 1000 };
+    const bool extended = t->deadline_ms > t->state_since_ms + rec__start_ms(t);
+    if (t->pending & TASK_PENDING_START && !extended && r->now_ms - t->deadline_ms > LATE_MS)
+        t->deadline_ms = r->now_ms + READ_RESPONSE_MS;
+}
+
 static bool advance_starting(struct rec *r, struct task *t) {
     if (task_must_stop(t)) {
         if (t->restarts) stop_between(t);
@@ -199,6 +207,7 @@ static bool advance_starting(struct rec *r, struct task *t) {
         rec__set_task_state(r, t, TASK_CLOSING, "wanted=stop");
         return true;
     }
+    extend_start_deadline_after_stall(r, t);
     if (r->now_ms >= t->deadline_ms) {
         rec__discard_prepared(r, t);
         rec__set_reason(t, "did not start within %lld s", (long long) rec__start_ms(t) / 1000);

@@ -477,6 +477,20 @@ static void test_start_timeout_closes_before_it_fails(void **state) {
     assert_int_equal(rec_task(&w.rec, "1.1.0")->end, ORLOP__TASK_STATE__REJECTED);
 }
 
+static void test_stalled_agent_reads_the_response_before_a_start_times_out(void **state) {
+    (void) state;
+    world_list(&w, NULL, 0);
+    world_want(&w, &(struct world_task){.id = "1.1.0", .service = "web"});
+    world_want(&w, &(struct world_task){.id = "1.2.0", .service = "slow"});
+    world_simple(&w, REC_EV_PREPARED, "1.1.0");
+    world_simple(&w, REC_EV_PREPARED, "1.2.0");
+    world_tick(&w, 2 * (int64_t) REC_START_MS);
+    world_started(&w, "1.1.0", 1);
+    assert_int_equal(rec_task(&w.rec, "1.1.0")->state, TASK_RUNNING);
+    world_tick(&w, REC_START_MS); /* a second stall extends nothing */
+    assert_int_equal(rec_task(&w.rec, "1.2.0")->state, TASK_CLOSING);
+}
+
 static void test_view_comes_before_the_start(void **state) {
     (void) state;
     world_list(&w, NULL, 0);
@@ -726,6 +740,7 @@ int main(void) {
         T(test_what_held_a_prepare_up_is_over_with_it),
         T(test_a_prepare_that_is_put_off_holds_up_no_stop),
         T(test_a_start_waits_for_its_client),
+        T(test_stalled_agent_reads_the_response_before_a_start_times_out),
         T(test_command_that_does_not_exist_fails_at_once),
         T(test_name_that_is_taken_is_a_failed_start_as_any),
         T(test_start_timeout_closes_before_it_fails),
