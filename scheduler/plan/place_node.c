@@ -169,17 +169,26 @@ static int check_quota_devices_data_sharers(const struct place *p, const struct 
     return !r && joined ? check_namespace_sharers(p, n, why) : r;
 }
 
+/* The rule admits a whole service to a cordoned node if a restore needs one of its replicas there. The planner admits only
+ * the replicas that have no other choice. */
+static int check_constraints(const struct place *p, const struct node *n, uint32_t more,
+                             bool joined, struct err *why) {
+    if (n->mode != ORLOP__NODE_MODE__NODE_ACTIVE && n != p->only &&
+        n != place__required_node(p, joined))
+        return rule_refuse_inactive_node(n, why);
+    return rule_check_node_constraints(n, p->svc, p->def, more, why);
+}
+
 int place__check_except_capacity(const struct place *p, const struct node *n, uint32_t more,
                                  bool joined, struct err *why) {
-    int r = rule_check_node_constraints(n, p->svc, p->def, more, why);
+    int r = check_constraints(p, n, more, joined, why);
     return r ? r : check_quota_devices_data_sharers(p, n, joined, why);
 }
 
 int place__check_node(const struct place *p, const struct node *n, bool joined, struct err *why) {
     if (!n->up) return err_say(why, -EHOSTDOWN, "node %s is down", n->name);
     const struct node shadow = place__node_with_planned_load(p, n);
-    int r = rule_check_node_constraints(n, p->svc, p->def,
-                                        loads_planned_replicas(p->loads, n, p->svc), why);
+    int r = check_constraints(p, n, loads_planned_replicas(p->loads, n, p->svc), joined, why);
     if (!r) r = rule_fits(&shadow, p->def, why);
     if (!r) r = rule_spec_fits(&shadow, p->def, why);
     return r ? r : check_quota_devices_data_sharers(p, n, joined, why);

@@ -209,14 +209,17 @@ static bool is_restored_on(const struct node *n, const struct service *svc,
     return false;
 }
 
+int rule_refuse_inactive_node(const struct node *n, struct err *why) {
+    return err_say(why, -ENOSPC, "node %s accepts no new containers: run `orlop node activate %s`",
+                   n->name, n->name);
+}
+
 int rule_check_node_constraints(const struct node *n, const struct service *svc,
                                 const struct spec_service *def, uint32_t more, struct err *why) {
     const Orlop__Placement *p = def->def->placement;
     const struct task *holder = NULL;
     if (n->mode != ORLOP__NODE_MODE__NODE_ACTIVE && !is_restored_on(n, svc, def))
-        return err_say(why, -ENOSPC,
-                       "node %s accepts no new containers: run `orlop node activate %s`", n->name,
-                       n->name);
+        return rule_refuse_inactive_node(n, why);
     int r = rule_allows(n, def, why);
     uint32_t most = p ? p->max_replicas_per_node : 0;
     if (r < 0 || (!most && !rule_has_host_port(def))) return r; /* avoid the slow count */

@@ -48,4 +48,7 @@ const struct node *rule_required_node(const struct state *s, const struct servic
                                       const struct spec *spec, const struct spec_service *def,
                                       uint32_t slot, char what[static LOCALITY_TEXT_MAX]);
 
+/* Returns -ENOSPC, with the remedy for N, which is cordoned or drained. */
+int rule_refuse_inactive_node(const struct node *n, struct err *why);
+
 #endif

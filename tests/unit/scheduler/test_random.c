@@ -157,22 +157,27 @@ static void show_trace(int signal) {
     (void) !write(STDERR_FILENO, trace.data, trace.len);
 }
 
-static void run(void (*write_script)(struct buf *b, uint64_t seed), unsigned long last) {
+typedef void script_writer(struct buf *b, uint64_t seed);
+
+static void run_seed(script_writer *write_script, unsigned long seed, bool show) {
+    struct buf script;
+    buf_init(&script, SCRIPT_MAX);
+    buf_init(&trace, SCRIPT_MAX * 8);
+    write_script(&script, seed);
+    assert_int_equal(buf_error(&script), 0);
+    fprintf(stderr, "seed %lu\r", seed);
+    scenario_run(buf_str(&script), &trace);
+    if (show) show_trace(0);
+    buf_fini(&script);
+    buf_fini(&trace);
+}
+
+static void run(script_writer *write_script, unsigned long last) {
     unsigned long first = 1;
     const char *seeds = getenv("RANDOM_SEEDS");
     if (seeds) assert_int_equal(sscanf(seeds, "%lu-%lu", &first, &last), 2);
-    for (unsigned long seed = first; seed <= last; seed++) {
-        struct buf script;
-        buf_init(&script, SCRIPT_MAX);
-        buf_init(&trace, SCRIPT_MAX * 8);
-        write_script(&script, seed);
-        assert_int_equal(buf_error(&script), 0);
-        fprintf(stderr, "seed %lu\r", seed);
-        scenario_run(buf_str(&script), &trace);
-        if (first == last) show_trace(0);
-        buf_fini(&script);
-        buf_fini(&trace);
-    }
+    for (unsigned long seed = first; seed <= last; seed++)
+        run_seed(write_script, seed, first == last);
 }
 
 static void test_random_runs_keep_the_invariants_and_come_to_rest(void **state) {
@@ -183,6 +188,8 @@ static void test_random_runs_keep_the_invariants_and_come_to_rest(void **state) 
 static void test_after_any_verbs_everything_can_be_removed(void **state) {
     (void) state;
     run(random_verbs, VERBS_SEEDS);
+    /* During a restore, a replica without data on a drained node is offered that node. */
+    run_seed(random_verbs, 8398, false);
 }
 
 int main(void) {
