@@ -6,6 +6,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/vec.h"
 #include "scheduler/state/policy.h"
+#include "scheduler/state/preemption.h"
 #include "scheduler/state/rules_place.h"
 
 enum { MATES_ZERO = 1 << 20 }; /* bias for counts in an index, which can be negative */
@@ -43,13 +44,23 @@ static int plan_reservation(struct loads *l, const struct node *n, const Orlop__
     return -ENOMEM;
 }
 
+/* Without the claims, a task could lose its devices while its victims stop, and preempt others again and again.
+ * Apply does not count them, because older logs have assignments that ignore them. */
 int loads_check_reservations(const struct loads *l, const struct node *n,
                              const struct spec_service *def, const struct task *claimant,
                              struct err *why) {
     if (!devices_reserves(def->def)) return 0;
-    const struct planned_devices planned = {l ? index_get(&l->reservations, n->number) : NULL,
-                                            claimant};
-    return devices_check_free(n, def->def, &planned, why);
+    struct planned_reservation *planned = l ? index_get(&l->reservations, n->number) : NULL;
+    size_t count = 0;
+    list_each (it, &n->claims) count++;
+    auto_free struct planned_reservation *claims = count ? mem_array(count, sizeof *claims) : NULL;
+    if (count && !claims) return err_say(why, -ENOMEM, "out of memory");
+    for (const struct list *it = n->claims.next; count--; it = it->next) {
+        const struct task *t = list_entry(it, struct preemption, link)->task;
+        claims[count] = (struct planned_reservation){planned, t->def->def, t != claimant};
+        planned = &claims[count];
+    }
+    return devices_check_free(n, def->def, planned, why);
 }
 
 static int add_step(struct loads *l, const struct node *n, const struct service *svc,

@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "preemption.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/device_kinds.h"
@@ -147,34 +146,23 @@ static int64_t reserved_by(const Orlop__Service *def, const char *kind, const ch
     return count;
 }
 
-static int64_t count_planned(const struct node *n, const struct planned_devices *planned,
-                             const char *kind, const char *gpu_kind) {
-    int64_t count = 0;
-    for (const struct planned_reservation *r = planned->steps; r; r = r->next)
-        count += r->by * reserved_by(r->def, kind, gpu_kind);
-    list_each (it, &n->claims) {
-        const struct task *t = list_entry(it, struct preemption, link)->task;
-        if (t != planned->claimant) count += reserved_by(t->def->def, kind, gpu_kind);
-    }
-    return count;
-}
-
 static int check_device_kind_free(const struct node *n, const Orlop__Service *def, const char *kind,
-                                  const struct planned_devices *planned, struct err *why) {
+                                  const struct planned_reservation *planned, struct err *why) {
     const char *gpu_kind = default_gpu_kind(n);
     if (!*kind) kind = gpu_kind;
     uint32_t size = strchr(kind, '/') ? count_devices(n, kind) : count_in_label(n, kind);
     int64_t wanted = reserved_by(def, kind, gpu_kind), taken = 0;
     for (const struct task_devices *u = n->device_users; u; u = u->next)
         taken += reserved_by(u->task->def->def, kind, gpu_kind);
-    if (planned) taken += count_planned(n, planned, kind, gpu_kind);
+    for (; planned; planned = planned->next)
+        taken += planned->by * reserved_by(planned->def, kind, gpu_kind);
     if (taken + wanted <= size) return 0;
     return err_say(why, -ENOSPC, "%s needs %lld of %s; %lld of %u are reserved on node %s",
                    def->name, (long long) wanted, kind, (long long) taken, size, n->name);
 }
 
 int devices_check_free(const struct node *n, const Orlop__Service *def,
-                       const struct planned_devices *planned, struct err *why) {
+                       const struct planned_reservation *planned, struct err *why) {
     const char *checked = NULL;
     int r = 0;
     if (n->state->rules < RULES_DEVICES && devices_reserves(def))

@@ -38,16 +38,9 @@ struct planned_reservation {
     int32_t by;
 };
 
-/* The planner also counts its STEPS, and the claims of all tasks except CLAIMANT. Both may be NULL. Without the claims, a
- * task could lose its devices while its victims stop, and preempt others again and again. */
-struct planned_devices {
-    const struct planned_reservation *steps;
-    const struct task *claimant;
-};
-
-/* Whether the reservations of DEF fit on N. Apply passes no PLANNED: older logs have assignments that ignore claims. -ENOSPC. */
+/* Whether the reservations of DEF fit on N. PLANNED may be NULL. -ENOSPC. */
 must_use int devices_check_free(const struct node *n, const Orlop__Service *def,
-                                const struct planned_devices *planned, struct err *why);
+                                const struct planned_reservation *planned, struct err *why);
 
 /* --- the preference for free GPUs ------------------------------------------------------------ */
 
