@@ -144,11 +144,15 @@ static void storm(const struct cgroup_id *id) {
         pid_t forkers[FORKERS];
         for (size_t k = 0; k < FORKERS; k++) forkers[k] = start_forker(id);
         pid_t killer = fork();
+        if (killer < 0) _exit(10);
         if (killer == 0) _exit(cgroup__v1_ops.kill(id, &e) < 0);
         int status = 1;
         for (size_t k = 0; k < FORKERS; k++) (void) waitpid(forkers[k], NULL, 0);
         if (waitpid(killer, &status, 0) != killer || status != 0) _exit(3);
         if (cgroup__v1_ops.remove(id, &e) < 0) _exit(4);
+        /* The forkers' orphans would use up the few pids. */
+        while (waitpid(-1, NULL, WNOHANG) > 0) {
+        }
     }
 }
 
