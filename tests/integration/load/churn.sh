@@ -73,7 +73,8 @@ list_counts() {
     # The kernel tells by IGMP of each network's address, and remembers that for 10 minutes.
     echo "conntrack $(conntrack -L 2>/dev/null | grep -Evc 'src=127|dst=224\.0\.0\.22 ')"
     echo "volumes $(orlop volume ls -q 2>/dev/null | wc -l)"
-    echo "files $(find "$ORLOP_STATE_DIR" "$ORLOP_RUN_DIR" -mindepth 1 -not -path '*/raft/*' | wc -l)"
+    # Metrics are written at each full minute, and outlive their app. test_metric_files checks their limit.
+    echo "files $(find "$ORLOP_STATE_DIR" "$ORLOP_RUN_DIR" -mindepth 1 -path "$ORLOP_STATE_DIR/metrics" -prune -o -not -path '*/raft/*' -print | wc -l)"
 }
 no_more() { counts >after && join before after | awk '$3 > $2 {print; bad = 1} END {exit bad}' >grown; }
 # not_grown WHAT: a while for what is torn down behind an answer; conntrack keeps a closed connection for 120 s
