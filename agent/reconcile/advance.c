@@ -192,7 +192,8 @@ static bool advance_preparing(struct rec *r, struct task *t) {
     return true;
 }
 
-/* A deadline that is noticed late means that the agent was not running, so the keeper's response may be unread. */
+/* A deadline that is noticed late means that the agent was not running, so the container monitor's response may be
+ * unread. */
 static void extend_start_deadline_after_stall(const struct rec *r, struct task *t) {
     enum { LATE_MS = 100, READ_RESPONSE_MS = 1000 };
     const bool extended = t->deadline_ms > t->state_since_ms + rec__start_ms(t);

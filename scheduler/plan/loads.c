@@ -44,8 +44,8 @@ static int plan_reservation(struct loads *l, const struct node *n, const Orlop__
     return -ENOMEM;
 }
 
-/* Without the claims, a task could lose its devices while its victims stop, and preempt others again and again.
- * Apply does not count them, because older logs have assignments that ignore them. */
+/* Also counts what preempting tasks have claimed on N. Otherwise one could lose its devices while its victims stop, and
+ * preempt others again and again. Apply does not count claims, because older logs have assignments that ignore them. */
 int loads_check_reservations(const struct loads *l, const struct node *n,
                              const struct spec_service *def, const struct task *claimant,
                              struct err *why) {

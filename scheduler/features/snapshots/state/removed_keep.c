@@ -97,7 +97,7 @@ static int add_task(struct choice *c, const struct task *t, Orlop__EntrySnapAdd 
     if (!removed_can_save(t) || map_get(&c->tasks, t->id) || c->n_places + 2 > SNAPS_PARTS_MAX ||
         (parts && (!revision_matches_task(c->spec, t) || map_get(&c->visited, replica))))
         return 0;
-    /* The first task's revision is the best that there is. */
+    /* The first task is saved even if no revision can have its replica; otherwise it would never be. */
     if (parts && !add_replica_to_manifest(e->manifest, t) && e->n_saved_tasks) return 0;
     Orlop__SavedTask *saved = pb_list_new(&c->arena, &orlop__saved_task__descriptor);
     if (!saved || map_set(&c->tasks, t->id, c) < 0) return -ENOMEM;
