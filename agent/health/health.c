@@ -12,6 +12,7 @@
 #include "agent/health/hooks.h"
 #include "agent/health/probe_log.h"
 #include "agent/health/tail.h"
+#include "agent/reconcile/stall.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
@@ -27,7 +28,7 @@ struct health_watch {
     struct health *health;
     struct health_state state;
     struct fair_share turn; /* in one of the lists of struct health while it probes */
-    bool probing, excused;
+    bool probing, excused, extended;
     struct hooks_exec exec;
     int64_t deadline_ms;
     struct timer timer;
@@ -56,7 +57,7 @@ static void post(struct health_watch *w, const char *text) {
 }
 
 static void probe_over(struct health_watch *w) {
-    w->probing = w->excused = false;
+    w->probing = w->excused = w->extended = false;
     fair_share_release(&w->turn);
 }
 
@@ -185,6 +186,12 @@ static void on_timer(void *ctx) {
     }
     if (w->task->parts.stilled) { /* CRIU gives up when a process that it holds is killed */
         timer_start(&w->timer, w->health->core->loop, LATER_MS, on_timer, w);
+        return;
+    }
+    const int64_t now_ms = clock_mono_ms();
+    stall_extend_deadline(&w->deadline_ms, &w->extended, now_ms);
+    if (now_ms < w->deadline_ms) {
+        schedule(w);
         return;
     }
     char text[HEALTH_OUTPUT_MAX];

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "agent/reconcile/internal.h"
+#include "agent/reconcile/stall.h"
 #include "proto/base/str.h"
 #include "proto/model/microvm.h"
 #include "proto/model/tenant.h"
@@ -192,15 +193,6 @@ static bool advance_preparing(struct rec *r, struct task *t) {
     return true;
 }
 
-/* A deadline that is noticed late means that the agent was not running, so the container monitor's response may be
- * unread. */
-static void extend_start_deadline_after_stall(const struct rec *r, struct task *t) {
-    enum { LATE_MS = 100, READ_RESPONSE_MS = 1000 };
-    const bool extended = t->deadline_ms > t->state_since_ms + rec__start_ms(t);
-    if (t->pending & TASK_PENDING_START && !extended && r->now_ms - t->deadline_ms > LATE_MS)
-        t->deadline_ms = r->now_ms + READ_RESPONSE_MS;
-}
-
 static bool advance_starting(struct rec *r, struct task *t) {
     if (task_must_stop(t)) {
         if (t->restarts) stop_between(t);
@@ -208,7 +200,8 @@ static bool advance_starting(struct rec *r, struct task *t) {
         rec__set_task_state(r, t, TASK_CLOSING, "wanted=stop");
         return true;
     }
-    extend_start_deadline_after_stall(r, t);
+    if (t->pending & TASK_PENDING_START)
+        stall_extend_deadline(&t->deadline_ms, &t->run.start_extended, r->now_ms);
     if (r->now_ms >= t->deadline_ms) {
         rec__discard_prepared(r, t);
         rec__set_reason(t, "did not start within %lld s", (long long) rec__start_ms(t) / 1000);
@@ -385,6 +378,7 @@ static bool advance_stopping(struct rec *r, struct task *t) {
     if (task_must_stop(t)) {
         rec__set_reason(t, "killed: still running %lld ms after its stop signal",
                         (long long) (t->deadline_ms - t->state_since_ms));
+        t->run.grace_expired = true;
         rec__set_task_state(r, t, TASK_CLOSING, "grace over");
         return true;
     }
@@ -418,6 +412,7 @@ static bool advance_closing(struct rec *r, struct task *t) {
     if (r->now_ms >= t->deadline_ms) {
         t->deadline_ms =
             INT64_MAX; /* for as long as the process is there: its address stays held */
+        t->run.kill_overdue = true;
         say_waiting(r, t, "cannot be killed: a process is still running after SIGKILL");
     }
     ask_close(r, t);

@@ -194,6 +194,15 @@ static void retry_interrupted_start(struct rec *r, struct task *t) {
     rec__next_attempt(r, t, 0);
 }
 
+/* A timeout has set the reason, but the exit may disprove it: the container was not killed, or could be killed after all. */
+static void correct_timeout_reason(struct task *t) {
+    const bool was_killed = !t->run.exit_known || t->run.exit_code == 128 + SIGKILL;
+    if (!t->run.kill_overdue && (!t->run.grace_expired || was_killed)) return;
+    char how[ERR_TEXT_MAX];
+    rec__describe_exit(t, how);
+    rec__set_reason(t, "%s", how);
+}
+
 void rec__handle_container_exit(struct rec *r, struct task *t, const struct rec_entry *e) {
     rec__record_exit_status(t, e);
     if (t->st) rec__act(r, REC_FORGET, t, 1);
@@ -223,6 +232,7 @@ void rec__handle_container_exit(struct rec *r, struct task *t, const struct rec_
             rec__schedule_restart(r, t, 0);
         return;
     case TASK_CLOSING:
+        correct_timeout_reason(t);
         return; /* CLOSED follows */
     case TASK_NEW:
     case TASK_WAITING:

@@ -83,6 +83,7 @@ struct attempt {
     int64_t clean_after_ms;   /* retry of a cleaning */
     int64_t deps_deadline_ms; /* 0: not waiting for dependencies */
     int64_t prepare_until_ms; /* deadline for PREPARE retries; 0: not set */
+    bool start_extended;      /* the start deadline was extended after a stall */
     enum attempt_made made;
 
     /* While it runs. */
@@ -103,12 +104,14 @@ struct attempt {
     /* While it stops. */
     int64_t drain_check_ms;
     enum attempt_pre_stop pre_stop;
-    bool fenced;      /* stopped because the lease expired */
-    bool halted;      /* stopped for a node shutdown */
-    bool hook_failed; /* being killed because post_start failed */
-    bool signalled;   /* by the current keeper; repeated after a keeper restart */
-    bool synced;      /* micro-VM: the guest was asked to sync and exit */
-    bool sync_over;   /* that request timed out */
+    bool fenced;        /* stopped because the lease expired */
+    bool halted;        /* stopped for a node shutdown */
+    bool hook_failed;   /* being killed because post_start failed */
+    bool signalled;     /* by the current keeper; repeated after a keeper restart */
+    bool synced;        /* micro-VM: the guest was asked to sync and exit */
+    bool sync_over;     /* that request timed out */
+    bool grace_expired; /* no exit was reported within the stop grace period */
+    bool kill_overdue;  /* nor within REC_KILL_MS after SIGKILL */
 
     /* How it ended. */
     bool exited, exit_known, oom;

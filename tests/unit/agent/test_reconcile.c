@@ -190,6 +190,26 @@ static void test_task_stop_every_wait_has_its_bound(void **state) {
     world_exited(&w, "1.1.0", 1, BY_KILL);
     world_simple(&w, REC_EV_CLOSED, "1.1.0");
     assert_int_equal(rec_task(&w.rec, "1.1.0")->state, TASK_SAVING);
+    assert_string_equal(rec_task(&w.rec, "1.1.0")->reason, "killed by signal 9 (SIGKILL)");
+}
+
+static const char *reason_after_grace_period(const char *id, int wait_status) {
+    struct world_task t = {.id = id, .service = "web"};
+    world_run(&w, &t);
+    t.want = WANT(STOP);
+    world_want(&w, &t);
+    world_tick(&w, DEFAULT_STOP_GRACE_MS);
+    world_exited(&w, id, 1, wait_status);
+    world_simple(&w, REC_EV_CLOSED, id);
+    return rec_task(&w.rec, id)->reason;
+}
+
+static void test_exit_that_is_read_after_the_grace_period_is_not_called_a_kill(void **state) {
+    (void) state;
+    world_list(&w, NULL, 0);
+    assert_string_equal(reason_after_grace_period("1.1.0", 0), "exited with code 0");
+    assert_string_equal(reason_after_grace_period("1.2.0", BY_KILL),
+                        "killed: still running 10000 ms after its stop signal");
 }
 
 /* The answer to CLOSE alone may become "stopped". */
@@ -728,6 +748,7 @@ int main(void) {
         T(test_a_tenant_keeps_few_tasks_prepared),
         T(test_task_stop_drains_signals_closes_and_is_gone),
         T(test_task_stop_every_wait_has_its_bound),
+        T(test_exit_that_is_read_after_the_grace_period_is_not_called_a_kill),
         T(test_task_stopped_before_its_start_is_closed_first),
         T(test_task_stop_while_preparing_waits_for_the_job),
         T(test_stop_during_a_restart_keeps_the_last_exit_code),
