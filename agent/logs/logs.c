@@ -32,6 +32,7 @@
 enum {
     REQUEST_BUDGET = 1 << 20,
     APPEAR_MS = 250,
+    APPEAR_POLLS_PER_S = 2000,
     REMOVED_LOOK_MS = 1000,
     TURN_BATCHES = 16, /* waking the readers of another request costs more than a batch */
     TASK_TEXT_MAX = 64,
@@ -248,6 +249,14 @@ static void open_all(void *ctx) {
         if (find_first(&q->sources[i], &q->err) == 0) q->err.code = 0;
 }
 
+static void on_timer(void *ctx);
+
+/* Each poll opens a file on the event loop, so the interval grows with the number of readers on the node. */
+static void schedule_poll(struct request *q) {
+    const int64_t ms = (int64_t) q->logs->n_readers * 1000 / APPEAR_POLLS_PER_S;
+    timer_start(&q->timer, q->logs->loop, ms > APPEAR_MS ? ms : APPEAR_MS, on_timer, q);
+}
+
 /* A task whose log has not appeared: nothing to watch yet, so look again. */
 static void on_timer(void *ctx) {
     struct request *q = ctx;
@@ -264,7 +273,7 @@ static void on_timer(void *ctx) {
         }
     }
     make_ready(q);
-    if (!missing) timer_stop(&q->timer);
+    if (missing) schedule_poll(q);
 }
 
 static void on_opened(void *ctx) {
@@ -288,8 +297,7 @@ static void on_opened(void *ctx) {
         finish(q, r);
         return;
     }
-    if (missing && q->follow)
-        timer_repeat(&q->timer, q->logs->loop, APPEAR_MS, APPEAR_MS, on_timer, q);
+    if (missing && q->follow) schedule_poll(q);
     make_ready(q);
 }
 
