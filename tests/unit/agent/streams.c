@@ -71,11 +71,17 @@ static void on_deadline(uv_timer_t *h) {
     streams.timed_out = true;
 }
 
+/* Emulated machines set ORLOP_TEST_PATIENCE, a factor. */
+static uint64_t wait_limit_ms(void) {
+    const char *patience = getenv("ORLOP_TEST_PATIENCE");
+    return (uint64_t) (WAIT_MS * (patience ? strtod(patience, NULL) : 1));
+}
+
 void streams_run_until(bool (*done)(void)) {
     uv_timer_t deadline;
     uv_timer_init(&streams.loop, &deadline);
     streams.timed_out = false;
-    uv_timer_start(&deadline, on_deadline, WAIT_MS, 0);
+    uv_timer_start(&deadline, on_deadline, wait_limit_ms(), 0);
     while (!done() && !streams.timed_out) uv_run(&streams.loop, UV_RUN_ONCE);
     uv_close((uv_handle_t *) &deadline, NULL);
     uv_run(&streams.loop, UV_RUN_NOWAIT);
