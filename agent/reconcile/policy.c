@@ -353,8 +353,8 @@ int64_t rec__drain_ms(const struct task *t) {
 
 void rec__describe_exit(const struct task *t, char ret[static ERR_TEXT_MAX]) {
     const char *name = t->run.signal > 0 ? sigabbrev_np(t->run.signal) : NULL;
-    bool killed =
-        t->state == TASK_STOPPING && t->run.signal == SIGKILL; /* by us: the grace was over */
+    /* The agent sent that SIGKILL, not the OOM killer. */
+    bool killed = (t->state == TASK_STOPPING || t->run.kill_overdue) && t->run.signal == SIGKILL;
     if (!t->run.exit_known)
         snprintf(ret, ERR_TEXT_MAX, "exit code unknown: the container monitor did not record it");
     else if (t->run.oom && t->run.signal && !killed)

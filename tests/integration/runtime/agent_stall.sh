@@ -36,7 +36,7 @@ case_result_is_read_late() {
     rm shared/fifo
     echo >&$fifo
     exec {fifo}>&-
-    sleep $((timeout + 1)) # the stall
+    sleep $((timeout + 1)) # the stall must outlast the timeout, and a stopped agent has no event to wait for
     checks=$(count_checks)
     kill -CONT "$agent"
     wait_until 30 has_more_checks "$checks" || fail "the health checks do not continue"
