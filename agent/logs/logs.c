@@ -2,7 +2,7 @@
 /* Request states:
  *
  *     OPENING (pool: readers, tails) -> READING -> ENDED
- *                                        |  ^ writable, log or task changed, a log has appeared
+ *                                        |  ^ writable, log or task changed
  *                                        v  |
  *                                       waiting for credit, or for more lines
  *
@@ -31,8 +31,6 @@
 
 enum {
     REQUEST_BUDGET = 1 << 20,
-    APPEAR_MS = 250,
-    APPEAR_POLLS_PER_S = 2000,
     REMOVED_LOOK_MS = 1000,
     TURN_BATCHES = 16, /* waking the readers of another request costs more than a batch */
     TASK_TEXT_MAX = 64,
@@ -72,7 +70,6 @@ struct request {
     bool opening; /* the job is in the pool */
     bool finished;
     struct workq_job job;
-    struct timer timer; /* logs that have not appeared yet */
     struct err err;
 };
 
@@ -158,7 +155,6 @@ static void release(struct request *q) {
     list_del(&q->in_ready);
     if (q->opening) return; /* the pool has the readers; again when they are back */
     for (size_t i = 0; i < q->n_sources; i++) source_done(&q->sources[i]);
-    timer_stop(&q->timer);
 }
 
 static void on_idle(uv_idle_t *h);
@@ -249,33 +245,6 @@ static void open_all(void *ctx) {
         if (find_first(&q->sources[i], &q->err) == 0) q->err.code = 0;
 }
 
-static void on_timer(void *ctx);
-
-/* Each poll opens a file on the event loop, so the interval grows with the number of readers on the node. */
-static void schedule_poll(struct request *q) {
-    const int64_t ms = (int64_t) q->logs->n_readers * 1000 / APPEAR_POLLS_PER_S;
-    timer_start(&q->timer, q->logs->loop, ms > APPEAR_MS ? ms : APPEAR_MS, on_timer, q);
-}
-
-/* A task whose log has not appeared: nothing to watch yet, so look again. */
-static void on_timer(void *ctx) {
-    struct request *q = ctx;
-    bool missing = false;
-    for (size_t i = 0; i < q->n_sources; i++) {
-        struct source *s = &q->sources[i];
-        if (s->done || s->reader) continue;
-        struct err err;
-        if (open_reader(s, -1, &err) < 0 || !s->reader) missing = true;
-        int r = start_waiting(s);
-        if (r < 0) {
-            finish(q, r);
-            return;
-        }
-    }
-    make_ready(q);
-    if (missing) schedule_poll(q);
-}
-
 static void on_opened(void *ctx) {
     struct request *q = ctx;
     q->opening = false;
@@ -284,12 +253,10 @@ static void on_opened(void *ctx) {
         maybe_free(q);
         return;
     }
-    bool missing = false;
     int r = q->err.code;
     for (size_t i = 0; r == 0 && i < q->n_sources; i++) {
         struct source *s = &q->sources[i];
         r = start_waiting(s);
-        missing |= !s->reader;
         if (s->has_head) rest_source(s); /* counts what it holds */
         if (s->has_head && is_past(s)) source_done(s);
     }
@@ -297,7 +264,6 @@ static void on_opened(void *ctx) {
         finish(q, r);
         return;
     }
-    if (missing && q->follow) schedule_poll(q);
     make_ready(q);
 }
 
@@ -316,11 +282,13 @@ static int advance(struct source *s) {
     if (s->done || s->has_head || s->dry) return 0;
     bool live = q->follow && !s->retained &&
                 q->logs->ops->task_state(q->logs->ctx, s->task) == LOGS_TASK_LIVE;
-    /* A task may have begun and ended since on_timer looked for its log. */
     struct err why = {0};
-    int r = !s->reader && !live && q->follow ? open_reader(s, -1, &why) : 0;
+    int r = !s->reader && q->follow ? open_reader(s, -1, &why) : 0;
     if (r < 0) return err_say(&q->err, r, "%s", why.text);
+    r = start_waiting(s);
+    if (r < 0) return r;
     if (!s->reader) {
+        s->dry = live; /* a start creates the log, and then changes the task's state */
         if (!live) source_done(s);
         return 0;
     }

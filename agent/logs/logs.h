@@ -48,7 +48,7 @@ must_use int logs_new(uv_loop_t *loop, const char *state_dir, const struct logs_
 /* Serve an opened stream of the method LOGS. */
 void logs_open(struct logs *l, struct bus_stream *s, const uint8_t *body, size_t len);
 
-/* Call when TASK changes state, so that streams following it can end. */
+/* Call when TASK changes state, so that streams following it can open its new log, or end. */
 void logs_task_changed(struct logs *l, const char *task);
 
 /* End all streams (-ESHUTDOWN to the peers); L frees itself in the loop turns that follow. Call it

@@ -192,6 +192,7 @@ static void test_logs_follow_until_the_task_ends(void **state) {
     for (int i = 0; i < 3; i++) uv_run(&streams.loop, UV_RUN_NOWAIT);
     struct sink a = writer_of("1.1.1");
     put(&a, LOG_STDOUT, "first\n", 1);
+    logs_task_changed(t.logs, "1.1.1");
     streams_run_until(streams_have_output);
     streams.out_len = 0;
     put(&a, LOG_STDOUT, "second\nend", 2000000);
@@ -249,6 +250,46 @@ static void test_logs_follow_a_task_that_ends_as_soon_as_its_log_appears(void **
     logs_task_changed(t.logs, "1.1.2");
     streams_run_until(streams_closed);
     assert_string_equal(streams.out, "1.1.1: other\n1.1.2: short\n");
+    log_writer_close(&a);
+    log_writer_close(&b);
+}
+
+static uv_timer_t quiet_period;
+static void on_quiet_period_end(uv_timer_t *timer) {
+    uv_close((uv_handle_t *) timer, NULL);
+}
+static bool quiet_period_has_ended(void) {
+    t.turn++;
+    return uv_is_closing((uv_handle_t *) &quiet_period);
+}
+
+/* With thousands of readers, polling would saturate the agent's event loop. */
+static void test_logs_that_are_missing_are_opened_when_the_task_changes(void **state) {
+    (void) state;
+    struct sink a = writer_of("1.1.1");
+    put(&a, LOG_STDOUT, "other\n", 1);
+    t.state = LOGS_TASK_LIVE;
+    ask_logs((const char *[]){"1.1.1", "1.1.2"}, 2, true, -1);
+    streams_run_until(streams_have_output);
+    streams.out_len = 0;
+    t.turns_read = 0;
+    assert_int_equal(uv_timer_init(&streams.loop, &quiet_period), 0);
+    assert_int_equal(uv_timer_start(&quiet_period, on_quiet_period_end, 600, 0), 0);
+    streams_run_until(quiet_period_has_ended);
+    assert_int_equal(t.turns_read, 0);
+
+    struct sink b = writer_of("1.1.2");
+    put(&b, LOG_STDOUT, "first\n", 2000000);
+    logs_task_changed(t.logs, "1.1.2");
+    streams_run_until(streams_have_output);
+    streams.out_len = 0;
+    put(&b, LOG_STDOUT, "second\n", 4000000);
+    streams_run_until(streams_have_output);
+    assert_string_equal(streams.out, "1.1.2: second\n");
+    t.state = LOGS_TASK_ENDED;
+    logs_task_changed(t.logs, "1.1.1");
+    logs_task_changed(t.logs, "1.1.2");
+    streams_run_until(streams_closed);
     log_writer_close(&a);
     log_writer_close(&b);
 }
@@ -510,6 +551,7 @@ int main(void) {
         T(test_logs_tail_is_of_a_container_not_of_each_task),
         T(test_logs_follow_until_the_task_ends),
         T(test_logs_follow_a_task_that_ends_as_soon_as_its_log_appears),
+        T(test_logs_that_are_missing_are_opened_when_the_task_changes),
         T(test_logs_that_are_left_out_do_not_hold_up_the_loop),
         T(test_logs_of_an_unknown_task_are_refused),
         T(test_logs_slow_reader_gets_all_in_the_end),
