@@ -110,9 +110,11 @@ few_die() { [ "$(dying)" -le $((dying_before + started / 4 + 20)) ]; }
 wait_until 30 few_die || fail "cgroups are deleted, but not freed: $dying_before, then $(dying)"
 # An allocator's slack is no growth; what grows with each container is.
 for r in $all_roles; do
-    now=$(pss "$r")
+    now=$(pss "$r") metrics=0
+    # The agent keeps an hour of metrics for each removed container: 2 KiB each, for at most 4,096 (agent/usage/ring.h).
+    [ "$r" != agent ] || metrics=$(((started < 4096 ? started : 4096) * 2))
     echo "PSS of $r: ${pss_before[$r]} KiB, then $now KiB"
-    [ "$now" -le $((pss_before[$r] * 3 / 2 + 2048)) ] || fail "$r grows: ${pss_before[$r]} KiB, then $now KiB"
+    [ "$now" -le $((pss_before[$r] * 3 / 2 + 2048 + metrics)) ] || fail "$r grows: ${pss_before[$r]} KiB, then $now KiB"
 done
 if [ -n "$snapshot_first" ]; then
     echo "the scheduler's state: $snapshot_first bytes, then $(snapshot_bytes)"
