@@ -9,6 +9,7 @@ import subprocess
 import sys
 import time
 
+ROUNDS = 50  # a median of fewer varies by a factor of two between runs
 path, compose = sys.argv[1:3]
 containers, clients, holder, scheduler = map(int, sys.argv[3:])
 
@@ -56,7 +57,7 @@ def list_all(name, count):
     whole = ask("GET", "/containers/json?all=1")
     assert len(json.loads(whole)) == count
     rounds, pid = [], worker()
-    for _ in range(5):
+    for _ in range(ROUNDS):
         before = time.monotonic() * 1000, cpu_ms(pid), cpu_ms(scheduler)
         assert size_of("/containers/json?all=1") > len(whole) * 0.99  # its ages change
         rounds.append([b - a for a, b in zip(before, (time.monotonic() * 1000, cpu_ms(pid), cpu_ms(scheduler)))])
@@ -77,7 +78,7 @@ def events():
         s = send("GET", "/events")
         s.recv(4096)  # the head of the answer: it listens
         readers.register(s, selectors.EVENT_READ)
-    for n in range(5):
+    for n in range(ROUNDS):
         before, waiting = (time.monotonic() * 1000, cpu_ms(pid) + cpu_ms(scheduler)), clients - 1
         create(f"heard-{n}")
         while waiting:
@@ -91,7 +92,7 @@ def events():
     result("event-at-all-clients", wall)
     for s in [deaf] + [key.fileobj for key in readers.get_map().values()]:
         s.close()
-    for n in range(5):
+    for n in range(ROUNDS):
         ask("DELETE", f"/containers/heard-{n}")
 
 

@@ -37,7 +37,7 @@ def until_heard(action, routes, began):
 orlop("up", "--wait", "traefik")
 orlop("create", "web")
 traefik, healthy, leaving = Provider(Inside(pid_of("proxy-traefik-1"))), [], []
-for _ in range(5):
+for _ in range(15):
     orlop("start", "web")
     with open("probe", "w"):
         began = time.monotonic()
