@@ -212,6 +212,29 @@ static void test_exit_that_is_read_after_the_grace_period_is_not_called_a_kill(v
                         "killed: still running 10000 ms after its stop signal");
 }
 
+static void test_slow_kill_is_not_blamed_on_an_earlier_oom_kill(void **state) {
+    (void) state;
+    world_list(&w, NULL, 0);
+    struct world_task t = {.id = "1.1.0", .service = "web"};
+    world_run(&w, &t);
+    world_event(&w, (struct rec_event){.kind = REC_EV_OOM, .task = t.id, .attempt = 1, .idx = 1});
+    t.want = WANT(STOP);
+    world_want(&w, &t);
+    world_tick(&w, DEFAULT_STOP_GRACE_MS);
+    world_tick(&w, REC_KILL_MS);
+    struct rec_entry e = {.task = t.id,
+                          .boot = w.tables.info.boot,
+                          .attempt = 1,
+                          .ended = true,
+                          .exit_known = true,
+                          .wait_status = BY_KILL,
+                          .oom = true};
+    world_event(&w,
+                (struct rec_event){.kind = REC_EV_EXITED, .task = t.id, .list = &e, .n_list = 1});
+    world_simple(&w, REC_EV_CLOSED, t.id);
+    assert_string_equal(rec_task(&w.rec, t.id)->reason, "killed by signal 9 (SIGKILL)");
+}
+
 /* The answer to CLOSE alone may become "stopped". */
 static void test_task_stopped_before_its_start_is_closed_first(void **state) {
     (void) state;
@@ -749,6 +772,7 @@ int main(void) {
         T(test_task_stop_drains_signals_closes_and_is_gone),
         T(test_task_stop_every_wait_has_its_bound),
         T(test_exit_that_is_read_after_the_grace_period_is_not_called_a_kill),
+        T(test_slow_kill_is_not_blamed_on_an_earlier_oom_kill),
         T(test_task_stopped_before_its_start_is_closed_first),
         T(test_task_stop_while_preparing_waits_for_the_job),
         T(test_stop_during_a_restart_keeps_the_last_exit_code),
