@@ -227,10 +227,10 @@ static int join(struct cli *cli, struct join *j, const char *to) {
     char host[CERT_NAME_MAX + 1] = "";
     int r = check_host_can_join(cli, j, &runs);
     if (r) return r;
-    if (!j->name && gethostname(host, sizeof host - 1) == 0) j->name = host;
+    const char *name = !j->name && gethostname(host, sizeof host - 1) == 0 ? host : j->name;
     r = anchor_make_dirs(&cli->paths);
     if (r) return r;
-    r = enroll_request(j->dir, to, j->token, j->name, &a);
+    r = enroll_request(j->dir, to, j->token, name, &a);
     if (!r) r = save_join_credentials(j, &a);
     if (!r) {
         const struct probe_result unknown = {.state = PROBES_UNKNOWN};
@@ -244,7 +244,7 @@ static int join(struct cli *cli, struct join *j, const char *to) {
         struct pools pools = pools_from_pb(a.answer->pools);
         printf("This machine joined the cluster as %s %s.\n", a.answer->role, a.answer->name);
         fflush(stdout);
-        warn_name_taken(j->name, a.answer->name);
+        warn_name_taken(name, a.answer->name);
         pools_warn_of_host_overlap(&pools);
     }
     enroll_fini(&a);
