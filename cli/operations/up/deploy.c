@@ -31,7 +31,7 @@ int deploy_next_status(struct client *c, const char *app, struct deploy_seen *se
     if (seen->any && !seen->mark) (void) client_wait(c, POLL_MS);
     if (client_interrupted(c)) {
         (void) err_say(err, -EINTR, "interrupted");
-        return -EINTR;
+        return -EINTR; /* clang-tidy does not know that err_say returns its code */
     }
     Orlop__AppStatusAnswer *answer;
     int r = client_try(c, ORLOP__METHOD__APP_STATUS, &q, a, &answer, err);
