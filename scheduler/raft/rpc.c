@@ -23,7 +23,8 @@ int rpc_pack(Orlop__RaftMessage *m, struct rpc_out *ret) {
     return 0;
 }
 
-static int encode_append(const struct raft_append_entries *a, Orlop__RaftMessage *m,
+/* Each encoder gets a copy of the message, which it points at a body on its own stack. */
+static int encode_append(const struct raft_append_entries *a, Orlop__RaftMessage m,
                          struct rpc_out *ret) {
     Orlop__RaftAppend b = ORLOP__RAFT_APPEND__INIT;
     auto_free uint64_t *terms = mem_array(a->n_entries + 1, sizeof *terms);
@@ -34,7 +35,7 @@ static int encode_append(const struct raft_append_entries *a, Orlop__RaftMessage
         terms[i] = a->entries[i].term;
         types[i] = a->entries[i].type;
         sizes[i] = (uint32_t) a->entries[i].buf.len;
-        m->payload += a->entries[i].buf.len;
+        m.payload += a->entries[i].buf.len;
     }
     b.prev_index = a->prev_log_index;
     b.prev_term = a->prev_log_term;
@@ -43,17 +44,17 @@ static int encode_append(const struct raft_append_entries *a, Orlop__RaftMessage
     b.types = types;
     b.sizes = sizes;
     b.n_terms = b.n_types = b.n_sizes = a->n_entries;
-    m->term = a->term;
-    m->what_case = ORLOP__RAFT_MESSAGE__WHAT_APPEND;
-    m->append = &b;
-    int r = rpc_pack(m, ret);
+    m.term = a->term;
+    m.what_case = ORLOP__RAFT_MESSAGE__WHAT_APPEND;
+    m.append = &b;
+    int r = rpc_pack(&m, ret);
     if (r < 0) return r;
     ret->entries = a->entries;
     ret->n_entries = a->n_entries;
     return 0;
 }
 
-static int encode_snapshot(const struct raft_install_snapshot *a, Orlop__RaftMessage *m,
+static int encode_snapshot(const struct raft_install_snapshot *a, Orlop__RaftMessage m,
                            struct rpc_out *ret) {
     Orlop__RaftSnapshot b = ORLOP__RAFT_SNAPSHOT__INIT;
     Orlop__RaftServer servers[RPC_SERVERS_MAX], *list[RPC_SERVERS_MAX];
@@ -69,30 +70,30 @@ static int encode_snapshot(const struct raft_install_snapshot *a, Orlop__RaftMes
     b.conf_index = a->conf_index;
     b.servers = list;
     b.n_servers = a->conf.n;
-    m->term = a->term;
-    m->payload = a->data.len;
-    m->what_case = ORLOP__RAFT_MESSAGE__WHAT_SNAPSHOT;
-    m->snapshot = &b;
-    int r = rpc_pack(m, ret);
+    m.term = a->term;
+    m.payload = a->data.len;
+    m.what_case = ORLOP__RAFT_MESSAGE__WHAT_SNAPSHOT;
+    m.snapshot = &b;
+    int r = rpc_pack(&m, ret);
     if (r == 0) ret->snapshot = a->data;
     return r;
 }
 
 static int encode_append_response(const struct raft_append_entries_result *a,
-                                  const struct libraft_extra *extra, Orlop__RaftMessage *m,
+                                  const struct libraft_extra *extra, Orlop__RaftMessage m,
                                   struct rpc_out *ret) {
     Orlop__RaftAppended b = ORLOP__RAFT_APPENDED__INIT;
     b.rejected = a->rejected;
     b.last_index = a->last_log_index;
     b.features = extra->features;
     b.capacity = extra->capacity;
-    m->term = a->term;
-    m->what_case = ORLOP__RAFT_MESSAGE__WHAT_APPENDED;
-    m->appended = &b;
-    return rpc_pack(m, ret);
+    m.term = a->term;
+    m.what_case = ORLOP__RAFT_MESSAGE__WHAT_APPENDED;
+    m.appended = &b;
+    return rpc_pack(&m, ret);
 }
 
-static int encode_vote(const struct raft_request_vote *a, Orlop__RaftMessage *m,
+static int encode_vote(const struct raft_request_vote *a, Orlop__RaftMessage m,
                        struct rpc_out *ret) {
     Orlop__RaftVote b = ORLOP__RAFT_VOTE__INIT;
     b.candidate = a->candidate_id;
@@ -100,35 +101,35 @@ static int encode_vote(const struct raft_request_vote *a, Orlop__RaftMessage *m,
     b.last_term = a->last_log_term;
     b.disrupt_leader = a->disrupt_leader;
     b.pre_vote = a->pre_vote;
-    m->term = a->term;
-    m->what_case = ORLOP__RAFT_MESSAGE__WHAT_VOTE;
-    m->vote = &b;
-    return rpc_pack(m, ret);
+    m.term = a->term;
+    m.what_case = ORLOP__RAFT_MESSAGE__WHAT_VOTE;
+    m.vote = &b;
+    return rpc_pack(&m, ret);
 }
 
 static int encode_vote_response(const struct raft_request_vote_result *a,
-                                const struct libraft_extra *extra, Orlop__RaftMessage *m,
+                                const struct libraft_extra *extra, Orlop__RaftMessage m,
                                 struct rpc_out *ret) {
     Orlop__RaftVoted b = ORLOP__RAFT_VOTED__INIT;
     b.granted = a->vote_granted;
     b.pre_vote = extra->pre_vote;
     b.features = extra->features;
     b.capacity = extra->capacity;
-    m->term = a->term;
-    m->what_case = ORLOP__RAFT_MESSAGE__WHAT_VOTED;
-    m->voted = &b;
-    return rpc_pack(m, ret);
+    m.term = a->term;
+    m.what_case = ORLOP__RAFT_MESSAGE__WHAT_VOTED;
+    m.voted = &b;
+    return rpc_pack(&m, ret);
 }
 
-static int encode_timeout(const struct raft_timeout_now *a, Orlop__RaftMessage *m,
+static int encode_timeout(const struct raft_timeout_now *a, Orlop__RaftMessage m,
                           struct rpc_out *ret) {
     Orlop__RaftTimeoutNow b = ORLOP__RAFT_TIMEOUT_NOW__INIT;
     b.last_index = a->last_log_index;
     b.last_term = a->last_log_term;
-    m->term = a->term;
-    m->what_case = ORLOP__RAFT_MESSAGE__WHAT_TIMEOUT_NOW;
-    m->timeout_now = &b;
-    return rpc_pack(m, ret);
+    m.term = a->term;
+    m.what_case = ORLOP__RAFT_MESSAGE__WHAT_TIMEOUT_NOW;
+    m.timeout_now = &b;
+    return rpc_pack(&m, ret);
 }
 
 int rpc_encode(const struct raft_message *a, struct rpc_out *ret) {
@@ -137,17 +138,17 @@ int rpc_encode(const struct raft_message *a, struct rpc_out *ret) {
     m.version = extra.version;
     switch ((int) a->type) {
     case RPC_APPEND:
-        return encode_append(&a->append_entries, &m, ret);
+        return encode_append(&a->append_entries, m, ret);
     case RPC_APPENDED:
-        return encode_append_response(&a->append_entries_result, &extra, &m, ret);
+        return encode_append_response(&a->append_entries_result, &extra, m, ret);
     case RPC_VOTE:
-        return encode_vote(&a->request_vote, &m, ret);
+        return encode_vote(&a->request_vote, m, ret);
     case RPC_VOTED:
-        return encode_vote_response(&a->request_vote_result, &extra, &m, ret);
+        return encode_vote_response(&a->request_vote_result, &extra, m, ret);
     case RPC_SNAPSHOT:
-        return encode_snapshot(&a->install_snapshot, &m, ret);
+        return encode_snapshot(&a->install_snapshot, m, ret);
     case RPC_TIMEOUT_NOW:
-        return encode_timeout(&a->timeout_now, &m, ret);
+        return encode_timeout(&a->timeout_now, m, ret);
     default:
         return -ENOTSUP;
     }
