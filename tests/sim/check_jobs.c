@@ -21,7 +21,8 @@ void check_job_runs(const struct service *run) {
     const Orlop__OneOff *of = jobs_run_of(run);
     const struct service *job = map_get(&run->app->services, of->service);
     struct check_service *s = check_service(job->id);
-    if (of->for_unix_s <= s->ran_for_s || of->for_unix_s % period_s(job) ||
+    int64_t period = period_s(job);
+    if (!period || of->for_unix_s <= s->ran_for_s || of->for_unix_s % period ||
         of->for_unix_s * 1000 > clock_unix_ms())
         sim_violated("I33", "%s gets a run for %lld, after one for %lld", job->name,
                      (long long) of->for_unix_s, (long long) s->ran_for_s);

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proto/base/err.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 
@@ -133,6 +134,7 @@ void random_seed(uint64_t seed) {
 }
 
 uint32_t random_below(uint32_t n) {
+    ensure(n > 0);
     state_of_random = state_of_random * 6364136223846793005u + 1442695040888963407u;
     return (uint32_t) (state_of_random >> 33) % n;
 }
