@@ -82,7 +82,7 @@ static bool is_damaged(const struct sink *s, uint64_t index_size) {
 
 /* Index first: a data file without an index cannot exist. */
 static int open_number(struct sink *s, int dir, uint32_t number) {
-    uint64_t index_size = 0, size = 0, n;
+    uint64_t index_size, size, n;
     struct log_record last;
     auto_fd int index = open_file(dir, number, "idx", &index_size);
     if (index < 0) return index;

@@ -31,7 +31,6 @@ static uint32_t crc_add(uint32_t crc, const void *data, size_t len) {
     };
     const uint8_t *p = data;
     while (len--) {
-        /* NOLINTNEXTLINE(clang-analyzer-core.uninitialized.Assign): the analyzer cannot track a struct's bytes */
         crc ^= *p++;
         crc = (crc >> 4) ^ step[crc & 15];
         crc = (crc >> 4) ^ step[crc & 15];

@@ -29,10 +29,7 @@ int deploy_next_status(struct client *c, const char *app, struct deploy_seen *se
     q.last_good = seen->last_good;
     q.hold_ms = hold_ms;
     if (seen->any && !seen->mark) (void) client_wait(c, POLL_MS);
-    if (client_interrupted(c)) {
-        (void) err_say(err, -EINTR, "interrupted");
-        return -EINTR; /* clang-tidy does not know that err_say returns its code */
-    }
+    if (client_interrupted(c)) return err_say(err, -EINTR, "interrupted");
     Orlop__AppStatusAnswer *answer;
     int r = client_try(c, ORLOP__METHOD__APP_STATUS, &q, a, &answer, err);
     if (r < 0) return r;
