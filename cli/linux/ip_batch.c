@@ -13,13 +13,12 @@
 enum { IP_MS = 30000, IP_OUTPUT = 1024 };
 
 /* Runs in a child process, so that the CLI keeps its network namespace. */
-static void run_ip(pid_t pid, const char *text) {
+static void run_ip(const char *netns, const char *text) {
     static const char program[] = "/sbin/ip";
-    char path[64], output[IP_OUTPUT];
+    char output[IP_OUTPUT];
     char *argv[] = {(char[]){"ip"}, (char[]){"-batch"}, (char[]){"-"}, NULL};
-    snprintf(path, sizeof path, "/proc/%d/ns/net", (int) pid);
-    if (pid) {
-        auto_fd int ns = open(path, O_RDONLY | O_CLOEXEC);
+    if (netns) {
+        auto_fd int ns = open(netns, O_RDONLY | O_CLOEXEC);
         if (ns < 0 || setns(ns, CLONE_NEWNET) < 0)
             _exit(cli_fail(EXIT_FAILED, "cannot enter a network namespace: %s", err_text(errno)));
     }
@@ -29,10 +28,16 @@ static void run_ip(pid_t pid, const char *text) {
     _exit(0);
 }
 
-int ip_batch(pid_t pid, const char *text) {
+int ip_batch_at(const char *netns, const char *text) {
     fflush(NULL);
     pid_t child = fork();
     if (child < 0) return cli_fail(EXIT_FAILED, "cannot fork: %s", err_text(errno));
-    if (child == 0) run_ip(pid, text);
+    if (child == 0) run_ip(netns, text);
     return program_wait(child) == 0 ? 0 : EXIT_FAILED;
+}
+
+int ip_batch(pid_t pid, const char *text) {
+    char netns[64];
+    snprintf(netns, sizeof netns, "/proc/%d/ns/net", (int) pid);
+    return ip_batch_at(pid ? netns : NULL, text);
 }

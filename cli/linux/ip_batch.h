@@ -9,5 +9,7 @@
 
 /* Text for `ip -batch`, run in the network namespace of the process PID (0: this one). */
 must_use int ip_batch(pid_t pid, const char *text);
+/* The same, in the network namespace at the path NETNS (NULL: this one). */
+must_use int ip_batch_at(const char *netns, const char *text);
 
 #endif

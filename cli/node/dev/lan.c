@@ -62,6 +62,7 @@ static int create_netns_with_bridge(int *ret_host, int *ret_here) {
     int r = open_netns(ret_host);
     if (r == 0 && unshare(CLONE_NEWNET) < 0) r = -errno;
     if (r == 0) r = open_netns(ret_here);
+    if (r == 0 && dup3(*ret_here, LAN_NETNS_FD, O_CLOEXEC) < 0) r = -errno;
     if (r < 0) return cli_fail(EXIT_FAILED, "cannot create a network namespace: %s", err_text(r));
     snprintf(text, sizeof text,
              "link set lo up\n"

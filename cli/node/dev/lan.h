@@ -11,6 +11,9 @@
 #define LAN_ADDRESS "192.0.2.%u"
 #define LAN_BRIDGE "lan"
 enum { LAN_PREFIX = 24, LAN_SELF = 254 };
+/* The process keeps the bridge's namespace open at this descriptor. /proc/PID/ns/net is not reliable, because the
+ * process enters the host's and the nodes' namespaces to create sockets. */
+enum { LAN_NETNS_FD = 64 };
 
 /* Entry point of the process. Returns an exit code. */
 int lan_main(const struct paths *p);

@@ -55,13 +55,14 @@ pid_t machine_get_init_pid(const struct machine *m) {
 
 /* Creates the veth pair in the LAN's namespace, with its peer as eth0 in the machine. */
 static int connect_to_lan(const struct machine *m, pid_t lan) {
-    char text[512];
+    char text[512], netns[64];
     pid_t init = machine_get_init_pid(m);
+    snprintf(netns, sizeof netns, "/proc/%d/fd/%d", (int) lan, LAN_NETNS_FD);
     snprintf(text, sizeof text,
              "link add %s type veth peer name eth0 netns %d\n"
              "link set %s master " LAN_BRIDGE " up\n",
              m->name, (int) init, m->name);
-    int r = ip_batch(lan, text);
+    int r = ip_batch_at(netns, text);
     if (r) return r;
     snprintf(text, sizeof text,
              "link set lo up\n"

@@ -117,6 +117,21 @@ wait $start && fail "a start that was stopped says that it is done"
 expect_match "a start that was stopped" "was stopped during startup" "$(cat out)"
 gone "after a stop in the middle of a start"
 
+# The network process enters other namespaces to create sockets. Delaying socket() keeps it there while a node connects.
+orlop dev --nodes 2 --detach >/dev/null || fail "dev --nodes 2"
+orlop dev --kill node2 >/dev/null || fail "--kill node2"
+lan=$(holder lan) out="it stayed in its own"
+strace -qq -o /dev/null -p "$lan" -e trace=socket -e inject=socket:delay_enter=1000s &
+tracer=$!
+is_elsewhere() { ! nsenter -t "$lan" -n ip link show lan >/dev/null 2>&1; }
+wait_until 30 is_elsewhere && out=$(orlop dev --revive node2 2>&1) && is_elsewhere
+code=$?
+kill -9 $tracer
+wait $tracer 2>/dev/null
+[ $code = 0 ] || fail "--revive while the network process is in another namespace: $out"
+orlop dev --stop >/dev/null || fail "--stop"
+gone "after a revival beside a delayed network process"
+
 for part in lan nodes/node2/machine nodes/node1/keeper; do
     orlop dev --nodes 2 --detach >/dev/null || fail "dev --nodes 2"
     kill -9 "$(holder "$part")"
