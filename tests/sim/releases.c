@@ -3,6 +3,8 @@
  * tags of their images, and does not ask the scheduler which one is accepted. */
 #include <errno.h>
 
+#include "scheduler/features/jobs/state/jobs.h" /* before check.h */
+
 #include "scheduler/core/sched.h" /* before check.h */
 
 #include "check.h"
@@ -53,6 +55,12 @@ static bool is_migrated(const struct app *a) {
     return !def->def->replicas;
 }
 
+/* A snapshot that was taken while a job lagged behind the API has both definitions, and a restore deploys both. */
+static bool is_restored_lag(const struct service *run, unsigned release, unsigned accepted) {
+    const struct service *job = map_get(&run->app->services, jobs_run_of(run)->service);
+    return release_of(run->app->spec, job) == release && check.ahead_of_jobs >> accepted % 64 & 1;
+}
+
 void check_release(const struct change *c) {
     const bool completed = c->task && c->task->status.state == ORLOP__TASK_STATE__COMPLETE;
     if (c->kind != CHANGE_APP_APPLIED && c->kind != CHANGE_UPDATE && c->kind != CHANGE_JOB_RUN &&
@@ -78,10 +86,12 @@ void check_release(const struct change *c) {
     if (!api->update.phase && (!known->accepted || was_accepted(newest) || is_migrated(c->app)))
         known->accepted = newest;
     check.accepted_releases |= UINT64_C(1) << known->accepted % 64;
+    if (known->worker_updates) check.ahead_of_jobs |= UINT64_C(1) << known->accepted % 64;
     unsigned release = known->accepted;
     if (c->kind == CHANGE_JOB_RUN) release = release_of(c->service->oneoff, c->service);
     if (c->kind == CHANGE_JOB_RUN && release < newest && was_accepted(release) &&
-        (known->worker_updates || (known->accepted && known->skipped_by_jobs == known->accepted)))
+        (known->worker_updates || (known->accepted && known->skipped_by_jobs == known->accepted) ||
+         is_restored_lag(c->service, release, known->accepted)))
         return;
     if (c->kind == CHANGE_TASK_CREATED && c->service == api &&
         (update_has_failed(api) || (canary_is_active(api) && adds_capacity(c->task))))
