@@ -381,6 +381,25 @@ static void replace(struct work *w, const struct task *t, const struct task *new
     }
 }
 
+static void roll_slot(struct work *w, uint32_t slot, uint64_t most, bool canary_complete) {
+    const struct task *t = w->slots[slot].victim, *newest = w->slots[slot].newest;
+    bool moves = rule_must_leave_node(t);
+    if (moves ? !plan__has_room(w->p, t) : w->gate != GATE_OPEN)
+        return; /* others may have got it */
+    if (is_in_the_way(w, &w->slots[slot])) {
+        if ((*away_of(w))++ < most) plan__drain_alone(w->p, t);
+    } else if (moves && update_starts_first(t)) {
+        if (w->doubled++ < most) move(w, t, newest);
+    } else if (state_version_at_least(w->svc, RULES_SERVING_STAYS)) {
+        if (moves || !canary_complete || !canary_keeps_old_replica(t)) replace(w, t, newest, most);
+    } else if (update_starts_first(t)) {
+        if (w->doubled++ < most) plan__create(w->p, w->svc, slot, newest);
+    } else if (*away_of(w) < most) {
+        plan__drain(w->p, t);
+        w->away++;
+    }
+}
+
 void plan__roll(struct work *w) {
     if (!look_at_slots(w)) return;
     int64_t at = rule_next_update_step_ms(w->svc);
@@ -391,23 +410,12 @@ void plan__roll(struct work *w) {
     uint64_t most = update_budget(w->p->s, w->svc, w->p->now_ms, NULL);
     const bool canary_complete = canary_is_active(w->svc) && canary_count(w->svc) >= most;
     for (uint32_t slot = 1; slot <= w->replicas; slot++) {
-        const struct task *t = w->slots[slot].victim, *newest = w->slots[slot].newest;
-        if (!t) continue;
-        bool moves = rule_must_leave_node(t);
-        if (moves ? !plan__has_room(w->p, t) : w->gate != GATE_OPEN)
-            continue; /* others may have got it */
-        if (is_in_the_way(w, &w->slots[slot])) {
-            if ((*away_of(w))++ < most) plan__drain_alone(w->p, t);
-        } else if (moves && update_starts_first(t)) {
-            if (w->doubled++ < most) move(w, t, newest);
-        } else if (state_version_at_least(w->svc, RULES_SERVING_STAYS)) {
-            if (moves || !canary_complete || !canary_keeps_old_replica(t))
-                replace(w, t, newest, most);
-        } else if (update_starts_first(t)) {
-            if (w->doubled++ < most) plan__create(w->p, w->svc, slot, newest);
-        } else if (*away_of(w) < most) {
-            plan__drain(w->p, t);
-            w->away++;
-        }
+        const struct slot *x = &w->slots[slot];
+        if (!x->victim) continue;
+        /* A second attempt in a slot ends the extra budget that the slot's failure gave. */
+        const uint64_t extra = update_slot_raises_budget(w->p->s, x->newest, w->p->now_ms),
+                       doubled = w->doubled;
+        roll_slot(w, slot, most - extra, canary_complete);
+        if (w->doubled > doubled) most -= extra;
     }
 }

@@ -387,11 +387,24 @@ void update_has_no_place(const struct service *svc, const char *why, struct upda
 }
 
 /* T is one of those that update_count calls failed. */
-static bool has_failed(const struct state *s, const struct task *t) {
+static bool has_failed(const struct state *s, const struct task *t, int64_t now_ms) {
     int64_t wake_ms = INT64_MAX;
     return t->want == ORLOP__WANT__WANT_RUN && rule_current(t) &&
-           !update_is_stable(t, s->now_ms, NULL) &&
-           fails(s, t, s->now_ms, false, &(struct disturbed){0}, &wake_ms);
+           !update_is_stable(t, now_ms, NULL) &&
+           fails(s, t, now_ms, false, &(struct disturbed){0}, &wake_ms);
+}
+
+static bool tolerates_failures(const struct service *svc) {
+    return update_is_under_way(svc) && !canary_is_active(svc) &&
+           (failure_action(svc) == ORLOP__UPDATE_CONFIG__ACTION__CONTINUE ||
+            update_config(svc)->max_failure_permille);
+}
+
+bool update_slot_raises_budget(const struct state *s, const struct task *newest, int64_t now_ms) {
+    if (!tolerates_failures(newest->service)) return false;
+    const struct wish wish = rule_desired(newest->service);
+    const struct task *t = judged(newest, &wish);
+    return t && !ended_before_rollback(t) && has_failed(s, t, now_ms);
 }
 
 uint64_t update_budget(const struct state *s, const struct service *svc, int64_t now_ms,
@@ -399,11 +412,11 @@ uint64_t update_budget(const struct state *s, const struct service *svc, int64_t
     if (canary_is_active(svc)) return canary_wanted_replicas(svc);
     const Orlop__UpdateConfig *how = update_config(svc);
     uint64_t most = how->parallelism ? how->parallelism : UINT32_MAX;
-    bool goes_on = failure_action(svc) == ORLOP__UPDATE_CONFIG__ACTION__CONTINUE;
-    if (!update_is_under_way(svc) || (!goes_on && !how->max_failure_permille)) return most;
+    if (!tolerates_failures(svc)) return most;
     struct update_count c;
     update_count(s, svc, now_ms, false, &c);
-    if (but && c.failed && state_version_at_least(svc, RULES_SERVING_STAYS) && has_failed(s, but))
+    if (but && c.failed && state_version_at_least(svc, RULES_SERVING_STAYS) &&
+        has_failed(s, but, s->now_ms))
         c.failed--;
     return most + c.failed;
 }

@@ -98,6 +98,8 @@ void update_has_no_place(const struct service *svc, const char *why, struct upda
  * replaced, and so counts again. */
 uint64_t update_budget(const struct state *s, const struct service *svc, int64_t now_ms,
                        const struct task *but);
+/* The slot of NEWEST has a tolerated failure, which update_budget includes until the slot gets another new task. */
+bool update_slot_raises_budget(const struct state *s, const struct task *newest, int64_t now_ms);
 /* The next phase given C; the current one if nothing changes. */
 Orlop__UpdatePhase update_next(const struct service *svc, const struct update_count *c);
 
