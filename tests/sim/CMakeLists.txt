@@ -21,6 +21,11 @@ foreach(half IN ITEMS 1-1500 1501-3000)
   set_tests_properties(sim/seeds-${half} PROPERTIES LABELS sim TIMEOUT 3600 # on what others leave
     ENVIRONMENT GLIBC_TUNABLES=glibc.malloc.hugetlb=1) # huge pages: a tenth of the time
 endforeach()
+# Seeds of the long form that once failed.
+foreach(seed IN ITEMS 19799 28585)
+  add_test(NAME sim/seed-${seed} COMMAND sim --seed ${seed})
+  set_tests_properties(sim/seed-${seed} PROPERTIES LABELS sim)
+endforeach()
 add_test(NAME sim/standby COMMAND sim --standby --seeds 1-100)
 set_tests_properties(sim/standby PROPERTIES LABELS sim TIMEOUT 3600)
 add_test(NAME sim/scenarios COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/test_scripts.sh $<TARGET_FILE:sim>)

@@ -79,6 +79,7 @@ extern struct check_world {
     unsigned last_release;
     uint64_t accepted_releases; /* a bit for each that was ever accepted */
     uint64_t ahead_of_jobs; /* the same, for releases that were accepted while jobs still waited */
+    bool restored;          /* a snapshot was restored, and no newer release was deployed since */
     bool on_time; /* no scheduler is away for as long as from one moment of a job to the next */
     struct check_node nodes[SIM_MACHINES];
 } check;

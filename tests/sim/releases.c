@@ -58,7 +58,8 @@ static bool is_migrated(const struct app *a) {
 /* A snapshot that was taken while a job lagged behind the API has both definitions, and a restore deploys both. */
 static bool is_restored_lag(const struct service *run, unsigned release, unsigned accepted) {
     const struct service *job = map_get(&run->app->services, jobs_run_of(run)->service);
-    return release_of(run->app->spec, job) == release && check.ahead_of_jobs >> accepted % 64 & 1;
+    return check.restored && release_of(run->app->spec, job) == release &&
+           check.ahead_of_jobs >> accepted % 64 & 1;
 }
 
 void check_release(const struct change *c) {
@@ -76,6 +77,8 @@ void check_release(const struct change *c) {
         return;
     }
     const unsigned newest = release_of(c->app->spec, api);
+    if (newest > check.last_release) check.restored = false;
+    if (c->kind == CHANGE_SWAP) check.restored = true;
     if (newest < check.last_release && !was_accepted(newest))
         sim_violated("I38", "a restore or a revert deploys release %u, which was never accepted",
                      newest);
