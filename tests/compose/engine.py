@@ -165,7 +165,7 @@ class Run:
         for name, text in {"compose.yaml": yaml.safe_dump(self.case["compose"], sort_keys=False), **self.case.get("files", {})}.items():
             (self.directory / name).parent.mkdir(parents=True, exist_ok=True)
             (self.directory / name).write_text(text)
-        if "needs" in self.case and self.command("bash", "-c", self.case["needs"]).returncode:
+        if "needs" in self.case and self.command("bash", "-c", HOST + self.case["needs"]).returncode:
             return None
         try:
             self.script("before")

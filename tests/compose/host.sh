@@ -1,4 +1,4 @@
-# Functions for the `before` and `after` scripts of a case. They run in its directory, in the engine's network namespace.
+# Functions for the `needs`, `before` and `after` scripts of a case. They run in its directory, in the engine's network namespace.
 # shellcheck shell=bash
 engine() { "$ENGINE" "$@"; }
 compose() { "$CLIENT" "$@"; }
@@ -24,3 +24,10 @@ namespace() {
     can "$1 namespace of the host" [ "$own" = "$(readlink "/proc/$DAEMON/ns/$1")" ]
     can "$1 namespace of peer" [ "$own" = "$(inside peer readlink "/proc/self/ns/$1")" ]
 }
+# Some kernels accept a soft limit in cgroup v1, but do not store it.
+stores_memory_reservation() (
+    [ ! -e /sys/fs/cgroup/cgroup.controllers ] || exit 0
+    group=$(mktemp -d /sys/fs/cgroup/memory/probe-XXXXXX) || exit
+    trap 'rmdir "$group"' EXIT
+    echo 1048576 >"$group/memory.soft_limit_in_bytes" && grep -qx 1048576 "$group/memory.soft_limit_in_bytes"
+)

@@ -106,11 +106,19 @@ ulimits:
   inside: rlimit "open files" "core file size" "cpu time" "locked memory"; fact "exec open files" ulimit -n; fact oom cat $main/oom_score_adj /proc/self/oom_score_adj
 limits:
   main: {mem_limit: 64m, mem_reservation: 32m, cpus: 0.75, cpuset: "0", pids_limit: 50}
-  inside: &limits limits; cgroup reservation memory.soft_limit_in_bytes memory.low; cgroup pids pids.max pids.max
+  inside: &limits limits; cgroup pids pids.max pids.max
   after: fact cpuset inside main grep Cpus_allowed_list /proc/1/status
 limits in deploy:
   main: {deploy: {resources: {limits: {cpus: "0.9", memory: 48M, pids: 40}, reservations: {cpus: "0.1", memory: 16M}}}}
   inside: *limits
+memory reservation:
+  needs: stores_memory_reservation
+  main: {mem_reservation: 32m}
+  inside: &reservation cgroup reservation memory.soft_limit_in_bytes memory.low
+memory reservation in deploy:
+  needs: stores_memory_reservation
+  main: {deploy: {resources: {reservations: {memory: 16M}}}}
+  inside: *reservation
 cpu quota:
   main: {cpu_period: 50000, cpu_quota: 40000, pids_limit: -1}
   inside: limits; cgroup pids pids.max pids.max

@@ -420,22 +420,28 @@ ipc=shareable:
     mount /dev/shm: null
     shares /dev/shm: 'no'
 limits:
-  case: 7c714713
+  case: 252d8f4f
   changes:
     cgroup memory: '67108864'
     cgroup period: '100000'
     cgroup pids: '50'
     cgroup quota: '75000'
-    cgroup reservation: max
     cpuset: 'Cpus_allowed_list: 0'
 limits in deploy:
-  case: 2500e5e1
+  case: 5e773526
   changes:
     cgroup memory: '50331648'
     cgroup period: '100000'
     cgroup pids: '40'
     cgroup quota: '90000'
-    cgroup reservation: max
+memory reservation:
+  case: d5918e79
+  changes:
+    cgroup reservation: '33554432'
+memory reservation in deploy:
+  case: 1002cada
+  changes:
+    cgroup reservation: '16777216'
 pid=container:named:
   case: 0ab344b2
   changes:
