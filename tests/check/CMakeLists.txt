@@ -5,13 +5,14 @@ function(orlop_check name)
     WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
 endfunction()
 
+orlop_check(test_changed)
 orlop_check(test_expect)
 orlop_check(test_interrupt)
 set_tests_properties(check/test_interrupt PROPERTIES ENVIRONMENT "ORLOP_BUILD=${PROJECT_BINARY_DIR}")
 orlop_check(test_leftovers)
 orlop_check(test_report)
 orlop_check(lint)
-set_tests_properties(check/lint PROPERTIES TIMEOUT 3600) # ShellCheck takes a quarter of an hour beside the other tests
+set_tests_properties(check/lint PROPERTIES TIMEOUT 3600) # on every script, ShellCheck takes a quarter of an hour beside the other tests
 orlop_check(workflows)
 orlop_check(test_lint)
 orlop_check(protobuf)

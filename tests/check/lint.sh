@@ -1,6 +1,7 @@
 #!/bin/bash
 # tests/check/lint.sh [FILE...]: ShellCheck, pyflakes, Biome and Luacheck on scripts, and mypy on the Python outside tests/.
 # By default it checks every script, except those that are older than their language's check (lint_exempt, mypy_exempt).
+# ShellCheck takes seconds for each script, so it reads only those that tests/check/changed selects.
 # page.sh runs Biome on cli/dashboard and tests/page.
 set -u
 files=("$@") shell=() python=() typed=() javascript=() lua=() bad=0
@@ -23,6 +24,10 @@ for file in "${files[@]}"; do
         ;;
     esac
 done
+if [ $# = 0 ]; then
+    selected=$(printf '%s\n' "${shell[@]}" | tests/check/changed tests/check/{lint.sh,lint_exempt}) || exit
+    mapfile -t shell < <(printf %s "$selected")
+fi
 for file in "${python[@]}"; do [[ $file = tests/* ]] || grep -qxF "$file" tests/check/mypy_exempt || typed+=("$file"); done
 echo "${#shell[@]} shell, ${#python[@]} Python (${#typed[@]} with types), ${#javascript[@]} JavaScript, ${#lua[@]} Lua files"
 
