@@ -15,7 +15,7 @@ target_link_options(sim PRIVATE -Wl,--wrap=asession_applied)
 # Each check looks at the few kinds of entry or change that concern it.
 set_source_files_properties(check_state.c keeper.c PROPERTIES COMPILE_OPTIONS -Wno-switch-enum)
 
-# Two halves, so that two cores share them. tests/full/list has the long form.
+# One half for each tier. tests/full/list has the long form.
 foreach(half IN ITEMS 1-1500 1501-3000)
   add_test(NAME sim/seeds-${half} COMMAND sim --seeds ${half})
   set_tests_properties(sim/seeds-${half} PROPERTIES LABELS sim TIMEOUT 3600 # on what others leave
