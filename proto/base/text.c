@@ -10,6 +10,7 @@
 #include "proto/base/str.h"
 
 enum { REPLACEMENT = 0xfffd, HIGH = 0xd800, LOW = 0xdc00, SURROGATES_END = 0xe000, GROWTH = 3 };
+enum { INVALID = 0x110000 }; /* not a code point: valid text may contain U+FFFD itself */
 
 static char *put_utf8(char *to, uint32_t c) {
     size_t trailing = c < 0x80 ? 0 : c < 0x800 ? 1 : c < 0x10000 ? 2 : 3;
@@ -26,7 +27,7 @@ static size_t from_utf16(const unsigned char *s, size_t n, bool little, uint32_t
         unit[i] = (uint32_t) s[2 * i + !little] | (uint32_t) s[2 * i + little] << 8;
     bool pair = unit[0] >= HIGH && unit[0] < LOW && unit[1] >= LOW && unit[1] < SURROGATES_END;
     *ret = pair ? 0x10000 + ((unit[0] - HIGH) << 10) + (unit[1] - LOW) : unit[0];
-    if (n < 2 || !*ret || (*ret >= HIGH && *ret < SURROGATES_END)) *ret = REPLACEMENT;
+    if (n < 2 || !*ret || (*ret >= HIGH && *ret < SURROGATES_END)) *ret = INVALID;
     return n < 2 ? n : pair ? 4 : 2;
 }
 
@@ -44,8 +45,10 @@ static char *transcode_to_utf8(const char *text, size_t n, char *to, int *ret_ba
         uint32_t c;
         size_t k = wide ? from_utf16((const unsigned char *) text + at, n - at, little, &c)
                         : str_utf8(text + at, n - at, &c);
-        if (!k) c = REPLACEMENT;
-        if (c == REPLACEMENT) *ret_bad = 1;
+        if (!k || c == INVALID) {
+            c = REPLACEMENT;
+            *ret_bad = 1;
+        }
         to = put_utf8(to, c);
         at += k ? k : 1;
     }

@@ -41,6 +41,18 @@ static void test_saved_forms_give_the_same_passphrase(void **state) {
     }
 }
 
+static void test_a_replacement_character_is_valid_in_every_form(void **state) {
+    static const char *const files[] = {"\xef\xbf\xbd", "\n\xef\xbf\xbd", (BOM "\xef\xbf\xbd"),
+                                        "\xff\xfe\xfd\xff"};
+    struct passphrase p;
+    (void) state;
+    for (size_t i = 0; i < array_len(files); i++) {
+        passphrase_parse(files[i], strlen(files[i]), &p);
+        assert_null(p.defect);
+        assert_string_equal(p.text, files[0]);
+    }
+}
+
 static void test_ambiguous_files_have_a_defect(void **state) {
     static char long_line[PASSPHRASE_MAX];
     static const struct {
@@ -106,6 +118,7 @@ static void test_a_guessable_key_does_not_pass_for_the_passphrase(void **state) 
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_saved_forms_give_the_same_passphrase),
+        cmocka_unit_test(test_a_replacement_character_is_valid_in_every_form),
         cmocka_unit_test(test_ambiguous_files_have_a_defect),
         cmocka_unit_test(test_files_of_older_releases_open),
         cmocka_unit_test(test_a_guessable_key_does_not_pass_for_the_passphrase),
