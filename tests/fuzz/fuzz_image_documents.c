@@ -15,7 +15,8 @@ static void fuzz_reference(const uint8_t *data, size_t n) {
     char hex[IMAGE_HEX_MAX] = "";
     if (text && image_name_parse(text, &full, hex, NULL) == 0) {
         auto_free char *again = NULL; /* the full name is its own full name */
-        ensure(image_name_parse(full, &again, NULL, NULL) == 0 && strcmp(full, again) == 0);
+        ensure(image_name_parse(full, &again, image_name_is_digest(full) ? hex : NULL, NULL) == 0);
+        ensure(strcmp(full, again) == 0);
     }
 }
 
