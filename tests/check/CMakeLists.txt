@@ -7,6 +7,7 @@ endfunction()
 
 orlop_check(test_changed)
 orlop_check(test_expect)
+orlop_check(test_images)
 orlop_check(test_interrupt)
 set_tests_properties(check/test_interrupt PROPERTIES ENVIRONMENT "ORLOP_BUILD=${PROJECT_BINARY_DIR}")
 orlop_check(test_leftovers)
