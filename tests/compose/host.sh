@@ -24,7 +24,7 @@ namespace() {
     can "$1 namespace of the host" [ "$own" = "$(readlink "/proc/$DAEMON/ns/$1")" ]
     can "$1 namespace of peer" [ "$own" = "$(inside peer readlink "/proc/self/ns/$1")" ]
 }
-# Some kernels accept a soft limit in cgroup v1, but do not store it.
+# Since Linux commit a3417097fb10, cgroup v1 accepts a soft limit, but does not store it.
 stores_memory_reservation() (
     [ ! -e /sys/fs/cgroup/cgroup.controllers ] || exit 0
     group=$(mktemp -d /sys/fs/cgroup/memory/probe-XXXXXX) || exit
