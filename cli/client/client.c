@@ -37,6 +37,7 @@ struct client {
     bool has_signals;
     bool timer_fired, interrupted, gone;
     bool refused; /* our certificate */
+    bool warned_incomplete;
     unsigned patience_ms;
     unsigned dial_failures;
     struct err dial_err;
@@ -431,12 +432,13 @@ int client_try_untyped(struct client *c, uint32_t method, const ProtobufCMessage
 }
 
 /* Lists of all nodes say when a part is missing. */
-static void tell_left_out(const ProtobufCMessage *m) {
+static void tell_left_out(struct client *c, const ProtobufCMessage *m) {
     const ProtobufCFieldDescriptor *f =
         protobuf_c_message_descriptor_get_field_by_name(m->descriptor, "left_out");
     if (!f || f->type != PROTOBUF_C_TYPE_STRING || f->label == PROTOBUF_C_LABEL_REPEATED) return;
     char *text = *(char **) ((uintptr_t) m + f->offset);
-    if (!*text) return;
+    if (!*text || c->warned_incomplete) return;
+    c->warned_incomplete = true;
     str_make_printable(text, "");
     fprintf(stderr, "orlop: incomplete result: %s\n", text);
 }
@@ -445,7 +447,7 @@ int client_call_untyped(struct client *c, uint32_t method, const ProtobufCMessag
                         struct arena *a, void **ret) {
     struct err err = {0};
     int r = client_try_untyped(c, method, request, a, ret, &err);
-    if (r == 0 && *ret) tell_left_out(*ret);
+    if (r == 0 && *ret) tell_left_out(c, *ret);
     return r < 0 ? cli_fail(cli_exit_of(r), "%s", err.text) : 0;
 }
 

@@ -201,20 +201,6 @@ static int add_rows_of_tenants(struct client *c, const struct list_command *verb
     return 0;
 }
 
-void subcommand_warn_down(struct client *c, struct arena *a) {
-    Orlop__Empty q = ORLOP__EMPTY__INIT;
-    struct err err = {0};
-    const Orlop__NodeListAnswer *list;
-    if (client_try(c, ORLOP__METHOD__NODE_LIST, &q, a, &list, &err) < 0) return;
-    fflush(stdout);
-    for (size_t i = 0; i < list->n_nodes; i++) {
-        if (!str_eq(list->nodes[i]->state, "down")) continue;
-        str_make_printable(list->nodes[i]->name, "");
-        fprintf(stderr, "orlop: node %s is down, so the list may be incomplete\n",
-                list->nodes[i]->name);
-    }
-}
-
 static int list_items(struct cli *cli, const struct list_command *verb,
                       const struct list_options *o) {
     auto_client struct client *c = NULL;
@@ -229,7 +215,6 @@ static int list_items(struct cli *cli, const struct list_command *verb,
     if (!r) r = print_list(verb, o, answer, json_incref(list), &a);
     if (!r && verb->of_tenants && !o->all_tenants && !o->format && !o->quiet)
         subcommand_mention_tenants(c, "--all-tenants");
-    if (!r && verb->of_nodes) subcommand_warn_down(c, &a);
     return r;
 }
 

@@ -18,7 +18,6 @@ struct list_command {
     const char *key;                     /* the field that -q prints; NULL: Name */
     char **app;                          /* the field of REQUEST that -p sets; NULL: no -p option */
     bool sorted;                         /* by `name`; otherwise in response order */
-    bool of_nodes;                       /* collected from the nodes; see subcommand_warn_down */
     bool of_tenants;                     /* tenants have such items too; adds --all-tenants */
     bool (*several)(const void *answer); /* true to show COLUMN_OF_SEVERAL columns; may be NULL */
     json_t *(*spread)(json_t *list);   /* expands items into table rows; takes ownership of LIST */
@@ -32,9 +31,6 @@ struct list_command {
 
 /* Sends the request and prints the response according to --format and -q. Returns the exit code. */
 int list_run(struct cli *cli, const struct list_command *verb, int argc, char **argv);
-
-/* Warns that a list omits the nodes that are down. Prints nothing for tenants, who cannot see nodes. */
-void subcommand_warn_down(struct client *c, struct arena *a);
 
 /* On a terminal, tells an administrator that a list omits the tenants. HOW says how to see them. */
 void subcommand_mention_tenants(struct client *c, const char *how);

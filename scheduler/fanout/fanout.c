@@ -196,9 +196,12 @@ struct round {
     bool has_timeouts;
     char silent[CHECK_NAME_MAX + 1]; /* a node that timed out */
     const char *missed;              /* a node that is up, but had no session when its turn came */
-    struct err left_out;             /* a worker node's error that does not fail the request */
-    struct part *parts;              /* merged last, when the remaining space is known */
+    const char *down;                /* one of the N_DOWN nodes that are down */
+    size_t n_down;
+    struct err left_out; /* a worker node's error that does not fail the request */
+    struct part *parts;  /* merged last, when the remaining space is known */
     size_t n_parts;
+    char warning[ERR_TEXT_MAX]; /* the response's `left_out` */
     struct kept *kept;
     struct fair_share
         share; /* held for a tenant's list or a viewer; `app` also names who pays for CPU time */
@@ -269,9 +272,11 @@ static void record_node_error(struct round *r, const char *node, const struct er
 /* Recorded at once, because the node can reconnect before the other nodes have responded. */
 static int record_disconnected_node(struct round *r, const char *node) {
     const struct node *n = state_node(&r->sched->state, node);
-    if (!r->all || r->missed || !n || !n->up) return 0;
-    r->missed = arena_strdup(&r->arena, node);
-    return r->missed ? 0 : err_say(&r->err, -ENOMEM, "out of memory");
+    if (!r->all || !n) return 0;
+    const char **first = n->up ? &r->missed : &r->down;
+    r->n_down += !n->up;
+    if (!*first) *first = arena_strdup(&r->arena, node);
+    return *first ? 0 : err_say(&r->err, -ENOMEM, "out of memory");
 }
 
 /* A false "not found" would make the client pull an image, possibly a newer one, that a node already has. */
@@ -339,10 +344,26 @@ static int merge_worker_responses(struct round *r) {
     return e;
 }
 
+/* Returns why a list is incomplete, or "". Tenants may not list nodes, so they get no names of unreachable ones. */
+static char *describe_left_out(struct round *r) {
+    char **tenant = string_field(r->req, "tenant"), *ret = r->warning;
+    const char *node = r->down ? r->down : *r->silent ? r->silent : r->missed;
+    const char *state = r->down ? "down" : "not responding";
+    if (r->left_out.code || !node)
+        snprintf(ret, ERR_TEXT_MAX, "%s", r->left_out.text);
+    else if (tenant && **tenant)
+        snprintf(ret, ERR_TEXT_MAX, "a node is %s", state);
+    else if (r->n_down > 1)
+        snprintf(ret, ERR_TEXT_MAX, "%zu nodes are down, including %s", r->n_down, node);
+    else
+        snprintf(ret, ERR_TEXT_MAX, "node %s is %s", node, state);
+    return ret;
+}
+
 static void respond_with_merged_result(struct round *r, struct bus_stream *client) {
     char **left_out = string_field(r->sum, "left_out");
     if (merge_worker_responses(r) < 0) (void) err_say(&r->err, -ENOMEM, "out of memory");
-    if (left_out) *left_out = r->left_out.text;
+    if (left_out) *left_out = describe_left_out(r);
     explain_missing_nodes(r);
     bool failed = r->err.code && (!is_not_found_or_disconnected(r->err.code) || !r->answers);
     bool absent = failed && is_not_found_or_disconnected(r->err.code);

@@ -4,7 +4,7 @@
  * A fan-out queries FANOUT_CONCURRENCY nodes at a time. A node is skipped when it disconnects, after FANOUT_QUICK_MS for
  * quick methods, or, if it is a worker node, after FANOUT_SLOW_MS. A worker node's failure does not fail a read: the
  * list reports it in `left_out`. The same applies if its response is too large, or too many of its responses are
- * buffered for the caller. */
+ * buffered for the caller, and to any node that is down or skipped. */
 #ifndef ORLOP_SCHEDULER_FANOUT_FANOUT_H
 #define ORLOP_SCHEDULER_FANOUT_FANOUT_H
 

@@ -107,6 +107,7 @@ static int remove_left_volumes(struct client *c, const char *app, struct arena *
         r = remove_volume(c, list->volumes[i], &told, a);
         (*ret_n)++;
     }
+    if (!r) r = removed_volumes_check_unlisted(c, app, list);
     return r ? r : forget_left_binds(c, app, a);
 }
 

@@ -64,7 +64,6 @@ static int volume_ls(struct cli *cli, int argc, char **argv) {
         .method = ORLOP__METHOD__VOLUME_LIST,
         .of_tenants = true,
         .sorted = true,
-        .of_nodes = true,
         .request = &q.base,
         .fields = fields,
         .several = has_nodes,
@@ -89,7 +88,6 @@ static int inspect_one(void *ctx, struct client *c, char *name, struct arena *a)
         if (str_eq(m->volumes[i]->name, name))
             return inspect_print(&inspect_usage, *format, render_json_of(&m->volumes[i]->base),
                                  docker_volume(m->volumes[i]));
-    subcommand_warn_down(c, a);
     return cli_fail(EXIT_NOT_FOUND, "no such volume %s", name);
 }
 

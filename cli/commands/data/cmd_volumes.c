@@ -5,7 +5,6 @@
 
 #include "cli/client/client.h"
 #include "cli/client/open.h"
-#include "cli/commands/subcommand.h"
 #include "cli/core/args.h"
 #include "cli/core/mode.h"
 #include "cli/core/project.h"
@@ -118,7 +117,6 @@ static int list_volumes(struct cli *cli, struct volumes *q, const struct args *s
     if (!r) r = collect_volumes_of_services(c, q, services, &a);
     if (!r) r = client_call(c, ORLOP__METHOD__VOLUME_LIST, &m, &a, &answer);
     if (!r) r = print_volume_rows(q, services->n > 0, answer);
-    if (!r) subcommand_warn_down(c, &a);
     return r;
 }
 

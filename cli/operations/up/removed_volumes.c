@@ -4,7 +4,9 @@
 #include <errno.h>
 
 #include "cli/output/render.h"
+#include "data.pb-c.h"
 #include "proto/base/clock.h"
+#include "proto/base/mem.h"
 #include "proto/base/str.h"
 
 enum {
@@ -28,17 +30,6 @@ static int report_interrupt(const char *app) {
     return EXIT_INTERRUPTED;
 }
 
-/* Tenants may not list nodes, and get no warning. */
-static void warn_about_down_nodes(struct client *c, const char *app, struct arena *a) {
-    Orlop__Empty q = ORLOP__EMPTY__INIT;
-    const Orlop__NodeListAnswer *list;
-    if (client_try(c, ORLOP__METHOD__NODE_LIST, &q, a, &list, NULL) < 0) return;
-    for (size_t i = 0; i < list->n_nodes; i++)
-        if (str_eq(list->nodes[i]->state, "down"))
-            render_message("orlop: node %s is down: it keeps any volumes of %s until it returns",
-                           list->nodes[i]->name, app);
-}
-
 int removed_volumes_wait(struct client *c, const char *app, struct wait w) {
     size_t before = SIZE_MAX;
     w.blocked_limit_s = STALLED_S;
@@ -55,8 +46,6 @@ int removed_volumes_wait(struct client *c, const char *app, struct wait w) {
         if (!pending && (r < 0 || *list->left_out))
             render_message("orlop: cannot confirm that the volumes of %s are removed: %s", app,
                            r < 0 ? err.text : list->left_out);
-        else if (!pending)
-            warn_about_down_nodes(c, app, &a);
         if (!pending) return EXIT_OK;
         if (wait_check(&w, pending >= before, clock_mono_ms()) != WAIT_CONTINUE)
             return cli_fail(EXIT_FAILED,
@@ -66,4 +55,39 @@ int removed_volumes_wait(struct client *c, const char *app, struct wait w) {
         before = pending;
         if (client_wait(c, poll_ms) < 0) return report_interrupt(app);
     }
+}
+
+static bool has_volume_on_node(const Orlop__VolumeListAnswer *list, const char *node) {
+    for (size_t i = 0; i < list->n_volumes; i++)
+        if (str_eq(list->volumes[i]->node, node)) return true;
+    return false;
+}
+
+int removed_volumes_check_unlisted(struct client *c, const char *app,
+                                   const Orlop__VolumeListAnswer *list) {
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    Orlop__DataListRequest q = ORLOP__DATA_LIST_REQUEST__INIT;
+    const Orlop__DataList *data;
+    struct err err = {0};
+    q.app = need(arena_strdup(&a, app));
+    q.sizes = *list->left_out != '\0'; /* reveals records whose volume does not exist */
+    int r = client_try(c, ORLOP__DATA_METHOD__DATA_LIST, &q, &a, &data, &err);
+    if (r == -ENOSYS || r == -EPERM) return EXIT_OK; /* an older scheduler has no inventory */
+    if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
+    for (size_t i = 0; i < data->n_entries; i++) {
+        const Orlop__DataInfo *e = data->entries[i];
+        if (!str_eq(e->kind, "volume")) continue;
+        if (str_eq(e->state, "standby"))
+            r = cli_fail(EXIT_FAILED,
+                         "a standby copy of volume %s remains on node %s. To delete it, run 'orlop "
+                         "up -d', then 'orlop down -v'",
+                         e->name, e->node);
+        else if (*list->left_out && (str_eq(e->state, "node down") || str_eq(e->state, "unused")) &&
+                 !has_volume_on_node(list, e->node))
+            r = cli_fail(EXIT_FAILED,
+                         "volume %s remains on node %s, which did not respond. Repeat this command "
+                         "when the node is up",
+                         e->name, e->node);
+    }
+    return r;
 }

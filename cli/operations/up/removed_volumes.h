@@ -9,4 +9,9 @@
 /* Waits until no connected node lists a volume of APP as being removed. Prints errors, and returns an exit code. */
 must_use int removed_volumes_wait(struct client *c, const char *app, struct wait w);
 
+/* For an app that is already down, only the volumes in LIST are deleted. Fails if APP has others, which nothing would delete
+ * later. Prints errors, and returns an exit code. */
+must_use int removed_volumes_check_unlisted(struct client *c, const char *app,
+                                            const Orlop__VolumeListAnswer *list);
+
 #endif

@@ -51,7 +51,7 @@ on 1 orlop why db | grep -q "its node m3 is down, and volume a_data is there" ||
 expect_match "the way on" 'If its disk is lost, .*orlop node rm --force m3' "$(on 1 orlop why db)"
 for list in "volume ls" volumes; do
     expect_code 0 on 1 orlop $list
-    expect_match "$list" "node m3 is down, so the list may be incomplete" "$out"
+    expect_match "$list" "incomplete result: node m3 is down" "$out"
 done
 
 machine_boot 3

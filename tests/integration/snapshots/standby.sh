@@ -263,6 +263,7 @@ case_last_copy_stays_visible() {
     expect_empty "volumes among the only copies" grep -E '^  volume [a-z_]+$' <<<"$out"
     eventually "^shop_data +volume +shop +m$second +standby " o data ls
     expect_output 1 "only a standby has volume shop_data: .*$advice" o volume create shop_data
+    expect_output 1 "a standby copy of volume shop_data remains on node m$second" o down -v
     expect_code 0 o up -d
     eventually 'may be lost' o failover --force --yes db
     expect_db "$second" precious
