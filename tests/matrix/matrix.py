@@ -180,6 +180,8 @@ def main(directory, phase, *arguments):
             cell.undo()
         each([c for c in cells if not c.command.alone], Cell.run, traffic=True)
         each([c for c in cells if c.command.alone and c not in first], Cell.run, 1, traffic=True)
+        # An update that waits for the volume's node would fail if that node returned still cordoned.
+        each([c for c in cells if c.command.alone and c.condition == "volume-node-down"], Cell.undo)
     elif phase == "converge":
         each(cells, Cell.undo)
         each(cells, Cell.converge)
