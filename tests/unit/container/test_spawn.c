@@ -216,10 +216,10 @@ static void spawn_and_die(struct rig_spec *s, bool go, bool status, char ret_wor
         0);
     close(word[1]);
     assert_true(p.start_ticks > 0);
-    if (go) assert_int_equal(write(p.go_fd, "g", 1), 1);
-    fd_close(&p.go_fd);
     auto_fd int null = open("/dev/null", O_RDONLY | O_CLOEXEC);
     if (!status) assert_int_equal(dup3(null, p.status_fd, O_CLOEXEC), p.status_fd);
+    if (go) assert_int_equal(write(p.go_fd, "g", 1), 1);
+    fd_close(&p.go_fd);
     memset(&res, 0, sizeof res);
     memset(ret_word, 0, 8);
     assert_true(read(word[0], ret_word, 7) >= 0);
@@ -239,7 +239,10 @@ static void test_spawn_without_go_runs_nothing(void **state) {
     assert_string_equal(res.out, "");
     assert_true(WIFEXITED(res.status) && WEXITSTATUS(res.status) == 127);
     assert_string_equal(word, "word");
-    rig_spec_init(&rig, &s, (const char *const[]){"nothere", NULL}); /* nobody reads its report */
+    /* Nobody reads the error report. An empty program fails in execve(), after the go byte. A
+     * missing one could be reported before the status pipe is closed. */
+    rig_spec_init(&rig, &s, (const char *const[]){"/empty", NULL});
+    assert_int_equal(mknodat(s.fds[0], "empty", S_IFREG | 0755, 0), 0);
     spawn_and_die(&s, true, false, word);
     assert_string_equal(word, "word");
     rig_spec_init(&rig, &s, SH("echo ran"));
