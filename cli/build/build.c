@@ -171,8 +171,10 @@ static unsigned read_buildah_version(struct build *b) {
 static int list_images(struct build *b) {
     Orlop__ImageListRequest q = ORLOP__IMAGE_LIST_REQUEST__INIT;
     Orlop__ImageListAnswer *answer;
-    int r = client_call(b->client, ORLOP__METHOD__IMAGE_LIST, &q, &b->arena, &answer);
-    if (r) return r;
+    struct err err = {0};
+    /* client_call() would warn of an "incomplete result" while any node is down. */
+    int r = client_try(b->client, ORLOP__METHOD__IMAGE_LIST, &q, &b->arena, &answer, &err);
+    if (r < 0) return cli_fail(cli_exit_of(r), "%s", err.text);
     build_base_sanitize_image_list(&b->base, answer, &b->arena);
     b->images = answer;
     return 0;

@@ -286,7 +286,8 @@ static void list_volumes(struct call *c, const json_t *f, const Orlop__VolumeLis
             ensure(json_array_append(list, one) == 0);
         json_decref(one);
     }
-    call_respond(c, 200, json_pack("{s:o, s:n}", "Volumes", list, "Warnings"));
+    json_t *warnings = *a->left_out ? json_pack("[s+]", "incomplete result: ", a->left_out) : NULL;
+    call_respond(c, 200, json_pack("{s:o, s:o?}", "Volumes", list, "Warnings", warnings));
 }
 
 static void respond_volumes(struct call *c) {

@@ -2,7 +2,9 @@
 # `down -v` succeeds only once the nodes have deleted the app's volumes.
 # shellcheck disable=SC2154 # variables of tests/lib
 . "$(dirname "$0")/../../lib/cluster.sh"
+boot_options=(--docker-api)
 cluster_new 2 1
+boot_options=()
 orlop() { on 1 orlop "$@"; }
 expect_code 0 orlop node cordon m1
 expect_code 0 orlop image import "$images/busybox.tar" busybox
@@ -53,6 +55,8 @@ case_a_node_that_is_down_deletes_them_later() {
         expect_code 0 orlop $command
         expect "warnings of $command" 1 "$(grep -c 'incomplete result: node m2 is down' <<<"$out")"
     done
+    expect_output 0 '"Warnings": ?\["incomplete result: node m2 is down"\]' \
+        curl -sS --unix-socket "$test_dir/1/run/docker.sock" http://docker/volumes
     start_node
     for volume in away_data acme@away_data; do wait_until 60 test ! -e "$volumes/$volume" || fail "$volume remains"; done
 }

@@ -102,7 +102,10 @@ function Store<T extends object>({ title, note, error, rows, columns, keyOf }: P
 
 export function Images() {
   const { answer, error } = useAnswer("image-list", {}, EVERY_MS);
-  return <Store title="Images" error={error} rows={answer?.images} columns={IMAGES} keyOf={(i) => i.digest} />;
+  const note = answer?.left_out ? `The list is incomplete: ${answer.left_out}.` : undefined;
+  return (
+    <Store title="Images" note={note} error={error} rows={answer?.images} columns={IMAGES} keyOf={(i) => i.digest} />
+  );
 }
 
 const dataKey = (d: DataInfo) => [d.kind, d.node, d.app, d.task, d.name].join(" ");
