@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "place.h"
+#include "proto/base/str.h"
 #include "proto/model/shared_ns.h"
 #include "scheduler/state/data/data_inventory.h"
 #include "scheduler/state/rules.h"
@@ -47,6 +48,17 @@ static const struct node *find_better_node(const struct state *s, const struct t
     return place_pick(&x, &to, NULL) == 0 && place_is_better(&x, to, t->node) ? to : NULL;
 }
 
+/* The earlier move of an equal replica away from TO, or NULL. T can go straight to its destination instead.
+ * Replacements are placed again in slot order, so the two moves could otherwise leave TO empty. */
+static Orlop__NodeMove **find_chained_move(const struct state *s, Orlop__NodeMove **v, size_t n,
+                                           const struct task *t, const struct node *to) {
+    for (size_t i = 0; i < n; i++)
+        if (str_eq(v[i]->from, to->name) && !str_eq(v[i]->to, t->node->name) &&
+            state_task(s, v[i]->task)->service == t->service)
+            return &v[i];
+    return NULL;
+}
+
 int rebalance_find_moves(const struct state *s, struct arena *a, Orlop__NodeMove ***ret,
                          size_t *ret_n) {
     struct loads loads = {0};
@@ -61,7 +73,12 @@ int rebalance_find_moves(const struct state *s, struct arena *a, Orlop__NodeMove
         if (!to) continue;
         r = loads_add(&loads, to, t->service, t->def);
         if (!r) r = loads_subtract(&loads, t->node, t->service, t->def);
-        if (!r && !(v[(*ret_n)++] = describe_move(a, t, to))) r = -ENOMEM;
+        Orlop__NodeMove **move = find_chained_move(s, v, *ret_n, t, to);
+        if (move)
+            to = state_node(s, (*move)->to);
+        else
+            move = &v[(*ret_n)++];
+        if (!r && !(*move = describe_move(a, t, to))) r = -ENOMEM;
     }
     loads_fini(&loads);
     *ret = v;
