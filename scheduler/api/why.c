@@ -21,6 +21,7 @@
 #include "scheduler/plan/autoscaler.h"
 #include "scheduler/plan/gate.h"
 #include "scheduler/problems/network_faults.h"
+#include "scheduler/state/accepted.h"
 #include "scheduler/state/data/locality.h"
 #include "scheduler/state/job_state.h"
 #include "scheduler/state/members.h"
@@ -294,7 +295,10 @@ static void explain_own(struct why *w, const struct service *svc) {
     if (st->older_ready)
         snprintf(older, sizeof older, "; %u old replica%s still serving", st->older_ready,
                  st->older_ready == 1 ? "" : "s");
-    if (st->ended)
+    const struct task *first = state_newest(svc, 1);
+    if (first && accepted_migration_rerun_failed(first))
+        why_printf(w, "%s: counts as completed", svc->name);
+    else if (st->ended)
         why_printf(w, "%s: exited with code 0, %u of %u running", svc->name, st->ready,
                    st->replicas);
     else

@@ -175,6 +175,16 @@ static bool restore_cancels_pending_release(const struct app *a, const Orlop__Ap
     return false;
 }
 
+static void restore_repeated_migrations(const struct app *a, const Orlop__AppApplyRequest *r) {
+    for (size_t i = 0; r->app && i < r->app->n_repeated_migrations; i++) {
+        struct service *svc = map_get(&a->services, r->app->repeated_migrations[i]);
+        const struct spec_service *def = svc ? spec_find(a->spec, svc->name) : NULL;
+        if (def && def->awaited && is_included(r, svc) && !svc->acceptance.spec &&
+            state_version_at_least(svc, RULES_ACCEPTED))
+            svc->acceptance.repeated = true;
+    }
+}
+
 void accepted__on_deploy_request(struct app *a, const Orlop__AppApplyRequest *r, bool changed) {
     const enum spec_cause cause = app_history_cause(a, r);
     const bool goes_back = cause == SPEC_RESTORE ? changed && restore_cancels_pending_release(a, r)
@@ -188,6 +198,7 @@ void accepted__on_deploy_request(struct app *a, const Orlop__AppApplyRequest *r,
             svc->acceptance.withdrawn =
                 !is_included(r, svc) && (goes_back || svc->acceptance.withdrawn);
     }
+    restore_repeated_migrations(a, r);
     accepted__promote_ready_candidates(a);
     accept_partial_release(a, r);
 }

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "accepted.h"
+#include "proto/base/str.h"
 #include "proto/validate/check.h"
 #include "release/app_history.h"
 #include "release/release_settings.h"
@@ -141,16 +142,40 @@ int accepted_manifest(const struct app *a, const struct spec *networks, struct a
                : r;
 }
 
+/* Whether a rollback has returned to SVC's accepted migration, which is not known to work on the
+ * present data. */
+static bool is_repeated_migration(const struct service *svc) {
+    const struct spec *before = svc->acceptance.spec;
+    const struct spec_service *def = before ? spec_find(before, svc->name) : NULL;
+    if (before) return def && def->awaited && before->cause == SPEC_ROLLBACK;
+    const struct task *t = state_newest(svc, 1);
+    return svc->acceptance.repeated &&
+           !(t && rule_current(t) && t->status.state == ORLOP__TASK_STATE__COMPLETE);
+}
+
+static int list_repeated_migrations(const struct app *a, struct strv *ret) {
+    for (size_t i = 0; i < a->spec->app->n_services; i++) {
+        const struct service *svc = map_get(&a->services, a->spec->app->services[i]->name);
+        if (svc && is_repeated_migration(svc) && strv_add(ret, svc->name) < 0) return -ENOMEM;
+    }
+    return 0;
+}
+
 struct spec *accepted_pin_combined_spec(const struct app *a) {
     struct spec *oldest = oldest_accepted_spec(a), *p;
-    if (oldest == a->spec || a->state->rules < RULES_ACCEPTED) return spec_pin(a->spec);
+    auto_strv struct strv repeated = {0};
+    if (list_repeated_migrations(a, &repeated) < 0) return NULL;
+    if ((oldest == a->spec && !repeated.n) || a->state->rules < RULES_ACCEPTED)
+        return spec_pin(a->spec);
     SCOPED_ARENA(arena, SPEC_BUDGET_BYTES);
-    Orlop__App app;
-    int r = accepted_manifest(a, NULL, &arena, &app);
+    Orlop__App app = *a->spec->app;
+    int r = oldest == a->spec ? 0 : accepted_manifest(a, NULL, &arena, &app);
     if (r < 0 && r != -ENOMEM) {
         p = app_history_rollback_target(a);
         return spec_pin(p ? p : oldest);
     }
+    app.repeated_migrations = repeated.v;
+    app.n_repeated_migrations = repeated.n;
     if (r < 0 || spec_copy(&app, oldest->revision, &p) < 0) return NULL;
     struct spec *pinned = spec_seal(p) == 0 ? spec_pin(p) : NULL;
     spec_unref(p);

@@ -127,6 +127,7 @@ static int merge(struct arena *a, const Orlop__AppApplyRequest *r, const Orlop__
                  Orlop__App *out) {
     const Orlop__App *app = r->app;
     *out = *app;
+    out->n_repeated_migrations = 0; /* the services store this, not the revision */
     size_t most = app->n_services + (old ? old->n_services : 0);
     out->services = arena_alloc(a, (most + 1) * sizeof *out->services);
     if (!out->services) return -ENOMEM;
