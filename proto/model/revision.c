@@ -35,10 +35,21 @@ static bool equal_except_services(const Orlop__App *a, const Orlop__App *b) {
     return revisions_messages_equal(&x.base, &y.base);
 }
 
+/* DEF may be NULL. */
+static bool mounted_contents_differ(const Orlop__App *a, const Orlop__App *b,
+                                    const Orlop__Service *def) {
+    for (size_t i = 0; def && i < def->n_secrets; i++)
+        if (revisions_resource_changed(a, b, "secret", def->secrets[i]->source)) return true;
+    for (size_t i = 0; def && i < def->n_configs; i++)
+        if (revisions_resource_changed(a, b, "config", def->configs[i]->source)) return true;
+    return false;
+}
+
 bool revisions_differ(const Orlop__App *a, const Orlop__App *b, char *const *services, size_t n) {
     for (size_t i = 0; i < n; i++)
         if (!equal_except_replicas(revisions_find_service(a, services[i]),
-                                   revisions_find_service(b, services[i])))
+                                   revisions_find_service(b, services[i])) ||
+            mounted_contents_differ(a, b, revisions_find_service(a, services[i])))
             return true;
     if (n) return false;
     for (size_t i = 0; i < a->n_services; i++)

@@ -21,6 +21,7 @@
 #include "scheduler/features/snapshots/state/selection.h"
 #include "scheduler/features/snapshots/swapper.h"
 #include "scheduler/state/names.h"
+#include "scheduler/state/release/partial.h"
 #include "temporary.h"
 
 /* Stable across retries of a request. Returns 0 only if the request has no ID. */
@@ -124,11 +125,15 @@ static int plan_rollback(struct arena *a, const struct state *s, const Orlop__Sn
 
 /* A client that does not wait cannot compare the revisions afterwards. */
 static void note_restored_secrets(struct arena *a, const struct app *now,
-                                  const Orlop__App *restored, Orlop__SnapRollbackPlan *plan) {
+                                  const Orlop__SwapBeginRequest *q, Orlop__SnapRollbackPlan *plan) {
+    const Orlop__App *restored = q->manifest;
+    const struct strv only = {.v = q->swap->only, .n = q->swap->n_only};
     char text[ERR_TEXT_MAX];
     for (size_t i = 0; now && restored && i < restored->n_secrets; i++) {
         const char *name = restored->secrets[i]->name;
-        if (!revisions_resource_changed(now->spec->app, restored, "secret", name)) continue;
+        if (!revisions_resource_changed(now->spec->app, restored, "secret", name) ||
+            !partial_reverts(restored, &only, PARTIAL_SECRET, name))
+            continue;
         snprintf(text, sizeof text, "secret %.128s gets its earlier value", name);
         PB_LIST_ADD(a, plan, notes, arena_strdup(a, text));
     }
@@ -146,7 +151,7 @@ void api__snapshot_rollback_plan(struct sched *s, struct bus_stream *stream,
     if (m && plan_rollback(&a, &s->state, m, r, &begin, &why) == 0) {
         plan.moment_unix_ms = m->moment_unix_ms;
         rollback_describe(&a, &s->state, &begin, &plan);
-        note_restored_secrets(&a, state_app(&s->state, m->app), begin.manifest, &plan);
+        note_restored_secrets(&a, state_app(&s->state, m->app), &begin, &plan);
         replaced_plan_pre_restore_snapshot(s, &a, begin.swap, &plan);
     }
     if (a.exhausted) err_say(&why, -ENOMEM, "out of memory");

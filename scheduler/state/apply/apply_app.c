@@ -24,6 +24,7 @@
 #include "scheduler/state/release/app_history.h"
 #include "scheduler/state/release/canary.h"
 #include "scheduler/state/release/draft.h"
+#include "scheduler/state/release/partial.h"
 #include "scheduler/state/release/staged.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/secret_store.h"
@@ -242,8 +243,12 @@ static int make_merged(const struct state *s, const struct app *a, const Orlop__
     Orlop__App merged;
     struct spec *p = NULL;
     int e = merge(&arena, r, base, &merged);
-    if (!e && a && !a->removing && r->n_only && app_history_cause(a, r) == SPEC_RESTORE)
-        e = keep_networks(&arena, a->spec, &merged);
+    const enum spec_cause partial =
+        a && !a->removing && r->n_only ? app_history_cause(a, r) : SPEC_DEPLOY;
+    if (!e && base && partial != SPEC_DEPLOY)
+        e = partial_keep_other_resources(&arena, base, &(struct strv){.v = r->only, .n = r->n_only},
+                                         &merged);
+    if (!e && partial == SPEC_RESTORE) e = keep_networks(&arena, a->spec, &merged);
     if (!e) e = secret_store_fill(s, &arena, &merged, why);
     if (!e) e = check_merged(s, &merged, asked, why);
     if (!e) e = spec_copy(&merged, a ? a->spec->revision + 1 : 1, &p);

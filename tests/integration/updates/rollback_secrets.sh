@@ -33,3 +33,34 @@ expect_code 0 orlop snapshot create --name before
 expect_code 0 orlop up
 expect_code 0 orlop app rollback --snapshot before
 expect "warnings with a snapshot" "secret password,config settings" "$(warned)"
+
+echo "== a restore or rollback of one service leaves the secrets, configs and volumes of the others"
+deploy() { # VERSION SHARED-SECRET
+    V=$1 SHARED=$2 expect_code 0 orlop -p b -f - up <<'YAML'
+x-idle: &idle {image: busybox, command: [sleep, 1d], stop_signal: SIGKILL, deploy: {update_config: {monitor: 1ms}}}
+services:
+  db: {<<: *idle, secrets: [shared, db]}
+  web: {<<: *idle, secrets: [shared, web], configs: [web], volumes: ["files:/files"]}
+secrets: {shared: {environment: SHARED}, db: {environment: V}, web: {environment: V}}
+configs: {web: {environment: V}}
+volumes: {files: {name: "files$V"}}
+YAML
+}
+only_db_is_reverted() {
+    expect "warnings" "secret db" "$(warned)"
+    expect "db's secret" 1 "$(orlop -p b exec -T db cat /run/secrets/db </dev/null)"
+    expect_absent "the new revision" 'web|files' orlop app diff b
+}
+deploy 1 same
+expect_code 0 orlop -p b snapshot create --name first
+deploy 2 same
+expect_code 0 orlop app rollback b db
+only_db_is_reverted
+deploy 2 same
+expect_absent "the plan" "secret web" orlop restore b db --from first --dry-run
+expect_code 0 orlop restore b db --from first --yes
+only_db_is_reverted
+deploy 2 other
+orlop restore b --accept >/dev/null 2>&1 # the restore may be over already
+expect_output 0 "web restarts with the earlier value of secret shared" orlop restore b db --from first --yes
+expect_absent "the plan" "not rolled back" echo "$out"

@@ -10,6 +10,7 @@
 #include "info.h"
 #include "pb_list.h"
 #include "proto/model/microvm.h"
+#include "proto/model/revision.h"
 #include "proto/model/shared_ns.h"
 #include "rollback_internal.h"
 #include "scheduler/features/snapshots/state/swaps.h"
@@ -21,6 +22,7 @@
 #include "scheduler/state/data/volname.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/release/accepted_spec.h"
+#include "scheduler/state/release/partial.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_place.h"
 #include "selection.h"
@@ -424,6 +426,17 @@ static int plan_all_part_restores(struct rollback *b, struct err *why) {
     return r;
 }
 
+static void note_if_shared(struct rollback *b, const char *service, enum partial_resource kind,
+                           const char *name) {
+    const struct strv only = {.v = b->snap->services, .n = b->snap->n_services};
+    const char *noun = kind == PARTIAL_SECRET ? "secret" : "config";
+    if (partial_reverts(b->spec->app, &only, kind, name) &&
+        revisions_resource_changed(b->app->spec->app, b->spec->app, noun, name))
+        rollback__note(
+            b, "%s restarts with the earlier value of %s %s, which a restored service also uses",
+            service, noun, name);
+}
+
 /* A migration that has run since the snapshot does not run again by itself. */
 static void note_newer_services(struct rollback *b) {
     for (size_t i = 0; b->app && b->snap->n_services && i < b->app->spec->app->n_services; i++) {
@@ -431,9 +444,17 @@ static void note_newer_services(struct rollback *b) {
                                   *then = spec_find(b->spec, now->def->name);
         if ((then && str_eq(then->hash, now->hash)) || service_is_fully_restored(b, now->def->name))
             continue;
+        const size_t n_notes = b->swap->n_notes;
+        for (size_t k = 0; k < now->def->n_secrets; k++)
+            note_if_shared(b, now->def->name, PARTIAL_SECRET, now->def->secrets[k]->source);
+        for (size_t k = 0; k < now->def->n_configs; k++)
+            note_if_shared(b, now->def->name, PARTIAL_CONFIG, now->def->configs[k]->source);
+        if (b->swap->n_notes > n_notes && then &&
+            revisions_messages_equal(&then->def->base, &now->def->base))
+            continue;
         rollback__note(b,
                        "%s has changed since the snapshot and is not rolled back; if it needs a "
-                       "newer schema, rerun your migrations",
+                       "newer schema, rerun your migrations with `orlop start`",
                        now->def->name);
     }
 }
