@@ -101,6 +101,10 @@ const struct problem_def problem_defs[PROBLEM__KINDS] = {
                                  "free capacity on the standby node, or add a node"},
     [PROBLEM_FAILOVER_BLOCKED] = {"failover.blocked", PROBLEM_WARNING,
                                   "fix the cause, or run `orlop failover -p APP SERVICE`"},
+    [PROBLEM_FAILOVER_WRITES_LOST] =
+        {"failover.writes_lost", PROBLEM_WARNING,
+         "start that node, and copy what is missing from the failover snapshot in `orlop snapshot "
+         "ls`; `orlop events` has the lost interval"},
     [PROBLEM_DATA_DIVERGED] = {"data.diverged", PROBLEM_WARNING, "see `orlop data ls`"},
     [PROBLEM_DATA_LOST] = {"data.lost", PROBLEM_WARNING, "see `orlop data ls`"},
     [PROBLEM_DATA_UNSAVED] = {"data.unsaved", PROBLEM_WARNING, "see `orlop data ls`"},

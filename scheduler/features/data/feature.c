@@ -74,7 +74,8 @@ static void report_loss(const struct problem_sink *to, const struct state *s, Or
                    describe_other_records_on_node(s, e.node, svc, true, others));
 }
 
-/* A diverged copy is not reported while its node is down, because no remedy would work then. */
+/* A diverged copy is not reported while its node is down, because no remedy would work then.
+ * But a failover can be automatic, and the operator must learn that it lost writes. */
 static void report_diverged_record(const struct problem_sink *to, const struct state *s,
                                    const Orlop__DataEntry *e, const struct service *svc) {
     char remedy[DATA_TEXT_MAX], others[OTHERS_TEXT_MAX];
@@ -82,7 +83,14 @@ static void report_diverged_record(const struct problem_sink *to, const struct s
     const bool is_volume = e->kind == DATA_KIND(VOLUME);
     const char *name = is_volume && svc ? tenant_bare(e->name) : e->name;
     if (e->lost) report_loss(to, s, *e, svc);
-    if (e->lost || !n || !n->up) return;
+    if (e->lost || !n) return;
+    if (!n->up && e->salvage)
+        problem_report(
+            to,
+            (struct finding){.kind = PROBLEM_FAILOVER_WRITES_LOST, .node = e->node, .service = svc},
+            "volume %s has failed over; any writes after its last standby copy are only on node %s",
+            name, e->node);
+    if (!n->up) return;
     if (is_volume)
         snprintf(remedy, sizeof remedy,
                  "copy what you need from volumes/%s in the state directory of %s, then run `orlop "

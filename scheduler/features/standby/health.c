@@ -2,6 +2,7 @@
 #include "health.h"
 
 #include "scheduler/api/describe.h"
+#include "scheduler/features/backups/state/backups.h"
 #include "scheduler/features/snapshots/leader.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/problems/derive.h"
@@ -15,6 +16,11 @@ enum health { READY, COPYING, LATE, MISSING, NO_ROOM };
 
 static enum health assess_first_copy(const struct standby *b, const struct err *failure,
                                      struct err *why) {
+    /* The volumes count as lost until then, and the remedy for that would delete them. */
+    if (backups_is_restoring(b->state, b->owner->app->name)) {
+        err_say(why, -EAGAIN, "the app is being restored from a backup");
+        return COPYING;
+    }
     int r = standby_check_primary_volumes(b, why);
     if ((r < 0 && r != -EAGAIN) || (!b->row && !standby_choose_node(b, why))) return MISSING;
     if (!r)

@@ -49,6 +49,9 @@ must_use int apply__remove_app(struct state *s, struct app *a, const Orlop__AppR
 int apply__autoscale(struct state *s, const Orlop__EntryAutoscale *e, struct err *why);
 /* Call after A's spec has replaced OLD, before its services are updated. */
 void apply__carry_over_replica_counts(struct state *s, struct app *a, const struct spec *old);
+/* Runs the migrations again that depend on SERVICES, and are running or have completed since SINCE_MS. -ENOMEM. */
+must_use int apply__repeat_migrations(struct state *s, struct app *a, char *const *services,
+                                      size_t n, int64_t since_ms);
 /* For `up`: starts the stopped and exited containers of the services in R. */
 uint32_t apply__start_stopped_containers(struct state *s, struct app *a,
                                          const Orlop__AppApplyRequest *r);

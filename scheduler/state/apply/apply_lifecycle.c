@@ -283,6 +283,59 @@ uint32_t apply__start_stopped_containers(struct state *s, struct app *a,
     return all;
 }
 
+/* --- migrations that a failover has lost ----------------------------------------------------- */
+
+static int add_dependents(const Orlop__App *app, struct map *chosen) {
+    for (size_t before = 0; before != map_len(chosen);) {
+        before = map_len(chosen);
+        for (size_t i = 0; i < app->n_services; i++) {
+            const Orlop__Service *def = app->services[i];
+            for (size_t k = 0; k < def->n_depends_on; k++)
+                if (map_get(chosen, def->depends_on[k]->service) &&
+                    map_set(chosen, def->name, chosen) < 0)
+                    return -ENOMEM;
+        }
+    }
+    return 0;
+}
+
+/* A running migration has lost its steps so far, and may wait for ever on its connection to the dead node. */
+static bool has_worked_since(const struct task *t, int64_t since_ms) {
+    if (rule_final(t))
+        return rule_over(t) && t->status.state == ORLOP__TASK_STATE__COMPLETE &&
+               t->ended_ms >= since_ms;
+    return t->want == ORLOP__WANT__WANT_RUN && rule_started(t) && t->node->up &&
+           !slots_has(&t->service->resting, t->slot);
+}
+
+static void repeat_migration(struct state *s, struct service *svc, int64_t since_ms) {
+    static const Orlop__AppLifeRequest none = ORLOP__APP_LIFE_REQUEST__INIT;
+    struct life l = {.s = s, .r = &none, .svc = svc};
+    for (l.slot = 1; l.slot <= rule_replicas(svc); l.slot++) {
+        l.newest = current_task(s, svc, l.slot);
+        if (!l.newest || !has_worked_since(l.newest, since_ms)) continue;
+        (void) clear_stopped(&l);
+        run_again(&l);
+        emit_action(&l, "runs again, because the standby copy is older");
+    }
+    if (l.touched) mark_changed(s, svc);
+}
+
+int apply__repeat_migrations(struct state *s, struct app *a, char *const *services, size_t n,
+                             int64_t since_ms) {
+    struct map chosen = {0};
+    int r = 0;
+    for (size_t i = 0; !r && i < n; i++) r = map_set(&chosen, services[i], &chosen);
+    if (!r) r = add_dependents(a->spec->app, &chosen);
+    for (size_t i = 0; !r && i < a->spec->app->n_services; i++) {
+        const struct spec_service *def = &a->spec->services[i];
+        if (def->awaited && map_get(&chosen, def->def->name))
+            repeat_migration(s, map_get(&a->services, def->def->name), since_ms);
+    }
+    map_fini(&chosen);
+    return r;
+}
+
 /* --- selecting containers --------------------------------------------------------------------- */
 
 /* `start` also selects dependencies, and `restart` selects dependents with depends_on.restart.

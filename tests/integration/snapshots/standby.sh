@@ -80,6 +80,27 @@ case_writes_of_a_dead_node_come_back_as_a_snapshot() {
     eventually '^Problems: +none' o status
 }
 
+case_failover_repeats_a_lost_migration() {
+    await_standby
+    cat >migration.yaml <<'YAML'
+x-here: &here {image: busybox, stop_signal: SIGKILL, deploy: {placement: {constraints: [node.hostname == m1]}}}
+services:
+  migrate: {<<: *here, command: [sh, -c, "echo ran >>/runs/log"], volumes: ["runs:/runs"], depends_on: [db]}
+  web: {<<: *here, command: [sleep, 1d], volumes: ["runs:/runs"], depends_on: {migrate: {condition: service_completed_successfully}}}
+volumes: {runs: }
+YAML
+    expect_code 0 o -f compose.yaml -f migration.yaml up
+    expect_code 0 o snapshot rm "$(o snapshot ls -q | grep failover)"
+    machine_kill "$primary"
+    await_down "$primary"
+    expect_code 0 o failover --force --yes db
+    eventually '^2 ' o exec -T shop-web-1 wc -l /runs/log
+    machine_boot "$primary"
+    await_salvage
+    wait_until 60 o up --remove-orphans || fail "the failover does not end"
+    wait_until 60 o volume rm shop_runs || fail "the migration's volume stays in use"
+}
+
 case_standby_without_room_is_a_problem() {
     write_shop 1h $'\n  side: {image: busybox, command: [sleep, 1d], stop_signal: SIGKILL, volumes: ["data:/data"],
       deploy: {resources: {reservations: {cpus: "0.1"}}}}'

@@ -70,6 +70,7 @@ case_partition_stops_the_old_container_first() {
     eventually "from m$primary to m$second: writes from .*Z to .*Z may be lost" failovers
     for pid in $pids; do [ ! -e "/proc/$pid" ] || fail "process $pid still runs on the old node"; done
     expect_db "$second" partitioned
+    eventually '^failover.writes_lost$' problems
     machine_heal "$primary"
     await_salvage
     await_copy
@@ -187,6 +188,7 @@ case_cluster_is_restored_on_one_machine() {
     o() { on 6 orlop "$@" </dev/null; }
     expect_code 0 o restore --cluster --force --yes "${repository[@]}"
     expect_db 6 saved
+    expect_absent "advice to delete the volume" "volume rm" o events --no-follow --since 1h
     starts=$(o exec -T db cat /data/starts)
     expect_code 0 o up
     expect_code 0 o exec -T db sleep 12 # the container outlives its lease

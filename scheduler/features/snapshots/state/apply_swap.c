@@ -204,6 +204,13 @@ static void start_services(struct state *s, const Orlop__Swap *w) {
     (void) apply__start_stopped_containers(s, a, &r);
 }
 
+/* The app's code needs the schema of a migration that completed after the standby copy was made. */
+static int repeat_lost_migrations(struct state *s, const Orlop__Swap *w) {
+    struct app *a = state_app(s, w->app);
+    if (!a || a->removing || w->back || !standbys_is_promotion(w)) return 0;
+    return apply__repeat_migrations(s, a, w->services, w->n_services, w->failover->copy_unix_ms);
+}
+
 static int finish_swapping(struct state *s, Orlop__Swap next) {
     char before[SNAPS_DIGEST_MAX], event[FAILOVER_TEXT_MAX];
     struct err why = {0};
@@ -231,6 +238,7 @@ static int finish_swapping(struct state *s, Orlop__Swap next) {
     if (data__on_swap_applied(s, &next) < 0 || standbys__update_after_swap(s, &next) < 0)
         return -ENOMEM;
     start_services(s, &next);
+    if (repeat_lost_migrations(s, &next) < 0) return -ENOMEM;
     return enter_phase(s, next, ORLOP__SWAP__PHASE__STARTING);
 }
 
