@@ -6,6 +6,7 @@
 
 #include "agent/reconcile/internal.h"
 #include "proto/base/str.h"
+#include "proto/model/defaults.h"
 #include "proto/model/tenant.h"
 
 static int64_t current_state_deadline(const struct rec *r, const struct task *t) {
@@ -131,6 +132,8 @@ void rec__apply_restart_policy(struct rec *r, struct task *t, int64_t ran_ms) {
     struct task_last last = {.exit_known = t->run.exit_known,
                              .exit_code = t->run.exit_code,
                              .ended_unix_ms = t->run.ended_unix_ms};
+    if (failed && ran_ms < LATE_CRASH_MS)
+        last.late_crashes = t->run.last.late_crashes + (ran_ms >= REC_WINDOW_MS);
     t->failures = failures;
     rec__set_reason(t, "%s", how);
     snprintf(last.how, sizeof last.how, "%s", t->reason); /* the sanitized text */

@@ -46,9 +46,10 @@ const struct sm_state task_states[TASK__COUNT] = {
 };
 #undef B
 
-/* ASSIGNED until it is first tried: the scheduler takes nothing back, a reason with it neither. */
+/* ASSIGNED until it is first tried: the scheduler takes nothing back, a reason with it neither.
+ * The scheduler ignores ASSIGNED for a task that ran before a reboot, and would still count it as running. */
 static Orlop__TaskState not_started(const struct task *t) {
-    bool tried = t->attempt > 1 || t->run.not_before_ms;
+    bool tried = t->attempt > 1 || t->run.not_before_ms || (t->restarts && t->state != TASK_NEW);
     return tried ? ORLOP__TASK_STATE__PREPARING : ORLOP__TASK_STATE__ASSIGNED;
 }
 
@@ -143,6 +144,7 @@ void task_status(const struct task *t, Orlop__TaskStatus *s) {
     s->command = borrow(t->command);
     s->last_end = borrow(t->run.last.how);
     s->last_exit_known = t->run.last.exit_known;
+    s->late_crashes = t->run.last.late_crashes;
     s->last_exit_code = t->run.last.exit_code;
     s->last_ended_unix_ms = t->run.last.ended_unix_ms;
     if (t->state != TASK_RUNNING) return;

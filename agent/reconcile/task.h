@@ -50,6 +50,7 @@ enum { TASK_ID_MAX = 64, TASK_HEALTH_OUTPUT_MAX = 257, TASK_COMMAND_MAX = 257 };
 
 /* The exit of the previous attempt. */
 struct task_last {
+    uint32_t late_crashes;  /* as in TaskStatus */
     char how[ERR_TEXT_MAX]; /* "": there is none */
     bool exit_known;
     int exit_code;

@@ -49,4 +49,6 @@ static inline bool default_is_own_port(uint32_t port) {
 
 #define APPARMOR_DEFAULT_PROFILE "orlop-default"
 
+enum { LATE_CRASH_MS = 600000 }; /* the uptime that ends a series of TaskStatus.late_crashes */
+
 #endif

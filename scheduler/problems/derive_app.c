@@ -6,6 +6,7 @@
 #include "derive.h"
 #include "network_faults.h"
 #include "proto/base/str.h"
+#include "proto/model/defaults.h"
 #include "scheduler/core/feature.h"
 #include "scheduler/core/task_report.h"
 #include "scheduler/plan/gate.h"
@@ -48,6 +49,12 @@ static bool was_oom_killed(const struct task *t, int64_t now_ms) {
            (!t->ready_ms || now_ms - t->ready_ms < PROBLEM_OOM_MS);
 }
 
+/* Such a replica serves between its crashes, so it still counts as ready. */
+static bool keeps_crashing_late(const struct task *t, int64_t now_ms) {
+    return !rule_final(t) && t->more->late_crashes >= TASK_REPORT_FAILURES &&
+           (!t->ready_ms || now_ms - t->ready_ms < LATE_CRASH_MS);
+}
+
 static struct replicas scan_replicas(const struct subject *x) {
     const struct wish wish = rule_desired(x->svc);
     struct replicas r = {0};
@@ -59,7 +66,8 @@ static struct replicas scan_replicas(const struct subject *x) {
             if (!t->node->returning_idx) r.stranded = t;
             continue;
         }
-        if (x->facts->crash_loops(t, x->to->now_ms)) r.looping = t;
+        if (x->facts->crash_loops(t, x->to->now_ms) || keeps_crashing_late(t, x->to->now_ms))
+            r.looping = t;
         if (was_oom_killed(t, x->to->now_ms)) r.oom = t;
         if (t->status.state == ORLOP__TASK_STATE__PENDING) r.pending = t;
         if (rule_serving(t) && *t->status.reason && !t->status.oom) r.impaired = t;
@@ -86,7 +94,9 @@ static void check_containers(const struct subject *x, const struct replicas *r) 
     if (t)
         problem_report(x->to, finding_of(x, PROBLEM_CRASH_LOOP),
                        "%s has exited %u times in a row%s%s", state_task_name(t, name),
-                       t->status.failures, *t->more->last_end ? ", last: " : "", t->more->last_end);
+                       t->status.failures > t->more->late_crashes ? t->status.failures
+                                                                  : t->more->late_crashes,
+                       *t->more->last_end ? ", last: " : "", t->more->last_end);
     if (r->oom)
         problem_report(x->to, finding_of(x, PROBLEM_OOM_KILLED),
                        "%s ran out of memory, and the kernel killed one of its processes",

@@ -73,6 +73,7 @@ void task_export_status(const struct task *t, Orlop__TaskStatus *ret) {
     ret->not_resumed = more->not_resumed;
     ret->last_exit_known = more->last_exit_known;
     ret->last_exit_code = more->last_exit_code;
+    ret->late_crashes = more->late_crashes;
     ret->last_ended_unix_ms = more->last_ended_unix_ms;
 }
 
@@ -165,7 +166,7 @@ static uint8_t copy_ports(uint32_t to[static LIMIT_STATUS_PORTS], const uint32_t
 static bool has_rare_fields(const Orlop__TaskStatus *m) {
     return m->signal || m->n_silent_ports || m->n_heard_ports || !str_empty(m->health_output) ||
            !str_empty(m->last_end) || m->last_exit_known || m->last_exit_code ||
-           m->last_ended_unix_ms || m->resumed || !str_empty(m->not_resumed);
+           m->last_ended_unix_ms || m->late_crashes || m->resumed || !str_empty(m->not_resumed);
 }
 
 static int set_rare_fields(struct task *t, const Orlop__TaskStatus *from) {
@@ -175,6 +176,7 @@ static int set_rare_fields(struct task *t, const Orlop__TaskStatus *from) {
     to->signal = from->signal;
     to->last_exit_known = from->last_exit_known;
     to->last_exit_code = from->last_exit_code;
+    to->late_crashes = from->late_crashes;
     to->last_ended_unix_ms = from->last_ended_unix_ms;
     t->status.n_silent_ports =
         copy_ports(to->silent_ports, from->silent_ports, from->n_silent_ports);

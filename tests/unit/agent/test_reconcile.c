@@ -318,6 +318,28 @@ static void test_restart_always_backs_off_and_window_resets(void **state) {
                      "1.1.0 ! clean 5\n");
 }
 
+static void test_late_crashes_are_counted(void **state) {
+    static const struct {
+        int64_t ran_ms;
+        int status;
+        uint32_t count;
+    } runs[] = {{1, EXIT_1, 0},     {35000, EXIT_1, 1}, {1, EXIT_1, 1},     {35000, BY_KILL, 2},
+                {35000, EXIT_0, 0}, {35000, EXIT_1, 1}, {600000, EXIT_1, 0}};
+    (void) state;
+    world_list(&w, NULL, 0);
+    world_run(&w, &(struct world_task){.id = "1.1.0", .service = "web", .restart = ALWAYS});
+    for (uint32_t i = 0; i < array_len(runs); i++) {
+        world_tick(&w, runs[i].ran_ms);
+        world_exited(&w, "1.1.0", i + 1, runs[i].status);
+        world_simple(&w, REC_EV_CLEANED, "1.1.0");
+        world_tick(&w, 1000);
+        world_simple(&w, REC_EV_PREPARED, "1.1.0");
+        world_started(&w, "1.1.0", i + 2);
+        world_forget(&w);
+        assert_int_equal(rec_task(&w.rec, "1.1.0")->run.last.late_crashes, runs[i].count);
+    }
+}
+
 static void test_restart_back_off_ends_at_a_minute(void **state) {
     (void) state;
     world_list(&w, NULL, 0);
@@ -777,6 +799,7 @@ int main(void) {
         T(test_task_stop_while_preparing_waits_for_the_job),
         T(test_stop_during_a_restart_keeps_the_last_exit_code),
         T(test_restart_always_backs_off_and_window_resets),
+        T(test_late_crashes_are_counted),
         T(test_restart_back_off_ends_at_a_minute),
         T(test_restart_policy_decides_the_end),
         T(test_restart_on_failure_gives_up_after_max),

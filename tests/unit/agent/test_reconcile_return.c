@@ -130,9 +130,10 @@ static void test_reboot_starts_again_in_order_without_a_scheduler(void **state) 
     world_expect(&w, "1.1.0 new>waiting reboot\n"
                      "1.2.0 new>waiting reboot\n"
                      "1.2.0 waiting>preparing\n"
-                     "1.1.0 = 2.1 ASSIGNED: waiting for service db, at most 30 s\n"
-                     "1.2.0 ! prepare\n"
-                     "1.2.0 = 2.1 PREPARING: restarting after a reboot\n");
+                     "1.1.0 = 2.1 PREPARING: waiting for service db, at most 30 s\n"
+                     "1.2.0 = 2.1 PREPARING: restarting after a reboot\n"
+                     "1.1.0 = 2.1 PREPARING: waiting for service db, at most 30 s\n"
+                     "1.2.0 ! prepare\n");
     world_event(&w, (struct rec_event){.kind = REC_EV_PREPARED,
                                        .task = "1.2.0",
                                        .health = ORLOP__HEALTH__HEALTH_STARTING});

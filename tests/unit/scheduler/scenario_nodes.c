@@ -265,7 +265,7 @@ static void say_word(Orlop__TaskStatus *st, const char *w) {
     }
     if (str_starts(w, "restarts=")) ensure(str_to_u32(w + 9, 1000, &st->restarts) == 0);
     if (str_starts(w, "attempt=")) ensure(str_to_u32(w + 8, 1000, &st->attempt) == 0);
-    if (str_starts(w, "restarts=")) ensure(str_to_u32(w + 9, 1000, &st->restarts) == 0);
+    if (str_starts(w, "late=")) ensure(str_to_u32(w + 5, 1000, &st->late_crashes) == 0);
     if (str_starts(w, "failures=")) ensure(str_to_u32(w + 9, 1000, &st->failures) == 0);
     if (str_starts(w, "reason=")) st->reason = (char *) (uintptr_t) (w + 7);
     if (!str_starts(w, "exit=")) return;

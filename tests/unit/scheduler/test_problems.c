@@ -220,6 +220,11 @@ static void test_availability(void **state) {
     assert_string_equal(after("$ say a-web-1 preparing attempt=4 failures=3"),
                         "web:service.crash_loop web:service.degraded");
     assert_string_equal(after("$ say a-web-1 running attempt=4 failures=3\n$ time +11000"), "");
+    assert_string_equal(after("$ time +600000\n$ say a-web-1 running attempt=6 failures=1 late=2"),
+                        "");
+    assert_string_equal(after("$ say a-web-1 running attempt=7 failures=1 late=3\n$ time +30000"),
+                        "web:service.crash_loop");
+    assert_string_equal(after("$ time +600000"), "");
     assert_string_equal(after("$ down n1"), "web:service.unavailable");
     assert_string_equal(after("$ stop a"), "");
 }
