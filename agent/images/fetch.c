@@ -132,8 +132,10 @@ static bool fall_back_or_report_failure(struct fetch *f, const struct agent_imag
             remove_fetch(f); /* the next request starts over */
         return true;
     }
-    /* A pull has done its own retries, so it is repeated only if it was preempted. */
-    bool retry = f->from_registry ? f->result == -EAGAIN : f->result != -EDQUOT;
+    /* A pull has done its own retries, so it is repeated only if it was preempted.
+     * ENODATA: no node has the image, and it belongs to no registry. */
+    bool retry =
+        f->from_registry ? f->result == -EAGAIN : f->result != -EDQUOT && f->result != -ENODATA;
     *why = f->err;
     remove_fetch(f);
     return retry;

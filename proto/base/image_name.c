@@ -170,3 +170,8 @@ const char *image_name_short(const char *full) {
 bool image_name_is_of_tenant(const char *full) {
     return str_starts(full, IMAGE_TENANT_PREFIX);
 }
+
+bool image_name_is_default(const char *image, const char *app, const char *service) {
+    const size_t n = strlen(app);
+    return str_starts(image, app) && image[n] == '-' && str_eq(image + n + 1, service);
+}

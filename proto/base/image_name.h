@@ -36,4 +36,7 @@ bool image_is_hex(const char *s, size_t n); /* N lower-case hexadecimal digits *
 must_use int image_digest_parse(const char *text, char ret_hex[static IMAGE_HEX_MAX],
                                 struct err *err);
 
+/* Whether IMAGE is the name that a Compose service without `image` gets. */
+bool image_name_is_default(const char *image, const char *app, const char *service);
+
 #endif

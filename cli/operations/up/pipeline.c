@@ -8,6 +8,7 @@
 #include "cli/compose/pre_start.h"
 #include "cli/operations/build/build_service.h"
 #include "image_volumes.h"
+#include "proto/base/image_name.h"
 #include "proto/base/mem.h"
 #include "route_ports.h"
 #include "up.h"
@@ -351,15 +352,9 @@ static bool start_resolving_image(struct pipeline *p) {
 
 /* ---- the list of images ---- */
 
-/* The loader names the image of a service without `image` after the app and the service. */
-static bool has_default_name(const Orlop__App *app, const Orlop__Service *s) {
-    size_t n = strlen(app->name);
-    return str_starts(s->image, app->name) && s->image[n] == '-' &&
-           str_eq(s->image + n + 1, s->name);
-}
-
 static void add_image_use(struct pipeline *p, struct image_use u) {
-    bool named = !u.policy.built || !has_default_name(p->app, u.service);
+    bool named =
+        !u.policy.built || !image_name_is_default(u.service->image, p->app->name, u.service->name);
     u.sources = pull_policy_sources(&u.policy, named, &p->flags);
     p->uses[p->n_uses++] = u;
 }

@@ -24,6 +24,7 @@
 #include "scheduler/fanout/node_call.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/spec.h"
+#include "state/images.h"
 
 enum { TICKET_LEN = 16, ANSWER_BUDGET = 1024, FOUND_MAX = 4 };
 
@@ -34,6 +35,7 @@ struct spread_image {
     struct list takers;
     struct image_search *find; /* the running search for sources, or NULL */
     int64_t used_ms;
+    bool not_found; /* by the last search */
 };
 
 struct taker {
@@ -83,6 +85,7 @@ static void add_running_nodes_as_sources(struct spread_image *i) {
 static struct spread_image *find_or_add_distribution(struct sched *s, const char *digest) {
     struct map *all = &images_leader(s)->transfers;
     struct spread_image *i = map_get(all, digest);
+    if (i && i->not_found && list_empty(&i->takers)) add_running_nodes_as_sources(i);
     if (i) return i;
     i = strlen(digest) < IMAGE_SEARCH_DIGEST_MAX ? mem_zalloc(sizeof *i) : NULL;
     if (!i) return NULL;
@@ -206,6 +209,7 @@ static void select_sources_for_waiting(struct spread_image *i) {
 static bool on_found(void *ctx, const char *node) {
     struct spread_image *i = ctx;
     (void) image_sources_add(&i->holders, node); /* on failure, the requesters retry */
+    i->not_found = false;
     bool enough = image_sources_count(&i->holders) >= FOUND_MAX;
     if (enough) i->find = NULL;
     select_sources_for_waiting(i);
@@ -216,12 +220,19 @@ static void fail_request(const struct taker *t, int code, const char *text) {
     bus_fail(t->stream, code, "%s %s", text, t->image->digest);
 }
 
+/* After ENOENT a node tries the registry, which for a name without a host is Docker Hub. */
 static void on_search_ended(void *ctx) {
     struct spread_image *i = ctx;
+    const bool built = images_is_unnamed_build(&i->sched->state, i->digest);
     i->find = NULL;
     list_each (it, &i->takers) {
         struct taker *t = list_entry(it, struct taker, link);
-        if (!t->from) fail_request(t, -ENOENT, "no available node has image");
+        if (t->from) continue;
+        i->not_found = true;
+        if (built)
+            bus_fail(t->stream, -ENODATA, "no available node has it, so it must be built again");
+        else
+            fail_request(t, -ENOENT, "no available node has image");
     }
 }
 
@@ -231,7 +242,7 @@ static int start_search(struct spread_image *i) {
 }
 
 static void search_or_fail(struct taker *t) {
-    if (start_search(t->image) < 0) fail_request(t, -ENOENT, "no available node has image");
+    if (start_search(t->image) < 0) on_search_ended(t->image);
 }
 
 /* Called when a source has refused or failed. Nodes that store the image without running it can
@@ -277,8 +288,8 @@ static void on_request_closed(void *ctx, struct bus_stream *stream, const struct
     (void) stream;
     (void) err;
     image_request_free(t);
-    if (list_empty(&i->takers) && list_empty(&i->holders.all))
-        image_distribution_free(i); /* no node has it */
+    if (list_empty(&i->takers) && list_empty(&i->holders.all) && !i->not_found)
+        image_distribution_free(i);
 }
 
 /* Allows one request per node and image, so that a node cannot occupy every source. A request that
@@ -328,6 +339,14 @@ void distribute_handle_source_request(struct sched *s, struct bus_stream *stream
     list_add_tail(&i->takers, &t->link);
     bus_stream_accept(stream, &ops, t);
     select_source(t);
+}
+
+bool distribute_image_is_lost(struct sched *s, const Orlop__Service *def) {
+    const struct spread_image *i = map_get(&images_leader(s)->transfers, def->image_digest);
+    if (!i || !i->not_found || image_sources_count(&i->holders)) return false;
+    const Orlop__ImageName *m = images_find_imported(&s->state, def->image, def->image_digest);
+    const struct node *builder = m ? state_node(&s->state, m->node) : NULL;
+    return m && (!builder || !builder->up);
 }
 
 void distribute_close(struct sched *s) {

@@ -11,6 +11,9 @@ enum { DISTRIBUTE_KEEP_MS = 60000 };
 
 void distribute_close(struct sched *s); /* call before the bus closes */
 
+/* Whether DEF's image was built or imported on a node that is down, and the last search found no other copy. */
+bool distribute_image_is_lost(struct sched *s, const Orlop__Service *def);
+
 method_handler distribute_handle_source_request; /* IMAGE_SOURCE */
 method_handler image_relay_request;              /* IMAGE_FETCH, the fallback: image_relay.c */
 

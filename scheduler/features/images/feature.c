@@ -36,8 +36,8 @@ static bool is_import_node_down(const struct describe *d, const Orlop__Service *
     const struct node *n = m ? state_node(d->s, m->node) : NULL;
     if (!n || n->up) return false;
     snprintf(text, ERR_TEXT_MAX,
-             "its image was imported on %s, which is down; run `orlop image import FILE %s` on "
-             "another node",
+             "its image was built or imported on %s, which is down; build it again, or run `orlop "
+             "image import FILE %s` on another node",
              n->name, def->image);
     return true;
 }

@@ -12,6 +12,7 @@
 #include "proto/platform/os.h"
 #include "proto/validate/source_settings.h"
 #include "scheduler/features/descriptors.h"
+#include "scheduler/features/images/distribute.h"
 #include "scheduler/state/release/app_history.h"
 #include "scheduler/state/rows.h"
 #include "state/sources.h"
@@ -39,7 +40,8 @@ struct sync_client {
     struct bus_stream *stream;
     struct sync_wish wish;
     struct timer timeout;
-    bool served; /* by the current cycle */
+    bool served;  /* by the current cycle */
+    bool saw_run; /* a deployment has ended while it waited */
 };
 
 /* A cycle is a poll, and a deployment if the poll finds a new commit. Times are monotonic, except CHECKED_MS. */
@@ -82,6 +84,15 @@ static bool last_rollout_has_failed(const struct state *s, const Orlop__StoredSo
     return false;
 }
 
+static bool was_rolled_back(const struct state *s, const Orlop__StoredSource *m) {
+    const struct app *a = state_app(s, m->settings->app);
+    const struct spec *p;
+    for (size_t i = 0;
+         a && m->n_runs && (p = app_history_at(a, i)) && p->revision > m->runs[0]->revision; i++)
+        if (p->cause == SPEC_ROLLBACK) return true;
+    return false;
+}
+
 static const char *state_of(const struct state *s, const struct watch *w,
                             const Orlop__StoredSource *m, const char **ret_detail) {
     const int64_t stale_ms = 3 * interval_ms(m) > STALE_MIN_MS ? 3 * interval_ms(m) : STALE_MIN_MS;
@@ -99,9 +110,10 @@ static const char *state_of(const struct state *s, const struct watch *w,
         return "deploying";
     if (rejected) return "rejected";
     if (last_rollout_has_failed(s, m)) {
-        *ret_detail = "the commit's update has failed; see `orlop app history`";
+        *ret_detail = "the commit's update has failed; see `orlop status`";
         return "rollout-failed";
     }
+    if (was_rolled_back(s, m)) *ret_detail = "the app was rolled back after this commit";
     return w && w->checked_ms ? "current" : "checking";
 }
 
@@ -173,10 +185,11 @@ static void end_poll_cycle(struct watch *w, bool attempted) {
     w->due_ms = w->ended_ms + interval_ms(m) -
                 (int64_t) (os_random_nonblocking() % (uint64_t) (interval_ms(m) / 10));
     poller_describe(w->sched, m, &last, &info);
-    info.attempted = attempted && m->n_runs;
-    if (info.attempted) info.last = m->runs[0];
     list_each_safe (it, &w->clients) {
         struct sync_client *k = list_entry(it, struct sync_client, link);
+        k->saw_run |= attempted;
+        info.attempted = k->saw_run && m->n_runs;
+        if (m->n_runs) info.last = info.attempted ? m->runs[0] : &last;
         if (k->served) bus_respond_pb(detach_sync_client(k), &info.base);
     }
 }
@@ -186,6 +199,28 @@ static void fail_poll_cycle(struct watch *w, const char *text) {
     snprintf(w->error, sizeof w->error, "%s", text);
     str_make_printable(w->error, "");
     end_poll_cycle(w, false);
+}
+
+static bool revision_runs_image(const struct spec *p, const char *digest) {
+    for (size_t i = 0; p && i < p->app->n_services; i++)
+        if (str_eq(p->app->services[i]->image_digest, digest)) return true;
+    return false;
+}
+
+/* Whether a new image of the last commit was lost with the node that built it. A later revision is
+ * a manual change, which another deployment would undo. */
+static bool has_lost_build(struct sched *s, const Orlop__StoredSource *m) {
+    const struct app *a = state_app(&s->state, m->settings->app);
+    if (!a || !m->settings->allow_build || !m->n_runs || !str_eq(m->runs[0]->result, "deployed") ||
+        m->runs[0]->revision != a->spec->revision)
+        return false;
+    for (size_t i = 0; i < a->spec->app->n_services; i++) {
+        const Orlop__Service *def = a->spec->app->services[i];
+        if (distribute_image_is_lost(s, def) &&
+            !revision_runs_image(app_history_at(a, 1), def->image_digest))
+            return true;
+    }
+    return false;
 }
 
 static void queue_deployment_if_needed(struct watch *w) {
@@ -199,7 +234,8 @@ static void queue_deployment_if_needed(struct watch *w) {
         }
         w->wish = (struct sync_wish){0};
     }
-    if (m && (!str_eq(w->head, m->handled) || w->wish.redeploy || *w->wish.approved)) {
+    if (m && (!str_eq(w->head, m->handled) || w->wish.redeploy || *w->wish.approved ||
+              has_lost_build(w->sched, m))) {
         w->phase = QUEUED;
         schedule_due_jobs(w->sched, 0);
         return;

@@ -77,3 +77,25 @@ client=
 expect_empty "failed requests" grep -vxE '[124]' "$test_dir/responses"
 expect "the database" "$db kept" "$(ask inspect shop-db-1 --format '{{.Id}}') $(ask exec shop-db-1 cat /data/file)"
 expect_absent "problems" '^source' eval "ask status --format json | jq -r '.problems[].code'"
+
+echo "== the builder dies with the only copy of the image"
+machine_boot "$old"
+wait_until 60 cluster_is 3 3 "$at" || fail "m$old does not return"
+for m in 1 2 3; do
+    expect_code 0 on $m orlop node cordon m$m
+done
+repository late
+cp /bin/busybox . && printf 'FROM scratch\nCOPY busybox /\n' >Dockerfile
+echo 'services: {web: {build: ., command: [/busybox, sleep, 1d], stop_signal: SIGKILL}}' >compose.yaml
+push first
+expect_code 0 ask source add late "$url" --token "$test_dir/token" --allow-build --every 1h
+expect_code 0 ask source pause late # a new leader would poll at once
+builder=$(ask image ls --filter reference=late-web --format json | jq -r '.[0].nodes | join(" ") | ltrimstr("m")')
+expect_match "the only node with the image" '^[123]$' "$builder"
+machine_kill "$builder"
+at=$((builder % 3 + 1))
+eventually "^m$builder +down" ask node ls
+expect_code 0 ask node activate "m$at"
+eventually "image late-web .*must be built again" ask -p late why web
+expect_code 0 ask source resume late
+eventually "^late +running" ask app ls

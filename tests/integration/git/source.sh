@@ -114,6 +114,7 @@ case_polls_do_not_undo_the_operator() {
     compose 2 && push second && expect_code 0 orlop source sync hands && serves hands 2
     expect_code 0 orlop app rollback hands
     expect_output 0 "no new commit" orlop source sync hands
+    expect_output 0 "rolled back after this commit" field hands .detail
     serves hands 1
     expect_code 0 orlop -p hands stop db
     compose 3 && push third && expect_code 0 orlop source sync hands

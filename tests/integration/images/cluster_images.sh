@@ -86,7 +86,7 @@ for m in 1 3; do on 2 orlop node cordon m$m >/dev/null || fail "cordon"; done
 on 2 orlop -f only.yaml -p ran up >out 2>&1 || fail "up: $(cat out)"
 machine_kill 2
 for m in 1 3; do on 1 orlop node activate m$m >/dev/null || fail "activate"; done
-told() { on 1 orlop -p ran why one | grep -q "^one: its image was imported on m2, which is down; run .orlop image import FILE only. on another node"; }
+told() { on 1 orlop -p ran why one | grep -q "^one: its image was built or imported on m2, which is down; build it again, or run .orlop image import FILE only. on another node"; }
 wait_until 60 told || fail "why, of an image that went with its machine: $(on 1 orlop -p ran why one)"
 on 1 orlop -f only.yaml -p only up >out 2>&1 && fail "an image that nobody has: $(cat out)"
 expect_match "who had it" "image 'only' was only on m2, which is unreachable" "$(cat out)"

@@ -18,6 +18,7 @@
 #include "scheduler/features/images/distribute.h"
 #include "scheduler/features/images/image_authz.h"
 #include "scheduler/features/images/leader.h"
+#include "scheduler/features/images/state/images.h"
 #include "scheduler/session/agents.h"
 
 enum { STREAMS = 32 };
@@ -48,6 +49,16 @@ static struct {
 
 const struct feature images_feature = {0};
 const struct feature *const sched_features[SCHED_FEATURES_MAX + 1] = {&images_feature};
+
+bool images_is_unnamed_build(const struct state *s, const char *digest) {
+    (void) s, (void) digest;
+    return false;
+}
+const Orlop__ImageName *images_find_imported(const struct state *s, const char *image,
+                                             const char *digest) {
+    (void) s, (void) image, (void) digest;
+    return NULL;
+}
 
 /* --- the bus --- */
 

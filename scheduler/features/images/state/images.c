@@ -9,6 +9,7 @@
 #include "proto/model/state_version.h"
 #include "proto/model/tenant_image.h"
 #include "proto/validate/check.h"
+#include "scheduler/state/release/app_history.h"
 #include "scheduler/state/rows.h"
 #include "scheduler/state/state_feature.h"
 
@@ -77,8 +78,30 @@ const Orlop__ImageName *images_find_imported(const struct state *s, const char *
     char hex[IMAGE_HEX_MAX];
     if (image_name_parse(image, &name, hex, NULL) < 0) return NULL;
     const Orlop__ImageName *m = images_find(s, name);
-    return m && m->origin == ORLOP__IMAGE_ORIGIN__IMAGE_FILE && str_eq(m->digest, digest) ? m
-                                                                                          : NULL;
+    return m && m->origin == ORLOP__IMAGE_ORIGIN__IMAGE_FILE &&
+                   (!digest || str_eq(m->digest, digest))
+               ? m
+               : NULL;
+}
+
+static bool has_unnamed_build(const struct state *s, const Orlop__App *app, const char *digest) {
+    for (size_t i = 0; i < app->n_services; i++) {
+        const Orlop__Service *def = app->services[i];
+        if (str_eq(def->image_digest, digest) &&
+            image_name_is_default(def->image, app->name, def->name) &&
+            images_find_imported(s, def->image, NULL))
+            return true;
+    }
+    return false;
+}
+
+bool images_is_unnamed_build(const struct state *s, const char *digest) {
+    const struct spec *p;
+    void *app;
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &app);)
+        for (size_t k = 0; (p = app_history_at(app, k)); k++)
+            if (has_unnamed_build(s, p->app, digest)) return true;
+    return false;
 }
 
 const Orlop__ImageName *images_of_tenant(const struct state *s, const char *tenant,

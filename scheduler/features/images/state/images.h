@@ -8,9 +8,11 @@
 
 /* FULL is normalized by image_name_parse(). NULL: unknown, or tagged by an older release. */
 const Orlop__ImageName *images_find(const struct state *s, const char *full);
-/* Returns the row if IMAGE, as named in a Compose file, was loaded from a file and has DIGEST; otherwise NULL. */
+/* Returns the row if IMAGE, as named in a Compose file, was loaded from a file and has DIGEST (NULL: any); otherwise NULL. */
 const Orlop__ImageName *images_find_imported(const struct state *s, const char *image,
                                              const char *digest);
+/* Whether DIGEST was built for a service without `image`, so that it belongs to no registry. */
+bool images_is_unnamed_build(const struct state *s, const char *digest);
 /* The row of the image that TENANT (may be "") has imported as IMAGE, or NULL. */
 const Orlop__ImageName *images_of_tenant(const struct state *s, const char *tenant,
                                          const char *image);
