@@ -10,10 +10,13 @@
 #include "cli/client/open.h"
 #include "cli/core/args.h"
 #include "cli/core/project.h"
+#include "cli/images/image_pull.h"
 #include "cli/operations/up/app_changes.h"
 #include "cli/operations/up/deploy.h"
 #include "cli/operations/up/revisions.h"
+#include "cli/operations/up/rollback_images.h"
 #include "cli/operations/up/up.h"
+#include "cli/output/render.h"
 #include "history.pb-c.h"
 #include "proto/base/mem.h"
 #include "proto/codec/arena.h"
@@ -128,6 +131,24 @@ static void warn_unaccepted(struct client *c, const Orlop__AppSpecAnswer *old,
                     (unsigned long long) old->revision);
 }
 
+static int check_images(struct client *c, struct rollback_images x) {
+    struct registry_auths auths;
+    struct err ignored = {0};
+    while (rollback_images_next(&x)) {
+        if (x.request.ask && registry_auths_open(&auths, &ignored) == 0) {
+            x.request.login = image_find_registry_login(&auths, x.request.name, x.arena);
+            registry_auths_close(&auths);
+        }
+        const int r =
+            client_try(c, ORLOP__METHOD__IMAGE_RESOLVE, &x.request, x.arena, &x.response, &x.error);
+        if (r < 0 && cli_exit_of(r) == EXIT_INTERRUPTED) return EXIT_INTERRUPTED;
+        if (r < 0 && r != -ENOENT && x.request.ask)
+            render_message("orlop: warning: no available node has %s, and its pull may fail: %s",
+                           x.request.name, x.error.text);
+    }
+    return x.error.code ? cli_fail(EXIT_NOT_FOUND, "%s", x.error.text) : 0;
+}
+
 static int apply(struct client *c, const Orlop__AppSpecAnswer *old, const struct args *names,
                  bool dry_run, struct arena *a, uint64_t *ret_revision) {
     Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
@@ -184,6 +205,10 @@ static int to_revision(struct cli *cli, struct args args, uint32_t to, bool deta
     if (!r && !app) r = project_app(cli, false, &app);
     if (!r) r = to ? get(c, app, to, &a, &old) : find(c, app, &services, &a, &old);
     const Orlop__App *before = r ? NULL : app_changes_fetch_revision(c, app, 0, &a);
+    if (!r)
+        r = check_images(
+            c, (struct rollback_images){
+                   .now = before, .target = old->app, .services = &services, .arena = &a});
     if (!r) r = apply(c, old, &services, dry_run, &a, &revision);
     if (!r && dry_run) app_changes_warn_rolled_back_secrets(before, old->app, &services);
     if (dry_run) return r;

@@ -6,6 +6,7 @@
 #include "cli/core/args.h"
 #include "cli/operations/up/app_changes.h"
 #include "cli/operations/up/revisions.h"
+#include "cli/operations/up/rollback_images.h"
 #include "cli/operations/up/up.h"
 #include "handlers.h"
 #include "proto/base/mem.h"
@@ -20,6 +21,7 @@ struct rollback {
     const Orlop__AppSpecAnswer *newest, *old;
     const Orlop__AppSpecAnswer *result; /* NULL: unknown */
     struct err result_error;
+    struct rollback_images images;
     size_t tried; /* index into newest->kept */
     const Orlop__AppApplyAnswer *applied;
     const Orlop__DryRunAnswer *foreseen;
@@ -106,10 +108,28 @@ static void apply_target_revision(struct call *c) {
     call_then(c, r->params->dry_run || !r->names.n ? reply_rolled_back : request_applied_revision);
 }
 
+static void check_target_images(struct call *c) {
+    struct rollback *r = c->data;
+    struct rollback_images *x = &r->images;
+    if (!x->target)
+        *x = (struct rollback_images){.now = r->newest->app,
+                                      .target = r->old->app,
+                                      .services = &r->names,
+                                      .arena = &c->arena};
+    if (rollback_images_next(x)) {
+        call_try(c, ORLOP__METHOD__IMAGE_RESOLVE, &x->request, &x->response, &x->error);
+        call_then(c, check_target_images);
+    } else if (x->error.code) {
+        reply_error_with_status(c, 404, x->error.code, "%s", x->error.text);
+    } else {
+        apply_target_revision(c);
+    }
+}
+
 static void find_older_target_revision(struct call *c) {
     struct rollback *r = c->data;
     if (r->old && revisions_is_rollback_target(r->newest, r->old, &r->names))
-        apply_target_revision(c);
+        check_target_images(c);
     else if (++r->tried < r->newest->n_kept)
         request_revision(c, r->newest->kept[r->tried], &r->old, find_older_target_revision);
     else
@@ -124,7 +144,7 @@ static void choose_revision(struct call *c) {
     uint64_t target =
         r->params->to ? r->params->to : revisions_find_last_good(r->status, r->newest, &r->names);
     if (target)
-        request_revision(c, target, &r->old, apply_target_revision);
+        request_revision(c, target, &r->old, check_target_images);
     else
         find_older_target_revision(c);
 }
