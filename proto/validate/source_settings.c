@@ -4,6 +4,7 @@
 #include <ctype.h>
 #include <errno.h>
 
+#include "check.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 
@@ -64,7 +65,7 @@ static int check_credentials(const char *url, const Orlop__SourceCredentials *m,
         return err_say(why, -EINVAL, "an SSH URL needs a deploy key (--ssh-key), and no token");
     if (*m->ssh_key && !strstr(m->ssh_key, "PRIVATE KEY-----"))
         return err_say(why, -EINVAL, "the SSH key is not a private key; do not pass the .pub file");
-    return 0;
+    return check_logins(m->logins, m->n_logins, why);
 }
 
 int source_check_app_name(const char *name, struct err *why) {

@@ -9,7 +9,9 @@
 #include "source.pb-c.h"
 
 #define SOURCE_HOOK_PATH "/hooks/" /* of the HTTP API, before the name of an app */
-#define SOURCE_NEEDS_APPROVAL "only an administrator" /* in the error of a rejected commit */
+/* Parts of the error of a rejected commit. */
+#define SOURCE_NEEDS_LOGIN "`orlop login "
+#define SOURCE_NEEDS_APPROVAL "only an administrator"
 
 enum {
     SOURCE_EVERY_DEFAULT_S = 60,

@@ -111,12 +111,30 @@ static int restrict_manifest(const struct deployer *d, Orlop__App *app, const st
     return err_say(d->why, r, "%.210s%s", refusal.text, images ? "; an imported image" : "");
 }
 
+/* NULL for a deploy token. */
+static const Orlop__SourceCredentials *source_credentials(const struct deployer *d) {
+    const Orlop__StoredSource *m = map_get(&d->state->sources, d->name);
+    return m && d->rights & DEPLOYER_SOURCE ? m->credentials : NULL;
+}
+
+/* The app needs the source's registry credentials, because nodes pull its images later. */
+static int add_source_logins(const struct deployer *d, Orlop__App *app) {
+    const Orlop__SourceCredentials *stored = source_credentials(d);
+    if (!stored || !stored->n_logins) return 0;
+    const Orlop__SourceCredentials *copy = arena_copy(d->arena, &stored->base);
+    if (!copy) return err_say(d->why, -ENOMEM, "out of memory");
+    app->logins = copy->logins;
+    app->n_logins = copy->n_logins;
+    return 0;
+}
+
 static int restrict_apply_request(const struct deployer *d, void *req) {
     static char unchanged[] = "";
     Orlop__AppApplyRequest *r = req;
     r->files = unchanged;
     r->restricted = !(d->rights & DEPLOYER_APPROVED);
-    return restrict_manifest(d, r->app, &(struct strv){.v = r->only, .n = r->n_only}, false);
+    const int e = restrict_manifest(d, r->app, &(struct strv){.v = r->only, .n = r->n_only}, false);
+    return e < 0 ? e : add_source_logins(d, r->app);
 }
 
 static int restrict_run_request(const struct deployer *d, void *req) {
@@ -150,14 +168,17 @@ static int restrict_import_request(const struct deployer *d, void *req) {
     return err_say(d->why, -EPERM, "a deploy token cannot import images; push them to a registry");
 }
 
-/* Uses the credentials that the app was last deployed with, since a source has none of its own. */
+/* Uses the credentials of the source, or else those that the app was last deployed with. */
 static void add_stored_login(const struct deployer *d, const char *image,
                              Orlop__RegistryLogin **login) {
     auto_free char *full = NULL;
     char hex[IMAGE_HEX_MAX];
-    if (*login || !d->app || image_name_parse(image, &full, hex, NULL) < 0 || !full) return;
+    if (*login || image_name_parse(image, &full, hex, NULL) < 0 || !full) return;
     full[strcspn(full, "/")] = '\0';
-    const Orlop__RegistryLogin *stored = credentials_find(d->app->logins.v, d->app->logins.n, full);
+    const Orlop__SourceCredentials *source = source_credentials(d);
+    const Orlop__RegistryLogin *stored =
+        source ? credentials_find(source->logins, source->n_logins, full) : NULL;
+    if (!stored && d->app) stored = credentials_find(d->app->logins.v, d->app->logins.n, full);
     if (stored) *login = arena_copy(d->arena, &stored->base);
 }
 
@@ -207,6 +228,7 @@ static const struct deployer_method {
     {ORLOP__METHOD__IMAGE_INSPECT, restrict_image_ref_request},
     {ORLOP__METHOD__IMAGE_RESOLVE, restrict_image_ref_request},
     {ORLOP__METHOD__IMAGE_PULL, restrict_pull_request},
+    {ORLOP__METHOD__REGISTRY_LOGIN, NULL}, /* only verifies the caller's own credentials */
 };
 
 static const struct deployer_method *find_method(uint32_t method) {
@@ -225,8 +247,7 @@ int deployer_check_method(uint32_t method, unsigned rights, struct err *why) {
     if (is_build_method(method) && rights & DEPLOYER_BUILDS) return 0;
     return err_say(why, -EPERM, "%s",
                    is_build_method(method)
-                       ? "a deploy token cannot build, because builds run as root on a node; push "
-                         "the image to a registry"
+                       ? "a deploy token cannot build, because builds run as root on a node"
                        : "a deploy token cannot do this; `orlop help team` says what it can");
 }
 
@@ -241,7 +262,7 @@ int deployer_restrict_request(const struct state *s, const struct scope *q, Prot
     const struct deployer_method *m = find_method(q->method);
     if (!d.name) return err_say(why, -ENOMEM, "out of memory");
     if (!*d.name) return err_say(why, -EPERM, "this deploy token names no app");
-    if (m) return m->narrow(&d, req);
+    if (m) return m->narrow ? m->narrow(&d, req) : 0;
     if (q->method == ORLOP__METHOD__VERSION || is_build_method(q->method)) return 0;
     return socket__app_restrict_request(s, d.name, NULL, q->method, req, a, why);
 }

@@ -92,6 +92,9 @@ static int report_sync(Orlop__SourceInfo *m) {
                     render_printable(m->detail));
     if (strstr(m->detail, SOURCE_NEEDS_APPROVAL))
         render_message("Review it, then run: orlop source sync %s --approve %s", app, id);
+    else if (strstr(m->detail, SOURCE_NEEDS_LOGIN))
+        render_message(
+            "After logging in, repeat 'orlop source add' with --replace and --registry HOST");
     else
         render_message("'orlop source logs %s' shows the output", app);
     return EXIT_MANIFEST;

@@ -5,6 +5,7 @@
 
 #include "cli/core/args.h"
 #include "cli/core/quantity.h"
+#include "cli/images/image_pull.h"
 #include "cli/output/render.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
@@ -45,6 +46,33 @@ static int read_credential(const char *path, bool one_line, struct arena *a, cha
     if (!len) return cli_fail(EXIT_USAGE, "%s is empty", one_line ? "the token" : path);
     if (!one_line) to[len] = '\n';
     return 0;
+}
+
+static int read_registry_logins(const struct strv *registries, struct arena *a,
+                                Orlop__SourceCredentials *to) {
+    struct registry_auths auths;
+    struct err err = {0};
+    int r = 0;
+    if (!registries->n) return 0;
+    if (registry_auths_open(&auths, &err) < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
+    to->logins = need(arena_alloc(a, registries->n * sizeof *to->logins));
+    for (size_t i = 0; !r && i < registries->n; i++) {
+        const char *given = registries->v[i], *scheme_end = strstr(given, "://");
+        const char *name = scheme_end ? scheme_end + strlen("://") : given;
+        /* Credentials are looked up by image name. Without a host, that would select Docker Hub's. */
+        const bool has_host = strcspn(name, ".:") < strcspn(name, "/") || str_eq(name, "localhost");
+        auto_free char *image = need(mem_printf("%s%sany", name, str_ends(name, "/") ? "" : "/"));
+        Orlop__RegistryLogin *login = has_host ? image_find_registry_login(&auths, image, a) : NULL;
+        if (login)
+            to->logins[to->n_logins++] = login;
+        else if (has_host)
+            r = cli_fail(EXIT_USAGE, "no credentials for %s; run 'orlop login %s' first", name,
+                         name);
+        else
+            r = args_error(&usage, "--registry: '%s' is not a host such as docker.io", given);
+    }
+    registry_auths_close(&auths);
+    return r;
 }
 
 static void warn_of_risks(const Orlop__SourceSettings *m, const Orlop__SourceCredentials *secrets) {
@@ -93,7 +121,7 @@ int source_add(struct cli *cli, int argc, char **argv) {
     const char *key = NULL, *token = NULL, *hosts = NULL, *ca = NULL, *size = NULL;
     uint32_t timeout_s = 0;
     bool allow_build = false, replace = false, detach = false;
-    auto_strv struct strv files = {0}, profiles = {0};
+    auto_strv struct strv files = {0}, profiles = {0}, registries = {0};
     auto_args struct args args = {0};
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     m.every_seconds = SOURCE_EVERY_DEFAULT_S;
@@ -110,6 +138,8 @@ int source_add(struct cli *cli, int argc, char **argv) {
         {0, "token-user", "NAME", OPT_TEXT, &secrets.token_user,
          "its user, if the server needs one"},
         {0, "ca", "FILE", OPT_TEXT, &ca, "trust this CA instead of the system's"},
+        {0, "registry", "HOST", OPT_LIST, &registries,
+         "store your login for this registry (repeatable)"},
         {0, "allow-build", NULL, OPT_FLAG, &allow_build,
          "build images; they run as root, so push access becomes root access to the cluster"},
         {0, "max-size", "SIZE", OPT_TEXT, &size,
@@ -135,5 +165,6 @@ int source_add(struct cli *cli, int argc, char **argv) {
     if (!r) r = read_credential(token, true, &a, &secrets.token);
     if (!r) r = read_credential(hosts, false, &a, &secrets.known_hosts);
     if (!r) r = read_credential(ca, false, &a, &secrets.ca);
+    if (!r) r = read_registry_logins(&registries, &a, &secrets);
     return r ? r : add_source_and_sync(cli, &q, !detach, timeout_s);
 }

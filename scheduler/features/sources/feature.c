@@ -200,6 +200,9 @@ static void report_source_problems(struct sched *s, const struct problem_sink *t
              "review the commit, then run `orlop source sync APP --approve %.64s`",
              m->runs[0]->commit->id);
     if (strstr(m->runs[0]->error, SOURCE_NEEDS_APPROVAL)) f.remedy = remedy;
+    if (strstr(m->runs[0]->error, SOURCE_NEEDS_LOGIN))
+        f.remedy = "check the image name, or log in and repeat `orlop source add` with --replace "
+                   "and --registry HOST";
     f.kind = PROBLEM_SOURCE_REJECTED;
     f.since_ms = m->runs[0]->time_unix_ms;
     problem_report(to, f, "commit %.7s was not deployed: %s", m->runs[0]->commit->id,

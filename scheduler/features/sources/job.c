@@ -106,7 +106,9 @@ static int start_worker(struct source_job *j, const struct source_job_options *o
     if (r < 0) return err_set(err, r, "cannot create %s", mount_point);
     auto_free char *socket = mem_printf("%s/%s.sock", directory, app);
     m.settings = o->source->settings;
-    m.credentials = o->source->credentials;
+    Orlop__SourceCredentials git = *o->source->credentials;
+    git.n_logins = 0; /* the scheduler adds them to the worker's requests */
+    m.credentials = &git;
     m.directory = mount_point;
     if (o->full_ref) {
         if (!socket || !source_age_keys(&j->sched->state, app, private_key, public_key))

@@ -241,6 +241,29 @@ case_without_builds_the_image_is_pulled() {
     finish pulled
 }
 
+case_private_registry() {
+    export DOCKER_CONFIG=$test_dir/logins
+    registry_start private 5001 login
+    for image in base app; do registry_put private 5001 "oci-archive:$images/busybox.tar" $image:1; done
+    repository private
+    echo 'FROM localhost:5001/base:1' >Dockerfile
+    compose 1 'image: private-web, build: .' && sed -i 's|5000/busybox|5001/app|' compose.yaml && push first
+    expect_output 2 "run 'orlop login localhost:5001' first" add private --registry localhost:5001
+    expect_output 2 "not a host" add private --registry acme
+    expect_code 0 orlop login localhost:5001 -u "$registry_user" --password-stdin <<<"$registry_password"
+    expect_output 3 "replace and --registry HOST" add private --allow-build
+    eventually "replace and --registry HOST" remedies private
+    expect_code 0 add private --allow-build --replace --registry http://localhost:5001/
+    serves private 1
+    expect_absent "the password" sesame eval 'orlop source ls --format json; orlop source logs private; orlop audit'
+
+    # Without --registry, only the app's stored copy can authorize this pull.
+    registry_put private 5001 "oci-archive:$images/busybox.tar" app:2
+    sed -i s/app:1/app:2/ compose.yaml && push second
+    expect_output 0 "revision 2" add private --allow-build --replace
+    finish private
+}
+
 case_oversized_repository() {
     start large --max-size 2m
     head -c 5M /dev/urandom >blob && compose 2 && push "too large"
