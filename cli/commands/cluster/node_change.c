@@ -192,6 +192,9 @@ static int demote_one(void *ctx, struct client *c, char *name, struct arena *a) 
     q.node = name;
     int r = client_call(c, ORLOP__METHOD__MEMBER_REMOVE, &q, a, &answer);
     if (!r) printf("%s is no longer a scheduler\n", name);
+    if (!r)
+        fputs("Contexts and deploy tokens do not learn of new schedulers; create them again.\n",
+              stderr);
     return r;
 }
 

@@ -100,7 +100,11 @@ static int build(struct provider *p, const struct pipeline *line) {
     const struct app_images *how = p->how;
     const struct build_options o = {.quiet = how->quiet, .done = &p->built};
     if (line->pull_failed) render_message("%s: not pulled; building it instead", line->image);
-    return build_service(how->cli, how->client, how->project, line->service->name, &o);
+    const int r = build_service(how->cli, how->client, how->project, line->service->name, &o);
+    if (r == EXIT_NOT_PERMITTED && line->pull_failed)
+        render_message("If %s is already in its registry, fix the pull error above instead.",
+                       line->image);
+    return r;
 }
 
 static int perform_pipeline_step(struct provider *p, struct pipeline *line,

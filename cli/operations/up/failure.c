@@ -165,12 +165,15 @@ static void print_next_step(const struct failed_up *up, const Orlop__AppStatusAn
         rolled_back |= s->update == ORLOP__UPDATE_PHASE__UPDATE_ROLLED_BACK ||
                        s->update == ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
     }
+    if (!cause) {
+        render_message("Next: '%s -p %s why' has the details", hint_command(), up->app);
+        return;
+    }
     auto_free char *rollback =
         need(mem_printf(", or run '%s app rollback %s'%s", hint_command(), up->app,
                         rolled_back ? " to discard the rest of the release" : ""));
-    render_message("Next: '%s -p %s why %s' has the details%s%s", hint_command(), up->app,
-                   cause ? cause : up->app, cause ? ". Fix the cause and deploy again" : "",
-                   cause && can_roll_back ? rollback : "");
+    render_message("Next: '%s -p %s why %s' has the details. Fix the cause and deploy again%s",
+                   hint_command(), up->app, cause, can_roll_back ? rollback : "");
 }
 
 void failure_print_summary(struct cli *cli, struct client *c, const struct failed_up *up) {

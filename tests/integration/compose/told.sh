@@ -196,6 +196,7 @@ interrupted() { # interrupted WHAT-IT-SAYS VERB ARGUMENT COMMAND...: the same of
 sed 's/, healthcheck.*}}/}/' slow.yaml >quick.yaml
 sed /other:/d quick.yaml >fewer.yaml
 meanwhile "revision 1 of two was replaced: another command has written revision 2, which web now uses" orlop -f quick.yaml up
+expect_match "the next step" "orlop -p two why( web| other)?. has the details" "$(cat up)"
 meanwhile "revision 3 of two was replaced: another command has written revision 4, which" orlop -f fewer.yaml up
 meanwhile "service other of two: another command has stopped it" orlop -p two stop other
 interrupted "service web of two was scaled to 1 replicas, not 3, by another command" scale web=3 orlop -p two scale -d web=1

@@ -207,9 +207,10 @@ static void test_hints_for_a_git_app(void **state) {
     char text[100];
     (void) state;
     command_hint_adapt("`orlop up`, not `orlop up --no-start`", shop, text, sizeof text);
-    assert_string_equal(text, "`orlop source sync --redeploy shop`, not `orlop up --no-start`");
+    assert_string_equal(
+        text, "`git push` or `orlop source sync --redeploy shop`, not `orlop up --no-start`");
     command_hint_adapt("`orlop up`, `orlop up`", shop, text, 10);
-    assert_string_equal(text, "`orlop so");
+    assert_string_equal(text, "`git push");
 }
 
 static void test_availability(void **state) {
