@@ -19,28 +19,20 @@ static uint64_t newest_multi_service_release(const struct app *a) {
     return updates > 1 ? idx : 0;
 }
 
-static bool has_started_new_replica(const struct service *svc) {
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
-        if (rule_lives(t) && rule_started(t) && !update_is_last_good(t) &&
-            spec_is_alike(t->def, update_target(svc)))
-            return true;
-    }
-    return false;
-}
-
-/* An update that cannot begin without a node or a dependency may wait for ever, so it does not delay other services.
- * One that has begun can still fail after the outage, and must then revert them. */
+/* An update that waits for a dependency or a node can still fail afterwards, and must then revert the other services.
+ * It does not delay them if the dependency has failed, or if all its data is on nodes that are down. */
 static bool is_update_outcome_pending(struct plan *p, const struct service *svc) {
     if (svc->update.phase != ORLOP__UPDATE_PHASE__UPDATE_ROLLING) return false;
-    const bool begun = has_started_new_replica(svc);
-    if (!begun && gate_check_with(&p->gates, p->s, svc, update_target(svc), NULL) != GATE_OPEN)
+    const struct spec_service *target = update_target(svc);
+    const enum gate gate = gate_check_with(&p->gates, p->s, svc, target, NULL);
+    if (gate == GATE_NEVER ||
+        (gate == GATE_WAITS && gate_failed_dependency(&p->gates, svc, target)))
         return false;
-    if (update_is_blocked(svc)) return true; /* it will resume */
+    if (update_is_blocked(svc)) return true;
     struct update_count c;
     update_count(p->s, svc, p->now_ms, false, &c);
-    return (begun || !c.away || update_is_stateless(svc)) &&
-           update_next(svc, &c) != ORLOP__UPDATE_PHASE__UPDATE_DONE;
+    const bool stranded = c.away && c.away >= rule_active(svc) && !update_is_stateless(svc);
+    return !stranded && update_next(svc, &c) != ORLOP__UPDATE_PHASE__UPDATE_DONE;
 }
 
 static int note_dependencies(struct release *r, const Orlop__Service *def) {
