@@ -80,6 +80,14 @@ static bool list_failures(const struct app *a, const struct spec *p, struct aren
     return true;
 }
 
+/* A rollback has the commit of the retained revision that it equals, if any. */
+static const Orlop__Commit *commit_at(const struct app *a, size_t index) {
+    const struct spec *p = app_history_at(a, index), *older;
+    while (p->cause == SPEC_ROLLBACK && (older = app_history_at(a, ++index)))
+        if (older->commit && !revisions_differ(p->app, older->app, NULL, 0)) return older->commit;
+    return p->commit;
+}
+
 static bool list_revisions(const struct app *a, struct arena *arena, Orlop__AppHistory *ret) {
     static char automatic[] = "(automatic)";
     struct spec *p;
@@ -90,7 +98,7 @@ static bool list_revisions(const struct app *a, struct arena *arena, Orlop__AppH
             revisions_summarize(before ? before->app : NULL, p->app, p->revision, arena);
         if (!m) return false;
         m->time_unix_ms = p->created_ms;
-        m->commit = (Orlop__Commit *) (uintptr_t) p->commit;
+        m->commit = (Orlop__Commit *) (uintptr_t) commit_at(a, i);
         if (p->cause && !add_revision_cause(p, arena, m)) return false;
         m->user = !*p->author && p->cause >= SPEC_REVERT ? automatic : p->author;
         if (!list_failures(a, p, arena, m)) return false;

@@ -115,6 +115,7 @@ case_polls_do_not_undo_the_operator() {
     expect_code 0 orlop app rollback hands
     expect_output 0 "no new commit" orlop source sync hands
     expect_output 0 "rolled back after this commit" field hands .detail
+    expect "the rollback's commit" first "$(orlop app history hands --format json | jq -r '.[0].commit.subject')"
     serves hands 1
     expect_code 0 orlop -p hands stop db
     compose 3 && push third && expect_code 0 orlop source sync hands
