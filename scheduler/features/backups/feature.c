@@ -70,6 +70,9 @@ static void fill_status(struct arena *a, const struct sched *s, const Orlop__Bac
     if (!op) op = op_find_running_backup_op(s, OP_RESTORES);
     if (!op) op = op_find_running_backup_op(s, OP_PRUNES);
     if (op) out->running = op->activity;
+    if (op && *backup_of(op)->retried_error)
+        out->running = backup_printf(a, "%s; restic has retried after: %s", op->activity,
+                                     backup_of(op)->retried_error);
     if (!error) error = backup_last_error(s);
     if (error) out->error = backup_printf(a, "%s", error);
     out->configured = true;

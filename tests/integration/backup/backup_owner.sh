@@ -42,9 +42,10 @@ case_spare_machine() {
 
 case_interrupted_takeover_during_a_backup() {
     mkfifo resume
-    restic_hook 'check*' "read _ <$test_dir/resume"
+    restic_hook 'check*' "echo 'Load(<data/1>) returned error, retrying after 1s: connection refused' >&2; read _ <$test_dir/resume"
     orlop backup run >run.out 2>&1 &
     wait_until 60 test ! -e hook || fail "the backup does not reach its verification"
+    eventually 'has retried after: .*connection refused' backup_field running
     kill_after_claim
     expect_output 1 "killed by signal 9" drill orlop backup setup
     echo >resume
