@@ -451,6 +451,18 @@ int client_call_untyped(struct client *c, uint32_t method, const ProtobufCMessag
     return r < 0 ? cli_fail(cli_exit_of(r), "%s", err.text) : 0;
 }
 
+bool client_error_means_absent(int code) {
+    return code == -ENOENT || code == -EINVAL || code == -EPERM || code == -ENOSYS;
+}
+
+int client_lookup_untyped(struct client *c, uint32_t method, const ProtobufCMessage *request,
+                          struct arena *a, void **ret) {
+    struct err err = {0};
+    *ret = NULL;
+    const int r = client_try_untyped(c, method, request, a, ret, &err);
+    return r == 0 || client_error_means_absent(r) ? 0 : cli_fail(cli_exit_of(r), "%s", err.text);
+}
+
 void client_request_id(struct client *c, Orlop__RequestId *id) {
     orlop__request_id__init(id);
     id->client = (ProtobufCBinaryData){.len = sizeof c->id, .data = c->id};

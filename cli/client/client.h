@@ -71,6 +71,10 @@ bool client_ever_interrupted(void);
 /* Like client_try, but prints errors and returns an exit code. */
 #define client_call(c, method, request, a, ret)                                                    \
     client_call_untyped(c, method, METHOD_REQUEST(method, request), a, METHOD_RESPONSE(method, ret))
+/* Like client_call, but returns 0 and sets *RET to NULL if client_error_means_absent(). */
+#define client_lookup(c, method, request, a, ret)                                                  \
+    client_lookup_untyped(c, method, METHOD_REQUEST(method, request), a,                           \
+                          METHOD_RESPONSE(method, ret))
 /* Like client_call, for a request with a RequestId field, which holds a new ID during the call. */
 #define client_call_write(c, method, request, a, ret)                                              \
     client_call_write_untyped(c, method, METHOD_REQUEST(method, request), a,                       \
@@ -79,11 +83,13 @@ bool client_ever_interrupted(void);
 #define client_write(c, method, request)                                                           \
     client_write_untyped(c, method, METHOD_REQUEST(method, request))
 
-/* The same four without type checks, for a METHOD that is a variable. */
+/* The same five without type checks, for a METHOD that is a variable. */
 must_use int client_try_untyped(struct client *c, uint32_t method, const ProtobufCMessage *request,
                                 struct arena *a, void **ret, struct err *err);
 must_use int client_call_untyped(struct client *c, uint32_t method, const ProtobufCMessage *request,
                                  struct arena *a, void **ret);
+must_use int client_lookup_untyped(struct client *c, uint32_t method,
+                                   const ProtobufCMessage *request, struct arena *a, void **ret);
 must_use int client_call_write_untyped(struct client *c, uint32_t method, ProtobufCMessage *request,
                                        struct arena *a, void **ret);
 must_use int client_write_untyped(struct client *c, uint32_t method, ProtobufCMessage *request);
@@ -91,6 +97,10 @@ must_use int client_write_untyped(struct client *c, uint32_t method, ProtobufCMe
 must_use int client_try_decode(struct client *c, uint32_t method, const ProtobufCMessage *request,
                                const ProtobufCMessageDescriptor *desc, struct arena *a, void **ret,
                                struct err *err);
+
+/* Whether the scheduler has no such object for this client: it does not exist, its name is invalid, the client may not
+ * see it, or an older scheduler lacks the method. After any other error that is unknown, and the next request may succeed. */
+bool client_error_means_absent(int code);
 
 /* A stream whose every DATA message goes to ON_DATA until it is over; returns 0 or negative errno.
  * ON_DATA < 0 cancels the stream; that code is returned. */

@@ -14,7 +14,6 @@
 #include "cli/client/open.h"
 #include "cli/compose/pre_start.h"
 #include "cli/core/project.h"
-#include "cli/operations/up/app_changes.h"
 #include "cli/operations/up/up.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
@@ -78,10 +77,15 @@ static int check_service_keeps_variables(const Orlop__Service *before, const Orl
     return 0;
 }
 
-static int check_app_keeps_variables(struct client *c, const Orlop__App *app) {
+static int check_app_keeps_variables(struct client *c, const Orlop__App *app, bool *ret_unknown) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    const Orlop__App *before = app_changes_fetch_accepted(c, app->name, &a);
-    int r = 0;
+    Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
+    const Orlop__AppSpecAnswer *accepted;
+    q.app = app->name;
+    q.as_accepted = true;
+    int r = client_lookup(c, ORLOP__METHOD__APP_SPEC, &q, &a, &accepted);
+    *ret_unknown = r == EXIT_FAILED;
+    const Orlop__App *before = accepted ? accepted->app : NULL;
     for (size_t i = 0; before && i < before->n_services; i++)
         for (size_t k = 0; !r && k < app->n_services; k++)
             r = check_service_keeps_variables(before->services[i], app->services[k]);
@@ -102,7 +106,6 @@ static int deploy_project(struct cli *cli, const struct pipeline_run *run,
     if (!r) r = check_no_unset_variables(p);
     if (!r) r = check_builds_allowed(run->job->settings, p, app);
     if (!r) r = client_open(cli, &c);
-    if (!r) r = check_app_keeps_variables(c, app);
     struct up up = {.remove_orphans = true,
                     .images = {.cli = cli,
                                .client = c,
@@ -111,9 +114,10 @@ static int deploy_project(struct cli *cli, const struct pipeline_run *run,
                                .build = builds,
                                .no_build = !builds,
                                .pull_built = !builds}};
+    if (!r) r = check_app_keeps_variables(c, app, &up.busy);
     if (!r) r = app_images_pull_or_build(&up.images, app, &a);
     if (r) {
-        run->outcome->temporary = r == EXIT_NOT_RUNNING;
+        run->outcome->temporary = r == EXIT_NOT_RUNNING || up.busy;
         return r;
     }
     r = up_write(c, &up, &(struct args){0}, app, &all, &keep, &a);

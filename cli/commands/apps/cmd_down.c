@@ -231,13 +231,14 @@ static int leave_orphans(struct cli *cli, const struct down *d, const char *time
     struct arena a;
     auto_free char *app = NULL;
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
-    const Orlop__AppStatusAnswer *now;
+    const Orlop__AppStatusAnswer *now = NULL;
     if (!mode_of(cli)->by_file || !project_services(cli, true, &file)) return 0;
     arena_init(&a, CLIENT_ARENA_MAX);
     int r = project_app(cli, false, &app);
     if (!r) r = client_open(cli, &c);
     q.app = app;
-    if (!r && client_try(c, ORLOP__METHOD__APP_STATUS, &q, &a, &now, NULL) == 0) {
+    if (!r) r = client_call(c, ORLOP__METHOD__APP_STATUS, &q, &a, &now);
+    if (!r) {
         orphans_find(now, &file, &orphans);
         for (size_t i = 0; orphans.n && i < now->n_services; i++)
             if (strv_has(&file, now->services[i]->service))

@@ -5,16 +5,6 @@
 #include "data.pb-c.h"
 #include "proto/base/str.h"
 
-/* NULL on failure. An older scheduler lacks DATA_LIST, and reports this data in the node's `only_copies`. */
-static const Orlop__DataList *fetch_node_data_list(struct client *c, char *node, struct arena *a) {
-    Orlop__DataListRequest q = ORLOP__DATA_LIST_REQUEST__INIT;
-    struct err err = {0};
-    Orlop__DataList *response;
-    q.node = node;
-    int r = client_try(c, ORLOP__DATA_METHOD__DATA_LIST, &q, a, &response, &err);
-    return r < 0 ? NULL : response;
-}
-
 static bool has_standby(const Orlop__DataInfo *e) {
     return e->n_copies && str_ends(e->copies[0], " (standby)");
 }
@@ -52,11 +42,14 @@ static bool report_backed_up(const Orlop__DataList *list, const char *node) {
 
 int node_data_report(struct client *c, char *node, bool advise, bool *ret_any) {
     Orlop__NodeInspectRequest q = ORLOP__NODE_INSPECT_REQUEST__INIT;
+    Orlop__DataListRequest data = ORLOP__DATA_LIST_REQUEST__INIT;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     const Orlop__NodeInfo *info = NULL;
-    q.node = node;
+    const Orlop__DataList *list = NULL;
+    q.node = data.node = node;
     int r = client_call(c, ORLOP__METHOD__NODE_INSPECT, &q, &a, &info);
-    const Orlop__DataList *list = r ? NULL : fetch_node_data_list(c, node, &a);
+    /* An older scheduler lacks DATA_LIST, and reports this data in the node's `only_copies`. */
+    if (!r) r = client_lookup(c, ORLOP__DATA_METHOD__DATA_LIST, &data, &a, &list);
     /* ADVISE is false for `node rm --force`, which keeps the standby copies, so they do not count as lost data. */
     bool copied = report_standbys(list, node) && advise;
     size_t n = r ? 0 : info->n_only_copies;

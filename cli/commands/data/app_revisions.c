@@ -47,15 +47,6 @@ static int get(struct client *c, char *app, uint64_t revision, struct arena *a,
     return r;
 }
 
-static uint64_t good_revision(struct client *c, char *app, const Orlop__AppSpecAnswer *newest,
-                              const struct args *names, struct arena *a) {
-    Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
-    Orlop__AppStatusAnswer *answer;
-    q.app = app;
-    int r = client_try(c, ORLOP__METHOD__APP_STATUS, &q, a, &answer, NULL);
-    return r < 0 ? 0 : revisions_find_last_good(answer, newest, names);
-}
-
 static int fail_no_service(const char *name) {
     if (*name && !name[strspn(name, "0123456789")])
         return cli_fail(EXIT_NOT_FOUND, "no such service '%s'; to select a revision, use --to %s",
@@ -66,8 +57,12 @@ static int fail_no_service(const char *name) {
 static int find(struct client *c, char *app, const struct args *names, struct arena *a,
                 const Orlop__AppSpecAnswer **ret) {
     const Orlop__AppSpecAnswer *newest;
+    const Orlop__AppStatusAnswer *status;
+    Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
+    q.app = app;
     int r = get(c, app, 0, a, &newest);
-    uint64_t good = r ? 0 : good_revision(c, app, newest, names, a);
+    if (!r) r = client_call(c, ORLOP__METHOD__APP_STATUS, &q, a, &status);
+    uint64_t good = r ? 0 : revisions_find_last_good(status, newest, names);
     if (good) return get(c, app, good, a, ret);
     for (size_t i = 1; !r && i < newest->n_kept; i++) {
         r = get(c, app, newest->kept[i], a, ret);
@@ -83,22 +78,28 @@ static int find(struct client *c, char *app, const struct args *names, struct ar
                     app, names->n ? names->operands[0] : "anything");
 }
 
-bool app_is_current_service(struct cli *cli, struct client *c, const char *service,
-                            struct arena *a) {
+int app_is_current_service(struct cli *cli, struct client *c, const char *service, struct arena *a,
+                           bool *ret) {
     struct compose_project *p = NULL;
     bool there = cli->project.name || project_load_quietly(cli, NULL, &p) == 0;
     const char *name = cli->project.name ? cli->project.name : there ? compose_name(p) : NULL;
     char *own = name ? need(arena_strdup(a, name)) : NULL;
     compose_project_free(p);
-    const Orlop__App *here = own ? app_changes_fetch_revision(c, own, 0, a) : NULL;
-    return here && revisions_find_service(here, service);
+    const Orlop__App *here = NULL;
+    const int r = own ? app_changes_fetch_revision(c, own, 0, a, &here) : 0;
+    *ret = here && revisions_find_service(here, service);
+    return r;
 }
 
 /* The first of NAMES is the app's, unless the current app has a service of that name. */
-static bool begins_with_app(struct cli *cli, struct client *c, const struct args *names,
-                            struct arena *a) {
-    return names->n && app_changes_fetch_revision(c, names->operands[0], 0, a) &&
-           !app_is_current_service(cli, c, names->operands[0], a);
+static int begins_with_app(struct cli *cli, struct client *c, const struct args *names,
+                           struct arena *a, bool *ret) {
+    const Orlop__App *app = NULL;
+    bool is_service = false;
+    int r = names->n ? app_changes_fetch_revision(c, names->operands[0], 0, a, &app) : 0;
+    if (app) r = app_is_current_service(cli, c, names->operands[0], a, &is_service);
+    *ret = app && !is_service;
+    return r;
 }
 
 static int preview(struct client *c, Orlop__AppApplyRequest q, uint64_t target) {
@@ -184,13 +185,16 @@ static int to_revision(struct cli *cli, struct args args, uint32_t to, bool deta
     struct args services = args;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     int r = client_open(cli, &c);
-    if (!r && begins_with_app(cli, c, &args, &a)) {
+    bool names_app = false;
+    if (!r) r = begins_with_app(cli, c, &args, &a, &names_app);
+    if (!r && names_app) {
         app = need(mem_strdup(args.operands[0]));
         services = (struct args){.operands = args.operands + 1, .n = args.n - 1};
     }
     if (!r && !app) r = project_app(cli, false, &app);
     if (!r) r = to ? get(c, app, to, &a, &old) : find(c, app, &services, &a, &old);
-    const Orlop__App *before = r ? NULL : app_changes_fetch_revision(c, app, 0, &a);
+    const Orlop__App *before = NULL, *after = NULL;
+    if (!r) r = app_changes_fetch_revision(c, app, 0, &a, &before);
     if (!r)
         r = check_images(
             c, (struct rollback_images){
@@ -199,9 +203,12 @@ static int to_revision(struct cli *cli, struct args args, uint32_t to, bool deta
     if (!r && dry_run) app_changes_warn_rolled_back_secrets(before, old->app, &services);
     if (r || dry_run) return r;
     /* Not against OLD: the scheduler decides what a rollback of single services restores. */
-    const Orlop__App *after = app_changes_fetch_revision(c, app, revision, &a);
+    if (detach)
+        after = app_changes_try_revision(c, app, revision, &a);
+    else
+        r = app_changes_fetch_revision(c, app, revision, &a, &after);
     app_changes_warn_rolled_back_secrets(before, after, NULL);
-    if (detach) return 0;
+    if (r || detach) return r;
     auto_strv struct strv awaited = {0};
     for (size_t i = 0; i < (services.n ? (size_t) services.n : old->app->n_services); i++)
         ensure(strv_add(&awaited,

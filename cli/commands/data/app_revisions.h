@@ -7,8 +7,8 @@
 #include "cli/client/client.h"
 
 int app_rollback(struct cli *cli, int argc, char **argv);
-/* Whether the operand names a service of the current app. */
-bool app_is_current_service(struct cli *cli, struct client *c, const char *service,
-                            struct arena *a);
+/* Whether the operand names a service of the current app. 0 or an exit code. */
+must_use int app_is_current_service(struct cli *cli, struct client *c, const char *service,
+                                    struct arena *a, bool *ret);
 
 #endif

@@ -224,24 +224,31 @@ static int restore_from_source(struct app_restore *x) {
     int r = prepare_source_snapshot(x);
     if (!r) r = show_and_confirm_plan(x);
     const bool begins = !r && !x->how->dry_run;
-    const Orlop__App *before = begins ? app_changes_fetch_revision(c, q->app, 0, x->arena) : NULL;
-    if (begins) r = client_write(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_ROLLBACK, q);
+    const Orlop__App *before = NULL;
+    if (begins) r = app_changes_fetch_revision(c, q->app, 0, x->arena, &before);
+    if (begins && !r) r = client_write(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_ROLLBACK, q);
     if (x->temporary) restore_remove_temp_snapshot(c, q->snapshot);
     if (r || !begins || x->how->detach) return r;
     r = swap_follow_restore(c, q->app, before, false, x->how->timeout_s);
     /* Also after a failure, which a restored secret may explain. */
     if (before)
         app_changes_warn_rolled_back_secrets(
-            before, app_changes_fetch_revision(c, q->app, 0, x->arena), NULL);
+            before, app_changes_try_revision(c, q->app, 0, x->arena), NULL);
     if (*q->keep_as && (!r || r == EXIT_DEPLOYMENT)) print_how_to_recover_old_data(x, r == 0);
     return r;
 }
 
 /* The app may have been removed. A name that is both an app and a service means the app, unless -p is given. */
-static bool operand_is_app(const struct app_restore *x, char *name) {
-    return x->how->undo || x->how->accept ||
-           !app_is_current_service(x->cli, x->client, name, x->arena) ||
-           (!x->cli->project.name && app_changes_fetch_revision(x->client, name, 0, x->arena));
+static int operand_is_app(const struct app_restore *x, char *name, bool *ret) {
+    const Orlop__App *app = NULL;
+    bool is_service = false;
+    int r = 0;
+    if (!x->how->undo && !x->how->accept)
+        r = app_is_current_service(x->cli, x->client, name, x->arena, &is_service);
+    if (is_service && !x->cli->project.name)
+        r = app_changes_fetch_revision(x->client, name, 0, x->arena, &app);
+    *ret = !is_service || app;
+    return r;
 }
 
 int restore_app(struct cli *cli, struct client *c, const struct usage *u, const struct args *args,
@@ -253,12 +260,14 @@ int restore_app(struct cli *cli, struct client *c, const struct usage *u, const 
                             .how = how,
                             .request = ORLOP__SNAP_ROLLBACK_REQUEST__INIT};
     Orlop__SnapRollbackRequest *q = &x.request;
-    const bool names_app = args->n && operand_is_app(&x, args->operands[0]);
+    bool names_app = false;
+    int r = args->n ? operand_is_app(&x, args->operands[0], &names_app) : 0;
+    if (r) return r;
     q->services = how->services = args->operands + names_app;
     q->n_services = how->n_services = (size_t) args->n - names_app;
     if (how->path && how->n_services != 1) return args_error(u, "--path needs exactly one SERVICE");
     auto_free char *app = names_app ? need(mem_strdup(args->operands[0])) : NULL;
-    int r = app ? 0 : project_app(cli, how->snapshot || how->file, &app);
+    if (!app) r = project_app(cli, how->snapshot || how->file, &app);
     if (r) return r;
     if (app) q->app = app;
     if (how->path) q->path = how->path;
@@ -267,8 +276,9 @@ int restore_app(struct cli *cli, struct client *c, const struct usage *u, const 
     q->undo = how->undo;
     q->accept = how->accept;
     if (!how->undo && !how->accept) return restore_from_source(&x);
-    const Orlop__App *before = how->undo ? app_changes_fetch_revision(c, q->app, 0, &a) : NULL;
-    r = client_write(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_ROLLBACK, q);
+    const Orlop__App *before = NULL;
+    if (how->undo) r = app_changes_fetch_revision(c, q->app, 0, &a, &before);
+    if (!r) r = client_write(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_ROLLBACK, q);
     if (!r && how->accept && how->confirm)
         render_message("%s: accepted; it can no longer be undone", q->app);
     return r || how->detach || how->accept

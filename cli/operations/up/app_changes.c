@@ -49,6 +49,17 @@ void app_changes_warn_rolled_back_secrets(const Orlop__App *before, const Orlop_
     for (size_t i = 0; i < warnings.n; i++) fprintf(stderr, "orlop: warning: %s\n", warnings.v[i]);
 }
 
+int app_changes_fetch_revision(struct client *c, char *app, uint64_t revision, struct arena *a,
+                               const Orlop__App **ret) {
+    Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
+    const Orlop__AppSpecAnswer *response;
+    q.app = app;
+    q.revision = revision;
+    const int r = client_lookup(c, ORLOP__METHOD__APP_SPEC, &q, a, &response);
+    *ret = response ? response->app : NULL;
+    return r;
+}
+
 static const Orlop__App *fetch_app_spec(struct client *c, const Orlop__AppSpecRequest *q,
                                         struct arena *a) {
     Orlop__AppSpecAnswer *response;
@@ -56,15 +67,15 @@ static const Orlop__App *fetch_app_spec(struct client *c, const Orlop__AppSpecRe
     return r < 0 ? NULL : response->app;
 }
 
-const Orlop__App *app_changes_fetch_revision(struct client *c, char *app, uint64_t revision,
-                                             struct arena *a) {
+const Orlop__App *app_changes_try_revision(struct client *c, char *app, uint64_t revision,
+                                           struct arena *a) {
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
     q.app = app;
     q.revision = revision;
     return fetch_app_spec(c, &q, a);
 }
 
-const Orlop__App *app_changes_fetch_accepted(struct client *c, char *app, struct arena *a) {
+const Orlop__App *app_changes_try_accepted(struct client *c, char *app, struct arena *a) {
     Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
     q.app = app;
     q.as_accepted = true;
@@ -85,9 +96,9 @@ int app_changes_list_pending_services(struct client *c, char *app, const struct 
         const Orlop__ServiceStatus *s = status->services[i];
         if (!s->update_base || strv_has(selected, s->service) || strv_has(ret, s->service))
             continue;
-        if (!newest) newest = app_changes_fetch_revision(c, app, status->revision, &a);
-        if (s->update_base != base_revision)
-            base = app_changes_fetch_revision(c, app, s->update_base, &a);
+        if (!newest) r = app_changes_fetch_revision(c, app, status->revision, &a, &newest);
+        if (!r && s->update_base != base_revision)
+            r = app_changes_fetch_revision(c, app, s->update_base, &a, &base);
         base_revision = s->update_base;
         const Orlop__Service *def = newest ? revisions_find_service(newest, s->service) : NULL;
         if (base && def && revisions_mounted_values_changed(base, newest, selected, def))

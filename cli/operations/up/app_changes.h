@@ -6,11 +6,14 @@
 #include "cli/client/client.h"
 #include "cli/core/args.h"
 
-/* REVISION 0 is the newest. The result is allocated in A. Returns NULL on failure, without printing. */
-const Orlop__App *app_changes_fetch_revision(struct client *c, char *app, uint64_t revision,
-                                             struct arena *a);
+/* REVISION 0 is the newest. *RET is allocated in A, or NULL if there is no such app or revision. 0 or an exit code. */
+must_use int app_changes_fetch_revision(struct client *c, char *app, uint64_t revision,
+                                        struct arena *a, const Orlop__App **ret);
+/* Only for messages that may be omitted: returns NULL on any failure, without printing. */
+const Orlop__App *app_changes_try_revision(struct client *c, char *app, uint64_t revision,
+                                           struct arena *a);
 /* The same for the newest revision or, if that was rejected, the accepted release. */
-const Orlop__App *app_changes_fetch_accepted(struct client *c, char *app, struct arena *a);
+const Orlop__App *app_changes_try_accepted(struct client *c, char *app, struct arena *a);
 /* Warns about each secret and config to which a rollback gives another value. Either revision may be NULL.
  * SERVICES: only about those that they use; NULL or empty: all. */
 void app_changes_warn_rolled_back_secrets(const Orlop__App *before, const Orlop__App *after,

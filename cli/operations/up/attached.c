@@ -37,6 +37,7 @@ struct run {
     struct map blocked; /* services whose blocker was printed */
     bool interrupted;
     int code;
+    struct err final_error; /* of the last status request */
 };
 
 static void request_status(struct run *x);
@@ -201,7 +202,8 @@ static void print_final_exits(struct logview_hooks *b, struct sink *s) {
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
     q.app = (char *) (uintptr_t) x->a->app;
     const Orlop__AppStatusAnswer *now;
-    if (client_try(s->client, ORLOP__METHOD__APP_STATUS, &q, &a, &now, NULL) == 0) {
+    if (client_try(s->client, ORLOP__METHOD__APP_STATUS, &q, &a, &now, &x->final_error) == 0) {
+        x->final_error = (struct err){0};
         print_exits(x, s, now);
         for (size_t i = 0; x->a->code_from && i < now->n_services; i++)
             for (size_t k = 0; k < now->services[i]->n_tasks; k++) {
@@ -243,6 +245,9 @@ int attached_run(struct cli *cli, const struct usage *u, const struct attached *
     map_fini(&x.blocked);
     map_fini(&x.told);
     if (r) return r;
+    if (a->code_from && x.final_error.code && !x.interrupted)
+        return cli_fail(cli_exit_of(x.final_error.code), "the exit code of %s is unknown: %s",
+                        a->code_from, x.final_error.text);
     cli->code_is_the_commands = x.code != 0;
     return x.interrupted ? EXIT_INTERRUPTED : x.code;
 }

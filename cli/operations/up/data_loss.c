@@ -38,16 +38,24 @@ static bool is_removed_by_scale_down(const Orlop__TaskInfo *t, Orlop__ScaleTo *c
     return false;
 }
 
-/* Ignores a failed request: the command's main request then fails too, with a better message. */
+/* Does not refuse, because a state restore must also work on a cluster that cannot serve reads. */
+static bool warn_if_unknown(const struct err *err) {
+    if (client_error_means_absent(err->code)) return false;
+    render_message("orlop: warning: cannot check whether this deletes data: %s", err->text);
+    return true;
+}
+
 bool data_loss_warn_app(struct client *c, char *app, Orlop__ScaleTo *const *counts,
                         size_t n_counts) {
     Orlop__TaskListRequest q = ORLOP__TASK_LIST_REQUEST__INIT;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     const Orlop__TaskListAnswer *list;
+    struct err err = {0};
     bool any = false;
     q.app = app;
     q.all = true;
-    if (client_try(c, ORLOP__METHOD__TASK_LIST, &q, &a, &list, NULL) < 0) return false;
+    if (client_try(c, ORLOP__METHOD__TASK_LIST, &q, &a, &list, &err) < 0)
+        return warn_if_unknown(&err);
     for (size_t i = 0; i < list->n_tasks; i++)
         if (!n_counts || is_removed_by_scale_down(list->tasks[i], counts, n_counts))
             any |= data_loss_warn_container(list->tasks[i]);
@@ -66,9 +74,11 @@ bool data_loss_warn_snapshots(struct client *c, const char *tenant, const char *
     Orlop__SnapListRequest q = ORLOP__SNAP_LIST_REQUEST__INIT;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     const Orlop__SnapListAnswer *list;
+    struct err err = {0};
     bool any = false;
     q.everybody = true;
-    if (client_try(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, &q, &a, &list, NULL) < 0) return false;
+    if (client_try(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_LIST, &q, &a, &list, &err) < 0)
+        return warn_if_unknown(&err);
     for (size_t i = 0; i < list->n_snapshots; i++) {
         const Orlop__SnapInfo *m = list->snapshots[i];
         const struct tenant_id owner = tenant_of(m->app);
@@ -87,8 +97,10 @@ bool data_loss_warn_state_restore(struct client *c) {
     Orlop__DataListRequest q = ORLOP__DATA_LIST_REQUEST__INIT;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     const Orlop__DataList *list;
+    struct err err = {0};
     bool any = data_loss_warn_snapshots(c, NULL, NULL, ", unless the backup lists it");
-    if (client_try(c, ORLOP__DATA_METHOD__DATA_LIST, &q, &a, &list, NULL) < 0) return any;
+    if (client_try(c, ORLOP__DATA_METHOD__DATA_LIST, &q, &a, &list, &err) < 0)
+        return warn_if_unknown(&err) || any;
     for (size_t i = 0; i < list->n_entries; i++) {
         const Orlop__DataInfo *e = list->entries[i];
         if (!*e->task) continue;

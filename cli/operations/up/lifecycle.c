@@ -355,13 +355,16 @@ static void update_from_status(struct run *x, const Orlop__AppStatusAnswer *a) {
         }
 }
 
-/* The app's status omits one-offs and replaced containers. */
-static void refresh_container_by_id(struct run *x, struct container *c, struct arena *arena) {
+/* The app's status omits one-offs and replaced containers. Returns 0, or a result for poll_status(). */
+static int refresh_container_by_id(struct run *x, struct container *c, struct arena *arena) {
     Orlop__TaskInspectRequest q = ORLOP__TASK_INSPECT_REQUEST__INIT;
     q.task = (char *) (uintptr_t) c->before;
     Orlop__TaskInspectAnswer *answer;
-    if (client_try(x->client, ORLOP__METHOD__TASK_INSPECT, &q, arena, &answer, NULL) == 0)
-        c->now = answer->info;
+    struct err err = {0};
+    const int r = client_try(x->client, ORLOP__METHOD__TASK_INSPECT, &q, arena, &answer, &err);
+    if (r == 0) c->now = answer->info;
+    if (r == -EINTR) return -1;
+    return r == 0 || client_error_means_absent(r) ? 0 : cli_fail(cli_exit_of(r), "%s", err.text);
 }
 
 /* C waits for a condition that can no longer be met. */
@@ -498,7 +501,8 @@ static int poll_status(struct run *x, struct progress *p, Orlop__LifeVerb verb,
     for (size_t i = 0; i < x->n; i++) {
         struct container *c = &x->list[i];
         if (c->mark != PROGRESS_BUSY) continue;
-        if (c->oneoff || c->older) refresh_container_by_id(x, c, arena);
+        const int r = c->oneoff || c->older ? refresh_container_by_id(x, c, arena) : 0;
+        if (r) return r;
         if (must_wait_for_completion(x, verb))
             c->mark = lifecycle_progress(verb, wait_condition_for(x, c), c->now, c->before);
         else if (!*blocker_of(c, verb))

@@ -24,7 +24,7 @@ static bool revision_has_same_service(struct client *c, char *app, uint64_t revi
                                       Orlop__Service def) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     char list[SERVICE_DIFF_MAX];
-    const Orlop__App *stored = app_changes_fetch_revision(c, app, revision, &a);
+    const Orlop__App *stored = app_changes_try_revision(c, app, revision, &a);
     const Orlop__Service *old = stored ? revisions_find_service(stored, def.name) : NULL;
     if (!old) return false;
     def.depends_on = old->depends_on;

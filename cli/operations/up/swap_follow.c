@@ -111,10 +111,11 @@ static int await_affected_services(const struct swap_watch *w, const Orlop__Swap
                                    const Orlop__App *before, struct arena *a) {
     const struct strv restored = {.v = m->services, .n = m->n_services};
     auto_strv struct strv affected = {0};
-    app_changes_list_affected_services(before, app_changes_fetch_revision(w->client, w->app, 0, a),
-                                       &restored, &affected);
-    int r =
-        m->n_only ? app_changes_list_pending_services(w->client, w->app, &restored, &affected) : 0;
+    const Orlop__App *after;
+    int r = app_changes_fetch_revision(w->client, w->app, 0, a, &after);
+    app_changes_list_affected_services(before, after, &restored, &affected);
+    if (!r && m->n_only)
+        r = app_changes_list_pending_services(w->client, w->app, &restored, &affected);
     if (r || !affected.n) return r;
     print_swap_message(w,
                        "the data is restored; updating the services that share a secret or config");

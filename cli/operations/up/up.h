@@ -29,9 +29,9 @@ struct up {
     struct strv attach, no_attach;
     struct attached attached;
     const Orlop__AppStatusAnswer *before;
-    uint64_t revision; /* the deployed revision */
-    bool changed;      /* it is a new one */
-    bool busy;         /* the write failed because the app is temporarily locked, as by a restore */
+    uint64_t revision;    /* the deployed revision */
+    bool changed;         /* it is a new one */
+    bool busy;            /* a request failed temporarily, as when a restore locks the app */
     uint32_t timeout_s;   /* --wait-timeout */
     uint64_t timeout_ms;  /* -t */
     struct strv affected; /* not selected, but updated for a shared secret or config */

@@ -28,13 +28,14 @@ Orlop__Service *up_find_service(const Orlop__App *app, const char *name, size_t 
 
 /* *RET is the app's status before the write, or NULL. Waits for a pending `down -v -d`, because
  * cancelling it would leave the app on its old data. */
-static int fetch_previous_status(struct client *c, const struct up *up, char *app, struct arena *a,
+static int fetch_previous_status(struct client *c, struct up *up, char *app, struct arena *a,
                                  const Orlop__AppStatusAnswer **ret) {
     Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
     q.app = app;
-    Orlop__AppStatusAnswer *answer;
-    if (client_try(c, ORLOP__METHOD__APP_STATUS, &q, a, &answer, NULL) < 0) return 0;
-    const Orlop__AppStatusAnswer *status = answer;
+    const Orlop__AppStatusAnswer *status;
+    const int r = client_lookup(c, ORLOP__METHOD__APP_STATUS, &q, a, &status);
+    up->busy = r == EXIT_FAILED;
+    if (!status) return r;
     if (!status->removing_volumes || up->images.dry_run) {
         *ret = status;
         return 0;
@@ -126,6 +127,26 @@ static bool last_revision_may_have_failed(const Orlop__AppStatusAnswer *status) 
     return false;
 }
 
+/* The revisions are required only if they decide which services the command waits for. */
+static int compare_with_previous_revision(struct client *c, struct up *up,
+                                          const Orlop__AppApplyRequest *q,
+                                          const Orlop__App *accepted) {
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    const Orlop__App *before, *after = NULL;
+    int r = 0;
+    if (q->n_only && !up->detach) {
+        r = app_changes_fetch_revision(c, q->app->name, up->before->revision, &a, &before);
+        if (before) r = app_changes_fetch_revision(c, q->app->name, up->revision, &a, &after);
+        app_changes_list_affected_services(
+            before, after, &(struct strv){.v = q->only, .n = q->n_only}, &up->affected);
+    } else {
+        before = app_changes_try_revision(c, q->app->name, up->before->revision, &a);
+        if (before) after = app_changes_try_revision(c, q->app->name, up->revision, &a);
+    }
+    print_changes(q, accepted, before, after);
+    return r;
+}
+
 static int submit_apply_request(struct client *c, struct up *up, Orlop__AppApplyRequest *q,
                                 struct arena *a) {
     const Orlop__App *app = q->app;
@@ -139,7 +160,7 @@ static int submit_apply_request(struct client *c, struct up *up, Orlop__AppApply
     struct err err = {0};
     SCOPED_ARENA(previous, CLIENT_ARENA_MAX);
     const Orlop__App *accepted = last_revision_may_have_failed(up->before)
-                                     ? app_changes_fetch_accepted(c, app->name, &previous)
+                                     ? app_changes_try_accepted(c, app->name, &previous)
                                      : NULL;
     int r = client_try(c, ORLOP__METHOD__APP_APPLY, q, a, &done, &err);
     up->busy = r == -EBUSY || r == -EAGAIN || r == -ENOSPC;
@@ -148,20 +169,11 @@ static int submit_apply_request(struct client *c, struct up *up, Orlop__AppApply
     for (size_t i = 0; i < done->n_warnings; i++)
         render_message("orlop: warning: %s", done->warnings[i]);
     print_apply_result(app->name, done);
-    if (done->changed && up->before && up->before->exists) {
-        SCOPED_ARENA(revisions, CLIENT_ARENA_MAX);
-        const Orlop__App *before =
-            app_changes_fetch_revision(c, app->name, up->before->revision, &revisions);
-        const Orlop__App *after =
-            before ? app_changes_fetch_revision(c, app->name, done->revision, &revisions) : NULL;
-        print_changes(q, accepted, before, after);
-        if (q->n_only)
-            app_changes_list_affected_services(
-                before, after, &(struct strv){.v = q->only, .n = q->n_only}, &up->affected);
-    }
     up->revision = done->revision;
     up->changed = done->changed;
-    return 0;
+    return done->changed && up->before && up->before->exists
+               ? compare_with_previous_revision(c, up, q, accepted)
+               : 0;
 }
 
 int up_write(struct client *c, struct up *up, const struct args *args, Orlop__App *app,
