@@ -27,10 +27,12 @@ void microvm_node_init(struct microvm_node *n, const struct paths *p, bool emula
     pthread_mutex_init(&n->mutex, NULL); /* cannot fail with default attributes */
     paths_state(p, "vm", n->folder);
     paths_state(p, MICROVM_KERNELS, n->kernels);
+    const bool has_qemu = access(VM_QEMU, X_OK) == 0;
+    if (has_qemu) vm_load_kvm_module();
     bool kvm = vm_check_kvm_works(&err) == 0;
     n->emulated = !kvm && emulate;
     n->offered = kvm || emulate;
-    if (n->offered && access(VM_QEMU, X_OK) < 0) {
+    if (n->offered && !has_qemu) {
         n->offered = false;
         err_say(&err, -ENOENT, "QEMU is missing: install qemu-system-x86");
     }

@@ -15,8 +15,11 @@
 
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/platform/program.h"
 
 #if defined __x86_64__
+
+#include <cpuid.h>
 
 enum {
     MEMORY = 2 << 20,
@@ -133,7 +136,26 @@ int vm_check_kvm_works(struct err *err) {
     return r < 0 ? -ENOTSUP : 0;
 }
 
+static bool has_cpuid_ecx_bit(unsigned leaf, unsigned bit) {
+    unsigned eax, ebx, ecx, edx;
+    return __get_cpuid(leaf, &eax, &ebx, &ecx, &edx) && (ecx & 1u << bit);
+}
+
+void vm_load_kvm_module(void) {
+    enum { VMX_BIT = 5, SVM_BIT = 2, TIMEOUT_MS = 30000 };
+    const bool intel = has_cpuid_ecx_bit(1, VMX_BIT);
+    if (!intel && !has_cpuid_ecx_bit(0x80000001, SVM_BIT)) return;
+    char *const argv[] = {(char[]){"/sbin/modprobe"}, (char[]){"-b"},
+                          intel ? (char[]){"kvm_intel"} : (char[]){"kvm_amd"}, NULL};
+    char output[256];
+    /* vm_check_kvm_works() reports the result. */
+    (void) !program_run(argv[0], argv, "", TIMEOUT_MS, output, sizeof output);
+}
+
 #else
+
+void vm_load_kvm_module(void) {
+}
 
 int vm_check_kvm_works(struct err *err) {
     return err_say(err, -ENOTSUP, "micro-VMs need an x86-64 processor");

@@ -6,6 +6,9 @@
 
 #include "proto/base/err.h"
 
+/* Loads this processor's KVM module, unless it is blacklisted. At boot, udev may not have done so yet. */
+void vm_load_kvm_module(void);
+
 /* 0: it can. -ENOENT, -EACCES, -ENOTSUP: ERR says why not. */
 must_use int vm_check_kvm_works(struct err *err);
 

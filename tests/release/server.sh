@@ -154,6 +154,9 @@ has_rebooted() { read_boot_id | grep -vx "$1"; } # PREVIOUS-BOOT-ID
 case_reboot() {
     local previous
     previous=$(read_boot_id) || fail "cannot read the boot ID"
+    # The agent can start before udev loads KVM. With this rule, udev never does.
+    on_server "echo 'SUBSYSTEM==\"cpu\", ENV{MODALIAS}=\"\"' | sudo tee /etc/udev/rules.d/10-no-cpu-modules.rules" >/dev/null ||
+        fail "cannot write the udev rule"
     on_server sudo systemctl reboot # may lose its connection
     wait_until 120 has_rebooted "$previous" || fail "the guest does not reboot: $(tail "$work"/console-*.log)"
     await_page site first
