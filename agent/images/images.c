@@ -200,6 +200,14 @@ static int run(struct images_call *call) {
     return inspect(j, j->method == ORLOP__METHOD__IMAGE_INSPECT);
 }
 
+static int collect_in_use(struct job *j, const struct agent_images *a, const Orlop__ImageRef *ref) {
+    int r = 0;
+    agent_images__collect_in_use(&j->call, a);
+    for (size_t i = 0; r == 0 && i < ref->n_in_use; i++)
+        r = strv_add(&j->call.in_use, ref->in_use[i]);
+    return r;
+}
+
 static void start(struct agent_images *a, struct bus_stream *s, uint32_t method,
                   const Orlop__ImageRef *ref) {
     static const struct images_call_ops ops = {run, answer, job_free};
@@ -216,7 +224,12 @@ static void start(struct agent_images *a, struct bus_stream *s, uint32_t method,
     j->without_values = ref && ref->without_values;
     j->with_manifest = ref && ref->with_manifest;
     j->foreign = ref && *ref->tenant;
-    if (method == ORLOP__METHOD__IMAGE_REMOVE) agent_images__collect_in_use(&j->call, a);
+    if (ref && method == ORLOP__METHOD__IMAGE_REMOVE && collect_in_use(j, a, ref) < 0) {
+        strv_fini(&j->call.in_use);
+        job_free(&j->call);
+        bus_fail(s, ENOMEM, "out of memory");
+        return;
+    }
     char of[TENANT_FULL_MAX];
     if (method == ORLOP__METHOD__IMAGE_REMOVE ||
         (method == ORLOP__METHOD__IMAGE_RESOLVE && !j->foreign))
@@ -278,7 +291,8 @@ bool agent_images_request(struct agent_images *a, struct bus_stream *s, uint32_t
         return true;
     }
     struct arena arena;
-    arena_init(&arena, AGENT_IMAGES_REQUEST_MAX);
+    arena_init(&arena, method == ORLOP__METHOD__IMAGE_REMOVE ? AGENT_IMAGES_DIGESTS_REQUEST_MAX
+                                                             : AGENT_IMAGES_REQUEST_MAX);
     const void *m = arena_unpack(&arena, request, body, len);
     if (m)
         serve(a, s, method, m);

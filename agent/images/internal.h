@@ -14,7 +14,11 @@
 #include "proto/codec/arena.h"
 #include "proto/model/tenant.h"
 
-enum { AGENT_IMAGES_ANSWER_MAX = BUS_FRAME_MAX, AGENT_IMAGES_REQUEST_MAX = 64 << 10 };
+enum {
+    AGENT_IMAGES_ANSWER_MAX = BUS_FRAME_MAX,
+    AGENT_IMAGES_REQUEST_MAX = 64 << 10,
+    AGENT_IMAGES_DIGESTS_REQUEST_MAX = 16 << 20, /* fits the digests of all revisions */
+};
 enum { AGENT_IMAGES_FAILURE_MS = 5 * 60 * 1000 }; /* how long a failed fetch is remembered */
 
 struct agent_images {

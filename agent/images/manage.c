@@ -11,7 +11,6 @@
 #include "runtime/linux/build_cache.h"
 
 enum {
-    REQUEST_MAX = 16 << 20,   /* fits the digests of all revisions */
     COLLECT_MS = 3600 * 1000, /* minimum interval */
 };
 
@@ -171,7 +170,7 @@ bool agent_images__handle_management(struct agent_images *a, struct bus_stream *
         return true;
     }
     c->method = method;
-    arena_init(&c->arena, REQUEST_MAX);
+    arena_init(&c->arena, AGENT_IMAGES_DIGESTS_REQUEST_MAX);
     c->request = arena_unpack(&c->arena, desc, body, len);
     const Orlop__ImageSaveRequest *save = c->request;
     if (c->request && method == ORLOP__METHOD__IMAGE_USAGE) {

@@ -42,8 +42,7 @@ static int newest_first(const void *a, const void *b) {
 
 static bool matches_request(const struct state *s, const Orlop__TaskListRequest *r,
                             const struct task *t) {
-    if (rule_final(t) && (!r->all || t->forget || rule_container(s, t->service, t->slot) != t))
-        return false;
+    if (r->all ? !rule_is_container(s, t) : rule_final(t)) return false;
     return names_app(r->app, t->service->app->name);
 }
 

@@ -308,6 +308,10 @@ const struct task *rule_container(const struct state *s, const struct service *s
     return older ? older : newest;
 }
 
+bool rule_is_container(const struct state *s, const struct task *t) {
+    return !rule_final(t) || (!t->forget && rule_container(s, t->service, t->slot) == t);
+}
+
 bool rule_has_ports(const struct service *svc) {
     if (!svc->app->spec->app->ports_at_run || !state_version_at_least(svc, RULES_PORTS_AT_RUN))
         return true;

@@ -100,6 +100,8 @@ must_use int rule_joined_node(const struct task *t, const struct node **ret, str
 struct task *rule_newest(const struct state *s, const struct service *svc, uint32_t slot);
 /* The task that a container name refers to: the slot's newest, or its live predecessor if the newest has ended. */
 const struct task *rule_container(const struct state *s, const struct service *svc, uint32_t slot);
+/* Whether users see T as a container, running or stopped: it was neither removed nor replaced. */
+bool rule_is_container(const struct state *s, const struct task *t);
 
 bool rule_meets(const struct node *n, const char *constraint);
 /* Checks DEF's placement constraints against N. */

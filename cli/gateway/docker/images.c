@@ -78,7 +78,7 @@ static void respond_removed(struct call *c) {
     call_respond(c, 200, docker_removed_images(((struct images *) c->data)->removed));
 }
 
-/* Nodes protect only the images of running containers, but stopped containers need theirs too.
+/* Docker's errors name the container, and require `force` for an ID with several tags.
  * Returns false after sending an error response. */
 static bool check_unused(struct call *c) {
     const struct images *x = c->data;

@@ -274,16 +274,38 @@ static void handle_image_resolve(struct sched *s, struct bus_stream *stream,
     image_names_resolve(s, stream, &r);
 }
 
+static int append_digests(struct arena *a, const struct map *digests, char ***list, size_t *n) {
+    void *digest;
+    *list = fanout_grow_array(a, *list, *n, map_len(digests));
+    if (!*list) return -ENOMEM;
+    for (size_t i = 0; map_next(digests, &i, NULL, &digest);)
+        if (*(char *) digest) (*list)[(*n)++] = digest;
+    return 0;
+}
+
+/* A node knows only its own running containers. Stopped ones, and those of other nodes, may depend
+ * on its copy of an image too. */
+static int add_images_in_use(struct arena *a, const struct sched *s, Orlop__ImageRef *q) {
+    struct map used = {0};
+    int r = images_collect_container_digests(&s->state, &used);
+    if (!r) r = append_digests(a, &used, &q->in_use, &q->n_in_use);
+    map_fini(&used);
+    return r;
+}
+
 static void handle_image_remove(struct sched *s, struct bus_stream *stream,
                                 const ProtobufCMessage *req) {
     static const struct fanout_ops kind = {.answer = &orlop__image_remove_answer__descriptor,
                                            .merge = merge_remove_responses,
                                            .done = image_names_on_removed};
-    const Orlop__ImageRef *r = (const void *) req;
-    if (*r->tenant)
-        private_images_remove(s, stream, r);
+    Orlop__ImageRef q = *(const Orlop__ImageRef *) (const void *) req;
+    SCOPED_ARENA(a, API_BUDGET_BYTES);
+    if (*q.tenant)
+        private_images_remove(s, stream, &q);
+    else if (!q.name_alone && add_images_in_use(&a, s, &q) < 0)
+        bus_fail(stream, -ENOMEM, "out of memory");
     else
-        image_names_route_request(s, stream, r->name, ORLOP__METHOD__IMAGE_REMOVE, req, &kind);
+        image_names_route_request(s, stream, q.name, ORLOP__METHOD__IMAGE_REMOVE, &q.base, &kind);
 }
 
 static void handle_image_tag(struct sched *s, struct bus_stream *stream,
@@ -369,13 +391,9 @@ static int keep_images_tagged_on_down_nodes(struct map *keep, const struct sched
 int images_add_to_prune_keep_list(struct arena *a, const struct sched *s,
                                   Orlop__ImagePruneRequest *q) {
     struct map keep = {0};
-    void *digest;
     int r = add_rollback_image_digests(&keep, &s->state);
     if (!r && !q->all) r = keep_images_tagged_on_down_nodes(&keep, s);
-    if (!r) q->keep = fanout_grow_array(a, q->keep, q->n_keep, map_len(&keep));
-    if (!q->keep) r = -ENOMEM;
-    for (size_t i = 0; !r && map_next(&keep, &i, NULL, &digest);)
-        if (*(char *) digest) q->keep[q->n_keep++] = digest;
+    if (!r) r = append_digests(a, &keep, &q->keep, &q->n_keep);
     map_fini(&keep);
     return r;
 }

@@ -22,7 +22,10 @@ sent=$(registry_bytes private)
 runs() { orlop exec -T web true </dev/null; }
 # anew: a container whose image is gone starts again
 anew() {
-    orlop stop >out 2>&1 && orlop image rm --force "$image" >out 2>&1 || fail "stop, image rm: $(cat out)"
+    expect_code 0 orlop stop
+    node_stop
+    rm -r "$ORLOP_STATE_DIR/images" || fail "cannot remove the image store"
+    node_start
     orlop start >out 2>&1
 }
 anew

@@ -11,6 +11,7 @@
 #include "proto/validate/check.h"
 #include "scheduler/state/release/app_history.h"
 #include "scheduler/state/rows.h"
+#include "scheduler/state/rules.h"
 #include "scheduler/state/state_feature.h"
 
 enum { ROW_BYTES = 4096, NAME_BYTES_MAX = 1024 };
@@ -178,15 +179,28 @@ bool images_used_by_tenants(const struct state *s, const char *full) {
     return false;
 }
 
+static int add_service_digests(const Orlop__Service *d, struct map *ret) {
+    int r = map_set(ret, d->image_digest, d->image_digest);
+    /* Access is only checked for image mounts. */
+    for (size_t i = 0; i < d->n_mounts && !r; i++)
+        if (d->mounts[i]->kind == ORLOP__MOUNT__KIND__IMAGE)
+            r = map_set(ret, d->mounts[i]->image_digest, d->mounts[i]->image_digest);
+    return r;
+}
+
 static int add_digests(const Orlop__App *app, struct map *ret) {
     int r = 0;
-    for (size_t i = 0; i < app->n_services && !r; i++) {
-        const Orlop__Service *d = app->services[i];
-        r = map_set(ret, d->image_digest, d->image_digest);
-        for (size_t k = 0; k < d->n_mounts && !r; k++)
-            if (d->mounts[k]->kind ==
-                ORLOP__MOUNT__KIND__IMAGE) /* access is only checked for image mounts */
-                r = map_set(ret, d->mounts[k]->image_digest, d->mounts[k]->image_digest);
+    for (size_t i = 0; i < app->n_services && !r; i++)
+        r = add_service_digests(app->services[i], ret);
+    return r;
+}
+
+int images_collect_container_digests(const struct state *s, struct map *ret) {
+    void *value;
+    int r = 0;
+    for (size_t i = 0; !r && map_next(&s->tasks, &i, NULL, &value);) {
+        const struct task *t = value;
+        if (rule_is_container(s, t)) r = add_service_digests(t->def->def, ret);
     }
     return r;
 }

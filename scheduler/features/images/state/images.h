@@ -30,6 +30,7 @@ bool images_used_by_tenants(const struct state *s, const char *full);
 
 /* Adds the digests of all images that A's revisions run or mount to RET, as borrowed keys. -ENOMEM. */
 must_use int images_collect_app_digests(const struct app *a, struct map *ret);
+must_use int images_collect_container_digests(const struct state *s, struct map *ret);
 must_use int images_collect_snapshot_digests(const struct state *s,
                                              struct map *ret); /* the same for all snapshots */
 
