@@ -112,7 +112,23 @@ static void on_prepared(struct rec *r, struct task *t, const struct rec_event *e
         return;
     }
     t->run.health = ev->health;
+    t->run.setup_blocked = false;
     t->reason[0] = 0; /* what has held it up is over */
+}
+
+/* A setup that has worked before may work again: a device or a file server can be late after a
+ * reboot. Giving up would be final, because the scheduler does not replace a failed task. */
+static void retry_restart_setup(struct rec *r, struct task *t, const struct rec_event *ev,
+                                bool new_reason) {
+    struct attempt *run = &t->run;
+    if (!run->blocked_after_ms || (ev->moves && new_reason))
+        run->blocked_after_ms = r->now_ms + REC_PREPARE_MS;
+    bool blocked = !ev->retry || r->now_ms >= run->blocked_after_ms;
+    if (new_reason || blocked != run->setup_blocked) rec__act(r, REC_STATUS, t, 0);
+    run->setup_blocked = blocked;
+    run->prepare_until_ms = 0; /* each try has its own deadline */
+    run->not_before_ms = r->now_ms + (blocked ? REC_BLOCKED_RETRY_MS : REC_RETRY_MS);
+    rec__set_task_state(r, t, TASK_WAITING, "retry");
 }
 
 static void on_prepare_failed(struct rec *r, struct task *t, const struct rec_event *ev) {
@@ -120,6 +136,10 @@ static void on_prepare_failed(struct rec *r, struct task *t, const struct rec_ev
     if (t->state != TASK_PREPARING) return;
     bool news = !str_eq(t->reason, ev->text);
     rec__set_reason(t, "%s", ev->text);
+    if (t->ran && !rec__never_again(t) && !t->st->spec->spec->oneoff) {
+        retry_restart_setup(r, t, ev, news);
+        return;
+    }
     if (ev->moves && news) t->run.prepare_until_ms = r->now_ms + REC_PREPARE_MS;
     if (ev->retry && r->now_ms < t->run.prepare_until_ms) {
         if (news) rec__act(r, REC_STATUS, t, 0);

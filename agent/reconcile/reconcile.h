@@ -34,7 +34,8 @@ enum {
     REC_HALT_MS = 50000,
     REC_DRAIN_CHECK_MS = 50,
     REC_RETRY_MS = 1000,
-    REC_FREEZE_CHECK_MS = 10, /* or half of what it has taken so far, up to REC_RETRY_MS */
+    REC_BLOCKED_RETRY_MS = 3000, /* well below the time that a blocked command waits */
+    REC_FREEZE_CHECK_MS = 10,    /* or half of what it has taken so far, up to REC_RETRY_MS */
 };
 
 enum rec_event_kind {

@@ -139,6 +139,7 @@ void task_status(const struct task *t, Orlop__TaskStatus *s) {
     s->pid = t->run.pid;
     s->restarts = t->restarts;
     s->failures = t->failures;
+    s->setup_blocked = t->run.setup_blocked && s->state == ORLOP__TASK_STATE__PREPARING;
     s->paused = t->run.paused;
     s->health_output = borrow(t->run.health_output);
     s->command = borrow(t->command);

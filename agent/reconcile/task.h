@@ -84,6 +84,8 @@ struct attempt {
     int64_t clean_after_ms;   /* retry of a cleaning */
     int64_t deps_deadline_ms; /* 0: not waiting for dependencies */
     int64_t prepare_until_ms; /* deadline for PREPARE retries; 0: not set */
+    int64_t blocked_after_ms; /* when transient errors start to count as setup_blocked */
+    bool setup_blocked;       /* as in TaskStatus */
     bool start_extended;      /* the start deadline was extended after a stall */
     enum attempt_made made;
 

@@ -278,7 +278,7 @@ static void prepare_end(struct prepare_job *j) {
                                                                  : ORLOP__HEALTH__HEALTH_NONE});
     } else {
         fetch(a, j);
-        if (!j->retry || !str_eq(t->reason, j->err.text)) /* each sentence once */
+        if (!str_eq(t->reason, j->err.text)) /* each sentence once */
             log_warn("task.prepare", "task=%s err=\"%s\" retry=%d", j->id, j->err.text, j->retry);
         core_event(&a->core, &(struct rec_event){.kind = REC_EV_PREPARE_FAILED,
                                                  .task = j->id,

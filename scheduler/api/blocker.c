@@ -246,6 +246,10 @@ char *blocker_of_task(struct blockers *b, const struct task *t) {
     char *text = blocker_of_task_node(b, t);
     if (*text || !rule_lives(t)) return text;
     if (!t->node) return pending_blocker(b, t);
+    if (t->status.setup_blocked && rule_current(t))
+        return or_no_blocker(
+            describe_printf(b->d, "%s cannot restart on node %s: %s. It starts once that is fixed",
+                            state_task_name(t, name), t->node->name, t->status.reason));
     if (reach_is_worse_than_predecessor(t, &why))
         return or_no_blocker(describe_printf(
             b->d, "the old container keeps serving, because %s. See `orlop status`", why.text));

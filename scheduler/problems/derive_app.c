@@ -28,7 +28,7 @@ struct subject {
 
 /* One example of each condition among a service's replicas. */
 struct replicas {
-    const struct task *looping, *oom, *pending, *stranded, *impaired;
+    const struct task *looping, *oom, *pending, *stranded, *impaired, *setup_blocked;
     uint32_t paused;
 };
 
@@ -71,6 +71,7 @@ static struct replicas scan_replicas(const struct subject *x) {
         if (was_oom_killed(t, x->to->now_ms)) r.oom = t;
         if (t->status.state == ORLOP__TASK_STATE__PENDING) r.pending = t;
         if (rule_serving(t) && *t->status.reason && !t->status.oom) r.impaired = t;
+        if (t->status.setup_blocked) r.setup_blocked = t;
         r.paused += rule_paused(t);
     }
     return r;
@@ -111,7 +112,7 @@ static void check_availability(const struct subject *x, const Orlop__ServiceStat
     char advice[ERR_TEXT_MAX], remedy[ERR_TEXT_MAX + 40];
     int64_t wanted = (int64_t) rule_active(x->svc) - st->ended - r->paused;
     uint32_t ready = st->ready + st->older_ready;
-    bool certain = st->failed || r->stranded;
+    bool certain = st->failed || r->stranded || r->setup_blocked;
     if (ready >= wanted) return;
     if (ready && !certain && update_is_under_way(x->svc)) return; /* replicas stop in turn */
     struct finding f = finding_of(x, ready ? PROBLEM_DEGRADED : PROBLEM_UNAVAILABLE);

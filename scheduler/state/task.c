@@ -61,6 +61,7 @@ void task_export_status(const struct task *t, Orlop__TaskStatus *ret) {
     ret->anonymous = st->anonymous;
     ret->anonymous_unchanged = st->anonymous_unchanged;
     ret->default_apparmor = st->default_apparmor;
+    ret->setup_blocked = st->setup_blocked;
     ret->unmonitored = st->unmonitored;
     ret->n_silent_ports = st->n_silent_ports;
     ret->silent_ports = (uint32_t *) (uintptr_t) more->silent_ports;
@@ -211,6 +212,7 @@ int task__set_status(struct task *t, const Orlop__TaskStatus *from) {
     task__set_anonymous(t, from->anonymous);
     to->anonymous_unchanged = from->anonymous_unchanged;
     to->default_apparmor |= from->default_apparmor; /* reported only while it runs */
+    to->setup_blocked = from->setup_blocked;
     to->unmonitored = from->unmonitored;
     int r = set_text(&to->reason, from->reason);
     /* The command never changes, and a restarted agent no longer reports it. */

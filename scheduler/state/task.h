@@ -37,7 +37,7 @@ struct task_status {
     uint8_t n_silent_ports; /* length of task_more.silent_ports */
     /* gone: its sandbox and mounts are deleted. anonymous: it has anonymous volumes. */
     bool exit_known : 1, oom : 1, gone : 1, paused : 1, suspended : 1, anonymous : 1;
-    bool anonymous_unchanged : 1, unmonitored : 1, default_apparmor : 1;
+    bool anonymous_unchanged : 1, unmonitored : 1, default_apparmor : 1, setup_blocked : 1;
 };
 
 struct task_more {

@@ -438,6 +438,8 @@ static int set_status(struct task *t, const Orlop__TaskStatus *st) {
     uint32_t ports[LIMIT_STATUS_PORTS];
     Orlop__TaskStatus filtered = *st;
     filtered.unmonitored = st->unmonitored && state_version_at_least(t->service, RULES_ACCEPTED);
+    filtered.setup_blocked =
+        st->setup_blocked && state_version_at_least(t->service, RULES_ACCEPTED);
     filtered.silent_ports = ports;
     filtered.n_silent_ports = 0;
     for (size_t i = 0; i < st->n_silent_ports && i < array_len(ports); i++)

@@ -446,6 +446,46 @@ static void test_prepare_that_gets_on_may_take_its_time(void **state) {
     }
 }
 
+static bool reports_setup_blocked(const struct task *t) {
+    Orlop__TaskStatus status;
+    task_status(t, &status);
+    return status.setup_blocked;
+}
+
+static void test_restart_outlasts_setup_errors(void **state) {
+    static const struct {
+        const char *text;
+        bool retry, moves, blocked;
+    } errors[] = {
+        {"no server", true, false, false},
+        {"no server", true, false, true}, /* for longer than REC_PREPARE_MS */
+        {"pulling", true, true, false},
+        {"no device", false, false, true},
+    };
+    (void) state;
+    world_list(&w, NULL, 0);
+    world_run(&w, &(struct world_task){.id = "1.1.0", .service = "web", .restart = ALWAYS});
+    world_exited(&w, "1.1.0", 1, EXIT_1);
+    world_simple(&w, REC_EV_CLEANED, "1.1.0");
+    world_tick(&w, REC_RETRY_MS);
+    const struct task *t = rec_task(&w.rec, "1.1.0");
+    for (size_t i = 0; i < array_len(errors); i++) {
+        world_event(&w, (struct rec_event){.kind = REC_EV_PREPARE_FAILED,
+                                           .task = "1.1.0",
+                                           .retry = errors[i].retry,
+                                           .moves = errors[i].moves,
+                                           .text = errors[i].text});
+        assert_int_equal(t->state, TASK_WAITING);
+        world_simple(&w, REC_EV_CLEANED, "1.1.0");
+        world_tick(&w, REC_PREPARE_MS);
+        assert_int_equal(t->state, TASK_PREPARING);
+        assert_int_equal(reports_setup_blocked(t), errors[i].blocked);
+    }
+    world_simple(&w, REC_EV_PREPARED, "1.1.0");
+    assert_int_equal(t->state, TASK_STARTING);
+    assert_false(reports_setup_blocked(t));
+}
+
 static void test_what_held_a_prepare_up_is_over_with_it(void **state) {
     (void) state;
     world_list(&w, NULL, 0);
@@ -805,6 +845,7 @@ int main(void) {
         T(test_restart_on_failure_gives_up_after_max),
         T(test_prepare_failure_rejects_or_is_tried_again),
         T(test_prepare_that_gets_on_may_take_its_time),
+        T(test_restart_outlasts_setup_errors),
         T(test_what_held_a_prepare_up_is_over_with_it),
         T(test_a_prepare_that_is_put_off_holds_up_no_stop),
         T(test_a_start_waits_for_its_client),
