@@ -15,6 +15,7 @@ services:
 YAML
 expect_code 0 on 2 orlop image import "$images/busybox.tar" box
 expect_code 0 on 1 orlop -p first up
+expect_output 1 "used by a container" on 2 orlop image rm box # m2 has the tag, and no container
 machine_cut 2
 expect_code 0 on 1 orlop -p second up
 machine_heal 2
