@@ -5,7 +5,7 @@
 unset HTTP_PROXY HTTPS_PROXY ALL_PROXY http_proxy https_proxy all_proxy
 export ORLOP_HTTP=7380
 cluster_new 3
-expect_code 0 on 1 orlop tenant create acme
+expect_code 0 on 1 orlop tenant create acme --isolation container
 token=$(on 1 orlop token create --api --role viewer --tenant acme 2>/dev/null) || fail "token create"
 get() { on "$1" curl -sf -m 20 -H "Authorization: Bearer $token" "http://127.0.0.1:$ORLOP_HTTP/api/v1/$2"; }
 for m in 1 2 3; do wait_until 60 get $m whoami || fail "no HTTP API on m$m"; done

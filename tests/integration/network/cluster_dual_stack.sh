@@ -45,7 +45,7 @@ eventually ^2001:db8::1$ fetch near 2001:db8::2
 # A tenant reaches neither another network nor a node's own services, on any of its addresses.
 targets=("$far" "$(address_of far 4)" "$near" "$(address_of near 4)" "$(aaaa near far)" fd00:6::6 2001:db8::2)
 for family in 4 6; do drops_forged $family near "$(address_of fixed $family)" far; done
-expect_code 0 on 1 orlop tenant create acme
+expect_code 0 on 1 orlop tenant create acme --isolation container
 options=(--tenant acme -p guest -f guest.yaml)
 guest() { printf '%s\n' services: "$(service a "$(at 1)")" "$(service b "$(at 2)")" "networks: {default: {enable_ipv6: true, $1}}" >guest.yaml; }
 guest 'ipam: {config: [{subnet: "fd00:7::/64"}]}'

@@ -51,7 +51,7 @@ expect_code 0 o -f twin.yaml up -d
 names_the_node() { o -f twin.yaml why 2>&1 | grep "192.0.2.2 belongs to node m2"; }
 wait_until 60 names_the_node || fail "a node's address: $(o -f twin.yaml why)"
 expect_code 0 o -f twin.yaml down
-expect_code 0 o tenant create t
+expect_code 0 o tenant create t --isolation container
 expect_match "a tenant's network" "must not have a macvlan" "$(o --tenant t network create "${lan[@]}" own 2>&1)"
 refused "must not have a macvlan" "" "driver: macvlan, driver_opts: {parent: eth0}, ipam: {config: [{subnet: 198.51.100.0/24}]}" --tenant t
 refused "not found" "" "name: lan, external: true" --tenant t

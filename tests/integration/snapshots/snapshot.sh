@@ -149,7 +149,7 @@ services:
      ${quotas:+storage_opt: {size: 4m\}}}
 volumes: {one: {${quotas:+driver_opts: {size: 32m\}}}}
 YAML
-expect_code 0 orlop tenant create acme ${quotas:+--disk 64m}
+expect_code 0 orlop tenant create acme --isolation container ${quotas:+--disk 64m}
 expect_code 0 acme up
 acme exec -T a sh -c 'yes | head -c 25000000 >/named/large'
 expect_empty "it sees no other's" acme snapshot ls -q

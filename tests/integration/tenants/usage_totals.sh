@@ -8,7 +8,7 @@ export ORLOP_TEST_HISTORY_MS=250
 cd "$test_dir" || exit 1
 node_start
 import busybox
-for tenant in acme other; do expect_code 0 orlop tenant create $tenant; done
+for tenant in acme other; do expect_code 0 orlop tenant create $tenant --isolation container; done
 acme() { orlop --tenant acme -p app "$@"; }
 now_ms() { echo $((${EPOCHREALTIME/./} / 1000)); }
 # Sums the days, since a test can span midnight.
@@ -65,5 +65,5 @@ expect_code 0 orlop tenant rm acme
 node_stop
 node_start
 expect "after the removal and a restart" "$sent" "$(total sent_bytes)"
-expect_code 0 orlop tenant create acme
+expect_code 0 orlop tenant create acme --isolation container
 expect_absent "a new tenant of the same name" acme acme tenant usage
