@@ -90,6 +90,7 @@ static const struct gate {
                                 .nodes = RULES_ROUTE_OPTIONS},
     [GATED_USERNS] = {.name = "user namespaces", .schedulers = RULES_USERNS},
     [GATED_IMAGE_OUTDATED] = {.name = "'orlop image outdated'", .schedulers = RULES_SOURCES},
+    [GATED_IMAGES_IN_USE] = {.name = "the list of images in use", .nodes = RULES_IMAGES_IN_USE},
     [GATED_KERNEL] = {.name = "`kernel`", .schedulers = RULES_SANDBOXES, .in_service = has_kernel},
     [GATED_SANDBOXES] = {.name = "sandboxes",
                          .schedulers = RULES_SANDBOXES,

@@ -68,6 +68,7 @@ enum {
     RULES_USERS = 9,            /* owners of credentials, and deploy tokens */
     RULES_SOURCES = 9,          /* Git sources, and the commits of revisions */
     RULES_SILENCES = 9,         /* Silence */
+    RULES_IMAGES_IN_USE = 9,    /* nodes read ImageRef.in_use */
     RULES_NEWEST = 9,
 };
 

@@ -13,6 +13,7 @@
 #include "proto/base/image_name.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "removal_check.h"
 #include "scheduler/api/api.h"
 #include "scheduler/fanout/fanout.h"
 #include "scheduler/features/images/state/images.h"
@@ -293,19 +294,26 @@ static int add_images_in_use(struct arena *a, const struct sched *s, Orlop__Imag
     return r;
 }
 
-static void handle_image_remove(struct sched *s, struct bus_stream *stream,
-                                const ProtobufCMessage *req) {
+static void send_removal(struct sched *s, struct bus_stream *stream,
+                         const Orlop__ImageRef *request) {
     static const struct fanout_ops kind = {.answer = &orlop__image_remove_answer__descriptor,
                                            .merge = merge_remove_responses,
                                            .done = image_names_on_removed};
-    Orlop__ImageRef q = *(const Orlop__ImageRef *) (const void *) req;
+    Orlop__ImageRef q = *request;
     SCOPED_ARENA(a, API_BUDGET_BYTES);
-    if (*q.tenant)
-        private_images_remove(s, stream, &q);
-    else if (!q.name_alone && add_images_in_use(&a, s, &q) < 0)
+    if (!q.name_alone && add_images_in_use(&a, s, &q) < 0)
         bus_fail(stream, -ENOMEM, "out of memory");
     else
         image_names_route_request(s, stream, q.name, ORLOP__METHOD__IMAGE_REMOVE, &q.base, &kind);
+}
+
+static void handle_image_remove(struct sched *s, struct bus_stream *stream,
+                                const ProtobufCMessage *req) {
+    const Orlop__ImageRef *r = (const void *) req;
+    if (*r->tenant)
+        private_images_remove(s, stream, r);
+    else
+        image_removal_check(s, stream, r, send_removal);
 }
 
 static void handle_image_tag(struct sched *s, struct bus_stream *stream,

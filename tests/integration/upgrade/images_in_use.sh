@@ -1,0 +1,43 @@
+#!/bin/bash
+# A node of an earlier release knows only its running containers, so the leader protects the images of stopped ones.
+# ORLOP_OLDER: a build directory of that release.
+. "$(dirname "$0")/../../lib/cluster.sh"
+previous=97d0d64f
+if [ -z "${ORLOP_OLDER-}" ]; then
+    git -C "$test_root" cat-file -e $previous 2>/dev/null || { echo "SKIP: this checkout has no Git history"; exit 77; }
+    ORLOP_OLDER=$("$test_root/tests/lib/release_build" $previous) || exit 1
+fi
+cd "$test_dir" || exit 1
+cat >compose.yaml <<'YAML'
+name: a
+services:
+  box:
+    image: first
+    command: [sleep, inf]
+    stop_signal: SIGKILL
+    deploy: {placement: {constraints: [node.hostname==m4]}}
+YAML
+orlop_build[4]=$ORLOP_OLDER
+cluster_new 4
+expect_code 0 on 3 orlop image import "$images/busybox.tar" first
+id=$(on 1 orlop image ls -q)
+expect_code 0 on 1 orlop up
+expect_code 0 on 1 orlop stop
+wait_until 60 grep -q 'name=a-.* to=gone' "$test_dir/4/run/logs/agent.log" || fail "the agent has not released the container"
+machine_kill 3
+is_down() { on 1 orlop node ls | grep -q "^m3 .* down"; }
+wait_until 60 is_down || fail "m3 is not down: $(on 1 orlop node ls)"
+
+# m4 now has the only copy, without the tag.
+expect_output 1 'used by a container' on 1 orlop image rm first
+expect_code 0 on 1 orlop image tag first second
+expect_output 1 'used by a container' on 1 orlop image rm "$id"
+expect "one of two tags" "untagged first:latest" "$(on 1 orlop image rm first)"
+expect_output 1 'used by a container' on 1 orlop image rm second
+expect "a forced removal" "untagged second:latest" "$(on 1 orlop image rm --force second)"
+expect_code 0 on 1 orlop start
+expect_code 0 on 1 orlop exec -T box true
+
+expect_code 0 on 1 orlop down
+is_removed() { on 1 orlop image rm "$id" | grep -q deleted; }
+wait_until 60 is_removed || fail "the unused image remains: $(on 1 orlop image rm "$id" 2>&1)"
