@@ -133,7 +133,9 @@ static int change_index(struct image_store *s, const char *hex, const char *full
     if (r < 0) (void) err_set(err, r, "cannot remove the image");
     if (r == 0 && !has_name(&x, hex)) {
         if (used(&u, hex) && !force)
-            r = err_say(err, -EBUSY, "image sha256:%.12s is used by a container", hex);
+            r = err_say(err, -EBUSY,
+                        "image sha256:%.12s is used by a container, snapshot or unfinished restore",
+                        hex);
         mark_removed(&x, hex);
     }
     if (r == 0 && (r = drop_removed(&x, &u, &ret->deleted)) < 0)

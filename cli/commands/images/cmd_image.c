@@ -36,7 +36,8 @@ static const struct usage inspect_usage = {
     .max = -1};
 static const struct usage rm_usage = {
     .line = "image rm [OPTIONS] IMAGE...",
-    .summary = "Remove images. An image that a container uses cannot be removed.",
+    .summary = "Remove images. An image that a container uses cannot be removed. One that only\n"
+               "snapshots need loses its tag, and keeps its files.",
     .min = 1,
     .max = -1};
 
@@ -207,7 +208,7 @@ static int remove_one(void *ctx, struct client *c, char *name, struct arena *a) 
 static int image_rm(struct cli *cli, int argc, char **argv) {
     bool force = false;
     const struct opt opts[] = {
-        {'f', "force", NULL, OPT_FLAG, &force, "remove all of the image's tags"}, {0}};
+        {'f', "force", NULL, OPT_FLAG, &force, "untag an image that is in use"}, {0}};
     return each_run(cli, &rm_usage, opts, remove_one, &force, argc, argv);
 }
 

@@ -31,8 +31,9 @@ static bool is_unprotected_copy(const struct sched *s, const ProtobufCMessage *r
     if (!n || gated_node_supports(GATED_IMAGES_IN_USE, n->inventory->rules)) return false;
     (void) req;
     struct map used = {0};
-    bool may_be_used =
-        images_collect_container_digests(&s->state, &used) < 0 || map_get(&used, image->digest);
+    bool may_be_used = images_collect_container_digests(&s->state, &used) < 0 ||
+                       images_collect_snapshot_digests(&s->state, &used) < 0 ||
+                       map_get(&used, image->digest);
     map_fini(&used);
     return may_be_used;
 }
@@ -52,7 +53,9 @@ static void on_inspected(void *ctx, struct bus_stream *stream, const struct fano
     const Orlop__ImageInfo *used = found->node ? (const void *) found->answer : NULL;
     if (used) q->name_alone = q->force || (used->n_names > 1 && has_tag(used, q->name));
     if (stream && used && !q->name_alone)
-        bus_fail(stream, -EBUSY, "image %.19s is used by a container", used->digest);
+        bus_fail(stream, -EBUSY,
+                 "image %.19s is used by a container, snapshot or unfinished restore",
+                 used->digest);
     else if (stream)
         r->send(r->sched, stream, q);
     removal_free(r);

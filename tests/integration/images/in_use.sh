@@ -1,5 +1,5 @@
 #!/bin/bash
-# An image stays until its last container is removed: a stopped container cannot start without it.
+# An image stays until its last container and snapshot are removed: their files are only the changes to it.
 # shellcheck source=tests/lib/node.sh
 . "$(dirname "$0")/../../lib/node.sh"
 cd "$test_dir" || exit 1
@@ -40,7 +40,20 @@ expect_code 0 orlop exec -T box ls /kept /mounted/bin/busybox
 
 expect_code 0 orlop rm --stop --force plain
 expect_output 0 deleted orlop image rm busybox
+
+expect_code 0 orlop snapshot create --name saved box
+id=$(orlop image ls -q --filter reference=mounted)
+expect_output 1 'used by a container' orlop image rm mounted
 expect_code 0 orlop down
-expect_output 0 deleted orlop image rm mounted
+expect_output 1 'used by .*snapshot' orlop image rm "$id"
+expect "an image that only a snapshot needs" "untagged mounted:latest" "$(orlop image rm mounted)"
+expect_code 0 orlop image prune --all --force
+expect_code 0 orlop restore --from saved
+expect_code 0 orlop exec -T box ls /kept /mounted/bin/busybox
+orlop restore a --accept # fails if the restore has finished by itself
+
+expect_code 0 orlop down
+expect_code 0 orlop snapshot rm saved
+expect_output 0 deleted orlop image rm "$id"
 expect_empty "images" orlop image ls -q
 node_stop

@@ -1,5 +1,5 @@
 #!/bin/bash
-# A node of an earlier release knows only its running containers, so the leader protects the images of stopped ones.
+# A node of an earlier release knows only its running containers, so the leader protects the images of stopped ones and of snapshots.
 # ORLOP_OLDER: a build directory of that release.
 . "$(dirname "$0")/../../lib/cluster.sh"
 previous=97d0d64f
@@ -38,6 +38,9 @@ expect "a forced removal" "untagged second:latest" "$(on 1 orlop image rm --forc
 expect_code 0 on 1 orlop start
 expect_code 0 on 1 orlop exec -T box true
 
+expect_code 0 on 1 orlop snapshot create --name saved
 expect_code 0 on 1 orlop down
+expect_output 1 snapshot on 1 orlop image rm "$id"
+expect_code 0 on 1 orlop snapshot rm saved
 is_removed() { on 1 orlop image rm "$id" | grep -q deleted; }
 wait_until 60 is_removed || fail "the unused image remains: $(on 1 orlop image rm "$id" 2>&1)"
