@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <sys/wait.h>
@@ -414,19 +415,23 @@ static void test_group_leaves_processes_to_others(void **state) {
     assert_in_range(own, all / 7, all / 6);
 }
 
+/* For a child process. Returns 0 or the errno of open(). The host's temporary directories are often nodev. */
+static int open_device(dev_t device, int flags) {
+    if (unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0 ||
+        mount("tmpfs", "/tmp", "tmpfs", 0, NULL) < 0 ||
+        mknod("/tmp/node", S_IFCHR | 0600, device) < 0)
+        _exit(255);
+    auto_fd int fd = open("/tmp/node", flags | O_NONBLOCK | O_CLOEXEC);
+    return fd < 0 ? errno : 0;
+}
+
 static int open_devices(void) {
     static const struct {
         unsigned major, minor;
         int error;
     } t[] = {{1, 3, 0}, {1, 5, 0}, {1, 8, 0}, {1, 1, EPERM}, {1, 11, EPERM}, {10, 200, EPERM}};
     for (int i = 0; i < (int) array_len(t); i++) {
-        char path[64];
-        snprintf(path, sizeof path, "/dev/shm/orlop-test-node-%d-%d",
-                 (int) arc4random_uniform(INT32_MAX), i);
-        if (mknod(path, S_IFCHR | 0600, makedev(t[i].major, t[i].minor)) < 0) return 10 + i;
-        int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-        int e = fd < 0 ? errno : 0;
-        (void) unlink(path);
+        int e = open_device(makedev(t[i].major, t[i].minor), O_RDONLY);
         if (e != t[i].error) return 20 + i;
     }
     return 0;
@@ -438,11 +443,6 @@ static void test_devices_only_the_harmless_ones_open(void **state) {
     struct cgroup_limits none = {.pids = 0};
     make("devices", &none);
     int status = status_of(inside("devices", open_devices));
-    if (WIFEXITED(status) && WEXITSTATUS(status) == 20) {
-        print_message("skipped: /dev/shm is nodev here\n");
-        drop("devices");
-        skip();
-    }
     assert_int_equal(status, 0);
     drop("devices");
 }
@@ -455,7 +455,7 @@ static void test_devices_rule_for_both_kinds_is_no_more_than_it_says(void **stat
     struct cgroup_limits l = {.devices = both, .n_devices = array_len(both)};
     make("both", &l);
     int status = status_of(inside("both", open_devices));
-    assert_true(WIFEXITED(status) && (WEXITSTATUS(status) == 0 || WEXITSTATUS(status) == 20));
+    assert_int_equal(status, 0);
     drop("both");
 }
 
@@ -475,18 +475,12 @@ static void test_devices_bpf_program_loads_and_attaches(void **state) {
     if (r < 0) print_message("%s\n", e.text);
     assert_int_equal(r, 0);
     int status = status_of(inside("bpf", open_devices));
-    assert_true(WIFEXITED(status) && (WEXITSTATUS(status) == 0 || WEXITSTATUS(status) == 20));
+    assert_int_equal(status, 0);
     drop("bpf");
 }
 
 static int open_kmsg_for_both(void) {
-    char path[64];
-    snprintf(path, sizeof path, "/dev/shm/orlop-test-node-%d", (int) arc4random_uniform(INT32_MAX));
-    if (mknod(path, S_IFCHR | 0600, makedev(1, 11)) < 0) return 10;
-    auto_fd int fd = open(path, O_RDWR | O_NONBLOCK | O_CLOEXEC);
-    int e = fd < 0 ? errno : 0;
-    (void) unlink(path);
-    return e;
+    return open_device(makedev(1, 11), O_RDWR);
 }
 
 /* Exit code of an attempt to open 1:11 for reading and writing in a group with these rules. */
@@ -513,10 +507,6 @@ static void test_devices_rules_add_up(void **state) {
                                                  {'c', 1, 11, "w"}},
                                       other[] = {{'c', 1, 11, "r"}, {'c', 1, 12, "w"}},
                                       privileged[] = {{'a', -1, -1, "rwm"}, {'c', 1, 12, "w"}};
-    if (open_with(&all, 1) == EACCES) {
-        print_message("skipped: /dev/shm is nodev here\n");
-        skip();
-    }
     assert_int_equal(open_with(&all, 1), 0);
     assert_int_equal(open_with(parts, array_len(parts)), 0);
     assert_int_equal(open_with(privileged, array_len(privileged)), 0);
