@@ -69,6 +69,8 @@ enum {
     RULES_SOURCES = 9,          /* Git sources, and the commits of revisions */
     RULES_SILENCES = 9,         /* Silence */
     RULES_IMAGES_IN_USE = 9,    /* nodes read ImageRef.in_use */
+    RULES_FIRST_REPORT =
+        9, /* tasks created after a restore are not lost before their node knows them */
     RULES_NEWEST = 9,
 };
 

@@ -117,12 +117,18 @@ int apply__volume(struct state *s, const Orlop__EntryVolume *e) {
     return r;
 }
 
-/* Absence says something only if the node had heard of the task, or speaks for the first time in
- * this incarnation, or will not hear of it any more: what is orphaned is in no set (view.c), and a
- * set of an earlier session is stored before the report or not at all. */
+/* A task's ID begins with the incarnation that created it. */
+static bool was_created_since_restore(const struct state *s, const struct task *t) {
+    return s->rules >= RULES_FIRST_REPORT && s->restored && strtoull(t->id, NULL, 10) == s->inc;
+}
+
+/* Whether T's absence from the report E proves that it is lost: the node has acknowledged T, or T comes from a
+ * restored state, or T is orphaned. Orphans are in no task set (view.c), and a set of an earlier session is stored
+ * before the report or not at all. */
 static bool knew_of(const struct state *s, const Orlop__EntryNodeSync *e, const struct node *n,
                     const struct task *t) {
-    if (n->synced_inc != s->inc || t->status.state == ORLOP__TASK_STATE__ORPHANED) return true;
+    if (t->status.state == ORLOP__TASK_STATE__ORPHANED) return true;
+    if (n->synced_inc != s->inc && !was_created_since_restore(s, t)) return true;
     return e->acked && e->acked->inc == s->inc && e->acked->idx >= t->assigned_idx;
 }
 
