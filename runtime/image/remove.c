@@ -134,7 +134,8 @@ static int change_index(struct image_store *s, const char *hex, const char *full
     if (r == 0 && !has_name(&x, hex)) {
         if (used(&u, hex) && !force)
             r = err_say(err, -EBUSY,
-                        "image sha256:%.12s is used by a container, snapshot or unfinished restore",
+                        "image sha256:%.12s is used by a container, service, snapshot or "
+                        "unfinished restore",
                         hex);
         mark_removed(&x, hex);
     }

@@ -379,6 +379,14 @@ static void respond_with_merged_result(struct round *r, struct bus_stream *clien
         bus_respond_pb(client, r->sum);
 }
 
+static struct err why_inconclusive(const struct round *r) {
+    struct err why =
+        r->err.code && !is_not_found_or_disconnected(r->err.code) ? r->err : r->left_out;
+    if (!why.code && *r->silent)
+        (void) err_say(&why, -ENOTCONN, "node %s is not responding", r->silent);
+    return why;
+}
+
 static void finish_round(struct round *r) {
     struct bus_stream *client = r->client;
     r->client = NULL;
@@ -389,7 +397,8 @@ static void finish_round(struct round *r) {
         bus_fail(client, r->err.code, "%s", r->err.text);
         r->then(r->ctx, NULL, &(struct fanout_result){0});
     } else {
-        r->then(r->ctx, client, &(struct fanout_result){r->by, r->sum, r->err});
+        r->then(r->ctx, client,
+                &(struct fanout_result){r->by, r->sum, r->err, why_inconclusive(r)});
     }
 }
 

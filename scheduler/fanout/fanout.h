@@ -90,6 +90,7 @@ struct fanout_result {
     const char *node;               /* the first to succeed, preferably trusted; NULL: none */
     const ProtobufCMessage *answer; /* its response, with fanout_ops.first */
     struct err err;                 /* why all failed */
+    struct err unknown; /* if none succeeded: why a connected node may have the object anyway */
 };
 typedef void (*fanout_cb)(void *ctx, struct bus_stream *stream, const struct fanout_result *r);
 /* ONLY: that node; NULL: all. */

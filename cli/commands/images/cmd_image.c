@@ -37,7 +37,7 @@ static const struct usage inspect_usage = {
 static const struct usage rm_usage = {
     .line = "image rm [OPTIONS] IMAGE...",
     .summary = "Remove images. An image that a container uses cannot be removed. One that only\n"
-               "snapshots need loses its tag, and keeps its files.",
+               "jobs, services or snapshots need loses its tag, and keeps its files.",
     .min = 1,
     .max = -1};
 

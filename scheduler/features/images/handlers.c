@@ -284,12 +284,10 @@ static int append_digests(struct arena *a, const struct map *digests, char ***li
     return 0;
 }
 
-/* A node knows only its own running containers. Stopped ones, those of other nodes and those in
- * snapshots may depend on its copy of an image too. */
+/* A node knows only its own running containers, but it may have the only copy of any image. */
 static int add_images_in_use(struct arena *a, const struct sched *s, Orlop__ImageRef *q) {
     struct map used = {0};
-    int r = images_collect_container_digests(&s->state, &used);
-    if (!r) r = images_collect_snapshot_digests(&s->state, &used);
+    int r = images_collect_required_digests(&s->state, &used);
     if (!r) r = append_digests(a, &used, &q->in_use, &q->n_in_use);
     map_fini(&used);
     return r;
@@ -308,14 +306,14 @@ static void send_removal(struct sched *s, struct bus_stream *stream,
         image_names_route_request(s, stream, q.name, ORLOP__METHOD__IMAGE_REMOVE, &q.base, &kind);
 }
 
-static bool is_tag_of_snapshot_only_image(const struct sched *s, const char *name) {
+static bool is_required_without_container(const struct sched *s, const char *name) {
     SCOPED_ARENA(a, API_BUDGET_BYTES);
     Orlop__ImageName tag;
     struct map used = {0};
     bool result =
         image_names_lookup_record(s, name, &a, &tag) &&
         images_collect_container_digests(&s->state, &used) == 0 && !map_get(&used, tag.digest) &&
-        images_collect_snapshot_digests(&s->state, &used) == 0 && map_get(&used, tag.digest);
+        images_collect_required_digests(&s->state, &used) == 0 && map_get(&used, tag.digest);
     map_fini(&used);
     return result;
 }
@@ -327,8 +325,8 @@ static void handle_image_remove(struct sched *s, struct bus_stream *stream,
         private_images_remove(s, stream, &q);
         return;
     }
-    /* A snapshot refers to its images by digest, so their tags can be removed. */
-    q.force = q.force || is_tag_of_snapshot_only_image(s, q.name);
+    /* Services and snapshots refer to their images by digest, so the tags can be removed. */
+    q.force = q.force || is_required_without_container(s, q.name);
     image_removal_check(s, stream, &q, send_removal);
 }
 

@@ -31,9 +31,8 @@ static bool is_unprotected_copy(const struct sched *s, const ProtobufCMessage *r
     if (!n || gated_node_supports(GATED_IMAGES_IN_USE, n->inventory->rules)) return false;
     (void) req;
     struct map used = {0};
-    bool may_be_used = images_collect_container_digests(&s->state, &used) < 0 ||
-                       images_collect_snapshot_digests(&s->state, &used) < 0 ||
-                       map_get(&used, image->digest);
+    bool may_be_used =
+        images_collect_required_digests(&s->state, &used) < 0 || map_get(&used, image->digest);
     map_fini(&used);
     return may_be_used;
 }
@@ -52,9 +51,14 @@ static void on_inspected(void *ctx, struct bus_stream *stream, const struct fano
     Orlop__ImageRef *q = r->request;
     const Orlop__ImageInfo *used = found->node ? (const void *) found->answer : NULL;
     if (used) q->name_alone = q->force || (used->n_names > 1 && has_tag(used, q->name));
-    if (stream && used && !q->name_alone)
+    bool is_unknown = !used && found->unknown.code;
+    if (is_unknown) q->name_alone = q->force;
+    if (stream && is_unknown && !q->name_alone)
+        bus_fail(stream, found->unknown.code, "cannot check whether the image is in use: %s",
+                 found->unknown.text);
+    else if (stream && used && !q->name_alone)
         bus_fail(stream, -EBUSY,
-                 "image %.19s is used by a container, snapshot or unfinished restore",
+                 "image %.19s is used by a container, service, snapshot or unfinished restore",
                  used->digest);
     else if (stream)
         r->send(r->sched, stream, q);

@@ -7,7 +7,7 @@ node_start
 import busybox
 echo 'services: {box: {image: busybox, command: [sleep, inf], stop_signal: SIGKILL}}' >other.yaml
 expect_code 0 orlop -p other -f other.yaml up
-for name in old new mounted spare; do
+for name in old new mounted spare job idle good bad; do
     expect_code 0 orlop -p other commit --change "ENV NAME=$name" box "$name"
 done
 cat >compose.yaml <<'YAML'
@@ -37,6 +37,28 @@ expect "a forced removal" "untagged new:latest" "$(orlop image rm --force new)"
 expect "deleted images" 1 "$(orlop image rm --force spare | grep -c deleted)"
 expect_code 0 orlop start
 expect_code 0 orlop exec -T box ls /kept /mounted/bin/busybox
+
+# These services have no container with the image, but will need one.
+later() {
+    orlop -p later -f - up "${@:2}" <<YAML
+x-base: &base {command: [sleep, inf], stop_signal: SIGKILL, pull_policy: never}
+services:
+  job: {<<: *base, image: job, command: ["true"], x-orlop: {schedule: "@every 24h"}}
+  idle: {<<: *base, image: idle, scale: 0}
+  web: {<<: *base, image: $1, init: true, volumes: [/data], deploy: {update_config: {monitor: 1h, failure_action: rollback}}}
+YAML
+}
+expect_code 0 later good
+expect_code 0 later bad --detach
+eventually '^bad$' orlop -p later exec -T web sh -c 'echo $NAME'
+expect_output 1 'used by .*service' orlop image rm "$(orlop image ls -q --filter reference=job)"
+for name in job idle good; do expect "the removal of $name" "untagged $name:latest" "$(orlop image rm $name)"; done
+orlop -p later exec -T web killall sleep # the container may end before the command does
+eventually '^good$' orlop -p later exec -T web sh -c 'echo $NAME'
+expect_code 0 orlop -p later job run job
+expect_code 0 orlop -p later scale idle=1
+expect_code 0 orlop -p later down
+expect "deleted images" 4 "$(orlop image rm bad | grep -c deleted)"
 
 expect_code 0 orlop rm --stop --force plain
 expect_output 0 deleted orlop image rm busybox

@@ -9,6 +9,7 @@
 #include "proto/model/state_version.h"
 #include "proto/model/tenant_image.h"
 #include "proto/validate/check.h"
+#include "scheduler/state/release/accepted_spec.h"
 #include "scheduler/state/release/app_history.h"
 #include "scheduler/state/rows.h"
 #include "scheduler/state/rules.h"
@@ -203,6 +204,25 @@ int images_collect_container_digests(const struct state *s, struct map *ret) {
         if (rule_is_container(s, t)) r = add_service_digests(t->def->def, ret);
     }
     return r;
+}
+
+/* A job, a service without replicas and either side of an update may have no container yet. */
+static int add_future_container_digests(const struct service *svc, struct map *ret) {
+    const struct spec_service *newest = state_def_in(state_newest_spec(svc), svc);
+    const struct spec_service *accepted = state_def_in(accepted_spec_of(svc), svc);
+    bool is_stopped = svc->n_resting && !rule_active(svc);
+    if (svc->oneoff || !rule_wanted(svc) || is_stopped) return 0;
+    int r = newest ? add_service_digests(newest->def, ret) : 0;
+    return !r && accepted ? add_service_digests(accepted->def, ret) : r;
+}
+
+int images_collect_required_digests(const struct state *s, struct map *ret) {
+    void *app, *svc;
+    int r = images_collect_container_digests(s, ret);
+    for (size_t i = 0; !r && map_next(&s->apps, &i, NULL, &app);)
+        for (size_t k = 0; !r && map_next(&((struct app *) app)->services, &k, NULL, &svc);)
+            r = add_future_container_digests(svc, ret);
+    return r < 0 ? r : images_collect_snapshot_digests(s, ret);
 }
 
 int images_collect_app_digests(const struct app *a, struct map *ret) {

@@ -33,6 +33,8 @@ must_use int images_collect_app_digests(const struct app *a, struct map *ret);
 must_use int images_collect_container_digests(const struct state *s, struct map *ret);
 must_use int images_collect_snapshot_digests(const struct state *s,
                                              struct map *ret); /* the same for all snapshots */
+/* The same for what `image rm` must keep: containers, deployed services and snapshots. */
+must_use int images_collect_required_digests(const struct state *s, struct map *ret);
 
 /* Stores a name from a log entry or Raft snapshot. Returns 0, -ENOMEM (fatal), or a rejection. */
 must_use int images_store_name(struct state *s, const Orlop__ImageName *m, struct err *why);
