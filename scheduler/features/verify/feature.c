@@ -34,7 +34,10 @@ static void handle_verify(struct sched *s, struct bus_stream *stream, const Prot
         if (m) o.app = m->app;
         if (m) o.snapshot = m->name;
         if (!m && !why.code)
-            err_say(&why, -ENOENT, "app %.64s has no snapshot", tenant_bare(r->app));
+            err_say(&why, -ENOENT,
+                    "app %.64s has no snapshot to verify by default; name one from `orlop snapshot "
+                    "ls`, or run `orlop snapshot create`",
+                    tenant_bare(r->app));
     } else if (!backups_get(&s->state)) {
         err_say(&why, -ENOENT, "backups are not set up; see `orlop backup setup`");
     }
