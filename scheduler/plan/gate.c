@@ -99,15 +99,18 @@ static enum gate check_one(struct gate_memo *m, const struct state *s, const str
     return v.started ? GATE_OPEN : shut(&v, d->name, "start", why);
 }
 
-/* What ran last in some slot of SVC was as DEF says, and is only to be started anew. */
-static bool restarts(const struct service *svc, const struct spec_service *def) {
+/* Whether some replica of SVC last ran DEF, and is only to be started again. With IS_FALLBACK, the tasks of the
+ * rejected update do not count as the last run, but `start` may have marked one of them. */
+static bool restarts(const struct service *svc, const struct spec_service *def, bool is_fallback) {
     const uint32_t replicas = rule_replicas(svc);
     struct slots seen = {0};
     for (struct list *it = svc->tasks.prev; it != &svc->tasks; it = it->prev) { /* newest first */
         const struct task *t = list_entry(it, struct task, service_link);
-        if (t->slot > replicas || !rule_started(t) || !slots_add(&seen, t->slot)) continue;
-        if ((t->renew || t->generation < svc->current_from) && str_eq(t->def->hash, def->hash))
-            return true;
+        const bool same = str_eq(t->def->hash, def->hash), rejected = is_fallback && !same;
+        if (t->slot > replicas || !(rejected ? t->renew : rule_started(t)) ||
+            !slots_add(&seen, t->slot))
+            continue;
+        if (rejected || (same && (t->renew || t->generation < svc->current_from))) return true;
     }
     return false;
 }
@@ -228,6 +231,100 @@ const struct service *gate_failed_dependency(struct gate_memo *m, const struct s
     return NULL;
 }
 
+/* A search through dependencies that are waiting for their own. */
+struct startup_search {
+    struct gate_memo *memo;
+    const struct app *app;
+    bool accepted_only;  /* ignore candidate migrations, which may never end */
+    uint64_t since_idx;  /* ignore services that were started before this entry */
+    unsigned steps_left; /* bounds the cost on a large graph */
+};
+enum { STARTUP_SEARCH_STEPS = 16 };
+enum startup { STARTUP_DONE, STARTUP_STALLED, STARTUP_IN_PROGRESS };
+
+static bool is_making_progress(const struct task *t) {
+    return rule_lives(t) && t->node->up && !rule_paused(t) && !restarts_endlessly(t) &&
+           t->status.health != ORLOP__HEALTH__HEALTH_UNHEALTHY;
+}
+
+/* Whether DEP is met, or else whether it or something that it waits for is still starting. */
+static enum startup startup_of(struct startup_search *x, const Orlop__Dependency *dep) {
+    const struct service *d = map_get(&x->app->services, dep->service);
+    const struct spec_service *def = d ? rule_wanted(d) : NULL;
+    if (!def || !is_active(x->memo, d, def)) return STARTUP_DONE;
+    const enum gate g = check_one(x->memo, x->app->state, d, def, dep, NULL);
+    if (g != GATE_WAITS) return g == GATE_OPEN || dep->optional ? STARTUP_DONE : STARTUP_STALLED;
+    bool stalled = x->accepted_only && def->awaited && accepted_has_candidate(d);
+    if (stalled) def = state_def_in(accepted_spec_of(d), d);
+    const struct task *t = look(x->memo, x->app->state, d).newest;
+    if (t && t->node && (!rule_replaceable(t) || restarts_endlessly(t))) {
+        stalled = stalled || !is_making_progress(t);
+    } else if (def && x->steps_left) {
+        x->steps_left--;
+        for (size_t i = 0; i < def->def->n_depends_on; i++) {
+            const enum startup next = startup_of(x, def->def->depends_on[i]);
+            if (next == STARTUP_IN_PROGRESS) return next;
+            stalled = stalled || next == STARTUP_STALLED;
+        }
+    }
+    return stalled || d->mod < x->since_idx ? STARTUP_STALLED : STARTUP_IN_PROGRESS;
+}
+
+static bool has_started_task(const struct service *svc) {
+    list_each (it, &svc->tasks)
+        if (rule_started(list_entry(it, struct task, service_link))) return true;
+    return false;
+}
+
+/* What gate_check_with() knows about the service that waits. It is computed only if needed. */
+struct dependant {
+    const struct service *svc;
+    const struct spec_service *def;
+    enum standing standing;
+    bool is_restart;
+    bool is_first_start; /* also after a cluster restore, which keeps no tasks */
+};
+
+/* A service that may start although DEP is unmet still waits if DEP is starting along with it. */
+static bool must_keep_start_order(struct gate_memo *m, const struct dependant *x,
+                                  const Orlop__Dependency *dep) {
+    struct startup_search search = {.memo = m,
+                                    .app = x->svc->app,
+                                    .accepted_only = x->standing == STANDING_FALLBACK,
+                                    .since_idx = x->is_first_start ? 0 : x->svc->restarted_idx,
+                                    .steps_left = STARTUP_SEARCH_STEPS};
+    return (x->is_first_start || x->is_restart) && !x->svc->oneoff &&
+           startup_of(&search, dep) == STARTUP_IN_PROGRESS;
+}
+
+/* Whether X has worked, and is unchanged by the release that brought the candidate migration D. */
+static bool predates_migration(const struct dependant *x, const struct service *d) {
+    const struct spec_service *before =
+        d->acceptance.spec ? state_def_in(d->acceptance.spec, x->svc) : NULL;
+    return before && x->svc->acceptance.proven && spec_is_alike(before, x->def);
+}
+
+/* G is the state of X's dependency DEP on D. Applies the exceptions for updates and restarts. */
+static enum gate apply_exceptions(struct gate_memo *m, struct dependant *x, enum gate g,
+                                  const struct service *d, const Orlop__Dependency *dep,
+                                  struct err *why) {
+    if (!x->standing) {
+        x->standing = standing_of(x->svc, x->def);
+        x->is_restart = restarts(x->svc, x->def, x->standing == STANDING_FALLBACK);
+        x->is_first_start = !has_started_task(x->svc);
+    }
+    enum gate result = across_releases(g, x->standing, d, dep, why);
+    if (result == GATE_NEVER &&
+        (dep->optional || (x->is_first_start && rule_is_oneshot(d) && predates_migration(x, d))))
+        result = GATE_OPEN;
+    /* A broken dependency that was left alone does not block a restart. But each `up` runs a
+     * migration again, and it would only fail without its dependencies. */
+    if (x->is_restart && !x->def->awaited && d->restarted_idx != x->svc->restarted_idx &&
+        !update_is_under_way(d))
+        result = GATE_OPEN;
+    return result == GATE_OPEN && must_keep_start_order(m, x, dep) ? GATE_WAITS : result;
+}
+
 enum gate gate_check(const struct state *s, const struct service *svc,
                      const struct spec_service *def, struct err *why) {
     return gate_check_with(NULL, s, svc, def, why);
@@ -242,8 +339,7 @@ enum gate gate_check_with(struct gate_memo *m, const struct state *s, const stru
     }
     enum gate worst =
         svc->oneoff && STATE_FEATURES_CALL(oneoff_waits, svc, why) ? GATE_WAITS : GATE_OPEN;
-    enum standing standing = STANDING_UNKNOWN;
-    bool is_restart = false; /* once it has been found to be one */
+    struct dependant x = {.svc = svc, .def = def};
     for (size_t i = 0; i < def->def->n_depends_on; i++) {
         const Orlop__Dependency *dep = def->def->depends_on[i];
         const struct service *d = map_get(&svc->app->services, dep->service);
@@ -256,18 +352,8 @@ enum gate gate_check_with(struct gate_memo *m, const struct state *s, const stru
         }
         if (!wanted || !is_active(m, d, wanted)) continue;
         enum gate g = check_one(m, s, d, wanted, dep, &one);
-        if (g != GATE_OPEN || update_is_blocked(d)) {
-            if (!standing) standing = standing_of(svc, def);
-            g = across_releases(g, standing, d, dep, &one);
-        }
-        if (dep->optional && g == GATE_NEVER) g = GATE_OPEN;
+        if (g != GATE_OPEN || update_is_blocked(d)) g = apply_exceptions(m, &x, g, d, dep, &one);
         if (g <= worst) continue;
-        /* What stays as it is holds up no restart, whatever state it is in. But each `up` runs a
-         * migration again, and it would only fail without its dependencies. */
-        if (!def->awaited && d->restarted_idx != svc->restarted_idx && !update_is_under_way(d)) {
-            is_restart = is_restart || restarts(svc, def);
-            if (is_restart) continue;
-        }
         worst = g;
         if (why) *why = one;
     }

@@ -33,7 +33,7 @@ struct gate_memo {
 };
 
 /* Checks the dependencies of DEF, a revision of SVC. A restart of a definition that has already run waits only for
- * services that restart with it. Sets WHY (may be NULL) unless the gate is open. */
+ * services that start with it. Sets WHY (may be NULL) unless the gate is open. */
 enum gate gate_check(const struct state *s, const struct service *svc,
                      const struct spec_service *def, struct err *why);
 /* The same with M, which may be NULL. */
