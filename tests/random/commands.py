@@ -23,7 +23,7 @@ NOT_STEPS = {
     "backup fetch": "`restore --from NUMBER`, which is a step, does the same download",
     "backup disable": "it stops the schedule, and runs start their backups by command",
     "backup passphrase": "it changes no data, and deriving the keys costs several CPU seconds",
-    "image load, image tag, image rm": "they change image names, and a deployed app refers to its image by digest",
+    "image load": "it only adds images",
     "volume create, network create, network rm, secret create, secret rm": "the app uses no external resources",
     "data rm": "it only gives up copies that no service uses",
     "node label": "the app has no placement constraints",

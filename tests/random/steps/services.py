@@ -66,6 +66,24 @@ async def use_container(world: World, how: str, service: str) -> None:
     await world.orlop(lines[how], downtime=app.targets_of(service, world.features) if how == "commit" else ())  # it pauses the container
 
 
+@step("image rm, image tag", needs="!failure", share=0.15, overlap="never")
+async def remove_image(world: World) -> None:
+    """A forced removal takes only the tag of a deployed image."""
+    listed = await world.orlop("image ls -q --filter reference=server")
+    digest = re.search(r"sha256:\w+", listed.output)
+    if digest:
+        await world.orlop("image rm --force server")
+        await world.require_success(lambda: world.orlop(f"image tag {digest[0]} server"))
+
+
+@step("stop, start", needs="!stopped !staged !failure !cordoned", share=0.2, overlap="never")
+async def stop_and_start(world: World) -> None:
+    world.span("stopped", "start", world.everything)
+    await world.orlop("stop")
+    await world.orlop("start")
+    world.happened("start")
+
+
 @step("volume prune, network prune, image prune", share=0.2, overlap="any", what="volume network image")
 async def prune(world: World, what: str) -> None:
     await world.orlop(f"{what} prune -f" + ("" if what == "network" else " -a"))
