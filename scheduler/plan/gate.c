@@ -237,9 +237,9 @@ struct startup_search {
     const struct app *app;
     bool accepted_only;  /* ignore candidate migrations, which may never end */
     uint64_t since_idx;  /* ignore services that were started before this entry */
-    unsigned steps_left; /* bounds the cost on a large graph */
+    unsigned steps_left; /* indirect dependencies to check; the rest count as met */
 };
-enum { STARTUP_SEARCH_STEPS = 16 };
+enum { STARTUP_SEARCH_STEPS = 64 };
 enum startup { STARTUP_DONE, STARTUP_STALLED, STARTUP_IN_PROGRESS };
 
 static bool is_making_progress(const struct task *t) {
@@ -259,9 +259,9 @@ static enum startup startup_of(struct startup_search *x, const Orlop__Dependency
     const struct task *t = look(x->memo, x->app->state, d).newest;
     if (t && t->node && (!rule_replaceable(t) || restarts_endlessly(t))) {
         stalled = stalled || !is_making_progress(t);
-    } else if (def && x->steps_left) {
-        x->steps_left--;
-        for (size_t i = 0; i < def->def->n_depends_on; i++) {
+    } else if (def) {
+        for (size_t i = 0; i < def->def->n_depends_on && x->steps_left; i++) {
+            x->steps_left--;
             const enum startup next = startup_of(x, def->def->depends_on[i]);
             if (next == STARTUP_IN_PROGRESS) return next;
             stalled = stalled || next == STARTUP_STALLED;
@@ -283,18 +283,25 @@ struct dependant {
     enum standing standing;
     bool is_restart;
     bool is_first_start; /* also after a cluster restore, which keeps no tasks */
+    struct startup_search search;
 };
 
+static void classify_dependant(struct gate_memo *m, struct dependant *x) {
+    x->standing = standing_of(x->svc, x->def);
+    const bool is_fallback = x->standing == STANDING_FALLBACK;
+    x->is_first_start = !has_started_task(x->svc);
+    x->is_restart = !x->is_first_start && restarts(x->svc, x->def, is_fallback);
+    x->search = (struct startup_search){.memo = m,
+                                        .app = x->svc->app,
+                                        .accepted_only = is_fallback,
+                                        .since_idx = x->is_first_start ? 0 : x->svc->restarted_idx,
+                                        .steps_left = STARTUP_SEARCH_STEPS};
+}
+
 /* A service that may start although DEP is unmet still waits if DEP is starting along with it. */
-static bool must_keep_start_order(struct gate_memo *m, const struct dependant *x,
-                                  const Orlop__Dependency *dep) {
-    struct startup_search search = {.memo = m,
-                                    .app = x->svc->app,
-                                    .accepted_only = x->standing == STANDING_FALLBACK,
-                                    .since_idx = x->is_first_start ? 0 : x->svc->restarted_idx,
-                                    .steps_left = STARTUP_SEARCH_STEPS};
+static bool must_keep_start_order(struct dependant *x, const Orlop__Dependency *dep) {
     return (x->is_first_start || x->is_restart) && !x->svc->oneoff &&
-           startup_of(&search, dep) == STARTUP_IN_PROGRESS;
+           startup_of(&x->search, dep) == STARTUP_IN_PROGRESS;
 }
 
 /* Whether X has worked, and is unchanged by the release that brought the candidate migration D. */
@@ -308,11 +315,7 @@ static bool predates_migration(const struct dependant *x, const struct service *
 static enum gate apply_exceptions(struct gate_memo *m, struct dependant *x, enum gate g,
                                   const struct service *d, const Orlop__Dependency *dep,
                                   struct err *why) {
-    if (!x->standing) {
-        x->standing = standing_of(x->svc, x->def);
-        x->is_restart = restarts(x->svc, x->def, x->standing == STANDING_FALLBACK);
-        x->is_first_start = !has_started_task(x->svc);
-    }
+    if (!x->standing) classify_dependant(m, x);
     enum gate result = across_releases(g, x->standing, d, dep, why);
     if (result == GATE_NEVER &&
         (dep->optional || (x->is_first_start && rule_is_oneshot(d) && predates_migration(x, d))))
@@ -322,7 +325,7 @@ static enum gate apply_exceptions(struct gate_memo *m, struct dependant *x, enum
     if (x->is_restart && !x->def->awaited && d->restarted_idx != x->svc->restarted_idx &&
         !update_is_under_way(d))
         result = GATE_OPEN;
-    return result == GATE_OPEN && must_keep_start_order(m, x, dep) ? GATE_WAITS : result;
+    return result == GATE_OPEN && must_keep_start_order(x, dep) ? GATE_WAITS : result;
 }
 
 enum gate gate_check(const struct state *s, const struct service *svc,

@@ -476,7 +476,7 @@ static void test_a_restart_is_not_looked_for_with_each_dependency(void **state) 
     assert_string_equal(tenancy_up(f, &big.shop).text, "");
     struct service *svc = run_all(f, last->name);
     state_newest(svc, 1)->renew = true;
-    svc->restarted_idx = f->state.applied_idx;
+    svc->restarted_idx = f->state.applied_idx + 1; /* after the deployment */
     compared = 0;
     assert_int_equal(gate_check(&f->state, svc, rule_wanted(svc), NULL), GATE_OPEN);
     assert_in_range(compared, 0, 20 * CHAIN);
