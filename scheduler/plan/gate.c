@@ -308,7 +308,7 @@ static bool must_keep_start_order(struct dependant *x, const Orlop__Dependency *
 static bool predates_migration(const struct dependant *x, const struct service *d) {
     const struct spec_service *before =
         d->acceptance.spec ? state_def_in(d->acceptance.spec, x->svc) : NULL;
-    return before && x->svc->acceptance.proven && spec_is_alike(before, x->def);
+    return before && !x->def->once && x->svc->acceptance.proven && spec_is_alike(before, x->def);
 }
 
 /* G is the state of X's dependency DEP on D. Applies the exceptions for updates and restarts. */

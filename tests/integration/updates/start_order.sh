@@ -29,7 +29,7 @@ services:
     <<: *base
     command: [sh, -c, "${WEB-true} || exit; timeout 10 wget -qO- db/ready && r=ready; echo \$\${r-early} >/dev/shm/db; exec sleep inf"]
     depends_on: {${needs[$1]}}
-    deploy: {update_config: {monitor: ${MONITOR-1ms}, failure_action: rollback}}
+    deploy: {update_config: {monitor: ${MONITOR-1ms}, failure_action: rollback}, rollback_config: {monitor: 1ms}}
 YAML
 }
 for app in "${apps[@]}"; do expect_code 0 release "$app"; done

@@ -310,6 +310,27 @@ static void warn_of_reruns(struct restore_plan *p) {
     map_fini(&completed);
 }
 
+/* A healthy task may be the only evidence that its service has worked, and the restored state has no tasks. */
+static void mark_working_services(struct restore_plan *p) {
+    const Orlop__Snapshot *m = p->state;
+    struct map working = {0};
+    char key[2 * TENANT_FULL_MAX];
+    for (size_t i = 0; i < m->n_tasks; i++) {
+        Orlop__SnapshotTask *t = m->tasks[i];
+        if (t->want != ORLOP__WANT__WANT_RUN || !t->ready_unix_ms || !t->status ||
+            t->status->state != ORLOP__TASK_STATE__RUNNING)
+            continue;
+        snprintf(key, sizeof key, "%s/%s", t->app, t->service);
+        if (map_set(&working, key, t) < 0) p->arena->exhausted = true;
+    }
+    for (size_t i = 0; i < m->n_services; i++) {
+        Orlop__SnapshotService *svc = m->services[i];
+        snprintf(key, sizeof key, "%s/%s", svc->app, svc->service);
+        if (!svc->update && !svc->accepted_revision && map_get(&working, key)) svc->proven = true;
+    }
+    map_fini(&working);
+}
+
 static void rewrite_apps(struct restore_plan *p) {
     Orlop__Snapshot *m = p->state;
     size_t kept = 0;
@@ -330,6 +351,7 @@ static void rewrite_apps(struct restore_plan *p) {
             m->services[kept++] = m->services[i];
     m->n_services = kept;
     warn_of_reruns(p);
+    if (m->rules >= RULES_ACCEPTED) mark_working_services(p);
     m->n_tasks = m->n_facts = m->n_clients = m->n_resting = m->n_volumes_gone = 0;
     m->snaps = NULL;
 }
