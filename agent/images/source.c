@@ -25,6 +25,7 @@ struct source {
     struct bus_stream *source_request; /* the open IMAGE_SOURCE stream, or NULL */
     bool answered;
     struct bus_conn *node; /* NULL: no source node is connected */
+    bool connecting;       /* to that node */
     char name[CERT_NAME_MAX + 1];
     uint8_t ticket[TICKET_MAX];
     size_t n_ticket;
@@ -126,6 +127,7 @@ static void on_unreachable(struct source *s, const char *why) {
 static void on_up(void *ctx, struct bus_conn *c) {
     struct source *s = ctx;
     if (c != s->node) return;
+    s->connecting = false;
     if (str_eq(bus_conn_peer(c).name, s->name))
         fetch_from_node(s);
     else
@@ -137,14 +139,15 @@ static void on_dial_failed(void *ctx, struct bus_conn *c, const struct err *why)
     if (c == s->node) on_unreachable(s, why->text);
 }
 
-/* The stream's close callback has already run. */
+/* If there was a stream, its close callback has already reported the result. */
 static void on_down(void *ctx, struct bus_conn *c, const struct err *why) {
     struct source *s = ctx;
-    (void) why;
-    if (c == s->node)
-        disconnect_node(s); /* causes a second call, which drops the reference */
-    else
-        unref(s);
+    bool last = bus_conn_is_closing(c);
+    if (c == s->node && s->connecting)
+        fail_source(s, why->code, why->text);
+    else if (c == s->node)
+        disconnect_node(s);
+    if (last) unref(s);
 }
 
 static void on_dial_timeout(void *ctx) {
@@ -163,6 +166,7 @@ static void dial(struct source *s, const char *address) {
         return;
     }
     s->refs++;
+    s->connecting = true;
     timer_start(&s->timer, s->owner->loop, DIAL_MS, on_dial_timeout, s);
 }
 

@@ -179,10 +179,9 @@ static void on_source_failed(void *ctx, struct bus_conn *c, const struct err *wh
 
 static void on_source_down(void *ctx, struct bus_conn *c, const struct err *why) {
     struct pack_job *j = ctx;
-    if (c == j->source)
-        fail_source_unreachable(j, why->text); /* calls this function again */
-    else
-        release_job(j);
+    bool last = bus_conn_is_closing(c);
+    if (c == j->source) fail_source_unreachable(j, why->text);
+    if (last) release_job(j);
 }
 
 static void on_source_timeout(void *ctx) {

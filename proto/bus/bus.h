@@ -110,6 +110,9 @@ int bus_listener_port(const struct bus_listener *l); /* of tcp and tls; 0 otherw
 must_use int bus_dial(struct bus *b, const char *url, const struct bus_conn_ops *ops, void *ctx,
                       struct bus_conn **ret, struct err *err);
 void bus_conn_close(struct bus_conn *c);
+/* True after bus_conn_close or bus_close. On entry to down() of a dialed connection, it means that this call is the
+ * last. Closing the connection inside down() causes one more. */
+bool bus_conn_is_closing(const struct bus_conn *c);
 bool bus_conn_is_up(const struct bus_conn *c);
 size_t bus_conn_queued(const struct bus_conn *c); /* bytes that the kernel has not taken yet */
 struct bus_peer bus_conn_peer(const struct bus_conn *c);

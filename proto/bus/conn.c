@@ -290,6 +290,10 @@ void bus_conn_close(struct bus_conn *c) {
     conn__ready(c);
 }
 
+bool bus_conn_is_closing(const struct bus_conn *c) {
+    return c->closing;
+}
+
 /* --- the tick ------------------------------------------------------------------------------- */
 
 /* BROKEN or GONE, all streams told. Frees C unless it is dialed again. */

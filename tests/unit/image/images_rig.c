@@ -43,7 +43,9 @@ static void answer_source(struct rig *r, struct bus_stream *s, const uint8_t *bo
     o.digest = m->digest;
     o.node = m->node;
     o.ticket = (ProtobufCBinaryData){sizeof r->play.ticket, r->play.ticket};
-    if (r->play.questions++ == 0)
+    if (r->play.silent_port)
+        tell_source(r, (char[]){"holder"}, r->play.silent_port);
+    else if (r->play.questions++ == 0)
         tell_source(r, (char[]){"holder"}, (uint32_t) bus_listener_port(r->play.breaks));
     else
         ensure(bus_request_pb(r->dialed, ORLOP__IMAGES_METHOD__IMAGE_OFFER, &o.base, &offer_ops, r,
@@ -61,7 +63,8 @@ static void send_part(struct rig *r, struct bus_stream *s) {
     image_export_close(e);
     bus_stream_accept(s, &none, NULL);
     ensure(bus_send(s, part, PART) == 0);
-    bus_fail(s, ENETDOWN, "the cable is out");
+    r->play.sent_part = true;
+    if (!r->play.stalls) bus_fail(s, ENETDOWN, "the cable is out");
 }
 
 static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint32_t method,
@@ -190,8 +193,11 @@ int teardown(void **state) {
     bus_close(r->client, on_bus_closed, r);
     bus_close(r->server, on_bus_closed, r);
     agent_images_free(r->images);
+    r->fetching->refs++; /* to detect a leaked reference without a sanitizer */
     agent_images_free(r->fetching);
     assert_int_equal(uv_run(&r->loop, UV_RUN_DEFAULT), 0); /* everything under way ends by itself */
+    assert_int_equal(r->fetching->refs, 1);
+    agent_images__unref(r->fetching);
     assert_int_equal(r->closed_buses, 2);
     assert_int_equal(uv_loop_close(&r->loop), 0);
     fd_close(&r->deaf);

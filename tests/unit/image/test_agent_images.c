@@ -68,14 +68,12 @@ static void meet(struct agent_images *a, struct bus *bus, const char *node,
     agent_images_enable_peers(a, &self);
 }
 
-/* The first node is lost in the middle; the other one goes on from there. */
-static void test_image_goes_from_node_to_node(void **state) {
-    struct rig *r = rig_of(state);
+/* Gives both nodes an identity and the holder an image, whose digest is then in r->used. */
+static void prepare_peers(struct rig *r) {
     struct authority ca;
     struct buf tar;
     struct call q = {0};
     struct image_info here;
-    struct err why = {0};
     authority_init(&ca);
     struct identity *holder = authority_issue(&ca, ROLE_NODE, "holder", 0),
                     *taker = authority_issue(&ca, ROLE_NODE, "taker", 0);
@@ -87,15 +85,57 @@ static void test_image_goes_from_node_to_node(void **state) {
     if (import(r, &q, (char[]){"app"}, &tar) != 0) fail_msg("%s", q.err.text);
     assert_int_equal(image_inspect(r->store.store, "app", &here, NULL), 0);
     memcpy(r->used, here.digest, sizeof here.digest);
-    if (!wait_for_image(r, here.digest, &why)) fail_msg("%s", why.text);
-    assert_int_equal(r->play.questions, 2); /* not begun anew */
-    assert_string_equal(r->play.not_from, "holder");
     image_info_fini(&here);
     buf_fini(&tar);
     buf_fini(&q.answer);
     identity_free(holder);
     identity_free(taker);
     authority_fini(&ca);
+}
+
+/* The first node is lost in the middle; the other one goes on from there. */
+static void test_image_goes_from_node_to_node(void **state) {
+    struct rig *r = rig_of(state);
+    struct err why = {0};
+    prepare_peers(r);
+    if (!wait_for_image(r, r->used, &why)) fail_msg("%s", why.text);
+    assert_int_equal(r->play.questions, 2); /* not begun anew */
+    assert_string_equal(r->play.not_from, "holder");
+}
+
+/* The teardown closes the bus, and checks that the fetch ends and releases its references. */
+static void test_shutdown_during_a_transfer(void **state) {
+    struct rig *r = rig_of(state);
+    struct err why = {0};
+    prepare_peers(r);
+    r->play.stalls = true;
+    assert_true(want(r, r->dialed, r->used, &why));
+    until(r, &r->play.sent_part);
+}
+
+static void on_connection_pending(uv_poll_t *h, int status, int events) {
+    (void) status;
+    (void) events;
+    *(bool *) h->data = true;
+    uv_close((uv_handle_t *) h, NULL);
+}
+
+/* The same before the transfer has a stream: the source node never answers the TLS handshake. */
+static void test_shutdown_while_connecting_to_the_source(void **state) {
+    struct rig *r = rig_of(state);
+    struct err why = {0};
+    struct sockaddr_in a = {0};
+    socklen_t len = sizeof a;
+    bool connected = false;
+    uv_poll_t poll = {.data = &connected};
+    prepare_peers(r);
+    assert_true(want(r, r->dialed, r->used, &why));
+    assert_int_equal(listen(r->deaf, 1), 0);
+    assert_int_equal(getsockname(r->deaf, (struct sockaddr *) &a, &len), 0);
+    r->play.silent_port = ntohs(a.sin_port);
+    assert_int_equal(uv_poll_init(&r->loop, &poll, r->deaf), 0);
+    assert_int_equal(uv_poll_start(&poll, UV_READABLE, on_connection_pending), 0);
+    until(r, &connected);
 }
 
 static void test_image_that_nobody_has_is_not_waited_for(void **state) {
@@ -554,6 +594,8 @@ int main(void) {
         T(test_import_large_then_list_inspect_resolve),
         T(test_image_is_fetched_from_who_has_it),
         T(test_image_goes_from_node_to_node),
+        T(test_shutdown_during_a_transfer),
+        T(test_shutdown_while_connecting_to_the_source),
         T(test_image_that_nobody_has_is_not_waited_for),
         T(test_failure_that_nobody_asks_for_is_forgotten),
         T(test_image_comes_from_its_registry),
