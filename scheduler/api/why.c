@@ -220,10 +220,11 @@ static void explain_outdated(struct why *w, const struct service *svc, uint32_t 
     struct err why = {0};
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
-        if (!how->start_first || !rule_lives(t) || rule_current(t) ||
-            rule_is_kept_by_paused_update(t))
-            continue;
-        if (update_can_overlap(t, &why)) order = "each once its replacement is stable";
+        if (!rule_lives(t) || rule_current(t) || rule_is_kept_by_paused_update(t)) continue;
+        if (update_starts_first(t))
+            order = "each once its replacement is stable";
+        else if (how->start_first)
+            (void) update_can_overlap(t, &why);
     }
     why_printf(w, "%s: %u replica%s of an older revision to be replaced, %u at a time, %s",
                svc->name, outdated, outdated == 1 ? "" : "s",

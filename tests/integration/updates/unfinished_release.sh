@@ -43,6 +43,12 @@ case_snapshot_during_canary() {
     in_replicas ls /keep
 }
 
+case_why_reports_the_actual_order() {
+    deploy order
+    start_canary 2
+    expect_match why "to be replaced, 1 at a time, each once its replacement is stable" "$(orlop why web 2>&1)"
+}
+
 case_restore_after_abort() {
     deploy aborted
     expect_code 0 orlop snapshot create --name empty
