@@ -162,6 +162,25 @@ static void rollback(struct cf_manifest *m, Orlop__Service *s, const struct cf_n
             "a failed rollback cannot be rolled back: it pauses");
 }
 
+/* Users ask for stop-first so that a service never runs twice. With a writable mount or `on_partition: stop`, they
+ * get that anyway. */
+static void warn_of_stop_first(struct cf_manifest *m, const Orlop__Service *s,
+                               const struct cf_node *config) {
+    const char *order = cf_get_str(config, "order");
+    if (!order || !str_eq(order, "stop-first") ||
+        s->on_partition == ORLOP__SERVICE__ON_PARTITION__STOP)
+        return;
+    for (size_t i = 0; i < s->n_mounts; i++) {
+        const Orlop__Mount *v = s->mounts[i];
+        bool persistent =
+            v->kind == ORLOP__MOUNT__KIND__VOLUME || v->kind == ORLOP__MOUNT__KIND__BIND;
+        if (persistent && *v->source && !v->read_only) return;
+    }
+    cf_warn(m->c, cf_get(config, "order"), "ignored",
+            "`stop-first` has no effect: the new container starts first if both can run together. "
+            "`x-orlop: {on_partition: stop}` prevents that");
+}
+
 void cf_m_deploy(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *n) {
     const struct cf_node *deploy = cf_get(n, "deploy"), *name = cf_get(n, "container_name");
     const char *endpoints = cf_get_str(deploy, "endpoint_mode");
@@ -172,6 +191,8 @@ void cf_m_deploy(struct cf_manifest *m, Orlop__Service *s, const struct cf_node 
     choice(m, s, cf_get(n, "x-orlop"));
     s->update = update(m, cf_get(deploy, "update_config"));
     rollback(m, s, cf_get(deploy, "rollback_config"));
+    warn_of_stop_first(m, s, cf_get(deploy, "update_config"));
+    warn_of_stop_first(m, s, cf_get(deploy, "rollback_config"));
     cf_m_pairs(m, cf_get(deploy, "labels"), &s->service_labels, &s->n_service_labels);
     if (name && s->replicas > 1)
         cf_issue(m->c, name, "conflict", "container_name is for one replica, not %u", s->replicas);

@@ -57,6 +57,10 @@ row() {
     [ "$what" != ends1 ] || grep -q '| no such database$' second || echo "$name: \`up\` does not show what it printed" >>"$test_dir/wrong"
     [ "$what$6$9" != hangsnono ] || grep -q 'listens on port 8000 of the new replica yet; the update fails if this lasts for 60 s' second ||
         echo "$name: \`up\` does not say what it waits for" >>"$test_dir/wrong"
+    local warnings=0
+    [ "$4 $9" != "stop-first no" ] || warnings=1
+    [ "$(grep -c 'warning: .*stop-first. has no effect' first)" = $warnings ] ||
+        echo "$name: expected $warnings warnings about the order: $(cat first)" >>"$test_dir/wrong"
     serves=$(answers "$port")
     state=$(orlop ps --format '{{.Name}} {{.Status}}' | sed "s/^$name-//" | cut -d ' ' -f 1-2 | sort | paste -sd ,)
     why=$(orlop why web 2>&1 | tail -n 1)
