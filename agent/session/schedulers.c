@@ -82,6 +82,16 @@ static void on_up(void *ctx, struct bus_conn *c) {
     s->ops->up(s->ctx, c);
 }
 
+/* LOST may never return, and the certificate would expire if no other scheduler were polled. */
+static void fail_over_renewal(struct schedulers *s, const struct bus_conn *lost) {
+    if (!s->renewal || !renewal_on_disconnected(s->renewal, lost)) return;
+    for (size_t i = 0; i < SCHEDULERS_MAX; i++) {
+        if (!s->places[i].up) continue;
+        renewal_on_connected(s->renewal, s->places[i].conn);
+        return;
+    }
+}
+
 static void on_down(void *ctx, struct bus_conn *c, const struct err *why) {
     struct schedulers *s = ctx;
     struct place *p = find_scheduler_by_conn(s, c);
@@ -94,7 +104,7 @@ static void on_down(void *ctx, struct bus_conn *c, const struct err *why) {
         p->since_ms = clock_mono_ms();
         start_retry_timer(s);
     }
-    if (s->renewal) renewal_on_disconnected(s->renewal, c);
+    fail_over_renewal(s, c);
     s->ops->down(s->ctx, c);
 }
 
@@ -137,7 +147,7 @@ static void disconnect_scheduler(struct schedulers *s, struct place *p) {
     p->conn = NULL;
     p->up = false;
     if (!c) return;
-    if (s->renewal) renewal_on_disconnected(s->renewal, c);
+    fail_over_renewal(s, c);
     s->ops->down(s->ctx, c);
     bus_conn_close(c);
 }
@@ -307,7 +317,7 @@ int schedulers_new(struct core *core, struct bus *bus, struct identity *id,
 void schedulers_close(struct schedulers *s) {
     if (!s || s->closing) return;
     s->closing = true;
-    renewal_close(s->renewal);
+    renewal_close(steal_ptr(&s->renewal));
     timer_stop(&s->again);
 }
 

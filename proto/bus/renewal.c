@@ -35,12 +35,14 @@ struct renewal {
     struct bus_stream *out; /* the request in flight */
     char *key;              /* for the requested certificate */
     enum step step, next;   /* 0: none */
+    bool check_pending;     /* requested after the last ASK was sent, whose response may be stale */
     int refused;            /* the last error, to log only changes */
     uv_timer_t timer;
     bool closing, timer_closed;
 };
 
 static void send_request(struct renewal *r, enum step step);
+static void check_certificate(struct renewal *r);
 static void on_timer(uv_timer_t *t);
 
 static void free_if_done(struct renewal *r) {
@@ -139,9 +141,12 @@ static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
     if (err->code != -ECONNRESET) r->refused = err->code;
     if (err->code == -EAGAIN) /* no leader, so signing is unavailable */
         (void) uv_timer_start(&r->timer, on_timer, RETRY_MS, RENEWAL_ASK_MS);
-    if (err->code == -EBUSY) /* overloaded: retry with jitter */
+    else if (err->code == -EBUSY) /* overloaded: retry with jitter */
         (void) uv_timer_start(&r->timer, on_timer, random_delay_ms(), RENEWAL_ASK_MS);
-    if (err->code == 0 && r->next) send_request(r, r->next);
+    else if (err->code == 0 && r->next)
+        send_request(r, r->next);
+    else if (r->check_pending)
+        check_certificate(r);
 }
 
 /* --- requests -------------------------------------------------------------------------------- */
@@ -176,6 +181,7 @@ static void check_certificate(struct renewal *r) {
     struct err err = {0};
     if (reload_certificate(r, &err) < 0)
         log_warn("identity.load", "error=\"%s\" next=\"keep the current certificate\"", err.text);
+    r->check_pending = r->out != NULL;
     if (r->conn && bus_conn_peer(r->conn).role == ROLE_SCHEDULER) send_request(r, ASK);
 }
 
@@ -189,9 +195,11 @@ void renewal_on_connected(struct renewal *r, struct bus_conn *conn) {
 }
 
 /* The scheduler may have rejected the certificate, so check for a newer one on disk. */
-void renewal_on_disconnected(struct renewal *r, const struct bus_conn *conn) {
-    if (r->conn == conn) r->conn = NULL;
+bool renewal_on_disconnected(struct renewal *r, const struct bus_conn *conn) {
+    bool polled = r->conn == conn;
+    if (polled) r->conn = NULL;
     if (!r->closing) (void) reload_certificate(r, NULL); /* on failure, keep the current one */
+    return polled;
 }
 
 int64_t renewal_expiry_s(const struct renewal *r) {

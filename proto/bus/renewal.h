@@ -23,7 +23,8 @@ must_use int renewal_new(uv_loop_t *loop, struct bus *bus, const char *dir,
                          struct err *err);
 /* Polls over the scheduler connection CONN, now and periodically until renewal_on_disconnected. */
 void renewal_on_connected(struct renewal *r, struct bus_conn *conn);
-void renewal_on_disconnected(struct renewal *r, const struct bus_conn *conn);
+/* Returns true if CONN was the polled connection. */
+bool renewal_on_disconnected(struct renewal *r, const struct bus_conn *conn);
 /* When peers stop accepting the present certificate; 0: never, it is a scheduler's. */
 int64_t renewal_expiry_s(const struct renewal *r);
 void renewal_close(struct renewal *r); /* before the bus; frees itself. NULL allowed */

@@ -31,8 +31,9 @@ enum { SCHEDULERS = 3, LOUD = 600 };
 struct scheduler {
     struct identity *identity;
     struct bus *bus;
+    struct bus_listener *listener;
     struct bus_stream *session; /* the newest */
-    unsigned hellos, reports, beats, downs;
+    unsigned hellos, reports, beats, downs, renewals;
     uint64_t reported; /* session number of the last report */
     size_t batches, statuses, first_batch;
     bool standby;     /* in the last Hello */
@@ -186,6 +187,7 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *stream,
     (void) c;
     (void) body;
     (void) len;
+    s->renewals += method == ORLOP__METHOD__RENEW;
     if (method != ORLOP__METHOD__SESSION) {
         bus_fail(stream, ENOSYS, "not here");
         return;
@@ -280,13 +282,13 @@ static void remove_first(const struct scheduler *s, uint64_t idx) {
 
 static void start_scheduler(struct scheduler *s, int i) {
     struct err err = {0};
-    struct bus_listener *l;
     snprintf(s->name, sizeof s->name, "s%d", i);
     s->identity = authority_issue(&w.ca, ROLE_SCHEDULER, s->name, 0);
     assert_int_equal(bus_new(&w.loop, &s->bus), 0);
     assert_int_equal(bus_set_identity(s->bus, s->identity, &err), 0);
-    assert_int_equal(bus_listen(s->bus, "tls://127.0.0.1:0", &scheduler_ops, s, &l, &err), 0);
-    snprintf(s->address, sizeof s->address, "127.0.0.1:%d", bus_listener_port(l));
+    assert_int_equal(bus_listen(s->bus, "tls://127.0.0.1:0", &scheduler_ops, s, &s->listener, &err),
+                     0);
+    snprintf(s->address, sizeof s->address, "127.0.0.1:%d", bus_listener_port(s->listener));
 }
 
 static void writer_failed(void *ctx, const struct err *err) {
@@ -511,6 +513,34 @@ static void test_a_tenant_has_a_share_of_what_the_node_says(void **state) {
     assert_true(w.s[1].quiet_first);
 }
 
+/* Makes the first scheduler the one that the agent polls. Returns how often the others were polled. */
+static unsigned renew_with_first(void) {
+    static const struct bus_stream_ops no_callbacks = {0};
+    struct bus_stream *out;
+    UNTIL(w.s[0].hellos && w.s[1].hellos && w.s[2].hellos);
+    unsigned before = w.s[0].renewals;
+    assert_int_equal(bus_request(bus_stream_conn(w.s[0].session), ORLOP__METHOD__RENEW, NULL, 0,
+                                 &no_callbacks, NULL, &out),
+                     0);
+    welcome(&w.s[0], 1, 10); /* its report shows that the earlier request has arrived */
+    UNTIL(w.s[0].reports && w.s[0].renewals > before);
+    return w.s[1].renewals + w.s[2].renewals;
+}
+
+static void test_renewal_continues_without_a_removed_scheduler(void **state) {
+    (void) state;
+    unsigned before = renew_with_first();
+    remove_first(&w.s[0], 9);
+    UNTIL(w.s[1].renewals + w.s[2].renewals > before);
+}
+
+static void test_renewal_continues_without_a_lost_scheduler(void **state) {
+    (void) state;
+    unsigned before = renew_with_first();
+    bus_listener_close(w.s[0].listener);
+    UNTIL(w.s[1].renewals + w.s[2].renewals > before);
+}
+
 #define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
 
 int main(void) {
@@ -522,6 +552,8 @@ int main(void) {
         TEST(test_no_heartbeat_waits_for_the_kernels_routes),
         TEST(test_standby_support_follows_the_keeper),
         TEST(test_members_are_kept_and_followed),
+        TEST(test_renewal_continues_without_a_removed_scheduler),
+        TEST(test_renewal_continues_without_a_lost_scheduler),
         TEST(test_a_tenant_has_a_share_of_what_the_node_says),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

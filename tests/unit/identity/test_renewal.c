@@ -31,6 +31,7 @@ struct fixture {
     struct bus_conn *conn;
     struct renewal *renewal;
     unsigned asked, signed_for, renewed, closed;
+    unsigned rotate_at;   /* the CA changes while the response to this request is in flight */
     int64_t scheduler_ms; /* the time in its responses; 0: none, as of an older release */
     bool expired, demoted;
     char told[CERT_NAME_MAX + 1]; /* the CA that the node named last */
@@ -62,6 +63,9 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint
     m.role = (char *) (uintptr_t) "node";
     bus_respond_pb(s, &m.base);
     arena_fini(&a);
+    if (f->asked != f->rotate_at) return;
+    f->signs = &f->second;
+    renewal_on_connected(f->renewal, f->conn); /* the leader's notification */
 }
 
 static const struct bus_conn_ops scheduler_ops = {.request = on_request};
@@ -210,6 +214,20 @@ static void test_other_ca_is_taken_up(void **state) {
     assert_string_equal(f->told, ca.name);
 }
 
+static void test_rotation_during_a_query_is_not_missed(void **state) {
+    struct fixture *f = *state;
+    f->rotate_at = 1;
+    start(f, ROLE_NODE, 0);
+    until(f, &f->renewed, 1);
+}
+
+static void test_rotation_during_a_renewal_is_not_missed(void **state) {
+    struct fixture *f = *state;
+    f->rotate_at = 2;
+    start(f, ROLE_NODE, CERT_DAYS / 2 + 2);
+    until(f, &f->renewed, 2);
+}
+
 static void test_scheduler_that_is_none_any_more_becomes_a_node(void **state) {
     struct fixture *f = *state;
     start(f, ROLE_SCHEDULER, 0);
@@ -226,6 +244,8 @@ int main(void) {
         T(test_certificate_from_the_future_is_replaced),
         T(test_the_schedulers_clock_decides),
         T(test_other_ca_is_taken_up),
+        T(test_rotation_during_a_query_is_not_missed),
+        T(test_rotation_during_a_renewal_is_not_missed),
         T(test_scheduler_that_is_none_any_more_becomes_a_node),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
