@@ -204,6 +204,7 @@ json_t *openapi_new(void) {
         "  \"schemas\": {\"Error\": {\"type\": \"object\", \"required\": [\"error\"], "
         "\"properties\":"
         "   {\"error\": {\"type\": \"object\", \"required\": [\"code\", \"message\"], "
+        "\"description\": \"why the request failed: a code for programs and a message for users\", "
         "\"properties\":"
         "    {\"code\": {\"type\": \"string\"}, \"message\": {\"type\": \"string\"}}}}}}}}";
     return need(json_loads(frame, 0, NULL));

@@ -140,9 +140,9 @@ def check_description():
     same("a field's description", 'set by the scheduler: "<tenant>@"', schemas["AppListRequest"]["properties"]["app"]["description"])
     assert schemas["TaskInfo"]["properties"]["unknown"]["description"].startswith("Explains why")
     assert "description" in schemas["StateUsage.Part"]["properties"]["type"]
-    fields = [field for schema in schemas.values() for field in schema["properties"].values()]
-    described = [field["description"] for field in fields if "description" in field]
-    assert len(described) > 0.6 * len(fields), f"only {len(described)} of {len(fields)} fields have a description"
+    fields = {f"{name}.{key}": field for name, schema in schemas.items() for key, field in schema["properties"].items()}
+    same("fields without a comment in proto/schema", [], [name for name, field in fields.items() if not field.get("description")])
+    described = [field["description"] for field in fields.values()]
     same("descriptions that refer to C files", [], [text for text in described if re.search(r"\w\.[ch]\b(?!\.)", text)])
     for name in "app-status?app=ours app-spec?app=ours node-list task-inspect?task=ours-box-1 task-usage image-list network-list whoami".split():
         told = document["paths"]["/api/v1/" + name.split("?")[0]]["get"]["responses"]["200"]["content"]["application/json"]["schema"]
