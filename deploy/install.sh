@@ -194,6 +194,19 @@ missing_packages() {
     done
 }
 
+# As packaging/apt-get-wait, because this file is also published alone.
+apt_get_wait() {
+    for attempt in $(seq 900); do
+        { errors=$(LC_ALL=C apt-get "$@" 2>&1 >&3) && code=0 || code=$?; } 3>&1
+        lock=$(printf '%s\n' "$errors" | sed -n 's/^E: Could not get lock //p')
+        [ -n "$lock" ] || break
+        [ "$attempt" != 1 ] || echo "waiting up to 30 minutes for another package manager to release $lock" >&2
+        sleep 2
+    done
+    [ -z "$errors" ] || printf '%s\n' "$errors" >&2
+    return "$code"
+}
+
 install_packages() {
     [ $# -gt 0 ] || return 0
     echo "installing packages: $*"
@@ -202,7 +215,7 @@ install_packages() {
         export DEBIAN_FRONTEND=noninteractive
         # dpkg first completes an installation that was interrupted.
         dpkg --configure -a || true
-        apt-get -qq update && apt-get -qq -o DPkg::Lock::Timeout=300 install --no-install-recommends "$@"
+        apt_get_wait -qq update && apt_get_wait -qq install --no-install-recommends "$@"
         ;;
     dnf) dnf -qy --setopt=strict=0 install "$@" ;;
     zypper) zypper -qn install "$@" ;;

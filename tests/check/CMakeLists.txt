@@ -5,6 +5,7 @@ function(orlop_check name)
     WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
 endfunction()
 
+orlop_check(test_apt_lock)
 orlop_check(test_changed)
 orlop_check(test_expect)
 orlop_check(test_images)
