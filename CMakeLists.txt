@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(orlop VERSION 0.5.0 LANGUAGES C DESCRIPTION "Compose files on one machine or a cluster")
+project(orlop VERSION 0.6.0 LANGUAGES C DESCRIPTION "Compose files on one machine or a cluster")
 
 option(ORLOP_CLIENT_ONLY "Build only the client: no daemons, node commands or tests" OFF)
 

@@ -41,7 +41,7 @@ enum {
     RULES_ACME = 8,    /* DNS challenges, account binding, renewal times, challenge tokens */
     RULES_DEVICES = 8, /* GPUs and generic_resources are scheduled */
 
-    /* Not released yet. */
+    /* Release 0.5.0. What apply does under this version must never change. */
     RULES_BLOCKED_LINKS = 9,    /* placement and rollouts know which nodes are unreachable */
     RULES_ROUTE_REGEX = 9,      /* CORS and regular expressions in Route.options */
     RULES_TASK_DATA = 9,        /* anonymous volumes and suspended micro-VMs pin their replica */
