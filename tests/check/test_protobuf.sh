@@ -24,6 +24,6 @@ case_changed_fields() {
 }
 case_changed_method_number() {
     expect_output 1 '"Method" was deleted' check_edited bus.proto 's/ APP_APPLY = [0-9]+/ APP_APPLY = 9999/'
-    for release in 0.1.0 0.2.0 0.3.0 0.4.0; do expect_match "each release" "incompatible with release $release" "$out"; done
+    for release in 0.1.0 0.2.0 0.3.0 0.4.0 0.5.0; do expect_match "each release" "incompatible with release $release" "$out"; done
 }
 run_cases "$@"

@@ -42,7 +42,7 @@ ENABLED = false
 [indexer]
 ISSUE_INDEXER_TYPE = db
 INI
-    ssh-keygen -q -t ed25519 -N '' -f "$home/host_key"
+    [ -e "$home/host_key" ] || ssh-keygen -q -t ed25519 -N '' -f "$home/host_key"
     local run=(env -u GIT_CONFIG_GLOBAL "HOME=$home" USER=root "$gitea" --config "$home/app.ini")
     "${run[@]}" migrate >"$home/log" 2>&1 || fail "gitea migrate: $(tail -n 5 "$home/log")"
     "${run[@]}" admin user create --username team --email team@example.org --random-password \

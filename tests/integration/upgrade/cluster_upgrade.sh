@@ -2,7 +2,7 @@
 # A machine of the first release, alone, becomes the first one of a cluster, with its apps running on.
 export ORLOP_NODE=first
 . "$(dirname "$0")/../../lib/cluster.sh"
-release=$(find "$test_root/tests/integration/upgrade/stored" -name '*.tar.xz' | sort -V | head -n 1)
+release=$(find "$test_root/tests/integration/upgrade/stored" -maxdepth 1 -name '*.tar.xz' | sort -V | head -n 1)
 machine_on 1
 mkdir "$test_dir/1/state" && tar -C "$test_dir/1/state" -xJf "$release" || fail "$release"
 machine_boot 1

@@ -209,12 +209,15 @@ static void test_0_4_0(void **state) {
     replay(&(struct release){"0.4.0", 849, 159, "", true});
 }
 
+static void test_0_5_0(void **state) {
+    (void) state;
+    replay(&(struct release){"0.5.0", 983, 188, "", true});
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_0_1_0),
-        cmocka_unit_test(test_0_2_0),
-        cmocka_unit_test(test_0_3_0),
-        cmocka_unit_test(test_0_4_0),
+        cmocka_unit_test(test_0_1_0), cmocka_unit_test(test_0_2_0), cmocka_unit_test(test_0_3_0),
+        cmocka_unit_test(test_0_4_0), cmocka_unit_test(test_0_5_0),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
