@@ -1,11 +1,9 @@
 #!/bin/bash
 # Release 0.4.0 (or the build ORLOP_OLDER) cannot save the data of a removed container. While it runs on the container's
 # node or on the scheduler, each command that removes the container says so.
-previous=dcd10785
-if [ -z "${ORLOP_OLDER-}" ]; then
-    git -C "$(dirname "$0")" cat-file -e $previous || { echo "SKIP: this checkout has no Git history"; exit 77; }
-    ORLOP_OLDER=$("$(dirname "$0")/../lib/release_build" $previous) || exit 1
-fi
+# shellcheck source=tests/lib/older.sh
+. "$(dirname "$0")/../lib/older.sh"
+older_version=0.4.0 build_older
 # shellcheck source=tests/lib/cluster.sh
 . "$(dirname "$0")/../lib/cluster.sh"
 orlop_build[1]=$ORLOP_OLDER orlop_build[2]=$ORLOP_OLDER

@@ -1,10 +1,10 @@
 #!/bin/bash
-# Three hosts are set up from the archives of release 0.4.0, and make a backup. `node upgrade` then installs this build while
+# Three hosts are set up from the archives of the previous release, and make a backup. `node upgrade` then installs this build while
 # clients use a route and a published port on each host: no request fails, and no container restarts. Finally this build
 # restores the old backup, first one app and then the whole cluster on a new host.
-previous=dcd10785
-git -C "$(dirname "$0")" cat-file -e $previous || { echo "SKIP: this checkout has no Git history"; exit 77; }
-older=$("$(dirname "$0")/../lib/release_build" $previous --whole) || exit 1
+# shellcheck source=tests/lib/older.sh
+. "$(dirname "$0")/../lib/older.sh"
+build_older --whole
 # shellcheck source=tests/lib/cluster.sh
 . "$(dirname "$0")/../lib/cluster.sh"
 # shellcheck source=tests/lib/hosts.sh
@@ -28,15 +28,15 @@ client() {
 }
 has_responses() { [ "$(wc -l <"$test_dir/responses")" -ge "$1" ]; }
 
-echo "== release 0.4.0"
+echo "== release $older_version"
 laptop_new
 for m in 1 2 3 4; do host_new $m; done
 mkdir old
-ORLOP_BUILD=$older "$older/../deploy/package" --fast --formats archive,client "$laptop_home/old" >/dev/null || fail "deploy/package of 0.4.0"
+ORLOP_BUILD=$ORLOP_OLDER "$ORLOP_OLDER/../deploy/package" --fast --formats archive,client "$laptop_home/old" >/dev/null || fail "deploy/package of $older_version"
 release_new
 expect_code 0 laptop sh old/install.sh old/orlop-client-*.tar.gz
 for m in 1 2 3; do expect_code 0 o node add --release old "ann@$(address $m)"; done
-expect_output 0 '0\.4\.0' on 3 /usr/local/bin/orlop version
+expect_output 0 "$older_version" on 3 /usr/local/bin/orlop version
 expect_code 0 o image import - busybox <"$images/busybox.tar"
 expect_code 0 o route set --node m1 --node m2 --node m3
 cat >compose.yaml <<'END'

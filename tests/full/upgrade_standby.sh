@@ -1,11 +1,9 @@
 #!/bin/bash
 # While release 0.4.0 (or the build ORLOP_OLDER) runs on a scheduler or on a node that a standby needs, Orlop says so.
 # The standby becomes ready once all are upgraded.
-previous=dcd10785
-if [ -z "${ORLOP_OLDER-}" ]; then
-    git -C "$(dirname "$0")" cat-file -e $previous || { echo "SKIP: this checkout has no Git history"; exit 77; }
-    ORLOP_OLDER=$("$(dirname "$0")/../lib/release_build" $previous) || exit 1
-fi
+# shellcheck source=tests/lib/older.sh
+. "$(dirname "$0")/../lib/older.sh"
+older_version=0.4.0 build_older
 # shellcheck source=tests/lib/cluster.sh
 . "$(dirname "$0")/../lib/cluster.sh"
 # shellcheck source=tests/lib/standby.sh

@@ -3,11 +3,9 @@
 # its name's, and an app can get a deploy token. ORLOP_OLDER: a build directory of that release.
 # shellcheck source=tests/lib/node.sh
 . "$(dirname "$0")/../lib/node.sh"
-previous=dcd10785
-if [ -z "${ORLOP_OLDER-}" ]; then
-    git -C "$test_root" cat-file -e $previous 2>/dev/null || { echo "SKIP: this checkout has no Git history"; exit 77; }
-    ORLOP_OLDER=$("$test_root/tests/lib/release_build" $previous) || exit 1
-fi
+# shellcheck source=tests/lib/older.sh
+. "$(dirname "$0")/../lib/older.sh"
+older_version=0.4.0 build_older
 unset HTTP_PROXY HTTPS_PROXY ALL_PROXY http_proxy https_proxy all_proxy
 export ORLOP_CONFIG_DIR=$test_dir/config ORLOP_HTTP=7380
 cd "$test_dir" || exit 1

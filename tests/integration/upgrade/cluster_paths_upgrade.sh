@@ -1,11 +1,9 @@
 #!/bin/bash
-# Containers reach each other at each step of an upgrade from the previous release (or the build ORLOP_OLDER), and nodes
+# Containers reach each other at each step of an upgrade from release 0.3.0 (or the build ORLOP_OLDER), and nodes
 # that do not respond to probes are neither reported nor avoided. `data ls` lists the data of old nodes, without a size.
-previous=97d0d64f
-if [ -z "${ORLOP_OLDER-}" ]; then
-    git -C "$(dirname "$0")" cat-file -e $previous || { echo "SKIP: this checkout has no Git history"; exit 77; }
-    ORLOP_OLDER=$("$(dirname "$0")/../../lib/release_build" $previous) || exit 1
-fi
+# shellcheck source=tests/lib/older.sh
+. "$(dirname "$0")/../../lib/older.sh"
+older_version=0.3.0 build_older
 . "$(dirname "$0")/../../lib/paths.sh"
 orlop_build[1]=$ORLOP_OLDER orlop_build[2]=$ORLOP_OLDER
 cluster_new 3 1 # m3 is new, and joins an old scheduler

@@ -2,11 +2,9 @@
 # Three schedulers of the previous release (or of the build ORLOP_OLDER) are upgraded one after the other while people
 # write. With one and with two of them upgraded, each version leads once, and sends its snapshot to one that was away. No write
 # that was acknowledged is lost or done twice, and the containers run on.
-previous=97d0d64f
-if [ -z "${ORLOP_OLDER-}" ]; then
-    git -C "$(dirname "$0")" cat-file -e $previous || { echo "SKIP: this checkout has no Git history"; exit 77; }
-    ORLOP_OLDER=$("$(dirname "$0")/../../lib/release_build" $previous) || exit 1
-fi
+# shellcheck source=tests/lib/older.sh
+. "$(dirname "$0")/../../lib/older.sh"
+build_older
 export ORLOP_TEST_SNAPSHOT_ENTRIES=64
 . "$(dirname "$0")/../../lib/cluster.sh"
 for m in 1 2 3; do orlop_build[$m]=$ORLOP_OLDER; done
@@ -30,7 +28,7 @@ writer() { # K: by way of machine K, until the file `end` is there
 }
 knows_a_leader() { [ -n "$(leader "$1")" ]; }
 can_read() { on "$1" orlop secret ls >/dev/null 2>&1; }
-touch acked1 acked2 acked3
+touch acked1 acked2 acked3 refused
 writers=()
 test_cleanup() { kill "${writers[@]}" 2>/dev/null; }
 for m in 1 2 3; do
@@ -113,6 +111,6 @@ for m in 1 2 3; do
     expect_empty "acknowledged and lost on machine $m" eval 'comm -23 made removed | comm -23 - there | comm -23 - unsure'
     expect_empty "removed and there on machine $m" comm -12 removed there
 done
-expect "refused" "" "$(cat refused 2>/dev/null || true)"
+expect_empty "refused" cat refused
 expect "processes of the containers" "$before" "$(pids)"
 echo "$(cat acked* | wc -l) writes were acknowledged"

@@ -1,12 +1,10 @@
 #!/bin/bash
-# A node of an earlier release knows only its running containers, so the leader protects the images of stopped ones and of snapshots.
+# A node of release 0.3.0 knows only its running containers, so the leader protects the images of stopped ones and of snapshots.
 # ORLOP_OLDER: a build directory of that release.
 . "$(dirname "$0")/../../lib/cluster.sh"
-previous=97d0d64f
-if [ -z "${ORLOP_OLDER-}" ]; then
-    git -C "$test_root" cat-file -e $previous 2>/dev/null || { echo "SKIP: this checkout has no Git history"; exit 77; }
-    ORLOP_OLDER=$("$test_root/tests/lib/release_build" $previous) || exit 1
-fi
+# shellcheck source=tests/lib/older.sh
+. "$(dirname "$0")/../../lib/older.sh"
+older_version=0.3.0 build_older
 cd "$test_dir" || exit 1
 cat >compose.yaml <<'YAML'
 name: a

@@ -2,11 +2,9 @@
 # A proxy node of release 0.3.0 serves plain routes, and nothing of a host with route options: neither before its upgrade, nor
 # from its stored view after a downgrade. ORLOP_OLDER: a build directory of that release.
 . "$(dirname "$0")/../../lib/cluster.sh"
-previous=97d0d64f
-if [ -z "${ORLOP_OLDER-}" ]; then
-    git -C "$test_root" cat-file -e $previous 2>/dev/null || { echo "SKIP: this checkout has no Git history"; exit 77; }
-    ORLOP_OLDER=$("$test_root/tests/lib/release_build" $previous) || exit 1
-fi
+# shellcheck source=tests/lib/older.sh
+. "$(dirname "$0")/../../lib/older.sh"
+older_version=0.3.0 build_older
 . "$test_root/tests/lib/routes.sh"
 names 192.0.2.2 open.test site.test
 cat >compose.yaml <<'EOF'

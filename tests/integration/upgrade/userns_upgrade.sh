@@ -3,11 +3,9 @@
 # ORLOP_OLDER: a build directory of that release.
 # shellcheck source=tests/lib/node.sh
 . "$(dirname "$0")/../../lib/node.sh"
-previous=97d0d64f
-if [ -z "${ORLOP_OLDER-}" ]; then
-    git -C "$test_root" cat-file -e $previous 2>/dev/null || { echo "SKIP: this checkout has no Git history"; exit 77; }
-    ORLOP_OLDER=$("$test_root/tests/lib/release_build" $previous) || exit 1
-fi
+# shellcheck source=tests/lib/older.sh
+. "$(dirname "$0")/../../lib/older.sh"
+older_version=0.3.0 build_older
 current=$ORLOP_BUILD
 use() { ORLOP_BUILD=$1 ORLOP_KEEPER=$1/runtime/keeper/orlop-keeper; }
 inside() { orlop --tenant acme exec -T "$@" </dev/null; }

@@ -1,13 +1,11 @@
 #!/bin/bash
-# A development cluster that release 0.4.0 started stays usable after the programs are upgraded: the new command powers
+# A development cluster that the previous release started stays usable after the programs are upgraded: the new command powers
 # a node off and on, and stops the cluster. ORLOP_OLDER: a build directory of that release.
 # shellcheck source=tests/lib/node.sh
-. "$(dirname "$0")/../lib/node.sh"
-previous=dcd10785
-if [ -z "${ORLOP_OLDER-}" ]; then
-    git -C "$test_root" cat-file -e $previous 2>/dev/null || { echo "SKIP: this checkout has no Git history"; exit 77; }
-    ORLOP_OLDER=$("$test_root/tests/lib/release_build" $previous) || exit 1
-fi
+. "$(dirname "$0")/../../lib/node.sh"
+# shellcheck source=tests/lib/older.sh
+. "$(dirname "$0")/../../lib/older.sh"
+build_older
 for i in 1 2 3; do LEFTOVERS_CGROUPS+=" $(ORLOP_RUN_DIR=$ORLOP_RUN_DIR/nodes/node$i node_cgroup)"; done
 cd "$test_dir" || exit 1
 older() { ORLOP_KEEPER=$ORLOP_OLDER/runtime/keeper/orlop-keeper "$ORLOP_OLDER/cli/orlop" "$@"; }

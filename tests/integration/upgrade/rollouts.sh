@@ -1,14 +1,12 @@
 #!/bin/bash
-# Three nodes of release 0.4.0 (or of the build ORLOP_OLDER) are upgraded one at a time under load, while three apps are in
+# Three nodes of the previous release (or of the build ORLOP_OLDER) are upgraded one at a time under load, while three apps are in
 # a canary stage and three have a failed rollout. No request fails, no serving container restarts, each canary can still be
 # decided, and no replica or job runs a rejected release afterwards.
-previous=dcd10785
-if [ -z "${ORLOP_OLDER-}" ]; then
-    git -C "$(dirname "$0")" cat-file -e $previous || { echo "SKIP: this checkout has no Git history"; exit 77; }
-    ORLOP_OLDER=$("$(dirname "$0")/../lib/release_build" $previous) || exit 1
-fi
+# shellcheck source=tests/lib/older.sh
+. "$(dirname "$0")/../../lib/older.sh"
+build_older
 # shellcheck source=tests/lib/cluster.sh
-. "$(dirname "$0")/../lib/cluster.sh"
+. "$(dirname "$0")/../../lib/cluster.sh"
 # shellcheck source=tests/lib/routes.sh
 . "$test_root/tests/lib/routes.sh"
 canaries=(promote abort errors) failed=(rollback pause migration)
