@@ -1,11 +1,13 @@
 """The app under test, as a Compose file for each release."""
 import json
 from dataclasses import dataclass
-from typing import Any
+from pathlib import Path
+from typing import Any, NamedTuple
 
 NAME = "shop"
 HOST = "shop.test"
 CLIENT_ADDRESS = "192.0.2.254"
+REPORT_PORT = 9  # as in server.c and cluster.sh
 NODES = (1, 2, 3)
 
 # Clients have these targets. The first two are the service `web`; each of the others is a service that stores rows.
@@ -17,15 +19,30 @@ MOUNTS = {"db": "data:/data", "queue": "/data", "files": "./files:/data"}
 FEATURES = {
     "queue": 0.4,  # a store on an anonymous volume
     "files": 0.4,  # a store on a bind mount
+    "api": 0.6,  # a second stateless service, on which web depends
+    "secrets": 0.7,  # see SECRETS
     "migration": 0.6,
-    "job": 0.4,
+    "seed": 0.6,  # a second migration, which follows the first and never changes
+    "job": 0.4,  # its image is its own, and was imported on one node
     "canary": 0.6,
     "web-needs-db": 0.5,
     "replicas": 0.6,  # web starts with three replicas instead of one
     "static-ipv6": 0.15,  # db has an ipv6_address, which web uses
     "standby": 0.3,  # db has a standby, which rules out its ipv6_address
+    "max-loss": 0.5,  # the standby takes over automatically
     "sandbox": 0.15,  # an emulated sandbox runs beside the app
 }
+REQUIRED_FEATURES = {"seed": "migration", "max-loss": "standby"}
+
+# Each release has a new token. The password changes with the stores' setting.
+SECRETS = {"web": ["password", "token"], "api": ["token"], "migrate": ["token"], "job": ["token"], "db": ["password"]}
+
+
+class Definition(NamedTuple):
+    """What a container runs."""
+    service: str
+    version: str
+    secrets: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True)
@@ -39,6 +56,14 @@ class Release:
     def store_version(self) -> str:
         return f"{self.network}.{self.store_setting}"
 
+    def version_of(self, service: str) -> str:
+        if service == "seed":
+            return "0"
+        return self.store_version() if service in MOUNTS else str(self.number)
+
+    def secrets(self) -> dict[str, str]:
+        return {"password": f"password-{self.store_setting}", "token": f"token-{self.number}"}
+
 
 def stores(features: frozenset[str]) -> list[str]:
     return [name for name in MOUNTS if name == "db" or name in features]
@@ -48,8 +73,10 @@ def targets_of(service: str, features: frozenset[str]) -> frozenset[str]:
     """What stops working while the service is down. The job depends on db through the migration."""
     if service == "web":
         return WEB
+    if service == "api":
+        return WEB | {"api"}  # a new replica of web waits for it
     if service == "db":
-        return frozenset({"db", "job"}) | (WEB if "web-needs-db" in features else frozenset())
+        return frozenset({"db", "job"}) | (WEB | {"api"} if "web-needs-db" in features else frozenset())
     return frozenset({service})
 
 
@@ -59,16 +86,16 @@ def container(*arguments: object, **keys: Any) -> dict[str, Any]:
 
 def server(target: str, *arguments: object, **keys: Any) -> dict[str, Any]:
     check = {"test": ["CMD", "/server", "get", "127.0.0.1", "/"], "interval": "30s", "start_period": "10m", "start_interval": "300ms"}
-    return container(*arguments, hostname="{{.Node.Hostname}}", ports=[f"{PORTS[target]}:80"], restart="unless-stopped",
-                     healthcheck=check, **keys)
+    ports = [f"{PORTS[target]}:80"] if target in PORTS else []
+    return container(*arguments, hostname="{{.Node.Hostname}}", ports=ports, restart="unless-stopped", healthcheck=check, **keys)
 
 
-def compose(features: frozenset[str], release: Release) -> str:
+def compose(features: frozenset[str], release: Release) -> dict[str, Any]:
     services = {name: server(name, "store", release.store_version(), volumes=[MOUNTS[name]]) for name in stores(features)}
     network: dict[str, Any] = {"name": f"{NAME}_{release.network}", "enable_ipv6": release.network % 2 == 1}
     db = "db"
     if "standby" in features:
-        services["db"]["x-orlop"] = {"standby": "3s"}
+        services["db"]["x-orlop"] = {"standby": {"every": "3s", "max_loss": "1h", "after": "15s"} if "max-loss" in features else "3s"}
     elif "static-ipv6" in features:
         prefix = f"fd00:{release.network + 1}::"
         db = prefix + "10"
@@ -78,17 +105,41 @@ def compose(features: frozenset[str], release: Release) -> str:
     needs_db = "web-needs-db" in features
     after = {"db": {"condition": "service_healthy"}} if needs_db else {}
     if "migration" in features:
-        services["migrate"] = container("exit", int(release.defect == "migration"), depends_on=after,
-                                        environment={"RELEASE": str(release.number)})
-        after = after | {"migrate": {"condition": "service_completed_successfully"}}
+        services["migrate"] = container("exit", int(release.defect == "migration"), depends_on=after)
+        completed = {"condition": "service_completed_successfully"}
+        if "seed" in features:
+            services["seed"] = container("exit", 0, depends_on={"migrate": completed})
+        after = after | {"seed" if "seed" in features else "migrate": completed}
     if "job" in features:
-        services["job"] = container("get", CLIENT_ADDRESS, f"/{release.number}", depends_on=after)
+        services["job"] = container("get", CLIENT_ADDRESS, f"/{release.number}", image="job", depends_on=after)
         services["job"]["x-orlop"] = {"schedule": "@every 4s"}
 
+    update_config = {"monitor": "1s"}
+    if "api" in features:
+        update_config["failure_action"] = "rollback"
+        services["api"] = server("api", "web", release.number, 200, depends_on=after, deploy={"update_config": update_config})
+        after = after | {"api": {"condition": "service_healthy"}}
+
     command = ["web", release.number, 500 if release.defect == "errors" else 200] + [db] * needs_db
-    deploy = {"replicas": 3 if "replicas" in features else 1, "update_config": {"monitor": "1s"}}
+    deploy = {"replicas": 3 if "replicas" in features else 1, "update_config": update_config}
     services["web"] = server("port", *(["exit", release.number] if release.defect == "crash" else command), depends_on=after, deploy=deploy)
     services["web"]["x-orlop"] = {"route": f"http://{HOST}"}
     if "canary" in features:
         services["web"]["x-orlop"]["canary"] = {"share": "50%", "duration": release.stage}
-    return json.dumps({"name": NAME, "services": services, "volumes": {"data": {}}, "networks": {"default": network}}, indent=1)
+
+    for name, service in services.items():
+        service["environment"] = {"DEFINITION": f"{name} {release.version_of(name)}", "REPORT_HOST": CLIENT_ADDRESS}
+        service["secrets"] = SECRETS.get(name, []) if "secrets" in features else []
+    return {"name": NAME, "services": services, "volumes": {"data": {}}, "networks": {"default": network},
+            "secrets": {name: {"file": name} for name in release.secrets() if "secrets" in features}}
+
+
+def definitions(features: frozenset[str], release: Release) -> set[Definition]:
+    return {Definition(name, release.version_of(name), tuple(release.secrets()[secret] for secret in sorted(service["secrets"])))
+            for name, service in compose(features, release)["services"].items()}
+
+
+def write_project(directory: Path, features: frozenset[str], release: Release) -> None:
+    (directory / "compose.yaml").write_text(json.dumps(compose(features, release), indent=1))
+    for name, value in release.secrets().items():
+        (directory / name).write_text(value + "\n")

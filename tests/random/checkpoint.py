@@ -5,6 +5,8 @@ from itertools import dropwhile
 
 import app
 import diverged
+import failovers
+import reports
 from history import Probe, Request, Span, Unmet
 from world import World
 
@@ -12,6 +14,7 @@ PATIENCE = 120  # seconds; more than oracle.STATUS_GRACE plus clients.REQUEST_LI
 # A probe works after this many successes in a row. Requests to web are spread over its replicas.
 STREAKS = {"route": 10, "port": 6}
 STORE_STREAK = 2
+SILENCE = 3  # seconds without a report, after which a container has stopped
 EXIT_NOT_READY = 6
 # These problems describe a failed operation, and last until the operator repeats it.
 OPERATION_PROBLEMS = ("rollout.", "job.", "backup.", "snapshot.", "service.")
@@ -75,6 +78,10 @@ def client_complaints(world: World, since: float) -> Complaints:
     if "job" in world.features and not world.failures and "job" not in switched_off(world):
         if not any(run.start > since for run in world.history.job_runs):
             complaints["outage", "job"] = "the scheduled job does not run"
+    # This also shows that the containers' reports arrive.
+    for service in ({"db"} | world.features & {"api"}) - switched_off(world):
+        if not world.failures and not reports.versions(world.history, service, since):
+            complaints.setdefault(("outage", service), "no container reports that it runs")
     return complaints
 
 
@@ -100,14 +107,24 @@ async def status_complaints(world: World, tolerated: tuple[str, ...]) -> Complai
     return {}
 
 
+async def await_api_revert(world: World) -> None:
+    """If api does not return, the oracle reports that. The run can continue, because the app still works."""
+    deadline, rejected = world.clock.now() + PATIENCE, set(map(str, world.rejecting))
+    while world.clock.now() < deadline and rejected & reports.versions(world.history, "api", world.clock.now() - SILENCE):
+        await asyncio.sleep(0.5)
+
+
 async def checkpoint(world: World, healthy: bool = False) -> bool:
     """Waits for the clients and `status`, and reads the stores. With `healthy`, no problem at all may remain."""
+    if not world.failures:
+        await await_api_revert(world)
     # Status comes first, because a node that is returning can still disturb the clients.
     status_ok = await eventually(world, lambda: status_complaints(world, () if healthy else OPERATION_PROBLEMS))
     since = world.clock.now()
     reads = {}
 
     async def check() -> Complaints:
+        nonlocal since
         if complaints := client_complaints(world, since):
             return complaints
         if world.history.divergences and not world.failures and (complaints := await diverged.resolve(world)):
@@ -117,6 +134,9 @@ async def checkpoint(world: World, healthy: bool = False) -> bool:
                 if not (read := await world.clients.read(probe)):
                     return {("outage", probe[0]): "its rows cannot be read"}
                 reads[probe] = read
+        if "max-loss" in world.features and await failovers.record(world):
+            since = world.clock.now()
+            return {("outage", "db"): "it keeps failing over"}
         return {}
 
     if not status_ok or not await eventually(world, check):

@@ -2,6 +2,7 @@
 import asyncio
 import sys
 import time
+from bisect import bisect
 from collections.abc import Awaitable
 from typing import TypeVar
 
@@ -13,6 +14,14 @@ class Clock:
     def __init__(self) -> None:
         self.counted = 0.0
         self.last_tick = time.monotonic()
+        self.ticks = [(time.time(), 0.0)]
+
+    def at(self, unix_time: float) -> float:
+        """What this clock showed, or will show, at a time that Orlop reports."""
+        index = max(bisect(self.ticks, (unix_time,)), 1)
+        tick_time, counted = self.ticks[index - 1]
+        estimate = counted + unix_time - tick_time
+        return min(estimate, self.ticks[index][1]) if index < len(self.ticks) else estimate
 
     def now(self) -> float:
         elapsed = time.monotonic() - self.last_tick
@@ -24,6 +33,7 @@ class Clock:
         await asyncio.sleep(TICK)
         previous = self.last_tick
         self.counted, self.last_tick = self.now(), time.monotonic()
+        self.ticks.append((time.time(), self.counted))
         return self.last_tick - previous - TICK
 
     async def limit(self, seconds: float, work: Awaitable[T]) -> T:

@@ -7,7 +7,7 @@
 # shellcheck source=tests/lib/backup.sh
 . "$test_root/tests/lib/backup.sh"
 PATH=$PATH:/usr/sbin command -v haproxy >/dev/null || { echo "SKIP: needs haproxy"; exit 77; }
-results=$1 mtu=1500 driver=
+results=$1 mtu=1500 lan_mac=02:00:00:00:00:fe driver=
 projects=$test_dir/projects
 
 # Each machine has its own project directory at the same path, so that bind-mounted data does not follow a container by itself.
@@ -26,8 +26,11 @@ signal_daemon() { # MACHINE ROLE SIGNAL
 thaw() { signal_daemon "$1" agent CONT && signal_daemon "$1" scheduler CONT; }
 new_repository() { backup_local "$test_dir/repository" && printf '%s\n' "${repository[@]}"; }
 distant_schedule() { echo "$never"; }
-# The second cluster has no network, so its copy of the app cannot reach the clients.
-spare_on() { machine_cut "$1" && power_on "$1"; }
+# The second cluster has no network, so its copy of the app cannot reach the clients. Only its containers' reports pass.
+spare_on() {
+    machine_cut "$1" && nft "insert rule bridge cables from iifname m$1 udp dport 9 accept" && power_on "$1" &&
+        on "$1" ip neighbour replace "$(address 254)" lladdr $lan_mac dev eth0
+}
 spare_off() { machine_stop "$1" && unmount_project "$1" && machine_is_clean "$1" && machine_off "$1"; }
 spare_erase() { rm -rf "${test_dir:?}/$1" "${projects:?}/$1"; }
 save_logs() { cp -rT "$test_dir/$1/run/logs" "$results/m$1"; }
@@ -49,7 +52,7 @@ mkdir "$test_dir/image"
 expect_code 0 cc -D_GNU_SOURCE -Wall -Wextra -Werror -static -s -pthread -o "$test_dir/image/server" "$test_root/tests/random/server.c"
 tar -C "$test_dir/image" -cf "$test_dir/image.tar" . || fail "cannot pack the image"
 # Without an address of its own, the bridge would change it when a machine is unplugged.
-lan_make && ip link set lan address 02:00:00:00:00:fe || fail "cannot create the LAN"
+lan_make && ip link set lan address $lan_mac || fail "cannot create the LAN"
 if grep -q '^app.* sandbox' "$results/plan"; then
     [ -x /usr/bin/qemu-system-x86_64 ] && ORLOP_MICROVM_KERNEL=$("$test_root/tests/vm/kernel") || fail "a sandbox needs QEMU and a guest kernel"
     export ORLOP_MICROVM_KERNEL
@@ -59,6 +62,8 @@ cluster_new 3
 [ ${#boot_options[@]} = 0 ] || expect_code 0 on 1 orlop image import "$images/base.tar" base
 each mount_project || fail "cannot mount the project directories"
 expect_code 0 on 1 orlop image import "$test_dir/image.tar" server
+touch "$test_dir/image/job" # so that no running container has this image
+expect_code 0 on 3 orlop image import "$test_dir/image" job
 
 coproc { exec /usr/bin/python3 -B "$test_root/tests/random/driver.py" "$test_dir" "$results"; }
 driver=$!

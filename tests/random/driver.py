@@ -7,6 +7,7 @@ from pathlib import Path
 
 import ending
 import known
+import reports
 from checkpoint import checkpoint
 from oracle import judge
 from plan import Plan, Step, parse
@@ -21,6 +22,7 @@ async def install(world: World) -> bool:
     await nodes.proxies(world, "m1,m2")
     if "sandbox" in world.features and not await sandboxes.install(world):
         return False
+    await reports.listen(world.history, world.clock)
     await world.clients.start()  # not earlier: a template takes long, and `status` is rightly healthy without the app
     return await world.require_success(lambda: releases.roll_out(world)) and await checkpoint(world, healthy=True)
 

@@ -2,6 +2,8 @@
 from dataclasses import dataclass, field
 from math import inf
 
+from app import Definition
+
 Probe = tuple[str, int]  # a target of app.PORTS, and the node to which the client connects
 
 
@@ -44,6 +46,20 @@ class Divergence(Interval):
     store: str
     node: int
     kept: frozenset[int] = frozenset()  # the rows that were then on that node, if `status` reported a diverged copy there
+
+
+@dataclass
+class Loss(Interval):
+    """A failover has reported that the rows which this node acknowledged in the interval may be lost."""
+    store: str
+    node: int
+
+
+@dataclass
+class Report(Interval):
+    """One process has said what it runs, from its first datagram to its last."""
+    definition: Definition
+    one_off: bool = False
 
 
 @dataclass
@@ -91,12 +107,16 @@ class History:
     reads: list[Read] = field(default_factory=list)
     resets: list[Reset] = field(default_factory=list)
     divergences: list[Divergence] = field(default_factory=list)
+    losses: list[Loss] = field(default_factory=list)
+    reports: list[Report] = field(default_factory=list)
     commands: list[Command] = field(default_factory=list)
     statuses: list[Status] = field(default_factory=list)
     spans: list[Span] = field(default_factory=list)
     canaries: list[Canary] = field(default_factory=list)
     unmet: list[Unmet] = field(default_factory=list)
     rejected: dict[int, float] = field(default_factory=dict)  # release: the time from which it must not run
+    deployed: set[Definition] = field(default_factory=set)
+    bad_migrations: set[int] = field(default_factory=set)  # releases
 
     def text(self) -> str:
         records: list[Interval] = [record for value in vars(self).values() if isinstance(value, list) for record in value]

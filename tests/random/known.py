@@ -12,7 +12,21 @@ class Known:
     patterns: list[str]
 
 
-KNOWN: list[Known] = []
+KNOWN = [
+    Known("mixed-release", "a stateless service stays on a rejected release if another service depends on it",
+          ["rejected-release api after-rejection"]),
+    Known("mixed-secrets", "a copy of a partly accepted release pairs the new definitions with the old secrets",
+          ["never-deployed api|db|migrate clone|restore|second-cluster|verify-snapshot|verify-backup"]),
+    Known("mixed-revert", "the revert of a network change pairs an old job with the secret of a later release",
+          ["never-deployed job network-change after-crash|after-rejection|after-bad-migration"]),
+    Known("network-not-reverted", "after the first of two migrations has failed, the database stays on the new network and web on the old",
+          ["outage route|port seed web-needs-db after-bad-migration network-revert"]),
+    Known("run-redeploys", "`run` gives the checkout's secrets to the services of another release, and starts them even if it was rejected",
+          ["never-deployed web|api|job|migrate run"]),
+    Known("rejected-migration", "`start` and a cluster restore repeat a failed migration, and the services behind a second migration stay down",
+          ["rejected-release migrate stop-and-start|second-cluster",
+           "outage route|port|api|job seed after-bad-migration stopped"]),
+]
 
 
 def matches(pattern: str, violation: Violation) -> bool:

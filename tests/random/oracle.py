@@ -1,16 +1,18 @@
 """Judges a history. No I/O."""
 from collections.abc import Iterator
 from dataclasses import dataclass
-from itertools import groupby
+from itertools import groupby, pairwise
 from math import inf
 
 from app import WEB
-from history import Divergence, History, Interval, Request, Span
+from history import Divergence, History, Interval, Loss, Report, Request, Span
 
 # `status` may take a minute to report something that could still be starting.
 STATUS_GRACE = 75
 # A client keeps failing while its failures are at most this far apart.
 FAILURE_GAP = 10
+# A failure this soon after a container's exit may keep the scheduler from learning of it.
+RESULT_DELAY = 2
 
 Finding = tuple[str, str, Interval, str]  # kind, subject, when, text
 
@@ -26,8 +28,8 @@ class Violation:
         return f"{self.kind} {self.subject}: {self.text} [{' '.join(sorted(self.circumstances))}]"
 
 
-def diverged_rows(history: History, divergence: Divergence) -> set[int]:
-    """The rows that the old container has acknowledged since the restore."""
+def diverged_rows(history: History, divergence: Divergence | Loss) -> set[int]:
+    """The rows that the old container has acknowledged since the restore, or since the standby's copy."""
     return {r.row for r in history.requests if (r.target, r.host) == (divergence.store, divergence.node) and not r.error and r.overlaps(divergence)}
 
 
@@ -45,6 +47,8 @@ def required_rows(history: History, store: str, time: float) -> set[int]:
     for divergence in history.divergences:
         diverged = diverged_rows(history, divergence)
         rows -= diverged if time < divergence.end else diverged & divergence.kept
+    for loss in history.losses:
+        rows -= diverged_rows(history, loss)
     return rows
 
 
@@ -71,6 +75,35 @@ def wrong_releases(history: History) -> Iterator[Finding]:
         if exposed:
             kind = "defect-promoted" if stage.defective else "canary-exposed"
             yield kind, "port", exposed[0], f"release {stage.release} serves the published port, and has not passed its canary stage"
+
+
+def wrong_definitions(history: History) -> Iterator[Finding]:
+    """Each at its first appearance, because later containers only repeat it."""
+    seen = set(history.deployed)
+    for report in history.reports:
+        if report.definition not in seen:
+            seen.add(report.definition)
+            service, version, secrets = report.definition
+            yield ("never-deployed", service, Interval(report.start, report.start),
+                   f"version {version} runs with {' and '.join(secrets) or 'no secrets'}, which it was not deployed with")
+
+
+def reports_of(history: History, service: str, release: int) -> list[Report]:
+    """Without one-off containers, which run the definition in the operator's checkout."""
+    return [r for r in history.reports if r.definition[:2] == (service, str(release)) and not r.one_off]
+
+
+def rejected_services(history: History) -> Iterator[Finding]:
+    """For the services that clients do not see."""
+    for release, since in history.rejected.items():
+        for report in [r for r in reports_of(history, "api", release) if r.end > since][:1]:
+            time = max(since, report.start)
+            yield "rejected-release", "api", Interval(time, time), f"release {release} runs after its rejection"
+    for release in history.bad_migrations:
+        for previous, run in pairwise(reports_of(history, "migrate", release)):
+            result_may_be_lost = any(span.victims and span.overlaps(Interval(previous.start, previous.end + RESULT_DELAY)) for span in history.spans)
+            if not result_may_be_lost:
+                yield "rejected-release", "migrate", run, f"the failed migration of release {release} runs again"
 
 
 def explains(span: Span, request: Request) -> bool:
@@ -121,7 +154,7 @@ def unfinished(history: History) -> Iterator[Finding]:
 def judge(history: History) -> list[Violation]:
     """The first violation of each kind, subject and set of circumstances."""
     found: dict[object, Violation] = {}
-    for rule in (lost_writes, wrong_releases, failed_requests, false_health, unfinished):
+    for rule in (lost_writes, wrong_releases, wrong_definitions, rejected_services, failed_requests, false_health, unfinished):
         for kind, subject, when, text in rule(history):
             spans = [span for span in history.spans if span.overlaps(when)]
             circumstances = history.features | {span.name for span in spans} | {"failure" for span in spans if span.victims}

@@ -8,6 +8,7 @@ from steps import KINDS
 
 LENGTH = 12
 OVERLAP_SHARE = 0.3
+FOLLOW_SHARE = 0.7
 
 
 @dataclass(frozen=True)
@@ -43,29 +44,36 @@ def available(value: str, features: frozenset[str]) -> bool:
     return value in features or value not in app.FEATURES
 
 
+def usable(features: frozenset[str]) -> frozenset[str]:
+    return frozenset(name for name in features if app.REQUIRED_FEATURES.get(name, name) in features)
+
+
 def can_overlap(before: list[Step], kind: str) -> bool:
     return bool(before) and before[-1].delay is None and KINDS[before[-1].kind].overlap != "never" and KINDS[kind].overlap == "any"
 
 
 def normalize(plan: Plan) -> Plan:
-    """Removes the steps and overlaps whose preconditions do not hold."""
-    flags = plan.features
+    """Removes the features, steps and overlaps whose preconditions do not hold."""
+    flags = features = usable(plan.features)
     steps: list[Step] = []
     for step in plan.steps:
-        if KINDS[step.kind].possible(flags) and all(available(value, plan.features) for value in step.arguments.values()):
+        if KINDS[step.kind].possible(flags) and all(available(value, features) for value in step.arguments.values()):
             steps.append(step if can_overlap(steps, step.kind) else replace(step, delay=None))
             flags = KINDS[step.kind].apply(flags)
-    return Plan(plan.features, tuple(steps))
+    return Plan(features, tuple(steps))
 
 
 def generate(seed: int, length: int = LENGTH) -> Plan:
     """Swarm testing: each seed uses only some features and kinds of steps, so those meet each other often."""
     random = Random(seed)
-    flags = features = frozenset(name for name, share in app.FEATURES.items() if random.random() < share)
+    flags = features = usable(frozenset(name for name, share in app.FEATURES.items() if random.random() < share))
     enabled = [name for name in sorted(KINDS) if random.random() < KINDS[name].share]
     steps: list[Step] = []
     while len(steps) < length:
         names = [name for name in enabled if KINDS[name].possible(flags)] or ["scale"]
+        followers = [name for name in sorted(KINDS) if steps and KINDS[name].follows in KINDS[steps[-1].kind].sets and KINDS[name].possible(flags)]
+        if followers and random.random() < FOLLOW_SHARE:
+            names = followers
         # A repetition finds less than a kind that has not run yet.
         weights = [KINDS[name].weight / (1 + sum(step.kind == name for step in steps)) for name in names]
         name = random.choices(names, weights)[0]

@@ -4,11 +4,15 @@
  *   server store VERSION               /write/N appends a row to /data/rows; /rows lists them
  *   server web RELEASE STATUS [HOST]   responds with STATUS, or with 500 if HOST does not respond
  *   server get HOST PATH               sends one request: the job and the health check
- *   server exit CODE                   the migration, and a release that crashes
+ *   server exit CODE                   a migration, and a release that crashes
+ *   server once                        a one-off container
  *
- * A response body starts with the line "HOSTNAME RELEASE" or "HOSTNAME VERSION". */
+ * A response body starts with the line "HOSTNAME RELEASE" or "HOSTNAME VERSION".
+ * A container's main process reports "PROCESS MODE $DEFINITION SECRET..." to $REPORT_HOST, at its start and twice a second. */
+#include <arpa/inet.h>
 #include <err.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <netdb.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -20,6 +24,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
 #include <sys/sendfile.h>
 #include <sys/signalfd.h>
 #include <unistd.h>
@@ -32,6 +37,44 @@ static atomic_bool drop_next_write;
 
 /* Not SO_RCVTIMEO or SO_SNDTIMEO: with those, a call fails when a snapshot pauses the container. */
 static const int timeout_ms = 15000;
+
+static const char *mode;
+
+/* By UDP, so that a broken network does not delay the container. */
+static void report(void) {
+    static uint32_t process;
+    const char *definition = getenv("DEFINITION"), *host = getenv("REPORT_HOST");
+    if (!definition || !host) errx(2, "DEFINITION and REPORT_HOST must be set");
+    if (!process && getrandom(&process, sizeof process, 0) < 0) err(1, "getrandom");
+
+    char text[512];
+    size_t used =
+        (size_t) snprintf(text, sizeof text, "%x %.16s %.64s ", process, mode, definition);
+    glob_t secrets = {0};
+    glob("/run/secrets/*", 0, NULL, &secrets);
+    for (size_t i = 0; i < secrets.gl_pathc; i++) {
+        FILE *file = fopen(secrets.gl_pathv[i], "re");
+        if (!file) err(1, "%s", secrets.gl_pathv[i]);
+        used += fread(text + used, 1, sizeof text - used, file);
+        fclose(file);
+    }
+    globfree(&secrets);
+
+    struct sockaddr_in to = {
+        .sin_family = AF_INET, .sin_port = htons(9), .sin_addr = {inet_addr(host)}};
+    int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    if (fd < 0) err(1, "socket");
+    sendto(fd, text, used, MSG_DONTWAIT, (struct sockaddr *) &to, sizeof to);
+    close(fd);
+}
+
+static void *keep_reporting(void *unused) {
+    for (;;) {
+        poll(NULL, 0, 500);
+        report();
+    }
+    return unused;
+}
 
 static bool read_header(int fd, char *text, size_t size) {
     for (size_t used = 0; used < size - 1;) {
@@ -95,6 +138,8 @@ static int serve(void) {
     sigaddset(&signals, SIGTERM);
     sigaddset(&signals, SIGALRM);
     sigprocmask(SIG_BLOCK, &signals, NULL);
+    pthread_t reporter;
+    if (pthread_create(&reporter, NULL, keep_reporting, NULL)) errx(1, "pthread_create");
     struct pollfd fds[] = {{listener, POLLIN, 0}, {signalfd(-1, &signals, SFD_CLOEXEC), POLLIN, 0}};
     for (;;) {
         struct signalfd_siginfo info;
@@ -119,6 +164,10 @@ static int serve(void) {
 int main(int argc, char **argv) {
     signal(SIGPIPE, SIG_IGN);
     gethostname(hostname, sizeof hostname - 1);
+    if (argc < 2) errx(2, "unknown arguments");
+    mode = argv[1];
+    if (getpid() == 1) report();
+    if (strcmp(mode, "once") == 0) return 0;
     if (argc == 3 && strcmp(argv[1], "exit") == 0) return strcmp(argv[2], "0") != 0;
     if (argc == 4 && strcmp(argv[1], "get") == 0) return !get(argv[2], argv[3]);
     if (argc >= 4 && strcmp(argv[1], "web") == 0) {

@@ -4,7 +4,7 @@ from math import inf
 
 import app
 import known
-from history import Canary, Command, Divergence, History, Read, Request, Reset, Span, Status, Unmet
+from history import Canary, Command, Divergence, History, Loss, Read, Report, Request, Reset, Span, Status, Unmet
 from oracle import Violation, judge
 
 
@@ -56,6 +56,11 @@ class Writes(unittest.TestCase):
         for wrong in ([], [Divergence(10, 30, "db", 3)], [Divergence(10, 30, "db", 2, frozenset({1}))], [Divergence(10, 15, "db", 3, frozenset({1}))]):
             self.assertEqual(verdict(*wrong), ["lost-write"])
 
+    def test_failover_may_lose_only_the_reported_rows(self):
+        for time, host, lost in (15, 3, False), (5, 3, True), (25, 3, True), (15, 2, True):
+            self.assertEqual(kinds(requests=[request(time, "db", row=1, host=host)], losses=[Loss(10, 20, "db", 3)],
+                                   reads=[Read(60, 61, "db", frozenset())]), ["lost-write"] * lost)
+
     def test_a_later_loss_has_its_own_circumstances(self):
         history = History(requests=[request(1, "db", row=1), request(11, "db", row=2)], spans=[Span(2, 5, "drain"), Span(12, 15, "move")],
                           reads=[Read(time, time + 1, "db", frozenset()) for time in (5, 8, 15)])
@@ -79,6 +84,31 @@ class Releases(unittest.TestCase):
     def test_defective_canary(self):
         for target, release, expected in ("route", 2, []), ("route", 1, ["failed-request"]), ("port", 2, ["defect-promoted"]):
             self.assertEqual(kinds(canaries=[Canary(0, inf, 2, True)], requests=[request(5, target, release=release, error="500")]), expected)
+
+
+class Definitions(unittest.TestCase):
+    DEPLOYED = {definition for number in (1, 2) for definition in app.definitions(frozenset(app.FEATURES), app.Release(number))}
+    API, MIGRATION = (app.Definition(service, "2", ("token-2",)) for service in ("api", "migrate"))
+
+    def judged(self, *reports, **records):
+        return kinds(deployed=self.DEPLOYED, reports=list(reports), **records)
+
+    def test_a_definition_has_the_secrets_of_its_deployment(self):
+        self.assertEqual(self.judged(Report(0, 1, self.API)), [])
+        for change in {"secrets": ("token-1",)}, {"secrets": ()}, {"version": "3"}:
+            self.assertEqual(self.judged(Report(0, 1, self.API._replace(**change))), ["never-deployed"])
+
+    def test_api_returns_with_its_release(self):
+        self.assertEqual(self.judged(Report(5, 9, self.API), Report(12, 12, self.API, one_off=True), rejected={2: 10}), [])
+        self.assertEqual(self.judged(Report(5, 11, self.API), rejected={2: 10}), ["rejected-release"])
+
+    def test_failed_migration_runs_again_only_if_its_result_may_be_lost(self):
+        runs = [Report(time, time, self.MIGRATION) for time in (5, 50)]
+        self.assertEqual(self.judged(runs[0], bad_migrations={2}), [])
+        self.assertEqual(self.judged(*runs), [])
+        for start, wrong in (6, False), (30, True):
+            failure = Span(start, 60, "node-killed", victims=frozenset({1}))
+            self.assertEqual(self.judged(*runs, bad_migrations={2}, spans=[failure]), ["rejected-release"] * wrong)
 
 
 class Requests(unittest.TestCase):

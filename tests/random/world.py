@@ -48,12 +48,13 @@ class Copy:
 class World:
     def __init__(self, directory: Path, features: frozenset[str], tasks: asyncio.TaskGroup) -> None:
         self.features, self.stores = features, app.stores(features)
-        self.everything = frozenset({*app.PORTS, "job"})
+        self.everything = frozenset({*app.PORTS, "api", "job"})
         self.clock, self.history = Clock(), History(features)
         self.machines = Machines(directory, self.clock)
         self.clients = Clients(self.history, self.clock, tasks)
         self.open: list[tuple[Interval, Event]] = []
         self.failures: list[Failure] = []
+        self.failovers: set[tuple[str, ...]] = set()  # the events that are in the history
         self.leader = 1
         self.web_hosts: set[int] = set()  # the nodes whose replicas responded at the last checkpoint
         self.accepted = self.latest = app.Release()  # the last release that was rolled out, and the last that was sent

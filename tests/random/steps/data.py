@@ -48,7 +48,7 @@ async def restore(world: World, copy: Copy, scope: str, older_form: bool = False
     return command
 
 
-@step("snapshot create, snapshot copy", sets="snapshot", weight=2, share=0.5, overlap="any", copy="none m1 m2 m3")
+@step("snapshot create, snapshot copy", sets="snapshot", follows="rejected", weight=2, share=0.5, overlap="any", copy="none m1 m2 m3")
 async def snapshot(world: World, copy: str) -> None:
     name = f"at-{world.clock.now() * 1000:.0f}"
     command = await world.orlop(f"snapshot create --binds --name {name}")
@@ -101,7 +101,7 @@ async def verify_snapshot(world: World) -> None:
         await world.orlop(f"snapshot verify {world.snapshots[-1].source}")
 
 
-@step("backup setup, backup run", sets="backup", weight=1.5)
+@step("backup setup, backup run", sets="backup", follows="rejected", weight=1.5)
 async def backup(world: World) -> None:
     if not world.repository:
         world.repository = shlex.join((await world.machines.shell("new_repository")).splitlines())
@@ -155,7 +155,7 @@ async def verify_backup(world: World) -> None:
     await world.orlop(f"backup verify {app.NAME}")
 
 
-@step("clone", needs="!failure", share=0.15, overlap="never")
+@step("clone", needs="!failure", follows="rejected", weight=2, share=0.15, overlap="never")
 async def clone(world: World) -> None:
     """Neither the clone nor its removal may affect the original."""
     await world.orlop(f"clone --binds {app.NAME} copy")

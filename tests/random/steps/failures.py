@@ -15,6 +15,8 @@ def begin(world: World, name: str, failure: Failure) -> None:
     world.clock.log(f"  {name}: {' '.join(f'm{node}' for node in sorted(failure.victims))}")
     world.span(name, "repair", victims=failure.victims)
     world.failures.append(failure)
+    if "max-loss" in world.features and len(world.failures) > 1:  # without a quorum, db loses its lease
+        world.span("no-quorum", "repair", app.targets_of("db", world.features))
 
 
 @step(needs="!killed", sets="failure killed", overlap="any", node=ANY_NODE, hold=HOLDS)

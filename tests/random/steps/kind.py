@@ -15,6 +15,7 @@ class Kind:
     commands: list[str]
     needs: list[str]
     sets: list[str]
+    follows: str
     weight: float
     share: float
     overlap: Overlap
@@ -31,19 +32,20 @@ class Kind:
 KINDS: dict[str, Kind] = {}
 
 
-def step(commands: str = "", *, needs: str = "", sets: str = "", weight: float = 1, share: float = 0.3, overlap: Overlap = "first",
-         **choices: str) -> Callable[[Action], Action]:
+def step(commands: str = "", *, needs: str = "", sets: str = "", follows: str = "", weight: float = 1, share: float = 0.3,
+         overlap: Overlap = "first", **choices: str) -> Callable[[Action], Action]:
     """Registers `async def name(world, **arguments)` as a step.
 
     commands  the Orlop commands that it covers, separated by commas
     needs     the flags that must be set before it, or unset with "!". The app's features are the initial flags
     sets      the flags that it sets, or unsets with "!"
+    follows   a flag. Every seed favours it right after a step that sets this flag
     share     the share of seeds that use it
     weight    how often those seeds choose it
     choices   the values of each argument. A value that names a feature is chosen only if the app has it
     """
     def register(action: Action) -> Action:
-        KINDS[action.__name__.replace("_", "-")] = Kind(action, commands.split(", ") if commands else [], needs.split(), sets.split(),
+        KINDS[action.__name__.replace("_", "-")] = Kind(action, commands.split(", ") if commands else [], needs.split(), sets.split(), follows,
                                                         weight, share, overlap, {name: text.split() for name, text in choices.items()})
         return action
     return register

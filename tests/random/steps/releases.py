@@ -29,12 +29,13 @@ def announce(world: World, release: app.Release) -> None:
     if {world.latest.store_version(), *world.clients.store_versions.values()} != {release.store_version()}:
         world.span("store-change", "stores", {target for store in world.stores for target in app.targets_of(store, world.features)})
     world.latest = release
+    world.history.deployed |= app.definitions(world.features, release)
 
 
 async def send(world: World, release: app.Release, line: str = "up") -> Command:
     announce(world, release)
     for node in app.NODES:
-        (world.machines.project(node) / "compose.yaml").write_text(app.compose(world.features, release))
+        app.write_project(world.machines.project(node), world.features, release)
     return await world.orlop(line, HOME if "files" in world.features else 0)
 
 
@@ -72,15 +73,16 @@ async def deploy(world: World, change: str) -> None:
     await roll_out(world, change)
 
 
-@step("up", needs="migration !staged !stopped", share=0.4, change=CHANGES)
+@step("up", needs="migration !staged !stopped", sets="rejected", weight=1.5, share=0.5, change=CHANGES)
 async def deploy_bad_migration(world: World, change: str) -> None:
     release = next_release(world, change, "migration")
     world.history.rejected[release.number] = world.clock.now()
+    world.history.bad_migrations.add(release.number)
     world.span("after-bad-migration", "rollout")
     await send(world, release)
 
 
-@step("up", needs="!staged !stopped", change=CHANGES)
+@step("up", needs="!staged !stopped", sets="rejected", weight=1.5, share=0.5, change=CHANGES)
 async def deploy_crash(world: World, change: str) -> None:
     release = next_release(world, change, "crash")
     world.span("after-crash", "rollout")
@@ -89,7 +91,7 @@ async def deploy_crash(world: World, change: str) -> None:
 
 
 # It runs alone, because a canary is rightly promoted if something else makes the old release fail as well.
-@step("up", needs="canary !staged !stopped !failure", weight=2, share=0.5, overlap="never", change=CHANGES)
+@step("up", needs="canary !staged !stopped !failure", sets="rejected", weight=2, share=0.5, overlap="never", change=CHANGES)
 async def deploy_errors(world: World, change: str) -> None:
     release = next_release(world, change, "errors", "45s")
     canary = begin_canary(world, release)

@@ -11,7 +11,8 @@ async def install(world: World) -> bool:
         world.sandbox, world.sandbox_rows = command.output.strip(), {"first"}
         return command
 
-    template = "sandbox template create base --image base --memory 128m --disk 64m --start 'echo first >rows && sync' --ready 'test -s rows'"
+    # The start command runs again when the sandbox boots after a power cut.
+    template = "sandbox template create base --image base --memory 128m --disk 64m --start 'echo first >>rows && sync' --ready 'test -s rows'"
     return await world.require_success(lambda: world.orlop(template)) and await world.require_success(create)
 
 

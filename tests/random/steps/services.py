@@ -7,7 +7,7 @@ from steps.kind import step
 from steps.releases import roll_out, send
 from world import World
 
-SERVICES = "web web db queue files"
+SERVICES = "web web api db queue files"
 
 
 @step("scale", weight=2, share=0.4, overlap="any", replicas="1 2 4 5")
@@ -61,9 +61,19 @@ async def run_job(world: World) -> None:
 
 @step("run, exec, cp, commit", share=0.2, overlap="any", how="run exec cp commit", service=SERVICES)
 async def use_container(world: World, how: str, service: str) -> None:
-    lines = {"run": f"run --rm -T --no-deps {service} /server exit 0", "exec": f"exec -T {service} /server exit 0",
+    lines = {"run": f"run --rm -T --no-deps {service} /server once", "exec": f"exec -T {service} /server exit 0",
              "cp": f"cp compose.yaml {service}:/", "commit": f"commit {service} committed"}
     await world.orlop(lines[how], downtime=app.targets_of(service, world.features) if how == "commit" else ())  # it pauses the container
+
+
+@step("run", needs="!staged !stopped !failure", share=0.4, overlap="never", service="web api job")
+async def run(world: World, service: str) -> None:
+    """From a checkout of the accepted release. As in Docker Compose, the service's dependencies are deployed first."""
+    latest = world.latest
+    if latest.store_version() != world.accepted.store_version():
+        return  # it would revert some of the stores, and leave a mixture for which the test has no model
+    await send(world, world.accepted, f"run --rm -T {service} /server once")
+    world.latest = latest
 
 
 @step("image rm, image tag", needs="!failure", share=0.15, overlap="never")
@@ -76,7 +86,7 @@ async def remove_image(world: World) -> None:
         await world.require_success(lambda: world.orlop(f"image tag {digest[0]} server"))
 
 
-@step("stop, start", needs="!stopped !staged !failure !cordoned", share=0.2, overlap="never")
+@step("stop, start", needs="!stopped !staged !failure !cordoned", follows="rejected", weight=3, share=0.2, overlap="never")
 async def stop_and_start(world: World) -> None:
     world.span("stopped", "start", world.everything)
     await world.orlop("stop")

@@ -53,7 +53,7 @@ async def push(world: World) -> None:
     release = next_release(world)
     repository = world.machines.directory / f"release-{release.number}"
     repository.mkdir()
-    (repository / "compose.yaml").write_text(app.compose(world.features, release))
+    app.write_project(repository, world.features, release)
     for line in ("init -q", "add .", "commit -qm release"):
         git(repository, *line.split())
     announce(world, release)

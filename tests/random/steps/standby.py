@@ -4,6 +4,7 @@ import time
 from datetime import datetime
 
 import app
+import failovers
 from checkpoint import Complaints, eventually
 from history import Reset, Unmet
 from steps import failures
@@ -18,19 +19,29 @@ async def await_status(world: World, pattern: str) -> bool:
     return await eventually(world, check)
 
 
+async def await_automatic_failover(world: World) -> None:
+    async def check() -> Complaints:
+        await failovers.record(world)
+        return {("outage", "db"): "its ready standby does not take over"} if world.node("db") in world.victims() else {}
+    await eventually(world, check)
+
+
 @step("failover", needs="standby", weight=2, share=0.8, overlap="any")
 async def failover(world: World) -> None:
-    """Without --force, the command either loses nothing or fails."""
-    await world.orlop("failover db", downtime=app.targets_of("db", world.features))
+    """Without --force, the command loses nothing or fails. With `max-loss`, it may wait for the lease, and report a loss."""
+    await world.orlop("failover --yes db", downtime=app.targets_of("db", world.features))
 
 
 @step("failover", needs="standby !failure !stopped !staged !cordoned", sets="failure killed", weight=2, share=0.8, overlap="never")
 async def lose_primary(world: World) -> None:
-    """A ready standby must take over, and only the rows of the reported interval may be lost."""
+    """A ready standby must take over, with `max-loss` by itself, and only the rows of the reported interval may be lost."""
     if not await await_status(world, rf"{app.NAME}/db .* ready "):
         return
     victim = world.node("db")
     await failures.kill_node(world, "db", "1")
+    if "max-loss" in world.features:
+        await await_automatic_failover(world)
+        return
     await await_status(world, rf"node\.down +m{victim}")
     command = await world.orlop("failover --force --yes db", downtime=app.targets_of("db", world.features))
     if since := re.search(r"writes since (\S+) may be lost", command.output):
