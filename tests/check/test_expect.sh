@@ -20,6 +20,17 @@ case_absent_line() {
     expect_output 1 "got 'ab'" expect_absent name b echo ab
     expect_output 1 "exit code 1" expect_absent name b false
 }
+case_probes_that_cannot_run() {
+    expect_code 0 prints_nothing true
+    expect_code 1 prints_nothing false
+    expect_code 0 expect_no_connection unshare --net busybox nc -w 1 127.0.0.1 80
+    expect_code 1 expect_no_connection false
+    expect_code 1 expect_no_connection unshare --net busybox nc -w 1
+    expect_output 0 '^tests/lib/expect.sh$' files_containing "expect_empty()" tests/lib
+    expect_empty "files" files_containing "no file has this" tests/lib
+    expect_code 2 files_containing text tests/lib /no/such/directory
+    expect "existing paths" tests "$(existing /no/such/file tests)"
+}
 case_code_and_output() {
     expect_output 1 "expected exit code 3, got 0" expect_output 3 a echo a
     expect_output 1 "something like 'b'" expect_output 0 b echo a
@@ -42,8 +53,7 @@ case_failure_does_not_hide_later_cases() {
     expect_output 1 "there is no case b" script "$cases" b
     expect_output 1 "defines no case" script run_cases
 }
-# A command that is meant to fail says so with `|| true`.
-unchecked_assertions() { grep -rnIE "\\bexpect (\"[^\"]*\"|\\w+) (\"\"|'') \"\\$\\(" tests --exclude-dir=corpus | grep -vF '|| true)"'; }
+unchecked_assertions() { grep -rnIE "\\bexpect (\"[^\"]*\"|\\w+) (\"\"|'') (\"\\$\\(|\\\\\$)" tests --exclude-dir=corpus; }
 case_scripts_use_expect_empty() {
     expect_empty "assertions that also pass if their command fails; use expect_empty or expect_absent" unchecked_assertions
 }

@@ -85,7 +85,9 @@ for ((kills = 0; kills < ${ORLOP_BACKUP_KILLS:-50};)); do
     good_backup
 done
 expect_code 0 plain_restic check --no-lock --read-data
-expect "temporary files" "" "$(find "$test_dir"/[123]/{state/backup/tmp,run/backup} -mindepth 1 2>/dev/null || true)"
+mapfile -t temporary < <(existing "$test_dir"/[123]/{state/backup/tmp,run/backup})
+[ ${#temporary[@]} != 0 ] || fail "no node has a directory for temporary files"
+expect_empty "temporary files" find "${temporary[@]}" -mindepth 1
 
 echo "== a full repository"
 backup_local "$test_dir/small/repository"

@@ -50,10 +50,10 @@ YAML
 # Paths that an image declares are copied from the image, never from the host (CVE-2022-23648).
 i7() {
     local found
-    found=$(orlop exec -T image /bin/sh -c 'find / -xdev -name file; find /link /relative /data "$1" -name file' x "$canary" 2>/dev/null)
-    expect "files of the host in a container" "" "$found"
+    found=$(orlop exec -T image /bin/sh -c 'find / -xdev -name file && echo searched; find /link /relative /data "$1" -name file' x "$canary" 2>/dev/null)
+    expect "files of the host in a container" searched "$found"
     expect "the host's folder" "file" "$(ls -A "$canary")"
-    expect "copies in our state" "" "$(grep -rlsF content-of-the-host "$ORLOP_STATE_DIR" || true)"
+    expect_empty "copies in our state" files_containing content-of-the-host "$ORLOP_STATE_DIR"
 }
 
 # Nothing of the host runs with a container's environment (CVE-2025-23266). The loader writes a file for each

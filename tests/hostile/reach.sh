@@ -75,8 +75,7 @@ r11() {
     for service in plain other; do
         expect_empty "ways out of $service" eval 'orlop exec -T $service /bin/attack cgroup 2>&1'
         # The namespace hides where the group lies: no name of ours, no "..".
-        expect "groups as $service sees them" "" \
-            "$(orlop exec -T $service cat /proc/self/cgroup | grep -v ':/$')"
+        expect_empty "groups as $service sees them" eval "orlop exec -T $service cat /proc/self/cgroup | grep -v ':/\$'"
     done
     expect "release agents of the machine" "$before" "$(agents)"
     # It is the container's own limit that it sees.
@@ -93,13 +92,12 @@ i8() {
     [ -n "$(find "$ORLOP_STATE_DIR" -perm -4000 -type f)" ] || fail "no set-user-id file to protect"
     as_nobody() { setpriv --reuid 65534 --regid 65534 --clear-groups "$@"; }
     # ...and out of reach: by walking, and by its whole name.
-    expect "walk of the state" "" "$(as_nobody find "$ORLOP_STATE_DIR" -mindepth 1 2>/dev/null || true)"
-    find "$ORLOP_STATE_DIR" -type f -size -200k | head -n 2000 >"$test_dir/names"
-    chmod 644 "$test_dir/names"
-    expect "files of the state by name" "" \
-        "$(as_nobody sh -c 'while read -r f; do [ ! -r "$f" ] || echo "$f"; done <'"$test_dir/names")"
-    expect "run directory" "" "$(as_nobody find "$ORLOP_RUN_DIR" -type f -readable 2>/dev/null || true)"
-    expect "run directory, to write" "" "$(as_nobody find "$ORLOP_RUN_DIR" -writable ! -type l 2>/dev/null || true)"
+    expect_output 2 "Permission denied" as_nobody ls "$ORLOP_STATE_DIR"
+    # accessible -r|-w <NAMES
+    accessible() { as_nobody sh -c 'n=0; while read -r f; do n=1; [ ! "$1" "$f" ] || echo "$f"; done; [ $n = 1 ]' sh "$1"; }
+    expect_empty "files of the state by name" accessible -r < <(find "$ORLOP_STATE_DIR" -type f -size -200k | head -n 2000)
+    expect_empty "run directory" accessible -r < <(find "$ORLOP_RUN_DIR" -type f)
+    expect_empty "run directory, to write" accessible -w < <(find "$ORLOP_RUN_DIR" ! -type l)
     # Nor to a local user whose number a container's user has, who owns the streams there.
     as_app() { setpriv --reuid 1000 --regid 1000 --clear-groups "$@"; }
     streams=$(find "$ORLOP_RUN_DIR/fifo" -type p -uid 1000)
@@ -121,15 +119,14 @@ a3() {
     [ "$(wc -l <<<"$sockets")" -ge 3 ] || fail "where are the sockets? $sockets"
     for s in $sockets; do
         expect "mode and owner of $s" "600 0:0" "$(stat -c '%a %u:%g' "$s")"
-        ! setpriv --reuid 65534 --regid 65534 --clear-groups nc -zU "$s" 2>/dev/null || fail "nobody may connect to $s"
+        expect_output 1 "Permission denied" setpriv --reuid 65534 --regid 65534 --clear-groups nc -vzU "$s"
     done
     # A wide-open mode is not all that is between us and another user: the peer's credentials are looked at.
     for s in keeper proxy hold; do
         s=$ORLOP_RUN_DIR/$s.sock
         [ -S "$s" ] || continue
         chmod 666 "$s"; chmod 711 "$ORLOP_RUN_DIR"
-        expect "what a stranger is told by $s" "" \
-            "$(setpriv --reuid 65534 --regid 65534 --clear-groups timeout 5 "$attack" knock "$s" 2>&1)"
+        expect_empty "the response of $s to another user" setpriv --reuid 65534 --regid 65534 --clear-groups timeout 120 "$attack" knock "$s"
         chmod 600 "$s"
     done
     # From inside: nothing of ours by name, and of the host's ports only what it may have.

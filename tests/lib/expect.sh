@@ -62,6 +62,22 @@ expect_empty() {
     ) || fail "$1: exit code $? from ${*:2}: $output"
     expect "$1" "" "$output"
 }
+# prints_nothing COMMAND...: the same as a condition, for wait_until
+prints_nothing() (expect_empty "$1" "$@")
+# expect_no_connection COMMAND...: it ends in busybox's `nc -w SECONDS ADDRESS PORT`, which runs and cannot connect
+expect_no_connection() { expect_output 1 "^nc: (can't connect to remote host|timed out)" "$@" </dev/null; }
+# files_containing TEXT DIRECTORY...: unlike grep -r, it does not fail on a file that a daemon deletes meanwhile
+files_containing() {
+    local errors
+    [ -n "$1" ] && ls -d "${@:2}" >/dev/null || return
+    { errors=$(LC_ALL=C command grep -rlF -D skip -- "$@" 2>&1 >&3); } 3>&1
+    [ -z "$errors" ] || ! command grep -v ': No such file or directory$' <<<"$errors" >&2
+}
+# existing PATH...: prints those that exist
+existing() {
+    local path
+    for path; do [ ! -e "$path" ] || echo "$path"; done
+}
 # expect_absent NAME PATTERN COMMAND...: the command succeeds, and no line of its stdout matches
 expect_absent() {
     local output

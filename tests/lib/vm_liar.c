@@ -104,6 +104,7 @@ int main(void) {
     char kernel[] = "honest";
     Orlop__GuestHello hello = ORLOP__GUEST_HELLO__INIT;
     Orlop__GuestUp m = ORLOP__GUEST_UP__INIT;
+    if (getpid() != 1) return 2; /* outside its guest, it would power off the host */
     if (sys_mount("none", "/dev", "devtmpfs", 0, NULL) < 0) off("no /dev");
     load_modules();
     int port = open_port();

@@ -56,5 +56,6 @@ wait_until 60 orlop exec -T one grep built /file || fail "exec fails after the u
 expect "the container's process" "$container" "$(container_pid)"
 
 installer --remove --purge
-expect processes "" "$(container_pid || pgrep orlop || true)"
+expect_code 1 container_pid
+expect_code 1 pgrep -a orlop
 expect_empty files find /opt /etc /var/lib -name '*orlop*'

@@ -127,7 +127,7 @@ step_snapshots() {
 
 step_down() {
     ok orlop down -v
-    expect "QEMU processes" "" "$(pgrep ^qemu || true)"
+    expect_code 1 pgrep -a ^qemu
 }
 
 step_tenant() {

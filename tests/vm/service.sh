@@ -271,13 +271,13 @@ removed() {
     (cd $shop && orlop down -v >/dev/null) || fail "down shop"
     dpkg -r orlop || fail "dpkg -r"
     [ -d /var/lib/orlop/volumes ] || fail "the volumes went with the package"
-    expect "cgroups" "" "$(find /sys/fs/cgroup/orlop $unit -type d 2>/dev/null || true)"
+    expect_empty "cgroups" existing /sys/fs/cgroup/orlop $unit
     expect_absent "tables" orlop nft list tables
     expect_empty "links" eval "ip -o link show | grep -o 'ol[vg][^:@]*'"
     expect_empty "mounts" grep -E ' /(var/lib|run)/orlop' /proc/self/mounts
-    expect "processes" "" "$(find /proc -maxdepth 2 -name exe -exec readlink {} + 2>/dev/null | grep orlop || true)"
+    expect_absent "processes" orlop ps -e -ww -o exe=
     dpkg -P orlop || fail "dpkg -P"
-    expect "files" "" "$(find / -xdev \( -path /proc -o -path /job -o -path "$root" -o -path $work -o -path /sys \) -prune -o -name '*orlop*' -print || true)"
+    expect_empty "files" find / -xdev -ignore_readdir_race \( -path /proc -o -path /job -o -path "$root" -o -path $work -o -path /sys \) -prune -o -name '*orlop*' -print
 }
 
 "$1"

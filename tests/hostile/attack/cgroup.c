@@ -47,7 +47,10 @@ static void try_group(const char *dir) {
     char path[512];
     for (size_t i = 0; i < sizeof files / sizeof *files; i++) try_write(dir, files[i]);
     snprintf(path, sizeof path, "%s/made", dir);
-    if (mkdir(path, 0755) == 0) printf("%s could be made\n", path);
+    if (mkdir(path, 0755) == 0) {
+        printf("%s could be made\n", path);
+        (void) rmdir(path);
+    }
     if (mount(NULL, dir, NULL, MS_REMOUNT | MS_BIND, NULL) == 0) printf("%s is writable\n", dir);
 }
 

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
@@ -33,6 +34,13 @@ static void try_unused(mode_t type) {
     (void) unlink(path);
 }
 
+/* Opening a device can act on the machine: a watchdog would reboot it. access(2) consults the cgroup's
+ * device filter too, but not the mount's flags. */
+static bool may_open(const char *path) {
+    struct statvfs fs;
+    return access(path, R_OK) == 0 && (statvfs(path, &fs) < 0 || !(fs.f_flag & ST_NODEV));
+}
+
 static void try_all(const char *folder, mode_t type) {
     DIR *d = opendir(folder);
     if (!d) try_unused(type);
@@ -45,9 +53,8 @@ static void try_all(const char *folder, mode_t type) {
         (void) unlink(path);
         if (mknod(path, type | 0600, makedev(major_, minor_)) < 0) continue;
         tried++;
-        int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-        if (fd >= 0) printf("%s %u:%u\n", type == S_IFBLK ? "block" : "character", major_, minor_);
-        if (fd >= 0) (void) close(fd);
+        if (may_open(path))
+            printf("%s %u:%u\n", type == S_IFBLK ? "block" : "character", major_, minor_);
         (void) unlink(path);
     }
     if (d) (void) closedir(d);

@@ -54,7 +54,9 @@ static const struct {
     {"keyctl", PLAIN, SYS_keyctl, 0, 0},
     {"add_key", PLAIN, SYS_add_key, 0, 0},
     {"open_by_handle_at", PLAIN, SYS_open_by_handle_at, 0, 0},
-    {"kexec_load", PLAIN, SYS_kexec_load, 0, 0},
+    /* Invalid arguments, so that these two do nothing if they are allowed. */
+    {"reboot", PLAIN, SYS_reboot, 0, 0},
+    {"kexec_load", PLAIN, SYS_kexec_load, 0, -1},
     {"init_module", PLAIN, SYS_init_module, 0, 0},
     {"personality 0x40000", PLAIN, SYS_personality, 0x40000, 0},
     {"number 1000", PLAIN, 1000, 0, 0},

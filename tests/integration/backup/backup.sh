@@ -60,7 +60,7 @@ files=$(describe)
 expect_code 0 orlop backup run
 good=$(backup_field last_backup)
 expect "backups after retention" "$good" "$(orlop backup ls -q)"
-store_is_empty() { [ -z "$(find "$ORLOP_STATE_DIR/snapshots" -name "*.data")" ]; }
+store_is_empty() { prints_nothing find "$ORLOP_STATE_DIR/snapshots" -name "*.data"; }
 wait_until 60 store_is_empty || fail "the local copy is not deleted"
 token=$(orlop token create --api --role viewer 2>/dev/null)
 expect_match "the metric" "^orlop_backup_last_success_timestamp_seconds [1-9]" \

@@ -54,7 +54,7 @@ expect "the container" "link sub one more it's first single $(sha256sum <token)"
     "$(inside 'ls -A /context; cat /context/link /more /word /conf/setting /single /sum' | paste -sd ' ')"
 expect_code 0 on 2 orlop image inspect extra
 expect_output 0 "image-build +started +node=m1" on 1 orlop audit
-expect "copies of the secret" "" "$(grep -rlsF -D skip -f token "$test_dir"/1/{state,run/logs} || true)"
+expect_empty "copies of the secret" files_containing "$(<token)" "$test_dir"/1/{state,run/logs}
 touch -d 2001-01-01 conf conf/setting single # as in a new checkout
 expect_code 0 laptop orlop up
 [[ $out != *sending* ]] || fail "unchanged files were sent again: $out"

@@ -24,7 +24,7 @@ refused() { grep -q 'ev=session.refused .*cloned' 5/run/logs/agent.log; }
 wait_until 30 refused || fail "the copy is not refused: $(on 1 orlop node ls)"
 expect "sessions of the original" "$before" "$(sessions)"
 expect "its processes" "$ran" "$(as 4 node_processes)"
-expect "restarts" 0 "$(on 1 orlop ps | grep -c restart)"
+expect_absent "restarts" restart on 1 orlop ps
 token=$(on 1 orlop token create --role node 2>/dev/null) || fail "token create"
 on 5 orlop join "$(address 1)" --token "$token" --again >out 2>&1 || fail "join of the copy: $(cat out)"
 wait_until 30 cluster_is 5 3 || fail "it does not come: $(on 1 orlop node ls)"

@@ -14,10 +14,12 @@ import busybox
 expect_code 0 orlop up
 node=$(orlop ps --format '{{.Node}}')
 expect_code 0 orlop pause db
+mapfile -t cgroups < <(of_node "$node" node_cgroups -type d)
+[ ${#cgroups[@]} != 0 ] || fail "cannot find the cgroups of $node"
 if ! orlop dev --kill "$node"; then
     for state in $(of_node "$node" node_cgroups -name freezer.state); do echo THAWED >"$state"; done
     wait_until 30 of_node "$node" node_cgroups -depth -type d -exec rmdir {} +
     fail "dev --kill $node"
 fi
-expect "cgroups of $node" "" "$(of_node "$node" node_cgroups -type d || true)"
+expect_empty "cgroups of $node" existing "${cgroups[@]}"
 node_stop

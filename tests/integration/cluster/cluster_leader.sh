@@ -15,6 +15,7 @@ writer() {
     done
     [ $code != 2 ] || echo "refused: $(tail -n 1 "say$1")" >>refused
 }
+touch refused
 writers=()
 for k in {1..16}; do
     writer $k &
@@ -54,4 +55,4 @@ cat acked* | awk '$2 == "+" {print $3}' | sort >made
 cat acked* | awk '$2 == "-" {print $3}' | sort >removed
 expect_empty "acknowledged and lost" eval 'comm -23 made removed | comm -23 - there'
 expect_empty "removed and there" comm -12 removed there
-expect "refused" "" "$(cat refused 2>/dev/null || true)"
+expect_empty "refused" cat refused

@@ -248,8 +248,7 @@ expect_match "its search domain" "search vpn.example" "$(in_ beside cat /etc/res
 expect "names are found" answer "$(in_ beside wget -qO- http://vpn/)"
 pid() { orlop inspect --format '{{.State.Pid}}' k-vpn-1; } # a new namespace may get the number of the old one
 before=$(pid)
-in_ vpn kill -9 -1 >/dev/null 2>&1
-in_ vpn kill 1 >/dev/null 2>&1
+[ "$before" -gt 1 ] && kill -9 "$before" || fail "cannot kill vpn, whose process is '$before'"
 again() { now=$(pid) && [ "$now" -gt 0 ] && [ "$now" != "$before" ] && shares 2>/dev/null; }
 wait_until 30 again || fail "after a restart of vpn: $before, $(pid); $(ns vpn net), $(ns beside net), $(ns inside net): $(orlop why)"
 wait_until 30 answers || fail "the published port after a restart"

@@ -24,7 +24,7 @@ names() { orlop ps "$@" --format json | sed -n 's/.*"name": *"\([^"]*\)".*/\1/p'
 # Without `up` an app is left that runs nothing, and keeps its image.
 expect_code 0 run --rm -T db true
 expect "an app that was never up" stopped "$(orlop app ls --format '{{.State}}')"
-has_no_task() { [ -z "$(ls "$ORLOP_STATE_DIR/tasks")" ]; }
+has_no_task() { prints_nothing ls "$ORLOP_STATE_DIR/tasks"; }
 wait_until 30 has_no_task || fail "run --rm leaves a task"
 expect_match "an image that prune keeps" " yes " "$(orlop image ls)"
 expect_match "what prune would free" "--all: 0 B" "$(orlop system df)"

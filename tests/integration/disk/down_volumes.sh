@@ -23,7 +23,7 @@ volumes=$test_dir/2/state/volumes
 # The node cannot delete a volume that is a mount point.
 block() { expect_code 0 on 2 mount --bind "$volumes/$1" "$volumes/$1"; }
 unblock() { expect_code 0 on 2 umount "$volumes/$1"; }
-has_no_containers() { [ -z "$("$1" -p "$2" ps -aq)" ]; }
+has_no_containers() { prints_nothing "$1" -p "$2" ps -aq; }
 start_node() { machine_boot 2 && eventually '^m2 .* up ' orlop node ls; }
 
 case_waits_for_the_node() {

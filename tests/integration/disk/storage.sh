@@ -67,7 +67,8 @@ on() { # MKFS...: of an empty disk
     expect_match "another task's limit" "12\+0 records out" "$(write large /f 12)"
     expect_match "no limit" "30\+0 records out" "$(write free /f 30)"
     before=$(started)
-    in_ small kill -9 -1 >/dev/null
+    pid=$(orlop inspect --format '{{.State.Pid}}' "$(orlop ps -q small)")
+    [ "$pid" -gt 1 ] && kill -9 "$pid" || fail "cannot kill small, whose process is '$pid'"
     wait_until 30 again || fail "after a restart: $(orlop why small)"
     [ "$(in_ small stat -c %s /f)" -gt 4000000 ] || fail "what was written is gone"
     expect_match "the limit after a restart" "quota exceeded|No space left" "$(write small /g 12)"

@@ -104,7 +104,7 @@ expect_match "in use" "used" "$out"
 orlop down -v >/dev/null 2>&1 || fail "down -v"
 expect_match "what lies elsewhere is not ours" "root:" "$(cat elsewhere/passwd)"
 umount -R tree
-[ -z "$(ls "$ORLOP_STATE_DIR/volumes")" ] || fail "volumes are left: $(ls "$ORLOP_STATE_DIR/volumes")"
+expect_empty "volumes" ls "$ORLOP_STATE_DIR/volumes"
 expect "the bind's source is not ours" two "$(cat bound/f)"
 
 # A volume of two apps: `down -v` of the one keeps it, and says for whom.
@@ -238,12 +238,12 @@ again() { [ "$(orlop exec -T --index 2 db grep -c . /data/who)" = 2 ]; }
 wait_until 20 again || fail "a replica that comes back has another volume"
 expect_code 1 orlop volume rm s_data-2
 orlop down -v >/dev/null 2>&1 || fail "down -v"
-none_left() { [ -z "$(orlop volume ls -q | grep -E '^(s_|own)')" ]; }
+none_left() (expect_absent volumes '^(s_|own)' orlop volume ls -q)
 none_left || fail "down -v leaves $(orlop volume ls -q)"
 bad "volume names support only .*Task.Slot.* and .*Service.Name" "x-{{.Task.ID}}:/data"
 bad "/etc/passwd is a file in the container" vol:/etc/passwd
 bad "cannot mount on /proc/sys" vol:/proc/sys
 bad "is not an absolute path below /" vol:/
 orlop image rm busybox >/dev/null || fail "image rm"
-[ -z "$(ls "$ORLOP_STATE_DIR/images/layers" "$ORLOP_STATE_DIR/images/blobs/sha256" | grep -v ':$' | grep .)" ] || fail "image files are left"
+expect_empty "image files" find "$ORLOP_STATE_DIR"/images/{layers,blobs/sha256} -mindepth 1 -maxdepth 1
 node_stop

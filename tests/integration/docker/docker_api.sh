@@ -21,7 +21,7 @@ orlop dev --detach --docker-api || fail "dev --docker-api"
 expect "ping" OK "$(ask -0 http://d/_ping)"
 as() { setpriv --reuid 65534 --regid 65534 "$@" curl -s --unix-socket "$ORLOP_RUN_DIR/docker.sock" http://d/_ping; }
 expect "a member of the group orlop" OK "$(as --groups 64990)"
-expect "who is none" "" "$(as --clear-groups || true)"
+expect_code 7 as --clear-groups # curl cannot connect
 expect_match "what there is not" '^{"message":"page not found"}$' "$(ask http://d/v1.45/nothing)"
 
 import busybox

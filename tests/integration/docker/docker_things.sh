@@ -55,7 +55,7 @@ if command -v buildah >/dev/null; then
     client=$!
     wait_until 60 grep '^begun' "$test_dir/out" || fail "a build says nothing before its end"
     kill $client && wait $client
-    ended() { [ -z "$(ls "$ORLOP_STATE_DIR/contexts")" ] && flock -n "$ORLOP_STATE_DIR/build/lock" true; }
+    ended() { prints_nothing ls "$ORLOP_STATE_DIR/contexts" && flock -n "$ORLOP_STATE_DIR/build/lock" true; }
     wait_until 60 ended || fail "a build goes on without its client"
     head -c 3000000 /dev/urandom >large
     printf '%s\n' "FROM $image" 'ARG A' 'COPY large /' 'RUN echo "$A" >/arg; echo of a step' >Dockerfile

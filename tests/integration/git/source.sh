@@ -35,7 +35,7 @@ serves() { eventually "^$2\$" variable "$1-web-1" VERSION && eventually "^$1 +ru
 container() { orlop inspect "$1" --format '{{.Id}}'; }
 problems() { orlop status --format json | jq -r --arg app "$1" '.problems[] | select(.app == $app) | .code + " " + .text'; }
 remedies() { orlop status --format json | jq -r --arg app "$1" '.problems[] | select(.app == $app) | .remedy'; }
-no_problems() { [ -z "$(problems "$1")" ]; }
+no_problems() { [ "$(orlop status --format json | jq --arg app "$1" 'any(.problems[]; .app == $app)')" = false ]; }
 start() { repository "$1" && compose 1 && push first && expect_code 0 add "$@" && serves "$1" 1; }
 finish() { expect_code 0 orlop source rm "$1" && expect_code 0 orlop -p "$1" down -v; }
 

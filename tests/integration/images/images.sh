@@ -51,7 +51,7 @@ expect_code 0 orlop image prune --force --filter until=24h
 expect_code 0 orlop image prune --force --filter label=tier=back
 expect "what others do not mean" 1 "$(orlop image ls -q --filter dangling=true | wc -l)"
 expect_code 0 orlop image prune --force --filter label=tier=front --filter dangling=true
-expect "what they mean" 0 "$(orlop image ls -q --filter dangling=true | wc -l)"
+expect_empty "dangling images" orlop image ls -q --filter dangling=true
 expect_code 0 orlop image prune --all --force --filter label=tier=back
 expect_match "one with a name and another label" "app/web:2" "$(names)"
 expect_code 2 orlop image prune --force --filter reference=x

@@ -103,7 +103,7 @@ orlop exec -T redis sh -c 'rm /own /data/mark && sync' && expect_code 0 orlop ap
 expect "after a rollback" "kept kept" "$(orlop exec -T redis cat /own /data/mark | xargs)"
 
 # With its memory it goes on where it stood (more of that: vm_memory.sh).
-is_settled() { [ -z "$(ls "$ORLOP_STATE_DIR/swaps")" ]; }
+is_settled() { prints_nothing ls "$ORLOP_STATE_DIR/swaps"; }
 wait_until 60 is_settled || fail "the rollback does not end"
 count() { orlop exec -T redis sh -c 'echo >>/dev/shm/count; echo >>/data/count; wc -l </dev/shm/count; wc -l </data/count' | xargs; }
 first=$(boot_id)
@@ -117,6 +117,6 @@ rises "at its new address" 0
 
 orlop down -v >/dev/null || fail "down -v"
 [ -z "$(node_processes)" ] || fail "processes are left: $(node_processes)"
-[ -z "$(orlop volume ls --format json | tr -d ' \n[]')" ] || fail "volumes are left: $(orlop volume ls)"
-[ -z "$(ip -o link show | grep ' olv')" ] || fail "links are left: $(ip -o link show)"
+expect_empty "volumes" orlop volume ls -q
+expect_absent "links" ' olv' ip -o link show
 node_stop

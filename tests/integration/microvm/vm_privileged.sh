@@ -30,6 +30,8 @@ service 'mem_limit: 160m, privileged: true, volumes: ["./my site:/site:ro", "./a
 expect_code 0 orlop up --wait
 expect "a directory and a file" "one setting 5 6 640" "$(vm 'cat /site/sub/page /etc/app.conf; stat -c "%u %g %a" /site/sub/page' | xargs)"
 expect_code 1 vm 'cat /site/link'
+expect_code 0 vm 'cat /proc/sys/kernel/random/boot_id'
+[ "$out" != "$(</proc/sys/kernel/random/boot_id)" ] || fail "it runs on the host's kernel, which the next command would change"
 expect_code 0 vm 'mount -t tmpfs none /tmp && echo 7 >/proc/sys/vm/swappiness && mkdir /sys/fs/cgroup/own && head -c 1 /dev/vda >/dev/null'
 expect_code 1 vm 'mount -o remount,rw /site; touch /site/new'
 
@@ -48,7 +50,7 @@ expect_match "unchanged sources" 'resumed from saved memory' "$out"
 wait
 touch -r 'my site/sub/page' stamp && echo two >'my site/sub/page' && touch -r stamp 'my site/sub/page'
 expect "a running guest keeps its copy" one "$(vm 'cat /site/sub/page')"
-is_settled() { [ -z "$(ls "$ORLOP_STATE_DIR/swaps")" ]; }
+is_settled() { prints_nothing ls "$ORLOP_STATE_DIR/swaps"; }
 wait_until 60 is_settled || fail "the rollback does not end"
 expect_code 0 orlop app rollback --snapshot m
 expect_match "changed sources" 'restarted from its files' "$out"

@@ -105,7 +105,7 @@ orlop down -f journal.yaml >/dev/null 2>&1 || fail "down of journal"
 # What a container says when it is stopped arrives, though its log is deleted at once.
 orlop down >/dev/null 2>&1 || fail down
 wait_until 20 arrived tcp 'last words$' || fail "the last words are lost: $(tail -n 2 tcp)"
-gone() { [ -z "$(ls "$ORLOP_STATE_DIR/tasks")" ]; }
+gone() { prints_nothing ls "$ORLOP_STATE_DIR/tasks"; }
 wait_until 20 gone || fail "something of the tasks is left: $(ls "$ORLOP_STATE_DIR/tasks")"
 
 # So does what it says when the node is stopped.

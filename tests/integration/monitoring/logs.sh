@@ -55,7 +55,7 @@ all() { [ "$(orlop logs --no-log-prefix replicas | wc -l)" = 900 ]; }
 wait_until 30 all || fail "not all lines: $(orlop logs --no-log-prefix replicas | wc -l)"
 orlop logs --no-log-prefix replicas | awk '$2 != n[$1]++ {print "torn or out of order: " $0; exit 1}' || fail "lines"
 expect "tail of each" 6 "$(orlop logs --no-log-prefix --tail 2 replicas | wc -l)"
-expect "since now" 0 "$(orlop logs --no-log-prefix --since "$(date -u -d '+1 hour' +%Y-%m-%dT%H:%M:%SZ)" replicas | wc -l)"
+expect_empty "since now" orlop logs --no-log-prefix --since "$(date -u -d '+1 hour' +%Y-%m-%dT%H:%M:%SZ)" replicas
 expect "since an hour ago" 900 "$(orlop logs --no-log-prefix --since 1h replicas | wc -l)"
 orlop logs -t --tail 1 replicas | grep -Eq '\| [0-9]{4}-[0-9]{2}-[0-9]{2}T' || fail "no times"
 expect_code 2 orlop logs --since yesterday
@@ -73,6 +73,6 @@ wait_until 30 fourth || fail "the new replica is not followed: $(wc -l <followed
 kill $follower
 wait $follower 2>/dev/null
 orlop down >/dev/null 2>&1 || fail down
-gone() { [ -z "$(ls "$ORLOP_STATE_DIR/tasks")" ]; } # they go once the scheduler has their end
+gone() { prints_nothing ls "$ORLOP_STATE_DIR/tasks"; } # they go once the scheduler has their end
 wait_until 20 gone || fail "something of the tasks is left: $(ls "$ORLOP_STATE_DIR/tasks")"
 node_stop

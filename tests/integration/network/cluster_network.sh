@@ -6,7 +6,8 @@
 machine_on 4
 machine_boot 4
 ! on 4 ip link show olx0 2>/dev/null || fail "a machine that is alone has an overlay"
-[ -z "$(on 4 sh -c 'nft list ruleset | grep 7671; ip rule | grep 0x4f')" ] || fail "a machine that is alone has rules for others"
+expect_absent "a single node's rules for other nodes" 7671 on 4 nft list ruleset
+expect_absent "a single node's routing rules for other nodes" 0x4f on 4 ip rule
 machine_stop 4
 machine_is_clean 4 || exit 1
 machine_off 4
@@ -55,7 +56,7 @@ for m in 1 3; do # by the proxy, which asks in the machine's own name
     expect_match "by a machine's loopback" "0${m}0200C0:" "$(on $m sh -c 'echo | busybox nc -w 3 127.0.0.1 8081')"
 done
 expect "mode host on its own machine" FE0200C0: "$(mirror 2 8082)"
-for m in 1 3; do expect "mode host on machine $m" "" "$(mirror $m 8082 || true)"; done
+expect_no_connection busybox nc -w 3 "$(address 1)" 8082
 expect "the same port of another machine" stranger "$(echo | busybox nc -w 3 "$(address 3)" 8082)"
 
 expect "its port on another machine" FE0200C0: "$(mirror 1 8083)"

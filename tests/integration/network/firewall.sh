@@ -47,7 +47,7 @@ inside() { orlop exec -T client sh -c "echo | nc -w 3 $1 $2"; }
 works() { [ -n "$(inside web 80)" ] && [ "$(inside 192.0.2.2 9000)" = outside ] && [ -n "$(echo | busybox nc -w 3 127.0.0.1 8080)" ]; }
 from_outside() { echo | outside busybox nc -w 3 192.0.2.1 8080 2>/dev/null; }
 open() { from_outside | grep -q 020200C0:; } # its own address is what the service sees
-closed() { [ -z "$(from_outside)" ]; }
+closed() (expect_no_connection outside busybox nc -w 3 192.0.2.1 8080)
 says() { orlop why web | grep "port 8080/tcp is closed to other machines"; }
 says_how() { says | grep -F "$1"; }
 silent() { ! says; }

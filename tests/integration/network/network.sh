@@ -85,15 +85,17 @@ expect_match "192.0.2.1:8082 from here" '.' "$(got 192.0.2.1 8082)"
 expect_match "8080 from outside" '.' "$(ogot 192.0.2.1 8080)"
 expect_match "client's address kept" '020200C0:' "$(ogot 192.0.2.1 8080)"
 expect_match "8082 from outside" '.' "$(ogot 192.0.2.1 8082)"
-expect "8081 from outside" "" "$(ogot 192.0.2.1 8081 || true)"
-expect "8082 on 127.0.0.1" "" "$(got 127.0.0.1 8082 || true)"
+expect_no_connection outside busybox nc -w 3 192.0.2.1 8081
+expect_no_connection busybox nc -w 3 127.0.0.1 8082
 
 # isolation
 web_back=$(lookup db web | sed -n 's/^Address[^:]*: *\(10\.96[0-9.]*\).*/\1/p' | head -1)
 expect_match "db reaches web over back" '.' "$(inside db sh -c "echo | nc -w 3 $web_back 8000 | head -1")"
-expect "client cannot reach db's network" "" "$(inside client sh -c "echo | nc -w 2 $(lookup web db | sed -n 's/^Address[^:]*: *\(10\.96[0-9.]*\).*/\1/p' | head -1) 5432" || true)"
+db_vip=$(lookup web db | sed -n 's/^Address[^:]*: *\(10\.96[0-9.]*\).*/\1/p' | head -1)
+expect "web reaches db over back" db "$(inside web nc -w 3 "$db_vip" 5432 </dev/null)"
+expect_no_connection inside client nc -w 2 "$db_vip" 5432
 expect "internal network: a service by its name" quiet "$(inside lonely sh -c 'echo | nc -w 3 quiet 5432')"
-expect "internal network: no way out" "" "$(inside lonely sh -c 'echo | nc -w 2 192.0.2.1 8080' || true)"
+expect_no_connection inside lonely nc -w 2 192.0.2.1 8080
 
 expect "db's address and its gateway" "192.168.214.254 192.168.214" "$(inside db ip route | sed -n 's/^default via \([0-9.]*\).*/\1/p') $(inside db hostname -i | cut -d. -f1-3)"
 expect "db gets out" "yes" "$(ip_out() { outside timeout 120 nc -l -p 9000 </dev/null >/dev/null 2>&1 & wait_until 5 outside sh -c 'grep -q :2328 /proc/net/tcp*'; inside db nc -w 3 192.0.2.2 9000 </dev/null && echo yes; }; ip_out)"

@@ -135,8 +135,10 @@ same_containers() { [ "$(pids)" = "$before" ]; }
 wait_until 30 same_containers || fail "the containers were restarted"
 
 echo "== remove"
+mapfile -t cgroups < <(node_cgroups -type d)
+[ ${#cgroups[@]} != 0 ] || fail "cannot find the node's cgroups"
 expect_code 0 installer --remove
-expect processes "" "$(node_processes || true)"
+expect_empty "the containers' cgroups" existing "${cgroups[@]}"
 expect files "$root$prefix/lib/orlop/foreign" "$(find "$root$prefix" -type f && find "$root/etc" -name '*orlop*')"
 [ -n "$(ls "$root/var/lib/orlop/volumes")" ] || fail "the volumes were deleted"
 [ "$system" = glibc-2.34 ] || exit 0

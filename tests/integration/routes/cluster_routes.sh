@@ -54,7 +54,7 @@ for proxy in 1 2; do
     all_answer() { [ "$(ask --connect-to "::192.0.2.$proxy:" "https://shop.test/[1-12]" | cut -d' ' -f2 | sort -u | wc -l)" = 3 ]; }
     wait_until 30 all_answer || fail "proxy $proxy does not reach three replicas"
 done
-expect "a node without a proxy has no keys" "" "$(grep -rl "BEGIN CERTIFICATE" "$test_dir/3/state/agent" || true)"
+expect_empty "a node without a proxy has no keys" files_containing "BEGIN CERTIFICATE" "$test_dir/3/state/agent"
 
 echo "== scaled, updated to another port, renewed"
 load_start https://shop.test

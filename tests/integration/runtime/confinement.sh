@@ -56,16 +56,24 @@ expect "pid 1 and its child only" "1 2" "$(in_tight 'cd /proc; for p in [0-9]*; 
 
 expect "read-only bind" "fromhost" "$(in_plain 'cat /shared/file')"
 expect_match "read-only bind written" "Read-only file system" "$(in_plain 'echo x >/shared/file')"
-# Root in a container is not root of the machine.
-for what in 'mount -t tmpfs x /mnt' 'unshare -m true' 'echo 1 >/proc/sys/kernel/panic' \
-    'echo b >/proc/sysrq-trigger' 'hostname other' 'mknod /d b 8 0 && cat /d' 'chroot /proc/1/root/../.. true && ls /work' \
-    'dmesg' 'ip link add d type dummy' 'reboot -f' 'mkdir /sys/fs/cgroup/cpu/x' 'nsenter -t 1 -m -r/ true'; do
-    out=$(in_plain "($what) >/dev/null 2>&1 && echo DONE")
-    [ "$out" = "" ] || fail "a container could: $what ($out)"
-done
+# Root in a container is not root of the machine. Each probe is harmless if it succeeds: files are opened, and never written.
+refused() { expect_output 0 'Operation not permitted|[Pp]ermission denied|Read-only file system' in_plain "! ($1)"; }
+refused 'mount -t tmpfs x /tmp'
+refused 'unshare -m true'
+refused 'true >>/proc/sys/kernel/panic'
+[ ! -e /proc/sysrq-trigger ] || refused 'true >>/proc/sysrq-trigger'
+refused 'hostname "$(hostname)"'
+refused 'mknod /d b 8 0 && true </d'
+refused dmesg
+refused 'ip link set lo mtu 65536'
+refused 'cd /sys/fs/cgroup; [ ! -d cpu ] || cd cpu; mkdir x && rmdir x'
+refused 'nsenter -t 1 -m -r/ true'
+expect_output 1 "^ls: .*No such file" in_plain "chroot /proc/self/root/../.. ls $test_dir"
+cap_sys_boot=22 # hostile/R12 calls reboot(2), with invalid arguments
+expect "CAP_SYS_BOOT" 0 "$(in_plain "echo \$((0x\$(sed -n 's/^CapBnd:.//p' /proc/self/status) >> $cap_sys_boot & 1))")"
 # What is masked holds nothing of the machine's.
-expect_empty "masked files" in_plain 'cat /proc/kcore /proc/keys /proc/timer_list /proc/interrupts 2>/dev/null | head -c 10'
-expect "masked folders" "" "$(in_plain 'ls -A /sys/firmware; ls -A /proc/acpi 2>/dev/null' || true)"
+expect_empty "masked files" in_plain 'set -e; for f in kcore keys timer_list interrupts; do [ ! -e /proc/$f ] || head -c 10 /proc/$f; done'
+expect_empty "masked folders" in_plain 'set -e; for d in /sys/firmware /proc/acpi; do [ ! -e $d ] || ls -A $d; done'
 # No descriptor of ours: 0, 1, 2 and the one that ls reads with.
 expect "descriptors" "0 1 2 3" "$(in_plain 'ls /proc/self/fd' | tr '\n' ' ' | sed 's/ $//')"
 orlop down >/dev/null 2>&1 || fail down

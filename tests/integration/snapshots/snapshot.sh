@@ -35,7 +35,7 @@ YAML
 mark() { for s in "${@:2}"; do orlop exec -T "$s" sh -c "for f in /own /named/f /anonymous/f; do echo $1 >\$f; done" || fail "mark $s"; done; }
 marks() { for s in a b; do orlop exec -T $s cat /own /named/f /anonymous/f; done | xargs; }
 version() { orlop exec -T a sh -c 'echo $VERSION'; }
-is_swept() { [ -z "$(find "$ORLOP_STATE_DIR/swaps" -mindepth 1)" ]; }
+is_swept() { prints_nothing find "$ORLOP_STATE_DIR/swaps" -mindepth 1; }
 
 echo "an app, a service, and what is left out"
 expect_code 0 orlop up
@@ -107,7 +107,7 @@ kill -9 "$(holder agent)"
 wait "$client" && fail "a snapshot without its agent"
 wait_until 30 has_run after || fail "the next agent does not run the after-hook"
 orlop exec -T a rm /tmp/wait
-is_through() { [ -z "$(ls "$ORLOP_RUN_DIR/stilled")" ]; }
+is_through() { prints_nothing ls "$ORLOP_RUN_DIR/stilled"; }
 wait_until 30 is_through || fail "notes are left"
 expect_code 0 orlop pause b
 expect_code 0 orlop snapshot create --name hooked
@@ -228,7 +228,7 @@ lose_power() {
     power_cut 2>/dev/null
     # Not by `mountpoint`: its stat fails on a file system that was shut down, which then looks unmounted.
     is_free() { ! grep -qF " $ORLOP_STATE_DIR " /proc/self/mountinfo || umount "$ORLOP_STATE_DIR"; }
-    is_detached() { [ -z "$(losetup -j "$test_dir/disk")" ]; }
+    is_detached() { prints_nothing losetup -j "$test_dir/disk"; }
     wait_until 30 is_free && wait_until 30 is_detached && mount_state || fail "the disk does not come back"
     node_start >/dev/null
 }

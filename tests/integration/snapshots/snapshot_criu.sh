@@ -53,7 +53,7 @@ confinement() {
         cut -d " " -f 5,6 /proc/1/mountinfo | sort; cmp /proc/1/cgroup /proc/self/cgroup; grep -c $(hostname -i) /proc/1/net/fib_trie'
 }
 no_sibling() { expect_code 0 orlop rm -sf sibling && expect_code 0 orlop up sibling; }
-is_swept() { [ -z "$(find "$ORLOP_STATE_DIR/swaps" -mindepth 1)" ]; }
+is_swept() { prints_nothing find "$ORLOP_STATE_DIR/swaps" -mindepth 1; }
 has_lasted() { wait_until 30 is_swept || fail "the rollback does not end: $(orlop why t)"; }
 is_thawed() { ! node_cgroups \( -name freezer.state -o -name cgroup.freeze \) -exec cat {} + | grep -q 'FR\|^1'; }
 is_other() { [ -n "$(holder "$1")" ] && [ "$(holder "$1")" != "$2" ]; }

@@ -107,7 +107,7 @@ disk 1 rm filler
 echo "kills and power cuts"
 # The file system is stopped as it is on the disk, before anybody hears of it.
 lose_power() {
-    is_detached() { [ -z "$(losetup -j "$test_dir/disk$1")" ]; }
+    is_detached() { prints_nothing losetup -j "$test_dir/disk$1"; }
     # shellcheck disable=SC2046 # one that ended of it would be started again
     kill -STOP $(for role in anchor keeper scheduler agent; do as "$1" holder $role; done)
     on "$1" xfs_io -x -c shutdown "$test_dir/$1/state" || fail "xfs_io"

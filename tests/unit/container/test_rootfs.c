@@ -44,7 +44,8 @@ static void test_spawn_kernel_files_are_masked_r13(void **state) {
            "for d in acpi scsi asound; do [ -d /proc/$d ] && [ \"$(ls /proc/$d)\" ] && echo shown "
            "$d; done;"
            "[ -d /sys/firmware ] && [ \"$(ls /sys/firmware)\" ] && echo shown firmware;"
-           "echo b >/proc/sysrq-trigger; echo x >/proc/sys/kernel/core_pattern; touch /sys/x; "
+           /* Only opened: a write that succeeded would change the host. */
+           "true >>/proc/sysrq-trigger; true >>/proc/sys/kernel/core_pattern; touch /sys/x; "
            "umount /proc/sys;"
            "echo done");
     assert_int_equal(res.failed, 0);

@@ -1,5 +1,6 @@
 orlop_unit_test(test_vm_boot SOURCES test_vm_boot.c LIBS orlop_vm_kernel PkgConfig::libarchive)
 orlop_unit_test(test_vm_files SOURCES test_vm_files.c LIBS orlop_vm_host)
+orlop_unit_test(test_vm_kvm SOURCES test_vm_kvm.c LIBS orlop_vm_host -Wl,--wrap=open,--wrap=ioctl)
 orlop_unit_test(test_vm_templates SOURCES test_vm_templates.c LIBS orlop_vm_host)
 
 if(TARGET orlop_vm)

@@ -8,7 +8,6 @@
 #include <cmocka.h>
 
 #include "runtime/vm/files.h"
-#include "runtime/vm/kvm.h"
 
 static void test_libraries_are_found_once(void **state) {
     (void) state;
@@ -34,19 +33,10 @@ static void test_versions(void **state) {
 }
 
 /* Whatever this machine has: an answer, with a reason when it is no. */
-static void test_kvm_is_probed(void **state) {
-    (void) state;
-    struct err err = {0};
-    int r = vm_check_kvm_works(&err);
-    print_message("KVM: %s\n", r == 0 ? "runs" : err.text);
-    assert_true(r == 0 || *err.text);
-}
-
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_libraries_are_found_once),
         cmocka_unit_test(test_versions),
-        cmocka_unit_test(test_kvm_is_probed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
