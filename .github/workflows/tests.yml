@@ -1,4 +1,4 @@
-# The two tiers for each change, and the long forms each week. actionlint checks this file; it has not run on GitHub.
+# The merge gate for each change, and the other tiers and the long forms each week. actionlint checks this file; it has not run on GitHub.
 name: tests
 
 on:
@@ -30,8 +30,11 @@ jobs:
         run: |
           commands() {
             case $GITHUB_EVENT_NAME in
-            schedule | workflow_dispatch) sed -n 's|^\([a-z0-9]*\)/.*|tests/run --full \1|p' tests/full/list | sort -u ;;
-            *) printf '%s\n' tests/run "tests/run --second "{release,sanitizers,debian,tidy,vm} ;;
+            schedule | workflow_dispatch)
+              printf '%s\n' "tests/run --second release" "tests/run --third "{release,debian,vm}
+              sed -n 's|^\([a-z0-9]*\)/.*|tests/run --full \1|p' tests/full/list | sort -u
+              ;;
+            *) printf '%s\n' tests/run "tests/run --changed "{release,sanitizers,tidy} ;;
             esac
           }
           echo "commands=$(commands | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
@@ -63,6 +66,7 @@ jobs:
       - run: $COMMAND
         env:
           COMMAND: ${{ matrix.command }}
+          ORLOP_BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
       - uses: actions/upload-artifact@v4
         if: ${{ !cancelled() }}
         with:

@@ -13,6 +13,7 @@ orlop_check(test_interrupt)
 set_tests_properties(check/test_interrupt PROPERTIES ENVIRONMENT "ORLOP_BUILD=${PROJECT_BINARY_DIR}")
 orlop_check(test_leftovers)
 orlop_check(test_report)
+orlop_check(test_select)
 orlop_check(lint)
 set_tests_properties(check/lint PROPERTIES TIMEOUT 3600) # on every script, ShellCheck takes a quarter of an hour beside the other tests
 orlop_check(workflows)

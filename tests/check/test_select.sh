@@ -1,0 +1,67 @@
+#!/bin/bash
+# Which second-tier tests tests/select chooses for a change, and what tests/lib/cpu_time counts.
+set -u
+# shellcheck source=tests/lib/expect.sh
+. tests/lib/expect.sh
+tree=$PWD test_dir=$(mktemp -d)
+trap 'rm -rf "$test_dir"' EXIT
+unset ORLOP_BASE
+export GIT_CONFIG_GLOBAL=/dev/null GIT_{AUTHOR,COMMITTER}_{NAME=Test,EMAIL=test@example.org,DATE=2020-01-01T00:00:00Z}
+
+commit() { git add -A && git commit -q --allow-empty -m change || fail "git commit"; }
+change() { mkdir -p "$(dirname "$1")" && echo more >>"$1"; }
+new_tree() {
+    cd "$(mktemp -d -p "$test_dir")" && git init -q && mkdir -p tests/check && cp "$tree/tests/select" tests || exit 1
+    printf '%s\n' "2 1 "{integration/backup,sim}/{1..8} "1 1 sim/first" "3 1 sim/third" >tests/tiers
+    printf '%s\n' "backup agent/backup manual" "none *.md tests/check" >tests/areas
+    commit
+    git rev-parse HEAD >tests/check/baseline
+    commit
+}
+# expect_counts NAME BACKUP-TESTS SIM-TESTS
+expect_counts() {
+    expect_code 0 tests/select
+    expect "$1" "$2 $3" "$(grep -c ^integration/backup/ <<<"$out") $(grep -c ^sim/ <<<"$out")"
+}
+
+case_paths() {
+    local row path backup sim
+    for row in "notes.md 1 1" "manual/page.md 8 1" "agent/backup/ü.c 8 1" "tests/sim/a.c 1 8" "agent/backups.c 8 8"; do
+        read -r path backup sim <<<"$row"
+        new_tree
+        change "$path"
+        expect_counts "the new file $path" "$backup" "$sim"
+        commit
+        commit
+        expect_counts "$path in an earlier commit" "$backup" "$sim"
+    done
+}
+case_base() {
+    new_tree
+    change agent/backup/a.c && commit
+    git clone -q . ../clone && cd ../clone || exit 1
+    expect_counts "a fresh clone" 8 1
+    change tests/sim/a.c && commit
+    expect_counts "ahead of its upstream" 1 8
+    ORLOP_BASE=HEAD expect_counts "a given base" 1 1
+    ORLOP_BASE=unknown expect_counts "an unknown base" 8 8
+    rm -rf .git
+    expect_counts "without Git" 8 8
+}
+case_commits_select_every_share() {
+    new_tree
+    for _ in {1..200}; do
+        commit
+        tests/select 2>/dev/null >>"$test_dir/selected"
+        [ "$(sort -u "$test_dir/selected" | wc -l)" != 16 ] || return 0
+    done
+    fail "some tests never run"
+}
+case_cpu_time_counts_daemons() {
+    local burn='import time
+while time.process_time() < 0.3: pass'
+    # shellcheck disable=SC2016 # for the inner shell
+    expect_code 3 tests/lib/cpu_time "$test_dir/cpu" "a stage" sh -c 'pid=$(python3 -c "$0" & echo $!); tail -s 0.1 --pid $pid -f /dev/null; exit 3' "$burn"
+    expect "a stage of at least 0.25 s" "a stage" "$(awk '$1 >= 0.25 {print $2, $3}' "$test_dir/cpu")"
+}
+run_cases "$@"
