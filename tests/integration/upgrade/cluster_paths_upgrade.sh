@@ -4,6 +4,7 @@
 # shellcheck source=tests/lib/older.sh
 . "$(dirname "$0")/../../lib/older.sh"
 older_version=0.3.0 build_older
+# shellcheck source=tests/lib/paths.sh
 . "$(dirname "$0")/../../lib/paths.sh"
 orlop_build[1]=$ORLOP_OLDER orlop_build[2]=$ORLOP_OLDER
 cluster_new 3 1 # m3 is new, and joins an old scheduler

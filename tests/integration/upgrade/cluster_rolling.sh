@@ -6,6 +6,7 @@
 . "$(dirname "$0")/../../lib/older.sh"
 build_older
 export ORLOP_TEST_SNAPSHOT_ENTRIES=64
+# shellcheck source=tests/lib/cluster.sh
 . "$(dirname "$0")/../../lib/cluster.sh"
 for m in 1 2 3; do orlop_build[$m]=$ORLOP_OLDER; done
 cluster_new 3
