@@ -42,7 +42,12 @@ case_base() {
     git clone -q . ../clone && cd ../clone || exit 1
     expect_counts "a fresh clone" 8 1
     change tests/sim/a.c && commit
-    expect_counts "ahead of its upstream" 1 8
+    expect_counts "ahead of its origin" 1 8
+    git checkout -qb topic && git push -qu origin topic && change notes.md || fail "cannot push"
+    expect_counts "a pushed branch" 1 8
+    git checkout -q origin/HEAD || fail "git checkout"
+    ORLOP_BASE=topic expect_counts "a base that is ahead" 1 1
+    ORLOP_BASE=--all expect_counts "an option as the base" 8 8
     ORLOP_BASE=HEAD expect_counts "a given base" 1 1
     ORLOP_BASE=unknown expect_counts "an unknown base" 8 8
     rm -rf .git
@@ -51,7 +56,7 @@ case_base() {
 case_commits_select_every_share() {
     new_tree
     for _ in {1..200}; do
-        commit
+        change notes.md && commit
         tests/select 2>/dev/null >>"$test_dir/selected"
         [ "$(sort -u "$test_dir/selected" | wc -l)" != 16 ] || return 0
     done
