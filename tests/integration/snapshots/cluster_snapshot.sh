@@ -36,7 +36,7 @@ hold() {
     kill -STOP "$agent" && orlop exec -T b touch /go || fail "the hook of m2 cannot be ended"
     wait_until 60 has_said 2 frozen "$1" || fail "m2 does not stand still"
 }
-has_gone_on() { prints_nothing ls "$test_dir/2/run/stilled"; }
+has_gone_on() { prints_nothing find "$test_dir/2/run" -maxdepth 2 -path '*/stilled/*'; }
 let_go() {
     wait_until 60 has_gone_on || fail "$1: m2 still waits"
     kill -CONT "$agent" "$(as 1 holder scheduler)"

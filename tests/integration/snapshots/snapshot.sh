@@ -107,7 +107,7 @@ kill -9 "$(holder agent)"
 wait "$client" && fail "a snapshot without its agent"
 wait_until 30 has_run after || fail "the next agent does not run the after-hook"
 orlop exec -T a rm /tmp/wait
-is_through() { prints_nothing ls "$ORLOP_RUN_DIR/stilled"; }
+is_through() { prints_nothing find "$ORLOP_RUN_DIR" -maxdepth 2 -path '*/stilled/*'; }
 wait_until 30 is_through || fail "notes are left"
 expect_code 0 orlop pause b
 expect_code 0 orlop snapshot create --name hooked
