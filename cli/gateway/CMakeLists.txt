@@ -7,7 +7,10 @@ file(GLOB schemas CONFIGURE_DEPENDS ${schema}/*.proto)
 set(descriptions ${PROJECT_BINARY_DIR}/generated/field_descriptions.h)
 add_custom_command(OUTPUT ${descriptions} DEPENDS ${schemas} api/field_descriptions.cmake
   COMMAND ${CMAKE_COMMAND} -DSCHEMA=${schema} -DOUTPUT=${descriptions} -P ${CMAKE_CURRENT_SOURCE_DIR}/api/field_descriptions.cmake VERBATIM)
-add_library(orlop_http_core STATIC ${sources} ${descriptions})
+# A target of its own, or making the header would first build every library that orlop_http_core links.
+add_custom_target(orlop_field_descriptions DEPENDS ${descriptions})
+add_library(orlop_http_core STATIC ${sources})
+add_dependencies(orlop_http_core orlop_field_descriptions)
 set_property(SOURCE api/openapi.c APPEND PROPERTY OBJECT_DEPENDS ${descriptions})
 set_property(SOURCE api/openapi.c APPEND PROPERTY COMPILE_DEFINITIONS ORLOP_VERSION="${PROJECT_VERSION}")
 target_link_libraries(orlop_http_core PUBLIC orlop_cli orlop_confine orlop_http1 PRIVATE PkgConfig::libmicrohttpd PkgConfig::zlib PkgConfig::libcrypto)
