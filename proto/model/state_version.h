@@ -71,7 +71,11 @@ enum {
     RULES_IMAGES_IN_USE = 9,    /* nodes read ImageRef.in_use */
     RULES_FIRST_REPORT =
         9, /* tasks created after a restore are not lost before their node knows them */
-    RULES_NEWEST = 9,
+
+    /* Not released yet. */
+    RULES_STORED_RELEASE = 10, /* an app stores its accepted release, and at most one candidate */
+
+    RULES_NEWEST = 10,
 };
 
 #endif

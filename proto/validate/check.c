@@ -141,6 +141,7 @@ static int check_contents(Orlop__Content *const *v, size_t n, const char *what, 
         *total += v[i]->data.len;
         r = value_resource(v[i]->name, err);
         if (!r && *v[i]->external) r = value_resource(v[i]->external, err);
+        if (!r && *v[i]->version_of) r = value_resource(v[i]->version_of, err);
         if (r < 0)
             err_wrap(err, r, "%s", what);
         else if (v[i]->data.len > CHECK_CONTENT_BYTES)

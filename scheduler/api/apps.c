@@ -353,7 +353,8 @@ static void answer_spec(struct sched *s, struct bus_stream *stream, const Orlop_
     if (r->as_accepted) p = app_history_as_accepted(a, p);
     Orlop__AppSpecAnswer m = ORLOP__APP_SPEC_ANSWER__INIT;
     auto_free uint64_t *kept = mem_array(a->n_history + 1, sizeof *kept);
-    const bool rejected = r->as_accepted && !r->revision && app_history_is_rejected(a);
+    const bool rejected =
+        !r->revision && (r->accepted || (r->as_accepted && app_history_is_rejected(a)));
     struct spec *accepted = kept && rejected ? accepted_pin_combined_spec(a) : NULL;
     if (accepted) p = accepted;
     if (!kept || (rejected && !accepted)) {

@@ -71,6 +71,7 @@ static enum urgency urgency_of_entry(const struct state *s, const Orlop__Entry *
     case ORLOP__ENTRY__WHAT_TASKS_MAKE:
     case ORLOP__ENTRY__WHAT_TASK_ASSIGN:
     case ORLOP__ENTRY__WHAT_TASK_PLACE:
+    case ORLOP__ENTRY__WHAT_RELEASE_STEP:
     case ORLOP__ENTRY__WHAT_UPDATE_STEP:
     case ORLOP__ENTRY__WHAT_SWAP_STEP:
     case ORLOP__ENTRY__WHAT_TENANT_TAG:

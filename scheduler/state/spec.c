@@ -123,6 +123,28 @@ static int add_message(EVP_MD_CTX *md, const ProtobufCMessage *m) {
     return 0;
 }
 
+/* A version of a secret or config is hashed under its key: release/content_versions.h. */
+static int add_content(EVP_MD_CTX *md, const Orlop__Content *c) {
+    Orlop__Content under_key = *c;
+    if (*c->version_of) under_key.name = c->version_of;
+    under_key.version_of = NULL;
+    return add_message(md, &under_key.base);
+}
+
+/* Returns a copy of USES that refers to keys, in one allocation. NULL: out of memory. */
+static Orlop__ContentUse **
+uses_by_key(const struct spec *p, Orlop__ContentUse *const *uses, size_t n,
+            const Orlop__Content *(*find)(const struct spec *p, const char *name)) {
+    Orlop__ContentUse **list = mem_array(n + 1, sizeof *list + sizeof **list);
+    for (size_t i = 0; list && i < n; i++) {
+        const Orlop__Content *c = find(p, uses[i]->source);
+        list[i] = (Orlop__ContentUse *) (void *) (list + n) + i;
+        *list[i] = *uses[i];
+        if (c && *c->version_of) list[i]->source = c->version_of;
+    }
+    return list;
+}
+
 static int add_uses(EVP_MD_CTX *md, const struct spec *p, const Orlop__Service *s) {
     int r = 0;
     for (size_t i = 0; i < s->n_networks && !r; i++) {
@@ -135,11 +157,11 @@ static int add_uses(EVP_MD_CTX *md, const struct spec *p, const Orlop__Service *
     }
     for (size_t i = 0; i < s->n_secrets && !r; i++) {
         const Orlop__Content *c = spec_secret(p, s->secrets[i]->source);
-        if (c) r = add_message(md, &c->base);
+        if (c) r = add_content(md, c);
     }
     for (size_t i = 0; i < s->n_configs && !r; i++) {
         const Orlop__Content *c = spec_config(p, s->configs[i]->source);
-        if (c) r = add_message(md, &c->base);
+        if (c) r = add_content(md, c);
     }
     return r;
 }
@@ -186,7 +208,13 @@ int spec_hash_service(const struct spec *p, struct spec_service *out) {
     bare.unread_labels = NULL;
     auto_free Orlop__Port *ports = mem_array(bare.n_ports + 1, sizeof *ports);
     auto_free Orlop__Port **list = mem_array(bare.n_ports + 1, sizeof *list);
-    if (!ports || !list) return -ENOMEM;
+    auto_free Orlop__ContentUse **secrets =
+        uses_by_key(p, bare.secrets, bare.n_secrets, spec_secret);
+    auto_free Orlop__ContentUse **configs =
+        uses_by_key(p, bare.configs, bare.n_configs, spec_config);
+    if (!ports || !list || !secrets || !configs) return -ENOMEM;
+    bare.secrets = secrets;
+    bare.configs = configs;
     bare.n_ports = ports_of_task(out->def, ports, list);
     bare.ports = list;
     unsigned char digest[EVP_MAX_MD_SIZE];

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "content_versions.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/validate/route.h"
@@ -20,6 +21,27 @@ Orlop__Service *draft_put_service(struct draft *d, const Orlop__Service *def) {
 
 static void put_if_missing(struct draft *d, struct map *to, const char *name, const void *message) {
     if (!map_get(to, name)) draft_put(d, to, name, message);
+}
+
+Orlop__Service *draft_import_service(struct draft *d, const struct spec *from,
+                                     const Orlop__Service *def) {
+    Orlop__Service *copy = draft_put_service(d, def);
+    if (!copy) return NULL;
+
+    content_versions_use_for_mounts(d, from, copy);
+    for (size_t i = 0; i < copy->n_routes; i++)
+        content_versions_use_for_route(d, from, copy->routes[i]);
+
+    for (size_t i = 0; i < def->n_networks; i++) {
+        const char *key = def->networks[i]->network;
+        put_if_missing(d, &d->networks, key, spec_network(from, key));
+    }
+    for (size_t i = 0; i < def->n_mounts; i++) {
+        const char *key = def->mounts[i]->source;
+        if (def->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME)
+            put_if_missing(d, &d->volumes, key, spec_volume(from, key));
+    }
+    return copy;
 }
 
 void draft_add_definitions(struct draft *d, const Orlop__App *app) {
@@ -55,6 +77,7 @@ int draft_finish(struct draft *d, Orlop__App *ret) {
             if (!map_get(&d->services, def->depends_on[k]->service))
                 def->depends_on[k]->optional = true;
     }
+    content_versions_simplify(d);
     *ret = *d->origin;
     ret->services = take_values(&d->services, d->arena, &ret->n_services);
     ret->networks = take_values(&d->networks, d->arena, &ret->n_networks);

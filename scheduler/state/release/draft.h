@@ -22,6 +22,10 @@ must_use int draft_finish(struct draft *d, Orlop__App *ret);
 void draft_put(struct draft *d, struct map *to, const char *name, const void *message);
 /* Returns the copy; NULL: out of memory. */
 Orlop__Service *draft_put_service(struct draft *d, const Orlop__Service *def);
+/* The same for a service of another revision, FROM. It keeps its versions of secrets and configs, and D gains the
+ * networks and volumes that it lacks for it. */
+Orlop__Service *draft_import_service(struct draft *d, const struct spec *from,
+                                     const Orlop__Service *def);
 /* Adds the networks, volumes, secrets and configs of APP that D lacks. */
 void draft_add_definitions(struct draft *d, const Orlop__App *app);
 

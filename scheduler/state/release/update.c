@@ -76,6 +76,10 @@ bool update_can_overlap(const struct task *old, struct err *why) {
         err_say(why, -EBUSY, "`on_partition: stop` forbids two containers at once");
         return false;
     }
+    if (update_config(old->service)->stop_first) {
+        err_say(why, -EBUSY, "its update order is stop-first");
+        return false;
+    }
     if (moves && rule_replicas(old->service) > 1) return true; /* they share what they have */
     if (rule_successor_reuses_files(old)) {
         err_say(why, -EBUSY, "the new container reuses the files of the old one");
