@@ -2,7 +2,7 @@
 add_subdirectory(raft)
 
 # State and planning: pure, no loop, no bus. Tests and the simulator link only this.
-file(GLOB core CONFIGURE_DEPENDS plan/*.c state/*.c state/*/*.c features/*/state/*.c features/state_features.c)
+file(GLOB core CONFIGURE_DEPENDS legacy/*.c plan/*.c state/*.c state/*/*.c features/*/state/*.c features/state_features.c)
 add_library(orlop_scheduler_core STATIC ${core})
 target_link_libraries(orlop_scheduler_core PUBLIC orlop_options orlop_base orlop_proto
   PRIVATE orlop_identity PkgConfig::libcrypto)

@@ -3,6 +3,7 @@
 
 #include "blocker.h"
 #include "proto/base/str.h"
+#include "scheduler/state/release/release.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 
@@ -25,7 +26,7 @@ static const char *app_state_from_services(struct blockers *b, const struct app 
         rests |= svc->n_resting || svc->job.stopped;
         works |= st->running || (!str_empty(st->schedule) && !svc->job.stopped);
     }
-    if (!settled) return "deploying";
+    if (!settled || (works && release_check_no_candidate(a, NULL) < 0)) return "deploying";
     return (rests || empty) && !works ? "stopped" : "running";
 }
 

@@ -16,7 +16,6 @@
 #include "scheduler/fanout/fanout.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/session/agents.h"
-#include "scheduler/state/accepted.h"
 #include "scheduler/state/admission/credentials_extract.h"
 #include "scheduler/state/credentials.h"
 #include "scheduler/state/data/data_inventory.h"
@@ -26,11 +25,12 @@
 #include "scheduler/state/names.h"
 #include "scheduler/state/network/net_macvlan.h"
 #include "scheduler/state/policy.h"
-#include "scheduler/state/release/added.h"
 #include "scheduler/state/release/app_history.h"
 #include "scheduler/state/release/canary.h"
+#include "scheduler/state/release/legacy.h"
 #include "scheduler/state/release/network_change.h"
 #include "scheduler/state/release/order.h"
+#include "scheduler/state/release/release.h"
 #include "scheduler/state/rules.h"
 #include "write.h"
 
@@ -79,11 +79,28 @@ static char *gap_of(const struct state *s, const struct service *svc, size_t *st
     return arena_strdup(a, text);
 }
 
+static const struct spec *requested_manifest(const struct app *app) {
+    const struct spec *newest = app_history_at(app, 0);
+    return legacy_requested(newest) ? legacy_requested(newest) : newest;
+}
+
+static char *stops_first(const struct service *svc, struct arena *a) {
+    char text[STATE_NAME_MAX + 120];
+    const struct spec_service *was = spec_find(release_accepted_spec_of(svc), svc->name);
+    if (!svc->removed || svc->oneoff || !was || was->once || !was->def->replicas) return NULL;
+
+    snprintf(text, sizeof text, "%s stops first, because it cannot run beside the new release",
+             svc->name);
+    return arena_strdup(a, text);
+}
+
 static char *skipped_canary(const struct service *svc, struct arena *a) {
     const struct app *app = svc->app;
     struct err warning = {0};
-    const bool skips = app->n_history && app->spec->cause == SPEC_DEPLOY &&
-                       added_service_skips_canary(app->history[0], app->spec, svc->name, &warning);
+    const struct spec *newest = requested_manifest(app);
+    const bool skips =
+        newest->cause == SPEC_DEPLOY &&
+        canary_is_bypassed(release_accepted_spec_of(svc), newest, svc->name, &warning);
     return skips ? arena_strdup(a, warning.text) : NULL;
 }
 
@@ -104,8 +121,7 @@ static char *replaced_vm_disk(const struct service *svc, struct arena *a) {
 
 static char *removed_container_data(const struct service *svc, struct arena *a) {
     char name[STATE_NAME_MAX], text[STATE_NAME_MAX + 160];
-    const struct spec *requested = svc->app->spec->requested;
-    const struct spec_service *def = spec_find(requested ? requested : svc->app->spec, svc->name);
+    const struct spec_service *def = spec_find(requested_manifest(svc->app), svc->name);
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
         const bool stays =
@@ -138,6 +154,7 @@ static char *switched_volume(const struct service *svc, struct arena *a) {
     char old_name[TEMPLATE_VOLUME_MAX], new_name[TEMPLATE_VOLUME_MAX], text[ERR_TEXT_MAX + 200];
     const struct spec *p = svc->app->spec,
                       *previous = svc->app->n_history ? svc->app->history[0] : NULL;
+    if (release_is_trying(svc)) previous = release_accepted_spec_of(svc);
     const struct spec_service *now = spec_find(p, svc->name),
                               *was = previous ? spec_find(previous, svc->name) : NULL;
     for (size_t i = 0; now && was && i < now->def->n_mounts; i++) {
@@ -178,7 +195,7 @@ static bool answer_with_warnings(const struct state *s, const char *app, const s
     Orlop__AppApplyAnswer *m =
         arena_unpack(&a, &orlop__app_apply_answer__descriptor, c->answer, c->answer_len);
     char **warnings =
-        m && of ? arena_alloc(&a, (5 * map_len(&of->services) + 1) * sizeof *warnings) : NULL;
+        m && of ? arena_alloc(&a, (6 * map_len(&of->services) + 1) * sizeof *warnings) : NULL;
     size_t n = 0, steps = 0;
     for (size_t i = 0; warnings && m->changed && map_next(&of->services, &i, NULL, &value);) {
         warnings[n] = gap_of(s, value, &steps, &a);
@@ -188,6 +205,8 @@ static bool answer_with_warnings(const struct state *s, const char *app, const s
         warnings[n] = removed_container_data(value, &a);
         if (warnings[n]) n++;
         warnings[n] = switched_volume(value, &a);
+        if (warnings[n]) n++;
+        warnings[n] = stops_first(value, &a);
         if (warnings[n]) n++;
         warnings[n] = skipped_canary(value, &a);
         if (warnings[n]) n++;
@@ -270,7 +289,7 @@ Orlop__AppSummary *api__app_summary(struct describe *d, const struct app *a) {
     if (!m) return NULL;
     orlop__app_summary__init(m);
     m->name = (char *) (uintptr_t) tenant_bare(a->name);
-    m->revision = a->spec->revision;
+    m->revision = state_revision(a);
     m->services = (uint32_t) a->spec->app->n_services;
     m->updated_unix_ms = a->updated_ms;
     if (a->files) m->files = a->files;
@@ -341,27 +360,25 @@ static void answer_spec(struct sched *s, struct bus_stream *stream, const Orlop_
         bus_fail(stream, -ENOENT, "no such app: %s", tenant_bare(r->app));
         return;
     }
-    const struct spec *p = !r->revision || r->revision == a->spec->revision ? a->spec : NULL;
-    for (size_t i = 0; !p && i < a->n_history; i++)
-        if (a->history[i]->revision == r->revision) p = a->history[i];
-    if (!p) {
+    const struct spec *p = r->revision ? app_history_find(a, r->revision) : app_history_at(a, 0);
+    if (!p || p->variant) {
         bus_fail(stream, -ENOENT,
                  "app %s has no revision %lu; 'orlop app history' lists the retained revisions",
                  tenant_bare(a->name), (unsigned long) r->revision);
         return;
     }
-    if (r->as_accepted) p = app_history_as_accepted(a, p);
+    if (r->as_accepted) p = legacy_as_accepted(a, p);
     Orlop__AppSpecAnswer m = ORLOP__APP_SPEC_ANSWER__INIT;
     auto_free uint64_t *kept = mem_array(a->n_history + 1, sizeof *kept);
     const bool rejected =
         !r->revision && (r->accepted || (r->as_accepted && app_history_is_rejected(a)));
-    struct spec *accepted = kept && rejected ? accepted_pin_combined_spec(a) : NULL;
+    struct spec *accepted = kept && rejected ? release_pin_accepted(a) : NULL;
     if (accepted) p = accepted;
     if (!kept || (rejected && !accepted)) {
         no_memory(stream);
         return;
     }
-    kept[0] = a->spec->revision;
+    kept[0] = state_revision(a);
     for (size_t i = 0; i < a->n_history; i++) kept[i + 1] = a->history[i]->revision;
     Orlop__App app;
     struct arena arena;

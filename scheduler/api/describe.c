@@ -14,17 +14,17 @@
 #include "scheduler/plan/gate.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/session/agents.h"
-#include "scheduler/state/accepted.h"
 #include "scheduler/state/data/data_inventory.h"
 #include "scheduler/state/data/data_unsaved.h"
 #include "scheduler/state/job_state.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/network/net_ipv6.h"
 #include "scheduler/state/reach.h"
-#include "scheduler/state/release/added.h"
 #include "scheduler/state/release/canary.h"
+#include "scheduler/state/release/legacy.h"
+#include "scheduler/state/release/release.h"
 #include "scheduler/state/release/rules_update.h"
-#include "scheduler/state/release/staged.h"
+#include "scheduler/state/release/trial.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/slots.h"
@@ -282,7 +282,7 @@ static bool hopeless(const struct task *t, int64_t now_ms) {
 }
 
 static void count(struct census *c, const struct describe *d, const struct task *t) {
-    if (accepted_migration_rerun_failed(t) && !t->newer && !is_surplus(t)) {
+    if (release_migration_rerun_failed(t) && !t->newer && !is_surplus(t)) {
         c->ended += slots_add(&c->served, t->slot);
         return;
     }
@@ -322,6 +322,8 @@ char *describe_update(struct describe *d, const struct service *svc) {
     const char *reason = u->reason ? u->reason : "it failed";
     char to[64] = "";
     if (u->good) snprintf(to, sizeof to, " revision %lu", (unsigned long) u->good->revision);
+    if (release_keeps_for_logs(svc))
+        return describe_printf(d, "the release that added it was rejected: %s", reason);
     if (u->phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK)
         return describe_printf(d, "its update failed and is rolling back to%s: %s", to, reason);
     if (u->phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLED_BACK)
@@ -388,7 +390,9 @@ static const char *detail_of(struct describe *d, const struct service *svc, stru
         err_say(&why, -EAGAIN, "monitoring a new replica for %lld s before stopping the old one",
                 (long long) watched);
     if (!why.code && c->outdated) say_pace(svc, c->outdated, &why);
-    if (!why.code && c->ready && added_service_is_on_probation(svc))
+    if (!why.code && trial_decides(svc) && trial_has_passed(svc, d->now_ms))
+        err_say(&why, -EAGAIN, "waits for the rest of its release");
+    if (!why.code && c->ready && trial_is_monitoring(svc))
         err_say(&why, -EAGAIN, "%s",
                 c->silent ? "nothing listens on its port yet"
                           : "monitoring the new service before accepting the release");
@@ -409,7 +413,7 @@ static bool fill_notes(struct describe *d, const struct service *svc, Orlop__Ser
         break;
     }
     const struct task *first = state_newest(svc, 1);
-    if (first && accepted_migration_rerun_failed(first)) {
+    if (first && release_migration_rerun_failed(first)) {
         out->notes[out->n_notes] = describe_printf(
             d,
             "it failed when repeated after a rollback, which is ignored because it had "
@@ -458,9 +462,9 @@ Orlop__ServiceStatus *describe_service(struct describe *d, const struct service 
     struct census c = {0};
     list_each (it, &svc->tasks) count(&c, d, list_entry(it, struct task, service_link));
     const struct spec_service *wanted = rule_wanted(svc);
-    bool updating =
-        (update_is_under_way(svc) && !canary_is_stopped(svc) && !staged_is_stopped(svc)) ||
-        describe_is_gated(d, svc) || added_service_is_on_probation(svc);
+    bool updating = (update_is_under_way(svc) && !trial_is_stopped(svc)) ||
+                    describe_is_gated(d, svc) || trial_is_monitoring(svc);
+    if (d->last_good && updating && trial_has_passed(svc, d->now_ms)) updating = false;
     if (updating) c.hopeless = false; /* the update decides what follows */
     out->service = svc->name;
     out->replicas = wanted && spec_is_global(wanted) ? rule_active(svc) : rule_replicas(svc);
@@ -478,8 +482,10 @@ Orlop__ServiceStatus *describe_service(struct describe *d, const struct service 
     out->settled = c.ready + c.ended == rule_active(svc) && !c.outdated && !c.under_way &&
                    !updating && !(out->awaited && c.running);
     out->update = svc->update.phase;
+    out->follows_failure = svc->update.follows;
+    out->rejected = release_keeps_for_logs(svc);
     out->update_text = describe_update(d, svc);
-    const char *refusal = svc->update.phase ? NULL : staged_failure(svc);
+    const char *refusal = svc->update.phase ? NULL : legacy_removal_failure(svc);
     if (refusal) {
         out->update = ORLOP__UPDATE_PHASE__UPDATE_PAUSED;
         out->update_text = arena_strdup(&d->arena, refusal);

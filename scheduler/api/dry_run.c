@@ -15,17 +15,17 @@
 #include "scheduler/core/feature.h"
 #include "scheduler/fanout/fanout.h"
 #include "scheduler/plan/predict.h"
-#include "scheduler/state/accepted.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/data/data_inventory.h"
 #include "scheduler/state/data/data_unsaved.h"
 #include "scheduler/state/network/net_macvlan.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/preemption.h"
-#include "scheduler/state/release/added.h"
+#include "scheduler/state/release/app_history.h"
 #include "scheduler/state/release/canary.h"
 #include "scheduler/state/release/network_change.h"
 #include "scheduler/state/release/order.h"
+#include "scheduler/state/release/release.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/slots.h"
@@ -172,9 +172,8 @@ static const Orlop__Service *definition_in(const struct app *a, const char *name
 /* The manifest that the deployment replaces for the job NAME. A rejected definition never ran. */
 static const Orlop__App *previous_manifest_of_job(const struct dry *y, const char *name) {
     const struct service *job = service_of(y->before, name);
-    return (job && accepted_scheduled_job_def(job) && request_deploys_service(y, job)
-                ? accepted_job_spec(job)
-                : y->before->spec)
+    return (job && release_job_def(job) && request_deploys_service(y, job) ? release_job_spec(job)
+                                                                           : y->before->spec)
         ->app;
 }
 
@@ -226,8 +225,8 @@ static int note_network_downtime(struct dry *y) {
         const struct service *was = service_of(y->before, c->service);
         const struct service *is = service_of(y->after, c->service);
         if (c->what != ORLOP__DRY_RUN_CHANGE__WHAT__RECREATED || !was || !is) continue;
-        const char *key = network_change_since(is, accepted_spec_of(was));
-        if (!key || !update_has_served(was, accepted_spec_of(was))) continue;
+        const char *key = network_change_since(is, release_accepted_spec_of(was));
+        if (!key || !update_has_served(was, release_accepted_spec_of(was))) continue;
         canary |= canary_config(is) && !y->apply->skip_canary;
         if (!first) first = c, first_key = key;
     }
@@ -244,7 +243,7 @@ static int add_service_changes(struct dry *y, const struct state *s, const char 
     if ((was && was->schedule) || (is && is->schedule)) return add_scheduled_job_change(y, was, is);
     struct err warning = {0};
     if (is && first < y->m.n_changes && !y->apply->skip_canary &&
-        added_service_skips_canary(y->before->spec, y->after->spec, name, &warning))
+        canary_is_bypassed(y->before->spec, app_history_at(y->after, 0), name, &warning))
         return append_warning(y, y->m.changes[first], &warning);
     if (!was || !is || first == y->m.n_changes || revisions_messages_equal(&was->base, &is->base))
         return 0;

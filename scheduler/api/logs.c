@@ -617,7 +617,7 @@ void api__logs(struct sched *s, struct bus_stream *stream, const ProtobufCMessag
         if (!in_app && !names_is_known_log_source(&s->state, r->app, r->services[i], false))
             (void) names_not_found_error(&s->state, r->app, r->services[i], &why);
     }
-    if (!why.code && a && in_app && r->revision > a->spec->revision)
+    if (!why.code && a && in_app && r->revision > state_revision(a))
         err_say(&why, -ENOENT, "app %s has no revision %llu", tenant_bare(a->name),
                 (unsigned long long) r->revision);
     if (!why.code) (void) !check_share(s, tenant_of(sched_payer(s, r->app)), &why);

@@ -78,7 +78,7 @@ static void fill_container(const struct state *s, const struct task *t,
  * app's revision. */
 static uint64_t container_fingerprint(const struct task *t, const Orlop__OverviewContainer *m) {
     const uint64_t parts[] = {
-        t->service->app->spec->revision,
+        state_revision(t->service->app),
         m->revision,
         t->node ? t->node->number + 1 : 0,
         (uint64_t) m->unknown << 16 | (uint64_t) m->state << 8 | (uint64_t) m->health << 4 |

@@ -12,9 +12,13 @@
 #include "proto/base/str.h"
 #include "proto/model/tenant.h"
 #include "scheduler/core/feature.h"
+#include "scheduler/plan/release.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/leftovers.h"
-#include "scheduler/state/release/staged.h"
+#include "scheduler/state/release/app_history.h"
+#include "scheduler/state/release/legacy.h"
+#include "scheduler/state/release/release.h"
+#include "scheduler/state/release/trial.h"
 #include "scheduler/state/rules.h"
 
 struct status_options {
@@ -29,8 +33,8 @@ struct app_status {
     Orlop__Version version;
     Orlop__AppStatusAnswer m;
     struct status_options options;
-    bool
-        accepting; /* the staged release is about to be accepted, which applies its deferred removals */
+    struct verdict verdict; /* on its candidate */
+    char *release_blocker;  /* NULL: not computed yet */
 };
 
 /* --- the status ------------------------------------------------------------------------------ */
@@ -48,11 +52,11 @@ static bool same_service(const struct spec *a, const struct spec *b, const char 
 /* Returns the revision that replaced SVC's definition of revision WRITTEN. 0: none did, or WRITTEN has left the history. */
 static uint64_t superseding_revision(const struct service *svc, uint64_t written) {
     const struct app *a = svc->app;
-    const struct spec *first = a->spec, *mine = NULL;
+    const struct spec *newest = app_history_at(a, 0), *first = newest, *mine = NULL;
     for (size_t i = 0; i < a->n_history && !mine; i++)
         if (a->history[i]->revision == written) mine = a->history[i];
-    if (!mine || same_service(mine, a->spec, svc->name)) return 0;
-    for (size_t i = 0; same_service(a->history[i], a->spec, svc->name); i++) first = a->history[i];
+    if (!mine || same_service(mine, newest, svc->name)) return 0;
+    for (size_t i = 0; same_service(a->history[i], newest, svc->name); i++) first = a->history[i];
     return first->cause == SPEC_REVERT_SETTINGS || first->cause == SPEC_ACCEPT ? 0
                                                                                : first->revision;
 }
@@ -79,14 +83,53 @@ static bool endpoints_pending(const struct describe *d, const struct service *sv
     return false;
 }
 
+/* What keeps the candidate undecided until an operator acts, or "". NULL: out of memory. */
+static char *blocker_of_release(struct app_status *l) {
+    const struct service *svc = l->verdict.service;
+    if (l->verdict.what == VERDICT_REFUSED) return l->verdict.reason;
+    if (trial_is_stopped(svc))
+        return describe_printf(&l->d, "its release waits for %s, which is stopped", svc->name);
+
+    const Orlop__ServiceStatus *s = describe_service(&l->d, svc, false);
+    if (!s) return NULL;
+    char *text = blocker_of_service(&l->blockers, svc, s);
+    return *text ? describe_printf(&l->d, "its release waits for %s: %s", svc->name, text) : text;
+}
+
+/* For a client that follows a deployment, a service that the candidate changes is finished only with the decision. */
+static bool add_release_status(struct app_status *l, const struct service *svc, bool tasks,
+                               Orlop__ServiceStatus *s) {
+    const struct verdict *v = &l->verdict;
+    if (v->what == VERDICT_REJECT)
+        s->failed = s->blocked = false; /* the next status has the whole result */
+
+    const bool is_undecided = v->what == VERDICT_WAIT || v->what == VERDICT_REFUSED;
+    if (!is_undecided || l->options.last_good || svc == v->service || update_has_failed(svc))
+        return true;
+    const bool only_waits = s->settled
+                                ? s->ready + s->ended == s->replicas && release_is_pending_for(svc)
+                                : trial_has_passed(svc, l->d.now_ms);
+    if (!only_waits) return true;
+
+    s->publishing |= s->settled;
+    s->settled = false;
+    s->detail = arena_strdup(&l->d.arena, "waits for the rest of its release");
+    if (tasks && !l->release_blocker) l->release_blocker = blocker_of_release(l);
+    if (tasks) s->blocker = l->release_blocker;
+    return s->detail && s->blocker;
+}
+
 static bool add_service(struct app_status *l, const struct service *svc, bool tasks) {
     Orlop__ServiceStatus *s = describe_service(&l->d, svc, tasks);
     feature_each (f, service_progress) {
         if (s && f->service_progress(&l->d, svc, tasks, s) < 0) return false;
     }
-    if (s) s->publishing = s->settled && (l->accepting || endpoints_pending(&l->d, svc));
+    if (s)
+        s->publishing =
+            s->settled && (verdict_is_due(&l->verdict) || endpoints_pending(&l->d, svc));
     if (s && s->publishing) s->settled = false;
     if (s && tasks) add_blockers(l, svc, s);
+    if (s && !add_release_status(l, svc, tasks, s)) return false;
     if (s) s->replaced_by = superseding_revision(svc, l->options.written);
     if (s && svc->oneoff) s->service = spec_find(svc->oneoff, svc->name)->def->container_name;
     l->m.services[l->m.n_services++] = s;
@@ -104,7 +147,8 @@ static bool all_tasks_await_snapshot(const struct service *svc) {
 static bool add_services(struct app_status *l, const struct app *a, bool tasks) {
     l->m.services = arena_alloc(&l->d.arena, (map_len(&a->services) + 1) * sizeof(void *));
     if (!l->m.services) return false;
-    l->accepting = staged_is_ready_to_accept(a);
+    plan_release_verdict(&l->d.gates, a, l->d.now_ms, &l->verdict);
+    if (legacy_is_ready_to_accept(a)) l->verdict.what = VERDICT_ACCEPT;
     for (size_t i = 0; i < a->spec->app->n_services; i++) {
         const struct service *svc = map_get(&a->services, a->spec->app->services[i]->name);
         if (svc && !svc->removed && !add_service(l, svc, tasks)) return false;
@@ -123,6 +167,7 @@ static bool add_services(struct app_status *l, const struct app *a, bool tasks) 
 static uint64_t status_hash(const Orlop__AppStatusAnswer *m) {
     uint64_t mark = m->exists ? 1 : 0;
     if (m->removing) mark += 2;
+    if (m->has_candidate) mark += 4;
     for (size_t i = 0; i < m->n_services; i++) {
         const Orlop__ServiceStatus *s = m->services[i];
         uint64_t parts[] = {mark,
@@ -150,6 +195,13 @@ static bool report_as_removed(struct app_status *l, const struct app *a,
     return l->m.volumes_kept != NULL;
 }
 
+static void add_releases(const struct app *a, Orlop__AppStatusAnswer *m) {
+    struct spec *newest = app_history_at(a, 0);
+    if (!legacy_requested(newest)) m->revert_reason = newest->revert_reason;
+    if (a->release.accepted) m->accepted_revision = a->release.accepted->revision;
+    m->has_candidate = a->release.candidate != NULL;
+}
+
 /* Returns false if memory runs out. Call app_status_fini in either case. */
 static bool compute_status(struct app_status *l, struct sched *s, char *app, bool tasks,
                            struct status_options options) {
@@ -165,8 +217,8 @@ static bool compute_status(struct app_status *l, struct sched *s, char *app, boo
     l->m.app = (char *) (uintptr_t) tenant_bare(app);
     const struct app *a = state_app(&s->state, app);
     l->m.exists = a != NULL;
-    if (a && a->spec->cause == SPEC_REVERT) l->m.revert_reason = a->spec->revert_reason;
-    l->m.revision = a ? a->spec->revision : 0;
+    if (a) add_releases(a, &l->m);
+    l->m.revision = a ? state_revision(a) : 0;
     l->m.removing = a && a->removing;
     l->m.removing_volumes = l->m.removing && a->remove_volumes;
     const struct sched_deleted *deleted = a ? NULL : sched_deleted(s, app);

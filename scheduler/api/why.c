@@ -21,13 +21,13 @@
 #include "scheduler/plan/autoscaler.h"
 #include "scheduler/plan/gate.h"
 #include "scheduler/problems/network_faults.h"
-#include "scheduler/state/accepted.h"
 #include "scheduler/state/data/locality.h"
 #include "scheduler/state/job_state.h"
 #include "scheduler/state/members.h"
 #include "scheduler/state/names.h"
 #include "scheduler/state/network/net.h"
 #include "scheduler/state/preemption.h"
+#include "scheduler/state/release/release.h"
 #include "scheduler/state/release/rules_update.h"
 #include "scheduler/state/release/scale.h"
 #include "scheduler/state/release/update.h"
@@ -297,7 +297,7 @@ static void explain_own(struct why *w, const struct service *svc) {
         snprintf(older, sizeof older, "; %u old replica%s still serving", st->older_ready,
                  st->older_ready == 1 ? "" : "s");
     const struct task *first = state_newest(svc, 1);
-    if (first && accepted_migration_rerun_failed(first))
+    if (first && release_migration_rerun_failed(first))
         why_printf(w, "%s: counts as completed", svc->name);
     else if (st->ended)
         why_printf(w, "%s: exited with code 0, %u of %u running", svc->name, st->ready,

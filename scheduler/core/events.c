@@ -102,6 +102,7 @@ const char *events_kind(const struct change *c) {
         [CHANGE_MEMBERS] = "scheduler.members",
         [CHANGE_RESTORED] = "scheduler.restored",
         [CHANGE_APP_RUN] = "app.run",
+        [CHANGE_RELEASE] = "app.release",
         [CHANGE_TENANT_LIMIT] = "tenant.limit",
         [CHANGE_TASK_RESTARTED] = "task.restarted",
         [CHANGE_TASK_OOM] = "task.oom",
@@ -171,7 +172,7 @@ static void write_text(struct event *e, const struct change *c) {
     if (c->text && *c->text)
         KEEP(e->text, c->text);
     else if (c->kind == CHANGE_APP_APPLIED || c->kind == CHANGE_APP_SCALED)
-        snprintf(e->text, sizeof e->text, "revision %lu", (unsigned long) c->app->spec->revision);
+        snprintf(e->text, sizeof e->text, "revision %lu", (unsigned long) state_revision(c->app));
     else if (c->kind == CHANGE_TASK_ASSIGNED && c->node)
         snprintf(e->text, sizeof e->text, "to node %s", c->node->name);
     else if (c->kind == CHANGE_TASK_STATE && st->oom)

@@ -7,10 +7,12 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "scheduler/state/accepted.h"
 #include "scheduler/state/job_state.h"
 #include "scheduler/state/preemption.h"
+#include "scheduler/state/release/interim.h"
+#include "scheduler/state/release/release.h"
 #include "scheduler/state/release/rules_update.h"
+#include "scheduler/state/release/trial.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/slots.h"
@@ -129,9 +131,14 @@ static bool is_active(struct gate_memo *m, const struct service *d,
     return m->active[i].is;
 }
 
+static bool runs_fallback(const struct service *svc) {
+    const bool has_returned = update_has_failed(svc) && svc->update.good && !rule_is_oneshot(svc);
+    return has_returned || update_is_blocked(svc);
+}
+
 bool gate_was_passed(const struct service *svc) {
     const struct spec_service *wanted = rule_wanted(svc);
-    if (state_spec_of(svc) != state_newest_spec(svc)) return true;
+    if (runs_fallback(svc)) return true;
     list_each (it, &svc->tasks) {
         const struct task *o = list_entry(it, struct task, service_link);
         if (rule_started(o) && spec_is_alike(o->def, wanted)) return true;
@@ -155,16 +162,16 @@ static bool is_run_beside_candidate(const struct service *svc, const Orlop__Serv
     if (!job || !state_version_at_least(svc, RULES_ACCEPTED)) return false;
     for (size_t i = 0; i < def->n_depends_on; i++) {
         const struct service *d = map_get(&svc->app->services, def->depends_on[i]->service);
-        if (d && accepted_has_candidate(d)) return true;
+        if (d && release_is_trying(d)) return true;
     }
-    return accepted_has_candidate(job);
+    return release_is_trying(job);
 }
 
 static enum standing standing_of(const struct service *svc, const struct spec_service *def) {
     if (is_run_beside_candidate(svc, def->def)) return STANDING_FALLBACK;
     const struct spec_service *wanted = rule_wanted(svc);
     if (!wanted || !spec_is_alike(def, wanted) || update_is_advancing(svc)) return STANDING_NEW;
-    if (state_spec_of(svc) != state_newest_spec(svc)) return STANDING_FALLBACK;
+    if (runs_fallback(svc)) return STANDING_FALLBACK;
     enum standing standing = STANDING_NEW;
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
@@ -201,19 +208,9 @@ static bool is_unfinished_migration(const struct service *d, const struct spec_s
         !d->n_resting || state__has_completed_hash(d, wanted->hash))
         return false;
     const struct task *t = state_newest(d, 1);
-    if (!t || accepted_has_candidate(d)) return true;
+    if (!t || release_is_trying(d)) return true;
     while (t && !t->assigned_idx) t = t->older;
     return t && t->status.state != ORLOP__TASK_STATE__COMPLETE;
-}
-
-/* With the default back-off this takes more than a minute, in which a database can start. */
-enum { MIGRATION_RESTARTS_MAX = 10 };
-
-static bool restarts_endlessly(const struct task *t) {
-    const Orlop__RestartPolicy *policy = t ? t->def->def->restart : NULL;
-    return t &&
-           (t->tries >= MIGRATION_RESTARTS_MAX ||
-            (t->status.restarts >= MIGRATION_RESTARTS_MAX && !(policy && policy->max_attempts)));
 }
 
 const struct service *gate_failed_dependency(struct gate_memo *m, const struct service *svc,
@@ -225,7 +222,7 @@ const struct service *gate_failed_dependency(struct gate_memo *m, const struct s
         if (!wanted || !is_active(m, d, wanted)) continue;
         const enum gate g = check_one(m, d->app->state, d, wanted, dep, NULL);
         if (g == GATE_NEVER || (g == GATE_WAITS && wanted->awaited &&
-                                restarts_endlessly(look(m, d->app->state, d).newest)))
+                                trial_restarts_endlessly(look(m, d->app->state, d).newest)))
             return d;
     }
     return NULL;
@@ -240,10 +237,29 @@ struct startup_search {
     unsigned steps_left; /* indirect dependencies to check; the rest count as met */
 };
 enum { STARTUP_SEARCH_STEPS = 64 };
+const struct service *gate_find_failure(struct gate_memo *m, const struct service *svc,
+                                        const struct spec_service *def) {
+    const struct spec_service *queue[STARTUP_SEARCH_STEPS] = {def};
+    size_t n = 1;
+    for (size_t at = 0; at < n; at++) {
+        const struct service *failed = gate_failed_dependency(m, svc, queue[at]);
+        if (failed) return failed;
+
+        for (size_t i = 0; i < queue[at]->def->n_depends_on && n < array_len(queue); i++) {
+            const Orlop__Dependency *dep = queue[at]->def->depends_on[i];
+            const struct service *d = map_get(&svc->app->services, dep->service);
+            const struct spec_service *next = d && !dep->optional ? rule_wanted(d) : NULL;
+            if (next && next->awaited && !state__has_completed_hash(d, next->hash))
+                queue[n++] = next;
+        }
+    }
+    return NULL;
+}
+
 enum startup { STARTUP_DONE, STARTUP_STALLED, STARTUP_IN_PROGRESS };
 
 static bool is_making_progress(const struct task *t) {
-    return rule_lives(t) && t->node->up && !rule_paused(t) && !restarts_endlessly(t) &&
+    return rule_lives(t) && t->node->up && !rule_paused(t) && !trial_restarts_endlessly(t) &&
            t->status.health != ORLOP__HEALTH__HEALTH_UNHEALTHY;
 }
 
@@ -254,10 +270,10 @@ static enum startup startup_of(struct startup_search *x, const Orlop__Dependency
     if (!def || !is_active(x->memo, d, def)) return STARTUP_DONE;
     const enum gate g = check_one(x->memo, x->app->state, d, def, dep, NULL);
     if (g != GATE_WAITS) return g == GATE_OPEN || dep->optional ? STARTUP_DONE : STARTUP_STALLED;
-    bool stalled = x->accepted_only && def->awaited && accepted_has_candidate(d);
-    if (stalled) def = state_def_in(accepted_spec_of(d), d);
+    bool stalled = x->accepted_only && def->awaited && release_is_trying(d);
+    if (stalled) def = state_def_in(release_accepted_spec_of(d), d);
     const struct task *t = look(x->memo, x->app->state, d).newest;
-    if (t && t->node && (!rule_replaceable(t) || restarts_endlessly(t))) {
+    if (t && t->node && (!rule_replaceable(t) || trial_restarts_endlessly(t))) {
         stalled = stalled || !is_making_progress(t);
     } else if (def) {
         for (size_t i = 0; i < def->def->n_depends_on && x->steps_left; i++) {
@@ -307,8 +323,8 @@ static bool must_keep_start_order(struct dependant *x, const Orlop__Dependency *
 /* Whether X has worked, and is unchanged by the release that brought the candidate migration D. */
 static bool predates_migration(const struct dependant *x, const struct service *d) {
     const struct spec_service *before =
-        d->acceptance.spec ? state_def_in(d->acceptance.spec, x->svc) : NULL;
-    return before && !x->def->once && x->svc->acceptance.proven && spec_is_alike(before, x->def);
+        release_is_trying(d) ? state_def_in(release_accepted_spec_of(d), x->svc) : NULL;
+    return before && !x->def->once && x->svc->has_worked && spec_is_alike(before, x->def);
 }
 
 /* G is the state of X's dependency DEP on D. Applies the exceptions for updates and restarts. */
@@ -328,6 +344,39 @@ static enum gate apply_exceptions(struct gate_memo *m, struct dependant *x, enum
     return result == GATE_OPEN && must_keep_start_order(x, dep) ? GATE_WAITS : result;
 }
 
+/* A removed service that still has a volume, port or device that DEF of SVC takes over; or NULL. */
+static const struct service *running_predecessor(const struct service *svc,
+                                                 const struct spec_service *def) {
+    const struct app *a = svc->app;
+    if (svc->oneoff || map_len(&a->services) == a->spec->app->n_services) return NULL;
+
+    void *value;
+    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
+        const struct service *other = value;
+        if (!other->removed || other->oneoff) continue;
+
+        list_each (it, &other->tasks) {
+            const struct task *t = list_entry(it, struct task, service_link);
+            if (t->node && t->node->up && !rule_final(t) &&
+                interim_displaces(t->spec, t->def->def, a->spec, def->def))
+                return other;
+        }
+    }
+    return NULL;
+}
+
+static bool waits_for_release(const struct service *svc, const struct spec_service *def,
+                              struct err *why) {
+    if (trial_is_cancelled(svc)) {
+        err_say(why, -EAGAIN, "does not start, because its release has failed");
+        return true;
+    }
+
+    const struct service *predecessor = running_predecessor(svc, def);
+    if (predecessor) err_say(why, -EAGAIN, "waits for %s to stop", predecessor->name);
+    return predecessor != NULL;
+}
+
 enum gate gate_check(const struct state *s, const struct service *svc,
                      const struct spec_service *def, struct err *why) {
     return gate_check_with(NULL, s, svc, def, why);
@@ -340,6 +389,7 @@ enum gate gate_check_with(struct gate_memo *m, const struct state *s, const stru
         err_say(why, -EAGAIN, "waits for the %s of its app", snaps_swap_kind_name(swap));
         return GATE_WAITS;
     }
+    if (waits_for_release(svc, def, why)) return GATE_WAITS;
     enum gate worst =
         svc->oneoff && STATE_FEATURES_CALL(oneoff_waits, svc, why) ? GATE_WAITS : GATE_OPEN;
     struct dependant x = {.svc = svc, .def = def};

@@ -44,6 +44,9 @@ enum gate gate_check_with(struct gate_memo *m, const struct state *s, const stru
 const struct service *gate_failed_dependency(struct gate_memo *m, const struct service *svc,
                                              const struct spec_service *def);
 
+/* The same, also through migrations that have not completed. */
+const struct service *gate_find_failure(struct gate_memo *m, const struct service *svc,
+                                        const struct spec_service *def);
 /* The wanted definition of SVC is its last good one, or has run before. */
 bool gate_was_passed(const struct service *svc);
 

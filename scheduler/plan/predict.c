@@ -43,7 +43,7 @@ static int apply_entries(struct state *s, int64_t now_ms, Orlop__Entry **entries
 /* Whether another service waits for SVC to complete. */
 static bool is_awaited(const struct service *svc) {
     const struct spec_service *def = spec_find(svc->app->spec, svc->name);
-    return def && def->awaited;
+    return (def && def->awaited) || svc->trial == TRIAL_MIGRATION;
 }
 
 /* Fills in the next status that T's node would report if nothing fails. Returns false if there is

@@ -15,13 +15,14 @@
 #include "preempt.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "release.h"
 #include "rollout.h"
 #include "scheduler/state/data/data_inventory.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/prefetch.h"
 #include "scheduler/state/release/canary.h"
+#include "scheduler/state/release/legacy.h"
 #include "scheduler/state/release/rules_update.h"
-#include "scheduler/state/release/staged.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_move.h"
@@ -239,11 +240,11 @@ static void look(struct work *w, bool may_leave) {
     plan__roll(w);
 }
 
-static int service(struct plan *p, const struct service *svc, const struct release *release,
+static int service(struct plan *p, const struct service *svc, const struct legacy_peers *peers,
                    bool may_leave) {
     struct work w = {.p = p,
                      .svc = svc,
-                     .release = release,
+                     .peers = peers,
                      .wish = rule_desired(svc),
                      .replicas = rule_replicas(svc),
                      .gate = GATE_OPEN};
@@ -341,13 +342,13 @@ static bool is_being_filled(const struct service *svc) {
 }
 
 static int services(struct plan *p, const struct app *a, const struct map *needed,
-                    const struct release *release, bool filled) {
+                    const struct legacy_peers *peers, bool filled) {
     void *value;
     int r = 0;
     for (size_t i = 0; !r && !p->full && map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;
         if (is_being_filled(svc) != filled) continue;
-        r = service(p, svc, release, !leaving(svc) || !map_get(needed, svc->name));
+        r = service(p, svc, peers, !leaving(svc) || !map_get(needed, svc->name));
         if (svc->oneoff) remove_ended(p, svc);
     }
     return r;
@@ -355,17 +356,18 @@ static int services(struct plan *p, const struct app *a, const struct map *neede
 
 int plan_app(struct plan *p, const struct app *a) {
     struct map needed = {0};
-    struct release release = {0};
-    if (staged_is_ready_to_accept(a)) return plan__accept_release(p, a);
+    struct legacy_peers peers = {0};
+    if (legacy_is_ready_to_accept(a)) return legacy_plan_acceptance(p, a);
+    if (plan__release_step(p, a)) return p->error;
     plan__grow_networks(p, a);
     if (p->full) return p->error;
     int r = mark_needed(a, &needed);
     p->looked += a->n_tasks;
     p->preempting.found = p->preempting.in_vain = p->preempting.all = 0;
-    if (!r) r = release_collect_status(p, a, &release);
-    if (!r) r = services(p, a, &needed, &release, true);
-    if (!r) r = services(p, a, &needed, &release, false);
-    release_fini(&release);
+    if (!r && legacy_applies(a)) r = legacy_collect_peers(p, a, &peers);
+    if (!r) r = services(p, a, &needed, &peers, true);
+    if (!r) r = services(p, a, &needed, &peers, false);
+    map_fini(&peers.dependencies);
     map_fini(&needed);
     if (!r && a->spec->app->remove_ended && !a->removing) remove_ended_app(p, a);
     if (!r && leftovers_allow_delete(a)) plan__delete_app(p, a);

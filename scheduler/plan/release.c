@@ -1,74 +1,148 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "release.h"
 
-#include <errno.h>
-
-#include "scheduler/state/release/update.h"
+#include "proto/base/str.h"
+#include "scheduler/state/apply/apply_release.h"
+#include "scheduler/state/release/candidate.h"
+#include "scheduler/state/release/trial.h"
 #include "scheduler/state/rules.h"
+#include <errno.h>
+#include <stdio.h>
 
-static uint64_t newest_multi_service_release(const struct app *a) {
-    uint64_t idx = 0;
-    size_t updates = 0;
+enum { RETRY_REFUSED_MS = 2000 };
+
+static bool has_started(const struct service *svc, const struct spec_service *def) {
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        if (rule_lives(t) && rule_started(t) && spec_is_alike(t->def, def)) return true;
+    }
+    return false;
+}
+
+/* The dependency whose failure keeps DEF, the candidate's definition of SVC, from ever starting; or NULL. */
+static const struct service *failed_dependency(struct gate_memo *gates, const struct service *svc,
+                                               const struct spec_service *def, int64_t now_ms) {
+    if (trial_is_stopped(svc) || has_started(svc, def)) return NULL;
+
+    const struct service *d = gate_find_failure(gates, svc, def);
+    const bool reports_its_own_failure = d && trial_decides(d) && !trial_has_passed(d, now_ms);
+    return reports_its_own_failure ? NULL : d;
+}
+
+/* Returns the result of the trial of SVC. A failure is stored in V. */
+static enum trial_result judge(struct gate_memo *gates, const struct service *svc, int64_t now_ms,
+                               struct verdict *v) {
+    const struct spec_service *def = state_def_in(svc->app->spec, svc);
+    const bool waits = gate_check_with(gates, svc->app->state, svc, def, NULL) != GATE_OPEN;
+
+    struct update_count c;
+    enum trial_result result = trial_result(svc, now_ms, waits, &c);
+    if (c.wake_ms < v->wake_ms) v->wake_ms = c.wake_ms;
+    if (!trial_decides(svc)) return TRIAL_PASSED;
+
+    const struct service *dependency =
+        result == TRIAL_OPEN && waits ? failed_dependency(gates, svc, def, now_ms) : NULL;
+    if (dependency) {
+        snprintf(c.reason, sizeof c.reason, "%s, which %s depends on, failed", dependency->name,
+                 svc->name);
+        result = TRIAL_FAILED;
+    }
+
+    if (result == TRIAL_FAILED && v->what != VERDICT_REJECT) {
+        v->what = VERDICT_REJECT;
+        v->service = svc;
+        snprintf(v->reason, sizeof v->reason, "%s", c.reason);
+    }
+    return result;
+}
+
+static void judge_candidate(struct gate_memo *gates, const struct app *a, int64_t now_ms,
+                            struct verdict *v) {
+    const struct service *open = NULL;
     void *value;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;
-        updates += svc->update.phase != ORLOP__UPDATE_PHASE__UPDATE_DONE;
-        if (svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING && svc->restarted_idx > idx)
-            idx = svc->restarted_idx;
+        if (!svc->trial || judge(gates, svc, now_ms, v) != TRIAL_OPEN) continue;
+        if (!open || trial_is_stopped(svc)) open = svc;
     }
-    return updates > 1 ? idx : 0;
+    if (v->what == VERDICT_REJECT) return;
+
+    v->what = open ? VERDICT_WAIT : VERDICT_ACCEPT;
+    v->service = open;
 }
 
-/* An update that waits for a dependency or a node can still fail afterwards, and must then revert the other services.
- * It does not delay them if the dependency has failed, or if all its data is on nodes that are down. */
-static bool is_update_outcome_pending(struct plan *p, const struct service *svc) {
-    if (svc->update.phase != ORLOP__UPDATE_PHASE__UPDATE_ROLLING) return false;
-    const struct spec_service *target = update_target(svc);
-    const enum gate gate = gate_check_with(&p->gates, p->s, svc, target, NULL);
-    if (gate == GATE_NEVER ||
-        (gate == GATE_WAITS && gate_failed_dependency(&p->gates, svc, target)))
-        return false;
-    if (update_is_blocked(svc)) return true;
-    struct update_count c;
-    update_count(p->s, svc, p->now_ms, false, &c);
-    const bool stranded = c.away && c.away >= rule_active(svc) && !update_is_stateless(svc);
-    return !stranded && update_next(svc, &c) != ORLOP__UPDATE_PHASE__UPDATE_DONE;
-}
+static void judge_failed_candidate(const struct app *a, int64_t now_ms, struct verdict *v) {
+    v->what = VERDICT_REJECT;
+    void *value;
+    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
+        const struct service *svc = value;
+        if (!trial_is_changing_data(svc, now_ms)) continue;
 
-static int note_dependencies(struct release *r, const Orlop__Service *def) {
-    for (size_t i = 0; i < def->n_depends_on; i++)
-        if (map_set(&r->dependencies, def->depends_on[i]->service, r) < 0) return -ENOMEM;
-    return 0;
-}
-
-int release_collect_status(struct plan *p, const struct app *a, struct release *ret) {
-    *ret = (struct release){.idx = p->s->rules >= RULES_LAST_GOOD ? newest_multi_service_release(a)
-                                                                  : 0};
-    for (size_t i = 0; ret->idx && i < a->spec->app->n_services; i++) {
-        const Orlop__Service *def = a->spec->app->services[i];
-        const struct service *svc = map_get(&a->services, def->name);
-        if (note_dependencies(ret, def) < 0) return -ENOMEM;
-        if (!svc || svc->restarted_idx != ret->idx) continue;
-        if (update_has_failed(svc) &&
-            (!ret->failed || svc->update.since_ms < ret->failed->update.since_ms))
-            ret->failed = svc;
-        ret->undecided = ret->undecided || is_update_outcome_pending(p, svc);
+        struct update_count c;
+        (void) trial_result(svc, now_ms, true, &c);
+        if (c.wake_ms < v->wake_ms) v->wake_ms = c.wake_ms;
+        v->what = VERDICT_WAIT;
+        v->service = svc;
     }
-    return 0;
 }
 
-void release_fini(struct release *r) {
-    map_fini(&r->dependencies);
+static void check_switch(const struct app *a, const struct spec *p, const char *action,
+                         int64_t now_ms, struct verdict *v) {
+    struct err why = {0};
+    if (apply_check_switch(a, p, &why) == 0) return;
+
+    v->what = VERDICT_REFUSED;
+    v->wake_ms = now_ms + RETRY_REFUSED_MS;
+    snprintf(v->reason, sizeof v->reason, "the release cannot be %s: %.300s", action, why.text);
 }
 
-bool release_rolls_back_with_peers(const struct release *r, const struct service *svc) {
-    if (!r->idx || svc->restarted_idx != r->idx ||
-        svc->update.phase != ORLOP__UPDATE_PHASE__UPDATE_ROLLING ||
-        map_get(&r->dependencies, svc->name))
-        return false;
-    /* `restart` gives the same index to a service that failed in an earlier release. */
-    if (r->failed && r->failed->update.since_ms < svc->update.since_ms) return false;
-    const Orlop__UpdateConfig *how = update_target(svc)->def->update;
-    return (!how || how->failure_action == ORLOP__UPDATE_CONFIG__ACTION__ROLL_BACK) &&
-           update_is_stateless(svc) && update_can_roll_back(svc->app->state, svc, NULL);
+void plan_release_verdict(struct gate_memo *gates, const struct app *a, int64_t now_ms,
+                          struct verdict *ret) {
+    const struct candidate *c = a->release.candidate;
+    *ret = (struct verdict){.wake_ms = INT64_MAX};
+    if (!c) return;
+
+    if (c->failed) {
+        judge_failed_candidate(a, now_ms, ret);
+        if (ret->what == VERDICT_REJECT)
+            check_switch(a, a->release.accepted, "reverted", now_ms, ret);
+    } else {
+        judge_candidate(gates, a, now_ms, ret);
+        if (ret->what == VERDICT_ACCEPT) check_switch(a, c->manifest, "accepted", now_ms, ret);
+    }
+
+    /* An acceptance or a rejection includes the joins. */
+    void *svc;
+    for (size_t i = 0; !verdict_is_due(ret) && map_next(&a->services, &i, NULL, &svc);)
+        if (trial_must_join(svc, now_ms)) ret->what = VERDICT_JOIN;
+}
+
+bool plan__release_step(struct plan *p, const struct app *a) {
+    if (!a->release.candidate) return false;
+
+    struct verdict v;
+    plan_release_verdict(&p->gates, a, p->now_ms, &v);
+    if (v.wake_ms != INT64_MAX) plan__wake(p, v.wake_ms);
+    if (!verdict_is_due(&v)) return false;
+
+    Orlop__EntryReleaseStep *e =
+        plan__add(p, ORLOP__ENTRY__WHAT_RELEASE_STEP, &orlop__entry_release_step__descriptor);
+    if (!e) return true;
+    e->app = a->name;
+    e->revision = state_revision(a);
+    if (v.what == VERDICT_ACCEPT) e->step = ORLOP__ENTRY_RELEASE_STEP__STEP__ACCEPT;
+    if (v.what == VERDICT_REJECT) e->step = ORLOP__ENTRY_RELEASE_STEP__STEP__REJECT;
+
+    if (v.what == VERDICT_REJECT && v.service) {
+        e->service = v.service->name;
+        e->reason = arena_strdup(&p->arena, v.reason);
+        if (e->reason)
+            str_make_printable(e->reason, ""); /* it may end in truncated UTF-8 */
+        else
+            p->error = -ENOMEM;
+    }
+
+    /* Not every step emits an event that would trigger the next plan. */
+    plan__wake(p, p->now_ms);
+    return true;
 }

@@ -1,24 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
-/* A release is the set of services that one `up` changed; they succeed or fail together. Pure.
- * When one fails, the followers return to their last good revision. A follower is safe to revert automatically: it
- * is stateless, no service depends on it, and it sets no other failure_action. Its update stays open while a peer
- * can still fail, which reserves the ports and quota for a rollback. Only an app's newest release is tracked. */
+/* Decides what happens next to an app's candidate release: state/release/README.md. Pure. */
 #ifndef ORLOP_SCHEDULER_PLAN_RELEASE_H
 #define ORLOP_SCHEDULER_PLAN_RELEASE_H
 
 #include "plan.h"
+#include "scheduler/state/release/update.h"
 
-struct release {
-    uint64_t idx;                 /* restarted_idx of its services; 0: it has fewer than two */
-    const struct service *failed; /* the one that failed first; NULL: none */
-    bool undecided;               /* one of them is still replacing replicas */
-    struct map dependencies;      /* the names in any depends_on of the app */
+struct verdict {
+    enum {
+        VERDICT_NONE,    /* there is no candidate */
+        VERDICT_WAIT,    /* for `service` */
+        VERDICT_REFUSED, /* it cannot be accepted or dropped now, for `reason` */
+        VERDICT_JOIN,
+        VERDICT_ACCEPT,
+        VERDICT_REJECT, /* `service` has failed for `reason`; NULL if the candidate had failed before */
+    } what;
+    const struct service *service;
+    char reason[UPDATE_REASON_MAX];
+    int64_t wake_ms; /* when it can change without a log entry */
 };
 
-/* 0 or -ENOMEM. Call release_fini() in both cases. */
-must_use int release_collect_status(struct plan *p, const struct app *a, struct release *ret);
-void release_fini(struct release *r);
+void plan_release_verdict(struct gate_memo *gates, const struct app *a, int64_t now_ms,
+                          struct verdict *ret);
+/* Whether the next plan acts on V. */
+static inline bool verdict_is_due(const struct verdict *v) {
+    return v->what >= VERDICT_JOIN;
+}
 
-bool release_rolls_back_with_peers(const struct release *r, const struct service *svc);
+/* True: it has proposed a step, and the rest of the plan for A depends on the result. */
+bool plan__release_step(struct plan *p, const struct app *a);
 
 #endif

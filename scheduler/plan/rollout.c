@@ -18,17 +18,12 @@
 #include "assign.h"
 #include "preempt.h"
 #include "scheduler/state/data/data_inventory.h"
-#include "scheduler/state/release/accepted_spec.h"
-#include "scheduler/state/release/added.h"
 #include "scheduler/state/release/canary.h"
-#include "scheduler/state/release/network_change.h"
-#include "scheduler/state/release/release_settings.h"
+#include "scheduler/state/release/legacy.h"
 #include "scheduler/state/release/rules_update.h"
-#include "scheduler/state/release/staged.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_move.h"
-#include "scheduler/state/swap_locks.h"
 
 /* A wanted slot needs a new task, and not because of the update. */
 static bool needs_replacement(const struct work *w) {
@@ -63,86 +58,23 @@ static bool set_blocked(struct work *w, bool blocked) {
     return true;
 }
 
-static bool revert_with(struct work *w, const struct service *failed) {
-    Orlop__EntryUpdateStep *e =
-        plan__update(w->p, w->svc, ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK, NULL);
-    if (e) e->failed_peer = failed->name;
-    return true;
-}
-
-/* An update usually waits for a failed dependency. It fails too if the release has already changed the running app. */
-static const struct service *rejecting_dependency(struct work *w) {
-    const struct service *svc = w->svc;
-    const bool splits = network_change_needs_full_revert(svc);
-    if (!splits && !svc->update.fallback) return NULL;
-    const struct service *d = gate_failed_dependency(&w->p->gates, svc, update_target(svc));
-    return d && (splits || (rule_is_oneshot(d) && release_settings_changed(svc))) ? d : NULL;
-}
-
-/* A revert must not interrupt the update of a database, or a migration. */
-static bool is_changing_data(const struct app *a) {
-    void *value;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        const struct service *svc = value;
-        const struct task *t = state_newest(svc, 1);
-        if (update_is_advancing(svc) && !update_is_stateless(svc)) return true;
-        if (t && t->def->awaited && rule_serving(t) && !t->status.failures) return true;
-    }
-    return false;
-}
-
-static bool decide_added(struct work *w) {
-    const struct service *svc = w->svc;
-    struct update_count c;
-    if (swaps_check_none_in_progress(w->p->s, svc->app->name, NULL) < 0) return false;
-    const Orlop__UpdatePhase verdict =
-        added_service_rollout_phase(svc, w->p->now_ms, w->gate != GATE_OPEN, &c);
-    const struct service *dependency =
-        gate_was_passed(svc) ? NULL : gate_failed_dependency(&w->p->gates, svc, w->wish.def);
-    if (c.wake_ms != INT64_MAX) plan__wake(w->p, c.wake_ms);
-    if ((c.failed || dependency) && is_changing_data(svc->app)) return false;
-    if (dependency) return revert_with(w, dependency);
-    return verdict != ORLOP__UPDATE_PHASE__UPDATE_ROLLING && plan__update(w->p, svc, verdict, NULL);
-}
-
-/* The new definition of SVC may need an added service, so it must remain possible to revert both. */
-static bool waits_for_added(const struct service *svc) {
-    void *other;
-    for (size_t i = 0; map_next(&svc->app->services, &i, NULL, &other);)
-        if (added_service_is_on_probation(other))
-            return svc->update.first_revision &&
-                   svc->update.first_revision - 1 == accepted_spec_of(other)->revision &&
-                   update_is_stateless(svc);
-    return false;
-}
-
 bool plan__update_step(struct work *w) {
-    if (added_service_is_unaccepted(w->svc)) return decide_added(w);
-    if (network_change_check_revert(w->svc, NULL) < 0) return false;
-    bool follows = release_rolls_back_with_peers(w->release, w->svc);
-    if (follows && w->release->failed) return revert_with(w, w->release->failed);
-    const struct service *dependency = rejecting_dependency(w);
-    if (dependency) return revert_with(w, dependency);
+    const struct service *svc = w->svc;
+    if (legacy_check_revert(svc, NULL) < 0) return false;
+    if (legacy_applies(svc->app) && legacy_plan_rejection(w)) return true;
     if (may_resume(w)) return set_blocked(w, false);
-    if (!update_is_under_way(w->svc)) return false;
-    struct update_count c;
-    update_count(w->p->s, w->svc, w->p->now_ms, w->gate != GATE_OPEN, &c);
-    if (c.wake_ms != INT64_MAX) plan__wake(w->p, c.wake_ms);
-    Orlop__UpdatePhase next = update_next(w->svc, &c);
-    if (next == w->svc->update.phase) return must_block(w, &c) && set_blocked(w, true);
-    if (next == ORLOP__UPDATE_PHASE__UPDATE_DONE && follows && w->release->undecided) return false;
-    if (next == ORLOP__UPDATE_PHASE__UPDATE_DONE && canary_is_stopped(w->svc)) return false;
-    if (next == ORLOP__UPDATE_PHASE__UPDATE_DONE && staged_is_stopped(w->svc)) return false;
-    if (next == ORLOP__UPDATE_PHASE__UPDATE_DONE && waits_for_added(w->svc)) return false;
-    plan__update(w->p, w->svc, next, NULL);
-    return true;
-}
+    if (!update_is_under_way(svc)) return false;
 
-int plan__accept_release(struct plan *p, const struct app *a) {
-    const struct service *any = map_get(&a->services, a->spec->app->services[0]->name);
-    Orlop__EntryUpdateStep *e = plan__update(p, any, ORLOP__UPDATE_PHASE__UPDATE_DONE, NULL);
-    if (e) e->accept_release = true;
-    return p->error;
+    struct update_count c;
+    update_count(w->p->s, svc, w->p->now_ms, w->gate != GATE_OPEN, &c);
+    if (c.wake_ms != INT64_MAX) plan__wake(w->p, c.wake_ms);
+    const Orlop__UpdatePhase next = update_next(svc, &c);
+    if (next == svc->update.phase) return must_block(w, &c) && set_blocked(w, true);
+
+    /* An update completes with its release: release.c. */
+    if (next == ORLOP__UPDATE_PHASE__UPDATE_DONE && !legacy_update_completes(w)) return false;
+    plan__update(w->p, svc, next, NULL);
+    return true;
 }
 
 /* Two live in the slot: one of them goes as soon as it is clear which. */
@@ -300,13 +232,14 @@ static void fail_update(struct work *w, const char *why) {
     update_count(w->p->s, w->svc, w->p->now_ms, false, &c);
     update_has_no_place(w->svc, why, &c);
     Orlop__UpdatePhase next = update_next(w->svc, &c);
+    if (next == ORLOP__UPDATE_PHASE__UPDATE_DONE && !legacy_applies(w->svc->app)) return;
     if (next != w->svc->update.phase) plan__update(w->p, w->svc, next, why);
 }
 
 /* What runs stays as it is, and the update has failed, if that lasts. */
 static void no_place(struct work *w, const char *why) {
     int64_t settled = update_is_under_way(w->svc) ? settled_ms(w->svc) : INT64_MAX;
-    if (settled == INT64_MAX || network_change_check_revert(w->svc, NULL) < 0) return;
+    if (settled == INT64_MAX || legacy_check_revert(w->svc, NULL) < 0) return;
     if (w->p->now_ms < settled + PLAN_PLACE_MS) {
         plan__wake(w->p, settled + PLAN_PLACE_MS);
         return;

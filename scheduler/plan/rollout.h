@@ -5,7 +5,6 @@
 
 #include "assign.h"
 #include "gate.h"
-#include "release.h"
 #include "scheduler/state/rules.h"
 
 struct slot {
@@ -22,7 +21,7 @@ struct slot {
 struct work {
     struct plan *p;
     const struct service *svc;
-    const struct release *release;
+    const struct legacy_peers *peers;
     struct wish wish; /* the service's desired state */
     uint32_t replicas;
     uint32_t last_slot;
@@ -44,7 +43,19 @@ static inline bool plan__was_wanted(const struct task *t) {
 /* True: the update enters another phase; nothing else is planned for the service now. */
 bool plan__update_step(struct work *w);
 void plan__roll(struct work *w); /* plans the next replacements */
-/* Requires staged_is_ready_to_accept(). Returns p->error. */
-int plan__accept_release(struct plan *p, const struct app *a);
+
+/* --- defined in scheduler/legacy: state/release/legacy.h -------------------------------------- */
+
+struct legacy_peers {
+    uint64_t idx; /* restarted_idx of the newest release's services; 0: it has fewer than two */
+    const struct service *failed; /* the one that failed first; NULL: none */
+    bool undecided;               /* one of them is still replacing replicas */
+    struct map dependencies;      /* the names in any depends_on of the app; the caller frees it */
+};
+
+must_use int legacy_collect_peers(struct plan *p, const struct app *a, struct legacy_peers *ret);
+int legacy_plan_acceptance(struct plan *p, const struct app *a);
+bool legacy_plan_rejection(struct work *w);
+bool legacy_update_completes(const struct work *w);
 
 #endif

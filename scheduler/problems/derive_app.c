@@ -10,10 +10,12 @@
 #include "scheduler/core/feature.h"
 #include "scheduler/core/task_report.h"
 #include "scheduler/plan/gate.h"
+#include "scheduler/plan/release.h"
 #include "scheduler/state/job_state.h"
 #include "scheduler/state/reach.h"
 #include "scheduler/state/release/app_history.h"
-#include "scheduler/state/release/staged.h"
+#include "scheduler/state/release/legacy.h"
+#include "scheduler/state/release/release.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_move.h"
@@ -172,15 +174,15 @@ static void check_rollout(const struct subject *x, const Orlop__ServiceStatus *s
     f.since_ms = svc->update.since_ms;
     if (update_has_failed(svc)) {
         f.kind = PROBLEM_ROLLOUT_FAILED;
-        problem_report(x->to, f, "%s", st->update_text);
+        if (!svc->update.follows) problem_report(x->to, f, "%s", st->update_text);
         return;
     }
-    if (staged_failure(svc)) {
+    if (legacy_removal_failure(svc)) {
         struct finding refused = finding_of(x, PROBLEM_ROLLOUT_FAILED);
         refused.remedy = "fix the cause, then repeat `orlop up`";
         problem_report(x->to, refused, "%s", st->update_text);
     }
-    const char *reason = app_history_revert_reason(svc);
+    const char *reason = legacy_revert_reason(svc);
     if (reason) {
         struct finding reverted = finding_of(x, PROBLEM_ROLLOUT_FAILED);
         reverted.remedy = "deploy a fix, or the previous Compose file, with `orlop up`";
@@ -220,6 +222,18 @@ bool problems_is_monitored(const struct service *svc) {
     return !svc->app->spec->app->ports_at_run || rule_has_ports(svc);
 }
 
+static void check_candidate(const struct problem_sink *to, const struct app *a,
+                            const struct app_facts *facts, struct gate_memo *gates) {
+    struct verdict v;
+    plan_release_verdict(gates, a, a->state->now_ms, &v);
+    if (v.what != VERDICT_REFUSED || !a->spec->app->n_services) return;
+
+    /* Problems of rollouts belong to a service, so the first one reports for the app. */
+    const struct subject x = {to, facts, map_get(&a->services, a->spec->app->services[0]->name),
+                              gates};
+    problem_report(to, finding_of(&x, PROBLEM_ROLLOUT_BLOCKED), "%s", v.reason);
+}
+
 int problems_derive_app(const struct problem_sink *to, const struct app *a,
                         const struct app_facts *facts) {
     struct gate_memo gates = {0};
@@ -228,7 +242,11 @@ int problems_derive_app(const struct problem_sink *to, const struct app *a,
     for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &svc);) {
         const struct subject x = {to, facts, svc, &gates};
         if (problems_is_monitored(svc) && !jobs_schedule(svc, NULL)) r = check_service(&x);
+        if (release_keeps_for_logs(svc))
+            problem_report(to, finding_of(&x, PROBLEM_ROLLOUT_FAILED),
+                           "the release that added it was rejected: %s", x.svc->update.reason);
     }
+    check_candidate(to, a, facts, &gates);
     feature_each (f, app_problems) r = r ? r : f->app_problems(to, a, facts);
     return r;
 }

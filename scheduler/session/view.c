@@ -17,7 +17,7 @@
 #include "scheduler/state/net_standalone.h"
 #include "scheduler/state/network/net_ipv6.h"
 #include "scheduler/state/policy.h"
-#include "scheduler/state/release/staged.h"
+#include "scheduler/state/release/interim.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_place.h"
 #include "scheduler/state/tables.h"
@@ -191,6 +191,20 @@ static uint64_t assignment_index(const struct task *t) {
     return dot ? strtoull(dot + 1, NULL, 10) : t->assigned_idx;
 }
 
+/* A service that gets its first routes on acceptance has them here already, so that the node watches their ports. */
+static Orlop__Service *definition_for_node(struct build *b, const struct task *t) {
+    Orlop__Service *def = (Orlop__Service *) (uintptr_t) t->def->def;
+    const Orlop__Service *requested = def->n_routes ? def : interim_requested_def(t);
+    if (requested->n_routes == def->n_routes) return def;
+
+    Orlop__Service *routed = fresh(b, &orlop__service__descriptor);
+    if (!routed) return def;
+    *routed = *def;
+    routed->routes = requested->routes;
+    routed->n_routes = requested->n_routes;
+    return routed;
+}
+
 static void add_task(struct build *b, const struct task *t) {
     if (rule_forgotten(t)) return;
     make_room(b);
@@ -208,7 +222,7 @@ static void add_task(struct build *b, const struct task *t) {
     out->revision = t->spec->revision;
     /* What has ended is kept there for its logs; it never starts again. */
     out->want = rule_final(t) ? ORLOP__WANT__WANT_STOP : t->want;
-    out->spec = (Orlop__Service *) (uintptr_t) staged_task_definition(t);
+    out->spec = definition_for_node(b, t);
     out->addresses = v;
     out->n_addresses = t->n_addresses;
     out->app_instance = t->service->app->instance;

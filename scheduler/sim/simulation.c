@@ -30,7 +30,7 @@ void sim__queue_all_apps(struct simulation *m) {
 static void on_state_change(void *ctx, const struct change *c) {
     struct simulation *m = ctx;
     if (c->app) queue_app_for_planning(m, c->app->name);
-    if (c->kind == CHANGE_UPDATE) m->moved = true;
+    if (c->kind == CHANGE_UPDATE || c->kind == CHANGE_RELEASE) m->moved = true;
     if (!c->task || c->task->service->oneoff) return;
     m->moved = true;
     if (c->kind == CHANGE_TASK_ASSIGNED) m->out->placed++;

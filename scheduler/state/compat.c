@@ -3,7 +3,6 @@
 
 #include <errno.h>
 
-#include "accepted.h"
 #include "changes.h"
 #include "data/data_inventory.h"
 #include "network/net.h"
@@ -13,6 +12,7 @@
 #include "proto/base/str.h"
 #include "proto/model/defaults.h"
 #include "proto/model/setting_versions.h"
+#include "release/legacy.h"
 
 /* Version 2 reads fields that older schedulers left out of their snapshots, so the entry sets them everywhere. */
 static void reset_status_fields_for_v2(struct state *s, const Orlop__EntryRules *e) {
@@ -38,8 +38,7 @@ int compat_upgrade(struct state *s, const Orlop__EntryRules *e, struct err *why)
         reset_status_fields_for_v2(s, e);
     if (s->rules < RULES_TASK_DATA && e->rules >= RULES_TASK_DATA)
         data__init_on_version_upgrade(s, e);
-    if (s->rules < RULES_ACCEPTED && e->rules >= RULES_ACCEPTED)
-        accepted__init_on_version_upgrade(s);
+    if (legacy_upgrade(s, e->rules) < 0) return -ENOMEM;
     if (e->rules > s->rules) s->rules = e->rules;
     derived_invalidate(s); /* the version defines which nodes are managers */
     return 0;

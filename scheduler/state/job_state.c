@@ -3,15 +3,14 @@
 
 #include <errno.h>
 
-#include "accepted.h"
 #include "proto/base/mem.h"
+#include "release/release.h"
 
 const Orlop__Schedule *jobs_schedule(const struct service *svc, struct schedule *ret) {
     if (!svc->app->spec->has_jobs || svc->oneoff || svc->removed || svc->app->removing) return NULL;
     const struct spec_service *now = spec_find(svc->app->spec, svc->name);
     const Orlop__Schedule *def = now ? now->def->schedule : NULL;
-    const struct spec_service *accepted =
-        def && svc->acceptance.spec ? accepted_scheduled_job_def(svc) : NULL;
+    const struct spec_service *accepted = def ? release_job_def(svc) : NULL;
     if (accepted) def = accepted->def->schedule;
     if (def && ret) ensure(schedule_parse(def->text, def->zone, ret, NULL) == 0); /* check_app */
     return def;

@@ -12,6 +12,7 @@
 #include "proto/model/state_version.h"
 #include "proto/model/tenant.h"
 #include "proto/validate/check.h"
+#include "release/release.h"
 #include "rules.h"
 #include "shares.h"
 #include "tables.h"
@@ -31,7 +32,9 @@ static bool spec_joins_external_network(const struct spec *p, const struct netwo
 
 bool net_is_used(const struct network *n, const struct app *a) {
     void *value;
-    if (!a->removing && spec_joins_external_network(a->spec, n)) return true;
+    const struct spec *p;
+    for (size_t i = 0; !a->removing && (p = release_claim(a, i)); i++)
+        if (spec_joins_external_network(p, n)) return true;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;
         if (svc->update.good && spec_joins_external_network(svc->update.good, n)) return true;

@@ -324,13 +324,3 @@ bool rule_has_ports(const struct service *svc) {
     }
     return false;
 }
-
-bool rule_is_deployed_empty(const struct service *svc) {
-    const struct spec_service *def = state_def_in(svc->app->spec, svc);
-    for (size_t i = 0; i < svc->app->n_history; i++) {
-        const struct spec_service *before = state_def_in(svc->app->history[i], svc);
-        if (!before || !spec_is_alike(before, def)) break;
-        def = before;
-    }
-    return !def->def->replicas;
-}

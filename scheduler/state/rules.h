@@ -109,7 +109,4 @@ must_use int rule_allows(const struct node *n, const struct spec_service *def, s
 /* Whether SVC holds its published ports. With App.ports_at_run, a fully stopped or finished service does not. */
 bool rule_has_ports(const struct service *svc);
 
-/* Whether the deployment that brought SVC's candidate requested no replicas, so that there is nothing to test. */
-bool rule_is_deployed_empty(const struct service *svc);
-
 #endif

@@ -11,7 +11,7 @@
 #include "proto/model/tenant.h"
 #include "proto/model/value.h"
 #include "proto/validate/check.h"
-#include "release/accepted_spec.h"
+#include "release/release.h"
 
 enum {
     KEY_MAX = TENANT_FULL_MAX + 16,
@@ -134,9 +134,12 @@ bool secret_store_is_used(const struct app *a, const char *tenant, bool config, 
     void *svc;
     if (!str_eq(a->spec->app->tenant, tenant)) return false;
     for (size_t i = 0; a->state->rules >= RULES_ACCEPTED && map_next(&a->services, &i, NULL, &svc);)
-        if (accepted_has_candidate(svc) && refers_to(accepted_spec_of(svc)->app, config, name))
+        if (release_is_trying(svc) && refers_to(release_accepted_spec_of(svc)->app, config, name))
             return true;
-    return refers_to(a->spec->app, config, name);
+    const struct spec *p;
+    for (size_t i = 0; (p = release_claim(a, i)); i++)
+        if (refers_to(p->app, config, name)) return true;
+    return false;
 }
 
 int secret_store_may_remove(const struct state *s, const Orlop__ContentRemoveRequest *r,

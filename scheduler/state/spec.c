@@ -308,8 +308,9 @@ static int note_uses(struct spec *p, const struct spec_service *user) {
     }
     for (size_t i = 0; i < s->n_depends_on; i++) {
         struct spec_service *of = service_of(p, s->depends_on[i]->service);
-        if (of && s->depends_on[i]->condition == ORLOP__DEPENDENCY__CONDITION__COMPLETED)
-            of->once = of->awaited = true;
+        if (!of || s->depends_on[i]->condition != ORLOP__DEPENDENCY__CONDITION__COMPLETED) continue;
+        of->once = of->awaited = true;
+        of->required |= !s->depends_on[i]->optional;
     }
     return 0;
 }
@@ -406,4 +407,13 @@ int spec_seal(struct spec *p) {
     for (size_t i = p->app->n_services; i--;)
         if (note_uses(p, &p->services[i]) < 0) return -ENOMEM;
     return note_templates(p);
+}
+
+int spec_copy_sealed(const Orlop__App *app, uint64_t revision, struct spec **ret) {
+    struct spec *p = NULL;
+    int r = spec_copy(app, revision, &p);
+    if (!r) r = spec_seal(p);
+    if (!r) *ret = steal_ptr(&p);
+    spec_unref(p);
+    return r;
 }

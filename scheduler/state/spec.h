@@ -34,8 +34,9 @@ struct spec_service {
     uint32_t first_template, n_templates; /* its range in spec.templates */
     bool once;                            /* runs to completion: a job, or `awaited` */
     bool awaited;                         /* another service waits for its completion */
-    bool failed;                          /* set when the next revision comes: app_history.h */
-    bool superseded;                      /* `failed` only because it was replaced unfinished */
+    bool required;                        /* `awaited`, and not only with `required: false` */
+    bool failed;                          /* it has failed, or was never accepted: app_history.h */
+    bool superseded;                      /* `failed` through no fault of its own */
     bool for_managers;                    /* its docker.sock gives its node administrator access */
 };
 
@@ -50,7 +51,7 @@ enum spec_cause {
     SPEC_DEPLOY,
     SPEC_ROLLBACK,
     SPEC_RESTORE,
-    SPEC_REVERT,
+    SPEC_REVERT, /* this and the rest were written by state version 9 only */
     SPEC_REVERT_SETTINGS,
     SPEC_ACCEPT
 };
@@ -60,9 +61,10 @@ struct spec {
     unsigned refs; /* from the state; they affect retention and quotas, so must be deterministic */
     unsigned pins; /* references from outside the state */
     uint64_t revision;
-    int64_t created_ms;                 /* 0: unknown */
-    char author[160];                   /* the user in the audit record; "": unknown */
-    bool restricted;                    /* no administrator has deployed it: app_access.h */
+    uint16_t variant;   /* 0: as requested; otherwise the scheduler has composed it */
+    int64_t created_ms; /* 0: unknown */
+    char author[160];   /* the user in the audit record; "": unknown */
+    bool restricted;    /* no administrator has deployed it: app_access.h */
     const struct Orlop__Commit *commit; /* in the arena; NULL: none */
     uint64_t name_bits;                 /* spec_name_bits() of all its container_names */
     struct arena arena;
@@ -80,16 +82,17 @@ struct spec {
     bool takes_snapshots;  /* some of its services have Service.snapshot */
     bool has_jobs, scales; /* some of its services: Service.schedule, Service.autoscale */
     bool has_routes, has_standby;
-    bool staged;            /* it has kept parts of the previous release: staged.h */
-    struct spec *requested; /* owned; the same without those parts, until the release is decided */
+    bool staged; /* this and the next: legacy/staged.h */
+    struct spec *requested;
     enum spec_cause cause;
-    char revert_reason[SPEC_REASON_MAX]; /* SPEC_REVERT: what failed; or staged_failure() */
+    char revert_reason[SPEC_REASON_MAX]; /* why it was rejected */
 };
 
 /* Makes a mutable deep copy of APP, with one reference. spec_seal() computes its hashes and indexes, and freezes it.
  * -ENOMEM. */
 must_use int spec_copy(const Orlop__App *app, uint64_t revision, struct spec **ret);
 must_use int spec_seal(struct spec *p);
+must_use int spec_copy_sealed(const Orlop__App *app, uint64_t revision, struct spec **ret);
 /* Sets OUT->hash from OUT->def and the definitions in P that it uses. -ENOMEM. */
 must_use int spec_hash_service(const struct spec *p, struct spec_service *out);
 struct spec *spec_ref(struct spec *p);
@@ -110,11 +113,22 @@ const Orlop__Content *spec_config(const struct spec *p, const char *name);
 /* Bloom filter bits: a revision whose name_bits lacks any has no container NAME. */
 uint64_t spec_name_bits(const char *name);
 
+/* Identifies P among the manifests of its app, in Raft snapshots. */
+enum { SPEC_VARIANT_SHIFT = 48 };
+static inline uint64_t spec_id(const struct spec *p) {
+    return (uint64_t) p->variant << SPEC_VARIANT_SHIFT | p->revision;
+}
+
 /* Whether tasks of A and B are interchangeable. */
 static inline bool spec_is_alike(const struct spec_service *a, const struct spec_service *b) {
     return a == b || memcmp(a->hash, b->hash, SPEC_HASH_MAX - 1) == 0;
 }
 
+/* Whether P has a service that is interchangeable with DEF. */
+static inline bool spec_has_alike(const struct spec *p, const struct spec_service *def) {
+    const struct spec_service *other = spec_find(p, def->def->name);
+    return other && spec_is_alike(other, def);
+}
 /* One task for each node, in the slot of its number. */
 static inline bool spec_is_global(const struct spec_service *def) {
     return def->def->mode == ORLOP__SERVICE__MODE__GLOBAL ||

@@ -60,14 +60,24 @@ struct member {
     char address[264]; /* host:port */
 };
 
+/* The releases of an app: release/release.h. All references are counted. Empty before state version 10. */
+struct releases {
+    struct spec *accepted;
+    struct candidate *candidate; /* NULL: none */
+    struct spec *newest;         /* the last revision as it was requested: release/app_history.h */
+    struct spec **variants;      /* the manifests in use that the scheduler has composed */
+    size_t n_variants;
+};
+
 struct app {
     char *name; /* of a tenant: "<tenant>@<app>" (proto/model/tenant.h) */
     struct tenant_id owner;
     struct state *state;
-    char *origin;          /* the node where it was applied last; NULL: not known */
-    char *files;           /* Compose file paths on that node, for display; may be NULL */
-    struct spec *spec;     /* the newest revision, which may be rejected: accepted.h */
-    struct spec **history; /* older ones, newest first */
+    char *origin;      /* the node where it was applied last; NULL: not known */
+    char *files;       /* Compose file paths on that node, for display; may be NULL */
+    struct spec *spec; /* what runs: the accepted release, with the containers of any candidate */
+    struct releases release;
+    struct spec **history; /* the revisions before the newest, newest first */
     size_t n_history;
     struct credentials logins;                     /* of all revisions */
     bool removing, remove_volumes, leave_networks; /* leave: keep those that other apps use */
@@ -94,16 +104,25 @@ struct update {
     char *reason;       /* what failed; NULL: nothing */
     int64_t since_ms;
     bool promoted;           /* its canary release is over: canary.h */
-    uint64_t first_revision; /* the deployment that started it, or 0: release_settings.h */
+    bool follows;            /* it was ended by the failure of another service */
+    uint64_t first_revision; /* only in state version 9: legacy/release_settings.h */
     struct spec *unrunnable; /* counted reference to `good` after that could no longer run */
 };
 
-/* Which definition of a scheduled job or a migration is accepted: accepted.h. */
+/* How the candidate release tests a service: release/trial.h. The numbers are stored. */
+enum trial {
+    TRIAL_NONE,      /* it runs the accepted definition */
+    TRIAL_UPDATE,    /* its serving replicas are replaced */
+    TRIAL_ADDED,     /* it has no predecessor */
+    TRIAL_MIGRATION, /* it must complete */
+    TRIAL_UNTESTED,  /* it runs the candidate's definition, but decides nothing */
+};
+
+/* Only in state version 9: legacy/accepted.h. */
 struct acceptance {
-    struct spec *spec; /* counted reference to the revision that has it; NULL: the newest */
-    bool withdrawn;    /* the rest of the candidate's release was rolled back */
-    bool repeated;     /* a rollback has returned to this migration, which had succeeded */
-    bool proven;       /* any service: a replica of its accepted definition has worked */
+    struct spec *
+        spec; /* counted reference to the revision that has its accepted definition; NULL: the newest */
+    bool withdrawn; /* the rest of the candidate's release was rolled back */
 };
 
 /* The state of a job, or of one of its runs: job_state.h. */
@@ -126,7 +145,10 @@ struct service {
     struct app *app;
     struct spec *oneoff; /* counted reference to a one-off's private revision, or NULL */
     struct update update;
-    struct acceptance acceptance;
+    enum trial trial;
+    bool has_worked;        /* a replica of its accepted definition has served or completed */
+    bool repeats_migration; /* a rollback has returned to this migration, which had succeeded */
+    struct acceptance legacy;
     struct job job;
     struct scale scale;
     uint64_t id;
@@ -296,6 +318,7 @@ enum change_kind {
     CHANGE_SWAP,         /* another phase; TEXT says which */
     CHANGE_CLOCK_SET,    /* the cluster's time went back to TIME_MS; TEXT says how far */
     CHANGE_TENANT_LIMIT, /* local event: a tenant reached the limit in TEXT */
+    CHANGE_RELEASE,      /* a candidate was accepted or dropped; TEXT says which */
 };
 
 /* An event emitted during apply. All pointers are valid only during the call. */
@@ -417,12 +440,16 @@ static inline struct task *state_newest(const struct service *svc, uint32_t slot
     return slot < svc->n_slots ? svc->newest[slot] : NULL;
 }
 
+/* The number of A's newest revision, whatever became of it. */
+static inline uint64_t state_revision(const struct app *a) {
+    return (a->release.newest ? a->release.newest : a->spec)->revision;
+}
 static inline struct spec *state_newest_spec(const struct service *svc) {
     return svc->oneoff ? svc->oneoff : svc->app->spec;
 }
 
-/* The revision that defines SVC's tasks: the newest, or the last good one if the update failed or is blocked. The
- * replica count always comes from the newest. */
+/* The manifest that defines SVC's tasks: app.spec, or one with its accepted definition if the update failed or is
+ * blocked. The replica count always comes from app.spec. */
 static inline struct spec *state_spec_of(const struct service *svc) {
     bool back = svc->update.phase >= ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK ||
                 svc->update.fallback == ORLOP__UPDATE_FALLBACK__FALLBACK_ACTIVE;

@@ -22,7 +22,7 @@ static void free_service(struct service *svc) {
     list_each_safe (it, &svc->tasks) free_task(list_entry(it, struct task, service_link));
     list_del(&svc->changed);
     update_end(svc);
-    spec_unref(svc->acceptance.spec);
+    spec_unref(svc->legacy.spec);
     spec_unref(svc->oneoff);
     derived_drop_replica_counts(svc);
     mem_free(svc->newest);
@@ -98,6 +98,11 @@ int state__add_app(struct state *s, const char *name, struct app **ret) {
 
 void state__free_app(struct app *a) {
     spec_unref(a->spec);
+    spec_unref(a->release.accepted);
+    spec_unref(a->release.newest);
+    for (size_t i = 0; i < a->release.n_variants; i++) spec_unref(a->release.variants[i]);
+    mem_free(a->release.variants);
+    mem_free(a->release.candidate);
     for (size_t i = 0; i < a->n_history; i++) spec_unref(a->history[i]);
     mem_free(a->history);
     credentials_fini(&a->logins);
@@ -107,33 +112,6 @@ void state__free_app(struct app *a) {
     mem_free(a->log_nodes);
     mem_free(a->name);
     mem_free(a);
-}
-
-int state__push_history(struct app *a, struct spec *old) {
-    struct spec **v = mem_resize(a->history, a->n_history + 1, sizeof *v);
-    if (!v) return -ENOMEM;
-    memmove(v + 1, v, a->n_history * sizeof *v);
-    v[0] = old;
-    a->history = v;
-    a->n_history++;
-    return 0;
-}
-
-/* Revisions that a task or a possible rollback still references are kept beyond STATE_HISTORY. So is the newest unrestricted
- * one (app_access.h). */
-void state__trim_history(struct app *a) {
-    size_t kept = a->n_history < STATE_HISTORY ? a->n_history : STATE_HISTORY;
-    bool found = !a->spec || !a->spec->restricted;
-    for (size_t i = 0; i < kept; i++) found |= !a->history[i]->restricted;
-    for (size_t i = kept; i < a->n_history; i++) {
-        const bool grants = !found && !a->history[i]->restricted;
-        found |= grants;
-        if (a->history[i]->refs == 1 && !grants)
-            spec_unref(a->history[i]);
-        else
-            a->history[kept++] = a->history[i];
-    }
-    a->n_history = kept;
 }
 
 int state__add_service(struct state *s, struct app *a, const char *name, struct service **ret) {

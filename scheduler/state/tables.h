@@ -35,8 +35,6 @@ must_use int state__release_task_resources(struct state *s, struct task *t);
 /* Moves T to revision P without replacing it. */
 void state__set_task_spec(struct task *t, struct spec *p);
 
-must_use int state__push_history(struct app *a, struct spec *old); /* takes ownership of OLD */
-void state__trim_history(struct app *a);
 /* A fact records that a one-shot service has completed with the spec HASH. */
 bool state__has_completed_hash(const struct service *svc, const char *hash);
 void state__record_completed_hash(struct service *svc, const char *hash);

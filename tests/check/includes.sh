@@ -29,16 +29,8 @@ if grep -rnE --include='*.[ch]' '^#include <raft' . | grep -v '^./scheduler/raft
     echo "  ^ only scheduler/raft knows raft"
     bad=1
 fi
-# An app's identity and its summary flags are no part of a service's definition.
-harmless='revision|has_\w+|scales|takes_snapshots|app->(name|tenant|verification|ports_at_run|remove_ended)'
-candidate="(\b(a|app|other|owner)|\))->spec\b(?!->($harmless)\b)|state_newest_spec|update_target\("
-candidate_readers() {
-    grep -rlP --include='*.[ch]' "$candidate" scheduler | cut -d/ -f2-
-    grep -rl ORLOP__METHOD__APP_SPEC cli | xargs grep -L 'as_accepted = true'
-}
-if ! diff <(grep -v '^#' tests/check/candidate-readers | xargs -n1 | sort) <(candidate_readers | sort); then
-    echo "  ^ >: reads a candidate instead of the accepted release; <: no longer does. See tests/check/candidate-readers"
-    bad=1
-fi
+# Only the rollout knows the candidate release, and nothing depends on the code for old state versions.
+forbid scheduler '.*candidate\.h' 'state/release/|state/apply/apply_(release|decision).c|plan/release.c|legacy/'
+forbid scheduler 'scheduler/legacy/'
 tests/check/circles agent cli proto runtime scheduler || bad=1
 exit $bad

@@ -272,7 +272,7 @@ int invariants_at_rest(const struct state *s, struct err *why) {
             if (r < 0) return r;
             const struct service *svc = inner;
             undecided |=
-                svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING || svc->acceptance.spec;
+                svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING || svc->legacy.spec;
         }
         if (a->spec->requested && !undecided && !*a->spec->revert_reason &&
             swaps_check_none_in_progress(s, a->name, NULL) == 0) /* I23 */

@@ -53,7 +53,7 @@ bool deploy_update_failed(const Orlop__ServiceStatus *s) {
 
 bool deploy_caused_failure(const Orlop__ServiceStatus *s) {
     if (s->blocked) return false;
-    return s->failed || (*s->update_text && !strstr(s->update_text, ", in the same release, "));
+    return s->failed || (*s->update_text && !s->follows_failure);
 }
 
 /* People have stopped some of it, and it stays so. */
@@ -96,11 +96,13 @@ static int check_replicas(const Orlop__AppStatusAnswer *now, const struct deploy
 int deploy_check_replaced(const Orlop__AppStatusAnswer *now, uint64_t revision,
                           char *const *services, size_t n) {
     if (!revision || now->revision <= revision) return 0;
-    if (*now->revert_reason)
+    /* Before state version 10, a revert was a revision of its own. */
+    if (*now->revert_reason && !now->accepted_revision)
         return cli_fail(EXIT_DEPLOYMENT,
                         "the update failed and the whole release is reverted, as revision %llu: %s",
                         (unsigned long long) now->revision, now->revert_reason);
-    bool rejected = false; /* a rejection removes the services that the release has added */
+    /* A rejection removes the services that the release has added, and added jobs exist only after acceptance. */
+    bool rejected = *now->revert_reason || now->has_candidate;
     for (size_t i = 0; i < n; i++) {
         const Orlop__ServiceStatus *s = find(now, services[i]);
         rejected |= s && s->update >= ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
@@ -196,6 +198,10 @@ static bool is_settled(const struct deploy *d, const Orlop__ServiceStatus *s) {
                           s->outdated == s->replicas);
 }
 
+static bool is_unaccepted(const struct deploy *d, const Orlop__AppStatusAnswer *a) {
+    return d->updates && a->accepted_revision && a->accepted_revision < d->revision;
+}
+
 struct tally {
     unsigned all, settled, publishing, failed, silent, shaky;
 };
@@ -212,6 +218,7 @@ static struct tally show(struct progress *p, const struct deploy *d,
         t.silent += a->services[i]->silent ? 1 : 0;
         t.shaky += is_shaky(a->services[i]) ? 1 : 0;
     }
+    if (is_unaccepted(d, a) && a->has_candidate && t.all < d->n_only) t.all = (unsigned) d->n_only;
     progress_title(p, "%s: %u of %u services ready", d->app, t.settled, t.all);
     for (size_t i = 0; i < a->n_services; i++) {
         Orlop__ServiceStatus shown = *a->services[i];
@@ -331,7 +338,13 @@ static int look(struct client *c, const struct deploy *d, struct progress *p,
     if (!r) r = check_replicas(a, d);
     if (r) return r;
     *ret_tally = show(p, d, a);
-    return ret_tally->failed ? say_failed(c, d, a) : 0;
+    if (ret_tally->failed) return say_failed(c, d, a);
+
+    /* A service that the command does not wait for can fail its release too. */
+    if (is_unaccepted(d, a) && *a->revert_reason && ret_tally->settled == ret_tally->all)
+        return cli_fail(EXIT_DEPLOYMENT, "the release of %s was rejected: %s", d->app,
+                        a->revert_reason);
+    return 0;
 }
 
 /* Waits until all services have settled. *SINCE_MS, 0 at first, is when all containers became ready. 0 or an exit code. */

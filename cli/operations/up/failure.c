@@ -156,22 +156,21 @@ static void print_serving_after_revert(struct client *c, const char *app) {
 
 static void print_next_step(const struct failed_up *up, const Orlop__AppStatusAnswer *now) {
     const char *cause = NULL;
-    bool can_roll_back = false, rolled_back = false;
+    bool can_roll_back = false;
     for (size_t i = 0; i < now->n_services; i++) {
         const Orlop__ServiceStatus *s = now->services[i];
         if (!strv_has(up->services, s->service)) continue;
         if (!cause && deploy_caused_failure(s)) cause = s->service;
-        can_roll_back |= s->good_revision != 0;
-        rolled_back |= s->update == ORLOP__UPDATE_PHASE__UPDATE_ROLLED_BACK ||
-                       s->update == ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
+        const bool has_returned =
+            *now->revert_reason && s->update != ORLOP__UPDATE_PHASE__UPDATE_PAUSED;
+        can_roll_back |= s->good_revision && !has_returned;
     }
     if (!cause) {
         render_message("Next: '%s -p %s why' has the details", hint_command(), up->app);
         return;
     }
     auto_free char *rollback =
-        need(mem_printf(", or run '%s app rollback %s'%s", hint_command(), up->app,
-                        rolled_back ? " to discard the rest of the release" : ""));
+        need(mem_printf(", or run '%s app rollback %s'", hint_command(), up->app));
     render_message("Next: '%s -p %s why %s' has the details. Fix the cause and deploy again%s",
                    hint_command(), up->app, cause, can_roll_back ? rollback : "");
 }

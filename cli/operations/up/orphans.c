@@ -9,7 +9,7 @@
 void orphans_find(const Orlop__AppStatusAnswer *now, const struct strv *file, struct strv *ret) {
     for (size_t i = 0; now && !now->removing && i < now->n_services; i++) {
         const Orlop__ServiceStatus *s = now->services[i];
-        if (pre_start_is_step(s->service, file)) continue;
+        if (s->rejected || pre_start_is_step(s->service, file)) continue;
         for (size_t k = 0; !strv_has(file, s->service) && k < s->n_tasks; k++)
             if (s->tasks[k]->newest) ensure(strv_add(ret, s->tasks[k]->name) == 0);
     }

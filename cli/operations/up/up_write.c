@@ -88,24 +88,24 @@ static bool deploys_service(const Orlop__AppApplyRequest *q, const char *name) {
 }
 
 /* Compares stored revisions, because the scheduler completes and merges the manifest that was sent. After a rejection,
- * most containers run ACCEPTED (otherwise NULL), but those of a paused update run BEFORE. */
+ * the app runs ACCEPTED (otherwise NULL) instead of BEFORE. */
 static void print_changes(const Orlop__AppApplyRequest *q, const Orlop__App *accepted,
                           const Orlop__App *before, const Orlop__App *after) {
+    const Orlop__App *running = accepted ? accepted : before;
     char list[SERVICE_DIFF_MAX];
     for (size_t i = 0; after && i < after->n_services; i++) {
         const char *name = after->services[i]->name;
-        if (!revisions_find_service(before, name))
+        if (!revisions_find_service(running, name))
             render_message("  %s: added", name);
         else if (removes_service(q, name))
             render_message("  %s: removed when the release is accepted", name);
-        else if ((accepted && deploys_service(q, name) &&
-                  service_diff(accepted, after, name, list)) ||
-                 service_diff(before, after, name, list))
+        else if ((!accepted || deploys_service(q, name)) &&
+                 service_diff(running, after, name, list))
             render_message("  %s: %s changed", name, list);
     }
-    for (size_t i = 0; after && i < before->n_services; i++)
-        if (!revisions_find_service(after, before->services[i]->name))
-            render_message("  %s: removed", before->services[i]->name);
+    for (size_t i = 0; after && i < running->n_services; i++)
+        if (!revisions_find_service(after, running->services[i]->name))
+            render_message("  %s: removed", running->services[i]->name);
 }
 
 /* Adds the file location to an error that only the scheduler detects, such as a tenant
@@ -124,7 +124,7 @@ static int report_rejection(const struct up *up, const char *text) {
 static bool last_revision_may_have_failed(const Orlop__AppStatusAnswer *status) {
     for (size_t i = 0; status && i < status->n_services; i++)
         if (status->services[i]->failed || status->services[i]->good_revision) return true;
-    return false;
+    return status && *status->revert_reason;
 }
 
 /* The revisions are required only if they decide which services the command waits for. */

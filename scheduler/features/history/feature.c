@@ -72,9 +72,12 @@ static bool list_failures(const struct app *a, const struct spec *p, struct aren
     char **causes = arena_alloc(arena, (m->n_failed + 1) * sizeof *causes);
     if (!m->failed || !causes) return false;
     set_if_all_failures_superseded(p, m);
-    for (size_t i = 0; i < m->n_failed; i++)
-        if (!awaits_failed_migration(spec_find(p, m->failed[i])->def, m))
+    for (size_t i = 0; i < m->n_failed; i++) {
+        const struct spec_service *def = spec_find(p, m->failed[i]);
+        const bool only_followed = def->superseded && !m->n_superseded;
+        if (!only_followed && (*p->revert_reason || !awaits_failed_migration(def->def, m)))
             causes[n++] = m->failed[i];
+    }
     m->failed = causes;
     m->n_failed = n;
     return true;

@@ -133,6 +133,20 @@ static int add_auth_ports(const Orlop__App *app, const Orlop__Service *def, stru
     return e;
 }
 
+/* The definition that some containers of SVC have instead of NOW, during an update or on the way back; or NULL. */
+static const struct spec_service *other_running_definition(const struct service *svc,
+                                                           const struct spec_service *now) {
+    const struct spec_service *good =
+        svc->update.good ? spec_find(svc->update.good, svc->name) : NULL;
+    if (good && !spec_is_alike(good, now)) return good;
+
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        if (t->holds && !spec_is_alike(t->def, now)) return t->def;
+    }
+    return NULL;
+}
+
 int view_routes(const struct service *svc, const struct node *node, struct arena *a,
                 Orlop__ViewService *out) {
     const struct state *s = node->state;
@@ -141,9 +155,7 @@ int view_routes(const struct service *svc, const struct node *node, struct arena
     if (!now || !ingress_settings(s)->routing->n_nodes) return 0;
     int e = add_auth_ports(svc->app->spec->app, now->def, a, out);
     if (e || !now->def->n_routes) return e;
-    const struct spec_service *before =
-        svc->update.good ? spec_find(svc->update.good, svc->name) : NULL;
-    if (before && str_eq(before->hash, now->hash)) before = NULL;
+    const struct spec_service *before = other_running_definition(svc, now);
     bool proxy = ingress_is_proxy(s, node->name);
     out->routes = arena_alloc(a, now->def->n_routes * sizeof *out->routes);
     if (!out->routes) return -ENOMEM;

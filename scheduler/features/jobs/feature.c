@@ -9,8 +9,8 @@
 #include "scheduler/core/tenant_limit.h"
 #include "scheduler/features/descriptors.h"
 #include "scheduler/problems/derive.h"
-#include "scheduler/state/accepted.h"
 #include "scheduler/state/admission/quota_bytes.h"
+#include "scheduler/state/release/release.h"
 #include "scheduler/state/rules.h"
 #include "state/cron.h"
 #include "state/jobs.h"
@@ -69,11 +69,11 @@ static void explain_job(struct why *w, const struct service *job) {
         if (!ended || !has_ended) explain_run(w, m->runs[i], t);
         has_ended |= ended;
     }
-    if (m && !accepted_scheduled_job_def(job))
+    if (m && !release_job_def(job))
         why_printf(w, "%s: does not run until its release is accepted", job->name);
-    else if (m && accepted_has_candidate(job))
+    else if (m && release_is_pending_for(job))
         why_printf(w, "%s: runs revision %llu until a newer release is accepted", job->name,
-                   (unsigned long long) accepted_job_spec(job)->revision);
+                   (unsigned long long) release_accepted_spec_of(job)->revision);
     if (m && m->skipped)
         why_printf(w, "%s: %s (%llu skipped in all)", job->name, m->skipped_why,
                    (unsigned long long) m->skipped);

@@ -10,9 +10,9 @@
 #include "scheduler/features/snapshots/state/binds.h"
 #include "scheduler/features/snapshots/state/info.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
-#include "scheduler/state/accepted.h"
 #include "scheduler/state/data/locality.h"
 #include "scheduler/state/data/volname.h"
+#include "scheduler/state/release/release.h"
 #include "scheduler/state/rules.h"
 
 enum { FILE_NOTES_MAX = 32 };
@@ -279,7 +279,7 @@ int snap_file_build_import_entry(struct arena *a, const struct state *s,
     char full[TENANT_FULL_MAX];
     const struct app *app = state_app(s, tenant_full(q->tenant, tenant_bare(c->snap->app), full));
     struct arrival_row w = {a, app, c, pb_list_new(a, &orlop__snap__descriptor), NULL};
-    if (app && !app->removing && !(w.spec = accepted_pin_combined_spec(app)))
+    if (app && !app->removing && !(w.spec = release_pin_accepted(app)))
         return err_set(why, -ENOMEM, "snapshot");
     int r = make_import_entry(w, full, q, ret, ret_node, why);
     spec_unpin(w.spec);

@@ -99,7 +99,7 @@ static void take_snapshot_if_due(struct snapshots *x, const struct app *a,
     e->last_id = last_id;
     int64_t moment_s = schedule_last_run_between(&when, last_handled_time_s(a, last, now_s), now_s);
     e->checked_s = now_s;
-    e->revision = a->spec->revision;
+    e->revision = spec_id(a->spec);
     e->next_s = schedule_next(&when, now_s);
     if (moment_s != e->moment_s) e->tries = 0;
     e->moment_s = moment_s;
@@ -114,7 +114,7 @@ static void poll_schedule_within_budget(struct snapshots *x, const struct app *a
                                         const char *key) {
     struct cpu_budget_work work;
     int64_t now_s = sched_now_ms(x->sched) / 1000;
-    bool rests = now_s >= e->checked_s && now_s < e->next_s && e->revision == a->spec->revision;
+    bool rests = now_s >= e->checked_s && now_s < e->next_s && e->revision == spec_id(a->spec);
     if (rests || map_get(&x->creations, a->name) ||
         cpu_budget_wait_ms(x->sched, a->name, CPU_BUDGET_REQUESTS))
         return;

@@ -139,7 +139,7 @@ void poller_describe(struct sched *s, const Orlop__StoredSource *m, Orlop__Sourc
     out->credential = credentials[*m->credentials->ssh_key ? 1 : *m->credentials->token ? 2 : 0];
     out->user = m->user;
     const struct app *a = state_app(&s->state, out->app);
-    out->app_revision = a ? a->spec->revision : 0;
+    out->app_revision = a ? state_revision(a) : 0;
     out->created_unix_ms = m->created_unix_ms;
     for (size_t i = m->n_runs; i-- > 0;)
         if (!source_run_is_rejected(m->runs[i])) out->deployed = m->runs[i]->commit;
@@ -212,7 +212,7 @@ static bool revision_runs_image(const struct spec *p, const char *digest) {
 static bool has_lost_build(struct sched *s, const Orlop__StoredSource *m) {
     const struct app *a = state_app(&s->state, m->settings->app);
     if (!a || !m->settings->allow_build || !m->n_runs || !str_eq(m->runs[0]->result, "deployed") ||
-        m->runs[0]->revision != a->spec->revision)
+        m->runs[0]->revision != state_revision(a))
         return false;
     for (size_t i = 0; i < a->spec->app->n_services; i++) {
         const Orlop__Service *def = a->spec->app->services[i];

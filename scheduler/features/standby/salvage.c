@@ -8,9 +8,9 @@
 #include "scheduler/features/snapshots/snap_gc.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/snapshots/state/swaps.h"
-#include "scheduler/state/accepted.h"
 #include "scheduler/state/data/data_records.h"
 #include "scheduler/state/data/locality.h"
+#include "scheduler/state/release/release.h"
 #include "scheduler/state/rows.h"
 
 enum { SALVAGES_AT_ONCE = 64, SALVAGE_KEY_MAX = 17 };
@@ -112,7 +112,7 @@ static int propose_salvage_snapshot(struct operation *op) {
 
 static int init_salvage_snapshot_entry(struct salvage_op *o, const struct app *a) {
     struct choice *c = &o->choice;
-    if (!(c->spec = accepted_pin_combined_spec(a))) return err_set(&o->op.err, -ENOMEM, "snapshot");
+    if (!(c->spec = release_pin_accepted(a))) return err_set(&o->op.err, -ENOMEM, "snapshot");
     orlop__entry_snap_add__init(&o->entry);
     o->entry.snap = &c->snap;
     o->entry.manifest = c->spec->app;

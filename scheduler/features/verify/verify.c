@@ -19,7 +19,7 @@
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/snapshots/state/swaps.h"
 #include "scheduler/features/snapshots/temporary.h"
-#include "scheduler/state/accepted.h"
+#include "scheduler/state/release/release.h"
 #include "scheduler/state/rules.h"
 
 #define VERIFY_PREFIX "orlop-verify-"
@@ -137,7 +137,7 @@ static void list_service_results(struct verification *v, const struct app *a) {
         const struct list *tasks = &((const struct service *) svc)->tasks;
         const struct task *t =
             list_empty(tasks) ? NULL : list_entry(tasks->prev, struct task, service_link);
-        if (!t || accepted_migration_rerun_failed(t))
+        if (!t || release_migration_rerun_failed(t))
             PB_LIST_ADD_WORD(&v->op.arena, &v->answer, skipped, name);
         else if (t->status.health == ORLOP__HEALTH__HEALTH_HEALTHY)
             PB_LIST_ADD_WORD(&v->op.arena, &v->answer, healthy, name);

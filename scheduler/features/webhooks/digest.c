@@ -8,8 +8,8 @@
 #include "proto/base/buf.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "scheduler/state/release/added.h"
 #include "scheduler/state/release/app_history.h"
+#include "scheduler/state/release/trial.h"
 #include "scheduler/state/release/update.h"
 
 enum { TEXT_MAX = 600, SERVICE_NAME_MAX = 64 };
@@ -28,7 +28,8 @@ struct digest {
 /* The acceptance or revert of a release is a revision of its own, without an author. */
 static const struct spec *release_spec_of(const struct app *a) {
     const struct spec *before = app_history_at(a, 1);
-    return a->spec->cause >= SPEC_REVERT && before ? before : a->spec;
+    const struct spec *newest = app_history_at(a, 0);
+    return newest->cause >= SPEC_REVERT && before ? before : newest;
 }
 
 static void describe_release(const struct service *svc, char *to, size_t size) {
@@ -45,7 +46,7 @@ static void describe_release(const struct service *svc, char *to, size_t size) {
 static bool is_rollout_in_progress(const struct app *a) {
     void *svc;
     for (size_t i = 0; a && !a->removing && map_next(&a->services, &i, NULL, &svc);)
-        if (update_is_under_way(svc) || added_service_is_on_probation(svc)) return true;
+        if (update_is_under_way(svc) || trial_is_monitoring(svc)) return true;
     return false;
 }
 

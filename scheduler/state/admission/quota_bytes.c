@@ -5,6 +5,7 @@
 
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
+#include "scheduler/state/release/app_history.h"
 
 /* --- in the snapshot ------------------------------------------------------------------------- */
 
@@ -24,8 +25,9 @@ static size_t login_stored_bytes(const Orlop__RegistryLogin *l) {
 typedef size_t (*measure_cb)(const struct state *s, const struct spec *p);
 
 static size_t sum_revisions(const struct app *a, measure_cb of) {
-    size_t n = of(a->state, a->spec);
+    size_t n = of(a->state, app_history_at(a, 0));
     void *value;
+    for (size_t i = 0; i < a->release.n_variants; i++) n += of(a->state, a->release.variants[i]);
     for (size_t i = 0; i < a->n_history; i++) n += of(a->state, a->history[i]);
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "scheduler/state/apply.h"
-#include "scheduler/state/accepted.h"
 #include "scheduler/state/data/data_apps.h"
 #include "scheduler/state/data/data_records.h"
 
@@ -8,6 +7,7 @@
 #include <stdio.h>
 
 #include "apply_internal.h"
+#include "apply_release.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
@@ -20,6 +20,7 @@
 #include "scheduler/state/place_policy.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/quota_nodes.h"
+#include "scheduler/state/release/release.h"
 #include "scheduler/state/release/rules_update.h"
 #include "scheduler/state/secret_store.h"
 #include "scheduler/state/shares.h"
@@ -55,7 +56,7 @@ static bool is_client_write(const Orlop__Entry *e, const Orlop__RequestId **ret_
 
 static int keep_definition(struct state *s, const struct app *a) {
     if (a->removing || !data_apps_needs_manifest_kept(s, a->name)) return 0;
-    struct spec *accepted = accepted_pin_combined_spec(a);
+    struct spec *accepted = release_pin_accepted(a);
     if (!accepted) return -ENOMEM;
     int r = accepted->app->n_services ? data_apps_keep_removed_manifest(s, accepted->app) : 0;
     spec_unpin(accepted);
@@ -393,6 +394,8 @@ static int one(struct state *s, const Orlop__Entry *e, struct quota_tally *tally
         return 0;
     case ORLOP__ENTRY__WHAT_UPDATE_STEP:
         return apply__update_step(s, e->update_step, why);
+    case ORLOP__ENTRY__WHAT_RELEASE_STEP:
+        return apply__release_step(s, e->release_step, why);
     case ORLOP__ENTRY__WHAT_CLOCK_SET:
         return apply__clock_set(s, e->clock_set, why);
     default:

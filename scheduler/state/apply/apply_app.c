@@ -6,11 +6,11 @@
 #include <stdio.h>
 
 #include "apply_internal.h"
+#include "apply_release.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
 #include "proto/validate/check.h"
-#include "scheduler/state/accepted.h"
 #include "scheduler/state/admission/quota_bytes.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/data/data_unsaved.h"
@@ -23,9 +23,9 @@
 #include "scheduler/state/quota_nodes.h"
 #include "scheduler/state/release/app_history.h"
 #include "scheduler/state/release/canary.h"
-#include "scheduler/state/release/draft.h"
+#include "scheduler/state/release/content_versions.h"
+#include "scheduler/state/release/legacy.h"
 #include "scheduler/state/release/partial.h"
-#include "scheduler/state/release/staged.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/secret_store.h"
 #include "scheduler/state/slots.h"
@@ -161,9 +161,12 @@ static int merge(struct arena *a, const Orlop__AppApplyRequest *r, const Orlop__
 static int answer_apply(struct state *s, struct app *a, const Orlop__AppApplyRequest *r,
                         bool changed, struct credentials *logins, struct buf *answer) {
     Orlop__AppApplyAnswer m = ORLOP__APP_APPLY_ANSWER__INIT;
-    m.revision = a->spec->revision;
+    m.revision = state_revision(a);
     m.changed = changed;
-    accepted__on_deploy_request(a, r, changed);
+    if (legacy_applies(a))
+        legacy_after_deployment(a, r, changed);
+    else
+        apply__restore_repeated_migrations(a, r);
     credentials_replace_with_merged(&a->logins, logins);
     apply__update_quota_usage(a);
     if (r->create && apply__create_without_start(s, a, r) < 0) return -ENOMEM;
@@ -187,43 +190,10 @@ static int check_merged(const struct state *s, const Orlop__App *app, bool asked
                  : apply__check_manifest_complexity(s, app, why);
 }
 
-/* Replaces *P with its staged form, if it has one that is valid and within the quotas. That choice is part of applying
- * the entry, so it does not depend on the leader's admission. */
-static int stage(const struct state *s, const struct app *a, const Orlop__AppApplyRequest *r,
-                 struct spec **p) {
-    SCOPED_ARENA(arena, SPEC_BUDGET_BYTES);
-    Orlop__App app;
-    struct spec *staged = NULL;
-    struct err why = {0};
-    int e = staged_manifest(a, *p, r, &arena, &app);
-    if (e <= 0) return e;
-    e = check_merged(s, &app, false, &why);
-    if (!e) e = spec_copy(&app, (*p)->revision, &staged);
-    if (!e) e = state_policy.check_quota(s, a, staged->app, r, &why);
-    if (!e) e = apply__choose_ports(s, staged, a, &why);
-    if (!e) e = STATE_FEATURES_CALL(prepare_revision, s, a, staged, false, &why);
-    if (!e) e = spec_seal(staged);
-    if (!e) e = apply__check_spec(s, a, staged, false, &why);
-    if (e < 0) {
-        spec_unref(staged);
-        return e == -ENOMEM ? e : 0;
-    }
-    staged->staged = true;
-    staged->requested = *p;
-    if (staged_stays_rejected(a, *p, r)) staged_discard(staged);
-    *p = staged;
-    return 0;
-}
-
-/* What R is merged with; NULL: nothing. */
-static const Orlop__App *merge_base(const struct app *a, const Orlop__AppApplyRequest *r) {
-    if (!a || a->removing) return NULL;
-    return a->spec->requested && staged_may_defer_removals(a, r) ? a->spec->requested->app
-                                                                 : a->spec->app;
-}
-
-static int make_merged(const struct state *s, const struct app *a, const Orlop__AppApplyRequest *r,
-                       const Orlop__App *base, bool asked, struct spec **ret, struct err *why) {
+int apply__make_revision(const struct state *s, const struct app *a,
+                         const Orlop__AppApplyRequest *r, const Orlop__App *base,
+                         const struct spec *networks, bool asked, struct spec **ret,
+                         struct err *why) {
     struct arena arena;
     arena_init(&arena, SPEC_BUDGET_BYTES);
     Orlop__App merged;
@@ -234,10 +204,11 @@ static int make_merged(const struct state *s, const struct app *a, const Orlop__
     if (!e && base && partial != SPEC_DEPLOY)
         e = partial_keep_other_resources(&arena, base, &(struct strv){.v = r->only, .n = r->n_only},
                                          &merged);
-    if (!e && partial == SPEC_RESTORE) e = partial_keep_networks(&arena, a->spec, &merged);
+    if (!e && partial == SPEC_RESTORE) e = partial_keep_networks(&arena, networks, &merged);
+    if (!e) e = content_versions_simplify_manifest(&arena, &merged);
     if (!e) e = secret_store_fill(s, &arena, &merged, why);
     if (!e) e = check_merged(s, &merged, asked, why);
-    if (!e) e = spec_copy(&merged, a ? a->spec->revision + 1 : 1, &p);
+    if (!e) e = spec_copy(&merged, a ? state_revision(a) + 1 : 1, &p);
     arena_fini(&arena);
     if (!e) e = state_policy.complete_spec(s, p);
     if (!e && !s->admitted) e = state_policy.check_quota(s, a, p->app, r, why);
@@ -246,7 +217,6 @@ static int make_merged(const struct state *s, const struct app *a, const Orlop__
     if (!e) e = spec_seal(p);
     if (!e) e = apply__check_in_place(s, a, p, r, asked, why);
     if (!e) e = apply__check_spec(s, a, p, r->create && (!a || a->removing), why);
-    if (!e && staged_may_defer_removals(a, r)) e = stage(s, a, r, &p);
     if (e < 0) {
         spec_unref(p);
         return e;
@@ -257,23 +227,15 @@ static int make_merged(const struct state *s, const struct app *a, const Orlop__
 
 static int make_spec(const struct state *s, const struct app *a, const Orlop__AppApplyRequest *r,
                      bool asked, struct spec **ret, struct err *why) {
-    struct spec *requested = NULL;
-    int e = staged_survives_restore(a, r)
-                ? make_merged(s, a, r, a->spec->requested->app, asked, &requested, why)
-                : 0;
-    if (!e) e = make_merged(s, a, r, merge_base(a, r), asked, ret, why);
-    if (!e && requested) {
-        (*ret)->staged = true;
-        (*ret)->requested = steal_ptr(&requested);
-    }
-    spec_unref(requested);
-    return e;
+    if (legacy_applies_to_deployment(s, a)) return legacy_make_revision(s, a, r, asked, ret, why);
+
+    const struct spec *base = a && !a->removing ? apply__deployment_base(a, r) : NULL;
+    return apply__make_revision(s, a, r, base ? base->app : NULL, base, asked, ret, why);
 }
 
-static bool is_same(const struct app *a, const struct spec *p) {
-    if (!a || a->removing || !draft_messages_equal(a->spec->app, p->app)) return false;
-    const struct spec *was = a->spec->requested, *is = p->requested;
-    return was && is ? draft_messages_equal(was->app, is->app) : was == is;
+static bool is_same(const struct app *a, const struct spec *p, const Orlop__AppApplyRequest *r) {
+    if (!a || a->removing) return false;
+    return legacy_applies(a) ? legacy_is_deployed(a, p) : apply__is_deployed(a, p, r);
 }
 
 static bool waits_for_routes(const struct spec *p) {
@@ -290,7 +252,7 @@ static int keep_unchanged(const struct state *s, const struct quota_nodes *q,
     if (quota_bytes_check_memory(s, q, NULL) == 0) return 0;
     Orlop__AppApplyRequest *entry = (Orlop__AppApplyRequest *) (uintptr_t) r;
     entry->has_revision = true;
-    entry->revision = q->app->spec->revision;
+    entry->revision = state_revision(q->app);
     return 0;
 }
 
@@ -310,7 +272,7 @@ static int admit_revision(const struct state *s, const Orlop__AppApplyRequest *r
     if (!e) e = make_spec(s, a, r, true, &p, why);
     if (e < 0) return e;
     const struct quota_nodes q = {a, p, NULL, r->logins, r->n_logins, r->in_place};
-    bool stays = is_same(a, p) && !r->n_force_recreate;
+    bool stays = is_same(a, p, r) && !r->n_force_recreate;
     if (!restores) e = STATE_FEATURES_CALL(admit_deployment, s, a, p, why);
     if (!e) e = apply__admit_capacity(s, &q, stays, why);
     if (!e && stays) e = keep_unchanged(s, &q, r, why);
@@ -360,8 +322,9 @@ static int take_in(struct state *s, struct app **a, const char *name, struct spe
                    const Orlop__AppApplyRequest *r, struct err *why) {
     int e = quota_bytes_check(s, *a, p, false, why);
     if (e < 0) return e;
+    const bool is_legacy = legacy_applies_to_deployment(s, *a);
     e = find_or_add(s, *a, name, p, a);
-    if (!e) e = apply__take_spec(s, *a, p, r, why);
+    if (!e) e = is_legacy ? legacy_deploy(*a, p, r) : apply__deploy(*a, p, r);
     if (!e && r->in_place) e = apply__update_tasks_in_place(s, *a);
     if (!e) e = note_origin(*a, r);
     return e < 0 ? -ENOMEM : 0; /* it was checked before */
@@ -391,9 +354,9 @@ int apply__take_app(struct state *s, const Orlop__AppApplyRequest *r, struct buf
         credentials_fini(&logins);
         return e;
     }
-    bool same = is_same(a, p);
+    bool same = is_same(a, p, r);
     if (same && !r->n_force_recreate) {
-        a->spec->restricted &= r->restricted;
+        app_history_at(a, 0)->restricted &= r->restricted;
         spec_unref(p);
         return answer_apply(s, a, r, false, &logins, answer);
     }
@@ -433,24 +396,16 @@ static int set_replicas(const struct spec *old, Orlop__App *app, const Orlop__Ap
     return 0;
 }
 
-/* The new counts also hold after the acceptance of a staged release. */
-static int scale_requested(const struct spec *old, const Orlop__AppScaleRequest *r,
-                           struct spec *p) {
-    int e = spec_copy(old->app, p->revision, &p->requested);
-    for (size_t i = 0; !e && i < r->n_services; i++) {
-        const struct spec_service *def = spec_find(old, r->services[i]->service);
-        if (def)
-            p->requested->app->services[def - old->services]->replicas = r->services[i]->replicas;
-    }
-    p->staged = true;
-    return e < 0 ? e : spec_seal(p->requested);
+/* P is the manifest that A runs, scaled by R. */
+static bool has_counts(const struct app *a, const struct spec *p, const Orlop__AppScaleRequest *r) {
+    return legacy_applies(a) ? legacy_is_deployed(a, p) : apply__has_counts(a, r);
 }
 
 static int make_scaled(const struct state *s, const struct app *a, const Orlop__AppScaleRequest *r,
                        struct spec **ret, struct err *why) {
     struct spec *p;
     int e = swaps_check_none_in_progress(s, a->name, why);
-    if (!e) e = spec_copy(a->spec->app, a->spec->revision + 1, &p);
+    if (!e) e = spec_copy(a->spec->app, state_revision(a) + 1, &p);
     if (e < 0) return e;
     e = set_replicas(a->spec, p->app, r, why);
     if (!e) e = check_app_kept(p->app, why);
@@ -460,10 +415,9 @@ static int make_scaled(const struct state *s, const struct app *a, const Orlop__
     if (!e) e = apply__choose_ports(s, p, a, why);
     if (!e) e = apply__check_ports_for_start(s, a, why);
     if (!e) e = spec_seal(p);
-    if (!e && a->spec->requested) e = scale_requested(a->spec->requested, r, p);
-    if (!e && p->requested && !s->admitted)
-        e = state_policy.check_quota(s, a, p->requested->app, NULL, why);
-    if (!e && !is_same(a, p)) e = quota_bytes_check(s, a, p, false, why);
+    if (!e && legacy_applies(a)) e = legacy_scale_requested(a, r, p, why);
+    if (!e) e = apply__check_candidate_scaling(a, r, why);
+    if (!e && !has_counts(a, p, r)) e = quota_bytes_check(s, a, p, false, why);
     if (!e) e = apply__check_capacity(s, &(struct quota_nodes){.app = a, .spec = p}, why);
     if (e < 0)
         spec_unref(p);
@@ -480,8 +434,8 @@ int apply_admits_scale(const struct state *s, const Orlop__AppScaleRequest *r, s
     if (e < 0) return e;
     if (check_app_targets(a->spec->app, NULL) == 0) e = check_app_targets(p->app, why);
     if (!e)
-        e = apply__admit_capacity(s, &(struct quota_nodes){.app = a, .spec = p}, is_same(a, p),
-                                  why);
+        e = apply__admit_capacity(s, &(struct quota_nodes){.app = a, .spec = p},
+                                  has_counts(a, p, r), why);
     spec_unref(p);
     return e;
 }
@@ -492,8 +446,8 @@ int apply__app_scale(struct state *s, const Orlop__AppScaleRequest *r, struct er
     int e = find_app(s, r->app, &a, why);
     if (!e) e = make_scaled(s, a, r, &p, why);
     if (e < 0) return e;
-    bool same = is_same(a, p);
-    if (!same && apply__take_spec(s, a, p, NULL, why) < 0) e = -ENOMEM;
+    bool same = has_counts(a, p, r);
+    if (!same) e = legacy_applies(a) ? legacy_deploy(a, p, NULL) : apply__scale_releases(a, p, r);
     spec_unref(p);
     if (!e && !same) state__emit(s, CHANGE_APP_SCALED, a, NULL, NULL, NULL);
     return e;
@@ -515,7 +469,7 @@ static bool keep_current(struct service *svc) {
 }
 
 void apply__restart_service(struct state *s, struct app *a, struct service *svc, bool only_failed) {
-    if (state_spec_of(svc) == a->spec && svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_PAUSED)
+    if (!svc->update.good && !svc->trial && svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_PAUSED)
         update_end(svc); /* it had nothing to go back to */
     bool all_stay = only_failed && keep_current(svc);
     svc->current_from = ++svc->generation;
@@ -621,6 +575,7 @@ int apply__remove_app(struct state *s, struct app *a, const Orlop__AppRemoveRequ
     bool first = !a->removing;
     if (r->volumes && s->rules >= RULES_TASK_DATA && release_container_data(s, a, !first) < 0)
         return -ENOMEM;
+    apply__abandon_candidate(a);
     a->removing = true;
     a->remove_volumes |= r->volumes;
     a->leave_networks |= r->leave_networks;
@@ -658,14 +613,26 @@ static int delete_volume(struct state *s, const struct app *a, const char *name,
     return 0;
 }
 
+/* Iterates over the volumes that A runs with, and then those that only its newest revision has, which was rejected. */
+static const Orlop__Volume *next_declared_volume(const struct app *a, size_t *at) {
+    const Orlop__App *running = a->spec->app, *newest = app_history_at(a, 0)->app;
+    if (*at < running->n_volumes) return running->volumes[(*at)++];
+
+    while (newest != running && *at - running->n_volumes < newest->n_volumes) {
+        const Orlop__Volume *v = newest->volumes[(*at)++ - running->n_volumes];
+        if (!spec_has_volume(a->spec, v->name, spec_hash_of(v->name))) return v;
+    }
+    return NULL;
+}
+
 static int delete_volumes(struct state *s, const struct app *a, struct buf *kept) {
     struct index older = {0};
     bool more = false, counted = a->owner.set && s->rules >= RULES_VOLUMES_ON_NODES;
     size_t left = counted ? CHECK_TENANT_VOLUMES : SIZE_MAX; /* one that is kept takes as long */
     /* A node keeps a volume until its last container has ended, which may take a day: so long a tenant's must count. */
     int r = counted ? volname_collect_old_running_specs(a, &older) : 0;
-    for (size_t i = 0; i < a->spec->app->n_volumes && !r && !more; i++) {
-        const Orlop__Volume *v = a->spec->app->volumes[i];
+    const Orlop__Volume *v;
+    for (size_t i = 0; !r && !more && (v = next_declared_volume(a, &i));) {
         struct strv names = {0};
         if (!v->external) r = volname_list_expansions(s, a, v, &names);
         for (size_t k = 0; k < names.n && !r && !more; k++) {

@@ -13,7 +13,7 @@
 #include "scheduler/state/network/blocks.h"
 #include "scheduler/state/network/net.h"
 #include "scheduler/state/network/net_ipv6.h"
-#include "scheduler/state/release/staged.h"
+#include "scheduler/state/release/release.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/slots.h"
 
@@ -219,13 +219,13 @@ static int check_service(const struct state *s, const struct service *svc, const
 
 int apply__check_in_place(const struct state *s, const struct app *a, const struct spec *p,
                           const Orlop__AppApplyRequest *r, bool asked, struct err *why) {
-    uint64_t now = a && !a->removing ? a->spec->revision : 0;
+    uint64_t now = a && !a->removing ? state_revision(a) : 0;
     void *svc;
     int e = 0;
     if (!asked && s->rules < RULES_IN_PLACE) return 0; /* must match older schedulers */
     if (r->has_revision && r->revision != now)
         return err_say(why, -EBUSY, "app %s was changed by another request; retry", p->app->name);
-    if (r->in_place || r->create) e = staged_check_none(a, why);
+    if (r->in_place || r->create) e = release_check_no_candidate(a, why);
     if (e < 0 || !r->in_place) return e;
     if (s->rules < RULES_IN_PLACE)
         return err_say(why, -ENOTSUP,

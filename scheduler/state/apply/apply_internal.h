@@ -6,6 +6,7 @@
 
 #include "proto/base/buf.h"
 #include "scheduler/state/quota_nodes.h"
+#include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/state.h"
 #include "scheduler/state/tables.h"
@@ -92,16 +93,19 @@ int apply__task_drain(struct state *s, const Orlop__EntryTaskDrain *e, struct er
 int apply__task_stop(struct state *s, const Orlop__EntryTaskStop *e, struct err *why);
 int apply__task_status(struct state *s, const Orlop__EntryTaskStatus *e, struct err *why);
 int apply__update_step(struct state *s, const Orlop__EntryUpdateStep *e, struct err *why);
-/* Fails the advancing update of SVC, and rolls it back if that is possible. */
-int apply__update_revert(struct state *s, struct service *svc, const char *reason);
-/* Deploys the requested manifest of SVC's app (staged.h). -ECANCELED, -ENOMEM. */
-must_use int apply__accept_release(struct service *svc, struct err *why);
-/* Accepts the added service SVC, or reverts its release, which may free SVC (added.h). -ECANCELED, -EBUSY, -ENOMEM. */
-must_use int apply__accept_or_revert_new_service(struct service *svc,
-                                                 const Orlop__EntryUpdateStep *e, struct err *why);
-/* The update of SVC has failed: reverts the rest of its release, or appends to REASON why that is impossible.
- * 1: a new revision has ended the update. 0 or -ENOMEM. */
-must_use int apply__revert_release(struct service *svc, char *reason, size_t size);
+/* The parts of that step. The second sets a phase after a failure, and returns SVC to its accepted definition if that can run. */
+must_use int apply__block_update(struct state *s, struct service *svc, bool blocked,
+                                 struct err *why);
+must_use int apply__enter_update_phase(struct service *svc, Orlop__UpdatePhase phase,
+                                       struct update_count *c);
+void apply__announce_update(struct service *svc, const char *reason);
+/* 1: SVC may run its accepted definition. If its tenant may not, C's reason says so. -ENOMEM. */
+must_use int apply__may_go_back(const struct state *s, struct service *svc, struct update_count *c);
+/* The service of a planned entry. -ENOENT, -ESTALE. */
+must_use int apply__service_for(const struct state *s, const char *app, const char *name,
+                                uint64_t mod, struct service **ret, struct err *why);
+/* Fails the canary of SVC. */
+int apply__update_revert(struct service *svc, const char *reason);
 
 /* Merges a status report from N. Ignores stale or inconsistent reports. */
 int apply__merge_status(struct state *s, struct node *n, const Orlop__TaskStatus *st);
@@ -118,10 +122,14 @@ int apply__prune_unwanted(struct state *s, struct service *svc);
 /* As unsaved__release. It may delete T and its service. */
 int apply__release_data(struct state *s, struct task *t, unsigned parts);
 
-/* Installs the validated revision P of A: networks, services, VIPs. Swaps the specs on success. ASKED names further
- * services to recreate. If it is NULL, P is only scaled; its networks are unchecked, so none is created. */
-int apply__take_spec(struct state *s, struct app *a, struct spec *p,
-                     const Orlop__AppApplyRequest *asked, struct err *why);
+/* Merges R with BASE (may be NULL) into the next revision of A, and checks that. A partial restore keeps the networks
+ * of NETWORKS. ASKED: at admission. */
+must_use int apply__make_revision(const struct state *s, const struct app *a,
+                                  const Orlop__AppApplyRequest *r, const Orlop__App *base,
+                                  const struct spec *networks, bool asked, struct spec **ret,
+                                  struct err *why);
+/* The current network KEY of A, which may be NULL. */
+struct network *apply__own_network(const struct app *a, const char *key);
 /* Checks P for conflicts with the rest of the cluster. A is NULL for a new app. RESTS: P is not started yet. */
 int apply__check_spec(const struct state *s, const struct app *a, const struct spec *p, bool rests,
                       struct err *why);

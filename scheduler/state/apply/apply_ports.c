@@ -11,6 +11,7 @@
 #include "proto/model/defaults.h"
 #include "proto/model/state_version.h"
 #include "scheduler/state/index.h"
+#include "scheduler/state/release/release.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_place.h"
 #include "scheduler/state/state_feature.h"
@@ -81,6 +82,10 @@ static void index_app_ports(struct ports *x, const struct app *a, bool resting) 
 /* Adds ports that A's current revision does not list: those of one-offs, and of revisions to which
  * an update may roll back. */
 static void add_extra_ports(struct ports *x, const struct app *a, bool oneoffs_only) {
+    const struct spec *claim;
+    for (size_t i = 1; !oneoffs_only && (claim = release_claim(a, i)); i++)
+        index_spec_ports(x, claim);
+
     void *value;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;

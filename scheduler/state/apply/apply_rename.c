@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "apply_internal.h"
+#include "apply_release.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
@@ -12,7 +13,8 @@
 #include "proto/validate/check.h"
 #include "scheduler/state/admission/quota_bytes.h"
 #include "scheduler/state/release/app_history.h"
-#include "scheduler/state/release/staged.h"
+#include "scheduler/state/release/legacy.h"
+#include "scheduler/state/release/release.h"
 
 static struct task *find_app_container(const struct state *s, const struct app *a,
                                        const char *name) {
@@ -39,7 +41,7 @@ int apply__may_rename(const struct state *s, const struct app *a, const Orlop__A
     int e = *r->to ? value_container(r->to, why) : err_say(why, -EINVAL, "the new name is missing");
     if (!e && state_task_named(s, tenant_beside(a->name, r->to, full)))
         e = err_say(why, -EEXIST, "container %s already exists", r->to);
-    return e < 0 ? e : staged_check_none(a, why);
+    return e < 0 ? e : release_check_no_candidate(a, why);
 }
 
 static void replace_if_equal(char **at, const char *from, char *to) {
@@ -76,16 +78,16 @@ static int switch_to_renamed_revision(struct state *s, struct app *a, struct ser
     a->spec = spec_ref(p);
     derived_index_container_names(a, p);
     apply__update_quota_usage(a);
-    int r = state__push_history(a, old);
-    if (!r) r = app_history_record_revision(a);
-    state__trim_history(a);
+    const int r = legacy_applies(a) ? legacy_record_revision(a, old) : apply__record_edit(a, p);
+    spec_unref(old);
+    app_history_trim(a);
     return r;
 }
 
 static int make_renamed_spec(const struct state *s, const struct app *a,
                              const Orlop__AppLifeRequest *r, struct spec **ret, struct err *why) {
     struct spec *p;
-    int e = spec_copy(a->spec->app, a->spec->revision + 1, &p);
+    int e = spec_copy(a->spec->app, state_revision(a) + 1, &p);
     if (e < 0) return e;
     e = set_container_name(p, find_app_container(s, a, r->names[0])->service->name, r->names[0],
                            r->to);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "apply_internal.h"
+#include "apply_release.h"
 #include "proto/base/mem.h"
 #include "proto/model/state_version.h"
 #include "scheduler/state/identities.h"
@@ -65,6 +66,7 @@ int apply__restore(struct state *s, const Orlop__EntryRestore *e, struct err *wh
     s->members_idx = members_idx;
     /* First, because a service that a swap keeps stopped would adopt no container. */
     if (STATE_FEATURES_CALL(backup_restored, s, &replaced) < 0) return -ENOMEM;
+    apply__fail_restored_candidates(s);
     if (old && restore_adopt_running_tasks(s, old, old_len) < 0) return -ENOMEM;
     state_observe(s, observer, ctx);
     state__emit(s, CHANGE_RESTORED, NULL, NULL, NULL, NULL);

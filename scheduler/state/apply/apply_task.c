@@ -4,10 +4,10 @@
 #include <stdio.h>
 
 #include "apply_internal.h"
+#include "apply_release.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/check_bounds.h"
-#include "scheduler/state/accepted.h"
 #include "scheduler/state/data/data_inventory.h"
 #include "scheduler/state/data/data_unsaved.h"
 #include "scheduler/state/data/locality.h"
@@ -17,12 +17,11 @@
 #include "scheduler/state/policy.h"
 #include "scheduler/state/prefetch.h"
 #include "scheduler/state/quota_nodes.h"
-#include "scheduler/state/release/added.h"
 #include "scheduler/state/release/canary.h"
-#include "scheduler/state/release/network_change.h"
-#include "scheduler/state/release/release_settings.h"
+#include "scheduler/state/release/interim.h"
+#include "scheduler/state/release/legacy.h"
+#include "scheduler/state/release/release.h"
 #include "scheduler/state/release/rules_update.h"
-#include "scheduler/state/release/staged.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules_move.h"
 #include "scheduler/state/rules_place.h"
@@ -52,7 +51,7 @@ static int orphan(struct state *s, struct task *t) {
     if (t->want == ORLOP__WANT__WANT_RUN && !rule_is_replaceable_on_down_node(t))
         return 0; /* it stays beside */
     if (t->want != ORLOP__WANT__WANT_RUN && data_in_task(t) && !t->superseded) return 0;
-    if (rule_healthy(t)) accepted__mark_known_good(t);
+    if (rule_healthy(t)) release__note_working(t);
     data__on_task_orphaned(t);
     t->status.state = ORLOP__TASK_STATE__ORPHANED;
     t->ended_ms = s->now_ms;
@@ -63,6 +62,7 @@ static int orphan(struct state *s, struct task *t) {
 }
 
 static bool is_surplus(const struct service *svc, uint32_t slot) {
+    if (release_keeps_for_logs(svc)) return false;
     return slot > rule_replicas(svc) || rule_is_gap(svc, slot);
 }
 
@@ -85,12 +85,15 @@ static int prune(struct state *s, struct service *svc, uint32_t slot) {
     return 0;
 }
 
+static bool is_finished(const struct service *svc) {
+    return svc->removed && list_empty(&svc->tasks) && !release_keeps_for_logs(svc);
+}
+
 int apply__settle_ended(struct state *s, struct service *svc, uint32_t slot) {
     int r = prune(s, svc, slot);
     if (r < 0) return r;
     /* A removed service goes with its last task, unless the whole app does (AppDelete). */
-    if (svc->removed && list_empty(&svc->tasks)) return state__delete_service(s, svc);
-    return 0;
+    return is_finished(svc) ? state__delete_service(s, svc) : 0;
 }
 
 int apply__release_data(struct state *s, struct task *t, unsigned parts) {
@@ -107,7 +110,7 @@ int apply__prune_unwanted(struct state *s, struct service *svc) {
         if (!r && !t->unsaved) r = state__delete_task(s, t);
         if (r < 0) return r;
     }
-    return svc->removed && list_empty(&svc->tasks) ? state__delete_service(s, svc) : 0;
+    return is_finished(svc) ? state__delete_service(s, svc) : 0;
 }
 
 /* "<inc>.<idx>.<n>", at the end of BUF. snprintf would take a twentieth of a placement. */
@@ -131,7 +134,7 @@ static int follow(struct task *t, const struct task *old, bool continues) {
     return !r && continues ? task__set_first_task_id(t, task_root(old)) : r;
 }
 
-static int service_for(const struct state *s, const char *app, const char *name, uint64_t mod,
+int apply__service_for(const struct state *s, const char *app, const char *name, uint64_t mod,
                        struct service **ret, struct err *why) {
     struct service *svc = state_service(s, app, name);
     *ret = svc;
@@ -151,8 +154,6 @@ static uint32_t tries_after(const struct task *old) {
                : old->tries + 1;
 }
 
-static int may_go_back(const struct state *s, struct service *svc, struct update_count *c);
-
 static int create(struct state *s, struct service *svc, uint32_t slot, const char *replaces,
                   struct err *why) {
     int r = rule_may_create(s, svc, slot, replaces, &s->leeway, why);
@@ -160,10 +161,10 @@ static int create(struct state *s, struct service *svc, uint32_t slot, const cha
     struct task *old = rule_newest(s, svc, slot);
     uint32_t tries = tries_after(old);
     int accepted = canary_slot_needs_old_version(svc, slot)
-                       ? may_go_back(s, svc, &(struct update_count){0})
+                       ? apply__may_go_back(s, svc, &(struct update_count){0})
                        : 0;
     if (accepted < 0) return accepted;
-    struct spec *spec = accepted ? accepted_spec_of(svc) : state_spec_of(svc);
+    struct spec *spec = accepted ? svc->update.good : state_spec_of(svc);
     bool continues = old && !accepted && rule_successor_reuses_files(old);
     r = orphan(s, old ? rule_find_abandoned_older_task(old) : NULL);
     if (!r) r = orphan(s, old);
@@ -187,7 +188,7 @@ static int create(struct state *s, struct service *svc, uint32_t slot, const cha
 
 int apply__task_create(struct state *s, const Orlop__EntryTaskCreate *e, struct err *why) {
     struct service *svc;
-    int r = service_for(s, e->app, e->service, e->mod, &svc, why);
+    int r = apply__service_for(s, e->app, e->service, e->mod, &svc, why);
     return r < 0 ? r : create(s, svc, e->slot, e->replaces, why);
 }
 
@@ -277,7 +278,7 @@ int apply__tasks_make(struct state *s, const Orlop__EntryTasksMake *e, struct qu
     if (s->rules < RULES_MANY_TASKS || e->n_networks > CHECK_NETWORKS_MAX ||
         e->n_nodes != e->n_slots || e->n_addresses != e->n_slots * e->n_networks)
         return err_say(why, -EINVAL, "invalid log entry for bulk task creation");
-    int r = service_for(s, e->app, e->service, e->mod, &svc, why);
+    int r = apply__service_for(s, e->app, e->service, e->mod, &svc, why);
     if (r < 0) return r;
     for (size_t k = 0; k < e->n_networks; k++) {
         orlop__task_address__init(list[k] = &addresses[k]);
@@ -356,7 +357,7 @@ int apply__task_stop(struct state *s, const Orlop__EntryTaskStop *e, struct err 
 /* A one-shot is done when all its replicas are: a fact that outlives them. */
 static void look_for_fact(struct state *s, struct task *last) {
     struct service *svc = last->service;
-    if (accepted_migration_rerun_failed(last) && !state__has_completed_hash(svc, last->def->hash)) {
+    if (release_migration_rerun_failed(last) && !state__has_completed_hash(svc, last->def->hash)) {
         state__record_completed_hash(svc, last->def->hash);
         state__emit(s, CHANGE_FACT, svc->app, svc, last, "it had succeeded before the rollback");
     }
@@ -372,7 +373,10 @@ static void look_for_fact(struct state *s, struct task *last) {
     }
     if (done < rule_active(svc) || state__has_completed_hash(svc, last->def->hash)) return;
     state__record_completed_hash(svc, last->def->hash);
-    if (svc->acceptance.spec) accepted__promote_ready_candidates(svc->app);
+    if (legacy_applies(svc->app))
+        legacy_after_completion(svc);
+    else if (!svc->trial && last->def->awaited)
+        svc->has_worked = true;
     state__emit(s, CHANGE_FACT, svc->app, svc, last, NULL);
 }
 
@@ -443,7 +447,7 @@ static int set_status(struct task *t, const Orlop__TaskStatus *st) {
     filtered.silent_ports = ports;
     filtered.n_silent_ports = 0;
     for (size_t i = 0; i < st->n_silent_ports && i < array_len(ports); i++)
-        if (!staged_drops_port(t, st->silent_ports[i]))
+        if (!interim_drops_port(t, st->silent_ports[i]))
             ports[filtered.n_silent_ports++] = st->silent_ports[i];
     return task__set_status(t, &filtered);
 }
@@ -460,7 +464,7 @@ int apply__merge_status(struct state *s, struct node *n, const Orlop__TaskStatus
         return 0;
     if (t->ready_ms && (t->status.health == ORLOP__HEALTH__HEALTH_HEALTHY ||
                         s->now_ms >= t->ready_ms + UPDATE_CANARY_MS))
-        accepted__mark_known_good(t);
+        release__note_working(t);
     bool ran_well = rule_healthy(t);
     size_t silent = t->status.n_silent_ports;
     struct task_status before = t->status; /* its numbers; its texts are gone after the next line */
@@ -482,6 +486,7 @@ int apply__merge_status(struct state *s, struct node *n, const Orlop__TaskStatus
     }
     tell(s, t, &before, new_reason);
     look_for_fact(s, t);
+    if (apply__join_if_completed(t->service) < 0) return -ENOMEM;
     return gone ? now_gone(s, t) : 0;
 }
 
@@ -493,134 +498,4 @@ int apply__task_status(struct state *s, const Orlop__EntryTaskStatus *e, struct 
         if (r < 0) return r;
     }
     return 0;
-}
-
-/* --- updates --------------------------------------------------------------------------------- */
-
-static const char *phase_word(Orlop__UpdatePhase phase) {
-    static const char *const words[] = {"done", "rolling", "rolling back", "paused", "rolled back"};
-    return words[phase];
-}
-
-/* 1: it may go back. Where its tenant may not, C's reason says so. */
-static int may_go_back(const struct state *s, struct service *svc, struct update_count *c) {
-    struct err why = {0};
-    if (!update_can_roll_back(s, svc, NULL)) return 0;
-    if (!svc->app->owner.set || s->rules < RULES_BACK_IN_QUOTA) return 1;
-    int r = state_policy.check_rollback(svc, &why);
-    if (!r) r = quota_nodes_check_rollback(svc, &why);
-    if (r == 0 || r == -ENOMEM) return r ? r : 1;
-    size_t len = strnlen(c->reason, sizeof c->reason / 2);
-    snprintf(c->reason + len, sizeof c->reason - len, "; it cannot be reverted: %.150s", why.text);
-    return 0;
-}
-
-/* Its addresses and VIPs are those of the revision that counts. */
-static int enter_phase(struct state *s, struct service *svc, Orlop__UpdatePhase phase,
-                       struct update_count *c) {
-    bool was_back = update_has_failed(svc) || update_is_blocked(svc);
-    int may = was_back ? 1 : may_go_back(s, svc, c);
-    if (may < 0) return may;
-    if (!may) {
-        if (s->rules >= RULES_ACCEPTED)
-            svc->update.unrunnable = svc->update.good;
-        else
-            spec_unref(svc->update.good);
-        svc->update.good = NULL;
-        phase = ORLOP__UPDATE_PHASE__UPDATE_PAUSED;
-    }
-    net_unreserve(s, svc);
-    svc->update.phase = phase;
-    svc->update.fallback = ORLOP__UPDATE_FALLBACK__FALLBACK_NONE;
-    svc->update.since_ms = s->now_ms;
-    if (!was_back && svc->update.good) svc->current_from = svc->update.good_from;
-    int r = net_reserve(s, svc);
-    return r < 0 ? r : net_settle_vips(s, svc);
-}
-
-/* No event: most updates of a service with depends_on wait for a moment. */
-static int set_blocked(struct state *s, struct service *svc, bool blocked, struct err *why) {
-    struct update *u = &svc->update;
-    if (blocked == (u->fallback != ORLOP__UPDATE_FALLBACK__FALLBACK_NONE))
-        return err_say(why, -ECANCELED, "the planned update step of %s is stale", svc->name);
-    int may = blocked ? may_go_back(s, svc, &(struct update_count){0}) : 0;
-    if (may < 0) return may;
-    net_unreserve(s, svc);
-    if (may) {
-        svc->current_from = u->good_from;
-    } else if (update_is_blocked(svc)) {
-        u->good_from = svc->current_from; /* a restart may have raised it */
-        svc->current_from = svc->generation;
-    }
-    u->fallback = !blocked ? ORLOP__UPDATE_FALLBACK__FALLBACK_NONE
-                  : may    ? ORLOP__UPDATE_FALLBACK__FALLBACK_ACTIVE
-                           : ORLOP__UPDATE_FALLBACK__FALLBACK_REFUSED;
-    state__bump(&svc->mod, &svc->mod_before, s->applied_idx);
-    state__touch_service(s, svc);
-    int r = net_reserve(s, svc);
-    return r < 0 ? r : net_settle_vips(s, svc);
-}
-
-/* The phase of SVC after the update of PEER, a service of the same release, has failed. */
-static Orlop__UpdatePhase follow_peer(const struct service *svc, const char *peer,
-                                      struct update_count *c) {
-    const struct service *failed = map_get(&svc->app->services, peer);
-    if (failed && (network_change_needs_full_revert(svc) ||
-                   (rule_is_oneshot(failed) && release_settings_changed(svc)))) {
-        snprintf(c->reason, sizeof c->reason, "%s, in the same release, failed", peer);
-        return ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
-    }
-    if (!failed || !update_has_failed(failed)) return svc->update.phase;
-    snprintf(c->reason, sizeof c->reason, "the update of %s, in the same release, failed", peer);
-    return ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
-}
-
-static int step_to(struct state *s, struct service *svc, Orlop__UpdatePhase phase,
-                   struct update_count *c) {
-    int r = 0;
-    if (phase == ORLOP__UPDATE_PHASE__UPDATE_DONE) {
-        update_end(svc);
-        svc->acceptance.proven = c->standing && s->rules >= RULES_ACCEPTED;
-        if (svc->app->spec->has_jobs) accepted__promote_ready_candidates(svc->app);
-    } else {
-        r = apply__revert_release(svc, c->reason, sizeof c->reason);
-        if (r) return r < 0 ? r : 0;
-        if (phase != ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK) svc->update.first_revision = 0;
-        r = enter_phase(s, svc, phase, c);
-        if (!r && *c->reason) r = update_set_reason(svc, c->reason);
-    }
-    if (r < 0) return r;
-    state__bump(&svc->mod, &svc->mod_before, s->applied_idx);
-    state__touch_service(s, svc);
-    char text[UPDATE_REASON_MAX + 40];
-    snprintf(text, sizeof text, "%s%s%s", phase_word(svc->update.phase), *c->reason ? ": " : "",
-             c->reason);
-    state__emit(s, CHANGE_UPDATE, svc->app, svc, NULL, text);
-    return 0;
-}
-
-int apply__update_step(struct state *s, const Orlop__EntryUpdateStep *e, struct err *why) {
-    struct service *svc;
-    int r = service_for(s, e->app, e->service, e->mod, &svc, why);
-    if (r < 0) return r;
-    if (e->accept_release) return apply__accept_release(svc, why);
-    if (added_service_is_unaccepted(svc)) return apply__accept_or_revert_new_service(svc, e, why);
-    bool rolling = s->rules >= RULES_LAST_GOOD && rule_wanted(svc) &&
-                   svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING;
-    if (rolling && e->phase == svc->update.phase) return set_blocked(s, svc, e->blocked, why);
-    struct update_count c;
-    update_count(s, svc, s->now_ms, false, &c);
-    if (*e->no_place) update_has_no_place(svc, e->no_place, &c);
-    Orlop__UpdatePhase next =
-        rolling && *e->failed_peer ? follow_peer(svc, e->failed_peer, &c) : update_next(svc, &c);
-    if (!rule_wanted(svc) || e->phase == svc->update.phase || next != e->phase)
-        return err_say(why, -ECANCELED, "the planned update step of %s is stale", svc->name);
-    r = network_change_check_revert(svc, why);
-    return r < 0 ? r : step_to(s, svc, e->phase, &c);
-}
-
-int apply__update_revert(struct state *s, struct service *svc, const char *reason) {
-    struct update_count c = {0};
-    snprintf(c.reason, sizeof c.reason, "%s", reason);
-    return step_to(s, svc, ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK, &c);
 }

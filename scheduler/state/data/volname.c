@@ -10,6 +10,7 @@
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
 #include "proto/model/tenant.h"
+#include "scheduler/state/release/release.h"
 
 static const char *service_of(const Orlop__Service *def) {
     return def->oneoff ? def->oneoff->service : def->name;
@@ -181,7 +182,9 @@ static bool app_uses_volume(const struct app *a, const char *volume, uint64_t ha
     const struct spec *seen = NULL; /* services often share a rollback revision */
     void *value;
     if (a->owner.set && !tenant_same(a->name, volume)) return false;
-    if (spec_declares_volume(a->spec, volume, hash)) return true;
+    const struct spec *p;
+    for (size_t i = 0; (p = release_claim(a, i)); i++)
+        if (spec_declares_volume(p, volume, hash)) return true;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;
         if (svc->update.good && svc->update.good != seen) {

@@ -9,6 +9,7 @@
 #include "proto/base/str.h"
 #include "scheduler/state/network/blocks.h"
 #include "scheduler/state/policy.h"
+#include "scheduler/state/release/app_history.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/state_codec.h"
@@ -93,6 +94,8 @@ static const Orlop__App *find_definition(const struct running *r, const Orlop__S
         if (a->revision == m->revision) return a->spec;
         for (size_t k = 0; k < a->n_history; k++)
             if (a->history_revisions[k] == m->revision) return a->history[k];
+        for (size_t k = 0; a->release && k < a->release->n_variants; k++)
+            if (a->release->variant_ids[k] == m->revision) return a->release->variants[k];
     }
     return NULL;
 }
@@ -116,8 +119,10 @@ static int find_spec(struct running *r, const Orlop__SnapshotTask *m, struct spe
 /* P is numbered before the restored revision, which will replace it. */
 static int insert_into_history(struct app *a, struct spec *p) {
     if (p->revision) return 0; /* already inserted */
-    p->revision = a->spec->revision++;
-    return state__push_history(a, spec_ref(p));
+    p->revision = app_history_at(a, 0)->revision++;
+    for (size_t i = 0; i < a->release.n_variants; i++)
+        if (a->release.variants[i]->revision == p->revision) a->release.variants[i]->revision++;
+    return app_history_push(a, spec_ref(p));
 }
 
 /* --- one container --------------------------------------------------------------------------- */
@@ -137,7 +142,7 @@ static int adopt_task(struct running *r, Orlop__SnapshotTask *m) {
     if (e < 0 || !addresses_are_free(r, m)) return e == -EBUSY ? 0 : e;
     bool same = str_eq(def->hash, wanted->hash);
     if (!same) e = insert_into_history(svc->app, p);
-    m->revision = same ? state_spec_of(svc)->revision : p->revision;
+    m->revision = same ? spec_id(state_spec_of(svc)) : p->revision;
     if (same || m->generation > svc->generation) m->generation = svc->generation;
     struct err err = {0};
     if (!e) e = state_decode_task(r->s, m, &err);

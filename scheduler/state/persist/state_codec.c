@@ -9,7 +9,6 @@
 #include "proto/base/str.h"
 #include "proto/codec/sanitize.h"
 #include "proto/model/state_version.h"
-#include "scheduler/state/accepted.h"
 #include "scheduler/state/devices.h"
 #include "scheduler/state/job_state.h"
 #include "scheduler/state/members.h"
@@ -18,6 +17,7 @@
 #include "scheduler/state/place_policy.h"
 #include "scheduler/state/preemption.h"
 #include "scheduler/state/release/app_history.h"
+#include "scheduler/state/release/release_codec.h"
 #include "scheduler/state/release/scale.h"
 #include "scheduler/state/secret_store.h"
 #include "scheduler/state/state_feature.h"
@@ -33,8 +33,8 @@ static void *fresh(struct arena *a, const ProtobufCMessageDescriptor *desc) {
 }
 
 static int put_app(struct arena *a, const struct app *app, Orlop__SnapshotApp *out) {
-    out->spec = app->spec->app;
-    out->revision = app->spec->revision;
+    out->spec = app_history_at(app, 0)->app;
+    out->revision = state_revision(app);
     if (app->spec->requested) out->requested = app->spec->requested->app;
     out->removing = app->removing;
     out->remove_volumes = app->remove_volumes;
@@ -53,7 +53,8 @@ static int put_app(struct arena *a, const struct app *app, Orlop__SnapshotApp *o
         out->history_revisions[i] = app->history[i]->revision;
     }
     out->n_history = out->n_history_revisions = app->n_history;
-    return app_history_encode(app, a, out);
+    const int r = app_history_encode(app, a, out);
+    return r < 0 ? r : release_encode(app, a, out);
 }
 
 static Orlop__TaskAddress *address(struct arena *a, uint32_t network, uint32_t addr) {
@@ -70,9 +71,10 @@ static Orlop__SnapshotUpdate *update(struct arena *a, const struct update *u) {
     m->phase = u->phase;
     m->fallback = u->fallback;
     m->promoted = u->promoted;
-    m->good_revision = u->good ? u->good->revision : 0;
+    m->follows = u->follows;
+    m->good_revision = u->good ? spec_id(u->good) : 0;
     m->first_revision = u->first_revision;
-    m->unrunnable_revision = u->unrunnable ? u->unrunnable->revision : 0;
+    m->unrunnable_revision = u->unrunnable ? spec_id(u->unrunnable) : 0;
     m->good_from = u->good_from;
     if (u->reason) m->reason = u->reason;
     m->since_unix_ms = u->since_ms;
@@ -100,7 +102,7 @@ static int put_service(struct arena *a, const struct service *svc, Orlop__Snapsh
     out->fresh_from = svc->fresh_from;
     out->unreserved = net_unreserved(svc->app->state, svc);
     if (svc->oneoff) out->oneoff = svc->oneoff->app;
-    accepted_encode(svc, out);
+    release_encode_service(svc, out);
     if (jobs_save_to_snapshot(a, svc, out) < 0 || scale_save_to_snapshot(a, svc, out) < 0)
         return -ENOMEM;
     if (svc->n_resting && put_resting_slots(a, svc, out) < 0) return -ENOMEM;
@@ -119,7 +121,7 @@ static int put_task(struct arena *a, struct task *t, Orlop__SnapshotTask *out) {
     out->app = t->service->app->name;
     out->service = t->service->name;
     out->slot = t->slot;
-    out->revision = t->spec->revision;
+    out->revision = spec_id(t->spec);
     if (t->node) out->node = t->node->name;
     out->want = t->want;
     out->status = task_status_to_message(t, a);

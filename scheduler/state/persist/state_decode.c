@@ -8,7 +8,6 @@
 #include "proto/base/str.h"
 #include "proto/codec/sanitize.h"
 #include "proto/validate/check.h"
-#include "scheduler/state/accepted.h"
 #include "scheduler/state/data/data_unsaved.h"
 #include "scheduler/state/data/locality.h"
 #include "scheduler/state/devices.h"
@@ -21,6 +20,7 @@
 #include "scheduler/state/policy.h"
 #include "scheduler/state/preemption.h"
 #include "scheduler/state/release/app_history.h"
+#include "scheduler/state/release/release_codec.h"
 #include "scheduler/state/release/scale.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
@@ -34,21 +34,14 @@
 static int make_spec(const Orlop__App *app, uint64_t revision, struct spec **ret, struct err *err) {
     int r = app ? check_app_stored(app, err) : -EINVAL;
     if (r == -EINVAL) return BAD(err, "an app's revision is damaged");
-    struct spec *p = NULL;
-    if (!r) r = spec_copy(app, revision, &p);
-    if (!r) r = spec_seal(p);
-    if (r < 0)
-        spec_unref(p);
-    else
-        *ret = p;
-    return r;
+    return r < 0 ? r : spec_copy_sealed(app, revision, ret);
 }
 
 static int get_history(struct app *a, const Orlop__SnapshotApp *m, struct err *err) {
     for (size_t i = m->n_history; i > 0; i--) { /* oldest first: each is put before the others */
         struct spec *old;
         int r = make_spec(m->history[i - 1], m->history_revisions[i - 1], &old, err);
-        if (!r) r = state__push_history(a, old);
+        if (!r) r = app_history_push(a, old);
         if (r < 0) return r;
     }
     return 0;
@@ -84,7 +77,8 @@ static int get_app(struct state *s, const Orlop__SnapshotApp *m, struct err *err
     r = credentials_merge(NULL, m->logins, m->n_logins, &a->logins, err);
     if (r >= 0 && m->requested) r = make_spec(m->requested, m->revision, &p->requested, err);
     if (r >= 0) r = get_history(a, m, err);
-    return r < 0 ? r : app_history_decode(a, m);
+    if (r >= 0) r = app_history_decode(a, m);
+    return r < 0 ? r : release_decode(a, m->release, err);
 }
 
 static int get_network(struct state *s, const Orlop__SnapshotNetwork *m, struct err *err) {
@@ -114,17 +108,10 @@ static int get_vips(struct state *s, struct service *svc, const Orlop__SnapshotS
     return 0;
 }
 
-static struct spec *revision_of(const struct app *a, uint64_t revision) {
-    if (a->spec->revision == revision) return a->spec;
-    for (size_t i = 0; i < a->n_history; i++)
-        if (a->history[i]->revision == revision) return a->history[i];
-    return NULL;
-}
-
 static int get_update(struct service *svc, const Orlop__SnapshotUpdate *m, struct err *err) {
-    struct spec *good = m->good_revision ? revision_of(svc->app, m->good_revision) : NULL;
+    struct spec *good = m->good_revision ? app_history_find(svc->app, m->good_revision) : NULL;
     struct spec *unrunnable =
-        m->unrunnable_revision ? revision_of(svc->app, m->unrunnable_revision) : NULL;
+        m->unrunnable_revision ? app_history_find(svc->app, m->unrunnable_revision) : NULL;
     if (m->phase < ORLOP__UPDATE_PHASE__UPDATE_DONE ||
         m->phase > ORLOP__UPDATE_PHASE__UPDATE_ROLLED_BACK || !good != !m->good_revision ||
         (good && !spec_find(good, svc->name)) ||
@@ -135,6 +122,7 @@ static int get_update(struct service *svc, const Orlop__SnapshotUpdate *m, struc
     svc->update.phase = m->phase;
     svc->update.fallback = m->fallback;
     svc->update.promoted = m->promoted;
+    svc->update.follows = m->follows;
     svc->update.good = good ? spec_ref(good) : NULL;
     svc->update.unrunnable = unrunnable ? spec_ref(unrunnable) : NULL;
     svc->update.first_revision = m->first_revision;
@@ -167,7 +155,7 @@ static int get_service(struct state *s, const Orlop__SnapshotService *m, struct 
         svc->n_resting += slots_add(&svc->resting, m->resting[i]);
     }
     if (m->update) r = get_update(svc, m->update, err);
-    if (!r) r = accepted_decode(svc, m, err);
+    if (!r) r = release_decode_service(svc, m, err);
     if (!r) r = jobs_load_from_snapshot(svc, m->job, err);
     if (!r) r = scale_load_from_snapshot(svc, m->scale);
     if (!r) r = get_vips(s, svc, m, err);
@@ -261,7 +249,7 @@ int state_decode_task(struct state *s, const Orlop__SnapshotTask *m, struct err 
     if (r < 0) return r;
     struct service *svc = state_service(s, m->app, m->service);
     struct spec *p = svc && svc->oneoff ? svc->oneoff : NULL;
-    if (svc && !p) p = revision_of(svc->app, m->revision);
+    if (svc && !p) p = app_history_find(svc->app, m->revision);
     if (!p || !spec_find(p, m->service)) return BAD(err, "task %s has no spec", m->task);
     struct task *t;
     r = state__add_task(s, svc, m->task, m->slot, p, &t);

@@ -4,8 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "accepted_spec.h"
-#include "added.h"
+#include "legacy.h"
 #include "problems.pb-c.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
@@ -20,11 +19,8 @@ static void set_author(struct spec *p, const char *user) {
     if (strlen(user) < sizeof p->author) memcpy(p->author, user, strlen(user) + 1);
 }
 
-/* A release has added or changed SVC without an update that could fail, and it has only crashed. */
-static bool has_never_worked(const struct service *svc, const struct spec_service *def) {
-    if (svc->acceptance.proven || svc->update.phase || def->once ||
-        svc->app->state->rules < RULES_ACCEPTED)
-        return false;
+bool app_history_has_never_worked(const struct service *svc, const struct spec_service *def) {
+    if (svc->has_worked || svc->update.phase || def->once) return false;
     bool crashed = false;
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
@@ -39,13 +35,16 @@ static bool has_never_worked(const struct service *svc, const struct spec_servic
     return crashed;
 }
 
-/* DEF is of the revision that A's services were last updated to. */
+/* DEF of the newest revision was accepted without a trial, and does not work. */
 static bool is_failing(const struct app *a, const struct spec_service *def) {
+    if (legacy_applies(a)) return legacy_is_failing(a, def);
+
     const struct service *svc = map_get(&a->services, def->def->name);
-    if (!svc || svc->acceptance.repeated) return false;
-    const struct task *t = def->once || def->awaited ? state_newest(svc, 1) : NULL;
-    return update_has_failed(svc) || has_never_worked(svc, def) ||
-           (t && t->status.state == ORLOP__TASK_STATE__FAILED && spec_is_alike(t->def, def));
+    if (!svc || svc->repeats_migration) return false;
+    if (!def->once) return app_history_has_never_worked(svc, def);
+
+    const struct task *t = state_newest(svc, 1);
+    return t && t->status.state == ORLOP__TASK_STATE__FAILED && spec_is_alike(t->def, def);
 }
 
 char **app_history_list_failed_services(const struct app *a, const struct spec *p, bool changed,
@@ -54,7 +53,7 @@ char **app_history_list_failed_services(const struct app *a, const struct spec *
     *ret_n = 0;
     for (size_t i = 0; names && i < p->app->n_services; i++) {
         const struct spec_service *def = &p->services[i];
-        if (!(p == a->spec ? is_failing(a, def) : def->failed)) continue;
+        if (!def->failed && !(p == app_history_at(a, 0) && is_failing(a, def))) continue;
         const struct spec_service *now = changed ? spec_find(a->spec, def->def->name) : NULL;
         if (!now || !spec_is_alike(now, def)) names[(*ret_n)++] = def->def->name;
     }
@@ -64,22 +63,39 @@ char **app_history_list_failed_services(const struct app *a, const struct spec *
 bool app_history_has_failed(const struct app *a, const struct spec *p) {
     for (size_t i = 0; i < p->app->n_services; i++) {
         const struct spec_service *def = &p->services[i];
-        if (p == a->spec ? is_failing(a, def) : def->failed && !def->superseded) return true;
+        if (def->failed && !def->superseded) return true;
+        if (p == app_history_at(a, 0) && is_failing(a, def)) return true;
     }
     return false;
 }
 
 bool app_history_is_rejected(const struct app *a) {
-    for (size_t i = 0; i < a->spec->app->n_services; i++) {
-        const struct spec_service *def = &a->spec->services[i];
-        const struct service *svc = map_get(&a->services, def->def->name);
-        if (svc && accepted_has_candidate(svc) && is_failing(a, def)) return true;
+    if (legacy_applies(a)) return legacy_is_rejected(a);
+    return *a->release.newest->revert_reason != '\0';
+}
+
+bool app_history_was_dropped(const struct task *t) {
+    const struct spec *p =
+        t->spec->variant ? app_history_find(t->service->app, t->spec->revision) : t->spec;
+    const struct spec_service *def = p ? spec_find(p, t->service->name) : NULL;
+    return def && def->failed && spec_is_alike(def, t->def);
+}
+
+bool app_history_accepted_was_rollback(const struct app *a) {
+    const struct spec *p = app_history_find(a, a->release.accepted->revision);
+    return p && p->cause == SPEC_ROLLBACK;
+}
+
+/* The last revision that had DEF decides, because the result is recorded when a revision is replaced. */
+bool app_history_succeeded_before(const struct app *a, const struct spec_service *def) {
+    for (size_t i = 0; i < a->n_history; i++) {
+        const struct spec_service *then = spec_find(a->history[i], def->def->name);
+        if (then && spec_is_alike(then, def)) return !then->failed;
     }
     return false;
 }
 
-/* Whether P would deploy a definition that failed, or was replaced before it was accepted. */
-static bool has_unaccepted(const struct app *a, const struct spec *p) {
+bool app_history_has_unaccepted(const struct app *a, const struct spec *p) {
     for (size_t i = 0; i < p->app->n_services; i++) {
         const struct spec_service *def = &p->services[i], *now = spec_find(a->spec, def->def->name);
         if (def->failed && !(now && spec_is_alike(now, def))) return true;
@@ -93,7 +109,8 @@ static bool same_release(const struct spec *a, const struct spec *b) {
 
 static struct spec *revision_at(const struct app *a, size_t index) {
     ensure(index <= a->n_history);
-    return index ? a->history[index - 1] : a->spec;
+    if (index) return a->history[index - 1];
+    return a->release.newest ? a->release.newest : a->spec;
 }
 
 /* The index of the newest revision that the rollback at INDEX has not undone. A rollback of single services may equal no
@@ -122,67 +139,31 @@ bool app_history_rollback_skips(const struct app *a, const struct spec *p) {
     return true;
 }
 
-const struct spec *app_history_as_accepted(const struct app *a, const struct spec *p) {
-    for (size_t i = a->n_history + 1; p->staged && i-- > 0;) {
-        const struct spec *later = revision_at(a, i);
-        if (later->revision <= p->revision) continue;
-        if (later->cause == SPEC_ACCEPT) return later;
-        if (!later->staged || !same_release(p, later)) break;
+/* The revision that was accepted before a rollout that is in progress or has failed; NULL: there is none. */
+static struct spec *revision_before_rollout(const struct app *a) {
+    const struct releases *r = &a->release;
+    uint64_t revision = r->accepted == r->newest ? UINT64_MAX : r->accepted->revision;
+
+    /* `scale`, or a deployment of other services, leaves a failed update on record. */
+    void *value;
+    for (size_t i = 0; r->accepted == r->newest && map_next(&a->services, &i, NULL, &value);) {
+        const struct service *svc = value;
+        const struct spec *good = svc->update.good;
+        if (good && good->revision < revision) revision = good->revision;
     }
-    return p;
+    return app_history_find(a, revision);
 }
 
 struct spec *app_history_rollback_target(const struct app *a) {
-    struct spec *served = NULL;
-    void *value;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        const struct service *svc = value;
-        struct spec *p = accepted_has_candidate(svc) && !svc->acceptance.withdrawn
-                             ? accepted_spec_of(svc)
-                             : NULL;
-        if (p && (!served || p->revision < served->revision)) served = p;
-    }
-    for (size_t i = 0; (i = served ? i + 1 : previous_release(a, i)) <= a->n_history;) {
+    struct spec *served =
+        legacy_applies(a) ? legacy_served_revision(a) : revision_before_rollout(a);
+    if (served) return served;
+
+    for (size_t i = previous_release(a, 0); i <= a->n_history; i = previous_release(a, i)) {
         struct spec *p = revision_at(a, i);
-        if ((served ? p->revision <= served->revision
-                    : revisions_differ(a->spec->app, p->app, NULL, 0)) &&
-            !has_unaccepted(a, p))
-            return p;
+        if (!same_release(a->spec, p) && !app_history_has_unaccepted(a, p)) return p;
     }
-    return served;
-}
-
-/* An update or a migration is replaced before it was accepted. */
-static bool is_abandoned(const struct service *svc, const struct spec_service *def) {
-    const struct spec_service *next = spec_find(svc->app->spec, svc->name);
-    if (next && spec_is_alike(next, def)) return false;
-    if (!def->def->schedule && svc->acceptance.spec) return true;
-    return svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING &&
-           (svc->app->state->rules >= RULES_ACCEPTED ||
-            (def->def->canary && !svc->update.promoted));
-}
-
-/* An update can span several revisions with the same definition, as after `scale`. They fail together. */
-static void mark_unaccepted(const struct app *a, const struct spec_service *def, bool superseded) {
-    for (size_t i = 0; i < a->n_history; i++) {
-        struct spec *p = a->history[i];
-        const struct spec_service *same = spec_find(p, def->def->name);
-        if (!same || !spec_is_alike(same, def)) return;
-        struct spec_service *marked = &p->services[same - p->services];
-        marked->superseded = superseded && (marked->superseded || !marked->failed);
-        marked->failed = true;
-    }
-}
-
-static void mark_update_failed(const struct app *a, const struct spec_service *def) {
-    mark_unaccepted(a, def, false);
-}
-
-static void record_result(const struct app *a, struct spec_service *def) {
-    const struct service *svc = map_get(&a->services, def->def->name);
-    def->failed = svc && (is_failing(a, def) || is_abandoned(svc, def));
-    def->superseded = def->failed && a->state->rules >= RULES_ACCEPTED && !is_failing(a, def);
-    if (def->failed && accepted_has_candidate(svc)) mark_unaccepted(a, def, def->superseded);
+    return NULL;
 }
 
 enum spec_cause app_history_cause(const struct app *a, const Orlop__AppApplyRequest *r) {
@@ -198,41 +179,110 @@ static void set_revert_reason(struct spec *p, const char *reason) {
     snprintf(p->revert_reason, sizeof p->revert_reason, "%.*s", SPEC_REASON_MAX - 1, reason);
 }
 
-void app_history_record_revert(const struct app *a, const char *service, enum spec_cause cause,
-                               const char *reason) {
-    a->spec->cause = cause;
-    if (cause == SPEC_REVERT) set_revert_reason(a->spec, reason);
-    mark_update_failed(a, spec_find(a->history[0], service));
+/* A candidate can span several revisions, as after `scale`. Returns the one at INDEX, or NULL. */
+static struct spec *candidate_revision(const struct app *a, size_t index) {
+    struct spec *p = app_history_at(a, index);
+    if (!p || p->revision <= a->release.accepted->revision) return NULL;
+
+    const bool was_rejected_earlier = index > 0 && *p->revert_reason;
+    return was_rejected_earlier ? NULL : p;
 }
 
-const char *app_history_revert_reason(const struct service *svc) {
-    const struct app *a = svc->app;
-    const struct spec *rejected =
-        a->spec->cause == SPEC_REVERT && *a->spec->revert_reason ? app_history_at(a, 1) : NULL;
-    for (size_t i = 0; rejected && i < rejected->app->n_services; i++) {
-        const struct spec_service *def = &rejected->services[i];
-        if (def->failed && !def->once && spec_find(a->spec, def->def->name))
-            return str_eq(def->def->name, svc->name) ? a->spec->revert_reason : NULL;
-    }
-    /* The revert has removed the service that failed. */
-    for (size_t i = rejected ? a->spec->app->n_services : 0; i-- > 0;) {
-        const struct spec_service *def = &a->spec->services[i];
-        if (!def->once && !def->def->schedule)
-            return str_eq(def->def->name, svc->name) ? a->spec->revert_reason : NULL;
-    }
-    return NULL;
+void app_history_record_failure(const struct app *a, const char *service, const char *reason) {
+    struct spec *p = a->release.newest;
+    set_revert_reason(p, reason);
+    str_make_printable(p->revert_reason, ""); /* truncated UTF-8 could not be stored */
+
+    const struct spec_service *failed = spec_find(p, service);
+    for (size_t i = 0; failed && (p = candidate_revision(a, i)) && spec_has_alike(p, failed); i++)
+        p->services[spec_find(p, service) - p->services].failed = true;
 }
 
-int app_history_record_revision(struct app *a) {
+void app_history_record_dropped(const struct app *a, const struct spec *successor) {
+    struct spec *p;
+    for (size_t i = 0; (p = candidate_revision(a, i)); i++) {
+        for (size_t k = 0; k < p->app->n_services; k++) {
+            struct spec_service *def = &p->services[k];
+            const bool stays =
+                spec_has_alike(a->release.accepted, def) || spec_has_alike(successor, def);
+            if (!stays && !def->failed) def->failed = def->superseded = true;
+        }
+    }
+}
+
+int app_history_stamp(const struct app *a, struct spec *p) {
     const struct state *s = a->state;
     if (s->rules < RULES_HISTORY) return 0;
-    a->spec->created_ms = s->now_ms;
-    struct spec *previous = app_history_at(a, 1);
-    for (size_t i = 0; previous && i < previous->app->n_services; i++)
-        record_result(a, &previous->services[i]);
+
+    p->created_ms = s->now_ms;
     const Orlop__Swap *w = snaps_find_app_swap(s, a->name);
-    if (w && w->phase == ORLOP__SWAP__PHASE__SWAPPING) set_author(a->spec, w->user);
-    return app_history_entry_user(s, a->spec->author, sizeof a->spec->author);
+    if (w && w->phase == ORLOP__SWAP__PHASE__SWAPPING) set_author(p, w->user);
+    return app_history_entry_user(s, p->author, sizeof p->author);
+}
+
+int app_history_push(struct app *a, struct spec *old) {
+    struct spec **v = mem_resize(a->history, a->n_history + 1, sizeof *v);
+    if (!v) return -ENOMEM;
+    memmove(v + 1, v, a->n_history * sizeof *v);
+    v[0] = old;
+    a->history = v;
+    a->n_history++;
+    return 0;
+}
+
+int app_history_add(struct app *a, struct spec *p) {
+    struct spec *previous = a->release.newest;
+    a->release.newest = spec_ref(p);
+    if (!previous) return 0; /* app_history_init_new_app() has stamped it */
+
+    for (size_t i = 0; i < previous->app->n_services; i++)
+        previous->services[i].failed |= is_failing(a, &previous->services[i]);
+    const int r = app_history_push(a, previous);
+    return r < 0 ? r : app_history_stamp(a, p);
+}
+
+static void trim_variants(struct releases *r) {
+    size_t kept = 0;
+    for (size_t i = 0; i < r->n_variants; i++) {
+        if (r->variants[i]->refs == 1)
+            spec_unref(r->variants[i]);
+        else
+            r->variants[kept++] = r->variants[i];
+    }
+    r->n_variants = kept;
+}
+
+static bool has_variant(const struct releases *r, const struct spec *p) {
+    for (size_t i = 0; i < r->n_variants; i++)
+        if (r->variants[i]->revision == p->revision) return true;
+    return false;
+}
+
+/* Revisions that a task or a possible rollback still references are kept beyond STATE_HISTORY. So is the newest unrestricted
+ * one (app_access.h). */
+void app_history_trim(struct app *a) {
+    trim_variants(&a->release);
+
+    size_t kept = a->n_history < STATE_HISTORY ? a->n_history : STATE_HISTORY;
+    bool found = !revision_at(a, 0)->restricted;
+    for (size_t i = 0; i < kept; i++) found |= !a->history[i]->restricted;
+    for (size_t i = kept; i < a->n_history; i++) {
+        const bool grants = !found && !a->history[i]->restricted;
+        found |= grants;
+        if (a->history[i]->refs == 1 && !grants && !has_variant(&a->release, a->history[i]))
+            spec_unref(a->history[i]);
+        else
+            a->history[kept++] = a->history[i];
+    }
+    a->n_history = kept;
+}
+
+struct spec *app_history_find(const struct app *a, uint64_t id) {
+    for (size_t i = 0; i <= a->n_history; i++)
+        if (revision_at(a, i)->revision == id) return revision_at(a, i);
+    for (size_t i = 0; i < a->release.n_variants; i++)
+        if (spec_id(a->release.variants[i]) == id) return a->release.variants[i];
+    return NULL;
 }
 
 int app_history_set_origin(struct spec *p, bool restricted, const Orlop__Commit *commit) {
@@ -255,7 +305,7 @@ int app_history_init_new_app(struct app *a) {
     const struct state *s = a->state;
     /* The time tells clusters apart, for a node that moves to another. */
     if (s->rules >= RULES_HISTORY) a->instance = ((uint64_t) s->now_ms << 20) + s->applied_idx;
-    return app_history_record_revision(a);
+    return app_history_stamp(a, a->spec);
 }
 
 bool app_history_has_logs_on(const struct app *a, const struct node *n) {
@@ -289,9 +339,11 @@ int app_history_encode(const struct app *a, struct arena *arena, Orlop__Snapshot
     if (!out->authors) return -ENOMEM;
     for (size_t i = 0; (p = app_history_at(a, i)); i++) {
         size_t n_failed = 0;
-        char **failed = i ? app_history_list_failed_services(a, p, false, arena, &n_failed) : NULL;
-        if (i && !failed) return -ENOMEM;
-        if (!p->created_ms && !n_failed && !p->cause && !p->staged) continue;
+        char **failed = arena_alloc(arena, (p->app->n_services + 1) * sizeof *failed);
+        if (!failed) return -ENOMEM;
+        for (size_t k = 0; k < p->app->n_services; k++)
+            if (p->services[k].failed) failed[n_failed++] = p->app->services[k]->name;
+        if (!p->created_ms && !n_failed && !p->cause && !p->staged && !*p->revert_reason) continue;
         Orlop__SnapshotAuthor *m = arena_alloc(arena, sizeof *m);
         if (!m) return -ENOMEM;
         orlop__snapshot_author__init(m);

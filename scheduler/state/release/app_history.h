@@ -1,13 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Records who created each revision, and which nodes may retain logs of an app's deleted tasks. Part of apply; does
- * nothing before RULES_HISTORY. */
+/* An app's revisions as they were requested, with their authors and results, and the nodes that may retain logs of its
+ * deleted tasks. Only apply changes them. */
 #ifndef ORLOP_SCHEDULER_STATE_RELEASE_APP_HISTORY_H
 #define ORLOP_SCHEDULER_STATE_RELEASE_APP_HISTORY_H
 
 #include "scheduler/state/state.h"
 
-/* Call when A's newest revision has been replaced. The author comes from the entry's audit record. -ENOMEM. */
-must_use int app_history_record_revision(struct app *a);
+/* Makes P the newest revision. -ENOMEM. */
+must_use int app_history_add(struct app *a, struct spec *p);
+/* Inserts OLD behind the newest revision, and takes over the reference. -ENOMEM. */
+must_use int app_history_push(struct app *a, struct spec *old);
+/* Deletes unused variants, and revisions beyond STATE_HISTORY. */
+void app_history_trim(struct app *a);
+/* The candidate of A has failed because of SERVICE, which may be "". */
+void app_history_record_failure(const struct app *a, const char *service, const char *reason);
+/* The candidate gives way to SUCCESSOR, so its other definitions were never accepted. */
+void app_history_record_dropped(const struct app *a, const struct spec *successor);
+/* Sets the time of P, and its author from the entry's audit record. -ENOMEM. */
+must_use int app_history_stamp(const struct app *a, struct spec *p);
 /* The same for a new app. Also sets its instance, so that it does not inherit the logs of a removed app of its name. */
 must_use int app_history_init_new_app(struct app *a);
 /* Copies the user from the audit record of the entry being applied. Leaves USER unchanged if there is none. -ENOMEM. */
@@ -16,9 +26,6 @@ must_use int app_history_entry_user(const struct state *s, char *user, size_t si
 must_use int app_history_set_origin(struct spec *p, bool restricted, const Orlop__Commit *commit);
 /* What the request R to A is part of. Always SPEC_DEPLOY before RULES_ACCEPTED. */
 enum spec_cause app_history_cause(const struct app *a, const Orlop__AppApplyRequest *r);
-/* The newest revision has reverted the previous one, because SERVICE failed. */
-void app_history_record_revert(const struct app *a, const char *service, enum spec_cause cause,
-                               const char *reason);
 must_use int app_history_record_log_node(const struct task *t);
 bool app_history_has_logs_on(const struct app *a, const struct node *n);
 
@@ -28,20 +35,28 @@ char **app_history_list_failed_services(const struct app *a, const struct spec *
                                         struct arena *arena, size_t *ret_n);
 /* Whether that list has a service for P that was not merely superseded. */
 bool app_history_has_failed(const struct app *a, const struct spec *p);
-/* Whether an update or a migration of A's newest revision has failed. */
+/* Whether SVC has only crashed since a release gave it DEF without a trial. */
+bool app_history_has_never_worked(const struct service *svc, const struct spec_service *def);
+/* Whether P would deploy a definition that failed, or was never accepted. */
+bool app_history_has_unaccepted(const struct app *a, const struct spec *p);
+/* Whether T runs such a definition. */
+bool app_history_was_dropped(const struct task *t);
+/* Whether the migration DEF succeeded in an earlier revision. */
+bool app_history_succeeded_before(const struct app *a, const struct spec_service *def);
+bool app_history_accepted_was_rollback(const struct app *a);
+/* Whether A's newest revision was rejected. */
 bool app_history_is_rejected(const struct app *a);
 
 /* The last revision that was accepted as a whole, and that differs from the newest. NULL: none is retained. */
 struct spec *app_history_rollback_target(const struct app *a);
 /* Whether the search for that target skips P, because a rollback has undone it or it was staged. */
 bool app_history_rollback_skips(const struct app *a, const struct spec *p);
-/* The revision that completed the staged revision P by removing what P had kept; P itself if there is none. */
-const struct spec *app_history_as_accepted(const struct app *a, const struct spec *p);
-/* Why the whole release was reverted, until the next deployment. NULL for all but the first of its rejected services. */
-const char *app_history_revert_reason(const struct service *svc);
 
 /* Index 0 is the newest revision. NULL: beyond the oldest retained one. */
 struct spec *app_history_at(const struct app *a, size_t index);
+
+/* The revision or variant with this spec_id(), or NULL. */
+struct spec *app_history_find(const struct app *a, uint64_t id);
 
 /* Raft snapshots. Decode after A's revisions. -ENOMEM. */
 must_use int app_history_encode(const struct app *a, struct arena *arena, Orlop__SnapshotApp *out);

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "canary.h"
 
+#include "draft.h"
 #include "network_change.h"
+#include "proto/base/str.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_move.h"
+#include <errno.h>
 
 const Orlop__Canary *canary_config(const struct service *svc) {
     if (!svc->app->spec->has_routes || !state_version_at_least(svc, RULES_CANARY)) return NULL;
@@ -21,13 +24,13 @@ bool canary_is_undecided(const struct service *svc) {
 }
 
 bool canary_is_active(const struct service *svc) {
-    return canary_is_undecided(svc) && !network_change_needs_full_revert(svc);
+    return canary_is_undecided(svc) && !network_change_separates(svc);
 }
 
 bool canary_is_unproven(const struct task *t) {
     const struct service *svc = t->service;
     return awaits_promotion(svc) && !spec_is_alike(state_def_in(svc->update.good, svc), t->def) &&
-           !network_change_needs_full_revert(svc);
+           !network_change_separates(svc);
 }
 
 bool canary_is_superseded(const struct task *t) {
@@ -36,11 +39,7 @@ bool canary_is_superseded(const struct task *t) {
     const struct spec_service *good = state_def_in(svc->update.good, svc),
                               *wanted = rule_wanted(svc);
     return good && wanted && !spec_is_alike(good, t->def) && !spec_is_alike(wanted, t->def) &&
-           !network_change_needs_full_revert(svc);
-}
-
-bool canary_is_stopped(const struct service *svc) {
-    return canary_is_undecided(svc) && !rule_active(svc) && !rule_is_deployed_empty(svc);
+           !network_change_separates(svc);
 }
 
 void canary_skip(struct app *a) {
@@ -117,4 +116,19 @@ bool canary_slot_needs_old_version(const struct service *svc, uint32_t slot) {
         return true;
     /* The canary takes the place of a replica that was stopped for it, or that has failed. */
     return !last || rule_went_with_node(last) || canary_count(svc) >= canary_wanted_replicas(svc);
+}
+
+bool canary_is_bypassed(const struct spec *before, const struct spec *after, const char *service,
+                        struct err *warning) {
+    const struct spec_service *def = spec_find(after, service);
+    if (!def || !def->def->canary) return false;
+    for (size_t i = 0; i < before->app->n_services; i++) {
+        const Orlop__Service *was = before->app->services[i];
+        if (str_eq(was->name, service) || !draft_services_share_route(was, def->def)) continue;
+        err_say(warning, -ENOTSUP,
+                "no canary for the route that %s takes over from %s: all requests move at once",
+                service, was->name);
+        return true;
+    }
+    return false;
 }

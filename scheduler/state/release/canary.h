@@ -18,9 +18,10 @@ bool canary_is_active(const struct service *svc);
 bool canary_is_unproven(const struct task *t);
 /* Whether T is of a release with a canary stage that a later one replaced before it was accepted. */
 bool canary_is_superseded(const struct task *t);
-/* Whether a user has stopped or removed all replicas of SVC during its canary stage, or scaled it to 0.
- * That decides nothing: the stage continues after a start. */
-bool canary_is_stopped(const struct service *svc);
+/* Whether SERVICE of AFTER has a canary setting that cannot apply, because it takes a route from another service of
+ * BEFORE. WARNING then says so. */
+bool canary_is_bypassed(const struct spec *before, const struct spec *after, const char *service,
+                        struct err *warning);
 /* Ends the canary stage of A's updates before it begins. */
 void canary_skip(struct app *a);
 

@@ -139,3 +139,18 @@ void content_versions_simplify(struct draft *d) {
     simplify(d, &d->secrets);
     simplify(d, &d->configs);
 }
+
+static bool has_versions(Orlop__Content *const *contents, size_t n) {
+    for (size_t i = 0; i < n; i++)
+        if (*contents[i]->version_of) return true;
+    return false;
+}
+
+int content_versions_simplify_manifest(struct arena *arena, Orlop__App *app) {
+    if (!has_versions(app->secrets, app->n_secrets) && !has_versions(app->configs, app->n_configs))
+        return 0;
+
+    struct draft d;
+    draft_init(&d, app, arena);
+    return draft_finish(&d, app);
+}

@@ -13,5 +13,7 @@ void content_versions_use_for_mounts(struct draft *d, const struct spec *from, O
 void content_versions_use_for_route(struct draft *d, const struct spec *from, Orlop__Route *route);
 /* Deletes unused versions, and stores a version under its key if that changes nothing for other services. */
 void content_versions_simplify(struct draft *d);
+/* The same for a shallow manifest, with copies in ARENA. -ENOMEM. */
+must_use int content_versions_simplify_manifest(struct arena *arena, Orlop__App *app);
 
 #endif

@@ -172,3 +172,15 @@ void draft_claim_routes(struct draft *d, const Orlop__Service *owner) {
         def->n_routes = kept;
     }
 }
+
+bool draft_services_share_route(const Orlop__Service *a, const Orlop__Service *b) {
+    for (size_t i = 0; i < a->n_routes; i++)
+        if (draft_find_route(b, a->routes[i])) return true;
+    return false;
+}
+
+bool draft_routes_to_port(const Orlop__Service *def, uint32_t port) {
+    for (size_t i = 0; i < def->n_routes; i++)
+        if (def->routes[i]->port == port) return true;
+    return false;
+}

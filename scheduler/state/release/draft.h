@@ -41,6 +41,8 @@ bool draft_takes_over_writable_mount(const struct spec *before, const Orlop__Ser
                                      const struct spec *after, const char *service);
 /* DEF's route for the host and path of R, or NULL. */
 const Orlop__Route *draft_find_route(const Orlop__Service *def, const Orlop__Route *r);
+bool draft_services_share_route(const Orlop__Service *a, const Orlop__Service *b);
+bool draft_routes_to_port(const Orlop__Service *def, uint32_t port);
 /* Removes the routes of OWNER from the other services. */
 void draft_claim_routes(struct draft *d, const Orlop__Service *owner);
 

@@ -3,9 +3,9 @@
 
 #include <errno.h>
 
+#include "legacy.h"
 #include "scheduler/state/network/net.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/swap_locks.h"
 
 const char *network_change_since(const struct service *svc, const struct spec *old) {
     const struct state *s = svc->app->state;
@@ -33,21 +33,7 @@ void network_change_describe(const char *key, bool canary, struct err *ret) {
             key, canary ? ", and the canary gets all requests" : "");
 }
 
-bool network_change_needs_full_revert(const struct service *svc) {
-    const enum spec_cause cause = svc->app->spec->cause;
-    return state_version_at_least(svc, RULES_ACCEPTED) && cause != SPEC_REVERT &&
-           cause != SPEC_RESTORE && network_change_of(svc);
-}
-
-int network_change_check_revert(const struct service *svc, struct err *why) {
-    return network_change_needs_full_revert(svc)
-               ? swaps_check_none_in_progress(svc->app->state, svc->app->name, why)
-               : 0;
-}
-
-const Orlop__Network *network_change_effective_def(const struct app *a, const struct spec *p,
-                                                   const char *key) {
-    const struct network *n = p == a->spec ? NULL : state_network_of(a->state, p, key);
-    const Orlop__Network *newest = n && !n->retired ? NULL : spec_network(a->spec, key);
-    return newest ? newest : spec_network(p, key);
+bool network_change_separates(const struct service *svc) {
+    if (legacy_applies(svc->app)) return legacy_reverts_network_change(svc);
+    return network_change_of(svc) != NULL;
 }

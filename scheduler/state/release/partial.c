@@ -32,3 +32,7 @@ int partial_keep_networks(struct arena *arena, const struct spec *now, Orlop__Ap
     draft_use_networks(&d, now);
     return draft_finish(&d, app);
 }
+
+bool partial_selects(const Orlop__AppApplyRequest *r, const char *service) {
+    return !r->n_only || strv_has(&(struct strv){.v = r->only, .n = r->n_only}, service);
+}

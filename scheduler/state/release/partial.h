@@ -4,9 +4,12 @@
 #ifndef ORLOP_SCHEDULER_STATE_RELEASE_PARTIAL_H
 #define ORLOP_SCHEDULER_STATE_RELEASE_PARTIAL_H
 
+#include "api.pb-c.h"
 #include "proto/base/str.h"
 #include "scheduler/state/spec.h"
 
+/* Whether R deploys SERVICE, by its name or with the whole app. */
+bool partial_selects(const Orlop__AppApplyRequest *r, const char *service);
 /* Gives the resources of APP that the services ONLY do not need their definition in NOW. Borrows from both. -ENOMEM. */
 must_use int partial_keep_other_resources(struct arena *arena, const Orlop__App *now,
                                           const struct strv *only, Orlop__App *app);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The releases of an app. */
+/* An app's releases, for code outside the rollout. README.md explains the model. Pure; event loop only. */
 #ifndef ORLOP_SCHEDULER_STATE_RELEASE_RELEASE_H
 #define ORLOP_SCHEDULER_STATE_RELEASE_RELEASE_H
 
@@ -7,12 +7,33 @@
 
 /* The accepted release, to be run, saved or copied. Call spec_unpin(). NULL: out of memory. */
 struct spec *release_pin_accepted(const struct app *a);
+/* The manifest with the accepted definition of SVC. It lacks SVC if the candidate adds that. */
+const struct spec *release_accepted_spec_of(const struct service *svc);
+/* The manifest from which the runs of a scheduled job are made, and the job's definition in it, or NULL. */
+const struct spec *release_job_spec(const struct service *job);
+const struct spec_service *release_job_def(const struct service *job);
 
 /* The manifests whose ports, routes, volumes, secrets and images A holds, because it runs them or may run them after the
  * decision on its candidate. Index 0 is app.spec. NULL: there are no more. */
 const struct spec *release_claim(const struct app *a, size_t index);
 
+/* Whether the containers of SVC have a definition that is not accepted yet. */
+bool release_is_trying(const struct service *svc);
+/* Whether the acceptance of the candidate would change SVC, if only in its settings. */
+bool release_is_pending_for(const struct service *svc);
+/* Whether SVC remains only for the logs of the container that has caused a rejection. */
+static inline bool release_keeps_for_logs(const struct service *svc) {
+    return svc->removed && svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLED_BACK;
+}
+/* -EBUSY if A (may be NULL) has a candidate. For changes that a rollout cannot test. */
+must_use int release_check_no_candidate(const struct app *a, struct err *why);
+
 /* Whether SVC has data if it runs DEF: it writes to a volume or host path, or has data in its containers. */
 bool release_is_stateful(const struct service *svc, const Orlop__Service *def);
+/* Whether T is a migration that a rollback has repeated without success. It counts as completed. */
+bool release_migration_rerun_failed(const struct task *t);
+
+/* For apply: T has worked, so its definition remains something to return to during an outage. */
+void release__note_working(const struct task *t);
 
 #endif

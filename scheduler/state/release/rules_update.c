@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "app_history.h"
 #include "canary.h"
 #include "proto/base/backoff.h"
 #include "proto/base/str.h"
@@ -22,7 +23,7 @@ static bool may_serve(const struct task *t) {
  * ports of the rejected OLD, so NEWER takes over once it has had time to listen. */
 static bool may_replace_rejected_task(const struct task *old, const struct task *newer,
                                       int64_t now_ms) {
-    return old->def->failed && !old->service->update.phase &&
+    return !old->service->update.phase && app_history_was_dropped(old) &&
            state_version_at_least(old->service, RULES_ACCEPTED) &&
            !spec_is_alike(old->def, newer->def) && update_never_listened(newer, now_ms) &&
            !reach_is_worse_than_predecessor(newer, NULL);

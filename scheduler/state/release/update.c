@@ -4,8 +4,8 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "added.h"
 #include "canary.h"
+#include "legacy.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/defaults.h"
@@ -38,8 +38,11 @@ const struct spec_service *update_target(const struct service *svc) {
 
 static Orlop__UpdateConfig__Action failure_action(const struct service *svc) {
     const struct spec_service *newest = state_def_in(state_newest_spec(svc), svc);
-    if (svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING)
-        return update_config(svc)->failure_action;
+    if (svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING) {
+        const Orlop__UpdateConfig *how = update_config(svc);
+        const bool by_default = how == &one_by_one && !legacy_applies(svc->app);
+        return by_default ? ORLOP__UPDATE_CONFIG__ACTION__ROLL_BACK : how->failure_action;
+    }
     bool goes_on = newest && newest->def->rollback &&
                    newest->def->rollback->failure_action == ORLOP__UPDATE_CONFIG__ACTION__CONTINUE;
     return goes_on ? ORLOP__UPDATE_CONFIG__ACTION__CONTINUE : ORLOP__UPDATE_CONFIG__ACTION__PAUSE;
@@ -151,6 +154,32 @@ bool update_never_listened(const struct task *t, int64_t now_ms) {
     return update_is_silent(t) && rule_ready(t) && now_ms >= t->ready_ms + UPDATE_SILENT_MS;
 }
 
+enum { PORT_POLL_MS = 1000 };
+
+static bool is_closed(const struct task *t, uint32_t port) {
+    for (size_t i = 0; i < t->status.n_silent_ports; i++)
+        if (t->more->silent_ports[i] == port) return true;
+    return false;
+}
+
+/* Some ports may be unused, such as one for a debugger. */
+bool update_listens_nowhere(const struct task *t, const Orlop__Service *def) {
+    for (size_t i = 0; i < def->n_routes; i++)
+        if (!is_closed(t, def->routes[i]->port)) return false;
+    for (size_t i = 0; i < def->n_ports; i++)
+        if (!is_closed(t, def->ports[i]->target)) return false;
+    return rule_ready(t);
+}
+
+void update_wait_for_port(const struct task *t, int64_t now_ms, struct update_count *c) {
+    char name[STATE_NAME_MAX];
+    if (now_ms + PORT_POLL_MS < c->wake_ms) c->wake_ms = now_ms + PORT_POLL_MS;
+    if (now_ms < t->ready_ms + UPDATE_SILENT_MS) return;
+    c->failed++;
+    snprintf(c->reason, sizeof c->reason, "nothing listens on port %u of %s",
+             t->more->silent_ports[0], state_task_name(t, name));
+}
+
 /* A replica of the new revision has shown that it can run for WATCH_MS. */
 static bool is_tried(const struct service *svc, int64_t now_ms, int64_t watch_ms) {
     list_each (it, &svc->tasks) {
@@ -167,7 +196,8 @@ static bool is_tried(const struct service *svc, int64_t now_ms, int64_t watch_ms
 static int64_t monitor_ms(const struct task *t, int64_t now_ms) {
     const struct service *svc = t->service;
     const Orlop__UpdateConfig *how = update_config(svc);
-    if (how != &one_by_one || !(update_is_advancing(svc) || added_service_is_unaccepted(svc)) ||
+    const bool is_new = svc->trial == TRIAL_ADDED || legacy_is_added(svc);
+    if (how != &one_by_one || !(update_is_advancing(svc) || is_new) ||
         now_ms >= t->ready_ms + UPDATE_CANARY_MS ||
         !state_version_at_least(svc, RULES_FIRST_IS_TRIED))
         return (int64_t) how->monitor_ms;
@@ -281,7 +311,7 @@ static bool fails(const struct state *s, const struct task *t, int64_t now_ms, b
     return false;
 }
 
-static void describe_failure(const struct task *t, char ret[static UPDATE_REASON_MAX]) {
+void update_describe_failure(const struct task *t, char ret[static UPDATE_REASON_MAX]) {
     const struct task_status *st = &t->status;
     char name[STATE_NAME_MAX];
     struct err link;
@@ -318,7 +348,7 @@ void update_count_failure(const struct task *t, int64_t now_ms, bool waits,
     if (!fails(t->service->app->state, t, now_ms, waits, &(struct disturbed){0}, &c->wake_ms))
         return;
     c->failed++;
-    describe_failure(t, c->reason);
+    update_describe_failure(t, c->reason);
 }
 
 /* An update does not wait for it: it is replaced when its node is back. */
@@ -350,7 +380,7 @@ static void describe_last(const struct wish *w, const struct slots *failed,
     for (struct list *it = w->svc->tasks.prev; it != &w->svc->tasks; it = it->prev) {
         const struct task *t = list_entry(it, struct task, service_link);
         if (!slots_has(failed, t->slot) || judged(t, w) != t) continue;
-        describe_failure(t, ret);
+        update_describe_failure(t, ret);
         return;
     }
 }
@@ -490,21 +520,20 @@ static bool is_expected_back(const struct task *t) {
 }
 
 bool update_has_served(const struct service *svc, const struct spec *old) {
-    if (added_service_is_unaccepted(svc)) return false;
+    if (legacy_is_added(svc)) return false;
     const struct spec_service *def = old ? spec_find(old, svc->name) : NULL;
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
         /* A revision is no worse for its node being down. */
         bool serves =
             state_version_at_least(svc, RULES_LAST_GOOD) ? rule_healthy(t) : rule_serving(t);
-        serves |= svc->acceptance.proven && !svc->update.phase && is_expected_back(t);
+        serves |= svc->has_worked && !svc->update.phase && is_expected_back(t);
         if (def && serves && str_eq(t->def->hash, def->hash)) return true;
     }
     return false;
 }
 
-/* The accepted definition stays the same. */
-static void clear_update(struct service *svc) {
+void update_clear(struct service *svc) {
     spec_unref(svc->update.good);
     spec_unref(svc->update.unrunnable);
     mem_free(svc->update.reason);
@@ -516,7 +545,7 @@ bool update_cancel_if_reverted(struct service *svc, const struct spec_service *d
         svc->update.good ? spec_find(svc->update.good, svc->name) : NULL;
     if (!good || !str_eq(good->hash, def->hash)) return false;
     if (update_is_advancing(svc)) svc->current_from = svc->update.good_from;
-    clear_update(svc);
+    update_clear(svc);
     return true;
 }
 
@@ -533,9 +562,9 @@ void update_begin(struct state *s, struct service *svc, struct spec *old) {
     }
     const uint64_t first_revision = svc->update.first_revision;
     if (good) spec_ref(good);
-    clear_update(svc);
+    update_clear(svc);
     if (!good || rule_is_oneshot(svc)) {
-        svc->acceptance.proven = false;
+        svc->has_worked = false;
         spec_unref(good);
         return;
     }
@@ -555,6 +584,6 @@ int update_set_reason(struct service *svc, const char *reason) {
 }
 
 void update_end(struct service *svc) {
-    clear_update(svc);
-    svc->acceptance.proven = false;
+    update_clear(svc);
+    svc->has_worked = false;
 }

@@ -116,6 +116,12 @@ void update_begin(struct state *s, struct service *svc, struct spec *old);
 must_use int update_set_reason(struct service *svc, const char *reason); /* what failed */
 void update_end(struct service *svc); /* completed or abandoned */
 
+void update_clear(struct service *svc); /* the same, if the accepted definition stays */
+void update_describe_failure(const struct task *t, char ret[static UPDATE_REASON_MAX]);
+/* Whether T is ready, but listens on none of the routed or published ports of DEF. */
+bool update_listens_nowhere(const struct task *t, const Orlop__Service *def);
+/* Adds such a T to C if it has had enough time. */
+void update_wait_for_port(const struct task *t, int64_t now_ms, struct update_count *c);
 /* Adds T, which is not stable, to C if it has failed. WAITS as for update_count(). */
 void update_count_failure(const struct task *t, int64_t now_ms, bool waits, struct update_count *c);
 

@@ -67,6 +67,7 @@ static const char *kind_name(enum change_kind k) {
         [CHANGE_NETWORK_GROWN] = "network.grown",
         [CHANGE_SNAP_TAKEN] = "snapshot.taken",
         [CHANGE_SNAP_REMOVED] = "snapshot.removed",
+        [CHANGE_RELEASE] = "app.release",
         [CHANGE_SWAP] = "app.swap",
         [CHANGE_AUTOSCALED] = "service.scaled",
     };
@@ -90,7 +91,7 @@ static void observe(void *ctx, const struct change *c) {
         ensure(!c->network->n_users);
     buf_printf(sc->out, "  %s %s", kind_name(c->kind), name);
     if (c->kind == CHANGE_APP_APPLIED || c->kind == CHANGE_APP_SCALED)
-        buf_printf(sc->out, " revision %lu", (unsigned long) c->app->spec->revision);
+        buf_printf(sc->out, " revision %lu", (unsigned long) state_revision(c->app));
     if (c->kind == CHANGE_TASK_CREATED) buf_printf(sc->out, " %s", c->task->id);
     if (c->kind == CHANGE_TASK_ASSIGNED) {
         buf_printf(sc->out, " %s", c->task->node->name);

@@ -33,7 +33,7 @@
  *   job APP SVC    history APP SVC  a run by hand; those that are kept
  *   canary APP promote|abort
  *   accepted APP                    the images and replica counts of its accepted release, and the images of its runs
- *   releases APP                    its newest revision, its accepted release and the target of a rollback
+ *   releases APP                    the manifest that it runs, its accepted release and the target of a rollback
  *   load APP SVC SECONDS [cpu=MILLIS] [silent=SLOT] [from=NODE]    each second its replicas are measured, and a tick
  *   figures APP SVC    leader       what `why` says of them; another one leads, and knows none
  *   snapshot[-memory] NAME APP [SUBJECT]    rollback NAME    undo APP    accept APP    snapshots

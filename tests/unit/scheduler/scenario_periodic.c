@@ -8,8 +8,8 @@
 #include "scheduler/features/jobs/jobs.h"
 #include "scheduler/features/jobs/state/cron.h"
 #include "scheduler/plan/autoscaler.h"
-#include "scheduler/state/accepted.h"
 #include "scheduler/state/release/app_history.h"
+#include "scheduler/state/release/release.h"
 #include "scheduler/state/rules.h"
 
 static void set_clock(struct scenario *sc, char **w) {
@@ -109,10 +109,10 @@ static void tell(struct scenario *sc, const struct service *svc) {
 static void show_accepted(struct scenario *sc, const struct app *a) {
     static const char *const causes[] = {"deployment", "rollback",           "restore",
                                          "revert",     "revert of settings", "staged release"};
-    struct spec *p = accepted_pin_combined_spec(a);
+    struct spec *p = release_pin_accepted(a);
     void *value;
     ensure(p);
-    buf_printf(sc->out, "  after a %s:", causes[a->spec->cause]);
+    buf_printf(sc->out, "  after a %s:", causes[app_history_at(a, 0)->cause]);
     for (size_t i = 0; i < p->app->n_services; i++)
         buf_printf(sc->out, " %s x%u", p->app->services[i]->image, p->app->services[i]->replicas);
     buf_printf(sc->out, "\n");
@@ -138,9 +138,9 @@ static void show_settings(struct scenario *sc, const char *title, const Orlop__A
 
 static void show_releases(struct scenario *sc, const struct app *a) {
     const struct spec *target = app_history_rollback_target(a);
-    struct spec *accepted = accepted_pin_combined_spec(a);
+    struct spec *accepted = release_pin_accepted(a);
     ensure(accepted);
-    show_settings(sc, "newest", a->spec->app);
+    show_settings(sc, "running", a->spec->app);
     show_settings(sc, "accepted", accepted->app);
     if (target) show_settings(sc, "rollback", target->app);
     spec_unpin(accepted);

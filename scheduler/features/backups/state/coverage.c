@@ -13,7 +13,7 @@
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/snapshots/state/selection.h"
 #include "scheduler/features/snapshots/state/snaps.h"
-#include "scheduler/state/accepted.h"
+#include "scheduler/state/release/release.h"
 #include "scheduler/state/rows.h"
 
 enum { BACKUP_TEXT_MAX = 640, COVERAGE_LINES_MAX = 1000 };
@@ -174,7 +174,7 @@ int coverage_add_local_images(const struct app *app, struct map *images) {
         const struct service *svc = value;
         r = add_images_of(svc, app->spec, images);
         if (!r) r = add_images_of(svc, svc->update.good, images);
-        if (!r && !svc->oneoff) r = add_images_of(svc, accepted_job_spec(svc), images);
+        if (!r && !svc->oneoff) r = add_images_of(svc, release_job_spec(svc), images);
     }
     return r;
 }

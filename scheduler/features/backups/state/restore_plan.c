@@ -326,7 +326,8 @@ static void mark_working_services(struct restore_plan *p) {
     for (size_t i = 0; i < m->n_services; i++) {
         Orlop__SnapshotService *svc = m->services[i];
         snprintf(key, sizeof key, "%s/%s", svc->app, svc->service);
-        if (!svc->update && !svc->accepted_revision && map_get(&working, key)) svc->proven = true;
+        if (!svc->update && !svc->trial && !svc->accepted_revision && map_get(&working, key))
+            svc->proven = true;
     }
     map_fini(&working);
 }
@@ -338,6 +339,8 @@ static void rewrite_apps(struct restore_plan *p) {
         Orlop__SnapshotApp *app = m->apps[i];
         if (*app->origin) app->origin = map_to_replacement_node(p, app->origin);
         for (size_t k = 0; k < app->n_history; k++) rewrite_revision(p, app->history[k]);
+        for (size_t k = 0; app->release && k < app->release->n_variants; k++)
+            rewrite_revision(p, app->release->variants[k]);
         if (app->spec) warn_of_copy_targets(p, app->spec);
         if (app->spec && rewrite_revision(p, app->spec))
             ADD_LINE(p, warnings,

@@ -2,6 +2,7 @@
 /* The log entries that end a canary stage: the leader's verdict, and a user's decision. */
 #include "scheduler/state/apply/apply_internal.h"
 #include "scheduler/state/release/canary.h"
+#include "scheduler/state/release/legacy.h"
 #include "scheduler/state/release/network_change.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/state_feature.h"
@@ -9,7 +10,7 @@
 static int end_canary_stage(struct state *s, struct service *svc, bool promote,
                             const char *reason) {
     char text[UPDATE_REASON_MAX];
-    if (!promote) return apply__update_revert(s, svc, reason);
+    if (!promote) return apply__update_revert(svc, reason);
     svc->update.promoted = true;
     state__bump(&svc->mod, &svc->mod_before, s->applied_idx);
     state__touch_service(s, svc);
@@ -31,11 +32,11 @@ static int check_decision(const struct state *s, const Orlop__CanaryDecideReques
     if (!str_eq(r->action, "promote") && !str_eq(r->action, "abort"))
         return err_say(why, -EINVAL, "the action must be `promote` or `abort`");
     if (!a) return err_say(why, -ENOENT, "there is no app %.64s", tenant_bare(r->app));
-    if (r->revision && r->revision != a->spec->revision)
+    if (r->revision && r->revision != state_revision(a))
         return err_say(why, -EBUSY, "app %s has changed: it is at revision %llu now",
-                       tenant_bare(a->name), (unsigned long long) a->spec->revision);
+                       tenant_bare(a->name), (unsigned long long) state_revision(a));
     for (size_t i = 0; map_next(&a->services, &i, NULL, &svc);)
-        if (decision_applies_to_service(svc, r)) return network_change_check_revert(svc, why);
+        if (decision_applies_to_service(svc, r)) return legacy_check_revert(svc, why);
     return err_say(why, -ENOENT, "%.64s has no canary release in progress",
                    *r->service ? r->service : tenant_bare(a->name));
 }
@@ -59,7 +60,7 @@ static int apply_verdict(struct state *s, const Orlop__EntryCanaryVerdict *e, st
     struct service *svc = state_service(s, e->app, e->service);
     if (!svc || !canary_is_undecided(svc) || !rule_wanted(svc) || canary_id(svc) != e->id)
         return err_say(why, -ECANCELED, "the canary verdict on %.64s is stale", e->service);
-    int r = network_change_check_revert(svc, why);
+    int r = legacy_check_revert(svc, why);
     return r < 0 ? r : end_canary_stage(s, svc, e->promote, e->reason);
 }
 

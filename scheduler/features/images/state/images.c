@@ -9,8 +9,8 @@
 #include "proto/model/state_version.h"
 #include "proto/model/tenant_image.h"
 #include "proto/validate/check.h"
-#include "scheduler/state/release/accepted_spec.h"
 #include "scheduler/state/release/app_history.h"
+#include "scheduler/state/release/release.h"
 #include "scheduler/state/rows.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/state_feature.h"
@@ -209,7 +209,7 @@ int images_collect_container_digests(const struct state *s, struct map *ret) {
 /* A job, a service without replicas and either side of an update may have no container yet. */
 static int add_future_container_digests(const struct service *svc, struct map *ret) {
     const struct spec_service *newest = state_def_in(state_newest_spec(svc), svc);
-    const struct spec_service *accepted = state_def_in(accepted_spec_of(svc), svc);
+    const struct spec_service *accepted = state_def_in(release_accepted_spec_of(svc), svc);
     bool is_stopped = svc->n_resting && !rule_active(svc);
     if (svc->oneoff || !rule_wanted(svc) || is_stopped) return 0;
     int r = newest ? add_service_digests(newest->def, ret) : 0;

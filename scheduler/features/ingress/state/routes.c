@@ -9,6 +9,7 @@
 #include "proto/validate/route_options.h"
 #include "scheduler/features/tenants/state/tenants.h"
 #include "scheduler/state/changes.h"
+#include "scheduler/state/release/release.h"
 
 const struct spec_service *routes_active_definition(const struct service *svc) {
     if (svc->removed || svc->oneoff || svc->app->removing) return NULL;
@@ -123,11 +124,29 @@ static int add_claim(struct claims *c, const char *tenant, const char *app, cons
     return map_set(&c->taken, route_key(r, key), (void *) (uintptr_t) app);
 }
 
-/* Returns true, which stops the iteration, if memory runs out. */
-static bool claim_if_other_app(void *ctx, struct service *svc, const Orlop__Route *r) {
-    struct claims *c = ctx;
-    const struct app *a = svc->app;
-    return a != c->app && add_claim(c, a->spec->app->tenant, a->name, r) < 0;
+static int claim_manifest_routes(struct claims *c, const struct app *a, const struct spec *p) {
+    char key[ROUTE_KEY_MAX];
+    for (size_t i = 0; p->has_routes && i < p->app->n_services; i++) {
+        const Orlop__Service *def = p->app->services[i];
+        for (size_t k = 0; k < def->n_routes; k++) {
+            const bool is_counted =
+                p != a->spec && map_get(&c->taken, route_key(def->routes[k], key));
+            if (!is_counted && add_claim(c, p->app->tenant, a->name, def->routes[k]) < 0)
+                return -ENOMEM;
+        }
+    }
+    return 0;
+}
+
+static int claim_routes_of_other_apps(struct claims *c) {
+    void *value;
+    for (size_t i = 0; map_next(&c->s->apps, &i, NULL, &value);) {
+        const struct app *a = value;
+        const struct spec *p;
+        for (size_t k = 0; a != c->app && !a->removing && (p = release_claim(a, k)); k++)
+            if (claim_manifest_routes(c, a, p) < 0) return -ENOMEM;
+    }
+    return 0;
 }
 
 static int check_route_limits(const struct claims *c, size_t more, struct err *why) {
@@ -196,8 +215,8 @@ int routes_claim_for_revision(const struct state *s, const struct app *a, struct
     bool any = false;
     for (size_t i = 0; i < p->app->n_services; i++) any |= p->app->services[i]->n_routes > 0;
     if (!any || s->rules < RULES_ROUTES) return 0;
-    int e = routes_each(s, claim_if_other_app, &c) ? -ENOMEM
-                                                   : claim_routes_of_kind(&c, p, false, asked, why);
+    int e = claim_routes_of_other_apps(&c);
+    if (!e) e = claim_routes_of_kind(&c, p, false, asked, why);
     if (!e) e = claim_routes_of_kind(&c, p, true, asked, why);
     map_fini(&c.taken);
     return e;

@@ -6,8 +6,9 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "scheduler/state/accepted.h"
+#include "scheduler/state/release/legacy.h"
 #include "scheduler/state/release/network_change.h"
+#include "scheduler/state/release/release.h"
 
 enum { LAST_STEP = 1 << 14 };
 
@@ -33,7 +34,7 @@ static uint64_t pick_unused_names(const struct service *job, char service[static
 
 static Orlop__Service *make_run_service(const struct service *job, int64_t for_s, struct arena *a) {
     char service[STATE_NAME_MAX], container[STATE_NAME_MAX];
-    Orlop__Service *s = arena_copy(a, &accepted_scheduled_job_def(job)->def->base);
+    Orlop__Service *s = arena_copy(a, &release_job_def(job)->def->base);
     Orlop__OneOff *of = arena_alloc(a, sizeof *of);
     if (!s || !of) return NULL;
     orlop__one_off__init(of);
@@ -54,7 +55,7 @@ static Orlop__Service *make_run_service(const struct service *job, int64_t for_s
 
 /* Compares the hashes of RUN and JOB, ignoring the fields that are specific to a run. */
 int job_app_run_is_outdated(const struct service *job, const struct service *run) {
-    const struct spec_service *now = accepted_scheduled_job_def(job);
+    const struct spec_service *now = release_job_def(job);
     Orlop__Service def = *spec_find(run->oneoff, run->name)->def;
     struct spec_service then = {.def = &def};
     if (!now || def.n_networks != now->def->n_networks) return 1;
@@ -99,8 +100,7 @@ static void add_dependencies(const struct spec *p, const Orlop__Service *s, bool
 static void add_referenced_resources(const struct app *a, const struct spec *p,
                                      const Orlop__Service *s, Orlop__App *to) {
     for (size_t i = 0; i < s->n_networks; i++)
-        ADD_ONCE(to->networks, to->n_networks,
-                 network_change_effective_def(a, p, s->networks[i]->network));
+        ADD_ONCE(to->networks, to->n_networks, legacy_network_def(a, p, s->networks[i]->network));
     for (size_t i = 0; i < s->n_mounts; i++)
         if (s->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME)
             ADD_ONCE(to->volumes, to->n_volumes, spec_volume(p, s->mounts[i]->source));
@@ -117,8 +117,7 @@ static Orlop__Service *without_stale_addresses(const struct app *app, const stru
     for (size_t i = 0; i < s->n_networks; i++) {
         const Orlop__ServiceNetwork *n = s->networks[i];
         if (!*n->ipv4_address && !*n->ipv6_address) continue;
-        if (network_change_effective_def(app, p, n->network) == spec_network(p, n->network))
-            continue;
+        if (legacy_network_def(app, p, n->network) == spec_network(p, n->network)) continue;
         if (!(s = arena_copy(a, &s->base))) return NULL;
         s->networks[i]->ipv4_address = s->networks[i]->ipv6_address = none;
     }
@@ -131,10 +130,10 @@ static void *alloc_pointers(struct arena *a, size_t n) {
 
 int job_app_make_run_request(const struct service *job, int64_t for_s, struct arena *a,
                              Orlop__AppRunRequest *ret, struct err *why) {
-    if (!accepted_scheduled_job_def(job))
+    if (!release_job_def(job))
         return err_say(why, -EBUSY, "the release that adds job %s has not been accepted",
                        job->name);
-    const struct spec *p = accepted_job_spec(job);
+    const struct spec *p = release_job_spec(job);
     char full[TENANT_FULL_MAX];
     Orlop__App *app = arena_alloc(a, sizeof *app);
     Orlop__Service *run = make_run_service(job, for_s, a);

@@ -18,13 +18,14 @@
 #include "proto/model/state_version.h"
 #include "rollback_keep.h"
 #include "scheduler/features/tenants/state/quota.h"
-#include "scheduler/state/accepted.h"
 #include "scheduler/state/changes.h"
 #include "scheduler/state/data/data_inventory.h"
 #include "scheduler/state/data/data_records.h"
 #include "scheduler/state/data/locality.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/release/app_history.h"
+#include "scheduler/state/release/legacy.h"
+#include "scheduler/state/release/release.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/tables.h"
 #include "snaps_quota.h"
@@ -167,12 +168,12 @@ static int deploy_swap_manifest(struct state *s, const Orlop__Swap *w, const Orl
 static int apply_swap_revision(struct state *s, Orlop__Swap *next,
                                char before[static SNAPS_DIGEST_MAX], struct err *why) {
     const struct app *a = state_app(s, next->app);
-    struct spec *was = a && !a->removing ? accepted_pin_combined_spec(a) : NULL;
+    struct spec *was = a && !a->removing ? release_pin_accepted(a) : NULL;
     if (a && !a->removing && !was) return -ENOMEM;
     int r = deploy_swap_manifest(s, next, snaps_manifest(s, next->manifest), why);
     if (!r && was) r = snaps__store_manifest(s, was->app, before);
     if (!r && was) next->before = before;
-    if (!r) next->revision = state_app(s, next->app)->spec->revision;
+    if (!r) next->revision = state_revision(state_app(s, next->app));
     spec_unpin(was);
     return r;
 }
@@ -188,19 +189,14 @@ static int revert_swap_revision(struct state *s, Orlop__Swap *next, struct err *
 }
 
 /* Starts the services like `up`. A move starts only those in `only`, because others that share
- * their volumes may have finished. Running updates are ended, so that none reverts to a revision
- * that ran on the replaced files. */
+ * their volumes may have finished. */
 static void start_services(struct state *s, const Orlop__Swap *w) {
     Orlop__AppApplyRequest r = ORLOP__APP_APPLY_REQUEST__INIT;
     struct app *a = state_app(s, w->app);
     if (!a || a->removing || !w->n_services) return;
     r.only = swaps_relocates(w) ? w->only : w->services;
     r.n_only = swaps_relocates(w) ? w->n_only : w->n_services;
-    for (size_t i = 0; *w->manifest && i < w->n_services; i++) {
-        struct service *svc = map_get(&a->services, w->services[i]);
-        if (svc && update_is_advancing(svc)) update_end(svc);
-    }
-    accepted__promote_ready_candidates(a);
+    if (legacy_applies(a)) legacy_after_swap(a, w);
     (void) apply__start_stopped_containers(s, a, &r);
 }
 

@@ -6,8 +6,8 @@
 
 #include "pb_list.h"
 #include "proto/validate/check.h"
-#include "scheduler/state/accepted.h"
 #include "scheduler/state/data/data_unsaved.h"
+#include "scheduler/state/release/release.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 #include "snaps.h"
@@ -121,7 +121,7 @@ int removed_select_snapshot_data(const struct task *first, struct choice *c,
     *c = (struct choice){.snap = ORLOP__SNAP__INIT, .unfrozen = true};
     arena_init(&c->arena, PB_LIST_BUDGET_BYTES);
     orlop__entry_snap_add__init(ret);
-    if (!(c->spec = accepted_pin_combined_spec(a))) return -ENOMEM;
+    if (!(c->spec = release_pin_accepted(a))) return -ENOMEM;
     if (!revision_can_restore_task(c->spec, first)) {
         spec_unpin(c->spec);
         c->spec = spec_pin(find_revision_for_task(first));

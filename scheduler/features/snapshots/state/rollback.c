@@ -21,7 +21,7 @@
 #include "scheduler/state/data/locality.h"
 #include "scheduler/state/data/volname.h"
 #include "scheduler/state/leftovers.h"
-#include "scheduler/state/release/accepted_spec.h"
+#include "scheduler/state/release/release.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_place.h"
 #include "selection.h"
@@ -296,7 +296,7 @@ static int check_agent_can_keep_old_layer(const struct task *t, struct err *why)
 static int plan_keep_replica_for_undo(struct rollback *b, const struct task *newest,
                                       struct err *why) {
     const struct service *svc = newest->service;
-    const struct spec_service *def = spec_find(accepted_spec_of(svc), svc->name);
+    const struct spec_service *def = spec_find(release_accepted_spec_of(svc), svc->name);
     struct saved_replica replica =
         selection_tasks_with_replica_data(newest, def ? def : newest->def);
     if (!replica.root || replica.root->node != replica.anonymous->node)

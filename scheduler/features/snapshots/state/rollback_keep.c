@@ -6,8 +6,8 @@
 #include "data_only.h"
 #include "info.h"
 #include "pb_list.h"
-#include "scheduler/state/accepted.h"
 #include "scheduler/state/leftovers.h"
+#include "scheduler/state/release/release.h"
 #include "scheduler/state/rules.h"
 #include "swaps.h"
 
@@ -71,7 +71,7 @@ static const struct app *deployed_app(const struct state *s, const Orlop__Swap *
 
 /* The accepted release of A, unless that lacks a service with anonymous volumes to save. Call spec_unpin. */
 static struct spec *pin_release_for_snapshot(const struct app *a, const Orlop__Swap *w) {
-    struct spec *accepted = accepted_pin_combined_spec(a);
+    struct spec *accepted = release_pin_accepted(a);
     for (size_t i = 0; accepted && i < w->n_fills; i++) {
         const Orlop__SnapPlace *p = w->fills[i]->place;
         if (p->kind != ORLOP__SNAP_PLACE__KIND__ANONYMOUS || !w->fills[i]->was_here ||

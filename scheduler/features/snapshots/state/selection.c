@@ -11,12 +11,13 @@
 #include "proto/model/microvm.h"
 #include "proto/model/state_version.h"
 #include "scheduler/features/snapshots/state/swaps.h"
-#include "scheduler/state/accepted.h"
 #include "scheduler/state/data/data_inventory.h"
 #include "scheduler/state/data/data_mounts.h"
 #include "scheduler/state/data/volname.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/names.h"
+#include "scheduler/state/release/legacy.h"
+#include "scheduler/state/release/release.h"
 #include "scheduler/state/rules.h"
 
 void selection_note_omission(struct choice *c, const char *fmt, ...) {
@@ -245,7 +246,7 @@ static int add_service(struct choice *c, const struct service *svc, const struct
     int r = 0;
     if (is_excluded_from_backup(c, svc->name))
         selection_note_omission(c, "%s, which has `backup: false`", svc->name);
-    if (svc->update.good && c->spec == svc->app->spec &&
+    if (legacy_applies(svc->app) && svc->update.good && c->spec == svc->app->spec &&
         is_replica_selected(c, svc->name, c->snap.slot ? c->snap.slot : 1))
         selection_note_omission(
             c,
@@ -380,7 +381,7 @@ int selection_make_with(struct choice *c, const struct app *a, char *const *serv
                         uint32_t slot, unsigned flags, struct err *why) {
     void *svc;
     *c = (struct choice){.snap = ORLOP__SNAP__INIT, .flags = flags};
-    c->spec = accepted_pin_combined_spec(a);
+    c->spec = release_pin_accepted(a);
     arena_init(&c->arena, PB_LIST_BUDGET_BYTES);
     if (!c->spec) return err_set(why, -ENOMEM, "snapshot");
     c->snap.app = arena_strdup(&c->arena, a->name);
@@ -399,7 +400,7 @@ int selection_make_with(struct choice *c, const struct app *a, char *const *serv
         r = map_set(&c->services, c->snap.services[i], c);
     for (size_t i = 0; !r && i < c->spec->app->n_services; i++)
         r = add_accepted_service(c, a, &c->spec->services[i], why);
-    if (accepted_is_older_revision(a, c->spec))
+    if (legacy_applies(a) && legacy_is_older_revision(a, c->spec))
         selection_note_omission(
             c,
             "services, volumes and changes after revision %llu, which do not form a "

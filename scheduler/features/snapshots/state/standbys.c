@@ -100,7 +100,7 @@ int standbys_check_swap(const struct state *s, const Orlop__Swap *w, struct err 
     if (!w->failover) return check_keeps_last_copies(s, w, why);
     const Orlop__Standby *m = standby_of_failover(s, w);
     const struct app *a = state_app(s, w->app);
-    if (!m || m->mod != w->failover->standby_mod || !a || a->spec->revision != w->revision)
+    if (!m || m->mod != w->failover->standby_mod || !a || state_revision(a) != w->revision)
         return err_say(why, -EAGAIN, "the app or its standby copy has changed; retry");
     return standbys_check_primary_still_down(s, w, why);
 }

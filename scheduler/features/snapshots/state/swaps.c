@@ -6,8 +6,8 @@
 #include "binds.h"
 #include "data_only.h"
 #include "proto/base/str.h"
-#include "scheduler/state/accepted.h"
 #include "scheduler/state/data/volname.h"
+#include "scheduler/state/release/release.h"
 #include "scheduler/state/rules.h"
 
 static const char *mounted_volume_name(const struct spec *p, const Orlop__Service *def,
@@ -104,7 +104,7 @@ bool swaps_restored_files_are_unused(const Orlop__Swap *w, const struct service 
 static bool task_has_restarted(const Orlop__Swap *w, const struct task *t, int64_t now_ms) {
     if (t->more->orders.swap != w->id || t->more->orders.swap_back != w->back) return false;
     if (w->back) return rule_started(t) || (rule_final(t) && t->status.attempt);
-    if (accepted_migration_rerun_failed(t)) return true;
+    if (release_migration_rerun_failed(t)) return true;
     if (rule_serving(t)) return now_ms - t->ready_ms >= SWAPS_PROVEN_MS;
     return rule_ready(t) || rule_exited_ok(t);
 }

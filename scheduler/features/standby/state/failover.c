@@ -153,7 +153,7 @@ int failover_plan(struct arena *a, const struct standby *b, const struct standby
     if (r < 0) return r;
     Orlop__Failover *f = ret->swap->failover = pb_list_new(a, &orlop__failover__descriptor);
     if (!f || a->exhausted) return err_set(why, -ENOMEM, "failover");
-    ret->swap->revision = b->owner->app->spec->revision; /* apply checks it, then clears it */
+    ret->swap->revision = state_revision(b->owner->app); /* apply checks it, then clears it */
     f->service = b->row->service;
     f->standby_mod = b->row->mod;
     f->from = ret_plan->from = b->row->primary;

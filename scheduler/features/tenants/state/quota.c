@@ -12,6 +12,8 @@
 #include "quota_stopped.h"
 #include "quota_volumes.h"
 #include "scheduler/state/job_state.h"
+#include "scheduler/state/release/legacy.h"
+#include "scheduler/state/release/release.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/shares.h"
 #include "scheduler/state/swap_locks.h"
@@ -71,13 +73,34 @@ static void add_app_usage(const struct state *s, struct quota_use *u, const Orlo
     for (size_t i = 0; i < a->n_networks; i++) u->networks += !a->networks[i]->external;
 }
 
-/* The acceptance of a staged release can move routes to a service with more replicas, and checks no quota. */
-static void add_revision_usage(const struct state *s, struct quota_use *u, const struct spec *p,
-                               struct quota_stopped stopped) {
-    struct quota_use accepted = *u;
-    add_app_usage(s, u, p->app, stopped);
-    if (p->requested) add_app_usage(s, &accepted, p->requested->app, stopped);
-    if (accepted.routed > u->routed) u->routed = accepted.routed;
+static void raise_to(uint64_t *value, uint64_t least) {
+    if (*value < least) *value = least;
+}
+
+/* Counts the largest of A's claims for each resource, so that either decision on its candidate fits. */
+static void add_claimed_usage(const struct app *a, struct quota_use *u,
+                              struct quota_stopped stopped) {
+    const struct quota_use others = *u;
+    const struct spec *p;
+    for (size_t i = 0; (p = release_claim(a, i)); i++) {
+        struct quota_use with = others;
+        add_app_usage(a->state, &with, p->app, stopped);
+        raise_to(&u->cpu_millis, with.cpu_millis);
+        raise_to(&u->memory_bytes, with.memory_bytes);
+        raise_to(&u->disk_bytes, with.disk_bytes);
+        raise_to(&u->tasks, with.tasks);
+        raise_to(&u->volumes, with.volumes);
+        raise_to(&u->networks, with.networks);
+        raise_to(&u->apps, with.apps);
+        raise_to(&u->routed, with.routed);
+        if (i == 0) u->ports = with.ports; /* quota_lingering_ports() has the rest */
+    }
+
+    if ((p = legacy_requested(a->spec))) {
+        struct quota_use with = others;
+        add_app_usage(a->state, &with, p->app, stopped);
+        raise_to(&u->routed, with.routed);
+    }
 }
 
 static bool has_volume(const struct spec *p, const char *name) {
@@ -132,8 +155,8 @@ static void sum_apps(const struct state *s, const char *tenant, const struct app
         const struct app *a = value;
         if (a->removing || !str_eq(a->spec->app->tenant, tenant)) continue;
         const Orlop__Swap *test = test_restore_of(s, a->spec->app);
-        if (a != but && !(test && test->revision == a->spec->revision))
-            add_revision_usage(s, ret, a->spec, quota_stopped_context(a, starting));
+        if (a != but && !(test && test->revision == state_revision(a)))
+            add_claimed_usage(a, ret, quota_stopped_context(a, starting));
         add_all_oneoff_usage(ret, a);
     }
     list_each (it, &s->standing)

@@ -3,6 +3,8 @@
 
 #include "proto/base/str.h"
 #include "scheduler/state/release/draft.h"
+#include "scheduler/state/release/legacy.h"
+#include "scheduler/state/release/release.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/swap_locks.h"
@@ -27,7 +29,7 @@ static const Orlop__Swap *active_swap(const struct app *a) {
 
 static bool all_replicas_have_ended(const struct app *a) {
     void *value;
-    if (a->spec->requested || active_swap(a)) return false;
+    if (release_check_no_candidate(a, NULL) < 0 || active_swap(a)) return false;
     for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;
         if (svc->oneoff) continue;
@@ -72,7 +74,7 @@ uint64_t quota_stopped_count_replicas(const struct quota_stopped *q, const Orlop
     if (!svc || svc->oneoff || (!svc->n_resting && !q->finished)) return 0;
     const Orlop__Swap *w = active_swap(a);
     if ((w && snaps_swap_includes_service(w, d->name)) || replica_count_differs(a->spec, d) ||
-        replica_count_differs(a->spec->requested, d))
+        replica_count_differs(legacy_requested(a->spec), d))
         return 0;
     const uint32_t last = rule_replicas(svc);
     uint64_t n = 0;

@@ -5,14 +5,16 @@
 
 #include "accepted_spec.h"
 #include "added.h"
-#include "app_history.h"
-#include "draft.h"
 #include "proto/base/str.h"
 #include "proto/validate/route.h"
 #include "scheduler/state/data/data_inventory.h"
+#include "scheduler/state/release/app_history.h"
+#include "scheduler/state/release/canary.h"
+#include "scheduler/state/release/draft.h"
+#include "scheduler/state/release/interim.h"
+#include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/swap_locks.h"
-#include "update.h"
 
 /* --- whether a deployment has a candidate ---------------------------------------------------- */
 
@@ -41,7 +43,7 @@ static bool is_candidate(const struct app *a, const struct spec *requested,
         return false;
     if (!svc || svc->removed)
         return def->awaited || added_service_needs_probation(a, a->spec, requested, def);
-    if (added_service_is_unaccepted(svc)) return true;
+    if (legacy_is_added(svc)) return true;
     if (!differs_from(accepted_spec_of(svc), def)) return false;
     if (def->once) return def->awaited;
     if (!svc->update.good) return edited && update_has_served(svc, a->spec);
@@ -70,40 +72,24 @@ struct stage {
     bool keeps;
 };
 
-/* A and B may conflict, because the manifest does not list the host ports or devices that they will use. */
-static bool may_share_host_ports_or_devices(const Orlop__Service *a, const Orlop__Service *b) {
-    return (str_eq(a->network_mode, "host") && str_eq(b->network_mode, "host")) ||
-           (a->n_devices && b->n_devices) || (a->n_device_requests && b->n_device_requests);
-}
-
 static bool conflicts_with_new_service(const struct stage *x, const Orlop__Service *removed) {
     const struct spec *before = x->app->spec, *after = x->requested;
     for (size_t i = 0; i < after->app->n_services; i++) {
         const Orlop__Service *def = after->app->services[i];
         const struct spec_service *was = spec_find(before, def->name);
         if (was && spec_is_alike(was, &after->services[i])) continue;
-        if (draft_services_collide(removed, def) ||
-            draft_takes_over_writable_mount(before, removed, after, def->name) ||
-            (may_share_host_ports_or_devices(removed, def) &&
-             !(was && may_share_host_ports_or_devices(removed, was->def))))
-            return true;
+        if (interim_displaces(before, removed, after, def)) return true;
     }
     return false;
 }
 
 static void keep_service(struct stage *x, const struct spec_service *was) {
     if (was->awaited || conflicts_with_new_service(x, was->def) ||
-        added_service_is_unaccepted(map_get(&x->app->services, was->def->name)))
+        legacy_is_added(map_get(&x->app->services, was->def->name)))
         return;
     const Orlop__Service *def = draft_put_service(&x->draft, was->def);
     if (def) draft_claim_routes(&x->draft, def);
     x->keeps = true;
-}
-
-static bool routes_to(const Orlop__Service *def, uint32_t port) {
-    for (size_t i = 0; i < def->n_routes; i++)
-        if (def->routes[i]->port == port) return true;
-    return false;
 }
 
 /* A canary gets a share of every route, so it would fail on a port that it has given up. */
@@ -115,7 +101,7 @@ static void keep_routes(struct stage *x, Orlop__Service *def, const Orlop__Servi
     for (size_t i = 0; i < def->n_routes; i++) both.routes[i] = def->routes[i];
     for (size_t i = 0; i < was->n_routes && both.n_routes < ROUTES_OF_SERVICE_MAX; i++)
         if (!draft_find_route(def, was->routes[i]) &&
-            (!def->canary || routes_to(def, was->routes[i]->port)))
+            (!def->canary || draft_routes_to_port(def, was->routes[i]->port)))
             both.routes[both.n_routes++] = was->routes[i];
     if (both.n_routes == def->n_routes ||
         route_check_service_is_routable(x->requested->app, &both, NULL) < 0)
@@ -171,19 +157,19 @@ int staged_manifest(const struct app *a, const struct spec *requested,
 
 /* --- during the rollout ---------------------------------------------------------------------- */
 
-bool staged_is_ready_to_accept(const struct app *a) {
+bool legacy_is_ready_to_accept(const struct app *a) {
     if (!a->spec->requested || a->removing || *a->spec->revert_reason) return false;
     for (size_t i = 0; i < a->spec->requested->app->n_services; i++) {
         const struct spec_service *def = &a->spec->requested->services[i];
         const struct service *svc = map_get(&a->services, def->def->name);
         if (svc && (svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING ||
-                    (def->awaited && svc->acceptance.spec) || added_service_is_unaccepted(svc)))
+                    (def->awaited && svc->legacy.spec) || legacy_is_added(svc)))
             return false;
     }
     return swaps_check_none_in_progress(a->state, a->name, NULL) == 0;
 }
 
-const char *staged_failure(const struct service *svc) {
+const char *legacy_removal_failure(const struct service *svc) {
     const struct spec *p = svc->app->spec;
     if (!p->requested || !*p->revert_reason || svc->app->removing) return NULL;
     for (size_t i = 0; i < p->requested->app->n_services; i++) {
@@ -210,20 +196,32 @@ bool staged_will_remove_service(const struct service *svc) {
     return requested && !spec_find(requested, svc->name);
 }
 
-bool staged_is_stopped(const struct service *svc) {
+/* Whether the deployment that brought the candidate of SVC requested no replicas. */
+static bool is_deployed_empty(const struct service *svc) {
+    const struct spec_service *def = state_def_in(svc->app->spec, svc);
+    for (size_t i = 0; i < svc->app->n_history; i++) {
+        const struct spec_service *before = state_def_in(svc->app->history[i], svc);
+        if (!before || !spec_is_alike(before, def)) break;
+        def = before;
+    }
+    return !def->def->replicas;
+}
+
+static bool canary_is_stopped(const struct service *svc) {
+    return canary_is_undecided(svc) && !rule_active(svc) && !is_deployed_empty(svc);
+}
+
+static bool staged_is_stopped(const struct service *svc) {
     if (!svc->app->spec->requested || staged_will_remove_service(svc) ||
         svc->update.phase != ORLOP__UPDATE_PHASE__UPDATE_ROLLING)
         return false;
     const struct spec_service *def = state_def_in(svc->app->spec, svc);
     if (def->def->schedule || rule_active(svc)) return false;
-    return spec_is_global(def) ? svc->n_resting > 0 : !rule_is_deployed_empty(svc);
+    return spec_is_global(def) ? svc->n_resting > 0 : !is_deployed_empty(svc);
 }
 
-int staged_check_none(const struct app *a, struct err *why) {
-    if (!a || a->removing || !a->spec->requested) return 0;
-    return err_say(why, -EBUSY,
-                   "app %s has an unfinished release: complete it with `orlop up`, or roll it back",
-                   a->spec->app->name);
+bool legacy_is_stopped(const struct service *svc) {
+    return legacy_applies(svc->app) && (canary_is_stopped(svc) || staged_is_stopped(svc));
 }
 
 void staged_discard(struct spec *p) {
@@ -231,18 +229,18 @@ void staged_discard(struct spec *p) {
     p->requested = NULL;
 }
 
-const Orlop__Service *staged_task_definition(const struct task *t) {
+const Orlop__Service *legacy_task_definition(const struct task *t) {
     if (!t->spec->staged || t->def->def->n_routes) return t->def->def;
     const struct spec *p = t->service->app->spec;
     const struct spec_service *next = spec_find(p->requested ? p->requested : p, t->service->name);
     return next && next->def->n_routes && spec_is_alike(next, t->def) ? next->def : t->def->def;
 }
 
-bool staged_drops_port(const struct task *t, uint32_t port) {
+bool legacy_drops_port(const struct task *t, uint32_t port) {
     if (!t->spec->staged) return false;
     const struct spec *p = t->service->app->spec;
     const struct spec_service *next = spec_find(p->requested ? p->requested : p, t->service->name);
     for (size_t i = 0; i < t->def->def->n_ports; i++)
         if (t->def->def->ports[i]->target == port) return false;
-    return next && !routes_to(next->def, port);
+    return next && !draft_routes_to_port(next->def, port);
 }

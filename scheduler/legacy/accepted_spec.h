@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Which revision has the accepted definition of a service: see accepted.h. */
-#ifndef ORLOP_SCHEDULER_STATE_RELEASE_ACCEPTED_SPEC_H
-#define ORLOP_SCHEDULER_STATE_RELEASE_ACCEPTED_SPEC_H
+#ifndef ORLOP_SCHEDULER_LEGACY_ACCEPTED_SPEC_H
+#define ORLOP_SCHEDULER_LEGACY_ACCEPTED_SPEC_H
 
+#include "scheduler/state/release/legacy.h"
 #include "scheduler/state/state.h"
 
 /* accepted_spec_of() for the runs of a job, which may still have the update of the service that it was before. */
 static inline struct spec *accepted_job_spec(const struct service *job) {
-    return job->acceptance.spec ? job->acceptance.spec : state_newest_spec(job);
+    return job->legacy.spec ? job->legacy.spec : state_newest_spec(job);
 }
 
 /* The revision with SVC's accepted definition. It lacks SVC if the candidate adds that. */
@@ -17,7 +18,7 @@ static inline struct spec *accepted_spec_of(const struct service *svc) {
 }
 
 static inline bool accepted_has_candidate(const struct service *svc) {
-    return svc->update.good || svc->update.unrunnable || svc->acceptance.spec;
+    return svc->update.good || svc->update.unrunnable || svc->legacy.spec;
 }
 
 #endif

@@ -2,15 +2,15 @@
 /* A release that removes a working service or route, as a rename does, relies on the services that it adds. They are
  * candidates until their replicas are stable: acceptance.spec is the revision before them. They have no older
  * definition to fall back to, so a failure reverts the whole release. Pure. */
-#ifndef ORLOP_SCHEDULER_STATE_RELEASE_ADDED_H
-#define ORLOP_SCHEDULER_STATE_RELEASE_ADDED_H
+#ifndef ORLOP_SCHEDULER_LEGACY_ADDED_H
+#define ORLOP_SCHEDULER_LEGACY_ADDED_H
 
-#include "update.h"
+#include "scheduler/state/release/legacy.h"
+#include "scheduler/state/release/update.h"
 
 /* Whether the deployment that replaces BEFORE with AFTER adds DEF as a candidate. */
 bool added_service_needs_probation(const struct app *a, const struct spec *before,
                                    const struct spec *after, const struct spec_service *def);
-bool added_service_is_unaccepted(const struct service *svc);
 /* A candidate that is not stopped. */
 bool added_service_is_on_probation(const struct service *svc);
 /* Scheduled jobs wait for a candidate, unless a stateless service has already been accepted with the release's code. */
@@ -22,10 +22,5 @@ bool added_service_survives_revert(const struct service *svc);
  * dependencies are not ready. */
 Orlop__UpdatePhase added_service_rollout_phase(const struct service *svc, int64_t now_ms,
                                                bool waits, struct update_count *ret);
-
-/* Whether SERVICE of AFTER has a canary setting that cannot apply, because it takes a route from another service of
- * BEFORE. WARNING then says so. */
-bool added_service_skips_canary(const struct spec *before, const struct spec *after,
-                                const char *service, struct err *warning);
 
 #endif

@@ -6,20 +6,39 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "apply_internal.h"
+#include "accepted.h"
+#include "added.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "scheduler/state/accepted.h"
-#include "scheduler/state/release/added.h"
+#include "release_settings.h"
+#include "scheduler/state/apply/apply_internal.h"
 #include "scheduler/state/release/app_history.h"
 #include "scheduler/state/release/network_change.h"
-#include "scheduler/state/release/release_settings.h"
-#include "scheduler/state/release/staged.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/swap_locks.h"
+#include "staged.h"
 
 enum { RESPONSE_BYTES = 1024 };
+
+bool legacy_reverts_network_change(const struct service *svc) {
+    const enum spec_cause cause = svc->app->spec->cause;
+    return state_version_at_least(svc, RULES_ACCEPTED) && cause != SPEC_REVERT &&
+           cause != SPEC_RESTORE && network_change_of(svc);
+}
+
+int legacy_check_revert(const struct service *svc, struct err *why) {
+    return legacy_applies(svc->app) && legacy_reverts_network_change(svc)
+               ? swaps_check_none_in_progress(svc->app->state, svc->app->name, why)
+               : 0;
+}
+
+const Orlop__Network *legacy_network_def(const struct app *a, const struct spec *p,
+                                         const char *key) {
+    const struct network *n = p == a->spec ? NULL : state_network_of(a->state, p, key);
+    const Orlop__Network *newest = n && !n->retired ? NULL : spec_network(a->spec, key);
+    return newest ? newest : spec_network(p, key);
+}
 
 /* Returns 1 if APP became a new revision of A. WITHIN_QUOTA skips the quota checks. */
 static int deploy_manifest(const struct app *a, Orlop__App *app, bool within_quota,
@@ -41,9 +60,9 @@ static int deploy_manifest(const struct app *a, Orlop__App *app, bool within_quo
     return r < 0 ? r : a->spec->revision != before;
 }
 
-int apply__accept_release(struct service *svc, struct err *why) {
+static int accept_release(struct service *svc, struct err *why) {
     struct app *a = svc->app;
-    if (!staged_is_ready_to_accept(a))
+    if (!legacy_is_ready_to_accept(a))
         return err_say(why, -ECANCELED, "the release of %s is not complete", a->name);
     struct spec *requested = steal_ptr(&a->spec->requested);
     const bool restricted = a->spec->restricted;
@@ -107,7 +126,7 @@ static int deploy_accepted(struct app *a, const struct spec *networks, const cha
         if (keep_migration_completed(map_get(&a->services, name)) < 0) r = -ENOMEM;
     map_fini(&completed);
     if (r <= 0) return r == -ENOMEM ? r : 0;
-    app_history_record_revert(a, failed, SPEC_REVERT, reason);
+    legacy_record_revert(a, failed, SPEC_REVERT, reason);
     return 1;
 }
 
@@ -117,7 +136,7 @@ static void keep_added_services_with_data(const struct service *failed) {
     for (size_t i = 0; map_next(&failed->app->services, &i, NULL, &value);) {
         struct service *svc = value;
         if (svc != failed && added_service_survives_revert(svc))
-            spec_unref(steal_ptr(&svc->acceptance.spec));
+            spec_unref(steal_ptr(&svc->legacy.spec));
     }
 }
 
@@ -128,10 +147,10 @@ static int revert_failed_new_service(struct service *svc, const char *reason) {
     state__emit(a->state, CHANGE_UPDATE, a, svc, NULL, text);
     staged_discard(a->spec);
     keep_added_services_with_data(svc);
-    return deploy_accepted(a, svc->acceptance.spec, rule_wanted(svc)->def->name, reason);
+    return deploy_accepted(a, svc->legacy.spec, rule_wanted(svc)->def->name, reason);
 }
 
-int apply__accept_or_revert_new_service(struct service *svc, const Orlop__EntryUpdateStep *e,
+static int accept_or_revert_new_service(struct service *svc, const Orlop__EntryUpdateStep *e,
                                         struct err *why) {
     struct state *s = svc->app->state;
     struct update_count c;
@@ -147,8 +166,8 @@ int apply__accept_or_revert_new_service(struct service *svc, const Orlop__EntryU
     int r = swaps_check_none_in_progress(s, svc->app->name, why);
     if (!r && !works) r = revert_failed_new_service(svc, c.reason);
     if (r) return r < 0 ? r : 0;
-    spec_unref(steal_ptr(&svc->acceptance.spec));
-    svc->acceptance.proven = works && c.standing;
+    spec_unref(steal_ptr(&svc->legacy.spec));
+    svc->has_worked = works && c.standing;
     accepted__promote_ready_candidates(svc->app);
     state__bump(&svc->mod, &svc->mod_before, s->applied_idx);
     state__touch_service(s, svc);
@@ -177,21 +196,21 @@ static int revert_settings(struct service *svc, struct err *why) {
     const bool changed = release_settings_undo(&d, svc->app, svc);
     int r = draft_finish(&d, &app);
     if (!r && changed) r = deploy_manifest(svc->app, &app, false, why);
-    if (r > 0) app_history_record_revert(svc->app, svc->name, SPEC_REVERT_SETTINGS, "");
+    if (r > 0) legacy_record_revert(svc->app, svc->name, SPEC_REVERT_SETTINGS, "");
     return r;
 }
 
-int apply__revert_release(struct service *svc, char *reason, size_t size) {
+static int revert_release(struct service *svc, char *reason, size_t size) {
     struct err why = {0};
     /* A newer release removes SVC and has replaced the settings of its failed update. */
-    if (staged_will_remove_service(svc) && !network_change_needs_full_revert(svc)) return 0;
+    if (staged_will_remove_service(svc) && !legacy_reverts_network_change(svc)) return 0;
     /* SVC must serve its clients until the release is accepted, which it cannot do from the old network. */
     if (staged_will_remove_service(svc)) {
         const size_t at = strnlen(reason, size / 2);
         snprintf(reason + at, size - at, "; remove %s before you change the network", svc->name);
     }
     if (!update_has_failed(svc)) staged_discard(svc->app->spec);
-    int r = network_change_needs_full_revert(svc) ? revert_whole_release(svc, true, reason) : 0;
+    int r = legacy_reverts_network_change(svc) ? revert_whole_release(svc, true, reason) : 0;
     if (r || !release_settings_changed(svc)) return r;
     r = revert_settings(svc, &why);
     if (r == -ENOMEM) return r;
@@ -201,4 +220,57 @@ int apply__revert_release(struct service *svc, char *reason, size_t size) {
     const size_t len = strnlen(reason, size / 2);
     snprintf(reason + len, size - len, "; its other changes cannot be reverted: %.150s", why.text);
     return r;
+}
+
+/* The phase of SVC after the update of PEER, a service of the same release, has failed. */
+static Orlop__UpdatePhase follow_peer(const struct service *svc, const char *peer,
+                                      struct update_count *c) {
+    const struct service *failed = map_get(&svc->app->services, peer);
+    if (failed && (legacy_reverts_network_change(svc) ||
+                   (rule_is_oneshot(failed) && release_settings_changed(svc)))) {
+        snprintf(c->reason, sizeof c->reason, "%s, in the same release, failed", peer);
+        return ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
+    }
+    if (!failed || !update_has_failed(failed)) return svc->update.phase;
+    snprintf(c->reason, sizeof c->reason, "the update of %s, in the same release, failed", peer);
+    return ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
+}
+
+static int step_to(struct service *svc, Orlop__UpdatePhase phase, struct update_count *c) {
+    if (phase == ORLOP__UPDATE_PHASE__UPDATE_DONE) {
+        update_end(svc);
+        svc->has_worked = c->standing && state_version_at_least(svc, RULES_ACCEPTED);
+        if (svc->app->spec->has_jobs) accepted__promote_ready_candidates(svc->app);
+        apply__announce_update(svc, c->reason);
+        return 0;
+    }
+    const int r = revert_release(svc, c->reason, sizeof c->reason);
+    if (r) return r < 0 ? r : 0;
+    if (phase != ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK) svc->update.first_revision = 0;
+    return apply__enter_update_phase(svc, phase, c);
+}
+
+int legacy_update_step(struct service *svc, const Orlop__EntryUpdateStep *e, struct err *why) {
+    struct state *s = svc->app->state;
+    if (e->accept_release) return accept_release(svc, why);
+    if (legacy_is_added(svc)) return accept_or_revert_new_service(svc, e, why);
+    bool rolling = s->rules >= RULES_LAST_GOOD && rule_wanted(svc) &&
+                   svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING;
+    if (rolling && e->phase == svc->update.phase)
+        return apply__block_update(s, svc, e->blocked, why);
+    struct update_count c;
+    update_count(s, svc, s->now_ms, false, &c);
+    if (*e->no_place) update_has_no_place(svc, e->no_place, &c);
+    Orlop__UpdatePhase next =
+        rolling && *e->failed_peer ? follow_peer(svc, e->failed_peer, &c) : update_next(svc, &c);
+    if (!rule_wanted(svc) || e->phase == svc->update.phase || next != e->phase)
+        return err_say(why, -ECANCELED, "the planned update step of %s is stale", svc->name);
+    const int r = legacy_check_revert(svc, why);
+    return r < 0 ? r : step_to(svc, e->phase, &c);
+}
+
+int legacy_revert_update(struct service *svc, const char *reason) {
+    struct update_count c = {0};
+    snprintf(c.reason, sizeof c.reason, "%s", reason);
+    return step_to(svc, ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK, &c);
 }

@@ -5,9 +5,9 @@
 #include "accepted.h"
 #include "proto/base/str.h"
 #include "proto/validate/check.h"
-#include "release/app_history.h"
-#include "release/release_settings.h"
-#include "rules.h"
+#include "release_settings.h"
+#include "scheduler/state/release/app_history.h"
+#include "scheduler/state/rules.h"
 
 static void put_networks_and_volumes(struct draft *x, const struct spec *p,
                                      const Orlop__Service *def) {
@@ -34,7 +34,7 @@ static bool is_added_and_waiting(const struct service *svc, const Orlop__Service
         if (rule_started(list_entry(it, struct task, service_link))) return false;
     for (size_t i = 0; i < def->n_depends_on; i++) {
         const struct service *d = map_get(&svc->app->services, def->depends_on[i]->service);
-        if (d && d->acceptance.spec && !spec_find(d->acceptance.spec, svc->name)) return true;
+        if (d && d->legacy.spec && !spec_find(d->legacy.spec, svc->name)) return true;
     }
     return false;
 }
@@ -145,11 +145,11 @@ int accepted_manifest(const struct app *a, const struct spec *networks, struct a
 /* Whether a rollback has returned to SVC's accepted migration, which is not known to work on the
  * present data. */
 static bool is_repeated_migration(const struct service *svc) {
-    const struct spec *before = svc->acceptance.spec;
+    const struct spec *before = svc->legacy.spec;
     const struct spec_service *def = before ? spec_find(before, svc->name) : NULL;
     if (before) return def && def->awaited && before->cause == SPEC_ROLLBACK;
     const struct task *t = state_newest(svc, 1);
-    return svc->acceptance.repeated &&
+    return svc->repeats_migration &&
            !(t && rule_current(t) && t->status.state == ORLOP__TASK_STATE__COMPLETE);
 }
 
@@ -161,7 +161,7 @@ static int list_repeated_migrations(const struct app *a, struct strv *ret) {
     return 0;
 }
 
-struct spec *accepted_pin_combined_spec(const struct app *a) {
+struct spec *legacy_pin_accepted(const struct app *a) {
     struct spec *oldest = oldest_accepted_spec(a), *p;
     auto_strv struct strv repeated = {0};
     if (list_repeated_migrations(a, &repeated) < 0) return NULL;
@@ -182,7 +182,7 @@ struct spec *accepted_pin_combined_spec(const struct app *a) {
     return pinned;
 }
 
-bool accepted_is_older_revision(const struct app *a, const struct spec *release) {
+bool legacy_is_older_revision(const struct app *a, const struct spec *release) {
     for (size_t i = 0; i < a->n_history; i++)
         if (a->history[i] == release) return true;
     return false;

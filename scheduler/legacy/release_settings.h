@@ -4,10 +4,11 @@
  * applies when the rollout starts, and a rejection undoes it (apply/apply_revert.c).
  * A setting stays if a later command has changed it again, as `scale` does, or if it
  * belongs to a service whose new definition stays. Pure. */
-#ifndef ORLOP_SCHEDULER_STATE_RELEASE_RELEASE_SETTINGS_H
-#define ORLOP_SCHEDULER_STATE_RELEASE_RELEASE_SETTINGS_H
+#ifndef ORLOP_SCHEDULER_LEGACY_RELEASE_SETTINGS_H
+#define ORLOP_SCHEDULER_LEGACY_RELEASE_SETTINGS_H
 
-#include "draft.h"
+#include "scheduler/state/release/draft.h"
+#include "scheduler/state/release/legacy.h"
 #include "scheduler/state/state.h"
 
 /* D is A's newest revision. Undoes the deployments that led to the update of FAILED or, if that is NULL, to any

@@ -3,12 +3,12 @@
 
 #include "accepted_spec.h"
 #include "added.h"
-#include "app_history.h"
-#include "canary.h"
 #include "proto/base/str.h"
 #include "scheduler/state/data/data_inventory.h"
+#include "scheduler/state/release/app_history.h"
+#include "scheduler/state/release/canary.h"
+#include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
-#include "update.h"
 
 /* One deployment, which replaced BEFORE with AFTER. */
 struct undo {
@@ -50,8 +50,8 @@ static bool is_redefined(const struct undo *u, const char *service) {
 }
 
 static bool is_part_of_update(const struct undo *u, const struct service *svc) {
-    const uint64_t first = added_service_is_unaccepted(svc) ? svc->acceptance.spec->revision + 1
-                                                            : svc->update.first_revision;
+    const uint64_t first =
+        legacy_is_added(svc) ? svc->legacy.spec->revision + 1 : svc->update.first_revision;
     if (!first || u->after->revision < first || u->after->cause != SPEC_DEPLOY) return false;
     if (u->before->revision < first || is_redefined(u, svc->name)) return true;
     const struct spec_service *def = spec_find(u->after, svc->name);
