@@ -74,6 +74,8 @@ enum {
 
     /* Not released yet. */
     RULES_STORED_RELEASE = 10, /* an app stores its accepted release, and at most one candidate */
+    RULES_LOCAL_IMAGES = 10,   /* LocalImage */
+    RULES_NEVER_PULL = 10,     /* Service.never_pull, which is not part of a service's hash */
 
     RULES_NEWEST = 10,
 };

@@ -75,6 +75,7 @@ static enum urgency urgency_of_entry(const struct state *s, const Orlop__Entry *
     case ORLOP__ENTRY__WHAT_UPDATE_STEP:
     case ORLOP__ENTRY__WHAT_SWAP_STEP:
     case ORLOP__ENTRY__WHAT_TENANT_TAG:
+    case ORLOP__ENTRY__WHAT_LOCAL_IMAGE:
         return URGENCY_ROUTINE;
     case ORLOP__ENTRY__WHAT_TASK_STATUS:
         return reports_ended_task(e->task_status) ? URGENCY_VITAL : URGENCY_ROUTINE;

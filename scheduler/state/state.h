@@ -392,6 +392,7 @@ struct state {
     struct map webhooks;                      /* webhooks.h */
     struct map images;                        /* images.h */
     struct map tenant_tags;                   /* tenant_tags.h */
+    struct map local_images;                  /* local_images.h */
     struct map tenants;                       /* tenants.h */
     struct snaps *snaps;                      /* snaps.h; NULL: there has never been one */
     ProtobufCBinaryData snapshot_keys;        /* as in Snapshot */
