@@ -187,6 +187,7 @@ static void copy_image_digests_and_logins(const Orlop__App *from, Orlop__App *to
     for (size_t i = 0; i < to->n_services; i++) {
         const Orlop__Service *s = need(service_of(from, to->services[i]->name));
         to->services[i]->image_digest = s->image_digest;
+        to->services[i]->never_pull = s->never_pull;
         for (size_t k = 0; k < to->services[i]->n_mounts; k++)
             for (size_t m = 0; m < s->n_mounts; m++)
                 if (to->services[i]->mounts[k]->kind == ORLOP__MOUNT__KIND__IMAGE &&

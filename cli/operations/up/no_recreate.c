@@ -55,6 +55,7 @@ static void keep_old_service_definition(Orlop__App *app, size_t index, const Orl
     was->schedule = s->schedule;
     was->autoscale = s->autoscale;
     was->canary = s->canary;
+    was->never_pull = s->never_pull;
     was->routes = s->routes;
     was->n_routes = s->n_routes;
     was->unread_labels = s->unread_labels;

@@ -29,6 +29,7 @@ static bool revision_has_same_service(struct client *c, char *app, uint64_t revi
     if (!old) return false;
     def.depends_on = old->depends_on;
     def.n_depends_on = old->n_depends_on;
+    def.never_pull = old->never_pull;
     def.start_needs_lease = old->start_needs_lease; /* the scheduler derives both */
     def.lease_extra_ms = old->lease_extra_ms;
     Orlop__Service *services[] = {&def};

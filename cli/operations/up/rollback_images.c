@@ -24,7 +24,8 @@ static bool was_checked(const struct rollback_images *x, const Orlop__Service *d
 }
 
 static bool ask_registry_or_refuse(struct rollback_images *x, const Orlop__Service *def) {
-    if (x->request.ask || image_name_is_default(def->image, x->target->name, def->name)) {
+    if (x->request.ask || def->never_pull ||
+        image_name_is_default(def->image, x->target->name, def->name)) {
         (void) err_say(&x->error, -ENOENT,
                        "no available node or registry has the earlier image of %s (%.19s), so "
                        "nothing was changed. Build and deploy that version again",
