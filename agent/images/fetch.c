@@ -109,6 +109,10 @@ static int start_fetch(struct agent_images *a, struct bus_conn *c,
     return r;
 }
 
+static void explain_forbidden_pull(struct err *why) {
+    err_say(why, -ENODATA, "no available node has it, and its `pull_policy` is `never`");
+}
+
 static void describe_progress(const struct fetch *f, struct err *why) {
     uint64_t bytes = 0, total = 0, percent = 0;
     if (f->pull) pull_progress(f->pull, &bytes, &total);
@@ -125,7 +129,13 @@ static void describe_progress(const struct fetch *f, struct err *why) {
 /* Returns true if a retry or another source may still provide the image. */
 static bool fall_back_or_report_failure(struct fetch *f, const struct agent_images_wanted *w,
                                         struct err *why) {
-    if (!f->from_registry && f->result == -ENOENT) { /* no node has it */
+    const bool no_node_has_it = !f->from_registry && f->result == -ENOENT;
+    if (no_node_has_it && w->never_pull) {
+        explain_forbidden_pull(why);
+        remove_fetch(f);
+        return false;
+    }
+    if (no_node_has_it) {
         if (begin_pull(f, w, why) == 0)
             describe_progress(f, why);
         else
@@ -160,6 +170,10 @@ bool agent_images_start_or_poll_fetch(struct agent_images *a, struct bus_conn *c
     forget_old_failures(a);
     struct fetch *f = map_get(&a->fetches, key);
     if (f && f->over) return fall_back_or_report_failure(f, w, why);
+    if (!f && !w->machines && w->never_pull) {
+        explain_forbidden_pull(why);
+        return false;
+    }
     if (!f && w->machines && !c) {
         err_say(why, -EAGAIN, "waiting for a scheduler to locate the image on another node");
         return true;

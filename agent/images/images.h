@@ -83,6 +83,7 @@ struct agent_images_wanted {
     size_t n_logins;
     uint64_t image_bytes; /* the tenant's image quota; 0: unlimited */
     bool machines;        /* try other nodes first */
+    bool never_pull;      /* do not try the registry */
 };
 
 /* Starts or polls the fetch of a missing image, from a node (through scheduler connection C, which may be NULL) or

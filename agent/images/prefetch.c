@@ -41,6 +41,7 @@ static void respond_or_start_fetch(struct images_call *call) {
                                           .logins = &p->request->login,
                                           .n_logins = p->request->login != NULL,
                                           .image_bytes = p->request->image_bytes,
+                                          .never_pull = p->request->never_pull,
                                           .machines = address && host_is_known(address)};
     bool retry =
         agent_images_start_or_poll_fetch(call->owner, bus_stream_conn(call->stream), &w, &why);

@@ -250,6 +250,7 @@ static void fetch(struct agent *a, struct prepare_job *j) {
                                           .name = image_name(spec->spec, j->missing),
                                           .logins = spec->logins,
                                           .n_logins = spec->n_logins,
+                                          .never_pull = spec->spec->never_pull,
                                           .image_bytes = spec->image_bytes,
                                           .machines = host_is_known(&a->core.address)};
     j->retry = agent_images_start_or_poll_fetch(a->image_requests, asession_leader_conn(a->session),

@@ -229,7 +229,8 @@ int build__add_base_image(struct build *b, const char *name) {
     if (!m && image_name_is_digest(full))
         return cli_fail(EXIT_NOT_FOUND, "no such image %s", image_name_short(full));
     if (!m) {
-        const struct image_pull pull = {.name = name, .quiet = b->quiet};
+        const struct image_pull pull = {
+            .name = name, .for_app = IMAGE_PULL_FOR_BUILD, .quiet = b->quiet};
         bool fresh;
         r = image_pull_run(b->client, &pull, &b->arena, &m, &fresh);
         if (!r) r = list_images(b); /* the result's layers are looked up in it */

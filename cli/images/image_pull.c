@@ -154,6 +154,7 @@ static int run_pull_or_push(struct client *c, struct pull *p, Orlop__RegistryLog
     push.name = pull.name = need(arena_strdup(p->arena, p->what->name));
     push.login = pull.login = login;
     if (p->what->node) pull.node = need(arena_strdup(p->arena, p->what->node));
+    if (p->what->for_app) pull.for_app = need(arena_strdup(p->arena, p->what->for_app));
     pull.all_platforms = p->what->all_platforms;
     pull.platform = need(arena_strdup(p->arena, p->what->platform ? p->what->platform : ""));
     return p->what->push ? client_stream(c, ORLOP__METHOD__IMAGE_PUSH, &push.base,

@@ -12,10 +12,14 @@
 Orlop__RegistryLogin *image_find_registry_login(const struct registry_auths *auths,
                                                 const char *image, struct arena *a);
 
+/* As `for_app`, for the base image of a build. It is not a valid name, so all apps keep their images. */
+#define IMAGE_PULL_FOR_BUILD "(build)"
+
 struct image_pull {
     const char *name, *platform; /* "": the node's platform */
     const char *authfile;        /* preferred credentials file, or NULL */
     const char *node;            /* that pulls; NULL: the scheduler chooses */
+    const char *for_app;         /* the app that is being deployed; NULL: an explicit pull */
     bool all_platforms;
     bool quiet;
     bool push; /* push instead of pull */

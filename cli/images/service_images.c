@@ -32,6 +32,10 @@ static int transfer_image(struct client *c, struct transfer_options *h,
     bool fresh, built = compose_pull_of(p, s->name).built;
     if (strv_has(done, s->image) || (h->image.push && !built)) return 0;
     if (!h->image.push && built && h->leave_built) return 0;
+    if (!h->image.push && !h->policy && compose_pull_of(p, s->name).when == COMPOSE_PULL_NEVER) {
+        fprintf(stderr, " %s Skipped: its pull_policy is never\n", s->name);
+        return 0;
+    }
     ensure(strv_add(done, s->image) == 0);
     if (h->policy && str_eq(h->policy, "missing") && is_image_present(c, s->image, a)) return 0;
     if (h->dry_run) {

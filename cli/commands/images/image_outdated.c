@@ -83,8 +83,9 @@ static const struct lookup *latest_image_for_service(struct check *k, const Orlo
 
 static void check_service(struct check *k, const char *app, const Orlop__Service *s) {
     const bool pinned = strchr(s->image, '@') || str_starts(s->image, "sha256:");
-    const struct lookup *l =
-        pinned || is_built_or_imported_image(k, s->image) ? NULL : latest_image_for_service(k, s);
+    const struct lookup *l = pinned || s->never_pull || is_built_or_imported_image(k, s->image)
+                                 ? NULL
+                                 : latest_image_for_service(k, s);
     const char *state = !l                                          ? pinned ? "pinned" : "local"
                         : !l->image                                 ? "unknown"
                         : str_eq(l->image->digest, s->image_digest) ? "current"

@@ -250,6 +250,7 @@ static void pull_now(struct call *c) {
     const struct deploying *d = c->data;
     Orlop__ImagePullRequest q = ORLOP__IMAGE_PULL_REQUEST__INIT;
     q.name = d->pipeline.image;
+    q.for_app = d->pipeline.app->name;
     q.platform = unconst(d->pipeline.policy.platform);
     q.login = find_registry_login(d);
     call_open_scheduler_stream(c, ORLOP__METHOD__IMAGE_PULL, &q.base, ignore_progress, on_pulled);
@@ -269,6 +270,7 @@ static void query_registry(struct call *c) {
     struct deploying *d = c->data;
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     q.name = d->pipeline.image;
+    q.for_app = d->pipeline.app->name;
     q.ask = ORLOP__IMAGE_REF__ASK__ALWAYS;
     q.platform = unconst(d->pipeline.policy.platform);
     q.login = find_registry_login(d);

@@ -92,7 +92,10 @@ static int resolve_and_send_base_image(struct remote *r, char *name, struct aren
     if (e < 0 && (e != -ENOENT || by_digest))
         return cli_fail(cli_exit_of(e), "image '%s': %s", name, err.text);
     if (!m || (!by_digest && !can_builder_use_image(r, m))) {
-        const struct image_pull pull = {.name = name, .node = r->node->name, .quiet = r->quiet};
+        const struct image_pull pull = {.name = name,
+                                        .for_app = IMAGE_PULL_FOR_BUILD,
+                                        .node = r->node->name,
+                                        .quiet = r->quiet};
         bool fresh;
         int code = image_pull_run(r->client, &pull, a, &m, &fresh);
         if (code) return code;

@@ -87,8 +87,10 @@ static void send_request(struct provider *p, struct pipeline *line) {
 }
 
 static int pull(struct provider *p, struct pipeline *line) {
-    const struct image_pull what = {
-        .name = line->image, .platform = line->policy.platform, .quiet = p->how->quiet};
+    const struct image_pull what = {.name = line->image,
+                                    .platform = line->policy.platform,
+                                    .for_app = p->app->name,
+                                    .quiet = p->how->quiet};
     const Orlop__ImageInfo *m;
     bool fresh;
     int r = image_pull_run(p->how->client, &what, p->arena, &m, &fresh);

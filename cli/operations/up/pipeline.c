@@ -10,6 +10,7 @@
 #include "image_volumes.h"
 #include "proto/base/image_name.h"
 #include "proto/base/mem.h"
+#include "proto/model/state_version.h"
 #include "route_ports.h"
 #include "up.h"
 
@@ -52,6 +53,7 @@ static bool request_image(struct pipeline *p, uint32_t method, char *name, stage
     orlop__image_ref__init(&p->ref);
     p->ref.name = name;
     p->ref.known = method == ORLOP__METHOD__IMAGE_RESOLVE;
+    if (method == ORLOP__METHOD__IMAGE_RESOLVE) p->ref.for_app = p->app->name;
     p->method = method;
     p->request = &p->ref.base;
     p->response_type = &orlop__image_info__descriptor;
@@ -350,6 +352,36 @@ static bool start_resolving_image(struct pipeline *p) {
     return set_next_stage(p, try_next_source);
 }
 
+/* ---- pull_policy: never ---- */
+
+static bool forbids_pull(const struct image_use *u) {
+    return u->policy.when == COMPOSE_PULL_NEVER && !(u->sources & SOURCE_PULL);
+}
+
+/* An older scheduler would see the unknown field as a change, and replace the containers. */
+static bool on_scheduler_version(struct pipeline *p) {
+    const Orlop__VersionAnswer *m = p->response;
+    if (!m) return yield_step(p, PIPELINE_FAILED, finish);
+    for (size_t i = 0; m->state_version >= RULES_NEVER_PULL && i < p->n_uses; i++)
+        if (forbids_pull(&p->uses[i])) p->uses[i].service->never_pull = true;
+    return set_next_stage(p, start_resolving_image);
+}
+
+/* Nodes fetch images by themselves, so the manifest has to tell them the policy. */
+static bool mark_services_that_never_pull(struct pipeline *p) {
+    static const Orlop__Empty request = ORLOP__EMPTY__INIT;
+    for (size_t i = 0; i < p->n_uses; i++) {
+        if (!forbids_pull(&p->uses[i])) continue;
+        p->service = p->uses[i].service;
+        p->image = p->uses[i].image;
+        p->method = ORLOP__METHOD__VERSION;
+        p->request = &request.base;
+        p->response_type = &orlop__version_answer__descriptor;
+        return yield_step(p, PIPELINE_REQUEST, on_scheduler_version);
+    }
+    return set_next_stage(p, start_resolving_image);
+}
+
 /* ---- the list of images ---- */
 
 static void add_image_use(struct pipeline *p, struct image_use u) {
@@ -393,7 +425,7 @@ static bool collect_image_uses(struct pipeline *p) {
     image_volumes_flag_source_services(p->project, p->app, p->lenders);
     add_service_image_uses(p, true); /* first, because other services may use their images */
     add_service_image_uses(p, false);
-    return set_next_stage(p, start_resolving_image);
+    return set_next_stage(p, mark_services_that_never_pull);
 }
 
 void pipeline_list_uncertain_services(const struct pipeline *p, struct strv *ret) {
