@@ -21,6 +21,7 @@ method_handler api__port_forward;
 method_handler api__node_rebalance;
 method_handler api__node_list;
 method_handler api__node_inspect;
+method_handler api__node_remove;
 method_handler api__why;
 method_handler api__events;
 method_handler api__logs;

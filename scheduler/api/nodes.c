@@ -68,7 +68,7 @@ static int add_stays(const struct sched *s, const struct node *n, struct arena *
     if (n->mode != ORLOP__NODE_MODE__NODE_DRAINING) return 0;
     m->stays = arena_alloc(a, STAYS_MAX * sizeof *m->stays);
     if (!m->stays) return -ENOMEM;
-    feature_each (f, drain_copies) m->pending_copies += f->drain_copies(n);
+    feature_each (f, drain_copies) m->pending_copies += f->drain_copies(s, n);
     struct map moving = {0};
     int r = 0;
     list_each (it, &n->tasks) {
@@ -184,10 +184,12 @@ void api__node_list(struct sched *s, struct bus_stream *stream, const ProtobufCM
 }
 
 /* This scans all volumes and snapshots, so the list of all nodes omits it. */
-static int add_only_copies(const struct node *n, struct arena *a, Orlop__NodeInfo *m) {
+static int add_only_copies(const struct sched *s, const struct node *n, struct arena *a,
+                           Orlop__NodeInfo *m) {
     struct strv list = {0};
     char more[48];
     int r = only_copy_list(n, &list);
+    feature_each (f, list_only_on) r = r ? r : f->list_only_on(s, n, &list);
     size_t shown = list.n < ONLY_COPIES_MAX ? list.n : ONLY_COPIES_MAX;
     snprintf(more, sizeof more, "and %zu more", list.n - shown);
     m->only_copies = arena_alloc(a, (shown + 1) * sizeof *m->only_copies);
@@ -239,10 +241,32 @@ void api__node_inspect(struct sched *s, struct bus_stream *stream, const Protobu
     struct arena a;
     store_get_membership_status(s->store, &v);
     arena_init(&a, API_BUDGET_BYTES);
-    if (api__node_info(s, &v, n, &a, &info) < 0 || add_only_copies(n, &a, &info) < 0 ||
+    if (api__node_info(s, &v, n, &a, &info) < 0 || add_only_copies(s, n, &a, &info) < 0 ||
         add_links(s, n, &a, &info) < 0)
         bus_fail(stream, -ENOMEM, "out of memory");
     else
         bus_respond_pb(stream, &info.base);
     arena_fini(&a);
+}
+
+/* Refuses to lose what only the leader knows of. Apply checks all other data. */
+static int admit_node_removal(const struct sched *s, const struct node *n, struct err *why) {
+    auto_strv struct strv list = {0};
+    int r = only_copy_list(n, &list);
+
+    /* In these cases apply refuses, and has the more specific advice. */
+    if (!r && (n->up || list.n)) return 0;
+
+    feature_each (f, list_only_on) r = r ? r : f->list_only_on(s, n, &list);
+    return r < 0 ? err_say(why, r, "out of memory") : only_copy_check_list(n, &list, why);
+}
+
+void api__node_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    const Orlop__NodeRemoveRequest *r = (const void *) req;
+    const struct node *n = state_node(&s->state, r->node);
+    struct err why = {0};
+    if (n && !r->force && admit_node_removal(s, n, &why) < 0)
+        bus_fail(stream, why.code, "%s", why.text);
+    else
+        api__write(s, stream, ORLOP__ENTRY__WHAT_NODE_REMOVE, req, r->request);
 }

@@ -13,6 +13,7 @@ struct plan;         /* plan/plan.h */
 struct problem_sink; /* problems/derive.h */
 struct app_facts;    /* problems/derive.h */
 struct scope;        /* api/scope.h */
+struct strv;         /* proto/base/str.h */
 struct why;          /* api/why.h */
 
 struct feature {
@@ -74,7 +75,9 @@ struct feature {
     /* Appends to TEXT a way to move T, which its data ties to a draining node, or clears TEXT if the feature moves T. */
     void (*drain_hint)(const struct task *t, struct err *text);
     /* The number of items that the feature still has to copy from the draining node N. */
-    uint32_t (*drain_copies)(const struct node *n);
+    uint32_t (*drain_copies)(const struct sched *s, const struct node *n);
+    /* Adds a line to LIST for each item that only N has, if the state alone does not tell (only_copy.h). 0 or -ENOMEM. */
+    int (*list_only_on)(const struct sched *s, const struct node *n, struct strv *list);
 
     /* `orlop why`. WHY_TASK returns true if its lines replace the standard explanation. */
     bool (*why_task)(struct why *w, const struct task *t);

@@ -107,6 +107,8 @@ const struct problem_def problem_defs[PROBLEM__KINDS] = {
     [PROBLEM_DATA_DIVERGED] = {"data.diverged", PROBLEM_WARNING, "see `orlop data ls`"},
     [PROBLEM_DATA_LOST] = {"data.lost", PROBLEM_WARNING, "see `orlop data ls`"},
     [PROBLEM_DATA_UNSAVED] = {"data.unsaved", PROBLEM_WARNING, "see `orlop data ls`"},
+    [PROBLEM_IMAGE_MISSING] = {"image.missing", PROBLEM_WARNING,
+                               "build or import the image again, then run `orlop up`"},
     [PROBLEM_SOURCE_FAILED] = {"source.failed", PROBLEM_WARNING,
                                "check the repository and its credential, then run `orlop source "
                                "sync APP`"},

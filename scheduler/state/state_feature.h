@@ -74,9 +74,9 @@ struct state_feature {
     int (*check_task_data)(const struct task *t, struct err *why);
     /* Whether tenants must not publish PORT. */
     bool (*reserves_port)(const struct state *s, const Orlop__Port *port);
-    /* Calls ADD for each app definition whose images the feature needs later, until one call fails. */
-    int (*list_saved_apps)(const struct state *s,
-                           int (*add)(const Orlop__App *app, struct map *ret), struct map *ret);
+    /* Calls VISIT for the manifest of each snapshot, restore or move that needs its images. */
+    void (*visit_saved_apps)(const struct state *s, void (*visit)(void *ctx, const Orlop__App *app),
+                             void *ctx);
 
     /* --- data on nodes --- */
 

@@ -94,7 +94,8 @@ struct drain {
     uint32_t tasks;      /* remaining on the node */
     int64_t progress_ms; /* when that number last changed */
     struct wait wait;
-    bool down; /* the node is down; its tasks remain until it reconnects */
+    bool down;          /* the node is down; its tasks remain until it reconnects */
+    size_t only_copies; /* how many items only this node has */
 };
 
 /* True: the drain is blocked. The list of containers that cannot leave is truncated, and others may be queued
@@ -123,10 +124,20 @@ static int poll_drain(struct drain *d, struct client *c, char *name) {
     int r = client_call(c, ORLOP__METHOD__NODE_INSPECT, &q, &a, &n);
     if (!r) {
         print_new_blockers(d, name, n);
+        d->only_copies = n->n_only_copies;
         bool blocked = update_drain_and_check_blocked(d, n);
         bool stuck = wait_check(&d->wait, blocked, clock_mono_ms()) != WAIT_CONTINUE && blocked;
         r = !n->tasks ? (n->pending_copies ? -EAGAIN : 0) : stuck ? -EBUSY : -EAGAIN;
     }
+    return r;
+}
+
+static int count_only_copies(struct client *c, char *name, struct arena *a, size_t *ret) {
+    Orlop__NodeInspectRequest q = ORLOP__NODE_INSPECT_REQUEST__INIT;
+    const Orlop__NodeInfo *n;
+    q.node = name;
+    const int r = client_call(c, ORLOP__METHOD__NODE_INSPECT, &q, a, &n);
+    if (!r) *ret = n->n_only_copies;
     return r;
 }
 
@@ -136,6 +147,8 @@ static int drain_one(void *ctx, struct client *c, char *name, struct arena *a) {
     int r = d->detach ? 0 : node_failovers_list_expected(c, name, a, &failovers);
     if (!r) r = set_mode(c, name, ORLOP__NODE_MODE__NODE_DRAINING, a);
     bool has_data = false;
+    if (!r && !d->detach) r = count_only_copies(c, name, a, &d->only_copies);
+    const size_t reported = d->only_copies;
     if (!r && !failovers.n) r = node_data_report(c, name, true, &has_data);
     if (r || d->detach) return r;
     d->progress_ms = clock_mono_ms();
@@ -166,7 +179,9 @@ static int drain_one(void *ctx, struct client *c, char *name, struct arena *a) {
         return cli_fail(EXIT_FAILED, "%s is not empty after %u s; the drain continues", name,
                         limit_s);
     if (!r) r = node_failovers_wait(c, &failovers, d->timeout_s == NO_TIMEOUT ? 0 : d->timeout_s);
-    if (!r && failovers.n) r = node_data_report(c, name, true, &has_data);
+    /* The first report omits images that were being copied, and a copy can fail. */
+    const bool has_unreported_data = d->only_copies > reported;
+    if (!r && (failovers.n || has_unreported_data)) r = node_data_report(c, name, true, &has_data);
     if (!r) printf("%s is empty%s\n", name, has_data ? " of containers, but still has data" : "");
     return r;
 }
@@ -228,10 +243,9 @@ static int rm_one(void *ctx, struct client *c, char *name, struct arena *a) {
 
 int node_rm(struct cli *cli, int argc, char **argv) {
     struct node_removal rm = {.cli = cli};
-    const struct opt opts[] = {
-        {'f', "force", NULL, OPT_FLAG, &rm.force,
-         "remove it even if it is up or has the only copy of volumes or snapshots"},
-        {0}};
+    const struct opt opts[] = {{'f', "force", NULL, OPT_FLAG, &rm.force,
+                                "remove it even if it is up or has the only copy of some data"},
+                               {0}};
     return each_run(cli, &rm_usage, opts, rm_one, &rm, argc, argv);
 }
 

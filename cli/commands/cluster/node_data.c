@@ -57,7 +57,8 @@ int node_data_report(struct client *c, char *node, bool advise, bool *ret_any) {
     for (size_t i = 0; i < n; i++) render_message("  %s", info->only_copies[i]);
     if (n && advise)
         render_message("To keep this data after 'orlop node rm', use 'orlop move' for volumes and "
-                       "'orlop snapshot copy' for snapshots while %s is up.",
+                       "'orlop snapshot copy' for snapshots while %s is up. Images are copied to "
+                       "any active node that has space.",
                        node);
     bool backed_up = report_backed_up(list, node);
     if (ret_any) *ret_any = n > 0 || backed_up || copied;

@@ -201,14 +201,21 @@ static int remove_one(void *ctx, struct client *c, char *name, struct arena *a) 
         printf("untagged %s\n", render_printable(done->untagged[i]));
     for (size_t i = 0; i < done->n_deleted; i++)
         printf("deleted %s\n", render_printable(done->deleted[i]));
+    if (done->kept && *force)
+        render_message("%s is not deleted: a container, service or snapshot needs it", name);
+    else if (done->kept)
+        render_message(
+            "%s is not deleted: an earlier revision or a stopped app needs it; --force deletes it",
+            name);
     if (done->freed_bytes) printf("freed %s\n", render_bytes(done->freed_bytes, freed));
     return 0;
 }
 
 static int image_rm(struct cli *cli, int argc, char **argv) {
     bool force = false;
-    const struct opt opts[] = {
-        {'f', "force", NULL, OPT_FLAG, &force, "untag an image that is in use"}, {0}};
+    const struct opt opts[] = {{'f', "force", NULL, OPT_FLAG, &force,
+                                "untag an image in use; by ID, delete an earlier revision's"},
+                               {0}};
     return each_run(cli, &rm_usage, opts, remove_one, &force, argc, argv);
 }
 

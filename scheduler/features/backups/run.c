@@ -153,6 +153,7 @@ static int catalog_saved(struct operation *op) {
     m->notes = x->found.notes;
     m->n_notes = x->found.n_notes;
     m->contents = x->catalog.contents;
+    m->images = coverage_list_saved_images(&op->arena, &x->catalog);
     m->n_apps = 0;
     for (size_t i = 0; i < x->catalog.n_apps; i++)
         PB_LIST_ADD(&op->arena, m, apps, x->catalog.apps[i]->status);
@@ -391,16 +392,14 @@ static char *take_next_app_to_back_up(struct backup_run *x) {
 }
 
 static bool select_next_image(struct backup_run *x) {
+    const struct state *s = &x->op.base.sched->state;
     struct map images = {0};
-    void *app;
-    for (size_t i = 0; map_next(&x->op.base.sched->state.apps, &i, NULL, &app);)
-        x->op.base.arena.exhausted |=
-            coverage_has_app(app) && coverage_add_local_images(app, &images) < 0;
+    x->op.base.arena.exhausted |= coverage_add_images(s, COVERAGE_REQUIRED_HOLDERS, &images) < 0;
     x->digest = take_first_unvisited_key(x, &images);
     x->image_optional = !x->digest;
     if (x->image_optional) {
         x->op.base.arena.exhausted |=
-            coverage_add_images_of_removed(&x->op.base.sched->state, &images) < 0;
+            coverage_add_images(s, COVERAGE_OPTIONAL_HOLDERS, &images) < 0;
         x->digest = take_first_unvisited_key(x, &images);
     }
     if (x->digest)

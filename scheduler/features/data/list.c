@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "list.h"
 
+#include "list_images.h"
 #include "proto/base/clock.h"
 #include "scheduler/fanout/operation.h"
 #include "scheduler/features/backups/state/contents.h"
@@ -253,8 +254,14 @@ static int add_entry_to_size_request(struct data_listing *x, const Orlop__DataEn
 
 /* --- the request --- */
 
+/* Images come last, so that they displace no other entry. */
 static int send_listing(struct operation *op) {
-    bus_respond_pb(op->client, &container_of(op, struct data_listing, op)->response.base);
+    struct data_listing *x = container_of(op, struct data_listing, op);
+    const size_t max_entries = x->response.n_entries + LIST_ENTRIES_MAX;
+    if (data_list_add_images(op->sched, x->request, max_entries, &op->arena, &x->response) < 0 ||
+        op->arena.exhausted)
+        return err_say(&op->err, -ENOMEM, "out of memory");
+    bus_respond_pb(op->client, &x->response.base);
     return OP_DONE;
 }
 

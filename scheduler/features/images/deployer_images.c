@@ -10,20 +10,10 @@
 #include "scheduler/state/release/app_history.h"
 #include "state/images.h"
 
-static bool app_uses(const Orlop__App *app, const char *digest) {
-    for (size_t i = 0; i < app->n_services; i++) {
-        const Orlop__Service *d = app->services[i];
-        if (str_eq(d->image_digest, digest)) return true;
-        for (size_t k = 0; k < d->n_mounts; k++)
-            if (str_eq(d->mounts[k]->image_digest, digest)) return true;
-    }
-    return false;
-}
-
 static bool image_is_in_app_history(const struct app *a, const char *digest) {
     const struct spec *p;
     for (size_t i = 0; a && (p = app_history_at(a, i)); i++) {
-        if (app_uses(p->app, digest)) return true;
+        if (images_app_uses(p->app, digest)) return true;
         if (!p->restricted) break;
     }
     return false;
@@ -33,7 +23,7 @@ static bool is_used_by_others(const struct state *s, const char *app, const char
     const char *name;
     void *value;
     for (size_t i = 0; map_next(&s->apps, &i, &name, &value);)
-        if (!str_eq(name, app) && app_uses(((const struct app *) value)->spec->app, digest))
+        if (!str_eq(name, app) && images_app_uses(((const struct app *) value)->spec->app, digest))
             return true;
     return false;
 }

@@ -25,6 +25,7 @@
 #include "scheduler/session/agents.h"
 #include "scheduler/state/spec.h"
 #include "state/images.h"
+#include "state/local_images.h"
 
 enum { TICKET_LEN = 16, ANSWER_BUDGET = 1024, FOUND_MAX = 4 };
 
@@ -223,14 +224,15 @@ static void fail_request(const struct taker *t, int code, const char *text) {
 /* After ENOENT a node tries the registry, which for a name without a host is Docker Hub. */
 static void on_search_ended(void *ctx) {
     struct spread_image *i = ctx;
-    const bool built = images_is_unnamed_build(&i->sched->state, i->digest);
+    const bool must_not_pull = local_images_forbid_pull(&i->sched->state, i->digest);
     i->find = NULL;
     list_each (it, &i->takers) {
         struct taker *t = list_entry(it, struct taker, link);
         if (t->from) continue;
         i->not_found = true;
-        if (built)
-            bus_fail(t->stream, -ENODATA, "no available node has it, so it must be built again");
+        if (must_not_pull)
+            bus_fail(t->stream, -ENODATA,
+                     "no available node has it, so it must be built again or imported");
         else
             fail_request(t, -ENOENT, "no available node has image");
     }

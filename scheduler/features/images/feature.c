@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "copy_status.h"
 #include "deployer_images.h"
 #include "distribute.h"
 #include "handlers.h"
@@ -10,6 +11,7 @@
 #include "image_prefetch.h"
 #include "leader.h"
 #include "node_gc.h"
+#include "proto/model/state_version.h"
 #include "scheduler/api/describe.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/release/update.h"
@@ -59,10 +61,8 @@ static int add_image_status(struct describe *d, const struct service *svc,
         out->detail = arena_strdup(&d->arena, fetch->text);
         out->failed |= fetch->code != -EINPROGRESS && !update_stops_on_failure(svc);
     }
-    if (!fetch &&
-        !image_copies_warn_if_single(&images_leader(d->sched)->copies, svc,
-                                     wanted->def->image_digest, text) &&
-        !(lacks_image(svc) && is_import_node_down(d, wanted->def, text)))
+    if (!fetch && !(lacks_image(svc) && is_import_node_down(d, wanted->def, text)) &&
+        !copy_status_warn(d->sched, svc, wanted->def->image_digest, text))
         return 0;
     out->notes[out->n_notes] = arena_strdup(&d->arena, text);
     return out->notes[out->n_notes++] ? 0 : -ENOMEM;
@@ -76,14 +76,24 @@ static int set_task_image_quota(const struct task *t, struct arena *a, Orlop__Ta
     return 0;
 }
 
+/* An older scheduler would include the unknown field in the service's hash, and so reach another state. */
+static int drop_unsupported_pull_policy(const struct state *s, const Orlop__App *app,
+                                        struct arena *a, struct err *why) {
+    (void) a, (void) why;
+    for (size_t i = 0; s->rules < RULES_NEVER_PULL && i < app->n_services; i++)
+        app->services[i]->never_pull = false;
+    return 0;
+}
+
 static void init_images_feature(struct sched *s) {
     images_leader(s)->copies.sched = s;
     list_init(&images_leader(s)->searches);
+    list_init(&images_leader(s)->proposed_tags);
 }
 
 static void tick_images(struct sched *s, bool may_plan) {
     (void) may_plan;
-    if (s->cluster) image_copies_scan(&images_leader(s)->copies); /* the simulator copies nothing */
+    image_copies_tick(&images_leader(s)->copies);
 }
 
 static void stop_images_feature(struct sched *s) {
@@ -106,6 +116,10 @@ const struct feature images_feature = {
     .admit_deployer_images = deployer_images_check,
     .admit_deployer_pull = deployer_images_check_pull,
     .admit_images = image_access_check,
+    .prepare_app = drop_unsupported_pull_policy,
+    .drain_copies = copy_status_count_drain_copies,
+    .list_only_on = copy_status_list_only_on,
+    .cluster_problems = copy_status_report_missing,
     .service_status = add_image_status,
     .view_task = set_task_image_quota,
 };

@@ -16,7 +16,9 @@
 #include "removal_check.h"
 #include "scheduler/api/api.h"
 #include "scheduler/fanout/fanout.h"
+#include "scheduler/features/images/state/image_holders.h"
 #include "scheduler/features/images/state/images.h"
+#include "tag_moves.h"
 
 static int append_unique(struct arena *a, char ***list, size_t *n, char *text) {
     for (size_t i = 0; i < *n; i++)
@@ -100,15 +102,6 @@ static int merge_images(struct arena *a, struct map *seen, ProtobufCMessage *int
     return r;
 }
 
-/* Keeps the images of all stored revisions and snapshots, because a rollback may need them. */
-static int add_rollback_image_digests(struct map *keep, const struct state *state) {
-    void *value;
-    int r = 0;
-    for (size_t i = 0; !r && map_next(&state->apps, &i, NULL, &value);)
-        r = images_collect_app_digests(value, keep);
-    return r < 0 ? r : images_collect_snapshot_digests(state, keep);
-}
-
 /* Nodes only know which images their containers use. Images that are protected from pruning count
  * as in use too. */
 static int mark_protected_images_in_use(const struct sched *s, const ProtobufCMessage *req,
@@ -116,7 +109,7 @@ static int mark_protected_images_in_use(const struct sched *s, const ProtobufCMe
     (void) req;
     const Orlop__ImageListAnswer *m = (const void *) sum;
     struct map keep = {0};
-    int r = add_rollback_image_digests(&keep, &s->state);
+    int r = image_holders_visit(&s->state, HOLDERS_ALL, image_holders_add_digest, &keep);
     for (size_t i = 0; i < m->n_images; i++)
         m->images[i]->in_use |= map_get(&keep, m->images[i]->digest) != NULL;
     map_fini(&keep);
@@ -249,6 +242,23 @@ static void inspect_for_tenant(struct sched *s, struct bus_stream *stream,
     fanout_all(s, stream, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &kind);
 }
 
+/* False: the tag decides which image R's app gets, and nothing was sent. */
+static bool respond_with_kept_image(struct sched *s, struct bus_stream *stream,
+                                    const Orlop__ImageRef *r) {
+    Orlop__ImageInfo m = ORLOP__IMAGE_INFO__INIT;
+    if (r->ask != ORLOP__IMAGE_REF__ASK__NEVER) return false;
+
+    const struct tag_choice choice = tag_moves_choose_image(s, r->tenant, r->for_app, r->name);
+    const bool may_update =
+        choice.update && (!*r->tenant || image_access_has(s, r->tenant, choice.update));
+    m.digest = may_update ? choice.update : choice.deployed;
+    if (!m.digest) return false;
+
+    m.origin = ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY;
+    bus_respond_pb(stream, &m.base);
+    return true;
+}
+
 static void handle_image_resolve(struct sched *s, struct bus_stream *stream,
                                  const ProtobufCMessage *req) {
     Orlop__ImageRef r = *(const Orlop__ImageRef *) (const void *) req;
@@ -259,6 +269,8 @@ static void handle_image_resolve(struct sched *s, struct bus_stream *stream,
         return;
     }
     auto_free char *pulled = image_names_tenant_pinned_ref(s, &r);
+    /* A tenant that has not pulled the name can only get a shared image, which no deployment replaces. */
+    if ((pulled || !*r.tenant) && respond_with_kept_image(s, stream, &r)) return;
     if (pulled && r.known && r.ask != ORLOP__IMAGE_REF__ASK__ALWAYS) {
         r.name = pulled;
         r.ask = ORLOP__IMAGE_REF__ASK__NEVER;
@@ -279,55 +291,65 @@ static int append_digests(struct arena *a, const struct map *digests, char ***li
     void *digest;
     *list = fanout_grow_array(a, *list, *n, map_len(digests));
     if (!*list) return -ENOMEM;
-    for (size_t i = 0; map_next(digests, &i, NULL, &digest);)
-        if (*(char *) digest) (*list)[(*n)++] = digest;
+    for (size_t i = 0; map_next(digests, &i, NULL, &digest);) (*list)[(*n)++] = digest;
     return 0;
 }
 
-/* A node knows only its own running containers, but it may have the only copy of any image. */
-static int add_images_in_use(struct arena *a, const struct sched *s, Orlop__ImageRef *q) {
-    struct map used = {0};
-    int r = images_collect_required_digests(&s->state, &used);
-    if (!r) r = append_digests(a, &used, &q->in_use, &q->n_in_use);
-    map_fini(&used);
-    return r;
+/* The removal of a tag reports the tag. A removal by ID may have nothing to report, so it says why. */
+static int mark_kept_image(const struct sched *s, const ProtobufCMessage *req,
+                           ProtobufCMessage *sum) {
+    const Orlop__ImageRef *q = (const void *) req;
+    Orlop__ImageRemoveAnswer *m = (void *) sum;
+    bool by_tag;
+    auto_free char *target = image_names_digest_prefix(s, q->name, &by_tag);
+    for (size_t i = 0; target && !by_tag && i < q->n_in_use; i++)
+        m->kept |= str_starts(q->in_use[i], target);
+    return 0;
 }
 
-static void send_removal(struct sched *s, struct bus_stream *stream,
-                         const Orlop__ImageRef *request) {
+static void send_removal(struct sched *s, struct bus_stream *stream, const Orlop__ImageRef *q) {
     static const struct fanout_ops kind = {.answer = &orlop__image_remove_answer__descriptor,
                                            .merge = merge_remove_responses,
+                                           .mark = mark_kept_image,
                                            .done = image_names_on_removed};
-    Orlop__ImageRef q = *request;
-    SCOPED_ARENA(a, API_BUDGET_BYTES);
-    if (!q.name_alone && add_images_in_use(&a, s, &q) < 0)
-        bus_fail(stream, -ENOMEM, "out of memory");
-    else
-        image_names_route_request(s, stream, q.name, ORLOP__METHOD__IMAGE_REMOVE, &q.base, &kind);
+    image_names_route_request(s, stream, q->name, ORLOP__METHOD__IMAGE_REMOVE, &q->base, &kind);
 }
 
-static bool is_required_without_container(const struct sched *s, const char *name) {
-    SCOPED_ARENA(a, API_BUDGET_BYTES);
-    Orlop__ImageName tag;
-    struct map used = {0};
-    bool result =
-        image_names_lookup_record(s, name, &a, &tag) &&
-        images_collect_container_digests(&s->state, &used) == 0 && !map_get(&used, tag.digest) &&
-        images_collect_required_digests(&s->state, &used) == 0 && map_get(&used, tag.digest);
-    map_fini(&used);
-    return result;
+/* Decides what `image rm` does with a held image. A node refuses to remove an image in Q->in_use, or with Q->force
+ * removes only its tags. The list has all held images, because a removal also deletes those that were untagged earlier. */
+static int protect_held_images(struct arena *a, const struct sched *s, Orlop__ImageRef *q) {
+    bool by_tag;
+    auto_free char *target = image_names_digest_prefix(s, q->name, &by_tag);
+    const unsigned holders = target ? image_holders_of(&s->state, target) : 0;
+    const bool is_required = holders & HOLDERS_REQUIRED;
+    const bool deletes_anyway = holders && q->force && !by_tag && !is_required;
+
+    /* Holders refer to the digest, so they need no tag. As in Docker, a container protects the tag too. */
+    const bool needs_force = by_tag ? (holders & HOLDER_CONTAINER) != 0 : is_required;
+    /* On another node, the tag may still name the image of an earlier revision. */
+    const bool may_be_held = holders || (by_tag && map_len(&s->state.nodes) > 1);
+    if (may_be_held && !needs_force) q->force = true;
+
+    struct map keep = {0};
+    const char *digest;
+    int r = image_holders_visit(&s->state, HOLDERS_ALL, image_holders_add_digest, &keep);
+    for (size_t i = 0; deletes_anyway && map_next(&keep, &i, &digest, NULL);)
+        if (str_starts(digest, target)) (void) map_del(&keep, digest);
+    if (!r) r = append_digests(a, &keep, &q->in_use, &q->n_in_use);
+    map_fini(&keep);
+    return r;
 }
 
 static void handle_image_remove(struct sched *s, struct bus_stream *stream,
                                 const ProtobufCMessage *req) {
     Orlop__ImageRef q = *(const Orlop__ImageRef *) (const void *) req;
-    if (*q.tenant) {
+    SCOPED_ARENA(a, API_BUDGET_BYTES);
+    if (*q.tenant)
         private_images_remove(s, stream, &q);
-        return;
-    }
-    /* Services and snapshots refer to their images by digest, so the tags can be removed. */
-    q.force = q.force || is_required_without_container(s, q.name);
-    image_removal_check(s, stream, &q, send_removal);
+    else if (!q.name_alone && protect_held_images(&a, s, &q) < 0)
+        bus_fail(stream, -ENOMEM, "out of memory");
+    else
+        image_removal_check(s, stream, &q, send_removal);
 }
 
 static void handle_image_tag(struct sched *s, struct bus_stream *stream,
@@ -386,7 +408,7 @@ static int mark_protected_usage_in_use(const struct sched *s, const ProtobufCMes
     (void) req;
     const Orlop__ImageUsageAnswer *m = (const void *) sum;
     struct map keep = {0};
-    int r = add_rollback_image_digests(&keep, &s->state);
+    int r = image_holders_visit(&s->state, HOLDERS_ALL, image_holders_add_digest, &keep);
     for (size_t i = 0; i < m->n_images; i++)
         m->images[i]->in_use |= map_get(&keep, m->images[i]->digest) != NULL;
     map_fini(&keep);
@@ -413,7 +435,7 @@ static int keep_images_tagged_on_down_nodes(struct map *keep, const struct sched
 int images_add_to_prune_keep_list(struct arena *a, const struct sched *s,
                                   Orlop__ImagePruneRequest *q) {
     struct map keep = {0};
-    int r = add_rollback_image_digests(&keep, &s->state);
+    int r = image_holders_visit(&s->state, HOLDERS_ALL, image_holders_add_digest, &keep);
     if (!r && !q->all) r = keep_images_tagged_on_down_nodes(&keep, s);
     if (!r) r = append_digests(a, &keep, &q->keep, &q->n_keep);
     map_fini(&keep);

@@ -13,9 +13,11 @@
 #include "proto/model/bind_image.h"
 #include "proto/model/state_version.h"
 #include "proto/model/tenant_image.h"
+#include "scheduler/features/images/state/image_holders.h"
 #include "scheduler/features/images/state/images.h"
 #include "scheduler/features/images/state/tenant_tags.h"
 #include "scheduler/features/tenants/state/tenants.h"
+#include "tag_moves.h"
 
 enum { TAG_LOG_INTERVAL_MS = 60000 }; /* for a tag that has not moved */
 
@@ -103,7 +105,7 @@ static const Orlop__TenantTag *find_replicated_tag(const struct state *s, const 
 }
 
 static void propose_tenant_tag(struct sched *s, const Orlop__Tenant *t, const char *full,
-                               const char *digest) {
+                               const char *digest, const char *app) {
     const Orlop__TenantTag *was = find_replicated_tag(&s->state, t, full);
     Orlop__TenantTag m = ORLOP__TENANT_TAG__INIT;
     char hex[IMAGE_HEX_MAX];
@@ -111,19 +113,25 @@ static void propose_tenant_tag(struct sched *s, const Orlop__Tenant *t, const ch
     m.name = (char *) (uintptr_t) full;
     m.digest = (char *) (uintptr_t) digest;
     m.time_unix_ms = sched_now_ms(s);
-    if (s->state.rules < RULES_ACCEPTED || image_digest_parse(digest, hex, NULL) < 0 ||
-        (was && str_eq(was->digest, digest) &&
-         m.time_unix_ms < was->time_unix_ms + TAG_LOG_INTERVAL_MS))
-        return;
-    (void) !sched_propose_one(s, ORLOP__ENTRY__WHAT_TENANT_TAG, &m, NULL, NULL);
+    if (s->state.rules < RULES_ACCEPTED || image_digest_parse(digest, hex, NULL) < 0) return;
+
+    Orlop__TagMove move;
+    const bool moved = tag_moves_next(s, (struct tag_key){t->name, full}, digest, app, &move);
+    if (!moved && was && m.time_unix_ms < was->time_unix_ms + TAG_LOG_INTERVAL_MS) return;
+    m.move = &move;
+
+    Orlop__Entry e = ORLOP__ENTRY__INIT;
+    e.what_case = ORLOP__ENTRY__WHAT_TENANT_TAG;
+    e.tenant_tag = &m;
+    tag_moves_propose(s, &e);
 }
 
-void image_access_set_tag(struct sched *s, const char *tenant, const char *full,
-                          const char *digest) {
+void image_access_set_tag(struct sched *s, const char *tenant, const char *full, const char *digest,
+                          const char *app) {
     const Orlop__Tenant *t = state_tenant(&s->state, tenant);
     struct given *g = t ? find_grants(s, t) : NULL;
     if (!g || !strv_has(&g->digests, digest)) return;
-    propose_tenant_tag(s, t, full, digest);
+    propose_tenant_tag(s, t, full, digest, app);
     mem_free(map_del(&g->tags, full));
     if (map_len(&g->tags) == IMAGE_ACCESS_MAX) clear_tags(g);
     size_t size = strlen(digest) + 1;
@@ -165,7 +173,8 @@ static int add_app_images(const struct state *s, const char *tenant, struct map 
     int r = 0;
     for (size_t i = 0; !r && map_next(&s->apps, &i, NULL, &value);) {
         const struct app *a = value;
-        if (str_eq(a->spec->app->tenant, tenant)) r = images_collect_app_digests(a, ret);
+        if (str_eq(a->spec->app->tenant, tenant))
+            r = image_holders_visit_app(a, HOLDERS_ALL, image_holders_add_digest, ret);
     }
     return r;
 }

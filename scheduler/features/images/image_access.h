@@ -15,9 +15,9 @@ enum { IMAGE_ACCESS_MAX = 1000 };
 /* Records that a registry gave TENANT access to DIGEST. */
 void image_access_grant(struct sched *s, const char *tenant, const char *digest);
 /* A tenant's pulls set no tags on the nodes, so the leader records them for a following `up`.
- * FULL is a fully qualified tag. Call after image_access_grant. */
-void image_access_set_tag(struct sched *s, const char *tenant, const char *full,
-                          const char *digest);
+ * FULL is a fully qualified tag, and APP is as for tag_moves_next(). Call after image_access_grant. */
+void image_access_set_tag(struct sched *s, const char *tenant, const char *full, const char *digest,
+                          const char *app);
 /* The digest, or NULL if the tenant has not resolved FULL within MAX_AGE_MS. */
 const char *image_access_digest_of_tag(struct sched *s, const char *tenant, const char *full,
                                        uint64_t max_age_ms);

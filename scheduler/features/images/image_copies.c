@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Each imported image in use on only one node goes from WANTED to ASKED to KEPT. KEPT lasts until the copy's node is
- * unavailable or IMAGE_COPIES_VERIFY_MS pass. After a refusal or timeout, the next node is tried IMAGE_COPIES_RETRY_MS later. */
 #include "image_copies.h"
 
 #include <errno.h>
@@ -13,286 +11,338 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "proto/validate/check.h"
+#include "proto/model/state_version.h"
 #include "scheduler/fanout/node_call.h"
-#include "scheduler/features/images/state/images.h"
-#include "scheduler/session/agents.h"
-#include "scheduler/state/spec.h"
+#include "scheduler/state/policy.h"
+#include "scheduler/state/rows.h"
+#include "state/images.h"
+#include "state/local_images.h"
 
-enum { DIGEST_MAX = 72 };
-
-enum copy_state { WANTED, ASKED, KEPT };
-
-struct copy {
-    struct image_copies *owner;
-    char digest[DIGEST_MAX];
-    const struct node *on, *also;    /* up to two nodes that run the image, as of this scan */
-    char holder[CHECK_NAME_MAX + 1]; /* name of ON, for messages */
-    char had[CHECK_NAME_MAX + 1];    /* the node that imported or previously ran it; tried first */
-    int64_t ran_ms;                  /* when it was last seen to run */
-    enum copy_state state;
-    char to[CHECK_NAME_MAX + 1]; /* the node that was asked last; "": there is none */
-    struct node_call *call;      /* while ASKED */
-    int64_t asked_ms;            /* when CALL started */
-    int64_t since_ms;            /* when STATE was entered; for WANTED, the earliest retry */
-    unsigned refused;
-    char why[ERR_TEXT_MAX]; /* the error of the last attempt */
+enum {
+    CHECKS_AT_ONCE = 32,
+    CHECK_TIMEOUT_MS = 30000,
+    CHECK_RESPONSE_BYTES = 16 << 20, /* includes the image config */
+    SEARCH_MS_PER_NODE = 10000, /* a lost image costs one request in this time, in any cluster */
+    RUNNING_NODES_MAX = 8,      /* further nodes that run an image are not tracked */
 };
 
-/* ---- choosing a node ---- */
-
-/* Rendezvous hashing: a new leader picks the same node, and copies spread across the nodes. */
-static uint64_t rendezvous_hash(const char *digest, const char *node, unsigned refused) {
-    char text[DIGEST_MAX + CHECK_NAME_MAX + 16];
-    int n = snprintf(text, sizeof text, "%u %s %s", refused, digest, node);
-    return str_hash(text, (size_t) n);
-}
-
-static bool node_can_store_copy(const struct node *n, const struct node *holder) {
-    return n != holder && n->up && n->mode == ORLOP__NODE_MODE__NODE_ACTIVE &&
-           str_eq(n->inventory->arch, holder->inventory->arch);
-}
-
-const struct node *image_copies_choose_node(const struct state *s, const char *digest,
-                                            const struct node *holder, unsigned refused,
-                                            bool (*is_there)(void *ctx, const char *node),
-                                            void *ctx) {
-    const struct node *best = NULL;
-    uint64_t lowest = 0;
+static struct tracked_image *next_image(const struct image_copies *c, size_t *pos) {
     void *value;
-    for (size_t i = 0; map_next(&s->nodes, &i, NULL, &value);) {
-        const struct node *n = value;
-        uint64_t r = rendezvous_hash(digest, n->name, refused);
-        if ((best && r >= lowest) || !node_can_store_copy(n, holder) || !is_there(ctx, n->name))
-            continue;
-        best = n;
-        lowest = r;
-    }
-    return best;
+    return map_next(&c->images, pos, NULL, &value) ? value : NULL;
 }
 
-static bool is_connected(void *ctx, const char *node) {
-    return agents_conn(((const struct sched *) ctx)->agents, node) != NULL;
+static void set_copy_state(struct tracked_image *image, const char *node, enum copy_state state) {
+    const int64_t search_ms =
+        (int64_t) map_len(&image->owner->sched->state.nodes) * SEARCH_MS_PER_NODE;
+    struct image_location *l = image_locations_add(&image->locations, node, state);
+    if (!l) return;
+    l->state = state;
+    l->check_ms = clock_mono_ms() + (state == COPY_PRESENT ? IMAGE_COPIES_VERIFY_MS : search_ms);
 }
 
-/* ---- requesting a copy ---- */
-
-static void set_state(struct copy *c, enum copy_state state, int64_t since_ms) {
-    c->state = state;
-    c->since_ms = since_ms;
+const char *image_copies_label(const char *image, const char *digest,
+                               char ret[static IMAGE_LABEL_MAX]) {
+    enum { NAME_BYTES = IMAGE_LABEL_MAX - sizeof "@sha256:0123456789ab" };
+    const size_t len = strcspn(image, "@");
+    snprintf(ret, IMAGE_LABEL_MAX, "%.*s@%.19s", len < NAME_BYTES ? (int) len : NAME_BYTES, image,
+             digest);
+    return ret;
 }
 
-static void on_copy_stored(void *ctx, struct node_call *call, const void *message) {
-    struct copy *c = ctx;
-    (void) call, (void) message;
-    set_state(c, KEPT, clock_mono_ms());
-    c->refused = 0;
-    *c->why = 0;
+/* --- requests to nodes --- */
+
+static void start_due_request(struct tracked_image *image);
+
+static unsigned *open_requests(const struct tracked_image *image) {
+    return image->is_copying ? &image->owner->copying : &image->owner->checking;
 }
 
-static void on_closed(void *ctx, const struct node_call *call, const struct err *err) {
-    struct copy *c = ctx;
+static void on_image_inspected(void *ctx, struct node_call *call, const void *message) {
+    struct tracked_image *image = ctx;
+    const Orlop__ImageInfo *info = message;
     (void) call;
-    c->owner->open--;
-    if (c->state == KEPT) {
-        log_info("image.copied", "image=%s from=%s to=%s", c->digest, c->holder, c->to);
-        return;
-    }
-    bool busy = err->code == -EBUSY || err->code == -EAGAIN;
-    set_state(c, WANTED, clock_mono_ms() + (busy ? 0 : IMAGE_COPIES_RETRY_MS));
-    if (busy) return;
-    c->refused++;
-    if (str_eq(c->to, c->had)) *c->had = 0;
-    if (err->code == -ENOSYS)
-        snprintf(c->why, sizeof c->why, "%s must be upgraded to store a copy", c->to);
-    else
-        snprintf(c->why, sizeof c->why, "%s", err->text);
-    log_warn("image.copy", "image=%s to=%s err=\"%s\"", c->digest, c->to, err->text);
+    if (info) image->size_bytes = info->size_bytes;
 }
 
-/* This node need not be active: it should already have the image. */
-static const struct node *previous_holder(const struct copy *c, struct sched *s) {
-    const struct node *n = state_node(&s->state, c->had);
-    return n && n != c->on && n->up && is_connected(s, n->name) ? n : NULL;
+static void on_check_done(void *ctx, const struct node_call *call, const struct err *err) {
+    struct tracked_image *image = ctx;
+    image->owner->checking--;
+
+    /* Another error says nothing about the image, and start_check() has scheduled the retry. */
+    if (call->responses)
+        set_copy_state(image, call->node, COPY_PRESENT);
+    else if (err->code == -ENOENT)
+        set_copy_state(image, call->node, COPY_ABSENT);
+    else
+        return;
+    start_due_request(image);
+}
+
+static void start_check(struct tracked_image *image, struct image_location *l) {
+    static const struct node_call_ops ops = {.type = &orlop__image_info__descriptor,
+                                             .decode_bytes = CHECK_RESPONSE_BYTES,
+                                             .response = on_image_inspected,
+                                             .done = on_check_done};
+    struct image_copies *c = image->owner;
+    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+    q.name = image->digest;
+    if (c->checking >= CHECKS_AT_ONCE ||
+        node_call_start(c->sched, l->node, ORLOP__METHOD__IMAGE_INSPECT, &q.base, &ops, image,
+                        &image->call) < 0)
+        return;
+
+    c->checking++;
+    image->is_copying = false;
+    image->deadline_ms = clock_mono_ms() + CHECK_TIMEOUT_MS;
+    l->check_ms = image->deadline_ms + IMAGE_COPIES_RETRY_MS;
+}
+
+static void record_failed_copy(struct tracked_image *image, const char *node,
+                               const struct err *err) {
+    log_warn("image.copy", "image=%s to=%s err=\"%s\"", image->digest, node, err->text);
+    image->failures++;
+    image->retry_ms = clock_mono_ms() + IMAGE_COPIES_RETRY_MS;
+    image->error = (struct err){0};
+    if (err->code == -ENOSYS)
+        err_say(&image->error, -ENOSYS, "%s must be upgraded to store a copy", node);
+    else
+        err_say(&image->error, -EIO, "%s", err->text);
+    str_make_printable(image->error.text, "");
+}
+
+static void on_copy_done(void *ctx, const struct node_call *call, const struct err *err) {
+    struct tracked_image *image = ctx;
+    image->owner->copying--;
+
+    if (call->responses) {
+        log_info("image.copied", "image=%s to=%s", image->digest, call->node);
+        set_copy_state(image, call->node, COPY_PRESENT);
+        image->failures = 0;
+        image->error = (struct err){0};
+        start_due_request(image);
+    } else if (err->code != -EBUSY &&
+               err->code != -EAGAIN) { /* the next tick asks a busy node again */
+        record_failed_copy(image, call->node, err);
+    }
 }
 
 /* If one node occupies every slot, one extra request may go to another node, so that an
  * unresponsive node cannot block all copies. */
 static bool has_free_slot(const struct image_copies *c, const char *node) {
+    const struct tracked_image *image;
     const char *all_to = NULL;
-    void *value;
-    if (c->open != IMAGE_COPIES_AT_ONCE) return c->open < IMAGE_COPIES_AT_ONCE;
-    for (size_t i = 0; map_next(&c->rows, &i, NULL, &value);) {
-        const struct copy *row = value;
-        if (!row->call) continue;
-        if (str_eq(row->to, node) || (all_to && !str_eq(row->to, all_to))) return false;
-        all_to = row->to;
+    if (c->copying != IMAGE_COPIES_AT_ONCE) return c->copying < IMAGE_COPIES_AT_ONCE;
+    for (size_t i = 0; (image = next_image(c, &i));) {
+        if (!image->call || !image->is_copying) continue;
+        const char *to = image->call->node;
+        if (str_eq(to, node) || (all_to && !str_eq(to, all_to))) return false;
+        all_to = to;
     }
     return true;
 }
 
-static void request_copy(struct copy *c, struct sched *s) {
-    static const struct node_call_ops ops = {.response = on_copy_stored, .done = on_closed};
-    Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
-    const struct node *n = previous_holder(c, s);
-    if (!n) n = image_copies_choose_node(&s->state, c->digest, c->on, c->refused, is_connected, s);
-    snprintf(c->to, sizeof c->to, "%s", n ? n->name : "");
-    if (!n || !has_free_slot(c->owner, n->name)) return;
-    ref.name = c->digest;
-    if (node_call_start(s, n->name, ORLOP__IMAGES_METHOD__IMAGE_KEEP, &ref.base, &ops, c,
-                        &c->call) < 0)
+static void start_copy(struct tracked_image *image) {
+    static const struct node_call_ops ops = {.done = on_copy_done};
+    struct image_copies *c = image->owner;
+    const struct node *n = image_locations_choose_node(&image->locations, image->failures);
+    if (!n || !has_free_slot(c, n->name)) return;
+
+    const Orlop__Tenant *tenant = state_tenant(&c->sched->state, image->tenant);
+    Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
+    q.name = image->digest;
+    if (tenant) {
+        q.tenant = tenant->name;
+        q.image_bytes = tenant->disk_bytes ? tenant->disk_bytes : UINT64_MAX;
+    }
+    if (node_call_start(c->sched, n->name, ORLOP__IMAGES_METHOD__IMAGE_KEEP, &q.base, &ops, image,
+                        &image->call) < 0)
         return;
-    bus_end(c->call->stream);
-    c->owner->open++;
-    c->asked_ms = clock_mono_ms();
-    set_state(c, ASKED, c->asked_ms);
+
+    bus_end(image->call->stream);
+    c->copying++;
+    image->is_copying = true;
+    image->deadline_ms = clock_mono_ms() + IMAGE_COPIES_TIMEOUT_MS;
 }
 
-/* ---- periodic scan ---- */
+/* Checks come first, because they may show that no copy is needed. */
+static void start_due_request(struct tracked_image *image) {
+    const int64_t now_ms = clock_mono_ms();
+    if (image->call) return;
 
-static void stop_tracking_copy(struct copy *c) {
-    if (c->call) c->owner->open--;
-    node_call_cancel(c->call);
-    (void) map_del(&c->owner->rows, c->digest);
-    mem_free(c);
-}
-
-void image_copies_clear(struct image_copies *c) {
-    void *row;
-    for (size_t i = 0; map_next(&c->rows, &i, NULL, &row);) stop_tracking_copy(row);
-    map_fini(&c->rows);
-}
-
-static struct copy *find_or_add_copy(struct image_copies *c, const Orlop__ImageName *file) {
-    const char *digest = file->digest;
-    struct copy *row = map_get(&c->rows, digest);
-    if (row) return row;
-    row = mem_zalloc(sizeof *row);
-    if (!row || map_set(&c->rows, digest, row) < 0) {
-        mem_free(row);
-        return NULL;
-    }
-    row->owner = c;
-    snprintf(row->digest, sizeof row->digest, "%s", digest);
-    snprintf(row->had, sizeof row->had, "%s", file->node);
-    return row;
-}
-
-/* After an allocation failure, the next scan tries again. */
-static void record_image_use(struct image_copies *c, const struct map *files, const char *digest,
-                             const struct node *on) {
-    const Orlop__ImageName *file = map_get(files, digest);
-    struct copy *row = file ? find_or_add_copy(c, file) : NULL;
-    if (!row) return;
-    if (!row->on) row->on = on;
-    if (row->on != on) row->also = on;
-}
-
-static bool is_running_on_live_node(const struct task *t) {
-    return t->node && t->node->up && t->status.state == ORLOP__TASK_STATE__RUNNING;
-}
-
-static void find_image_uses(struct image_copies *c, const struct map *files) {
-    void *value;
-    for (size_t i = 0; map_next(&c->sched->state.tasks, &i, NULL, &value);) {
-        const struct task *t = value;
-        if (!is_running_on_live_node(t)) continue;
-        const Orlop__Service *def = t->def->def;
-        record_image_use(c, files, def->image_digest, t->node);
-        for (size_t k = 0; k < def->n_mounts; k++)
-            record_image_use(c, files, def->mounts[k]->image_digest, t->node);
-    }
-}
-
-/* Maps the digest of each image that was imported from a file to its record. */
-static int list_imported_images(const struct state *s, struct map *ret) {
-    const Orlop__ImageName *m;
-    int r = 0;
-    for (size_t i = 0; !r && (m = images_next(s, &i));)
-        if (m->origin == ORLOP__IMAGE_ORIGIN__IMAGE_FILE && strlen(m->digest) < DIGEST_MAX)
-            r = map_set(ret, m->digest, (void *) (uintptr_t) m);
-    return r;
-}
-
-static void update_copy(struct copy *c, struct sched *s, int64_t now_ms) {
-    if (c->on) c->ran_ms = now_ms;
-    if (c->also ||
-        now_ms - c->ran_ms > IMAGE_COPIES_VERIFY_MS) { /* runs on several nodes, or long unused */
-        stop_tracking_copy(c);
-        return;
-    }
-    if (c->call && now_ms - c->asked_ms > IMAGE_COPIES_TIMEOUT_MS) /* free its slot */
-        bus_fail(c->call->stream, -ETIMEDOUT, "the copy to %s timed out", c->to);
-    if (!c->on && c->state == KEPT) set_state(c, WANTED, now_ms); /* an unused copy may be pruned */
-    if (!c->on) return; /* its task may be moving to another node */
-    if (*c->holder && !str_eq(c->holder, c->on->name)) memcpy(c->had, c->holder, sizeof c->had);
-    snprintf(c->holder, sizeof c->holder, "%s", c->on->name);
-    const struct node *to = state_node(&s->state, c->to);
-    bool lost = !to || !to->up || to == c->on;
-    if (c->state == KEPT && (lost || now_ms - c->since_ms > IMAGE_COPIES_VERIFY_MS))
-        set_state(c, WANTED, now_ms);
-    if (c->state == WANTED && !c->call && now_ms >= c->since_ms) request_copy(c, s);
-}
-
-static void scan_images(struct image_copies *c, int64_t now_ms) {
-    struct sched *s = c->sched;
-    struct map files = {0};
-    void *row;
-    c->looked_ms = now_ms;
-    for (size_t i = 0; map_next(&c->rows, &i, NULL, &row);)
-        ((struct copy *) row)->on = ((struct copy *) row)->also = NULL;
-    if (list_imported_images(&s->state, &files) == 0) {
-        if (map_len(&files)) find_image_uses(c, &files);
-        for (size_t i = 0; map_next(&c->rows, &i, NULL, &row);) update_copy(row, s, now_ms);
-    }
-    map_fini(&files);
-}
-
-static void scan_if_due(struct image_copies *c, int64_t interval_ms) {
-    int64_t now_ms = clock_mono_ms();
-    if (!c->sched->ready || map_len(&c->sched->state.nodes) <= 1)
-        image_copies_clear(c);
-    else if (now_ms - c->looked_ms >= interval_ms)
-        scan_images(c, now_ms);
-}
-
-void image_copies_scan(struct image_copies *c) {
-    scan_if_due(c, IMAGE_COPIES_SCAN_MS);
-}
-
-/* ---- status ---- */
-
-/* Checks the tasks directly, because one may have started since the last scan. */
-static bool runs_on_other_node(const struct service *svc, const char *digest, const char *holder) {
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
-        if (is_running_on_live_node(t) && !str_eq(t->node->name, holder) &&
-            str_eq(t->def->def->image_digest, digest))
-            return true;
-    }
-    return false;
-}
-
-bool image_copies_warn_if_single(struct image_copies *c, const struct service *svc,
-                                 const char *digest, char text[static ERR_TEXT_MAX]) {
-    scan_if_due(c, IMAGE_COPIES_STATUS_MS);
-    const struct copy *row = map_get(&c->rows, digest);
-    if (!row || !row->on || row->state == KEPT || previous_holder(row, c->sched) ||
-        runs_on_other_node(svc, digest, row->holder))
-        return false;
-    int n = snprintf(text, ERR_TEXT_MAX,
-                     "its image is only on %s, and no registry has it: ", row->holder);
-    size_t room = ERR_TEXT_MAX - (size_t) n;
-    if (*row->why)
-        snprintf(text + n, room, "%s", row->why);
-    else if (*row->to)
-        snprintf(text + n, room, "a copy to %s is pending", row->to);
-    else
-        snprintf(text + n, room, "no other node can keep a copy");
-    return true;
+    struct image_location *due = image_locations_next_check(&image->locations, now_ms);
+    const bool needs_copy = image_locations_count_lasting(&image->locations) < IMAGE_COPIES_WANTED;
+    if (due)
+        start_check(image, due);
+    else if (needs_copy && now_ms >= image->retry_ms)
+        start_copy(image);
 }
 
 bool image_copies_pending(const struct image_copies *c, const char *digest, const char *node) {
-    const struct copy *row = map_get(&c->rows, digest);
-    return row && row->state == ASKED && str_eq(row->to, node);
+    const struct tracked_image *image = map_get(&c->images, digest);
+    return image && image->call && image->is_copying && str_eq(image->call->node, node);
+}
+
+void image_copies_check_again(struct image_copies *c, const char *digest, const char *node) {
+    struct tracked_image *image = map_get(&c->images, digest);
+    struct image_location *l =
+        image ? image_locations_add(&image->locations, node, COPY_EXPECTED) : NULL;
+    if (!l) return;
+    l->state = COPY_EXPECTED;
+    l->check_ms = 0;
+}
+
+/* --- following the holders --- */
+
+static struct tracked_image *track_image(struct image_copies *c, const char *digest) {
+    struct tracked_image *image = map_get(&c->images, digest);
+    if (image) return image;
+
+    const size_t size = strlen(digest) + 1;
+    image = mem_zalloc(sizeof *image + size);
+    if (!image || map_set(&c->images, digest, image) < 0) {
+        mem_free(image);
+        return NULL;
+    }
+    memcpy(image->digest, digest, size);
+    image->owner = c;
+    image->locations = (struct image_locations){.sched = c->sched, .digest = image->digest};
+
+    const Orlop__LocalImage *record = map_get(&c->sched->state.local_images, digest);
+    for (size_t i = 0; record && i < record->n_nodes; i++)
+        (void) image_locations_add(&image->locations, record->nodes[i], COPY_EXPECTED);
+    return image;
+}
+
+static void untrack_image(struct tracked_image *image) {
+    if (image->call) --*open_requests(image);
+    node_call_cancel(image->call);
+    (void) map_del(&image->owner->images, image->digest);
+    image_locations_fini(&image->locations);
+    mem_free(image);
+}
+
+void image_copies_clear(struct image_copies *c) {
+    struct tracked_image *image;
+    for (size_t i = 0; (image = next_image(c, &i));) untrack_image(image);
+    map_fini(&c->images);
+    *c = (struct image_copies){.sched = c->sched};
+}
+
+static void add_node_of_container(struct tracked_image *image, const struct task *t) {
+    if (!t->node || t->status.state != ORLOP__TASK_STATE__RUNNING) return;
+    const struct image_location *known = map_get(&image->locations.by_node, t->node->name);
+    if (known ? known->state == COPY_ABSENT
+              : map_len(&image->locations.by_node) < RUNNING_NODES_MAX)
+        image_copies_check_again(image->owner, image->digest, t->node->name);
+}
+
+static int track_holder(void *ctx, const struct image_holder *h) {
+    struct tracked_image *image = track_image(ctx, h->digest);
+    if (!image) return -ENOMEM;
+
+    if (!image->is_held) {
+        image->is_held = true;
+        image_copies_label(h->image, h->digest, image->label);
+        snprintf(image->tenant, sizeof image->tenant, "%s", h->app->tenant);
+    }
+    if (!*h->app->tenant) *image->tenant = 0;
+    if (h->task) add_node_of_container(image, h->task);
+    return 0;
+}
+
+static void add_nodes_of_tags(struct image_copies *c) {
+    const Orlop__ImageName *tag;
+    for (size_t i = 0; (tag = images_next(&c->sched->state, &i));) {
+        struct tracked_image *image = map_get(&c->images, tag->digest);
+        if (!image) continue;
+        (void) image_locations_add(&image->locations, tag->node, COPY_EXPECTED);
+        /* Such an image is shared, or is charged on the node that has the tag. */
+        if (tag->origin == ORLOP__IMAGE_ORIGIN__IMAGE_FILE) *image->tenant = 0;
+    }
+}
+
+static int track_held_images(struct image_copies *c) {
+    const struct state *s = &c->sched->state;
+    struct tracked_image *image;
+
+    for (size_t i = 0; (image = next_image(c, &i));) image->is_held = false;
+    const int r = local_images_visit(s, HOLDERS_ALL, track_holder, c);
+    if (r < 0) return r;
+
+    for (size_t i = 0; (image = next_image(c, &i));)
+        if (!image->is_held) untrack_image(image);
+    add_nodes_of_tags(c);
+    c->scanned_idx = s->applied_idx;
+    return 0;
+}
+
+int image_copies_scan(struct image_copies *c, int64_t max_age_ms) {
+    const struct sched *s = c->sched;
+    const int64_t now_ms = clock_mono_ms();
+    struct tracked_image *image;
+    if (!s->ready || s->closing || !s->cluster) { /* the simulator has no cluster, and no images */
+        image_copies_clear(c);
+        return 0;
+    }
+    if (now_ms - c->scanned_ms < max_age_ms) return 0;
+
+    c->scanned_ms = now_ms;
+    const int r = c->scanned_idx == s->state.applied_idx ? 0 : track_held_images(c);
+    for (size_t i = 0; (image = next_image(c, &i));)
+        image_locations_follow_nodes(&image->locations);
+    return r;
+}
+
+/* --- the records in the state --- */
+
+static void propose_record_if_changed(struct sched *s, struct tracked_image *image) {
+    Orlop__LocalImage m = ORLOP__LOCAL_IMAGE__INIT;
+    char *nodes[LOCAL_IMAGE_NODES_MAX];
+    const struct image_location *l;
+    m.digest = image->digest;
+    m.nodes = nodes;
+    for (size_t i = 0;
+         m.n_nodes < array_len(nodes) && (l = image_locations_next_copy(&image->locations, &i));)
+        nodes[m.n_nodes++] = (char *) (uintptr_t) l->node;
+
+    const Orlop__LocalImage *was = map_get(&s->state.local_images, image->digest);
+    bool same = was && was->n_nodes == m.n_nodes;
+    for (size_t i = 0; same && i < m.n_nodes; i++) same = str_eq(was->nodes[i], nodes[i]);
+    if (!same) (void) !sched_propose_one(s, ORLOP__ENTRY__WHAT_LOCAL_IMAGE, &m, NULL, NULL);
+}
+
+/* The next call repeats a proposal that was lost. */
+void image_copies_record_now(struct image_copies *c) {
+    struct sched *s = c->sched;
+    c->recorded_ms = clock_mono_ms();
+    const bool has_scanned = image_copies_scan(c, 0) == 0 && c->scanned_idx;
+    if (!has_scanned || s->restoring || s->state.rules < RULES_LOCAL_IMAGES) return;
+
+    struct tracked_image *image;
+    for (size_t i = 0; (image = next_image(c, &i));) propose_record_if_changed(s, image);
+
+    const Orlop__LocalImage *record;
+    for (size_t i = 0; (record = rows_next(&s->state.local_images, &i));) {
+        if (map_get(&c->images, record->digest)) continue;
+        Orlop__LocalImage m = ORLOP__LOCAL_IMAGE__INIT;
+        m.digest = record->digest;
+        m.remove = true;
+        (void) !sched_propose_one(s, ORLOP__ENTRY__WHAT_LOCAL_IMAGE, &m, NULL, NULL);
+    }
+}
+
+void image_copies_tick(struct image_copies *c) {
+    const int64_t now_ms = clock_mono_ms();
+    struct tracked_image *image;
+    if (!c->sched->ready) {
+        image_copies_clear(c);
+        return;
+    }
+
+    if (now_ms - c->recorded_ms >= IMAGE_COPIES_SCAN_MS) image_copies_record_now(c);
+    for (size_t i = 0; (image = next_image(c, &i));)
+        if (image->call && now_ms > image->deadline_ms)
+            bus_fail(image->call->stream, -ETIMEDOUT, "the request to %s timed out",
+                     image->call->node);
+    for (size_t i = 0; (image = next_image(c, &i));) start_due_request(image);
 }

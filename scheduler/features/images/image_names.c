@@ -11,6 +11,7 @@
 
 #include "image_access.h"
 #include "image_verify.h"
+#include "leader.h"
 #include "proto/base/image_name.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
@@ -20,6 +21,7 @@
 #include "scheduler/features/images/state/images.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/policy.h"
+#include "tag_moves.h"
 
 enum { RESPONSE_BYTES = 16 << 20 }; /* a response includes the image config */
 enum { ID_DIGITS = 12 };
@@ -36,19 +38,36 @@ static char *qualified_tag_name(const char *text) {
 /* --- recording names -------------------------------------------------------------------------- */
 
 /* Best effort: if the proposal is lost, deployed apps still record the digest. */
+static void propose_name_record(struct sched *s, Orlop__ImageName *m) {
+    Orlop__Entry e = ORLOP__ENTRY__INIT;
+    e.what_case = ORLOP__ENTRY__WHAT_IMAGE_NAME;
+    e.image_name = m;
+    tag_moves_propose(s, &e);
+}
+
+/* APP is as for tag_moves_next(). */
 static void propose_image_name(struct sched *s, const char *full, const char *digest,
-                               const char *node, Orlop__ImageOrigin origin) {
+                               const char *node, Orlop__ImageOrigin origin, const char *app) {
     char hex[IMAGE_HEX_MAX];
     if (*digest && image_digest_parse(digest, hex, NULL) < 0) return; /* untrusted input */
+
+    Orlop__TagMove move;
     const Orlop__ImageName *was = images_find(&s->state, full);
-    bool same = was && str_eq(was->digest, digest) && was->origin == origin;
+    const bool moved = tag_moves_next(s, (struct tag_key){"", full}, digest, app, &move);
+    const bool same = was && !moved && was->origin == origin;
     if (same && (str_eq(was->node, node) || !*digest || agents_conn(s->agents, was->node))) return;
+
+    /* Until the old image has its own record, only this tag shows that it is local. */
+    if (was && was->origin == ORLOP__IMAGE_ORIGIN__IMAGE_FILE && moved)
+        image_copies_record_now(&images_leader(s)->copies);
+
     Orlop__ImageName m = ORLOP__IMAGE_NAME__INIT;
     m.name = (char *) (uintptr_t) full;
     m.digest = (char *) (uintptr_t) digest;
     m.node = (char *) (uintptr_t) node;
     m.origin = origin;
-    (void) !sched_propose_one(s, ORLOP__ENTRY__WHAT_IMAGE_NAME, &m, NULL, NULL);
+    m.move = &move;
+    propose_name_record(s, &m);
 }
 
 static void emit_image_event(struct sched *s, const char *kind, const char *name,
@@ -67,22 +86,54 @@ static void grant_if_trusted(struct sched *s, const char *tenant, const char *di
 struct arrival {
     struct sched *sched;
     uint32_t method;
-    bool arrived;                 /* only the first reported image is recorded */
-    char *full;                   /* the requested name; NULL: use the names in the response */
+    bool arrived; /* only the first reported image is recorded */
+    bool
+        pull_follows; /* a registry query after which the client pulls a new image, except in a dry run */
+    char *full;       /* the requested name; NULL: use the names in the response */
     char tenant[TENANT_NAME_MAX]; /* a tenant's pull creates no cluster-wide name */
+    char app[TENANT_FULL_MAX];    /* whose deployment has requested the image, or "" */
 };
+
+/* A registry query moves the node's tag if the node has the new image. Otherwise the nodes pull the image later, by
+ * digest, and those that lack the tag then set it. */
+static void record_registry_query(const struct arrival *w, const Orlop__ImageInfo *m,
+                                  const char *node) {
+    struct sched *s = w->sched;
+    Orlop__TagMove move;
+    if (!w->full || !forward_is_scheduler_node(s, node) || (m->remote && w->pull_follows)) return;
+    if (!tag_moves_next(s, (struct tag_key){"", w->full}, m->digest, w->app, &move)) return;
+
+    /* An existing record keeps its digest until the tag moves on the node that it names. */
+    const Orlop__ImageName *was = images_find(&s->state, w->full);
+    const bool is_new = !was || !*was->digest;
+    if (is_new || (!m->remote && str_eq(was->node, node))) {
+        propose_image_name(s, w->full, m->digest, node, ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY,
+                           w->app);
+        return;
+    }
+
+    Orlop__ImageName record = *was;
+    record.move = &move;
+    propose_name_record(s, &record);
+}
 
 static void record_new_image(const struct arrival *w, const Orlop__ImageInfo *m, const char *node) {
     bool file = w->method == ORLOP__METHOD__IMAGE_IMPORT;
+    if (w->method != ORLOP__METHOD__IMAGE_RESOLVE)
+        image_copies_check_again(&images_leader(w->sched)->copies, m->digest, node);
     if (*w->tenant && file) {
         grant_if_trusted(w->sched, w->tenant, m->digest, node);
-        propose_image_name(w->sched, w->full, m->digest, node, ORLOP__IMAGE_ORIGIN__IMAGE_FILE);
+        propose_image_name(w->sched, w->full, m->digest, node, ORLOP__IMAGE_ORIGIN__IMAGE_FILE, "");
         return;
     }
     if (*w->tenant) {
         grant_if_trusted(w->sched, w->tenant, m->digest, node);
         if (w->full && forward_is_scheduler_node(w->sched, node))
-            image_access_set_tag(w->sched, w->tenant, w->full, m->digest);
+            image_access_set_tag(w->sched, w->tenant, w->full, m->digest, w->app);
+        return;
+    }
+    if (w->method == ORLOP__METHOD__IMAGE_RESOLVE) {
+        record_registry_query(w, m, node);
         return;
     }
     emit_image_event(w->sched, file ? "image.imported" : "image.pulled",
@@ -98,9 +149,9 @@ static void record_new_image(const struct arrival *w, const Orlop__ImageInfo *m,
     for (size_t i = 0; left && i < m->n_names; i++) {
         auto_free char *full = qualified_tag_name(m->names[i]);
         if (!full || (w->full && !str_eq(full, w->full))) continue;
-        propose_image_name(w->sched, full, m->digest, node,
-                           file ? ORLOP__IMAGE_ORIGIN__IMAGE_FILE
-                                : ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY);
+        propose_image_name(
+            w->sched, full, m->digest, node,
+            file ? ORLOP__IMAGE_ORIGIN__IMAGE_FILE : ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY, w->app);
         left--;
     }
 }
@@ -128,7 +179,7 @@ static void on_forwarded_response(void *ctx, const char *node, const uint8_t *bo
 
 static void forward_and_record(struct sched *s, struct bus_stream *stream, const char *node,
                                uint32_t method, const ProtobufCMessage *req, const char *name,
-                               const char *tenant) {
+                               const char *tenant, const char *app) {
     struct arrival *w = mem_alloc(sizeof *w);
     if (!w) {
         bus_fail(stream, -ENOMEM, "out of memory");
@@ -137,17 +188,21 @@ static void forward_and_record(struct sched *s, struct bus_stream *stream, const
     *w = (struct arrival){
         .sched = s, .method = method, .full = *name ? qualified_tag_name(name) : NULL};
     snprintf(w->tenant, sizeof w->tenant, "%s", tenant);
+    snprintf(w->app, sizeof w->app, "%s", app);
+    if (method == ORLOP__METHOD__IMAGE_RESOLVE)
+        w->pull_follows =
+            ((const Orlop__ImageRef *) (const void *) req)->ask == ORLOP__IMAGE_REF__ASK__STALE;
     forward_observed(s, stream, node, method, req, on_forwarded_response, w);
 }
 
 void image_names_import(struct sched *s, struct bus_stream *stream,
                         const Orlop__ImageImportRequest *r) {
     forward_and_record(s, stream, r->node, ORLOP__METHOD__IMAGE_IMPORT, &r->base,
-                       *r->tenant ? r->stored_name : r->name, r->tenant);
+                       *r->tenant ? r->stored_name : r->name, r->tenant, "");
 }
 
 void image_names_forget(struct sched *s, const char *full, const char *node) {
-    propose_image_name(s, full, "", node, ORLOP__IMAGE_ORIGIN__IMAGE_ORIGIN_UNSET);
+    propose_image_name(s, full, "", node, ORLOP__IMAGE_ORIGIN__IMAGE_ORIGIN_UNSET, "");
 }
 
 void image_names_pull(struct sched *s, struct bus_stream *stream,
@@ -155,8 +210,8 @@ void image_names_pull(struct sched *s, struct bus_stream *stream,
     const Orlop__Tenant *t = state_tenant(&s->state, r->tenant);
     Orlop__ImagePullRequest out = *r;
     out.image_bytes = t ? t->disk_bytes : 0;
-    forward_and_record(s, stream, r->node, ORLOP__METHOD__IMAGE_PULL, &out.base, r->name,
-                       r->tenant);
+    forward_and_record(s, stream, r->node, ORLOP__METHOD__IMAGE_PULL, &out.base, r->name, r->tenant,
+                       r->for_app);
 }
 
 void image_names_query_registry(struct sched *s, struct bus_stream *stream,
@@ -167,7 +222,10 @@ void image_names_query_registry(struct sched *s, struct bus_stream *stream,
     always.ask = ORLOP__IMAGE_REF__ASK__ALWAYS;
     if (*r->tenant)
         forward_and_record(s, stream, "", ORLOP__METHOD__IMAGE_RESOLVE, &always.base, tag,
-                           r->tenant);
+                           r->tenant, r->for_app);
+    else if (*r->for_app && *tag)
+        forward_and_record(s, stream, "", ORLOP__METHOD__IMAGE_RESOLVE, &r->base, tag, "",
+                           r->for_app);
     else
         forward_to_node(s, stream, "", ORLOP__METHOD__IMAGE_RESOLVE, &r->base);
 }
@@ -178,7 +236,7 @@ void image_names_on_tagged(struct sched *s, const ProtobufCMessage *req,
     auto_free char *full = qualified_tag_name(r->to);
     const char *digest = ((const Orlop__ImageTagAnswer *) (const void *) one)->digest;
     if (!full) return;
-    propose_image_name(s, full, digest, node, ORLOP__IMAGE_ORIGIN__IMAGE_FILE);
+    propose_image_name(s, full, digest, node, ORLOP__IMAGE_ORIGIN__IMAGE_FILE, "");
     emit_image_event(s, "image.tagged", image_name_short(full), digest);
 }
 
@@ -203,11 +261,13 @@ void image_names_on_removed(struct sched *s, const ProtobufCMessage *req,
         auto_free char *full = qualified_tag_name(m->untagged[i]);
         if (!full || map_get(&done, full) || !may_untag(s, req, full, node)) continue;
         emit_image_event(s, "image.untagged", image_name_short(full), "");
-        propose_image_name(s, full, "", node, ORLOP__IMAGE_ORIGIN__IMAGE_ORIGIN_UNSET);
+        propose_image_name(s, full, "", node, ORLOP__IMAGE_ORIGIN__IMAGE_ORIGIN_UNSET, "");
         (void) !map_set(&done, full, s); /* a failure only risks a duplicate entry */
     }
     for (size_t i = 0; forward_is_scheduler_node(s, node) && i < m->n_deleted; i++)
         emit_image_event(s, "image.deleted", m->deleted[i], m->deleted[i]);
+    for (size_t i = 0; i < m->n_deleted; i++)
+        image_copies_check_again(&images_leader(s)->copies, m->deleted[i], node);
     map_fini(&done);
 }
 
@@ -280,6 +340,15 @@ static const char *id_digits(const char *text) {
 static bool is_id_of(const char *text, const char *digest) {
     const char *hex = id_digits(text);
     return hex && str_starts(digest, SHA256) && str_starts(digest + strlen(SHA256), hex);
+}
+
+char *image_names_digest_prefix(const struct sched *s, const char *name, bool *ret_by_tag) {
+    const char *tagged = digest_of_name(s, name), *at = strchr(name, '@');
+    *ret_by_tag = *tagged != 0;
+    if (*tagged) return mem_strdup(tagged);
+
+    const char *hex = id_digits(at ? at + 1 : name);
+    return hex ? mem_printf("%s%s", SHA256, hex) : NULL;
 }
 
 bool image_names_is_known(const struct sched *s, const char *name) {
@@ -417,7 +486,8 @@ static void on_tag_created(void *ctx, struct bus_stream *stream,
     const char *node = named->node;
     const Orlop__ImageName *m = w->name;
     if (node && forward_is_scheduler_node(w->sched, node))
-        propose_image_name(w->sched, m->name, m->digest, node, m->origin);
+        propose_image_name(w->sched, m->name, m->digest, node, m->origin,
+                           m->move ? m->move->app : "");
     if (stream) dispatch_request(w->sched, stream, node, m->name, w->method, w->req, w->kind);
     deferred_request_free(w);
 }
@@ -489,7 +559,8 @@ static void record_resolved_name(struct sched *s, const ProtobufCMessage *req,
     if (*r->tenant) grant_if_trusted(s, r->tenant, m->digest, node);
     auto_free char *full = *r->tenant ? NULL : qualified_tag_name(r->name);
     if (full && m->origin && forward_is_scheduler_node(s, node) && !images_find(&s->state, full))
-        propose_image_name(s, full, m->digest, node, m->origin);
+        propose_image_name(s, full, m->digest, node, m->origin,
+                           m->origin == ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY ? r->for_app : "");
 }
 
 /* Tenants' pulls set no names. The response has no digest, because their credentials may have been needed for it. */

@@ -43,6 +43,8 @@ bool image_names_digest_is_plausible(const struct sched *s, const ProtobufCMessa
 bool image_names_inspection_is_valid(const struct sched *s, const ProtobufCMessage *req,
                                      const ProtobufCMessage *one, const char *node);
 
+/* The digest that NAME stands for, abbreviated if NAME is a short ID. Free it. NULL: unknown. */
+char *image_names_digest_prefix(const struct sched *s, const char *name, bool *ret_by_tag);
 /* Whether NAME can be resolved without trusting a node. */
 bool image_names_is_known(const struct sched *s, const char *name);
 /* Builds an IMAGE_NAME request in A. False: NAME is unknown, or A is exhausted. */

@@ -109,6 +109,7 @@ static Orlop__ImageRef *build_request(struct prefetch *f, const struct service *
     auto_free char *name = mem_printf("%s@%s", f->image, f->digest);
     if (!name) return NULL;
     q.name = name;
+    q.never_pull = rule_wanted(svc)->def->never_pull;
     q.tenant = svc->app->spec->app->tenant;
     q.login = (Orlop__RegistryLogin *) (uintptr_t) find_login(svc, f->image);
     q.image_bytes =

@@ -8,10 +8,11 @@
 
 struct images_leader {
     struct image_copies copies;
-    struct list searches;  /* running image searches: image_relay.c */
-    struct map transfers;  /* by digest: distribute.c */
-    struct map prefetches; /* image_prefetch.c */
-    struct map grants;     /* tenant -> allowed images: image_access.c */
+    struct list searches;      /* running image searches: image_relay.c */
+    struct map transfers;      /* by digest: distribute.c */
+    struct map prefetches;     /* image_prefetch.c */
+    struct map grants;         /* tenant -> allowed images: image_access.c */
+    struct list proposed_tags; /* not committed yet: tag_moves.c */
 };
 
 static inline struct images_leader *images_leader(const struct sched *s) {

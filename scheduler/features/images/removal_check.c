@@ -8,7 +8,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "scheduler/api/api.h"
-#include "scheduler/features/images/state/images.h"
+#include "scheduler/features/images/state/image_holders.h"
 #include "scheduler/state/node_support.h"
 
 struct removal {
@@ -30,11 +30,7 @@ static bool is_unprotected_copy(const struct sched *s, const ProtobufCMessage *r
     const struct node *n = state_node(&s->state, node);
     if (!n || gated_node_supports(GATED_IMAGES_IN_USE, n->inventory->rules)) return false;
     (void) req;
-    struct map used = {0};
-    bool may_be_used =
-        images_collect_required_digests(&s->state, &used) < 0 || map_get(&used, image->digest);
-    map_fini(&used);
-    return may_be_used;
+    return image_holders_of(&s->state, image->digest) != 0;
 }
 
 static bool has_tag(const Orlop__ImageInfo *image, const char *name) {

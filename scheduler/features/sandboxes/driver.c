@@ -112,11 +112,11 @@ static const struct node *pick_drain_copy_node(const struct state *s, const Orlo
     return target;
 }
 
-uint32_t sandbox_driver_count_drain_copies(const struct node *n) {
+uint32_t sandbox_driver_count_drain_copies(const struct sched *s, const struct node *n) {
     const Orlop__Snap *m;
     uint32_t pending = 0;
-    for (size_t i = 0; (m = snaps_next(n->state, &i));)
-        pending += pick_drain_copy_node(n->state, m) && snap_is_on(n->state, m, n->name);
+    for (size_t i = 0; (m = snaps_next(&s->state, &i));)
+        pending += pick_drain_copy_node(&s->state, m) && snap_is_on(&s->state, m, n->name);
     return pending;
 }
 

@@ -37,7 +37,8 @@ void sandbox_driver_tick(struct sched *s, bool may_plan);
 must_use int sandbox_driver_await(struct sandbox_wait *w, op_step *next);
 /* True at most once a second for each version MOD of the row ID. */
 bool sandbox_driver_claim_proposal(struct sched *s, const char *id, uint64_t mod);
-uint32_t sandbox_driver_count_drain_copies(const struct node *n); /* as feature.drain_copies */
+uint32_t sandbox_driver_count_drain_copies(const struct sched *s,
+                                           const struct node *n); /* as feature.drain_copies */
 /* Whether the node of T has applied the last change of M. */
 bool sandbox_node_has_acked(const struct sched *s, const Orlop__Sandbox *m, const struct task *t);
 

@@ -126,13 +126,17 @@ static const char *summarize(const struct strv *list, char buf[static ERR_TEXT_M
     return buf;
 }
 
-int only_copy_check_node(const struct node *n, struct err *why) {
+int only_copy_check_list(const struct node *n, const struct strv *list, struct err *why) {
     char text[ERR_TEXT_MAX];
+    if (!list->n) return 0;
+    return err_say(why, -EBUSY, "node %s has the only copy of %s; --force gives up that data",
+                   n->name, summarize(list, text));
+}
+
+int only_copy_check_node(const struct node *n, struct err *why) {
     struct strv list = {0};
     int r = only_copy_list(n, &list);
-    if (!r && list.n)
-        r = err_say(why, -EBUSY, "node %s has the only copy of %s; --force gives up that data",
-                    n->name, summarize(&list, text));
+    if (!r) r = only_copy_check_list(n, &list, why);
     strv_fini(&list);
     return r;
 }

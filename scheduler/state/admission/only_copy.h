@@ -19,5 +19,7 @@ must_use int only_copy_check_restore_first(const struct node *n, struct err *why
 /* -EBUSY: replacing S with BACKUP would lose data. -ENOMEM. */
 must_use int only_copy_check_restore(const struct state *s, const struct state *backup,
                                      struct err *why);
+/* -EBUSY if LIST, the items that only N has, is not empty. */
+must_use int only_copy_check_list(const struct node *n, const struct strv *list, struct err *why);
 
 #endif

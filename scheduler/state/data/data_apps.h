@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* The last definitions of removed apps that still have data (data_records.h). A backup saves them with that data, so
- * that it can be cloned, verified and restored by service or path. They keep no image on a node. Event loop only. */
+ * that it can be cloned, verified and restored by service or path. Event loop only. */
 #ifndef ORLOP_SCHEDULER_STATE_DATA_DATA_APPS_H
 #define ORLOP_SCHEDULER_STATE_DATA_DATA_APPS_H
 

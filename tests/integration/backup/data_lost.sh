@@ -19,7 +19,7 @@ services:
 volumes: {data: {}, named: {}}
 YAML
 echo 'services: {db: {image: busybox, command: [sleep, 1d], stop_signal: SIGKILL, volumes: ["./files:/data"]}}' >idle/compose.yaml
-names() { orlop data ls -q "$1" | xargs; }
+names() { orlop data ls -q "$1" | grep -v @sha256: | xargs; }
 lost() { orlop status --format json | jq -r '.problems[] | select(.code == "data.lost" and .app == "shop") | '"$1" | sort | xargs; }
 for app in shop idle; do expect_code 0 orlop -f $app/compose.yaml up; done
 expect_code 0 orlop -p idle down

@@ -17,7 +17,7 @@ put() { expect_code 0 o exec -T "${@:3}" db sh -c "echo $2 >$1"; }
 get() { o exec -T "${@:2}" db sh -c "cat $1 2>/dev/null || echo nothing"; }
 snapshots() { o snapshot ls -q | { grep "^$app-" || true; }; }
 await_snapshot() { eventually "^$app-removed-" snapshots; }
-states() { o data ls --format '{{.State}}' "$app"; }
+states() { o data ls --format json "$app" | jq -r '.[] | select(.kind != "image").state'; }
 restore_snapshot() { expect_code 0 o restore --from "$(snapshots | grep removed | tail -n 1)"; }
 
 case_down_keeps_the_data() {

@@ -1,5 +1,5 @@
 #!/bin/bash
-# An image stays until its last container and snapshot are removed: their files are only the changes to it.
+# An image stays until its last holder is removed: a container, service, revision or snapshot.
 # shellcheck source=tests/lib/node.sh
 . "$(dirname "$0")/../../lib/node.sh"
 cd "$test_dir" || exit 1
@@ -31,7 +31,16 @@ wait_until 60 released || fail "the agent has not released the containers"
 expect_output 1 'used by a container' orlop image rm new
 expect_output 1 'used by a container' orlop image rm mounted
 expect_output 0 'cannot remove image busybox.*used by a container' orlop -p other -f other.yaml down --rmi all
-expect_output 0 deleted orlop image rm old # its container was replaced
+
+# The container of `old` was replaced, but a rollback needs the image.
+id=$(orlop image ls -q --filter reference=old)
+expect "the image of an earlier revision" "untagged old:latest" "$(orlop image rm old)"
+expect_output 0 'not deleted: an earlier revision' orlop image rm "$id"
+expect_code 0 orlop app rollback --dry-run
+expect_output 0 "^old@${id:0:19} +image +a .* unused" orlop data ls
+expect_output 0 '^deleted' orlop image rm --force "$id"
+eventually "^old@${id:0:19} +image +a .* missing" orlop data ls
+
 expect "a forced removal" "untagged new:latest" "$(orlop image rm --force new)"
 # Each removal also deletes the unused images that an earlier one has untagged.
 expect "deleted images" 1 "$(orlop image rm --force spare | grep -c deleted)"
@@ -61,7 +70,7 @@ expect_code 0 orlop -p later down
 expect "deleted images" 4 "$(orlop image rm bad | grep -c deleted)"
 
 expect_code 0 orlop rm --stop --force plain
-expect_output 0 deleted orlop image rm busybox
+expect_output 0 '^deleted' orlop image rm --force "$(orlop image ls -q --filter reference=busybox)"
 
 expect_code 0 orlop snapshot create --name saved box
 id=$(orlop image ls -q --filter reference=mounted)

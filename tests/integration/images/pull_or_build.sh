@@ -23,6 +23,10 @@ publish() { # NAME VERSION: in the registry only
     expect_code 0 orlop push "$registry/$1"
     expect_code 0 orlop image rm "$registry/$1"
 }
+release() { # NAME VERSION: the same, without touching the cluster's tag
+    ORLOP_TENANT='' publish upload:1 "$2 NAME=${1%:*}"
+    expect_code 0 skopeo copy -q --insecure-policy --{src,dest}-tls-verify=false "docker://$registry/upload:1" "docker://$registry/$1"
+}
 write_web() { echo "services: {web: {$idle, $1}}" >compose.yaml; }
 up_runs() { # VERSION APP [OPTION...]
     expect_code 0 orlop -p "$2" up "${@:3}"
@@ -129,6 +133,68 @@ case_tenant_keeps_its_image_when_the_tag_moves() {
     expect_code 0 orlop volume create logged-after-the-pull
     expect_code 0 kill -KILL "$(holder scheduler)"
     ORLOP_TENANT=shop up_runs 15.2 db
+}
+
+case_deployment_does_not_change_another_app() {
+    local -x ORLOP_TENANT
+    local tenant name
+    for tenant in '' shop; do
+        name=common$tenant:1
+        ORLOP_TENANT=$tenant
+        write_web "image: '$registry/$name'"
+        release "$name" 1
+        up_runs 1 common-production
+        release "$name" 2
+        up_runs 2 common-staging --pull always
+        up_runs 1 common-production
+        up_runs 2 common-staging
+
+        expect_code 0 orlop pull
+        up_runs 2 common-production
+
+        # The explicit pull still counts after the tag has moved on.
+        release "$name" 3
+        expect_code 0 orlop pull
+        release "$name" 4
+        up_runs 4 common-staging --pull always
+        up_runs 3 common-production
+    done
+}
+
+case_http_deployment_does_not_change_another_app() {
+    release api:1 1
+    write_web "image: '$registry/api:1'"
+    up_runs 1 api-production
+    release api:1 2
+    write_web "image: '$registry/api:1', pull_policy: always"
+    expect_output 0 '"changed":true' http_deploy api-staging
+    eventually '^VERSION=2$' orlop -p api-staging exec -T web env </dev/null
+    http_changes_nothing api-staging # moves the tag, because the node now has the image
+    write_web "image: '$registry/api:1'"
+    http_changes_nothing api-production
+    expect_code 0 orlop image tag busybox "$registry/api:1"
+    expect_output 0 'web: image changed' orlop -p api-production up -d
+}
+
+case_never_contacts_no_registry() {
+    local container requests
+    release never:1 never
+    write_web "image: '$registry/never:1'"
+    up_runs never never
+    container=$(orlop -p never ps -q)
+    write_web "image: '$registry/never:1', pull_policy: never"
+    up_runs never never
+    expect "the container after a change of policy" "$container" "$(orlop -p never ps -q)"
+
+    requests=$(grep -c /v2/never/ "$test_dir/registry/log") || fail "the registry has logged no request"
+    expect_output 0 Skipped orlop -p never pull
+    expect_code 0 orlop image outdated never
+    expect_code 0 orlop -p never rm --stop --force
+    eventually '^deleted' orlop image rm --force "$(orlop image ls -q --filter "reference=$registry/never")"
+    orlop -p never scale web=2 --detach
+    eventually 'pull_policy. is .never' orlop -p never why web
+    expect "requests to the registry" "$requests" "$(grep -c /v2/never/ "$test_dir/registry/log")"
+    expect_code 0 orlop -p never down
 }
 
 case_http_shares_the_volumes_of_an_image() {

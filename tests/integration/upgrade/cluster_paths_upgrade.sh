@@ -27,7 +27,7 @@ upgrade() {
 check_mesh "with an old scheduler"
 expect_code 0 on 1 orlop -p notes -f - up <<<'{volumes: {data: {}}, services: {db: {image: busybox, command: [sleep, 1d],
     stop_signal: KILL, volumes: ["data:/data"], deploy: {mode: global}}}}'
-volumes() { on 1 orlop data ls notes --format '{{.Node}} {{.State}} {{.Size}},' | xargs; }
+volumes() { on 1 orlop data ls notes --format '{{.Kind}} {{.Node}} {{.State}} {{.Size}},' | sed -n 's/^volume //p' | xargs; }
 upgrade 1
 check_mesh "with a new scheduler"
 eventually '^m1 in use 0 B, m2 in use unknown, m3 in use 0 B,$' volumes

@@ -8,7 +8,7 @@
 #include "crafted_rig.h"
 #include "proto/base/mem.h"
 #include "scheduler/api/socket.h"
-#include "scheduler/features/images/state/images.h"
+#include "scheduler/features/images/state/image_holders.h"
 #include "scheduler/plan/plan.h"
 #include "scheduler/plan/predict.h"
 #include "scheduler/session/view.h"
@@ -72,7 +72,8 @@ static void test_a_digest_beside_a_volume_gives_no_image(void **state) {
     e.what_case = ORLOP__ENTRY__WHAT_APP_APPLY;
     e.app_apply = &r;
     assert_int_equal(tenancy_apply_one(f, &e).code, 0);
-    assert_int_equal(images_collect_app_digests(state_app(&f->state, "acme@shop"), &images), 0);
+    assert_int_equal(image_holders_visit(&f->state, HOLDERS_ALL, image_holders_add_digest, &images),
+                     0);
     assert_null(map_get(&images, s.mount.image_digest));
     map_fini(&images);
 }

@@ -10,7 +10,7 @@
 
 #include "proto/base/str.h"
 #include "proto/validate/check.h"
-#include "scheduler/features/images/state/images.h"
+#include "scheduler/features/images/state/image_holders.h"
 #include "scheduler/features/snapshots/file.h"
 #include "scheduler/features/snapshots/retention.h"
 #include "scheduler/features/snapshots/snap_gc.h"
@@ -259,6 +259,8 @@ static void test_a_manifest_is_kept_once_and_without_external_secrets(void **sta
     tenancy_shop_init(&shop, "");
     secret.name = secret.external = "password";
     secret.data = (ProtobufCBinaryData){6, (uint8_t *) "sesame"};
+    shop.web.image_digest =
+        "sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
     shop.app.secrets = secrets;
     shop.app.n_secrets = 1;
     for (int i = 1; i <= 2; i++)
@@ -266,7 +268,8 @@ static void test_a_manifest_is_kept_once_and_without_external_secrets(void **sta
     assert_int_equal(drop(f, "", "s1"), 0);
     assert_int_equal(snaps_next_manifest(&f->state, &at)->secrets[0]->data.len, 0);
     assert_null(snaps_next_manifest(&f->state, &at));
-    assert_int_equal(images_collect_snapshot_digests(&f->state, &images), 0);
+    assert_int_equal(
+        image_holders_visit(&f->state, HOLDER_SNAPSHOT, image_holders_add_digest, &images), 0);
     assert_non_null(map_get(&images, shop.web.image_digest));
     map_fini(&images);
     assert_int_equal(drop(f, "", "s2"), 0);

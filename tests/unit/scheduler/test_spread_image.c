@@ -19,6 +19,7 @@
 #include "scheduler/features/images/image_authz.h"
 #include "scheduler/features/images/leader.h"
 #include "scheduler/features/images/state/images.h"
+#include "scheduler/features/images/state/local_images.h"
 #include "scheduler/session/agents.h"
 
 enum { STREAMS = 32 };
@@ -50,7 +51,7 @@ static struct {
 const struct feature images_feature = {0};
 const struct feature *const sched_features[SCHED_FEATURES_MAX + 1] = {&images_feature};
 
-bool images_is_unnamed_build(const struct state *s, const char *digest) {
+bool local_images_forbid_pull(const struct state *s, const char *digest) {
     (void) s, (void) digest;
     return false;
 }

@@ -4,17 +4,12 @@
 #include <errno.h>
 #include <stdarg.h>
 
-#include "proto/base/image_name.h"
-#include "proto/base/mem.h"
-#include "proto/model/bind_image.h"
 #include "proto/model/microvm.h"
 #include "proto/model/state_version.h"
-#include "scheduler/features/images/state/images.h"
+#include "scheduler/features/images/state/local_images.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/snapshots/state/selection.h"
 #include "scheduler/features/snapshots/state/snaps.h"
-#include "scheduler/state/release/release.h"
-#include "scheduler/state/rows.h"
 
 enum { BACKUP_TEXT_MAX = 640, COVERAGE_LINES_MAX = 1000 };
 
@@ -107,74 +102,23 @@ void coverage_list_omitted(struct arena *a, const struct state *s,
     if (out->n_not_covered >= COVERAGE_LINES_MAX) PB_LIST_ADD_WORD(a, out, not_covered, "and more");
 }
 
-/* A copy of bind-mounted files. A deploy token or a source stores it under another tag than the mount names. */
-static bool is_bind_image(const char *image) {
-    return str_starts(image, BIND_IMAGE_PREFIX);
+static int add_image_name(void *ctx, const struct image_holder *h) {
+    return h->app->verification ? 0 : map_set(ctx, h->digest, h->image);
 }
 
-/* The name's digest is not compared, because a newer build may have taken the name. */
-static int add_image_if_not_in_registry(const struct state *s, const char *tenant, char *image,
-                                        const char *digest, struct map *images) {
-    auto_free char *name = NULL;
-    char hex[IMAGE_HEX_MAX];
-    if (!*digest) return 0;
-    if (is_bind_image(image) || images_of_tenant(s, tenant, image))
-        return map_set(images, digest, image);
-    int r = image_name_parse(image, &name, hex, NULL);
-    if (r == -ENOMEM) return r;
-    const Orlop__ImageName *m = r < 0 ? NULL : images_find(s, name);
-    bool local =
-        m ? m->origin == ORLOP__IMAGE_ORIGIN__IMAGE_FILE : r < 0 || image_name_is_digest(image);
-    return local ? map_set(images, digest, image) : 0;
+int coverage_add_images(const struct state *s, unsigned holders, struct map *images) {
+    return local_images_visit(s, holders, add_image_name, images);
 }
 
-static int add_images_of(const struct service *svc, const struct spec *spec, struct map *images) {
-    const struct spec_service *found = spec ? spec_find(spec, svc->name) : NULL;
-    if (!found) return 0;
-    const Orlop__Service *def = found->def;
-    int r = add_image_if_not_in_registry(svc->app->state, spec->app->tenant, def->image,
-                                         def->image_digest, images);
-    for (size_t i = 0; !r && i < def->n_mounts; i++)
-        r = add_image_if_not_in_registry(svc->app->state, spec->app->tenant, def->mounts[i]->source,
-                                         def->mounts[i]->image_digest, images);
-    return r;
-}
-
-static int add_image_if_still_tagged(const struct state *s, const char *tenant, char *image,
-                                     const char *digest, struct map *images) {
-    const Orlop__ImageName *own = images_of_tenant(s, tenant, image);
-    const bool named =
-        (own && str_eq(own->digest, digest)) || images_find_imported(s, image, digest);
-    return *digest && (named || is_bind_image(image)) ? map_set(images, digest, image) : 0;
-}
-
-int coverage_add_images_of_removed(const struct state *s, struct map *images) {
-    const Orlop__App *app;
-    int r = 0;
-    for (size_t i = 0; (app = rows_next(&s->data_apps, &i));)
-        for (size_t k = 0; !r && k < app->n_services; k++) {
-            const Orlop__Service *def = app->services[k];
-            r = add_image_if_still_tagged(s, app->tenant, def->image, def->image_digest, images);
-            for (size_t m = 0; !r && m < def->n_mounts; m++)
-                r = add_image_if_still_tagged(s, app->tenant, def->mounts[m]->source,
-                                              def->mounts[m]->image_digest, images);
-        }
-    const Orlop__SandboxTemplate *t;
-    for (size_t i = 0; !r && (t = rows_next(&s->sandbox_templates, &i));) {
-        const Orlop__Service *def = t->program->app->services[0];
-        r = add_image_if_still_tagged(s, t->tenant, def->image, def->image_digest, images);
-    }
-    return r;
-}
-
-int coverage_add_local_images(const struct app *app, struct map *images) {
-    void *value;
-    int r = 0;
-    for (size_t i = 0; !r && map_next(&app->services, &i, NULL, &value);) {
-        const struct service *svc = value;
-        r = add_images_of(svc, app->spec, images);
-        if (!r) r = add_images_of(svc, svc->update.good, images);
-        if (!r && !svc->oneoff) r = add_images_of(svc, release_job_spec(svc), images);
-    }
-    return r;
+Orlop__BackupImages *coverage_list_saved_images(struct arena *a, const Orlop__BackupCatalog *c) {
+    enum { RECORDED_IMAGES_MAX = 1024 }; /* the list goes into one log entry */
+    Orlop__BackupImages *m = c->n_images <= RECORDED_IMAGES_MAX
+                                 ? pb_list_new(a, &orlop__backup_images__descriptor)
+                                 : NULL;
+    if (!m) return NULL;
+    m->backup = c->info->number;
+    m->time_unix_ms = c->info->time_unix_ms;
+    m->digests = c->images;
+    m->n_digests = c->n_images;
+    return m;
 }

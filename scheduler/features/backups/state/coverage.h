@@ -5,14 +5,23 @@
 #define ORLOP_SCHEDULER_FEATURES_BACKUPS_STATE_COVERAGE_H
 
 #include "backups.h"
+#include "scheduler/features/images/state/image_holders.h"
 
 /* Adds to `not_covered`, including the notes of RECORD. */
 void coverage_list_omitted(struct arena *a, const struct state *s,
                            const Orlop__BackupRecord *record, Orlop__BackupStatus *out);
-/* Adds the images that APP runs and that no registry has: digest -> name, borrowed. -ENOMEM. */
-must_use int coverage_add_local_images(const struct app *app, struct map *images);
-/* The same for sandbox templates and apps that are down, except images that were removed or rebuilt since. */
-must_use int coverage_add_images_of_removed(const struct state *s, struct map *images);
+
+/* The holders whose local images a backup saves. It is complete without the optional ones. It omits the images of earlier
+ * revisions, which would multiply its size, and has no snapshots. */
+enum {
+    COVERAGE_REQUIRED_HOLDERS = HOLDERS_DEPLOYED,
+    COVERAGE_OPTIONAL_HOLDERS = HOLDER_CONTAINER | HOLDER_TEMPLATE | HOLDER_REMOVED_APP,
+};
+/* Adds the local images of HOLDERS: digest -> name, borrowed. -ENOMEM. */
+must_use int coverage_add_images(const struct state *s, unsigned holders, struct map *images);
+/* BackupRecord.images for C, from which it borrows. NULL: there are too many. */
+Orlop__BackupImages *coverage_list_saved_images(struct arena *a, const Orlop__BackupCatalog *c);
+
 static inline bool coverage_has_app(const struct app *app) {
     return !app->removing && !app->spec->app->verification;
 }

@@ -425,6 +425,7 @@ static int rewrite_backup_state(struct restore_plan *p, struct err *why) {
     m->record->paused_cluster_id = present ? backups_cluster_id(present) : NULL;
     m->record->failures = 0;
     m->record->contents = c->contents;
+    m->record->images = NULL; /* the saved state has those of the backup before */
     m->record->n_apps = 0;
     if (c->info->complete) m->record->success = c->info->number;
     if (c->info->complete) m->record->success_unix_ms = c->info->time_unix_ms;

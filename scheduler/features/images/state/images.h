@@ -11,8 +11,6 @@ const Orlop__ImageName *images_find(const struct state *s, const char *full);
 /* Returns the row if IMAGE, as named in a Compose file, was loaded from a file and has DIGEST (NULL: any); otherwise NULL. */
 const Orlop__ImageName *images_find_imported(const struct state *s, const char *image,
                                              const char *digest);
-/* Whether DIGEST was built for a service without `image`, so that it belongs to no registry. */
-bool images_is_unnamed_build(const struct state *s, const char *digest);
 /* The row of the image that TENANT (may be "") has imported as IMAGE, or NULL. */
 const Orlop__ImageName *images_of_tenant(const struct state *s, const char *tenant,
                                          const char *image);
@@ -27,14 +25,10 @@ const Orlop__ImageName *images_next(const struct state *s, size_t *pos);
 const char *images_newest_deployed_digest(const struct state *s, const char *full);
 /* Whether a tenant's app runs or mounts an image of that name. */
 bool images_used_by_tenants(const struct state *s, const char *full);
-
-/* Adds the digests of all images that A's revisions run or mount to RET, as borrowed keys. -ENOMEM. */
-must_use int images_collect_app_digests(const struct app *a, struct map *ret);
-must_use int images_collect_container_digests(const struct state *s, struct map *ret);
-must_use int images_collect_snapshot_digests(const struct state *s,
-                                             struct map *ret); /* the same for all snapshots */
-/* The same for what `image rm` must keep: containers, deployed services and snapshots. */
-must_use int images_collect_required_digests(const struct state *s, struct map *ret);
+/* Whether IMAGE, as named in a Compose file, is the tag FULL. */
+bool images_name_expands_to(const char *image, const char *full);
+/* Whether a service of APP runs or mounts DIGEST. */
+bool images_app_uses(const Orlop__App *app, const char *digest);
 
 /* Stores a name from a log entry or Raft snapshot. Returns 0, -ENOMEM (fatal), or a rejection. */
 must_use int images_store_name(struct state *s, const Orlop__ImageName *m, struct err *why);

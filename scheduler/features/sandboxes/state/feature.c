@@ -270,16 +270,6 @@ static int check_disk_exists(const struct task *t, struct err *why) {
     return err_say(why, -ENODATA, "the disk of sandbox %s is lost", m->id);
 }
 
-static int visit_template_apps(const struct state *s,
-                               int (*add)(const Orlop__App *app, struct map *ret),
-                               struct map *ret) {
-    const Orlop__SandboxTemplate *t;
-    int r = 0;
-    for (size_t i = 0; !r && (t = rows_next(&s->sandbox_templates, &i));)
-        r = add(t->program->app, ret);
-    return r;
-}
-
 static int check_tenant_has_no_sandboxes(const struct state *s, const char *tenant,
                                          struct err *why) {
     const char *id = sandbox_first_id_of_tenant(&s->sandboxes, tenant);
@@ -300,6 +290,5 @@ const struct state_feature sandboxes_state = {
     .tenant_changing = resend_sandbox_tasks,
     .clamp_times = clamp_deadlines,
     .check_task_data = check_disk_exists,
-    .list_saved_apps = visit_template_apps,
     .check_tenant_removal = check_tenant_has_no_sandboxes,
 };

@@ -90,19 +90,16 @@ static void describe_saved_data(const struct state *s, const struct app *a, stru
 }
 
 /* `down --rmi` and a full disk must be able to remove the images of removed containers. */
-static int visit_saved_manifests(const struct state *s,
-                                 int (*add)(const Orlop__App *app, struct map *ret),
-                                 struct map *ret) {
+static void visit_saved_manifests(const struct state *s,
+                                  void (*visit)(void *ctx, const Orlop__App *app), void *ctx) {
     const Orlop__Snap *m;
     const Orlop__Swap *w;
-    int r = 0;
-    for (size_t i = 0; !r && (m = snaps_next(s, &i));)
-        if (!snap_is_automatic(m)) r = add(snaps_manifest(s, m->manifest), ret);
-    for (size_t i = 0; !r && (w = snaps_next_swap(s, &i));) {
-        if (*w->manifest) r = add(snaps_manifest(s, w->manifest), ret);
-        if (!r && *w->before) r = add(snaps_manifest(s, w->before), ret);
+    for (size_t i = 0; (m = snaps_next(s, &i));)
+        if (!snap_is_automatic(m)) visit(ctx, snaps_manifest(s, m->manifest));
+    for (size_t i = 0; (w = snaps_next_swap(s, &i));) {
+        if (*w->manifest) visit(ctx, snaps_manifest(s, w->manifest));
+        if (*w->before) visit(ctx, snaps_manifest(s, w->before));
     }
-    return r;
 }
 
 /* Nodes no longer have the files of the swaps in a backup. */
@@ -190,7 +187,7 @@ const struct state_feature snapshots_state = {
     .backup_restored = delete_restored_swaps,
     .app_removing = on_app_removing,
     .describe_kept = describe_saved_data,
-    .list_saved_apps = visit_saved_manifests,
+    .visit_saved_apps = visit_saved_manifests,
     .disk_lost = apply__snaps_on_disk_lost,
     .disk_found = apply__snaps_on_disk_found,
     .list_only_on = list_snapshots_only_on,

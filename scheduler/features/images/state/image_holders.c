@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "image_holders.h"
+
+#include "proto/base/str.h"
+#include "sandbox.pb-c.h"
+#include "scheduler/state/release/app_history.h"
+#include "scheduler/state/release/release.h"
+#include "scheduler/state/rows.h"
+#include "scheduler/state/rules.h"
+#include "scheduler/state/state_feature.h"
+
+struct holder_walk {
+    unsigned kinds;
+    image_holder_visitor *visit;
+    void *ctx;
+    int result;
+};
+
+static bool wants(const struct holder_walk *w, unsigned kinds) {
+    return !w->result && (w->kinds & kinds);
+}
+
+/* --- the images of a definition --- */
+
+static void visit_image(struct holder_walk *w, struct image_holder *h, char *image, char *digest) {
+    h->image = image;
+    h->digest = digest;
+    if (*digest && wants(w, h->kind)) w->result = w->visit(w->ctx, h);
+}
+
+static void visit_service(struct holder_walk *w, struct image_holder h) {
+    visit_image(w, &h, h.service->image, h.service->image_digest);
+
+    /* Old logs can have a digest on other mounts, and a tenant's access to that was never checked. */
+    for (size_t i = 0; i < h.service->n_mounts; i++) {
+        const Orlop__Mount *m = h.service->mounts[i];
+        if (m->kind == ORLOP__MOUNT__KIND__IMAGE) visit_image(w, &h, m->source, m->image_digest);
+    }
+}
+
+static void visit_manifest(struct holder_walk *w, enum image_holder_kind kind,
+                           const Orlop__App *app) {
+    for (size_t i = 0; i < app->n_services; i++)
+        visit_service(w,
+                      (struct image_holder){.kind = kind, .app = app, .service = app->services[i]});
+}
+
+/* --- the holders --- */
+
+static void visit_containers(struct holder_walk *w, const struct state *s) {
+    void *value;
+    for (size_t i = 0; wants(w, HOLDER_CONTAINER) && map_next(&s->tasks, &i, NULL, &value);) {
+        const struct task *t = value;
+        if (!rule_is_container(s, t)) continue;
+        visit_service(w, (struct image_holder){.kind = HOLDER_CONTAINER,
+                                               .app = t->spec->app,
+                                               .service = t->def->def,
+                                               .task = t});
+    }
+}
+
+static void visit_release(struct holder_walk *w, const struct app *a, const Orlop__App *release) {
+    for (size_t i = 0; i < release->n_services; i++) {
+        const Orlop__Service *def = release->services[i];
+        const struct service *svc = map_get(&a->services, def->name);
+        const bool is_stopped = svc && svc->n_resting && !rule_active(svc);
+        const enum image_holder_kind kind = is_stopped ? HOLDER_STOPPED_SERVICE : HOLDER_SERVICE;
+        visit_service(w, (struct image_holder){.kind = kind, .app = release, .service = def});
+    }
+}
+
+static void visit_app(struct holder_walk *w, const struct app *a) {
+    const struct spec *p;
+    if (a->removing) return;
+
+    for (size_t i = 0; wants(w, HOLDERS_DEPLOYED) && (p = release_claim(a, i)); i++)
+        visit_release(w, a, p->app);
+    for (size_t i = 0; wants(w, HOLDER_REVISION) && (p = app_history_at(a, i)); i++)
+        visit_manifest(w, HOLDER_REVISION, p->app);
+}
+
+static void visit_snapshot(void *ctx, const Orlop__App *app) {
+    visit_manifest(ctx, HOLDER_SNAPSHOT, app);
+}
+
+static void visit_templates(struct holder_walk *w, const struct state *s) {
+    const Orlop__SandboxTemplate *t;
+    for (size_t i = 0; wants(w, HOLDER_TEMPLATE) && (t = rows_next(&s->sandbox_templates, &i));)
+        visit_manifest(w, HOLDER_TEMPLATE, t->program->app);
+}
+
+static void visit_removed_apps(struct holder_walk *w, const struct state *s) {
+    const Orlop__App *app;
+    for (size_t i = 0; wants(w, HOLDER_REMOVED_APP) && (app = rows_next(&s->data_apps, &i));)
+        visit_manifest(w, HOLDER_REMOVED_APP, app);
+}
+
+int image_holders_visit(const struct state *s, unsigned kinds, image_holder_visitor *visit,
+                        void *ctx) {
+    struct holder_walk w = {.kinds = kinds, .visit = visit, .ctx = ctx};
+    void *app;
+
+    visit_containers(&w, s);
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &app);) visit_app(&w, app);
+    STATE_FEATURES_NOTIFY(visit_saved_apps, s, visit_snapshot, &w);
+    visit_templates(&w, s);
+    visit_removed_apps(&w, s);
+    return w.result;
+}
+
+int image_holders_visit_app(const struct app *a, unsigned kinds, image_holder_visitor *visit,
+                            void *ctx) {
+    struct holder_walk w = {.kinds = kinds, .visit = visit, .ctx = ctx};
+    visit_app(&w, a);
+    return w.result;
+}
+
+/* --- common visitors --- */
+
+int image_holders_add_digest(void *ctx, const struct image_holder *h) {
+    return map_set(ctx, h->digest, h->digest);
+}
+
+struct holder_query {
+    const char *digest;
+    unsigned kinds;
+};
+
+static int add_holder_kind(void *ctx, const struct image_holder *h) {
+    struct holder_query *q = ctx;
+    if (str_starts(h->digest, q->digest)) q->kinds |= h->kind;
+    return 0;
+}
+
+unsigned image_holders_of(const struct state *s, const char *digest) {
+    struct holder_query q = {.digest = digest};
+    ensure(image_holders_visit(s, HOLDERS_ALL, add_holder_kind, &q) == 0);
+    return q.kinds;
+}

@@ -1,0 +1,163 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tag_moves.h"
+
+#include "leader.h"
+#include "proto/base/image_name.h"
+#include "proto/base/mem.h"
+#include "proto/base/str.h"
+#include "proto/validate/check.h"
+#include "scheduler/state/release/app_history.h"
+#include "scheduler/state/spec.h"
+#include "state/images.h"
+#include "state/tenant_tags.h"
+
+enum { PROPOSED_TAG_BYTES = 16 << 10 };
+
+/* The common fields of ImageName and TenantTag. */
+struct tag_record {
+    struct tag_key key;
+    const char *digest;
+    const Orlop__TagMove *move; /* may be NULL */
+};
+
+struct proposed_tag {
+    struct list link; /* in images_leader.proposed_tags */
+    struct arena arena;
+    struct tag_record record;
+};
+
+/* --- the newest record of a tag --- */
+
+static struct tag_record shared_tag_record(const Orlop__ImageName *m) {
+    return (struct tag_record){{"", m->name}, m->digest, m->move};
+}
+
+static struct tag_record tenant_tag_record(const Orlop__TenantTag *m) {
+    return (struct tag_record){{m->tenant, m->name}, m->digest, m->move};
+}
+
+static struct tag_record find_tag_record(const struct sched *s, struct tag_key tag) {
+    struct tag_record newest = {.key = tag, .digest = ""};
+    const Orlop__ImageName *shared = *tag.tenant ? NULL : images_find(&s->state, tag.full);
+    const Orlop__TenantTag *own = tenant_tags_find(&s->state, tag.tenant, tag.full);
+    if (shared) newest = shared_tag_record(shared);
+    if (own) newest = tenant_tag_record(own);
+
+    list_each (it, &images_leader(s)->proposed_tags) {
+        const struct tag_record *r = &list_entry(it, struct proposed_tag, link)->record;
+        if (str_eq(r->key.tenant, tag.tenant) && str_eq(r->key.full, tag.full)) newest = *r;
+    }
+    return newest;
+}
+
+/* --- recording a move --- */
+
+bool tag_moves_next(struct sched *s, struct tag_key tag, const char *digest, const char *app,
+                    Orlop__TagMove *ret) {
+    static char no_app[] = "-";
+    const struct tag_record was = find_tag_record(s, tag);
+    const bool moved = !str_eq(was.digest, digest);
+    orlop__tag_move__init(ret);
+    if (was.move) *ret = *was.move;
+
+    if (*app) {
+        if (moved)
+            ret->app = check_is_name(app, CHECK_NAME_MAX) ? (char *) (uintptr_t) app : no_app;
+        return moved;
+    }
+
+    /* An explicit pull also counts if a deployment has already fetched the same image. */
+    if (!moved && !*ret->app) return false;
+    orlop__tag_move__init(ret);
+    ret->explicit_digest = (char *) (uintptr_t) digest;
+    ret->explicit_unix_ms = sched_now_ms(s);
+    return true;
+}
+
+static void on_tag_proposal_done(void *ctx, int status, uint64_t idx) {
+    struct proposed_tag *p = ctx;
+    (void) status, (void) idx;
+    list_del(&p->link);
+    arena_fini(&p->arena);
+    mem_free(p);
+}
+
+void tag_moves_propose(struct sched *s, Orlop__Entry *e) {
+    struct proposed_tag *p = mem_zalloc(sizeof *p);
+    if (!p) return;
+    arena_init(&p->arena, PROPOSED_TAG_BYTES);
+
+    const Orlop__Entry *copy = arena_copy(&p->arena, &e->base);
+    if (!copy || sched_propose(s, &e, 1, on_tag_proposal_done, p) < 0) {
+        arena_fini(&p->arena);
+        mem_free(p);
+        return;
+    }
+
+    p->record = copy->what_case == ORLOP__ENTRY__WHAT_TENANT_TAG
+                    ? tenant_tag_record(copy->tenant_tag)
+                    : shared_tag_record(copy->image_name);
+    list_add_tail(&images_leader(s)->proposed_tags, &p->link);
+}
+
+/* --- the image of a deployed app --- */
+
+struct deployed_image {
+    char *digest; /* NULL: the app does not use the tag */
+    int64_t since_ms;
+};
+
+/* The time of the oldest retained revision of A that has DIGEST. */
+static int64_t first_deployed_ms(const struct app *a, const char *digest) {
+    int64_t since_ms = a->spec->created_ms;
+    const struct spec *p;
+    for (size_t i = 0; (p = app_history_at(a, i)); i++)
+        if (images_app_uses(p->app, digest)) since_ms = p->created_ms;
+    return since_ms;
+}
+
+static void keep_newer_image(const struct app *a, char *digest, struct deployed_image *newest) {
+    if (!*digest || (newest->digest && str_eq(newest->digest, digest))) return;
+    const int64_t since_ms = first_deployed_ms(a, digest);
+    if (!newest->digest || since_ms > newest->since_ms)
+        *newest = (struct deployed_image){digest, since_ms};
+}
+
+/* After `up --pull always SERVICE`, services can have different images under one tag. None of them may go back. */
+static struct deployed_image find_newest_deployed_image(const struct app *a, const char *full) {
+    struct deployed_image newest = {0};
+    for (size_t i = 0; i < a->spec->app->n_services; i++) {
+        const Orlop__Service *def = a->spec->app->services[i];
+        if (images_name_expands_to(def->image, full))
+            keep_newer_image(a, def->image_digest, &newest);
+        for (size_t k = 0; k < def->n_mounts; k++) {
+            const Orlop__Mount *m = def->mounts[k];
+            if (m->kind == ORLOP__MOUNT__KIND__IMAGE && images_name_expands_to(m->source, full))
+                keep_newer_image(a, m->image_digest, &newest);
+        }
+    }
+    return newest;
+}
+
+struct tag_choice tag_moves_choose_image(const struct sched *s, const char *tenant, const char *app,
+                                         const char *image) {
+    const struct tag_choice follow_tag = {0};
+    char key[TENANT_FULL_MAX], hex[IMAGE_HEX_MAX];
+    auto_free char *full = NULL;
+
+    /* APP is untrusted, and must not name the app of another tenant. */
+    const struct app *a =
+        tenant_of(app).set ? NULL : state_app(&s->state, tenant_full(tenant, app, key));
+    if (!a || a->removing || image_name_parse(image, &full, hex, NULL) < 0 || *hex)
+        return follow_tag;
+
+    const Orlop__TagMove *move = find_tag_record(s, (struct tag_key){tenant, full}).move;
+    const bool moved_for_another_app = move && *move->app && !str_eq(move->app, app);
+    if (!moved_for_another_app) return follow_tag;
+
+    const struct deployed_image deployed = find_newest_deployed_image(a, full);
+    if (!deployed.digest) return follow_tag;
+
+    const bool has_update = *move->explicit_digest && move->explicit_unix_ms > deployed.since_ms;
+    return (struct tag_choice){deployed.digest, has_update ? move->explicit_digest : NULL};
+}
