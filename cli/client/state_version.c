@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "state_version.h"
 
+#include "cli/output/render.h"
 #include "proto/model/state_version.h"
 
 int client_state_version(struct client *c, uint32_t *ret) {
@@ -22,7 +23,24 @@ int client_require_feature(struct client *c, enum gated_setting setting) {
     return cli_fail(EXIT_FAILED, "%s", why.text);
 }
 
+/* An older leader would store the field without reading it. */
+static int drop_unsupported_order(struct client *c, const Orlop__App *app) {
+    const enum gated_setting newest = gated_newest_setting_in_app(app);
+    uint32_t version = 0;
+    if (newest == GATED__COUNT ||
+        gated_scheduler_version(newest) < gated_scheduler_version(GATED_STOP_FIRST))
+        return 0;
+
+    const int r = client_state_version(c, &version);
+    const char *warning = r ? NULL : gated_drop_stop_first(app, version);
+    if (warning) render_message("orlop: warning: %s", warning);
+    return r;
+}
+
 int client_check_app_supported(struct client *c, const Orlop__App *app) {
+    const int r = drop_unsupported_order(c, app);
+    if (r) return r;
+
     const enum gated_setting newest = gated_newest_setting_in_app(app);
     return newest == GATED__COUNT ? 0 : client_require_feature(c, newest);
 }

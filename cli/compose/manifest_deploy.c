@@ -145,10 +145,11 @@ static Orlop__UpdateConfig *update(struct cf_manifest *m, const struct cf_node *
     u->delay_ms = cf_m_ms(m, n, "delay");
     u->monitor_ms = cf_get(n, "monitor") ? cf_m_ms(m, n, "monitor") : DEFAULT_MONITOR_MS;
     u->start_first = str_eq(order, "start-first");
+    u->stop_first = str_eq(order, "stop-first");
     u->max_failure_permille = permille(m, cf_get(n, "max_failure_ratio"));
-    u->failure_action = str_eq(action, "continue")   ? ORLOP__UPDATE_CONFIG__ACTION__CONTINUE
-                        : str_eq(action, "rollback") ? ORLOP__UPDATE_CONFIG__ACTION__ROLL_BACK
-                                                     : ORLOP__UPDATE_CONFIG__ACTION__PAUSE;
+    u->failure_action = str_eq(action, "continue") ? ORLOP__UPDATE_CONFIG__ACTION__CONTINUE
+                        : str_eq(action, "pause")  ? ORLOP__UPDATE_CONFIG__ACTION__PAUSE
+                                                   : ORLOP__UPDATE_CONFIG__ACTION__ROLL_BACK;
     return u;
 }
 
@@ -158,27 +159,9 @@ static void rollback(struct cf_manifest *m, Orlop__Service *s, const struct cf_n
     if (!s->rollback || s->rollback->failure_action != ORLOP__UPDATE_CONFIG__ACTION__ROLL_BACK)
         return;
     s->rollback->failure_action = ORLOP__UPDATE_CONFIG__ACTION__PAUSE;
-    cf_warn(m->c, cf_get(n, "failure_action"), "ignored",
-            "a failed rollback cannot be rolled back: it pauses");
-}
-
-/* Users ask for stop-first so that a service never runs twice. With a writable mount or `on_partition: stop`, they
- * get that anyway. */
-static void warn_of_stop_first(struct cf_manifest *m, const Orlop__Service *s,
-                               const struct cf_node *config) {
-    const char *order = cf_get_str(config, "order");
-    if (!order || !str_eq(order, "stop-first") ||
-        s->on_partition == ORLOP__SERVICE__ON_PARTITION__STOP)
-        return;
-    for (size_t i = 0; i < s->n_mounts; i++) {
-        const Orlop__Mount *v = s->mounts[i];
-        bool persistent =
-            v->kind == ORLOP__MOUNT__KIND__VOLUME || v->kind == ORLOP__MOUNT__KIND__BIND;
-        if (persistent && *v->source && !v->read_only) return;
-    }
-    cf_warn(m->c, cf_get(config, "order"), "ignored",
-            "`stop-first` has no effect: the new container starts first if both can run together. "
-            "`x-orlop: {on_partition: stop}` prevents that");
+    const struct cf_node *given = cf_get(n, "failure_action");
+    if (given)
+        cf_warn(m->c, given, "ignored", "a failed rollback cannot be rolled back: it pauses");
 }
 
 void cf_m_deploy(struct cf_manifest *m, Orlop__Service *s, const struct cf_node *n) {
@@ -191,8 +174,6 @@ void cf_m_deploy(struct cf_manifest *m, Orlop__Service *s, const struct cf_node 
     choice(m, s, cf_get(n, "x-orlop"));
     s->update = update(m, cf_get(deploy, "update_config"));
     rollback(m, s, cf_get(deploy, "rollback_config"));
-    warn_of_stop_first(m, s, cf_get(deploy, "update_config"));
-    warn_of_stop_first(m, s, cf_get(deploy, "rollback_config"));
     cf_m_pairs(m, cf_get(deploy, "labels"), &s->service_labels, &s->n_service_labels);
     if (name && s->replicas > 1)
         cf_issue(m->c, name, "conflict", "container_name is for one replica, not %u", s->replicas);

@@ -133,7 +133,7 @@ static const struct cf_key update_keys[] = {
             "single replica with no health check, otherwise 1 s"},
     {"max_failure_ratio", NUM, DOES},
     {"order", TEXT, .words = WORDS("start-first", "stop-first"), DOES,
-     .why = "always start-first, unless both containers need the same volume, device or address"},
+     .why = "default start-first, unless both containers need the same volume, device or address"},
 };
 static const struct cf_table update_table = {KEYS(update_keys)};
 
@@ -214,7 +214,7 @@ static const struct cf_key deploy_keys[] = {
     {"endpoint_mode", TEXT, ONLY("dnsrr resolves to container IPs", "vip", "dnsrr")},
     {"replicas", INT, .flags = CF_KEEP, .max = INT32_MAX, DOES},
     {"labels", KEYVALUE, DOES},
-    {"update_config", OBJECT(update_table), DOES},
+    {"update_config", OBJECT(update_table), DOES, .why = "`failure_action` defaults to `rollback`"},
     {"rollback_config", OBJECT(update_table), DOES, .why = "defaults to `update_config`"},
     {"resources", OBJECT(resources_table), DOES},
     {"restart_policy", OBJECT(restart_table), DOES},

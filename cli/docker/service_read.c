@@ -105,19 +105,21 @@ static json_t *ports(const json_t *list) {
     return out;
 }
 
-/* Without Parallelism, all tasks are replaced at once, as in Swarm. */
+/* As in Swarm, all tasks are replaced at once without Parallelism, and a failure pauses without FailureAction. */
 static json_t *convert_update_config(const json_t *from) {
-    static const char *const same[][2] = {{"FailureAction", "failure_action"}, {"Order", "order"}},
-                             *const times[][2] = {{"Delay", "delay"}, {"Monitor", "monitor"}};
+    static const char *const times[][2] = {{"Delay", "delay"}, {"Monitor", "monitor"}};
+    const char *action = schema_text(from, "FailureAction"), *order = schema_text(from, "Order");
     json_t *out = need(json_pack("{s:I, s:f}", "parallelism", schema_integer(from, "Parallelism"),
                                  "max_failure_ratio",
                                  json_number_value(swarm_json_get_path(from, "MaxFailureRatio"))));
-    for (size_t i = 0; i < 2; i++) {
-        if (*schema_text(from, same[i][0]))
-            create_set(out, same[i][1], json_string(schema_text(from, same[i][0])));
+    create_set(out, "failure_action", json_string(*action ? action : "pause"));
+
+    /* Docker's CLI sends stop-first by default, so it does not show that the user accepts downtime. */
+    if (*order && !str_eq(order, "stop-first")) create_set(out, "order", json_string(order));
+
+    for (size_t i = 0; i < array_len(times); i++)
         if (schema_integer(from, times[i][0]))
             create_set(out, times[i][1], duration(swarm_json_get_path(from, times[i][0])));
-    }
     return out;
 }
 

@@ -27,6 +27,10 @@ static bool has_suspend(const Orlop__Service *s) {
     return s->suspend_after_ms != 0;
 }
 
+static bool has_stop_first(const Orlop__Service *s) {
+    return (s->update && s->update->stop_first) || (s->rollback && s->rollback->stop_first);
+}
+
 static bool joins_container_namespace(const Orlop__Service *s) {
     return shared_ns_any_container(s) != NULL;
 }
@@ -43,6 +47,10 @@ static bool has_placeholders(const Orlop__Volume *v) {
     return strstr(v->key, "{{") || strstr(v->name, "{{");
 }
 
+static bool is_content_version(const Orlop__Content *c) {
+    return *c->version_of != 0;
+}
+
 /* Routes have no in_service predicate, because those from Traefik's labels are dropped instead (route_downgrade_for_state_version). */
 static const struct gate {
     const char *name;
@@ -50,6 +58,7 @@ static const struct gate {
     bool (*in_service)(const Orlop__Service *s);
     bool (*in_network)(const Orlop__Network *n);
     bool (*in_volume)(const Orlop__Volume *v);
+    bool (*in_content)(const Orlop__Content *c);
 } gates[GATED__COUNT] = {
     [GATED_VOLUME_TEMPLATES] = {.name = "placeholders in volume names",
                                 .schedulers = RULES_VOLUME_TEMPLATES,
@@ -103,6 +112,12 @@ static const struct gate {
     [GATED_TENANT_DEFAULTS] = {.name = "default limits", .schedulers = RULES_TENANT_DEFAULTS},
     [GATED_TENANT_LOCK] = {.name = "locking tenants", .schedulers = RULES_TENANT_LOCK},
     [GATED_USERS] = {.name = "users and deploy tokens", .schedulers = RULES_USERS},
+    [GATED_CONTENT_VERSIONS] = {.name = "several versions of a secret or config",
+                                .schedulers = RULES_STORED_RELEASE,
+                                .in_content = is_content_version},
+    [GATED_STOP_FIRST] = {.name = "`order: stop-first`",
+                          .schedulers = RULES_STORED_RELEASE,
+                          .in_service = has_stop_first},
 };
 
 uint32_t gated_scheduler_version(enum gated_setting setting) {
@@ -133,6 +148,10 @@ static bool app_uses_gated_setting(const struct gate *g, const Orlop__App *app) 
         if (g->in_network(app->networks[i])) return true;
     for (size_t i = 0; g->in_volume && i < app->n_volumes; i++)
         if (g->in_volume(app->volumes[i])) return true;
+    for (size_t i = 0; g->in_content && i < app->n_secrets; i++)
+        if (g->in_content(app->secrets[i])) return true;
+    for (size_t i = 0; g->in_content && i < app->n_configs; i++)
+        if (g->in_content(app->configs[i])) return true;
     return false;
 }
 
@@ -143,4 +162,17 @@ enum gated_setting gated_newest_setting_in_app(const Orlop__App *app) {
             app_uses_gated_setting(&gates[s], app))
             newest = s;
     return newest;
+}
+
+const char *gated_drop_stop_first(const Orlop__App *app, uint32_t version) {
+    const struct gate *g = &gates[GATED_STOP_FIRST];
+    if (version >= g->schedulers || !app_uses_gated_setting(g, app)) return NULL;
+
+    for (size_t i = 0; i < app->n_services; i++) {
+        const Orlop__Service *s = app->services[i];
+        if (s->update) s->update->stop_first = false;
+        if (s->rollback) s->rollback->stop_first = false;
+    }
+    return "`order: stop-first` has no effect, because not every scheduler supports it yet: "
+           "upgrade them, and deploy again";
 }

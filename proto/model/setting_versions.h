@@ -36,6 +36,8 @@ enum gated_setting {
     GATED_TENANT_DEFAULTS,
     GATED_TENANT_LOCK,
     GATED_USERS,
+    GATED_CONTENT_VERSIONS,
+    GATED_STOP_FIRST,
     GATED__COUNT,
 };
 
@@ -48,5 +50,9 @@ bool gated_node_supports(enum gated_setting setting, uint32_t version);
 /* The setting of APP that needs the newest schedulers, or GATED__COUNT if it has none. */
 enum gated_setting gated_newest_setting_in_app(const Orlop__App *app);
 uint32_t gated_scheduler_version(enum gated_setting setting);
+
+/* Earlier releases deployed files with `order: stop-first` and ignored it, so it is dropped instead of refused.
+ * Returns a warning if APP has changed, otherwise NULL. */
+const char *gated_drop_stop_first(const Orlop__App *app, uint32_t version);
 
 #endif

@@ -8,6 +8,7 @@
 #include "bearer.h"
 #include "caller.h"
 #include "deployer.h"
+#include "manifest_rewrite.h"
 #include "problems.pb-c.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
@@ -140,6 +141,7 @@ static void answer_request(struct sched *s, struct bus_stream *stream, const str
     if (r == 0) r = scope_apply_tenant(q->tenant, req, &arena, &why);
     if (r == 0 && *q->task) r = socket_restrict_request(s, q, req, &arena, &why);
     if (r == 0) caller_set_request_fields(&s->state, q, req);
+    if (r == 0) r = manifest_rewrite(&s->state, q, stream, req, &arena, &why);
     if (r == 0 && q->role == ROLE_DEPLOYER && m->need != NEED_NOTHING)
         r = deployer_restrict_request(&s->state, q, req, &arena, &why);
     feature_each (f, before_request)

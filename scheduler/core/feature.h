@@ -53,6 +53,10 @@ struct feature {
     int (*admit_deployer_images)(const struct state *s, const Orlop__App *app, struct err *why);
     int (*admit_deployer_pull)(const struct state *s, const char *app, const char *image,
                                struct err *why);
+    /* Changes what the manifest APP asks for, before its permissions are checked. APP is not validated yet.
+     * ONLY lists the services that will run; empty: all. Memory is from A. */
+    int (*rewrite_app)(const struct state *s, Orlop__App *app, const struct strv *only,
+                       struct arena *a, struct strv *warnings, struct err *why);
     /* May modify the services of APP before it is proposed, with memory from A. */
     int (*prepare_app)(const struct state *s, const Orlop__App *app, struct arena *a,
                        struct err *why);

@@ -34,6 +34,7 @@ program() {
 # file NAME ORDER RESTART HEALTH ACTION REPLICAS ALONE COMMAND
 file() {
     local update="update_config: {order: $2, failure_action: $5, monitor: 500ms}" health="" volumes="" keys=$8
+    update=${update/order: default, /}
     [ "$4" = no ] || health='healthcheck: {test: ["CMD-SHELL", "test ! -e /ill && /load --count 1 --clients 1 127.0.0.1:8000"], interval: 300ms, timeout: 5s, retries: 2, start_period: 0s}'
     [ "$7" = no ] || volumes='volumes: ["data:/data"]'
     [[ $keys == *deploy:* ]] || keys="$keys, deploy: {replicas: REPLICAS, UPDATE}"
@@ -57,10 +58,11 @@ row() {
     [ "$what" != ends1 ] || grep -q '| no such database$' second || echo "$name: \`up\` does not show what it printed" >>"$test_dir/wrong"
     [ "$what$6$9" != hangsnono ] || grep -q 'listens on port 8000 of the new replica yet; the update fails if this lasts for 60 s' second ||
         echo "$name: \`up\` does not say what it waits for" >>"$test_dir/wrong"
-    local warnings=0
-    [ "$4 $9" != "stop-first no" ] || warnings=1
-    [ "$(grep -c 'warning: .*stop-first. has no effect' first)" = $warnings ] ||
-        echo "$name: expected $warnings warnings about the order: $(cat first)" >>"$test_dir/wrong"
+    local alone=$9
+    if [ "$4" = stop-first ]; then
+        alone=yes
+        grep -q 'web is unavailable .* stop-first' second || echo "$name: \`up\` does not announce the downtime" >>"$test_dir/wrong"
+    fi
     serves=$(answers "$port")
     state=$(orlop ps --format '{{.Name}} {{.Status}}' | sed "s/^$name-//" | cut -d ' ' -f 1-2 | sort | paste -sd ,)
     why=$(orlop why web 2>&1 | tail -n 1)
@@ -70,7 +72,7 @@ row() {
     said=$(grep -a 'service web of' second | head -n 1 | sed 's/.*service web of [^:]*: //' | cut -c 1-110)
     printf '%-6s %-11s %-14s %-3s %-8s %s %-3s | %4s %2s %s | %s | %s | %s\n' "$what" "$4" "$5" "$6" "$7" "$8" "$9" "$failed" "${serves:-0}" \
         "$code" "${said:-ready}" "$state" "$why" >>"$table"
-    judge "$name" "$what" "$8" "$9" "$failed" "${serves:-0}" "$code" "$why"
+    judge "$name" "$what" "$8" "$alone" "$failed" "${serves:-0}" "$code" "$why"
     orlop down -v >/dev/null 2>&1
 }
 # What must be so in every row.
@@ -88,7 +90,7 @@ judge() {
 
 rows() {
     if [ "${ORLOP_UPDATES-}" = all ]; then
-        for what in ends0 ends1 hangs ill deaf huge gone; do for order in stop-first start-first; do for restart in no unless-stopped; do
+        for what in ends0 ends1 hangs ill deaf huge gone; do for order in default start-first; do for restart in no unless-stopped; do
             for health in no yes; do for action in pause continue rollback; do for replicas in 1 3; do
                 [ "$what$health" = illno ] || echo "$what $order $restart $health $action $replicas no"
             done; done; done; done; done; done
@@ -96,21 +98,22 @@ rows() {
     fi
     cat <<'ROWS'
 ends0 start-first no yes rollback 3 no
-ends0 stop-first no no pause 1 no
-ends0 stop-first unless-stopped yes pause 3 no
-ends1 stop-first no yes rollback 1 no
+ends0 default no no pause 1 no
+ends0 default unless-stopped yes pause 3 no
+ends1 default no yes rollback 1 no
 ends1 start-first unless-stopped no pause 3 no
 hangs start-first no yes pause 1 no
-hangs stop-first unless-stopped no rollback 1 no
-ill stop-first unless-stopped yes rollback 3 no
+hangs default unless-stopped no rollback 1 no
+ill default unless-stopped yes rollback 3 no
 ill start-first no yes pause 1 no
-deaf stop-first no no pause 1 no
+deaf default no no pause 1 no
 deaf start-first unless-stopped yes rollback 3 no
-huge stop-first no yes pause 1 no
+huge default no yes pause 1 no
 huge start-first unless-stopped no rollback 3 no
-gone stop-first no no rollback 3 no
+gone default no no rollback 3 no
 gone start-first unless-stopped yes pause 1 no
-ends1 stop-first no no rollback 1 yes
+ends1 default no no rollback 1 yes
+ends1 stop-first no no rollback 1 no
 deaf start-first no yes pause 1 yes
 ROWS
 }
