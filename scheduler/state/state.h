@@ -89,6 +89,10 @@ struct app {
     uint64_t instance; /* this and the rest: app_history.h */
     uint32_t *log_nodes;
     size_t n_log_nodes;
+    struct {
+        char id[33]; /* "": unknown */
+        uint64_t revision;
+    } checkout; /* checkout.h */
 };
 
 struct vip {
