@@ -13,6 +13,7 @@
 #include "snap_gc.h"
 #include "snap_health.h"
 #include "snap_schedule.h"
+#include "state/clone_app.h"
 #include "state/move.h"
 #include "state/snaps.h"
 #include "swapper.h"
@@ -115,6 +116,7 @@ const struct feature snapshots_feature = {
     .start = start_snapshots,
     .fini = free_snapshots_data,
     .tick = tick_snapshots,
+    .rewrite_app = clone_app_again,
     .app_blocker = describe_swap_blocker,
     .unsaved_blocker = removed_describe_save_failure,
     .cluster_problems = removed_report_save_failures,

@@ -7,6 +7,7 @@
 #include "proto/base/subpath.h"
 #include "proto/model/state_version.h"
 #include "scheduler/state/rows.h"
+#include "volname.h"
 
 enum { DATA_RECORDS_MAX = STATE_HOMES_MAX, DATA_ROW_BYTES = 1 << 20 };
 
@@ -172,6 +173,47 @@ static bool outlives_app(const Orlop__DataEntry *e, const struct app *a) {
     return !*e->task && !e->diverged && (e->kind == DATA_KIND(VOLUME) || a->files || !*e->excluded);
 }
 
+static char *original_of(const Orlop__App *app) {
+    for (size_t i = 0; i < app->n_services; i++)
+        if (*app->services[i]->cloned_from) return app->services[i]->cloned_from;
+    return NULL;
+}
+
+char *data_records_cloned_from(const struct state *s, const char *app) {
+    const struct app *a = state_app(s, app);
+    if (a) return original_of(a->spec->app);
+
+    const Orlop__DataEntry *e;
+    for (size_t i = 0; (e = rows_next(&s->data_records, &i));)
+        if (*e->cloned_from && str_eq(e->app, app)) return e->cloned_from;
+    return NULL;
+}
+
+/* NULL: P does not mount VOLUME. */
+static char *mounted_subpath(const struct spec *p, const char *volume) {
+    char *shortest = NULL;
+    for (size_t i = 0; i < p->app->n_services; i++)
+        for (size_t k = 0; k < p->app->services[i]->n_mounts; k++) {
+            const Orlop__Mount *m = p->app->services[i]->mounts[k];
+            const Orlop__Volume *v = volname_mounted(p, m);
+            if (!v || !str_eq(v->name, volume)) continue;
+            if (!shortest || strlen(m->subpath) < strlen(shortest)) shortest = m->subpath;
+        }
+    return shortest;
+}
+
+const char *data_records_cloned_subpath(const struct state *s, const char *app,
+                                        const char *volume) {
+    const struct app *a = state_app(s, app);
+    const char *mounted = a ? mounted_subpath(a->spec, volume) : NULL;
+    if (mounted) return mounted;
+
+    const Orlop__DataEntry *e;
+    for (size_t i = 0; (e = rows_next(&s->data_records, &i));)
+        if (is_volume_named(e, volume)) return e->subpath;
+    return "";
+}
+
 int data_records_app_removing(struct state *s, const struct app *a, bool volumes) {
     auto_data_list struct data_list list = {0};
     if (s->rules < RULES_DATA_RECORDS || (a->removing && !volumes)) return 0;
@@ -182,8 +224,17 @@ int data_records_app_removing(struct state *s, const struct app *a, bool volumes
         return 0;
     }
     int r = data_list(s, (struct data_filter){.app = a->name, .project_files = true}, &list);
-    for (size_t i = 0; !r && i < list.n; i++)
-        if (outlives_app(list.v[i], a)) r = add_record(s, list.v[i]);
+    char *original = s->rules >= RULES_CLONE_RECORDS ? original_of(a->spec->app) : NULL;
+    for (size_t i = 0; !r && i < list.n; i++) {
+        Orlop__DataEntry e = *list.v[i];
+        if (original && e.kind == DATA_KIND(VOLUME)) {
+            /* Only copies of bind mounts need the subpath, and tenants have none. */
+            char *subpath = a->owner.set ? NULL : mounted_subpath(a->spec, e.name);
+            e.cloned_from = original;
+            if (subpath) e.subpath = subpath;
+        }
+        if (outlives_app(&e, a)) r = add_record(s, &e);
+    }
     remove_unneeded_project_files(s, a->name);
     return r;
 }

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "binds.h"
+#include "clone_context.h"
 #include "info.h"
 #include "pb_list.h"
 #include "proto/model/check_bounds.h"
@@ -13,6 +14,7 @@
 #include "proto/model/microvm.h"
 #include "proto/model/shared_ns.h"
 #include "proto/model/standby.h"
+#include "proto/validate/check.h"
 #include "scheduler/state/data/locality.h"
 
 enum { CLONE_PORT_FIRST = 32768, CLONE_PORT_LAST = 60999 };
@@ -22,7 +24,9 @@ struct renaming {
     Orlop__App *app; /* has its new name */
     Orlop__Swap *swap;
     const struct clone_options *options;
-    char *original; /* the app's previous name */
+    char *original;                    /* the app's previous name */
+    const struct clone_context *later; /* NULL: the clone is being created */
+    const struct strv *only;           /* with LATER: the services that will run; empty: all */
 };
 
 static char dropped[] = "";
@@ -35,6 +39,10 @@ static printf_like(2, 3) void note_change(struct renaming *c, const char *fmt, .
     va_end(args);
     str_make_printable(text, "");
     PB_LIST_ADD_WORD(c->arena, c->swap, notes, text);
+}
+
+static bool runs_beside_original(const struct renaming *c) {
+    return !c->later || c->later->original;
 }
 
 static char *prefix_with_app(struct renaming *c, char between, const char *rest) {
@@ -68,18 +76,27 @@ static char *add_bind_volume(struct renaming *c, const char *path) {
     return v->key;
 }
 
+/* As clone_find_bind_copy(). */
+static const char *find_bind_copy(const struct renaming *c, const Orlop__Mount *m,
+                                  char path[static PATH_MAX]) {
+    if (c->later) return clone_find_bind_copy(c->later, m, path);
+
+    const Orlop__SnapPart *p = binds_find_part(c->options->snap, m->source);
+    if (!p) return NULL;
+    snprintf(path, PATH_MAX, "%s", p->place->path);
+    return *p->place->file ? p->place->file : subpath_of(m->source, path);
+}
+
 /* With volumes, the clone writes to no host path, and `down -v` removes all of it. */
 static void replace_binds_with_volumes(struct renaming *c, Orlop__Service *d) {
     for (size_t i = 0; !microvm_wanted(d) && i < d->n_mounts; i++) {
         Orlop__Mount *m = d->mounts[i], volume = ORLOP__MOUNT__INIT;
-        const Orlop__SnapPart *p =
-            binds_is_host_path(d, m) ? binds_find_part(c->options->snap, m->source) : NULL;
-        if (!p) continue;
+        char path[PATH_MAX];
+        const char *subpath = binds_is_host_path(d, m) ? find_bind_copy(c, m, path) : NULL;
+        if (!subpath) continue;
         volume.kind = ORLOP__MOUNT__KIND__VOLUME;
-        volume.source = add_bind_volume(c, p->place->path);
-        volume.subpath = *p->place->file
-                             ? p->place->file
-                             : (char *) (uintptr_t) subpath_of(m->source, p->place->path);
+        volume.source = add_bind_volume(c, path);
+        volume.subpath = (char *) (uintptr_t) subpath;
         volume.target = m->target;
         volume.read_only = m->read_only;
         volume.nocopy = true;
@@ -100,8 +117,10 @@ static bool is_stored_by_driver_options(const Orlop__Volume *v) {
 /* Returns the source of M if the clone would share it with the original, otherwise NULL. */
 static const char *shared_source(const struct renaming *c, const Orlop__Service *d,
                                  const Orlop__Mount *m) {
-    if (m->kind == ORLOP__MOUNT__KIND__BIND)
-        return m->is_socket || docker_socket_is(d, m) ? NULL : m->source;
+    if (m->kind == ORLOP__MOUNT__KIND__BIND) {
+        if (m->is_socket || docker_socket_is(d, m)) return NULL;
+        return !c->later || clone_original_mounts_path(c->later, m->source) ? m->source : NULL;
+    }
     for (size_t i = 0; m->kind == ORLOP__MOUNT__KIND__VOLUME && i < c->app->n_volumes; i++)
         if (str_eq(c->app->volumes[i]->key, m->source) &&
             is_stored_by_driver_options(c->app->volumes[i]))
@@ -116,12 +135,13 @@ static int check_mounts(struct renaming *c, const Orlop__Service *d, struct err 
         bool is_bind = m->kind == ORLOP__MOUNT__KIND__BIND;
         if (!common) continue;
         if (!m->read_only)
-            return err_say(why, -EINVAL,
-                           "%s may write to %s %.100s, and its clone would write to the same "
-                           "files: mount it read-only, or %s",
-                           d->name, is_bind ? "host path" : "volume", common,
-                           is_bind ? "clone with --binds from a snapshot that includes it"
-                                   : "use a plain volume");
+            return err_say(
+                why, -EINVAL,
+                "%s may write to %s %.100s, and its clone would write to the same "
+                "files: mount it read-only, or %s",
+                d->oneoff ? d->oneoff->service : d->name, is_bind ? "host path" : "volume", common,
+                is_bind && !c->later ? "clone with --binds from a snapshot that includes it"
+                                     : "use a plain volume");
         note_change(c, "%s reads the same files at %s as the original", d->name, m->target);
     }
     return 0;
@@ -152,11 +172,11 @@ static int check_isolated(struct renaming *c, const Orlop__Service *d, struct er
 /* --- services -------------------------------------------------------------------------------- */
 
 static void use_ephemeral_ports(struct renaming *c, Orlop__Service *d) {
-    if (d->n_ports)
-        note_change(c, "%s is published on other ports: `orlop -p %s ps` shows them", d->name,
-                    c->app->name);
     for (size_t i = 0; i < d->n_ports; i++) {
         Orlop__Port *p = d->ports[i];
+        if (c->later && !clone_original_has_port(c->later, p)) continue;
+        note_change(c, "%s is published on other ports: `orlop -p %s ps` shows them", d->name,
+                    c->app->name);
         p->published = 0;
         if (p->slot) p->first = CLONE_PORT_FIRST;
         if (p->slot) p->last = CLONE_PORT_LAST;
@@ -170,14 +190,6 @@ static bool drop_traefik_labels(Orlop__KeyValue **labels, size_t *n) {
     for (size_t i = 0; i < had; i++)
         if (!str_starts(labels[i]->key, "traefik.")) labels[(*n)++] = labels[i];
     return *n < had;
-}
-
-static void drop_routes(struct renaming *c, Orlop__Service *d) {
-    bool had = drop_traefik_labels(d->labels, &d->n_labels);
-    had |= drop_traefik_labels(d->service_labels, &d->n_service_labels);
-    if (had || d->n_routes) note_change(c, "%s has no routes: the original keeps them", d->name);
-    d->n_routes = 0;
-    d->unread_labels = dropped;
 }
 
 static void add_alias(struct renaming *c, Orlop__ServiceNetwork *n, char *alias) {
@@ -196,11 +208,26 @@ static void rename_container(struct renaming *c, Orlop__Service *d) {
     note_change(c, "the container of %s is called %s", d->name, d->container_name);
 }
 
-/* Without an alias, a route's host name would lead to the original. */
-static void keep_original_dns_names(struct renaming *c, Orlop__Service *d) {
-    if (!*d->cloned_from) d->cloned_from = c->original;
-    for (size_t i = 0; i < d->n_networks; i++)
-        for (size_t k = 0; k < d->n_routes; k++) add_alias(c, d->networks[i], d->routes[k]->host);
+/* A later revision may have host names of its own. The others become aliases, or they would lead to the original. */
+static void drop_routes(struct renaming *c, Orlop__Service *d) {
+    const size_t had = d->n_routes;
+    d->n_routes = 0;
+    for (size_t k = 0; k < had; k++) {
+        Orlop__Route *route = d->routes[k];
+        if (c->later && !clone_original_has_host(c->later, route->host))
+            d->routes[d->n_routes++] = route;
+        else
+            for (size_t i = 0; i < d->n_networks; i++) add_alias(c, d->networks[i], route->host);
+    }
+
+    bool had_labels = drop_traefik_labels(d->labels, &d->n_labels);
+    had_labels |= drop_traefik_labels(d->service_labels, &d->n_service_labels);
+    d->unread_labels = dropped;
+
+    if (!d->n_routes && (had || had_labels))
+        note_change(c, "%s has no routes: the original keeps them", d->name);
+    else if (d->n_routes < had)
+        note_change(c, "%s has no routes for the original's host names", d->name);
 }
 
 static int index_addresses(const Orlop__App *app, struct map *ret) {
@@ -240,18 +267,7 @@ static void isolate_service(Orlop__Service *d) {
     if (d->choice) d->choice->priority = 0;
 }
 
-static void adapt_service_for_clone(struct renaming *c, Orlop__Service *d) {
-    if (c->options->verification) isolate_service(d);
-    keep_original_dns_names(c, d);
-    use_ephemeral_ports(c, d);
-    drop_routes(c, d);
-    if (*d->container_name) rename_container(c, d);
-    for (size_t i = 0; i < d->n_networks; i++) {
-        Orlop__ServiceNetwork *n = d->networks[i];
-        if (*n->ipv4_address || *n->ipv6_address || *n->mac_address)
-            note_change(c, "%s gets new addresses", d->name);
-        n->ipv4_address = n->ipv6_address = n->mac_address = dropped;
-    }
+static void drop_data_policies(struct renaming *c, Orlop__Service *d) {
     if (d->standby) note_change(c, "%s does not inherit its standby", d->name);
     d->standby = NULL;
     standby_set_lease(d, NULL);
@@ -265,10 +281,34 @@ static void adapt_service_for_clone(struct renaming *c, Orlop__Service *d) {
     }
 }
 
+static void adapt_service_for_clone(struct renaming *c, Orlop__Service *d) {
+    /* A rollback sends a definition that is already renamed, and `run` chooses its container's name. */
+    const bool keeps_name = c->later && (*d->cloned_from || d->oneoff);
+    if (!*d->cloned_from) d->cloned_from = c->original;
+
+    if (c->options->verification) isolate_service(d);
+    use_ephemeral_ports(c, d);
+    if (runs_beside_original(c)) drop_routes(c, d);
+    if (*d->container_name && !keeps_name) rename_container(c, d);
+    for (size_t i = 0; i < d->n_networks; i++) {
+        Orlop__ServiceNetwork *n = d->networks[i];
+        if (*n->ipv4_address || *n->ipv6_address || *n->mac_address)
+            note_change(c, "%s gets new addresses", d->name);
+        n->ipv4_address = n->ipv6_address = n->mac_address = dropped;
+    }
+    if (runs_beside_original(c)) drop_data_policies(c, d);
+}
+
 static bool has_volumes(const Orlop__Service *d) {
     for (size_t i = 0; i < d->n_mounts; i++)
         if (d->mounts[i]->kind == ORLOP__MOUNT__KIND__VOLUME) return true;
     return false;
+}
+
+/* A job would repeat side effects, such as sending invoices. */
+static bool omit_if_scheduled(struct renaming *c, const Orlop__Service *d) {
+    if (d->schedule) note_change(c, "%s is left out: it is a scheduled job", d->name);
+    return d->schedule != NULL;
 }
 
 /* 1: D is part of the clone; 0: it is left out. */
@@ -281,16 +321,24 @@ static int decide_if_service_is_cloned(struct renaming *c, Orlop__Service *d, st
         note_change(c, "%s is left out: the snapshot does not have it", d->name);
         return 0;
     }
-    if (d->schedule) { /* it would repeat side effects, such as sending invoices */
-        note_change(c, "%s is left out: it is a scheduled job", d->name);
-        return 0;
-    }
+    if (omit_if_scheduled(c, d)) return 0;
     if (!saved && has_volumes(d))
         return err_say(why, -ENOENT, "snapshot %s does not have the volumes of %s", o->snap->name,
                        d->name);
     replace_binds_with_volumes(c, d);
     if (check_isolated(c, d, &refusal) == 0) return 1;
     return o->verification && !has_volumes(d) ? 0 : err_say(why, refusal.code, "%s", refusal.text);
+}
+
+/* The same for a later manifest, which may add services. */
+static int decide_if_service_is_deployed(struct renaming *c, Orlop__Service *d, struct err *why) {
+    replace_binds_with_volumes(c, d);
+    if (!runs_beside_original(c)) return 1;
+    if (omit_if_scheduled(c, d)) return 0;
+
+    const bool will_run = !c->only->n || strv_has(c->only, d->name);
+    const int r = will_run ? check_isolated(c, d, why) : 0;
+    return r < 0 ? r : 1;
 }
 
 static void drop_dependencies(Orlop__Service *d, const struct map *omitted) {
@@ -309,7 +357,8 @@ static int select_and_adapt_services(struct renaming *c, struct err *why) {
     app->n_services = 0;
     for (size_t i = 0; r >= 0 && i < had; i++) {
         Orlop__Service *d = app->services[i];
-        r = decide_if_service_is_cloned(c, d, why);
+        r = c->later ? decide_if_service_is_deployed(c, d, why)
+                     : decide_if_service_is_cloned(c, d, why);
         if (r == 1) {
             adapt_service_for_clone(c, d);
             app->services[app->n_services++] = d;
@@ -346,20 +395,36 @@ static void adapt_network_for_clone(struct renaming *c, Orlop__Network *n) {
     if (n->ipv6) orlop__ipv6_config__init(n->ipv6);
 }
 
+/* NAME without the prefix "APP_", or NULL if it lacks that. */
+static const char *without_app_prefix(const char *name, const char *app) {
+    const size_t len = strlen(app);
+    return str_starts(name, app) && name[len] == '_' ? name + len + 1 : NULL;
+}
+
 /* Uses Compose's APP_KEY naming, but preserves template placeholders. */
-static void rename_volume(struct renaming *c, Orlop__Volume *v, const char *original) {
+static void rename_volume(struct renaming *c, Orlop__Volume *v) {
     const char *was = tenant_bare(v->name);
-    size_t len = strlen(original);
-    bool was_own = str_starts(was, original) && was[len] == '_';
-    v->name = prefix_with_app(c, '_', !strstr(was, "{{") ? v->key : was_own ? was + len + 1 : was);
-    if (!was_own) note_change(c, "the clone uses volume %s instead of %s", v->name, was);
     v->external = false;
+    if (c->later && clone_has_volume(c->later, was)) return;
+
+    const char *rest = c->later ? without_app_prefix(was, c->app->name) : NULL;
+    if (!rest) rest = without_app_prefix(was, c->original);
+    v->name = prefix_with_app(c, '_', !strstr(was, "{{") ? v->key : rest ? rest : was);
+    if (!rest) note_change(c, "the clone uses volume %s instead of %s", v->name, was);
+}
+
+static int adapt_app(struct renaming *c, struct err *why) {
+    const Orlop__App *app = c->app;
+    const size_t n_volumes = app->n_volumes; /* without those for bind mounts */
+    const int r = select_and_adapt_services(c, why);
+    for (size_t i = 0; i < app->n_networks; i++) adapt_network_for_clone(c, app->networks[i]);
+    for (size_t i = 0; i < n_volumes; i++) rename_volume(c, app->volumes[i]);
+    return c->arena->exhausted ? -ENOMEM : r;
 }
 
 int clone_app(struct arena *a, Orlop__App *app, const struct clone_options *o, Orlop__Swap *swap,
               struct err *why) {
-    struct renaming c = {a, app, swap, o, app->name};
-    const size_t n_volumes = app->n_volumes; /* without those for bind mounts */
+    struct renaming c = {.arena = a, .app = app, .swap = swap, .options = o, .original = app->name};
     char *name = o->name;
     if (!check_is_app_name(name))
         return err_say(why, -EINVAL,
@@ -368,8 +433,32 @@ int clone_app(struct arena *a, Orlop__App *app, const struct clone_options *o, O
                        name, CHECK_NAME_MAX);
     app->name = name;
     app->verification = o->verification;
-    int r = select_and_adapt_services(&c, why);
-    for (size_t i = 0; i < app->n_networks; i++) adapt_network_for_clone(&c, app->networks[i]);
-    for (size_t i = 0; i < n_volumes; i++) rename_volume(&c, app->volumes[i], c.original);
-    return a->exhausted ? -ENOMEM : r;
+    return adapt_app(&c, why);
+}
+
+int clone_app_again(const struct state *s, Orlop__App *app, const struct strv *only,
+                    struct arena *a, struct strv *warnings, struct err *why) {
+    struct clone_context context;
+    if (!clone_context_find(s, app, &context)) return 0;
+    int r = check_app(app, why); /* its limits bound the work */
+    if (r < 0) return r;
+
+    const struct clone_options defaults = {0};
+    Orlop__Swap changes = ORLOP__SWAP__INIT;
+    struct renaming c = {.arena = a,
+                         .app = app,
+                         .swap = &changes,
+                         .options = &defaults,
+                         .original = context.original_name,
+                         .later = &context,
+                         .only = only};
+    r = adapt_app(&c, why);
+    if (r == -EINVAL) return err_wrap(why, r, "%s is a clone of %s", app->name, c.original);
+
+    for (size_t i = 0; !r && i < changes.n_notes; i++) {
+        char text[2 * ERR_TEXT_MAX];
+        snprintf(text, sizeof text, "clone of %s: %s", c.original, changes.notes[i]);
+        r = strv_add(warnings, text);
+    }
+    return r;
 }

@@ -7,6 +7,9 @@
 #include "proto/codec/arena.h"
 #include "snapshot.pb-c.h"
 
+struct state;
+struct strv;
+
 enum { CLONE_NOTES_MAX = 32 };
 
 struct clone_options {
@@ -21,6 +24,11 @@ struct clone_options {
  * has become volumes. Notes go to SWAP. */
 must_use int clone_app(struct arena *a, Orlop__App *app, const struct clone_options *o,
                        Orlop__Swap *swap, struct err *why);
+
+/* Does the same to a later manifest, if APP is a clone. Names always change, because the clone's data depends on them.
+ * Ports, routes and schedules are dropped only in favour of a deployed original. As feature.rewrite_app. */
+must_use int clone_app_again(const struct state *s, Orlop__App *app, const struct strv *only,
+                             struct arena *a, struct strv *warnings, struct err *why);
 
 enum { CLONE_KEY_MAX = 24 };
 /* The key of the volume that replaces the bind-mounted host PATH. */
