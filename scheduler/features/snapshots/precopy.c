@@ -7,6 +7,7 @@
 #include "proto/base/mem.h"
 #include "proto/model/state_version.h"
 #include "scheduler/features/images/image_prefetch.h"
+#include "scheduler/features/snapshots/state/move.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/snapshots/state/swaps.h"
 #include "scheduler/state/data/volname.h"
@@ -69,7 +70,7 @@ static const char *source_task_id(const struct precopy *m, const Orlop__SwapFill
         return NULL;
     }
     const struct service *svc = state_service(s, m->swap->app, p->service);
-    const struct task *t = svc ? swaps_placed_task(svc, p->slot) : NULL;
+    const struct task *t = svc ? move_source_task(svc, p->slot, p->kind) : NULL;
     if (t && str_eq(t->node->name, f->node)) return t->id;
     err_say(why, -ESTALE, "a container of %s left node %s during the move", p->service, f->node);
     return NULL;

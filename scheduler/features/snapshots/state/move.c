@@ -13,6 +13,7 @@
 #include "scheduler/state/data/data_mounts.h"
 #include "scheduler/state/data/locality.h"
 #include "scheduler/state/rules_place.h"
+#include "selection.h"
 #include "target_fit.h"
 
 enum { MOVE_NOTES_MAX = 16 };
@@ -211,6 +212,19 @@ static int plan_bind_moves(struct moving *m, const struct service *svc, struct e
 
 /* --- containers ------------------------------------------------------------------------------ */
 
+const struct task *move_source_task(const struct service *svc, uint32_t slot,
+                                    Orlop__SnapPlace__Kind kind) {
+    const struct task *newest = swaps_placed_task(svc, slot);
+    const struct spec_service *def = rule_wanted(svc);
+    if (!newest || !def) return newest;
+
+    const struct saved_replica replica = selection_tasks_with_replica_data(newest, def);
+    if (!replica.root) return newest;
+    const bool has_inherited =
+        kind == ORLOP__SNAP_PLACE__KIND__ANONYMOUS && replica.anonymous->node == replica.root->node;
+    return has_inherited ? replica.anonymous : replica.root;
+}
+
 /* Skips the writable layer of an outdated task, which the update would discard anyway. */
 static int plan_container_files_move(struct moving *m, const struct task *t,
                                      const struct spec_service *def, struct err *why) {
@@ -238,7 +252,7 @@ static int plan_container_moves(struct moving *m, const struct service *svc,
     int r = 0;
     PB_LIST_ADD(m->arena, m->swap, only, svc->name);
     for (uint32_t slot = 1; !r && slot <= rule_replicas(svc); slot++) {
-        const struct task *t = swaps_placed_task(svc, slot);
+        const struct task *t = move_source_task(svc, slot, ORLOP__SNAP_PLACE__KIND__ROOT);
         if (t && t->node == m->to) continue;
         r = rule_check_node_constraints(m->to, svc, def, coming++, why);
         if (!r) r = target_fit_reserve(m->arena, &m->taken, m->to, def, why);

@@ -16,4 +16,9 @@ must_use int move_plan(struct arena *a, const struct state *s, const Orlop__Serv
 /* A message suffix that suggests `orlop move` for T; "" if a move would not help. */
 const char *move_format_command_hint(const struct task *t, char buf[static MOVE_HINT_MAX]);
 
+/* The task of SLOT that has the container's files of KIND, or NULL. That need not be the newest one, which may belong to
+ * a rejected release. */
+const struct task *move_source_task(const struct service *svc, uint32_t slot,
+                                    Orlop__SnapPlace__Kind kind);
+
 #endif
