@@ -9,6 +9,7 @@
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/model/revision.h"
 #include "proto/platform/os.h"
 #include "proto/validate/source_settings.h"
 #include "scheduler/features/descriptors.h"
@@ -93,6 +94,15 @@ static bool was_rolled_back(const struct state *s, const Orlop__StoredSource *m)
     return false;
 }
 
+static bool differs_from_commit(const struct state *s, const Orlop__StoredSource *m) {
+    const struct app *a = state_app(s, m->settings->app);
+    const struct spec *newest = a && m->n_runs ? app_history_at(a, 0) : NULL, *p;
+    for (size_t i = 1; newest && (p = app_history_at(a, i)); i++)
+        if (p->revision == m->runs[0]->revision)
+            return revisions_differ(p->app, newest->app, NULL, 0);
+    return false;
+}
+
 static const char *state_of(const struct state *s, const struct watch *w,
                             const Orlop__StoredSource *m, const char **ret_detail) {
     const int64_t stale_ms = 3 * interval_ms(m) > STALE_MIN_MS ? 3 * interval_ms(m) : STALE_MIN_MS;
@@ -113,7 +123,10 @@ static const char *state_of(const struct state *s, const struct watch *w,
         *ret_detail = "the commit's update has failed; see `orlop status`";
         return "rollout-failed";
     }
-    if (was_rolled_back(s, m)) *ret_detail = "the app was rolled back after this commit";
+    if (was_rolled_back(s, m))
+        *ret_detail = "the app was rolled back after this commit";
+    else if (differs_from_commit(s, m))
+        *ret_detail = "the app was changed after this commit; see `orlop app history`";
     return w && w->checked_ms ? "current" : "checking";
 }
 

@@ -53,6 +53,9 @@ void apply__carry_over_replica_counts(struct state *s, struct app *a, const stru
 /* Runs the migrations again that depend on SERVICES, and are running or have completed since SINCE_MS. -ENOMEM. */
 must_use int apply__repeat_migrations(struct state *s, struct app *a, char *const *services,
                                       size_t n, int64_t since_ms);
+/* Unlike `up`, a Git deployment starts no exited container. This repeats the migrations that depend on a service that it
+ * replaces, because that may start with other data. -ENOMEM. */
+must_use int apply__repeat_migrations_for_commit(struct state *s, struct app *a);
 /* For `up`: starts the stopped and exited containers of the services in R. */
 uint32_t apply__start_stopped_containers(struct state *s, struct app *a,
                                          const Orlop__AppApplyRequest *r);

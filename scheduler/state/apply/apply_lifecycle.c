@@ -283,7 +283,7 @@ uint32_t apply__start_stopped_containers(struct state *s, struct app *a,
     return all;
 }
 
-/* --- migrations that a failover has lost ----------------------------------------------------- */
+/* --- migrations whose work may be lost ------------------------------------------------------- */
 
 static int add_dependents(const Orlop__App *app, struct map *chosen) {
     for (size_t before = 0; before != map_len(chosen);) {
@@ -308,7 +308,8 @@ static bool has_worked_since(const struct task *t, int64_t since_ms) {
            !slots_has(&t->service->resting, t->slot);
 }
 
-static void repeat_migration(struct state *s, struct service *svc, int64_t since_ms) {
+static void repeat_migration(struct state *s, struct service *svc, int64_t since_ms,
+                             const char *reason) {
     static const Orlop__AppLifeRequest none = ORLOP__APP_LIFE_REQUEST__INIT;
     struct life l = {.s = s, .r = &none, .svc = svc};
     for (l.slot = 1; l.slot <= rule_replicas(svc); l.slot++) {
@@ -316,7 +317,7 @@ static void repeat_migration(struct state *s, struct service *svc, int64_t since
         if (!l.newest || !has_worked_since(l.newest, since_ms)) continue;
         (void) clear_stopped(&l);
         run_again(&l);
-        emit_action(&l, "runs again, because the standby copy is older");
+        emit_action(&l, reason);
     }
     if (l.touched) mark_changed(s, svc);
 }
@@ -330,9 +331,37 @@ int apply__repeat_migrations(struct state *s, struct app *a, char *const *servic
     for (size_t i = 0; !r && i < a->spec->app->n_services; i++) {
         const struct spec_service *def = &a->spec->services[i];
         if (def->awaited && map_get(&chosen, def->def->name))
-            repeat_migration(s, map_get(&a->services, def->def->name), since_ms);
+            repeat_migration(s, map_get(&a->services, def->def->name), since_ms,
+                             "runs again, because the standby copy is older");
     }
     map_fini(&chosen);
+    return r;
+}
+
+static bool will_be_replaced(const struct service *svc, const struct spec_service *def) {
+    const struct task *t = current_task(svc->app->state, svc, 1);
+    return t && !spec_is_alike(t->def, def);
+}
+
+int apply__repeat_migrations_for_commit(struct state *s, struct app *a) {
+    if (s->rules < RULES_COMMIT_MIGRATES) return 0;
+
+    struct map affected = {0};
+    int r = 0;
+    for (size_t i = 0; !r && i < a->spec->app->n_services; i++) {
+        const struct spec_service *def = &a->spec->services[i];
+        if (!def->awaited && will_be_replaced(map_get(&a->services, def->def->name), def))
+            r = map_set(&affected, def->def->name, &affected);
+    }
+    if (!r) r = add_dependents(a->spec->app, &affected);
+
+    for (size_t i = 0; !r && i < a->spec->app->n_services; i++) {
+        const struct spec_service *def = &a->spec->services[i];
+        struct service *svc = map_get(&a->services, def->def->name);
+        if (def->awaited && map_get(&affected, svc->name) && !will_be_replaced(svc, def))
+            repeat_migration(s, svc, 0, "runs again, because the commit replaces a dependency");
+    }
+    map_fini(&affected);
     return r;
 }
 
