@@ -206,6 +206,8 @@ void compose_print_keys(FILE *out);
 /* A JSON schema of what this version accepts. */
 must_use int compose_print_schema(FILE *out);
 const char *compose_name(const struct compose_project *p);
+/* The project directory, also after a failed load. NULL: the load ended before it found a Compose file. */
+const char *compose_directory(const struct compose_project *p);
 /* Comma-separated absolute paths of the Compose files ("-": stdin), in A. NULL if out of memory. */
 char *compose_files(const struct compose_project *p, struct arena *a);
 

@@ -242,6 +242,10 @@ bool cf_find_files(struct compose_project *c, struct cf_node **ret_paths) {
     return true;
 }
 
+const char *compose_directory(const struct compose_project *c) {
+    return c->paths ? c->directory : NULL;
+}
+
 char *compose_files(const struct compose_project *c, struct arena *a) {
     struct buf b;
     buf_init(&b, CF_ARENA_BYTES);

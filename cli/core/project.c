@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "project.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "proto/base/mem.h"
@@ -80,9 +82,13 @@ static int load_for_name(struct cli *cli, bool any, struct compose_project **ret
                            : "invalid Compose file; fix it, or name the app with -p");
 }
 
-int project_app(struct cli *cli, bool any, char **ret_name) {
+static const char *given_name(const struct cli *cli) {
     const char *env = getenv("COMPOSE_PROJECT_NAME");
-    const char *given = cli->project.name ? cli->project.name : str_empty(env) ? NULL : env;
+    return cli->project.name ? cli->project.name : str_empty(env) ? NULL : env;
+}
+
+int project_app(struct cli *cli, bool any, char **ret_name) {
+    const char *given = given_name(cli);
     *ret_name = NULL;
     if (given) {
         *ret_name = need(mem_strdup(given));
@@ -94,4 +100,37 @@ int project_app(struct cli *cli, bool any, char **ret_name) {
     if (!str_empty(name)) *ret_name = need(mem_strdup(name));
     compose_project_free(p);
     return r;
+}
+
+static int decrypt_as_empty(const char *data, size_t len, const char *input_type,
+                            const char *output_type, char **ret, size_t *ret_len, struct err *err) {
+    (void) data;
+    (void) len;
+    (void) input_type;
+    const char *text = str_eq(output_type, "json") ? "{}" : "";
+    *ret = mem_strdup(text);
+    *ret_len = strlen(text);
+    return *ret ? 0 : err_say(err, -ENOMEM, "out of memory");
+}
+
+int project_locate(struct cli *cli, char **ret_name, char **ret_directory) {
+    const char *given = given_name(cli);
+    struct compose_options o = options_of(cli, NULL);
+    struct compose_project *p;
+    o.no_env_resolution = true;
+    if (given) o.decrypt = decrypt_as_empty;
+    (void) !compose_load(&o, &p);
+
+    const char *name = given ? given : compose_name(p), *directory = compose_directory(p);
+    const bool has_no_file = !directory && !o.env_files.n && lacks_file(p);
+    const bool found = *name && (directory || has_no_file);
+    if (found) {
+        *ret_name = need(mem_strdup(name));
+        *ret_directory = directory ? need(mem_strdup(directory)) : NULL;
+    } else {
+        cli->no_file = lacks_file(p);
+        compose_print_issues(p, stderr);
+    }
+    compose_project_free(p);
+    return found ? 0 : EXIT_MANIFEST;
 }

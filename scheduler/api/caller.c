@@ -9,6 +9,7 @@
 #include "proto/model/state_version.h"
 #include "scheduler/core/group.h"
 #include "scheduler/core/roles.h"
+#include "scheduler/state/checkout.h"
 #include "scheduler/state/users.h"
 
 static int wrap_in_for_member_request(struct arena *a, Orlop__ForMember *m, struct scope *q) {
@@ -81,6 +82,7 @@ void caller_set_request_fields(const struct state *s, const struct scope *q,
         r->restricted = false;
         if (!q->source_rights) r->commit = NULL;
         if (r->commit) sanitize_commit_info(r->commit);
+        checkout_admit(s, r);
     } else if (req->descriptor == &orlop__source_add_request__descriptor) {
         ((Orlop__SourceAddRequest *) (void *) req)->user = user;
     } else if (req->descriptor == &orlop__silence_add_request__descriptor) {

@@ -218,6 +218,7 @@ static const struct deployer_method {
     {ORLOP__METHOD__APP_RESTART, restrict_app_field},
     {ORLOP__HISTORY_METHOD__APP_HISTORY, restrict_app_field},
     {ORLOP__HISTORY_METHOD__APP_DIFF, restrict_app_field},
+    {ORLOP__HISTORY_METHOD__APP_CHECKOUT, restrict_app_field},
     {ORLOP__METHOD__JOB_RUN, restrict_app_field},
     {ORLOP__METHOD__JOB_LIST, restrict_app_field},
     {ORLOP__METHOD__ROUTE_LIST, restrict_app_field},

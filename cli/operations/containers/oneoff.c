@@ -115,6 +115,7 @@ char *oneoff_options_to_yaml(const struct oneoff *o, struct strv *ret_options) {
     put_string(&w, o->service);
     buf_printf(&w.b, ": {tty: %s, stdin_open: false, container_name: !reset null, restart: \"no\"",
                o->tty ? "true" : "false");
+    if (o->standalone) buf_printf(&w.b, ", image: placeholder");
     while (o->command && o->command[n]) n++;
     put_string_field(&w, "entrypoint", "--entrypoint", o->entrypoint);
     if (n || o->entrypoint) put_list(&w, "command", "!override ", "the command:", o->command, n);
@@ -183,11 +184,15 @@ static void drop_dependencies(Orlop__Service *s) {
     s->n_depends_on = n;
 }
 
+Orlop__Service *oneoff_find_service(const struct oneoff *o, const Orlop__App *app) {
+    for (size_t i = 0; i < app->n_services; i++)
+        if (str_eq(app->services[i]->name, o->service)) return app->services[i];
+    return NULL;
+}
+
 char *oneoff_convert_service(const struct oneoff *o, Orlop__App *app, struct arena *a,
                              char **ret_container) {
-    Orlop__Service *s = NULL;
-    for (size_t i = 0; i < app->n_services; i++)
-        if (str_eq(app->services[i]->name, o->service)) s = app->services[i];
+    Orlop__Service *s = oneoff_find_service(o, app);
     ensure(s);
     Orlop__OneOff *of = need(arena_alloc(a, sizeof *of));
     orlop__one_off__init(of);

@@ -14,9 +14,13 @@ struct oneoff {
     const char *entrypoint, *user, *workdir, *name;
     struct strv env, env_files, labels, volumes, publish, cap_add, cap_drop;
     struct strv new_volumes; /* named volumes that the files do not declare */
-    bool tty, service_ports, use_aliases, no_deps, remove, attached, input;
+    bool tty, service_ports, use_aliases, no_deps, remove_orphans, remove, attached, input;
+    bool from_file, quiet;
+    bool standalone; /* the options are loaded without Compose files */
 };
 
+/* The service that O names, or NULL. */
+Orlop__Service *oneoff_find_service(const struct oneoff *o, const Orlop__App *app);
 /* The volume name in TEXT ("data" in "data:/data"), or NULL. Free with mem_free. */
 char *oneoff_parse_volume_name(const char *text);
 /* Returns the override YAML (mem_free), or NULL after printing an error. RET_OPTIONS gets the option that produced

@@ -8,7 +8,9 @@
 #include "proto/base/str.h"
 #include "proto/model/revision.h"
 #include "scheduler/api/handlers.h"
+#include "scheduler/fanout/fanout.h"
 #include "scheduler/features/descriptors.h"
+#include "scheduler/state/checkout.h"
 #include "scheduler/state/release/app_history.h"
 
 static const struct app *find_app(const struct sched *s, struct bus_stream *stream,
@@ -148,6 +150,13 @@ static void handle_diff(struct sched *s, struct bus_stream *stream, const Protob
     respond(stream, &arena, e < 0 ? NULL : &m.base);
 }
 
+static void handle_checkout(struct sched *s, struct bus_stream *stream,
+                            const ProtobufCMessage *req) {
+    Orlop__AppCheckout m = ORLOP__APP_CHECKOUT__INIT;
+    m.relation = checkout_relation(&s->state, (const void *) req, forward_local_node(s, stream));
+    bus_respond_pb(stream, &m.base);
+}
+
 static void handle_removed_apps_query(struct sched *s, struct bus_stream *stream,
                                       const ProtobufCMessage *req) {
     const Orlop__AppInstances *r = (const void *) req;
@@ -165,6 +174,7 @@ static void handle_removed_apps_query(struct sched *s, struct bus_stream *stream
 static const struct method_binding methods[] = {
     {ORLOP__HISTORY_METHOD__APP_HISTORY, .handler = handle_history},
     {ORLOP__HISTORY_METHOD__APP_DIFF, .handler = handle_diff},
+    {ORLOP__HISTORY_METHOD__APP_CHECKOUT, .handler = handle_checkout},
     {ORLOP__HISTORY_METHOD__REMOVED_APPS, .handler = handle_removed_apps_query},
     {0},
 };

@@ -87,6 +87,9 @@ case_deploy_token() {
         expect_code 0 ci $keys </dev/null
     done
 
+    expect_code 0 ci --project-directory / -p shop run --rm -T web true </dev/null
+    expect_code 7 ci --project-directory / -p shop run --rm -T -v /etc:/host web true </dev/null
+    expect_code 7 ci --project-directory / -p other run --rm -T web true </dev/null
     expect_code 0 ci cp web:/etc/passwd passwd
     by_http() {
         jq -n --rawfile text compose.yaml '{files: {"compose.yaml": $text}}' |

@@ -50,6 +50,7 @@ case_source_decrypts_with_the_cluster_key() {
     repository shop && project "$recipient" 1 && push first
     add_approved shop
     has_values shop 1
+    expect_output 0 '^FROM_DOT_ENV=hush' orlop -p shop run --rm -T web env </dev/null # the client has no key
     expect_absent "values in the log" 'hush|a\$bc' orlop source logs shop
     web=$(orlop -p shop inspect shop-web-1 --format '{{.Id}}')
     project "$recipient" 1 && push "encrypt the same values again"

@@ -144,6 +144,7 @@ expect "a file of its own" acme "$(cat copy)"
 says "is on a kernel pseudo file system" 1 as_tenant acme cp web:/sys/devices/system/cpu/online . # with the node's rights
 expect "run" "secret of acme" "$(as_tenant acme run --rm -T --quiet web sh -c 'cat /run/secrets/key; cat >/data/ran' <<<ran)"
 expect "its own volume" ran "$(as_tenant acme exec -T web cat /data/ran)"
+expect "run without a checkout" "secret of acme ran" "$(as_tenant acme --project-directory / -p shop run --rm -T web sh -c 'echo $(cat /run/secrets/key /data/ran)' </dev/null)"
 says "must not have a bind mount" 1 as_tenant acme run --rm -T -v /etc:/mnt web true
 says "must not have cap_add" 1 as_tenant acme run --rm -T --cap-add NET_ADMIN web true
 # What it adds again is no more than it had, and nothing of it is ambient.

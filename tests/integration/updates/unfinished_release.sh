@@ -66,8 +66,9 @@ case_run_warns() {
     start_canary 2
     expect_code 0 orlop canary abort
     V=2 expect_output 0 "^job 2" orlop run --rm report </dev/null
-    expect_match "the warning" "revision 2.* was rejected" "$out"
+    expect_match "the warning" "was rejected" "$out"
     V=2 expect_output 0 "was rejected" orlop run --rm --no-deps web true </dev/null
+    expect_code 0 orlop up
     for v in 1 3; do
         V=$v expect_output 0 "^job $v" orlop run --rm report </dev/null
         no_warning

@@ -8,6 +8,7 @@ from steps.releases import roll_out, send
 from world import World
 
 SERVICES = "web web api db queue files"
+NO_CHECKOUT = f"--project-directory / -p {app.NAME}"
 
 
 @step("scale", weight=2, share=0.4, overlap="any", replicas="1 2 4 5")
@@ -68,12 +69,15 @@ async def use_container(world: World, how: str, service: str) -> None:
 
 @step("run", needs="!staged !stopped !failure", share=0.4, overlap="never", service="web api job")
 async def run(world: World, service: str) -> None:
-    """From a checkout of the accepted release. As in Docker Compose, the service's dependencies are deployed first."""
+    """Without a checkout, and then from one. The service's dependencies may be deployed from that, unless it was rejected."""
+    line = f"run --rm -T {service} /server once"
+    await world.orlop(f"{NO_CHECKOUT} {line}")
     latest = world.latest
-    if latest.store_version() != world.accepted.store_version():
-        return  # it would revert some of the stores, and leave a mixture for which the test has no model
-    await send(world, world.accepted, f"run --rm -T {service} /server once")
-    world.latest = latest
+    if latest.number in world.history.rejected:
+        await world.orlop(line)
+    elif latest.store_version() == world.accepted.store_version():  # the test has no model for a mixture of stores
+        await send(world, world.accepted, line)
+        world.latest = latest
 
 
 @step("image rm, image tag", needs="!failure", share=0.15, overlap="never")

@@ -1,0 +1,59 @@
+#!/bin/bash
+# One-off containers and migrations of an app that a source deploys.
+# shellcheck source=tests/lib/node.sh
+. "$(dirname "$0")/../../lib/node.sh"
+# shellcheck source=tests/lib/gitea.sh
+. "$test_root/tests/lib/gitea.sh"
+test_cleanup() { gitea_stop; }
+gitea_start 127.0.0.1
+node_start >/dev/null
+import busybox
+
+# compose VERSION-OF-WEB VOLUME
+compose() {
+    cat >compose.yaml <<YAML
+x-box: &box {image: busybox, command: [sleep, 1d], stop_signal: SIGKILL, deploy: {update_config: {monitor: 1ms}}}
+services:
+  db: {<<: *box, command: [nc, -ll, -p, "5432", -e, sh, -c, "echo table >>/data/schema; echo done"], volumes: ["$2:/data"]}
+  migrate: {<<: *box, command: [sh, -c, "until nc db 5432 | grep done; do sleep 0.1; done"], depends_on: [db]}
+  web: {<<: *box, environment: {VERSION: "$1"}, depends_on: {migrate: {condition: service_completed_successfully}}}
+volumes: {$2: {}}
+YAML
+}
+serves() { eventually "^$2\$" variable "$1-web-1" VERSION && eventually "^$1 +running" orlop app ls; }
+start() { repository "$1" && compose 1 old && push first && add_approved "$1" && serves "$1" 1; }
+deploy() { push change && expect_code 0 orlop source sync "$1"; }
+schema() { orlop -p "$1" exec -T db cat /data/schema </dev/null; }
+
+case_run_changes_nothing() {
+    start prod
+    compose development other
+    expect_output 0 "^VERSION=1" orlop -p prod run --rm -T web env </dev/null
+    expect "revisions" 1 "$(orlop app history prod --format json | jq length)"
+    expect "the schema" table "$(schema prod)"
+
+    expect_code 0 orlop -p prod up --no-deps web
+    expect_output 0 "changed after this commit" orlop source ls
+}
+
+case_run_after_a_rollback() {
+    start back
+    expect_code 0 orlop -p back exec -T web touch /bad </dev/null
+    expect_code 0 orlop -p back commit web bad
+    sed -i '/^  web/s/VERSION: "1"}/VERSION: "2"}, image: bad/' compose.yaml && push bad
+    expect_code 0 orlop source sync back --approve "$commit"
+    serves back 2
+    expect_code 0 orlop app rollback back --to 1
+    expect_code 0 orlop -p back run --rm -T web test ! -e /bad </dev/null
+}
+
+case_new_volume_is_migrated() {
+    start staging
+    compose 2 old && deploy staging && serves staging 2
+    expect "the schema after a change of web" table "$(schema staging)"
+    expect_code 0 orlop -p staging exec -T db sh -c 'echo old >/data/schema' </dev/null
+    compose 2 new && deploy staging
+    eventually '^table$' schema staging
+    expect "the new schema" table "$(schema staging)"
+}
+run_cases "$@"
