@@ -7,6 +7,7 @@
 
 #include "app_changes.h"
 #include "apply_request.h"
+#include "checkout_id.h"
 #include "cli/client/client.h"
 #include "cli/client/dry_run.h"
 #include "cli/client/route_compat.h"
@@ -202,6 +203,7 @@ int up_write(struct client *c, struct up *up, const struct args *args, Orlop__Ap
     client_request_id(c, &id);
     q->request = &id;
     q->files = need(compose_files(up->images.project, a));
+    q->checkout = checkout_id(compose_directory(up->images.project), a);
     q->renew_volumes = up->renew_volumes;
     q->commit = up->images.cli->commit;
     q->start = !up->creates && !q->commit; /* a Git push does not undo `orlop stop` */

@@ -13,6 +13,7 @@
 #include "proto/validate/check.h"
 #include "scheduler/state/admission/quota_bytes.h"
 #include "scheduler/state/apply.h"
+#include "scheduler/state/checkout.h"
 #include "scheduler/state/data/data_unsaved.h"
 #include "scheduler/state/data/locality.h"
 #include "scheduler/state/data/volname.h"
@@ -172,6 +173,8 @@ static int answer_apply(struct state *s, struct app *a, const Orlop__AppApplyReq
     if (r->create && apply__create_without_start(s, a, r) < 0) return -ENOMEM;
     if (r->has_timeout && apply__stop_timeout(s, a, r) < 0) return -ENOMEM;
     if (r->renew_volumes && apply__renew_anonymous_volumes(s, a) < 0) return -ENOMEM;
+    if (s->rules >= RULES_CHECKOUTS) checkout_record(a, r->checkout, m.revision);
+    if (changed && r->commit && apply__repeat_migrations_for_commit(s, a) < 0) return -ENOMEM;
     m.started = r->start ? apply__start_stopped_containers(s, a, r) : 0;
     return apply__respond(s, &m.base, &m.version, answer);
 }

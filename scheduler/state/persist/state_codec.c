@@ -43,6 +43,8 @@ static int put_app(struct arena *a, const struct app *app, Orlop__SnapshotApp *o
     out->mod = app->mod;
     if (app->origin) out->origin = app->origin;
     if (app->files) out->files = app->files;
+    out->checkout = (char *) (uintptr_t) app->checkout.id;
+    out->checkout_revision = app->checkout.revision;
     out->logins = app->logins.v;
     out->n_logins = app->logins.n;
     out->history_revisions = arena_alloc(a, (app->n_history + 1) * sizeof(uint64_t));

@@ -8,6 +8,7 @@
 #include "proto/base/str.h"
 #include "proto/codec/sanitize.h"
 #include "proto/validate/check.h"
+#include "scheduler/state/checkout.h"
 #include "scheduler/state/data/data_unsaved.h"
 #include "scheduler/state/data/locality.h"
 #include "scheduler/state/devices.h"
@@ -72,6 +73,7 @@ static int get_app(struct state *s, const Orlop__SnapshotApp *m, struct err *err
     a->mod = m->mod;
     if (*m->origin && !(a->origin = mem_strdup(m->origin))) return -ENOMEM;
     if (*m->files && !(a->files = mem_strdup(m->files))) return -ENOMEM;
+    checkout_record(a, m->checkout, m->checkout_revision);
     if (check_logins(m->logins, m->n_logins, NULL) < 0)
         return BAD(err, "registry credentials are damaged");
     r = credentials_merge(NULL, m->logins, m->n_logins, &a->logins, err);
