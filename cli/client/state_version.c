@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "state_version.h"
 
-#include "cli/output/render.h"
+#include <stdio.h>
+
 #include "proto/model/state_version.h"
 
 int client_state_version(struct client *c, uint32_t *ret) {
@@ -33,7 +34,7 @@ static int drop_unsupported_order(struct client *c, const Orlop__App *app) {
 
     const int r = client_state_version(c, &version);
     const char *warning = r ? NULL : gated_drop_stop_first(app, version);
-    if (warning) render_message("orlop: warning: %s", warning);
+    if (warning) fprintf(stderr, "orlop: warning: %s\n", warning);
     return r;
 }
 

@@ -8,7 +8,7 @@
 #include "cli/client/container.h"
 #include "cli/client/state_version.h"
 #include "cli/core/args.h"
-#include "cli/operations/containers/oneoff_prepare.h"
+#include "cli/operations/run/oneoff_prepare.h"
 #include "cli/output/console.h"
 #include "cli/output/render.h"
 #include "proto/base/clock.h"

@@ -28,6 +28,7 @@ deploy() {
     expect_code 0 orlop up
 }
 run() { orlop run --rm -T "$@" </dev/null; }
+# shellcheck disable=SC2120 # expect_output passes the options
 show() { run "$@" web sh -c 'echo "web $V $(cat /run/secrets/key)"'; }
 inside() { orlop exec -T "$1" sh -c "$2" </dev/null; }
 fingerprint() { echo "revision $(orlop app history "$COMPOSE_PROJECT_NAME" --format json | jq '.[0].revision'), migrations $(inside db 'wc -l </data/runs')"; }

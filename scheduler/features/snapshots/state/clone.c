@@ -5,6 +5,7 @@
 
 #include "binds.h"
 #include "clone_app.h"
+#include "clone_context.h"
 #include "data_only.h"
 #include "info.h"
 #include "pb_list.h"

@@ -54,11 +54,6 @@ static char *prefix_with_app(struct renaming *c, char between, const char *rest)
 
 /* --- bind mounts ----------------------------------------------------------------------------- */
 
-const char *clone_bind_key(const char *path, char buf[static CLONE_KEY_MAX]) {
-    snprintf(buf, CLONE_KEY_MAX, "bind-%016llx", (unsigned long long) str_hash(path, strlen(path)));
-    return buf;
-}
-
 static char *add_bind_volume(struct renaming *c, const char *path) {
     char key[CLONE_KEY_MAX];
     Orlop__App *app = c->app;

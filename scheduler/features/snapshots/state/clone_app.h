@@ -30,8 +30,4 @@ must_use int clone_app(struct arena *a, Orlop__App *app, const struct clone_opti
 must_use int clone_app_again(const struct state *s, Orlop__App *app, const struct strv *only,
                              struct arena *a, struct strv *warnings, struct err *why);
 
-enum { CLONE_KEY_MAX = 24 };
-/* The key of the volume that replaces the bind-mounted host PATH. */
-const char *clone_bind_key(const char *path, char buf[static CLONE_KEY_MAX]);
-
 #endif

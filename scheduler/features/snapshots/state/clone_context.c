@@ -4,7 +4,6 @@
 #include <stdio.h>
 
 #include "binds.h"
-#include "clone_app.h"
 #include "proto/base/subpath.h"
 #include "scheduler/state/data/data_records.h"
 #include "scheduler/state/data/locality.h"
@@ -81,6 +80,11 @@ bool clone_original_mounts_path(const struct clone_context *x, const char *path)
 }
 
 /* --- the clone's copies ---------------------------------------------------------------------- */
+
+const char *clone_bind_key(const char *path, char buf[static CLONE_KEY_MAX]) {
+    snprintf(buf, CLONE_KEY_MAX, "bind-%016llx", (unsigned long long) str_hash(path, strlen(path)));
+    return buf;
+}
 
 bool clone_has_volume(const struct clone_context *x, const char *name) {
     const Orlop__App *app = x->clone ? x->clone->spec->app : NULL;

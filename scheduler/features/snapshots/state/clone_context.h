@@ -22,6 +22,10 @@ bool clone_original_has_port(const struct clone_context *x, const Orlop__Port *p
 bool clone_original_has_host(const struct clone_context *x, const char *host);
 bool clone_original_mounts_path(const struct clone_context *x, const char *path);
 
+enum { CLONE_KEY_MAX = 24 };
+/* The key of the volume that replaces the bind-mounted host PATH. */
+const char *clone_bind_key(const char *path, char buf[static CLONE_KEY_MAX]);
+
 /* NAME has no tenant prefix. */
 bool clone_has_volume(const struct clone_context *x, const char *name);
 /* If a volume of the clone has a copy of the bind mount M, returns M's path within that volume, and the copied host path

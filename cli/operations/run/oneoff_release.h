@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Derives the manifest of a one-off container from a stored release, instead of Compose files. No I/O. */
-#ifndef ORLOP_CLI_OPERATIONS_CONTAINERS_ONEOFF_RELEASE_H
-#define ORLOP_CLI_OPERATIONS_CONTAINERS_ONEOFF_RELEASE_H
+#ifndef ORLOP_CLI_OPERATIONS_RUN_ONEOFF_RELEASE_H
+#define ORLOP_CLI_OPERATIONS_RUN_ONEOFF_RELEASE_H
 
 #include "oneoff.h"
 

@@ -5,8 +5,8 @@
  *   deployed the app, or there is no app     the Compose files        deployed
  *   the same, but the release was rejected   the Compose files        only started
  *   any other, or none                       the accepted release     only started */
-#ifndef ORLOP_CLI_OPERATIONS_CONTAINERS_ONEOFF_PREPARE_H
-#define ORLOP_CLI_OPERATIONS_CONTAINERS_ONEOFF_PREPARE_H
+#ifndef ORLOP_CLI_OPERATIONS_RUN_ONEOFF_PREPARE_H
+#define ORLOP_CLI_OPERATIONS_RUN_ONEOFF_PREPARE_H
 
 #include "cli/operations/up/app_images.h"
 #include "oneoff.h"

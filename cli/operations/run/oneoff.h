@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /* One-off containers (`orlop run`). The options become a Compose override file (compose_options.more), so they are
  * parsed and validated like Compose keys. */
-#ifndef ORLOP_CLI_OPERATIONS_CONTAINERS_ONEOFF_H
-#define ORLOP_CLI_OPERATIONS_CONTAINERS_ONEOFF_H
+#ifndef ORLOP_CLI_OPERATIONS_RUN_ONEOFF_H
+#define ORLOP_CLI_OPERATIONS_RUN_ONEOFF_H
 
 #include "cli/core/cli.h"
 #include "manifest.pb-c.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Provides the services on which a one-off container depends. Both functions return an exit code. */
-#ifndef ORLOP_CLI_OPERATIONS_CONTAINERS_ONEOFF_DEPENDENCIES_H
-#define ORLOP_CLI_OPERATIONS_CONTAINERS_ONEOFF_DEPENDENCIES_H
+#ifndef ORLOP_CLI_OPERATIONS_RUN_ONEOFF_DEPENDENCIES_H
+#define ORLOP_CLI_OPERATIONS_RUN_ONEOFF_DEPENDENCIES_H
 
 #include "cli/client/client.h"
 #include "cli/compose/compose.h"
