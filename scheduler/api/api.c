@@ -147,6 +147,7 @@ static void answer_request(struct sched *s, struct bus_stream *stream, const str
     feature_each (f, before_request)
         if (r == 0 && f->before_request(s, stream, m, q, req, &arena) < 0)
             r = err_say(&why, -ENOMEM, "out of memory");
+    s->scope = q;
     s->for_another = !q->own;
     s->for_onlooker = is_onlooker(m, q);
     if (r == 0)
@@ -154,6 +155,7 @@ static void answer_request(struct sched *s, struct bus_stream *stream, const str
     else
         bus_fail(stream, r, "%s", why.code ? why.text : "malformed request");
     feature_each (f, after_request) f->after_request(s, stream);
+    s->scope = NULL;
     s->for_another = s->for_onlooker = false;
     arena_fini(&arena);
     cpu_budget_end(s, &work, CPU_BUDGET_REQUESTS);

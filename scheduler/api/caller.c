@@ -80,6 +80,7 @@ void caller_set_request_fields(const struct state *s, const struct scope *q,
     } else if (req->descriptor == &orlop__app_apply_request__descriptor) {
         Orlop__AppApplyRequest *r = (void *) req;
         r->restricted = false;
+        r->rollback_to = 0;
         if (!q->source_rights) r->commit = NULL;
         if (r->commit) sanitize_commit_info(r->commit);
         checkout_admit(s, r);

@@ -146,6 +146,7 @@ static int restrict_dry_run_request(const struct deployer *d, void *req) {
     int e = r->remove ? deployer_check_method(ORLOP__METHOD__APP_REMOVE, 0, d->why) : 0;
     if (!e && r->apply) e = restrict_apply_request(d, r->apply);
     if (!e && r->scale) e = restrict_app(d, &r->scale->app);
+    if (!e && r->rollback) e = restrict_app(d, &r->rollback->app);
     return !e && r->life ? restrict_app(d, &r->life->app) : e;
 }
 
@@ -219,6 +220,8 @@ static const struct deployer_method {
     {ORLOP__HISTORY_METHOD__APP_HISTORY, restrict_app_field},
     {ORLOP__HISTORY_METHOD__APP_DIFF, restrict_app_field},
     {ORLOP__HISTORY_METHOD__APP_CHECKOUT, restrict_app_field},
+    {ORLOP__HISTORY_METHOD__APP_ROLLBACK, restrict_app_field}, /* rollback.c checks the manifest */
+    {ORLOP__HISTORY_METHOD__APP_ROLLBACK_PLAN, restrict_app_field},
     {ORLOP__METHOD__JOB_RUN, restrict_app_field},
     {ORLOP__METHOD__JOB_LIST, restrict_app_field},
     {ORLOP__METHOD__ROUTE_LIST, restrict_app_field},

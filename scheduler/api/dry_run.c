@@ -311,7 +311,7 @@ static const char *build_entry_from_request(struct sched *s, struct bus_stream *
     if (r->apply && r->apply->app) {
         const char *here = forward_local_node(s, stream);
         *apply = *r->apply;
-        apply->origin = here ? (char *) (uintptr_t) here : nowhere;
+        apply->origin = here && !apply->rollback_to ? (char *) (uintptr_t) here : nowhere;
         e->what_case = ORLOP__ENTRY__WHAT_APP_APPLY;
         e->app_apply = apply;
         const char *name = state_app_key(&s->state, apply->app, key);
@@ -356,6 +356,11 @@ static void charge_rate_limit(struct sched_dry_runs *d, const char *app, int64_t
 /* A dry run copies the whole state and blocks the event loop, so tenants are rate limited. */
 void api__dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     const Orlop__DryRunRequest *request = (const void *) req;
+    if (request->rollback) {
+        api__dry_run_rollback(s, stream, request);
+        return;
+    }
+
     Orlop__AppApplyRequest apply;
     Orlop__Entry e = ORLOP__ENTRY__INIT;
     char key[TENANT_FULL_MAX];

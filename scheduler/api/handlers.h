@@ -55,4 +55,9 @@ must_use int api__node_info(const struct sched *s, const struct store_view *v, c
 void api__fill_token_info(const struct state *s, const Orlop__StoredToken *t, char *id,
                           Orlop__TokenInfo *m);
 
+/* rollback.c */
+void api__app_rollback(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
+void api__dry_run_rollback(struct sched *s, struct bus_stream *stream,
+                           const Orlop__DryRunRequest *request);
+
 #endif

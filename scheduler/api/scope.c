@@ -147,7 +147,7 @@ int scope_apply_tenant(const char *tenant, ProtobufCMessage *req, struct arena *
     if (req->descriptor != &orlop__dry_run_request__descriptor)
         return qualify_request_with_tenant(tenant, req, a, why);
     const Orlop__DryRunRequest *m = (void *) req; /* wraps another request */
-    void *const parts[] = {m->apply, m->remove, m->scale, m->life};
+    void *const parts[] = {m->apply, m->remove, m->scale, m->life, m->rollback};
     int r = 0;
     for (size_t i = 0; i < array_len(parts) && !r; i++)
         if (parts[i]) r = qualify_request_with_tenant(tenant, parts[i], a, why);

@@ -253,6 +253,12 @@ static void start_write(struct sched *s, struct bus_stream *stream, Orlop__Entry
     mem_free(audit.data);
 }
 
+bool api__is_retry(const struct sched *s, const Orlop__RequestId *id) {
+    if (!id || id->client.len != 16) return false;
+    const struct client *c = state_client(&s->state, id->client.data);
+    return c && c->number >= id->number;
+}
+
 void api__write(struct sched *s, struct bus_stream *stream, Orlop__Entry__WhatCase what,
                 const ProtobufCMessage *req, const Orlop__RequestId *id) {
     start_write(s, stream, what, req, id, NULL);

@@ -13,6 +13,8 @@
 
 void api__write(struct sched *s, struct bus_stream *stream, Orlop__Entry__WhatCase what,
                 const ProtobufCMessage *req, const Orlop__RequestId *id);
+/* Whether api__write would propose nothing, because this request or a later one of its client was already applied. */
+bool api__is_retry(const struct sched *s, const Orlop__RequestId *id);
 
 /* Called after a successful write for APP; C holds the response. True: the callback sent a different one. */
 typedef bool (*write_amend)(const struct state *s, const char *app, const struct client *c,

@@ -15,6 +15,7 @@
 #include "scheduler/state/job_state.h"
 #include "scheduler/state/members.h"
 #include "scheduler/state/shares.h"
+#include "scheduler/state/release/app_history.h"
 
 enum { TALLIES = 251 };
 
@@ -172,7 +173,7 @@ static void write_text(struct event *e, const struct change *c) {
     if (c->text && *c->text)
         KEEP(e->text, c->text);
     else if (c->kind == CHANGE_APP_APPLIED || c->kind == CHANGE_APP_SCALED)
-        snprintf(e->text, sizeof e->text, "revision %lu", (unsigned long) state_revision(c->app));
+        write_revision(e, app_history_at(c->app, 0));
     else if (c->kind == CHANGE_TASK_ASSIGNED && c->node)
         snprintf(e->text, sizeof e->text, "to node %s", c->node->name);
     else if (c->kind == CHANGE_TASK_STATE && st->oom)

@@ -89,6 +89,7 @@ struct sched {
 
     struct list log_readers; /* requests for logs, api/logs.c */
     size_t n_log_readers;
+    const struct scope *scope; /* of the current request: api/scope.h */
     bool for_another;          /* the current caller is not a tenant's user: sched_payer */
     bool for_onlooker;         /* it is a read by a viewer or non-tenant container */
     ProtobufCBinaryData audit; /* record of the current request, until taken: features/audit */

@@ -56,17 +56,17 @@ const struct problem_def problem_defs[PROBLEM__KINDS] = {
          "raise the job's timeout, or find the delay in `orlop -p APP logs SERVICE`"},
     [PROBLEM_ROLLOUT_BLOCKED] =
         {"rollout.blocked", PROBLEM_WARNING,
-         "fix the cause and run `orlop up`, or revert with `orlop app rollback APP`"},
+         "fix the cause and run `orlop up`, or revert with `orlop app rollback APP --code-only`"},
     [PROBLEM_ROLLOUT_FAILED] =
         {"rollout.failed", PROBLEM_WARNING,
-         "deploy a fix with `orlop up`, or revert with `orlop app rollback APP`"},
+         "deploy a fix with `orlop up`, or revert with `orlop app rollback APP --code-only`"},
     [PROBLEM_PROXY_DOWN] = {"route.proxy_down", PROBLEM_CRITICAL, fix_proxy},
     [PROBLEM_PROXY_DEGRADED] = {"route.proxy_degraded", PROBLEM_WARNING, fix_proxy},
     [PROBLEM_ROUTE_UNAVAILABLE] = {"route.unavailable", PROBLEM_CRITICAL,
                                    "check the proxies and certificates with `orlop route ls`"},
     [PROBLEM_ROUTE_ERRORS] = {"route.errors", PROBLEM_CRITICAL,
                               "find the cause in `orlop -p APP logs SERVICE`, or revert with "
-                              "`orlop app rollback APP`"},
+                              "`orlop app rollback APP --code-only`"},
     [PROBLEM_ROUTE_LABELS] = {"route.labels_unsupported", PROBLEM_WARNING,
                               "correct the labels, or set `x-orlop.route` to a route or to `none`; "
                               "then run `orlop up`"},

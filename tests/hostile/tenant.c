@@ -251,6 +251,8 @@ static const struct row {
     ROW_OF(HISTORY_METHOD, APP_HISTORY, app_history_request),
     ROW_OF(HISTORY_METHOD, APP_DIFF, app_diff_request),
     ROW_OF(HISTORY_METHOD, APP_CHECKOUT, app_checkout_request),
+    ROW_OF(HISTORY_METHOD, APP_ROLLBACK, app_rollback_request),
+    ROW_OF(HISTORY_METHOD, APP_ROLLBACK_PLAN, app_rollback_request),
     ROW_OF(HISTORY_METHOD, REMOVED_APPS, app_instances),
     ROW(TENANT_SET, tenant_set_request),
     ROW(TENANT_REMOVE, tenant_remove_request),

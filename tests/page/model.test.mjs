@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { bytes, naturally, number } from "./src/model/format";
-import { logSearch, rollbackTarget } from "./src/model/history";
+import { logSearch } from "./src/model/history";
 import { LINES_MAX, withLines } from "./src/model/lines";
 import { composeFiles, ofFolder, withFiles } from "./src/model/project";
 import { lagOf, ofApp, ofContainer, ofNode, ofService, remedies, summarize } from "./src/model/status";
@@ -80,16 +80,6 @@ test("numbers", () => {
   assert.deepEqual([0, 1023, 1536, 200 << 20].map(bytes), ["0 B", "1023 B", "1.5 KiB", "200 MiB"]);
   assert.deepEqual([999, 1234567, 0.125].map(number), ["999", "1,234,567", "0.125"]);
   assert.ok(naturally("web-9") < naturally("web-10"));
-});
-
-test("a service's rollback offers the last good revision, or the one before it changed", () => {
-  const history = ["db changed", "web=3", "web changed", ""];
-  const revisions = history.map((changes, i) => ({ changes, revision: 4 - i, failed: [] }));
-  const target = (...args) => rollbackTarget({ revisions, rollback_revision: 3 }, ...args);
-  assert.deepEqual([target(), target("web"), target("web", 2), target("web", 99)], [3, 1, 2, 1]);
-  revisions[1].failed = ["db"];
-  revisions[3].failed = ["web"];
-  assert.deepEqual([target("db"), target("web")], [2, 0]);
 });
 
 test("a log search has valid times, whatever the address contains", () => {

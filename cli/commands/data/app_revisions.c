@@ -2,6 +2,7 @@
 #include "app_revisions.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -13,13 +14,12 @@
 #include "cli/images/image_pull.h"
 #include "cli/operations/up/app_changes.h"
 #include "cli/operations/up/deploy.h"
-#include "cli/operations/up/revisions.h"
-#include "cli/operations/up/rollback_images.h"
-#include "cli/operations/up/up.h"
+#include "cli/operations/up/rollback.h"
 #include "cli/output/render.h"
 #include "history.pb-c.h"
 #include "proto/base/mem.h"
 #include "proto/codec/arena.h"
+#include "proto/model/revision.h"
 #include "restore.h"
 
 static const struct usage rollback_usage = {
@@ -27,56 +27,13 @@ static const struct usage rollback_usage = {
     .summary = "Roll back to an older revision and wait until it runs. Without --to, the target\n"
                "is the revision that served before a failed update, or else the newest one that\n"
                "did not fail, was not rolled back, and differs in more than replica counts.\n"
-               "With SERVICEs, roll back only those.\n"
+               "With SERVICEs, roll back only those. No other service moves to other volumes.\n"
+               "Secrets and variables go back too, unless --code-only is given.\n"
                "Volume data is unchanged unless --snapshot or --backup is given;\n"
                "those are older forms of 'orlop restore', and do not keep the replaced data.",
-    .examples = "orlop app rollback shop\n"
+    .examples = "orlop app rollback shop --code-only\n"
                 "orlop app rollback shop api --to 3",
     .max = -1};
-
-/* REVISION 0: the newest. 0 or an exit code. */
-static int get(struct client *c, char *app, uint64_t revision, struct arena *a,
-               const Orlop__AppSpecAnswer **ret) {
-    Orlop__AppSpecRequest q = ORLOP__APP_SPEC_REQUEST__INIT;
-    q.app = app;
-    q.revision = revision;
-    q.as_accepted = revision != 0;
-    Orlop__AppSpecAnswer *answer;
-    int r = client_call(c, ORLOP__METHOD__APP_SPEC, &q, a, &answer);
-    if (!r) *ret = answer;
-    return r;
-}
-
-static int fail_no_service(const char *name) {
-    if (*name && !name[strspn(name, "0123456789")])
-        return cli_fail(EXIT_NOT_FOUND, "no such service '%s'; to select a revision, use --to %s",
-                        name, name);
-    return cli_fail(EXIT_NOT_FOUND, "no such service '%s'", name);
-}
-
-static int find(struct client *c, char *app, const struct args *names, struct arena *a,
-                const Orlop__AppSpecAnswer **ret) {
-    const Orlop__AppSpecAnswer *newest;
-    const Orlop__AppStatusAnswer *status;
-    Orlop__AppStatusRequest q = ORLOP__APP_STATUS_REQUEST__INIT;
-    q.app = app;
-    int r = get(c, app, 0, a, &newest);
-    if (!r) r = client_call(c, ORLOP__METHOD__APP_STATUS, &q, a, &status);
-    uint64_t good = r ? 0 : revisions_find_last_good(status, newest, names);
-    if (good) return get(c, app, good, a, ret);
-    for (size_t i = 1; !r && i < newest->n_kept; i++) {
-        r = get(c, app, newest->kept[i], a, ret);
-        if (!r && revisions_is_rollback_target(newest, *ret, names)) return 0;
-    }
-    if (r) return r;
-    for (int i = 0; i < names->n; i++)
-        if (!revisions_find_service(newest->app, names->operands[i]))
-            return fail_no_service(names->operands[i]);
-    return cli_fail(EXIT_NOT_FOUND,
-                    "%s has no earlier revision that changes %s and did not fail or get rolled "
-                    "back; see 'orlop app history'",
-                    app, names->n ? names->operands[0] : "anything");
-}
 
 int app_is_current_service(struct cli *cli, struct client *c, const char *service, struct arena *a,
                            bool *ret) {
@@ -102,122 +59,41 @@ static int begins_with_app(struct cli *cli, struct client *c, const struct args 
     return r;
 }
 
-static int preview(struct client *c, Orlop__AppApplyRequest q, uint64_t target) {
-    Orlop__DryRunRequest dry = ORLOP__DRY_RUN_REQUEST__INIT;
-    Orlop__RequestId id;
-    client_request_id(c, &id);
-    q.request = &id;
-    dry.apply = &q;
-    dry_run_print("App", q.app->name, "Rolled back to revision %llu", (unsigned long long) target);
-    return dry_run_preview(c, &dry);
+static void print_warnings(char *const *warnings, size_t n) {
+    for (size_t i = 0; i < n; i++) render_message("orlop: warning: %s", warnings[i]);
 }
 
-static bool was_superseded(struct client *c, const Orlop__AppSpecAnswer *old, struct arena *a) {
-    Orlop__AppHistoryRequest q = ORLOP__APP_HISTORY_REQUEST__INIT;
-    const Orlop__AppHistory *h;
-    q.app = old->app->name;
-    if (client_try(c, ORLOP__HISTORY_METHOD__APP_HISTORY, &q, a, &h, NULL) < 0) return false;
-    for (size_t i = 0; i < h->n_revisions; i++)
-        if (h->revisions[i]->revision == old->revision) return h->revisions[i]->n_superseded > 0;
-    return false;
-}
-
-static void warn_unaccepted(struct client *c, const Orlop__AppSpecAnswer *old,
-                            const struct args *names, struct arena *a) {
-    const bool superseded = old->n_failed && was_superseded(c, old, a);
-    for (size_t i = 0; i < old->n_failed; i++)
-        if (!names->n || up_is_service_in_args(names, old->failed[i]))
-            fprintf(stderr, "orlop: warning: service %s %s in revision %llu\n", old->failed[i],
-                    superseded ? "was superseded before it was accepted" : "failed",
-                    (unsigned long long) old->revision);
-}
-
-static int check_images(struct client *c, struct rollback_images x) {
-    struct registry_auths auths;
-    struct err ignored = {0};
-    while (rollback_images_next(&x)) {
-        if (x.request.ask && registry_auths_open(&auths, &ignored) == 0) {
-            x.request.login = image_find_registry_login(&auths, x.request.name, x.arena);
+static int fetch_plan(struct client *c, struct rollback_client *x) {
+    while (rollback_next_request(x)) {
+        const bool asks_registry = x->method == ORLOP__METHOD__IMAGE_RESOLVE && x->image.ask;
+        struct registry_auths auths;
+        struct err ignored = {0};
+        if (asks_registry && registry_auths_open(&auths, &ignored) == 0) {
+            x->image.login = image_find_registry_login(&auths, x->image.name, x->arena);
             registry_auths_close(&auths);
         }
+
         const int r =
-            client_try(c, ORLOP__METHOD__IMAGE_RESOLVE, &x.request, x.arena, &x.response, &x.error);
+            client_try_untyped(c, x->method, x->message, x->arena, &x->response, &x->error);
+        x->error.code = r;
         if (r < 0 && cli_exit_of(r) == EXIT_INTERRUPTED) return EXIT_INTERRUPTED;
-        if (r < 0 && r != -ENOENT && x.request.ask)
+        if (r < 0 && r != -ENOENT && asks_registry)
             render_message("orlop: warning: no available node has %s, and its pull may fail: %s",
-                           x.request.name, x.error.text);
+                           x->image.name, x->error.text);
     }
-    return x.error.code ? cli_fail(EXIT_NOT_FOUND, "%s", x.error.text) : 0;
+    return x->error.code ? cli_fail(cli_exit_of(x->error.code), "%s", x->error.text) : 0;
 }
 
-static int apply(struct client *c, const Orlop__AppSpecAnswer *old, const struct args *names,
-                 bool dry_run, struct arena *a, uint64_t *ret_revision) {
-    Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
-    for (int i = 0; i < names->n; i++)
-        if (!revisions_find_service(old->app, names->operands[i]))
-            return cli_fail(EXIT_NOT_FOUND, "revision %llu has no service %s",
-                            (unsigned long long) old->revision, names->operands[i]);
-    q.app = old->app;
-    q.skip_canary = true;
-    q.remove_orphans = names->n == 0;
-    q.only = names->operands;
-    q.n_only = (size_t) names->n;
-    warn_unaccepted(c, old, names, a);
-    if (dry_run) return preview(c, q, old->revision);
-    const Orlop__AppApplyAnswer *done;
-    int r = client_call_write(c, ORLOP__METHOD__APP_APPLY, &q, a, &done);
-    if (r) return r;
-    *ret_revision = done->revision;
-    fprintf(stderr, "%s: revision %llu %s revision %llu\n", old->app->name,
-            (unsigned long long) done->revision, done->changed ? "restores" : "already matches",
-            (unsigned long long) old->revision);
-    for (size_t i = 0; i < done->n_warnings; i++)
-        fprintf(stderr, "orlop: warning: %s\n", done->warnings[i]);
-    return 0;
-}
-
-static int to_revision(struct cli *cli, struct args args, uint32_t to, bool detach, bool dry_run,
-                       uint32_t timeout_s) {
-    uint64_t revision = 0;
-    auto_free char *app = NULL;
-    auto_client struct client *c = NULL;
-    const Orlop__AppSpecAnswer *old = NULL;
-    struct args services = args;
-    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    int r = client_open(cli, &c);
-    bool names_app = false;
-    if (!r) r = begins_with_app(cli, c, &args, &a, &names_app);
-    if (!r && names_app) {
-        app = need(mem_strdup(args.operands[0]));
-        services = (struct args){.operands = args.operands + 1, .n = args.n - 1};
-    }
-    if (!r && !app) r = project_app(cli, false, &app);
-    if (!r) r = to ? get(c, app, to, &a, &old) : find(c, app, &services, &a, &old);
-    const Orlop__App *before = NULL, *after = NULL;
-    if (!r) r = app_changes_fetch_revision(c, app, 0, &a, &before);
-    if (!r)
-        r = check_images(
-            c, (struct rollback_images){
-                   .now = before, .target = old->app, .services = &services, .arena = &a});
-    if (!r) r = apply(c, old, &services, dry_run, &a, &revision);
-    if (!r && dry_run) app_changes_warn_rolled_back_secrets(before, old->app, &services);
-    if (r || dry_run) return r;
-    /* Not against OLD: the scheduler decides what a rollback of single services restores. */
-    if (detach)
-        after = app_changes_try_revision(c, app, revision, &a);
-    else
-        r = app_changes_fetch_revision(c, app, revision, &a, &after);
-    app_changes_warn_rolled_back_secrets(before, after, NULL);
-    if (r || detach) return r;
+static int await_rollout(struct client *c, const struct rollback_client *x, uint64_t revision,
+                         uint32_t timeout_s) {
+    const struct strv named = {.v = x->request.services, .n = x->request.n_services};
     auto_strv struct strv awaited = {0};
-    for (size_t i = 0; i < (services.n ? (size_t) services.n : old->app->n_services); i++)
-        ensure(strv_add(&awaited,
-                        services.n ? services.operands[i] : old->app->services[i]->name) == 0);
-    app_changes_list_affected_services(before, after, &awaited, &awaited);
-    r = app_changes_list_pending_services(
-        c, app, &(struct strv){.v = services.operands, .n = (size_t) services.n}, &awaited);
+    for (size_t i = 0; i < x->plan->n_services; i++)
+        ensure(strv_add(&awaited, x->plan->services[i]) == 0);
+    const int r = app_changes_list_pending_services(c, x->request.app, &named, &awaited);
     if (r) return r;
-    return deploy_follow(c, &(struct deploy){.app = app,
+
+    return deploy_follow(c, &(struct deploy){.app = x->request.app,
                                              .only = awaited.v,
                                              .n_only = awaited.n,
                                              .timeout_s = timeout_s,
@@ -225,13 +101,63 @@ static int to_revision(struct cli *cli, struct args args, uint32_t to, bool deta
                                              .revision = revision});
 }
 
+static int roll_back(struct client *c, const Orlop__AppRollbackRequest *request,
+                     const struct restore_app *how, struct arena *a) {
+    struct rollback_client x = {.request = *request, .arena = a};
+    int r = fetch_plan(c, &x);
+    if (r) return r;
+    print_warnings(x.plan->warnings, x.plan->n_warnings);
+
+    const char *part = request->code_only ? "the code of " : "";
+    Orlop__RequestId id;
+    client_request_id(c, &id);
+    if (how->dry_run) {
+        const Orlop__DryRunRequest dry = rollback_make_dry_run(&x, &id);
+        dry_run_print("App", request->app, "Rolled back to %srevision %" PRIu64, part, x.plan->to);
+        return dry_run_preview(c, &dry);
+    }
+
+    rollback_make_write(&x, &id);
+    r = client_call_untyped(c, x.method, x.message, a, &x.response);
+    if (r) return r;
+
+    const Orlop__AppApplyAnswer *done = x.response;
+    fprintf(stderr, "%s: revision %" PRIu64 " %s %srevision %" PRIu64 "\n", request->app,
+            done->revision, done->changed ? "restores" : "already matches", part, x.plan->to);
+    print_warnings(done->warnings, done->n_warnings);
+    return how->detach ? 0 : await_rollout(c, &x, done->revision, how->timeout_s);
+}
+
+static int to_revision(struct cli *cli, const struct args *args, uint32_t to, bool code_only,
+                       const struct restore_app *how) {
+    auto_free char *project = NULL;
+    auto_client struct client *c = NULL;
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    bool names_app = false;
+    int r = client_open(cli, &c);
+    if (!r) r = begins_with_app(cli, c, args, &a, &names_app);
+    if (!r && !names_app) r = project_app(cli, false, &project);
+    if (r) return r;
+
+    Orlop__AppRollbackRequest q = ORLOP__APP_ROLLBACK_REQUEST__INIT;
+    q.app = names_app ? args->operands[0] : project;
+    q.services = names_app ? args->operands + 1 : args->operands;
+    q.n_services = (size_t) args->n - names_app;
+    q.to = to;
+    q.code_only = code_only;
+    return roll_back(c, &q, how, &a);
+}
+
 int app_rollback(struct cli *cli, int argc, char **argv) {
     struct restore_app how = {0};
     uint32_t to = 0;
+    bool code_only = false;
     auto_args struct args args = {0};
     const struct opt opts[] = {
         {0, "to", "REVISION", OPT_NUMBER, &to,
          "revision to roll back to; 0 means the previous release"},
+        {0, "code-only", NULL, OPT_FLAG, &code_only,
+         "keep the current secrets, variables, settings and databases"},
         {0, "snapshot", "SNAPSHOT", OPT_TEXT, &how.snapshot,
          "restore this snapshot's revision and data, replacing the current data"},
         {0, "backup", "NUMBER", OPT_TEXT, &how.backup,
@@ -258,7 +184,8 @@ int app_rollback(struct cli *cli, int argc, char **argv) {
         return args_error(&rollback_usage, "--path and --binds need --snapshot or --backup");
     if (how.dry_run && (how.undo || how.accept))
         return args_error(&rollback_usage, "--undo and --accept have no --dry-run");
-    if (!with_files) return to_revision(cli, args, to, how.detach, how.dry_run, how.timeout_s);
+    if (!with_files) return to_revision(cli, &args, to, code_only, &how);
+    if (code_only) return args_error(&rollback_usage, "--code-only cannot restore data");
     if (with_files > 1 || to)
         return args_error(&rollback_usage,
                           "--to, --snapshot, --backup, --undo and --accept are mutually exclusive");

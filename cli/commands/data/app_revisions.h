@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* `orlop app rollback`. A rollback fetches an older revision from the scheduler and applies
- * it as a new one. */
+/* `orlop app rollback`. */
 #ifndef ORLOP_CLI_COMMANDS_DATA_APP_REVISIONS_H
 #define ORLOP_CLI_COMMANDS_DATA_APP_REVISIONS_H
 

@@ -232,8 +232,8 @@ static int restore_from_source(struct app_restore *x) {
     r = swap_follow_restore(c, q->app, before, false, x->how->timeout_s);
     /* Also after a failure, which a restored secret may explain. */
     if (before)
-        app_changes_warn_rolled_back_secrets(
-            before, app_changes_try_revision(c, q->app, 0, x->arena), NULL);
+        app_changes_warn_rolled_back_secrets(before,
+                                             app_changes_try_revision(c, q->app, 0, x->arena));
     if (*q->keep_as && (!r || r == EXIT_DEPLOYMENT)) print_how_to_recover_old_data(x, r == 0);
     return r;
 }

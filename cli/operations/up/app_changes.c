@@ -4,32 +4,25 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/operations/up/revisions.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/model/revision.h"
 
-static void warn_if_reverted(const Orlop__App *before, const Orlop__App *after,
-                             const struct strv *only, const char *noun, const char *name,
-                             struct strv *ret) {
-    if (!revisions_resource_changed(before, after, noun, name) ||
-        !revisions_services_need(after, only, noun, name))
-        return;
-    auto_free char *text =
-        need(mem_printf("the rollback restores an earlier value of %s %s; if that value is no "
-                        "longer valid, deploy the current one with 'orlop up'",
-                        noun, name));
-    ensure(strv_add(ret, text) == 0);
+static void warn_if_reverted(const Orlop__App *before, const Orlop__App *after, const char *noun,
+                             const char *name) {
+    if (!revisions_resource_changed(before, after, noun, name)) return;
+    fprintf(stderr,
+            "orlop: warning: the rollback restores an earlier value of %s %s; if that value is no "
+            "longer valid, deploy the current one with 'orlop up'\n",
+            noun, name);
 }
 
-void app_changes_list_rollback_warnings(const Orlop__App *before, const Orlop__App *after,
-                                        const struct args *services, struct strv *ret) {
-    struct strv only = {0};
+void app_changes_warn_rolled_back_secrets(const Orlop__App *before, const Orlop__App *after) {
     if (!before || !after) return;
-    if (services) only = (struct strv){.v = services->operands, .n = (size_t) services->n};
     for (size_t i = 0; i < after->n_secrets; i++)
-        warn_if_reverted(before, after, &only, "secret", after->secrets[i]->name, ret);
+        warn_if_reverted(before, after, "secret", after->secrets[i]->name);
     for (size_t i = 0; i < after->n_configs; i++)
-        warn_if_reverted(before, after, &only, "config", after->configs[i]->name, ret);
+        warn_if_reverted(before, after, "config", after->configs[i]->name);
 }
 
 void app_changes_list_affected_services(const Orlop__App *before, const Orlop__App *after,
@@ -40,13 +33,6 @@ void app_changes_list_affected_services(const Orlop__App *before, const Orlop__A
             revisions_mounted_values_changed(before, after, &(struct strv){0}, def))
             ensure(strv_add(ret, def->name) == 0);
     }
-}
-
-void app_changes_warn_rolled_back_secrets(const Orlop__App *before, const Orlop__App *after,
-                                          const struct args *services) {
-    auto_strv struct strv warnings = {0};
-    app_changes_list_rollback_warnings(before, after, services, &warnings);
-    for (size_t i = 0; i < warnings.n; i++) fprintf(stderr, "orlop: warning: %s\n", warnings.v[i]);
 }
 
 int app_changes_fetch_revision(struct client *c, char *app, uint64_t revision, struct arena *a,

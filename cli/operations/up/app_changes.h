@@ -14,13 +14,8 @@ const Orlop__App *app_changes_try_revision(struct client *c, char *app, uint64_t
                                            struct arena *a);
 /* The same for the newest revision or, if that was rejected, the accepted release. */
 const Orlop__App *app_changes_try_accepted(struct client *c, char *app, struct arena *a);
-/* Warns about each secret and config to which a rollback gives another value. Either revision may be NULL.
- * SERVICES: only about those that they use; NULL or empty: all. */
-void app_changes_warn_rolled_back_secrets(const Orlop__App *before, const Orlop__App *after,
-                                          const struct args *services);
-/* Adds those warnings to RET instead. */
-void app_changes_list_rollback_warnings(const Orlop__App *before, const Orlop__App *after,
-                                        const struct args *services, struct strv *ret);
+/* Warns about each secret and config to which a restore gives another value. Either revision may be NULL. */
+void app_changes_warn_rolled_back_secrets(const Orlop__App *before, const Orlop__App *after);
 /* Adds to RET the services that mount a changed secret or config, and are not in EXCEPT. Either revision may be NULL. */
 void app_changes_list_affected_services(const Orlop__App *before, const Orlop__App *after,
                                         const struct strv *except, struct strv *ret);

@@ -170,7 +170,7 @@ static void print_next_step(const struct failed_up *up, const Orlop__AppStatusAn
         return;
     }
     auto_free char *rollback =
-        need(mem_printf(", or run '%s app rollback %s'", hint_command(), up->app));
+        need(mem_printf(", or run '%s app rollback %s --code-only'", hint_command(), up->app));
     render_message("Next: '%s -p %s why %s' has the details. Fix the cause and deploy again%s",
                    hint_command(), up->app, cause, can_roll_back ? rollback : "");
 }

@@ -42,6 +42,13 @@ static const char *audit_action_name(uint32_t method) {
     return NULL;
 }
 
+/* Clients up to 0.5 send a rollback as a deployment without a canary. */
+static uint32_t recorded_method(const struct method *m, const ProtobufCMessage *req) {
+    const bool is_rollback = m->number == ORLOP__METHOD__APP_APPLY &&
+                             ((const Orlop__AppApplyRequest *) req)->skip_canary;
+    return is_rollback ? ORLOP__HISTORY_METHOD__APP_ROLLBACK : m->number;
+}
+
 /* The name of this scheduler's node while its agent is not connected, as after a restart or an election. */
 static const char *own_node_name(const struct sched *s) {
     const struct member *m = state_member(&s->state, store_id(s->store));
@@ -107,7 +114,7 @@ static int begin_record(struct sched *s, struct bus_stream *stream, const struct
     bool changes = m->effect == METHOD_WRITES && m->number != ORLOP__METHOD__PORT_FORWARD &&
                    m->number != ORLOP__SANDBOX_METHOD__SANDBOX_CONNECT &&
                    m->number != ORLOP__SANDBOX_METHOD__SANDBOX_TIMEOUT;
-    const char *action = changes ? audit_action_name(m->number) : NULL;
+    const char *action = changes ? audit_action_name(recorded_method(m, req)) : NULL;
     if (!action || !s->ready || s->state.rules < RULES_AUDIT || is_garbage_collection(q, req))
         return 0;
     struct {

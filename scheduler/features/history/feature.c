@@ -12,6 +12,7 @@
 #include "scheduler/features/descriptors.h"
 #include "scheduler/state/checkout.h"
 #include "scheduler/state/release/app_history.h"
+#include "scheduler/state/rollback/rollback.h"
 
 static const struct app *find_app(const struct sched *s, struct bus_stream *stream,
                                   const char *name) {
@@ -85,11 +86,15 @@ static bool list_failures(const struct app *a, const struct spec *p, struct aren
     return true;
 }
 
-/* A rollback has the commit of the retained revision that it equals, if any. */
+/* A rollback has the commit of its target or, if that was not recorded, of the retained revision that it equals. */
 static const Orlop__Commit *commit_at(const struct app *a, size_t index) {
     const struct spec *p = app_history_at(a, index), *older;
-    while (p->cause == SPEC_ROLLBACK && (older = app_history_at(a, ++index)))
-        if (older->commit && !revisions_differ(p->app, older->app, NULL, 0)) return older->commit;
+    while (p->cause == SPEC_ROLLBACK && (older = app_history_at(a, ++index))) {
+        if (older->revision == p->rollback_to)
+            p = older;
+        else if (older->commit && !revisions_differ(p->app, older->app, NULL, 0))
+            return older->commit;
+    }
     return p->commit;
 }
 
@@ -103,6 +108,7 @@ static bool list_revisions(const struct app *a, struct arena *arena, Orlop__AppH
             revisions_summarize(before ? before->app : NULL, p->app, p->revision, arena);
         if (!m) return false;
         m->time_unix_ms = p->created_ms;
+        m->rollback_to = p->rollback_to;
         m->commit = (Orlop__Commit *) (uintptr_t) commit_at(a, i);
         if (p->cause && !add_revision_cause(p, arena, m)) return false;
         m->user = !*p->author && p->cause >= SPEC_REVERT ? automatic : p->author;
@@ -157,6 +163,26 @@ static void handle_checkout(struct sched *s, struct bus_stream *stream,
     bus_respond_pb(stream, &m.base);
 }
 
+static void handle_rollback_plan(struct sched *s, struct bus_stream *stream,
+                                 const ProtobufCMessage *req) {
+    const Orlop__AppRollbackRequest *r = (const void *) req;
+    struct rollback rollback;
+    struct err why = {0};
+    SCOPED_ARENA(arena, SPEC_BUDGET_BYTES);
+    if (rollback_prepare(&s->state, r, &arena, &rollback, &why) < 0) {
+        bus_fail(stream, why.code, "%s", why.text);
+        return;
+    }
+
+    const struct spec *newest = app_history_at(state_app(&s->state, r->app), 0);
+    Orlop__AppDiff diff = ORLOP__APP_DIFF__INIT;
+    diff.from = rollback.plan.revision;
+    diff.to = rollback.plan.to;
+    rollback.plan.diff = &diff;
+    const int e = app_diff_compute(newest->app, rollback.manifest, false, &arena, &diff);
+    respond(stream, &arena, e < 0 ? NULL : &rollback.plan.base);
+}
+
 static void handle_removed_apps_query(struct sched *s, struct bus_stream *stream,
                                       const ProtobufCMessage *req) {
     const Orlop__AppInstances *r = (const void *) req;
@@ -175,6 +201,8 @@ static const struct method_binding methods[] = {
     {ORLOP__HISTORY_METHOD__APP_HISTORY, .handler = handle_history},
     {ORLOP__HISTORY_METHOD__APP_DIFF, .handler = handle_diff},
     {ORLOP__HISTORY_METHOD__APP_CHECKOUT, .handler = handle_checkout},
+    {ORLOP__HISTORY_METHOD__APP_ROLLBACK, .handler = api__app_rollback},
+    {ORLOP__HISTORY_METHOD__APP_ROLLBACK_PLAN, .handler = handle_rollback_plan},
     {ORLOP__HISTORY_METHOD__REMOVED_APPS, .handler = handle_removed_apps_query},
     {0},
 };

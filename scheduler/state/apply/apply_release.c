@@ -161,6 +161,7 @@ static int make_interim(const struct app *a, struct spec *requested, const enum 
 static int record_revision(struct app *a, struct spec *p, const Orlop__AppApplyRequest *r) {
     const bool restricted = a->release.newest && !a->owner.set && (!r || r->restricted);
     p->cause = app_history_cause(a, r);
+    if (r && !r->n_only) p->rollback_to = r->rollback_to;
     if (app_history_set_origin(p, restricted, r ? r->commit : NULL) < 0) return -ENOMEM;
 
     if (a->release.candidate) app_history_record_dropped(a, p);

@@ -240,7 +240,7 @@ def check_deploy():
     says(b"second yes noted\n")
     foreseen = admin("rollback", {"app": "sent", "dry_run": True})
     same("a rollback's dry run", (True, ["recreated", "kept"]), (foreseen["changed"], [c["what"] for c in foreseen["changes"]]))
-    same("no warnings", [], foreseen["warnings"])
+    same("it names the variable", 1, sum("earlier values of variables of box" in text for text in foreseen["warnings"]))
     same("it changes nothing", done["revision"], admin("app-spec?app=sent")["revision"])
     done = admin("rollback", {"app": "sent"})
     same("it had the same target", foreseen["as_revision"], done["as_revision"])

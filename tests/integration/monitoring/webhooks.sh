@@ -87,6 +87,9 @@ for version in 1 2; do
 done
 await releases "1 0 0 HTTP 204"
 expect_match "a release" "^service.update chat/web: revision 3 \(image busybox, deployed by .+\): done$" "$(jq -r .text releases.chat)"
+expect_code 0 ask app rollback chat
+await releases "2 0 0 HTTP 204"
+expect_match "a rollback" "^service.update chat/web: revision 4 \(rollback to revision 2 by .+\): done$" "$(jq -r .text releases.chat)"
 expect_code 0 ask -p chat down
 expect_code 0 ask webhook rm slack discord bom quiet releases
 

@@ -132,3 +132,18 @@ async def rollback(world: World) -> None:
     revision, release = world.revisions[-2:][0]
     announce(world, release)
     accept(world, release, await world.orlop(f"app rollback {app.NAME} --to {revision}"))
+
+
+@step("app rollback", needs="updated !staged")
+async def rollback_code(world: World) -> None:
+    """web serves the old number, but containers keep their variables and secrets, and so report their current definition."""
+    revision, old = world.revisions[-2:][0]
+    release = replace(old, store_setting=world.accepted.store_setting)
+
+    # The stores stay, so their version must be known. So does the network, and an old command can have an address in another.
+    store_versions = {world.latest.store_version(), world.accepted.store_version(), *world.clients.store_versions.values()}
+    if store_versions != {release.store_version()} or release.number == world.accepted.number:
+        await rollback(world)
+        return
+    announce(world, release)
+    accept(world, release, await world.orlop(f"app rollback {app.NAME} --code-only --to {revision}"))

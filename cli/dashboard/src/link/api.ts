@@ -16,6 +16,7 @@ interface Methods {
   "app-history": [M.AppHistoryRequest, M.AppHistory];
   "app-life": [M.AppLifeRequest, M.AppLifeAnswer];
   "app-remove": [M.AppRemoveRequest, M.WriteAnswer];
+  "app-rollback-plan": [M.AppRollbackRequest, M.AppRollbackPlan];
   "app-scale": [M.AppScaleRequest, M.AppApplyAnswer];
   "app-status": [M.AppStatusRequest, M.AppStatusAnswer];
   "audit-list": [M.AuditListRequest, M.AuditList];

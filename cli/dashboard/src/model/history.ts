@@ -1,17 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Pure functions for revisions, their traffic, and log searches.
-import type { AppHistory, Commit, LogsRequest, RequestCounts, RouteStatsList } from "../link/messages";
+import type { Commit, LogsRequest, RequestCounts, RouteStatsList } from "../link/messages";
 import { count, number } from "./format";
 import type { Status } from "./status";
-
-/** The revision to offer first; 0 if there is none. For a service, it is the last good one before its change. */
-export function rollbackTarget({ revisions, rollback_revision }: AppHistory, service = "", good = 0) {
-  if (!service) return rollback_revision;
-  if (revisions.slice(1).some(({ revision }) => revision === good)) return good;
-  const changed = revisions.findIndex(({ changes }) => changes.split(", ").includes(`${service} changed`));
-  if (changed < 0) return rollback_revision;
-  return revisions.slice(changed + 1).find(({ failed }) => !failed.includes(service))?.revision ?? 0;
-}
 
 export const failures = (services: string[]) => (services.length ? `${services.join(", ")} failed` : "");
 

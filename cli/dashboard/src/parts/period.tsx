@@ -58,9 +58,10 @@ export function Deployments({ app, period }: { app: string; period: Period }) {
   if (!period.deployments.length) return null;
   return (
     <ul class="deployments muted" aria-label="Deployments in this period">
-      {period.deployments.map(({ revision, time_unix_ms, user, commit, changes }) => (
+      {period.deployments.map(({ revision, time_unix_ms, user, commit, changes, cause }) => (
         <li key={revision}>
           <a href={href(["apps", app, "logs"], { period: "all", revision: String(revision) })}>Revision {revision}</a>
+          {cause === "rollback" && commit?.id && " (rollback)"}
           {`, ${moment(time_unix_ms)}: ${commitText(commit) || `${changes}${user && ` (${user})`}`}`}
         </li>
       ))}

@@ -1,61 +1,83 @@
 // SPDX-License-Identifier: Apache-2.0
-// The rollback dialog. It shows the target revision and its changes, and the request names that revision.
+// The rollback dialog. It shows the scheduler's plan, and the request names the revision of that plan.
 import { useState } from "preact/hooks";
 import { call } from "../link/api";
+import type { AppRollbackPlan, RevisionInfo } from "../link/messages";
 import { useAnswer } from "../link/poll";
 import type { Service } from "../model/cluster";
 import { moment } from "../model/format";
-import { failures, rollbackTarget } from "../model/history";
+import { commitText, failures } from "../model/history";
 import type { Action } from "./action";
 import { Failure } from "./basics";
-import { Diff } from "./diff";
+import { Changes } from "./diff";
 
-const EFFECT = "A rollback also restores that revision's secrets and configs. Volume data is unchanged.";
+const revisionText = ({ revision, time_unix_ms, user, commit, failed }: RevisionInfo) =>
+  [`Revision ${revision}`, time_unix_ms && moment(time_unix_ms), commitText(commit) || user, failures(failed)]
+    .filter(Boolean)
+    .join(", ");
 
-async function rollBack(app: string, to: number, service?: string) {
-  const { changed, as_revision } = await call("rollback", { app, to, services: service ? [service] : [] });
-  return `${service ?? app}: ${changed ? "rolling back to" : "already matches"} revision ${as_revision}`;
-}
-
-function Target({ app, service }: { app: string; service?: Service }) {
-  // Loaded once, so that the target cannot change while the user reads it.
-  const { answer, error } = useAnswer("app-history", { app }, Number.POSITIVE_INFINITY);
-  const [chosen, setChosen] = useState(0);
-  const [current, ...older] = answer?.revisions ?? [];
-  const to = chosen || (answer ? rollbackTarget(answer, service?.service, service?.good_revision) : 0);
+function Plan({ plan: { warnings, diff } }: { plan: AppRollbackPlan }) {
   return (
     <>
-      <label class="field">
-        Target
-        <select name="to" required value={to || ""} onChange={(event) => setChosen(Number(event.currentTarget.value))}>
-          {!to && <option value="">{answer ? "Select a revision" : "Loading…"}</option>}
-          {older.map(({ revision, time_unix_ms, user, failed }) => (
-            <option key={revision} value={revision}>
-              {[`Revision ${revision}`, time_unix_ms && moment(time_unix_ms), user, failures(failed)]
-                .filter(Boolean)
-                .join(", ")}
-            </option>
-          ))}
-        </select>
-      </label>
-      <Failure error={error} />
-      {current && to > 0 && <Diff app={app} from={current.revision} to={to} service={service?.service} />}
+      {warnings.map((text) => (
+        <p key={text} class="notice warn">{`Warning: ${text}.`}</p>
+      ))}
+      {diff && <Changes diff={diff} />}
     </>
   );
 }
 
-export const rollback = (app: string, service?: Service): Action => ({
+/** Without a FIXED target, the user can change the one that the scheduler proposes. */
+function Fields({ app, services, fixed }: { app: string; services: string[]; fixed: number }) {
+  const [chosen, setChosen] = useState(fixed);
+  const [code_only, setCodeOnly] = useState(true);
+  // Not refreshed, so that the target cannot change while the user reads it.
+  const history = useAnswer("app-history", { app }, Number.POSITIVE_INFINITY);
+  const plan = useAnswer("app-rollback-plan", { app, services, to: chosen, code_only }, Number.POSITIVE_INFINITY);
+  const to = chosen || plan.answer?.to;
+  return (
+    <>
+      {!fixed && (
+        <label class="field">
+          Target
+          <select
+            name="to"
+            required
+            value={to || ""}
+            onChange={(event) => setChosen(Number(event.currentTarget.value))}
+          >
+            {!to && <option value="">{plan.error ? "Select a revision" : "Loading…"}</option>}
+            {history.answer?.revisions.slice(1).map((info) => (
+              <option key={info.revision} value={info.revision}>
+                {revisionText(info)}
+              </option>
+            ))}
+          </select>
+        </label>
+      )}
+      <label class="check">
+        <input name="code_only" type="checkbox" checked={code_only} onChange={() => setCodeOnly(!code_only)} />
+        {` Code only: keep the current secrets, variables, settings and ${services.length ? "volumes" : "databases"}`}
+      </label>
+      <Failure error={plan.error ?? history.error} />
+      {plan.answer ? <Plan plan={plan.answer} /> : !plan.error && <p class="muted">Loading the changes…</p>}
+    </>
+  );
+}
+
+const action = (subject: string, app: string, services: string[], fixed = 0): Action => ({
   verb: "Roll back",
-  subject: service?.service ?? app,
-  question: `Select the revision to deploy again. ${EFFECT}`,
-  fields: <Target app={app} service={service} />,
-  run: (form) => rollBack(app, Number(form.get("to")), service?.service),
+  subject,
+  question: "A rollback deploys an earlier revision again. It does not restore data.",
+  fields: <Fields app={app} services={services} fixed={fixed} />,
+  async run(form) {
+    const to = fixed || Number(form.get("to"));
+    const { changed, as_revision } = await call("rollback", { app, to, services, code_only: form.has("code_only") });
+    return `${services[0] ?? app}: ${changed ? "rolling back to" : "already matches"} revision ${as_revision}`;
+  },
 });
 
-export const rollbackTo = (app: string, current: number, to: number): Action => ({
-  verb: "Roll back",
-  subject: `${app} to revision ${to}`,
-  question: EFFECT,
-  fields: <Diff app={app} from={current} to={to} />,
-  run: () => rollBack(app, to),
-});
+export const rollback = (app: string, service?: Service) =>
+  action(service?.service ?? app, app, service ? [service.service] : []);
+
+export const rollbackTo = (app: string, to: number) => action(`${app} to revision ${to}`, app, [], to);

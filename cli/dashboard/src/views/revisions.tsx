@@ -61,7 +61,7 @@ function Revision({ app, info, previous, current, stats }: Props) {
           <button type="button" class="button" disabled={!previous} aria-expanded={open} onClick={() => setOpen(!open)}>
             Changes
           </button>
-          {revision !== current && <ActionButton action={rollbackTo(app, current, revision)} />}
+          {revision !== current && <ActionButton action={rollbackTo(app, revision)} />}
         </div>
       </div>
       {open && previous && <Diff app={app} from={previous.revision} to={revision} />}

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Builds the manifest of a rollback from its target and the current release. Pure. */
+#ifndef ORLOP_SCHEDULER_STATE_ROLLBACK_COMPOSE_H
+#define ORLOP_SCHEDULER_STATE_ROLLBACK_COMPOSE_H
+
+#include "proto/base/str.h"
+#include "rollback.h"
+
+struct rollback_input {
+    const struct app *app;
+    const struct spec *accepted, *target;
+    struct strv named; /* services of the target; empty: the whole app */
+    bool code_only;
+};
+
+/* Sets RET's manifest, and warns about the services that do not go back. -ENOMEM. */
+must_use int rollback_compose(const struct rollback_input *in, struct arena *arena,
+                              struct rollback *ret);
+
+#endif

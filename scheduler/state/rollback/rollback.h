@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Turns a rollback request into the manifest that the leader deploys. Pure, and not part of apply, so its rules need no
+ * state version. rollback.c chooses the target, and compose.c builds the manifest. */
+#ifndef ORLOP_SCHEDULER_STATE_ROLLBACK_ROLLBACK_H
+#define ORLOP_SCHEDULER_STATE_ROLLBACK_ROLLBACK_H
+
+#include "history.pb-c.h"
+#include "scheduler/state/state.h"
+
+struct rollback {
+    Orlop__App *manifest;        /* a deep copy, which the caller may edit */
+    Orlop__AppRollbackPlan plan; /* without `diff` */
+};
+
+/* RET is allocated in ARENA. -ENOENT: no such app, revision or service, or nothing to roll back. -EBUSY, -EINVAL, -ENOMEM. */
+must_use int rollback_prepare(const struct state *s, const Orlop__AppRollbackRequest *request,
+                              struct arena *arena, struct rollback *ret, struct err *why);
+
+#endif
