@@ -14,6 +14,7 @@
 #include "scheduler/plan/gate.h"
 #include "scheduler/state/job_state.h"
 #include "scheduler/state/members.h"
+#include "scheduler/state/release/app_history.h"
 #include "scheduler/state/shares.h"
 #include "scheduler/state/release/app_history.h"
 
@@ -167,6 +168,11 @@ const char *events_kind_at(size_t i) {
 
 /* As much as there is room for; the rest of TO is zeros. */
 #define KEEP(to, text) memcpy(to, text, strnlen(text, sizeof(to) - 1))
+
+static void write_revision(struct event *e, const struct spec *p) {
+    snprintf(e->text, sizeof e->text, "revision %lu%s", (unsigned long) p->revision,
+             p->cause == SPEC_ROLLBACK ? " (rollback)" : "");
+}
 
 static void write_text(struct event *e, const struct change *c) {
     const struct task_status *st = c->task ? &c->task->status : NULL;

@@ -8,8 +8,8 @@
 #include "proto/base/buf.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "scheduler/state/release/added.h"
 #include "scheduler/state/release/app_history.h"
-#include "scheduler/state/release/trial.h"
 #include "scheduler/state/release/update.h"
 
 enum { TEXT_MAX = 600, SERVICE_NAME_MAX = 64 };
@@ -20,22 +20,30 @@ struct digest {
     unsigned events;
     char service[SERVICE_NAME_MAX]; /* "" if the events concern several services */
     char head[TEXT_MAX / 2];
-    char failure[TEXT_MAX / 2]; /* the first one */
-    char outcome[TEXT_MAX / 2]; /* of a single service */
+    char failed[SERVICE_NAME_MAX]; /* the first service that failed; "": none */
+    char failure[TEXT_MAX / 2];    /* its latest result */
     struct strv done;
 };
 
-/* The acceptance or revert of a release is a revision of its own, without an author. */
+/* Before state version 10, the acceptance or revert of a release is a revision of its own, without an author. */
 static const struct spec *release_spec_of(const struct app *a) {
-    const struct spec *before = app_history_at(a, 1);
-    const struct spec *newest = app_history_at(a, 0);
+    const struct spec *newest = app_history_at(a, 0), *before = app_history_at(a, 1);
     return newest->cause >= SPEC_REVERT && before ? before : newest;
+}
+
+static void describe_rollback(const struct spec *p, char *to, size_t size) {
+    char target[40] = "";
+    if (p->rollback_to) snprintf(target, sizeof target, " to revision %" PRIu64, p->rollback_to);
+    snprintf(to, size, "revision %" PRIu64 " (rollback%s%s%.80s)", p->revision, target,
+             *p->author ? " by " : "", p->author);
 }
 
 static void describe_release(const struct service *svc, char *to, size_t size) {
     const struct spec *p = release_spec_of(svc->app);
     const struct spec_service *def = spec_find(p, svc->name);
-    if (p->commit)
+    if (p->cause == SPEC_ROLLBACK)
+        describe_rollback(p, to, size);
+    else if (p->commit)
         snprintf(to, size, "revision %" PRIu64 " (commit %.7s by %.60s: %.100s)", p->revision,
                  p->commit->id, p->commit->author, p->commit->subject);
     else
@@ -46,7 +54,7 @@ static void describe_release(const struct service *svc, char *to, size_t size) {
 static bool is_rollout_in_progress(const struct app *a) {
     void *svc;
     for (size_t i = 0; a && !a->removing && map_next(&a->services, &i, NULL, &svc);)
-        if (update_is_under_way(svc) || trial_is_monitoring(svc)) return true;
+        if (update_is_under_way(svc) || added_service_is_on_probation(svc)) return true;
     return false;
 }
 
@@ -55,10 +63,9 @@ static void format_digest_text(const struct digest *g, struct buf *b) {
     str_join(g->done.v, g->done.n, names, sizeof names);
     buf_printf(b, "%s%s", g->head, *g->head ? ": " : "");
     if (*g->service)
-        buf_puts(b, strchr(g->outcome, ':') || !*g->failure ? g->outcome
-                                                            : g->failure + strlen(g->service) + 1);
-    else if (*g->failure)
-        buf_puts(b, g->failure);
+        buf_puts(b, *g->failed ? g->failure : "done");
+    else if (*g->failed)
+        buf_printf(b, "%s %s", g->failed, g->failure);
     else
         buf_printf(b, "done, %zu services: %s", g->done.n, names);
 }
@@ -86,15 +93,34 @@ static void send_digest(struct digests *d, const char *app, digest_send *send, v
     free_digest(map_del(&d->apps, app));
 }
 
+static bool has_succeeded(const struct service *svc) {
+    const enum spec_cause cause = app_history_at(svc->app, 0)->cause;
+    const bool is_revert = cause == SPEC_REVERT || cause == SPEC_REVERT_SETTINGS;
+    return svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_DONE && !is_revert;
+}
+
+/* SVC is NULL if the rejection has removed the service. */
+static void record_failure(struct digest *g, const struct service *svc, const Orlop__Event *e) {
+    if (*g->failed && !str_eq(g->failed, e->service)) return;
+    snprintf(g->failed, sizeof g->failed, "%s", e->service);
+
+    /* The event at the end of a revert does not repeat the reason. */
+    const bool is_back = svc && svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLED_BACK;
+    if (is_back && !str_empty(svc->update.reason))
+        snprintf(g->failure, sizeof g->failure, "rolled back: %.280s", svc->update.reason);
+    else
+        snprintf(g->failure, sizeof g->failure, "%s", e->text);
+}
+
 int digests_add(struct digests *d, const struct state *s, const Orlop__Event *e, digest_send *send,
                 void *ctx) {
     const struct service *svc = state_service(s, e->app, e->service);
+    const bool has_no_result = svc && svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING;
+    if (has_no_result) return 0;
+
     struct digest *g = map_get(&d->apps, e->app);
-    if (svc && svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING)
-        return 0; /* no result yet */
-    if (g && svc &&
-        g->revision !=
-            release_spec_of(svc->app)->revision) { /* the digest is for an older release */
+    const bool is_new_release = g && svc && g->revision != release_spec_of(svc->app)->revision;
+    if (is_new_release) {
         send_digest(d, e->app, send, ctx);
         g = NULL;
     }
@@ -102,6 +128,7 @@ int digests_add(struct digests *d, const struct state *s, const Orlop__Event *e,
         mem_free(g);
         return -ENOMEM;
     }
+
     if (!g->events++) {
         snprintf(g->service, sizeof g->service, "%s", e->service);
         if (svc) describe_release(svc, g->head, sizeof g->head);
@@ -110,12 +137,9 @@ int digests_add(struct digests *d, const struct state *s, const Orlop__Event *e,
     if (!str_eq(g->service, e->service)) *g->service = '\0';
     g->idx = e->idx;
     g->time_ms = e->time_unix_ms;
-    snprintf(g->outcome, sizeof g->outcome, "%s", e->text);
-    if (str_eq(e->text, "done")) return strv_add(&g->done, e->service);
-    /* "rolled back" follows "rolling back". */
-    if (!*g->failure ||
-        (str_starts(g->failure, e->service) && g->failure[strlen(e->service)] == ' '))
-        snprintf(g->failure, sizeof g->failure, "%s %s", e->service, e->text);
+
+    if (svc && has_succeeded(svc)) return strv_add(&g->done, e->service);
+    record_failure(g, svc, e);
     return 0;
 }
 
