@@ -242,8 +242,9 @@ void api__app_apply(struct sched *s, struct bus_stream *stream, const ProtobufCM
     char key[TENANT_FULL_MAX];
     const struct app *a = r.app ? state_app(&s->state, state_app_key(&s->state, r.app, key)) : NULL;
     if (a) order_lists_like_old_manifest(&r, a->spec->app);
-    /* A source runs on whichever node leads, and the app's host paths must not follow it. */
-    r.origin = (char *) (uintptr_t) (here && !r.restricted && !r.commit ? here : nowhere);
+    /* A source runs on whichever node leads, and the app's host paths must not follow it, nor a rollback. */
+    const bool keeps_origin = r.restricted || r.commit || r.rollback_to;
+    r.origin = (char *) (uintptr_t) (here && !keeps_origin ? here : nowhere);
     api__propose_app_apply(s, stream, &r, answer_with_warnings);
 }
 

@@ -118,6 +118,8 @@ static struct spec *revision_at(const struct app *a, size_t index) {
 static size_t index_after_undone_revisions(const struct app *a, size_t index) {
     size_t i;
     for (i = index + 1; i <= a->n_history; i++)
+        if (revision_at(a, i)->revision <= revision_at(a, index)->rollback_to) return i;
+    for (i = index + 1; i <= a->n_history; i++)
         if (same_release(revision_at(a, index), revision_at(a, i))) return i;
     for (i = index + 2; i <= a->n_history; i++)
         if (!same_release(revision_at(a, index + 1), revision_at(a, i))) break;
@@ -351,6 +353,7 @@ int app_history_encode(const struct app *a, struct arena *arena, Orlop__Snapshot
         m->time_unix_ms = p->created_ms;
         m->user = p->author;
         m->cause = p->cause;
+        m->rollback_to = p->rollback_to;
         m->staged = p->staged;
         m->restricted = p->restricted;
         m->commit = (Orlop__Commit *) (uintptr_t) p->commit;
@@ -385,6 +388,7 @@ int app_history_decode(struct app *a, const Orlop__SnapshotApp *m) {
             p->created_ms = m->authors[k]->time_unix_ms;
             set_author(p, m->authors[k]->user);
             if (m->authors[k]->cause <= SPEC_ACCEPT) p->cause = m->authors[k]->cause;
+            p->rollback_to = m->authors[k]->rollback_to;
             p->staged = m->authors[k]->staged;
             set_revert_reason(p, m->authors[k]->revert_reason);
             mark_failed(p, m->authors[k]);
