@@ -7,7 +7,6 @@
 #include "docker_socket.h"
 #include "proto/base/buf.h"
 #include "proto/base/map.h"
-#include "proto/validate/route.h"
 #include "revision.h"
 
 enum { WARNINGS_MAX = 1000, WARNING_BYTES = 1024, NAMES_PER_LINE_BYTES = 200 };
@@ -151,8 +150,11 @@ static const Orlop__RouteBasicAuth *basic_auth_of(const Orlop__Route *r) {
 static void compare_route(const struct comparison *c, const Orlop__Service *now,
                           const Orlop__Route *next) {
     const Orlop__Route *current = next;
-    for (size_t i = 0; i < now->n_routes; i++)
-        if (route_same_place(now->routes[i], next)) current = now->routes[i];
+    for (size_t i = 0; i < now->n_routes; i++) {
+        const Orlop__Route *r = now->routes[i];
+        if (str_eq(r->host, next->host) && str_eq(r->path, next->path) && r->match == next->match)
+            current = r;
+    }
 
     compare_content(c, SECRET, current->certificate, next->certificate);
     compare_content(c, SECRET, current->key, next->key);
