@@ -217,6 +217,7 @@ static void add_image(const struct comparison *c, const Orlop__Service *def) {
     image->service = def->name;
     image->image = def->image;
     image->digest = def->image_digest;
+    image->never_pull = def->never_pull;
     c->plan->images[c->plan->n_images++] = image;
 }
 

@@ -79,9 +79,8 @@ enum {
     RULES_CHECKOUTS = 10,      /* an app stores which checkout has deployed it */
     RULES_CLONE_RECORDS = 10,  /* the volumes of a removed clone name its original */
     RULES_COMMIT_MIGRATES =
-        10, /* a commit repeats the migrations of the services that it changes */
-    RULES_STORED_RELEASE = 10,  /* an app stores its accepted release, and at most one candidate */
-    RULES_ROLLBACK_TARGET = 10, /* a rollback of a whole app records its target revision */
+        10,                    /* a commit repeats the migrations of the services that it changes */
+    RULES_STORED_RELEASE = 10, /* an app stores its accepted release, and at most one candidate */
 
     RULES_NEWEST = 10,
 };

@@ -16,7 +16,6 @@
 #include "scheduler/state/members.h"
 #include "scheduler/state/release/app_history.h"
 #include "scheduler/state/shares.h"
-#include "scheduler/state/release/app_history.h"
 
 enum { TALLIES = 251 };
 

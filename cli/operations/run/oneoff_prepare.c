@@ -143,6 +143,7 @@ static void copy_image_digests_and_logins(const Orlop__App *from, Orlop__App *to
         const Orlop__Service *s = revisions_find_service(from, to->services[i]->name);
         ensure(s);
         to->services[i]->image_digest = s->image_digest;
+        to->services[i]->never_pull = s->never_pull;
         for (size_t k = 0; k < to->services[i]->n_mounts; k++)
             for (size_t m = 0; m < s->n_mounts; m++)
                 if (to->services[i]->mounts[k]->kind == ORLOP__MOUNT__KIND__IMAGE &&

@@ -23,7 +23,8 @@ static bool on_image(struct rollback_client *x) {
     if (x->error.code != -ENOENT) return rollback__check_next_image(x);
 
     const Orlop__RevisionImage *m = x->plan->images[x->images_checked - 1];
-    if (x->image.ask || image_name_is_default(m->image, x->request.app, m->service)) {
+    if (x->image.ask || m->never_pull ||
+        image_name_is_default(m->image, x->request.app, m->service)) {
         (void) err_say(&x->error, -ENOENT,
                        "no available node or registry has the earlier image of %s (%.19s), so "
                        "nothing was changed. Build and deploy that version again",

@@ -8,8 +8,8 @@
 #include "proto/base/buf.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
-#include "scheduler/state/release/added.h"
 #include "scheduler/state/release/app_history.h"
+#include "scheduler/state/release/release.h"
 #include "scheduler/state/release/update.h"
 
 enum { TEXT_MAX = 600, SERVICE_NAME_MAX = 64 };
@@ -54,7 +54,7 @@ static void describe_release(const struct service *svc, char *to, size_t size) {
 static bool is_rollout_in_progress(const struct app *a) {
     void *svc;
     for (size_t i = 0; a && !a->removing && map_next(&a->services, &i, NULL, &svc);)
-        if (update_is_under_way(svc) || added_service_is_on_probation(svc)) return true;
+        if (update_is_under_way(svc) || release_is_pending_for(svc)) return true;
     return false;
 }
 

@@ -8,8 +8,8 @@
 #include "proto/model/revision.h"
 #include "proto/model/rollback_effects.h"
 #include "scheduler/state/release/app_history.h"
-#include "scheduler/state/release/release.h"
 #include "scheduler/state/release/legacy.h"
+#include "scheduler/state/release/release.h"
 
 static bool is_selected(const struct rollback_input *in, const char *service) {
     return !in->named.n || strv_has(&in->named, service);

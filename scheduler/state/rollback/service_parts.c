@@ -58,6 +58,7 @@ static bool is_not_image(const Orlop__Service *def, const Orlop__Mount *m) {
 static void use_program(Orlop__Service *def, const Orlop__Service *old) {
     def->image = old->image;
     def->image_digest = old->image_digest;
+    def->never_pull = old->never_pull;
     def->user = old->user;
     def->working_dir = old->working_dir;
 
