@@ -80,7 +80,6 @@ enum {
     RULES_CLONE_RECORDS = 10,  /* the volumes of a removed clone name its original */
     RULES_COMMIT_MIGRATES =
         10,                    /* a commit repeats the migrations of the services that it changes */
-    RULES_STORED_RELEASE = 10, /* an app stores its accepted release, and at most one candidate */
 
     RULES_NEWEST = 10,
 };

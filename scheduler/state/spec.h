@@ -66,9 +66,6 @@ struct spec {
     char author[160];     /* the user in the audit record; "": unknown */
     bool restricted;      /* no administrator has deployed it: app_access.h */
     uint64_t rollback_to; /* the target of a rollback of the whole app, or 0 */
-    int64_t created_ms;   /* 0: unknown */
-    char author[160];     /* the user in the audit record; "": unknown */
-    bool restricted;      /* no administrator has deployed it: app_access.h */
     const struct Orlop__Commit *commit; /* in the arena; NULL: none */
     uint64_t name_bits;                 /* spec_name_bits() of all its container_names */
     struct arena arena;

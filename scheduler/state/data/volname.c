@@ -10,7 +10,7 @@
 #include "proto/base/str.h"
 #include "proto/model/state_version.h"
 #include "proto/model/tenant.h"
-#include "scheduler/state/release/release.h"
+#include "scheduler/state/release_claims.h"
 
 static const char *service_of(const Orlop__Service *def) {
     return def->oneoff ? def->oneoff->service : def->name;

@@ -58,14 +58,6 @@ const struct spec_service *release_job_def(const struct service *job) {
     return def && def->def->schedule ? def : NULL;
 }
 
-const struct spec *release_claim(const struct app *a, size_t index) {
-    const struct candidate *c = a->release.candidate;
-    if (index == 0) return a->spec;
-    if (c && index == 1) return a->release.accepted;
-    if (c && index == 2 && c->manifest != a->spec) return c->manifest;
-    return NULL;
-}
-
 bool release_is_trying(const struct service *svc) {
     return legacy_applies(svc->app) ? legacy_has_candidate(svc) : svc->trial != TRIAL_NONE;
 }

@@ -3,7 +3,7 @@
 #ifndef ORLOP_SCHEDULER_STATE_RELEASE_RELEASE_H
 #define ORLOP_SCHEDULER_STATE_RELEASE_RELEASE_H
 
-#include "scheduler/state/state.h"
+#include "scheduler/state/release_claims.h"
 
 /* The accepted release, to be run, saved or copied. Call spec_unpin(). NULL: out of memory. */
 struct spec *release_pin_accepted(const struct app *a);
@@ -12,10 +12,6 @@ const struct spec *release_accepted_spec_of(const struct service *svc);
 /* The manifest from which the runs of a scheduled job are made, and the job's definition in it, or NULL. */
 const struct spec *release_job_spec(const struct service *job);
 const struct spec_service *release_job_def(const struct service *job);
-
-/* The manifests whose ports, routes, volumes, secrets and images A holds, because it runs them or may run them after the
- * decision on its candidate. Index 0 is app.spec. NULL: there are no more. */
-const struct spec *release_claim(const struct app *a, size_t index);
 
 /* Whether the containers of SVC have a definition that is not accepted yet. */
 bool release_is_trying(const struct service *svc);
