@@ -79,7 +79,7 @@ enum {
     RULES_CHECKOUTS = 10,      /* an app stores which checkout has deployed it */
     RULES_CLONE_RECORDS = 10,  /* the volumes of a removed clone name its original */
     RULES_COMMIT_MIGRATES =
-        10,                    /* a commit repeats the migrations of the services that it changes */
+        10, /* a commit repeats the migrations of the services that it changes */
 
     RULES_NEWEST = 10,
 };

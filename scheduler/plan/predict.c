@@ -8,6 +8,7 @@
 #include "proto/base/str.h"
 #include "scheduler/state/apply.h"
 #include "scheduler/state/release/canary.h"
+#include "scheduler/state/release/trial.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/state_codec.h"
@@ -202,7 +203,7 @@ static int promote_next_canary(struct state *s, const char *app, const Orlop__Ap
     void *value;
     for (size_t i = 0; a && map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;
-        if (!canary_is_undecided(svc) || canary_is_stopped(svc) || !deploys_service(q, svc->name))
+        if (!canary_is_undecided(svc) || trial_is_stopped(svc) || !deploys_service(q, svc->name))
             continue;
         Orlop__EntryCanaryVerdict verdict = ORLOP__ENTRY_CANARY_VERDICT__INIT;
         Orlop__Entry entry = ORLOP__ENTRY__INIT, *entries[] = {&entry};

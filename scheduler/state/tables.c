@@ -304,7 +304,7 @@ int state__delete_task(struct state *s, struct task *t) {
     t->service->app->n_tasks--;
     struct app *a = t->service->app;
     free_task(t);
-    state__trim_history(a);
+    app_history_trim(a);
     return 0;
 }
 
