@@ -58,6 +58,12 @@ static bool set_blocked(struct work *w, bool blocked) {
     return true;
 }
 
+/* A failure rejects the whole candidate, so whatever else this plan added would be stale. */
+static void change_phase(struct work *w, Orlop__UpdatePhase next, const char *no_place) {
+    plan__update(w->p, w->svc, next, no_place);
+    if (w->svc->trial) w->p->full = true;
+}
+
 bool plan__update_step(struct work *w) {
     const struct service *svc = w->svc;
     if (legacy_check_revert(svc, NULL) < 0) return false;
@@ -73,7 +79,7 @@ bool plan__update_step(struct work *w) {
 
     /* An update completes with its release: release.c. */
     if (next == ORLOP__UPDATE_PHASE__UPDATE_DONE && !legacy_update_completes(w)) return false;
-    plan__update(w->p, svc, next, NULL);
+    change_phase(w, next, NULL);
     return true;
 }
 
@@ -233,7 +239,7 @@ static void fail_update(struct work *w, const char *why) {
     update_has_no_place(w->svc, why, &c);
     Orlop__UpdatePhase next = update_next(w->svc, &c);
     if (next == ORLOP__UPDATE_PHASE__UPDATE_DONE && !legacy_applies(w->svc->app)) return;
-    if (next != w->svc->update.phase) plan__update(w->p, w->svc, next, why);
+    if (next != w->svc->update.phase) change_phase(w, next, why);
 }
 
 /* What runs stays as it is, and the update has failed, if that lasts. */
@@ -322,7 +328,7 @@ static void roll_slot(struct work *w, uint32_t slot, uint64_t most, bool canary_
     if (is_in_the_way(w, &w->slots[slot])) {
         if ((*away_of(w))++ < most) plan__drain_alone(w->p, t);
     } else if (moves && update_starts_first(t)) {
-        if (w->doubled++ < most) move(w, t, newest);
+        if (w->doubled++ < most + canary_moves_old_replica(t)) move(w, t, newest);
     } else if (state_version_at_least(w->svc, RULES_SERVING_STAYS)) {
         if (moves || !canary_complete || !canary_keeps_old_replica(t)) replace(w, t, newest, most);
     } else if (update_starts_first(t)) {
@@ -344,7 +350,7 @@ void plan__roll(struct work *w) {
     const bool canary_complete = canary_is_active(w->svc) && canary_count(w->svc) >= most;
     for (uint32_t slot = 1; slot <= w->replicas; slot++) {
         const struct slot *x = &w->slots[slot];
-        if (!x->victim) continue;
+        if (!x->victim || w->p->full) continue;
         /* A second attempt in a slot ends the extra budget that the slot's failure gave. */
         const uint64_t extra = update_slot_raises_budget(w->p->s, x->newest, w->p->now_ms),
                        doubled = w->doubled;

@@ -7,12 +7,15 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "scheduler/plan/gate.h"
+#include "scheduler/plan/release.h"
 #include "scheduler/state/admission/quota_bytes.h"
 #include "scheduler/state/network/blocks.h"
 #include "scheduler/state/network/net.h"
 #include "scheduler/state/place_policy.h"
 #include "scheduler/state/quota_nodes.h"
+#include "scheduler/state/release/release.h"
 #include "scheduler/state/release/rules_update.h"
+#include "scheduler/state/release/trial.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_place.h"
@@ -233,8 +236,18 @@ static bool waits_for_start(const struct service *svc) {
            (p->requested && spec_find(p->requested, svc->name));
 }
 
+/* SVC has done its part. The service that the release waits for is judged by itself. */
+static bool waits_for_release(const struct service *svc) {
+    /* The state's clock stands still while no entry is written. */
+    const int64_t later_ms = svc->app->state->now_ms + UPDATE_SILENT_MS;
+    struct verdict v;
+    plan_release_verdict(NULL, svc->app, later_ms, &v);
+    return !verdict_is_due(&v) && (trial_is_stopped(svc) || trial_has_passed(svc, later_ms));
+}
+
 /* Each slot has a current task that is ready, unless one has failed for good. */
 static int settled(const struct state *s, const struct service *svc, struct err *why) {
+    if (release_keeps_for_logs(svc)) return 0;
     if (svc->removed)
         return err_say(why, -EAGAIN, "service %s of %s is not gone", svc->name, svc->app->name);
     const struct spec_service *wanted = rule_wanted(svc);
@@ -253,8 +266,8 @@ static int settled(const struct state *s, const struct service *svc, struct err 
         bool serves = rule_is_kept_by_paused_update(t) || (rule_current(t) && rule_ready(t));
         if (serves && rule_wants(svc, t->slot) && slots_add(&seen, t->slot)) ready++;
     }
-    if (update_is_under_way(svc) && !paused && !has_paused_peer(svc) &&
-        !waits_for_start(svc)) /* I23 */
+    if (update_is_under_way(svc) && !paused && !has_paused_peer(svc) && !waits_for_start(svc) &&
+        !waits_for_release(svc)) /* I23 */
         return err_say(why, -EAGAIN, "the update of %s in %s goes on", svc->name, svc->app->name);
     if (failed || paused || ready == rule_active(svc)) return 0;
     return err_say(why, -EAGAIN, "%s of %s has %u of %u replicas", svc->name, svc->app->name, ready,

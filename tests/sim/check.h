@@ -78,8 +78,6 @@ extern struct check_world {
     unsigned created;
     unsigned last_release;
     uint64_t accepted_releases; /* a bit for each that was ever accepted */
-    uint64_t ahead_of_jobs; /* the same, for releases that were accepted while jobs still waited */
-    bool restored;          /* a snapshot was restored, and no newer release was deployed since */
     bool on_time; /* no scheduler is away for as long as from one moment of a job to the next */
     struct check_node nodes[SIM_MACHINES];
 } check;
@@ -88,9 +86,7 @@ extern struct check_world {
 struct check_service {                      /* what ever was, as long as the service has this id */
     bool started, healthy, completed, idle; /* idle: no replica was wanted of it */
     uint64_t went_back;                     /* the generation whose update was rolled back */
-    unsigned accepted;   /* the last release that it had without an unfinished or failed update */
-    bool worker_updates; /* while it has `accepted`, a worker's update is unfinished */
-    unsigned skipped_by_jobs; /* an accepted release that was replaced in that state */
+    unsigned accepted; /* the last release that it had without an unfinished or failed update */
     /* Of a job. */
     int64_t ran_for_s, last_s;
     uint64_t runs, told; /* of a run: its containers; runs and skipped moments up to last_s */

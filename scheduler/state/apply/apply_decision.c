@@ -45,16 +45,13 @@ static void announce_decision(struct app *a, const char *decision, const char *r
 /* The accepted release now has the definition that SVC runs. */
 static void end_trial(struct service *svc) {
     const bool was_monitored = svc->trial == TRIAL_UPDATE || svc->trial == TRIAL_ADDED;
-    if (svc->trial == TRIAL_MIGRATION) svc->has_worked = true;
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
-        if (!was_monitored || svc->has_worked) break;
-        svc->has_worked = rule_serving(t) && rule_current(t);
-    }
+    struct update_count c;
+    (void) trial_result(svc, svc->app->state->now_ms, true, &c);
+    svc->has_worked = c.standing > 0;
 
     svc->trial = TRIAL_NONE;
     update_clear(svc);
-    if (was_monitored) apply__announce_update(svc, "");
+    if (was_monitored) apply__announce_update(svc, c.reason); /* it names a tolerated failure */
 }
 
 /* A service that is unchanged by the candidate can have other networks or volumes in the interim manifest. */
@@ -242,6 +239,27 @@ static int return_one_shot(const struct service_change *c, const struct rejectio
     return r;
 }
 
+/* A migration that has joined gets the accepted networks, which changes its hash. It must still count as completed.
+ * Returns 0 if its containers have not released their resources, which are accounted to their own definition. */
+static int keep_completed(const struct service_change *c) {
+    struct service *svc = c->svc;
+    list_each (it, &svc->tasks) {
+        const struct task *t = list_entry(it, struct task, service_link);
+        if (!t->newer && (t->holds || t->status.state != ORLOP__TASK_STATE__COMPLETE)) return 0;
+    }
+
+    list_each (it, &svc->tasks) {
+        struct task *t = list_entry(it, struct task, service_link);
+        if (t->newer) continue;
+        if (task__set_addresses(t, NULL, 0) < 0) return -ENOMEM;
+        state__set_task_spec(t, svc->app->spec);
+        state__touch_task(svc->app->state, t);
+    }
+    if (!state__has_completed_hash(svc, c->def->hash))
+        state__record_completed_hash(svc, c->def->hash);
+    return 1;
+}
+
 static int return_service(const struct install *how, const struct service_change *c) {
     const struct rejection *x = how->ctx;
     struct service *svc = c->svc;
@@ -257,6 +275,8 @@ static int return_service(const struct install *how, const struct service_change
 
     const struct spec_service *before = spec_find(c->old, svc->name);
     const bool has_joined_as_migration = before && before->once && !svc->trial;
+    const int kept = has_joined_as_migration ? keep_completed(c) : 0;
+    if (kept) return kept < 0 ? kept : 0;
     if (c->def->once || has_joined_as_migration) return return_one_shot(c, x);
 
     update_clear(svc);

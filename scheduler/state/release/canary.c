@@ -2,6 +2,7 @@
 #include "canary.h"
 
 #include "draft.h"
+#include "legacy.h"
 #include "network_change.h"
 #include "proto/base/str.h"
 #include "scheduler/state/rules.h"
@@ -86,9 +87,17 @@ bool canary_lost_old_replica(const struct task *t) {
            (rule_replaceable(old) || rule_is_replaceable_on_down_node(old));
 }
 
+bool canary_moves_old_replica(const struct task *t) {
+    return !legacy_applies(t->service->app) && rule_lives(t) && rule_must_leave_node(t) &&
+           canary_keeps_old_replica(t);
+}
+
 bool canary_must_restart(const struct task *t) {
-    return rule_lives(t) && t->node && t->node->up && canary_is_active(t->service) &&
-           canary_is_unproven(t) && canary_lost_old_replica(t);
+    if (!rule_lives(t) || !t->node || !t->node->up) return false;
+    if (!canary_is_active(t->service) || !canary_is_unproven(t)) return false;
+
+    const struct task *old = accepted_replica_in_slot(t);
+    return canary_lost_old_replica(t) || (old && canary_moves_old_replica(old));
 }
 
 bool canary_can_be_spared(const struct task *t) {

@@ -29,7 +29,10 @@ void canary_skip(struct app *a);
 bool canary_keeps_old_replica(const struct task *t);
 /* Whether the accepted replica that ran beside the canary T has been lost with its node. */
 bool canary_lost_old_replica(const struct task *t);
-/* A slot has at most two tasks, the accepted one first. So such a canary stops, and starts again beside the replacement. */
+/* Whether T is an accepted replica that must leave its node. The canaries use up the budget of the update, so one such
+ * move at a time is allowed beyond it. */
+bool canary_moves_old_replica(const struct task *t);
+/* A slot has at most two tasks, the accepted one first. So the canary beside a lost or moving replica stops, and starts again beside the replacement. */
 bool canary_must_restart(const struct task *t);
 /* That restart waits until the update's limit on unavailable replicas allows it. */
 bool canary_can_be_spared(const struct task *t);

@@ -105,11 +105,11 @@ static int check_start_first_allowed(const struct state *s, const struct task *s
     if (update_reverts_crashed(serves) || l->beside) return 0;
     uint64_t are = count_slots_with_two_tasks(svc),
              most = update_budget(s, svc, s->now_ms, newest == serves ? NULL : newest);
-    if (are >= most)
+    if (are >= most + canary_moves_old_replica(serves))
         return err_say(why, -EBUSY, "other replicas of %s are being replaced", svc->name);
     if (s->now_ms < rule_next_update_step_ms(svc))
         return err_say(why, -EAGAIN, "the update delay of %s has not elapsed", svc->name);
-    l->beside = entries_allowed_by_budget(most - are);
+    l->beside = are < most ? entries_allowed_by_budget(most - are) : 0;
     return 0;
 }
 

@@ -9,6 +9,7 @@
 #include "proto/base/str.h"
 #include "release.h"
 #include "scheduler/state/rules.h"
+#include <stdio.h>
 
 /* --- what a deployment tests ----------------------------------------------------------------- */
 
@@ -110,7 +111,6 @@ bool trial_restarts_endlessly(const struct task *t) {
 }
 
 static enum trial_result result_of_one_shot(const struct service *svc, struct update_count *c) {
-    uint32_t completed = 0;
     for (uint32_t slot = 1; slot < svc->n_slots; slot++) {
         const struct task *t = task_on_trial(svc, slot);
         if (!t) continue;
@@ -119,13 +119,17 @@ static enum trial_result result_of_one_shot(const struct service *svc, struct up
         const bool failed =
             state == ORLOP__TASK_STATE__FAILED || state == ORLOP__TASK_STATE__REJECTED;
         if (state == ORLOP__TASK_STATE__COMPLETE || release_migration_rerun_failed(t)) {
-            completed++;
-        } else if ((failed && !rule_went_with_node(t)) || trial_restarts_endlessly(t)) {
+            c->standing++;
+        } else if (failed && !rule_went_with_node(t)) {
             update_describe_failure(t, c->reason);
+            return TRIAL_FAILED;
+        } else if (trial_restarts_endlessly(t)) {
+            snprintf(c->reason, sizeof c->reason, "%s has not completed after %d restarts",
+                     svc->name, TRIAL_MIGRATION_RESTARTS);
             return TRIAL_FAILED;
         }
     }
-    return completed >= rule_active(svc) ? TRIAL_PASSED : TRIAL_OPEN;
+    return c->standing >= rule_active(svc) ? TRIAL_PASSED : TRIAL_OPEN;
 }
 
 /* Whether DEF gets a route, port or address that clients of another service already use. */

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Every file of scenarios/ is run; its trace must be the file itself. SCENARIO_UPDATE=1 writes what
- * came out instead: read the difference like code. */
+ * came out instead: read the difference like code. An argument selects one file. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -38,14 +38,14 @@ static void test_scenario_gives_its_trace(void **state) {
     mem_free(input);
 }
 
-int main(void) {
+int main(int argc, char **argv) {
     static struct CMUnitTest tests[FILES_MAX];
     static char names[FILES_MAX][256];
     size_t n = 0;
     DIR *d = opendir(SCENARIO_DIR);
     if (!d) return 1;
     for (struct dirent *e; (e = readdir(d));) {
-        if (!str_ends(e->d_name, ".txt")) continue;
+        if (!str_ends(e->d_name, ".txt") || (argc > 1 && !str_eq(e->d_name, argv[1]))) continue;
         if (n == FILES_MAX) return 1; /* rather than to pass over one */
         snprintf(names[n], sizeof names[n], "%s", e->d_name);
         tests[n] =
