@@ -476,7 +476,8 @@ Orlop__ServiceStatus *describe_service(struct describe *d, const struct service 
     out->silent = c.silent != NULL;
     out->restarts = c.restarts;
     out->detail = (char *) (uintptr_t) detail_of(d, svc, &c);
-    out->failed = c.hopeless;
+    const bool is_rejected_migration = release_has_stopped_migration(svc) && !svc->update.follows;
+    out->failed = c.hopeless || (is_rejected_migration && !d->last_good);
     out->blocked = c.blocked;
     out->awaited = wanted && wanted->awaited;
     out->settled = c.ready + c.ended == rule_active(svc) && !c.outdated && !c.under_way &&

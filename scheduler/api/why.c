@@ -96,7 +96,10 @@ static bool explain_stopped(struct why *w, const struct service *svc, uint32_t s
     char name[STATE_NAME_MAX];
     const struct task *t = rule_newest(w->d.s, svc, slot);
     if (!slots_has(&svc->resting, slot)) return false;
-    if (t && !t->forget)
+    if (release_has_stopped_migration(svc))
+        why_printf(w, "%s: the accepted definition runs again with the next `orlop start`",
+                   svc->name);
+    else if (t && !t->forget)
         why_printf(w, "%s: %s; `orlop start %s` starts it", state_task_name(t, name),
                    t->more->orders.kill ? "killed by `orlop kill`" : "stopped by `orlop stop`",
                    svc->name);

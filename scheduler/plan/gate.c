@@ -267,6 +267,14 @@ static bool is_making_progress(const struct task *t) {
 static enum startup startup_of(struct startup_search *x, const Orlop__Dependency *dep) {
     const struct service *d = map_get(&x->app->services, dep->service);
     const struct spec_service *def = d ? rule_wanted(d) : NULL;
+    if (def &&
+        release_has_stopped_migration(d)) { /* it still passes on the order of its dependencies */
+        for (size_t i = 0; i < def->def->n_depends_on && x->steps_left; i++) {
+            x->steps_left--;
+            if (startup_of(x, def->def->depends_on[i]) == STARTUP_IN_PROGRESS)
+                return STARTUP_IN_PROGRESS;
+        }
+    }
     if (!def || !is_active(x->memo, d, def)) return STARTUP_DONE;
     const enum gate g = check_one(x->memo, x->app->state, d, def, dep, NULL);
     if (g != GATE_WAITS) return g == GATE_OPEN || dep->optional ? STARTUP_DONE : STARTUP_STALLED;
@@ -318,6 +326,13 @@ static void classify_dependant(struct gate_memo *m, struct dependant *x) {
 static bool must_keep_start_order(struct dependant *x, const Orlop__Dependency *dep) {
     return (x->is_first_start || x->is_restart) && !x->svc->oneoff &&
            startup_of(&x->search, dep) == STARTUP_IN_PROGRESS;
+}
+
+static bool waits_behind_stopped_migration(struct gate_memo *m, struct dependant *x,
+                                           const struct service *d, const Orlop__Dependency *dep) {
+    if (!release_has_stopped_migration(d)) return false;
+    if (!x->standing) classify_dependant(m, x);
+    return must_keep_start_order(x, dep);
 }
 
 /* Whether X has worked, and is unchanged by the release that brought the candidate migration D. */
@@ -402,6 +417,10 @@ enum gate gate_check_with(struct gate_memo *m, const struct state *s, const stru
             !is_active(m, d, wanted) && standing_of(svc, def) == STANDING_NEW) {
             err_say(why, -EAGAIN, "waits for %s to complete: it is stopped", d->name);
             return GATE_NEVER;
+        }
+        if (wanted && worst == GATE_OPEN && waits_behind_stopped_migration(m, &x, d, dep)) {
+            err_say(why, -EAGAIN, "waits for the dependencies of %s to start", d->name);
+            worst = GATE_WAITS;
         }
         if (!wanted || !is_active(m, d, wanted)) continue;
         enum gate g = check_one(m, s, d, wanted, dep, &one);

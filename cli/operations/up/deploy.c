@@ -259,7 +259,7 @@ static int say_failed(struct client *c, const struct deploy *d, const Orlop__App
                             failure_reason(s));
         else
             (void) cli_fail(EXIT_DEPLOYMENT, "service %s of %s: %s", s->service, d->app,
-                            is_stopped(s) ? "another command has stopped it" : s->update_text);
+                            *s->update_text ? s->update_text : "another command has stopped it");
         if (!d->brief) deploy_print_why(c, d->app, s->service);
     }
     return EXIT_DEPLOYMENT;

@@ -77,7 +77,7 @@ static bool list_failures(const struct app *a, const struct spec *p, struct aren
     set_if_all_failures_superseded(p, m);
     for (size_t i = 0; i < m->n_failed; i++) {
         const struct spec_service *def = spec_find(p, m->failed[i]);
-        const bool only_followed = def->superseded && !m->n_superseded;
+        const bool only_followed = def->superseded && (!m->n_superseded || def->def->schedule);
         if (!only_followed && (*p->revert_reason || !awaits_failed_migration(def->def, m)))
             causes[n++] = m->failed[i];
     }

@@ -72,6 +72,11 @@ bool release_is_pending_for(const struct service *svc) {
     return !spec_is_alike(accepted, next) || !draft_messages_equal(accepted->def, next->def);
 }
 
+bool release_has_stopped_migration(const struct service *svc) {
+    return svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLED_BACK && svc->n_resting &&
+           rule_is_oneshot(svc);
+}
+
 int release_check_no_candidate(const struct app *a, struct err *why) {
     if (!a || a->removing || !(a->release.candidate || legacy_requested(a->spec))) return 0;
     return err_say(why, -EBUSY,

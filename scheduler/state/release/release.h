@@ -21,6 +21,8 @@ bool release_is_pending_for(const struct service *svc);
 static inline bool release_keeps_for_logs(const struct service *svc) {
     return svc->removed && svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLED_BACK;
 }
+/* Whether a rejection has left SVC stopped, so that the accepted migration does not run again. */
+bool release_has_stopped_migration(const struct service *svc);
 /* -EBUSY if A (may be NULL) has a candidate. For changes that a rollout cannot test. */
 must_use int release_check_no_candidate(const struct app *a, struct err *why);
 

@@ -70,14 +70,13 @@ case_rejected_settings() {
     eventually "^shop-mail-1 shop-web-1$" running
     web_has one
     expect_output 0 letter orlop -p shop exec -T mail ls /spool </dev/null
-    expect_output 0 "automatic.* reverted +revert: " orlop app history
+    expect_output 0 "web failed +web=2, cache new, mail removed" orlop app history
     echo "release five" >release
     expect_code 0 orlop -f compose.yaml -f extra.yaml up --remove-orphans --scale web=2
     eventually "^shop-cache-1 shop-web-1 shop-web-2$" running
-    expect_output 0 "accept: mail removed" orlop app history
-    staged=$(awk '/accept: mail removed/ {print $1 - 1}' <<<"$out")
+    accepted=$(orlop app history --format '{{.Revision}}' | sed -n 1p)
     expect_output 0 "shop-cache-1 +Removed" orlop app rollback --dry-run
-    expect_output 0 "already matches" orlop app rollback --to "$staged"
+    expect_output 0 "already matches" orlop app rollback --to "$accepted"
 }
 
 case_renamed_service() {
@@ -90,12 +89,12 @@ case_renamed_service() {
     expect_code 0 site web "exec httpd -f"
     expect_code 0 orlop -p site exec -T web touch /original </dev/null
     expect_output 0 "no canary for the route" site front false --dry-run
-    expect_output 6 "whole release is reverted.*site-front-1" site front false
+    expect_output 6 "was rejected.*site-front-1" site front false
     expect_match "the warning" "no canary for the route" "$out"
     expect_code 0 orlop -p site exec -T web test -e /original </dev/null
     expect_output 0 "front failed" orlop app history site
     expect_code 0 site front "exec httpd -f"
-    expect_output 0 "accept: .*web removed" orlop app history site
+    expect_absent "the old service" site-web orlop -p site ps
     expect_code 0 orlop -p site down
 }
 

@@ -47,8 +47,8 @@ fails_and_rolls_back() {
     expect_code 6 ask up
     if [ $# = 1 ]; then
         expect_match "the downtime" "network default is replaced" "$out"
-        expect_match "the result" "whole release is reverted.*shop-web-1" "$out"
-        expect_output 0 "revert: " ask app history
+        expect_match "the result" "back to revision.*shop-web-1" "$out"
+        expect_output 0 "web failed" ask app history
     else
         await_serves good
         expect_code 0 ask app rollback
@@ -62,7 +62,7 @@ expect_code 0 ask up
 await_serves good
 echo "== IPv6 is enabled"
 fails_and_rolls_back '{enable_ipv6: true}'
-reports_revert() { [[ $(ask status) == *"whole release was reverted"* ]]; }
+reports_revert() { [[ $(ask status) == *"was rolled back"* ]]; }
 wait_until 60 reports_revert || fail "status does not report the revert: $(ask status)"
 release good '{}'
 expect_code 0 ask up

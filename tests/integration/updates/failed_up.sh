@@ -26,7 +26,7 @@ expect_report() { # APP SERVICE LOG
     expect_match "the diagnosis" "^orlop: service $2 of $1.* code 3" "$out"
     expect_match "the log" "$2-.*$3$" "$out"
     expect_match "what serves" "^Serving now: .*web \(2 of 2, revision 1\)" "$out"
-    expect_match "the next command" "^Next: 'orlop -p $1 why $2'.*'orlop app rollback $1 --code-only'" "$out"
+    expect_match "the next command" "^Next: 'orlop -p $1 why $2'.*deploy again$" "$out"
     expect_code 0 orlop -p "$1" down
 }
 
@@ -37,7 +37,7 @@ case_failed_migration() {
     expect_code 6 orlop -p schema up
     expect "mentions of the cause in: $out" 1 "$(count 'code 3')"
     report=$out
-    eventually "^exited with code 3" eval "orlop status --format json | jq -r '.problems[] | select(.code == \"job.failed\").text'"
+    eventually "exited with code 3" eval "orlop status --format json | jq -r '.problems[] | select(.code == \"job.failed\").text'"
     out=$report
     expect_report schema migrate "migration 2"
 }

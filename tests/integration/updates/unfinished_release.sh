@@ -143,7 +143,7 @@ case_added_and_removed_services() {
     sed s/report:/mail:/ compose.yaml >renamed.yaml
     expect_output 0 "^  mail: added$" orlop -f renamed.yaml up -d --remove-orphans
     expect_match "the summary" "^  report: removed" "$out"
-    V=2 expect_output 0 "^  mail: removed when the release is accepted$" orlop up -d --remove-orphans
+    V=2 expect_output 0 "^  mail: removed$" orlop up -d --remove-orphans
 }
 
 case_new_images() {
@@ -159,6 +159,6 @@ case_summary_after_automatic_rollback() {
     sed 's/\[httpd,/["false",/; s/monitor: 1ms/failure_action: rollback/' compose.yaml >broken.yaml
     MIGRATE=: expect_output 6 "back to revision 2" orlop -f broken.yaml up
     expect_match "what serves" "^Serving now: web \(2 of 2, revision 2\)" "$out"
-    expect_match "the advice" "to discard the rest of the release$" "$out"
+    expect_match "the advice" "Fix the cause and deploy again$" "$out"
 }
 run_cases "$@"

@@ -1,0 +1,74 @@
+#!/bin/bash
+# A rejected release leaves the accepted one whole: with each service's own secret, without the rejected migration, and
+# without the services that it added.
+# shellcheck source=tests/lib/node.sh
+. "$(dirname "$0")/../../lib/node.sh"
+cd "$test_dir" || exit 1
+node_start >/dev/null
+import busybox
+cat >compose.yaml <<'YAML'
+x-idle: &idle
+  image: busybox
+  command: [sleep, 1d]
+  stop_signal: SIGKILL
+  environment: [V]
+  secrets: [password]
+  deploy: {update_config: {monitor: 1ms}}
+x-doomed: &doomed {healthcheck: {test: "${HEALTH-true}", interval: 200ms, retries: 2}}
+services:
+  db: {<<: *idle, volumes: ["data:/data"]}
+  migrate: {image: busybox, command: [sh, -c, "echo $V >>/data/runs; ${MIGRATE-true}"], volumes: ["data:/data"], depends_on: [db]}
+  seed: {image: busybox, command: [echo, $V], depends_on: {migrate: {condition: service_completed_successfully}}}
+  api: {<<: *idle, depends_on: {seed: {condition: service_completed_successfully}}}
+  web: {<<: [*idle, *doomed], depends_on: [api]}
+  added: {image: busybox, command: [sh, -c, "echo no such queue; exit 1"], profiles: [added]}
+secrets: {password: {environment: PASSWORD}}
+volumes: {data: }
+YAML
+
+up() { V=$1 PASSWORD=password$1 orlop up "${@:2}"; }
+o() { orlop -p "$COMPOSE_PROJECT_NAME" "$@" </dev/null; }
+runs() { o exec -T "$1" sh -c 'printenv V; cat /run/secrets/password' | xargs; }
+
+case_each_service_keeps_its_secret() {
+    export COMPOSE_PROJECT_NAME=secrets
+    expect_code 0 up 1
+    HEALTH=false expect_output 6 "service web of secrets.*health check" up 2
+    eventually '^1 password1$' runs api
+    expect "the updated database" "2 password2" "$(runs db)"
+
+    expect_code 0 o snapshot create --name s
+    expect_code 0 o clone secrets copy --snapshot s
+    COMPOSE_PROJECT_NAME=copy
+    expect "the clone" "1 password1, 2 password2" "$(runs api), $(runs db)"
+
+    COMPOSE_PROJECT_NAME=secrets
+    local db
+    db=$(o ps -q db)
+    expect_code 0 up 2
+    expect "the database's container after the second attempt" "$db" "$(o ps -q db)"
+}
+
+case_only_up_runs_a_rejected_migration() {
+    export COMPOSE_PROJECT_NAME=migration
+    expect_code 0 up 1
+    MIGRATE=false expect_output 6 "service migrate of migration.*exit code 1" up 2
+    eventually '^1 2$' o exec -T db xargs -a /data/runs
+
+    expect_code 0 o stop
+    expect_code 0 o start
+    expect "web" "1 password1" "$(runs web)"
+    expect "runs of the rejected migration" 1 "$(o exec -T db grep -c 2 /data/runs)"
+}
+
+case_added_service_leaves_its_log() {
+    export COMPOSE_PROJECT_NAME=added
+    expect_code 0 up 1
+    COMPOSE_PROFILES=added expect_output 6 "no such queue" up 2
+    eventually '^1 password1$' runs api
+    eventually 'release that added it was rejected' o why added
+
+    expect_code 0 up 3
+    expect_absent "the failed container" added-added o ps -a
+}
+run_cases "$@"
