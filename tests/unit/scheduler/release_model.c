@@ -1,0 +1,244 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "release_model.h"
+
+enum { NO_DEPENDENCY = -1 };
+
+static const int dependency[SERVICES] = {
+    [DB] = NO_DEPENDENCY, [SCHEMA] = DB,           [SEED] = SCHEMA,       [WEB] = SEED,
+    [WORKER] = DB,        [EXTRA] = NO_DEPENDENCY, [JOB] = NO_DEPENDENCY,
+};
+static const struct model_version none;
+
+static bool same(struct model_version a, struct model_version b) {
+    return a.image == b.image && a.secret == b.secret;
+}
+
+static bool has(const struct model_release *r, int s) {
+    return r->of[s].version.image != 0;
+}
+
+static bool changes_data(int s) {
+    return s == DB || model_is_migration(s);
+}
+
+/* Rule 2: the candidate decides the containers. */
+static struct model_version wanted_version(const struct model *m, int s) {
+    bool in_candidate = m->has_candidate && has(&m->candidate, s);
+    return (in_candidate ? &m->candidate : &m->accepted)->of[s].version;
+}
+
+/* Rule 3: the accepted release decides their number. */
+static int wanted_count(const struct model *m, int s) {
+    if (m->services[s].stopped) return 0;
+    if (has(&m->accepted, s)) return m->accepted.of[s].replicas;
+    return m->has_candidate ? m->candidate.of[s].replicas : 0;
+}
+
+static bool is_serving(const struct model_service *svc) {
+    for (int i = 0; i < REPLICAS_MAX; i++)
+        if (svc->replicas[i].image) return true;
+    return false;
+}
+
+static bool is_updated(const struct model *m, int s) {
+    for (int i = 0; i < wanted_count(m, s); i++)
+        if (!same(m->services[s].replicas[i], wanted_version(m, s))) return false;
+    return wanted_count(m, s) > 0;
+}
+
+static bool has_failed(const struct model *m, int s) {
+    return m->services[s].failed.image && same(m->services[s].failed, wanted_version(m, s));
+}
+
+static bool waits_for_dependency(const struct model *m, int s) {
+    for (int d = dependency[s]; d != NO_DEPENDENCY; d = dependency[d])
+        if (!is_updated(m, d)) return true;
+    return false;
+}
+
+static bool in_canary_stage(const struct model *m, int s) {
+    return m->setup->canary[s] && m->services[s].tested && !m->services[s].promoted;
+}
+
+static enum failure_action action_of(const struct model *m, int s) {
+    return m->setup->canary[s] ? ACTION_ROLLBACK : m->setup->action[s];
+}
+
+/* --- containers ------------------------------------------------------------------------------ */
+
+/* Starts a container, which takes the place of *OLD if it works. */
+static void replace(struct model *m, int s, struct model_version *old, struct model_version next) {
+    struct model_service *svc = &m->services[s];
+    if (same(*old, next)) return;
+    if (s == DB) *old = none; /* rule 6 */
+
+    if (m->setup->images[next.image] == GOOD) {
+        *old = next;
+        svc->has_worked = true;
+        svc->completions += model_is_migration(s);
+    } else if (!same(svc->failed, next)) {
+        svc->starting = next;
+    } else if (!svc->tested || action_of(m, s) == ACTION_CONTINUE) {
+        *old = none;
+    }
+}
+
+/* While an update waits, missing replicas get the accepted definition. */
+static void fill_from_accepted(struct model *m, int s) {
+    struct model_service *svc = &m->services[s];
+    if (changes_data(s) || !has(&m->accepted, s)) return;
+    if (dependency[s] != NO_DEPENDENCY && !is_serving(&m->services[dependency[s]])) return;
+
+    for (int i = 0; i < wanted_count(m, s); i++)
+        if (!svc->replicas[i].image) replace(m, s, &svc->replicas[i], m->accepted.of[s].version);
+}
+
+static void update_containers(struct model *m, int s) {
+    struct model_service *svc = &m->services[s];
+    struct model_version wanted = wanted_version(m, s);
+    int count = wanted_count(m, s);
+    bool has_started = same(svc->starting, wanted);
+
+    svc->starting = none;
+    for (int i = count; i < REPLICAS_MAX; i++) svc->replicas[i] = none;
+    if (!count || !in_canary_stage(m, s) || !same(svc->canary, wanted)) svc->canary = none;
+    if (!wanted.image) svc->has_worked = svc->stopped = false;
+    if (!count) return;
+
+    if (!has_started && (m->rejecting || waits_for_dependency(m, s))) {
+        fill_from_accepted(m, s);
+    } else if (in_canary_stage(m, s)) {
+        fill_from_accepted(m, s);
+        replace(m, s, &svc->canary, wanted);
+    } else {
+        for (int i = 0; i < count; i++)
+            if (!svc->paused.image || !same(svc->replicas[i], svc->paused))
+                replace(m, s, &svc->replicas[i], wanted);
+    }
+
+    if (changes_data(s) && is_updated(m, s)) m->accepted.of[s].version = wanted; /* rule 5 */
+}
+
+static bool fail_bad_containers(struct model *m) {
+    bool any = false;
+    for (int s = 0; s < JOB; s++) {
+        struct model_service *svc = &m->services[s];
+        if (m->setup->images[svc->starting.image] != BAD) continue;
+        svc->failed = svc->starting;
+        svc->starting = none;
+        any = true;
+    }
+    return any;
+}
+
+/* --- decisions ------------------------------------------------------------------------------- */
+
+static void drop_candidate(struct model *m) {
+    m->has_candidate = m->rejecting = false;
+    for (int s = 0; s < JOB; s++) m->services[s].tested = m->services[s].promoted = false;
+}
+
+static void accept_candidate(struct model *m) {
+    m->accepted = m->candidate;
+    drop_candidate(m);
+}
+
+/* Rules 4 and 5. */
+static void reject_candidate(struct model *m) {
+    for (int s = 0; s < JOB; s++)
+        if (changes_data(s) && m->services[s].tested && m->services[s].starting.image) return;
+
+    for (int s = 0; s < JOB; s++)
+        if (m->services[s].tested && action_of(m, s) == ACTION_PAUSE)
+            m->services[s].paused = wanted_version(m, s);
+    drop_candidate(m);
+}
+
+static bool fails_test(const struct model *m, int s) {
+    for (int d = dependency[s]; d != NO_DEPENDENCY; d = dependency[d])
+        if (has_failed(m, d) && !is_updated(m, s)) return true;
+    return has_failed(m, s) && action_of(m, s) != ACTION_CONTINUE;
+}
+
+static bool passes_test(const struct model *m, int s) {
+    if (!wanted_count(m, s) || in_canary_stage(m, s)) return false;
+    return is_updated(m, s) || has_failed(m, s);
+}
+
+static void decide(struct model *m) {
+    bool all_passed = true;
+    for (int s = 0; s < JOB; s++) {
+        if (!m->services[s].tested) continue;
+        m->rejecting |= fails_test(m, s);
+        all_passed &= passes_test(m, s);
+    }
+
+    if (m->rejecting)
+        reject_candidate(m);
+    else if (all_passed)
+        accept_candidate(m);
+}
+
+void model_settle(struct model *m) {
+    do {
+        for (int s = 0; s < JOB; s++) update_containers(m, s);
+        if (m->has_candidate) decide(m);
+        for (int s = 0; s < JOB; s++) update_containers(m, s);
+    } while (fail_bad_containers(m));
+}
+
+/* --- commands -------------------------------------------------------------------------------- */
+
+static bool is_changed(const struct model *m, int s) {
+    return !same(m->candidate.of[s].version, m->accepted.of[s].version);
+}
+
+/* "What is tested". */
+static bool is_tested(const struct model *m, int s) {
+    if (!has(&m->candidate, s) || !is_changed(m, s)) return false;
+    if (!has(&m->accepted, s) || model_is_migration(s)) return true;
+    return m->services[s].tested || is_serving(&m->services[s]);
+}
+
+void model_up(struct model *m, const struct model_release *file, int only) {
+    if (!m->has_candidate) m->candidate = m->accepted;
+    for (int s = 0; s < SERVICES; s++) {
+        struct model_service *svc = &m->services[s];
+        if (only != ALL_SERVICES && only != s) continue;
+        if (!same(m->candidate.of[s].version, file->of[s].version)) svc->promoted = false;
+        m->candidate.of[s] = file->of[s];
+        svc->failed = svc->paused = none;
+        svc->stopped = false;
+    }
+    m->has_candidate = true;
+    m->rejecting = false;
+
+    bool any_tested = false, any_at_risk = false;
+    for (int s = 0; s < JOB; s++) {
+        m->services[s].tested = is_tested(m, s);
+        any_tested |= m->services[s].tested;
+        any_at_risk |= has(&m->accepted, s) && is_changed(m, s) && m->services[s].has_worked;
+    }
+    if (!any_tested || !any_at_risk) accept_candidate(m); /* rule 7 */
+}
+
+void model_scale(struct model *m, int service, int replicas) {
+    if (has(&m->accepted, service)) m->accepted.of[service].replicas = replicas;
+    if (has(&m->candidate, service)) m->candidate.of[service].replicas = replicas;
+}
+
+void model_stop(struct model *m, int service) {
+    m->services[service].stopped = true;
+}
+
+void model_start(struct model *m, int service) {
+    m->services[service].stopped = false;
+}
+
+void model_promote(struct model *m, int service) {
+    m->services[service].promoted = true;
+}
+
+void model_abort(struct model *m) {
+    m->rejecting = true;
+}
