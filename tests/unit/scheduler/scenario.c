@@ -641,9 +641,7 @@ void scenario__lines(struct scenario *sc, const char *input) {
     }
 }
 
-void scenario_run(const char *input, struct buf *out) {
-    auto_free struct scenario *sc = mem_zalloc(sizeof *sc); /* large */
-    ensure(sc);
+void scenario__init(struct scenario *sc, struct buf *out) {
     sc->out = out;
     sc->acks = true;
     sc->now_ms = 1000000;
@@ -654,7 +652,9 @@ void scenario_run(const char *input, struct buf *out) {
     inc.inc = 1;
     scenario__apply_one(sc, ORLOP__ENTRY__WHAT_INCARNATION, &inc);
     sc->s.rules = RULES_NEWEST;
-    scenario__lines(sc, input);
+}
+
+void scenario__fini(struct scenario *sc) {
     scenario__commit(sc);
     scenario__unfollow(sc);
     mem_free(sc->backup);
@@ -662,4 +662,12 @@ void scenario_run(const char *input, struct buf *out) {
     samples_fini(&sc->figures);
     manifest_text_fini(&sc->manifest);
     state_fini(&sc->s);
+}
+
+void scenario_run(const char *input, struct buf *out) {
+    auto_free struct scenario *sc = mem_zalloc(sizeof *sc); /* large */
+    ensure(sc);
+    scenario__init(sc, out);
+    scenario__lines(sc, input);
+    scenario__fini(sc);
 }

@@ -28,6 +28,7 @@ struct scenario {
     uint8_t *backup;
     size_t backup_len;
     bool acks, asks, late;
+    bool skip_invariants; /* for speed: the caller checks them, and has no follower */
     struct proposal proposals[PROPOSALS_MAX]; /* on their way */
     size_t n_proposals;
     struct map most_tasks;  /* by tenant */
@@ -35,6 +36,8 @@ struct scenario {
 };
 
 /* scenario.c */
+void scenario__init(struct scenario *sc, struct buf *out); /* SC must be zeroed */
+void scenario__fini(struct scenario *sc);
 struct task *scenario__task(const struct scenario *sc, const char *name); /* or its id */
 void scenario__lines(struct scenario *sc, const char *input);
 

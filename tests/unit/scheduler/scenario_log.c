@@ -75,6 +75,7 @@ static void commit(struct scenario *sc, const struct proposal *p) {
     for (size_t i = 0; i < b->n_entries; i++)
         if (results[i].code) buf_printf(sc->out, "  refused: %s\n", results[i].text);
     arena_fini(&a);
+    if (sc->skip_invariants) return;
     invariants_check(&sc->s);
     expect_within_quotas(sc);
     if (sc->follower)
