@@ -102,7 +102,8 @@ static void add_gpu(struct manifest_text *m, Orlop__Service *s, const char *name
     s->device_requests = append(m, s->device_requests, s->n_device_requests++, d);
 }
 
-static void add_secret(struct manifest_text *m, Orlop__Service *s, const char *name) {
+static void add_secret(struct manifest_text *m, Orlop__Service *s, char *value) {
+    const char *name = strsep(&value, ":");
     Orlop__ContentUse *use = make(m, &orlop__content_use__descriptor);
     use->source = keep(m, name);
     use->target = keep(m, "/run/secret");
@@ -110,7 +111,11 @@ static void add_secret(struct manifest_text *m, Orlop__Service *s, const char *n
     for (size_t i = 0; i < m->app.n_secrets; i++)
         if (str_eq(m->app.secrets[i]->name, name)) return;
     Orlop__Content *c = make(m, &orlop__content__descriptor);
-    c->name = c->external = use->source;
+    c->name = use->source;
+    if (value)
+        c->data = (ProtobufCBinaryData){strlen(value), (uint8_t *) keep(m, value)};
+    else
+        c->external = use->source;
     m->app.secrets = append(m, m->app.secrets, m->app.n_secrets++, c);
 }
 

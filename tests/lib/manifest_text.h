@@ -9,7 +9,7 @@
  *           [parallel=N] [delay=MS] [order=start-first] [monitor=MS] [ratio=PERMILLE]
  *           [failure=pause|continue|rollback] [canary=PERCENT] [saved=HOST-PATH]
  *           [container=NAME] [memory=MIB] [cpu=MILLIS] [restart=no|always|on-failure[:MAX]] [health] [grace=MS]
- *           [memory_limit=MIB] [cpu_limit=MILLIS] [docker_api=all] [secret=EXTERNAL] [route=HOST] [labelled=HOST]
+ *           [memory_limit=MIB] [cpu_limit=MILLIS] [docker_api=all] [secret=EXTERNAL|NAME:VALUE] [route=HOST] [labelled=HOST]
  *           [scale=MIN:MAX] [schedule=TEXT [zone=RULE] [overlap=allow|replace] [deadline=MS] [timeout=MS] [keep=N]]
  *   network KEY [name=N] [external] [internal] [subnet=CIDR] [gateway=IP]
  *   volume KEY [name=N] [external] [size=MIB]

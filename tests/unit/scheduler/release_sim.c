@@ -48,30 +48,30 @@ void sim_free(struct sim *sim) {
 
 static void declare_service(struct sim *sim, int s, const struct model_definition *def) {
     static const char *const options[SERVICES] = {
-        [DB] = "health secret=password mount=data:/data",
+        [DB] = "health mount=data:/data",
         [SCHEMA] = "needs=db:healthy",
         [SEED] = "needs=schema:completed",
-        [WEB] = "health secret=password needs=seed:completed",
-        [WORKER] = "health secret=password needs=db:healthy",
+        [WEB] = "health needs=seed:completed",
+        [WORKER] = "health needs=db:healthy",
         [EXTRA] = "health",
-        [JOB] = "secret=password schedule=@daily",
+        [JOB] = "schedule=@daily",
     };
     static const char *const actions[] = {
         [ACTION_ROLLBACK] = "",
         [ACTION_PAUSE] = " order=start-first monitor=5000 failure=pause",
         [ACTION_CONTINUE] = " order=start-first monitor=5000 failure=continue",
     };
-    char route[64] = "";
+    char route[64] = "", secret[32] = "";
+if (def->version.secret) snprintf(secret, sizeof secret, " secret=password:%c", 'A' + def->version.secret);
     if (def->route)
         snprintf(route, sizeof route, " route=r%d.%s.test", def->route, sim_service_names[s]);
 
-    sim_command(sim, "service %s image=v%d replicas=%d net=default restart=no %s%s%s%s",
-                sim_service_names[s], def->version.image, def->replicas, options[s], route,
+    sim_command(sim, "service %s image=v%d replicas=%d net=default restart=no %s%s%s%s%s",
+                sim_service_names[s], def->version.image, def->replicas, options[s], secret, route,
                 actions[sim->setup->action[s]], sim->setup->canary[s] ? " canary=10" : "");
 }
 
 void sim_up(struct sim *sim, const struct model_release *file, int only) {
-    sim_command(sim, "secret password %c", 'A' + file->of[DB].version.secret);
     sim_command(sim, "network default");
     sim_command(sim, "volume data");
     for (int s = 0; s < SERVICES; s++)
@@ -167,8 +167,9 @@ static bool advance_task(struct sim *sim, int s, const struct task *t, bool fail
     if (t->want == ORLOP__WANT__WANT_STOP || rule_final(t)) {
         report = "shutdown gone";
     } else if (behavior == GOOD && model_is_migration(s)) {
+        /* As in Compose, `up` and `start` repeat a completed migration. That is not counted. */
+        sim->completions[s] += sim->completed[s].image != version_of(t).image;
         sim->completed[s] = version_of(t);
-        sim->completions[s]++;
         report = "complete exit=0 gone";
     } else if (behavior == GOOD && t->status.health != ORLOP__HEALTH__HEALTH_HEALTHY) {
         report = "running healthy";

@@ -147,7 +147,7 @@ static bool step_start(struct history *h) {
     if (!h->model.services[s].stopped) return false;
     buf_printf(&h->log, "start %s", sim_service_names[s]);
     model_start(&h->model, s);
-    sim_command(h->sim, "start a %s --no-deps", sim_service_names[s]);
+    sim_command(h->sim, "start a %s", sim_service_names[s]);
     return true;
 }
 
