@@ -209,6 +209,8 @@ static bool look_at_slots(struct work *w) {
             plan__room(w->p, t, NULL) == ROOM_BESIDE) {
             w->doubled++;
             plan__create(w->p, w->svc, slot, x->newest);
+        } else if (t && rule_is_abandoned_migration(t)) {
+            plan__drain(w->p, t);
         } else if (t && rule_ready(t)) {
             x->victim = t;
         } else if (t && (rule_must_leave_node(t) ||

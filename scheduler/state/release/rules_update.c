@@ -5,6 +5,7 @@
 
 #include "app_history.h"
 #include "canary.h"
+#include "legacy.h"
 #include "proto/base/backoff.h"
 #include "proto/base/str.h"
 #include "scheduler/state/data/data_inventory.h"
@@ -174,6 +175,12 @@ bool rule_is_kept_by_paused_update(const struct task *t) {
            !rule_must_leave_node(t) && (!svc->update.good || t->generation >= svc->current_from);
 }
 
+bool rule_is_abandoned_migration(const struct task *t) {
+    const struct service *svc = t->service;
+    return t->def->awaited && !legacy_applies(svc->app) &&
+           !spec_has_alike(state_spec_of(svc), t->def);
+}
+
 /* stop-first update: at most `parallelism` slots may be unavailable at once. Returns how many tasks besides VICTIM
  * may stop, or a negative number if not even VICTIM may. */
 static int64_t spare_unavailability_budget(const struct state *s, const struct task *victim) {
@@ -195,6 +202,7 @@ static int may_replace(const struct state *s, const struct task *t, bool alone,
     if (rule_settled(t)) return err_say(why, -ECANCELED, "task %s is wanted", t->id);
     if (rule_is_kept_by_paused_update(t))
         return err_say(why, -ECANCELED, "the update of %s is paused", t->service->name);
+    if (rule_is_abandoned_migration(t)) return 0;
     if (rule_ready(t) && !alone && update_starts_first(t))
         return err_say(why, -EBUSY, "task %s serves until its replacement does", t->id);
     if (!rule_ready(t) || l->away) return 0; /* stopping a task that is not ready uses no budget */

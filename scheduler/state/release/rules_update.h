@@ -35,4 +35,8 @@ must_use int rule_may_stop(const struct state *s, const struct task *t, struct e
 /* Milliseconds that a replacement of T waits after T's end. */
 int64_t rule_backoff_ms(const struct task *t);
 
+/* Whether T runs a migration that a later deployment has replaced. It stops at once: it must not run beside its
+ * successor, and no release would record its completion. */
+bool rule_is_abandoned_migration(const struct task *t);
+
 #endif
