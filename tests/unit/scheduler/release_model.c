@@ -23,14 +23,16 @@ static bool changes_data(int s) {
 
 /* Rule 2: the candidate decides the containers. */
 static struct model_version wanted_version(const struct model *m, int s) {
-    bool in_candidate = m->has_candidate && has(&m->candidate, s);
+    const struct model_service *svc = &m->services[s];
+    bool in_candidate =
+        m->has_candidate && (m->candidate.of[s].replicas || svc->tested) && !svc->returned;
     return (in_candidate ? &m->candidate : &m->accepted)->of[s].version;
 }
 
-/* Rule 3: the accepted release decides their number. */
+/* Rule 3: the accepted release decides their number, unless it has none. */
 static int wanted_count(const struct model *m, int s) {
     if (m->services[s].stopped) return 0;
-    if (has(&m->accepted, s)) return m->accepted.of[s].replicas;
+    if (m->accepted.of[s].replicas) return m->accepted.of[s].replicas;
     return m->has_candidate ? m->candidate.of[s].replicas : 0;
 }
 
@@ -51,13 +53,13 @@ static bool has_failed(const struct model *m, int s) {
 }
 
 static bool waits_for_dependency(const struct model *m, int s) {
-    for (int d = dependency[s]; d != NO_DEPENDENCY; d = dependency[d])
-        if (!is_updated(m, d)) return true;
-    return false;
+    int d = dependency[s];
+    return d != NO_DEPENDENCY && (!is_updated(m, d) || m->services[d].repeats);
 }
 
 static bool in_canary_stage(const struct model *m, int s) {
-    return m->setup->canary[s] && m->services[s].tested && !m->services[s].promoted;
+    return m->setup->canary[s] && m->services[s].tested && !m->services[s].promoted &&
+           !m->rejecting;
 }
 
 static enum failure_action action_of(const struct model *m, int s) {
@@ -78,15 +80,13 @@ static void replace(struct model *m, int s, struct model_version *old, struct mo
         svc->completions += model_is_migration(s);
     } else if (!same(svc->failed, next)) {
         svc->starting = next;
-    } else if (!svc->tested || action_of(m, s) == ACTION_CONTINUE) {
-        *old = none;
     }
 }
 
 /* While an update waits, missing replicas get the accepted definition. */
 static void fill_from_accepted(struct model *m, int s) {
     struct model_service *svc = &m->services[s];
-    if (changes_data(s) || !has(&m->accepted, s)) return;
+    if (changes_data(s) || !svc->tested || !has(&m->accepted, s)) return;
     if (dependency[s] != NO_DEPENDENCY && !is_serving(&m->services[dependency[s]])) return;
 
     for (int i = 0; i < wanted_count(m, s); i++)
@@ -105,15 +105,18 @@ static void update_containers(struct model *m, int s) {
     if (!wanted.image) svc->has_worked = svc->stopped = false;
     if (!count) return;
 
-    if (!has_started && (m->rejecting || waits_for_dependency(m, s))) {
+    bool is_cancelled = m->rejecting && !same(wanted, m->accepted.of[s].version);
+    bool waits = waits_for_dependency(m, s) && !(svc->returned && dependency[s] == SEED);
+    if (!waits) svc->repeats = false;
+
+    if (!has_started && (is_cancelled || waits)) {
         fill_from_accepted(m, s);
     } else if (in_canary_stage(m, s)) {
         fill_from_accepted(m, s);
         replace(m, s, &svc->canary, wanted);
     } else {
         for (int i = 0; i < count; i++)
-            if (!svc->paused.image || !same(svc->replicas[i], svc->paused))
-                replace(m, s, &svc->replicas[i], wanted);
+            if (!svc->paused || !svc->replicas[i].image) replace(m, s, &svc->replicas[i], wanted);
     }
 
     if (changes_data(s) && is_updated(m, s)) m->accepted.of[s].version = wanted; /* rule 5 */
@@ -145,12 +148,22 @@ static void accept_candidate(struct model *m) {
 
 /* Rules 4 and 5. */
 static void reject_candidate(struct model *m) {
-    for (int s = 0; s < JOB; s++)
-        if (changes_data(s) && m->services[s].tested && m->services[s].starting.image) return;
+    bool waits = false;
+    for (int s = 0; s < JOB; s++) {
+        struct model_service *svc = &m->services[s];
+        if (changes_data(s) && svc->starting.image &&
+            !same(svc->starting, m->accepted.of[s].version)) {
+            waits = true;
+        } else if (svc->tested && !svc->returned && has(&m->accepted, s) &&
+                   !model_is_migration(s)) {
+            svc->paused = action_of(m, s) == ACTION_PAUSE;
+            svc->returned = true;
+        }
+    }
+    if (waits) return;
 
-    for (int s = 0; s < JOB; s++)
-        if (m->services[s].tested && action_of(m, s) == ACTION_PAUSE)
-            m->services[s].paused = wanted_version(m, s);
+    for (int s = SCHEMA; s <= SEED; s++)
+        if (!same(wanted_version(m, s), m->accepted.of[s].version)) m->services[s].repeats = false;
     drop_candidate(m);
 }
 
@@ -195,29 +208,66 @@ static bool is_changed(const struct model *m, int s) {
 
 /* "What is tested". */
 static bool is_tested(const struct model *m, int s) {
-    if (!has(&m->candidate, s) || !is_changed(m, s)) return false;
+    if (!is_changed(m, s)) return false;
+    if (!m->candidate.of[s].replicas) return m->services[s].tested;
     if (!has(&m->accepted, s) || model_is_migration(s)) return true;
     return m->services[s].tested || is_serving(&m->services[s]);
 }
 
-void model_up(struct model *m, const struct model_release *file, int only) {
-    if (!m->has_candidate) m->candidate = m->accepted;
+/* Rule 7: the candidate changes or removes something of S that has worked. */
+static bool is_at_risk(const struct model *m, int s) {
+    const struct model_definition *old = &m->accepted.of[s], *next = &m->candidate.of[s];
+    if (!has(&m->accepted, s) || (s != JOB && !m->services[s].has_worked)) return false;
+    return is_changed(m, s) || next->route != old->route || next->replicas < old->replicas;
+}
+
+bool model_selects(int only, int service) {
+    for (int s = only; s >= 0; s = dependency[s])
+        if (s == service) return true;
+    return only == ALL_SERVICES;
+}
+
+static void start_service(struct model *m, int s) {
+    struct model_service *svc = &m->services[s];
+    svc->stopped = false;
+    svc->failed = none;
+    svc->repeats = model_is_migration(s);
+}
+
+static void edit_candidate(struct model *m, const struct model_release *file, int only) {
+    bool updates_secret = only != EXTRA; /* each other selection has a service that uses it */
     for (int s = 0; s < SERVICES; s++) {
         struct model_service *svc = &m->services[s];
-        if (only != ALL_SERVICES && only != s) continue;
-        if (!same(m->candidate.of[s].version, file->of[s].version)) svc->promoted = false;
-        m->candidate.of[s] = file->of[s];
-        svc->failed = svc->paused = none;
-        svc->stopped = false;
+        struct model_definition *def = &m->candidate.of[s];
+        struct model_version before = def->version;
+        bool selected = model_selects(only, s);
+
+        if (updates_secret) def->version.secret = file->of[s].version.secret;
+        if (selected) {
+            *def = file->of[s];
+            start_service(m, s);
+        }
+
+        bool edited = !same(before, def->version);
+        if (edited) svc->promoted = false;
+        if (edited || selected) {
+            svc->returned = svc->paused = false;
+            if (!def->replicas) svc->tested = false;
+        }
     }
+}
+
+void model_up(struct model *m, const struct model_release *file, int only) {
+    if (!m->has_candidate || m->rejecting) m->candidate = m->accepted;
     m->has_candidate = true;
     m->rejecting = false;
+    edit_candidate(m, file, only);
 
     bool any_tested = false, any_at_risk = false;
-    for (int s = 0; s < JOB; s++) {
+    for (int s = 0; s < SERVICES; s++) {
         m->services[s].tested = is_tested(m, s);
         any_tested |= m->services[s].tested;
-        any_at_risk |= has(&m->accepted, s) && is_changed(m, s) && m->services[s].has_worked;
+        any_at_risk |= is_at_risk(m, s);
     }
     if (!any_tested || !any_at_risk) accept_candidate(m); /* rule 7 */
 }
@@ -232,7 +282,8 @@ void model_stop(struct model *m, int service) {
 }
 
 void model_start(struct model *m, int service) {
-    m->services[service].stopped = false;
+    for (int s = 0; s < JOB; s++)
+        if (model_selects(service, s)) start_service(m, s);
 }
 
 void model_promote(struct model *m, int service) {

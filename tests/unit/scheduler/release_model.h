@@ -41,8 +41,9 @@ struct model_setup {
 struct model_service {
     struct model_version replicas[REPLICAS_MAX]; /* those that serve, or the completed migration */
     struct model_version starting, failed, canary;
-    struct model_version paused; /* kept by `failure_action: pause` */
+    bool returned, paused; /* by a rejection, until the next deployment of the service */
     bool tested, promoted, stopped, has_worked;
+    bool repeats; /* a completed migration is to run again */
     int completions;
 };
 
@@ -56,6 +57,9 @@ struct model {
 static inline bool model_is_migration(int service) {
     return service == SCHEMA || service == SEED;
 }
+
+/* Whether a command that names ONLY applies to SERVICE: it includes the dependencies. */
+bool model_selects(int only, int service);
 
 /* Commands. Call model_settle() after each, and after changing the behavior of an image. */
 void model_up(struct model *m, const struct model_release *file, int only);

@@ -62,7 +62,8 @@ static void declare_service(struct sim *sim, int s, const struct model_definitio
         [ACTION_CONTINUE] = " order=start-first monitor=5000 failure=continue",
     };
     char route[64] = "", secret[32] = "";
-if (def->version.secret) snprintf(secret, sizeof secret, " secret=password:%c", 'A' + def->version.secret);
+    if (def->version.secret)
+        snprintf(secret, sizeof secret, " secret=password:%c", 'A' + def->version.secret);
     if (def->route)
         snprintf(route, sizeof route, " route=r%d.%s.test", def->route, sim_service_names[s]);
 
@@ -77,10 +78,13 @@ void sim_up(struct sim *sim, const struct model_release *file, int only) {
     for (int s = 0; s < SERVICES; s++)
         if (file->of[s].version.image) declare_service(sim, s, &file->of[s]);
 
-    if (only == ALL_SERVICES)
-        sim_command(sim, "apply a start");
-    else
-        sim_command(sim, "apply a start orphans only=%s", sim_service_names[only]);
+    struct buf selection;
+    buf_init(&selection, SCRIPT_MAX);
+    if (only != ALL_SERVICES) buf_puts(&selection, " orphans");
+    for (int s = 0; only != ALL_SERVICES && s < SERVICES; s++)
+        if (model_selects(only, s)) buf_printf(&selection, " only=%s", sim_service_names[s]);
+    sim_command(sim, "apply a start%s", buf_str(&selection));
+    buf_fini(&selection);
 }
 
 void sim_reload(struct sim *sim) {
