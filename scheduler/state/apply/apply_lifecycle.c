@@ -275,6 +275,9 @@ uint32_t apply__start_stopped_containers(struct state *s, struct app *a,
                 (void) start_container(&l);
             n += l.touched;
         }
+        /* A migration also runs again if it has no current task, as after a rejection. */
+        if (replicas && a->spec->services[i].awaited && s->rules >= RULES_STORED_RELEASE)
+            l.svc->n_facts = 0;
         if (l.svc->job.stopped && request_includes_service(r, l.svc->name))
             STATE_FEATURES_NOTIFY(service_stopped, s, l.svc, false);
         if (n) mark_changed(s, l.svc);
