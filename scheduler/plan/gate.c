@@ -208,7 +208,7 @@ static bool is_unfinished_migration(const struct service *d, const struct spec_s
         !d->n_resting || state__has_completed_hash(d, wanted->hash))
         return false;
     const struct task *t = state_newest(d, 1);
-    if (!t || release_is_trying(d)) return true;
+    if (!t || release_is_trying(d) || update_has_failed(d)) return true;
     while (t && !t->assigned_idx) t = t->older;
     return t && t->status.state != ORLOP__TASK_STATE__COMPLETE;
 }
