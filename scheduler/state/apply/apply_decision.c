@@ -79,8 +79,8 @@ static int accept_candidate(struct app *a, struct err *why) {
     }
     candidate_end(a);
 
-    if (p != a->spec)
-        r = install_manifest(a, p, &(struct install){.switch_service = accept_service});
+    const struct install how = {.keeps_stopped = true, .switch_service = accept_service};
+    if (p != a->spec) r = install_manifest(a, p, &how);
     app_history_trim(a);
     if (!r) announce_decision(a, "accepted", "");
     return r;

@@ -64,6 +64,12 @@ static void renew_stranded(struct state *s, struct service *svc) {
     }
 }
 
+static bool must_stay_stopped(const struct service *svc, const struct spec_service *before,
+                              const struct install *how) {
+    const bool is_stopped = svc->n_resting && svc->n_resting >= before->def->replicas;
+    return is_stopped && how->keeps_stopped;
+}
+
 static int take_service(struct state *s, struct app *a, struct spec *old,
                         const struct spec_service *def, const struct install *how,
                         struct taken *ret) {
@@ -79,7 +85,10 @@ static int take_service(struct state *s, struct app *a, struct spec *old,
     bool scaled = before && before->def->replicas != def->def->replicas;
     if (ret->fresh || edited || scaled || a->removing)
         state__bump(&svc->mod, &svc->mod_before, s->applied_idx);
+    const bool stays_stopped = scaled && !ret->fresh && must_stay_stopped(svc, before, how);
     if (ret->fresh || scaled || a->removing) apply__clear_stopped(svc);
+    for (uint32_t slot = 1; stays_stopped && slot <= def->def->replicas; slot++)
+        svc->n_resting += slots_add(&svc->resting, slot);
     if (a->remove_volumes) unsaved__cancel_data_removal(svc);
 
     const struct service_change change = {svc, old, def, ret->fresh, edited, ret->forced};

@@ -17,6 +17,7 @@ struct service_change {
 
 struct install {
     const Orlop__AppApplyRequest *request; /* may be NULL */
+    bool keeps_stopped;  /* a new replica count does not start a stopped service */
     bool keeps_networks; /* the manifest's networks were not checked, so none is created */
     /* Optional; called when app.spec has replaced OLD. */
     int (*replaced)(struct app *a, struct spec *old);
