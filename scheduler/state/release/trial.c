@@ -14,6 +14,10 @@
 
 /* --- what a deployment tests ----------------------------------------------------------------- */
 
+static bool is_stopped(const struct service *svc) {
+    return (svc->n_resting || !rule_replicas(svc)) && !rule_active(svc);
+}
+
 static enum trial choose_trial(const struct app *a, const struct spec_service *def, bool selected) {
     const struct service *svc = map_get(&a->services, def->def->name);
     const bool exists = svc && !svc->removed;
@@ -30,6 +34,7 @@ static enum trial choose_trial(const struct app *a, const struct spec_service *d
 
     /* The previous candidate may have replaced the replicas that showed whether it was serving. */
     if (svc->trial) return svc->trial;
+    if (is_stopped(svc)) return TRIAL_UNTESTED;
     return svc->update.good || update_has_served(svc, a->spec) ? TRIAL_UPDATE : TRIAL_UNTESTED;
 }
 
@@ -79,7 +84,7 @@ bool trial_is_monitoring(const struct service *svc) {
 
 bool trial_is_stopped(const struct service *svc) {
     if (legacy_applies(svc->app)) return legacy_is_stopped(svc);
-    return svc->trial && (svc->n_resting || !rule_replicas(svc)) && !rule_active(svc);
+    return svc->trial && is_stopped(svc);
 }
 
 /* Replicas are replaced in order, so this saves counting them for most of an update. */
