@@ -23,9 +23,7 @@ static bool changes_data(int s) {
 
 /* Rule 2: the candidate decides the containers. */
 static struct model_version wanted_version(const struct model *m, int s) {
-    const struct model_service *svc = &m->services[s];
-    bool in_candidate =
-        m->has_candidate && (m->candidate.of[s].replicas || svc->tested) && !svc->returned;
+    bool in_candidate = m->services[s].updating && !m->services[s].returned;
     return (in_candidate ? &m->candidate : &m->accepted)->of[s].version;
 }
 
@@ -54,7 +52,9 @@ static bool has_failed(const struct model *m, int s) {
 
 static bool waits_for_dependency(const struct model *m, int s) {
     int d = dependency[s];
-    return d != NO_DEPENDENCY && (!is_updated(m, d) || m->services[d].repeats);
+    if (d == NO_DEPENDENCY) return false;
+    if (m->services[d].stopped) return !same(m->services[d].replicas[0], wanted_version(m, d));
+    return !is_updated(m, d) || m->services[d].repeats;
 }
 
 static bool in_canary_stage(const struct model *m, int s) {
@@ -76,7 +76,7 @@ static void replace(struct model *m, int s, struct model_version *old, struct mo
 
     if (m->setup->images[next.image] == GOOD) {
         *old = next;
-        svc->has_worked = true;
+        svc->restarting = false;
         svc->completions += model_is_migration(s);
     } else if (!same(svc->failed, next)) {
         svc->starting = next;
@@ -88,6 +88,7 @@ static void fill_from_accepted(struct model *m, int s) {
     struct model_service *svc = &m->services[s];
     if (changes_data(s) || !svc->tested || !has(&m->accepted, s)) return;
     if (dependency[s] != NO_DEPENDENCY && !is_serving(&m->services[dependency[s]])) return;
+    if (svc->restarting && m->services[DB].starting.image) return;
 
     for (int i = 0; i < wanted_count(m, s); i++)
         if (!svc->replicas[i].image) replace(m, s, &svc->replicas[i], m->accepted.of[s].version);
@@ -100,9 +101,10 @@ static void update_containers(struct model *m, int s) {
     bool has_started = same(svc->starting, wanted);
 
     svc->starting = none;
+    if (model_is_migration(s) && svc->stopped) return;
     for (int i = count; i < REPLICAS_MAX; i++) svc->replicas[i] = none;
     if (!count || !in_canary_stage(m, s) || !same(svc->canary, wanted)) svc->canary = none;
-    if (!wanted.image) svc->has_worked = svc->stopped = false;
+    if (!wanted.image) svc->worked = none;
     if (!count) return;
 
     bool is_cancelled = m->rejecting && !same(wanted, m->accepted.of[s].version);
@@ -119,7 +121,11 @@ static void update_containers(struct model *m, int s) {
             if (!svc->paused || !svc->replicas[i].image) replace(m, s, &svc->replicas[i], wanted);
     }
 
-    if (changes_data(s) && is_updated(m, s)) m->accepted.of[s].version = wanted; /* rule 5 */
+    if (changes_data(s) && is_updated(m, s)) { /* rule 5 */
+        m->accepted.of[s].version = wanted;
+        svc->updating = svc->tested = false;
+    }
+    if (same(svc->replicas[0], m->accepted.of[s].version)) svc->worked = svc->replicas[0];
 }
 
 static bool fail_bad_containers(struct model *m) {
@@ -138,7 +144,10 @@ static bool fail_bad_containers(struct model *m) {
 
 static void drop_candidate(struct model *m) {
     m->has_candidate = m->rejecting = false;
-    for (int s = 0; s < JOB; s++) m->services[s].tested = m->services[s].promoted = false;
+    for (int s = 0; s < JOB; s++) {
+        struct model_service *svc = &m->services[s];
+        svc->updating = svc->tested = svc->promoted = false;
+    }
 }
 
 static void accept_candidate(struct model *m) {
@@ -163,7 +172,7 @@ static void reject_candidate(struct model *m) {
     if (waits) return;
 
     for (int s = SCHEMA; s <= SEED; s++)
-        if (!same(wanted_version(m, s), m->accepted.of[s].version)) m->services[s].repeats = false;
+        if (m->services[s].updating) m->services[s].stopped = true; /* the return runs none */
     drop_candidate(m);
 }
 
@@ -206,18 +215,26 @@ static bool is_changed(const struct model *m, int s) {
     return !same(m->candidate.of[s].version, m->accepted.of[s].version);
 }
 
-/* "What is tested". */
-static bool is_tested(const struct model *m, int s) {
-    if (!is_changed(m, s)) return false;
-    if (!m->candidate.of[s].replicas) return m->services[s].tested;
-    if (!has(&m->accepted, s) || model_is_migration(s)) return true;
-    return m->services[s].tested || is_serving(&m->services[s]);
+static bool has_worked(const struct model *m, int s) {
+    return has(&m->accepted, s) && same(m->services[s].worked, m->accepted.of[s].version);
+}
+
+/* "What is tested". A second `up` keeps the choice of the first. */
+static void choose_test(struct model *m, int s, bool was_active) {
+    struct model_service *svc = &m->services[s];
+    if (!is_changed(m, s)) {
+        svc->updating = svc->tested = false;
+    } else if (!svc->updating && m->candidate.of[s].replicas) {
+        svc->updating = true;
+        svc->tested =
+            !has(&m->accepted, s) || model_is_migration(s) || (was_active && has_worked(m, s));
+    }
 }
 
 /* Rule 7: the candidate changes or removes something of S that has worked. */
 static bool is_at_risk(const struct model *m, int s) {
     const struct model_definition *old = &m->accepted.of[s], *next = &m->candidate.of[s];
-    if (!has(&m->accepted, s) || (s != JOB && !m->services[s].has_worked)) return false;
+    if (!has(&m->accepted, s) || (s != JOB && !has_worked(m, s))) return false;
     return is_changed(m, s) || next->route != old->route || next->replicas < old->replicas;
 }
 
@@ -229,6 +246,7 @@ bool model_selects(int only, int service) {
 
 static void start_service(struct model *m, int s) {
     struct model_service *svc = &m->services[s];
+    svc->restarting |= svc->stopped;
     svc->stopped = false;
     svc->failed = none;
     svc->repeats = model_is_migration(s);
@@ -252,12 +270,15 @@ static void edit_candidate(struct model *m, const struct model_release *file, in
         if (edited) svc->promoted = false;
         if (edited || selected) {
             svc->returned = svc->paused = false;
-            if (!def->replicas) svc->tested = false;
+            if (!def->replicas) svc->updating = svc->tested = false;
         }
     }
 }
 
 void model_up(struct model *m, const struct model_release *file, int only) {
+    bool was_active[SERVICES];
+    for (int s = 0; s < SERVICES; s++) was_active[s] = wanted_count(m, s) > 0;
+
     if (!m->has_candidate || m->rejecting) m->candidate = m->accepted;
     m->has_candidate = true;
     m->rejecting = false;
@@ -265,7 +286,7 @@ void model_up(struct model *m, const struct model_release *file, int only) {
 
     bool any_tested = false, any_at_risk = false;
     for (int s = 0; s < SERVICES; s++) {
-        m->services[s].tested = is_tested(m, s);
+        choose_test(m, s, was_active[s]);
         any_tested |= m->services[s].tested;
         any_at_risk |= is_at_risk(m, s);
     }

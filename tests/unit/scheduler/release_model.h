@@ -41,9 +41,12 @@ struct model_setup {
 struct model_service {
     struct model_version replicas[REPLICAS_MAX]; /* those that serve, or the completed migration */
     struct model_version starting, failed, canary;
-    bool returned, paused; /* by a rejection, until the next deployment of the service */
-    bool tested, promoted, stopped, has_worked;
-    bool repeats; /* a completed migration is to run again */
+    bool returned, paused;       /* by a rejection, until the next deployment of the service */
+    struct model_version worked; /* the last accepted version that has served or completed */
+    bool updating;               /* it gets the candidate's definition */
+    bool tested, promoted, stopped;
+    bool restarting; /* it was stopped, and does not serve yet */
+    bool repeats;    /* a completed migration is to run again */
     int completions;
 };
 

@@ -113,11 +113,22 @@ static bool step_up(struct history *h) {
     return true;
 }
 
+/* Not compared: `up SERVICE` also applies a secret that SERVICE does not use, and skips a database that has joined. */
+static bool changes_secret(const struct history *h) {
+    const struct model *m = &h->model;
+    const struct model_release *base =
+        m->has_candidate && !m->rejecting ? &m->candidate : &m->accepted;
+    for (int s = 0; s < SERVICES; s++)
+        if (base->of[s].version.secret != h->file.of[s].version.secret) return true;
+    return false;
+}
+
 static bool step_up_service(struct history *h) {
     int s = below(SERVICES);
     if (!h->file.of[s].version.image) return false;
     if (one_in(2)) edit_file(h);
     if (!h->file.of[s].version.image) s = WEB;
+    if (!model_selects(s, DB) && changes_secret(h)) s = WORKER;
     if (!one_in(4)) change_image(h, s);
     deploy(h, s);
     return true;
