@@ -83,15 +83,18 @@ static void replace(struct model *m, int s, struct model_version *old, struct mo
     }
 }
 
-/* While an update waits, missing replicas get the accepted definition. */
+/* While an update waits, missing replicas and those of an earlier candidate get the accepted definition. */
 static void fill_from_accepted(struct model *m, int s) {
     struct model_service *svc = &m->services[s];
     if (changes_data(s) || !svc->tested || !has(&m->accepted, s)) return;
     if (dependency[s] != NO_DEPENDENCY && !is_serving(&m->services[dependency[s]])) return;
-    if (svc->restarting && m->services[DB].starting.image) return;
+
+    /* The page does not say whether a restart waits for an indirect dependency. */
+    m->unspecified |= svc->restarting && m->services[DB].starting.image;
 
     for (int i = 0; i < wanted_count(m, s); i++)
-        if (!svc->replicas[i].image) replace(m, s, &svc->replicas[i], m->accepted.of[s].version);
+        if (!same(svc->replicas[i], m->candidate.of[s].version))
+            replace(m, s, &svc->replicas[i], m->accepted.of[s].version);
 }
 
 static void update_containers(struct model *m, int s) {
@@ -107,7 +110,8 @@ static void update_containers(struct model *m, int s) {
     if (!wanted.image) svc->worked = none;
     if (!count) return;
 
-    bool is_cancelled = m->rejecting && !same(wanted, m->accepted.of[s].version);
+    bool is_cancelled =
+        m->rejecting && svc->updating && !svc->returned && !same(svc->replicas[0], wanted);
     bool waits = waits_for_dependency(m, s) && !(svc->returned && dependency[s] == SEED);
     if (!waits) svc->repeats = false;
 
@@ -155,6 +159,11 @@ static void accept_candidate(struct model *m) {
     drop_candidate(m);
 }
 
+static bool runs_earlier_candidate(const struct model *m, int s) {
+    struct model_version v = m->services[s].replicas[0];
+    return v.image && !same(v, m->accepted.of[s].version) && !same(v, m->candidate.of[s].version);
+}
+
 /* Rules 4 and 5. */
 static void reject_candidate(struct model *m) {
     bool waits = false;
@@ -167,6 +176,7 @@ static void reject_candidate(struct model *m) {
                    !model_is_migration(s)) {
             svc->paused = action_of(m, s) == ACTION_PAUSE;
             svc->returned = true;
+            m->unspecified |= svc->paused && runs_earlier_candidate(m, s);
         }
     }
     if (waits) return;
@@ -228,6 +238,9 @@ static void choose_test(struct model *m, int s, bool was_active) {
         svc->updating = true;
         svc->tested =
             !has(&m->accepted, s) || model_is_migration(s) || (was_active && has_worked(m, s));
+
+        /* The page does not say whether a canary takes the place of a replica that has yet to start. */
+        m->unspecified |= in_canary_stage(m, s) && !svc->replicas[wanted_count(m, s) - 1].image;
     }
 }
 
@@ -253,14 +266,13 @@ static void start_service(struct model *m, int s) {
 }
 
 static void edit_candidate(struct model *m, const struct model_release *file, int only) {
-    bool updates_secret = only != EXTRA; /* each other selection has a service that uses it */
     for (int s = 0; s < SERVICES; s++) {
         struct model_service *svc = &m->services[s];
         struct model_definition *def = &m->candidate.of[s];
         struct model_version before = def->version;
         bool selected = model_selects(only, s);
 
-        if (updates_secret) def->version.secret = file->of[s].version.secret;
+        def->version.secret = file->of[s].version.secret; /* all its users get a new value */
         if (selected) {
             *def = file->of[s];
             start_service(m, s);

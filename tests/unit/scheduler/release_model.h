@@ -54,6 +54,7 @@ struct model {
     const struct model_setup *setup;
     struct model_release accepted, candidate;
     bool has_candidate, rejecting;
+    bool unspecified; /* the page allows several results, so the history ends here */
     struct model_service services[SERVICES];
 };
 

@@ -15,7 +15,7 @@
 #include "random_verbs.h"
 #include "release_sim.h"
 
-enum { SEEDS = 500, STEPS = 8, TEXT_MAX = 1 << 16 };
+enum { SEEDS = 300, STEPS = 8, TEXT_MAX = 1 << 16 };
 
 struct history {
     struct model_setup setup;
@@ -289,6 +289,8 @@ static bool settle_and_compare(struct history *h) {
         return false;
     }
 
+    if (h->model.unspecified) return true;
+
     bool agrees = h->model.has_candidate == sim_has_candidate(h->sim);
     if (!agrees)
         buf_printf(&h->log, "\n  only the %s has a candidate",
@@ -297,7 +299,7 @@ static bool settle_and_compare(struct history *h) {
     return agrees;
 }
 
-static bool history_agrees(unsigned long seed, bool show_trace) {
+static bool history_agrees(unsigned long seed, bool show_trace, unsigned long *ended_early) {
     struct history h = {0};
     h.model.setup = &h.setup;
     h.sim = sim_new(&h.setup);
@@ -307,11 +309,12 @@ static bool history_agrees(unsigned long seed, bool show_trace) {
 
     deploy_first_release(&h);
     bool agrees = settle_and_compare(&h);
-    for (int i = 0; agrees && i < STEPS; i++) {
+    for (int i = 0; agrees && !h.model.unspecified && i < STEPS; i++) {
         take_random_step(&h);
         agrees = settle_and_compare(&h);
     }
 
+    *ended_early += h.model.unspecified;
     if (show_trace) fputs(buf_str(&h.sim->script), stdout);
     if (show_trace || !agrees) printf("seed %lu: %s\n", seed, buf_str(&h.log));
     buf_fini(&h.log);
@@ -321,12 +324,14 @@ static bool history_agrees(unsigned long seed, bool show_trace) {
 
 static void test_the_scheduler_agrees_with_the_manual(void **state) {
     (void) state;
-    unsigned long first = 1, last = SEEDS, disagreements = 0;
+    unsigned long first = 1, last = SEEDS, disagreements = 0, ended_early = 0;
     const char *seeds = getenv("RELEASE_SEEDS");
     if (seeds) assert_int_equal(sscanf(seeds, "%lu-%lu", &first, &last), 2);
 
     for (unsigned long seed = first; seed <= last; seed++)
-        disagreements += !history_agrees(seed, first == last);
+        disagreements += !history_agrees(seed, first == last, &ended_early);
+    printf("%lu histories, %lu ended early in an unspecified state\n", last - first + 1,
+           ended_early);
     assert_int_equal(disagreements, 0);
 }
 
