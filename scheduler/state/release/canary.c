@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "canary.h"
 
+#include <errno.h>
+
 #include "draft.h"
 #include "legacy.h"
 #include "network_change.h"
 #include "proto/base/str.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_move.h"
-#include <errno.h>
 
 const Orlop__Canary *canary_config(const struct service *svc) {
     if (!svc->app->spec->has_routes || !state_version_at_least(svc, RULES_CANARY)) return NULL;

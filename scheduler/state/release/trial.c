@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "trial.h"
 
+#include <stdio.h>
+
 #include "canary.h"
 #include "candidate.h"
 #include "draft.h"
@@ -9,8 +11,6 @@
 #include "proto/base/str.h"
 #include "release.h"
 #include "scheduler/state/rules.h"
-#include "scheduler/state/tables.h"
-#include <stdio.h>
 
 /* --- what a deployment tests ----------------------------------------------------------------- */
 
@@ -41,7 +41,7 @@ static enum trial choose_trial(const struct app *a, const struct spec_service *d
 static bool has_ever_worked(const struct app *a, const struct spec_service *accepted) {
     const struct service *svc = map_get(&a->services, accepted->def->name);
     if (!svc || svc->removed) return true; /* the previous candidate has stopped it first */
-    if (accepted->awaited) return svc->has_worked || state__has_completed_hash(svc, accepted->hash);
+    if (accepted->awaited) return svc->has_worked;
 
     return svc->has_worked || accepted->def->schedule ||
            update_has_served(svc, a->release.accepted);
