@@ -20,6 +20,7 @@
 #include "scheduler/core/task_report.h"
 #include "scheduler/plan/autoscaler.h"
 #include "scheduler/plan/gate.h"
+#include "scheduler/plan/release.h"
 #include "scheduler/problems/network_faults.h"
 #include "scheduler/state/data/locality.h"
 #include "scheduler/state/job_state.h"
@@ -344,6 +345,12 @@ static void explain_service(struct why *w, const struct service *svc, unsigned d
     if (map_get(&w->seen, svc->name)) return;
     if (map_set(&w->seen, svc->name, w) < 0) return;
     const struct spec_service *wanted = rule_wanted(svc);
+    if (release_keeps_for_logs(svc)) {
+        w->healthy = false;
+        why_printf(w, "%s: the release that added it was rejected: %s", svc->name,
+                   svc->update.reason);
+        return;
+    }
     if (!wanted) {
         w->healthy = false;
         why_printf(w, "%s is being removed", svc->name);
@@ -370,6 +377,17 @@ static void explain_app(struct why *w, const struct app *a) {
         const struct service *svc = map_get(&a->services, a->spec->app->services[i]->name);
         if (svc) explain_service(w, svc, 0);
     }
+
+    void *other;
+    for (size_t i = 0; map_next(&a->services, &i, NULL, &other);)
+        if (release_keeps_for_logs(other)) explain_service(w, other, 0);
+
+    struct verdict v;
+    plan_release_verdict(&w->d.gates, a, w->d.now_ms, &v);
+    const unsigned long long revision = state_revision(a);
+    if (v.what == VERDICT_WAIT)
+        why_printf(w, "revision %llu is a candidate, and waits for %s", revision, v.service->name);
+    if (v.what == VERDICT_REFUSED) why_printf(w, "revision %llu: %s", revision, v.reason);
 }
 
 /* Of the nodes where A runs: what its containers may miss, whatever they are. */

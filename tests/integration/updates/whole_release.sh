@@ -28,7 +28,8 @@ YAML
 
 up() { V=$1 PASSWORD=password$1 orlop up "${@:2}"; }
 o() { orlop -p "$COMPOSE_PROJECT_NAME" "$@" </dev/null; }
-runs() { o exec -T "$1" sh -c 'printenv V; cat /run/secrets/password' | xargs; }
+# shellcheck disable=SC2016 # expanded in the container
+runs() { o exec -T "$1" sh -c 'echo $V; cat /run/secrets/password' | xargs; }
 
 case_each_service_keeps_its_secret() {
     export COMPOSE_PROJECT_NAME=secrets
@@ -52,8 +53,9 @@ case_each_service_keeps_its_secret() {
 case_only_up_runs_a_rejected_migration() {
     export COMPOSE_PROJECT_NAME=migration
     expect_code 0 up 1
-    MIGRATE=false expect_output 6 "service migrate of migration.*exit code 1" up 2
-    eventually '^1 2$' o exec -T db xargs -a /data/runs
+    MIGRATE=false expect_output 6 "service migrate of migration.*code 1" up 2
+    eventually 'migrate: its update failed' o why migrate
+    expect "runs of the migration" "1 2" "$(o exec -T db cat /data/runs | xargs)"
 
     expect_code 0 o stop
     expect_code 0 o start
