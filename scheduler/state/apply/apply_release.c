@@ -68,7 +68,7 @@ static bool replace_without_update(const struct service_change *c, bool selected
     struct service *svc = c->svc;
     if (update_has_failed(svc)) {
         const bool differs = !spec_has_alike(svc->update.good ? svc->update.good : c->old, c->def);
-        if (differs || c->edited || selected) clear_failure(svc, c->old);
+        if (differs || selected) clear_failure(svc, c->old);
         return differs;
     }
 
