@@ -89,9 +89,6 @@ static void fill_from_accepted(struct model *m, int s) {
     if (changes_data(s) || !svc->tested || !has(&m->accepted, s)) return;
     if (dependency[s] != NO_DEPENDENCY && !is_serving(&m->services[dependency[s]])) return;
 
-    /* The page does not say whether a restart waits for an indirect dependency. */
-    m->unspecified |= svc->restarting && m->services[DB].starting.image;
-
     for (int i = 0; i < wanted_count(m, s); i++)
         if (!same(svc->replicas[i], m->candidate.of[s].version))
             replace(m, s, &svc->replicas[i], m->accepted.of[s].version);
@@ -114,6 +111,10 @@ static void update_containers(struct model *m, int s) {
         m->rejecting && svc->updating && !svc->returned && !same(svc->replicas[0], wanted);
     bool waits = waits_for_dependency(m, s) && !(svc->returned && dependency[s] == SEED);
     if (!waits) svc->repeats = false;
+
+    /* The page does not say whether a restart with the accepted definition waits for an indirect dependency. */
+    if (s == WEB && svc->restarting && (svc->tested || svc->returned))
+        m->unspecified |= m->services[DB].starting.image != 0;
 
     if (!has_started && (is_cancelled || waits)) {
         fill_from_accepted(m, s);
@@ -240,7 +241,8 @@ static void choose_test(struct model *m, int s, bool was_active) {
             !has(&m->accepted, s) || model_is_migration(s) || (was_active && has_worked(m, s));
 
         /* The page does not say whether a canary takes the place of a replica that has yet to start. */
-        m->unspecified |= in_canary_stage(m, s) && !svc->replicas[wanted_count(m, s) - 1].image;
+        m->unspecified |=
+            was_active && in_canary_stage(m, s) && !svc->replicas[wanted_count(m, s) - 1].image;
     }
 }
 
@@ -306,6 +308,7 @@ void model_up(struct model *m, const struct model_release *file, int only) {
 }
 
 void model_scale(struct model *m, int service, int replicas) {
+    m->services[service].restarting |= !replicas;
     if (has(&m->accepted, service)) m->accepted.of[service].replicas = replicas;
     if (has(&m->candidate, service)) m->candidate.of[service].replicas = replicas;
 }

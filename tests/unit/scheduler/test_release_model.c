@@ -333,6 +333,7 @@ static void test_the_scheduler_agrees_with_the_manual(void **state) {
     printf("%lu histories, %lu ended early in an unspecified state\n", last - first + 1,
            ended_early);
     assert_int_equal(disagreements, 0);
+    assert_true(ended_early <= 1 + (last - first) / 25); /* or the model proves little */
 }
 
 int main(void) {
