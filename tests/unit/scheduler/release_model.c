@@ -110,7 +110,7 @@ static void update_containers(struct model *m, int s) {
     bool is_cancelled =
         m->rejecting && svc->updating && !svc->returned && !same(svc->replicas[0], wanted);
     bool waits = waits_for_dependency(m, s) && !(svc->returned && dependency[s] == SEED);
-    if (!waits) svc->repeats = false;
+    if (!waits && m->setup->images[wanted.image] == GOOD) svc->repeats = false;
 
     /* The page does not say whether a restart with the accepted definition waits for an indirect dependency. */
     if (s == WEB && svc->restarting && (svc->tested || svc->returned))
@@ -234,6 +234,8 @@ static bool has_worked(const struct model *m, int s) {
 static void choose_test(struct model *m, int s, bool was_active) {
     struct model_service *svc = &m->services[s];
     if (!is_changed(m, s)) {
+        /* The page does not say what a pending restart waits for once its update is withdrawn. */
+        m->unspecified |= svc->updating && svc->restarting && was_active;
         svc->updating = svc->tested = false;
     } else if (!svc->updating && m->candidate.of[s].replicas) {
         svc->updating = true;
