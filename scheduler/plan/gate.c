@@ -332,7 +332,10 @@ static bool waits_behind_stopped_migration(struct gate_memo *m, struct dependant
                                            const struct service *d, const Orlop__Dependency *dep) {
     if (!release_has_stopped_migration(d)) return false;
     if (!x->standing) classify_dependant(m, x);
-    return must_keep_start_order(x, dep);
+
+    /* Blocking an update changes whether it looks like a restart, so it would be blocked and resumed for ever. */
+    const bool is_update = x->svc->trial == TRIAL_UPDATE && x->standing == STANDING_NEW;
+    return !is_update && must_keep_start_order(x, dep);
 }
 
 /* Whether X has worked, and is unchanged by the release that brought the candidate migration D. */
