@@ -336,7 +336,19 @@ static void test_the_scheduler_agrees_with_the_manual(void **state) {
     assert_true(ended_early <= 1 + (last - first) / 25); /* or the model proves little */
 }
 
+/* These histories found faults. They change their meaning if the generator changes. */
+static void test_histories_that_once_failed(void **state) {
+    (void) state;
+    static const unsigned long seeds[] = {455, 688, 712, 719, 769, 1045, 7842};
+    unsigned long ended_early = 0;
+    for (size_t i = 0; i < array_len(seeds); i++)
+        assert_true(history_agrees(seeds[i], false, &ended_early));
+}
+
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_the_scheduler_agrees_with_the_manual)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_scheduler_agrees_with_the_manual),
+        cmocka_unit_test(test_histories_that_once_failed),
+    };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
