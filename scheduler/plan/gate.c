@@ -314,7 +314,9 @@ static void classify_dependant(struct gate_memo *m, struct dependant *x) {
     x->standing = standing_of(x->svc, x->def);
     const bool is_fallback = x->standing == STANDING_FALLBACK;
     x->is_first_start = !has_started_task(x->svc);
-    x->is_restart = !x->is_first_start && restarts(x->svc, x->def, is_fallback);
+    /* A second attempt at an update is no restart, although its definition has run before. */
+    const bool is_update = x->svc->trial == TRIAL_UPDATE && x->standing == STANDING_NEW;
+    x->is_restart = !x->is_first_start && !is_update && restarts(x->svc, x->def, is_fallback);
     x->search = (struct startup_search){.memo = m,
                                         .app = x->svc->app,
                                         .accepted_only = is_fallback,
@@ -332,10 +334,7 @@ static bool waits_behind_stopped_migration(struct gate_memo *m, struct dependant
                                            const struct service *d, const Orlop__Dependency *dep) {
     if (!release_has_stopped_migration(d)) return false;
     if (!x->standing) classify_dependant(m, x);
-
-    /* Blocking an update changes whether it looks like a restart, so it would be blocked and resumed for ever. */
-    const bool is_update = x->svc->trial == TRIAL_UPDATE && x->standing == STANDING_NEW;
-    return !is_update && must_keep_start_order(x, dep);
+    return must_keep_start_order(x, dep);
 }
 
 /* Whether X has worked, and is unchanged by the release that brought the candidate migration D. */
