@@ -310,6 +310,10 @@ void model_up(struct model *m, const struct model_release *file, int only) {
 }
 
 void model_scale(struct model *m, int service, int replicas) {
+    /* The page does not say whether a canary survives this while its update waits. */
+    if (replicas > wanted_count(m, service) && m->services[service].canary.image)
+        m->unspecified |= waits_for_dependency(m, service);
+
     m->services[service].restarting |= !replicas;
     if (has(&m->accepted, service)) m->accepted.of[service].replicas = replicas;
     if (has(&m->candidate, service)) m->candidate.of[service].replicas = replicas;

@@ -339,7 +339,7 @@ static void test_the_scheduler_agrees_with_the_manual(void **state) {
 /* These histories found faults. They change their meaning if the generator changes. */
 static void test_histories_that_once_failed(void **state) {
     (void) state;
-    static const unsigned long seeds[] = {455, 688, 712, 719, 769, 1045, 7842};
+    static const unsigned long seeds[] = {455, 688, 712, 719, 769, 1045, 7594, 7842};
     unsigned long ended_early = 0;
     for (size_t i = 0; i < array_len(seeds); i++)
         assert_true(history_agrees(seeds[i], false, &ended_early));
