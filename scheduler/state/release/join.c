@@ -82,6 +82,25 @@ static void put_service(struct join *x, const char *name, bool keeps_relations) 
     }
 }
 
+static bool is_mounted(const struct draft *d, const char *volume) {
+    void *value;
+    for (size_t i = 0; map_next(&d->services, &i, NULL, &value);) {
+        const Orlop__Service *def = value;
+        for (size_t k = 0; k < def->n_mounts; k++)
+            if (str_eq(def->mounts[k]->source, volume)) return true;
+    }
+    return false;
+}
+
+/* A volume that a service has left becomes unused data, as it would on acceptance. */
+static void remove_abandoned_volumes(struct join *x) {
+    for (size_t i = 0; i < x->accepted->app->n_volumes; i++) {
+        const char *key = x->accepted->app->volumes[i]->key;
+        if (!spec_volume(x->running, key) && !is_mounted(&x->draft, key))
+            map_del(&x->draft.volumes, key);
+    }
+}
+
 static int check_conflicts(const Orlop__App *app, const struct map *joined, struct err *why) {
     for (size_t i = 0; i < app->n_services; i++) {
         const Orlop__Service *def = app->services[i];
@@ -105,6 +124,7 @@ static int compose(const struct app *a, const struct map *services, bool keeps_r
 
     const char *name;
     for (size_t i = 0; map_next(services, &i, &name, NULL);) put_service(&x, name, keeps_relations);
+    remove_abandoned_volumes(&x);
 
     Orlop__App app;
     int r = draft_finish(&x.draft, &app);

@@ -13,11 +13,11 @@ expect_code 0 orlop backup setup "${repository[@]}" --schedule "$never"
 up() {
     orlop -p shop -f - up <<<"{volumes: {$1: {}}, services: {
         db: {image: busybox, command: [sleep, 1d], stop_signal: SIGKILL, volumes: ['$1:/data'], ${3-}},
-        web: {image: busybox, command: $2, stop_signal: SIGKILL, deploy: {update_config: {failure_action: pause}}}}}"
+        web: {image: busybox, command: $2, depends_on: [db], stop_signal: SIGKILL, deploy: {update_config: {failure_action: pause}}}}}"
 }
 expect_code 0 up old "sleep 1d"
 expect_code 0 orlop -p shop exec -T db sh -c 'echo kept >/data/word'
-# The failed update of web keeps the first revision, and with it the old volume, attached to the app.
+# db joins the accepted release with its new volume, and web is rejected.
 out=$(up new 'sh -c false' 2>&1) && fail "the update of web has succeeded"
 expect_match "the warning" "db now mounts volume shop_new at /data; its data stays in volume shop_old" "$out"
 expect_code 0 orlop backup run

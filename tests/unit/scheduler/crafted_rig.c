@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "crafted_rig.h"
 
+#include "proto/model/state_version.h"
 #include "scheduler/state/apply.h"
 
 int setup(void **state) {
@@ -24,7 +25,8 @@ void fail_update(struct fixture *f, struct shop *s, char *why) {
     step.app = "acme@shop";
     step.service = "web";
     step.mod = state_service(&f->state, step.app, step.service)->mod;
-    step.phase = ORLOP__UPDATE_PHASE__UPDATE_PAUSED;
+    step.phase = f->state.rules < RULES_STORED_RELEASE ? ORLOP__UPDATE_PHASE__UPDATE_PAUSED
+                                                       : ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
     step.no_place = why;
     assert_string_equal(ask(f, ORLOP__ENTRY__WHAT_UPDATE_STEP, &step).text, "");
 }

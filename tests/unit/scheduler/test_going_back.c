@@ -5,6 +5,7 @@
 
 #include "crafted_rig.h"
 #include "proto/base/mem.h"
+#include "proto/model/state_version.h"
 
 /* One replica as S says serves. Then REPLICAS small ones fail. */
 static const struct service *fail_small(struct fixture *f, struct shop *s, uint32_t replicas) {
@@ -15,7 +16,7 @@ static const struct service *fail_small(struct fixture *f, struct shop *s, uint3
     s->web.replicas = 1;
     s->resources.memory_limit_bytes = 1 << 20;
     assert_string_equal(tenancy_up(f, s).text, "");
-    s->web.replicas = replicas; /* a separate change, which the failure does not undo */
+    s->web.replicas = replicas; /* a separate deployment */
     fail_update(f, s, "no room");
     return svc;
 }
@@ -36,9 +37,23 @@ static void make_large(struct fixture *f, struct shop *s, enum large what) {
     assert_int_equal(tenancy_set(f, t, false).code, 0);
 }
 
+static void test_a_service_returns_with_its_accepted_count(void **state) {
+    struct shop s;
+    for (enum large what = MEMORY; what <= WORDS; what++) {
+        make_large(*state, &s, what);
+        const struct service *svc = fail_small(*state, &s, 200);
+        assert_ptr_equal(svc->app->spec, svc->app->release.accepted);
+        assert_in_range(svc->app->spec->app->services[0]->replicas, 1, 4);
+        tenancy_teardown(state);
+        setup(state);
+    }
+}
+
+/* State version 9 combines the old definition with the new count. */
 static void test_a_service_goes_back_within_the_quotas(void **state) {
     struct shop s;
     for (enum large what = MEMORY; what <= WORDS; what++) {
+        ((struct fixture *) *state)->state.rules = RULES_ACCEPTED;
         make_large(*state, &s, what);
         const struct service *svc = fail_small(*state, &s, 200);
         assert_null(svc->update.good);
@@ -151,6 +166,7 @@ static void test_nothing_goes_back_to_what_was_removed(void **state) {
 int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, tenancy_teardown)
     const struct CMUnitTest tests[] = {
+        T(test_a_service_returns_with_its_accepted_count),
         T(test_a_service_goes_back_within_the_quotas),
         T(test_no_service_goes_back_to_what_its_tenant_may_have_no_more),
         T(test_no_revision_brings_another_isolation_back),

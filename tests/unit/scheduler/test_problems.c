@@ -285,19 +285,19 @@ static void test_failed_rollout(void **state) {
 static void test_failed_removals_are_a_problem_until_retried(void **state) {
     (void) state;
     assert_string_equal(after(NETWORK_OWNER "$ service web\n$ service store\n" START), "");
-    assert_string_equal(after(WITHOUT_STORE "$ remove b\n$ rest"), "web:rollout.failed");
+    assert_string_equal(after(WITHOUT_STORE "$ remove b\n$ rest"), "web:rollout.blocked");
     assert_non_null(state_service(&sc.s, "a", "store"));
     assert_string_equal(after(NETWORK_OWNER WITHOUT_STORE "$ rest"), "");
     assert_null(state_service(&sc.s, "a", "store"));
 }
 
-static void test_blocked_rollout(void **state) {
+static void test_failed_migration_rejects_its_release(void **state) {
     (void) state;
     assert_string_equal(after("$ service web\n" START), "");
     assert_string_equal(after("$ service migrate\n$ service web image=v2 "
                               "needs=migrate:completed\n$ apply a\n$ settle\n"
                               "$ say a-migrate-1 failed exit=1 gone\n$ settle"),
-                        "web:rollout.blocked migrate:job.failed");
+                        "migrate:rollout.failed");
 }
 
 /* --- events ---------------------------------------------------------------------------------- */
@@ -510,7 +510,7 @@ int main(void) {
         TEST(test_jobs),
         TEST(test_failed_rollout),
         TEST(test_failed_removals_are_a_problem_until_retried),
-        TEST(test_blocked_rollout),
+        TEST(test_failed_migration_rejects_its_release),
         TEST(test_crash_under_a_restart_policy),
         TEST(test_delay_and_flapping),
         TEST(test_journal_writes_only_changes),

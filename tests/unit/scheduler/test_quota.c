@@ -487,7 +487,7 @@ static void test_routes_times_replicas_are_limited(void **state) {
     tenancy_run_task_of(f, state_service(&f->state, "acme@shop", "old"), 1);
     s.web.name = "web";
     assert_string_equal(tenancy_up(f, &s).text, "");
-    assert_non_null(state_app(&f->state, "acme@shop")->spec->requested);
+    assert_non_null(state_app(&f->state, "acme@shop")->release.candidate);
     assert_int_equal(tenancy_scale(f, "acme@shop", most + 1).code, -EDQUOT);
     assert_int_equal(tenancy_scale(f, "acme@shop", most).code, 0);
     struct quota_use use;

@@ -77,12 +77,14 @@ static void raise_to(uint64_t *value, uint64_t least) {
     if (*value < least) *value = least;
 }
 
-/* Counts the largest of A's claims for each resource, so that either decision on its candidate fits. */
+/* Counts the largest of A's claims for each resource, so that its candidate can be accepted. The containers of the
+ * accepted release count as lingering ones. */
 static void add_claimed_usage(const struct app *a, struct quota_use *u,
                               struct quota_stopped stopped) {
     const struct quota_use others = *u;
     const struct spec *p;
     for (size_t i = 0; (p = release_claim(a, i)); i++) {
+        if (p != a->spec && p == a->release.accepted) continue;
         struct quota_use with = others;
         add_app_usage(a->state, &with, p->app, stopped);
         raise_to(&u->cpu_millis, with.cpu_millis);
