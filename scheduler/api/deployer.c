@@ -14,6 +14,7 @@
 #include "scheduler/core/feature.h"
 #include "scheduler/state/admission/app_access.h"
 #include "scheduler/state/names.h"
+#include "scheduler/state/release/release.h"
 #include "socket.h"
 #include "traffic.pb-c.h"
 
@@ -100,8 +101,8 @@ static int restrict_manifest(const struct deployer *d, Orlop__App *app, const st
         return err_say(d->why, -EPERM, "a deploy token can only deploy Compose files");
     r = keep_project_directory(d, app);
     if (r < 0 || d->rights & DEPLOYER_APPROVED) return r;
-    /* Replacing an administrator's unfinished release would lose the record of the access that it revokes. */
-    if (d->app && d->app->spec->requested && !d->app->spec->restricted && !is_run)
+    /* Replacing an administrator's unfinished release could keep a service whose access it revokes. */
+    if (d->app && !is_run && release_has_pending_admin_removal(d->app))
         return err_say(d->why, -EBUSY,
                        "an administrator's release of %s is still rolling out; retry", d->name);
     r = app_access_check(d->state, d->app, app, only, d->why);

@@ -77,6 +77,19 @@ bool release_has_stopped_migration(const struct service *svc) {
            rule_is_oneshot(svc);
 }
 
+bool release_has_pending_admin_removal(const struct app *a) {
+    if (legacy_applies(a)) return legacy_requested(a->spec) && !a->spec->restricted;
+    if (!a->release.candidate) return false;
+
+    const struct spec *accepted = a->release.accepted, *p = app_history_at(a, 0);
+    for (size_t i = 1; p && p->restricted; i++) p = app_history_at(a, i);
+    const bool is_undecided = p && p->revision > accepted->revision && !*p->revert_reason;
+
+    for (size_t i = 0; is_undecided && i < accepted->app->n_services; i++)
+        if (!spec_find(p, accepted->app->services[i]->name)) return true;
+    return false;
+}
+
 int release_check_no_candidate(const struct app *a, struct err *why) {
     if (!a || a->removing || !(a->release.candidate || legacy_requested(a->spec))) return 0;
     return err_say(why, -EBUSY,

@@ -23,6 +23,8 @@ static inline bool release_keeps_for_logs(const struct service *svc) {
 }
 /* Whether a rejection has left SVC stopped, so that the accepted migration does not run again. */
 bool release_has_stopped_migration(const struct service *svc);
+/* Whether an administrator's deployment removes a service of A when it is accepted. */
+bool release_has_pending_admin_removal(const struct app *a);
 /* -EBUSY if A (may be NULL) has a candidate. For changes that a rollout cannot test. */
 must_use int release_check_no_candidate(const struct app *a, struct err *why);
 

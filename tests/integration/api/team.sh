@@ -156,6 +156,7 @@ case_access_is_that_of_the_administrators_last_deployment() {
     eventually '^1$' eval 'orlop -p old ps --services | wc -l'
     expect_output 7 "only an administrator" ci -f privileged.yaml up -d
 
+    expect_code 0 ci scale web=1
     compose old 9 'ports: ["8000-8010:80"]' && expect_code 0 orlop up -d
     expect_code 0 ci scale -d web=3
     eventually '^3$' eval 'orlop -p old ps | grep -c ":800"'
