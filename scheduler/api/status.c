@@ -100,12 +100,6 @@ static char *blocker_of_release(struct app_status *l) {
 static bool add_release_status(struct app_status *l, const struct service *svc, bool tasks,
                                Orlop__ServiceStatus *s) {
     const struct verdict *v = &l->verdict;
-    if (v->what == VERDICT_REJECT) { /* the next status has the whole result */
-        static char none[] = "";
-        s->failed = s->blocked = false;
-        s->detail = s->blocker = none;
-    }
-
     const bool is_undecided = v->what == VERDICT_WAIT || v->what == VERDICT_REFUSED;
     if (!is_undecided || l->options.last_good || svc == v->service || update_has_failed(svc))
         return true;

@@ -28,6 +28,7 @@
 #include "scheduler/state/names.h"
 #include "scheduler/state/network/net.h"
 #include "scheduler/state/preemption.h"
+#include "scheduler/state/release/app_history.h"
 #include "scheduler/state/release/release.h"
 #include "scheduler/state/release/rules_update.h"
 #include "scheduler/state/release/scale.h"
@@ -366,6 +367,8 @@ static void explain_service(struct why *w, const struct service *svc, unsigned d
     }
     why_egress_denials(w, svc, NULL);
     if (!jobs_schedule(svc, NULL)) explain_own(w, svc);
+    const char *rejection = app_history_at(svc->app, 0)->revert_reason;
+    if (svc->update.follows && *rejection) why_printf(w, "%s: the cause: %s", svc->name, rejection);
     explain_network_faults(w, svc);
     if (scale_def_if_autoscaled(svc)) explain_scale(w, svc);
     feature_each (f, why_service) f->why_service(w, svc);

@@ -102,7 +102,6 @@ int oneoff_dependencies_deploy(struct client *c, const struct oneoff *o,
     Orlop__AppApplyRequest q = ORLOP__APP_APPLY_REQUEST__INIT;
     q.app = app;
     q.remove_orphans = o->remove_orphans;
-    if (!status->exists) q.files = need(compose_files(project, a));
     r = apply_services(c, q, project, &only, a);
 
     const struct deploy d = {.app = app->name, .only = only.v, .n_only = n_dependencies};

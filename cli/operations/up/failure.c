@@ -161,9 +161,9 @@ static void print_next_step(const struct failed_up *up, const Orlop__AppStatusAn
         const Orlop__ServiceStatus *s = now->services[i];
         if (!strv_has(up->services, s->service)) continue;
         if (!cause && deploy_caused_failure(s)) cause = s->service;
-        const bool has_returned =
-            *now->revert_reason && s->update != ORLOP__UPDATE_PHASE__UPDATE_PAUSED;
-        can_roll_back |= s->good_revision && !has_returned;
+        const bool returns_by_itself =
+            now->accepted_revision && s->update != ORLOP__UPDATE_PHASE__UPDATE_PAUSED;
+        can_roll_back |= s->good_revision && !returns_by_itself;
     }
     if (!cause) {
         render_message("Next: '%s -p %s why' has the details", hint_command(), up->app);

@@ -138,8 +138,9 @@ static int compare_with_previous_revision(struct client *c, struct up *up,
     if (q->n_only && !up->detach) {
         r = app_changes_fetch_revision(c, q->app->name, up->before->revision, &a, &before);
         if (before) r = app_changes_fetch_revision(c, q->app->name, up->revision, &a, &after);
-        app_changes_list_affected_services(
-            before, after, &(struct strv){.v = q->only, .n = q->n_only}, &up->affected);
+        app_changes_list_affected_services(accepted ? accepted : before, after,
+                                           &(struct strv){.v = q->only, .n = q->n_only},
+                                           &up->affected);
     } else {
         before = app_changes_try_revision(c, q->app->name, up->before->revision, &a);
         if (before) after = app_changes_try_revision(c, q->app->name, up->revision, &a);
