@@ -176,7 +176,7 @@ meanwhile() { # meanwhile WHAT-UP-SAYS COMMAND...: while `up` waits
     rm -f up
     orlop -f slow.yaml up >up 2>&1 &
     up=$!
-    wait_until 30 grep -q "^other: ready" up || fail "up: $(cat up)"
+    wait_until 30 grep -q "^other: .*1 of 1 ready" up || fail "up: $(cat up)"
     expect_code 0 "${@:2}"
     wait $up || code=$?
     expect "code of up, meanwhile ${*:2}" 6 "$code"
