@@ -189,11 +189,57 @@ static int start_rollout(struct app *a, struct spec *p, const Orlop__AppApplyReq
     return e;
 }
 
+/* A restore of some services can change a secret that others share. Those get an ordinary update, which may fail, so
+ * only the rest of P is accepted. Returns 0 if there are none, and changes nothing then. */
+static int accept_restored_services(struct app *a, const struct spec *p,
+                                    const Orlop__AppApplyRequest *r) {
+    const struct spec *accepted = a->release.accepted;
+    SCOPED_ARENA(arena, SPEC_BUDGET_BYTES);
+    struct draft d;
+    draft_init(&d, p->app, &arena);
+
+    /* As after a join, the keys keep the accepted values, so that a second attempt changes them again. */
+    for (size_t i = 0; i < accepted->app->n_secrets; i++)
+        draft_put(&d, &d.secrets, accepted->app->secrets[i]->name, accepted->app->secrets[i]);
+    for (size_t i = 0; i < accepted->app->n_configs; i++)
+        draft_put(&d, &d.configs, accepted->app->configs[i]->name, accepted->app->configs[i]);
+
+    bool others_change = false;
+    for (size_t i = 0; i < p->app->n_services; i++) {
+        const struct spec_service *def = &p->services[i],
+                                  *was = spec_find(accepted, def->def->name);
+        const struct service *svc = map_get(&a->services, def->def->name);
+        const bool is_restored = !was || !svc || svc->held || partial_selects(r, svc->name);
+        if (is_restored) {
+            draft_import_service(&d, p, def->def);
+        } else {
+            draft_import_service(&d, accepted, was->def);
+            others_change |= !spec_is_alike(was, def);
+        }
+    }
+
+    Orlop__App manifest;
+    int e = draft_finish(&d, &manifest);
+    if (e < 0 || !others_change) return e;
+
+    struct spec *restored = NULL;
+    e = seal_composed(a, &manifest, accepted->revision, &restored, &(struct err){0});
+    if (!e) e = candidate_add_variant(a, restored);
+    if (!e) candidate_set_accepted(a, restored);
+    spec_unref(restored);
+    return e == -ENOMEM ? e : e == 0;
+}
+
 int apply__deploy(struct app *a, struct spec *p, const Orlop__AppApplyRequest *r) {
     const bool is_first = !a->release.accepted || a->removing;
     const bool starts_no_container = r->create || r->in_place;
-    if (is_first || starts_no_container || app_history_cause(a, r) == SPEC_RESTORE)
-        return accept_at_once(a, p, r);
+    if (is_first || starts_no_container) return accept_at_once(a, p, r);
+
+    if (app_history_cause(a, r) == SPEC_RESTORE) {
+        const int others_change = accept_restored_services(a, p, r);
+        if (others_change < 0) return others_change;
+        if (!others_change) return accept_at_once(a, p, r);
+    }
 
     auto_free enum trial *trials = mem_array(p->app->n_services + 1, sizeof *trials);
     if (!trials) return -ENOMEM;

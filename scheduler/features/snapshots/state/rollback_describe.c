@@ -69,19 +69,6 @@ static void list_service_definition_change(struct arena *a, const struct spec_se
     PB_LIST_ADD(a, ret, overwrites, arena_strdup(a, text));
 }
 
-/* A container can be older than its service's definition, if its replacement has failed. */
-static bool mounts_other_values(const struct service *svc, const Orlop__App *restored,
-                                const struct strv *only) {
-    const struct spec_service *now = rule_wanted(svc);
-    list_each (it, &svc->tasks) {
-        const struct task *t = list_entry(it, struct task, service_link);
-        if (rule_lives(t) && !spec_is_alike(t->def, now) &&
-            revisions_mounted_values_changed(t->spec->app, restored, only, t->def->def))
-            return true;
-    }
-    return revisions_mounted_values_changed(state_spec_of(svc)->app, restored, only, now->def);
-}
-
 /* The services that are not restored, but share a secret or config with one that is. */
 static void list_affected_services(struct arena *a, const struct app *app,
                                    const Orlop__SwapBeginRequest *q, Orlop__SnapRollbackPlan *ret) {
@@ -91,7 +78,8 @@ static void list_affected_services(struct arena *a, const struct app *app,
         const struct service *svc = value;
         const struct spec_service *now = svc->oneoff ? NULL : rule_wanted(svc);
         if (!now || snaps_swap_includes_service(q->swap, svc->name) ||
-            !mounts_other_values(svc, q->manifest, &only))
+            !revisions_mounted_values_changed(state_spec_of(svc)->app, q->manifest, &only,
+                                              now->def))
             continue;
         PB_LIST_ADD(a, ret, restarts, now->def->name);
         if (runs_once(now, svc)) PB_LIST_ADD(a, ret, reruns, now->def->name);
