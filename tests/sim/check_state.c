@@ -135,6 +135,7 @@ static void draining(const struct change *c) {
                   t->status.health != ORLOP__HEALTH__HEALTH_UNHEALTHY;
     struct slots seen = {0};
     if (!served || !rule_wants(c->service, t->slot) || preemption_left_for(t)) return;
+    if (t->def->awaited) return; /* a migration has no clients, and must not run twice at once */
     successor_stands(t);
     check_rollout_draining(t);
     list_each (it, &c->service->tasks) {
