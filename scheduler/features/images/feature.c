@@ -13,7 +13,9 @@
 #include "node_gc.h"
 #include "proto/model/state_version.h"
 #include "scheduler/api/describe.h"
+#include "scheduler/api/why.h"
 #include "scheduler/state/policy.h"
+#include "scheduler/state/release/release.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 #include "state/images.h"
@@ -66,6 +68,14 @@ static int add_image_status(struct describe *d, const struct service *svc,
         return 0;
     out->notes[out->n_notes] = arena_strdup(&d->arena, text);
     return out->notes[out->n_notes++] ? 0 : -ENOMEM;
+}
+
+/* A job has no status of its own to which add_image_status() could add. */
+static void explain_job_image(struct why *w, const struct service *svc) {
+    char text[ERR_TEXT_MAX];
+    const struct spec_service *job = svc->oneoff ? NULL : release_job_def(svc);
+    if (job && w->d.sched && copy_status_warn(w->d.sched, svc, job->def->image_digest, text))
+        why_printf(w, "%s: %s", svc->name, text);
 }
 
 static int set_task_image_quota(const struct task *t, struct arena *a, Orlop__TaskSpec *out) {
@@ -121,5 +131,6 @@ const struct feature images_feature = {
     .list_only_on = copy_status_list_only_on,
     .cluster_problems = copy_status_report_missing,
     .service_status = add_image_status,
+    .why_service = explain_job_image,
     .view_task = set_task_image_quota,
 };

@@ -53,8 +53,11 @@ const char *image_copies_label(const char *image, const char *digest,
 
 static void start_due_request(struct tracked_image *image);
 
-static unsigned *open_requests(const struct tracked_image *image) {
-    return image->is_copying ? &image->owner->copying : &image->owner->checking;
+static void end_request(const struct tracked_image *image) {
+    struct image_copies *c = image->owner;
+    if (!image->is_copying) c->checking--;
+    for (unsigned i = 0; i < c->copying; i++)
+        if (c->running[i] == image) c->running[i] = c->running[--c->copying];
 }
 
 static void on_image_inspected(void *ctx, struct node_call *call, const void *message) {
@@ -66,7 +69,7 @@ static void on_image_inspected(void *ctx, struct node_call *call, const void *me
 
 static void on_check_done(void *ctx, const struct node_call *call, const struct err *err) {
     struct tracked_image *image = ctx;
-    image->owner->checking--;
+    end_request(image);
 
     /* Another error says nothing about the image, and start_check() has scheduled the retry. */
     if (call->responses)
@@ -112,7 +115,7 @@ static void record_failed_copy(struct tracked_image *image, const char *node,
 
 static void on_copy_done(void *ctx, const struct node_call *call, const struct err *err) {
     struct tracked_image *image = ctx;
-    image->owner->copying--;
+    end_request(image);
 
     if (call->responses) {
         log_info("image.copied", "image=%s to=%s", image->digest, call->node);
@@ -126,26 +129,26 @@ static void on_copy_done(void *ctx, const struct node_call *call, const struct e
     }
 }
 
-/* If one node occupies every slot, one extra request may go to another node, so that an
- * unresponsive node cannot block all copies. */
-static bool has_free_slot(const struct image_copies *c, const char *node) {
-    const struct tracked_image *image;
-    const char *all_to = NULL;
-    if (c->copying != IMAGE_COPIES_AT_ONCE) return c->copying < IMAGE_COPIES_AT_ONCE;
-    for (size_t i = 0; (image = next_image(c, &i));) {
-        if (!image->call || !image->is_copying) continue;
-        const char *to = image->call->node;
-        if (str_eq(to, node) || (all_to && !str_eq(to, all_to))) return false;
-        all_to = to;
-    }
-    return true;
+/* The node to which all running copies go; NULL: they go to several. */
+static const char *only_target(const struct image_copies *c) {
+    for (unsigned i = 1; i < c->copying; i++)
+        if (!str_eq(c->running[i]->call->node, c->running[0]->call->node)) return NULL;
+    return c->running[0]->call->node;
 }
 
 static void start_copy(struct tracked_image *image) {
     static const struct node_call_ops ops = {.done = on_copy_done};
     struct image_copies *c = image->owner;
+
+    /* If one node occupies every slot, one extra request may go to another node, so that an unresponsive node cannot block
+     * all copies. */
+    const char *busy_node = c->copying == IMAGE_COPIES_AT_ONCE ? only_target(c) : NULL;
+    if (c->copying >= IMAGE_COPIES_AT_ONCE && !busy_node) return;
+
+    /* The choice looks at every node, so do not repeat it each second in vain. */
     const struct node *n = image_locations_choose_node(&image->locations, image->failures);
-    if (!n || !has_free_slot(c, n->name)) return;
+    if (!n) image->retry_ms = clock_mono_ms() + IMAGE_COPIES_SCAN_MS;
+    if (!n || (busy_node && str_eq(busy_node, n->name))) return;
 
     const Orlop__Tenant *tenant = state_tenant(&c->sched->state, image->tenant);
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
@@ -159,7 +162,7 @@ static void start_copy(struct tracked_image *image) {
         return;
 
     bus_end(image->call->stream);
-    c->copying++;
+    c->running[c->copying++] = image;
     image->is_copying = true;
     image->deadline_ms = clock_mono_ms() + IMAGE_COPIES_TIMEOUT_MS;
 }
@@ -171,9 +174,10 @@ static void start_due_request(struct tracked_image *image) {
 
     struct image_location *due = image_locations_next_check(&image->locations, now_ms);
     const bool needs_copy = image_locations_count_lasting(&image->locations) < IMAGE_COPIES_WANTED;
+    const bool has_source = image_locations_count(&image->locations, COPY_PRESENT) > 0;
     if (due)
         start_check(image, due);
-    else if (needs_copy && now_ms >= image->retry_ms)
+    else if (needs_copy && has_source && now_ms >= image->retry_ms)
         start_copy(image);
 }
 
@@ -214,7 +218,7 @@ static struct tracked_image *track_image(struct image_copies *c, const char *dig
 }
 
 static void untrack_image(struct tracked_image *image) {
-    if (image->call) --*open_requests(image);
+    if (image->call) end_request(image);
     node_call_cancel(image->call);
     (void) map_del(&image->owner->images, image->digest);
     image_locations_fini(&image->locations);

@@ -43,9 +43,10 @@ struct tracked_image {
 
 struct image_copies {
     struct sched *sched;
-    struct map images;          /* digest -> struct tracked_image */
-    unsigned checking, copying; /* open requests */
-    uint64_t scanned_idx;       /* the state that the last scan saw */
+    struct map images;                                       /* digest -> struct tracked_image */
+    unsigned checking, copying;                              /* open requests */
+    struct tracked_image *running[IMAGE_COPIES_AT_ONCE + 1]; /* those that are being copied */
+    uint64_t scanned_idx;                                    /* the state that the last scan saw */
     int64_t scanned_ms, recorded_ms;
 };
 

@@ -30,6 +30,7 @@ case_only_copy_blocks_the_removal() {
     deploy_job second
     expect_code 0 o image rm second
     deploy_job third 'pull_policy: never,'
+    eventually 'nightly: its image is only on m2' o why nightly
     expect_output 0 'image third@' o node drain m2
     expect_match "the drain" "still has data" "$out"
     kill_m2

@@ -17,17 +17,17 @@ enum { LOCAL_IMAGE_ROW_BYTES = 8192 };
 struct local_filter {
     const struct state *state;
     struct map tagged; /* the digests that have a tag from a build, an import or `image tag` */
+    struct map
+        pullable; /* digest -> a name by which nodes can pull it; revisions repeat most images */
     struct image_holder last; /* the replicas of a service get the same result */
     bool last_is_local;
     image_holder_visitor *visit;
     void *ctx;
 };
 
-static bool is_local_image(const struct local_filter *f, const struct image_holder *h) {
-    const bool names_no_registry = str_starts(h->image, BIND_IMAGE_PREFIX) ||
-                                   image_name_is_digest(h->image) ||
-                                   images_of_tenant(f->state, h->app->tenant, h->image);
-    if (h->service->never_pull || names_no_registry) return true;
+/* Depends only on the image's name and digest. */
+static bool has_local_origin(const struct local_filter *f, const struct image_holder *h) {
+    if (str_starts(h->image, BIND_IMAGE_PREFIX) || image_name_is_digest(h->image)) return true;
 
     auto_free char *full = NULL;
     char hex[IMAGE_HEX_MAX];
@@ -40,6 +40,18 @@ static bool is_local_image(const struct local_filter *f, const struct image_hold
     /* The tag's digest is not compared, because a newer build may have taken the name. */
     return origin == ORLOP__IMAGE_ORIGIN__IMAGE_FILE || map_get(&f->tagged, h->digest) ||
            map_get(&f->state->local_images, h->digest);
+}
+
+static bool is_local_image(struct local_filter *f, const struct image_holder *h) {
+    if (h->service->never_pull) return true;
+    if (*h->app->tenant && images_of_tenant(f->state, h->app->tenant, h->image)) return true;
+
+    const char *pullable = map_get(&f->pullable, h->digest);
+    if (pullable && str_eq(pullable, h->image)) return false;
+    if (has_local_origin(f, h)) return true;
+
+    (void) !map_set(&f->pullable, h->digest, h->image); /* only a cache */
+    return false;
 }
 
 static int visit_if_local(void *ctx, const struct image_holder *h) {
@@ -60,6 +72,7 @@ int local_images_visit(const struct state *s, unsigned kinds, image_holder_visit
             r = map_set(&f.tagged, tag->digest, tag->digest);
     if (!r) r = image_holders_visit(s, kinds, visit_if_local, &f);
     map_fini(&f.tagged);
+    map_fini(&f.pullable);
     return r;
 }
 
