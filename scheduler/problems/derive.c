@@ -49,8 +49,8 @@ void problem_report(const struct problem_sink *to, struct finding f, const char 
     const struct hint_target target = command_hint_target(f.service ? f.service->app : NULL);
     command_hint_adapt(draft, target, text, sizeof text);
     str_make_printable(text, ""); /* parts of it come from nodes and containers */
-    expand_remedy(f.remedy ? f.remedy : def->remedy, &m, draft);
-    command_hint_adapt(draft, target, remedy, sizeof remedy);
+    expand_remedy(f.template ? f.template : def->remedy, &m, draft);
+    command_hint_adapt(f.remedy ? f.remedy : draft, target, remedy, sizeof remedy);
     m.text = text;
     m.remedy = remedy;
     to->add(to->ctx, &m, f.delay_ms);

@@ -32,7 +32,9 @@ struct finding {
     const char *severity; /* NULL: that of its kind */
     int64_t since_ms;     /* 0: the time at which it is first found */
     int64_t delay_ms;
-    const char *remedy; /* NULL: the usual one of its kind */
+    const char *remedy; /* taken literally; NULL: the template */
+    const char
+        *template; /* like problem_def.remedy, and never with users' text; NULL: that of its kind */
 };
 
 void problem_report(const struct problem_sink *to, struct finding f, const char *fmt, ...)

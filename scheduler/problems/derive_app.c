@@ -16,6 +16,7 @@
 #include "scheduler/state/release/app_history.h"
 #include "scheduler/state/release/legacy.h"
 #include "scheduler/state/release/release.h"
+#include "scheduler/state/release/trial.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_move.h"
@@ -226,6 +227,16 @@ static void check_candidate(const struct problem_sink *to, const struct app *a,
                             const struct app_facts *facts, struct gate_memo *gates) {
     struct verdict v;
     plan_release_verdict(gates, a, a->state->now_ms, &v);
+    if (v.what == VERDICT_WAIT && trial_is_stopped(v.service)) {
+        const struct finding f = {.kind = PROBLEM_ROLLOUT_BLOCKED,
+                                  .service = v.service,
+                                  .delay_ms = PROBLEM_STARTUP_MS,
+                                  .template =
+                                      "start it or scale it up, or abandon the release with "
+                                      "`orlop app rollback APP --code-only`"};
+        problem_report(to, f, "revision %llu is not accepted while this service is stopped",
+                       (unsigned long long) a->spec->revision);
+    }
     if (v.what != VERDICT_REFUSED || !a->spec->app->n_services) return;
 
     /* Problems of rollouts belong to a service, so the first one reports for the app. */

@@ -57,9 +57,9 @@ const struct problem_def problem_defs[PROBLEM__KINDS] = {
     [PROBLEM_ROLLOUT_BLOCKED] =
         {"rollout.blocked", PROBLEM_WARNING,
          "fix the cause and run `orlop up`, or revert with `orlop app rollback APP --code-only`"},
-    [PROBLEM_ROLLOUT_FAILED] =
-        {"rollout.failed", PROBLEM_WARNING,
-         "deploy a fix with `orlop up`, or revert with `orlop app rollback APP --code-only`"},
+    [PROBLEM_ROLLOUT_FAILED] = {"rollout.failed", PROBLEM_WARNING,
+                                "deploy a fix with `orlop up`, or abandon the release with `orlop "
+                                "app rollback APP --code-only`"},
     [PROBLEM_PROXY_DOWN] = {"route.proxy_down", PROBLEM_CRITICAL, fix_proxy},
     [PROBLEM_PROXY_DEGRADED] = {"route.proxy_degraded", PROBLEM_WARNING, fix_proxy},
     [PROBLEM_ROUTE_UNAVAILABLE] = {"route.unavailable", PROBLEM_CRITICAL,

@@ -147,7 +147,7 @@ static void report_failed_test_restore(const struct problem_sink *to, const stru
             to,
             (struct finding){.kind = PROBLEM_VERIFY_FAILED,
                              .service = svc,
-                             .remedy =
+                             .template =
                                  a->owner.set
                                      ? "fix the cause; a cluster administrator can then run `orlop "
                                        "snapshot verify -p APP` or `orlop backup verify APP`"

@@ -197,7 +197,7 @@ static void report_source_problems(struct sched *s, const struct problem_sink *t
     if (m->paused || !m->n_runs || !source_run_is_rejected(m->runs[0])) return;
     char remedy[ERR_TEXT_MAX];
     snprintf(remedy, sizeof remedy,
-             "review the commit, then run `orlop source sync APP --approve %.64s`",
+             "review the commit, then run `orlop source sync %.64s --approve %.64s`", f.app,
              m->runs[0]->commit->id);
     if (strstr(m->runs[0]->error, SOURCE_NEEDS_APPROVAL)) f.remedy = remedy;
     if (strstr(m->runs[0]->error, SOURCE_NEEDS_LOGIN))

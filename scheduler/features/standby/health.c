@@ -138,9 +138,9 @@ static void report_standby_problems(const struct problem_sink *to, const struct 
                                  : PROBLEM_STANDBY_MISSING;
     if (health == COPYING) f.delay_ms = PROBLEM_STARTUP_MS;
     if (health == LATE && standbys_is_last_copy(b->state, b->row))
-        f.remedy = standbys_primary_status(b->state, b->row) == SOURCE_DOWN
-                       ? "start the primary node, or run `orlop failover -p APP SERVICE`"
-                       : "run `orlop failover -p APP SERVICE`";
+        f.template = standbys_primary_status(b->state, b->row) == SOURCE_DOWN
+                         ? "start the primary node, or run `orlop failover -p APP SERVICE`"
+                         : "run `orlop failover -p APP SERVICE`";
     problem_report(to, f, "its standby %s: %s",
                    health == LATE      ? "is late"
                    : health == NO_ROOM ? "has no room to run"
@@ -158,9 +158,9 @@ static void report_salvaged_writes(const struct problem_sink *to, const struct a
         f.service = map_get(&a->services, m->services[i]);
     if (!f.service) return;
     snprintf(remedy, sizeof remedy,
-             "copy what is missing from `orlop clone APP recovered SERVICE --snapshot %s`, then "
+             "copy what is missing from `orlop clone %.64s recovered %.64s --snapshot %s`, then "
              "run `orlop snapshot rm %s`",
-             m->name, m->name);
+             tenant_bare(a->name), f.service->name, m->name, m->name);
     problem_report(
         to, f, "it has failed over; any writes after its last standby copy are only in snapshot %s",
         m->name);

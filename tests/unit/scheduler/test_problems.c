@@ -279,6 +279,28 @@ static void test_failed_rollout(void **state) {
     assert_string_equal(after("$ service web\n" START), "");
 }
 
+static void test_stopped_service_blocks_its_release(void **state) {
+    (void) state;
+    assert_string_equal(after("$ service web\n" START), "");
+    assert_string_equal(after("$ service web image=v2\n$ apply a\n$ stop a web\n$ rest"),
+                        "web:rollout.blocked?");
+    assert_string_equal(after("$ start a web\n$ rest"), "");
+}
+
+static void store_remedy(void *ctx, const Orlop__Problem *m, int64_t delay_ms) {
+    (void) delay_ms;
+    buf_puts(ctx, m->remedy);
+}
+
+static void test_remedy_keeps_the_paths_of_users(void **state) {
+    const struct problem_sink to = {.add = store_remedy, .ctx = &found};
+    const struct finding f = {
+        .kind = PROBLEM_DATA_DIVERGED, .node = "n1", .app = "a", .remedy = "see /srv/APP/NODE"};
+    (void) state;
+    problem_report(&to, f, "text");
+    assert_string_equal(buf_str(&found), f.remedy);
+}
+
 #define NETWORK_OWNER "$ network n name=shared\n$ service proxy net=n\n$ apply b\n"
 #define WITHOUT_STORE "$ network n name=shared external\n$ service web image=v2\n$ apply a\n"
 
@@ -509,6 +531,8 @@ int main(void) {
         TEST(test_route_without_proxy),
         TEST(test_jobs),
         TEST(test_failed_rollout),
+        TEST(test_stopped_service_blocks_its_release),
+        TEST(test_remedy_keeps_the_paths_of_users),
         TEST(test_failed_removals_are_a_problem_until_retried),
         TEST(test_failed_migration_rejects_its_release),
         TEST(test_crash_under_a_restart_policy),
