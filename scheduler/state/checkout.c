@@ -116,10 +116,9 @@ checkout_relation(const struct state *s, const Orlop__AppCheckoutRequest *q, con
     const struct app *a = state_app(s, q->app);
     if (!a || a->removing) return ORLOP__APP_CHECKOUT__RELATION__CURRENT;
 
-    /* Only `run` has written it, so there is no deployment to protect. */
-    const bool has_id = strlen(a->checkout.id) == sizeof a->checkout.id - 1;
-    const bool may_lack_id = s->rules < RULES_CHECKOUTS && !app_history_at(a, 0)->commit;
-    if (!a->files && (has_id || may_lack_id)) return ORLOP__APP_CHECKOUT__RELATION__CURRENT;
+    /* Before RULES_CHECKOUTS, `run` records nothing about the app that it creates. */
+    if (s->rules < RULES_CHECKOUTS && !a->files && !app_history_at(a, 0)->commit)
+        return ORLOP__APP_CHECKOUT__RELATION__CURRENT;
 
     const bool has_deployed = *a->checkout.id ? str_eq(a->checkout.id, q->checkout)
                                               : matches_stored_files(a, q->directory, node);

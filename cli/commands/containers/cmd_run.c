@@ -154,6 +154,9 @@ static int attach_and_wait_for_exit(struct cli *cli, struct run *x, char *name) 
                 "orlop: the output was closed, but the container keeps running; remove it "
                 "with 'orlop rm -f %s'",
                 name);
+        if (end == CONSOLE_FAILED && !unread)
+            render_message("orlop: %s may still be running; 'orlop -p %s ps -a' shows its state",
+                           name, x->app->name);
         r = end == CONSOLE_FAILED
                 ? code
                 : wait_for_container_state(x, name, ORLOP__TASK_STATE__COMPLETE, &seen, &t);

@@ -73,7 +73,11 @@ static int apply_services(struct client *c, Orlop__AppApplyRequest q,
 
     int r = route_compat_check(c, q.app, a);
     if (!r) r = client_check_app_supported(c, q.app);
-    return r ? r : client_write(c, ORLOP__METHOD__APP_APPLY, &q);
+    const Orlop__AppApplyAnswer *done;
+    if (!r) r = client_call_write(c, ORLOP__METHOD__APP_APPLY, &q, a, &done);
+    for (size_t i = 0; !r && i < done->n_warnings; i++)
+        render_message("orlop: warning: %s", done->warnings[i]);
+    return r;
 }
 
 int oneoff_dependencies_deploy(struct client *c, const struct oneoff *o,

@@ -74,10 +74,22 @@ case_another_checkout() {
     WEB=3 expect_output 0 "^web 3" show --no-deps
 }
 
+# Such an app has no paths of Compose files, like one that a deploy token has deployed.
+case_app_that_only_run_has_deployed() {
+    export COMPOSE_PROJECT_NAME=tools
+    enter own
+    expect_code 0 run tool true
+    DB=2 expect_code 0 run tool true
+    enter other
+    DB=3 expect_code 0 run tool true
+    expect "the database" 2 "$(inside db 'echo $V')"
+}
+
 case_local_development() {
     deploy local
     expect_code 0 orlop scale web=2
     DB=2 WEB=2 KEY=key2 expect_output 0 "^web 2 key2" show
+    expect_match "the announcement" "warning: db is unavailable" "$out"
     expect "the dependency" 2 "$(inside db 'echo $V')"
     expect_absent "the service's own containers" 'web|secret' orlop app diff local
     expect_code 3 orlop --env-file missing run web true
