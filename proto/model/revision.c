@@ -105,6 +105,42 @@ bool revisions_resource_changed(const Orlop__App *a, const Orlop__App *b, const 
     return false;
 }
 
+static const Orlop__Content *find_content(Orlop__Content *const *all, size_t n, const char *name) {
+    for (size_t i = 0; i < n; i++)
+        if (str_eq(all[i]->name, name)) return all[i];
+    return NULL;
+}
+
+/* A and B are the contents that the uses refer to, or NULL. */
+static bool is_same_file(const Orlop__ContentUse *a_use, const Orlop__Content *a,
+                         const Orlop__ContentUse *b_use, const Orlop__Content *b) {
+    if (!a || !b) return false;
+    Orlop__ContentUse use = *a_use; /* shallow */
+    Orlop__Content content = *a;
+    use.source = b_use->source;
+    content.name = b->name;
+    content.version_of = b->version_of;
+
+    return str_eq(*a->version_of ? a->version_of : a->name,
+                  *b->version_of ? b->version_of : b->name) &&
+           revisions_messages_equal(&use.base, &b_use->base) &&
+           revisions_messages_equal(&content.base, &b->base);
+}
+
+bool revisions_same_files(const Orlop__App *a_app, const Orlop__Service *a, const Orlop__App *b_app,
+                          const Orlop__Service *b) {
+    bool same = a->n_secrets == b->n_secrets && a->n_configs == b->n_configs;
+    for (size_t i = 0; same && i < a->n_secrets; i++)
+        same = is_same_file(
+            a->secrets[i], find_content(a_app->secrets, a_app->n_secrets, a->secrets[i]->source),
+            b->secrets[i], find_content(b_app->secrets, b_app->n_secrets, b->secrets[i]->source));
+    for (size_t i = 0; same && i < a->n_configs; i++)
+        same = is_same_file(
+            a->configs[i], find_content(a_app->configs, a_app->n_configs, a->configs[i]->source),
+            b->configs[i], find_content(b_app->configs, b_app->n_configs, b->configs[i]->source));
+    return same;
+}
+
 static bool mounts(const Orlop__Service *def, const char *noun, const char *name) {
     for (size_t i = 0; str_eq(noun, "secret") && i < def->n_secrets; i++)
         if (str_eq(def->secrets[i]->source, name)) return true;
@@ -148,6 +184,9 @@ bool revisions_mounted_values_changed(const Orlop__App *before, const Orlop__App
 
 static void add_change(struct buf *out, const struct kind *k, const ProtobufCMessage *item,
                        const char *change) {
+    const Orlop__Content *content =
+        item->descriptor == &orlop__content__descriptor ? (const void *) item : NULL;
+    if (content && *content->version_of) return; /* the user has never seen its name */
     buf_printf(out, "%s%s %s %s", out->len ? ", " : "", k->noun, name_of(item, k), change);
 }
 
@@ -164,6 +203,16 @@ static void describe_resources(const Orlop__App *before, const Orlop__App *after
     }
 }
 
+static bool definition_changes(const Orlop__App *old, const Orlop__Service *was,
+                               const Orlop__App *new, const Orlop__Service *s) {
+    if (equal_except_replicas(was, s)) return false;
+    if (!revisions_same_files(old, was, new, s)) return true;
+
+    Orlop__Service x = *was, y = *s; /* shallow */
+    x.n_secrets = x.n_configs = y.n_secrets = y.n_configs = 0;
+    return !equal_except_replicas(&x, &y);
+}
+
 /* "web changed, api=3, db new": from OLD to NEW. */
 static void describe_app_changes(const Orlop__App *old, const Orlop__App *new, struct buf *out) {
     for (size_t i = 0; i < new->n_services; i++) {
@@ -171,7 +220,7 @@ static void describe_app_changes(const Orlop__App *old, const Orlop__App *new, s
         const char *comma = out->len ? ", " : "";
         if (!was)
             buf_printf(out, "%s%s new", comma, s->name);
-        else if (!equal_except_replicas(was, s))
+        else if (definition_changes(old, was, new, s))
             buf_printf(out, "%s%s changed", comma, s->name);
         else if (was->replicas != s->replicas)
             buf_printf(out, "%s%s=%u", comma, s->name, s->replicas);
@@ -204,7 +253,7 @@ Orlop__RevisionInfo *revisions_summarize(const Orlop__App *before, const Orlop__
         describe_app_changes(before, app, &text);
     else
         buf_puts(&text, "oldest retained revision");
-    if (!text.len) buf_puts(&text, "retried");
+    if (!text.len) buf_puts(&text, "no changes");
     m->changes = text.len ? arena_strdup(a, buf_str(&text)) : NULL;
     buf_fini(&text);
     return m->images && m->changes ? m : NULL;

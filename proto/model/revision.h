@@ -15,6 +15,10 @@ bool revisions_differ(const Orlop__App *a, const Orlop__App *b, char *const *ser
 /* Whether both apps have the NOUN ("network", "volume", "secret" or "config") NAME, and it differs. */
 bool revisions_resource_changed(const Orlop__App *a, const Orlop__App *b, const char *noun,
                                 const char *name);
+/* Whether the services A and B mount the same secrets and configs, even if their apps store them under other names
+ * (Content.version_of). */
+bool revisions_same_files(const Orlop__App *a_app, const Orlop__Service *a, const Orlop__App *b_app,
+                          const Orlop__Service *b);
 /* Whether the services ONLY of APP need that volume, secret or config. An empty list selects the whole app. */
 bool revisions_services_need(const Orlop__App *app, const struct strv *only, const char *noun,
                              const char *name);

@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "bind_image.h"
 #include "docker_socket.h"
 #include "proto/base/buf.h"
 #include "proto/base/map.h"
@@ -142,6 +143,25 @@ static void compare_files(const struct comparison *c, const Orlop__Service *now,
                         next->configs[i]->source);
 }
 
+static const char *image_mounted_at(const Orlop__Service *def, const char *path) {
+    for (size_t i = 0; i < def->n_mounts; i++)
+        if (str_eq(def->mounts[i]->target, path)) return def->mounts[i]->image_digest;
+    return "";
+}
+
+/* A remote client's read-only bind mounts are part of the revision, and may hold certificates or passwords. */
+static void compare_uploaded_files(const struct comparison *c, const Orlop__Service *now,
+                                   const Orlop__Service *next) {
+    for (size_t i = 0; i < next->n_mounts; i++) {
+        const Orlop__Mount *m = next->mounts[i];
+        const bool is_uploaded =
+            m->kind == ORLOP__MOUNT__KIND__IMAGE && str_starts(m->source, BIND_IMAGE_PREFIX);
+        if (is_uploaded && !str_eq(m->image_digest, image_mounted_at(now, m->target)))
+            rollback_warn(c->plan, c->arena, "the rollback restores the earlier files of %s at %s",
+                          next->name, m->target);
+    }
+}
+
 static const Orlop__RouteBasicAuth *basic_auth_of(const Orlop__Route *r) {
     static const Orlop__RouteBasicAuth none = ORLOP__ROUTE_BASIC_AUTH__INIT;
     return r->options && r->options->basic_auth ? r->options->basic_auth : &none;
@@ -221,20 +241,36 @@ static void add_image(const struct comparison *c, const Orlop__Service *def) {
     c->plan->images[c->plan->n_images++] = image;
 }
 
+/* Old software may not understand what a newer version has stored. */
+static void compare_data(const struct comparison *c, const Orlop__Service *now,
+                         const Orlop__Service *next) {
+    const char *moved = rollback_find_moved_mount(c->before, c->after, next->name, c->arena);
+    if (moved) {
+        rollback_warn(c->plan, c->arena, "%s will no longer see the data that it now has at %s",
+                      next->name, moved);
+        return;
+    }
+
+    for (size_t i = 0; i < now->n_mounts && !str_eq(now->image_digest, next->image_digest); i++) {
+        const Orlop__Mount *m = now->mounts[i];
+        if (m->read_only || !rollback_mount_has_data(now, m)) continue;
+        rollback_warn(c->plan, c->arena, "an earlier image of %s will use its current data at %s",
+                      next->name, m->target);
+        return;
+    }
+}
+
 static void compare_service(const struct comparison *c, const Orlop__Service *next) {
     static const Orlop__Service absent = ORLOP__SERVICE__INIT;
     const Orlop__Service *now = revisions_find_service(c->before, next->name);
     if (!now) now = &absent;
 
     compare_files(c, now, next);
+    compare_uploaded_files(c, now, next);
     for (size_t i = 0; i < next->n_routes; i++) compare_route(c, now, next->routes[i]);
     compare_variables(c, now, next);
+    compare_data(c, now, next);
     if (!str_eq(now->image_digest, next->image_digest)) add_image(c, next);
-
-    const char *path = rollback_find_moved_mount(c->before, c->after, next->name, c->arena);
-    if (path)
-        rollback_warn(c->plan, c->arena, "%s will no longer see the data that it now has at %s",
-                      next->name, path);
 }
 
 void rollback_describe_effects(const Orlop__App *before, const Orlop__App *after,
@@ -251,7 +287,12 @@ void rollback_describe_effects(const Orlop__App *before, const Orlop__App *after
         if (selected) compare_service(&c, def);
 
         const Orlop__Service *now = revisions_find_service(before, def->name);
-        if (selected || (now && revisions_mounted_values_changed(before, after, named, now)))
-            plan->services[plan->n_services++] = def->name;
+        const bool shares =
+            !selected && now && revisions_mounted_values_changed(before, after, named, now);
+        if (selected || shares) plan->services[plan->n_services++] = def->name;
+        if (shares)
+            rollback_warn(plan, a,
+                          "%s is replaced too, because it shares a secret or config that goes back",
+                          def->name);
     }
 }

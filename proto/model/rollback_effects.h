@@ -18,7 +18,7 @@ bool rollback_mount_has_data(const Orlop__Service *def, const Orlop__Mount *m);
 const char *rollback_find_moved_mount(const Orlop__App *before, const Orlop__App *after,
                                       const char *service, struct arena *a);
 
-/* Sets the services and images of PLAN, and warns about the secrets, configs and variables that change. It looks at the
+/* Sets the services and images of PLAN, and warns about the secrets, files and variables that change. It looks at the
  * services NAMED (empty: all), and those that share a secret or config with them. Borrows from AFTER. */
 void rollback_describe_effects(const Orlop__App *before, const Orlop__App *after,
                                const struct strv *named, struct arena *a,

@@ -49,6 +49,14 @@ bool service_diff(const Orlop__App *before, const Orlop__App *after, const char 
                          *s = revisions_find_service(after, service);
     *ret = 0;
     if (!old || !s) return false;
+
+    Orlop__Service x = *old, y = *s; /* shallow */
+    if (revisions_same_files(before, old, after, s)) {
+        x.n_secrets = x.n_configs = y.n_secrets = y.n_configs = 0;
+        old = &x;
+        s = &y;
+    }
+
     if (!revisions_messages_equal(&old->base, &s->base)) diff_fields(old, s, ret);
     for (size_t i = 0; i < s->n_networks; i++)
         if (revisions_resource_changed(before, after, "network", s->networks[i]->network))

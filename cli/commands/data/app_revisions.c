@@ -33,7 +33,8 @@ static const struct usage rollback_usage = {
                "those are older forms of 'orlop restore', and do not keep the replaced data.",
     .examples = "orlop app rollback shop --code-only\n"
                 "orlop app rollback shop api --to 3",
-    .max = -1};
+    .max = -1,
+    .dry_run = true};
 
 int app_is_current_service(struct cli *cli, struct client *c, const char *service, struct arena *a,
                            bool *ret) {
@@ -164,8 +165,6 @@ int app_rollback(struct cli *cli, int argc, char **argv) {
          "the same from a cluster backup, or from the 'latest'"},
         {0, "path", "PATH", OPT_TEXT, &how.path, "restore only this file or directory of SERVICE"},
         {0, "binds", NULL, OPT_FLAG, &how.binds, "also overwrite bind-mounted host paths"},
-        {0, "dry-run", NULL, OPT_FLAG, &how.dry_run,
-         "only list the containers or data that would be replaced"},
         {0, "undo", NULL, OPT_FLAG, &how.undo,
          "if the restored app failed to start: bring back the previous data"},
         {0, "accept", NULL, OPT_FLAG, &how.accept,
@@ -178,6 +177,7 @@ int app_rollback(struct cli *cli, int argc, char **argv) {
     };
     int r = args_parse(cli, &rollback_usage, opts, true, argc, argv, &args);
     if (r) return args_exit(r);
+    how.dry_run = cli->dry_run;
     int sources = (how.snapshot != NULL) + (how.backup != NULL),
         with_files = sources + how.undo + how.accept;
     if (!sources && (how.path || how.binds))

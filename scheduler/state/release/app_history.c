@@ -156,6 +156,22 @@ static struct spec *revision_before_rollout(const struct app *a) {
     return app_history_find(a, revision);
 }
 
+/* `run` adds a service that is not deployed with 0 replicas. That is no release that a user would roll back. */
+static bool only_adds_idle_services(const struct spec *older, const struct spec *newer) {
+    if (newer->app->n_services <= older->app->n_services) return false;
+
+    size_t shared = 0;
+    for (size_t i = 0; i < newer->app->n_services; i++) {
+        const Orlop__Service *def = newer->app->services[i];
+        const bool is_added = !spec_find(older, def->name);
+        if (is_added ? def->replicas || def->schedule
+                     : revisions_differ(older->app, newer->app, &def->name, 1))
+            return false;
+        shared += !is_added;
+    }
+    return shared == older->app->n_services;
+}
+
 struct spec *app_history_rollback_target(const struct app *a) {
     struct spec *served =
         legacy_applies(a) ? legacy_served_revision(a) : revision_before_rollout(a);
@@ -163,7 +179,8 @@ struct spec *app_history_rollback_target(const struct app *a) {
 
     for (size_t i = previous_release(a, 0); i <= a->n_history; i = previous_release(a, i)) {
         struct spec *p = revision_at(a, i);
-        if (!same_release(a->spec, p) && !app_history_has_unaccepted(a, p)) return p;
+        const bool differs = !same_release(a->spec, p) && !only_adds_idle_services(p, a->spec);
+        if (differs && !app_history_has_unaccepted(a, p)) return p;
     }
     return NULL;
 }

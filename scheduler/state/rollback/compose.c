@@ -38,14 +38,31 @@ static bool has_dependents(const struct spec_service *service) {
     return false;
 }
 
+/* Whether DEF depends on a long-running service, directly or through migrations. A database may have dependencies too,
+ * but those are usually steps that prepare its files. Without memory the result is "no", which is the safe one. */
+static bool depends_on_server(const struct spec *p, const Orlop__Service *def) {
+    auto_strv struct strv reached = {0};
+    for (size_t next = 0; def;) {
+        for (size_t i = 0; i < def->n_depends_on; i++) {
+            const struct spec_service *d = spec_find(p, def->depends_on[i]->service);
+            if (!d || strv_has(&reached, d->def->name)) continue;
+            if (!d->once) return true;
+            if (strv_add(&reached, d->def->name) < 0) return false;
+        }
+        def = next < reached.n ? spec_find(p, reached.v[next++])->def : NULL;
+    }
+    return false;
+}
+
 /* A manifest does not say which services are databases. A stateful one counts as such unless it looks like the app's own
  * code: a wrong "yes" costs the user a second command, but a wrong "no" starts old software on new data. */
-static bool is_database(const struct app *a, const struct spec_service *service) {
+static bool is_database(const struct app *a, const struct spec *p, const char *name) {
+    const struct spec_service *service = spec_find(p, name);
     const Orlop__Service *def = service->def;
     if (service->once || def->schedule || def->n_routes || !is_stateful(a, def)) return false;
 
     const bool is_built = image_name_is_default(def->image, service->app->name, def->name);
-    const bool is_client = def->n_depends_on && (is_built || !has_dependents(service));
+    const bool is_client = depends_on_server(p, def) && (is_built || !has_dependents(service));
     return !is_client;
 }
 
@@ -67,7 +84,7 @@ static const struct spec *current_spec(const struct composer *c, const char *ser
     if (!running) return c->in->accepted;
 
     const bool has_new_data =
-        is_database(a, running) ||
+        is_database(a, a->spec, service) ||
         rollback_find_moved_mount(a->spec->app, c->in->accepted->app, service, c->arena);
     return has_new_data && is_serving(a, running) ? a->spec : c->in->accepted;
 }
@@ -89,7 +106,7 @@ static void keep_data(struct composer *c, const char *service) {
     if (!path || !def) return;
 
     /* A database's new volume usually has a format that its old version cannot read. */
-    const bool stays = is_database(c->in->app, spec_find(current, service));
+    const bool stays = is_database(c->in->app, current, service);
     if (stays)
         keep_service(c, current, service);
     else
@@ -173,7 +190,7 @@ static const char *reason_to_keep_code(const struct composer *c, const struct sp
                                        const char *service) {
     const struct spec *target = c->in->target;
     if (!spec_find(target, service)) return "it was added later";
-    if (!is_database(c->in->app, spec_find(current, service))) return NULL;
+    if (!is_database(c->in->app, current, service)) return NULL;
     if (rollback_find_moved_mount(current->app, target->app, service, c->arena))
         return "it has moved to other volumes";
     return c->in->named.n ? NULL : "it may be a database; to include it, name the service";

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "compose.h"
 #include "proto/model/revision.h"
@@ -167,13 +168,31 @@ static bool follows_rollback(const struct app *a) {
     return false;
 }
 
-static int fail_without_change(const Orlop__AppRollbackPlan *plan, struct err *why) {
+/* The newest release before the target to which this rollback would change something; 0: none. */
+static uint64_t find_other_code(struct rollback_input in, struct arena *arena) {
+    while ((in.target = find_release_before(&in, in.target, arena))) {
+        SCOPED_ARENA(attempt, SPEC_BUDGET_BYTES);
+        struct rollback result;
+        if (compose_target(&in, 0, &attempt, &result, &(struct err){0}) < 0) break;
+        if (changes_services(&in, result.manifest)) return in.target->revision;
+    }
+    return 0;
+}
+
+/* It does not go further back by itself, because a variable may be the cause, and the code before may be months old. */
+static int fail_without_change(const struct rollback_input *in, const Orlop__AppRollbackPlan *plan,
+                               struct arena *arena, struct err *why) {
+    char older[80] = "";
     if (plan->n_warnings)
         return err_say(why, -ENOENT, "nothing to roll back: %s", plan->warnings[0]);
+
+    const uint64_t revision = find_other_code(*in, arena);
+    if (revision)
+        snprintf(older, sizeof older, "; add --to %" PRIu64 " for the code before that", revision);
     return err_say(why, -ENOENT,
-                   "revision %" PRIu64 " has the same code; choose an older one, or also roll "
-                   "back variables, secrets and settings (without --code-only)",
-                   plan->to);
+                   "revision %" PRIu64 " has the same code%s. Without --code-only, its variables, "
+                   "secrets and settings would return",
+                   plan->to, older);
 }
 
 /* Services can share a volume whose name has changed, and the manifest has only one definition of it. */
@@ -208,7 +227,7 @@ static int prepare(struct rollback_input *in, uint64_t to, struct arena *arena,
 
     const bool is_already_done = is_repeated && to;
     if (!is_already_done && keeps_everything(in, ret->manifest))
-        return fail_without_change(&ret->plan, why);
+        return fail_without_change(in, &ret->plan, arena, why);
 
     warn_about_failed_target(in, arena, &ret->plan);
     rollback_describe_effects(in->app->spec->app, ret->manifest, &in->named, arena, &ret->plan);

@@ -72,6 +72,27 @@ case_secrets_and_variables_are_named_first() {
     done
 }
 
+case_named_service_takes_its_shared_secret() {
+    export COMPOSE_PROJECT_NAME=sharers
+    deploy 1
+    PASSWORD=sesame2 deploy 1
+    expect_output 0 "db is replaced too" o --dry-run app rollback web
+}
+
+case_target_is_a_release() {
+    export COMPOSE_PROJECT_NAME=target
+    deploy 1
+    deploy 2
+    PASSWORD=sesame2 deploy 2
+    expect_output 5 "same code; add --to 1 " o app rollback --code-only
+
+    deploy 3
+    echo 'services: {console: {image: busybox, profiles: [tools]}}' >console.yaml
+    CODE=3 expect_code 0 orlop -f compose.yaml -f console.yaml run --rm -T console true </dev/null
+    expect_output 0 "Rolled back to revision 3" o app rollback --dry-run
+    expect_output 0 "code of revision 3" o app rollback --dry-run --code-only
+}
+
 case_code_only() {
     export COMPOSE_PROJECT_NAME=code
     deploy 1
@@ -92,6 +113,42 @@ case_code_only() {
     expect_code 0 o app rollback db --code-only --to 3
     expect "a named database" "3 3sesame2" "$(code_of db) $(inside db 'cat /settings /run/secrets/password')"
     expect "web's config" 1 "$(inside web 'cat /settings')"
+    expect_absent "the history" '\.v[0-9]' o app history
+}
+
+case_database_behind_a_setup_step() {
+    export COMPOSE_PROJECT_NAME=prepared
+    cat >prepared.yaml <<'YAML'
+x-idle: &idle {image: busybox, command: [sleep, "${CODE}d"], stop_signal: SIGKILL, deploy: {update_config: {monitor: 1ms}}}
+services:
+  chown: {image: busybox, command: ["true"]}
+  db: {<<: *idle, volumes: ["$DATA:/data"], depends_on: {chown: {condition: service_completed_successfully}}}
+  web: *idle
+volumes: {pg15: , pg17: }
+YAML
+    COMPOSE_FILE=prepared.yaml DATA=pg15 deploy 1
+    COMPOSE_FILE=prepared.yaml DATA=pg17 deploy 2
+    expect_output 0 "db-1 +Unchanged" o app rollback --dry-run
+    expect_output 0 "db-1 +Unchanged" o app rollback --dry-run --code-only
+}
+
+# The image mount stands for a read-only bind mount of a remote client.
+case_earlier_files_and_images_are_named() {
+    export COMPOSE_PROJECT_NAME=files
+    cat >files.yaml <<'YAML'
+services:
+  db: {image: "store$CODE", scale: 0, command: [x], volumes: ["data:/data"]}
+  web: {image: busybox, scale: 0, volumes: [{type: image, source: localhost/orlop-bind/0123, target: /certs}]}
+volumes: {data: }
+YAML
+    for version in 1 2; do
+        echo $version >version && tar -cf version.tar version
+        for name in store$version localhost/orlop-bind/0123; do expect_code 0 orlop image import version.tar "$name"; done
+        COMPOSE_FILE=files.yaml deploy $version
+    done
+    expect_output 0 "earlier files of web at /certs" o app rollback --dry-run --code-only
+    expect_absent "the warnings" "earlier image" echo "$out"
+    expect_output 0 "earlier image of db will use its current data at /data" o app rollback --dry-run
 }
 
 case_database_keeps_the_volume_of_an_unfinished_rollout() {
