@@ -77,7 +77,8 @@ enum {
     RULES_LOCAL_IMAGES = 10,   /* LocalImage */
     RULES_NEVER_PULL = 10,     /* Service.never_pull, which is not part of a service's hash */
     RULES_CHECKOUTS = 10,      /* an app stores which checkout has deployed it */
-    RULES_CLONE_RECORDS = 10,  /* the volumes of a removed clone name its original */
+    RULES_CLONE_RECORDS = 10,  /* RemovedClone, and DataEntry.subpath */
+    RULES_SURVIVOR_RESTARTS = 10, /* a container that outlived its replacement keeps its files */
     RULES_COMMIT_MIGRATES =
         10, /* a commit repeats the migrations of the services that it changes */
 

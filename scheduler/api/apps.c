@@ -170,6 +170,28 @@ static char *switched_volume(const struct service *svc, struct arena *a) {
     return NULL;
 }
 
+/* A second project from the same Compose file gets the same volume if the file gives it a `name`. */
+static char *volume_of_other_app(const struct app *app, struct arena *a) {
+    char text[ERR_TEXT_MAX + 200];
+    const struct spec *previous = app_history_at(app, 1);
+    for (size_t i = 0; i < app->spec->app->n_volumes; i++) {
+        const Orlop__Volume *v = app->spec->app->volumes[i];
+        const bool has_own_prefix =
+            str_starts(v->name, app->name) && v->name[strlen(app->name)] == '_';
+        if (v->external || has_own_prefix || (previous && volname_is_in_spec(previous, v->name)))
+            continue;
+
+        const struct app *other = volname_user(app->state, v->name, app);
+        if (!other) continue;
+        snprintf(text, sizeof text,
+                 "app %.64s also uses volume %.100s; declare it `external: true` if both shall "
+                 "have the same data",
+                 tenant_bare(other->name), tenant_bare(v->name));
+        return arena_strdup(a, text);
+    }
+    return NULL;
+}
+
 static char *network_downtime(const struct app *app, struct arena *a) {
     struct err warning = {0};
     const char *key = NULL;
@@ -195,7 +217,7 @@ static bool answer_with_warnings(const struct state *s, const char *app, const s
     Orlop__AppApplyAnswer *m =
         arena_unpack(&a, &orlop__app_apply_answer__descriptor, c->answer, c->answer_len);
     char **warnings =
-        m && of ? arena_alloc(&a, (6 * map_len(&of->services) + 1) * sizeof *warnings) : NULL;
+        m && of ? arena_alloc(&a, (6 * map_len(&of->services) + 2) * sizeof *warnings) : NULL;
     size_t n = 0, steps = 0;
     for (size_t i = 0; warnings && m->changed && map_next(&of->services, &i, NULL, &value);) {
         warnings[n] = gap_of(s, value, &steps, &a);
@@ -212,6 +234,7 @@ static bool answer_with_warnings(const struct state *s, const char *app, const s
         if (warnings[n]) n++;
     }
     if (warnings && m->changed && (warnings[n] = network_downtime(of, &a))) n++;
+    if (warnings && m->changed && (warnings[n] = volume_of_other_app(of, &a))) n++;
     if (n) {
         m->warnings = warnings;
         m->n_warnings = n;

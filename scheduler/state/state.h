@@ -368,8 +368,9 @@ struct state {
     struct map homes;         /* volume -> name of its node: locality.h */
     struct map data_records;  /* this and the next: data_records.h */
     struct map data_diverged;
-    struct map data_apps;   /* data_apps.h */
-    struct node **numbered; /* by node number; NULL for unused numbers */
+    struct map data_apps;      /* data_apps.h */
+    struct map removed_clones; /* removed_clones.h */
+    struct node **numbered;    /* by node number; NULL for unused numbers */
     uint32_t n_numbered;
     uint32_t last_number;   /* the highest node number in use */
     struct index networks;  /* id -> struct network */

@@ -77,8 +77,9 @@ static int remove_volume(struct client *c, const Orlop__VolumeInfo *v, struct st
     return EXIT_OK;
 }
 
-/* Ends their backups; the files stay. An older scheduler lacks the method, and has no such records. */
-static int forget_left_binds(struct client *c, const char *app, struct arena *a) {
+/* Ends the backups of its bind mounts, whose files stay, and its being a clone. An older scheduler lacks the method, and
+ * has no such records. */
+static int forget_records(struct client *c, const char *app, struct arena *a) {
     Orlop__DataListRequest q = ORLOP__DATA_LIST_REQUEST__INIT;
     struct err err = {0};
     const Orlop__DataList *list;
@@ -92,7 +93,11 @@ static int forget_left_binds(struct client *c, const char *app, struct arena *a)
         if (str_eq(list->entries[i]->kind, "bind"))
             r = client_write(c, ORLOP__DATA_METHOD__DATA_REMOVE, &remove);
     }
-    return r;
+    if (r || !list->removed_clone) return r;
+
+    Orlop__DataRemoveRequest forget = ORLOP__DATA_REMOVE_REQUEST__INIT;
+    forget.clone = q.app;
+    return client_write(c, ORLOP__DATA_METHOD__DATA_REMOVE, &forget);
 }
 
 /* There is no such app (any more): its volumes may be there, of a `down` without -v. */
@@ -108,7 +113,7 @@ static int remove_left_volumes(struct client *c, const char *app, struct arena *
         (*ret_n)++;
     }
     if (!r) r = removed_volumes_check_unlisted(c, app, list);
-    return r ? r : forget_left_binds(c, app, a);
+    return r ? r : forget_records(c, app, a);
 }
 
 /* --rmi: what the app runs, or (local) only what was built and has no name but the one made up for it. */

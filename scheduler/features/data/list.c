@@ -10,6 +10,7 @@
 #include "scheduler/features/sandboxes/state/table.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/features/snapshots/state/standbys.h"
+#include "scheduler/state/data/removed_clones.h"
 #include "scheduler/state/rows.h"
 
 enum {
@@ -277,6 +278,8 @@ static int start_listing(struct operation *op) {
     if (!r && *q->node && !x->data.n && !state_node(&op->sched->state, q->node))
         return err_say(&op->err, -ENOENT, "no such node: %.64s", q->node);
     orlop__data_list__init(&x->response);
+    x->response.removed_clone = !state_app(&op->sched->state, q->app) &&
+                                removed_clones_original_of(&op->sched->state, q->app);
     if (x->data.n > LIST_ENTRIES_MAX)
         x->response.omitted = (uint32_t) (x->data.n - LIST_ENTRIES_MAX);
     x->data.n -= x->response.omitted;

@@ -2,6 +2,7 @@
 #include "scheduler/state/apply.h"
 #include "scheduler/state/data/data_apps.h"
 #include "scheduler/state/data/data_records.h"
+#include "scheduler/state/data/removed_clones.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -66,6 +67,7 @@ static int keep_definition(struct state *s, const struct app *a) {
 static int remove_app(struct state *s, const Orlop__AppRemoveRequest *r, struct err *why) {
     int e = apply__may_remove(s, r, why);
     if (!e) e = data_records_app_removing(s, state_app(s, r->app), r->volumes);
+    if (!e) e = removed_clones_app_removing(s, state_app(s, r->app), r->volumes);
     if (!e && !r->volumes) e = keep_definition(s, state_app(s, r->app));
     if (!e) e = apply__app_remove(s, r, why);
     return e < 0 ? e : STATE_FEATURES_CALL(app_removing, s, r->app, r->volumes);

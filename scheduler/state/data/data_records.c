@@ -6,6 +6,7 @@
 #include "data_apps.h"
 #include "proto/base/subpath.h"
 #include "proto/model/state_version.h"
+#include "removed_clones.h"
 #include "scheduler/state/rows.h"
 #include "volname.h"
 
@@ -173,22 +174,6 @@ static bool outlives_app(const Orlop__DataEntry *e, const struct app *a) {
     return !*e->task && !e->diverged && (e->kind == DATA_KIND(VOLUME) || a->files || !*e->excluded);
 }
 
-static char *original_of(const Orlop__App *app) {
-    for (size_t i = 0; i < app->n_services; i++)
-        if (*app->services[i]->cloned_from) return app->services[i]->cloned_from;
-    return NULL;
-}
-
-char *data_records_cloned_from(const struct state *s, const char *app) {
-    const struct app *a = state_app(s, app);
-    if (a) return original_of(a->spec->app);
-
-    const Orlop__DataEntry *e;
-    for (size_t i = 0; (e = rows_next(&s->data_records, &i));)
-        if (*e->cloned_from && str_eq(e->app, app)) return e->cloned_from;
-    return NULL;
-}
-
 /* NULL: P does not mount VOLUME. */
 static char *mounted_subpath(const struct spec *p, const char *volume) {
     char *shortest = NULL;
@@ -224,15 +209,15 @@ int data_records_app_removing(struct state *s, const struct app *a, bool volumes
         return 0;
     }
     int r = data_list(s, (struct data_filter){.app = a->name, .project_files = true}, &list);
-    char *original = s->rules >= RULES_CLONE_RECORDS ? original_of(a->spec->app) : NULL;
+
+    /* Only a clone's copies of bind mounts need the subpath, and tenants have none. */
+    const bool keeps_subpaths =
+        s->rules >= RULES_CLONE_RECORDS && !a->owner.set && removed_clones_original_of(s, a->name);
     for (size_t i = 0; !r && i < list.n; i++) {
         Orlop__DataEntry e = *list.v[i];
-        if (original && e.kind == DATA_KIND(VOLUME)) {
-            /* Only copies of bind mounts need the subpath, and tenants have none. */
-            char *subpath = a->owner.set ? NULL : mounted_subpath(a->spec, e.name);
-            e.cloned_from = original;
-            if (subpath) e.subpath = subpath;
-        }
+        char *subpath =
+            keeps_subpaths && e.kind == DATA_KIND(VOLUME) ? mounted_subpath(a->spec, e.name) : NULL;
+        if (subpath) e.subpath = subpath;
         if (outlives_app(&e, a)) r = add_record(s, &e);
     }
     remove_unneeded_project_files(s, a->name);

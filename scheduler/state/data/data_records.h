@@ -22,8 +22,6 @@ const struct node *data_records_bind_node(const struct state *s, const char *app
 must_use int data_records_check_swap(const struct state *s, const Orlop__Swap *w, struct err *why);
 /* A loss that the user has neither restored nor given up, or NULL. */
 const Orlop__DataEntry *data_records_find_loss(const struct state *s);
-/* The original's name if APP is a clone, or was one and has left volumes behind; otherwise NULL. */
-char *data_records_cloned_from(const struct state *s, const char *app);
 /* The part of VOLUME that the clone APP mounts, or did until it was removed; "": all of it. */
 const char *data_records_cloned_subpath(const struct state *s, const char *app, const char *volume);
 

@@ -37,6 +37,7 @@ case_same_file_changes_nothing() {
     expect_output 0 "preview-site +Unchanged" orlop -p preview up --dry-run
     expect_output 0 "nothing changed" orlop -p preview up
     expect_match "the warning" "clone of shop: report is left out" "$out"
+    expect_output 3 "no scheduled jobs while its original" orlop -p preview up report
 }
 
 case_update_and_rollback() {
@@ -66,6 +67,20 @@ case_down_and_up() {
     expect_code 0 orlop -p preview up
     has_own_files preview
     has_own_files shop
+}
+
+case_stays_a_clone_without_volumes() {
+    expect_code 0 orlop clone shop bare --binds
+    expect_code 0 orlop -p bare down
+    orlop volume ls -q | grep bare | xargs "$ORLOP_BUILD/cli/orlop" volume rm >/dev/null || fail "volume rm"
+    expect_code 0 orlop dev --stop --keep
+    node_start
+    expect_output 1 "bare is a clone of shop" orlop -p bare up --dry-run
+
+    expect_code 0 orlop -p bare down -v
+    expect_output 0 "app shop also uses volume uploads" orlop -p bare -f - up <<<'
+        {services: {a: {image: busybox, scale: 0, volumes: ["named:/named"]}}, volumes: {named: {name: uploads}}}'
+    expect_code 0 orlop -p bare down
 }
 
 case_replaces_its_original() {

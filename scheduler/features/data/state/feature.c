@@ -8,6 +8,7 @@
 #include "scheduler/state/data/data_apps.h"
 #include "scheduler/state/data/data_records.h"
 #include "scheduler/state/data/data_unsaved.h"
+#include "scheduler/state/data/removed_clones.h"
 #include "scheduler/state/rows.h"
 #include "scheduler/state/state_feature.h"
 
@@ -94,10 +95,21 @@ static int remove_entry(struct state *s, const Orlop__DataEntry *e) {
     return apply__release_data(s, t, UNSAVED_ALL);
 }
 
+static const Orlop__RemovedClone *find_removed_clone(const struct state *s,
+                                                     const Orlop__DataRemoveRequest *r) {
+    char key[TENANT_FULL_MAX];
+    if (!check_is_name(r->clone, CHECK_NAME_MAX)) return NULL;
+    return map_get(&s->removed_clones, tenant_full(r->tenant, r->clone, key));
+}
+
 static int apply_data_entry(struct state *s, const Orlop__Entry *e, struct buf *response,
                             struct err *why) {
     (void) response;
     if (e->what_case != ORLOP__ENTRY__WHAT_DATA_REMOVE) return ENTRY_NOT_HANDLED;
+    const Orlop__RemovedClone *clone = find_removed_clone(s, e->data_remove);
+    if (clone) removed_clones_forget(s, clone->app);
+    if (*e->data_remove->clone) return 0;
+
     auto_data_list struct data_list dropped = {0}, list = {0};
     int r = select_no_longer_backed_up(s, e->data_remove, &dropped, why);
     for (size_t i = 0; i < dropped.n; i++) contents_forget_backup_entry(s, dropped.v[i]);
@@ -108,8 +120,10 @@ static int apply_data_entry(struct state *s, const Orlop__Entry *e, struct buf *
 
 static int admit_data_write(const struct state *s, Orlop__Entry__WhatCase what, const void *request,
                             struct err *why) {
-    if (what != ORLOP__ENTRY__WHAT_DATA_REMOVE) return 0;
+    if (what != ORLOP__ENTRY__WHAT_DATA_REMOVE || find_removed_clone(s, request)) return 0;
     auto_data_list struct data_list dropped = {0}, list = {0};
+    if (*((const Orlop__DataRemoveRequest *) request)->clone)
+        return err_say(why, -ENOENT, "no such clone");
     int r = select_no_longer_backed_up(s, request, &dropped, why);
     return r < 0 || dropped.n ? r : select_entries_to_remove(s, request, &list, why);
 }
@@ -126,7 +140,8 @@ static int save_data(struct arena *a, const struct state *s, Orlop__Snapshot *ou
     out->data = arena_alloc(a, (map_len(&s->data_records) + map_len(&s->data_diverged) + 1) *
                                    sizeof *out->data);
     out->data_apps = rows_list(a, &s->data_apps, &out->n_data_apps);
-    if (!out->data || !out->data_apps) return -ENOMEM;
+    out->removed_clones = rows_list(a, &s->removed_clones, &out->n_removed_clones);
+    if (!out->data || !out->data_apps || !out->removed_clones) return -ENOMEM;
     for (size_t i = 0; (e = rows_next(&s->data_records, &i));) out->data[out->n_data++] = e;
     for (size_t i = 0; (e = rows_next(&s->data_diverged, &i));) out->data[out->n_data++] = e;
     qsort(out->data, out->n_data, sizeof(Orlop__DataEntry *), data_compare);
@@ -149,6 +164,12 @@ static int load_data(struct state *s, const Orlop__Snapshot *m, struct err *why)
         r = check_app_stored(m->data_apps[i], why);
         if (!r) r = data_apps_keep_removed_manifest(s, m->data_apps[i]);
     }
+    for (size_t i = 0; !r && i < m->n_removed_clones; i++) {
+        const Orlop__RemovedClone *clone = m->removed_clones[i];
+        const bool is_valid =
+            strlen(clone->app) < TENANT_FULL_MAX && check_is_name(clone->original, CHECK_NAME_MAX);
+        r = is_valid ? removed_clones_put(s, clone) : -EINVAL;
+    }
     return state_load_result(r, "a data record", why);
 }
 
@@ -156,6 +177,7 @@ static void free_data(struct state *s) {
     rows_fini(&s->data_records, row_free);
     rows_fini(&s->data_diverged, row_free);
     rows_fini(&s->data_apps, row_free);
+    rows_fini(&s->removed_clones, row_free);
 }
 
 /* A record of lost data stays after its node is removed, because it keeps the last complete backup from expiring. */
@@ -174,6 +196,7 @@ static bool is_of_tenant(const Orlop__DataEntry *e, const void *tenant) {
 
 static void forget_tenant_data(struct state *s, const char *tenant) {
     data_records_remove(s, is_of_tenant, tenant);
+    removed_clones_forget_tenant(s, tenant);
 }
 
 const struct state_feature data_state = {

@@ -363,11 +363,13 @@ static int select_and_adapt_services(struct renaming *c, struct err *why) {
     }
     for (size_t i = 0; i < app->n_services; i++) drop_dependencies(app->services[i], &omitted);
     map_fini(&omitted);
-    if (r < 0) return r;
-    return app->n_services
-               ? 0
-               : err_say(why, -EINVAL,
-                         "the app has only scheduled jobs, or services that cannot be cloned");
+    if (r < 0 || app->n_services) return r < 0 ? r : 0;
+
+    if (c->later)
+        return err_say(why, -EINVAL,
+                       "a clone has no scheduled jobs while its original is deployed");
+    return err_say(why, -EINVAL,
+                   "the app has only scheduled jobs, or services that cannot be cloned");
 }
 
 /* --- networks and volumes -------------------------------------------------------------------- */

@@ -7,6 +7,7 @@
 #include "proto/base/subpath.h"
 #include "scheduler/state/data/data_records.h"
 #include "scheduler/state/data/locality.h"
+#include "scheduler/state/data/removed_clones.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/release/release.h"
 
@@ -15,7 +16,7 @@ bool clone_context_find(const struct state *s, const Orlop__App *manifest,
     char buf[TENANT_FULL_MAX];
     *ret = (struct clone_context){.state = s};
     snprintf(ret->key, sizeof ret->key, "%s", state_app_key(s, manifest, buf));
-    ret->original_name = data_records_cloned_from(s, ret->key);
+    ret->original_name = removed_clones_original_of(s, ret->key);
     if (!ret->original_name) return false;
 
     /* A clone may have taken the name of its removed original. */

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "removed_clones.h"
+
+#include <errno.h>
+
+#include "proto/base/str.h"
+#include "proto/model/state_version.h"
+#include "scheduler/state/rows.h"
+
+enum { REMOVED_CLONES_MAX = 65536, REMOVED_CLONE_BYTES = 4096 };
+
+char *removed_clones_original_of(const struct state *s, const char *app) {
+    const struct app *a = state_app(s, app);
+    const Orlop__RemovedClone *removed = a ? NULL : map_get(&s->removed_clones, app);
+    if (removed) return removed->original;
+
+    for (size_t i = 0; a && i < a->spec->app->n_services; i++)
+        if (*a->spec->app->services[i]->cloned_from) return a->spec->app->services[i]->cloned_from;
+    return NULL;
+}
+
+int removed_clones_put(struct state *s, const Orlop__RemovedClone *m) {
+    void *row;
+    if (row_new(&m->base, REMOVED_CLONE_BYTES, "a removed clone", &row, NULL) < 0) return -ENOMEM;
+
+    removed_clones_forget(s, m->app);
+    if (map_set(&s->removed_clones, m->app, row) == 0) return 0;
+    row_free(row);
+    return -ENOMEM;
+}
+
+int removed_clones_app_removing(struct state *s, const struct app *a, bool volumes) {
+    if (s->rules < RULES_CLONE_RECORDS || (a->removing && !volumes)) return 0;
+    removed_clones_forget(s, a->name);
+
+    Orlop__RemovedClone m = ORLOP__REMOVED_CLONE__INIT;
+    m.app = a->name;
+    m.original = removed_clones_original_of(s, a->name);
+
+    /* Tenants must not fill the table for the administrator. */
+    const size_t limit = a->owner.set ? REMOVED_CLONES_MAX / 2 : REMOVED_CLONES_MAX;
+    const bool is_kept = m.original && !volumes && map_len(&s->removed_clones) < limit;
+    return is_kept ? removed_clones_put(s, &m) : 0;
+}
+
+void removed_clones_forget(struct state *s, const char *app) {
+    row_free(map_del(&s->removed_clones, app));
+}
+
+void removed_clones_forget_tenant(struct state *s, const char *tenant) {
+    const Orlop__RemovedClone *m;
+    for (size_t i = 0; (m = rows_next(&s->removed_clones, &i));)
+        if (str_eq(tenant_of(m->app).name, tenant)) removed_clones_forget(s, m->app);
+}

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Remembers the original of a clone after `down`, until `down -v`. Otherwise the next `up` would mount the original's
+ * volumes. Event loop only. */
+#ifndef ORLOP_SCHEDULER_STATE_DATA_REMOVED_CLONES_H
+#define ORLOP_SCHEDULER_STATE_DATA_REMOVED_CLONES_H
+
+#include "scheduler/state/state.h"
+
+/* The original's name if APP is a clone, whether it is deployed or down; otherwise NULL. */
+char *removed_clones_original_of(const struct state *s, const char *app);
+
+/* For apply and Raft snapshots. Only -ENOMEM is returned. */
+must_use int removed_clones_app_removing(struct state *s, const struct app *a, bool volumes);
+must_use int removed_clones_put(struct state *s, const Orlop__RemovedClone *m);
+void removed_clones_forget(struct state *s, const char *app);
+void removed_clones_forget_tenant(struct state *s, const char *tenant);
+
+#endif
