@@ -98,12 +98,24 @@ static const Orlop__Commit *commit_at(const struct app *a, size_t index) {
     return p->commit;
 }
 
+/* The revision that the one at INDEX replaced. A rejected one had given way to its own predecessor by then. */
+static const struct spec *replaced_revision(const struct app *a, size_t index) {
+    const struct spec *before = app_history_at(a, index + 1), *older;
+    if (app_history_at(a, index)->cause >= SPEC_REVERT)
+        return before; /* it undid the rejected one */
+
+    while (before && *before->revert_reason && before->cause < SPEC_REVERT &&
+           (older = app_history_at(a, ++index + 1)))
+        before = older;
+    return before;
+}
+
 static bool list_revisions(const struct app *a, struct arena *arena, Orlop__AppHistory *ret) {
     static char automatic[] = "(automatic)";
     struct spec *p;
     ret->revisions = arena_alloc(arena, (a->n_history + 1) * sizeof(void *));
     for (size_t i = 0; ret->revisions && (p = app_history_at(a, i)); i++) {
-        const struct spec *before = app_history_at(a, i + 1);
+        const struct spec *before = replaced_revision(a, i);
         Orlop__RevisionInfo *m =
             revisions_summarize(before ? before->app : NULL, p->app, p->revision, arena);
         if (!m) return false;

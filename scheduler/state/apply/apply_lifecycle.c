@@ -17,6 +17,7 @@
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/net_standalone.h"
 #include "scheduler/state/policy.h"
+#include "scheduler/state/rules_move.h"
 #include "scheduler/state/state_feature.h"
 #include "scheduler/state/swap_locks.h"
 
@@ -549,6 +550,22 @@ static int add_container_to_response(struct answer *out, const struct life *l) {
     return 0;
 }
 
+/* A slot's next task continues the files of its newest one. If that is the failed replacement of the container that the
+ * command stops, it is deleted now. Its node keeps its logs, as for any replaced container. */
+static int delete_failed_replacements(struct life *l) {
+    const bool stops = l->r->verb == ORLOP__LIFE_VERB__LIFE_STOP ||
+                       l->r->verb == ORLOP__LIFE_VERB__LIFE_RESTART || is_sigkill_request(l->r);
+    if (!stops || l->s->rules < RULES_SURVIVOR_RESTARTS || !rule_successor_reuses_files(l->newest))
+        return 0;
+
+    for (struct task *t; (t = state_newest(l->svc, l->slot)) != l->newest;) {
+        if (!rule_final(t) || t->holds || t->unsaved || data_in_task(t)) break;
+        const int r = state__delete_task(l->s, t);
+        if (r < 0) return r;
+    }
+    return 0;
+}
+
 static int apply_to_service(struct life *l, struct answer *out) {
     uint32_t replicas = rule_replicas(l->svc);
     bool any = false;
@@ -556,7 +573,8 @@ static int apply_to_service(struct life *l, struct answer *out) {
         l->newest = current_task(l->s, l->svc, l->slot);
         l->touched = false;
         if (!l->newest || !is_container_selected(l)) continue;
-        int r = apply_lifecycle_command(l);
+        int r = delete_failed_replacements(l);
+        if (r == 0) r = apply_lifecycle_command(l);
         if (r == 0 && l->touched) r = add_container_to_response(out, l);
         if (r == 0 && l->newest->forget) r = apply__settle_ended(l->s, l->svc, l->slot);
         if (r < 0) return r;

@@ -13,13 +13,33 @@ struct join {
     const struct spec *accepted, *running;
 };
 
-/* A renamed database must not start a second time on the same files. */
-static void remove_predecessors(struct join *x, const Orlop__Service *def) {
+static void add_alias(struct join *x, Orlop__Service *def, char *name) {
+    Orlop__ServiceNetwork **networks =
+        arena_alloc(x->draft.arena, (def->n_networks + 1) * sizeof *networks);
+    for (size_t i = 0; networks && i < def->n_networks; i++) {
+        Orlop__ServiceNetwork *n = networks[i] =
+            arena_copy(x->draft.arena, &def->networks[i]->base);
+        char **aliases =
+            n ? arena_alloc(x->draft.arena, (n->n_aliases + 1) * sizeof *aliases) : NULL;
+        if (!aliases) return;
+        if (strv_has(&(struct strv){.v = n->aliases, .n = n->n_aliases}, name)) continue;
+
+        for (size_t k = 0; k < n->n_aliases; k++) aliases[k] = n->aliases[k];
+        aliases[n->n_aliases++] = name;
+        n->aliases = aliases;
+    }
+    if (networks) def->networks = networks;
+}
+
+/* A renamed database must not start a second time on the same files. The accepted services still use its old name. */
+static void replace_predecessors(struct join *x, Orlop__Service *def) {
     for (size_t i = 0; i < x->accepted->app->n_services; i++) {
         const Orlop__Service *was = x->accepted->app->services[i];
-        if (!spec_find(x->running, was->name) &&
-            draft_takes_over_writable_mount(x->accepted, was, x->running, def->name))
-            map_del(&x->draft.services, was->name);
+        if (spec_find(x->running, was->name) ||
+            !draft_takes_over_writable_mount(x->accepted, was, x->running, def->name))
+            continue;
+        map_del(&x->draft.services, was->name);
+        add_alias(x, def, was->name);
     }
 }
 
@@ -71,7 +91,7 @@ static void put_service(struct join *x, const char *name, bool keeps_relations) 
 
     use_accepted_networks(x, was, def);
     if (!keeps_relations) use_accepted_relations(was, def);
-    if (!running->once) remove_predecessors(x, def);
+    if (!running->once) replace_predecessors(x, def);
     draft_import_service(&x->draft, x->running, def);
 
     /* The data is in the volumes that it mounts now, so other services that share one follow it. */

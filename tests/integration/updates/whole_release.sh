@@ -14,7 +14,7 @@ x-idle: &idle
   environment: [V]
   secrets: [password]
   deploy: {update_config: {monitor: 1ms}}
-x-doomed: &doomed {healthcheck: {test: "${HEALTH-true}", interval: 200ms, retries: 2}}
+x-doomed: &doomed {healthcheck: {test: "${HEALTH-true}", interval: 200ms, timeout: 5s, retries: 2}}
 services:
   db: {<<: *idle, volumes: ["data:/data"]}
   migrate: {image: busybox, command: [sh, -c, "echo $V >>/data/runs; ${MIGRATE-true}"], volumes: ["data:/data"], depends_on: [db]}
@@ -72,5 +72,35 @@ case_added_service_leaves_its_log() {
 
     expect_code 0 up 3
     expect_absent "the failed container" added-added o ps -a
+}
+
+case_surviving_container_restarts_with_its_files() {
+    export COMPOSE_PROJECT_NAME=survivor
+    expect_code 0 up 1
+    expect_code 0 o exec -T web touch /mark
+    for commands in "restart" "stop start"; do
+        HEALTH=false expect_code 6 up 2
+        eventually '^1$' eval "o ps -q web | wc -l"
+        for command in $commands; do expect_code 0 o "$command" web; done
+        expect_code 0 o exec -T web test -e /mark
+    done
+}
+
+case_history_compares_with_what_ran() {
+    export COMPOSE_PROJECT_NAME=history
+    newest_changes() { o app history --format json | jq -r '.[0].changes'; }
+    expect_code 0 up 1
+    HEALTH=false expect_code 6 up 1
+    expect_code 0 o scale api=2
+    expect "the changes" api=2 "$(newest_changes)"
+}
+
+case_renamed_database_keeps_its_old_name_after_a_rejection() {
+    export COMPOSE_PROJECT_NAME=renamed
+    expect_code 0 up 1
+    sed 's/\bdb\b/postgres/' compose.yaml >renamed.yaml
+    COMPOSE_FILE=renamed.yaml HEALTH=false expect_code 6 up 1 --remove-orphans
+    eventually Address o exec -T web sh -c 'nslookup -type=a db. | tail -n +3'
+    expect "the databases" postgres "$(o ps --format '{{.Service}}' | grep -E 'db|postgres')"
 }
 run_cases "$@"
