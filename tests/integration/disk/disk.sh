@@ -79,7 +79,7 @@ stalled() { fill_up "$S"; grep -q "log.stalled" "$R/logs/keeper.log"; }
 wait_until 60 stalled || fail "a full disk is not noticed under the logs"
 grep "log.stalled" "$R/logs/keeper.log" | head -1
 refused "image import" "[Nn]o space left" image import "$images/busybox.tar" second
-orlop exec job touch /end || fail "exec"
+orlop exec job touch /end || [ $? = 137 ] || fail "exec" # the container may exit first, which kills the command
 all_go_on "full"
 kill -9 "$(holder scheduler)"
 answers() { orlop ps >out 2>&1; }
