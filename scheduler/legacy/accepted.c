@@ -69,6 +69,15 @@ static void accept_candidate(struct service *svc) {
         svc->job.last_s = 0;
 }
 
+/* The last revision that had DEF decides. */
+static bool succeeded_before(const struct app *a, const struct spec_service *def) {
+    for (size_t i = 0; i < a->n_history; i++) {
+        const struct spec_service *then = spec_find(a->history[i], def->def->name);
+        if (then && spec_is_alike(then, def)) return !then->failed;
+    }
+    return false;
+}
+
 void accepted__on_new_revision(struct service *svc, struct spec *old) {
     const struct app *a = svc->app;
     if (!old || !state_version_at_least(svc, RULES_ACCEPTED)) return;
@@ -85,7 +94,7 @@ void accepted__on_new_revision(struct service *svc, struct spec *old) {
     }
     if (!definition_or_schedule_differs(before, now)) return;
     svc->repeats_migration =
-        now->awaited && a->spec->cause == SPEC_ROLLBACK && app_history_succeeded_before(a, now);
+        now->awaited && a->spec->cause == SPEC_ROLLBACK && succeeded_before(a, now);
     if (a->spec->cause != SPEC_DEPLOY ||
         (x->spec && !definition_or_schedule_differs(spec_find(x->spec, svc->name), now)))
         accept_candidate(svc);

@@ -19,13 +19,28 @@ static bool has_started(const struct service *svc, const struct spec_service *de
     return false;
 }
 
+/* The gate keeps waiting for a container that is restarted, or unhealthy. Without a limit, so would the candidate. */
+static const struct service *never_healthy_dependency(const struct service *svc,
+                                                      const Orlop__Service *def, int64_t now_ms) {
+    for (size_t i = 0; i < def->n_depends_on; i++) {
+        const Orlop__Dependency *dep = def->depends_on[i];
+        const struct service *d = map_get(&svc->app->services, dep->service);
+        const bool must_be_healthy =
+            d && !dep->optional && dep->condition == ORLOP__DEPENDENCY__CONDITION__HEALTHY;
+        if (must_be_healthy && trial_fails_without_rejection(d, now_ms)) return d;
+    }
+    return NULL;
+}
+
 /* The dependency whose failure keeps DEF, the candidate's definition of SVC, from ever starting; or NULL. */
 static const struct service *failed_dependency(struct gate_memo *gates, const struct service *svc,
                                                const struct spec_service *def, int64_t now_ms) {
     if (trial_is_stopped(svc) || has_started(svc, def)) return NULL;
 
     const struct service *d = gate_find_failure(gates, svc, def);
-    const bool reports_its_own_failure = d && trial_decides(d) && !trial_has_passed(d, now_ms);
+    if (!d) return never_healthy_dependency(svc, def->def, now_ms);
+
+    const bool reports_its_own_failure = trial_decides(d) && !trial_has_passed(d, now_ms);
     return reports_its_own_failure ? NULL : d;
 }
 

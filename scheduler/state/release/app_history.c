@@ -86,11 +86,15 @@ bool app_history_accepted_was_rollback(const struct app *a) {
     return p && p->cause == SPEC_ROLLBACK;
 }
 
-/* The last revision that had DEF decides, because the result is recorded when a revision is replaced. */
+/* Of consecutive revisions that have DEF, only the last has its result. A later deployment of DEF may have failed on a
+ * newer schema, so one success is enough. */
 bool app_history_succeeded_before(const struct app *a, const struct spec_service *def) {
+    bool next_has_it = false;
     for (size_t i = 0; i < a->n_history; i++) {
         const struct spec_service *then = spec_find(a->history[i], def->def->name);
-        if (then && spec_is_alike(then, def)) return !then->failed;
+        const bool has_it = then && spec_is_alike(then, def);
+        if (has_it && !next_has_it && !then->failed) return true;
+        next_has_it = has_it;
     }
     return false;
 }

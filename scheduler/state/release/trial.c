@@ -200,6 +200,13 @@ bool trial_has_passed(const struct service *svc, int64_t now_ms) {
     return svc->trial && trial_result(svc, now_ms, true, &c) == TRIAL_PASSED;
 }
 
+bool trial_fails_without_rejection(const struct service *svc, int64_t now_ms) {
+    struct update_count c;
+    const enum trial_result result = svc->trial ? trial_result(svc, now_ms, true, &c) : TRIAL_OPEN;
+    if (result == TRIAL_PASSED) return c.failed && !c.standing;
+    return result == TRIAL_FAILED && !trial_decides(svc);
+}
+
 /* --- data ------------------------------------------------------------------------------------ */
 
 static bool can_change_data(const struct service *svc) {

@@ -19,6 +19,8 @@ enum trial_result { TRIAL_OPEN, TRIAL_PASSED, TRIAL_FAILED };
 enum trial_result trial_result(const struct service *svc, int64_t now_ms, bool waits,
                                struct update_count *ret);
 bool trial_has_passed(const struct service *svc, int64_t now_ms);
+/* Whether no new container of SVC works, but that is tolerated, or SVC is not tested. */
+bool trial_fails_without_rejection(const struct service *svc, int64_t now_ms);
 /* Whether the acceptance waits for SVC. */
 static inline bool trial_decides(const struct service *svc) {
     return svc->trial != TRIAL_NONE && svc->trial != TRIAL_UNTESTED;
