@@ -169,15 +169,33 @@ bool revisions_services_need(const Orlop__App *app, const struct strv *only, con
     return str_eq(noun, "secret") && !mounted && has_routes;
 }
 
+/* Whether SERVICE has its own version of the NOUN KEY in BEFORE, and that differs from the value of KEY in AFTER. */
+static bool leaves_own_version(const Orlop__App *before, const Orlop__App *after,
+                               const char *service, const char *noun, const char *key) {
+    const Orlop__Service *was = revisions_find_service(before, service);
+    const bool is_secret = str_eq(noun, "secret");
+    Orlop__Content *const *all = is_secret ? before->secrets : before->configs;
+    const size_t n = is_secret ? before->n_secrets : before->n_configs;
+
+    for (size_t i = 0; was && i < n; i++) {
+        if (!str_eq(all[i]->version_of, key) || !mounts(was, noun, all[i]->name)) continue;
+        const Orlop__Content *next = is_secret
+                                         ? find_content(after->secrets, after->n_secrets, key)
+                                         : find_content(after->configs, after->n_configs, key);
+        return next && !str_eq(next->digest, all[i]->digest);
+    }
+    return false;
+}
+
 bool revisions_mounted_values_changed(const Orlop__App *before, const Orlop__App *after,
                                       const struct strv *only, const Orlop__Service *def) {
     for (size_t i = 0; i < def->n_secrets + def->n_configs; i++) {
         const bool is_secret = i < def->n_secrets;
         const char *noun = is_secret ? "secret" : "config";
         const char *name = (is_secret ? def->secrets[i] : def->configs[i - def->n_secrets])->source;
-        if (revisions_resource_changed(before, after, noun, name) &&
-            revisions_services_need(after, only, noun, name))
-            return true;
+        const bool changes = revisions_resource_changed(before, after, noun, name) ||
+                             leaves_own_version(before, after, def->name, noun, name);
+        if (changes && revisions_services_need(after, only, noun, name)) return true;
     }
     return false;
 }

@@ -226,10 +226,12 @@ static int restore_from_source(struct app_restore *x) {
     const bool begins = !r && !x->how->dry_run;
     const Orlop__App *before = NULL;
     if (begins) r = app_changes_fetch_revision(c, q->app, 0, x->arena, &before);
+    /* The newest revision may have been rejected. */
+    const Orlop__App *accepted = before ? app_changes_try_accepted(c, q->app, x->arena) : NULL;
     if (begins && !r) r = client_write(c, ORLOP__SNAPSHOT_METHOD__SNAPSHOT_ROLLBACK, q);
     if (x->temporary) restore_remove_temp_snapshot(c, q->snapshot);
     if (r || !begins || x->how->detach) return r;
-    r = swap_follow_restore(c, q->app, before, false, x->how->timeout_s);
+    r = swap_follow_restore(c, q->app, accepted ? accepted : before, false, x->how->timeout_s);
     /* Also after a failure, which a restored secret may explain. */
     if (before)
         app_changes_warn_rolled_back_secrets(before,

@@ -11,11 +11,10 @@
 static void warn_if_reverted(const Orlop__App *before, const Orlop__App *after, const char *noun,
                              const char *name) {
     if (!revisions_resource_changed(before, after, noun, name)) return;
-    fprintf(
-        stderr,
-        "orlop: warning: the restore brings back an earlier value of %s %s; if that value is no "
-        "longer valid, deploy the current one with 'orlop up'\n",
-        noun, name);
+    fprintf(stderr,
+            "orlop: warning: this restores an earlier value of %s %s; if that value is no "
+            "longer valid, deploy the current one with 'orlop up'\n",
+            noun, name);
 }
 
 void app_changes_warn_rolled_back_secrets(const Orlop__App *before, const Orlop__App *after) {

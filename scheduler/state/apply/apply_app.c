@@ -204,9 +204,12 @@ int apply__make_revision(const struct state *s, const struct app *a,
     int e = merge(&arena, r, base, &merged);
     const enum spec_cause partial =
         a && !a->removing && r->n_only ? app_history_cause(a, r) : SPEC_DEPLOY;
+    const struct strv only = {.v = r->only, .n = r->n_only};
     if (!e && base && partial != SPEC_DEPLOY)
-        e = partial_keep_other_resources(&arena, base, &(struct strv){.v = r->only, .n = r->n_only},
-                                         &merged);
+        e = partial_keep_other_resources(&arena, base, &only, &merged);
+    /* A rollback has chosen the version of each service. */
+    if (!e && only.n && partial != SPEC_ROLLBACK)
+        e = partial_share_contents(&arena, &only, &merged);
     if (!e && partial == SPEC_RESTORE) e = partial_keep_networks(&arena, networks, &merged);
     if (!e) e = content_versions_simplify_manifest(&arena, &merged);
     if (!e) e = secret_store_fill(s, &arena, &merged, why);

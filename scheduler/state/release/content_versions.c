@@ -146,9 +146,12 @@ static bool has_versions(Orlop__Content *const *contents, size_t n) {
     return false;
 }
 
+bool content_versions_exist(const Orlop__App *app) {
+    return has_versions(app->secrets, app->n_secrets) || has_versions(app->configs, app->n_configs);
+}
+
 int content_versions_simplify_manifest(struct arena *arena, Orlop__App *app) {
-    if (!has_versions(app->secrets, app->n_secrets) && !has_versions(app->configs, app->n_configs))
-        return 0;
+    if (!content_versions_exist(app)) return 0;
 
     struct draft d;
     draft_init(&d, app, arena);

@@ -11,6 +11,7 @@
 void content_versions_use_for_mounts(struct draft *d, const struct spec *from, Orlop__Service *def);
 /* The same for the certificate and password file of ROUTE. */
 void content_versions_use_for_route(struct draft *d, const struct spec *from, Orlop__Route *route);
+bool content_versions_exist(const Orlop__App *app);
 /* Deletes unused versions, and stores a version under its key if that changes nothing for other services. */
 void content_versions_simplify(struct draft *d);
 /* The same for a shallow manifest, with copies in ARENA. -ENOMEM. */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "partial.h"
 
+#include "content_versions.h"
 #include "draft.h"
 #include "proto/model/revision.h"
 
@@ -17,6 +18,31 @@ int partial_keep_other_resources(struct arena *arena, const Orlop__App *now,
     for (size_t i = 0; i < now->n_volumes; i++)
         if (!revisions_services_need(app, only, "volume", now->volumes[i]->key))
             draft_put(&d, &d.volumes, now->volumes[i]->key, now->volumes[i]);
+    return draft_finish(&d, app);
+}
+
+static void use_keys(const Orlop__App *app, const struct strv *only, const char *noun,
+                     const struct map *contents, Orlop__ContentUse **uses, size_t n) {
+    for (size_t i = 0; i < n; i++) {
+        const Orlop__Content *used = map_get(contents, uses[i]->source);
+        if (used && *used->version_of && map_get(contents, used->version_of) &&
+            revisions_services_need(app, only, noun, used->version_of))
+            uses[i]->source = used->version_of;
+    }
+}
+
+int partial_share_contents(struct arena *arena, const struct strv *only, Orlop__App *app) {
+    if (!content_versions_exist(app)) return 0;
+
+    struct draft d;
+    void *value;
+    draft_init(&d, app, arena);
+    for (size_t i = 0; map_next(&d.services, &i, NULL, &value);) {
+        Orlop__Service *def = value;
+        if (strv_has(only, def->name)) continue;
+        use_keys(app, only, "secret", &d.secrets, def->secrets, def->n_secrets);
+        use_keys(app, only, "config", &d.configs, def->configs, def->n_configs);
+    }
     return draft_finish(&d, app);
 }
 

@@ -16,4 +16,8 @@ must_use int partial_keep_other_resources(struct arena *arena, const Orlop__App 
 /* Gives the networks of APP their definition in NOW, because the other services must stay on them. -ENOMEM. */
 must_use int partial_keep_networks(struct arena *arena, const struct spec *now, Orlop__App *app);
 
+/* Gives the other services of APP the secrets and configs that they share with the services ONLY, even if they have
+ * joined the accepted release with versions of their own. -ENOMEM. */
+must_use int partial_share_contents(struct arena *arena, const struct strv *only, Orlop__App *app);
+
 #endif

@@ -86,6 +86,21 @@ case_surviving_container_restarts_with_its_files() {
     done
 }
 
+case_joined_services_follow_a_shared_secret() {
+    export COMPOSE_PROJECT_NAME=shared
+    sed 's|^  added:.*|  files: {<<: *idle, volumes: ["files:/data"]}|; s|^volumes:.*|volumes: {data: , files: }|' compose.yaml >shared.yaml
+    export COMPOSE_FILE=shared.yaml
+    expect_code 0 up 1
+    expect_code 0 o snapshot create --name shared
+    HEALTH=false expect_code 6 up 2
+    expect_code 0 o restore shared db --from shared --yes
+    expect "after the restore" "1 password1, 2 password1" "$(runs db), $(runs files)"
+
+    HEALTH=false expect_code 6 up 3
+    expect_code 0 up 4 --no-deps api
+    expect "after the deployment of one service" "3 password4" "$(runs files)"
+}
+
 case_history_compares_with_what_ran() {
     export COMPOSE_PROJECT_NAME=history
     newest_changes() { o app history --format json | jq -r '.[0].changes'; }
