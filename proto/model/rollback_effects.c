@@ -254,7 +254,7 @@ static void compare_data(const struct comparison *c, const Orlop__Service *now,
     for (size_t i = 0; i < now->n_mounts && !str_eq(now->image_digest, next->image_digest); i++) {
         const Orlop__Mount *m = now->mounts[i];
         if (m->read_only || !rollback_mount_has_data(now, m)) continue;
-        rollback_warn(c->plan, c->arena, "an earlier image of %s will use its current data at %s",
+        rollback_warn(c->plan, c->arena, "another image of %s will use its current data at %s",
                       next->name, m->target);
         return;
     }

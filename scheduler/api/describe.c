@@ -274,6 +274,8 @@ static bool hopeless(const struct task *t, int64_t now_ms) {
     if (!rule_current(t) || is_surplus(t) || t->want != ORLOP__WANT__WANT_RUN) return false;
     if (t->status.state == ORLOP__TASK_STATE__COMPLETE) /* the one before it serves, and stays */
         return task_report_service_exited(t) && rule_beside(t->service, t->slot, t);
+    /* Its release may still be accepted. */
+    if (!rule_final(t) && t->service->trial == TRIAL_MIGRATION) return trial_restarts_endlessly(t);
     if (!rule_final(t))
         return (t->status.health == ORLOP__HEALTH__HEALTH_UNHEALTHY &&
                 !update_is_disturbed(t, now_ms, NULL)) ||

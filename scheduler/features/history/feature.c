@@ -12,6 +12,7 @@
 #include "scheduler/features/descriptors.h"
 #include "scheduler/state/checkout.h"
 #include "scheduler/state/release/app_history.h"
+#include "scheduler/state/release/draft.h"
 #include "scheduler/state/rollback/rollback.h"
 
 static const struct app *find_app(const struct sched *s, struct bus_stream *stream,
@@ -98,16 +99,33 @@ static const Orlop__Commit *commit_at(const struct app *a, size_t index) {
     return p->commit;
 }
 
-/* The revision that the one at INDEX replaced. A rejected one had given way to its own predecessor by then. */
-static const struct spec *replaced_revision(const struct app *a, size_t index) {
-    const struct spec *before = app_history_at(a, index + 1), *older;
-    if (app_history_at(a, index)->cause >= SPEC_REVERT)
-        return before; /* it undid the rejected one */
+static bool was_rejected(const struct spec *p) {
+    return *p->revert_reason && p->cause < SPEC_REVERT;
+}
 
-    while (before && *before->revert_reason && before->cause < SPEC_REVERT &&
-           (older = app_history_at(a, ++index + 1)))
-        before = older;
-    return before;
+/* What the revision at INDEX replaced. Of a rejected one, only the services that had joined were left by then. NULL: that
+ * is no longer known, or ARENA is exhausted. */
+static const Orlop__App *replaced_manifest(const struct app *a, size_t index, struct arena *arena) {
+    const struct spec *base = app_history_at(a, index + 1);
+    if (!base) return NULL;
+    if (!was_rejected(base) || app_history_at(a, index)->cause >= SPEC_REVERT) return base->app;
+
+    size_t at = index + 1;
+    while (was_rejected(base) && app_history_at(a, at + 1)) base = app_history_at(a, ++at);
+
+    struct draft d;
+    draft_init(&d, base->app, arena);
+    while (--at > index) {
+        const struct spec *p = app_history_at(a, at);
+        for (size_t i = 0; i < p->app->n_services; i++)
+            if (!p->services[i].failed && !spec_has_alike(base, &p->services[i]))
+                draft_import_service(&d, p, p->services[i].def);
+    }
+
+    Orlop__App *manifest = arena_alloc(arena, sizeof *manifest), result;
+    if (draft_finish(&d, &result) < 0 || !manifest) return NULL;
+    *manifest = result;
+    return manifest;
 }
 
 static bool list_revisions(const struct app *a, struct arena *arena, Orlop__AppHistory *ret) {
@@ -115,10 +133,10 @@ static bool list_revisions(const struct app *a, struct arena *arena, Orlop__AppH
     struct spec *p;
     ret->revisions = arena_alloc(arena, (a->n_history + 1) * sizeof(void *));
     for (size_t i = 0; ret->revisions && (p = app_history_at(a, i)); i++) {
-        const struct spec *before = replaced_revision(a, i);
-        Orlop__RevisionInfo *m =
-            revisions_summarize(before ? before->app : NULL, p->app, p->revision, arena);
-        if (!m) return false;
+        SCOPED_ARENA(scratch, SPEC_BUDGET_BYTES);
+        const Orlop__App *before = replaced_manifest(a, i, &scratch);
+        Orlop__RevisionInfo *m = revisions_summarize(before, p->app, p->revision, arena);
+        if (!m || scratch.exhausted) return false;
         m->time_unix_ms = p->created_ms;
         m->rollback_to = p->rollback_to;
         m->commit = (Orlop__Commit *) (uintptr_t) commit_at(a, i);

@@ -285,9 +285,15 @@ static int return_service(const struct install *how, const struct service_change
 
 static int drop_candidate(struct app *a, const struct rejection *x) {
     app_history_record_dropped(a, a->release.accepted);
-    const int r = install_manifest(a, a->release.accepted,
-                                   &(struct install){.switch_service = return_service, .ctx = x});
+    int r = install_manifest(a, a->release.accepted,
+                             &(struct install){.switch_service = return_service, .ctx = x});
     candidate_end(a);
+
+    /* The candidate may have removed a migration, and `start` needs a container. */
+    void *value;
+    for (size_t i = 0; !r && map_next(&a->services, &i, NULL, &value);)
+        if (release_has_stopped_migration(value)) r = apply__create_missing_containers(value);
+
     if (!r) announce_decision(a, "rejected", a->release.newest->revert_reason);
     return r;
 }

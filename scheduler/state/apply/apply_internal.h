@@ -59,6 +59,8 @@ must_use int apply__repeat_migrations_for_commit(struct state *s, struct app *a)
 /* For `up`: starts the stopped and exited containers of the services in R. */
 uint32_t apply__start_stopped_containers(struct state *s, struct app *a,
                                          const Orlop__AppApplyRequest *r);
+/* Gives each replica of SVC that has no container a stopped one. -ENOMEM. */
+must_use int apply__create_missing_containers(struct service *svc);
 /* For `up --no-start`: creates the containers of the services in R, and leaves them stopped. */
 must_use int apply__create_without_start(struct state *s, struct app *a,
                                          const Orlop__AppApplyRequest *r);

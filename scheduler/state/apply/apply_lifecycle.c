@@ -692,6 +692,14 @@ static int create_stopped(struct life *l) {
     return task__set_reason(t, "not started yet");
 }
 
+int apply__create_missing_containers(struct service *svc) {
+    struct life l = {.s = svc->app->state, .svc = svc};
+    int r = 0;
+    for (l.slot = 1; !r && l.slot <= rule_replicas(svc); l.slot++)
+        if (!state_newest(svc, l.slot) && !rule_is_gap(svc, l.slot)) r = create_stopped(&l);
+    return r;
+}
+
 /* For `up --no-start`: the container has exited, or its definition has changed. */
 static int keep_stopped(struct life *l) {
     if (!rule_final(l->newest)) {

@@ -147,8 +147,8 @@ YAML
         COMPOSE_FILE=files.yaml deploy $version
     done
     expect_output 0 "earlier files of web at /certs" o app rollback --dry-run --code-only
-    expect_absent "the warnings" "earlier image" echo "$out"
-    expect_output 0 "earlier image of db will use its current data at /data" o app rollback --dry-run
+    expect_absent "the warnings" "another image" echo "$out"
+    expect_output 0 "another image of db will use its current data at /data" o app rollback --dry-run
 }
 
 case_database_keeps_the_volume_of_an_unfinished_rollout() {

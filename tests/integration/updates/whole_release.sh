@@ -108,6 +108,29 @@ case_history_compares_with_what_ran() {
     HEALTH=false expect_code 6 up 1
     expect_code 0 o scale api=2
     expect "the changes" api=2 "$(newest_changes)"
+
+    HEALTH=false expect_code 6 up 2
+    expect_code 0 o app rollback
+    expect_match "the rollback of what had joined" "^rollback: db changed, migrate changed" "$(newest_changes)"
+}
+
+case_start_runs_a_migration_that_the_rejected_release_removed() {
+    export COMPOSE_PROJECT_NAME=removed
+    expect_code 0 up 1
+    sed '/^  seed:/d; s/{seed: /{migrate: /' compose.yaml >removed.yaml
+    COMPOSE_FILE=removed.yaml HEALTH=false expect_code 6 up 1
+    expect_code 0 o stop
+    expect_code 0 o start
+    expect "web" "1 password1" "$(runs web)"
+}
+
+case_up_waits_for_a_migration_that_is_retried() {
+    export COMPOSE_PROJECT_NAME=retried
+    sed 's/^  migrate: {/&restart: on-failure, /' compose.yaml >retried.yaml
+    export COMPOSE_FILE=retried.yaml
+    expect_code 0 up 1
+    # shellcheck disable=SC2016 # expanded in the container
+    MIGRATE='[ $(grep -c 2 /data/runs) -gt 5 ]' expect_code 0 up 2
 }
 
 case_renamed_database_keeps_its_old_name_after_a_rejection() {
