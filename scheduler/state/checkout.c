@@ -111,13 +111,21 @@ static bool matches_stored_files(const struct app *a, const char *directory, con
            subpath_of(a->files, directory);
 }
 
+/* Then there is no deployment to protect. */
+static bool runs_nothing(const Orlop__App *app) {
+    for (size_t i = 0; i < app->n_services; i++)
+        if (app->services[i]->replicas || app->services[i]->schedule) return false;
+    return true;
+}
+
 Orlop__AppCheckout__Relation
 checkout_relation(const struct state *s, const Orlop__AppCheckoutRequest *q, const char *node) {
     const struct app *a = state_app(s, q->app);
     if (!a || a->removing) return ORLOP__APP_CHECKOUT__RELATION__CURRENT;
 
-    /* Before RULES_CHECKOUTS, `run` records nothing about the app that it creates. */
-    if (s->rules < RULES_CHECKOUTS && !a->files && !app_history_at(a, 0)->commit)
+    /* An app that `run` has created has no files. Before RULES_CHECKOUTS it has no checkout either. */
+    const bool may_be_from_run = !a->files && !app_history_at(a, 0)->commit;
+    if (may_be_from_run && (s->rules < RULES_CHECKOUTS || runs_nothing(a->spec->app)))
         return ORLOP__APP_CHECKOUT__RELATION__CURRENT;
 
     const bool has_deployed = *a->checkout.id ? str_eq(a->checkout.id, q->checkout)

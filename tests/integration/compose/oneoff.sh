@@ -56,7 +56,8 @@ exec {input}>"$test_dir/in"
 wait_until 30 grep -q first "$test_dir/cut" || fail "no first line: $(cat "$test_dir/err")"
 kill -9 "$(holder keeper)"
 wait $!
-expect "a run that has lost its streams" "4 orlop: lost the connection to the container monitor" "$? $(tail -n 1 "$test_dir/err")"
+expect "a run that has lost its streams" "4 orlop: lost the connection to the container monitor" "$? $(tail -n 2 "$test_dir/err" | head -n 1)"
+expect_match "the advice" "cut may still be running" "$(tail -n 1 "$test_dir/err")"
 exec {input}>&-
 cut_has_ended() { [ "$(names)" = "o-db-1 " ] && orlop exec -T db true; }
 wait_until 30 cut_has_ended || fail "after the keeper's death: $(names)"
