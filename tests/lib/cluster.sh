@@ -33,8 +33,10 @@ subnet() { [ "$cluster_family" = 6 ] && echo "64 nodad" || echo 24; }
 
 # The bridge, and what is unplugged: nobody hears a machine of `mute`, one of `deaf` hears nobody.
 lan_make() {
+    # Without a MAC address of its own, a bridge uses that of a port. When that machine is killed, the others would be
+    # unable to reach the test's servers until their ARP entries expire.
     # shellcheck disable=SC2046 # several words
-    ip link add name lan type bridge && ip address add "$(address 254)"/$(subnet) dev lan && ip link set lan up &&
+    ip link add name lan address 02:00:00:00:00:fe type bridge && ip address add "$(address 254)"/$(subnet) dev lan && ip link set lan up &&
         nft -f - <<'NFT'
 table bridge cables {
     set mute { type ifname; }
