@@ -150,6 +150,12 @@ static void start_copy(struct tracked_image *image) {
     if (!n) image->retry_ms = clock_mono_ms() + IMAGE_COPIES_SCAN_MS;
     if (!n || (busy_node && str_eq(busy_node, n->name))) return;
 
+    /* The last scan has decided whose quota pays, and a tag may have moved since. */
+    if (c->scanned_idx != c->sched->state.applied_idx) {
+        c->copy_awaits_scan = true;
+        return;
+    }
+
     const Orlop__Tenant *tenant = state_tenant(&c->sched->state, image->tenant);
     Orlop__ImageRef q = ORLOP__IMAGE_REF__INIT;
     q.name = image->digest;
@@ -343,7 +349,9 @@ void image_copies_tick(struct image_copies *c) {
         return;
     }
 
-    if (now_ms - c->recorded_ms >= IMAGE_COPIES_SCAN_MS) image_copies_record_now(c);
+    if (c->copy_awaits_scan || now_ms - c->recorded_ms >= IMAGE_COPIES_SCAN_MS)
+        image_copies_record_now(c);
+    c->copy_awaits_scan = false;
     for (size_t i = 0; (image = next_image(c, &i));)
         if (image->call && now_ms > image->deadline_ms)
             bus_fail(image->call->stream, -ETIMEDOUT, "the request to %s timed out",

@@ -48,6 +48,7 @@ struct image_copies {
     struct tracked_image *running[IMAGE_COPIES_AT_ONCE + 1]; /* those that are being copied */
     uint64_t scanned_idx;                                    /* the state that the last scan saw */
     int64_t scanned_ms, recorded_ms;
+    bool copy_awaits_scan;
 };
 
 void image_copies_tick(struct image_copies *c);  /* call once a second */
