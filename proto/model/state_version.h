@@ -3,7 +3,7 @@
  * Every scheduler must derive the same state from the same entries, including an older release in a mixed cluster
  * and a newer one replaying an old log. Behaviour therefore changes only at an EntryRules entry, which is written
  * once all schedulers support the new version.
- * Most gates of versions 2 to 7 are in scheduler/state/compat.h. */
+ * Most gates of versions 2 to 7 are in scheduler/state/compat.h, and those of old release rules in scheduler/legacy. */
 #ifndef ORLOP_PROTO_MODEL_STATE_VERSION_H
 #define ORLOP_PROTO_MODEL_STATE_VERSION_H
 
@@ -16,7 +16,6 @@ enum {
     RULES_TENANT_CPUSET = 7,
 
     /* Release 0.4.0. What apply does under this version must never change. */
-    RULES_LAST_GOOD = 8,       /* replacements use the last revision that passed its gates */
     RULES_INDEPENDENT = 8,     /* a stuck replica, job run or volume blocks nothing else */
     RULES_ONLY_COPY = 8,       /* giving up the only copy of data needs --force */
     RULES_DEAD_NODES = 8,      /* stateless replicas are removed without their dead node */
@@ -55,7 +54,12 @@ enum {
     RULES_STOPPED_QUOTA = 9,    /* stopped containers release their CPU and memory quota */
     RULES_JOIN_TOKENS = 9,      /* join tokens and API tokens have separate limits */
     RULES_VERIFY_NO_QUOTA = 9,  /* Swap.verification */
-    RULES_ACCEPTED = 9,         /* only a rollout runs a release that is not accepted */
+    RULES_STATUS_FLAGS = 9,     /* TaskStatus.unmonitored and setup_blocked */
+    RULES_TENANT_TAGS = 9,      /* TenantTag */
+    RULES_SWAP_USER = 9,        /* Swap.user */
+    RULES_SWAP_ROOT = 9,        /* nodes read SwapFill.root */
+    RULES_PROVEN = 9,           /* SnapshotService.proven */
+    RULES_OLD_MOUNTS = 9,       /* the data inventory also reads the mounts of outdated replicas */
     RULES_IDLE_STANDALONE = 9,  /* `network rm` and `update` with a container that is not running */
     RULES_STANDBY = 9,          /* x-orlop.standby and failover */
     RULES_KILL_PENDING = 9,     /* `kill` also stops a replica that has no node yet */

@@ -26,6 +26,7 @@
 #include "scheduler/state/release/network_change.h"
 #include "scheduler/state/release/order.h"
 #include "scheduler/state/release/release.h"
+#include "scheduler/state/release/replica_rules.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/slots.h"
@@ -226,7 +227,8 @@ static int note_network_downtime(struct dry *y) {
         const struct service *is = service_of(y->after, c->service);
         if (c->what != ORLOP__DRY_RUN_CHANGE__WHAT__RECREATED || !was || !is) continue;
         const char *key = network_change_since(is, release_accepted_spec_of(was));
-        if (!key || !update_has_served(was, release_accepted_spec_of(was))) continue;
+        if (!key || !replica_rules_of(was)->has_served(was, release_accepted_spec_of(was)))
+            continue;
         canary |= canary_config(is) && !y->apply->skip_canary;
         if (!first) first = c, first_key = key;
     }

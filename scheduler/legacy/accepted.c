@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "accepted.h"
+#include "versions.h"
 
 #include <errno.h>
 
@@ -21,6 +22,18 @@ const struct spec *legacy_job_spec(const struct service *job) {
 
 bool legacy_has_candidate(const struct service *svc) {
     return accepted_has_candidate(svc);
+}
+
+const struct spec *legacy_next_fallback(const struct app *a, size_t *pos) {
+    void *svc;
+    if (!legacy_applies(a) || a->state->rules < RULES_ACCEPTED) return NULL;
+    while (map_next(&a->services, pos, NULL, &svc))
+        if (legacy_has_candidate(svc)) return legacy_accepted_spec_of(svc);
+    return NULL;
+}
+
+bool legacy_keeps_failed_count(const struct service *svc) {
+    return !state_version_at_least(svc, RULES_LAST_GOOD);
 }
 
 static bool has_started(const struct service *svc, const struct spec_service *def) {
@@ -187,7 +200,7 @@ static void restore_repeated_migrations(const struct app *a, const Orlop__AppApp
 }
 
 void legacy_after_deployment(struct app *a, const Orlop__AppApplyRequest *r, bool changed) {
-    const enum spec_cause cause = app_history_cause(a, r);
+    const enum spec_cause cause = legacy_cause(a, r);
     const bool goes_back = cause == SPEC_RESTORE ? changed && restore_cancels_pending_release(a, r)
                                                  : cause != SPEC_DEPLOY;
     void *value;

@@ -8,6 +8,7 @@
 #include "release_settings.h"
 #include "scheduler/state/release/app_history.h"
 #include "scheduler/state/rules.h"
+#include "versions.h"
 
 static void put_networks_and_volumes(struct draft *x, const struct spec *p,
                                      const Orlop__Service *def) {

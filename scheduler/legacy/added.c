@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "added.h"
+#include "update.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -32,7 +33,7 @@ bool added_service_needs_probation(const struct app *a, const struct spec *befor
         /* A revert would start the old service on files that the new one still has open. */
         if (removed && draft_takes_over_writable_mount(before, was, after, name)) return false;
         replaces = replaces || ((removed || draft_services_share_route(was, def->def)) &&
-                                (svc->update.good || update_has_served(svc, before)));
+                                (svc->update.good || legacy_update_has_served(svc, before)));
     }
     return replaces;
 }
@@ -92,10 +93,11 @@ Orlop__UpdatePhase added_service_rollout_phase(const struct service *svc, int64_
             continue;
         if (has_clients && update_listens_nowhere(t, def->def))
             update_wait_for_port(t, now_ms, ret);
-        else if (update_is_stable(t, now_ms, &ret->wake_ms) || (!has_clients && rule_exited_ok(t)))
+        else if (legacy_update_is_stable(t, now_ms, &ret->wake_ms) ||
+                 (!has_clients && rule_exited_ok(t)))
             ret->standing++;
         else
-            update_count_failure(t, now_ms, waits, ret);
+            legacy_update_count_failure(t, now_ms, waits, ret);
     }
     if (ret->failed) return ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
     const bool stopped = !ret->standing;

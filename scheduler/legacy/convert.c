@@ -10,6 +10,7 @@
 #include "scheduler/state/release/candidate.h"
 #include "scheduler/state/release/content_versions.h"
 #include "scheduler/state/release/interim.h"
+#include "versions.h"
 #include <errno.h>
 #include <string.h>
 

@@ -11,6 +11,8 @@
 #include "scheduler/state/release/draft.h"
 #include "scheduler/state/state_feature.h"
 #include "staged.h"
+#include "update.h"
+#include "versions.h"
 #include <errno.h>
 
 /* Replaces *P with its staged form, if it has one that is valid and within the quotas. That choice is part of applying
@@ -51,7 +53,8 @@ static const Orlop__App *merge_base(const struct app *a, const Orlop__AppApplyRe
 
 static int make_merged(const struct state *s, const struct app *a, const Orlop__AppApplyRequest *r,
                        const Orlop__App *base, bool asked, struct spec **ret, struct err *why) {
-    int e = apply__make_revision(s, a, r, base, a ? a->spec : NULL, asked, ret, why);
+    const enum spec_cause cause = a && !a->removing ? legacy_cause(a, r) : SPEC_DEPLOY;
+    int e = apply__make_revision(s, a, r, cause, base, a ? a->spec : NULL, asked, ret, why);
     if (e < 0 || !staged_may_defer_removals(a, r)) return e;
     e = stage(s, a, r, ret);
     if (e < 0) spec_unref(steal_ptr(ret));
@@ -106,11 +109,11 @@ static bool take_update(struct state *s, struct service *svc, struct spec *old,
                         const struct spec_service *def, bool edited, bool forced) {
     if (svc->removed || svc->app->removing) update_end(svc);
     if (forced && !edited && (update_has_failed(svc) || update_is_blocked(svc)))
-        update_begin(s, svc, NULL);
+        legacy_update_begin(s, svc, NULL);
     if (edited && update_cancel_if_reverted(svc, def)) return false;
     /* What is being removed may still serve, but others may have its ports by now. */
     bool given_up = svc->app->removing && s->rules >= RULES_NO_WAY_BACK;
-    if (edited) update_begin(s, svc, given_up ? NULL : old);
+    if (edited) legacy_update_begin(s, svc, given_up ? NULL : old);
     if (edited || state_spec_of(svc) == svc->app->spec || update_can_roll_back(s, svc, NULL))
         return edited;
     update_end(svc); /* what the one before needs has gone with this revision */
@@ -148,7 +151,7 @@ static int switch_service(const struct install *how, const struct service_change
 int legacy_deploy(struct app *a, struct spec *p, const Orlop__AppApplyRequest *r) {
     const struct state *s = a->state;
     struct spec *old = a->spec == p ? NULL : a->spec;
-    p->cause = app_history_cause(a, r);
+    p->cause = legacy_cause(a, r);
     /* A scaled release that is still staged takes over its removals, and so its authority. */
     const bool restricted =
         old && !a->owner.set && (r ? r->restricted : old->restricted || !p->requested);

@@ -4,6 +4,7 @@
 #include "proto/base/str.h"
 #include "proto/model/revision.h"
 #include "scheduler/state/release/app_history.h"
+#include "versions.h"
 #include <errno.h>
 #include <stdio.h>
 

@@ -1,12 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 /* The decisions on releases while some scheduler still needs an old state version. A stateless service on which nothing
  * depends returns to its last good revision when a peer, a service of the same `up`, fails. */
+#include "plan_updates.h"
+
 #include "accepted.h"
 #include "added.h"
 #include "release_settings.h"
-#include "scheduler/plan/rollout.h"
 #include "scheduler/state/swap_locks.h"
+#include "update.h"
+#include "versions.h"
 #include <errno.h>
+
+static const struct legacy_peers *peers_of(const struct work *w) {
+    return &container_of(w->rollouts, struct legacy_planner, rollouts)->peers;
+}
 
 static uint64_t newest_multi_service_release(const struct app *a) {
     uint64_t idx = 0;
@@ -32,9 +39,9 @@ static bool is_update_outcome_pending(struct plan *p, const struct service *svc)
         return false;
     if (update_is_blocked(svc)) return true;
     struct update_count c;
-    update_count(p->s, svc, p->now_ms, false, &c);
+    legacy_update_count(p->s, svc, p->now_ms, false, &c);
     const bool stranded = c.away && c.away >= rule_active(svc) && !update_is_stateless(svc);
-    return !stranded && update_next(svc, &c) != ORLOP__UPDATE_PHASE__UPDATE_DONE;
+    return !stranded && legacy_update_next(svc, &c) != ORLOP__UPDATE_PHASE__UPDATE_DONE;
 }
 
 static int note_dependencies(struct legacy_peers *r, const Orlop__Service *def) {
@@ -126,15 +133,14 @@ static bool waits_for_added(const struct service *svc) {
 
 bool legacy_plan_rejection(struct work *w) {
     if (legacy_is_added(w->svc)) return decide_added(w);
-    if (rolls_back_with_peers(w->peers, w->svc) && w->peers->failed)
-        return revert_with(w, w->peers->failed);
+    if (rolls_back_with_peers(peers_of(w), w->svc) && peers_of(w)->failed)
+        return revert_with(w, peers_of(w)->failed);
     const struct service *dependency = rejecting_dependency(w);
     return dependency && revert_with(w, dependency);
 }
 
 bool legacy_update_completes(const struct work *w) {
-    if (!legacy_applies(w->svc->app)) return false;
-    if (w->peers->undecided && rolls_back_with_peers(w->peers, w->svc)) return false;
+    if (peers_of(w)->undecided && rolls_back_with_peers(peers_of(w), w->svc)) return false;
     return !legacy_is_stopped(w->svc) && !waits_for_added(w->svc);
 }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "release_settings.h"
+#include "update.h"
 
 #include "accepted_spec.h"
 #include "added.h"
@@ -7,7 +8,6 @@
 #include "scheduler/state/data/data_inventory.h"
 #include "scheduler/state/release/app_history.h"
 #include "scheduler/state/release/canary.h"
-#include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 
 /* One deployment, which replaced BEFORE with AFTER. */
@@ -142,7 +142,7 @@ static bool outlives_rejection(const struct undo *u, const struct spec_service *
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
         const bool serves = rule_healthy(t) && !t->status.failures &&
-                            update_is_stable(t, u->app->state->now_ms, NULL) &&
+                            legacy_update_is_stable(t, u->app->state->now_ms, NULL) &&
                             spec_is_alike(t->def, def) && !canary_is_unproven(t);
         if (added ? data_in_task(t) : u->failed && serves) return true;
     }

@@ -14,10 +14,11 @@
 #include "scheduler/state/apply/apply_internal.h"
 #include "scheduler/state/release/app_history.h"
 #include "scheduler/state/release/network_change.h"
-#include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/swap_locks.h"
 #include "staged.h"
+#include "update.h"
+#include "versions.h"
 
 enum { RESPONSE_BYTES = 1024 };
 
@@ -247,7 +248,12 @@ static int step_to(struct service *svc, Orlop__UpdatePhase phase, struct update_
     const int r = revert_release(svc, c->reason, sizeof c->reason);
     if (r) return r < 0 ? r : 0;
     if (phase != ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK) svc->update.first_revision = 0;
-    return apply__enter_update_phase(svc, phase, c);
+
+    /* Earlier versions forget a revision that cannot run any more. */
+    const bool forgets = !state_version_at_least(svc, RULES_ACCEPTED);
+    const int e = apply__enter_update_phase(svc, phase, c);
+    if (forgets) spec_unref(steal_ptr(&svc->update.unrunnable));
+    return e;
 }
 
 int legacy_update_step(struct service *svc, const Orlop__EntryUpdateStep *e, struct err *why) {
@@ -259,10 +265,10 @@ int legacy_update_step(struct service *svc, const Orlop__EntryUpdateStep *e, str
     if (rolling && e->phase == svc->update.phase)
         return apply__block_update(s, svc, e->blocked, why);
     struct update_count c;
-    update_count(s, svc, s->now_ms, false, &c);
-    if (*e->no_place) update_has_no_place(svc, e->no_place, &c);
-    Orlop__UpdatePhase next =
-        rolling && *e->failed_peer ? follow_peer(svc, e->failed_peer, &c) : update_next(svc, &c);
+    legacy_update_count(s, svc, s->now_ms, false, &c);
+    if (*e->no_place) legacy_update_has_no_place(svc, e->no_place, &c);
+    Orlop__UpdatePhase next = rolling && *e->failed_peer ? follow_peer(svc, e->failed_peer, &c)
+                                                         : legacy_update_next(svc, &c);
     if (!rule_wanted(svc) || e->phase == svc->update.phase || next != e->phase)
         return err_say(why, -ECANCELED, "the planned update step of %s is stale", svc->name);
     const int r = legacy_check_revert(svc, why);

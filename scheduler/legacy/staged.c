@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "staged.h"
+#include "update.h"
+#include "versions.h"
 
 #include <errno.h>
 
@@ -12,7 +14,6 @@
 #include "scheduler/state/release/canary.h"
 #include "scheduler/state/release/draft.h"
 #include "scheduler/state/release/interim.h"
-#include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/swap_locks.h"
 
@@ -20,7 +21,7 @@
 
 bool staged_may_defer_removals(const struct app *a, const Orlop__AppApplyRequest *r) {
     return a && !a->removing && a->state->rules >= RULES_ACCEPTED && !r->in_place && !r->create &&
-           (!r->has_revision || a->spec->requested) && app_history_cause(a, r) == SPEC_DEPLOY;
+           (!r->has_revision || a->spec->requested) && legacy_cause(a, r) == SPEC_DEPLOY;
 }
 
 static bool is_listed(char *const *names, size_t n, const char *name) {
@@ -46,7 +47,7 @@ static bool is_candidate(const struct app *a, const struct spec *requested,
     if (legacy_is_added(svc)) return true;
     if (!differs_from(accepted_spec_of(svc), def)) return false;
     if (def->once) return def->awaited;
-    if (!svc->update.good) return edited && update_has_served(svc, a->spec);
+    if (!svc->update.good) return edited && legacy_update_has_served(svc, a->spec);
     return edited || !update_has_failed(svc) || !r->n_only || is_listed(r->only, r->n_only, name);
 }
 
@@ -181,7 +182,7 @@ const char *legacy_removal_failure(const struct service *svc) {
 
 bool staged_survives_restore(const struct app *a, const Orlop__AppApplyRequest *r) {
     if (!a || a->removing || !a->spec->requested || !r->n_only ||
-        app_history_cause(a, r) != SPEC_RESTORE)
+        legacy_cause(a, r) != SPEC_RESTORE)
         return false;
     const Orlop__Swap *w = snaps_find_app_swap(a->state, a->name);
     for (size_t i = 0; w && i < w->n_services; i++) {

@@ -22,7 +22,7 @@
 #include "scheduler/state/prefetch.h"
 #include "scheduler/state/release/canary.h"
 #include "scheduler/state/release/legacy.h"
-#include "scheduler/state/release/rules_update.h"
+#include "scheduler/state/release/replica_rules.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/rules_move.h"
@@ -74,12 +74,12 @@ static bool has_successor(const struct slot *x) {
 static void ended(struct work *w, const struct slot *x) {
     const struct task *t = x->newest;
     if (rule_over(t)) return;
-    if (has_successor(x) || (x->beside && !rule_allows_start_first(x->beside)))
+    if (has_successor(x) || (x->beside && !w->rules->allows_start_first(x->beside)))
         return; /* rollout.c */
-    int64_t at = t->ended_ms + rule_backoff_ms(t);
+    int64_t at = t->ended_ms + w->rules->backoff_ms(t);
     if (w->p->now_ms < at)
         plan__wake(w->p, at);
-    else if (!x->beside || w->doubled++ < update_budget(w->p->s, w->svc, w->p->s->now_ms, t))
+    else if (!x->beside || w->doubled++ < w->rules->budget(w->p->s, w->svc, w->p->s->now_ms, t))
         plan__create(w->p, w->svc, t->slot, t);
 }
 
@@ -105,16 +105,17 @@ static bool waits_no_longer(const struct work *w, const struct task *t) {
 }
 
 /* A task of the accepted definition is placed during a canary stage, unless the replica that it was to replace stays. */
-static bool is_wanted(const struct task *t, const struct slot *x) {
-    if (rule_current(t)) return !rule_move_cancelled(t);
-    return canary_keeps_old_replica(t) &&
+static bool is_wanted(const struct work *w, const struct task *t) {
+    const struct slot *x = &w->slots[t->slot];
+    if (rule_current(t)) return !w->rules->move_cancelled(t);
+    return w->rules->keeps_old_replica(t) &&
            (!x->beside || rule_is_replaceable_on_down_node(x->beside) ||
             rule_must_leave_node(x->beside));
 }
 
 static void pending(struct work *w, const struct task *t) {
     const struct node *joined; /* each slot waits for its own */
-    if (!is_wanted(t, &w->slots[t->slot]))
+    if (!is_wanted(w, t))
         plan__stop(w->p, t, false);
     else if ((w->gate == GATE_OPEN || waits_no_longer(w, t)) && !w->slots[t->slot].held &&
              (!w->stuck || t->more->preemption) && rule_joined_node(t, &joined, NULL) == 0)
@@ -126,7 +127,8 @@ static void pending(struct work *w, const struct task *t) {
 static void one_slot(struct work *w, uint32_t slot) {
     const struct slot *x = &w->slots[slot];
     if (x->idle || x->made || !rule_desires(&w->wish, slot)) return;
-    const struct task *t = x->newest, *kept = x->beside ? rule_find_abandoned_older_task(t) : NULL;
+    const struct task *t = x->newest,
+                      *kept = x->beside ? w->rules->find_abandoned_older_task(t) : NULL;
     if (!t)
         plan__create(w->p, w->svc, slot, NULL);
     else if (kept)
@@ -163,7 +165,7 @@ static void fill_many(struct work *w) {
 static void survey_slot(struct work *w, struct slot *x, const struct task *newest) {
     x->newest = newest;
     for (const struct task *t = newest->older; t; t = t->older) {
-        x->held = x->held || rule_must_stop_before_successor(t);
+        x->held = x->held || w->rules->must_stop_before_successor(t);
         if (!x->beside && rule_lives(t)) x->beside = t;
         x->older_drain |= t->want == ORLOP__WANT__WANT_DRAIN;
     }
@@ -225,7 +227,7 @@ static void finish_older(struct work *w) {
 static void look(struct work *w, bool may_leave) {
     const struct spec_service *wanted = rule_wanted(w->svc);
     if (wanted) w->gate = gate_check_with(&w->p->gates, w->p->s, w->svc, wanted, NULL);
-    if (wanted && plan__update_step(w)) return; /* the rest follows from what that changes */
+    if (wanted && w->rollouts->update_step(w)) return; /* the rest follows from what that changes */
     w->gate_passed = w->gate == GATE_OPEN || gate_was_passed(w->svc);
     finish_older(w);
     for (uint32_t slot = w->last_slot; slot > 0; slot--) {
@@ -237,14 +239,15 @@ static void look(struct work *w, bool may_leave) {
     fill_many(w);
     if (w->p->full) return; /* the next plan follows at once */
     for (uint32_t slot = 1; slot <= w->replicas; slot++) one_slot(w, slot);
-    plan__roll(w);
+    w->rollouts->roll(w);
 }
 
-static int service(struct plan *p, const struct service *svc, const struct legacy_peers *peers,
-                   bool may_leave) {
+static int service(struct plan *p, const struct service *svc,
+                   const struct rollout_planner *rollouts, bool may_leave) {
     struct work w = {.p = p,
                      .svc = svc,
-                     .peers = peers,
+                     .rollouts = rollouts,
+                     .rules = replica_rules_of(svc),
                      .wish = rule_desired(svc),
                      .replicas = rule_replicas(svc),
                      .gate = GATE_OPEN};
@@ -342,34 +345,35 @@ static bool is_being_filled(const struct service *svc) {
 }
 
 static int services(struct plan *p, const struct app *a, const struct map *needed,
-                    const struct legacy_peers *peers, bool filled) {
+                    const struct rollout_planner *rollouts, bool filled) {
     void *value;
     int r = 0;
     for (size_t i = 0; !r && !p->full && map_next(&a->services, &i, NULL, &value);) {
         const struct service *svc = value;
         if (is_being_filled(svc) != filled) continue;
-        r = service(p, svc, peers, !leaving(svc) || !map_get(needed, svc->name));
+        r = service(p, svc, rollouts, !leaving(svc) || !map_get(needed, svc->name));
         if (svc->oneoff) remove_ended(p, svc);
     }
     return r;
 }
 
-int plan_app(struct plan *p, const struct app *a) {
+int plan__services(struct plan *p, const struct app *a, const struct rollout_planner *rollouts) {
     struct map needed = {0};
-    struct legacy_peers peers = {0};
-    if (legacy_is_ready_to_accept(a)) return legacy_plan_acceptance(p, a);
-    if (plan__release_step(p, a)) return p->error;
     plan__grow_networks(p, a);
     if (p->full) return p->error;
     int r = mark_needed(a, &needed);
     p->looked += a->n_tasks;
     p->preempting.found = p->preempting.in_vain = p->preempting.all = 0;
-    if (!r && legacy_applies(a)) r = legacy_collect_peers(p, a, &peers);
-    if (!r) r = services(p, a, &needed, &peers, true);
-    if (!r) r = services(p, a, &needed, &peers, false);
-    map_fini(&peers.dependencies);
+    if (!r) r = services(p, a, &needed, rollouts, true);
+    if (!r) r = services(p, a, &needed, rollouts, false);
     map_fini(&needed);
     if (!r && a->spec->app->remove_ended && !a->removing) remove_ended_app(p, a);
     if (!r && leftovers_allow_delete(a)) plan__delete_app(p, a);
     return r < 0 ? r : p->error;
+}
+
+int plan_app(struct plan *p, const struct app *a) {
+    static const struct rollout_planner rollouts = {plan__update_step, plan__roll};
+    if (legacy_applies(a)) return legacy_plan_app(p, a);
+    return plan__release_step(p, a) ? p->error : plan__services(p, a, &rollouts);
 }

@@ -19,7 +19,6 @@
 #include "preempt.h"
 #include "scheduler/state/data/data_inventory.h"
 #include "scheduler/state/release/canary.h"
-#include "scheduler/state/release/legacy.h"
 #include "scheduler/state/release/rules_update.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
@@ -41,9 +40,8 @@ static bool needs_replacement(const struct work *w) {
 /* A dependency that fails briefly does not interrupt the trial of a new task without need. */
 static bool must_block(const struct work *w, const struct update_count *c) {
     const struct service *svc = w->svc;
-    return w->gate != GATE_OPEN && state_version_at_least(svc, RULES_LAST_GOOD) &&
-           update_is_advancing(svc) && !svc->update.fallback && !svc->held &&
-           (!c->on_trial || needs_replacement(w));
+    return w->gate != GATE_OPEN && update_is_advancing(svc) && !svc->update.fallback &&
+           !svc->held && (!c->on_trial || needs_replacement(w));
 }
 
 static bool may_resume(const struct work *w) {
@@ -66,8 +64,6 @@ static void change_phase(struct work *w, Orlop__UpdatePhase next, const char *no
 
 bool plan__update_step(struct work *w) {
     const struct service *svc = w->svc;
-    if (legacy_check_revert(svc, NULL) < 0) return false;
-    if (legacy_applies(svc->app) && legacy_plan_rejection(w)) return true;
     if (may_resume(w)) return set_blocked(w, false);
     if (!update_is_under_way(svc)) return false;
 
@@ -78,7 +74,7 @@ bool plan__update_step(struct work *w) {
     if (next == svc->update.phase) return must_block(w, &c) && set_blocked(w, true);
 
     /* An update completes with its release: release.c. */
-    if (next == ORLOP__UPDATE_PHASE__UPDATE_DONE && !legacy_update_completes(w)) return false;
+    if (next == ORLOP__UPDATE_PHASE__UPDATE_DONE) return false;
     change_phase(w, next, NULL);
     return true;
 }
@@ -104,9 +100,7 @@ static void settle_pair(struct work *w, const struct slot *x) {
 static bool is_in_the_way(const struct work *w, const struct slot *x) {
     const struct task *t = x->newest, *old = x->beside;
     return t && old && t->want == ORLOP__WANT__WANT_RUN && rule_lives(t) && !t->node &&
-           old->want == ORLOP__WANT__WANT_RUN &&
-           state_version_at_least(w->svc, RULES_SERVING_STAYS) &&
-           rule_must_stop_before_successor(old);
+           old->want == ORLOP__WANT__WANT_RUN && rule_must_stop_before_successor(old);
 }
 
 /* Its successor has ended, and no other one comes before it has left. */
@@ -123,10 +117,8 @@ static const struct task *victim(const struct work *w, const struct slot *x) {
     if (!t || !rule_lives(t) || !t->node || rule_is_kept_by_paused_update(t)) return NULL;
     bool moves = rule_must_leave_node(t);
     if (!moves && rule_is_as(t, w->wish.def)) return NULL;
-    bool waits =
-        state_version_at_least(w->svc, RULES_SERVING_STAYS) && rule_healthy(t); /* and may serve */
-    if ((waits || spec_is_global(t->def)) && !t->node->up)
-        return NULL; /* there is nothing to do now */
+    /* A healthy task may still serve on a node that is not responding. */
+    if (!t->node->up && (rule_healthy(t) || spec_is_global(t->def))) return NULL;
     return moves && !plan__has_room(w->p, t) ? NULL : t;
 }
 
@@ -240,14 +232,14 @@ static void fail_update(struct work *w, const char *why) {
     update_count(w->p->s, w->svc, w->p->now_ms, false, &c);
     update_has_no_place(w->svc, why, &c);
     Orlop__UpdatePhase next = update_next(w->svc, &c);
-    if (next == ORLOP__UPDATE_PHASE__UPDATE_DONE && !legacy_applies(w->svc->app)) return;
+    if (next == ORLOP__UPDATE_PHASE__UPDATE_DONE) return;
     if (next != w->svc->update.phase) change_phase(w, next, why);
 }
 
 /* What runs stays as it is, and the update has failed, if that lasts. */
 static void no_place(struct work *w, const char *why) {
     int64_t settled = update_is_under_way(w->svc) ? settled_ms(w->svc) : INT64_MAX;
-    if (settled == INT64_MAX || legacy_check_revert(w->svc, NULL) < 0) return;
+    if (settled == INT64_MAX) return;
     if (w->p->now_ms < settled + PLAN_PLACE_MS) {
         plan__wake(w->p, settled + PLAN_PLACE_MS);
         return;
@@ -331,13 +323,8 @@ static void roll_slot(struct work *w, uint32_t slot, uint64_t most, bool canary_
         if ((*away_of(w))++ < most) plan__drain_alone(w->p, t);
     } else if (moves && update_starts_first(t)) {
         if (w->doubled++ < most + canary_moves_old_replica(t)) move(w, t, newest);
-    } else if (state_version_at_least(w->svc, RULES_SERVING_STAYS)) {
-        if (moves || !canary_complete || !canary_keeps_old_replica(t)) replace(w, t, newest, most);
-    } else if (update_starts_first(t)) {
-        if (w->doubled++ < most) plan__create(w->p, w->svc, slot, newest);
-    } else if (*away_of(w) < most) {
-        plan__drain(w->p, t);
-        w->away++;
+    } else if (moves || !canary_complete || !canary_keeps_old_replica(t)) {
+        replace(w, t, newest, most);
     }
 }
 

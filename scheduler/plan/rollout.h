@@ -21,7 +21,8 @@ struct slot {
 struct work {
     struct plan *p;
     const struct service *svc;
-    const struct legacy_peers *peers;
+    const struct rollout_planner *rollouts;
+    const struct replica_rules *rules;
     struct wish wish; /* the service's desired state */
     uint32_t replicas;
     uint32_t last_slot;
@@ -44,18 +45,15 @@ static inline bool plan__was_wanted(const struct task *t) {
 bool plan__update_step(struct work *w);
 void plan__roll(struct work *w); /* plans the next replacements */
 
-/* --- defined in scheduler/legacy: state/release/legacy.h -------------------------------------- */
-
-struct legacy_peers {
-    uint64_t idx; /* restarted_idx of the newest release's services; 0: it has fewer than two */
-    const struct service *failed; /* the one that failed first; NULL: none */
-    bool undecided;               /* one of them is still replacing replicas */
-    struct map dependencies;      /* the names in any depends_on of the app; the caller frees it */
+/* Those two, or their counterparts for an app that still has the release rules of an old state version. */
+struct rollout_planner {
+    bool (*update_step)(struct work *w);
+    void (*roll)(struct work *w);
 };
 
-must_use int legacy_collect_peers(struct plan *p, const struct app *a, struct legacy_peers *ret);
-int legacy_plan_acceptance(struct plan *p, const struct app *a);
-bool legacy_plan_rejection(struct work *w);
-bool legacy_update_completes(const struct work *w);
+/* Plans all of A but its release. Defined in reconcile.c. */
+int plan__services(struct plan *p, const struct app *a, const struct rollout_planner *rollouts);
+/* plan_app() if legacy_applies(). */
+int legacy_plan_app(struct plan *p, const struct app *a);
 
 #endif

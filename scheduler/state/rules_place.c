@@ -15,6 +15,7 @@
 #include "proto/model/microvm.h"
 #include "proto/model/state_version.h"
 #include "proto/model/tenant.h"
+#include "release/replica_rules.h"
 #include "release/update.h"
 #include "rules_move.h"
 #include "swap_locks.h"
@@ -87,7 +88,7 @@ static uint32_t count_replicas_on_node(const struct service *svc, const struct n
     list_each (it, &n->tasks) {
         const struct task *t = list_entry(it, struct task, node_link);
         if (t->service != svc || !t->holds || rule_final(t)) continue;
-        if (!rule_settled(t) && update_starts_first(t)) continue;
+        if (!rule_settled(t) && replica_rules_of(t->service)->starts_first(t)) continue;
         *ret_last = t;
         here++;
     }

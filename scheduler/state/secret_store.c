@@ -11,6 +11,7 @@
 #include "proto/model/tenant.h"
 #include "proto/model/value.h"
 #include "proto/validate/check.h"
+#include "release/legacy.h"
 #include "release/release.h"
 
 enum {
@@ -131,12 +132,10 @@ static bool refers_to(const Orlop__App *app, bool config, const char *name) {
 }
 
 bool secret_store_is_used(const struct app *a, const char *tenant, bool config, const char *name) {
-    void *svc;
     if (!str_eq(a->spec->app->tenant, tenant)) return false;
-    for (size_t i = 0; a->state->rules >= RULES_ACCEPTED && map_next(&a->services, &i, NULL, &svc);)
-        if (release_is_trying(svc) && refers_to(release_accepted_spec_of(svc)->app, config, name))
-            return true;
     const struct spec *p;
+    for (size_t i = 0; (p = legacy_next_fallback(a, &i));)
+        if (refers_to(p->app, config, name)) return true;
     for (size_t i = 0; (p = release_claim(a, i)); i++)
         if (refers_to(p->app, config, name)) return true;
     return false;

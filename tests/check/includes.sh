@@ -32,5 +32,6 @@ fi
 # Only the rollout knows the candidate release, and nothing depends on the code for old state versions.
 forbid scheduler '.*candidate\.h' 'state/release/|state/apply/apply_(release|decision).c|plan/release.c|legacy/'
 forbid scheduler 'scheduler/legacy/'
+forbid scheduler '.*rules_update\.h' 'state/release/|state/apply/apply.c|plan/rollout.c' # others use replica_rules.h
 tests/check/circles agent cli proto runtime scheduler || bad=1
 exit $bad

@@ -16,6 +16,7 @@
 #include "scheduler/api/why.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/release/release.h"
+#include "scheduler/state/release/replica_rules.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules.h"
 #include "state/images.h"
@@ -48,7 +49,8 @@ static bool is_import_node_down(const struct describe *d, const Orlop__Service *
 
 /* Whether a failure pauses or reverts the update. If not, the status must report it, or `up` would wait forever. */
 static bool update_stops_on_failure(const struct service *svc) {
-    return update_next(svc, &(struct update_count){.failed = rule_active(svc), .left = true}) !=
+    return replica_rules_of(svc)->next_phase(
+               svc, &(struct update_count){.failed = rule_active(svc), .left = true}) !=
            svc->update.phase;
 }
 

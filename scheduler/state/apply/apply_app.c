@@ -194,16 +194,15 @@ static int check_merged(const struct state *s, const Orlop__App *app, bool asked
 }
 
 int apply__make_revision(const struct state *s, const struct app *a,
-                         const Orlop__AppApplyRequest *r, const Orlop__App *base,
-                         const struct spec *networks, bool asked, struct spec **ret,
-                         struct err *why) {
+                         const Orlop__AppApplyRequest *r, enum spec_cause cause,
+                         const Orlop__App *base, const struct spec *networks, bool asked,
+                         struct spec **ret, struct err *why) {
     struct arena arena;
     arena_init(&arena, SPEC_BUDGET_BYTES);
     Orlop__App merged;
     struct spec *p = NULL;
     int e = merge(&arena, r, base, &merged);
-    const enum spec_cause partial =
-        a && !a->removing && r->n_only ? app_history_cause(a, r) : SPEC_DEPLOY;
+    const enum spec_cause partial = r->n_only ? cause : SPEC_DEPLOY;
     const struct strv only = {.v = r->only, .n = r->n_only};
     if (!e && base && partial != SPEC_DEPLOY)
         e = partial_keep_other_resources(&arena, base, &only, &merged);
@@ -236,7 +235,8 @@ static int make_spec(const struct state *s, const struct app *a, const Orlop__Ap
     if (legacy_applies_to_deployment(s, a)) return legacy_make_revision(s, a, r, asked, ret, why);
 
     const struct spec *base = a && !a->removing ? apply__deployment_base(a, r) : NULL;
-    return apply__make_revision(s, a, r, base ? base->app : NULL, base, asked, ret, why);
+    const enum spec_cause cause = base ? app_history_cause(a, r) : SPEC_DEPLOY;
+    return apply__make_revision(s, a, r, cause, base ? base->app : NULL, base, asked, ret, why);
 }
 
 static bool is_same(const struct app *a, const struct spec *p, const Orlop__AppApplyRequest *r) {

@@ -8,6 +8,7 @@
 #include "scheduler/state/place_policy.h"
 #include "scheduler/state/preemption.h"
 #include "scheduler/state/release/canary.h"
+#include "scheduler/state/release/replica_rules.h"
 
 static bool is_listed_victim(const Orlop__EntryTaskClaim *e, const struct task *t) {
     for (size_t i = 0; i < e->n_victims; i++)
@@ -42,7 +43,8 @@ static int may_claim(const struct task *t, const struct node *n, const Orlop__En
     if (e->n_victims > PREEMPTION_VICTIMS_MAX)
         return err_say(why, -EINVAL, "cannot preempt more than %d tasks for one task",
                        PREEMPTION_VICTIMS_MAX);
-    if (!(rule_current(t) || canary_keeps_old_replica(t)) || !rule_wants(t->service, t->slot))
+    if (!(rule_current(t) || replica_rules_of(t->service)->keeps_old_replica(t)) ||
+        !rule_wants(t->service, t->slot))
         return err_say(why, -ECANCELED, "task %s is not wanted", t->id);
     int r = rule_check_node_constraints(n, t->service, t->def, 0, why);
     if (!r) r = preemption_claimant(t->service, &c);

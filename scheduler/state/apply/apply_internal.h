@@ -130,9 +130,9 @@ int apply__release_data(struct state *s, struct task *t, unsigned parts);
 /* Merges R with BASE (may be NULL) into the next revision of A, and checks that. A partial restore keeps the networks
  * of NETWORKS. ASKED: at admission. */
 must_use int apply__make_revision(const struct state *s, const struct app *a,
-                                  const Orlop__AppApplyRequest *r, const Orlop__App *base,
-                                  const struct spec *networks, bool asked, struct spec **ret,
-                                  struct err *why);
+                                  const Orlop__AppApplyRequest *r, enum spec_cause cause,
+                                  const Orlop__App *base, const struct spec *networks, bool asked,
+                                  struct spec **ret, struct err *why);
 /* The current network KEY of A, which may be NULL. */
 struct network *apply__own_network(const struct app *a, const char *key);
 /* Checks P for conflicts with the rest of the cluster. A is NULL for a new app. RESTS: P is not started yet. */

@@ -21,7 +21,7 @@
 #include "scheduler/state/release/interim.h"
 #include "scheduler/state/release/legacy.h"
 #include "scheduler/state/release/release.h"
-#include "scheduler/state/release/rules_update.h"
+#include "scheduler/state/release/replica_rules.h"
 #include "scheduler/state/release/update.h"
 #include "scheduler/state/rules_move.h"
 #include "scheduler/state/rules_place.h"
@@ -146,7 +146,8 @@ int apply__service_for(const struct state *s, const char *app, const char *name,
 
 /* Else a few moves would have the next reboot wait for the longest pause. */
 static uint32_t tries_after(const struct task *old) {
-    if (old && rule_final(old) && canary_keeps_old_replica(old)) return old->tries + 1;
+    if (old && rule_final(old) && replica_rules_of(old->service)->keeps_old_replica(old))
+        return old->tries + 1;
     if (!old || !rule_current(old) || !rule_replaceable(old)) return 0;
     bool was_stopped = old->want == ORLOP__WANT__WANT_STOP && !old->lost;
     return was_stopped && state_version_at_least(old->service, RULES_STOP_IS_NO_TRY)
@@ -156,17 +157,17 @@ static uint32_t tries_after(const struct task *old) {
 
 static int create(struct state *s, struct service *svc, uint32_t slot, const char *replaces,
                   struct err *why) {
-    int r = rule_may_create(s, svc, slot, replaces, &s->leeway, why);
+    int r = replica_rules_of(svc)->may_create(s, svc, slot, replaces, &s->leeway, why);
     if (r < 0) return r;
     struct task *old = rule_newest(s, svc, slot);
     uint32_t tries = tries_after(old);
-    int accepted = canary_slot_needs_old_version(svc, slot)
+    int accepted = replica_rules_of(svc)->slot_needs_old_version(svc, slot)
                        ? apply__may_go_back(s, svc, &(struct update_count){0})
                        : 0;
     if (accepted < 0) return accepted;
     struct spec *spec = accepted ? svc->update.good : state_spec_of(svc);
     bool continues = old && !accepted && rule_successor_reuses_files(old);
-    r = orphan(s, old ? rule_find_abandoned_older_task(old) : NULL);
+    r = orphan(s, old ? replica_rules_of(old->service)->find_abandoned_older_task(old) : NULL);
     if (!r) r = orphan(s, old);
     if (r < 0) return r;
     char id[STATE_TASK_ID_MAX];
@@ -226,7 +227,8 @@ int apply__task_assign(struct state *s, const Orlop__EntryTaskAssign *e, struct 
         return err_say(why, -ESTALE, "node %s has changed meanwhile", n->name);
     /* It would make volumes whose room a change on its way has given to others. */
     if (s->rules >= RULES_WANTED_IS_PLACED &&
-        !((rule_current(t) || canary_keeps_old_replica(t)) && rule_wants(t->service, t->slot)))
+        !((rule_current(t) || replica_rules_of(t->service)->keeps_old_replica(t)) &&
+          rule_wants(t->service, t->slot)))
         return err_say(why, -ECANCELED, "task %s is not wanted", t->id);
     int r = rule_check_address_networks(s, t->spec, t->def->def, e->addresses, e->n_addresses, why);
     return r < 0 ? r : assign(s, t, n, e->addresses, e->n_addresses, tally, why);
@@ -329,7 +331,7 @@ void apply__drain_task(struct state *s, struct task *t) {
 int apply__task_drain(struct state *s, const Orlop__EntryTaskDrain *e, struct err *why) {
     struct task *t;
     int r = find_for(s, e->task, e->mod, &t, why);
-    if (!r) r = rule_may_drain(s, t, e->alone, &s->leeway, why);
+    if (!r) r = replica_rules_of(t->service)->may_drain(s, t, e->alone, &s->leeway, why);
     if (!r) apply__drain_task(s, t);
     return r;
 }
@@ -346,7 +348,7 @@ int apply__stop_task(struct state *s, struct task *t) {
 int apply__task_stop(struct state *s, const Orlop__EntryTaskStop *e, struct err *why) {
     struct task *t;
     int r = find_for(s, e->task, e->mod, &t, why);
-    if (!r) r = rule_may_stop(s, t, why);
+    if (!r) r = replica_rules_of(t->service)->may_stop(s, t, why);
     if (r < 0) return r;
     t->forced = e->forced;
     return apply__stop_task(s, t);
@@ -441,9 +443,10 @@ static int take_waiting(struct state *s, struct task *t, const Orlop__TaskStatus
 static int set_status(struct task *t, const Orlop__TaskStatus *st) {
     uint32_t ports[LIMIT_STATUS_PORTS];
     Orlop__TaskStatus filtered = *st;
-    filtered.unmonitored = st->unmonitored && state_version_at_least(t->service, RULES_ACCEPTED);
+    filtered.unmonitored =
+        st->unmonitored && state_version_at_least(t->service, RULES_STATUS_FLAGS);
     filtered.setup_blocked =
-        st->setup_blocked && state_version_at_least(t->service, RULES_ACCEPTED);
+        st->setup_blocked && state_version_at_least(t->service, RULES_STATUS_FLAGS);
     filtered.silent_ports = ports;
     filtered.n_silent_ports = 0;
     for (size_t i = 0; i < st->n_silent_ports && i < array_len(ports); i++)

@@ -32,11 +32,7 @@ static int enter_phase(struct state *s, struct service *svc, Orlop__UpdatePhase 
     int may = was_back ? 1 : apply__may_go_back(s, svc, c);
     if (may < 0) return may;
     if (!may) {
-        if (s->rules >= RULES_ACCEPTED)
-            svc->update.unrunnable = svc->update.good;
-        else
-            spec_unref(svc->update.good);
-        svc->update.good = NULL;
+        svc->update.unrunnable = steal_ptr(&svc->update.good);
         phase = ORLOP__UPDATE_PHASE__UPDATE_PAUSED;
     }
     net_unreserve(s, svc);

@@ -146,10 +146,10 @@ static void set_volume_user(Orlop__DataEntry *e, const struct app *a) {
         const char *name = a->spec->app->services[i]->name;
         const struct service *svc = map_get(&a->services, name);
         set_service_from_mounts(e, a->spec, name);
-        if (svc && svc->update.good && a->state->rules >= RULES_ACCEPTED)
+        if (svc && svc->update.good && a->state->rules >= RULES_OLD_MOUNTS)
             set_service_from_mounts(e, svc->update.good, name);
     }
-    if (*e->service || a->state->rules < RULES_ACCEPTED) return;
+    if (*e->service || a->state->rules < RULES_OLD_MOUNTS) return;
     for (size_t i = 0; !*e->excluded && i < a->spec->app->n_services; i++) {
         const struct service *svc = map_get(&a->services, a->spec->app->services[i]->name);
         if (svc && svc->update.good) inherit_exclusion(e, svc->update.good);

@@ -190,7 +190,7 @@ struct spec *app_history_rollback_target(const struct app *a) {
 }
 
 enum spec_cause app_history_cause(const struct app *a, const Orlop__AppApplyRequest *r) {
-    if (!r || a->state->rules < RULES_ACCEPTED) return SPEC_DEPLOY;
+    if (!r) return SPEC_DEPLOY;
     /* Only the swap itself can write a revision in this phase. */
     const Orlop__Swap *w = snaps_find_app_swap(a->state, a->name);
     if (w && w->phase == ORLOP__SWAP__PHASE__SWAPPING && w->kind == ORLOP__SWAP__KIND__ROLLBACK)

@@ -24,7 +24,7 @@ must_use int app_history_init_new_app(struct app *a);
 must_use int app_history_entry_user(const struct state *s, char *user, size_t size);
 /* Stores the fields of these names in AppApplyRequest. -ENOMEM. */
 must_use int app_history_set_origin(struct spec *p, bool restricted, const Orlop__Commit *commit);
-/* What the request R to A is part of. Always SPEC_DEPLOY before RULES_ACCEPTED. */
+/* What the request R to A is part of. */
 enum spec_cause app_history_cause(const struct app *a, const Orlop__AppApplyRequest *r);
 must_use int app_history_record_log_node(const struct task *t);
 bool app_history_has_logs_on(const struct app *a, const struct node *n);

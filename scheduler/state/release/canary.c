@@ -4,7 +4,6 @@
 #include <errno.h>
 
 #include "draft.h"
-#include "legacy.h"
 #include "network_change.h"
 #include "proto/base/str.h"
 #include "scheduler/state/rules.h"
@@ -70,8 +69,8 @@ uint32_t canary_count(const struct service *svc) {
 
 bool canary_keeps_old_replica(const struct task *t) {
     const struct service *svc = t->service;
-    return canary_is_active(svc) && state_version_at_least(svc, RULES_ACCEPTED) && !t->renew &&
-           t->generation >= svc->update.good_from && !canary_is_unproven(t) && !rule_current(t);
+    return canary_is_active(svc) && !t->renew && t->generation >= svc->update.good_from &&
+           !canary_is_unproven(t) && !rule_current(t);
 }
 
 /* The accepted replica that runs, or ran, beside the canary T. NULL: T started alone in its slot. */
@@ -84,13 +83,11 @@ static const struct task *accepted_replica_in_slot(const struct task *t) {
 bool canary_lost_old_replica(const struct task *t) {
     const struct task *old = accepted_replica_in_slot(t);
     return old && old->want == ORLOP__WANT__WANT_RUN &&
-           state_version_at_least(t->service, RULES_ACCEPTED) &&
            (rule_replaceable(old) || rule_is_replaceable_on_down_node(old));
 }
 
 bool canary_moves_old_replica(const struct task *t) {
-    return !legacy_applies(t->service->app) && rule_lives(t) && rule_must_leave_node(t) &&
-           canary_keeps_old_replica(t);
+    return rule_lives(t) && rule_must_leave_node(t) && canary_keeps_old_replica(t);
 }
 
 bool canary_must_restart(const struct task *t) {
@@ -114,7 +111,7 @@ bool canary_can_be_spared(const struct task *t) {
 }
 
 bool canary_slot_needs_old_version(const struct service *svc, uint32_t slot) {
-    if (!canary_is_active(svc) || !state_version_at_least(svc, RULES_ACCEPTED)) return false;
+    if (!canary_is_active(svc)) return false;
     const struct spec_service *accepted = state_def_in(svc->update.good, svc);
     if (accepted->def->mode != rule_wanted(svc)->def->mode ||
         (slot > 1 && rule_allows_one_replica(accepted->def)))

@@ -20,6 +20,8 @@ must_use int legacy_upgrade(struct state *s, uint32_t rules);
 
 /* --- only if legacy_applies() ---------------------------------------------------------------- */
 
+extern const struct replica_rules legacy_replica_rules;
+
 struct spec *legacy_pin_accepted(const struct app *a);
 const struct spec *legacy_accepted_spec_of(const struct service *svc);
 const struct spec *legacy_job_spec(const struct service *job);
@@ -59,6 +61,10 @@ const struct spec *legacy_as_accepted(const struct app *a, const struct spec *p)
 const Orlop__Network *legacy_network_def(const struct app *a, const struct spec *p,
                                          const char *key);
 bool legacy_is_ready_to_accept(const struct app *a);
+/* Iterates over the revisions to which services of A could return. */
+const struct spec *legacy_next_fallback(const struct app *a, size_t *pos);
+/* Whether SVC keeps the replica count of a failed update even if its good revision allows only one replica. */
+bool legacy_keeps_failed_count(const struct service *svc);
 bool legacy_is_added(const struct service *svc);
 bool legacy_is_stopped(const struct service *svc);
 /* Why the removals of the release have failed, or why it was reverted as a whole. NULL for all but one service. */

@@ -5,7 +5,6 @@
 
 #include "app_history.h"
 #include "canary.h"
-#include "legacy.h"
 #include "proto/base/backoff.h"
 #include "proto/base/str.h"
 #include "scheduler/state/data/data_inventory.h"
@@ -16,8 +15,7 @@
 
 /* Whether T may be serving requests, even if its node is not responding. */
 static bool may_serve(const struct task *t) {
-    return rule_ready(t) ||
-           (state_version_at_least(t->service, RULES_SERVING_STAYS) && rule_healthy(t));
+    return rule_ready(t) || rule_healthy(t);
 }
 
 /* A return to the accepted release has no update that could fail. That release may never have listened on all the
@@ -25,7 +23,6 @@ static bool may_serve(const struct task *t) {
 static bool may_replace_rejected_task(const struct task *old, const struct task *newer,
                                       int64_t now_ms) {
     return !old->service->update.phase && app_history_was_dropped(old) &&
-           state_version_at_least(old->service, RULES_ACCEPTED) &&
            !spec_is_alike(old->def, newer->def) && update_never_listened(newer, now_ms) &&
            !reach_is_worse_than_predecessor(newer, NULL);
 }
@@ -44,12 +41,10 @@ const struct task *rule_choose_task_to_keep(const struct task *old, const struct
     if (rule_settled(newer) && may_replace_rejected_task(old, newer, now_ms)) return newer;
     if (rule_settled(newer))
         return update_is_stable(newer, now_ms, wake_ms) || !may_serve(old) ? newer : NULL;
-    if (state_version_at_least(old->service, RULES_LAST_GOOD) &&
-        rule_is_replaceable_on_down_node(old) && rule_ready(newer))
+    if (rule_is_replaceable_on_down_node(old) && rule_ready(newer))
         return newer; /* OLD cannot take over again; NEWER is replaced in turn */
     if (rule_settled(old)) return rule_ready(old) || !rule_ready(newer) ? old : NULL;
-    if (state_version_at_least(old->service, RULES_LAST_GOOD) && rule_ready(old) &&
-        update_is_last_good(old) && !update_is_last_good(newer))
+    if (rule_ready(old) && update_is_last_good(old) && !update_is_last_good(newer))
         return old; /* NEWER was superseded before it became stable */
     return rule_ready(newer) ? newer : old;
 }
@@ -60,8 +55,7 @@ bool rule_must_stop_before_successor(const struct task *old) {
 
 bool rule_move_cancelled(const struct task *t) {
     const struct task *old = !t->node && t->older ? rule_beside(t->service, t->slot, t) : NULL;
-    return old && state_version_at_least(t->service, RULES_MOVE_CALLED_OFF) && rule_settled(old) &&
-           rule_healthy(old) && rule_must_stop_before_successor(old);
+    return old && rule_settled(old) && rule_healthy(old) && rule_must_stop_before_successor(old);
 }
 
 /* Counts the slots that have two live tasks. */
@@ -115,9 +109,7 @@ static int check_start_first_allowed(const struct state *s, const struct task *s
 }
 
 struct task *rule_find_abandoned_older_task(const struct task *newest) {
-    if (!state_version_at_least(newest->service, RULES_KEPT_GOES_ON) || !rule_out(newest) ||
-        rule_over(newest))
-        return NULL;
+    if (!rule_out(newest) || rule_over(newest)) return NULL;
     struct task *kept = newest->older;
     while (kept && !rule_lives(kept)) kept = kept->older;
     return kept && rule_is_replaceable_on_down_node(kept) ? kept : NULL;
@@ -149,7 +141,6 @@ int rule_may_create(const struct state *s, const struct service *svc, uint32_t s
 /* T's start time by its node's clock, capped at the time when the schedulers learned of the start. */
 static int64_t started_ms(const struct task *t) {
     int64_t said = t->status.started_unix_ms;
-    if (!state_version_at_least(t->service, RULES_STARTS_ARE_PAST)) return said;
     if (t->ready_ms) return said < t->ready_ms ? said : t->ready_ms;
     return said <= t->service->app->state->now_ms ? said : t->created_ms;
 }
@@ -170,15 +161,13 @@ bool rule_is_kept_by_paused_update(const struct task *t) {
         return rule_lives(t) && t->node && !rule_must_leave_node(t) &&
                rule_is_as(t, update_target(svc));
     if (update_reverts_crashed(t)) return false;
-    if (t->renew && state_version_at_least(svc, RULES_ACCEPTED)) return false; /* `restart` */
+    if (t->renew) return false; /* `restart` */
     return svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_PAUSED && rule_ready(t) &&
            !rule_must_leave_node(t) && (!svc->update.good || t->generation >= svc->current_from);
 }
 
 bool rule_is_abandoned_migration(const struct task *t) {
-    const struct service *svc = t->service;
-    return t->def->awaited && !legacy_applies(svc->app) &&
-           !spec_has_alike(state_spec_of(svc), t->def);
+    return t->def->awaited && !spec_has_alike(state_spec_of(t->service), t->def);
 }
 
 /* stop-first update: at most `parallelism` slots may be unavailable at once. Returns how many tasks besides VICTIM

@@ -5,7 +5,6 @@
 #include <stdio.h>
 
 #include "canary.h"
-#include "legacy.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/defaults.h"
@@ -17,19 +16,18 @@
 
 /* --- how ------------------------------------------------------------------------------------- */
 
-/* Where the file does not say. */
-static const Orlop__UpdateConfig one_by_one = {
+const Orlop__UpdateConfig update_default_config = {
     .base = PROTOBUF_C_MESSAGE_INIT(&orlop__update_config__descriptor),
     .parallelism = 1,
     .monitor_ms = 1000}; /* most of what cannot run has ended by then; monitor_ms() of the first */
 
 const Orlop__UpdateConfig *update_config(const struct service *svc) {
     const struct spec_service *newest = state_def_in(state_newest_spec(svc), svc);
-    if (!newest) return &one_by_one;
+    if (!newest) return &update_default_config;
     const Orlop__Service *def = newest->def;
     bool back = svc->update.phase >= ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK;
     if (back && def->rollback) return def->rollback;
-    return def->update ? def->update : &one_by_one;
+    return def->update ? def->update : &update_default_config;
 }
 
 const struct spec_service *update_target(const struct service *svc) {
@@ -40,7 +38,7 @@ static Orlop__UpdateConfig__Action failure_action(const struct service *svc) {
     const struct spec_service *newest = state_def_in(state_newest_spec(svc), svc);
     if (svc->update.phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING) {
         const Orlop__UpdateConfig *how = update_config(svc);
-        const bool by_default = how == &one_by_one && !legacy_applies(svc->app);
+        const bool by_default = how == &update_default_config;
         return by_default ? ORLOP__UPDATE_CONFIG__ACTION__ROLL_BACK : how->failure_action;
     }
     bool goes_on = newest && newest->def->rollback &&
@@ -51,14 +49,14 @@ static Orlop__UpdateConfig__Action failure_action(const struct service *svc) {
 /* --- start first ----------------------------------------------------------------------------- */
 
 /* MOVES: to another node, which has ports of its own. */
-static const char *keeps_to_itself(const struct spec_service *s, bool moves, bool newer) {
+static const char *keeps_to_itself(const struct spec_service *s, bool moves) {
     const Orlop__Service *def = s->def;
     const char *joined[SHARED_NS_MAX];
-    if (newer && !moves && s->sharers) return "the namespaces that others share";
-    if (newer && !moves && shared_ns_services(def, joined)) return "the namespaces that it shares";
+    if (!moves && s->sharers) return "the namespaces that others share";
+    if (!moves && shared_ns_services(def, joined)) return "the namespaces that it shares";
     for (size_t i = 0; i < def->n_mounts; i++) {
         const Orlop__Mount *m = def->mounts[i];
-        if (newer && !moves && *m->of_service && !m->read_only) return m->of_service;
+        if (!moves && *m->of_service && !m->read_only) return m->of_service;
         if (m->kind == ORLOP__MOUNT__KIND__VOLUME && *m->source && !m->read_only) return m->source;
         if (m->kind == ORLOP__MOUNT__KIND__BIND && !m->read_only) return m->source;
     }
@@ -88,13 +86,12 @@ bool update_can_overlap(const struct task *old, struct err *why) {
         err_say(why, -EBUSY, "the new container reuses the files of the old one");
         return false;
     }
-    bool newer = state_version_at_least(old->service, RULES_SERVING_STAYS);
-    if (newer && !moves && old->status.anonymous && !old->more->orders.renew_volumes) {
+    if (!moves && old->status.anonymous && !old->more->orders.renew_volumes) {
         err_say(why, -EBUSY, "the new container reuses the anonymous volumes of the old one");
         return false;
     }
-    const char *before = wanted ? keeps_to_itself(old->def, moves, newer) : NULL;
-    const char *after = before ? keeps_to_itself(wanted, moves, newer) : NULL;
+    const char *before = wanted ? keeps_to_itself(old->def, moves) : NULL;
+    const char *after = before ? keeps_to_itself(wanted, moves) : NULL;
     if (!after) return true;
     if (str_eq(before, after))
         err_say(why, -EBUSY, "the old and new containers both need %s%s",
@@ -105,15 +102,13 @@ bool update_can_overlap(const struct task *old, struct err *why) {
 }
 
 bool update_starts_first(const struct task *old) {
-    return (state_version_at_least(old->service, RULES_SERVING_STAYS) ||
-            update_config(old->service)->start_first || rule_must_leave_node(old)) &&
-           update_can_overlap(old, NULL);
+    return update_can_overlap(old, NULL);
 }
 
 bool update_is_stateless(const struct service *svc) {
     list_each (it, &svc->tasks)
         if (list_entry(it, struct task, service_link)->status.anonymous) return false;
-    return !keeps_to_itself(update_target(svc), false, true);
+    return !keeps_to_itself(update_target(svc), false);
 }
 
 bool update_is_last_good(const struct task *t) {
@@ -130,8 +125,8 @@ static bool returns_to_older(const struct task *t, const struct spec_service *wa
 
 bool update_reverts_crashed(const struct task *t) {
     const struct service *svc = t->service;
-    if (!t->status.failures || !state_version_at_least(svc, RULES_LAST_GOOD) || !rule_lives(t) ||
-        !t->node || !t->node->up || update_is_blocked(svc) || rule_is_oneshot(svc))
+    if (!t->status.failures || !rule_lives(t) || !t->node || !t->node->up ||
+        update_is_blocked(svc) || rule_is_oneshot(svc))
         return false;
     const struct spec_service *wanted = rule_wanted(svc);
     if (!wanted || spec_is_alike(t->def, wanted)) return false;
@@ -144,8 +139,7 @@ bool update_reverts_crashed(const struct task *t) {
 
 bool update_is_silent(const struct task *t) {
     if (reach_is_worse_than_predecessor(t, NULL)) return true;
-    if (!t->status.n_silent_ports || !state_version_at_least(t->service, RULES_SERVING_STAYS))
-        return false;
+    if (!t->status.n_silent_ports) return false;
     const struct task *old = rule_beside(t->service, t->slot, t);
     return old && rule_healthy(old) && old->status.n_silent_ports < t->status.n_silent_ports;
 }
@@ -196,12 +190,11 @@ static bool is_tried(const struct service *svc, int64_t now_ms, int64_t watch_ms
 static int64_t monitor_ms(const struct task *t, int64_t now_ms) {
     const struct service *svc = t->service;
     const Orlop__UpdateConfig *how = update_config(svc);
-    const bool is_new = svc->trial == TRIAL_ADDED || legacy_is_added(svc);
-    if (how != &one_by_one || !(update_is_advancing(svc) || is_new) ||
-        now_ms >= t->ready_ms + UPDATE_CANARY_MS ||
-        !state_version_at_least(svc, RULES_FIRST_IS_TRIED))
+    const bool is_new = svc->trial == TRIAL_ADDED;
+    if (how != &update_default_config || !(update_is_advancing(svc) || is_new) ||
+        now_ms >= t->ready_ms + UPDATE_CANARY_MS)
         return (int64_t) how->monitor_ms;
-    if (state_version_at_least(svc, RULES_LAST_GOOD) && rule_replicas(svc) > 1)
+    if (rule_replicas(svc) > 1)
         return is_tried(svc, now_ms, UPDATE_CANARY_MS) ? (int64_t) how->monitor_ms
                                                        : UPDATE_CANARY_MS;
     bool checked = t->status.health == ORLOP__HEALTH__HEALTH_HEALTHY && !t->status.n_silent_ports;
@@ -267,9 +260,7 @@ bool update_is_disturbed(const struct task *t, int64_t now_ms, int64_t *wake_ms)
 
 static bool ended_badly(const struct task *t) {
     const struct task_status *st = &t->status;
-    if (st->state == ORLOP__TASK_STATE__COMPLETE)
-        return state_version_at_least(t->service, RULES_SERVING_STAYS) &&
-               !rule_is_oneshot(t->service);
+    if (st->state == ORLOP__TASK_STATE__COMPLETE) return !rule_is_oneshot(t->service);
     return st->state == ORLOP__TASK_STATE__FAILED || st->state == ORLOP__TASK_STATE__REJECTED;
 }
 
@@ -287,9 +278,7 @@ static bool is_disturbed(struct disturbed *d, const struct task *t, int64_t now_
 /* The node restarts its count of failures after a long run, which may still be too short to stand. */
 static uint32_t crashes(const struct task *t) {
     const struct task_status *st = &t->status;
-    bool all = st->failures && st->restarts > st->failures &&
-               state_version_at_least(t->service, RULES_LAST_GOOD);
-    return all ? st->restarts : st->failures;
+    return st->failures && st->restarts > st->failures ? st->restarts : st->failures;
 }
 
 static bool fails(const struct state *s, const struct task *t, int64_t now_ms, bool waits,
@@ -300,8 +289,7 @@ static bool fails(const struct state *s, const struct task *t, int64_t now_ms, b
     if (update_is_silent(t) && rule_ready(t)) return update_never_listened(t, now_ms);
     if (st->state == ORLOP__TASK_STATE__RUNNING)
         return st->health == ORLOP__HEALTH__HEALTH_UNHEALTHY &&
-               !(state_version_at_least(t->service, RULES_SERVING_STAYS) &&
-                 now_ms < t->created_ms + UPDATE_PROGRESS_MS &&
+               !(now_ms < t->created_ms + UPDATE_PROGRESS_MS &&
                  is_disturbed(d, t, now_ms, wake_ms));
     if (!t->node ? waits : !t->node->up) return false;
     int64_t since = t->created_ms > s->node_up_ms ? t->created_ms : s->node_up_ms;
@@ -366,7 +354,7 @@ static const struct task *judged(const struct task *t, const struct wish *w) {
 static bool ended_before_rollback(const struct task *t) {
     const struct update *u = &t->service->update;
     return u->phase == ORLOP__UPDATE_PHASE__UPDATE_ROLLING_BACK && t->newer && rule_final(t) &&
-           t->ended_ms <= u->since_ms && state_version_at_least(t->service, RULES_ACCEPTED);
+           t->ended_ms <= u->since_ms;
 }
 
 static bool has_outdated(const struct task *t, const struct wish *w) {
@@ -414,10 +402,8 @@ void update_count(const struct state *s, const struct service *svc, int64_t now_
 
 void update_has_no_place(const struct service *svc, const char *why, struct update_count *c) {
     c->failed = rule_active(svc);
-    snprintf(c->reason, sizeof c->reason, "%s, so nothing was stopped: %.300s",
-             state_version_at_least(svc, RULES_ACCEPTED) ? "its replacement cannot run"
-                                                         : "it fits on no node",
-             why);
+    snprintf(c->reason, sizeof c->reason,
+             "its replacement cannot run, so nothing was stopped: %.300s", why);
 }
 
 /* T is one of those that update_count calls failed. */
@@ -449,9 +435,7 @@ uint64_t update_budget(const struct state *s, const struct service *svc, int64_t
     if (!tolerates_failures(svc)) return most;
     struct update_count c;
     update_count(s, svc, now_ms, false, &c);
-    if (but && c.failed && state_version_at_least(svc, RULES_SERVING_STAYS) &&
-        has_failed(s, but, s->now_ms))
-        c.failed--;
+    if (but && c.failed && has_failed(s, but, s->now_ms)) c.failed--;
     return most + c.failed;
 }
 
@@ -520,13 +504,11 @@ static bool is_expected_back(const struct task *t) {
 }
 
 bool update_has_served(const struct service *svc, const struct spec *old) {
-    if (legacy_is_added(svc)) return false;
     const struct spec_service *def = old ? spec_find(old, svc->name) : NULL;
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);
         /* A revision is no worse for its node being down. */
-        bool serves =
-            state_version_at_least(svc, RULES_LAST_GOOD) ? rule_healthy(t) : rule_serving(t);
+        bool serves = rule_healthy(t);
         serves |= svc->has_worked && !svc->update.phase && is_expected_back(t);
         if (def && serves && str_eq(t->def->hash, def->hash)) return true;
     }

@@ -49,12 +49,14 @@ static inline bool update_is_under_way(const struct service *svc) {
  * blocked. gate_check() on it tells what the update waits for. */
 const struct spec_service *update_target(const struct service *svc);
 
+extern const Orlop__UpdateConfig update_default_config; /* where the file has none */
+
 /* The active update_config or, during a rollback, rollback_config. Never NULL. */
 const Orlop__UpdateConfig *update_config(const struct service *svc);
 
 /* Whether OLD and its replacement can run together. If not, WHY (may be NULL) names the exclusive resource. */
 bool update_can_overlap(const struct task *old, struct err *why);
-/* Whether OLD runs until its replacement is stable: the order is start-first, and they can overlap. */
+/* The same without a reason: OLD then runs until its replacement is stable. */
 bool update_starts_first(const struct task *old);
 
 /* The target of SVC writes to no volume and needs no address or device for itself. */

@@ -239,8 +239,8 @@ static void test_addresses_of_a_service_that_has_gone_back_count(void **unused) 
     static struct large a;
     struct err why;
     (void) unused;
-    state.rules = RULES_ACCEPTED; /* later versions drop the failed revision */
-    state.pools.vips_len = 24;    /* a tenant has 31 */
+    state.rules = RULES_STORED_RELEASE - 1; /* later versions drop the failed revision */
+    state.pools.vips_len = 24;              /* a tenant has 31 */
     make_tenant("acme");
     make_large(&a, "a", 0, 0);
     add_links(&a, 10, "short");

@@ -53,7 +53,7 @@ static void test_a_service_returns_with_its_accepted_count(void **state) {
 static void test_a_service_goes_back_within_the_quotas(void **state) {
     struct shop s;
     for (enum large what = MEMORY; what <= WORDS; what++) {
-        ((struct fixture *) *state)->state.rules = RULES_ACCEPTED;
+        ((struct fixture *) *state)->state.rules = RULES_STORED_RELEASE - 1;
         make_large(*state, &s, what);
         const struct service *svc = fail_small(*state, &s, 200);
         assert_null(svc->update.good);

@@ -223,7 +223,8 @@ static void test_placeholders_count_while_an_update_may_go_back_to_them(void **s
     enum { EACH = CHECK_TENANT_TEMPLATES, FIT = QUOTA_TEMPLATES_MAX / EACH };
     static char names[EACH][32];
     struct fixture *f = *state;
-    f->state.rules = RULES_ACCEPTED; /* in later versions, all services return to one release */
+    f->state.rules =
+        RULES_STORED_RELEASE - 1; /* in later versions, all services return to one release */
     make_big(f);
     for (unsigned i = 0; i < EACH; i++)
         snprintf(big.volumes[i].name = names[i], sizeof names[i], "{{.Service.Name}}-%u", i);

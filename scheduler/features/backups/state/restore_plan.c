@@ -354,7 +354,7 @@ static void rewrite_apps(struct restore_plan *p) {
             m->services[kept++] = m->services[i];
     m->n_services = kept;
     warn_of_reruns(p);
-    if (m->rules >= RULES_ACCEPTED) mark_working_services(p);
+    if (m->rules >= RULES_PROVEN) mark_working_services(p);
     m->n_tasks = m->n_facts = m->n_clients = m->n_resting = m->n_volumes_gone = 0;
     m->snaps = NULL;
 }

@@ -381,7 +381,7 @@ int apply__swap_begin(struct state *s, const Orlop__SwapBeginRequest *r, struct 
     char digest[SNAPS_DIGEST_MAX] = "", none[] = "", key[TENANT_FULL_MAX];
     char user[sizeof((struct spec *) NULL)->author] = "";
     int e = apply__check_swap_request(s, r, why);
-    if (!e && s->rules >= RULES_ACCEPTED) e = app_history_entry_user(s, user, sizeof user);
+    if (!e && s->rules >= RULES_SWAP_USER) e = app_history_entry_user(s, user, sizeof user);
     if (e < 0) return e;
     const Orlop__Swap *w = snaps_find_app_swap(s, r->swap->app);
     Orlop__Swap next = r->undo ? *w : *r->swap;

@@ -280,7 +280,7 @@ static int plan_keep_files_for_undo(struct rollback *b, const struct task *t,
 
 /* An older agent ignores SwapFill.root and keeps the newest writable layer, even that of a stopped canary. */
 static int check_agent_can_keep_old_layer(const struct task *t, struct err *why) {
-    if (t->node->inventory->rules >= RULES_ACCEPTED) return 0;
+    if (t->node->inventory->rules >= RULES_SWAP_ROOT) return 0;
     for (const struct task *newer = t->newer; newer; newer = newer->newer)
         if (newer->node == t->node && !rule_forgotten(newer) &&
             !str_eq(task_root(newer), task_root(t)))
