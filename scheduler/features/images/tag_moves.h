@@ -6,6 +6,7 @@
 #define ORLOP_SCHEDULER_FEATURES_IMAGES_TAG_MOVES_H
 
 #include "scheduler/core/sched.h"
+#include "state/tag_choice.h"
 
 /* The pulls of a tenant (TENANT is not "") have their own tags. FULL is normalized by image_name_parse(). */
 struct tag_key {
@@ -20,11 +21,7 @@ bool tag_moves_next(struct sched *s, struct tag_key tag, const char *digest, con
  * the entry is committed. */
 void tag_moves_propose(struct sched *s, Orlop__Entry *e);
 
-/* Borrowed digests. Both are NULL if APP gets the image that the tag names. */
-struct tag_choice {
-    char *deployed; /* what APP runs under that name */
-    char *update;   /* the result of an explicit move that APP has not deployed yet, or NULL */
-};
+/* tag_choice_of() for a request, which also sees the tags that are only proposed. */
 struct tag_choice tag_moves_choose_image(const struct sched *s, const char *tenant, const char *app,
                                          const char *image);
 

@@ -161,6 +161,18 @@ case_deployment_does_not_change_another_app() {
     done
 }
 
+case_prune_keeps_an_update_that_lost_its_tag() {
+    write_web "image: '$registry/hotfix:1'"
+    release hotfix:1 1
+    up_runs 1 hotfix-production
+    mkdir hotfix && sed s/uncommitted/local/ Dockerfile >hotfix/Dockerfile
+    expect_code 0 orlop build -t "$registry/hotfix:1" hotfix
+    release hotfix:1 2
+    up_runs 2 hotfix-staging --pull always
+    expect_code 0 orlop image prune --force
+    up_runs local hotfix-production
+}
+
 case_http_deployment_does_not_change_another_app() {
     release api:1 1
     write_web "image: '$registry/api:1'"

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "image_holders.h"
 
+#include "images.h"
 #include "proto/base/str.h"
 #include "sandbox.pb-c.h"
 #include "scheduler/state/release/app_history.h"
@@ -8,6 +9,7 @@
 #include "scheduler/state/rows.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/state_feature.h"
+#include "tag_choice.h"
 
 struct holder_walk {
     unsigned kinds;
@@ -95,6 +97,38 @@ static void visit_removed_apps(struct holder_walk *w, const struct state *s) {
         visit_manifest(w, HOLDER_REMOVED_APP, app);
 }
 
+static void visit_pending_update(struct holder_walk *w, const struct app *a,
+                                 const Orlop__ImageName *tag) {
+    const Orlop__App *app = a->spec->app;
+    char *update = tag_choice_of(a, tag->name, tag->move).update;
+    for (size_t i = 0; update && i < app->n_services; i++) {
+        const Orlop__Service *def = app->services[i];
+        struct image_holder h = {.kind = HOLDER_NEXT_DEPLOYMENT, .app = app, .service = def};
+        if (images_name_expands_to(def->image, tag->name)) visit_image(w, &h, def->image, update);
+
+        for (size_t k = 0; k < def->n_mounts; k++) {
+            const Orlop__Mount *m = def->mounts[k];
+            if (m->kind == ORLOP__MOUNT__KIND__IMAGE &&
+                images_name_expands_to(m->source, tag->name))
+                visit_image(w, &h, m->source, update);
+        }
+    }
+}
+
+/* The tags of tenants are left out, because they name only images that a registry has. */
+static void visit_next_deployments(struct holder_walk *w, const struct state *s) {
+    const Orlop__ImageName *tag;
+    for (size_t i = 0; wants(w, HOLDER_NEXT_DEPLOYMENT) && (tag = images_next(s, &i));) {
+        if (!tag->move || !*tag->move->app || !*tag->move->explicit_digest) continue;
+
+        void *value;
+        for (size_t k = 0; map_next(&s->apps, &k, NULL, &value);) {
+            const struct app *a = value;
+            if (!a->removing && !a->owner.set) visit_pending_update(w, a, tag);
+        }
+    }
+}
+
 int image_holders_visit(const struct state *s, unsigned kinds, image_holder_visitor *visit,
                         void *ctx) {
     struct holder_walk w = {.kinds = kinds, .visit = visit, .ctx = ctx};
@@ -105,6 +139,7 @@ int image_holders_visit(const struct state *s, unsigned kinds, image_holder_visi
     STATE_FEATURES_NOTIFY(visit_saved_apps, s, visit_snapshot, &w);
     visit_templates(&w, s);
     visit_removed_apps(&w, s);
+    visit_next_deployments(&w, s);
     return w.result;
 }
 

@@ -14,8 +14,9 @@ enum image_holder_kind {
     HOLDER_TEMPLATE = 1 << 4,        /* of sandboxes */
     HOLDER_REVISION = 1 << 5,        /* retained for a rollback */
     HOLDER_REMOVED_APP = 1 << 6,     /* a manifest that is kept with the app's data (data_apps.h) */
+    HOLDER_NEXT_DEPLOYMENT = 1 << 7, /* an update that has lost its tag (tag_choice.h) */
 
-    HOLDERS_ALL = (1 << 7) - 1,
+    HOLDERS_ALL = (1 << 8) - 1,
     HOLDERS_DEPLOYED = HOLDER_SERVICE | HOLDER_STOPPED_SERVICE,
     /* Not even `image rm --force` deletes the images of these. */
     HOLDERS_REQUIRED = HOLDER_CONTAINER | HOLDER_SERVICE | HOLDER_SNAPSHOT | HOLDER_TEMPLATE,
