@@ -16,6 +16,7 @@
 #include "scheduler/state/checkout.h"
 #include "scheduler/state/data/data_unsaved.h"
 #include "scheduler/state/data/locality.h"
+#include "scheduler/state/data/removed_clones.h"
 #include "scheduler/state/data/volname.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/net_standalone.h"
@@ -554,6 +555,9 @@ static int forget_update(struct state *s, struct service *svc) {
 int apply__may_remove(const struct state *s, const Orlop__AppRemoveRequest *r, struct err *why) {
     const struct app *a = state_app(s, r->app);
     if (!a) return err_say(why, -ENOENT, "there is no app %s", tenant_bare(r->app));
+    const int e = r->volumes ? 0 : removed_clones_check_room(s, a, why);
+    if (e < 0) return e;
+
     const struct app *other = r->leave_networks ? NULL : joined_app(s, a);
     if (!other) return swaps_check_removal(s, r->app, why);
     return err_say(why, -EBUSY, "app %s is joined to a network of %s: remove it first",

@@ -7,7 +7,7 @@
 #include "proto/model/state_version.h"
 #include "scheduler/state/rows.h"
 
-enum { REMOVED_CLONES_MAX = 65536, REMOVED_CLONE_BYTES = 4096 };
+enum { REMOVED_CLONE_BYTES = 4096 };
 
 char *removed_clones_original_of(const struct state *s, const char *app) {
     const struct app *a = state_app(s, app);
@@ -29,6 +29,20 @@ int removed_clones_put(struct state *s, const Orlop__RemovedClone *m) {
     return -ENOMEM;
 }
 
+int removed_clones_check_room(const struct state *s, const struct app *a, struct err *why) {
+    if (a->removing || !removed_clones_original_of(s, a->name)) return 0;
+
+    const Orlop__RemovedClone *m;
+    size_t n = 0;
+    for (size_t i = 0; (m = rows_next(&s->removed_clones, &i));)
+        n += str_eq(tenant_of(m->app).name, a->owner.name);
+    if (n < REMOVED_CLONES_MAX) return 0;
+
+    return err_say(why, -EDQUOT,
+                   "%d clones are down already; remove this one or another with `down -v`",
+                   REMOVED_CLONES_MAX);
+}
+
 int removed_clones_app_removing(struct state *s, const struct app *a, bool volumes) {
     if (s->rules < RULES_CLONE_RECORDS || (a->removing && !volumes)) return 0;
     removed_clones_forget(s, a->name);
@@ -36,11 +50,7 @@ int removed_clones_app_removing(struct state *s, const struct app *a, bool volum
     Orlop__RemovedClone m = ORLOP__REMOVED_CLONE__INIT;
     m.app = a->name;
     m.original = removed_clones_original_of(s, a->name);
-
-    /* Tenants must not fill the table for the administrator. */
-    const size_t limit = a->owner.set ? REMOVED_CLONES_MAX / 2 : REMOVED_CLONES_MAX;
-    const bool is_kept = m.original && !volumes && map_len(&s->removed_clones) < limit;
-    return is_kept ? removed_clones_put(s, &m) : 0;
+    return m.original && !volumes ? removed_clones_put(s, &m) : 0;
 }
 
 void removed_clones_forget(struct state *s, const char *app) {

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 /* A tenant's service that goes back to an earlier revision gets nothing by it that the tenant may have no more. */
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "crafted_rig.h"
 #include "proto/base/mem.h"
 #include "proto/model/state_version.h"
+#include "scheduler/state/data/removed_clones.h"
 
 /* One replica as S says serves. Then REPLICAS small ones fail. */
 static const struct service *fail_small(struct fixture *f, struct shop *s, uint32_t replicas) {
@@ -111,6 +113,43 @@ static void test_no_revision_brings_another_isolation_back(void **state) {
     assert_int_equal(tenancy_apply_unasked(f, ORLOP__ENTRY__WHAT_APP_APPLY, &r).code, -EPERM);
 }
 
+static void test_down_never_forgets_a_clone(void **state) {
+    struct fixture *f = *state;
+    struct shop s;
+    char name[TENANT_FULL_MAX];
+    Orlop__RemovedClone m = ORLOP__REMOVED_CLONE__INIT;
+    m.app = name;
+    m.original = "original";
+    for (int i = 0; i < REMOVED_CLONES_MAX; i++) {
+        snprintf(name, sizeof name, "acme@clone-%d", i);
+        assert_int_equal(removed_clones_put(&f->state, &m), 0);
+    }
+
+    char *const owners[] = {"acme", ""};
+    for (size_t i = 0; i < array_len(owners); i++) {
+        tenancy_shop_init(&s, owners[i]);
+        s.web.cloned_from = m.original;
+        assert_string_equal(tenancy_up(f, &s).text, "");
+    }
+
+    Orlop__AppRemoveRequest down = ORLOP__APP_REMOVE_REQUEST__INIT;
+    down.app = "acme@shop";
+    tenancy_expect(tenancy_apply_unasked(f, ORLOP__ENTRY__WHAT_APP_REMOVE, &down), -EDQUOT,
+                   "down -v");
+    down.app = "shop";
+    assert_string_equal(tenancy_apply_unasked(f, ORLOP__ENTRY__WHAT_APP_REMOVE, &down).text, "");
+    assert_non_null(map_get(&f->state.removed_clones, "shop"));
+
+    removed_clones_forget(&f->state, name);
+    down.app = "acme@shop";
+    assert_string_equal(tenancy_apply_unasked(f, ORLOP__ENTRY__WHAT_APP_REMOVE, &down).text, "");
+
+    struct state reopened;
+    tenancy_expect_snapshot_opens(&f->state, &reopened);
+    assert_non_null(map_get(&reopened.removed_clones, "acme@shop"));
+    state_fini(&reopened);
+}
+
 static void test_what_has_gone_back_is_scaled_as_it_is(void **state) {
     struct shop s;
     for (enum large what = MEMORY; what <= WORDS; what++) {
@@ -170,6 +209,7 @@ int main(void) {
         T(test_a_service_goes_back_within_the_quotas),
         T(test_no_service_goes_back_to_what_its_tenant_may_have_no_more),
         T(test_no_revision_brings_another_isolation_back),
+        T(test_down_never_forgets_a_clone),
         T(test_what_has_gone_back_is_scaled_as_it_is),
         T(test_nothing_goes_back_to_what_was_removed),
         T(test_the_ports_that_an_update_keeps_count),
