@@ -16,6 +16,7 @@ enum {
     RULES_TENANT_CPUSET = 7,
 
     /* Release 0.4.0. What apply does under this version must never change. */
+    RULES_SINGLE_REPLICA = 8,  /* a definition that allows one replica limits any count */
     RULES_INDEPENDENT = 8,     /* a stuck replica, job run or volume blocks nothing else */
     RULES_ONLY_COPY = 8,       /* giving up the only copy of data needs --force */
     RULES_DEAD_NODES = 8,      /* stateless replicas are removed without their dead node */

@@ -32,10 +32,6 @@ const struct spec *legacy_next_fallback(const struct app *a, size_t *pos) {
     return NULL;
 }
 
-bool legacy_keeps_failed_count(const struct service *svc) {
-    return !state_version_at_least(svc, RULES_LAST_GOOD);
-}
-
 static bool has_started(const struct service *svc, const struct spec_service *def) {
     list_each (it, &svc->tasks) {
         const struct task *t = list_entry(it, struct task, service_link);

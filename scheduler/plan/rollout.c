@@ -97,7 +97,7 @@ static void settle_pair(struct work *w, const struct slot *x) {
 }
 
 /* Its successor was to begin beside it, as its node was drained, and cannot any more: that was taken back before there was a place. */
-static bool is_in_the_way(const struct work *w, const struct slot *x) {
+static bool is_in_the_way(const struct slot *x) {
     const struct task *t = x->newest, *old = x->beside;
     return t && old && t->want == ORLOP__WANT__WANT_RUN && rule_lives(t) && !t->node &&
            old->want == ORLOP__WANT__WANT_RUN && rule_must_stop_before_successor(old);
@@ -113,7 +113,7 @@ static bool is_alone_again(const struct slot *x) {
 /* The task that has slot X to itself, if it is to be replaced, and can be. */
 static const struct task *victim(const struct work *w, const struct slot *x) {
     const struct task *t = x->idle ? NULL : x->newest;
-    if (t && x->beside) t = is_alone_again(x) || is_in_the_way(w, x) ? x->beside : NULL;
+    if (t && x->beside) t = is_alone_again(x) || is_in_the_way(x) ? x->beside : NULL;
     if (!t || !rule_lives(t) || !t->node || rule_is_kept_by_paused_update(t)) return NULL;
     bool moves = rule_must_leave_node(t);
     if (!moves && rule_is_as(t, w->wish.def)) return NULL;
@@ -319,7 +319,7 @@ static void roll_slot(struct work *w, uint32_t slot, uint64_t most, bool canary_
     bool moves = rule_must_leave_node(t);
     if (moves ? !plan__has_room(w->p, t) : w->gate != GATE_OPEN)
         return; /* others may have got it */
-    if (is_in_the_way(w, &w->slots[slot])) {
+    if (is_in_the_way(&w->slots[slot])) {
         if ((*away_of(w))++ < most) plan__drain_alone(w->p, t);
     } else if (moves && update_starts_first(t)) {
         if (w->doubled++ < most + canary_moves_old_replica(t)) move(w, t, newest);

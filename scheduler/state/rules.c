@@ -14,7 +14,6 @@
 #include "proto/model/shared_ns.h"
 #include "proto/model/state_version.h"
 #include "proto/model/userns_mode.h"
-#include "release/legacy.h"
 #include "slots.h"
 #include "swap_locks.h"
 
@@ -60,7 +59,8 @@ bool rule_allows_one_replica(const Orlop__Service *def) {
 /* The last good revision may not allow the count of the failed one. */
 static uint32_t replicas_by(const struct service *svc, const struct spec_service *newest) {
     uint32_t count = replicas_requested(svc, newest);
-    if (count <= 1 || !svc->update.good || legacy_keeps_failed_count(svc)) return count;
+    if (count <= 1 || !svc->update.good || !state_version_at_least(svc, RULES_SINGLE_REPLICA))
+        return count;
     const struct spec_service *w = rule_wanted(svc);
     return w && w != newest && !spec_is_global(w) && rule_allows_one_replica(w->def) ? 1 : count;
 }

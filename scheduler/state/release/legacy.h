@@ -63,8 +63,6 @@ const Orlop__Network *legacy_network_def(const struct app *a, const struct spec 
 bool legacy_is_ready_to_accept(const struct app *a);
 /* Iterates over the revisions to which services of A could return. */
 const struct spec *legacy_next_fallback(const struct app *a, size_t *pos);
-/* Whether SVC keeps the replica count of a failed update even if its good revision allows only one replica. */
-bool legacy_keeps_failed_count(const struct service *svc);
 bool legacy_is_added(const struct service *svc);
 bool legacy_is_stopped(const struct service *svc);
 /* Why the removals of the release have failed, or why it was reverted as a whole. NULL for all but one service. */
