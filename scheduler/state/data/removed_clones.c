@@ -35,7 +35,7 @@ int removed_clones_check_room(const struct state *s, const struct app *a, struct
     const Orlop__RemovedClone *m;
     size_t n = 0;
     for (size_t i = 0; (m = rows_next(&s->removed_clones, &i));)
-        n += str_eq(tenant_of(m->app).name, a->owner.name);
+        n += str_eq(tenant_of(m->app).name, a->owner.name) && !str_eq(m->app, a->name);
     if (n < REMOVED_CLONES_MAX) return 0;
 
     return err_say(why, -EDQUOT,
