@@ -178,12 +178,22 @@ void rec__handle_node_shutdown_exit(struct rec *r, struct task *t) {
     }
 }
 
-/* Treated like a node shutdown, because the task did not exit on its own. */
+static bool is_single_run(const Orlop__Service *s) {
+    return s->oneoff || s->mode == ORLOP__SERVICE__MODE__REPLICATED_JOB ||
+           s->mode == ORLOP__SERVICE__MODE__GLOBAL_JOB;
+}
+
+/* The keeper enforces the lease too, and can be first. */
+static bool was_killed_for_lease(const struct rec *r, const struct task *t) {
+    return t->run.signal == SIGKILL && !t->run.oom && r->now_ms >= rec__fence_ms(r, t);
+}
+
+/* The task did not exit on its own, so its restart policy does not apply. It waits for the next lease. */
 void rec__handle_lease_expiry_exit(struct rec *r, struct task *t) {
     rec__set_reason(
         t,
         "stopped: lost contact with the schedulers, and another node may be running this replica");
-    if (rec__never_again(t))
+    if (rec__never_again(t) && is_single_run(t->st->spec->spec))
         rec__set_final_result(r, t, ORLOP__TASK_STATE__FAILED, TASK_SAVING);
     else
         rec__schedule_restart(r, t, 0);
@@ -216,6 +226,8 @@ void rec__handle_container_exit(struct rec *r, struct task *t, const struct rec_
             rec__set_task_state(r, t, TASK_CLOSING, "ended");
         else if (e && e->never_ran)
             retry_interrupted_start(r, t);
+        else if (was_killed_for_lease(r, t))
+            rec__handle_lease_expiry_exit(r, t);
         else if (t->run.halted)
             rec__handle_node_shutdown_exit(r, t);
         else

@@ -266,12 +266,26 @@ static void test_a_lease_that_ends_while_it_is_prepared(void **state) {
     assert_int_equal(rec_task(&w.rec, "1.1.0")->state, TASK_STARTING);
 }
 
-/* `restart: no` is one exec in all; and it has not completed. */
+static void test_a_lost_lease_overrides_the_restart_policy(void **state) {
+    (void) state;
+    world_list(&w, NULL, 0);
+    lease(1);
+    world_run(&w, &(struct world_task){.id = "1.1.0", .service = "db", .fenced = true});
+    lease(0);
+    world_exited(&w, "1.1.0", 1, EXIT_0);
+    world_simple(&w, REC_EV_CLEANED, "1.1.0");
+    assert_int_equal(rec_task(&w.rec, "1.1.0")->state, TASK_WAITING);
+    lease(1);
+    assert_int_equal(rec_task(&w.rec, "1.1.0")->state, TASK_PREPARING);
+}
+
+/* A job runs once in all; and it has not completed. */
 static void test_a_lost_lease_is_no_completion(void **state) {
     (void) state;
     world_list(&w, NULL, 0);
     lease(1);
-    world_run(&w, &(struct world_task){.id = "1.1.0", .service = "job", .fenced = true});
+    world_run(&w,
+              &(struct world_task){.id = "1.1.0", .service = "job", .fenced = true, .job = true});
     lease(0);
     world_exited(&w, "1.1.0", 1, EXIT_0);
     assert_int_equal(rec_task(&w.rec, "1.1.0")->end, ORLOP__TASK_STATE__FAILED);
@@ -364,6 +378,7 @@ int main(void) {
         T(test_a_paused_one_is_let_go_before_its_stop_signal),
         T(test_what_must_not_run_twice_runs_under_a_lease),
         T(test_a_lease_that_ends_while_it_is_prepared),
+        T(test_a_lost_lease_overrides_the_restart_policy),
         T(test_a_lost_lease_is_no_completion),
         T(test_a_standby_without_max_loss_needs_the_lease_only_to_start),
         T(test_an_extension_counts_from_the_end_of_the_lease),

@@ -168,6 +168,7 @@ void world_want(struct world *w, const struct world_task *t) {
     service.mounts = mounts;
     while (service.n_mounts < t->borrows) mounts[service.n_mounts++] = &mount;
     if (t->fenced) service.on_partition = ORLOP__SERVICE__ON_PARTITION__STOP;
+    if (t->job) service.mode = ORLOP__SERVICE__MODE__REPLICATED_JOB;
     service.start_needs_lease = t->standby;
     service.lease_extra_ms = t->lease_extra_ms;
     if (t->microvm) service.isolation = text("microvm");

@@ -44,6 +44,7 @@ struct world_task {
     uint32_t port; /* published */
     bool fenced;   /* on_partition: stop */
     bool standby;
+    bool job; /* mode: replicated-job */
     uint32_t lease_extra_ms;
     bool microvm;
     bool pre_stop;            /* it has such a hook */
