@@ -15,6 +15,7 @@
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/model/bind_image.h"
+#include "proto/model/standby.h"
 #include "proto/platform/os.h"
 #include "runtime/fs/tar.h"
 #include "runtime/fs/tree.h"
@@ -27,16 +28,27 @@ struct bind_digests {
     char files[FILES_HEX]; /* see tar_digest.h; images from 0.4.0 lack it */
 };
 
+static bool fails_over(const Orlop__App *app, const Orlop__Service *s) {
+    struct standby_group g;
+    for (size_t i = 0; i < app->n_services; i++)
+        if (app->services[i]->standby && standby_group(app, app->services[i], &g) &&
+            standby_service_uses_group_volume(&g, app, s))
+            return true;
+    return false;
+}
+
 /* The source as the file gives it; NULL if M is not a bind mount of the client's files. */
-static const char *client_side_bind_source(const struct app_images *how, const Orlop__Service *s,
-                                           const Orlop__Mount *m) {
+static const char *client_side_bind_source(const struct app_images *how, const Orlop__App *app,
+                                           const Orlop__Service *s, const Orlop__Mount *m) {
     char context[CONTEXT_NAME_MAX];
     if (m->kind != ORLOP__MOUNT__KIND__BIND || (how->only->n && !strv_has(how->only, s->name)))
         return NULL;
-    return context_current(how->cli, context) || client_acts_for_tenant(how->client) ||
-                   how->cli->commit
-               ? compose_relative_bind(how->project, s->name, m->target)
-               : NULL;
+
+    const bool is_remote = context_current(how->cli, context) ||
+                           client_acts_for_tenant(how->client) || how->cli->commit;
+    const bool standby_needs_it = m->read_only && fails_over(app, s);
+    return is_remote || standby_needs_it ? compose_relative_bind(how->project, s->name, m->target)
+                                         : NULL;
 }
 
 static bool is_within(const char *path, const char *dir) {
@@ -58,7 +70,7 @@ static bool can_upload_as_copy(const Orlop__App *app, const Orlop__Mount *m) {
 
 bool client_binds_can_send(const struct app_images *how, const Orlop__App *app,
                            const Orlop__Service *s, const Orlop__Mount *m) {
-    return client_side_bind_source(how, s, m) && can_upload_as_copy(app, m);
+    return client_side_bind_source(how, app, s, m) && can_upload_as_copy(app, m);
 }
 
 /* Whether the deployed app, from an older client or from one on a node, has SOURCE as an ordinary path on the node. */
@@ -191,9 +203,12 @@ static int upload_bind_as_image(const struct app_images *how, const Orlop__App *
 }
 
 static int upload_or_keep_node_path(const struct app_images *how, const Orlop__App *app,
-                                    Orlop__Mount *m, const char *source, struct arena *a) {
+                                    const Orlop__Service *s, Orlop__Mount *m, const char *source,
+                                    struct arena *a) {
     bool deployed = false;
-    int r = is_deployed_as_node_path(how->client, app->name, m->source, &deployed);
+    int r = fails_over(app, s)
+                ? 0
+                : is_deployed_as_node_path(how->client, app->name, m->source, &deployed);
     if (r) return r;
     if (!deployed && can_upload_as_copy(app, m))
         return upload_bind_as_image(how, app, m, source, a);
@@ -218,9 +233,9 @@ int client_binds_upload_as_images(const struct app_images *how, Orlop__App *app,
     for (size_t i = 0; i < app->n_services; i++) {
         const Orlop__Service *s = app->services[i];
         for (size_t k = 0; !r && k < s->n_mounts; k++) {
-            const char *source = client_side_bind_source(how, s, s->mounts[k]);
+            const char *source = client_side_bind_source(how, app, s, s->mounts[k]);
             if (source)
-                r = upload_or_keep_node_path(how, app, s->mounts[k], source, a);
+                r = upload_or_keep_node_path(how, app, s, s->mounts[k], source, a);
             else if (!how->quiet)
                 warn_if_source_is_under_pwd(how, s, s->mounts[k]);
         }
