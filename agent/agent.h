@@ -10,6 +10,7 @@
 #include "agent/images/builds.h"
 #include "agent/prepare/microvm_node.h"
 #include "agent/usage/billing.h"
+#include "agent/volumes/identity_watch.h"
 #include "proto/base/str.h"
 
 struct agent {
@@ -29,6 +30,7 @@ struct agent {
     struct health *health;
     struct oom *oom;
     struct anonymous_watch *anonymous;
+    struct identity_watch volume_identities;
     struct daemon_probes *daemons;
     struct disk_rates *disk_rates;
     struct klink *klink; /* client of the container monitor (keeper) */

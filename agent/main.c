@@ -115,6 +115,7 @@ static void begin_end(struct process *p) {
     daemon_probes_close(a->daemons);
     oom_close(a->oom);
     anonymous_watch_close(a->anonymous);
+    identity_watch_close(&a->volume_identities);
     mount_helper_close(a->places);
     requests_close(a);
     void *t;
@@ -421,6 +422,10 @@ static Orlop__ProxyStatus *proxy_status(void *ctx) {
     return aroutes_status(((struct agent *) ctx)->routes);
 }
 
+static Orlop__VolumeReport *report_volumes(void *ctx) {
+    return identity_watch_report(&((struct agent *) ctx)->volume_identities);
+}
+
 static void report_anonymous(void *ctx, const struct task *t, Orlop__TaskStatus *status) {
     anonymous_watch_update_task_status(((struct agent *) ctx)->anonymous, t, status);
 }
@@ -434,6 +439,7 @@ static void report_task(void *ctx, struct task *t) {
 }
 
 static const struct asession_ops session_ops = {.proxy = proxy_status,
+                                                .volumes = report_volumes,
                                                 .report_anonymous = report_anonymous,
                                                 .report_daemons = report_daemons,
                                                 .disk = disk_check,
@@ -456,6 +462,7 @@ static int make_parts(struct agent *a, struct err *err) {
     int r = alease_new(c, &a->lease, err);
     if (r < 0) return r;
     a->anonymous = anonymous_watch_new(c, report_task, a);
+    identity_watch_start(&a->volume_identities, c);
     a->daemons = daemon_probes_new(c, report_task, a);
     r = ports_new(c, path, ports_answered, a, &a->ports);
     if (r == 0) r = afirewall_new(c, firewall_news, a, &a->firewall);

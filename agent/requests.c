@@ -18,6 +18,7 @@
 #include "agent/logs/forward.h"
 #include "agent/logs/logs.h"
 #include "agent/prepare/confine.h"
+#include "agent/prepare/volume_identity.h"
 #include "agent/prepare/volumes.h"
 #include "agent/session/session.h"
 #include "agent/snapshot/memory.h"
@@ -69,10 +70,17 @@ static void free_request(struct volumes_request *q) {
     mem_free(q);
 }
 
+static int create_volume(struct volumes_request *q) {
+    const struct paths *paths = &q->agent->core.paths;
+    int r = volume_identity_check(paths, q->create->name, &q->err);
+    if (r == 0) r = volumes_create(q->dir, q->create, &q->err);
+    return r < 0 ? r : volume_identity_check(paths, q->create->name, &q->err);
+}
+
 static void run(void *ctx) {
     struct volumes_request *q = ctx;
-    q->status = q->remove   ? volumes_remove(q->dir, q->remove->name, &q->err)
-                : q->create ? volumes_create(q->dir, q->create, &q->err)
+    q->status = q->remove ? volume_identity_remove(&q->agent->core.paths, q->remove->name, &q->err)
+                : q->create ? create_volume(q)
                             : volumes_list(q->dir, q->asker, &q->list, &q->n, &q->err);
     for (size_t i = 0; q->sizes && i < q->n; i++) {
         char path[PATHS_FULL_MAX + VOLUMES_PATH_MAX];
@@ -161,7 +169,8 @@ static int claim_to_remove(struct agent *a, const Orlop__VolumeRef *m, struct er
     if (!m || !volumes_name_ok(m->name)) return err_say(err, -EINVAL, "invalid volume name");
     int r = *m->tenant ? workq_check_queue_limit(&a->core.threads[CORE_REMOVALS], m->name, err) : 0;
     if (r < 0) return r;
-    if (wanted_by_a_task(a, m->name))
+    /* The containers of a missing volume wait for it, or for this request. */
+    if (wanted_by_a_task(a, m->name) && !volume_identity_is_missing(m->name))
         return err_say(err, -EBUSY, "volume %s is in use by a container on this node", m->name);
     /* The client retries, because the removal of an app also claims the volumes that it then keeps. */
     return actions_claim_volume(a, m->name)

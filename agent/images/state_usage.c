@@ -53,6 +53,11 @@ static double fraction_of_disk_used(const struct disk_space *d, const struct dis
 }
 
 static void visit_volume(struct survey *s, int dir, const char *name) {
+    if (str_eq(name, ".swaps")) {
+        disk_usage_add(dir, name, &s->of[SNAPSHOTS]);
+        return;
+    }
+
     struct volume v = {0};
     snprintf(v.name, sizeof v.name, "%s", name);
     disk_usage_add(dir, name, &v.usage);

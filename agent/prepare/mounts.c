@@ -16,6 +16,7 @@
 #include "agent/prepare/orphans.h"
 #include "agent/prepare/quota.h"
 #include "agent/prepare/userns.h"
+#include "agent/prepare/volume_identity.h"
 #include "agent/prepare/volumes.h"
 #include "proto/base/buf.h"
 #include "proto/base/fd.h"
@@ -161,7 +162,8 @@ static int named_dir(struct mounts *m, const Orlop__Mount *mount, char dir[stati
     int r = volumes_make_home(volumes);
     if (r < 0) return err_set(err, r, "cannot create %s", volumes);
     snprintf(dir, VOLUMES_PATH_MAX, "%s/%s", volumes, v->name);
-    if (!v->external) return 0;
+    r = volume_identity_check(m->in->paths, v->name, err);
+    if (r < 0 || !v->external) return r;
     char data[VOLUMES_PATH_MAX + 8];
     snprintf(data, sizeof data, "%s/_data", dir);
     return access(data, F_OK) == 0
@@ -311,6 +313,7 @@ static int add_volume(struct mounts *m, const Orlop__Mount *mount, struct err *e
             : volumes_make_limited(m->in->paths, dir, m->in->task->app, root, mount->target,
                                    v->size_bytes, err);
     if (r >= 0 && !anonymous && !v->external) volumes_save_labels(dir, v);
+    if (r >= 0 && !anonymous) r = volume_identity_check(m->in->paths, v->name, err);
     return r < 0 ? r : add_data(m, mount, dir, err);
 }
 

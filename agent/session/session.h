@@ -40,6 +40,8 @@ struct asession_ops {
     void (*report_anonymous)(void *ctx, const struct task *t, Orlop__TaskStatus *status);
     /* May be NULL. As daemon_probes_add_to_status. */
     void (*report_daemons)(void *ctx, const struct task *t, Orlop__TaskStatus *status);
+    /* May be NULL. As identity_watch_report. */
+    Orlop__VolumeReport *(*volumes)(void *ctx);
     /* May be NULL. As aroutes_status. */
     Orlop__ProxyStatus *(*proxy)(void *ctx);
     int (*disk)(struct core *c, struct disk_space *ret); /* for each heartbeat; may be NULL */

@@ -6,6 +6,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "agent/prepare/microvm.h"
@@ -68,6 +69,37 @@ const char *snapdir_swap_staging_path(const struct paths *p, uint64_t id,
         snprintf(buf + n, SNAPDIR_PATH_MAX - n, "/%s-%s-%u", task_subdir_name(place),
                  place->service, place->slot);
     return buf;
+}
+
+/* STATE/volumes may also be a symbolic link. */
+static bool volumes_have_own_mount(const struct paths *p) {
+    char path[PATHS_FULL_MAX];
+    struct statx state, volumes;
+    return statx(AT_FDCWD, p->state, 0, STATX_MNT_ID, &state) == 0 &&
+           statx(AT_FDCWD, paths_state(p, "volumes", path), 0, STATX_MNT_ID, &volumes) == 0 &&
+           state.stx_mnt_id != volumes.stx_mnt_id;
+}
+
+/* Whether the staging directory DIR may have the previous files of FILL. */
+static bool swap_may_have_begun(const char *dir, const Orlop__SwapFill *fill) {
+    char path[SNAPDIR_PATH_MAX + 8];
+    snprintf(path, sizeof path, "%s/%s", dir, *fill->subpath ? "." : "begun");
+    return access(path, F_OK) == 0;
+}
+
+void snapdir_volume_staging_paths(const struct paths *p, uint64_t id, const Orlop__SwapFill *fill,
+                                  char ret[static SNAPDIR_PATH_MAX],
+                                  char ret_unused[static SNAPDIR_PATH_MAX]) {
+    char with_state[SNAPDIR_PATH_MAX], with_volumes[SNAPDIR_PATH_MAX];
+    snapdir_swap_staging_path(p, id, fill->place, with_state);
+    snprintf(with_volumes, sizeof with_volumes, "%s/" SNAPDIR_VOLUME_SWAPS "/%016llx/volume-%s",
+             p->state, (unsigned long long) id, fill->place->volume);
+
+    /* An undo must find the previous files, even if the layout has changed since. */
+    const bool uses_volumes = swap_may_have_begun(with_volumes, fill) ||
+                              (volumes_have_own_mount(p) && !swap_may_have_begun(with_state, fill));
+    memcpy(ret, uses_volumes ? with_volumes : with_state, SNAPDIR_PATH_MAX);
+    memcpy(ret_unused, uses_volumes ? with_state : with_volumes, SNAPDIR_PATH_MAX);
 }
 
 static const char *part_path(const struct paths *p, const struct task *t,

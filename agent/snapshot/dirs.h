@@ -16,6 +16,7 @@ enum {
 #define SNAPDIR_STORES "snapshots"
 #define SNAPDIR_NO_TENANT "_"
 #define SNAPDIR_SWAPS "swaps"
+#define SNAPDIR_VOLUME_SWAPS "volumes/.swaps"
 #define SNAPDIR_MEMORY "memory" /* temporary memory dumps; removed at agent startup */
 
 /* Returns the store of OF's tenant ("<tenant>@<name>"). BUF holds its path. */
@@ -30,6 +31,11 @@ const char *snapdir_volume_path(const struct paths *p, const char *volume,
 const char *snapdir_swap_staging_path(const struct paths *p, uint64_t id,
                                       const Orlop__SnapPlace *place,
                                       char buf[static SNAPDIR_PATH_MAX]);
+/* The same for a volume or a path in it. It is swapped in by a rename, and so must be staged on the mount that has the volumes.
+ * RET_UNUSED gets the directory for the other layout. */
+void snapdir_volume_staging_paths(const struct paths *p, uint64_t id, const Orlop__SwapFill *fill,
+                                  char ret[static SNAPDIR_PATH_MAX],
+                                  char ret_unused[static SNAPDIR_PATH_MAX]);
 /* Finds a container's files in the last prepared task of its slot; ROOT, if set, selects only tasks with that root.
  * Returns NULL if there are none, and always for memory. [loop] */
 const char *snapdir_latest_replica_part_path(const struct core *c, const char *app,

@@ -117,17 +117,18 @@ static bool is_swap_kept_by_request(const Orlop__NodeSweepRequest *q, uint64_t i
 }
 
 /* Runs on the loop: a thread pool job could see, and remove, a swap that a later request creates. */
-static void list_removable_swap_dirs(struct trees_sweep *j) {
+static void list_removable_swap_dirs(struct trees_sweep *j, const char *parent) {
     const struct paths *p = &j->part->core->paths;
     char path[SNAPDIR_PATH_MAX];
-    DIR *d = opendir(paths_state(p, SNAPDIR_SWAPS, path));
+    DIR *d = opendir(paths_state(p, parent, path));
     if (!d) return;
     for (struct dirent *e; (e = readdir(d)) != NULL;) {
         uint64_t id = strtoull(e->d_name, NULL, 16);
         if (!id || is_swap_kept_by_request(j->request, id)) continue;
+        snprintf(path, sizeof path, "%s/%s/%016llx", p->state, parent, (unsigned long long) id);
         if (swap_is_running(j->part, id) || snap_transfer_is_running_for_move(j->part, id))
             err_say(&j->err, -EBUSY, "a restore is still in progress");
-        else if (strv_add(&j->swaps, snapdir_swap_staging_path(p, id, NULL, path)) < 0)
+        else if (strv_add(&j->swaps, path) < 0)
             core_fatal("cannot allocate a job", -ENOMEM);
     }
     closedir(d);
@@ -148,7 +149,8 @@ void snap_gc_handle_request(struct asnapshots *p, struct bus_stream *s, const ui
     j->part = p;
     j->since_unix_ms = clock_unix_ms();
     p->sweeping = true;
-    list_removable_swap_dirs(j);
+    list_removable_swap_dirs(j, SNAPDIR_SWAPS);
+    list_removable_swap_dirs(j, SNAPDIR_VOLUME_SWAPS);
     pending_call_accept(&j->call, s);
     core_queue_job(p->core, CORE_REMOVALS, "", remove_unused_snapshot_data, respond_with_gc_result,
                    j);

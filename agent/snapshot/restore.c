@@ -5,7 +5,7 @@
  *   new      the complete tree; `tree` holds its ID
  *   whole    for a volume: `new` plus its metadata, ready to be swapped in
  *   begun    marker: the target may have changed
- *   old      the previous files
+ *   old      the previous files; `identity` has their record (prepare/volume_identity.h)
  *   undone   the files that an undo replaced
  */
 #include "agent/snapshot/restore.h"
@@ -20,6 +20,7 @@
 #include "agent/prepare/microvm.h"
 #include "agent/prepare/orphans.h"
 #include "agent/prepare/quota.h"
+#include "agent/prepare/volume_identity.h"
 #include "agent/prepare/volumes.h"
 #include "agent/snapshot/memory_cache.h"
 #include "proto/base/fd.h"
@@ -295,6 +296,8 @@ int restore_dir_stage(const struct restore_dir *f, const struct snapstore *store
                        "cannot restore volume %s: it now has driver options, so Orlop does not "
                        "manage its files",
                        tenant_bare(f->what->place->volume));
+    /* A standby's swap lasts for months, so what it staged before the volumes changed their disk must go now. */
+    if (is_volume_restore(f)) (void) !fd_remove_tree(AT_FDCWD, f->unused_dir);
     if (!*f->what->tree) return 0;
     if (snapstore_id_parse(f->what->tree, &how.tree) < 0)
         return err_say(err, -EINVAL, "invalid snapshot tree ID");
@@ -364,7 +367,8 @@ static int make_volumes_dir(const struct restore_dir *f) {
     return r < 0 ? r : sync_parent(AT_FDCWD, all);
 }
 
-static int swap_volume(const struct restore_dir *f, int dir) {
+static int swap_volume_directories(const struct restore_dir *f, int dir,
+                                   const struct volume_hold *hold) {
     bool has_tree = *f->what->tree != 0;
     int r = 0;
     if (!entry_exists(dir, "begun")) {
@@ -372,10 +376,21 @@ static int swap_volume(const struct restore_dir *f, int dir) {
         if (r == 0) r = make_volumes_dir(f);
         if (r == 0) r = fd_replace_file(dir, "begun", "", 0, 0600);
     }
+    if (r == 0) r = volume_hold_set_record_aside(hold, dir);
     if (r < 0 || (has_tree && !entry_exists(dir, "whole"))) return r;
     if (!entry_exists(dir, "old") && entry_exists(dir, f->present))
         r = move_durably(dir, f->present, "old");
     return r < 0 || !has_tree ? r : move_durably(dir, "whole", f->present);
+}
+
+static int swap_volume(const struct restore_dir *f, int dir) {
+    struct volume_hold hold;
+    int r = volume_hold_begin(&hold, f->paths, f->what->place->volume);
+    if (r < 0) return r;
+
+    r = swap_volume_directories(f, dir, &hold);
+    volume_hold_end(&hold);
+    return r;
 }
 
 /* `new` stays staged until the next task moves it into its own directory. */
@@ -397,18 +412,32 @@ int restore_dir_swap(const struct restore_dir *f, struct err *err) {
 
 /* --- undo ------------------------------------------------------------------------------------- */
 
+static int move_replacement_aside(const struct restore_dir *f, int dir, bool was_replaced) {
+    if (entry_exists(dir, "undone")) return 0;
+    return was_replaced && f->present && entry_exists(dir, f->present)
+               ? move_durably(dir, f->present, "undone")
+               : fd_replace_file(dir, "undone", "", 0, 0600);
+}
+
+static int undo_volume(const struct restore_dir *f, int dir) {
+    struct volume_hold hold;
+    int r = volume_hold_begin(&hold, f->paths, f->what->place->volume);
+    if (r < 0) return r;
+
+    const bool was_replaced =
+        *f->what->tree ? !entry_exists(dir, "whole") : entry_exists(dir, "old");
+    r = move_replacement_aside(f, dir, was_replaced);
+    if (r == 0 && entry_exists(dir, "old")) r = move_durably(dir, "old", f->present);
+    if (r == 0) r = volume_hold_restore_record(&hold, dir);
+    volume_hold_end(&hold);
+    return r;
+}
+
 int restore_dir_undo(const struct restore_dir *f, struct err *err) {
     auto_fd int dir = open(f->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (dir < 0) return errno == ENOENT ? 0 : err_set(err, -errno, "cannot open %s", f->dir);
     if (!entry_exists(dir, "begun")) return 0;
-    bool replaced = !is_volume_restore(f) ||
-                    (*f->what->tree ? !entry_exists(dir, "whole") : entry_exists(dir, "old"));
-    int r = 0;
-    if (!entry_exists(dir, "undone"))
-        r = replaced && f->present && entry_exists(dir, f->present)
-                ? move_durably(dir, f->present, "undone")
-                : fd_replace_file(dir, "undone", "", 0, 0600);
-    if (r == 0 && is_volume_restore(f) && entry_exists(dir, "old"))
-        r = move_durably(dir, "old", f->present);
+
+    const int r = is_volume_restore(f) ? undo_volume(f, dir) : move_replacement_aside(f, dir, true);
     return r < 0 ? err_set(err, r, "cannot restore the previous files in %s", f->dir) : 0;
 }

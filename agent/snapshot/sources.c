@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "agent/prepare/quota.h"
+#include "agent/prepare/volume_identity.h"
 #include "agent/prepare/volumes.h"
 #include "agent/snapshot/bind_check.h"
 #include "agent/snapshot/disk_check.h"
@@ -180,8 +181,17 @@ static int check_source_disks(const struct snap_sources *s, const struct paths *
     return r;
 }
 
-int snap_sources_open_binds(struct snap_sources *s, const struct paths *paths, struct err *err) {
+static int check_volume_identities(const Orlop__CaptureRequest *q, const struct paths *paths,
+                                   struct err *err) {
     int r = 0;
+    for (size_t i = 0; r == 0 && i < q->n_places; i++)
+        if (q->places[i]->place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME)
+            r = volume_identity_check(paths, q->places[i]->place->volume, err);
+    return r;
+}
+
+int snap_sources_open_binds(struct snap_sources *s, const struct paths *paths, struct err *err) {
+    int r = check_volume_identities(s->request, paths, err);
     for (size_t i = 0; r == 0 && i < s->request->n_places; i++)
         if (s->request->places[i]->place->kind == ORLOP__SNAP_PLACE__KIND__BIND)
             r = open_bind(s, paths, i, err);

@@ -24,7 +24,8 @@ struct snap_sources {
 /* Validates Q, and opens volumes and container files. Allocates in A. Close S even after a failure. [loop] */
 must_use int snap_sources_open(struct snap_sources *s, struct arena *a, const struct core *core,
                                const Orlop__CaptureRequest *q, struct err *err);
-/* Adds the bind mounts, and for a backup checks the disks of all sources. A file server may block this. [pool] */
+/* Checks that no volume is missing, adds the bind mounts, and for a backup checks the disks of all sources.
+ * A file server may block this. [pool] */
 must_use int snap_sources_open_binds(struct snap_sources *s, const struct paths *paths,
                                      struct err *err);
 /* Copies the sealed `trees` to `results`. */

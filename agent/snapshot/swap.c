@@ -2,6 +2,9 @@
 #include "agent/snapshot/swap.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "agent/core/pending_call.h"
@@ -40,12 +43,37 @@ static int check_subpath(const Orlop__SwapFill *f, const struct snapstore *store
     return snapstore_check_path_exists(store, &id, f->subpath, err);
 }
 
+static bool is_mount_point(const char *path) {
+    struct statx sx;
+    return statx(AT_FDCWD, path, 0, 0, &sx) == 0 && sx.stx_attributes & STATX_ATTR_MOUNT_ROOT;
+}
+
+/* No rename can bring files onto that disk, and one of the volume's directory would take the mount along. */
+static int check_no_mount_on_volume(const struct restore_dir *f, struct err *err) {
+    char data[SNAPDIR_PATH_MAX + 8];
+    if (f->what->place->kind != ORLOP__SNAP_PLACE__KIND__VOLUME) return 0;
+
+    snprintf(data, sizeof data, "%s/_data", f->present);
+    if (!is_mount_point(f->present) && !is_mount_point(data)) return 0;
+    return err_say(
+        err, -EXDEV,
+        "cannot replace volume %.64s, because a disk is mounted on it: mount the disk on "
+        "the directory of all volumes instead, or fetch the files from an `orlop clone`",
+        tenant_bare(f->what->place->volume));
+}
+
+static int stage(const struct restore_dir *f, const struct snapstore *store, struct err *err) {
+    const int r = check_no_mount_on_volume(f, err);
+    if (r < 0) return r;
+    return restore_is_path(f->what) ? restore_path_stage(f, store, err)
+                                    : restore_dir_stage(f, store, err);
+}
+
 static int run_swap_step(Orlop__NodeSwapRequest__Step step, const struct restore_dir *f,
                          const struct snapstore *store, struct err *err) {
     bool is_path = restore_is_path(f->what);
     if (step == ORLOP__NODE_SWAP_REQUEST__STEP__CHECK) return check_subpath(f->what, store, err);
-    if (step == ORLOP__NODE_SWAP_REQUEST__STEP__STAGE)
-        return is_path ? restore_path_stage(f, store, err) : restore_dir_stage(f, store, err);
+    if (step == ORLOP__NODE_SWAP_REQUEST__STEP__STAGE) return stage(f, store, err);
     if (step == ORLOP__NODE_SWAP_REQUEST__STEP__SWAP)
         return is_path ? restore_path_swap(f, store, err) : restore_dir_swap(f, err);
     return is_path ? restore_path_undo(f, err) : restore_dir_undo(f, err);
@@ -161,6 +189,17 @@ static const char *find_container_files(const struct swap_job *j, const Orlop__S
     return chosen ? chosen : snapdir_latest_replica_part_path(c, q->app, what->place, NULL, buf);
 }
 
+static void choose_staging_directory(struct swap_job *j, struct restore_dir *f) {
+    char dir[SNAPDIR_PATH_MAX] = "", unused[SNAPDIR_PATH_MAX] = "";
+    const Orlop__SnapPlace *place = f->what->place;
+    if (place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME)
+        snapdir_volume_staging_paths(f->paths, j->request->id, f->what, dir, unused);
+    else
+        snapdir_swap_staging_path(f->paths, j->request->id, place, dir);
+    f->dir = core_require_alloc(arena_strdup(&j->arena, dir));
+    f->unused_dir = core_require_alloc(arena_strdup(&j->arena, unused));
+}
+
 static int resolve_restore_target(struct swap_job *j, const Orlop__SwapFill *what,
                                   struct restore_dir *ret, struct err *err) {
     const struct core *c = j->part->core;
@@ -176,8 +215,7 @@ static int resolve_restore_target(struct swap_job *j, const Orlop__SwapFill *wha
     if (r < 0) return r;
     *ret = (struct restore_dir){
         .what = what, .paths = &c->paths, .app = q->app, .of_clone = q->of_clone};
-    ret->dir = core_require_alloc(
-        arena_strdup(&j->arena, snapdir_swap_staging_path(&c->paths, q->id, what->place, buf)));
+    choose_staging_directory(j, ret);
     const char *present = what->place->kind == ORLOP__SNAP_PLACE__KIND__VOLUME
                               ? snapdir_volume_path(&c->paths, what->place->volume, buf)
                               : find_container_files(j, what, buf);

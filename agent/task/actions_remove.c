@@ -16,6 +16,7 @@
 #include "agent/prepare/cgroup_name.h"
 #include "agent/prepare/cleanup.h"
 #include "agent/prepare/prepared.h"
+#include "agent/prepare/volume_identity.h"
 #include "agent/prepare/volumes.h"
 #include "agent/task/actions.h"
 #include "agent/task/vm_startup.h"
@@ -307,7 +308,9 @@ static void volume_run(void *ctx) {
     char dir[PATHS_FULL_MAX];
     paths_state(&j->agent->core.paths, "volumes", dir);
     /* The word may be old, and one made by hand since then goes by hand alone. */
-    j->status = volumes_is_made(dir, j->name) ? -ENOENT : volumes_remove(dir, j->name, &j->err);
+    j->status = volumes_is_made(dir, j->name)
+                    ? -ENOENT
+                    : volume_identity_remove(&j->agent->core.paths, j->name, &j->err);
 }
 
 static void retry_volume_removals(void *ctx) {

@@ -86,7 +86,7 @@ enum {
     RULES_SURVIVOR_RESTARTS = 10, /* a container that outlived its replacement keeps its files */
     RULES_COMMIT_MIGRATES =
         10,                    /* a commit repeats the migrations of the services that it changes */
-    RULES_VOLUME_IDS = 10,     /* EntryVolume.id, and volumes that a node reports as lost */
+    RULES_VOLUME_IDS = 10,     /* EntryVolume.report */
     RULES_CACHES = 10,         /* anonymous volumes that are caches do not pin their replica */
     RULES_SHARED_BACKUPS = 10, /* backups include volumes that several apps use */
     RULES_TAKEOVER = 10,       /* one of two servers takes over the cluster */

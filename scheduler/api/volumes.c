@@ -246,6 +246,7 @@ static bool volume_exists_only_as_record(const struct sched *s, const ProtobufCM
  * independently: the others would delete their copies although this one refuses. */
 static const struct node *find_node_using_volume(const struct state *s, const char *volume) {
     void *value;
+    if (locality_is_missing(s, volume)) return NULL; /* its containers only wait for it */
     for (size_t i = 0; map_len(&s->nodes) > 1 && map_next(&s->tasks, &i, NULL, &value);) {
         const struct task *t = value;
         if (t->node && t->holds && !rule_final(t) && volname_is_mounted_by_task(t, volume))
@@ -261,6 +262,16 @@ static const struct node *volume_node_if_down(const struct state *s, const Orlop
     return n && !n->up ? n : NULL;
 }
 
+/* An empty volume would take the place of the missing one, and then of its standby copy. */
+static int check_keeps_standby(const struct state *s, const Orlop__VolumeRef *r, struct err *why) {
+    char advice[ERR_TEXT_MAX];
+    if (!refers_to_lost_volume(s, r) || !locality_is_missing(s, r->name) ||
+        !STATE_FEATURES_CALL(find_standby, s, r->name, advice))
+        return 0;
+    return err_say(why, -EBUSY, "only a standby has volume %s: %s, or give it up with `down -v`",
+                   tenant_bare(r->name), advice);
+}
+
 void api__volume_remove(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     static const struct fanout_ops kind = {.answer = &orlop__empty__descriptor,
                                            .done = on_volume_removed,
@@ -273,7 +284,8 @@ void api__volume_remove(struct sched *s, struct bus_stream *stream, const Protob
     const struct node *busy = user || *r.node ? NULL : find_node_using_volume(&s->state, r.name);
     const struct node *down = volume_node_if_down(&s->state, &r);
     struct err why;
-    if (swaps_check_volume(&s->state, r.name, &why) < 0)
+    if (swaps_check_volume(&s->state, r.name, &why) < 0 ||
+        check_keeps_standby(&s->state, &r, &why) < 0)
         bus_fail(stream, why.code, "%s", why.text);
     else if (user)
         bus_fail(stream, -EBUSY, "cannot remove volume %s: app %s uses it", tenant_bare(r.name),

@@ -2,7 +2,11 @@
 /* Problems of schedulers and nodes. */
 #include "derive.h"
 
+#include <stdio.h>
+
 #include "proto/model/node_path.h"
+#include "scheduler/state/data/locality.h"
+#include "scheduler/state/state_feature.h"
 
 enum {
     DAY_S = 86400,
@@ -79,6 +83,24 @@ static void check_network_paths(const struct problem_sink *to, const struct node
                    count > 1 ? "; `orlop node inspect` lists more such links" : "");
 }
 
+/* One problem for each node, because the usual cause is its disk. */
+static void check_volumes(const struct problem_sink *to, const struct node *n) {
+    char advice[ERR_TEXT_MAX], remedy[2 * ERR_TEXT_MAX];
+    size_t pos = 0;
+    const char *volume = locality_next_missing(n, &pos);
+    if (!volume) return;
+
+    if (!STATE_FEATURES_CALL(find_standby, n->state, volume, advice))
+        snprintf(advice, sizeof advice,
+                 "restore it, or accept the loss with `orlop volume rm --node %s %s`", n->name,
+                 volume);
+    snprintf(remedy, sizeof remedy, "mount its disk; otherwise %s", advice);
+
+    const struct finding f = {.kind = PROBLEM_VOLUME_MISSING, .node = n->name, .remedy = remedy};
+    problem_report(to, f, "volume %s is missing on node %s%s", volume, n->name,
+                   locality_next_missing(n, &pos) ? "; `orlop data ls` lists more" : "");
+}
+
 void problems_derive_node(const struct problem_sink *to, const struct node *n,
                           const struct node_facts *facts) {
     const struct disk_space *d = &facts->disk;
@@ -95,6 +117,7 @@ void problems_derive_node(const struct problem_sink *to, const struct node *n,
                PROBLEM_DISK_LOW, PROBLEM_DISK_FULL);
     check_disk(to, n, (struct disk_space){.inodes = d->inodes, .free_inodes = d->free_inodes},
                PROBLEM_INODES_LOW, PROBLEM_INODES_FULL);
+    check_volumes(to, n);
     check_clock(to, n, facts->clock_skew_ms);
     check_certificate(to, n, facts->cert_until_s);
     check_network_paths(to, n, facts, ORLOP__PATH_FAULT__KIND__NO_RESPONSE, PROBLEM_PATH_BLOCKED);

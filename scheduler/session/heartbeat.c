@@ -214,6 +214,7 @@ void session_heartbeat(struct session *s, const Orlop__Heartbeat *h) {
         sched__wake_loop(s->agents->sched);
     }
     session_search_lost_volumes(s);
+    session_handle_volume_report(s, h->volumes);
     session_propose_up(s);
     request_cleanup_if_disk_low(s->agents, g);
     if (h->leased) propose_node_uses_lease(s);

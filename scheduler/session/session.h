@@ -49,8 +49,8 @@ struct session {
     uint64_t sync_idx; /* of its NodeSync, which the node must apply to be up */
     int64_t synced_ms;
     bool want_full, up_proposed, leased_proposed;
-    bool volumes_asked;         /* volumes.h */
-    struct bus_stream *volumes; /* the pending volume query, or NULL */
+    bool volumes_asked, volumes_proposed; /* volumes.h */
+    struct bus_stream *volumes;           /* the pending volume query, or NULL */
     struct view_sent sent;
     struct list out;          /* struct view_part: packed AgentDown messages */
     struct view_part *answer; /* to the newest heartbeat; sent before OUT */

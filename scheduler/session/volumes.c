@@ -20,7 +20,7 @@ static void on_found_volumes_applied(void *ctx, int status, uint64_t idx) {
     session_unref(s);
 }
 
-static Orlop__Entry *new_volume_found_entry(struct session *s, char *volume, struct arena *a) {
+static Orlop__Entry *new_volume_entry(struct session *s, char *volume, struct arena *a) {
     Orlop__Entry *e = arena_alloc(a, sizeof *e);
     Orlop__EntryVolume *found = arena_alloc(a, sizeof *found);
     if (!e || !found) return NULL;
@@ -30,7 +30,6 @@ static Orlop__Entry *new_volume_found_entry(struct session *s, char *volume, str
     found->node = s->agent->name;
     e->what_case = ORLOP__ENTRY__WHAT_VOLUME;
     e->volume = found;
-    log_info("volume.found", "node=\"%s\" volume=\"%s\"", found->node, volume);
     return e;
 }
 
@@ -47,7 +46,9 @@ static int propose_found_volumes(struct session *s, const Orlop__VolumeListAnswe
         if (!locality_is_lost(&sched->state, volume) || map_get(&seen, volume) ||
             !str_eq(locality_node(&sched->state, volume), s->agent->name))
             continue;
-        list[n] = new_volume_found_entry(s, volume, a);
+        if (locality_is_missing(&sched->state, volume)) continue; /* it may be an empty one */
+        log_info("volume.found", "node=\"%s\" volume=\"%s\"", s->agent->name, volume);
+        list[n] = new_volume_entry(s, volume, a);
         r = list[n++] ? map_set(&seen, volume, s) : -ENOMEM;
     }
     map_fini(&seen);
@@ -86,4 +87,67 @@ void session_search_lost_volumes(struct session *s) {
     s->volumes_asked = bus_request_pb(bus_stream_conn(s->stream), ORLOP__METHOD__VOLUME_LIST,
                                       &all.base, &ops, s, &s->volumes) == 0;
     if (s->volumes_asked) s->refs++;
+}
+
+/* --- volumes that the node reports as missing ------------------------------------------------ */
+
+enum { REPORTS_AT_ONCE = 256 }; /* the next heartbeat continues */
+
+struct volume_reports {
+    struct session *session;
+    struct arena *arena;
+    Orlop__Entry *entries[REPORTS_AT_ONCE];
+    size_t n;
+};
+
+static void add_report(struct volume_reports *x, const char *volume, bool is_missing) {
+    char *name = x->n < REPORTS_AT_ONCE ? arena_strdup(x->arena, volume) : NULL;
+    Orlop__Entry *e = name ? new_volume_entry(x->session, name, x->arena) : NULL;
+    if (!e) return;
+
+    e->volume->report =
+        is_missing ? ORLOP__ENTRY_VOLUME__REPORT__MISSING : ORLOP__ENTRY_VOLUME__REPORT__RETURNED;
+    x->entries[x->n++] = e;
+    log_warn(is_missing ? "volume.missing" : "volume.returned", "node=\"%s\" volume=\"%s\"",
+             e->volume->node, name);
+}
+
+/* REPORTED gets the volumes that the node has named and that belong there. */
+static int add_newly_missing(struct volume_reports *x, const struct node *n,
+                             const Orlop__VolumeReport *m, struct map *reported) {
+    for (size_t i = 0; i < m->n_missing; i++) {
+        const char *volume = m->missing[i], *home = locality_node(n->state, volume);
+        if (strchr(volume, '/') || !home || !str_eq(home, n->name) || map_get(reported, volume))
+            continue;
+        if (map_set(reported, volume, x) < 0) return -ENOMEM;
+        if (!locality_is_missing(n->state, volume)) add_report(x, volume, true);
+    }
+    return 0;
+}
+
+static void on_reports_applied(void *ctx, int status, uint64_t idx) {
+    struct session *s = ctx;
+    (void) status, (void) idx; /* the next heartbeat retries */
+    s->volumes_proposed = false;
+    session_unref(s);
+}
+
+void session_handle_volume_report(struct session *s, const Orlop__VolumeReport *m) {
+    struct sched *sched = s->agents->sched;
+    const struct node *n = state_node(&sched->state, s->agent->name);
+    if (!m || !n || (!m->n_missing && !n->has_lost)) return;
+    if (s->volumes_proposed || sched->state.rules < RULES_VOLUME_IDS) return;
+
+    SCOPED_ARENA(a, VOLUMES_BUDGET_BYTES);
+    struct volume_reports x = {.session = s, .arena = &a};
+    struct map reported = {0};
+    const bool is_complete = add_newly_missing(&x, n, m, &reported) == 0 && !m->incomplete;
+
+    const char *volume;
+    for (size_t i = 0; is_complete && (volume = locality_next_missing(n, &i));)
+        if (!map_get(&reported, volume)) add_report(&x, volume, false);
+    map_fini(&reported);
+
+    s->volumes_proposed = x.n && sched_propose(sched, x.entries, x.n, on_reports_applied, s) == 0;
+    if (s->volumes_proposed) s->refs++;
 }

@@ -32,11 +32,12 @@ address() { [ "$cluster_family" = 6 ] && echo "2001:db8::$1" || echo "192.0.2.$1
 subnet() { [ "$cluster_family" = 6 ] && echo "64 nodad" || echo 24; }
 
 # The bridge, and what is unplugged: nobody hears a machine of `mute`, one of `deaf` hears nobody.
+lan_mac=02:00:00:00:00:fe
 lan_make() {
     # Without a MAC address of its own, a bridge uses that of a port. When that machine is killed, the others would be
     # unable to reach the test's servers until their ARP entries expire.
     # shellcheck disable=SC2046 # several words
-    ip link add name lan address 02:00:00:00:00:fe type bridge && ip address add "$(address 254)"/$(subnet) dev lan && ip link set lan up &&
+    ip link add name lan address $lan_mac type bridge && ip address add "$(address 254)"/$(subnet) dev lan && ip link set lan up &&
         nft -f - <<'NFT'
 table bridge cables {
     set mute { type ifname; }
@@ -60,6 +61,17 @@ machine_heal() {
     local m
     cable delete mute "m$1" && cable delete deaf "m$1" || return 1
     for m in "${machines[@]}"; do cable delete apart "m$1 . m$m" && cable delete apart "m$m . m$1" || return 1; done
+}
+
+# volume_disks_mount N...: before these machines have power, gives each a file system for its volumes.
+volume_disks=()
+volume_disks_mount() {
+    local m dir
+    for m; do
+        dir=$test_dir/$m/state/volumes
+        install -d -m 700 "${dir%/*}" "$dir" && mount -t tmpfs -o mode=700 orlop-test-volumes "$dir" || fail "cannot mount $dir"
+        volume_disks+=("$dir")
+    done
 }
 
 # machine_on N: power, and a network; nothing runs yet.
@@ -136,7 +148,7 @@ leader() { on "${1-1}" orlop node ls 2>/dev/null | sed -n 's/^m\([0-9]*\) .* lea
 # What a stopped machine has must be what it had at first.
 machine_is_clean() {
     local left
-    left=$(on "$1" sh -c "ip -o link | grep -v ' lo: \| eth0@'; nft list tables; grep ' $test_dir/' /proc/self/mountinfo")
+    left=$(on "$1" sh -c "ip -o link | grep -v ' lo: \| eth0@'; nft list tables; grep ' $test_dir/' /proc/self/mountinfo | grep -v orlop-test-volumes")
     [ -z "$left" ] || { echo "FAILED: left on machine $1: $left"; return 1; }
 }
 machine_stop() { ! [ -d "$test_dir/$1/run" ] || on "$1" orlop dev --stop >/dev/null; }
@@ -151,6 +163,7 @@ cluster_end() {
     each machine_stop || { echo "FAILED: dev --stop at the end"; code=1; }
     each machine_is_clean || code=1
     for m in "${machines[@]}"; do machine_off "$m"; done
+    [ ${#volume_disks[@]} = 0 ] || umount "${volume_disks[@]}" || code=1
     if ip link show lan >/dev/null 2>&1; then ip link delete lan && nft delete table bridge cables || code=1; fi
     (exit $code)
     at_end

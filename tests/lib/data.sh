@@ -19,6 +19,7 @@ entry() { on 1 orlop data ls --format json | jq -r ".[] | select(.kind == \"$1\"
 # data_cluster KIND...: two machines, each with a home directory of its own. The app runs on m1.
 data_cluster() {
     local kind n
+    [ "${ORLOP_DATA_LAYOUT-}" != own-disk ] || volume_disks_mount 1 2
     cluster_new 2 1
     if [[ $* == *vm-disk* ]]; then
         ORLOP_MICROVM_KERNEL=$("$test_root/tests/vm/kernel") || fail "there is no kernel for guests"

@@ -33,7 +33,7 @@ expect_db() {
 }
 # await_standby [UNIX_MS]: waits for a copy that began after that time. Sets `primary` and `second` to machine numbers.
 await_standby() {
-    wait_until 120 output_matches '^true$' standby ".state == \"ready\" and .copy_unix_ms > ${1-0}" || fail "no standby: $(o status)"
+    wait_until 120 output_matches '^true$' standby "(.state | IN(\"ready\", \"no quorum\")) and .copy_unix_ms > ${1-0}" || fail "no standby: $(o status)"
     # shellcheck disable=SC2034 # for the caller
     read -r primary second < <(standby '.primary[1:] + " " + .node[1:]')
 }

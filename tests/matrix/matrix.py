@@ -46,7 +46,7 @@ class Cell:
         self.certificates_before = self.app.must("ca ls")
 
     def await_standby(self):
-        eventually(lambda: re.search(f"{self.app.name}/db .* ready ", self.app.orlop("status")[1]), "db gets no standby")
+        eventually(lambda: re.search(f"{self.app.name}/db .* (ready|no quorum) ", self.app.orlop("status")[1]), "db gets no standby")
 
     def fail_rollout(self):
         code, output = self.app.orlop("RELEASE=bad up web")

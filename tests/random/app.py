@@ -31,6 +31,7 @@ FEATURES = {
     "standby": 0.3,  # db has a standby, which rules out its ipv6_address
     "max-loss": 0.5,  # the standby takes over automatically
     "sandbox": 0.15,  # an emulated sandbox runs beside the app
+    "volumes-disk": 0.4,  # each node has a file system for its volumes
 }
 REQUIRED_FEATURES = {"seed": "migration", "max-loss": "standby"}
 

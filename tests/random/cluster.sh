@@ -7,7 +7,7 @@
 # shellcheck source=tests/lib/backup.sh
 . "$test_root/tests/lib/backup.sh"
 PATH=$PATH:/usr/sbin command -v haproxy >/dev/null || { echo "SKIP: needs haproxy"; exit 77; }
-results=$1 mtu=1500 lan_mac=02:00:00:00:00:fe driver=
+results=$1 mtu=1500 driver=
 projects=$test_dir/projects
 
 # Each machine has its own project directory at the same path, so that bind-mounted data does not follow a container by itself.
@@ -29,10 +29,13 @@ distant_schedule() { echo "$never"; }
 # The second cluster has no network, so its copy of the app cannot reach the clients. Only its containers' reports pass.
 spare_on() {
     machine_cut "$1" && nft "insert rule bridge cables from iifname m$1 udp dport 9 accept" && power_on "$1" &&
-        on "$1" ip neighbour replace "$(address 254)" lladdr $lan_mac dev eth0
+        on "$1" ip neighbour replace "$(address 254)" lladdr "$lan_mac" dev eth0
 }
 spare_off() { machine_stop "$1" && unmount_project "$1" && machine_is_clean "$1" && machine_off "$1"; }
 spare_erase() { rm -rf "${test_dir:?}/$1" "${projects:?}/$1"; }
+# As if the disk that has the volumes were not mounted. Their directories stay the same ones.
+hide_volumes() { (cd "$test_dir/$1/state/volumes" && mkdir .hidden && mv -- * .hidden); }
+show_volumes() { (cd "$test_dir/$1/state/volumes" && mv -- .hidden/* . && rmdir .hidden); }
 save_logs() { cp -rT "$test_dir/$1/run/logs" "$results/m$1"; }
 
 finish() {
@@ -51,8 +54,7 @@ trap finish EXIT
 mkdir "$test_dir/image"
 expect_code 0 cc -D_GNU_SOURCE -Wall -Wextra -Werror -static -s -pthread -o "$test_dir/image/server" "$test_root/tests/random/server.c"
 tar -C "$test_dir/image" -cf "$test_dir/image.tar" . || fail "cannot pack the image"
-# Without an address of its own, the bridge would change it when a machine is unplugged.
-lan_make && ip link set lan address $lan_mac || fail "cannot create the LAN"
+! grep -q '^app.* volumes-disk' "$results/plan" || volume_disks_mount 1 2 3
 if grep -q '^app.* sandbox' "$results/plan"; then
     [ -x /usr/bin/qemu-system-x86_64 ] && ORLOP_MICROVM_KERNEL=$("$test_root/tests/vm/kernel") || fail "a sandbox needs QEMU and a guest kernel"
     export ORLOP_MICROVM_KERNEL

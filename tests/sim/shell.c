@@ -24,6 +24,7 @@
 #include "agent/prepare/memory.h"
 #include "agent/prepare/mounts.h"
 #include "agent/prepare/orphans.h"
+#include "agent/prepare/volume_identity.h"
 #include "agent/prepare/volumes.h"
 #include "agent/session/session.h"
 #include "agent/snapshot/dirs.h"
@@ -270,8 +271,8 @@ bool volumes_is_made(const char *volumes_dir, const char *name) {
     return false;
 }
 
-int volumes_remove(const char *volumes_dir, const char *name, struct err *err) {
-    (void) volumes_dir;
+int volume_identity_remove(const struct paths *p, const char *name, struct err *err) {
+    (void) p;
     if (sim_chance(30)) return err_set(err, -EBUSY, "remove volume %s", name);
     check_volume_removed(name);
     return 0;

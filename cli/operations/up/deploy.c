@@ -318,7 +318,8 @@ static void say_notes(const struct deploy *d, const Orlop__AppStatusAnswer *a) {
         for (size_t k = 0; k < s->n_notes && concerns(d, s->service); k++)
             render_message("%s: %s", s->service, s->notes[k]);
         const Orlop__StandbyStatus *copy = concerns(d, s->service) ? s->standby : NULL;
-        if (copy && (str_eq(copy->state, "missing") || str_eq(copy->state, "no room")))
+        if (copy && (str_eq(copy->state, "missing") || str_eq(copy->state, "no room") ||
+                     str_eq(copy->state, "no quorum")))
             render_message("%s: warning: no usable standby: %s", s->service, copy->reason);
     }
 }

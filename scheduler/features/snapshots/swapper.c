@@ -9,9 +9,12 @@
 #include "replaced.h"
 #include "scheduler/core/cpu_budget.h"
 #include "scheduler/fanout/node_call.h"
+#include "scheduler/features/snapshots/state/fence.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
+#include "scheduler/features/snapshots/state/standbys.h"
 #include "scheduler/features/snapshots/state/swaps.h"
 #include "scheduler/session/agents.h"
+#include "scheduler/state/rules.h"
 #include "snapshot_api.pb-c.h"
 #include "tree_transfer.h"
 
@@ -189,6 +192,34 @@ static void propose_step(struct swap_phase *p, const Orlop__Swap *w) {
         sched_propose_one(p->x->sched, ORLOP__ENTRY__WHAT_SWAP_STEP, &e, on_step_applied, p) == 0;
 }
 
+/* A node that returns gets no lease before it has learned that T must stop. */
+static void wait_for_lease_of_task(struct swap_phase *p, const struct task *t) {
+    char name[STATE_NAME_MAX];
+    const int64_t timeout_ms = t->node && !t->node->up ? fence_timeout_ms(t) : 0;
+    if (timeout_ms <= 0) return;
+
+    const int64_t left_ms = timeout_ms - agents_silent_ms(p->x->sched->agents, t->node->name);
+    const bool must_stop = t->want == ORLOP__WANT__WANT_STOP || rule_final(t);
+    if (left_ms > 0 || !must_stop)
+        err_say(&p->waiting, -EAGAIN,
+                "%s may still be writing on node %s: waiting up to %lld s for its lease to end",
+                state_task_name(t, name), t->node->name, (long long) (timeout_ms + 999) / 1000);
+}
+
+/* The plan of a promotion has waited for the leases already, or the user has forced it. */
+static void wait_for_leases(struct swap_phase *p, const Orlop__Swap *w) {
+    const struct app *a = state_app(&p->x->sched->state, w->app);
+    if (!a || w->phase != ORLOP__SWAP__PHASE__STOPPING || standbys_is_promotion(w)) return;
+
+    void *value;
+    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
+        const struct service *svc = value;
+        if (!svc->held) continue;
+        list_each (it, &svc->tasks)
+            wait_for_lease_of_task(p, list_entry(it, struct task, service_link));
+    }
+}
+
 static void poll_swap(struct swap_phase *p, const Orlop__Swap *w) {
     struct sched *s = p->x->sched;
     const char *node;
@@ -205,6 +236,7 @@ static void poll_swap(struct swap_phase *p, const Orlop__Swap *w) {
         sched__wake_loop(s);
         return;
     }
+    wait_for_leases(p, w);
     bool complete = !p->failed.code && !p->waiting.code &&
                     (w->phase == ORLOP__SWAP__PHASE__SWAPPING ||
                      swaps_check_can_advance(&s->state, w, sched_now_ms(s), &p->waiting) == 0);

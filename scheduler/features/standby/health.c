@@ -8,13 +8,14 @@
 #include "scheduler/features/snapshots/leader.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/problems/derive.h"
+#include "scheduler/raft/store.h"
 
 enum {
     LATE_MARGIN_MS = 10000,
     SETTLE_MS = 5000, /* a new leader has to query the standby node first */
 };
 
-enum health { READY, COPYING, LATE, MISSING, NO_ROOM };
+enum health { READY, COPYING, LATE, MISSING, NO_ROOM, NO_QUORUM };
 
 static enum health assess_first_copy(const struct standby *b, const struct err *failure,
                                      struct err *why) {
@@ -31,8 +32,34 @@ static enum health assess_first_copy(const struct standby *b, const struct err *
     return failure->code && !snapshots_is_transient(failure->code) ? MISSING : COPYING;
 }
 
-static enum health assess_standby_health(const struct sched *s, const struct standby *b,
-                                         const struct standby_facts *facts, struct err *why) {
+/* What the schedulers could do without the primary node. */
+enum quorum { QUORUM_SURVIVES, QUORUM_NEEDS_TAKEOVER, QUORUM_ENDS };
+
+static bool is_scheduler_of(const struct state *s, uint64_t id, const struct node *n) {
+    for (size_t i = 0; i < s->n_members; i++)
+        if (s->members[i].id == id) return str_eq(s->members[i].node, n->name);
+    return false;
+}
+
+static enum quorum quorum_without_primary(const struct sched *s, const struct standby *b) {
+    struct store_view v;
+    unsigned voters = 0, surviving_voters = 0, survivors = 0;
+    if (!s->cluster || !b->primary || !b->primary->up) return QUORUM_SURVIVES;
+
+    store_get_membership_status(s->store, &v);
+    for (size_t i = 0; i < v.n; i++) {
+        const struct store_member *m = &v.members[i];
+        const bool survives = m->heard && !is_scheduler_of(b->state, m->id, b->primary);
+        voters += m->role == STORE_VOTER;
+        surviving_voters += survives && m->role == STORE_VOTER;
+        survivors += survives;
+    }
+    if (surviving_voters > voters / 2) return QUORUM_SURVIVES;
+    return voters == 1 && survivors ? QUORUM_NEEDS_TAKEOVER : QUORUM_ENDS;
+}
+
+static enum health assess_copy(const struct sched *s, const struct standby *b,
+                               const struct standby_facts *facts, struct err *why) {
     const struct standby_tracker *t = standby_tracker_find(s, b);
     struct err failure = t ? t->failure : (struct err){0};
     int r = b->row ? standby_check_node(b, b->node, why) : 0;
@@ -56,19 +83,51 @@ static enum health assess_standby_health(const struct sched *s, const struct sta
     return LATE;
 }
 
+static enum health assess_standby_health(const struct sched *s, const struct standby *b,
+                                         const struct standby_facts *facts, struct err *why) {
+    const enum health health = assess_copy(s, b, facts, why);
+    if (health != READY || quorum_without_primary(s, b) != QUORUM_ENDS) return health;
+
+    err_say(why, -ENOLINK, "without node %s, too few schedulers would be left for a failover",
+            b->primary->name);
+    return NO_QUORUM;
+}
+
+/* The last swap of the app, if that was a failover of B to its standby node and did not succeed; otherwise NULL. */
+static const Orlop__Swap *find_failed_failover(const struct standby *b) {
+    const Orlop__Swap *w = snaps_find_app_swap(b->state, b->owner->app->name);
+    if (!w || !w->failover || !b->row) return NULL;
+
+    const bool has_failed = w->back || w->phase == ORLOP__SWAP__PHASE__FAILED;
+    const bool is_same =
+        str_eq(w->failover->service, b->owner->name) && str_eq(w->failover->to, b->row->node);
+    return has_failed && is_same && *w->text ? w : NULL;
+}
+
+/* What the user should know about a ready standby, if WHY says nothing yet. */
+static void add_reservation(const struct sched *s, const struct standby *b, struct err *why) {
+    const Orlop__Swap *failed = find_failed_failover(b);
+    if (why->code) return;
+    if (failed)
+        err_say(why, -EIO, "its last failover did not succeed: %s", failed->text);
+    else if (quorum_without_primary(s, b) == QUORUM_NEEDS_TAKEOVER)
+        err_say(why, -ENOLINK,
+                "node %s has the only vote, so a failover needs `orlop recover` first",
+                b->primary->name);
+}
+
 Orlop__StandbyStatus *standby_status(const struct sched *s, const struct standby *b,
                                      struct arena *a) {
-    static const char *const names[] = {[READY] = "ready",
-                                        [COPYING] = "copying",
-                                        [LATE] = "late",
-                                        [MISSING] = "missing",
-                                        [NO_ROOM] = "no room"};
+    static const char *const names[] = {
+        [READY] = "ready",     [COPYING] = "copying", [LATE] = "late",
+        [MISSING] = "missing", [NO_ROOM] = "no room", [NO_QUORUM] = "no quorum"};
     const struct standby_tracker *t = standby_tracker_find(s, b);
     const struct standby_facts facts = standby_facts_of(s, b);
     struct err why = {0};
     const enum health health = assess_standby_health(s, b, &facts, &why);
     Orlop__StandbyStatus *m = pb_list_new(a, &orlop__standby_status__descriptor);
     if (!m) return NULL;
+    if (health == READY) add_reservation(s, b, &why);
     str_make_printable(why.text, "");
     m->app = b->owner->app->spec->app->name;
     m->tenant = b->owner->app->spec->app->tenant;
@@ -132,7 +191,16 @@ static void report_standby_problems(const struct problem_sink *to, const struct 
     if (is_due || (health == READY && why.code))
         problem_report(to, f, "it cannot fail over automatically: %s",
                        is_due ? blocked.text : why.text);
+
+    const Orlop__Swap *failed = find_failed_failover(b);
+    if (failed && !is_due && standbys_is_last_copy(b->state, b->row))
+        problem_report(to, f, "its last failover did not succeed: %s", failed->text);
     if (health == READY) return;
+    if (health == NO_QUORUM) {
+        f.kind = PROBLEM_STANDBY_NO_QUORUM;
+        problem_report(to, f, "its standby could not take over: %s", why.text);
+        return;
+    }
     f.kind = health == LATE      ? PROBLEM_STANDBY_LATE
              : health == NO_ROOM ? PROBLEM_STANDBY_NO_ROOM
                                  : PROBLEM_STANDBY_MISSING;

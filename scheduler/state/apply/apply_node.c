@@ -108,8 +108,22 @@ static int forget_volume(struct state *s, const char *key) {
     return r;
 }
 
+/* The report may be older than the volume's removal or move. */
+static void apply_volume_report(struct state *s, const Orlop__EntryVolume *e) {
+    const char *home = locality_node(s, e->volume);
+    if (!home || !str_eq(home, e->node)) return;
+
+    const bool is_missing = e->report == ORLOP__ENTRY_VOLUME__REPORT__MISSING;
+    if (is_missing || locality_is_missing(s, e->volume))
+        locality_set_missing(s, e->volume, is_missing);
+}
+
 /* A node has the volume; or, without one, nobody waits for it any more. */
 int apply__volume(struct state *s, const Orlop__EntryVolume *e) {
+    if (e->report && s->rules >= RULES_VOLUME_IDS) {
+        apply_volume_report(s, e);
+        return 0;
+    }
     if (!*e->node) return forget_volume(s, e->volume);
     if (!state_node(s, e->node) && s->rules >= RULES_GONE_MAKES_NOTHING) return 0;
     int r = locality_record_volume_node(s, e->volume, e->node, 0);

@@ -314,7 +314,29 @@ void locality_set_lost(struct state *s, const char *volume, bool lost) {
     struct node *n = h ? state_node(s, h->node) : NULL;
     if (!n) return;
     h->lost = lost;
+    h->missing = false;
     n->has_lost |= lost;
+}
+
+void locality_set_missing(struct state *s, const char *volume, bool missing) {
+    struct home *h = map_get(&s->homes, volume);
+    locality_set_lost(s, volume, missing);
+    if (h) h->missing = missing && h->lost;
+}
+
+bool locality_is_missing(const struct state *s, const char *volume) {
+    const struct home *h = map_get(&s->homes, volume);
+    return h && h->missing;
+}
+
+const char *locality_next_missing(const struct node *n, size_t *pos) {
+    const char *volume;
+    void *value;
+    while (n->has_lost && map_next(&n->state->homes, pos, &volume, &value)) {
+        const struct home *h = value;
+        if (h->missing && str_eq(h->node, n->name)) return volume;
+    }
+    return NULL;
 }
 
 /* Copies are dropped instead of marked lost: no task waits for them, and they must not count
@@ -336,9 +358,21 @@ bool locality_is_lost(const struct state *s, const char *volume) {
     return h && h->lost;
 }
 
+static int fail_missing(const struct state *s, const char *volume, const char *node,
+                        struct err *why) {
+    char advice[ERR_TEXT_MAX];
+    if (!STATE_FEATURES_CALL(find_standby, s, volume, advice))
+        snprintf(advice, sizeof advice,
+                 "restore it, or start empty after `orlop volume rm --node %s %s`", node,
+                 tenant_bare(volume));
+    return err_say(why, -ENODATA, "volume %s is missing on node %s: mount its disk; otherwise %s",
+                   tenant_bare(volume), node, advice);
+}
+
 int locality_check_volume_not_lost(const struct state *s, const char *volume, struct err *why) {
     if (!locality_is_lost(s, volume)) return 0;
     const char *node = locality_node(s, volume);
+    if (locality_is_missing(s, volume)) return fail_missing(s, volume, node, why);
     return err_say(why, -ENODATA,
                    "volume %s was on the former disk of node %s: restore it with `orlop %s`, "
                    "or start empty after `orlop volume rm --node %s %s`",

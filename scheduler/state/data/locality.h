@@ -6,7 +6,8 @@
  * that every node has pin nothing. Nor do the per-node copies of a tenant's volumes, which are recorded under
  * locality_copy_key() keys for its quota.
  * If a node returns with a different store, its volumes are lost and block their containers, until the node reports
- * them (session/volumes.h), a rollback fills them, or `volume rm` removes them.
+ * them (session/volumes.h), a rollback fills them, or `volume rm` removes them. The same holds for a volume that its
+ * node reports as missing.
  * Beyond STATE_HOMES_MAX volumes (an eighth of that per tenant), the oldest records are evicted. */
 #ifndef ORLOP_SCHEDULER_STATE_DATA_LOCALITY_H
 #define ORLOP_SCHEDULER_STATE_DATA_LOCALITY_H
@@ -17,7 +18,8 @@ enum { LOCALITY_TEXT_MAX = 200, LOCALITY_COPY_MAX = 600 };
 
 struct home {            /* a volume's location, in state.homes */
     uint64_t size_bytes; /* size limit; 0: unknown */
-    bool lost;           /* it was on a former disk of the node */
+    bool lost;           /* it was on a former disk of the node, or is missing */
+    bool missing;        /* the node has reported that its storage has gone */
     char node[];
 };
 
@@ -84,5 +86,9 @@ void locality_forget_node(struct state *s, const char *node);
 /* Marks the volumes on N as lost. */
 void locality_mark_node_volumes_lost(struct state *s, const struct node *n);
 void locality_set_lost(struct state *s, const char *volume, bool lost);
+void locality_set_missing(struct state *s, const char *volume, bool missing);
+bool locality_is_missing(const struct state *s, const char *volume);
+/* Iterates over the missing volumes of N, like map_next(). */
+const char *locality_next_missing(const struct node *n, size_t *pos);
 
 #endif

@@ -362,6 +362,7 @@ static int put_homes(struct arena *a, const struct state *s, Orlop__Snapshot *ou
         m->node = h->node;
         m->size_bytes = h->size_bytes;
         m->lost = h->lost;
+        m->missing = h->missing;
         out->homes[out->n_homes++] = m;
     }
     return 0;

@@ -320,6 +320,7 @@ static int get_home(struct state *s, const Orlop__SnapshotHome *m, struct err *e
         return BAD(err, "the location of a volume is damaged");
     int r = locality_insert_volume_record(s, m->volume, m->node, m->size_bytes);
     if (!r && m->lost) locality_set_lost(s, m->volume, true);
+    if (!r && m->missing) locality_set_missing(s, m->volume, true);
     return r;
 }
 

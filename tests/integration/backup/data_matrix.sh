@@ -1,6 +1,7 @@
 #!/bin/bash
 # Each kind of data against each command that moves, saves or removes it, with the app up and down.
 # A case is generated from each row of the table. ORLOP_DATA_KINDS selects the columns; vm-disk needs micro-VMs.
+# With ORLOP_DATA_LAYOUT=own-disk, the volumes of each node are on a file system of their own.
 # shellcheck source=tests/lib/cluster.sh
 . "$(dirname "$0")/../../lib/cluster.sh"
 # shellcheck source=tests/lib/backup.sh

@@ -61,6 +61,12 @@ case_reinitialized_bind_mount() {
 
 case_empty_volume() {
     new_disk other.img "$volume"
+    expect_output 1 'incomplete: mail: .*volume mail_data is missing' orlop backup run
+}
+
+case_reinitialized_volume() {
+    touch "$volume/word"
+    eventually '^mail_data .* in use' orlop data ls
     expect_refusal mail_data
     expect_code 0 eval "$remedy"
     expect_code 0 orlop backup run

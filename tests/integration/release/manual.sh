@@ -66,7 +66,7 @@ run() {
         ;;
     cluster) no_node && fresh 1 nginx && fresh 2 && fresh 3 && page_run "$file" ;;
     ci | microvms | team | tenants) no_node && fresh 1 nginx && page_run "$file" && clear_away ;;
-    standby) no_node && cluster_new 2 1 && on 1 orlop image import "$images/redis.tar" redis >/dev/null && page_run "$file" && clear_away ;;
+    standby) no_node && cluster_new 2 && on 1 orlop image import "$images/redis.tar" redis >/dev/null && page_run "$file" && clear_away ;;
     migration) # Docker's own clients; in the place of its engine is a second Orlop
         no_node && ORLOP_DOCKER_API=1 fresh 1 redis && one_node
         DOCKER_HOST=unix://$test_dir/1/run/docker.sock page_run "$file"

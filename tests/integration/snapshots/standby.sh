@@ -143,6 +143,8 @@ case_volume_keeps_its_origin() {
     expect_code 0 o up
     put manual
     await_copy
+    eventually '^shop/db +m1 +m2 +no quorum' o status # m1 is the only scheduler
+    eventually '^standby.no_quorum$' problems
     expect_code 0 o failover db
     expect_code 0 o node activate m3
     await_copy

@@ -9,7 +9,7 @@ from checkpoint import Complaints, eventually
 from history import Reset, Unmet
 from steps import failures
 from steps.kind import step
-from world import World
+from world import Failure, World
 
 
 async def await_status(world: World, pattern: str) -> bool:
@@ -49,3 +49,15 @@ async def lose_primary(world: World) -> None:
         world.history.resets.append(Reset(command.start, command.start, "db", world.clock.now() - age))
     elif "overload" not in world.circumstances():
         world.history.unmet.append(Unmet(command.start, command.end, "command-fails", "failover", command.output[-300:]))
+
+
+@step(needs="!max-loss !failure !stopped !staged !cordoned", share=0.4, overlap="never")
+async def boot_without_data_disk(world: World) -> None:
+    """db must wait for its volume, which comes back. An empty one would lose its rows, and then those of its standby."""
+    victim = world.node("db")
+    failures.begin(world, "node-killed", Failure(frozenset({victim}), lambda: world.machines.shell(f"show_volumes {victim}"), evicts=True, silences=True))
+    await world.machines.power_off(victim)
+    await world.machines.shell(f"hide_volumes {victim}")
+    await world.machines.power_on(victim)
+    await await_status(world, r"volume\.missing")
+    await failures.repair(world)

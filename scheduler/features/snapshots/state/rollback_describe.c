@@ -2,6 +2,7 @@
 /* Describes a planned restore to the user who must confirm it. */
 #include <stdio.h>
 
+#include "fence.h"
 #include "info.h"
 #include "pb_list.h"
 #include "proto/model/revision.h"
@@ -37,6 +38,7 @@ static void warn_of_second_writer(struct arena *a, const struct service *svc,
             data_required_node(svc->app->state, svc, state_spec_of(svc), def, slot, what);
         const struct task *t = swaps_placed_task(svc, slot);
         if (!n || n->up || (t && rule_final(t) && !rule_forgotten(t))) continue;
+        if (t && fence_timeout_ms(t) > 0) continue; /* the restore waits for its lease */
         if ((t ? t->def : def)->def->on_partition == ORLOP__SERVICE__ON_PARTITION__STOP &&
             n->leased)
             continue;

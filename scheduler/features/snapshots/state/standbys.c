@@ -12,17 +12,21 @@
 
 enum standby_source standbys_primary_status(const struct state *s, const Orlop__Standby *m) {
     const struct node *n = state_node(s, m->primary);
+    bool is_missing = false;
     for (size_t i = 0; i < m->ready->n_parts; i++) {
         const char *volume = m->ready->parts[i]->place->volume, *home = locality_node(s, volume);
         if (!n && (!home || locality_is_lost(s, volume))) return SOURCE_LOST;
         if (n && (!home || !str_eq(home, n->name))) return SOURCE_REPLACED;
+        is_missing |= locality_is_missing(s, volume);
     }
-    return !n ? SOURCE_REPLACED : n->up ? SOURCE_UP : SOURCE_DOWN;
+    if (!n) return SOURCE_REPLACED;
+    if (!n->up) return SOURCE_DOWN;
+    return is_missing ? SOURCE_MISSING : SOURCE_UP;
 }
 
 bool standbys_is_last_copy(const struct state *s, const Orlop__Standby *m) {
     const enum standby_source source = standbys_primary_status(s, m);
-    return m->ready->n_parts && (source == SOURCE_DOWN || source == SOURCE_LOST);
+    return m->ready->n_parts && source != SOURCE_UP && source != SOURCE_REPLACED;
 }
 
 bool standbys_blocks_redeployment(const struct state *s, const Orlop__Standby *m) {
@@ -61,10 +65,19 @@ static const Orlop__Standby *standby_of_failover(const struct state *s, const Or
     return w->failover ? snaps_standby(s, w->app, w->failover->service) : NULL;
 }
 
+/* No lease is awaited, so the node must stay up and confirm that the old containers have stopped. M may be NULL. */
+static int check_volumes_still_missing(const struct state *s, const Orlop__Standby *m,
+                                       const Orlop__Failover *f, struct err *why) {
+    if (m && m->mod == f->standby_mod && standbys_primary_status(s, m) == SOURCE_MISSING) return 0;
+    return err_say(why, -EAGAIN, "node %s has its volumes again, or has gone down", f->from);
+}
+
 int standbys_check_primary_still_down(const struct state *s, const Orlop__Swap *w,
                                       struct err *why) {
     if (!standbys_is_promotion(w) || w->back || w->phase > ORLOP__SWAP__PHASE__STOPPING) return 0;
     const Orlop__Standby *m = standby_of_failover(s, w);
+    if (w->failover->volumes_missing) return check_volumes_still_missing(s, m, w->failover, why);
+
     const struct node *n = state_node(s, w->failover->from);
     if (n && n->returning_idx)
         return err_say(why, -EAGAIN,

@@ -12,6 +12,7 @@ enum { FAILOVER_TEXT_MAX = 384 };
 enum standby_source {
     SOURCE_UP,
     SOURCE_DOWN,
+    SOURCE_MISSING,  /* their node is up, but their storage has gone */
     SOURCE_LOST,     /* their node was removed, or has a new disk */
     SOURCE_REPLACED, /* they were deleted or are elsewhere, so the copy must not be promoted */
 };
@@ -32,7 +33,7 @@ static inline bool standbys_is_promotion(const Orlop__Swap *w) {
 }
 /* Checks that the new swap W discards no last copy or, if it is a failover, was planned for the current state. */
 must_use int standbys_check_swap(const struct state *s, const Orlop__Swap *w, struct err *why);
-/* Fails if W is a promotion that can still be aborted, and the old node may have a new lease. */
+/* Fails if W is a promotion that can still be aborted, and the old node may have a new lease, or its volumes again. */
 must_use int standbys_check_primary_still_down(const struct state *s, const Orlop__Swap *w,
                                                struct err *why);
 const char *standbys_describe_failover(const Orlop__Failover *f,

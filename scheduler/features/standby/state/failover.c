@@ -3,17 +3,14 @@
 
 #include <errno.h>
 
+#include "proto/model/defaults.h"
 #include "scheduler/features/snapshots/state/apply_snap.h"
+#include "scheduler/features/snapshots/state/fence.h"
 #include "scheduler/features/snapshots/state/move.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/state/data/locality.h"
 #include "scheduler/state/rules.h"
 
-static bool may_still_run(const struct task *t) {
-    return !rule_final(t) || (t->holds && t->status.state == ORLOP__TASK_STATE__ORPHANED);
-}
-
-/* Uses the leases of the primary's tasks, because the node may not have received the newest policy. */
 int64_t failover_fence_timeout_ms(const struct standby *b, struct err *why) {
     char name[STATE_NAME_MAX];
     int64_t fence_ms = (int64_t) b->policy->after_ms;
@@ -24,16 +21,15 @@ int64_t failover_fence_timeout_ms(const struct standby *b, struct err *why) {
     }
     list_each (it, &b->primary->tasks) {
         const struct task *t = list_entry(it, struct task, node_link);
-        const Orlop__Service *def = t->def->def;
-        if (!may_still_run(t) || !standby_service_uses_group_volume(&b->group, t->spec->app, def))
-            continue;
-        if (!def->lease_extra_ms) {
+        if (!standby_service_uses_group_volume(&b->group, t->spec->app, t->def->def)) continue;
+
+        const int64_t timeout_ms = fence_timeout_ms(t);
+        if (timeout_ms == FENCE_NONE) {
             err_say(why, -EPERM, "%s uses its volumes, and was started without `max_loss`",
                     state_task_name(t, name));
             return -1;
         }
-        if (standby_fence_ms(def->lease_extra_ms) > fence_ms)
-            fence_ms = standby_fence_ms(def->lease_extra_ms);
+        if (timeout_ms > fence_ms) fence_ms = timeout_ms;
     }
     return fence_ms;
 }
@@ -44,6 +40,31 @@ uint64_t failover_loss_ms(const struct standby_facts *facts, int64_t fence_ms) {
     const int64_t leased_ms = fence_ms + (until_silence_ms > 0 ? until_silence_ms * 101 / 100 : 0);
     const int64_t ended_ms = facts->ended_ms * 101 / 100;
     return (uint64_t) (ended_ms > leased_ms ? ended_ms : leased_ms);
+}
+
+static bool volumes_are_missing(const struct standby *b) {
+    return b->row && standbys_primary_status(b->state, b->row) == SOURCE_MISSING;
+}
+
+/* A container that is still running, on a disk that was detached, can write until the failover has stopped it. */
+static uint64_t loss_with_missing_volumes_ms(const struct standby *b,
+                                             const struct standby_facts *facts) {
+    uint64_t stop_ms = 0;
+    list_each (it, &b->primary->tasks) {
+        const struct task *t = list_entry(it, struct task, node_link);
+        const Orlop__Service *def = t->def->def;
+        const uint64_t grace_ms = def->has_stop_grace ? def->stop_grace_ms : DEFAULT_STOP_GRACE_MS;
+        const bool may_write = t->status.state == ORLOP__TASK_STATE__RUNNING &&
+                               standby_service_uses_group_volume(&b->group, t->spec->app, def);
+        if (may_write && grace_ms > stop_ms) stop_ms = grace_ms;
+    }
+    return (uint64_t) facts->age_ms + stop_ms;
+}
+
+/* No copy succeeds without the volumes. So at this age they have been missing for `after`, which allows for a late mount. */
+static bool waits_for_missing_volumes(const struct standby *b, const struct standby_facts *facts) {
+    const uint64_t due_ms = b->policy->every_ms + b->policy->after_ms;
+    return volumes_are_missing(b) && facts->age_known && (uint64_t) facts->age_ms < due_ms;
 }
 
 /* A restore or move whose services have not started keeps its previous data, and blocks other swaps of the app. */
@@ -70,7 +91,8 @@ int failover_check_automatic(const struct standby *b, const struct standby_facts
     const int64_t fence_ms = failover_fence_timeout_ms(b, why);
     if (fence_ms < 0 || standby_check_covers_all_data(b, why) < 0) return -EPERM;
     if (!facts->age_known) return err_say(why, -EPERM, "the age of the copy is unknown");
-    const uint64_t loss_ms = failover_loss_ms(facts, fence_ms);
+    const uint64_t loss_ms = volumes_are_missing(b) ? loss_with_missing_volumes_ms(b, facts)
+                                                    : failover_loss_ms(facts, fence_ms);
     if (loss_ms <= b->policy->max_loss_ms) return check_previous_swap_allows(b, why);
     return err_say(why, -ETIME, "up to %llu s of writes would be lost, which exceeds `max_loss`",
                    (unsigned long long) (loss_ms + 999) / 1000);
@@ -163,6 +185,7 @@ int failover_plan(struct arena *a, const struct standby *b, const struct standby
     ret_plan->services = ret->swap->services;
     ret_plan->n_services = ret->swap->n_services;
     if (source == SOURCE_DOWN) set_fence_wait_and_loss(b, facts, ret_plan, f);
+    f->volumes_missing = source == SOURCE_MISSING;
     /* A removed node may still be running, and its tasks are no longer known. */
     if (source == SOURCE_LOST) f->forced = ret_plan->needs_force = !b->primary;
     return apply__check_swap_request(b->state, ret, why);
@@ -179,6 +202,7 @@ int failover_plan_if_due(struct arena *a, const struct standby *b,
         !(b->primary && b->primary->up && b->primary->mode == ORLOP__NODE_MODE__NODE_DRAINING))
         return 0;
     int r = down ? failover_check_automatic(b, facts, why) : 0;
+    if (!r && waits_for_missing_volumes(b, facts)) return 0;
     if (!r) r = failover_plan(a, b, facts, &plan, ret, why);
     if (r < 0 || ret->swap->failover->forced) return r;
     ret->swap->failover->automatic = down;

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "agent/volumes/identity_watch.h"
+
+#include "agent/prepare/volume_identity.h"
+
+enum { CHECK_INTERVAL_MS = 5000, REPORTED_MAX = 1024 };
+
+static void start_check(void *ctx);
+
+static void run_check(void *ctx) {
+    const struct identity_watch *w = ctx;
+    volume_identity_check_all(&w->core->paths);
+}
+
+static void on_checked(void *ctx) {
+    struct identity_watch *w = ctx;
+    w->has_checked = true;
+    if (!w->closed) timer_start(&w->timer, w->core->loop, CHECK_INTERVAL_MS, start_check, w);
+}
+
+static void start_check(void *ctx) {
+    struct identity_watch *w = ctx;
+    if (w->core->stop == CORE_RUNS)
+        core_queue_job(w->core, CORE_QUERIES, "", run_check, on_checked, w);
+}
+
+void identity_watch_start(struct identity_watch *w, struct core *core) {
+    w->core = core;
+    timer_start(&w->timer, core->loop, 0, start_check, w);
+}
+
+void identity_watch_close(struct identity_watch *w) {
+    w->closed = true;
+    timer_stop(&w->timer);
+    strv_fini(&w->missing);
+}
+
+Orlop__VolumeReport *identity_watch_report(struct identity_watch *w) {
+    strv_fini(&w->missing);
+    if (!w->has_checked) return NULL;
+
+    orlop__volume_report__init(&w->report);
+    w->report.incomplete = volume_identity_list_missing(&w->missing, REPORTED_MAX) != 0;
+    w->report.missing = w->missing.v;
+    w->report.n_missing = w->missing.n;
+    return &w->report;
+}

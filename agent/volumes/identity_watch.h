@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Checks all named volumes periodically (prepare/volume_identity.h), and reports the missing ones in heartbeats.
+ * Event loop only. */
+#ifndef ORLOP_AGENT_VOLUMES_IDENTITY_WATCH_H
+#define ORLOP_AGENT_VOLUMES_IDENTITY_WATCH_H
+
+#include "agent/core/core.h"
+
+struct identity_watch {
+    struct core *core;
+    struct timer timer;
+    bool has_checked, closed;
+    struct strv missing;
+    Orlop__VolumeReport report;
+};
+
+void identity_watch_start(struct identity_watch *w, struct core *core);
+void identity_watch_close(struct identity_watch *w);
+/* Valid until the next call. NULL: the first check is not complete. */
+Orlop__VolumeReport *identity_watch_report(struct identity_watch *w);
+
+#endif

@@ -1,0 +1,96 @@
+#!/bin/bash
+# Standbys on nodes whose volumes have a disk of their own: that disk dies, and leases end.
+# shellcheck source=tests/lib/cluster.sh
+. "$(dirname "$0")/../../lib/cluster.sh"
+# shellcheck source=tests/lib/standby.sh
+. "$test_root/tests/lib/standby.sh"
+volume_disks_mount 1 2 3
+cluster_new 3
+expect_code 0 o image import "$images/busybox.tar" busybox
+
+# deploy POLICY WORD [KEYS]
+deploy() {
+    write_shop "$1" "${3-}"
+    expect_code 0 o up
+    put "$2"
+    await_copy
+}
+reboot_with_empty_disk() {
+    machine_kill "$1"
+    find "$test_dir/$1/state/volumes" -mindepth 1 -delete
+    machine_boot "$1"
+}
+has_no_container() { [ -z "$(as "$1" node_processes)" ]; }
+
+case_failover_with_a_project_file() {
+    echo 'create table' >init.sql
+    write_shop 2s
+    sed -i 's|"wal:/wal"|&, "./init.sql:/init.sql:ro"|' compose.yaml
+    expect_code 0 o up
+    put planned
+    await_copy
+    expect_output 0 'no writes were lost' o failover db
+    expect_db "$second" planned
+    expect_output 0 '^create table$' o exec -T db cat /init.sql
+}
+
+case_dead_disk_does_not_overwrite_the_copy() {
+    deploy 2s precious
+    reboot_with_empty_disk "$primary"
+    eventually '^volume.missing$' problems
+    expect_output 9 'orlop failover -p shop db' o status
+    expect_output 1 'only a standby has volume' o volume rm --node "m$primary" shop_data
+    eventually '^true$' standby '.lag_ms > 8000'
+    expect_empty "running containers" db_node
+
+    expect_output 0 'writes since .*Z may be lost' o failover --yes db
+    expect_db "$second" precious
+    await_copy
+    expect_absent "problems" '^volume.missing$' problems
+}
+
+case_dead_disk_fails_over_automatically() {
+    deploy '{every: 2s, max_loss: 1h, after: 30s}' automatic
+    rm -r "$test_dir/$primary/state/volumes/shop_data"
+    expect_db "$second" automatic
+    expect_output 0 "from m$primary to m$second: writes since" failovers
+    wait_until 60 has_no_container "$primary" || fail "the old container runs"
+    await_salvage # of its second volume
+    await_copy
+}
+
+case_container_killed_for_its_lease_starts_again() {
+    write_shop '{every: 2s, max_loss: 1h, after: 15s}'
+    sed -i '/restart: always/d' compose.yaml
+    expect_code 0 o up
+    put leased
+    await_copy
+    for m in 1 2 3; do machine_cut $m; done
+    wait_until 60 has_no_container "$primary" || fail "db outlives its lease"
+    for m in 1 2 3; do machine_heal $m; done
+    eventually '^leased$' o exec -T db cat /data/word
+}
+
+# Without a copy, nothing makes the user fail over instead.
+case_restore_waits_for_the_lease() {
+    local pids pid
+    expect_code 0 o down -v
+    expect_code 0 o node cordon m3
+    write_shop '{every: 2s, max_loss: 1h, after: 45s}'
+    expect_code 0 o up
+    put saved
+    expect_code 0 o snapshot create --name nightly
+    expect_code 0 o snapshot copy nightly m3
+    pids=$(as 2 node_processes)
+    expect_match "the container's processes" '^[0-9]+$' "$pids"
+
+    machine_cut 2
+    await_down 2
+    expect_code 0 o node activate m3
+    expect_code 0 o restore --from nightly
+    for pid in $pids; do [ ! -e "/proc/$pid" ] || fail "process $pid still runs on the old node"; done
+    expect_db 3 saved
+    machine_heal 2
+}
+
+run_cases "$@"
