@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* x-orlop.snapshot and x-orlop.backup. */
+/* x-orlop.snapshot, x-orlop.backup and x-orlop.disposable. */
 #include <string.h>
 
 #include "manifest.h"
@@ -72,6 +72,7 @@ void cf_m_snapshot(struct cf_manifest *m, Orlop__Service *s, const struct cf_nod
     record_project_directory(m, s);
     if (cf_get(own, "backup") && !cf_get_bool(own, "backup"))
         get_or_create_policy(m, s)->no_backup = true;
+    if (cf_get_bool(own, "disposable")) get_or_create_policy(m, s)->disposable = true;
     if (!x) return;
     Orlop__SnapshotPolicy *p = get_or_create_policy(m, s);
     p->before = convert_snapshot_hook(m, cf_get(x, "before"));

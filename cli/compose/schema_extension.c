@@ -178,6 +178,9 @@ static const struct cf_key orlop_keys[] = {
     {"backup", BOOL, .flags = CF_KEEP, DOES,
      .why = "`false` excludes the service's data from cluster backups, and from the snapshot of "
             "removed containers"},
+    {"disposable", BOOL, DOES,
+     .why = "`true`: the anonymous volumes never pin a container to its node, and are deleted "
+            "without a snapshot"},
     {"drain", DURATION, DOES, .why = "connection draining timeout before a container stops"},
     {"egress", .type = &t_egress, .item = &i_text, DOES,
      .why = "allowed outbound connections: `none`, `public`, or CIDRs and DNS names with ports"},

@@ -31,6 +31,10 @@ static bool has_stop_first(const Orlop__Service *s) {
     return (s->update && s->update->stop_first) || (s->rollback && s->rollback->stop_first);
 }
 
+static bool is_disposable(const Orlop__Service *s) {
+    return s->snapshot && s->snapshot->disposable;
+}
+
 static bool joins_container_namespace(const Orlop__Service *s) {
     return shared_ns_any_container(s) != NULL;
 }
@@ -118,6 +122,9 @@ static const struct gate {
     [GATED_STOP_FIRST] = {.name = "`order: stop-first`",
                           .schedulers = RULES_STORED_RELEASE,
                           .in_service = has_stop_first},
+    [GATED_DISPOSABLE] = {.name = "`x-orlop.disposable`",
+                          .schedulers = RULES_CACHES,
+                          .in_service = is_disposable},
 };
 
 uint32_t gated_scheduler_version(enum gated_setting setting) {

@@ -38,6 +38,7 @@ enum gated_setting {
     GATED_USERS,
     GATED_CONTENT_VERSIONS,
     GATED_STOP_FIRST,
+    GATED_DISPOSABLE,
     GATED__COUNT,
 };
 

@@ -10,6 +10,7 @@
 #include "scheduler/plan/plan.h"
 #include "scheduler/session/agents.h"
 #include "scheduler/state/data/data_inventory.h"
+#include "scheduler/state/data/data_left_behind.h"
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/members.h"
 #include "scheduler/state/reach.h"
@@ -57,6 +58,13 @@ static char *describe_down_node(struct describe *d, const struct node *n, const 
         return or_no_blocker(describe_printf(
             d, "node %s is down. Start the node; if it is lost, run %s`orlop node rm %s`", n->name,
             demote, n->name));
+    const struct task *holder = t ? data_replica_waits_for(t->service, t->slot) : NULL;
+    if (holder)
+        return or_no_blocker(describe_printf(
+            d,
+            "node %s is down, and %s is there. Start the node, or run `orlop data rm %s` to start "
+            "%s with empty volumes on another node; a snapshot keeps the old ones if %s returns",
+            n->name, resource, holder->id, t->service->name, n->name));
     if (t && STATE_FEATURES_CALL(find_task_standby, t, advice))
         return or_no_blocker(describe_printf(
             d,

@@ -11,6 +11,7 @@
 #include "scheduler/core/task_report.h"
 #include "scheduler/plan/gate.h"
 #include "scheduler/plan/release.h"
+#include "scheduler/state/data/data_left_behind.h"
 #include "scheduler/state/job_state.h"
 #include "scheduler/state/reach.h"
 #include "scheduler/state/release/app_history.h"
@@ -122,6 +123,14 @@ static void check_availability(const struct subject *x, const Orlop__ServiceStat
     if (r->stranded) f.remedy = "start or reconnect the node that is down";
     if (r->stranded && STATE_FEATURES_CALL(find_task_standby, r->stranded, advice)) {
         snprintf(remedy, sizeof remedy, "start the node that is down, or %s", advice);
+        f.remedy = remedy;
+    }
+    const struct task *holder = data_replica_waits_for(x->svc, 1);
+    if (holder) {
+        snprintf(remedy, sizeof remedy,
+                 "start node %s, or run `orlop data rm %s` to start with empty anonymous volumes "
+                 "on another node",
+                 holder->node->name, holder->id);
         f.remedy = remedy;
     }
     if (!certain) f.delay_ms = PROBLEM_STARTUP_MS;

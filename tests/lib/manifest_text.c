@@ -222,9 +222,13 @@ static void add_standby(struct manifest_text *m, Orlop__Service *s, char *text) 
     s->standby->after_ms = text ? number(text) : 10000;
 }
 
-static void add_saved_bind(struct manifest_text *m, Orlop__Service *s, const char *path) {
+static Orlop__SnapshotPolicy *snapshot_policy(struct manifest_text *m, Orlop__Service *s) {
     if (!s->snapshot) s->snapshot = make(m, &orlop__snapshot_policy__descriptor);
-    Orlop__SnapshotPolicy *p = s->snapshot;
+    return s->snapshot;
+}
+
+static void add_saved_bind(struct manifest_text *m, Orlop__Service *s, const char *path) {
+    Orlop__SnapshotPolicy *p = snapshot_policy(m, s);
     p->binds = append(m, p->binds, p->n_binds++, keep(m, path));
 }
 
@@ -236,6 +240,10 @@ static bool option_of_cluster(struct manifest_text *m, Orlop__Service *s, const 
         add_standby(m, s, value);
     else if (str_eq(key, "saved"))
         add_saved_bind(m, s, value);
+    else if (str_eq(key, "backup"))
+        snapshot_policy(m, s)->no_backup = str_eq(value, "false");
+    else if (str_eq(key, "disposable"))
+        snapshot_policy(m, s)->disposable = str_eq(value, "true");
     else if (str_eq(key, "suspend"))
         s->suspend_after_ms = number(value);
     else if (str_eq(key, "canary"))

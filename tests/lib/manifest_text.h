@@ -7,7 +7,7 @@
  *           [net=KEY]... [ip=A.B.C.D] [port=PUB:TARGET[/udp]]... [mount=VOLUME|/PATH:/PATH[:ro]] [suspend=MS]
  *           [gpu=NAME|any|reserved]... [resource=KIND]...
  *           [parallel=N] [delay=MS] [order=start-first] [monitor=MS] [ratio=PERMILLE]
- *           [failure=pause|continue|rollback] [canary=PERCENT] [saved=HOST-PATH]
+ *           [failure=pause|continue|rollback] [canary=PERCENT] [saved=HOST-PATH] [backup=false] [disposable=true]
  *           [container=NAME] [memory=MIB] [cpu=MILLIS] [restart=no|always|on-failure[:MAX]] [health] [grace=MS]
  *           [memory_limit=MIB] [cpu_limit=MILLIS] [docker_api=all] [secret=EXTERNAL|NAME:VALUE] [route=HOST] [labelled=HOST]
  *           [scale=MIN:MAX] [schedule=TEXT [zone=RULE] [overlap=allow|replace] [deadline=MS] [timeout=MS] [keep=N]]

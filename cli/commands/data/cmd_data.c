@@ -18,7 +18,9 @@ static const struct usage rm_usage = {
     .line = "data rm [OPTIONS] NAME...",
     .summary = "Delete a container's diverged or unsaved data, or stop tracking a host path that\n"
                "no app uses; its files stay. Also accepts the loss that 'data.lost' reports,\n"
-               "or that backups no longer save some data. To delete a volume, use 'volume rm'.",
+               "or that backups no longer save some data. A container that waits for its\n"
+               "anonymous volumes on a node that is down starts on another node without them.\n"
+               "To delete a volume, use 'volume rm'.",
     .examples = "orlop data rm --node node2 shop-db-1",
     .min = 1,
     .max = -1};

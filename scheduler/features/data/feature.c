@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "list.h"
+#include "pinned.h"
 #include "scheduler/features/descriptors.h"
 #include "scheduler/problems/derive.h"
 #include "scheduler/state/data/data_inventory.h"
@@ -144,6 +145,8 @@ static const struct method_binding data_methods[] = {
 const struct feature data_feature = {
     .methods = data_methods,
     .data_size = sizeof(struct data_leader),
+    .service_status = pinned_add_service_note,
+    .cluster_status = pinned_list_in_cluster_status,
     .app_problems = report_app_data_problems,
     .cluster_problems = report_problems_without_service,
 };

@@ -9,6 +9,7 @@
 #include "proto/base/str.h"
 #include "proto/model/check_bounds.h"
 #include "scheduler/state/data/data_inventory.h"
+#include "scheduler/state/data/data_left_behind.h"
 #include "scheduler/state/data/data_unsaved.h"
 #include "scheduler/state/data/locality.h"
 #include "scheduler/state/devices.h"
@@ -53,6 +54,7 @@ static int orphan(struct state *s, struct task *t) {
     if (t->want != ORLOP__WANT__WANT_RUN && data_in_task(t) && !t->superseded) return 0;
     if (rule_healthy(t)) release__note_working(t);
     data__on_task_orphaned(t);
+    unsaved__on_task_orphaned(t);
     t->status.state = ORLOP__TASK_STATE__ORPHANED;
     t->ended_ms = s->now_ms;
     state__touch_task(s, t);
@@ -212,10 +214,12 @@ static int assign(struct state *s, struct task *t, struct node *n,
     state__assign_task_to_node(t, n, true);
     r = locality_record_task(s, t);
     if (r < 0) return r;
+    const int n_left_behind = data__on_task_assigned(t);
+    if (n_left_behind < 0) return n_left_behind;
     state__touch_task(s, t);
     state__touch_service(s, t->service);
     state__emit(s, CHANGE_TASK_ASSIGNED, t->service->app, t->service, t, NULL);
-    return 0;
+    return n_left_behind ? prune(s, t->service, t->slot) : 0;
 }
 
 int apply__task_assign(struct state *s, const Orlop__EntryTaskAssign *e, struct quota_tally *tally,

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "data_policy.h"
 #include "data_records.h"
 #include "proto/base/str.h"
 #include "proto/model/microvm.h"
@@ -17,9 +18,27 @@ static bool keeps_files(const struct task *t) {
            !t->forget && t->slot <= rule_replicas(t->service);
 }
 
+bool data_node_can_save(const struct node *n) {
+    return n->inventory->rules >= RULES_TASK_DATA;
+}
+
+bool data_is_left_behind(const struct task *t) {
+    return t->superseded && t->forget && state_version_at_least(t->service, RULES_CACHES);
+}
+
+bool data_can_be_left_behind(const struct task *t) {
+    const bool is_lost = !t->node->up && !t->node->returning_idx;
+    return is_lost && data_node_can_save(t->node) &&
+           state_version_at_least(t->service, RULES_CACHES);
+}
+
+bool data_outlives_task(const struct task *t) {
+    return (t->unsaved && t->forget) || data_is_left_behind(t);
+}
+
 bool data_in_anonymous_volumes(const struct task *t) {
     return t->status.anonymous && !t->status.anonymous_unchanged && !t->anonymous_released &&
-           !t->more->orders.renew_volumes && keeps_files(t);
+           !t->more->orders.renew_volumes && keeps_files(t) && !data_policy_is_disposable(t);
 }
 
 static int64_t used_until_ms(const struct task *t) {
@@ -76,12 +95,23 @@ bool data_may_be_in_tasks(const struct service *svc, const struct spec_service *
     return svc->had_anonymous || microvm_disk_is_data(def->def);
 }
 
-/* The node whose tasks have data that a container of DEF in SLOT uses. A one-shot service can run again anywhere. */
+/* The task whose anonymous volumes a container of DEF in SLOT needs, or NULL. A one-shot service can run again anywhere. */
+static const struct task *pinning_holder(const struct service *svc, const struct spec_service *def,
+                                         uint32_t slot) {
+    const struct task *t = anonymous_volumes_holder(svc, slot);
+    if (!t || !data_in_anonymous_volumes(t) || spec_is_global(def) || rule_is_oneshot(svc))
+        return NULL;
+
+    const bool is_lost_cache = data_can_be_left_behind(t) && data_policy_is_cache(t);
+    return is_lost_cache ? NULL : t;
+}
+
+/* The node whose tasks have data that a container of DEF in SLOT uses. */
 static const struct node *task_data_node(const struct service *svc, const struct spec_service *def,
                                          uint32_t slot, char what[static LOCALITY_TEXT_MAX]) {
     if (!data_may_be_in_tasks(svc, def)) return NULL;
-    const struct task *t = anonymous_volumes_holder(svc, slot);
-    if (t && data_in_anonymous_volumes(t) && !spec_is_global(def) && !rule_is_oneshot(svc)) {
+    const struct task *t = pinning_holder(svc, def, slot);
+    if (t) {
         snprintf(what, LOCALITY_TEXT_MAX, "its anonymous volume");
         return t->node;
     }
@@ -106,6 +136,14 @@ const struct node *data_required_node(const struct state *s, const struct servic
                                       uint32_t slot, char what[static LOCALITY_TEXT_MAX]) {
     const struct node *n = locality_required_node(s, svc, spec, def, slot, what);
     return n ? n : task_data_node(svc, def, slot, what);
+}
+
+const struct task *data_pinned_only_by_anonymous_volumes(const struct service *svc, uint32_t slot) {
+    const struct spec_service *def = rule_wanted(svc);
+    if (!def || !data_may_be_in_tasks(svc, def) || microvm_disk_is_data(def->def)) return NULL;
+
+    const struct task *t = pinning_holder(svc, def, slot);
+    return t && !locality_is_pinned(t, NULL) ? t : NULL;
 }
 
 /* --- swaps ----------------------------------------------------------------------------------- */
@@ -176,9 +214,15 @@ static void release_predecessor_volumes(const struct task *t) {
 }
 
 /* If no start was reported, it is unknown whether T has anonymous volumes. */
+static bool may_have_written_data(const struct task *t) {
+    if (!keeps_files(t) || rule_is_oneshot(t->service)) return false;
+    if (data_policy_is_disposable(t) && !microvm_disk_is_data(t->def->def)) return false;
+    return t->status.anonymous || !rule_started(t);
+}
+
+/* The node deletes an orphan that is not superseded. */
 void data__on_task_orphaned(struct task *t) {
-    if (keeps_files(t) && !rule_is_oneshot(t->service) && (t->status.anonymous || !rule_started(t)))
-        t->superseded = true;
+    if (may_have_written_data(t)) t->superseded = true;
 }
 
 void data__on_task_status(struct task *t, const Orlop__TaskStatus *st) {

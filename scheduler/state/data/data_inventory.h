@@ -8,16 +8,23 @@
  * node before that, they have *diverged*: they pin nothing, but their task is kept until a user removes them.
  *
  * A task that is replaced while its node is down may still be writing. It is marked as *superseded*, and stays
- * assigned to that node, which therefore keeps its files and reports whether they are data. */
+ * assigned to that node, which therefore keeps its files and reports whether they are data.
+ *
+ * A service can make its anonymous volumes pin less (data_policy.h): disposable ones are never data, and a cache does
+ * not pin its replica to a node that is down (data_left_behind.h). */
 #ifndef ORLOP_SCHEDULER_STATE_DATA_DATA_INVENTORY_H
 #define ORLOP_SCHEDULER_STATE_DATA_DATA_INVENTORY_H
 
 #include "locality.h"
 
+/* Whether N can save the files of one task as a snapshot. An older agent cannot tell them from those of its successor. */
+bool data_node_can_save(const struct node *n);
+/* Whether T's replica has continued without T's node, which saves T's data when it returns: data_left_behind.h. */
+bool data_is_left_behind(const struct task *t);
+/* Whether T's node is down, and could do so. */
+bool data_can_be_left_behind(const struct task *t);
 /* T is in the state only until its data is saved (data_unsaved.h). For clients and for its replica, it is deleted. */
-static inline bool data_outlives_task(const struct task *t) {
-    return t->unsaved && t->forget;
-}
+bool data_outlives_task(const struct task *t);
 /* Whether T has anonymous volumes with data that no user has asked to delete. */
 bool data_in_anonymous_volumes(const struct task *t);
 /* Whether T has the current or a diverged root disk of a micro-VM with `suspend_after`. */
@@ -36,6 +43,8 @@ bool data_pins_task(const struct task *t, char *what);
 const struct node *data_required_node(const struct state *s, const struct service *svc,
                                       const struct spec *spec, const struct spec_service *def,
                                       uint32_t slot, char what[static LOCALITY_TEXT_MAX]);
+/* The task whose anonymous volumes are all that pins the replica in SLOT to a node, or NULL. */
+const struct task *data_pinned_only_by_anonymous_volumes(const struct service *svc, uint32_t slot);
 /* -EBUSY if the planned swap W would overwrite a diverged copy. */
 must_use int data_check_swap(const struct state *s, const Orlop__Swap *w, struct err *why);
 

@@ -2,22 +2,31 @@
 #include "data_unsaved.h"
 
 #include "data_inventory.h"
-#include "data_mounts.h"
+#include "data_policy.h"
 #include "proto/base/str.h"
 #include "scheduler/state/rules.h"
 
-/* An older agent cannot tell T's files from those of its successor. */
 static bool can_be_saved(const struct task *t) {
-    return state_version_at_least(t->service, RULES_TASK_DATA) &&
-           t->node->inventory->rules >= RULES_TASK_DATA && !t->service->oneoff;
+    return state_version_at_least(t->service, RULES_TASK_DATA) && data_node_can_save(t->node) &&
+           !t->service->oneoff;
 }
 
 /* Whether T's data need not be saved. A job's runs qualify, because they are kept only as its history. */
-static bool is_disposable(const struct task *t) {
+static bool is_temporary(const struct task *t) {
     const Orlop__App *app = t->spec->app;
     const Orlop__OneOff *oneoff = t->def->def->oneoff;
     return (oneoff && oneoff->run) || !t->node || rule_forgotten(t) || app->verification ||
-           app->remove_ended || data_has_backups_off(t->def->def);
+           app->remove_ended;
+}
+
+/* The UNSAVED_* parts of T that its service does not want in a snapshot. */
+static unsigned data_kinds_opted_out(const struct task *t) {
+    /* A later setting does not delete data that is already waiting for its snapshot. */
+    const bool is_promised =
+        data_is_left_behind(t) || (t->unsaved && state_version_at_least(t->service, RULES_CACHES));
+    if (is_promised) return 0;
+    if (data_policy_has_backups_off(t)) return UNSAVED_ALL;
+    return data_policy_is_disposable(t) ? UNSAVED_ANONYMOUS : 0;
 }
 
 /* Autoscaling declares the replicas to be disposable. A user who lowers `max` may not know that. */
@@ -47,7 +56,8 @@ static unsigned data_kinds_to_keep(const struct task *t, bool removed) {
         !t->anonymous_released && !t->more->orders.renew_volumes)
         parts |= UNSAVED_ANONYMOUS;
     if (has_own_disk(t) && (removed || is_disk_replaced(t))) parts |= UNSAVED_DISK;
-    return parts && !is_disposable(t) && !is_scaled_in(t) ? parts : 0;
+    if (!parts || is_temporary(t) || is_scaled_in(t)) return 0;
+    return parts & ~data_kinds_opted_out(t);
 }
 
 unsigned unsaved_data_kinds_of_task(const struct task *t, bool removed) {
@@ -65,6 +75,12 @@ int unsaved__update(struct state *s, struct task *t, bool removed) {
     /* If its replica is wanted again, it gets a new container, just as after T's deletion. */
     if (unsaved && removed) t->forget = t->renew = true;
     return unsaved__set(s, t, unsaved);
+}
+
+void unsaved__on_task_orphaned(struct task *t) {
+    if (state_version_at_least(t->service, RULES_CACHES) && t->forget &&
+        unsaved_data_kinds_of_task(t, true))
+        t->superseded = true;
 }
 
 void unsaved__release(struct task *t, unsigned parts) {

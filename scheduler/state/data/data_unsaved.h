@@ -22,6 +22,8 @@ bool unsaved_would_be_lost(const struct task *t);
 
 /* For apply. Updates `unsaved` of T, which has ended. REMOVED: nothing else keeps T. */
 must_use int unsaved__update(struct state *s, struct task *t, bool removed);
+/* For apply: T is replaced while its node is down. If T was removed, that node must still keep its files. */
+void unsaved__on_task_orphaned(struct task *t);
 /* For apply: PARTS of T are saved, or a user has asked to delete them. */
 void unsaved__release(struct task *t, unsigned parts);
 /* For apply: a deployment has cancelled the removal of SVC with its volumes. */

@@ -94,6 +94,7 @@ static const struct choice verbs[] = {
     {NODES, 2, "{node|node|wipe} & microvms=kvm disk=limited"},
     {NODES, 1, "down n1\nwipe n1 microvms=kvm disk=limited"},
     {NODES, 1, "away &{| force}"},
+    {NODES, 1, "data-rm {a|b}-{x|y}-1"},
     {TENANTS, 3,
      "tenant {t|u} tasks={2|4|8}{| memory=800}{| volumes=1}{| ports=1}{|| disk=9000}{|| "
      "isolation=microvm| isolation=container}{| host=h.example}"},
@@ -124,6 +125,7 @@ static const struct choice keys[] = {
      "}"},
     {ROOM, 1, " replicas=16"},
     {NODES, 2, " {mode=global|partition=stop}"},
+    {REPORTS, 2, " {backup=false|disposable=true}"},
     {TENANTS, 3, " {memory_limit=300|root=100|isolation=microvm|isolation=microvm suspend=1000}"},
 };
 

@@ -512,6 +512,8 @@ static bool command_of_nodes(struct scenario *sc, char **w, size_t n) {
         scenario__node(sc, w, n, 2);
     else if (str_eq(c, "found") || str_eq(c, "give-up"))
         scenario__volume(sc, w, n);
+    else if (str_eq(c, "data-rm"))
+        scenario__data_rm(sc, w);
     else if (str_eq(c, "sync"))
         scenario__sync(sc, w, n);
     else if (str_eq(c, "label"))

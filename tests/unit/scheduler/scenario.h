@@ -12,6 +12,7 @@
  *   create [TENANT]    delete NETWORK    by hand: the networks collected above it; one
  *   node NAME [memory=MIB] [microvms=kvm] [disk=limited|free] [arch=NAME] [standby=no]    down NODE    up NODE    wipe NODE (an agent with a new store)
  *   found VOLUME NODE    give-up VOLUME     the node has shown that it has it; `volume rm` of one that is lost
+ *   data-rm CONTAINER|TASK          `orlop data rm`
  *   admit NODE scheduler|node       it gets a certificate of that role, before `node`
  *   demote NODE                     that is one of a plain node from now on
  *   tenant NAME [tasks=N] [cpu=MILLIS] [memory=MIB] [volumes=N] [ports=N] [disk=MIB] [isolation=WORD] [host=NAME]

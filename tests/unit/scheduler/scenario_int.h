@@ -63,6 +63,7 @@ void scenario__sync(struct scenario *sc, char **w, size_t n);
 void scenario__node(struct scenario *sc, char **w, size_t n, uint8_t store);
 void scenario__label(struct scenario *sc, char **w);
 void scenario__volume(struct scenario *sc, char **w, size_t n);
+void scenario__data_rm(struct scenario *sc, char **w);
 void scenario__mode(struct scenario *sc, char **w);
 void scenario__rm(struct scenario *sc, char **w, size_t n);
 void scenario__placement(struct scenario *sc, char **w, size_t n);

@@ -101,6 +101,15 @@ void scenario__volume(struct scenario *sc, char **w, size_t n) {
     scenario__apply_one(sc, ORLOP__ENTRY__WHAT_VOLUME, &e);
 }
 
+void scenario__data_rm(struct scenario *sc, char **w) {
+    Orlop__DataRemoveRequest r = ORLOP__DATA_REMOVE_REQUEST__INIT;
+    Orlop__RequestId id;
+    scenario__request_id(sc, &id);
+    r.request = &id;
+    r.name = w[1];
+    scenario__apply_one(sc, ORLOP__ENTRY__WHAT_DATA_REMOVE, &r);
+}
+
 void scenario__mode(struct scenario *sc, char **w) {
     static const char *const words[] = {"active", "cordoned", "draining"};
     Orlop__NodeModeRequest r = ORLOP__NODE_MODE_REQUEST__INIT;

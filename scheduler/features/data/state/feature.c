@@ -6,6 +6,8 @@
 #include "scheduler/features/backups/state/contents.h"
 #include "scheduler/state/apply/apply_internal.h"
 #include "scheduler/state/data/data_apps.h"
+#include "scheduler/state/data/data_inventory.h"
+#include "scheduler/state/data/data_left_behind.h"
 #include "scheduler/state/data/data_records.h"
 #include "scheduler/state/data/data_unsaved.h"
 #include "scheduler/state/data/removed_clones.h"
@@ -29,6 +31,12 @@ static int check_removable(const struct state *s, const Orlop__DataEntry *e, str
                    "app %s uses this data; only a diverged copy, or a bind mount of an app that is "
                    "down, can be removed",
                    tenant_bare(e->app));
+}
+
+/* Whether E is all that keeps a replica waiting for a node that is down. */
+static bool blocks_replica(const struct state *s, const Orlop__DataEntry *e) {
+    const struct task *t = e->kind == DATA_KIND(ANONYMOUS) ? state_task(s, e->task) : NULL;
+    return t && data_replica_waits_for(t->service, t->slot) == t;
 }
 
 /* Accepting a loss must not also remove the current data of that name. */
@@ -58,6 +66,9 @@ static int select_entries_to_remove(const struct state *s, const Orlop__DataRemo
     for (size_t i = 0; i < list->n; i++)
         if (is_requested(list->v[i], r) && check_removable(s, list->v[i], &refusal) == 0)
             list->v[n++] = list->v[i];
+    /* A copy of the same name comes first: removing that must not make the replica start empty. */
+    for (size_t i = 0; !n && i < list->n; i++)
+        if (is_requested(list->v[i], r) && blocks_replica(s, list->v[i])) list->v[n++] = list->v[i];
     list->n = n;
     keep_only_losses_if_any(list);
     return n ? 0 : err_say(why, refusal.code, "%s", refusal.text);
@@ -82,9 +93,22 @@ static bool is_same_entry(const Orlop__DataEntry *e, const void *other) {
     return data_compare(&e, &other) == 0;
 }
 
+/* Lets the replica of HOLDER start on another node. A successor on HOLDER's node may have inherited the volumes. */
+static int leave_volumes_behind(struct state *s, struct task *holder) {
+    for (struct task *t = holder; t; t = t->newer) {
+        if (t->node != holder->node) continue;
+        const int r = t->holds && t->want != ORLOP__WANT__WANT_STOP ? apply__stop_task(s, t) : 0;
+        if (r < 0) return r;
+        data__leave_behind(t);
+    }
+    state__touch_service(s, holder->service);
+    return apply__settle_ended(s, holder->service, holder->slot);
+}
+
 static int remove_entry(struct state *s, const Orlop__DataEntry *e) {
     struct task *t = state_task(s, e->task);
     char key[LOCALITY_COPY_MAX];
+    if (blocks_replica(s, e)) return leave_volumes_behind(s, t);
     if (!e->diverged) locality_forget(s, locality_bind_key(e->app, e->service, key));
     data_records_remove(s, is_same_entry, e);
     if (!t) return 0;

@@ -79,7 +79,7 @@ services:
   routed: {image: x, networks: [n], x-orlop: {route: {host: a.test, path: /x, port: 9, protocol: h2c, certificate: s, key: s}}}
   plain: {image: x, networks: [n], x-orlop: {route: {host: b.test, tls: false}}}
   kept: {image: x, networks: [n], x-orlop: {snapshot: {before: [flush], after: [resume], schedule: "@daily", timezone: Asia/Tokyo, keep: 3, copies: [n2]}}}
-  verified: {image: x, networks: [n], volumes: ["/srv/a:/a"], x-orlop: {backup: false, snapshot: {binds: [/srv/a], verify: "@weekly"}}}
+  verified: {image: x, networks: [n], volumes: ["/srv/a:/a"], x-orlop: {backup: false, disposable: true, snapshot: {binds: [/srv/a], verify: "@weekly"}}}
 networks:
   n:
     name: other
