@@ -65,6 +65,16 @@ static void print_standbys(const Orlop__ClusterStatus *st) {
     table_print(&t);
 }
 
+static void print_pinned(const Orlop__ClusterStatus *st) {
+    if (st->n_pinned) puts("\nPinned to a node by anonymous volumes (see `orlop why SERVICE`):");
+    for (size_t i = 0; i < st->n_pinned; i++) {
+        const Orlop__PinnedService *s = st->pinned[i];
+        printf("  %s/%s%s%s on %s\n", render_printable(s->app), render_printable(s->service),
+               *s->tenant ? " of tenant " : "", render_printable(s->tenant),
+               render_printable(s->node));
+    }
+}
+
 static void print_problem(const Orlop__Problem *m) {
     char age[RENDER_AGE_MAX], stamp[DURATION_STAMP_MAX];
     printf("\n%s  %s  ", render_printable(m->severity), render_printable(m->code));
@@ -89,6 +99,7 @@ static int print_status(const Orlop__ClusterStatus *st, bool json) {
     } else {
         print_summary(st);
         print_standbys(st);
+        print_pinned(st);
         for (size_t i = 0; i < st->n_problems; i++) print_problem(st->problems[i]);
         if (total > st->n_problems) printf("\n%zu more are not shown.\n", total - st->n_problems);
     }

@@ -272,6 +272,7 @@ static void drop_data_policies(struct renaming *c, Orlop__Service *d) {
         d->snapshot->before = was.before;
         d->snapshot->after = was.after;
         d->snapshot->no_backup = was.no_backup;
+        d->snapshot->disposable = was.disposable;
         note_change(c, "%s does not inherit scheduled snapshots or their copies", d->name);
     }
 }
