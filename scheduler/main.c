@@ -66,7 +66,9 @@ static int open_log(struct program *p, struct err *err) {
     paths_state(&p->sched.paths, "raft", path);
     int r = fd_mkdirs(AT_FDCWD, path, 0700);
     if (r < 0) return err_set(err, r, "cannot create %s", path);
-    return store_open(&p->loop, path, &sched_store_ops, &p->sched, &p->sched.store, err);
+    r = store_open(&p->loop, path, &sched_store_ops, &p->sched, &p->sched.store, err);
+    if (r == 0) store_require_learner_response(p->sched.store, cluster_has_standby);
+    return r;
 }
 
 static void on_joined(void *ctx) {

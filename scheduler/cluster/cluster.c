@@ -134,7 +134,8 @@ void cluster_accept_raft_stream(struct sched *s, struct bus_stream *stream,
     const struct bus_peer peer = bus_conn_peer(bus_stream_conn(stream));
     const char *name = peer.name;
     const struct member *m = member_list_find(c, 0, name);
-    if (!c->sched->store)
+    /* During a recovery the member list still has the lost schedulers, whose entries could overwrite it. */
+    if (!c->sched->store || store_is_recovering(c->sched->store))
         bus_fail(stream, -EAGAIN, "the scheduler is starting");
     else if (m && m->id == open->from)
         store_accept(c->sched->store, m->id, stream);

@@ -47,10 +47,13 @@ void cluster_recover(struct sched *s, struct bus_stream *stream, const ProtobufC
 void cluster_backup_stream(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 void cluster_restore(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req);
 
+/* Whether a service of the struct sched SCHED has a standby, which another scheduler could start after a recovery. */
+bool cluster_has_standby(void *sched);
+
 /* The Raft role of NODE's scheduler (NodeInfo.scheduler); "" for a worker node. */
 const char *cluster_raft_role_of_node(const struct sched *s, const struct store_view *v,
                                       const char *node);
-/* Whether V has neither a leader nor a reachable quorum. */
+/* Whether V has no leader, and cannot get one without a scheduler that is unreachable. */
 bool cluster_lacks_quorum(const struct store_view *v);
 /* Writes a warning about quorum or fault tolerance to BUF; "" if there is none. */
 const char *cluster_quorum_warning(const struct store_view *v, char *buf, size_t size);

@@ -9,28 +9,46 @@
 #include "proto/base/clock.h"
 #include "proto/model/state_version.h"
 
-/* The node of a voter that is unreachable, and so may lead without our knowledge; NULL: none. */
-static const char *unreachable_voter(const struct cluster *c, const struct store_view *v) {
+/* The node of a member with ROLE that is unreachable; NULL: none. */
+static const char *unreachable_member(const struct cluster *c, const struct store_view *v,
+                                      enum store_role role) {
     for (size_t i = 0; i < v->n; i++) {
-        if (v->members[i].role != STORE_VOTER || v->members[i].heard) continue;
+        if (v->members[i].role != role || v->members[i].heard) continue;
         for (size_t k = 0; k < c->n_book; k++)
             if (c->book[k].id == v->members[i].id) return c->book[k].node;
     }
     return NULL;
 }
 
+/* Such a voter may lead without our knowledge. */
+static const char *unreachable_voter(const struct cluster *c, const struct store_view *v) {
+    return unreachable_member(c, v, STORE_VOTER);
+}
+
 static void fail_no_leader(const struct cluster *c, struct bus_stream *stream,
                            const struct store_view *v) {
     const char *unreachable = unreachable_voter(c, v);
+    const char *awaited = v->awaits_learner ? unreachable_member(c, v, STORE_LEARNER) : NULL;
     unsigned voters = 0, heard = 0;
     for (size_t i = 0; i < v->n; i++) {
         voters += v->members[i].role == STORE_VOTER;
         heard += v->members[i].role == STORE_VOTER && v->members[i].heard;
     }
     if (c->removed)
-        bus_fail(
-            stream, -EKEYREVOKED,
-            "this node is no longer a scheduler of its cluster; rejoin with 'orlop join --again'");
+        bus_fail(stream, -EKEYREVOKED,
+                 "this node is no longer a scheduler of its cluster; use another scheduler. To "
+                 "make it one "
+                 "again, drain and remove it there, then rejoin with 'orlop join --again'");
+    else if (awaited)
+        bus_fail(stream, -EAGAIN,
+                 "the cluster has no leader: this scheduler is waiting for %s, which may have "
+                 "taken over; see 'orlop status'",
+                 awaited);
+    else if (voters == 1 && unreachable)
+        bus_fail(stream, -EAGAIN,
+                 "the cluster has no leader: %s, the only scheduler that votes, is "
+                 "unreachable; see 'orlop status'",
+                 unreachable);
     else if (voters < 2 || !c->identity)
         bus_fail(stream, -EAGAIN, "the scheduler is starting");
     else if (!cluster_lacks_quorum(v) && unreachable)

@@ -255,10 +255,14 @@ static void on_welcome(void *ctx, struct bus_stream *stream, const uint8_t *data
     arena_fini(&a);
 }
 
-/* Also checks that the leader is reachable, because a non-voter never forgets the last one. */
+/* The only voter leads without any support, so its own leadership counts only while another member responds. */
 static bool has_live_leader(const struct store_view *v) {
-    const struct store_member *leader = find_raft_member(v, v->leader);
-    return leader && leader->heard;
+    for (size_t i = 0; i < v->n; i++) {
+        const struct store_member *m = &v->members[i];
+        const bool is_leader_or_our_follower = m->id == v->leader || v->leader == v->self;
+        if (m->id != v->self && m->heard && is_leader_or_our_follower) return true;
+    }
+    return false;
 }
 
 /* A peer says that this scheduler was removed. That is ignored while there is a leader, so that a

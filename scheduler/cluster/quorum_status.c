@@ -14,13 +14,17 @@ static unsigned count_voters(const struct store_view *v, bool heard) {
 
 bool cluster_lacks_quorum(const struct store_view *v) {
     unsigned voters = count_voters(v, false);
-    return !v->leading && !v->leader && voters > 1 && count_voters(v, true) <= voters / 2;
+    if (v->leading || v->leader || !voters) return false;
+    return v->awaits_learner || count_voters(v, true) <= voters / 2;
 }
 
 const char *cluster_quorum_warning(const struct store_view *v, char *buf, size_t size) {
     unsigned voters = count_voters(v, false), learners = (unsigned) v->n - voters;
     *buf = 0;
-    if (cluster_lacks_quorum(v))
+    if (cluster_lacks_quorum(v) && voters == 1)
+        snprintf(buf, size,
+                 "the cluster has no leader: see 'orlop status'. This is the last known state");
+    else if (cluster_lacks_quorum(v))
         snprintf(buf, size,
                  "the cluster has no leader: %u of %u schedulers are reachable, %u are needed. "
                  "This is the last known state; containers keep running",

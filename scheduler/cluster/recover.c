@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Recovery from quorum loss: one survivor continues as the only scheduler. To prevent split brain, the caller must
- * name all others, and none of them may be reachable. */
+ * name all others, and none of them may be reachable. README.md describes the return of a lost scheduler. */
 #include <errno.h>
 #include <signal.h>
 #include <string.h>
@@ -11,6 +11,16 @@
 #include "proto/base/buf.h"
 #include "proto/base/log.h"
 #include "proto/base/str.h"
+#include "scheduler/state/release/standby_owner.h"
+
+bool cluster_has_standby(void *sched) {
+    const struct state *s = &((const struct sched *) sched)->state;
+    void *app, *service;
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &app);)
+        for (size_t k = 0; map_next(&((const struct app *) app)->services, &k, NULL, &service);)
+            if (standby_owner_def(service)) return true;
+    return false;
+}
 
 static bool is_declared_lost(const Orlop__MemberRecoverRequest *q, const char *node) {
     for (size_t i = 0; i < q->n_lost; i++)
@@ -75,6 +85,7 @@ void cluster_recover(struct sched *s, struct bus_stream *stream, const ProtobufC
         bus_fail(stream, r, "%s", why.text);
         return;
     }
+    store_stop_participating(s->store); /* a response would let the old leader lead again */
     log_warn("cluster.recover", "next=\"restart as the only scheduler\"");
     bus_respond_pb(stream, &m.base);
     (void) raise(SIGTERM); /* shut down cleanly; the anchor restarts the scheduler */

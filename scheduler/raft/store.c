@@ -70,7 +70,7 @@ static void on_watch(uv_check_t *h) {
     store__run_deferred_work(s);
     if (!s->reserved && raft_last_applied(&s->raft) > s->start_idx) reserve(s);
     store__next_batch(s);
-    bool leading = raft_state(&s->raft) == RAFT_LEADER;
+    bool leading = store__may_lead(s);
     if (leading == s->leading) return;
     s->leading = leading;
     if (!leading) {
@@ -253,6 +253,7 @@ int store_open(uv_loop_t *loop, const char *dir, const struct store_ops *ops, vo
         return r;
     }
     s->start_idx = raft_last_index(&s->raft);
+    s->start_applied_idx = raft_last_applied(&s->raft);
     store__wake(s); /* who is alone leads already, and has no other event to say so */
     *ret = s;
     return 0;

@@ -79,6 +79,10 @@ must_use int store_request_quorum_recovery(struct store *s, struct err *err);
 /* True from that start until store_finish_recovery, even across restarts. */
 bool store_is_recovering(const struct store *s);
 void store_finish_recovery(struct store *s);
+/* The only voter needs no election, so it cannot notice that a learner was recovered in its absence. While NEEDED
+ * returns true, it does not begin to lead until a learner has responded to it. NEEDED gets the context of store_open,
+ * and runs after the log is applied. Call this before the loop runs. */
+void store_require_learner_response(struct store *s, bool (*needed)(void *ctx));
 
 /* CONN to member ID is up; NULL: down, or not wanted any more. */
 void store_connect(struct store *s, uint64_t id, struct bus_conn *conn);
@@ -95,12 +99,15 @@ struct store_member {
 struct store_view {
     uint64_t self, leader, term; /* leader 0: none is known */
     bool leading, changing;
+    bool awaits_learner; /* see store_require_learner_response */
+    bool
+        replay_pending; /* since the start, no leader has said which entries of the log are committed */
     size_t n;
     struct store_member members[STORE_MEMBERS_MAX]; /* as the log has them */
 };
 void store_get_membership_status(struct store *s, struct store_view *ret);
 
-/* Stops campaigning and voting, after removal from the cluster. */
+/* Stops leading, campaigning and voting, and ignores the other members, until the next start. */
 void store_stop_participating(struct store *s);
 
 /* The leader makes one membership change at a time. CB gets 0 (committed), -ETIMEDOUT (the member did not catch up)

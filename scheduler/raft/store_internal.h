@@ -69,8 +69,9 @@ struct store {
     bool in_flight;
     bool leading;
     bool closing;
-    bool reserved;      /* disk space is reserved for restarts and votes */
-    uint64_t start_idx; /* the log's end when it was opened */
+    bool reserved;              /* disk space is reserved for restarts and votes */
+    uint64_t start_idx;         /* the log's end when it was opened */
+    uint64_t start_applied_idx; /* the last entry that was applied by then */
     unsigned open_handles;
     void (*done)(void *ctx);
     void *done_ctx;
@@ -80,7 +81,9 @@ struct store {
     struct confirm confirm;
     struct timer tick;
     unsigned ticks, pace_ms, election_ms; /* pace_ms: the tick interval */
-    int64_t led_ms; /* last time with a leader, or with no election possible */
+    int64_t led_ms;                   /* last time with a leader, or with no election possible */
+    bool (*needs_learner)(void *ctx); /* or NULL */
+    bool append_answered; /* a member has responded to our entries or heartbeats since the start */
     raft_io_tick_cb on_tick;
     struct raft_change change;
     store_change_cb change_cb; /* not NULL: a change is in progress */
@@ -119,6 +122,8 @@ void store__wake(struct store *s); /* store__run_deferred_work comes soon */
 bool store__quorum_needs_full_disk(struct store *s);
 /* Our disk is full. True: a transfer of the leadership to a member with room has begun. */
 bool store__transfer_to_peer_with_space(struct store *s);
+/* C-Raft is the leader, and nothing keeps this member from acting as such. */
+bool store__may_lead(const struct store *s);
 void store__init_members(struct store *s);
 void store__set_raft_timeouts(struct store *s);
 void store__run_deferred_work(struct store *s);  /* once per loop iteration */

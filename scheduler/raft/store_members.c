@@ -21,10 +21,48 @@ static bool is_alone(const struct store *s) {
     return c->n == 1 && c->servers[0].id == s->id;
 }
 
-static size_t voters(const struct store *s) {
+static size_t count_members(const struct store *s, int role) {
     size_t n = 0;
-    for (unsigned i = 0; i < conf_of(s)->n; i++) n += conf_of(s)->servers[i].role == RAFT_VOTER;
+    for (unsigned i = 0; i < conf_of(s)->n; i++) n += conf_of(s)->servers[i].role == role;
     return n;
+}
+
+static size_t voters(const struct store *s) {
+    return count_members(s, RAFT_VOTER);
+}
+
+/* --- leadership ------------------------------------------------------------------------------ */
+
+/* A learner that was recovered refuses our stream, so any response shows that it still follows this log. */
+static bool awaits_learner(const struct store *s) {
+    if (s->raft.state != RAFT_LEADER || s->leading || s->append_answered) return false;
+    const bool is_only_voter_of_several = voters(s) == 1 && count_members(s, RAFT_STANDBY) > 0;
+    return is_only_voter_of_several && s->needs_learner && s->needs_learner(s->ctx);
+}
+
+void store_require_learner_response(struct store *s, bool (*needed)(void *ctx)) {
+    s->needs_learner = needed;
+}
+
+bool store__may_lead(const struct store *s) {
+    return s->raft.state == RAFT_LEADER && !s->retired && !awaits_learner(s);
+}
+
+static bool is_voter(const struct store *s) {
+    for (unsigned i = 0; i < conf_of(s)->n; i++)
+        if (conf_of(s)->servers[i].id == s->id) return conf_of(s)->servers[i].role == RAFT_VOTER;
+    return false;
+}
+
+/* Returns 0 if there is none. A voter forgets a silent leader when it starts an election, but C-Raft lets the other
+ * members keep theirs for ever. */
+static uint64_t current_leader(struct store *s, int64_t now) {
+    raft_id leader = 0;
+    const char *address;
+    raft_leader(&s->raft, &leader, &address);
+    if (leader == s->id) return store__may_lead(s) ? leader : 0;
+    if (!leader || is_voter(s)) return leader;
+    return now - transport_last_seen_ms(&s->links, leader) < STORE_SILENT_MS ? leader : 0;
 }
 
 /* --- confirmations --------------------------------------------------------------------------- */
@@ -282,12 +320,13 @@ void store_accept(struct store *s, uint64_t from, struct bus_stream *stream) {
 }
 
 void store_get_membership_status(struct store *s, struct store_view *ret) {
-    raft_id leader = 0;
-    const char *address;
     int64_t now = clock_mono_ms();
-    raft_leader(&s->raft, &leader, &address);
+    const uint64_t applied = raft_last_applied(&s->raft);
     *ret = (struct store_view){.self = s->id,
-                               .leader = leader,
+                               .leader = current_leader(s, now),
+                               .awaits_learner = awaits_learner(s),
+                               .replay_pending =
+                                   applied == s->start_applied_idx && applied < s->start_idx,
                                .term = s->raft.current_term,
                                .leading = s->leading,
                                .changing = s->change_cb != NULL};
@@ -306,6 +345,7 @@ void store_get_membership_status(struct store *s, struct store_view *ret) {
 
 void store_stop_participating(struct store *s) {
     s->retired = true;
+    store__wake(s); /* a leader steps down in the next loop iteration */
 }
 
 uint64_t store_id(const struct store *s) {

@@ -154,6 +154,7 @@ static void handle_vote_request(struct store *s, struct raft_message *m) {
 
 static void handle_append_response(struct store *s, struct raft_message *m) {
     struct raft_append_entries_result *r = &m->append_entries_result;
+    s->append_answered = true;
     /* Rejections are expected while the follower's snapshot is in transit, and must not trigger
      * another one. */
     if (r->rejected && transport_sends_snapshot(&s->links, m->server_id)) r->rejected = UINT64_MAX;
