@@ -64,17 +64,21 @@ static bool node_is_connected(const struct cli *cli, struct client *c) {
  * same: the others are started next. */
 static bool waits_for_others(const struct cli *cli, struct client *c) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    unsigned votes = 0, heard = 0, leaders = 0;
+    unsigned votes = 0, heard = 0, leaders = 0, reachable = 0;
     Orlop__Empty q = ORLOP__EMPTY__INIT;
     const Orlop__MemberListAnswer *list;
     if (client_try(c, ORLOP__METHOD__MEMBER_LIST, &q, &a, &list, NULL) == 0) {
         for (size_t i = 0; i < list->n_members; i++) {
             votes += list->members[i]->voter ? 1 : 0;
             heard += list->members[i]->voter && list->members[i]->heard;
+            reachable += list->members[i]->heard ? 1 : 0;
             leaders += list->members[i]->leads ? 1 : 0;
         }
-        if (!leaders && votes && heard <= votes / 2 && list->n_members > 1 &&
-            anchor_holder(&cli->paths, "agent") > 0)
+        const bool leaderless =
+            !leaders && list->n_members > 1 && anchor_holder(&cli->paths, "agent") > 0;
+        if (leaderless && votes == 1 && heard == 1 && reachable < list->n_members)
+            fputs("orlop: waiting for the other scheduler, which may have taken over\n", stderr);
+        else if (leaderless && votes && heard <= votes / 2)
             fprintf(
                 stderr,
                 "orlop: waiting for a quorum: %u of %u schedulers are reachable, changes need %u\n",

@@ -154,11 +154,11 @@ static void fill_counts(struct sched *s, const char *tenant, Orlop__ClusterStatu
     struct scheduler_facts schedulers;
     void *value;
     out->has_leader = s->ready;
-    out->state_unknown = !s->ready && !map_len(&s->state.nodes);
+    problems_scheduler_facts(s, &schedulers);
+    out->state_unknown = schedulers.state_unknown;
     for (size_t i = 0; map_next(&s->state.apps, &i, NULL, &value);)
         out->apps += is_visible(tenant, ((const struct app *) value)->spec->app->tenant);
     if (*tenant) return;
-    problems_scheduler_facts(s, &schedulers);
     out->leader = (char *) (uintptr_t) schedulers.leader;
     out->schedulers = schedulers.n;
     out->schedulers_up = schedulers.n - schedulers.n_down;
@@ -178,7 +178,7 @@ void api__cluster_status(struct sched *s, struct bus_stream *stream, const Proto
     SCOPED_ARENA(a, DESCRIBE_BUDGET_BYTES);
     int r = fill_problems(s, q->tenant, &m);
     feature_each (f, cluster_status)
-        r = r || !s->ready ? r : f->cluster_status(s, q->tenant, &a, &m);
+        r = r || m.state_unknown ? r : f->cluster_status(s, q->tenant, &a, &m);
     if (r < 0)
         bus_fail(stream, -ENOMEM, "out of memory");
     else

@@ -9,7 +9,7 @@
 #include "proto/base/str.h"
 #include "scheduler/core/command_hint.h"
 
-enum { PROBLEM_TEXT_MAX = 640, PROBLEM_REMEDY_MAX = 400 };
+enum { PROBLEM_TEXT_MAX = 640 };
 
 static void expand_remedy(const char *from, const Orlop__Problem *m,
                           char to[static PROBLEM_REMEDY_MAX]) {

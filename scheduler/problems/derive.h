@@ -15,6 +15,7 @@ enum {
     PROBLEM_SKEW_MS = 30000,
     PROBLEM_OOM_MS = 600000, /* an OOM kill is reported for this long after the restart */
     PROBLEM_NODE_CERTIFICATE_DAYS = 30,
+    PROBLEM_REMEDY_MAX = 400,
 };
 
 struct problem_sink {
@@ -51,7 +52,10 @@ struct node_facts {
 
 struct scheduler_facts {
     bool has_leader;
-    const char *leader; /* "" unless it is a member of a cluster */
+    bool awaits_learner; /* this is the only voter, and another scheduler may have taken over */
+    bool state_unknown;  /* this scheduler has had no leader since it started */
+    const char *leader;  /* "" unless it is a member of a cluster */
+    const char *self;    /* the node of this scheduler; likewise */
     uint32_t n, n_down;
     const char *down[STATE_MEMBERS_MAX];
 };

@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "proto/base/buf.h"
 #include "proto/model/node_path.h"
 #include "scheduler/state/data/locality.h"
 #include "scheduler/state/state_feature.h"
@@ -15,13 +16,40 @@ enum {
     PATH_CONFIRM_MS = 3000, /* a node that has just returned still reports its old faults */
 };
 
-void problems_derive_schedulers(const struct problem_sink *to,
-                                const struct scheduler_facts *facts) {
-    if (!facts->has_leader)
-        problem_report(to, (struct finding){.kind = PROBLEM_NO_LEADER},
+/* Writes the exact command to B. Returns NULL if `recover` would be refused, or if the names do not fit. */
+static const char *takeover_remedy(const struct scheduler_facts *facts, struct buf *b) {
+    if (!facts->n_down || facts->n_down + 1 != facts->n) return NULL;
+    const bool one = facts->n_down == 1;
+    buf_printf(b,
+               "start or reconnect %s; if %s switched off%s, take over on %s with `orlop recover",
+               one ? facts->down[0] : "the other schedulers", one ? "it is" : "they are",
+               facts->awaits_learner ? " and did not take over" : "", facts->self);
+    for (uint32_t i = 0; i < facts->n_down; i++) buf_printf(b, " --lost %s", facts->down[i]);
+    buf_puts(b, " --failover`");
+    return buf_error(b) ? NULL : buf_str(b);
+}
+
+static void report_no_leader(const struct problem_sink *to, const struct scheduler_facts *facts) {
+    struct buf remedy;
+    buf_init(&remedy, PROBLEM_REMEDY_MAX - 1);
+    const struct finding f = {.kind = PROBLEM_NO_LEADER, .remedy = takeover_remedy(facts, &remedy)};
+    if (facts->awaits_learner && facts->n_down)
+        problem_report(to, f,
+                       "the cluster has no leader: %s has restarted and is waiting for %s, which "
+                       "may have taken "
+                       "over. Nothing can be changed, and services with a standby do not start",
+                       facts->self, facts->down[0]);
+    else
+        problem_report(to, f,
                        "the cluster has no leader (%u of %u schedulers are reachable): nothing can "
                        "be changed or rescheduled",
                        facts->n - facts->n_down, facts->n);
+    buf_fini(&remedy);
+}
+
+void problems_derive_schedulers(const struct problem_sink *to,
+                                const struct scheduler_facts *facts) {
+    if (!facts->has_leader) report_no_leader(to, facts);
     struct finding f = {.kind = PROBLEM_SCHEDULER_DOWN,
                         .delay_ms = facts->has_leader ? RECONNECT_MS : 0};
     for (uint32_t i = 0; i < facts->n_down; i++) {

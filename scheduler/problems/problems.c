@@ -100,7 +100,12 @@ static void add_finding(void *table, const Orlop__Problem *m, int64_t delay_ms) 
 void problems_scheduler_facts(struct sched *s, struct scheduler_facts *ret) {
     struct store_view view = {0};
     if (s->store) store_get_membership_status(s->store, &view);
-    *ret = (struct scheduler_facts){.has_leader = s->ready, .leader = ""};
+    *ret = (struct scheduler_facts){
+        .has_leader = s->ready,
+        .awaits_learner = view.awaits_learner,
+        .state_unknown = !s->ready && (view.replay_pending || !map_len(&s->state.nodes)),
+        .leader = "",
+        .self = ""};
     size_t n = s->state.n_members;
     const struct member *members =
         !s->ready && s->cluster ? cluster_members(s->cluster, &n) : s->state.members;
@@ -108,6 +113,7 @@ void problems_scheduler_facts(struct sched *s, struct scheduler_facts *ret) {
     for (size_t i = 0; i < n; i++) {
         const struct member *m = &members[i];
         bool reachable = m->id == view.self;
+        if (reachable) ret->self = m->node;
         if (reachable && s->ready) ret->leader = m->node;
         for (size_t k = 0; k < view.n; k++)
             reachable |= view.members[k].id == m->id && view.members[k].heard;
@@ -151,7 +157,7 @@ void problems_refresh_cluster(struct sched *s, bool has_leader) {
     problems_derive_schedulers(&to, &facts);
     if (s->ready)
         derive_node_problems(s, &to);
-    else
+    else if (!facts.state_unknown) /* the problems in a Raft snapshot may be long resolved */
         add_last_leader_problems(p);
     feature_each (f, cluster_problems)
         if (s->ready) f->cluster_problems(s, &to);

@@ -221,6 +221,11 @@ void agents_lead(struct agents *a) {
         session_start_if_waiting(list_entry(it, struct session, link));
 }
 
+void agents_end_boot_grace(struct agents *a, const char *node) {
+    struct agent *g = agents__find_or_create(a, node);
+    if (g) g->seen = true;
+}
+
 void agents_follow(struct agents *a) {
     session_fail_all(a);
     view_shared_fini(&a->views);

@@ -26,6 +26,8 @@ void agents_free(struct agents *a);  /* after the loop has exited */
 void agents_accept(struct agents *a, struct bus_stream *stream);
 /* On becoming leader: resumes waiting sessions and starts the leases. */
 void agents_lead(struct agents *a);
+/* NODE is declared lost, so it is marked down after one lease, without the time that a new process allows for a boot. */
+void agents_end_boot_grace(struct agents *a, const char *node);
 /* On losing leadership: makes the nodes reconnect to the new leader. */
 void agents_follow(struct agents *a);
 /* Sets the callback that supplies the scheduler list for nodes. */

@@ -156,6 +156,25 @@ int standby_service_status(struct describe *d, const struct service *svc,
                : -ENOMEM;
 }
 
+/* Without a leader only the record is known. `orlop recover` shows it before a takeover. */
+static Orlop__StandbyStatus *recorded_standby_status(const struct standby *b, struct arena *a) {
+    Orlop__StandbyStatus *m = pb_list_new(a, &orlop__standby_status__descriptor);
+    struct err omitted = {0};
+    if (!m) return NULL;
+    m->app = b->owner->app->spec->app->name;
+    m->tenant = b->owner->app->spec->app->tenant;
+    m->service = b->owner->name;
+    m->state = arena_strdup(a, "unknown");
+    if (b->primary) m->primary = b->primary->name;
+    if (b->row) m->node = b->row->node;
+    if (b->row && standby_has_copy(b)) m->copy_unix_ms = b->row->ready->unix_ms;
+    if (m->copy_unix_ms && standby_check_covers_all_data(b, &omitted) < 0) {
+        str_make_printable(omitted.text, "");
+        m->reason = arena_strdup(a, omitted.text);
+    }
+    return a->exhausted ? NULL : m;
+}
+
 int standby_cluster_status(const struct sched *s, const char *tenant, struct arena *a,
                            Orlop__ClusterStatus *out) {
     struct standby b;
@@ -164,7 +183,8 @@ int standby_cluster_status(const struct sched *s, const char *tenant, struct are
         const struct app *app = value;
         if (*tenant && !str_eq(tenant, app->owner.name)) continue;
         for (size_t k = 0; out->n_standbys < STANDBYS_MAX && standby_next(app, &k, &b);)
-            PB_LIST_ADD(a, out, standbys, standby_status(s, &b, a));
+            PB_LIST_ADD(a, out, standbys,
+                        s->ready ? standby_status(s, &b, a) : recorded_standby_status(&b, a));
     }
     return a->exhausted ? -ENOMEM : 0;
 }

@@ -26,6 +26,19 @@ fresh() {
     machine_boot "$1"
     for image in "${@:2}"; do on "$1" orlop image import "$images/$image.tar" "$image" >/dev/null || fail "import $image"; done
 }
+# Two schedulers. The first runs shop/db, and the second has its standby.
+two_servers() {
+    cluster_new 2
+    echo 'services: {db: {image: redis, volumes: ["data:/data"], x-orlop: {standby: 2s}}}
+volumes: {data: }' >"$test_dir/shop.yaml"
+    expect_code 0 on 1 orlop image import "$images/redis.tar" redis
+    expect_code 0 on 1 orlop node cordon m2
+    expect_code 0 on 1 orlop -p shop -f "$test_dir/shop.yaml" up
+    expect_code 0 on 1 orlop node activate m2
+    has_new_copy() { on 2 orlop status --format json | jq -e ".standbys[0] | .state == \"ready\" and .copy_unix_ms > $1"; }
+    # The second copy shows that m2 has applied the record of the first.
+    for _ in 1 2; do wait_until 60 has_new_copy "$(date +%s%3N)" || fail "no standby copy"; done
+}
 # No node runs, here or on a machine, and no context is known.
 clear_away() {
     local m
@@ -67,6 +80,7 @@ run() {
     cluster) no_node && fresh 1 nginx && fresh 2 && fresh 3 && page_run "$file" ;;
     ci | microvms | team | tenants) no_node && fresh 1 nginx && page_run "$file" && clear_away ;;
     standby) no_node && cluster_new 2 && on 1 orlop image import "$images/redis.tar" redis >/dev/null && page_run "$file" && clear_away ;;
+    availability) no_node && two_servers && page_run "$file" && clear_away ;;
     migration) # Docker's own clients; in the place of its engine is a second Orlop
         no_node && ORLOP_DOCKER_API=1 fresh 1 redis && one_node
         DOCKER_HOST=unix://$test_dir/1/run/docker.sock page_run "$file"
@@ -79,7 +93,7 @@ run() {
 # Those with machines of their own come last.
 pages=("$@")
 [ $# != 0 ] || mapfile -t pages < <(echo README && cd "$test_root/deploy/manual" && grep -rl '^```console' . | sed 's,^\./,,; s/\.md$//' |
-    sort | grep -vx 'ci\|cluster\|microvms\|standby\|team\|tenants' && printf '%s\n' ci microvms standby team tenants cluster)
+    sort | grep -vx 'availability\|ci\|cluster\|microvms\|standby\|team\|tenants' && printf '%s\n' availability ci microvms standby team tenants cluster)
 for page in "${pages[@]}"; do
     echo "== $page"
     run "$page"
