@@ -323,6 +323,7 @@ static size_t forget_members(const struct sched *s, Orlop__Entry *entries, Orlop
         orlop__member__init(&members[n]);
         orlop__entry_member__init(&gone[n]);
         orlop__entry__init(&entries[n]);
+        agents_end_boot_grace(s->agents, s->state.members[i].node);
         members[n].id = s->state.members[i].id;
         gone[n].member = &members[n];
         gone[n].remove = true;

@@ -1,60 +1,185 @@
 // SPDX-License-Identifier: Apache-2.0
+/* orlop recover. With --failover it does only the steps that remain, so an interrupted command can be repeated, and it
+ * also works on a survivor that is the leader already. */
 #include <errno.h>
 #include <stdio.h>
 
 #include "cli/client/client.h"
 #include "cli/client/open.h"
 #include "cli/core/args.h"
+#include "cli/output/prompt.h"
+#include "cli/output/render.h"
+#include "proto/base/clock.h"
+#include "recover_standbys.h"
 
-enum { PATIENCE_MS = 30000 };
+enum {
+    PATIENCE_MS = 30000,
+    NODE_POLL_MS = 250,
+    SESSION_TIMEOUT_MS = 10000, /* by then the leader has ended the session of a node that is off */
+    NODE_DOWN_TIMEOUT_MS = 120000,
+};
 
 static const struct usage usage = {
-    .line = "recover --lost NODE...",
-    .summary = "Make this the only scheduler after the quorum is permanently lost. Its state is\n"
-               "kept, containers keep running, and new schedulers can join.\n"
+    .line = "recover [OPTIONS] --lost NODE...",
+    .summary = "Make this the only scheduler after the quorum is lost. Its state is kept,\n"
+               "containers keep running, and new schedulers can join.\n"
                "\n"
-               "Do not use this if the other schedulers are only unreachable or will be\n"
-               "restarted: there would be two independent clusters. As a safeguard, you must\n"
+               "First make sure that the other schedulers are switched off. If they are only\n"
+               "unreachable, there would be two independent clusters. As a safeguard, you must\n"
                "list all of them.",
+    .examples = "orlop recover --lost m1 --failover\n"
+                "orlop recover --lost m2 --lost m3",
     .min = 0,
     .max = -1};
 
-/* The scheduler restarts to apply the recovery. */
-static int wait_until_scheduler_leads(struct client *c) {
-    Orlop__AppListRequest q = ORLOP__APP_LIST_REQUEST__INIT;
-    struct arena a;
-    Orlop__AppListAnswer *answer;
-    arena_init(&a, CLIENT_ARENA_MAX);
-    client_set_retry_ms(c, PATIENCE_MS);
-    int r = client_call(c, ORLOP__METHOD__APP_LIST, &q, &a, &answer);
-    arena_fini(&a);
-    if (!r)
-        puts("this scheduler is now the only one, and the leader; add others with 'orlop token "
-             "create'");
+struct recover_options {
+    struct strv lost;
+    bool failover, yes;
+    uint32_t timeout_s;
+};
+
+/* --- the lost nodes -------------------------------------------------------------------------- */
+
+static int check_nodes_exist(struct client *c, const struct strv *names) {
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    Orlop__Empty q = ORLOP__EMPTY__INIT;
+    Orlop__NodeListAnswer *list;
+    int r = client_call(c, ORLOP__METHOD__NODE_LIST, &q, &a, &list);
+    for (size_t i = 0; !r && i < names->n; i++) {
+        size_t k = 0;
+        while (k < list->n_nodes && !str_eq(list->nodes[k]->name, names->v[i])) k++;
+        if (k == list->n_nodes) r = cli_fail(cli_exit_of(-ENOENT), "no such node: %s", names->v[i]);
+    }
     return r;
 }
 
-static int recover_lost_quorum(struct cli *cli, struct strv *lost) {
-    auto_client struct client *c = NULL;
-    Orlop__MemberRecoverRequest q = ORLOP__MEMBER_RECOVER_REQUEST__INIT;
+/* Until the leader has marked a node down, a failover would try to copy from it. Returns -EBUSY if one stays up. */
+static int await_nodes_down(struct client *c, const struct strv *lost, struct err *err) {
+    const int64_t began_ms = clock_mono_ms();
+    for (;;) {
+        SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+        Orlop__Empty q = ORLOP__EMPTY__INIT;
+        Orlop__NodeListAnswer *list;
+        int r = client_try(c, ORLOP__METHOD__NODE_LIST, &q, &a, &list, err);
+        if (r < 0) return r;
+
+        const Orlop__NodeInfo *up = NULL;
+        for (size_t i = 0; i < list->n_nodes; i++)
+            if (strv_has(lost, list->nodes[i]->name) && !str_eq(list->nodes[i]->state, "down"))
+                up = list->nodes[i];
+        if (!up) return 0;
+
+        if (clock_mono_ms() - began_ms >
+            (up->connected ? SESSION_TIMEOUT_MS : NODE_DOWN_TIMEOUT_MS))
+            return err_say(err, -EBUSY, "node %s is up, so its services stay there", up->name);
+        r = client_wait(c, NODE_POLL_MS);
+        if (r < 0) return err_say(err, r, "interrupted");
+    }
+}
+
+/* --- the recovery ---------------------------------------------------------------------------- */
+
+/* The scheduler restarts to apply the recovery. */
+static int recover_lost_quorum(struct client *c, const struct strv *lost) {
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    Orlop__MemberRecoverRequest q = ORLOP__MEMBER_RECOVER_REQUEST__INIT;
+    Orlop__AppListRequest needs_leader = ORLOP__APP_LIST_REQUEST__INIT;
     Orlop__WriteAnswer *answer;
+    Orlop__AppListAnswer *apps;
     q.lost = lost->v;
     q.n_lost = lost->n;
-    int r = client_open(cli, &c);
-    if (!r) r = client_call(c, ORLOP__METHOD__MEMBER_RECOVER, &q, &a, &answer);
-    if (!r) r = wait_until_scheduler_leads(c);
+    int r = client_call(c, ORLOP__METHOD__MEMBER_RECOVER, &q, &a, &answer);
+    if (r) return r;
+
+    client_set_retry_ms(c, PATIENCE_MS);
+    r = client_call(c, ORLOP__METHOD__APP_LIST, &needs_leader, &a, &apps);
+    if (r) return r;
+    puts("this scheduler is now the only one, and the leader; add others with 'orlop token "
+         "create'");
+    fflush(stdout);
+    return 0;
+}
+
+/* Waits so that an `orlop failover` can follow at once. A node may be up although its scheduler is lost. */
+static int recover_cluster(struct client *c, const struct strv *lost) {
+    struct err ignored = {0};
+    int r = recover_lost_quorum(c, lost);
+    if (!r) (void) await_nodes_down(c, lost, &ignored);
     return r;
+}
+
+/* --- the takeover ---------------------------------------------------------------------------- */
+
+static int confirm_takeover(const struct recover_options *o, const struct lost_primaries *l) {
+    lost_primaries_print(l);
+    if (!l->has_leader) render_message("This node becomes the only scheduler.");
+    for (size_t i = 0; i < o->lost.n; i++)
+        render_message(
+            "%s must be switched off. If it is only unreachable, its services will run twice.",
+            o->lost.v[i]);
+    return o->yes ? 0 : prompt_confirm(NULL, NULL, 0);
+}
+
+/* Asks again only if there is a standby that is not among CONFIRMED. */
+static int fail_over_standbys(struct client *c, const struct recover_options *o,
+                              const struct lost_primaries *confirmed) {
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    struct lost_primaries now;
+    struct err err = {0};
+    int r = await_nodes_down(c, &o->lost, &err);
+    if (r < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
+
+    r = lost_primaries_fetch(c, &o->lost, &a, &now);
+    if (r) return r;
+    if (!now.has_leader)
+        return cli_fail(EXIT_FAILED, "the cluster has lost its leader; repeat the command");
+    if (!lost_primaries_were_shown(&now, confirmed))
+        r = confirm_takeover(o, &now);
+    else if (!now.n && (confirmed->has_leader || confirmed->unknown))
+        lost_primaries_print(&now);
+    return r ? r : lost_primaries_fail_over(c, &now, o->timeout_s);
+}
+
+static int take_over(struct client *c, const struct recover_options *o) {
+    SCOPED_ARENA(a, CLIENT_ARENA_MAX);
+    struct lost_primaries shown;
+    client_set_retry_ms(c, PATIENCE_MS);
+    int r = lost_primaries_fetch(c, &o->lost, &a, &shown);
+    if (r) return r;
+
+    if (shown.has_leader) {
+        shown.n = 0; /* nothing is confirmed yet */
+        r = check_nodes_exist(c, &o->lost);
+    } else {
+        r = confirm_takeover(o, &shown);
+        if (!r) r = recover_lost_quorum(c, &o->lost);
+    }
+    return r ? r : fail_over_standbys(c, o, &shown);
+}
+
+static int run(struct cli *cli, const struct recover_options *o) {
+    auto_client struct client *c = NULL;
+    if (o->failover && !o->lost.n) return args_error(&usage, "--failover needs --lost NODE");
+    int r = client_open(cli, &c);
+    if (r) return r;
+    return o->failover ? take_over(c, o) : recover_cluster(c, &o->lost);
 }
 
 int cmd_recover(struct cli *cli, int argc, char **argv) {
-    auto_strv struct strv lost = {0};
-    const struct opt opts[] = {{0, "lost", "NODE", OPT_LIST, &lost,
-                                "a permanently lost scheduler; also accepted as arguments"},
+    struct recover_options o = {0};
+    const struct opt opts[] = {{0, "lost", "NODE", OPT_LIST, &o.lost,
+                                "a scheduler that is switched off; also accepted as arguments"},
+                               {0, "failover", NULL, OPT_FLAG, &o.failover,
+                                "also start the lost nodes' services from their standby copies"},
+                               {'y', "yes", NULL, OPT_FLAG, &o.yes,
+                                "with --failover: accept the loss of writes without a prompt"},
+                               {0, "wait-timeout", "TIME", OPT_SECONDS, &o.timeout_s,
+                                "with --failover: maximum time to wait for each service"},
                                {0}};
     auto_args struct args args = {0};
     int r = args_parse(cli, &usage, opts, false, argc, argv, &args);
-    if (r) return args_exit(r);
-    for (int i = 0; i < args.n; i++) ensure(strv_add(&lost, args.operands[i]) == 0);
-    return recover_lost_quorum(cli, &lost);
+    for (int i = 0; !r && i < args.n; i++) ensure(strv_add(&o.lost, args.operands[i]) == 0);
+    r = r ? args_exit(r) : run(cli, &o);
+    strv_fini(&o.lost);
+    return r;
 }
