@@ -89,7 +89,6 @@ enum {
     RULES_VOLUME_IDS = 10,     /* EntryVolume.report */
     RULES_CACHES = 10,         /* anonymous volumes that are caches do not pin their replica */
     RULES_SHARED_BACKUPS = 10, /* backups include volumes that several apps use */
-    RULES_TAKEOVER = 10,       /* one of two servers takes over the cluster */
 
     RULES_NEWEST = 10,
 };
