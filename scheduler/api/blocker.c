@@ -199,6 +199,17 @@ static char *predecessor_blocker(struct blockers *b, const struct task *t) {
     return text;
 }
 
+/* The volumes of the predecessor may have been restored elsewhere, so that only its static address is in the way. */
+static char *address_blocker(struct blockers *b, const struct task *t) {
+    for (const struct task *old = t->older; old; old = old->older) {
+        if (!old->holds || !is_unreachable(old->node) || leftovers_is_task_on_dead_node(old))
+            continue;
+        return describe_down_node(b->d, old->node, "the container that has its static address",
+                                  NULL);
+    }
+    return predecessor_blocker(b, t);
+}
+
 static char *pending_blocker(struct blockers *b, const struct task *t) {
     char resource[LOCALITY_TEXT_MAX];
     struct err why;
@@ -223,8 +234,9 @@ static char *pending_blocker(struct blockers *b, const struct task *t) {
         return mentions_orlop_command(&why) ? describe_placement_failure(b->d, &why)
                                             : blocker_of_swap(b->d, t->service->app->name);
     case -EBUSY:
-    case -EADDRINUSE:
         return predecessor_blocker(b, t);
+    case -EADDRINUSE:
+        return address_blocker(b, t);
     default:
         return no_blocker;
     }
