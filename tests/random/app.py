@@ -140,6 +140,12 @@ def definitions(features: frozenset[str], release: Release) -> set[Definition]:
             for name, service in compose(features, release)["services"].items()}
 
 
+def with_password_of(definitions: set[Definition], release: Release) -> set[Definition]:
+    """A restore of db alone gives its saved password to the services that share it."""
+    password = release.secrets()["password"]
+    return {each._replace(secrets=tuple(password if value.startswith("password-") else value for value in each.secrets)) for each in definitions}
+
+
 def write_project(directory: Path, features: frozenset[str], release: Release) -> None:
     (directory / "compose.yaml").write_text(json.dumps(compose(features, release), indent=1))
     for name, value in release.secrets().items():

@@ -34,6 +34,8 @@ async def restore(world: World, copy: Copy, scope: str, older_form: bool = False
     latest = world.latest
     if scope != "path":
         announce(world, copy.release)
+    if scope == "db":
+        world.history.deployed |= app.with_password_of(world.history.deployed, copy.release)
     if scope != "app":
         world.latest = latest  # db may keep its old revision until the next deployment
     line = f"app rollback --binds --{'backup' if copy.source.isdigit() else 'snapshot'}" if older_form else "restore --from"
