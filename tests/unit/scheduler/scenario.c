@@ -510,7 +510,8 @@ static bool command_of_nodes(struct scenario *sc, char **w, size_t n) {
         scenario__node(sc, w, n, 1);
     else if (str_eq(c, "wipe"))
         scenario__node(sc, w, n, 2);
-    else if (str_eq(c, "found") || str_eq(c, "give-up"))
+    else if (str_eq(c, "found") || str_eq(c, "give-up") || str_eq(c, "missing") ||
+             str_eq(c, "returned"))
         scenario__volume(sc, w, n);
     else if (str_eq(c, "data-rm"))
         scenario__data_rm(sc, w);

@@ -11,6 +11,7 @@
  *                                   leave: its networks that others are joined to stay
  *   create [TENANT]    delete NETWORK    by hand: the networks collected above it; one
  *   node NAME [memory=MIB] [microvms=kvm] [disk=limited|free] [arch=NAME] [standby=no]    down NODE    up NODE    wipe NODE (an agent with a new store)
+ *   missing VOLUME NODE    returned VOLUME NODE     the node reports that its storage has gone, or is back
  *   found VOLUME NODE    give-up VOLUME     the node has shown that it has it; `volume rm` of one that is lost
  *   data-rm CONTAINER|TASK          `orlop data rm`
  *   admit NODE scheduler|node       it gets a certificate of that role, before `node`

@@ -93,11 +93,13 @@ void scenario__node(struct scenario *sc, char **w, size_t n, uint8_t store) {
     node_up(sc, w[1]);
 }
 
-/* found VOLUME NODE; give-up VOLUME */
+/* found|missing|returned VOLUME NODE; give-up VOLUME */
 void scenario__volume(struct scenario *sc, char **w, size_t n) {
     Orlop__EntryVolume e = ORLOP__ENTRY_VOLUME__INIT;
     e.volume = w[1];
     if (n > 2) e.node = w[2];
+    if (str_eq(w[0], "missing")) e.report = ORLOP__ENTRY_VOLUME__REPORT__MISSING;
+    if (str_eq(w[0], "returned")) e.report = ORLOP__ENTRY_VOLUME__REPORT__RETURNED;
     scenario__apply_one(sc, ORLOP__ENTRY__WHAT_VOLUME, &e);
 }
 
