@@ -18,6 +18,7 @@
 #define CATALOG_IMAGES "images"
 
 enum { CATALOG_PATH_MAX = 512, IMAGE_COPY_BYTES = 1 << 20 };
+enum { EXPIRY_IDS_MAX = 4096 }; /* they go into one message */
 
 /* The unencrypted catalog, which the scheduler on this node creates and deletes. */
 static int plaintext_catalog_path(struct backup_step *s, char ret[static CATALOG_PATH_MAX]) {
@@ -103,19 +104,29 @@ static int upload_catalog(struct backup_step *s) {
     return r < 0 ? err_wrap(&s->err, -EBADMSG, "cannot read the catalog back") : 0;
 }
 
-/* If true, the leader skips the EXPIRE step, which would list the repository again. */
-static bool retention_keeps_all_backups(const struct backup_step *s) {
+/* Applies the retention policy to the listing that has checked the owner. Without a result, EXPIRE lists the repository
+ * itself, and reports what is wrong. */
+static void add_expiry_to_response(struct backup_step *s) {
     const Orlop__NodeBackupRequest *q = s->request;
     struct backup_index after = s->index;
-    auto_strv struct strv expired = {0};
+    auto_strv struct strv catalogs = {0}, data = {0};
     auto_free Orlop__BackupInfo **all = mem_array(after.n_catalogs + 1, sizeof *all);
-    if (!all || !q->retention) return false;
+    if (!all || !q->retention) return;
     for (size_t i = 0; i < after.n_catalogs; i++) all[i] = after.catalogs[i];
     all[after.n_catalogs++] = q->info;
     after.catalogs = all;
-    return backup_index_expired(&after, q->retention, q->info->number, &expired, &expired, NULL) ==
-               0 &&
-           !expired.n;
+    if (backup_index_expired(&after, q->retention, q->info->number, &catalogs, &data, NULL) < 0)
+        return;
+
+    s->response.nothing_expires = catalogs.n + data.n == 0;
+    /* The data of a catalog that restic has skipped would seem unused. */
+    if (s->index_is_partial || catalogs.n + data.n > EXPIRY_IDS_MAX) return;
+    Orlop__BackupExpiry expiry = ORLOP__BACKUP_EXPIRY__INIT;
+    expiry.catalogs = catalogs.v;
+    expiry.n_catalogs = catalogs.n;
+    expiry.data = data.v;
+    expiry.n_data = data.n;
+    s->response.expiry = arena_copy(&s->arena, &expiry.base);
 }
 
 static int export_image_archive(struct backup_step *s, struct image_export *from,
@@ -155,7 +166,7 @@ int backup_step_commit_catalog(struct backup_step *s) {
                    memcmp(buf_str(&s->output), buf_str(&crypto.encrypted), s->output.len) != 0))
         r = err_say(&s->err, -EBADMSG, "cannot read the catalog back: its contents differ");
     buf_fini(&crypto.encrypted);
-    s->response.nothing_expires = r == 0 && retention_keeps_all_backups(s);
+    if (r == 0) add_expiry_to_response(s);
     return r;
 }
 
@@ -248,6 +259,28 @@ static bool is_selected_catalog(const struct backup_step *s, const uint8_t *data
     return c && c->info && c->info->number == number;
 }
 
+static int add_data_snapshots_to_response(struct backup_step *s) {
+    Orlop__BackupDataSnapshots *m = s->response.data = arena_alloc(&s->arena, sizeof *m);
+    Orlop__BackupDataSnapshot **used = arena_alloc(&s->arena, (s->index.n_data + 1) * sizeof *used);
+    if (!m || !used) return err_set(&s->err, -ENOMEM, "cannot list the backup's data");
+    orlop__backup_data_snapshots__init(m);
+    m->snapshots = used;
+    for (size_t i = 0; i < s->index.n_data; i++)
+        if (backup_uses_data_of(s->response.backups[0], s->index.data[i]->backup))
+            used[m->n_snapshots++] = s->index.data[i];
+    return 0;
+}
+
+/* A copied catalog names the nodes' key of another repository. */
+static int add_node_key_to_response(struct backup_step *s) {
+    const Orlop__BackupRepository *repository = s->request->repository;
+    if (*s->response.node_password) return 0;
+    if (!*repository->node_password) return backup_derive_node_password(s);
+    s->response.node_password = repository->node_password;
+    s->response.node_key_id = repository->node_key_id;
+    return 0;
+}
+
 int backup_step_read_catalog(struct backup_step *s) {
     char path[CATALOG_PATH_MAX];
     struct catalog_crypto prefetch = {.step = {.request = s->request, .restic = s->restic}};
@@ -260,13 +293,16 @@ int backup_step_read_catalog(struct backup_step *s) {
         mem_free(steal_ptr(&data));
         r = download_catalog(s, &data, &len);
     }
+    if (r == 0 && s->response.backups[0]->copied) r = add_node_key_to_response(s);
+    if (r == 0) r = add_data_snapshots_to_response(s);
     if (r < 0) return r;
     auto_fd int fd = open(path, O_WRONLY | O_TRUNC | O_CLOEXEC);
     r = fd < 0 ? -errno : fd_write_all(fd, data, len);
     return r < 0 ? err_set(&s->err, r, "cannot write %s", path) : 0;
 }
 
-static int import_downloaded_image(struct backup_step *s, const char *digest) {
+static int import_downloaded_image(struct backup_step *s, struct image_store *store,
+                                   const char *digest) {
     char path[CATALOG_PATH_MAX];
     struct image_info info = {0};
     struct stat st;
@@ -276,7 +312,7 @@ static int import_downloaded_image(struct backup_step *s, const char *digest) {
         return err_say(&s->err, -EBADMSG, "the backup is damaged: it lacks image %s", digest);
     auto_fd int fd = openat(s->dir, path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) return err_set(&s->err, -errno, "cannot open a downloaded image");
-    r = image_import_digest(s->images, fd, digest, &(struct image_arrival){0}, &info, &s->err);
+    r = image_import_digest(store, fd, digest, &(struct image_arrival){0}, &info, &s->err);
     image_info_fini(&info);
     return r;
 }
@@ -297,17 +333,63 @@ static int download_images(struct backup_step *s, const struct strv *digests) {
     return backup_run_restic(s, (const char *const *) args.v);
 }
 
+/* Adds the images that the repository has lost to DAMAGED, if the request allows that. */
+static int download_and_import_images(struct backup_step *s, struct image_store *store,
+                                      const struct strv *digests, struct strv *damaged) {
+    const bool skip_damaged = s->request->skip_damaged_images;
+    int r = download_images(s, digests);
+    /* restic may have stopped at the first damaged image. */
+    const bool one_by_one = r == -EBADMSG && skip_damaged;
+    if (one_by_one) r = 0;
+    for (size_t i = 0; r == 0 && i < digests->n; i++) {
+        if (one_by_one) r = download_images(s, &(struct strv){.v = &digests->v[i], .n = 1});
+        if (r == 0) r = import_downloaded_image(s, store, digests->v[i]);
+        if (r != -EBADMSG || !skip_damaged) continue;
+        r = strv_add(damaged, digests->v[i]);
+        if (r < 0) err_set(&s->err, r, "cannot list the damaged images");
+    }
+    return r;
+}
+
+/* Only an import verifies an image, so the test uses a store that is deleted with the step's directory. */
+static int test_images(struct backup_step *s, const struct strv *digests, struct strv *damaged) {
+    char path[PATHS_FULL_MAX + sizeof "/store"];
+    struct image_store *store = NULL;
+    snprintf(path, sizeof path, "%s/store", s->path);
+    int r = image_store_open(path, &store, &s->err);
+    if (r < 0) return r;
+    r = download_and_import_images(s, store, digests, damaged);
+    image_store_free(store);
+    return r;
+}
+
+static int add_damaged_images_to_response(struct backup_step *s, const struct strv *damaged) {
+    char **copies = arena_alloc(&s->arena, (damaged->n + 1) * sizeof *copies);
+    for (size_t i = 0; copies && i < damaged->n; i++)
+        copies[i] = arena_strdup(&s->arena, damaged->v[i]);
+    if (s->arena.exhausted) return err_set(&s->err, -ENOMEM, "cannot list the damaged images");
+    s->response.damaged_images = copies;
+    s->response.n_damaged_images = damaged->n;
+    return 0;
+}
+
 int backup_step_load_images(struct backup_step *s) {
     const Orlop__NodeBackupRequest *q = s->request;
     char found[IMAGE_DIGEST_MAX];
-    auto_strv struct strv missing = {0};
+    auto_strv struct strv missing = {0}, damaged = {0};
     for (size_t i = 0; i < q->n_images; i++)
         if (image_resolve(s->images, q->images[i], found, NULL) < 0 &&
             strv_add(&missing, q->images[i]) < 0)
             return err_set(&s->err, -ENOMEM, "cannot list the images to download");
-    int r = missing.n ? download_images(s, &missing) : 0;
-    for (size_t i = 0; r == 0 && i < missing.n; i++) r = import_downloaded_image(s, missing.v[i]);
-    for (size_t i = 0; r == 0 && i < q->n_image_names; i++)
-        r = image_tag(s->images, q->image_names[i]->value, q->image_names[i]->key, false, &s->err);
-    return r;
+
+    int r = 0;
+    if (missing.n)
+        r = q->test_only ? test_images(s, &missing, &damaged)
+                         : download_and_import_images(s, s->images, &missing, &damaged);
+    for (size_t i = 0; r == 0 && !q->test_only && i < q->n_image_names; i++) {
+        const Orlop__KeyValue *name = q->image_names[i];
+        if (!strv_has(&damaged, name->value))
+            r = image_tag(s->images, name->value, name->key, false, &s->err);
+    }
+    return r < 0 ? r : add_damaged_images_to_response(s, &damaged);
 }

@@ -8,6 +8,7 @@
 #include "agent/backup/tags.h"
 #include "agent/prepare/volumes.h"
 #include "agent/snapshot/dirs.h"
+#include "agent/snapshot/mounted_tree.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/subpath.h"
@@ -157,7 +158,7 @@ static int include_part_data(struct download *d, size_t i, uint64_t *bytes) {
 
 static int download_parts(struct download *d) {
     struct err *err = &d->step->err;
-    uint64_t bytes = 0;
+    uint64_t bytes = d->step->request->reserved_bytes;
     int r = 0;
     for (size_t i = 0; r == 0 && i < d->n; i++)
         if (*d->parts[i].path) r = add_restic_include(d, &d->parts[i], LAYOUT_LISTING, "");
@@ -170,11 +171,24 @@ static int download_parts(struct download *d) {
     return r;
 }
 
+/* A restore keeps project files that exist, but fails on other files (agent/snapshot/restore_path.c). */
+static int check_host_paths_are_empty(struct backup_step *s) {
+    const Orlop__BackupUpload *u = s->request->upload;
+    for (size_t i = 0; i < u->n_parts; i++) {
+        const Orlop__SnapPlace *place = u->parts[i]->place;
+        if (place && *place->path && !place->project_file && !mounted_tree_is_empty(place->path))
+            return err_say(&s->err, -EEXIST,
+                           "host path %.160s has data already: move it away first", place->path);
+    }
+    return 0;
+}
+
 /* Downloads even the trees that the store has, so that a test restore tests the repository. */
 int backup_step_download(struct backup_step *s) {
     char path[SNAPDIR_PATH_MAX], name[SNAPDIR_NAME_MAX];
     const struct tree_view_part *parts = parse_parts(s);
     if (!parts) return s->err.code;
+    if (s->request->need_empty_binds && check_host_paths_are_empty(s) < 0) return s->err.code;
     const struct snapstore store =
         snapdir_tenant_store(s->paths, s->request->app, s->restic.cancel, path);
     struct download d = {

@@ -32,6 +32,7 @@ static int (*const backup_steps[])(struct backup_step *s) = {
     [ORLOP__NODE_BACKUP_REQUEST__STEP__VERIFY] = backup_step_verify,
     [ORLOP__NODE_BACKUP_REQUEST__STEP__ADD_KEYS] = backup_step_add_keys,
     [ORLOP__NODE_BACKUP_REQUEST__STEP__REMOVE_KEYS] = backup_step_remove_keys,
+    [ORLOP__NODE_BACKUP_REQUEST__STEP__ADD_NODE_KEY] = backup_step_add_node_key,
 };
 
 /* Freed when it has neither a stream nor a thread. */

@@ -89,6 +89,15 @@ int backup_step_init(struct backup_step *s) {
     return ensure_node_key(s, passphrase, id);
 }
 
+int backup_step_add_node_key(struct backup_step *s) {
+    const char *passphrase = s->request->repository->passphrase;
+    char *id = NULL, *key = NULL;
+    backup_use_password(s, passphrase);
+    if (s->request->test_only) return find_restic_key(s, passphrase, &key);
+    int r = read_repository_id(s, &id);
+    return r < 0 ? r : ensure_node_key(s, passphrase, id);
+}
+
 int backup_derive_node_password(struct backup_step *s) {
     const char *given = s->request->repository->passphrase;
     auto_passphrase struct passphrase parsed = {0};

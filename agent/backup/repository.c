@@ -86,6 +86,7 @@ int backup_step_list(struct backup_step *s) {
     const struct restic_command list = {
         .args = RESTIC_ARGS("snapshots", "--no-lock", "--json", "--tag", BACKUP_TAG),
         .output = &s->output,
+        .skipped_snapshot = &s->index_is_partial,
         /* The data of a catalog that restic has skipped would seem unused. */
         .strict = s->request->step == ORLOP__NODE_BACKUP_REQUEST__STEP__EXPIRE};
     int r = restic_run(&s->restic, &list, &s->err);
@@ -137,9 +138,9 @@ int backup_step_open_as_owner(struct backup_step *s) {
 static int forget_snapshots(struct backup_step *s, const struct strv *ids) {
     int r = 0;
     for (size_t done = 0; r == 0 && done < ids->n;) {
-        const char *args[FORGET_IDS_PER_COMMAND + 3] = {"forget", "--quiet"};
-        size_t n = 2;
-        while (done < ids->n && n < FORGET_IDS_PER_COMMAND + 2) args[n++] = ids->v[done++];
+        const char *args[FORGET_IDS_PER_COMMAND + 4] = {"forget", "--quiet", "--"};
+        size_t n = 3;
+        while (done < ids->n && n < FORGET_IDS_PER_COMMAND + 3) args[n++] = ids->v[done++];
         r = backup_run_restic(s, args);
     }
     return r;
@@ -147,7 +148,15 @@ static int forget_snapshots(struct backup_step *s, const struct strv *ids) {
 
 /* Catalogs go first, so that an interruption leaves no backup without its data. `prune` is a separate
  * command, because `forget` continues after it has failed to delete a snapshot. */
-int backup_step_expire(struct backup_step *s) {
+static int delete_snapshots(struct backup_step *s, const struct strv *catalogs,
+                            const struct strv *data) {
+    if (catalogs->n + data->n == 0) return 0;
+    int r = forget_snapshots(s, catalogs);
+    if (r == 0) r = forget_snapshots(s, data);
+    return r < 0 ? r : backup_run_restic(s, RESTIC_ARGS("prune", "--quiet"));
+}
+
+static int list_and_delete_expired(struct backup_step *s) {
     const Orlop__NodeBackupRequest *q = s->request;
     const struct backup_index *index = &s->index;
     auto_strv struct strv catalogs = {0}, data = {0};
@@ -159,9 +168,12 @@ int backup_step_expire(struct backup_step *s) {
                        "the newest backup is another cluster's; run 'orlop backup run' first");
     r = backup_index_expired(index, q->retention, backup_index_newest_number(index), &catalogs,
                              &data, &s->err);
-    if (r == 0) r = forget_snapshots(s, &catalogs);
-    if (r == 0) r = forget_snapshots(s, &data);
-    return r < 0 || catalogs.n + data.n == 0
-               ? r
-               : backup_run_restic(s, RESTIC_ARGS("prune", "--quiet"));
+    return r < 0 ? r : delete_snapshots(s, &catalogs, &data);
+}
+
+int backup_step_expire(struct backup_step *s) {
+    const Orlop__BackupExpiry *known = s->request->expiry;
+    if (!known) return list_and_delete_expired(s);
+    return delete_snapshots(s, &(struct strv){.v = known->catalogs, .n = known->n_catalogs},
+                            &(struct strv){.v = known->data, .n = known->n_data});
 }

@@ -20,6 +20,7 @@ struct backup_step {
     struct image_store *images;
     struct restic restic;
     struct backup_index index; /* of the last backup_step_list */
+    bool index_is_partial;     /* restic could not load a snapshot */
     struct buf output;         /* of restic */
     const char *path;          /* an empty directory, which is deleted afterwards */
     int dir;                   /* the same */
@@ -49,6 +50,7 @@ must_use int backup_check_space(struct backup_step *s, uint64_t bytes);
 
 /* keys.c */
 must_use int backup_step_init(struct backup_step *s);
+must_use int backup_step_add_node_key(struct backup_step *s);
 must_use int backup_step_add_keys(struct backup_step *s);
 must_use int backup_step_remove_keys(struct backup_step *s);
 /* Puts the nodes' key that belongs to the request's passphrase into the response. */

@@ -38,12 +38,51 @@ static bool parse_number_tag(const char *tag, const char *key, uint64_t max, uin
     return str_starts(tag, key) && str_to_u64(tag + strlen(key), max, ret) == 0;
 }
 
-static void index_snapshot(struct arena *a, const json_t *snapshot, struct backup_index *index) {
+static char *copy_string_field(struct arena *a, const json_t *snapshot, const char *key) {
+    const char *text = json_string_value(json_object_get(snapshot, key));
+    return arena_strdup(a, text ? text : "");
+}
+
+/* TAGGED has the values of the snapshot's tags. */
+static void describe_data_snapshot(struct arena *a, const json_t *snapshot,
+                                   const Orlop__BackupInfo *tagged, bool rewritten,
+                                   Orlop__BackupDataSnapshot *ret) {
+    orlop__backup_data_snapshot__init(ret);
+    ret->restic_id = tagged->restic_id;
+    ret->backup = tagged->number;
+    if (tagged->n_apps) ret->app = tagged->apps[0];
+    ret->original_id = copy_string_field(a, snapshot, "original");
+    ret->node = copy_string_field(a, snapshot, "hostname");
+    ret->time = copy_string_field(a, snapshot, "time");
+    ret->rewritten = rewritten;
+}
+
+/* Two clusters can write backups with one number, but not in the same millisecond. */
+static bool is_same_backup(const Orlop__BackupInfo *a, const Orlop__BackupInfo *b) {
+    return a->number == b->number && a->time_unix_ms && a->time_unix_ms == b->time_unix_ms;
+}
+
+/* The index prefers the snapshot that was not rewritten. It has every intact file of the other, and a later backup may
+ * have uploaded the rest again. */
+static void index_catalog(struct backup_index *index, Orlop__BackupInfo *m, bool rewritten) {
+    for (size_t i = 0; i < index->n_catalogs; i++) {
+        Orlop__BackupInfo *known = index->catalogs[i];
+        if (!is_same_backup(known, m)) continue;
+        index->catalogs[i] = rewritten ? known : m;
+        index->duplicates[index->n_duplicates++] = rewritten ? m : known;
+        return;
+    }
+    index->catalogs[index->n_catalogs++] = m;
+}
+
+/* DATA is the storage for a snapshot with an app's data. */
+static void index_snapshot(struct arena *a, const json_t *snapshot, Orlop__BackupDataSnapshot *data,
+                           struct backup_index *index) {
     const json_t *tags = json_object_get(snapshot, "tags");
     const char *id = json_string_value(json_object_get(snapshot, "id"));
     Orlop__BackupInfo *m = arena_alloc(a, sizeof *m);
     struct backup_claim claim = {0};
-    bool ours = false, catalog = false, keyring = false;
+    bool ours = false, catalog = false, keyring = false, rewritten = false;
     if (!m || !id || strlen(id) != IMAGE_HEX_LEN || !image_is_hex(id, IMAGE_HEX_LEN)) return;
     orlop__backup_info__init(m);
     m->complete = true;
@@ -57,6 +96,7 @@ static void index_snapshot(struct arena *a, const json_t *snapshot, struct backu
         ours |= str_eq(tag, BACKUP_TAG);
         catalog |= str_eq(tag, "catalog");
         keyring |= str_eq(tag, BACKUP_KEYRING_TAG);
+        rewritten |= str_eq(tag, "repaired") || str_eq(tag, "rewrite"); /* restic adds these */
         claim.adopts_untagged |= str_eq(tag, "adopts-untagged");
         if (str_starts(tag, "owner=") && backup_is_cluster_id(tag + strlen("owner=")))
             m->owner = claim.owner = arena_strdup(a, tag + strlen("owner="));
@@ -72,14 +112,29 @@ static void index_snapshot(struct arena *a, const json_t *snapshot, struct backu
     }
     if (ours && claim.generation && claim.owner) index->claims[index->n_claims++] = claim;
     if (ours && keyring) index->keyrings[index->n_keyrings++] = m->restic_id;
-    if (ours && m->number && catalog) index->catalogs[index->n_catalogs++] = m;
-    if (ours && m->number && !catalog) index->data[index->n_data++] = m;
+    if (!ours || !m->number) return;
+
+    if (catalog) {
+        m->copied = json_is_string(json_object_get(snapshot, "original"));
+        index_catalog(index, m, rewritten);
+    } else {
+        describe_data_snapshot(a, snapshot, m, rewritten, data);
+        index->data[index->n_data++] = data;
+    }
 }
 
 static int by_backup_number(const void *a, const void *b) {
     const Orlop__BackupInfo *x = *(Orlop__BackupInfo *const *) a,
                             *y = *(Orlop__BackupInfo *const *) b;
     return (x->number > y->number) - (x->number < y->number);
+}
+
+/* The elements are in one array, in the order of restic's list, which is that of their time. */
+static int by_backup_number_and_time(const void *a, const void *b) {
+    const Orlop__BackupDataSnapshot *x = *(Orlop__BackupDataSnapshot *const *) a,
+                                    *y = *(Orlop__BackupDataSnapshot *const *) b;
+    if (x->backup == y->backup) return (x > y) - (x < y);
+    return x->backup > y->backup ? 1 : -1;
 }
 
 /* Every reader must pick the same winner of two simultaneous claims. */
@@ -103,13 +158,37 @@ static void assign_adopted_backup_owners(struct backup_index *index) {
 static void add_uploaded_apps(struct arena *a, const struct backup_index *index,
                               Orlop__BackupInfo *catalog) {
     size_t n = 1;
-    for (size_t i = 0; i < index->n_data; i++) n += index->data[i]->number == catalog->number;
+    for (size_t i = 0; i < index->n_data; i++) n += index->data[i]->backup == catalog->number;
     catalog->apps = arena_alloc(a, n * sizeof *catalog->apps);
     for (size_t i = 0; catalog->apps && i < index->n_data; i++) {
-        const Orlop__BackupInfo *data = index->data[i];
+        const Orlop__BackupDataSnapshot *data = index->data[i];
         const struct strv known = {.v = catalog->apps, .n = catalog->n_apps};
-        if (data->number == catalog->number && data->n_apps && !strv_has(&known, data->apps[0]))
-            catalog->apps[catalog->n_apps++] = data->apps[0];
+        if (data->backup == catalog->number && *data->app && !strv_has(&known, data->app))
+            catalog->apps[catalog->n_apps++] = data->app;
+    }
+}
+
+bool backup_uses_data_of(const Orlop__BackupInfo *catalog, uint64_t number) {
+    for (size_t i = 0; i < catalog->n_uses; i++)
+        if (catalog->uses[i] == number) return true;
+    return catalog->number == number;
+}
+
+static bool has_data_of_app(const struct backup_index *index, const Orlop__BackupInfo *catalog,
+                            const char *app) {
+    for (size_t i = 0; i < index->n_data; i++)
+        if (backup_uses_data_of(catalog, index->data[i]->backup) &&
+            str_eq(index->data[i]->app, app))
+            return true;
+    return false;
+}
+
+/* A copy may have only some snapshots of a backup, and a repair deletes those that it cannot read. */
+static void mark_backups_that_lack_data(struct backup_index *index) {
+    for (size_t i = 0; i < index->n_catalogs; i++) {
+        Orlop__BackupInfo *m = index->catalogs[i];
+        for (size_t k = 0; m->complete && k < m->n_apps; k++)
+            m->complete = has_data_of_app(index, m, m->apps[k]);
     }
 }
 
@@ -120,28 +199,37 @@ int backup_index_parse(struct arena *a, const char *json, struct backup_index *r
         return err_say(err, -EBADMSG, "cannot parse restic's list of snapshots");
     size_t n = json_array_size(list), size = (n + 1) * sizeof(Orlop__BackupInfo *);
     *ret = (struct backup_index){.catalogs = arena_alloc(a, size),
+                                 .duplicates = arena_alloc(a, size),
                                  .data = arena_alloc(a, size),
                                  .claims = arena_alloc(a, (n + 1) * sizeof *ret->claims),
                                  .keyrings = arena_alloc(a, (n + 1) * sizeof *ret->keyrings)};
-    for (size_t i = 0; !a->exhausted && i < n; i++) index_snapshot(a, json_array_get(list, i), ret);
+    Orlop__BackupDataSnapshot *data = arena_alloc(a, (n + 1) * sizeof *data);
+    for (size_t i = 0; !a->exhausted && i < n; i++)
+        index_snapshot(a, json_array_get(list, i), &data[i], ret);
     for (size_t i = 0; !a->exhausted && i < ret->n_catalogs; i++)
         if (!ret->catalogs[i]->n_apps) add_uploaded_apps(a, ret, ret->catalogs[i]);
     if (a->exhausted) return err_set(err, -ENOMEM, "cannot list the backups");
     qsort(ret->catalogs, ret->n_catalogs, sizeof(Orlop__BackupInfo *), by_backup_number);
-    qsort(ret->data, ret->n_data, sizeof(Orlop__BackupInfo *), by_backup_number);
+    qsort(ret->data, ret->n_data, sizeof(Orlop__BackupDataSnapshot *), by_backup_number_and_time);
     qsort(ret->claims, ret->n_claims, sizeof *ret->claims, by_generation);
     assign_adopted_backup_owners(ret);
+    mark_backups_that_lack_data(ret);
     return 0;
 }
 
 static bool is_data_used(const struct backup_index *index, const bool *keep, uint64_t number) {
-    for (size_t i = 0; i < index->n_catalogs; i++) {
-        const Orlop__BackupInfo *m = index->catalogs[i];
-        if (keep[i] && m->number == number) return true;
-        for (size_t k = 0; keep[i] && k < m->n_uses; k++)
-            if (m->uses[k] == number) return true;
-    }
+    for (size_t i = 0; i < index->n_catalogs; i++)
+        if (keep[i] && backup_uses_data_of(index->catalogs[i], number)) return true;
     return false;
+}
+
+static int add_snapshots_of_catalog(const struct backup_index *index,
+                                    const Orlop__BackupInfo *catalog, struct strv *ids) {
+    int r = strv_add(ids, catalog->restic_id);
+    for (size_t i = 0; r == 0 && i < index->n_duplicates; i++)
+        if (is_same_backup(index->duplicates[i], catalog))
+            r = strv_add(ids, index->duplicates[i]->restic_id);
+    return r;
 }
 
 static int select_retained_backups(const struct backup_index *index,
@@ -170,9 +258,9 @@ int backup_index_expired(const struct backup_index *index, const Orlop__BackupRe
     int r = keep ? select_retained_backups(index, policy, index->catalogs[n - 1]->owner, keep)
                  : -ENOMEM;
     for (size_t i = 0; r == 0 && i < n; i++)
-        if (!keep[i]) r = strv_add(catalogs, index->catalogs[i]->restic_id);
-    for (size_t i = 0; r == 0 && i < index->n_data && index->data[i]->number < newest; i++)
-        if (!is_data_used(index, keep, index->data[i]->number))
+        if (!keep[i]) r = add_snapshots_of_catalog(index, index->catalogs[i], catalogs);
+    for (size_t i = 0; r == 0 && i < index->n_data && index->data[i]->backup < newest; i++)
+        if (!is_data_used(index, keep, index->data[i]->backup))
             r = strv_add(data, index->data[i]->restic_id);
     return r < 0 ? err_set(err, r, "cannot list the expired backups") : 0;
 }

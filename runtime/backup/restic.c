@@ -242,6 +242,7 @@ static int reap_restic(struct restic_process *p, struct err *err) {
     if (mount && mount->changed.code && (!status || WEXITSTATUS(status) == RESTIC_EXIT_INCOMPLETE))
         return err_say(err, -ETXTBSY, "%s", mount->changed.text);
     restic_messages_add(&p->messages, "\n", 1);
+    if (p->command->skipped_snapshot) *p->command->skipped_snapshot = p->messages.skipped_snapshot;
     bool failed = (status && !restic_messages_only_xattr_errors(&p->messages)) ||
                   (p->messages.skipped_snapshot && p->command->strict);
     return failed ? restic_messages_to_error(&p->messages, err) : 0;

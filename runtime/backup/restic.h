@@ -33,6 +33,7 @@ struct restic_command {
     struct view_mount *mount; /* is served meanwhile, and replaces DIRECTORY */
     const char *feature;      /* a feature flag to enable; see restic_has_feature */
     bool strict;              /* fail if restic skips a snapshot that it cannot load */
+    bool *skipped_snapshot;   /* receives whether it has skipped one */
 };
 #define RESTIC_ARGS(...) ((const char *const[]){__VA_ARGS__, NULL})
 

@@ -30,6 +30,7 @@ static const struct known_message {
     {"ciphertext verification failed", -EBADMSG, DAMAGED, FROM_PATTERN},
     {"invalid data returned", -EBADMSG, DAMAGED, FROM_PATTERN},
     {"not found in repository", -EBADMSG, DAMAGED, FROM_PATTERN},
+    {"Unknown blob ", -EBADMSG, DAMAGED, FROM_PATTERN},
     {"repository contains errors", -EBADMSG, DAMAGED, FIRST_LINE},
     {"storing the file again", -EAGAIN, "restic", FROM_PATTERN},
     /* restic 0.14 omits the text of the previous error from its JSON. */
@@ -95,6 +96,8 @@ static void record_storage_error(struct restic_messages *m, const char *line, co
     copy_printable_message(m->retried, cause);
     if (denied && str_starts(line, "Remove(") && !str_starts(line, "Remove(<lock"))
         record_fatal_error(m, -EROFS, "the repository refuses deletions", cause);
+    else if (str_starts(line, "Save(<lock") && (denied || strstr(cause, "read-only file system")))
+        record_fatal_error(m, -EIO, "the repository refuses writes", cause);
     else if (str_starts(line, "Stat(<config") && ++m->open_retries == RESTIC_OPEN_RETRIES_MAX)
         record_fatal_error(m, reports_missing_repository(cause) ? -ENOMEDIUM : -EIO, UNOPENED,
                            cause);

@@ -16,10 +16,10 @@ static void expire(const struct backup_index *index) {
     auto_strv struct strv expired = {0};
     newest->restic_id = marker;
     for (size_t i = 0; i < index->n_data; i++) {
-        Orlop__BackupInfo *data = index->data[i];
-        if (data->number == newest->number) data->restic_id = marker;
+        Orlop__BackupDataSnapshot *data = index->data[i];
+        if (data->backup == newest->number) data->restic_id = marker;
         for (size_t k = 0; k < newest->n_uses; k++)
-            if (data->number == newest->uses[k]) data->restic_id = marker;
+            if (data->backup == newest->uses[k]) data->restic_id = marker;
     }
     if (backup_index_expired(index, &policy, newest->number, &expired, &expired, NULL) < 0) return;
     /* The IDs become arguments of `restic forget`. */

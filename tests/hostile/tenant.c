@@ -303,6 +303,7 @@ static const struct row {
     ROW_OF(BACKUP_METHOD, BACKUP_LIST, backup_list_request),
     ROW_OF(BACKUP_METHOD, BACKUP_FETCH, backup_fetch_request),
     ROW_OF(BACKUP_METHOD, BACKUP_PLAN, backup_restore_request),
+    ROW_OF(BACKUP_METHOD, BACKUP_DRY_RUN, backup_restore_request),
     ROW_OF(BACKUP_METHOD, BACKUP_RESTORE, backup_restore_request),
     ROW_OF(BACKUP_METHOD, NODE_BACKUP, node_backup_request),
     ROW_OF(SANDBOX_METHOD, SANDBOX_CREATE, sandbox_create_request),

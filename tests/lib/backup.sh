@@ -2,6 +2,7 @@
 #
 #   backup_local DIRECTORY, backup_s3    create a repository (the latter after s3_start), and set "${repository[@]}"
 #                                        to the arguments that name it
+#   backup_copy DIRECTORY                fills a new repository with `restic copy` from that one, and names it instead
 #   plain_restic ARGS...                 restic on that repository
 # shellcheck shell=bash disable=SC2034,SC2154 # variables are shared with the test
 command -v restic >/dev/null || { echo "SKIP: needs restic"; exit 77; }
@@ -15,6 +16,12 @@ never="0 0 1 $(date -u -d '+6 months' +%-m) *"
 backup_local() {
     python3 "$test_root/tests/lib/restic_repository.py" "$1" "$passphrase" || fail "cannot create a repository"
     repository=("$1" --passphrase-file "$test_dir/passphrase")
+}
+backup_copy() {
+    local from=${repository[0]}
+    python3 "$test_root/tests/lib/restic_repository.py" "$1" "$passphrase" --no-node-key || fail "cannot create a repository"
+    repository=("$1" --passphrase-file "$test_dir/passphrase")
+    expect_code 0 plain_restic copy --no-lock --from-repo "$from" --from-password-file "$test_dir/passphrase"
 }
 backup_s3() {
     local file

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""restic_repository.py DIRECTORY PASSPHRASE: creates an empty restic repository whose keys are cheap to open.
+"""restic_repository.py DIRECTORY PASSPHRASE [--no-node-key]: creates an empty restic repository whose keys are cheap to open.
 
 restic calibrates scrypt to half a second per command, which would be most of a test's time. The second key is the one
 that `orlop backup setup` would add for the nodes. The format is in restic's design document.
@@ -39,7 +39,7 @@ def main():
     config = {"version": 2, "id": repository_id, "chunker_polynomial": "25b468838dcb75"}
     (top / "config").write_bytes(encrypt(master, config))
     for_nodes = hashlib.scrypt(passphrase, salt=repository_id.encode(), n=1 << 15, r=8, p=8, maxmem=64 << 20, dklen=32)
-    for password in passphrase, for_nodes.hex().encode():
+    for password in [passphrase] if "--no-node-key" in sys.argv[3:] else [passphrase, for_nodes.hex().encode()]:
         salt = os.urandom(64)
         secret = {"encrypt": master[:32], "mac": {"k": master[32:48], "r": master[48:]}}
         data = encrypt(hashlib.scrypt(password, salt=salt, n=16, r=8, p=1), secret)

@@ -56,7 +56,7 @@ int backup_read_repository_options(const struct usage *u, const struct repositor
     return check_backup_repository(m, &err) < 0 ? cli_fail(EXIT_USAGE, "%s", err.text) : 0;
 }
 
-static int print_backup_progress(void *ctx, const uint8_t *body, size_t len) {
+int backup_print_progress(void *ctx, const uint8_t *body, size_t len) {
     char **snapshot = ctx;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
     const Orlop__BackupProgress *m =
@@ -70,7 +70,7 @@ static int print_backup_progress(void *ctx, const uint8_t *body, size_t len) {
 int backup_request(struct client *c, uint32_t method, const ProtobufCMessage *request,
                    char **ret_snapshot) {
     struct err err = {0};
-    int r = client_stream(c, method, request, print_backup_progress, ret_snapshot, &err);
+    int r = client_stream(c, method, request, backup_print_progress, ret_snapshot, &err);
     if (r == -ECONNRESET)
         return cli_fail(
             cli_exit_of(r),

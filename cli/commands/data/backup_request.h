@@ -31,6 +31,8 @@ must_use int backup_read_passphrase(const char *file, bool is_new, struct arena 
 must_use int backup_read_repository_options(const struct usage *u,
                                             const struct repository_options *o, char *url,
                                             struct arena *a, Orlop__BackupRepository **ret);
+/* For client_stream. CTX is the RET_SNAPSHOT of backup_request. */
+must_use int backup_print_progress(void *ctx, const uint8_t *body, size_t len);
 /* Sends a request, and prints its progress on stderr. RET_SNAPSHOT (mem_free) may be NULL. */
 must_use int backup_request(struct client *c, uint32_t method, const ProtobufCMessage *request,
                             char **ret_snapshot);

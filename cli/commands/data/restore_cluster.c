@@ -70,6 +70,16 @@ void restore_report_paused_sources(struct client *c) {
                    render_printable(list->sources[i]->app));
 }
 
+/* A leader before 0.6.0 does not know the method. */
+static int test_restore(struct client *c, const Orlop__BackupRestoreRequest *q) {
+    struct err err = {0};
+    int r = client_stream(c, ORLOP__BACKUP_METHOD__BACKUP_DRY_RUN, &q->base, backup_print_progress,
+                          NULL, &err);
+    if (r != -ENOSYS) return r < 0 ? cli_fail(cli_exit_of(r), "%s", err.text) : 0;
+    render_message("warning: the data was not tested, because the leader runs an older release");
+    return 0;
+}
+
 static int plan_and_restore(struct cli *cli, Orlop__BackupRestoreRequest *q,
                             const struct restore_cluster *how, struct arena *a) {
     auto_client struct client *c = NULL;
@@ -81,12 +91,13 @@ static int plan_and_restore(struct cli *cli, Orlop__BackupRestoreRequest *q,
     print_plan(plan);
     if (!plan->resumes)
         (void) data_loss_warn_snapshots(c, NULL, NULL, ", unless the backup lists it");
-    if (cli->dry_run || (plan->resumes && !plan->n_steps)) return 0;
+    if (plan->resumes && !plan->n_steps) return 0;
+    q->backup = plan->backup;
+    q->resume = plan->resumes;
+    if (cli->dry_run) return test_restore(c, q);
     /* A resumed plan warns if --force is new. Scripts resume `backup restore`, which implies --again, without --yes. */
     const bool needs_consent = !plan->resumes || (plan->n_warnings && !how->again);
     if (!how->yes && needs_consent && (r = prompt_confirm(NULL, NULL, 0))) return r;
-    q->backup = plan->backup;
-    q->resume = plan->resumes;
     r = backup_request(c, ORLOP__BACKUP_METHOD__BACKUP_RESTORE, &q->base, NULL);
     if (r) return r;
     puts("The data is restored; 'orlop app ls' shows the apps as they start.\n"

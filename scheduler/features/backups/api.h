@@ -9,6 +9,7 @@ method_handler api__backup_setup, api__backup_disable;    /* setup.c */
 method_handler api__backup_run;                           /* run.c; the stream may be NULL */
 method_handler api__backup_list, api__backup_fetch;       /* fetch.c */
 method_handler api__backup_plan, api__backup_restore;     /* cluster_restore.c */
+method_handler api__backup_dry_run;                       /* the same */
 method_handler api__backup_passphrase, api__backup_prune; /* maintenance.c */
 
 /* Why the last backup that has ended failed, or NULL. */

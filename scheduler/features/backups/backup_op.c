@@ -20,18 +20,9 @@
 #include "scheduler/features/snapshots/snap_gc.h"
 #include "scheduler/features/snapshots/state/selection.h"
 #include "scheduler/session/agents.h"
+#include "state/data_snapshots.h"
 
-enum {
-    OP_MAX = 16,
-    OP_CHECK_MS = 120000, /* restic retries an unreachable server for up to 15 minutes */
-    OP_CONNECT_MS = 100,
-    OP_CONNECT_TRIES = 150,
-    OP_OWNER_VALID_MS = 5000, /* between a check of the owner and the start of its upload */
-    OP_CATALOG_KEEP_MS = 10000,
-    OP_REPORT_MS = 5000,
-    OP_RESPONSE_BYTES = 16 << 20,
-    OP_WORKER_RESPONSE_BYTES = 4096,
-};
+enum { OP_MAX = 16, OP_CATALOG_KEEP_MS = 10000 };
 
 /* --- lifecycle ------------------------------------------------------------------------------- */
 
@@ -50,6 +41,7 @@ void backup_op_finish(struct operation *op) {
     if (kind_of(op)->finish) kind_of(op)->finish(op);
     op_release_snapshot_gc(op);
     remove_catalog_file(op);
+    strv_fini(&backup_of(op)->unlock.nodes);
 }
 
 struct operation *op_find_running_backup_op(const struct sched *s, enum op_role role) {
@@ -105,7 +97,7 @@ struct operation *op_start(struct sched *s, const struct backup_kind *kind,
 
 /* --- helpers for steps ----------------------------------------------------------------------- */
 
-static void send_progress(struct operation *op, char *text) {
+void op_send_progress(struct operation *op, char *text) {
     Orlop__BackupProgress m = ORLOP__BACKUP_PROGRESS__INIT;
     str_make_printable(text, "");
     m.text = text;
@@ -120,7 +112,7 @@ void op_progress(struct operation *op, const char *fmt, ...) {
     va_start(args, fmt);
     vsnprintf(op->activity, sizeof op->activity, fmt, args);
     va_end(args);
-    send_progress(op, op->activity);
+    op_send_progress(op, op->activity);
 }
 
 int op_use_repository(struct operation *op, Orlop__BackupRepository *given) {
@@ -197,114 +189,20 @@ int op_list_backup_nodes(struct operation *op, struct strv *ret) {
 
 /* --- actions --------------------------------------------------------------------------------- */
 
-static void on_node_response(void *ctx, struct node_call *call, const void *message) {
-    struct operation *op = ctx;
+int op_set_download(struct operation *op, const Orlop__BackupApp *app,
+                    const Orlop__BackupUpload *u) {
     struct backup_op *b = backup_of(op);
-    const Orlop__NodeBackupResponse *m = message;
-    char text[2 * ERR_TEXT_MAX], size[BACKUP_SIZE_MAX];
-    (void) call;
-    if (!m || b->response) return;
-    if (m->done) {
-        if (!b->node || protobuf_c_message_get_packed_size(message) <= OP_WORKER_RESPONSE_BYTES)
-            b->response = arena_copy(&op->arena, message);
-    } else if (*m->message && !str_eq(m->message, b->retried_error)) {
-        snprintf(b->retried_error, sizeof b->retried_error, "%s", m->message);
-        snprintf(text, sizeof text, "restic is retrying: %s", b->retried_error);
-        if (b->reported_ms) send_progress(op, text); /* else the client may expect another type */
-    } else if (b->node && m->bytes >> 20 && clock_mono_ms() - b->reported_ms >= OP_REPORT_MS) {
-        snprintf(text, sizeof text, "%s: %s so far", op->activity,
-                 backup_format_size(m->bytes, size));
-        send_progress(op, text);
-    }
-}
-
-static void on_node_done(void *ctx, const struct node_call *call, const struct err *err) {
-    struct operation *op = ctx;
-    struct backup_op *b = backup_of(op);
-    struct err result = *err;
-    if (call->timed_out)
-        err_say(&result, -ETIMEDOUT, "the repository does not respond%s%s",
-                *b->retried_error ? ": " : "", b->retried_error);
-    if (err->code == -ENOSYS) err_say(&result, -ENOTSUP, "its release does not support backups");
-    if (err->code == -ECONNRESET)
-        err_say(&result, -EHOSTDOWN, "the connection to its agent was lost");
-    if (!err->code && !b->response) err_say(&result, -EBADMSG, "invalid response");
-    if (result.code) err_wrap(&result, result.code, "node %s", call->node);
-    op_resume(op, &result);
-}
-
-/* Backup numbers are only sent for the configured repository, because they do not apply to another. */
-static void set_request_cluster_fields(struct operation *op, Orlop__NodeBackupRequest *q) {
-    const Orlop__BackupState *state = backups_get(&op->sched->state);
-    q->cluster_id = backup_of(op)->cluster_id;
-    if (!state || !str_eq(state->settings->repository->url, backup_of(op)->repository->url)) return;
-    q->last_attempt = state->settings->paused ? 0 : state->record->attempt;
-    /* A higher number is from a repository that the cluster used earlier. */
-    if (state->recovery && state->recovery->backup <= state->record->attempt)
-        q->restored = state->recovery->backup;
-}
-
-/* Agents reconnect after an election or a restore, so this waits for a while. */
-static int send_request(struct operation *op) {
-    struct backup_op *b = backup_of(op);
-    static const struct node_call_ops ops = {.type = &orlop__node_backup_response__descriptor,
-                                             .decode_bytes = OP_RESPONSE_BYTES,
-                                             .streaming = true,
-                                             .response = on_node_response,
-                                             .done = on_node_done};
-    struct sched *s = op->sched;
-    const char *node = b->node ? b->node : agents_own_node(s->agents);
-    bool connected = node && agents_conn(s->agents, node);
-    if (!connected && b->connect_tries++ < OP_CONNECT_TRIES)
-        return op_delay(op, OP_CONNECT_MS, send_request);
-    Orlop__NodeBackupRequest q = b->request;
-    Orlop__BackupRepository repository = *b->repository;
-    orlop__node_backup_request__init(&b->request);
-    if (!connected)
-        return err_say(&op->err, -EHOSTDOWN, "the agent on %s is not connected",
-                       node ? node : "the leader");
-    if (b->node) repository.passphrase = NULL;
-    q.repository = &repository;
-    q.info = &b->info;
-    set_request_cluster_fields(op, &q);
-    b->owner_checked_ms = q.step == NODE_STEP(OPEN) ? clock_mono_ms() : 0;
-    int r =
-        node_call_start(s, node, ORLOP__BACKUP_METHOD__NODE_BACKUP, &q.base, &ops, op, &op->call);
-    if (r < 0) return err_set(&op->err, r, "cannot send a request to node %s", node);
-    if (q.step == NODE_STEP(INIT) || q.step == NODE_STEP(CHECK))
-        node_call_set_timeout(s, op->call, OP_CHECK_MS);
-    return op_await(op, b->after_call);
-}
-
-static int queue_request(struct operation *op, const char *node,
-                         Orlop__NodeBackupRequest__Step step, op_step *next) {
-    struct backup_op *b = backup_of(op);
-    b->request.step = step;
-    b->node = node;
-    b->after_call = next;
-    b->response = NULL;
-    b->connect_tries = 0;
-    *b->retried_error = 0;
-    return op_delay(op, 0, send_request);
-}
-
-static int upload_after_owner_check(struct operation *op) {
-    struct backup_op *b = backup_of(op);
-    b->request = b->upload.request;
-    return queue_request(op, b->upload.node, NODE_STEP(UPLOAD), b->upload.next);
-}
-
-/* Before an upload, the leader's node checks the repository's owner, because a 0.4.0 worker does not. */
-int op_call_backup_step(struct operation *op, const char *node, Orlop__NodeBackupRequest__Step step,
-                        op_step *next) {
-    struct backup_op *b = backup_of(op);
-    bool checked = b->response && b->owner_checked_ms &&
-                   clock_mono_ms() - b->owner_checked_ms < OP_OWNER_VALID_MS;
-    if (step != NODE_STEP(UPLOAD) || checked) return queue_request(op, node, step, next);
-    b->upload.request = b->request;
-    b->upload.node = node;
-    b->upload.next = next;
-    return queue_request(op, NULL, NODE_STEP(OPEN), upload_after_owner_check);
+    char *id = data_snapshots_find(b->catalog_response->data, app, u);
+    if (!id)
+        return err_say(&op->err, -EBADMSG,
+                       "the repository lacks the restic snapshot with the tags backup=%" PRIu64
+                       " and app=%s from node %s",
+                       backup_number_of_upload(app, u), app->status->app, u->node);
+    b->request.app = app->status->app;
+    b->request.upload = arena_copy(&op->arena, &u->base);
+    if (!b->request.upload) return err_say(&op->err, -ENOMEM, "out of memory");
+    b->request.upload->restic_id = id;
+    return 0;
 }
 
 int op_copy_image_to_leader(struct operation *op, char *digest, op_step *next) {
@@ -383,7 +281,7 @@ static int parse_catalog(struct operation *op) {
     if (!ok) return err_say(&op->err, -EBADMSG, "the backup's catalog is damaged");
     b->catalog = c;
     b->catalog_response = b->response;
-    /* The nodes' key of a changed passphrase derives from its decoded form. */
+    /* The agent has derived the nodes' key from the passphrase's decoded form. */
     if (*b->response->node_password) {
         auto_passphrase struct passphrase p = {0};
         passphrase_parse(b->repository->passphrase, strlen(b->repository->passphrase), &p);

@@ -30,11 +30,15 @@ struct backup_kind {
     }
 void backup_op_finish(struct operation *op);
 
+/* What an operation knows about the nodes' key in its repository. */
+enum node_key { NODE_KEY_ASSUMED, NODE_KEY_MISSING, NODE_KEY_ADDED };
+
 struct backup_op {
     struct operation base;
     void *input;                         /* a copy of the client's request */
     Orlop__BackupRepository *repository; /* initially a copy of the cluster's, or NULL */
     char *cluster_id;                    /* initially the cluster's, or "" */
+    bool dry_run;                        /* it must not write to the repository */
 
     Orlop__NodeBackupRequest request; /* for op_call_backup_step, which resets it */
     Orlop__BackupInfo info;           /* sent with each request */
@@ -44,19 +48,23 @@ struct backup_op {
 
     /* Private */
     struct list link;
-    op_step *after_call, *after_read;
-    const char *node, *held_app;
+    op_step *after_read;
+    const char *held_app;
     struct strv held_nodes;
     char catalog_path[PATHS_FULL_MAX];
-    char retried_error[ERR_TEXT_MAX]; /* of the current call */
-    int64_t owner_checked_ms;         /* monotonic; 0: not since the last request */
-    struct {
-        Orlop__NodeBackupRequest request;
-        const char *node;
-        op_step *next;
-    } upload; /* that waits for the check of the owner */
-    unsigned connect_tries;
     int64_t reported_ms;
+
+    /* Private to node_step.c */
+    struct step_call *call;
+    struct err helper_result;
+    char retried_error[ERR_TEXT_MAX]; /* of the current call */
+    enum node_key node_key;
+    int64_t lock_deadline_ms; /* monotonic; 0: no step has met a lock */
+    struct {
+        struct strv nodes;
+        size_t n_done;
+        op_step *next;
+    } unlock;
 };
 
 static inline struct backup_op *backup_of(struct operation *op) {
@@ -94,6 +102,8 @@ struct operation *op_find_running_backup_op(const struct sched *s, enum op_role 
 
 /* Sets `activity`, and reports it to the client. */
 void op_progress(struct operation *op, const char *fmt, ...) printf_like(2, 3);
+/* Only reports TEXT, which it makes printable. */
+void op_send_progress(struct operation *op, char *text);
 /* Uses the client's repository, or checks that the cluster has one if GIVEN is NULL. */
 must_use int op_use_repository(struct operation *op, Orlop__BackupRepository *given);
 /* For a writer: the cluster's backup state. NULL: backups are not configured or are paused; see `err`. */
@@ -103,12 +113,18 @@ must_use int op_ensure_cluster_id(struct operation *op);
 /* Suspends garbage collection for APP on NODE. All holds until op_release_snapshot_gc must be for one app. */
 must_use int op_hold_snapshot_gc(struct operation *op, const char *node, const char *app);
 void op_release_snapshot_gc(struct operation *op);
+/* Prepares `request` for the download of U, an upload of APP in `catalog`. The request gets its own copy of U. */
+must_use int op_set_download(struct operation *op, const Orlop__BackupApp *app,
+                             const Orlop__BackupUpload *u);
 
 /* Actions. Each returns what the calling step should return. */
 /* Sends `request` to NODE, which must outlive the call. NULL: to the leader's, with the passphrase.
- * Each UPLOAD is preceded by its own check of the repository's owner. */
+ * Waits a while for a locked repository, and gives a reading step access to one without the nodes' key (node_step.c).
+ * -ENOKEY: in a dry run, NODE needs that key, and a real restore could add it. */
 must_use int op_call_backup_step(struct operation *op, const char *node,
                                  Orlop__NodeBackupRequest__Step step, op_step *next);
+/* Ignores the failures of nodes, which later steps report. */
+must_use int op_remove_stale_locks(struct operation *op, op_step *next);
 /* Copies an image to the leader's node. */
 must_use int op_copy_image_to_leader(struct operation *op, char *digest, op_step *next);
 must_use int op_propose_backup_change(struct operation *op, const Orlop__BackupChange *change,

@@ -5,15 +5,15 @@
  *     -> for each app: fetch a snapshot -> roll back to it -> delete it -> let the app start
  *
  * From the second line on, the replicated state decides each step, so any leader can continue. An app
- * that fails keeps waiting, and does not hold up the others. */
+ * that fails keeps waiting, and does not hold up the others. A dry run ends after the test. */
 #include <inttypes.h>
 #include <sys/random.h>
 
 #include "api.h"
-#include "fetch.h"
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "restore_test.h"
 #include "scheduler/cluster/cluster.h"
 #include "scheduler/features/snapshots/replaced.h"
 #include "scheduler/features/snapshots/state/apply_snap.h"
@@ -27,14 +27,13 @@ enum { RESTORE_DOUBLINGS_MAX = 5 }; /* of the delay, since a retry may download 
 enum { RESTORE_LIST_MS = 60000, RESTORE_LIST_BYTES = 32 << 20 }; /* for a node's volumes */
 
 struct cluster_restore {
-    struct fetch_op fetch;
+    struct restore_test_op base;
     struct restore_plan plan;
-    uint64_t incarnation;         /* the lowest that the restored state can have */
-    size_t n_visited;             /* of the catalog's apps */
-    size_t test_app, test_upload; /* the next one to test */
-    char *snapshot;               /* of the current app */
-    uint64_t swap_id;             /* of its rollback; 0: none was proposed */
-    bool fetched;                 /* by this operation, so no earlier rollback has used it */
+    uint64_t incarnation; /* the lowest that the restored state can have */
+    size_t n_visited;     /* of the catalog's apps */
+    char *snapshot;       /* of the current app */
+    uint64_t swap_id;     /* of its rollback; 0: none was proposed */
+    bool fetched;         /* by this operation, so no earlier rollback has used it */
     struct err swap_error;
     Orlop__Snap *listed; /* a copy of that snapshot, for the search for existing volumes */
     bool *exists;        /* for each of its parts */
@@ -49,7 +48,7 @@ struct cluster_restore {
 static op_step restore_next_app, restore_app;
 
 static struct cluster_restore *restore_of(struct operation *op) {
-    return container_of(op, struct cluster_restore, fetch.op.base);
+    return container_of(op, struct cluster_restore, base.fetch.op.base);
 }
 
 /* --- apps ------------------------------------------------------------------------------------ */
@@ -205,7 +204,7 @@ static int begin_rollback(struct operation *op, const Orlop__Snap *snap) {
 
 static int record_app_restored(struct operation *op) {
     Orlop__BackupChange change = ORLOP__BACKUP_CHANGE__INIT;
-    change.restored_app = restore_of(op)->fetch.app->status->app;
+    change.restored_app = restore_of(op)->base.fetch.app->status->app;
     op_progress(op, "%s: restored", change.restored_app);
     return op_propose_backup_change(op, &change, restore_next_app);
 }
@@ -221,9 +220,9 @@ static int remove_fetched_snapshot(struct operation *op, const Orlop__Snap *snap
 
 static int fetch_current_app(struct operation *op) {
     struct cluster_restore *x = restore_of(op);
-    x->fetched = x->fetch.single_use = true;
+    x->fetched = x->base.fetch.single_use = true;
     x->swap_id = 0;
-    return fetch_app_as_snapshot(&x->fetch, x->snapshot, restore_app);
+    return fetch_app_as_snapshot(&x->base.fetch, x->snapshot, restore_app);
 }
 
 static int refetch_or_fail_rollback(struct operation *op) {
@@ -235,12 +234,12 @@ static int refetch_or_fail_rollback(struct operation *op) {
 static int restore_app(struct operation *op) {
     struct cluster_restore *x = restore_of(op);
     const struct state *s = &op->sched->state;
-    const char *app = x->fetch.app->status->app;
+    const char *app = x->base.fetch.app->status->app;
     char key[TENANT_FULL_MAX];
     const Orlop__Snap *snap = snaps_find(s, tenant_beside(app, x->snapshot, key));
     const Orlop__Swap *w = snaps_find_app_swap(s, app);
     if (!backups_is_restoring(s, app)) return restore_next_app(op);
-    if (omits_bind_mounts(w, x->fetch.app))
+    if (omits_bind_mounts(w, x->base.fetch.app))
         return err_say(&op->err, -ENODATA,
                        "its restore omits its bind mounts: undo it, and repeat it with them");
     if (rollback_has_written_data(s, app))
@@ -261,7 +260,7 @@ static int restore_app(struct operation *op) {
 
 static int record_failure_and_continue(struct operation *op) {
     struct cluster_restore *x = restore_of(op);
-    const char *app = x->fetch.app->status->app;
+    const char *app = x->base.fetch.app->status->app;
     op_release_snapshot_gc(op);
     op_progress(op, "%s: failed: %s", app, op->err.text);
     if (!x->failure.code) err_say(&x->failure, -EIO, "%s is not restored: %s", app, op->err.text);
@@ -277,14 +276,20 @@ static int restore_next_app(struct operation *op) {
         op->err = x->failure;
         return op->err.code ? op->err.code : OP_DONE;
     }
-    x->fetch.app = b->catalog->apps[x->n_visited++];
+    x->base.fetch.app = b->catalog->apps[x->n_visited++];
     x->snapshot = backup_printf(&op->arena, "%s-restore-%" PRIu64,
-                                tenant_bare(x->fetch.app->status->app), b->info.number);
+                                tenant_bare(x->base.fetch.app->status->app), b->info.number);
     x->swap_id = 0;
     x->fetched = false;
     x->listed = NULL;
     op->on_error = record_failure_and_continue;
     return op_delay(op, 0, restore_app);
+}
+
+/* A client's repository comes without the nodes' key. */
+static void use_node_key_of(struct operation *op, const Orlop__BackupRepository *stored) {
+    backup_of(op)->repository->node_password = arena_strdup(&op->arena, stored->node_password);
+    backup_of(op)->repository->node_key_id = arena_strdup(&op->arena, stored->node_key_id);
 }
 
 static int restore_apps(struct operation *op) {
@@ -293,10 +298,7 @@ static int restore_apps(struct operation *op) {
     if (!state || op->sched->state.inc < x->incarnation)
         return err_say(&op->err, -EBADMSG,
                        "the backup's state cannot be used; nothing was changed");
-    backup_of(op)->repository->node_password =
-        arena_strdup(&op->arena, state->settings->repository->node_password);
-    backup_of(op)->repository->node_key_id =
-        arena_strdup(&op->arena, state->settings->repository->node_key_id);
+    use_node_key_of(op, state->settings->repository);
     orlop__request_id__init(&x->request_id);
     x->request_id.client = (ProtobufCBinaryData){sizeof x->client_id, x->client_id};
     if (getrandom(x->client_id, sizeof x->client_id, 0) < 0)
@@ -337,6 +339,26 @@ static int replace_state(struct operation *op) {
     return op_propose(op, ORLOP__ENTRY__WHAT_RESTORE, &e, restore_apps);
 }
 
+static const char *image_name_of(const Orlop__Snapshot *state, const char *digest) {
+    for (size_t i = 0; i < state->n_images; i++)
+        if (str_eq(state->images[i]->digest, digest)) return state->images[i]->name;
+    return digest;
+}
+
+/* Backups share their images, so an older one would not help. The data is restored, and the restore then fails. */
+static int report_damaged_images(struct operation *op) {
+    struct cluster_restore *x = restore_of(op);
+    const Orlop__NodeBackupResponse *m = backup_of(op)->response;
+    for (size_t i = 0; i < m->n_damaged_images; i++) {
+        struct err damage = {0};
+        err_say(&damage, -EIO, "image %s is damaged in the backup; build or import it again",
+                image_name_of(x->plan.state, m->damaged_images[i]));
+        op_progress(op, "%s", damage.text);
+        if (!x->failure.code) x->failure = damage;
+    }
+    return replace_state(op);
+}
+
 static int load_images(struct operation *op) {
     struct backup_op *b = backup_of(op);
     const Orlop__BackupCatalog *c = b->catalog;
@@ -352,46 +374,34 @@ static int load_images(struct operation *op) {
     }
     b->request.images = c->images;
     b->request.n_images = c->n_images;
+    b->request.skip_damaged_images = !map_len(&op->sched->state.apps);
     if (c->n_images) op_progress(op, "loading images");
-    return op_call_backup_step(op, NULL, NODE_STEP(LOAD_IMAGES), replace_state);
+    return op_call_backup_step(op, NULL, NODE_STEP(LOAD_IMAGES), report_damaged_images);
 }
 
-static int on_test_download_failed(struct operation *op) {
-    op->on_error = NULL;
-    return err_wrap(&op->err, op->err.code, "nothing was changed, because %s cannot be restored",
-                    backup_of(op)->catalog->apps[restore_of(op)->test_app]->status->app);
+static int plan_with_node_key(struct operation *op) {
+    int r = make_plan(op);
+    if (r == 0) use_node_key_of(op, restore_of(op)->plan.repository);
+    return r;
 }
 
-static int test_download_next_upload(struct operation *op) {
-    struct backup_op *b = backup_of(op);
+static int test_planned_restore(struct operation *op, op_step *next) {
     struct cluster_restore *x = restore_of(op);
-    const Orlop__BackupCatalog *c = b->catalog;
-    op_release_snapshot_gc(op);
-    op->on_error = NULL;
-    for (; x->test_app < c->n_apps && x->test_upload == c->apps[x->test_app]->n_uploads;
-         x->test_app++)
-        x->test_upload = 0;
-    if (x->test_app == c->n_apps) return load_images(op);
-    op->on_error = on_test_download_failed;
-    char *app = b->request.app = c->apps[x->test_app]->status->app;
-    Orlop__BackupUpload *u = b->request.upload = c->apps[x->test_app]->uploads[x->test_upload++];
-    const char *node = restore_plan_lookup_value(x->plan.plan.nodes, x->plan.plan.n_nodes, u->node);
-    node = arena_strdup(&op->arena, node ? node : u->node);
-    int r = node ? op_hold_snapshot_gc(op, node, app) : err_say(&op->err, -ENOMEM, "out of memory");
-    if (r < 0) return r;
-    op_progress(op, "%s: testing its data on %s", app, node);
-    b->request.test_only = true;
-    return op_call_backup_step(op, node, NODE_STEP(DOWNLOAD), test_download_next_upload);
+    const Orlop__BackupRestoreRequest *q = backup_of(op)->input;
+    x->base.test = (struct restore_test){.nodes = x->plan.plan.nodes,
+                                         .n_nodes = x->plan.plan.n_nodes,
+                                         .overwrites = q->force,
+                                         .frees_space = q->force};
+    return restore_test_run(&x->base, next);
 }
 
 /* Existing apps must not be given up for a backup that cannot be read. An empty cluster has nothing to
  * lose, and there one damaged app must not hold up the others. */
 static int test_backup_if_apps_exist(struct operation *op) {
-    int r = make_plan(op);
+    int r = plan_with_node_key(op);
     if (r < 0) return r;
-    backup_of(op)->repository->node_password = restore_of(op)->plan.repository->node_password;
-    backup_of(op)->repository->node_key_id = restore_of(op)->plan.repository->node_key_id;
-    return map_len(&op->sched->state.apps) ? test_download_next_upload(op) : load_images(op);
+    return map_len(&op->sched->state.apps) ? test_planned_restore(op, load_images)
+                                           : load_images(op);
 }
 
 /* --- requests -------------------------------------------------------------------------------- */
@@ -540,5 +550,51 @@ static int start_plan(struct operation *op) {
 void api__backup_plan(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
     static const struct backup_kind kind = {BACKUP_OP_KIND(struct cluster_restore), OP_READS,
                                             start_plan, NULL};
+    op_start(s, &kind, stream, req, NULL);
+}
+
+/* --- BACKUP_DRY_RUN -------------------------------------------------------------------------- */
+
+static int report_dry_run_passed(struct operation *op) {
+    op_progress(op, "backup %" PRIu64 " can be restored", backup_of(op)->info.number);
+    return OP_DONE;
+}
+
+static int test_new_restore(struct operation *op) {
+    int r = plan_with_node_key(op);
+    return r < 0 ? r : test_planned_restore(op, report_dry_run_passed);
+}
+
+static int test_resumed_restore(struct operation *op) {
+    struct cluster_restore *x = restore_of(op);
+    const Orlop__BackupState *state = backups_get(&op->sched->state);
+    const Orlop__BackupRecovery *m =
+        state && state->recovery ? arena_copy(&op->arena, &state->recovery->base) : NULL;
+    if (!m) return err_say(&op->err, -EBUSY, "the backup settings have changed; retry");
+    use_node_key_of(op, state->settings->repository);
+    x->base.test = (struct restore_test){.nodes = m->nodes,
+                                         .n_nodes = m->n_nodes,
+                                         .resumed = true,
+                                         .overwrites = may_overwrite(op),
+                                         .frees_space = may_overwrite(op)};
+    return restore_test_run(&x->base, report_dry_run_passed);
+}
+
+static int test_new_or_resumed_restore(struct operation *op) {
+    const Orlop__BackupRestoreRequest *q = backup_of(op)->input;
+    const Orlop__BackupRecovery *m = find_restore_being_repeated(op->sched, q);
+    if (m ? !m->n_apps : q->resume) return OP_DONE;
+    return m ? op_read_catalog(op, m->backup, test_resumed_restore)
+             : op_read_catalog_cached(op, q->backup, test_new_restore);
+}
+
+static int start_dry_run(struct operation *op) {
+    backup_of(op)->dry_run = true;
+    return check_request_then(op, test_new_or_resumed_restore);
+}
+
+void api__backup_dry_run(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {
+    static const struct backup_kind kind = {BACKUP_OP_KIND(struct cluster_restore), OP_READS,
+                                            start_dry_run, NULL};
     op_start(s, &kind, stream, req, NULL);
 }

@@ -115,6 +115,7 @@ static const struct method_binding backup_methods[] = {
     {ORLOP__BACKUP_METHOD__BACKUP_LIST, .handler = api__backup_list},
     {ORLOP__BACKUP_METHOD__BACKUP_FETCH, .handler = api__backup_fetch},
     {ORLOP__BACKUP_METHOD__BACKUP_PLAN, .handler = api__backup_plan},
+    {ORLOP__BACKUP_METHOD__BACKUP_DRY_RUN, .handler = api__backup_dry_run},
     {ORLOP__BACKUP_METHOD__BACKUP_RESTORE, .handler = api__backup_restore},
     {ORLOP__BACKUP_METHOD__BACKUP_PASSPHRASE, .handler = api__backup_passphrase},
     {ORLOP__BACKUP_METHOD__BACKUP_PRUNE, .handler = api__backup_prune},

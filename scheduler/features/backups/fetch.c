@@ -102,24 +102,26 @@ static int check_snapshot_recorded(struct operation *op) {
     return err_say(&op->err, -EBUSY, "snapshot %s could not be recorded; retry", x->snap.name);
 }
 
-/* Puts the needed parts of U into the next request. */
-static const Orlop__BackupUpload *add_needed_parts_to_request(struct fetch_op *x,
-                                                              Orlop__BackupUpload *u) {
+/* Puts the needed parts of U into the next request. If there are none, that has no upload. */
+static int add_needed_parts_to_request(struct fetch_op *x, const Orlop__BackupUpload *u) {
     struct arena *a = &x->op.base.arena;
     Orlop__NodeBackupRequest *q = &x->op.request;
-    q->app = x->snap.app;
+    Orlop__BackupUpload needed = *u;
+    orlop__node_backup_request__init(q);
     q->single_use = x->single_use;
-    q->upload = x->scope ? arena_copy(a, &u->base) : u;
-    if (!x->scope || !q->upload) return q->upload;
-    q->upload->n_parts = q->upload->n_names = 0;
+    if (!x->scope) return op_set_download(&x->op.base, x->app, u);
+
+    needed.parts = NULL;
+    needed.names = NULL;
+    needed.n_parts = needed.n_names = 0;
     for (size_t i = 0; i < u->n_parts && i < u->n_names; i++) {
         char *path = fetch_scope_requested_subpath(a, x->scope, x->op.input, u->parts[i]->place);
         if (!path) continue;
-        q->upload->parts[q->upload->n_parts++] = u->parts[i];
-        q->upload->names[q->upload->n_names++] = u->names[i];
+        PB_LIST_ADD(a, &needed, parts, u->parts[i]);
+        PB_LIST_ADD(a, &needed, names, u->names[i]);
         PB_LIST_ADD(a, q, subpaths, path);
     }
-    return q->upload;
+    return needed.n_parts ? op_set_download(&x->op.base, x->app, &needed) : 0;
 }
 
 static bool is_saved_per_node(const Orlop__BackupApp *app, const Orlop__SnapPlace *place) {
@@ -192,8 +194,9 @@ static int download_next(struct operation *op) {
                      : op_propose(op, ORLOP__ENTRY__WHAT_SNAP_ADD, &entry, check_snapshot_recorded);
     }
     Orlop__BackupUpload *u = x->app->uploads[x->n_downloaded++];
-    const Orlop__BackupUpload *needed = add_needed_parts_to_request(x, u);
-    if (!needed || op->arena.exhausted) return -ENOMEM;
+    int r = add_needed_parts_to_request(x, u);
+    if (r < 0 || op->arena.exhausted) return r < 0 ? r : -ENOMEM;
+    const Orlop__BackupUpload *needed = x->op.request.upload;
     const struct node *n = choose_node_for_path_restore(x, choose_download_node(x, u));
     if (!n)
         return err_say(&op->err, -EHOSTDOWN, "node %.64s is unknown or down",
@@ -203,10 +206,10 @@ static int download_next(struct operation *op) {
             op_progress(op, "%s: skipping a per-node copy of %s, because %s already gets one",
                         x->snap.app, u->node, n->name);
     }
-    int r = make_snapshot_add_entry(x, &entry);
+    r = make_snapshot_add_entry(x, &entry);
     if (!r) r = op_hold_snapshot_gc(op, n->name, x->snap.app);
     if (r < 0) return r;
-    if (!needed->n_parts) return op_delay(op, 0, download_next);
+    if (!needed) return op_delay(op, 0, download_next);
     report_older_parts(x, needed);
     report_download(x, n->name);
     return op_call_backup_step(op, arena_strdup(&op->arena, n->name), NODE_STEP(DOWNLOAD),
@@ -260,6 +263,19 @@ static void request_image(struct operation *op, const char *digest) {
         PB_LIST_ADD_WORD(&op->arena, &b->request, images, digest);
 }
 
+/* A volume that several apps use is saved with only one of them. */
+static void report_volumes_of_other_app(struct fetch_op *x, const Orlop__BackupApp *other) {
+    const Orlop__App *manifest = x->app->manifest;
+    for (size_t i = 0; i < other->n_uploads; i++)
+        for (size_t k = 0; k < other->uploads[i]->n_parts; k++) {
+            const char *volume = other->uploads[i]->parts[k]->place->volume;
+            for (size_t v = 0; *volume && v < manifest->n_volumes; v++)
+                if (str_eq(manifest->volumes[v]->name, volume))
+                    op_progress(&x->op.base, "%s: omitting volume %s, which is saved with app %s",
+                                x->app->status->app, tenant_bare(volume), other->status->app);
+        }
+}
+
 static int select_app_and_load_images(struct operation *op) {
     struct backup_op *b = backup_of(op);
     struct fetch_op *x = container_of(op, struct fetch_op, op.base);
@@ -278,6 +294,8 @@ static int select_app_and_load_images(struct operation *op) {
                        b->info.number, q->app);
     if (x->app->backup != b->info.number)
         op_progress(op, "%s: its data is older, from backup %" PRIu64, q->app, x->app->backup);
+    for (size_t i = 0; i < b->catalog->n_apps; i++)
+        if (b->catalog->apps[i] != x->app) report_volumes_of_other_app(x, b->catalog->apps[i]);
     x->single_use = q->single_use || q->n_services || *q->path;
     if (q->n_services || *q->path) {
         int r = spec_copy(x->app->manifest, x->app->snap->revision, &x->scope);

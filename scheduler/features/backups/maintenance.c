@@ -72,24 +72,9 @@ static int report_prune_done(struct operation *op) {
     return OP_DONE;
 }
 
-static int delete_expired_backups(struct operation *op) {
+static int start_prune(struct operation *op) {
     const Orlop__BackupState *state = op_require_active_backups(op);
     if (!state) return op->err.code;
-    if (op_find_running_backup_op(op->sched, OP_READS))
-        return op_delay(op, READERS_POLL_MS, delete_expired_backups);
-    backup_of(op)->info.number = state->record->attempt;
-    backup_of(op)->request.retention = arena_copy(&op->arena, &state->settings->retention->base);
-    return op_call_backup_step(op, NULL, NODE_STEP(EXPIRE), report_prune_done);
-}
-
-/* EXPIRE checks the owner before it needs a lock. */
-static int unlock_and_retry(struct operation *op) {
-    if (op->err.code != -ENOLCK) return op->err.code;
-    return op_call_backup_step(op, NULL, NODE_STEP(CHECK), delete_expired_backups);
-}
-
-static int start_prune(struct operation *op) {
-    if (!op_require_active_backups(op)) return op->err.code;
     if (!*backup_of(op)->cluster_id)
         return err_say(
             &op->err, -ESTALE,
@@ -97,8 +82,9 @@ static int start_prune(struct operation *op) {
     int r = op_use_repository(op, ((Orlop__BackupListRequest *) backup_of(op)->input)->repository);
     if (r < 0) return r;
     op_progress(op, "deleting expired backups");
-    op->on_error = unlock_and_retry;
-    return delete_expired_backups(op);
+    backup_of(op)->info.number = state->record->attempt;
+    backup_of(op)->request.retention = arena_copy(&op->arena, &state->settings->retention->base);
+    return op_call_backup_step(op, NULL, NODE_STEP(EXPIRE), report_prune_done);
 }
 
 void api__backup_prune(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {

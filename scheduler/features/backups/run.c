@@ -2,7 +2,7 @@
 /* Takes one backup:
  *
  *   log the attempt -> check the owner -> [remove stale locks] -> for each app: capture, upload
- *     -> collect images -> verify -> upload the catalog -> log the success -> expire -> log the end
+ *     -> collect images -> verify -> check the owner, upload the catalog -> log the success -> expire -> log the end
  *
  * If an app, node or image fails, the rest is still saved, and the backup is marked incomplete. The
  * catalog then refers to the missing data in the previous backup (state/contents.h). A failed
@@ -43,15 +43,9 @@ struct backup_run {
     char *digest, *image;
     bool image_optional; /* no deployed app uses it, so nodes may have deleted it */
     unsigned tries, changed_tries;
-
-    /* The removal of stale locks */
-    struct strv nodes;
-    size_t n_unlocked;
-    op_step *after_unlock;
 };
 
-static op_step run_next_backup_step, capture_app, copy_image_to_leader, expire_backups,
-    open_repository;
+static op_step run_next_backup_step, capture_app, copy_image_to_leader;
 
 static struct backup_run *run_of(struct operation *op) {
     return container_of(op, struct backup_run, op.base);
@@ -61,24 +55,6 @@ static int propose_backup_record(struct operation *op, op_step *next) {
     Orlop__BackupChange change = ORLOP__BACKUP_CHANGE__INIT;
     change.record = run_of(op)->record;
     return op_propose_backup_change(op, &change, next);
-}
-
-/* Only the host that created a restic lock can detect that it is stale. Later steps report a node's failure. */
-static int remove_locks_on_next_node(struct operation *op) {
-    struct backup_run *x = run_of(op);
-    if (x->n_unlocked == x->nodes.n) return x->after_unlock(op);
-    op->on_error = remove_locks_on_next_node;
-    return op_call_backup_step(op, x->nodes.v[x->n_unlocked++], NODE_STEP(CHECK),
-                               remove_locks_on_next_node);
-}
-
-static int remove_stale_locks_then(struct operation *op, op_step *next) {
-    struct backup_run *x = run_of(op);
-    x->after_unlock = next;
-    x->n_unlocked = 0;
-    op_progress(op, "removing stale locks");
-    int r = op_list_backup_nodes(op, &x->nodes);
-    return r < 0 ? r : remove_locks_on_next_node(op);
 }
 
 /* --- finishing a backup ----------------------------------------------------------------------- */
@@ -124,8 +100,6 @@ static int expiry_failed(struct operation *op) {
         op_progress(op, "keeping expired backups: %s", op->err.text);
         return propose_final_record(op);
     }
-    if (op->err.code == -ENOLCK && x->after_unlock != expire_backups)
-        return remove_stale_locks_then(op, expire_backups);
     if (!x->failure.code)
         err_say(&x->failure, -EIO,
                 "backup %" PRIu64 " is complete, but expired ones were not deleted: %s",
@@ -135,9 +109,7 @@ static int expiry_failed(struct operation *op) {
 
 static int expire_backups(struct operation *op) {
     const Orlop__BackupState *state = backups_get(&op->sched->state);
-    /* Readers take no lock, so that read-only credentials suffice for a restore. */
-    if (op_find_running_backup_op(op->sched, OP_READS))
-        return op_delay(op, RUN_BUSY_MS, expire_backups);
+    backup_of(op)->request.expiry = backup_of(op)->response->expiry;
     if (state)
         backup_of(op)->request.retention =
             arena_copy(&op->arena, &state->settings->retention->base);
@@ -471,21 +443,14 @@ static int run_next_backup_step(struct operation *op) {
 
 /* A failed attempt may have left locks. */
 static int repository_opened(struct operation *op) {
-    const struct backup_run *x = run_of(op);
-    return x->record->failures > 1 && !x->after_unlock
-               ? remove_stale_locks_then(op, run_next_backup_step)
-               : run_next_backup_step(op);
-}
-
-/* Only writing the claim needs a lock, so the check of the owner has passed. */
-static int open_failed(struct operation *op) {
-    if (op->err.code != -ENOLCK || run_of(op)->after_unlock) return backup_failed(op);
-    return remove_stale_locks_then(op, open_repository);
+    if (run_of(op)->record->failures <= 1) return run_next_backup_step(op);
+    op_progress(op, "removing stale locks");
+    return op_remove_stale_locks(op, run_next_backup_step);
 }
 
 /* A repository without an owner was set up by 0.4.0, so its backups are this cluster's. */
 static int open_repository(struct operation *op) {
-    op->on_error = open_failed;
+    op->on_error = backup_failed;
     backup_of(op)->info = run_of(op)->info;
     backup_of(op)->request.adopt_untagged = true;
     op_progress(op, "opening the repository");
@@ -522,7 +487,6 @@ static void finish_run(struct operation *op) {
     release_current_app_snapshot(x);
     data_list_fini(&x->data);
     map_fini(&x->visited);
-    strv_fini(&x->nodes);
 }
 
 void api__backup_run(struct sched *s, struct bus_stream *stream, const ProtobufCMessage *req) {

@@ -107,7 +107,10 @@ static int adopt_repository(struct operation *op) {
     const Orlop__NodeBackupResponse *m = b->response;
     /* The nodes' password is derived from the repository's ID. */
     bool same = old && str_eq(old->settings->repository->node_password, m->node_password);
-    int r = q->force ? 0 : check_takeover(op, same ? old : NULL);
+    /* `restic copy` gives a repository another ID, and keeps this cluster's claim. */
+    bool own_copy = old && *m->owner && str_eq(m->owner, b->cluster_id) &&
+                    str_eq(old->settings->repository->passphrase, b->repository->passphrase);
+    int r = q->force ? 0 : check_takeover(op, same || own_copy ? old : NULL);
     if (r < 0) return r;
     if (x->takeover_unchecked && !*m->node_key_id) {
         x->takeover_unchecked = false;
@@ -127,6 +130,8 @@ static int adopt_repository(struct operation *op) {
         same ? old->settings->since_unix_ms : sched_now_ms(op->sched);
     x->change.record = same ? arena_copy(&op->arena, &old->record->base)
                             : pb_list_new(&op->arena, &orlop__backup_record__descriptor);
+    /* The copy may lack the last backups, so the record starts anew. It does not reuse their numbers. */
+    if (own_copy && x->change.record) x->change.record->attempt = old->record->attempt;
     r = op_list_backup_nodes(op, &x->nodes);
     return r < 0 ? r : check_access_from_next_node(op);
 }

@@ -96,15 +96,13 @@ case_writer_without_a_claim() {
     for _ in 1 2; do expect_output 1 "another cluster has written backup 5" orlop backup run; done
 }
 
-case_takeover_between_two_uploads() {
+case_takeover_during_an_upload() {
     expect_code 0 orlop backup setup --force
-    expect_code 0 orlop -p second -f - up <<<'{volumes: {data: {}},
-        services: {db: {image: busybox, command: [sleep, inf], stop_signal: SIGKILL, volumes: ["data:/data"]}}}'
     # shellcheck disable=SC2016 # the hook expands it
     restic_hook 'backup*app=*' 'echo other | $restic backup --stdin --tag orlop,claim=99,owner=other,adopts=0 >/dev/null'
     expect_output 1 "failed: .*belongs to cluster other" orlop backup run
     number=$(sed -n 's/.*backup \([0-9]*\) failed.*/\1/p' <<<"$out")
-    expect "uploads" 1 "$(plain_restic snapshots --json --tag "backup=$number" | jq length)"
+    expect "catalogs" 0 "$(plain_restic snapshots --json --tag "catalog,backup=$number" | jq length)"
 }
 
 run_cases "$@"

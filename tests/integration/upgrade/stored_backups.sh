@@ -123,4 +123,17 @@ adopt_repository() {
 }
 case_cluster_backups() { for_releases 0.4.0 restore_cluster; }
 
+restore_copied_cluster() {
+    rm -r bound
+    passphrase=$(cat passphrase)
+    cp passphrase "$test_dir/passphrase"
+    repository=("$project/repository")
+    backup_copy "$project/copy"
+    rm -r repository
+    node_start
+    expect_code 0 orlop restore --cluster --yes "${repository[@]}"
+    compare_data named anonymous bound
+}
+case_copied_cluster_backups() { for_releases 0.4.0 restore_copied_cluster; }
+
 run_cases "$@"

@@ -14,6 +14,7 @@
 #include "proto/model/backup.h"
 #include "runtime/backup/restic.h"
 #include "scheduler/features/backups/state/backups.h"
+#include "scheduler/features/backups/state/data_snapshots.h"
 
 #define DAY_MS INT64_C(86400000)
 #define KEYS "AWS_ACCESS_KEY_ID=id\nAWS_SECRET_ACCESS_KEY=hidden\n"
@@ -241,6 +242,72 @@ static void test_simultaneous_claims_have_one_winner(void **state) {
         assert_string_equal(index_of(&a, claims + i, 2).claims[1].owner, "b");
 }
 
+static void test_repaired_catalogs_count_once(void **state) {
+    static const char *const tags[] = {
+        "'catalog','backup=1','time=1','repaired'", "'catalog','backup=1','time=1'",
+        "'catalog','backup=2','time=2'", "'catalog','backup=2','time=2','repaired'"};
+    const Orlop__BackupRetention policy = {.last = 1};
+    auto_strv struct strv catalogs = {0}, data = {0};
+    SCOPED_ARENA(a, 1 << 20);
+    (void) state;
+    const struct backup_index index = index_of(&a, tags, array_len(tags));
+    assert_int_equal(index.n_catalogs, 2);
+    assert_true(str_ends(index.catalogs[0]->restic_id, "1"));
+    assert_true(str_ends(index.catalogs[1]->restic_id, "2"));
+    assert_int_equal(backup_index_expired(&index, &policy, 2, &catalogs, &data, NULL), 0);
+    assert_true(catalogs.n == 2 && str_ends(catalogs.v[0], "1") && str_ends(catalogs.v[1], "0"));
+}
+
+static void test_backup_without_its_data_displaces_no_complete_one(void **state) {
+    static const char *const tags[] = {"'backup=1','app=a'", "'catalog','backup=1','has=a'",
+                                       "'catalog','backup=2','has=a'"};
+    const Orlop__BackupRetention policy = {.last = 1};
+    auto_strv struct strv expired = {0};
+    SCOPED_ARENA(a, 1 << 20);
+    (void) state;
+    const struct backup_index index = index_of(&a, tags, array_len(tags));
+    assert_true(index.catalogs[0]->complete && !index.catalogs[1]->complete);
+    assert_int_equal(backup_index_expired(&index, &policy, 2, &expired, &expired, NULL), 0);
+    assert_int_equal(expired.n, 0);
+}
+
+static void test_uploads_are_found_after_their_id_has_changed(void **state) {
+    /* ID, original ID, node, time, and whether it was rewritten. The catalog has the ID "aa". */
+    static const struct {
+        const char *expected, *listed[3][5];
+    } cases[] = {
+        {"aa1", {{"aa1", "", "n", "1"}, {"bb", "aa1", "n", "1", "yes"}, {"cc", "", "n", "2"}}},
+        {"bb", {{"bb", "aa1", "renamed", "1"}, {"cc", "xx", "n", "2"}}},
+        {"cc", {{"bb", "xx", "n", "1"}, {"cc", "yy", "n", "2", "yes"}, {"dd", "zz", "other", "3"}}},
+        {"bb", {{"bb", "xx", "n", "1"}, {"cc", "bb", "n", "1", "yes"}}},
+        {"bb", {{"cc", "bb", "n", "1", "yes"}, {"bb", "xx", "n", "1"}}},
+        {"none", {{"bb", "xx", "other", "1"}}},
+    };
+    SCOPED_ARENA(a, 1 << 20);
+    Orlop__BackupAppStatus status = {.app = arena_strdup(&a, "app")};
+    const Orlop__BackupApp app = {.status = &status, .backup = 7};
+    const Orlop__BackupUpload upload = {.node = arena_strdup(&a, "n"),
+                                        .restic_id = arena_strdup(&a, "aa")};
+    (void) state;
+    for (size_t i = 0; i < array_len(cases); i++) {
+        Orlop__BackupDataSnapshot snapshots[3], *list[3];
+        Orlop__BackupDataSnapshots listed = {.snapshots = list};
+        for (size_t k = 0; k < 3 && cases[i].listed[k][0]; k++) {
+            const char *const *row = cases[i].listed[k];
+            snapshots[k] = (Orlop__BackupDataSnapshot){.restic_id = arena_strdup(&a, row[0]),
+                                                       .original_id = arena_strdup(&a, row[1]),
+                                                       .node = arena_strdup(&a, row[2]),
+                                                       .time = arena_strdup(&a, row[3]),
+                                                       .rewritten = row[4] != NULL,
+                                                       .backup = app.backup,
+                                                       .app = status.app};
+            list[listed.n_snapshots++] = &snapshots[k];
+        }
+        const char *found = data_snapshots_find(&listed, &app, &upload);
+        assert_string_equal(found ? found : "none", cases[i].expected);
+    }
+}
+
 static void test_errors_carry_the_cause(void **state) {
 #define RETRY "Stat(<config/>) returned error, retrying after 1s: x509: unknown authority\n"
     static const char *const cases[][2] = {
@@ -253,6 +320,8 @@ static void test_errors_carry_the_cause(void **state) {
          "restic: no \"x\""},
         {"Remove(<snapshot/67>) returned error, retrying after 5ms: server response: 403 Forbidden",
          "the repository refuses deletions: server response: 403 Forbidden"},
+        {"Save(<lock/67>) returned error, retrying after 5ms: open /r: read-only file system",
+         "the repository refuses writes: open /r: read-only file system"},
         {"Remove(<snapshot/67>) failed: timeout\nunable to remove snapshot/67 from the repository",
          "cannot delete from the repository: timeout"},
     };
@@ -319,6 +388,9 @@ int main(void) {
         cmocka_unit_test(test_expiry_keeps_used_and_foreign_snapshots),
         cmocka_unit_test(test_untagged_backups_stay_with_their_cluster),
         cmocka_unit_test(test_simultaneous_claims_have_one_winner),
+        cmocka_unit_test(test_repaired_catalogs_count_once),
+        cmocka_unit_test(test_backup_without_its_data_displaces_no_complete_one),
+        cmocka_unit_test(test_uploads_are_found_after_their_id_has_changed),
         cmocka_unit_test(test_errors_carry_the_cause),
         cmocka_unit_test(test_label_errors_hide_no_other_error),
         cmocka_unit_test(test_restic_messages_become_one_printable_line),

@@ -7,6 +7,7 @@
 #include <sys/param.h>
 
 #include "coverage.h"
+#include "data_snapshots.h"
 #include "proto/model/state_version.h"
 #include "proto/model/zone.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
@@ -35,10 +36,6 @@ static struct saved_part find_part_in_catalog(const Orlop__BackupCatalog *c,
         }
     }
     return (struct saved_part){0};
-}
-
-static uint64_t backup_number_of_upload(const Orlop__BackupApp *app, const Orlop__BackupUpload *u) {
-    return u->backup ? u->backup : app->backup;
 }
 
 static int64_t saved_time_ms(struct saved_part p) {

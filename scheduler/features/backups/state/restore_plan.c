@@ -6,6 +6,7 @@
 
 #include "backups.h"
 #include "coverage.h"
+#include "data_snapshots.h"
 #include "proto/base/mem.h"
 #include "proto/base/subpath.h"
 #include "proto/model/constraint.h"
@@ -191,6 +192,10 @@ static void plan_restore_of_upload(struct restore_plan *p, const Orlop__BackupAp
                                    const Orlop__BackupUpload *u, Orlop__Snap *placed) {
     char size[BACKUP_SIZE_MAX];
     const struct node *node = state_node(p->present, map_to_replacement_node(p, u->node));
+    if (p->source && !data_snapshots_find(p->source->data, app, u))
+        ADD_LINE(p, warnings,
+                 "%s will not start, because the repository lacks its data from node %s",
+                 app->status->app, u->node);
     for (size_t i = 0; node && i < u->n_parts; i++) {
         const Orlop__SnapPlace *place = u->parts[i]->place;
         const char *kind = *place->volume                                 ? "volume"
@@ -411,12 +416,13 @@ static int rewrite_backup_state(struct restore_plan *p, struct err *why) {
                                          p->state->backups.data, p->state->backups.len);
     if (!m || !m->record || !m->settings || !m->settings->repository)
         return err_say(why, -EBADMSG, "the backup's state is damaged");
-    /* The repository may have been copied to another address. Its keys are the same. */
+    /* The repository may have been copied to another address. */
     m->settings->repository->url = p->request->repository->url;
     m->settings->repository->credentials = p->request->repository->credentials;
     m->settings->repository->n_credentials = p->request->repository->n_credentials;
     p->repository = m->settings->repository;
-    if (p->source && *p->source->node_password) { /* the passphrase has changed since the backup */
+    /* The nodes' key depends on the passphrase and on the repository's ID, and either may have changed. */
+    if (p->source && *p->source->node_password) {
         m->settings->repository->passphrase = p->request->repository->passphrase;
         m->settings->repository->node_password = p->source->node_password;
         m->settings->repository->node_key_id = p->source->node_key_id;
