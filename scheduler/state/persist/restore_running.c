@@ -7,6 +7,9 @@
 
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/model/state_version.h"
+#include "scheduler/state/data/data_mounts.h"
+#include "scheduler/state/data/locality.h"
 #include "scheduler/state/network/blocks.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/release/app_history.h"
@@ -67,6 +70,18 @@ static bool addresses_are_free(const struct running *r, const Orlop__SnapshotTas
         if (!same_network(r, a->network) || (n && blocks_holder(n, a->address))) return false;
     }
     return true;
+}
+
+/* A cluster restore marks volumes as lost until it has replaced them. It restores a shared volume with one of its apps,
+ * and that swap cannot stop the containers of the others. */
+static bool mounts_lost_shared_volume(const struct service *svc, const struct spec *p,
+                                      const struct spec_service *def, uint32_t slot) {
+    const struct state *s = svc->app->state;
+    if (s->rules < RULES_SHARED_BACKUPS) return false;
+    for (struct data_mount d = data_mounts(svc, p, def, slot); data_mounts_next(&d);)
+        if (d.volume && locality_is_lost(s, d.name) && volname_user(s, d.name, svc->app))
+            return true;
+    return false;
 }
 
 /* Deletes the backup's unfinished tasks in SLOT. Returns -EBUSY if one of them is still live. */
@@ -137,7 +152,7 @@ static int adopt_task(struct running *r, Orlop__SnapshotTask *m) {
     struct spec *p;
     int e = find_spec(r, m, &p);
     const struct spec_service *def = !e && p ? spec_find(p, svc->name) : NULL;
-    if (!def) return e;
+    if (!def || mounts_lost_shared_volume(svc, p, def, m->slot)) return e;
     e = empty_slot(r, svc, m->slot);
     if (e < 0 || !addresses_are_free(r, m)) return e == -EBUSY ? 0 : e;
     bool same = str_eq(def->hash, wanted->hash);
