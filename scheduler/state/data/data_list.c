@@ -162,6 +162,31 @@ static bool is_external(const struct spec *p, const char *volume) {
     return false;
 }
 
+/* The best owner mounts the volume without `backup: false`. Next, it does not call it `external`. Last, it is a Compose
+ * project, not a standalone container. */
+static int rank_as_backup_owner(const struct app *a, const char *volume) {
+    Orlop__DataEntry e = ORLOP__DATA_ENTRY__INIT;
+    e.name = (char *) (uintptr_t) volume;
+    set_volume_user(&e, a);
+    const bool wants_backup = *e.service && !*e.excluded, declares = !is_external(a->spec, volume);
+    return 4 * wants_backup + 2 * declares + (a->files != NULL);
+}
+
+const struct app *data_volume_backup_owner(const struct state *s, const char *volume) {
+    const struct app *owner = NULL;
+    int best = -1;
+    void *value;
+    for (size_t i = 0; map_next(&s->apps, &i, NULL, &value);) {
+        const struct app *a = value;
+        if (a->removing || !volname_is_used_by_app(a, volume)) continue;
+        const int rank = rank_as_backup_owner(a, volume);
+        if (rank <= best) continue;
+        owner = a;
+        best = rank;
+    }
+    return owner;
+}
+
 static void collect_volume(struct collector *c, Orlop__DataEntry e) {
     const char *filter = c->filter.app;
     if (!str_empty(filter) && !tenant_same(filter, e.name)) return;
@@ -172,8 +197,11 @@ static void collect_volume(struct collector *c, Orlop__DataEntry e) {
     if (!a) a = volname_user(c->s, e.name, NULL);
     const struct app *other = a ? volname_user(c->s, e.name, a) : NULL;
     if (a && !other && a->remove_volumes && !is_external(a->spec, e.name)) return;
-    if (a) set_volume_user(&e, a);
-    if (other && !*e.excluded) e.excluded = shared_volume;
+    const bool saves_shared = c->s->rules >= RULES_SHARED_BACKUPS;
+    const struct app *owner =
+        other && saves_shared && str_empty(filter) ? data_volume_backup_owner(c->s, e.name) : NULL;
+    if (a) set_volume_user(&e, owner ? owner : a);
+    if (other && !saves_shared && !*e.excluded) e.excluded = shared_volume;
     if (!a && data_deployed_app(c->s, e.app)) e.app = e.service = no_text;
     if (!a && str_eq(e.excluded, shared_volume)) e.excluded = no_text;
     add_entry_if_selected(c, e);

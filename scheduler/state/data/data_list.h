@@ -47,6 +47,8 @@ bool data_is_in_snapshot_part(const Orlop__DataEntry *e, const Orlop__Snap *snap
                               const Orlop__SnapPart *part);
 /* Whether backups exclude E although no user has asked for that. */
 bool data_cannot_be_saved(const struct state *s, const Orlop__DataEntry *e);
+/* Of the deployed apps that use VOLUME, the one with which backups save it. NULL: there is none. */
+const struct app *data_volume_backup_owner(const struct state *s, const char *volume);
 /* The app NAME, unless it is down or being removed. */
 const struct app *data_deployed_app(const struct state *s, const char *name);
 

@@ -88,15 +88,46 @@ static bool volume_has_per_node_copies(const struct rollback *b, const Orlop__Sn
     return false;
 }
 
+/* On a node that is down, a task that was stopped keeps its resources. */
+static const struct task *find_volume_user_of_other_app(const struct rollback *b,
+                                                        const char *name) {
+    void *value;
+    for (size_t i = 0; map_next(&b->s->nodes, &i, NULL, &value);) {
+        const struct node *n = value;
+        list_each (it, &n->tasks) {
+            const struct task *t = list_entry(it, struct task, node_link);
+            if (t->service->app != b->app && (n->up ? t->holds : rule_lives(t)) &&
+                volname_is_mounted_by_task(t, name))
+                return t;
+        }
+    }
+    return NULL;
+}
+
+/* A swap stops only the services of its own app. */
+static int check_other_apps_allow_restore(struct rollback *b, const char *name, struct err *why) {
+    const struct app *other = volname_user(b->s, name, b->app);
+    if (!other) return 0;
+    if (b->s->rules < RULES_SHARED_BACKUPS)
+        return err_say(why, -EBUSY, "app %s now uses volume %s", tenant_bare(other->name),
+                       tenant_bare(name));
+    const struct task *t = find_volume_user_of_other_app(b, name);
+    if (t)
+        return err_say(why, -EBUSY, "app %s now uses volume %s; run `orlop -p %s stop` first",
+                       tenant_bare(t->service->app->name), tenant_bare(name),
+                       tenant_bare(t->service->app->name));
+    rollback__note(b, "app %s also uses volume %s, and gets the restored data",
+                   tenant_bare(other->name), tenant_bare(name));
+    return 0;
+}
+
 int rollback__plan_volume_restore(struct rollback *b, const Orlop__SnapPart *p, struct err *why) {
     const char *name = p->place->volume,
                *at = volume_has_per_node_copies(b, p) ? p->node : locality_node(b->s, name);
     const struct node *home = at ? state_node(b->s, at) : NULL,
                       *holder = snap_live_node_with_part(b->s, p, state_node(b->s, p->node));
-    const struct app *other = volname_user(b->s, name, b->app);
-    if (other)
-        return err_say(why, -EBUSY, "app %s now uses volume %s", tenant_bare(other->name),
-                       tenant_bare(name));
+    int r = check_other_apps_allow_restore(b, name, why);
+    if (r < 0) return r;
     if (!holder || (volume_has_per_node_copies(b, p) && !(home && home->up)))
         return rollback__fail_part_unavailable(b, p, why);
     Orlop__SwapFill *f =

@@ -92,6 +92,13 @@ static int add_volume_target(struct choice *c, const struct node *n, const char 
                                              : selection_add_capture_target(c, n, place, "");
 }
 
+static int add_shared_volume(struct choice *c, const struct node *n, const char *name,
+                             struct err *why);
+
+static bool saves_shared_volumes(const struct choice *c, const struct state *s) {
+    return c->flags & SELECT_BACKUP && !c->snap.data_only && s->rules >= RULES_SHARED_BACKUPS;
+}
+
 static int add_volume(struct choice *c, const struct data_mount *d, const struct node *n,
                       struct err *why) {
     const struct app *other;
@@ -99,6 +106,8 @@ static int add_volume(struct choice *c, const struct data_mount *d, const struct
     if (omission == DATA_STORED_ELSEWHERE)
         selection_note_omission(c, "volume %s, which driver_opts stores elsewhere",
                                 tenant_bare(d->name));
+    if (omission == DATA_SHARED && n && saves_shared_volumes(c, n->state))
+        return add_shared_volume(c, n, d->name, why);
     if (omission == DATA_SHARED && n)
         selection_note_omission(c, "volume %s, which app %s also uses", tenant_bare(d->name),
                                 tenant_bare(other->name));
@@ -302,9 +311,10 @@ static void note_running_migration(struct choice *c, const struct task *t) {
 
 /* Hooks can change without replacing a task, so they come from the saved revision. */
 static int add_frozen_task(struct choice *c, const struct task *t) {
-    const struct spec_service *def = t->service->oneoff || c->flags & SELECT_VOLUMES
-                                         ? NULL
-                                         : spec_find(c->spec, t->service->name);
+    const struct spec *spec =
+        str_eq(t->service->app->name, c->snap.app) ? c->spec : state_spec_of(t->service);
+    const struct spec_service *def =
+        t->service->oneoff || c->flags & SELECT_VOLUMES ? NULL : spec_find(spec, t->service->name);
     Orlop__CaptureRequest *q = request_for_node(c, t->node);
     Orlop__CaptureTask *m = pb_list_new(&c->arena, &orlop__capture_task__descriptor);
     if (!q || !m || !(m->task = arena_strdup(&c->arena, t->id))) return -ENOMEM;
@@ -465,16 +475,34 @@ static bool is_unfrozen_user(const struct choice *c, const struct task *t, const
            volname_is_mounted_by_task(t, volume);
 }
 
-/* No saved replica mounts the volume NAME, but another container may, such as a one-off. A capture can freeze only
- * the containers of its own app. */
+static bool is_of_other_app(const struct choice *c, const struct task *t) {
+    return !str_eq(t->service->app->name, c->snap.app);
+}
+
+/* A backup saves the volume once, with its owner, and freezes the other apps' containers that mount it too. */
+static int add_shared_volume(struct choice *c, const struct node *n, const char *name,
+                             struct err *why) {
+    const struct app *owner = data_volume_backup_owner(n->state, name);
+    if (owner && !str_eq(owner->name, c->snap.app)) return 0;
+    list_each (it, &n->tasks) {
+        const struct task *t = list_entry(it, struct task, node_link);
+        if (is_of_other_app(c, t) && is_unfrozen_user(c, t, name) && add_frozen_task(c, t) < 0)
+            return -ENOMEM;
+    }
+    return add_volume_target(c, n, name, why);
+}
+
+/* No saved replica mounts the volume NAME, but another container may, such as a one-off. */
 static int add_unselected_volume(struct choice *c, const struct node *n, const char *name,
                                  struct err *why) {
     char user[STATE_NAME_MAX];
     struct err cause = {0};
+    const bool shared = saves_shared_volumes(c, n->state) &&
+                        volname_user(n->state, name, state_app(n->state, c->snap.app));
     list_each (it, &n->tasks) {
         const struct task *t = list_entry(it, struct task, node_link);
-        if (is_unfrozen_user(c, t, name) &&
-            (c->snap.data_only || !str_eq(t->service->app->name, c->snap.app))) {
+        if (!shared && is_unfrozen_user(c, t, name) &&
+            (c->snap.data_only || is_of_other_app(c, t))) {
             err_say(&cause, -EBUSY, "volume %s is in use by %s, which belongs to another app",
                     tenant_bare(name), state_task_name(t, user));
             return fail_or_skip_unavailable(c, &cause, why);
@@ -482,9 +510,10 @@ static int add_unselected_volume(struct choice *c, const struct node *n, const c
     }
     list_each (it, &n->tasks) {
         const struct task *t = list_entry(it, struct task, node_link);
-        if (is_unfrozen_user(c, t, name) && add_frozen_task(c, t) < 0) return -ENOMEM;
+        if (!is_of_other_app(c, t) && is_unfrozen_user(c, t, name) && add_frozen_task(c, t) < 0)
+            return -ENOMEM;
     }
-    return add_volume_target(c, n, name, why);
+    return shared ? add_shared_volume(c, n, name, why) : add_volume_target(c, n, name, why);
 }
 
 static int skip_beyond_part_limit(struct choice *c, struct err *why) {
@@ -521,11 +550,31 @@ void selection_fini(struct choice *c) {
     arena_fini(&c->arena);
 }
 
+/* A task of another app that mounts a selected volume, and is not selected for freezing. */
+static const struct task *find_unfrozen_sharer(const struct choice *c, const struct state *s) {
+    const char *node;
+    for (size_t i = 0; map_next(&c->nodes, &i, &node, NULL);) {
+        const struct node *n = state_node(s, node);
+        if (!n) continue;
+        list_each (it, &n->tasks) {
+            const struct task *t = list_entry(it, struct task, node_link);
+            if (t->holds && is_of_other_app(c, t) && !map_get(&c->tasks, t->id) &&
+                swaps_lookup_mounted_volume(t->spec, t->def->def, t->slot, &c->volumes))
+                return t;
+        }
+    }
+    return NULL;
+}
+
 int selection_check_still_valid(const struct choice *c, const struct state *s, struct err *why) {
     if (c->unfrozen) return 0; /* its app need not exist */
     char name[STATE_NAME_MAX];
     void *svc;
     if (c->snap.data_only) return check_app_is_down(s, c->snap.app, why);
+    const struct task *sharer = saves_shared_volumes(c, s) ? find_unfrozen_sharer(c, s) : NULL;
+    if (sharer)
+        return err_say(why, -EBUSY, "%s started during the snapshot; retry",
+                       state_task_name(sharer, name));
     int r = check_not_removing_or_swapping(s, c->snap.app, why);
     for (size_t i = 0; !r && map_next(&state_app(s, c->snap.app)->services, &i, NULL, &svc);)
         list_each (it, &((const struct service *) svc)->tasks) {
