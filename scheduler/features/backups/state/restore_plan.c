@@ -392,6 +392,7 @@ static void remap_data_and_route_nodes(struct restore_plan *p) {
         Orlop__SnapshotHome *home = m->homes[i];
         home->node = map_to_replacement_node(p, home->node);
         home->lost = !strchr(home->volume, '/');
+        home->missing = false; /* otherwise the new node would return it by not reporting it */
         if (home->lost || locality_is_bind_key(home->volume)) m->homes[kept++] = home;
     }
     m->n_homes = kept;
