@@ -37,10 +37,10 @@ deploy_beside() {
     expect_code 0 m1 node activate "m$1"
 }
 status_of() { "m$1" status --format json | jq -r "$2"; }
-# await_copies MACHINE: every standby has a copy that began after this call. The next copy shows that the learner has its record.
+# await_copies MACHINE [STATE]: every standby has a copy that began after this call. The next copy shows that the learner has its record.
 await_copies() {
     for _ in 1 2; do
-        eventually '^true$' status_of "$1" ".standbys | length > 0 and all(.state == \"ready\" and .copy_unix_ms > $(date +%s%3N))"
+        eventually '^true$' status_of "$1" ".standbys | length > 0 and all(.state == \"${2:-ready}\" and .copy_unix_ms > $(date +%s%3N))"
     done
 }
 restart_machine() { machine_kill "$1" && machine_boot "$1" 2>/dev/null; }
@@ -79,7 +79,7 @@ case_second_server_takes_over() {
     eventually 'm1 has restarted and is waiting for m2, which may have taken over' no_leader 1
     machine_heal 1
     expect_old_copy_started_once 2 m1
-    await_copies 2
+    await_copies 2 'no quorum' # m1 is a worker, and cannot take over
 
     echo "== it becomes a scheduler again, as the manual says"
     expect_code 0 m2 -p recovered down -v
