@@ -148,6 +148,9 @@ has_word() { [ "$(db 'cat /data/word || echo none' 2>/dev/null)" = "$1" ]; }
 come_back_without agent
 wait_until 60 has_word confidential-four || fail "it waits for what is there: $(o why)"
 come_back_without agent volumes/t_data
+is_missing() { o why | grep -q 'volume t_data is missing on node m3'; }
+wait_until 60 is_missing || fail "the volume is not reported as missing: $(o why)"
+come_back_without agent volume-ids
 waits() { o why | grep -q 'former disk of node m3: .*orlop volume rm --node m3 t_data'; }
 m3_is_up() { o node ls | grep '^m3  *up ' >/dev/null; }
 wait_until 60 waits && wait_until 60 m3_is_up || fail "it does not wait: $(o why; o node ls)"
