@@ -1,5 +1,5 @@
 #!/bin/bash
-# A volume that no replica mounts, but a one-off container does: a backup pauses that container, or else is incomplete.
+# A volume that no replica mounts, but a one-off container does: a backup saves it, also if the container is of another app.
 # shellcheck source=tests/lib/node.sh
 . "$(dirname "$0")/../../lib/node.sh"
 # shellcheck source=tests/lib/backup.sh
@@ -29,4 +29,7 @@ expect_code 0 orlop backup run
 expect_output 0 '^kept$' plain_restic dump --tag app=shop latest /shop/volume-shop_work/data/word
 
 start_tool other 'work: {external: true, name: shop_work}'
-expect_output 1 'incomplete: volume shop_work' orlop backup run
+expect_code 0 orlop exec "$tool" sh -c 'echo shared >/work/word'
+expect_code 0 orlop backup run
+[[ $out != *"not saved"* ]] || fail "$out"
+expect_output 0 '^shared$' plain_restic dump --tag app=shop latest /shop/volume-shop_work/data/word
