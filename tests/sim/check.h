@@ -32,11 +32,12 @@ struct check_task {
     char id[64];
     uint64_t store; /* which of the node's stores it was prepared from */
     bool restart_never, prepared;
-    bool alone;                       /* a lease stops it */
-    bool moved;                       /* made beside one that was to leave its node */
-    bool bad;                         /* its image: ends soon, and not well */
-    bool stopped_away;                /* while its node was down: without a drain */
-    bool told_end;                    /* the agent has told an end of it */
+    bool alone;        /* a lease stops it */
+    bool fenced;       /* it has a lease, and its last attempt was stopped or killed */
+    bool moved;        /* made beside one that was to leave its node */
+    bool bad;          /* its image: ends soon, and not well */
+    bool stopped_away; /* while its node was down: without a drain */
+    bool told_end;     /* the agent has told an end of it */
     bool final, lost, orphaned, gone; /* committed */
     uint64_t boot;                    /* committed status, which never falls */
     uint32_t attempt;

@@ -90,7 +90,7 @@ static void may_exec(const struct check_task *t, const struct check_attempt *kno
     if (t->lost) sim_violated("I9", "task %s was called lost and is exec'ed", t->id);
     if (t->told_end) sim_violated("I3", "task %s was told to have ended and is exec'ed", t->id);
     if (t->final && !t->orphaned) sim_violated("I4", "task %s is final and is exec'ed", t->id);
-    if (t->restart_never && t->execs)
+    if (t->restart_never && t->execs && !t->fenced)
         sim_violated("I7", "task %s has restart: no and is exec'ed again", t->id);
     const struct task *c = committed(t->id);
     if (!c || !c->holds)
@@ -162,6 +162,7 @@ void check_exec(const struct sandbox *s) {
     struct check_attempt *a = mem_zalloc(sizeof *a);
     ensure(map_set(&t->attempts, key, a) == 0);
     t->execs++;
+    t->fenced = false;
     check_service(t->service_id)->started = true;
 }
 
@@ -176,7 +177,9 @@ static struct check_attempt *attempt_of(const struct sandbox *s) {
 void check_ended(const struct sandbox *s) {
     char key[32];
     struct check_attempt *a = attempt_of(s);
+    struct check_task *t = check_task(s->task);
     if (sim.standby) check_writer_ends(s);
+    t->fenced = t->alone && (a->told || s->wait_status == SIGKILL);
     a->ended = true;
     a->wait_status = s->wait_status;
     sim_say("end %s %s attempt %s", s->service, s->task, attempt_key(s->boot, s->attempt, key));
