@@ -29,7 +29,7 @@ backup_local "$test_dir/repository"
 expect_code 0 orlop backup setup "${repository[@]}" "${keep_one[@]}"
 expect_code 0 orlop backup run
 node_stop >/dev/null
-rm -r "${ORLOP_STATE_DIR:?}"/{agent,tasks,volumes} shop/files
+rm -r "${ORLOP_STATE_DIR:?}"/{agent,tasks,volumes,volume-ids} shop/files
 node_start >/dev/null
 for service in anonymous cache global host stateless; do eventually '^$' orlop -p shop exec -T $service ls /data; done
 

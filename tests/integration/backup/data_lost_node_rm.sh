@@ -18,7 +18,7 @@ expect_code 0 o up
 case_node_loses_its_state() {
     machine_kill 2
     eventually 'm2 +down' o node ls
-    rm -r 2/state/{agent,tasks,volumes}
+    rm -r 2/state/{agent,tasks,volumes,volume-ids}
     machine_boot 2
     eventually 'data rm --node m2 shop_data' remedies
 }
