@@ -100,8 +100,8 @@ const struct problem_def problem_defs[PROBLEM__KINDS] = {
     [PROBLEM_STANDBY_NO_ROOM] = {"standby.no_room", PROBLEM_WARNING,
                                  "free capacity on the standby node, or add a node"},
     [PROBLEM_STANDBY_NO_QUORUM] = {"standby.no_quorum", PROBLEM_WARNING,
-                                   "start the schedulers that are down, or add one: see `orlop "
-                                   "token create --role scheduler`"},
+                                   "start the schedulers that `orlop node ls` shows as down, or "
+                                   "add a scheduler"},
     [PROBLEM_VOLUME_MISSING] = {"volume.missing", PROBLEM_CRITICAL, "see `orlop data ls`"},
     [PROBLEM_FAILOVER_BLOCKED] = {"failover.blocked", PROBLEM_WARNING,
                                   "fix the cause, or run `orlop failover -p APP SERVICE`"},
