@@ -105,8 +105,10 @@ static void capture_source(void) {
 }
 
 static void begin(Orlop__SnapPlace__Kind kind, bool machine) {
+    static const struct paths paths = {.state = "."};
     static char present[96];
     assert_int_equal(fd_remove_tree(AT_FDCWD, "swaps"), 0);
+    assert_int_equal(fd_remove_tree(AT_FDCWD, "volume-ids"), 0);
     assert_int_equal(fd_remove_tree(AT_FDCWD, "volumes"), 0);
     snprintf(present, sizeof present, "%s/volumes/v", top);
     orlop__snap_place__init(&place);
@@ -115,8 +117,12 @@ static void begin(Orlop__SnapPlace__Kind kind, bool machine) {
     place.machine = machine;
     what.place = &place;
     what.tree = tree;
-    fill =
-        (struct restore_dir){.what = &what, .app = "shop", .dir = "swaps/1/v", .present = present};
+    fill = (struct restore_dir){.what = &what,
+                                .paths = &paths,
+                                .app = "shop",
+                                .dir = "swaps/1/v",
+                                .unused_dir = "volumes/.swaps/1/v",
+                                .present = present};
 }
 
 /* True: the swap was cut short, before its rename number CUT. */
