@@ -37,10 +37,12 @@ case_result_is_read_late() {
     echo >&$fifo
     exec {fifo}>&-
     sleep $((timeout + 1)) # the stall must outlast the timeout, and a stopped agent has no event to wait for
+    eventually ' down ' orlop node ls # otherwise it might go down just after the agent continues
     checks=$(count_checks)
     kill -CONT "$agent"
     wait_until 30 has_more_checks "$checks" || fail "the health checks do not continue"
     expect_absent "the agent's log" health=unhealthy cat "$ORLOP_RUN_DIR/logs/agent.log"
+    eventually ' up ' orlop node ls
 }
 
 case_hanging_check_times_out() {
