@@ -8,7 +8,6 @@ NAME = "shop"
 HOST = "shop.test"
 CLIENT_ADDRESS = "192.0.2.254"
 REPORT_PORT = 9  # as in server.c and cluster.sh
-NODES = (1, 2, 3)
 
 # Clients have these targets. The first two are the service `web`; each of the others is a service that stores rows.
 PORTS = {"route": 80, "port": 8080, "db": 8081, "queue": 8082, "files": 8083}
@@ -32,8 +31,11 @@ FEATURES = {
     "max-loss": 0.5,  # the standby takes over automatically
     "sandbox": 0.15,  # an emulated sandbox runs beside the app
     "volumes-disk": 0.4,  # each node has a file system for its volumes
+    "two-servers": 0.4,  # there is no m3, and only the leader has a vote
 }
-REQUIRED_FEATURES = {"seed": "migration", "max-loss": "standby"}
+REQUIRED_FEATURES = {"seed": "migration", "max-loss": "standby", "two-servers": "standby"}
+# `max_loss` needs three schedulers. The others have data without a standby, which a server loses when it joins again.
+THREE_NODE_FEATURES = frozenset({"max-loss", "queue", "files", "sandbox"})
 
 # Each release has a new token. The password changes with the stores' setting.
 SECRETS = {"web": ["password", "token"], "api": ["token"], "migrate": ["token"], "job": ["token"], "db": ["password"]}
@@ -64,6 +66,10 @@ class Release:
 
     def secrets(self) -> dict[str, str]:
         return {"password": f"password-{self.store_setting}", "token": f"token-{self.number}"}
+
+
+def nodes(features: frozenset[str]) -> tuple[int, ...]:
+    return (1, 2) if "two-servers" in features else (1, 2, 3)
 
 
 def stores(features: frozenset[str]) -> list[str]:

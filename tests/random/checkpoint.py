@@ -95,7 +95,9 @@ async def status_complaints(world: World, tolerated: tuple[str, ...]) -> Complai
         tolerated += ("source.",)
     if world.history.divergences:
         tolerated += (diverged.PROBLEM,)  # the checkpoint resolves it
-    for node in set(app.NODES) - silent:
+    if world.workers:
+        tolerated += ("standby.no_quorum",)
+    for node in set(world.nodes) - silent - world.workers:
         status = await world.status(node)
         if diverged.WRITES_LOST in status.problems and not world.failures:
             await diverged.discard_lost_writes(world)
@@ -146,14 +148,12 @@ async def checkpoint(world: World, healthy: bool = False) -> bool:
                        for r in latest_requests(world, probe) if not r.error and r.start > since}
     if not world.failures:
         world.happened("repair")
+        world.happened("takeover")
         if set(world.clients.store_versions.values()) == {world.latest.store_version()}:
             world.happened("stores")
         world.history.rejected |= dict.fromkeys(world.rejecting, now)
         world.rejecting.clear()
-    for interval, until in world.open:
-        if until == "step":
-            interval.end = now
-    world.open = [entry for entry in world.open if entry[1] != "step"]
+    world.end("step")
     for read in reads.values():
         read.end = world.clock.now()  # so that this step is no circumstance of a later loss
         world.history.reads.append(read)

@@ -39,7 +39,7 @@ class Clients:
 
     def probes(self) -> list[Probe]:
         targets = ["route", "port", *app.stores(self.history.features)]
-        return [(target, node) for target in targets for node in app.NODES if target != "route" or node in self.proxies]
+        return [(target, node) for target in targets for node in app.nodes(self.history.features) if target != "route" or node in self.proxies]
 
     async def get(self, probe: Probe, path: str) -> tuple[int, list[str]]:
         return await self.clock.limit(REQUEST_LIMIT, exchange(probe, path))

@@ -1,5 +1,5 @@
 #!/bin/bash
-# tests/random/cluster.sh DIRECTORY: starts three nodes, and executes DIRECTORY/plan on them with driver.py.
+# tests/random/cluster.sh DIRECTORY: starts two or three nodes, and executes DIRECTORY/plan on them with driver.py.
 # The driver calls the shell functions of this script and of tests/lib through a pipe (machines.py).
 # The verdict is in DIRECTORY. The exit code only says whether the setup, the driver and the cleanup worked.
 # shellcheck source=tests/lib/paths.sh
@@ -54,18 +54,20 @@ trap finish EXIT
 mkdir "$test_dir/image"
 expect_code 0 cc -D_GNU_SOURCE -Wall -Wextra -Werror -static -s -pthread -o "$test_dir/image/server" "$test_root/tests/random/server.c"
 tar -C "$test_dir/image" -cf "$test_dir/image.tar" . || fail "cannot pack the image"
-! grep -q '^app.* volumes-disk' "$results/plan" || volume_disks_mount 1 2 3
+nodes=(1 2 3)
+! grep -q '^app.* two-servers' "$results/plan" || nodes=(1 2)
+! grep -q '^app.* volumes-disk' "$results/plan" || volume_disks_mount "${nodes[@]}"
 if grep -q '^app.* sandbox' "$results/plan"; then
     [ -x /usr/bin/qemu-system-x86_64 ] && ORLOP_MICROVM_KERNEL=$("$test_root/tests/vm/kernel") || fail "a sandbox needs QEMU and a guest kernel"
     export ORLOP_MICROVM_KERNEL
     boot_options=(--microvm-emulation)
 fi
-cluster_new 3
+cluster_new ${#nodes[@]}
 [ ${#boot_options[@]} = 0 ] || expect_code 0 on 1 orlop image import "$images/base.tar" base
 each mount_project || fail "cannot mount the project directories"
 expect_code 0 on 1 orlop image import "$test_dir/image.tar" server
 touch "$test_dir/image/job" # so that no running container has this image
-expect_code 0 on 3 orlop image import "$test_dir/image" job
+expect_code 0 on "${nodes[-1]}" orlop image import "$test_dir/image" job
 
 coproc { exec /usr/bin/python3 -B "$test_root/tests/random/driver.py" "$test_dir" "$results"; }
 driver=$!

@@ -11,7 +11,7 @@ image outdated, silence ls, source logs, source ls, source webhook, tenant usage
 # Mutating commands, and why they are not steps.
 NOT_STEPS = {
     "dev, init, join, token create, image import": "the setup of every run uses them",
-    "node demote, node rm, recover": "they change the cluster's members, and the clients and failures assume the same three schedulers",
+    "node demote": "the failures assume that every node is a scheduler",
     "backup restore": "it is the older form of `restore --cluster`, which is a step",
     "node add, node upgrade": "they need SSH servers and release packages",
     "build, image build": "a build costs more CPU time than a whole run, and then deploys like any other release",

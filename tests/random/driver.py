@@ -60,7 +60,7 @@ async def main(directory: Path, results: Path) -> None:
     async with asyncio.TaskGroup() as tasks:
         world = World(directory, plan.features, tasks)
         history = world.history
-        await world.machines.connect()
+        await world.machines.connect(world.nodes)
         for watcher in WATCHERS:
             tasks.create_task(watcher(world))
         count, complete = await execute(world, plan)

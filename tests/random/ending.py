@@ -48,7 +48,7 @@ async def leftovers(world: World) -> Complaints:
             found["leftover", noun] = " ".join(command.output.split())
     if found:
         return found
-    for node in app.NODES:
+    for node in world.nodes:
         for directory, _, files in os.walk(world.machines.directory / str(node) / "state"):
             if "rows" in files:
                 found["leftover", "data"] = directory
@@ -66,7 +66,7 @@ async def restore_from_nothing(world: World) -> bool:
     """A backup that was called complete must bring back every write that was acknowledged before it."""
     if not world.backups:
         return True
-    for node in app.NODES:
+    for node in world.nodes:
         if (files := world.machines.project(node) / "files").exists():
             shutil.rmtree(files)
     restored = await world.require_success(lambda: data.restore(world, world.backups[-1], "app"))

@@ -20,9 +20,9 @@ class Machines:
         self.lock = asyncio.Lock()
         self.responses = asyncio.StreamReader()
 
-    async def connect(self) -> None:
+    async def connect(self, nodes: tuple[int, ...]) -> None:
         await asyncio.get_running_loop().connect_read_pipe(lambda: asyncio.StreamReaderProtocol(self.responses), sys.stdin)
-        for node in app.NODES:
+        for node in nodes:
             self.holders[node] = await self.shell(f"namespace_holder {node}")
 
     async def shell(self, line: str) -> str:

@@ -41,11 +41,14 @@ class Plan:
 
 
 def available(value: str, features: frozenset[str]) -> bool:
+    if "m3" in value.split(","):
+        return 3 in app.nodes(features)
     return value in features or value not in app.FEATURES
 
 
 def usable(features: frozenset[str]) -> frozenset[str]:
-    return frozenset(name for name in features if app.REQUIRED_FEATURES.get(name, name) in features)
+    features = frozenset(name for name in features if app.REQUIRED_FEATURES.get(name, name) in features)
+    return features - app.THREE_NODE_FEATURES if "two-servers" in features else features
 
 
 def can_overlap(before: list[Step], kind: str) -> bool:

@@ -5,7 +5,6 @@ although no step injected it."""
 import asyncio
 import os
 
-import app
 from world import World
 
 STALL = 2  # seconds
@@ -17,7 +16,7 @@ DETECTION_DELAY = 35
 def overloaded(world: World, sign: str) -> None:
     if "overload" not in world.circumstances():
         world.clock.log(f"overload: {sign}")
-        world.span("overload", victims=app.NODES).start -= DETECTION_DELAY
+        world.span("overload", victims=world.nodes).start -= DETECTION_DELAY
 
 
 async def watch_status(world: World) -> None:

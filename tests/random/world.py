@@ -18,6 +18,7 @@ from machines import COMMAND_LIMIT, Machines
 Event = Literal[
     "step",  # the current step has ended
     "repair",  # no failure is left
+    "takeover",  # the second of two servers has taken over, or no failure is left
     "start",  # the stopped services were started
     "stores",  # all stores run the version that was last deployed
     "activate",  # all nodes accept containers again
@@ -47,7 +48,7 @@ class Copy:
 
 class World:
     def __init__(self, directory: Path, features: frozenset[str], tasks: asyncio.TaskGroup) -> None:
-        self.features, self.stores = features, app.stores(features)
+        self.features, self.nodes, self.stores = features, app.nodes(features), app.stores(features)
         self.everything = frozenset({*app.PORTS, "api", "job"})
         self.clock, self.history = Clock(), History(features)
         self.machines = Machines(directory, self.clock)
@@ -56,6 +57,7 @@ class World:
         self.failures: list[Failure] = []
         self.failovers: set[tuple[str, ...]] = set()  # the events that are in the history
         self.leader = 1
+        self.workers: set[int] = set()  # the nodes that a takeover has removed from the schedulers
         self.web_hosts: set[int] = set()  # the nodes whose replicas responded at the last checkpoint
         self.accepted = self.latest = app.Release()  # the last release that was rolled out, and the last that was sent
         self.release_count = 0
@@ -79,6 +81,13 @@ class World:
     def happened(self, event: Event) -> None:
         self.open = [(interval, "step" if until == event else until) for interval, until in self.open]
 
+    def end(self, event: Event) -> None:
+        """Ends the intervals that wait for the event, without a checkpoint."""
+        for interval, until in self.open:
+            if until == event:
+                interval.end = self.clock.now()
+        self.open = [entry for entry in self.open if entry[1] != event]
+
     def circumstances(self) -> set[str]:
         return {span.name for span in self.history.spans if span.end == inf}
 
@@ -97,7 +106,7 @@ class World:
 
     def witness(self) -> int:
         """The node on which the operator works: one without a failure, if there is one."""
-        return min(self.machines.holders, key=lambda node: (node in self.victims(), node != HOME))
+        return min(self.machines.holders, key=lambda node: (node in self.victims() | self.workers, node != HOME))
 
     async def orlop(self, line: str, node: int = 0, downtime: Iterable[str] = ()) -> Command:
         """Runs a command, which may fail. `downtime` has the targets that it interrupts according to the manual."""

@@ -17,6 +17,8 @@ def begin(world: World, name: str, failure: Failure) -> None:
     world.failures.append(failure)
     if "max-loss" in world.features and len(world.failures) > 1:  # without a quorum, db loses its lease
         world.span("no-quorum", "repair", app.targets_of("db", world.features))
+    if "two-servers" in world.features and world.leader in failure.victims:  # the other server cannot replace anything
+        world.span("no-quorum", "takeover", world.everything)
 
 
 @step(needs="!killed", sets="failure killed", overlap="any", node=ANY_NODE, hold=HOLDS)
@@ -46,7 +48,7 @@ async def kill_daemon(world: World, node: str, daemon: str) -> None:
 async def partition(world: World, node: str, cut: str, hold: str) -> None:
     """Drops packets between this node and the others; with `link`, one other. Clients still reach every node."""
     victim, shell = world.node(node), world.machines.shell
-    peers = [victim % 3 + 1] if cut == "link" else [peer for peer in app.NODES if peer != victim]
+    peers = [victim % len(world.nodes) + 1] if cut == "link" else [peer for peer in world.nodes if peer != victim]
     paths = [(victim, peer) for peer in peers if cut != "inbound"] + [(peer, victim) for peer in peers if cut != "outbound"]
     victims = frozenset([victim, *peers] if cut == "link" else [victim])
     undo = "repair" if cut == "data" else f"machine_heal {victim}"
@@ -59,7 +61,7 @@ async def partition(world: World, node: str, cut: str, hold: str) -> None:
 @step(needs="!failure", sets="failure", share=0.15, overlap="never")
 async def occupy_port(world: World) -> None:
     """Another program listens on port 80 of a node without a proxy."""
-    for victim in sorted(set(app.NODES) - world.clients.proxies)[:1]:
+    for victim in sorted(set(world.nodes) - world.clients.proxies)[:1]:
         process = await world.machines.spawn(victim, sys.executable, "-c", LISTENER)
 
         async def undo() -> None:

@@ -20,7 +20,7 @@ async def cordon(world: World, node: str) -> None:
 
 @step("node activate", needs="cordoned !failure", sets="!cordoned", weight=2, share=1, overlap="never")
 async def activate(world: World) -> None:
-    await world.orlop("node activate m1 m2 m3")
+    await world.orlop("node activate " + " ".join(f"m{node}" for node in world.nodes))
     world.happened("activate")
 
 

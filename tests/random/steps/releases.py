@@ -34,7 +34,7 @@ def announce(world: World, release: app.Release) -> None:
 
 async def send(world: World, release: app.Release, line: str = "up") -> Command:
     announce(world, release)
-    for node in app.NODES:
+    for node in world.nodes:
         app.write_project(world.machines.project(node), world.features, release)
     return await world.orlop(line, HOME if "files" in world.features else 0)
 

@@ -2,12 +2,13 @@
 import re
 import time
 from datetime import datetime
+from functools import partial
 
 import app
 import failovers
-from checkpoint import Complaints, eventually
-from history import Reset, Unmet
-from steps import failures
+from checkpoint import Complaints, checkpoint, eventually
+from history import Command, Reset, Unmet
+from steps import failures, nodes
 from steps.kind import step
 from world import Failure, World
 
@@ -26,13 +27,21 @@ async def await_automatic_failover(world: World) -> None:
     await eventually(world, check)
 
 
+def record_lost_writes(world: World, command: Command) -> None:
+    if since := re.search(r"writes since (\S+) may be lost", command.output):
+        age = time.time() - datetime.fromisoformat(since[1]).timestamp()
+        world.history.resets.append(Reset(command.start, command.start, "db", world.clock.now() - age))
+    elif "overload" not in world.circumstances():
+        world.history.unmet.append(Unmet(command.start, command.end, "command-fails", "failover", command.output[-300:]))
+
+
 @step("failover", needs="standby", weight=2, share=0.8, overlap="any")
 async def failover(world: World) -> None:
     """Without --force, the command loses nothing or fails. With `max-loss`, it may wait for the lease, and report a loss."""
     await world.orlop("failover --yes db", downtime=app.targets_of("db", world.features))
 
 
-@step("failover", needs="standby !failure !stopped !staged !cordoned", sets="failure killed", weight=2, share=0.8, overlap="never")
+@step("failover", needs="standby !two-servers !failure !stopped !staged !cordoned", sets="failure killed", weight=2, share=0.8, overlap="never")
 async def lose_primary(world: World) -> None:
     """A ready standby must take over, with `max-loss` by itself, and only the rows of the reported interval may be lost."""
     if not await await_status(world, rf"{app.NAME}/db .* ready "):
@@ -44,11 +53,47 @@ async def lose_primary(world: World) -> None:
         return
     await await_status(world, rf"node\.down +m{victim}")
     command = await world.orlop("failover --force --yes db", downtime=app.targets_of("db", world.features))
-    if since := re.search(r"writes since (\S+) may be lost", command.output):
-        age = time.time() - datetime.fromisoformat(since[1]).timestamp()
-        world.history.resets.append(Reset(command.start, command.start, "db", world.clock.now() - age))
-    elif "overload" not in world.circumstances():
-        world.history.unmet.append(Unmet(command.start, command.end, "command-fails", "failover", command.output[-300:]))
+    record_lost_writes(world, command)
+
+
+async def rejoin_as_scheduler(world: World, node: int, survivor: int) -> None:
+    """The steps of the manual for a server that has returned as a worker."""
+    world.span("rejoin", victims={node})
+    token = (await world.orlop("token create --role scheduler", survivor)).output.split()[0]
+    for line, where in ((f"node drain m{node}", survivor), (f"node rm --force m{node}", survivor),
+                        (f"join 192.0.2.{survivor} --again --token {token}", node)):
+        if not await world.require_success(partial(world.orlop, line, where)):
+            return
+    world.workers.clear()
+    await nodes.proxies(world, "m1,m2")
+
+
+@step("recover, node rm", needs="two-servers !failure !stopped !staged !cordoned", weight=4, share=1, overlap="never", node="leader db")
+async def take_over(world: World, node: str) -> None:
+    """One of two servers dies. After one command the other must serve everything, and the first must be able to return."""
+    if not await await_status(world, rf"{app.NAME}/db .* ready "):
+        return
+    victim = world.node(node)
+    survivor, had_db, was_leader = 3 - victim, victim == world.node("db"), victim == world.leader
+    await failures.kill_node(world, node, "1")
+    await await_status(world, rf"recover --lost m{victim} --failover" if was_leader else rf"node\.down +m{victim}")
+    if not await world.require_success(lambda: world.orlop(f"recover --lost m{victim} --failover --yes")):
+        return
+    if had_db:
+        record_lost_writes(world, next(command for command in reversed(world.history.commands) if command.line.startswith("recover")))
+        world.clients.hosts["db"] = survivor
+    if was_leader:
+        world.workers.add(victim)
+
+    # Unlike downtime, this span explains failed requests without exempting them from the checkpoint.
+    world.span("takeover", victims=world.nodes)
+    world.end("takeover")
+    if not await checkpoint(world):
+        return
+
+    await failures.repair(world)
+    if await checkpoint(world) and was_leader:
+        await rejoin_as_scheduler(world, victim, survivor)
 
 
 @step(needs="!max-loss !failure !stopped !staged !cordoned", share=0.4, overlap="never")
