@@ -129,10 +129,15 @@ static int write_to_stream(void *ctx, const void *data, size_t n, struct err *er
     return r;
 }
 
+static void count_saved_bytes(void *ctx, size_t n) {
+    struct stream_pipe *c = ctx;
+    c->patience_ms = stream_pipe_timeout_ms(c->patience_ms, 0, n);
+}
+
 static void run_pipe(void *arg) {
     struct stream_pipe *c = arg;
     const struct snapstore_pipe pipe = {
-        .read = read_from_stream, .write = write_to_stream, .ctx = c};
+        .read = read_from_stream, .write = write_to_stream, .saved = count_saved_bytes, .ctx = c};
     int r = c->ops->run(c->ctx, pipe, &c->cancel, &c->result);
     if (r == 0) r = pass_output_to_loop(c, &c->result);
     pthread_mutex_lock(&c->lock);

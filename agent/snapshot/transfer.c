@@ -30,7 +30,7 @@ struct pack_job {
     unsigned users;
     struct arena arena;
     const Orlop__PackOrder *order;
-    struct snapstore_id *trees;
+    struct snapstore_id *trees, *bases;
     struct snap_sources sources; /* of a live sender */
     uint64_t lacking_bytes;
     struct bus_stream *asked; /* NULL: closed, or owned by `conduit` */
@@ -67,8 +67,8 @@ static int send_or_receive_snapshot(void *ctx, struct snapstore_pipe pipe,
     char path[SNAPDIR_PATH_MAX];
     const struct snapstore store =
         snapdir_tenant_store(&j->part->core->paths, o->app, cancel, path);
-    struct snapstore_pack pack = {j->trees,    o->n_trees,    pipe,
-                                  o->dialogue, o->most_bytes, o->most_listing_bytes};
+    struct snapstore_pack pack = {
+        j->trees, o->n_trees, pipe, o->dialogue, o->most_bytes, o->most_listing_bytes, j->bases};
     struct snapstore_cipher cipher = {0};
     if (o->kind == ORLOP__PACK_ORDER__KIND__SHIP)
         return snap_upload_to_bucket(&store, j->trees, o, err);
@@ -206,6 +206,19 @@ static int fetch_snapshot_from_peer(struct pack_job *j, struct agent_images *ima
 
 /* --- the request ------------------------------------------------------------------------------ */
 
+/* An empty name becomes an ID that no tree has. */
+static bool parse_bases(struct pack_job *j, const Orlop__PackOrder *o) {
+    if (!o->n_bases) return true;
+    if (!o->dialogue || o->n_bases != o->n_trees) return false;
+
+    j->bases = arena_alloc(&j->arena, o->n_bases * sizeof *j->bases);
+    for (size_t i = 0; j->bases && i < o->n_bases; i++) {
+        j->bases[i] = (struct snapstore_id){0};
+        if (*o->bases[i] && snapstore_id_parse(o->bases[i], &j->bases[i]) < 0) return false;
+    }
+    return j->bases != NULL;
+}
+
 static int parse_transfer_request(struct pack_job *j, const uint8_t *body, size_t len,
                                   struct err *err) {
     const Orlop__PackOrder *o = arena_unpack(&j->arena, &orlop__pack_order__descriptor, body, len);
@@ -219,7 +232,7 @@ static int parse_transfer_request(struct pack_job *j, const uint8_t *body, size_
     for (size_t i = 0; ok && i < o->n_trees; i++)
         ok = snapstore_id_parse(o->trees[i], &j->trees[i]) == 0;
     j->order = o;
-    return ok ? 0 : err_say(err, -EBADMSG, "malformed request");
+    return ok && parse_bases(j, o) ? 0 : err_say(err, -EBADMSG, "malformed request");
 }
 
 static int check_transfer_limit(const struct asnapshots *p, const char *app, struct err *err) {

@@ -103,5 +103,10 @@ struct listing_cursor {
     size_t next;
 };
 bool listing_next_chunk(const struct listing *l, struct listing_cursor *k);
+static inline const struct listing_chunk *listing_chunk_at(const struct listing *l,
+                                                           const struct listing_cursor *k) {
+    size_t n;
+    return &listing_file_chunks(l->entries[k->entry].head, &n)[k->next - 1];
+}
 
 #endif

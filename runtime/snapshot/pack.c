@@ -8,6 +8,7 @@
 #include "proto/base/mem.h"
 #include "runtime/snapshot/chunks.h"
 #include "runtime/snapshot/loose.h"
+#include "runtime/snapshot/pack_delta.h"
 
 static int read_fd(void *ctx, void *data, size_t n, struct err *err) {
     ssize_t got = fd_read_full(*(int *) ctx, data, n);
@@ -30,6 +31,7 @@ struct packer {
     struct snapdir dir;
     struct chunks *chunks;
     struct chunk_io io;
+    struct pack_delta *delta; /* of the current tree; NULL: it is sent as it is */
     uint64_t lacking_bytes;
     struct err *err;
 };
@@ -46,14 +48,19 @@ static int packer_init(struct packer *p, const struct snapstore *s, const struct
 }
 
 static void packer_fini(struct packer *p) {
+    pack_delta_free(p->delta);
     chunk_io_fini(&p->io);
     chunks_free(p->chunks);
     snapdir_close(&p->dir);
 }
 
 /* Each tree is self-contained, so that packs can be concatenated. */
-static void clear_used_chunk_flags(struct packer *p) {
+static int begin_tree(struct packer *p, size_t tree) {
     for (uint32_t i = 0; i < p->chunks->n; i++) p->chunks->all[i].used = false;
+    if (!p->pack->bases) return 0;
+
+    pack_delta_free(steal_ptr(&p->delta));
+    return pack_delta_begin(p->chunks, p->pipe, &p->pack->bases[tree], &p->delta, p->err);
 }
 
 static size_t chunk_bitmap_bytes(const struct listing *l) {
@@ -66,17 +73,20 @@ static bool has_bit(const uint8_t *bits, size_t i) {
 
 /* ---- send ---- */
 
+static int send_loaded_chunk(struct packer *p, const struct listing *l,
+                             const struct listing_cursor *k) {
+    return p->delta ? pack_delta_send_chunk(p->delta, l, k, p->io.data)
+                    : p->pipe->write(p->pipe->ctx, p->io.data, k->len, p->err);
+}
+
 static int send_chunk_from_loose_file(struct packer *p, int loose, const struct listing *l,
                                       const struct listing_cursor *k) {
     const struct listing_head *h = l->entries[k->entry].head;
     char name[LOOSE_NAME_MAX];
-    size_t n;
     auto_fd int fd = openat(loose, loose_name(k->entry, name), O_RDONLY | O_CLOEXEC);
-    int r = fd < 0 ? -errno
-                   : snapdir_read_file_chunk(fd, h, &listing_file_chunks(h, &n)[k->next - 1],
-                                             p->io.data);
+    int r = fd < 0 ? -errno : snapdir_read_file_chunk(fd, h, listing_chunk_at(l, k), p->io.data);
     if (r < 0) return err_set(p->err, r, "cannot read a downloaded file");
-    return p->pipe->write(p->pipe->ctx, p->io.data, k->len, p->err);
+    return send_loaded_chunk(p, l, k);
 }
 
 /* WANTED is the receiver's bitmap of missing file chunks, or NULL for a one-way stream. */
@@ -94,20 +104,27 @@ static int send_chunks(struct packer *p, const struct snapstore_id *id, const st
             continue;
         }
         if (r == 0) r = chunks_read(p->chunks, &p->io, number, p->err);
-        if (r == 0) r = p->pipe->write(p->pipe->ctx, p->io.data, k.len, p->err);
+        if (r == 0) r = send_loaded_chunk(p, l, &k);
         if (r < 0) return r;
         p->chunks->all[number].used = true;
     }
     return 0;
 }
 
-static int send_tree(struct packer *p, const struct snapstore_id *id) {
+static int send_listing(struct packer *p, const struct listing *l) {
+    const uint64_t len = l->len;
+    const int r = p->pipe->write(p->pipe->ctx, &len, sizeof len, p->err);
+    if (r < 0) return r;
+    return p->delta ? pack_delta_send_listing(p->delta, l)
+                    : p->pipe->write(p->pipe->ctx, l->data, l->len, p->err);
+}
+
+static int send_tree(struct packer *p, size_t i) {
+    const struct snapstore_id *id = &p->pack->trees[i];
     auto_listing struct listing l = {0};
-    clear_used_chunk_flags(p);
     int r = snapdir_read_tree(&p->dir, id, &l, p->err);
-    const uint64_t len = l.len;
-    if (r == 0) r = p->pipe->write(p->pipe->ctx, &len, sizeof len, p->err);
-    if (r == 0) r = p->pipe->write(p->pipe->ctx, l.data, l.len, p->err);
+    if (r == 0) r = begin_tree(p, i);
+    if (r == 0) r = send_listing(p, &l);
     if (r < 0) return r;
     if (!p->pack->dialogue) return send_chunks(p, id, &l, NULL);
     auto_free uint8_t *wanted = mem_alloc(chunk_bitmap_bytes(&l));
@@ -119,7 +136,7 @@ static int send_tree(struct packer *p, const struct snapstore_id *id) {
 int snapstore_send(const struct snapstore *s, const struct snapstore_pack *p, struct err *err) {
     struct packer packer;
     int r = packer_init(&packer, s, p, SNAPDIR_READ, err);
-    for (size_t i = 0; r == 0 && i < p->n_trees; i++) r = send_tree(&packer, &p->trees[i]);
+    for (size_t i = 0; r == 0 && i < p->n_trees; i++) r = send_tree(&packer, i);
     packer_fini(&packer);
     return r;
 }
@@ -136,23 +153,40 @@ static int check_digest(const struct packer *p, const void *data, size_t len,
 }
 
 /* Allocates as data arrives, because the announced length is untrusted. */
-static int receive_listing(struct packer *p, const struct snapstore_id *id, struct listing *ret) {
-    uint64_t len = 0, most = p->pack->most_listing_bytes;
+static int read_plain_listing(struct packer *p, size_t len, char **ret) {
     struct buf b;
+    int r = 0;
     buf_init(&b, LISTING_MAX);
-    int r = p->pipe->read(p->pipe->ctx, &len, sizeof len, p->err);
-    if (r == 0 && (!len || len > LISTING_MAX || (most && len > most)))
-        r = err_say(p->err, -EBADMSG, "the snapshot was changed or damaged in transit");
     while (r == 0 && b.len < len) {
         uint32_t n = listing_chunk_len(len - b.len, 0);
         r = p->pipe->read(p->pipe->ctx, p->io.data, n, p->err);
         if (r == 0 && buf_add(&b, p->io.data, n) < 0)
             r = err_set(p->err, buf_error(&b), "cannot receive the snapshot");
     }
-    if (r == 0) r = check_digest(p, b.data, b.len, id);
-    if (r == 0) r = listing_parse(buf_take(&b), len, ret, p->err);
+    if (r == 0) *ret = buf_take(&b);
     buf_fini(&b);
     return r;
+}
+
+static int receive_listing(struct packer *p, const struct snapstore_id *id, struct listing *ret) {
+    uint64_t len = 0, most = p->pack->most_listing_bytes;
+    int r = p->pipe->read(p->pipe->ctx, &len, sizeof len, p->err);
+    if (r < 0) return r;
+    if (!len || len > LISTING_MAX || (most && len > most))
+        return err_say(p->err, -EBADMSG, "the snapshot was changed or damaged in transit");
+
+    auto_free char *data = NULL;
+    r = p->delta ? pack_delta_receive_listing(p->delta, len, &data)
+                 : read_plain_listing(p, len, &data);
+    if (r == 0) r = check_digest(p, data, len, id);
+    return r < 0 ? r : listing_parse(steal_ptr(&data), len, ret, p->err);
+}
+
+static int receive_chunk(struct packer *p, const struct listing *l,
+                         const struct listing_cursor *k) {
+    const int r = p->delta ? pack_delta_receive_chunk(p->delta, l, k, &p->io)
+                           : p->pipe->read(p->pipe->ctx, p->io.data, k->len, p->err);
+    return r < 0 ? r : check_digest(p, p->io.data, k->len, k->id);
 }
 
 /* Sets a bit in COMING for each file chunk in L that the sender will transmit, and reserves the missing chunks. */
@@ -184,8 +218,7 @@ static int receive_chunks(struct packer *p, const struct listing *l) {
         if (!has_bit(coming, i)) continue;
         uint32_t number = chunks_find(p->chunks, k.id, k.len);
         r = snapdir_check_cancel(&p->dir, p->err);
-        if (r == 0) r = p->pipe->read(p->pipe->ctx, p->io.data, k.len, p->err);
-        if (r == 0) r = check_digest(p, p->io.data, k.len, k.id);
+        if (r == 0) r = receive_chunk(p, l, &k);
         if (r == 0 && number >= p->chunks->first_new)
             r = chunks_write_reserved(p->chunks, &p->io, number, p->err);
     }
@@ -197,8 +230,8 @@ static int receive_chunks(struct packer *p, const struct listing *l) {
 static int receive_tree(struct packer *p, size_t i) {
     const struct snapstore_id *id = &p->pack->trees[i];
     auto_listing struct listing l = {0};
-    clear_used_chunk_flags(p);
-    int r = receive_listing(p, id, &l);
+    int r = begin_tree(p, i);
+    if (r == 0) r = receive_listing(p, id, &l);
     if (r == 0 && p->pack->most_bytes && l.bytes > p->pack->most_bytes[i])
         r = err_say(p->err, -EBADMSG, "the snapshot is larger than its recorded size");
     if (r == 0) r = receive_chunks(p, &l);

@@ -13,6 +13,8 @@ struct snapstore_pipe {
     /* Transfer exactly N bytes, or return a negative errno with a message. */
     int (*read)(void *ctx, void *data, size_t n, struct err *err);
     int (*write)(void *ctx, const void *data, size_t n, struct err *err);
+    /* Optional. Compression has kept N bytes off the pipe; they still count as progress. */
+    void (*saved)(void *ctx, size_t n);
     void *ctx;
 };
 /* Wraps a blocking descriptor. FD must outlive the pipe. -ENODATA: end of file. */
@@ -26,6 +28,8 @@ struct snapstore_pack {
     const uint64_t *most_bytes; /* receiver's limit on the file data of each tree, or NULL */
     uint64_t
         most_listing_bytes; /* receiver's limit on a listing, which is buffered unverified; 0: none */
+    /* NULL, or in dialogue mode one for each tree, which is then sent as a difference from it (pack_delta.h). */
+    const struct snapstore_id *bases;
 };
 
 must_use int snapstore_send(const struct snapstore *s, const struct snapstore_pack *p,

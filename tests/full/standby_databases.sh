@@ -9,7 +9,7 @@
 . "$(dirname "$0")/../lib/cluster.sh"
 rounds=${ORLOP_STANDBY_ROUNDS:-50} seed=${ORLOP_STANDBY_SEED:-1} write_ms=${ORLOP_STANDBY_WRITE_MS:-20} after_ms=10000
 databases=(postgres mariadb sqlite) scenarios=("$@")
-[ $# != 0 ] || scenarios=(any_time copy leader_change planned_failover leader_lost_in_failover standby_lost_in_failover early_return)
+[ $# != 0 ] || scenarios=(any_time copy standby_crash leader_change planned_failover leader_lost_in_failover standby_lost_in_failover early_return)
 cd "$test_dir" || exit 1
 o() { on 1 orlop "$@" </dev/null; }
 
@@ -148,6 +148,18 @@ await_failover_start() {
     await_log "$second" 'ev=snapshot.swap '
 }
 
+# A directory of the standby is called `part` while it changes.
+is_applying() { compgen -G "$second/state/swaps/*/volume-*/part" >/dev/null; }
+stop_while_applying() { # PID
+    local deadline=$((SECONDS + 120))
+    while [ $SECONDS -lt $deadline ]; do
+        is_applying && kill -STOP "$1" || continue
+        ! is_applying || return 0
+        kill -CONT "$1"
+    done
+    return 1
+}
+
 scenario_any_time() {
     delay 0 3000
     break_machine "$primary"
@@ -156,6 +168,19 @@ scenario_any_time() {
 scenario_copy() {
     await_log "$primary" 'ev=snapshot.(ready|frozen|sealed) '
     break_machine "$primary"
+    await_writes "m$second"
+}
+# The standby loses power once it has received a difference, and is applying it. When it returns, it has the only copy.
+# It no longer knows that copy's age, so the failover needs a command.
+scenario_standby_crash() {
+    local agent
+    agent=$(as "$second" holder agent)
+    stop_while_applying "$agent" || fail_with_status "m$second applies no difference"
+    fault="kill" break_machine "$second"
+    break_machine "$primary"
+    repair_machine "$second"
+    eventually "^m$primary .* down " o node ls
+    for db in "${databases[@]}"; do wait_until 120 o -p "$db" failover --yes db || fail_with_status "$db does not fail over"; done
     await_writes "m$second"
 }
 scenario_leader_change() {

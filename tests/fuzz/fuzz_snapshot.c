@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* What comes with a snapshot from elsewhere: a listing stays within its top and is written again as it came. And the texts
  * of a store outside. */
+#include <errno.h>
 #include <stdint.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -11,6 +12,7 @@
 #include "runtime/backup/layout.h"
 #include "runtime/fetch/bucket.h"
 #include "runtime/fs/tar.h"
+#include "runtime/snapshot/delta.h"
 #include "runtime/snapshot/listing.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -66,7 +68,22 @@ static void as_texts(const uint8_t *data, size_t size) {
     arena_fini(&a);
 }
 
+/* The input starts with the lengths of the old and the new chunk. */
+static void as_chunk_difference(const uint8_t *data, size_t size) {
+    static uint8_t chunk[CHUNK_BYTES];
+    static struct delta_codec *codec;
+    uint16_t lengths[2];
+    if (size < sizeof lengths) return;
+    if (!codec) codec = delta_codec_new();
+
+    memcpy(lengths, data, sizeof lengths);
+    const struct delta_bytes delta = {data + sizeof lengths, size - sizeof lengths};
+    const int r = delta_decode_chunk(codec, delta, chunk, lengths[0], lengths[1] + 1U);
+    ensure(r == 0 || r == -EBADMSG);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
+    as_chunk_difference(data, size);
     as_listing(data, size);
     as_texts(data, size);
     return 0;

@@ -38,6 +38,19 @@ await_standby() {
     read -r primary second < <(standby '.primary[1:] + " " + .node[1:]')
 }
 await_copy() { await_standby "$(date +%s%3N)"; }
+received_kib() { on "$1" ip -json -statistics link show eth0 | jq '.[0].stats64.rx.bytes / 1024 | floor'; }
+# change_each_chunk: changes one byte in each 64 KiB of a file of 8 MiB. Sets `copy_kib` to what the standby receives for that.
+change_each_chunk() {
+    local before
+    expect_code 0 o exec -T db dd if=/dev/urandom of=/data/pages bs=1M count=8
+    await_copy
+    before=$(received_kib "$second")
+    # shellcheck disable=SC2016 # for the container's shell
+    expect_code 0 o exec -T db sh -c 'for i in $(seq 0 127); do echo | dd of=/data/pages bs=64k seek=$i conv=notrunc; done'
+    await_copy
+    # shellcheck disable=SC2034 # for the caller
+    copy_kib=$(($(received_kib "$second") - before))
+}
 await_down() { eventually "^m$1 .* down " o node ls; }
 # Sets `salvage` to the names of the snapshots that keep the data of returned nodes.
 await_salvage() {

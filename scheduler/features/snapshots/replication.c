@@ -230,13 +230,14 @@ static int transfer_copy(struct operation *op) {
     for (size_t i = 0; i < m->n_parts; i++) {
         const Orlop__SnapPart *p = m->parts[i];
         if (usable && snap_part_is_lost_but_optional(&s->state, p)) continue;
-        trees[t->trees.n] = (struct tree_transfer_item){p->tree, p->nodes, p->n_nodes, p->bytes};
+        trees[t->trees.n] =
+            (struct tree_transfer_item){p->tree, p->nodes, p->n_nodes, p->bytes, NULL};
         if (strv_add(&t->trees, p->tree) < 0) return err_set(why, -ENOMEM, "snapshot");
     }
     snprintf(t->node, sizeof t->node, "%s", n->name);
     snap_gc_hold(c->x, t->node, c->key);
     const struct tree_transfer_request o = {m->app, t->node, trees, t->trees.n, on_copy_transferred,
-                                            op};
+                                            op,     false};
     int r = tree_transfer_begin(s, &o, &t->transfer, why);
     return r < 0 ? r : r ? upload_or_record_copy(op) : op_await(op, upload_or_record_copy);
 }

@@ -127,12 +127,13 @@ static void on_trees_transferred(void *ctx, const struct err *err) {
 static bool ensure_trees_on_node(struct swap_node *n, const Orlop__Swap *w, const char *node) {
     if (n->has_trees || n->bringing) return n->has_trees;
     auto_free struct tree_transfer_item *trees = mem_array(w->n_fills + 1, sizeof *trees);
-    struct tree_transfer_request o = {w->app, node, trees, 0, on_trees_transferred, n};
+    struct tree_transfer_request o = {w->app, node, trees, 0, on_trees_transferred, n, false};
     if (!trees) sched_die("out of memory");
     for (size_t i = 0; i < w->n_fills; i++) {
         const Orlop__SwapFill *f = w->fills[i];
         if (str_eq(f->node, node))
-            trees[o.n_trees++] = (struct tree_transfer_item){f->tree, f->from, f->n_from, f->bytes};
+            trees[o.n_trees++] =
+                (struct tree_transfer_item){f->tree, f->from, f->n_from, f->bytes, NULL};
     }
     n->has_trees = tree_transfer_begin(n->phase->x->sched, &o, &n->bringing, &n->said) == 1;
     return n->has_trees;

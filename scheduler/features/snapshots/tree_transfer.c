@@ -11,6 +11,7 @@
 #include "images.pb-c.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/model/state_version.h"
 #include "scheduler/fanout/node_call.h"
 #include "scheduler/features/snapshots/state/info.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
@@ -82,6 +83,11 @@ static bool source_has_tree(const struct tree_transfer *b, const struct tree_tra
     return *t->tree && pb_list_has(t->from, t->n_from, b->source);
 }
 
+static bool supports_differences(const struct tree_transfer *b, const char *node) {
+    const struct node *n = state_node(&b->sched->state, node);
+    return n && n->inventory->rules >= RULES_DIFFERENCES;
+}
+
 static int start_transfer_from_source(struct tree_transfer *b) {
     b->relayed = false;
     b->order.n_trees = 0;
@@ -95,7 +101,11 @@ static int start_transfer_from_source(struct tree_transfer *b) {
             b->order.most_bytes[k] = t->bytes;
         if (k == b->order.n_trees)
             b->order.trees[b->order.n_trees++] = (char *) (uintptr_t) t->tree;
+        b->order.bases[k] = (char *) (uintptr_t) t->base;
     }
+    const bool as_differences = b->o.as_differences && supports_differences(b, b->source) &&
+                                supports_differences(b, b->o.node);
+    b->order.n_bases = as_differences ? b->order.n_trees : 0;
     b->order.n_most_bytes = b->order.n_trees;
     if (getrandom(b->ticket, sizeof b->ticket, 0) < 0)
         return err_set(&b->failure, -errno, "cannot generate a token for the snapshot transfer");
@@ -170,13 +180,15 @@ static int init_transfer_from_request(struct tree_transfer *b,
     b->o.app = b->order.app = arena_strdup(a, o->app);
     b->o.node = b->order.node = arena_strdup(a, o->node);
     b->order.trees = arena_alloc(a, (o->n_trees + 1) * sizeof *b->order.trees);
+    b->order.bases = arena_alloc(a, (o->n_trees + 1) * sizeof *b->order.bases);
     b->order.most_bytes = arena_alloc(a, (o->n_trees + 1) * sizeof *b->order.most_bytes);
     b->o.trees = b->trees = arena_alloc(a, (o->n_trees + 1) * sizeof *b->trees);
     for (size_t i = 0; b->trees && i < o->n_trees; i++) {
         const struct tree_transfer_item *t = &o->trees[i];
         b->trees[i] = (struct tree_transfer_item){
             pb_list_has(t->from, t->n_from, o->node) ? "" : arena_strdup(a, t->tree),
-            arena_copy_words(a, t->from, t->n_from), t->n_from, t->bytes};
+            arena_copy_words(a, t->from, t->n_from), t->n_from, t->bytes,
+            arena_strdup(a, t->base ? t->base : "")};
     }
     return a->exhausted ? err_set(&b->failure, -ENOMEM, "snapshot") : 0;
 }

@@ -14,7 +14,8 @@ struct tree_transfer_item {
     const char *tree;  /* hash of the file tree; "": nothing */
     char *const *from; /* nodes that have it */
     size_t n_from;
-    uint64_t bytes; /* recorded size; a larger tree is rejected */
+    uint64_t bytes;   /* recorded size; a larger tree is rejected */
+    const char *base; /* an earlier version that both nodes probably have, or NULL */
 };
 
 struct tree_transfer_request {
@@ -25,6 +26,7 @@ struct tree_transfer_request {
     /* ERR->code 0: the trees are durable on the node. -EAGAIN, -EBUSY, -ECONNRESET and -ESHUTDOWN are transient. */
     void (*done)(void *ctx, const struct err *err);
     void *ctx;
+    bool as_differences; /* from each tree's base, if both nodes support that */
 };
 
 /* Copies O. Returns 1 if the node already has all trees, or 0 if DONE will be called. */

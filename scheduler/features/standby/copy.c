@@ -102,8 +102,13 @@ static int transfer_copy(struct operation *op) {
     struct copy_op *c = copy_of(op);
     const Orlop__Snap *m = &c->choice.snap;
     struct tree_transfer_item trees[STANDBY_VOLUMES_MAX];
-    const struct tree_transfer_request q = {
-        c->row->app, c->row->node, trees, m->n_parts, on_capture_or_transfer_done, op};
+    const struct tree_transfer_request q = {.app = c->row->app,
+                                            .node = c->row->node,
+                                            .trees = trees,
+                                            .n_trees = m->n_parts,
+                                            .done = on_capture_or_transfer_done,
+                                            .ctx = op,
+                                            .as_differences = true};
     if (m->n_parts != c->choice.n_places)
         return m->n_left_out ? err_say(&op->err, -ENODATA, "cannot copy %s", m->left_out[0])
                              : err_say(&op->err, -EAGAIN, "a volume does not exist on node %s",
@@ -116,13 +121,15 @@ static int transfer_copy(struct operation *op) {
                        "`orlop snapshot rm`");
     c->copy.parts = m->parts;
     c->copy.n_parts = m->n_parts;
-    /* After a failure, the standby may lack even the trees of the ready copy. */
-    c->unchanged = m->n_parts == c->row->ready->n_parts && !c->tracker->failure.code;
+    /* After a failure, the trees of the ready copy may be missing or damaged. */
+    const bool trusts_ready = !c->tracker->failure.code;
+    c->unchanged = m->n_parts == c->row->ready->n_parts && trusts_ready;
     for (size_t i = 0; i < m->n_parts; i++) {
         const Orlop__SnapPart *p = m->parts[i],
                               *old = standbys_find_volume_part(c->row->ready, p->place->volume);
         c->unchanged &= old && str_eq(old->tree, p->tree);
-        trees[i] = (struct tree_transfer_item){p->tree, p->nodes, p->n_nodes, p->bytes};
+        trees[i] = (struct tree_transfer_item){p->tree, p->nodes, p->n_nodes, p->bytes,
+                                               old && trusts_ready ? old->tree : NULL};
     }
     c->copy.swap = c->unchanged ? c->row->ready->swap : c->row->spare->swap;
     int r = c->unchanged ? 1 : tree_transfer_begin(op->sched, &q, &c->transfer, &op->err);

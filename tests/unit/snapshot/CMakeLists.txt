@@ -1,4 +1,5 @@
 orlop_unit_test(test_snapstore SOURCES test_snapstore.c folders.c LIBS orlop_snapshot)
+orlop_unit_test(test_snapstore_delta SOURCES test_snapstore_delta.c folders.c LIBS orlop_snapshot)
 orlop_unit_test(test_snapstore_live SOURCES test_snapstore_live.c folders.c LIBS orlop_snapshot)
 orlop_unit_test(test_restore_mounts SOURCES test_restore_mounts.c LIBS orlop_agent)
 target_link_options(test_restore_mounts PRIVATE -Wl,--wrap=renameat,--wrap=unlinkat,--wrap=fchmod)

@@ -485,7 +485,7 @@ static uint64_t talk(const struct snapstore_id *ids, size_t n) {
     pthread_t thread;
     uint64_t bytes = 0;
     ok(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends));
-    const struct snapstore_pack pack = {ids, n, snapstore_pipe_of(&ends[0]), true, NULL, 0};
+    const struct snapstore_pack pack = {ids, n, snapstore_pipe_of(&ends[0]), true, NULL, 0, NULL};
     struct sender s = {.pack = pack, .fd = ends[1]};
     assert_int_equal(pthread_create(&thread, NULL, send_pack, &s), 0);
     ok(snapstore_receive(&other, &pack, &bytes, &err));
@@ -519,7 +519,7 @@ static void a_pack_is_believed_in_nothing(void **state) {
     ids[1] = capture().id;
     auto_fd int fd = open("pack", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     uint64_t most[] = {70000, 70100};
-    struct snapstore_pack pack = {ids, 2, snapstore_pipe_of(&fd), false, most, 0};
+    struct snapstore_pack pack = {ids, 2, snapstore_pipe_of(&fd), false, most, 0, NULL};
     ok(snapstore_send(&store, &pack, &err));
     off_t len = lseek(fd, 0, SEEK_CUR);
     assert_in_range(len, 140100, 141000);

@@ -1,0 +1,259 @@
+// SPDX-License-Identifier: Apache-2.0
+/* Transfers of trees as compressed differences. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "proto/base/fd.h"
+#include "proto/base/mem.h"
+#include "runtime/snapshot/delta.h"
+#include "runtime/snapshot/pack.h"
+#include "tests/unit/snapshot/folders.h"
+
+enum { BIG_CHUNKS = 32, BIG_BYTES = BIG_CHUNKS * CHUNK_BYTES };
+
+static const struct snapstore local = {.path = "local"}, remote = {.path = "remote"};
+static const struct snapstore_id no_base;
+static char dir[64];
+static size_t sent_bytes, saved_bytes, flipped_offset;
+
+static int set_up(void **state) {
+    (void) state;
+    folders_seed(1);
+    flipped_offset = SIZE_MAX;
+    snprintf(dir, sizeof dir, "/tmp/orlop-delta-XXXXXX");
+    return mkdtemp(dir) && chdir(dir) == 0 ? fd_mkdirs(AT_FDCWD, "data/a", 0755) : -1;
+}
+
+static int tear_down(void **state) {
+    (void) state;
+    return chdir("/") == 0 ? fd_remove_tree(AT_FDCWD, dir) : -1;
+}
+
+static struct snapstore_id capture(void) {
+    auto_fd int data = open("data", O_PATH | O_CLOEXEC);
+    const struct snapstore_source source = {.folder = data};
+    struct snapstore_capture *c = NULL;
+    struct snapstore_tree tree;
+    assert_int_equal(snapstore_begin(&local, &source, 1, &c, NULL), 0);
+    assert_int_equal(snapstore_final_pass(c, NULL), 0);
+    assert_int_equal(snapstore_commit_capture(c, &tree, NULL), 0);
+    snapstore_capture_free(c);
+    return tree.id;
+}
+
+/* A damaged length may make the receiver wait for more while the sender waits for it, so only data is damaged. */
+static int count_and_write(void *fd, const void *data, size_t n, struct err *err) {
+    auto_free uint8_t *copy = mem_dup(data, n);
+    const bool is_data = n > sizeof(uint64_t);
+    if (is_data && flipped_offset >= sent_bytes && flipped_offset < sent_bytes + n)
+        copy[flipped_offset - sent_bytes] ^= 0x10;
+    sent_bytes += n;
+    return send(*(int *) fd, copy, n, MSG_NOSIGNAL) < 0 ? err_set(err, -errno, "send") : 0;
+}
+
+static void count_saving(void *fd, size_t n) {
+    (void) fd;
+    saved_bytes += n;
+}
+
+static void *send_pack(void *arg) {
+    const struct snapstore_pack *pack = arg;
+    (void) !snapstore_send(&local, pack, NULL); /* the receiver decides */
+    fd_close(pack->pipe.ctx);
+    return NULL;
+}
+
+static int transfer(struct snapstore_id tree, struct snapstore_id base) {
+    struct snapstore_pack in = {.trees = &tree, .n_trees = 1, .dialogue = true, .bases = &base};
+    struct snapstore_pack out = in;
+    pthread_t thread;
+    uint64_t bytes;
+    int ends[2];
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends), 0);
+    in.pipe = snapstore_pipe_of(&ends[0]);
+    out.pipe = snapstore_pipe_of(&ends[1]);
+    out.pipe.write = count_and_write;
+    out.pipe.saved = count_saving;
+    sent_bytes = saved_bytes = 0;
+
+    assert_int_equal(pthread_create(&thread, NULL, send_pack, &out), 0);
+    const int r = snapstore_receive(&remote, &in, &bytes, NULL);
+    fd_close(&ends[0]);
+    pthread_join(thread, NULL);
+    return r;
+}
+
+static void expect_remote_has_data(struct snapstore_id tree) {
+    assert_int_equal(fd_remove_tree(AT_FDCWD, "out"), 0);
+    assert_int_equal(mkdir("out", 0700), 0);
+    auto_fd int out = open("out", O_PATH | O_CLOEXEC);
+    const struct snapstore_restore what = {.tree = tree};
+    assert_int_equal(snapstore_restore(&remote, &what, out, NULL), 0);
+    auto_free char *want = folders_describe("data");
+    auto_free char *got = folders_describe("out");
+    assert_string_equal(got, want);
+}
+
+static struct snapstore_id copy_from(struct snapstore_id base) {
+    const struct snapstore_id tree = capture();
+    assert_int_equal(transfer(tree, base), 0);
+    expect_remote_has_data(tree);
+    return tree;
+}
+
+static struct snapstore_id copy_big_file(void) {
+    static uint8_t incompressible[BIG_BYTES];
+    for (size_t i = 0; i < BIG_BYTES; i++) incompressible[i] = (uint8_t) folders_chance(256);
+    assert_int_equal(fd_replace_file(AT_FDCWD, "data/a/big", incompressible, BIG_BYTES, 0600), 0);
+    return copy_from(no_base);
+}
+
+static void change_each_chunk(void) {
+    for (uint64_t i = 0; i < BIG_CHUNKS; i++)
+        folders_write("data/a/big", i * CHUNK_BYTES + folders_chance(CHUNK_BYTES - 20), 20);
+}
+
+static void copies_follow_random_changes(void **state) {
+    struct snapstore_id tree = no_base;
+    (void) state;
+    for (int round = 0; round < 12; round++) {
+        folders_change("data", 30);
+        tree = copy_from(tree);
+    }
+}
+
+static void a_small_change_costs_few_bytes(void **state) {
+    (void) state;
+    struct snapstore_id tree = copy_big_file();
+    assert_true(sent_bytes > BIG_BYTES);
+
+    change_each_chunk();
+    folders_write("data/0", 0, 1); /* the big file is now another entry of the listing */
+    tree = copy_from(tree);
+    assert_in_range(sent_bytes, 1, BIG_CHUNKS * 150);
+    assert_true(sent_bytes + saved_bytes > BIG_BYTES);
+
+    folders_write("data/0", 1, 1);
+    (void) copy_from(tree);
+    assert_in_range(sent_bytes, 1, 300); /* less than the listing */
+}
+
+static void either_end_may_lack_the_base(void **state) {
+    static const char *const lost[] = {"local", "remote", "local/chunks", "remote/chunks"};
+    (void) state;
+    struct snapstore_id tree = copy_big_file();
+    for (size_t i = 0; i < array_len(lost); i++) {
+        assert_int_equal(fd_remove_tree(AT_FDCWD, lost[i]), 0);
+        change_each_chunk();
+        tree = copy_from(tree);
+        assert_true(sent_bytes > BIG_BYTES);
+    }
+}
+
+static void a_damaged_base_fails_only_the_transfers_that_use_it(void **state) {
+    glob_t found;
+    (void) state;
+    const struct snapstore_id base = copy_big_file();
+    assert_int_equal(glob("remote/chunks/*.data", 0, NULL, &found), 0);
+    folders_write(found.gl_pathv[0], 100, 8);
+    globfree(&found);
+
+    change_each_chunk();
+    assert_int_equal(transfer(capture(), base), -EBADMSG);
+    (void) copy_from(no_base);
+}
+
+static void damage_in_transit_is_never_stored(void **state) {
+    struct snapstore_tree stored;
+    int refused = 0;
+    (void) state;
+    const struct snapstore_id base = copy_big_file();
+    for (int round = 0; round < 12; round++) {
+        change_each_chunk();
+        const struct snapstore_id tree = capture();
+        flipped_offset = folders_chance(3000);
+        const int r = transfer(tree, base);
+        if (r == 0) {
+            expect_remote_has_data(tree);
+            continue;
+        }
+        refused++;
+        assert_int_equal(r, -EBADMSG);
+        assert_int_equal(snapstore_stat(&remote, &tree, &stored, NULL), -ENOENT);
+    }
+    assert_true(refused > 0);
+}
+
+static void chunks_of_any_two_lengths_round_trip(void **state) {
+    static const size_t lengths[] = {0,          1, 7, 4095, 4096, 4097, 20000, CHUNK_BYTES - 1,
+                                     CHUNK_BYTES};
+    static uint8_t old[CHUNK_BYTES], new[CHUNK_BYTES];
+    auto_free uint8_t *encoded = mem_alloc(delta_bound(CHUNK_BYTES));
+    struct delta_codec *codec = delta_codec_new();
+    (void) state;
+    for (size_t i = 0; i < CHUNK_BYTES; i++) new[i] = (uint8_t) folders_chance(256);
+
+    for (int round = 0; round < 1000; round++) {
+        const struct delta_bytes from = {old, lengths[folders_chance(array_len(lengths))]},
+                                 to = {new, lengths[1 + folders_chance(array_len(lengths) - 1)]};
+        memset(old, 0, sizeof old);
+        memcpy(old, new, from.len);
+        for (uint64_t n = folders_chance(5); n > 0; n--) new[folders_chance(to.len)]++;
+
+        const int len = delta_encode_chunk(codec, from, to, encoded);
+        assert_in_range(len, 1, delta_bound(to.len));
+        const struct delta_bytes whole = {encoded, (size_t) len}, cut = {encoded, whole.len - 1};
+        assert_int_equal(delta_decode_chunk(codec, cut, old, from.len, to.len), -EBADMSG);
+        assert_int_equal(delta_decode_chunk(codec, whole, old, from.len, to.len), 0);
+        assert_true(memcmp(old, new, to.len) == 0);
+    }
+    delta_codec_free(codec);
+}
+
+static void a_long_listing_is_found_in_its_base(void **state) {
+    enum { LEN = 8 << 20, SHIFT = 40 };
+    auto_free uint8_t *data = mem_alloc(LEN + SHIFT);
+    auto_free uint8_t *encoded = mem_alloc(delta_bound(LEN));
+    (void) state;
+    for (size_t i = 0; i < LEN + SHIFT; i++) data[i] = (uint8_t) folders_chance(256);
+    auto_free uint8_t *copy = mem_dup(data + SHIFT, LEN);
+    const struct delta_bytes old = {data, LEN}, new = {copy, LEN};
+
+    const int len = delta_encode_listing(old, new, encoded);
+    assert_in_range(len, 1, LEN / 1000);
+    memset(copy, 0, LEN);
+    struct delta_codec *codec = delta_codec_new();
+    const struct delta_bytes delta = {encoded, (size_t) len};
+    assert_int_equal(delta_decode_listing(codec, old, delta, copy, LEN), 0);
+    assert_true(memcmp(copy, data + SHIFT, LEN) == 0);
+    delta_codec_free(codec);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        TEST(copies_follow_random_changes),
+        TEST(a_small_change_costs_few_bytes),
+        TEST(either_end_may_lack_the_base),
+        TEST(a_damaged_base_fails_only_the_transfers_that_use_it),
+        TEST(damage_in_transit_is_never_stored),
+        TEST(chunks_of_any_two_lengths_round_trip),
+        TEST(a_long_listing_is_found_in_its_base),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
