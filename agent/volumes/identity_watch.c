@@ -1,20 +1,36 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "agent/volumes/identity_watch.h"
 
+#include <sys/stat.h>
+
 #include "agent/prepare/volume_identity.h"
+#include "proto/model/disk_space.h"
 
 enum { CHECK_INTERVAL_MS = 5000, REPORTED_MAX = 1024 };
 
 static void start_check(void *ctx);
 
+/* Not on the event loop, where a disk that hangs would stop the heartbeats. */
+static struct disk_space measure_separate_disk(const struct paths *p) {
+    char path[PATHS_FULL_MAX];
+    struct stat state, volumes;
+    struct disk_space space;
+    paths_state(p, "volumes", path);
+    const bool is_separate =
+        stat(p->state, &state) == 0 && stat(path, &volumes) == 0 && state.st_dev != volumes.st_dev;
+    return is_separate && disk_space_read(path, &space) == 0 ? space : (struct disk_space){0};
+}
+
 static void run_check(void *ctx) {
-    const struct identity_watch *w = ctx;
+    struct identity_watch *w = ctx;
+    w->measured = measure_separate_disk(&w->core->paths);
     volume_identity_check_all(&w->core->paths);
 }
 
 static void on_checked(void *ctx) {
     struct identity_watch *w = ctx;
     w->has_checked = true;
+    disk_space_to_pb(&w->measured, &w->disk);
     if (!w->closed) timer_start(&w->timer, w->core->loop, CHECK_INTERVAL_MS, start_check, w);
 }
 
@@ -43,5 +59,6 @@ Orlop__VolumeReport *identity_watch_report(struct identity_watch *w) {
     w->report.incomplete = volume_identity_list_missing(&w->missing, REPORTED_MAX) != 0;
     w->report.missing = w->missing.v;
     w->report.n_missing = w->missing.n;
+    w->report.disk = w->disk.bytes ? &w->disk : NULL;
     return &w->report;
 }

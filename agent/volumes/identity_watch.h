@@ -1,16 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Checks all named volumes periodically (prepare/volume_identity.h), and reports the missing ones in heartbeats.
- * Event loop only. */
+/* Checks all named volumes periodically (prepare/volume_identity.h), and reports the missing ones in heartbeats,
+ * with the free space of their disk. Event loop only. */
 #ifndef ORLOP_AGENT_VOLUMES_IDENTITY_WATCH_H
 #define ORLOP_AGENT_VOLUMES_IDENTITY_WATCH_H
 
 #include "agent/core/core.h"
+#include "proto/base/disk.h"
 
 struct identity_watch {
     struct core *core;
     struct timer timer;
     bool has_checked, closed;
     struct strv missing;
+    struct disk_space measured; /* owned by the running check; zeros: there is no separate disk */
+    Orlop__DiskSpace disk;
     Orlop__VolumeReport report;
 };
 

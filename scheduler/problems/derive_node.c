@@ -58,13 +58,13 @@ void problems_derive_schedulers(const struct problem_sink *to,
     }
 }
 
-static void check_disk(const struct problem_sink *to, const struct node *n, struct disk_space d,
-                       enum problem_kind low, enum problem_kind full) {
+static void check_disk(const struct problem_sink *to, const struct node *n, const char *disk,
+                       struct disk_space d, enum problem_kind low, enum problem_kind full) {
     char text[DISK_TEXT_MAX];
     enum disk_level level = disk_level(&d);
     if (level == DISK_OK) return;
     problem_report(to, (struct finding){.kind = level == DISK_FULL ? full : low, .node = n->name},
-                   "the disk of node %s is %s: %s", n->name,
+                   "the %s of node %s is %s: %s", disk, n->name,
                    level == DISK_FULL ? "full" : "nearly full", disk_describe(&d, text));
 }
 
@@ -141,10 +141,13 @@ void problems_derive_node(const struct problem_sink *to, const struct node *n,
         problem_report(to, f, "node %s is %s%s", n->name, drained ? "drained and " : "",
                        n->returning_idx ? "reconnecting" : "down");
     }
-    check_disk(to, n, (struct disk_space){.bytes = d->bytes, .free_bytes = d->free_bytes},
+    check_disk(to, n, "disk", (struct disk_space){.bytes = d->bytes, .free_bytes = d->free_bytes},
                PROBLEM_DISK_LOW, PROBLEM_DISK_FULL);
-    check_disk(to, n, (struct disk_space){.inodes = d->inodes, .free_inodes = d->free_inodes},
+    check_disk(to, n, "disk",
+               (struct disk_space){.inodes = d->inodes, .free_inodes = d->free_inodes},
                PROBLEM_INODES_LOW, PROBLEM_INODES_FULL);
+    check_disk(to, n, "disk for volumes", facts->volumes_disk, PROBLEM_VOLUME_DISK_LOW,
+               PROBLEM_VOLUME_DISK_FULL);
     check_volumes(to, n);
     check_clock(to, n, facts->clock_skew_ms);
     check_certificate(to, n, facts->cert_until_s);

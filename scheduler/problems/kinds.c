@@ -3,6 +3,8 @@
 
 static const char free_disk[] =
     "find the cause with `orlop system df`, then delete unused images, volumes or snapshots";
+static const char free_volumes_disk[] =
+    "enlarge that disk, or delete data; `orlop system df -v` lists the largest volumes";
 static const char retake_snapshot[] = "fix the cause, and check with `orlop snapshot create APP`; "
                                       "the next scheduled snapshot clears this";
 static const char fix_proxy[] =
@@ -103,6 +105,8 @@ const struct problem_def problem_defs[PROBLEM__KINDS] = {
                                    "start the schedulers that `orlop node ls` shows as down, or "
                                    "add a scheduler"},
     [PROBLEM_VOLUME_MISSING] = {"volume.missing", PROBLEM_CRITICAL, "see `orlop data ls`"},
+    [PROBLEM_VOLUME_DISK_LOW] = {"volume.disk_low", PROBLEM_WARNING, free_volumes_disk},
+    [PROBLEM_VOLUME_DISK_FULL] = {"volume.disk_full", PROBLEM_CRITICAL, free_volumes_disk},
     [PROBLEM_FAILOVER_BLOCKED] = {"failover.blocked", PROBLEM_WARNING,
                                   "fix the cause, or run `orlop failover -p APP SERVICE`"},
     [PROBLEM_FAILOVER_WRITES_LOST] =

@@ -131,6 +131,7 @@ static void derive_node_problems(struct sched *s, const struct problem_sink *to)
                                    .n_path_faults = path_faults_of(s->agents, n, faults)};
         if (n->up || info.connected) {
             facts.disk = info.disk;
+            facts.volumes_disk = info.volumes_disk;
             facts.clock_skew_ms = info.clock_known ? info.clock_skew_ms : 0;
             facts.cert_until_s = info.cert_until_s;
         }

@@ -78,7 +78,7 @@ struct agent {
     uint64_t acked_idx; /* never decreases, even across sessions */
     uint32_t cpu_permille;
     uint64_t memory_used_bytes;
-    struct disk_space disk;
+    struct disk_space disk, volumes_disk;
     bool clock_known; /* these three as in struct agents_info */
     int64_t clock_skew_ms, cert_until_s;
     int64_t collect_due_ms; /* monotonic: no garbage collection before then */

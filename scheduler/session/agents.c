@@ -280,6 +280,7 @@ struct agents_info agents_info_of(const struct agents *a, const char *node) {
         .clock_skew_ms = g->clock_skew_ms,
         .cert_until_s = g->cert_until_s,
         .disk = g->disk,
+        .volumes_disk = g->volumes_disk,
     };
 }
 

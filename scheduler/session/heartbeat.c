@@ -195,6 +195,7 @@ void session_heartbeat(struct session *s, const Orlop__Heartbeat *h) {
     g->cpu_permille = h->cpu_permille;
     g->memory_used_bytes = h->memory_used_bytes;
     g->disk = disk_space_from_pb(h->disk);
+    if (h->volumes) g->volumes_disk = disk_space_from_pb(h->volumes->disk);
     record_firewall_status(&g->firewall, h->firewall);
     record_occupied_ports(&g->taken, h);
     path_faults_record(g, h);

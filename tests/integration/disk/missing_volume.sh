@@ -122,6 +122,18 @@ case_restore_and_clone_on_that_disk() {
     eventually '^0$' eval "find $volumes/.swaps -mindepth 1 | wc -l"
 }
 
+case_that_disk_fills_up() {
+    expect_code 0 mount -o remount,size=100m "$volumes"
+    eventually '^volume.disk_low$' problems
+    expect_code 0 fallocate -l 50MiB "$volumes/shop_data/_data/large"
+    eventually 'volume.disk_full' problems
+    expect_output 9 'the disk for volumes of node .* is full' orlop status
+    expect_output 0 'shop_data .*5[0-9.]+ ?M' orlop system df -v
+
+    expect_code 0 mount -o remount,size=4g "$volumes"
+    eventually '^0$' eval 'problems | grep -c volume.disk'
+}
+
 case_disk_on_one_volume_is_not_replaced() {
     while_off eval "mount -t tmpfs disk $volumes/shop_data/_data && echo mounted >$volumes/shop_data/_data/word"
     expect_word mounted
