@@ -123,6 +123,7 @@ case_sticky_canary_waits_for_a_new_client() {
     expect_output 0 "waiting for a new client" canary_after -b jar
     eventually decided canary_after
     expect_output 0 "promoted: the canary returned 5xx for 0 of [1-9]" on 1 orlop events --since 1h --no-follow
+    expect_code 0 on 1 env V=2 STAGE=1s orlop up sticky # waits for the acceptance
 }
 
 case_replica_without_health_check_serves_while_it_is_monitored() {
