@@ -57,6 +57,10 @@ static void print_failover_plan(const char *service, const Orlop__FailoverPlan *
     if (plan->lossless)
         render_message("%s is up: the remaining changes are copied first, and nothing is lost.",
                        plan->from);
+    else if (plan->volumes_missing)
+        render_message("%s is up, but a volume is missing there: the writes since that copy will "
+                       "be lost. If its disk is only unmounted, mount it instead.",
+                       plan->from);
     else if (!*plan->from)
         render_message(
             "Its node was removed or has lost its disk: the writes since that copy are lost.");

@@ -43,6 +43,7 @@ case_dead_disk_does_not_overwrite_the_copy() {
     eventually '^true$' standby '.lag_ms > 8000'
     expect_empty "running containers" db_node
 
+    expect_output 0 "m$primary is up, but a volume is missing" o failover --dry-run db
     expect_output 0 'writes since .*Z may be lost' o failover --yes db
     expect_db "$second" precious
     await_copy

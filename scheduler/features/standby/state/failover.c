@@ -185,7 +185,7 @@ int failover_plan(struct arena *a, const struct standby *b, const struct standby
     ret_plan->services = ret->swap->services;
     ret_plan->n_services = ret->swap->n_services;
     if (source == SOURCE_DOWN) set_fence_wait_and_loss(b, facts, ret_plan, f);
-    f->volumes_missing = source == SOURCE_MISSING;
+    f->volumes_missing = ret_plan->volumes_missing = source == SOURCE_MISSING;
     /* A removed node may still be running, and its tasks are no longer known. */
     if (source == SOURCE_LOST) f->forced = ret_plan->needs_force = !b->primary;
     return apply__check_swap_request(b->state, ret, why);
