@@ -129,7 +129,8 @@ static json_t *show_time(json_t *value, const struct field_of *of) {
 static json_t *format_deploy_result(json_t *value, const struct field_of *of) {
     size_t n = json_array_size(value);
     const char *cause = json_string_value(json_object_get(of->row, "cause"));
-    if (!n) return json_string("-");
+    const bool is_candidate = json_is_true(json_object_get(of->row, "candidate"));
+    if (!n) return json_string(is_candidate ? "in progress" : "-");
     /* A revert's revision still has the rejected definitions, which do not run. */
     if (cause && str_eq(cause, "revert")) return json_string("reverted");
     if (json_array_size(json_object_get(of->row, "superseded"))) return json_string("superseded");

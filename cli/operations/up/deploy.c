@@ -408,7 +408,7 @@ int deploy_follow(struct client *c, const struct deploy *d) {
         fprintf(stderr,
                 "\norlop: no longer waiting; the deployment of %s continues. '%s -p %s ps' "
                 "shows it, "
-                "'%s -p %s down' removes it\n",
+                "'%s -p %s down' removes the whole app\n",
                 d->app, hint_command(), d->app, hint_command(), d->app);
     return r;
 }

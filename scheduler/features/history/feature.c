@@ -139,6 +139,7 @@ static bool list_revisions(const struct app *a, struct arena *arena, Orlop__AppH
         if (!m || scratch.exhausted) return false;
         m->time_unix_ms = p->created_ms;
         m->rollback_to = p->rollback_to;
+        m->candidate = app_history_is_candidate(a, p);
         m->commit = (Orlop__Commit *) (uintptr_t) commit_at(a, i);
         if (p->cause && !add_revision_cause(p, arena, m)) return false;
         m->user = !*p->author && p->cause >= SPEC_REVERT ? automatic : p->author;

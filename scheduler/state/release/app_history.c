@@ -211,6 +211,10 @@ static struct spec *candidate_revision(const struct app *a, size_t index) {
     return was_rejected_earlier ? NULL : p;
 }
 
+bool app_history_is_candidate(const struct app *a, const struct spec *p) {
+    return a->release.candidate && p == a->release.newest;
+}
+
 void app_history_record_failure(const struct app *a, const char *service, const char *reason) {
     struct spec *p = a->release.newest;
     set_revert_reason(p, reason);

@@ -44,6 +44,8 @@ bool app_history_was_dropped(const struct task *t);
 /* Whether the migration DEF succeeded in an earlier revision. */
 bool app_history_succeeded_before(const struct app *a, const struct spec_service *def);
 bool app_history_accepted_was_rollback(const struct app *a);
+/* Whether the revision P is the candidate of A. */
+bool app_history_is_candidate(const struct app *a, const struct spec *p);
 /* Whether A's newest revision was rejected. */
 bool app_history_is_rejected(const struct app *a);
 

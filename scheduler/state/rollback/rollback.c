@@ -115,7 +115,7 @@ static void warn_about_failed_target(const struct rollback_input *in, struct are
         if (!is_selected(in, failed[i])) continue;
         const bool superseded = spec_find(in->target, failed[i])->superseded;
         rollback_warn(plan, arena, "service %s %s in revision %" PRIu64, failed[i],
-                      superseded ? "was superseded before it was accepted" : "failed", plan->to);
+                      superseded ? "was never accepted" : "failed", plan->to);
     }
 }
 
