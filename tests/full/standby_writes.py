@@ -43,11 +43,19 @@ def check_single_writer(writes):
             sys.exit(f"two copies acknowledged writes at the same time: {previous} and {write}")
 
 
+def reported_intervals(events, writes):
+    for node, start, end in re.findall(r"from (\w+) to \w+: writes from (\S+) to (\S+) may be lost", events):
+        yield node, unix_ms(start), unix_ms(end)
+    # If the copy's age is unknown, the loss ends with the standby's first write. The start is rounded down to a second.
+    for node, standby, start in re.findall(r"from (\w+) to (\w+): writes since (\S+) may be lost", events):
+        start_ms = unix_ms(start)
+        yield node, start_ms, next(w.ms for w in writes if w.node == standby and w.ms > start_ms + 1000)
+
+
 def check(acks, rows, events):
     writes = sorted(Write(int(ms), node, session, number) for _, node, session, number, ms in lines(acks))
     stored = set(map(tuple, lines(rows)))
-    intervals = [(node, unix_ms(start), unix_ms(end)) for node, start, end in
-                 re.findall(r"from (\w+) to \w+: writes from (\S+) to (\S+) may be lost", Path(events).read_text())]
+    intervals = set(reported_intervals(Path(events).read_text(), writes))
     check_single_writer(writes)
     lost = [w for w in writes if (w.session, w.number) not in stored]
     if len(lost) == len(writes):
@@ -55,7 +63,7 @@ def check(acks, rows, events):
     unreported = [w for w in lost if not any(node == w.node and start <= w.ms <= end for node, start, end in intervals)]
     if unreported:
         sys.exit(f"{len(unreported)} writes were lost outside {intervals}: {unreported[0]} to {unreported[-1]}")
-    print(f"{len(writes)} writes, {len(lost)} lost within {len(set(intervals))} reported intervals")
+    print(f"{len(writes)} writes, {len(lost)} lost within {len(intervals)} reported intervals")
 
 
 {"record": record, "check": check}[sys.argv[1]](*sys.argv[2:])
