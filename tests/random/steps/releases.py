@@ -39,11 +39,14 @@ async def send(world: World, release: app.Release, line: str = "up") -> Command:
     return await world.orlop(line, HOME if "files" in world.features else 0)
 
 
-def begin_canary(world: World, release: app.Release) -> Canary:
-    """`up` announces that a canary on a new network gets all requests."""
-    canary = Canary(world.clock.now(), inf if release.network == world.accepted.network else 0, release.number, bool(release.defect))
+async def send_canary(world: World, release: app.Release, line: str = "up") -> Command:
+    """`up` announces that a canary on a new network gets all requests. After a restore, only Orlop knows the old network."""
+    canary = Canary(world.clock.now(), inf, release.number, bool(release.defect))
     world.history.canaries.append(canary)
-    return canary
+    command = await send(world, release, line)
+    if re.search("network default is replaced: .* the canary gets all requests", command.output):
+        canary.end = 0
+    return command
 
 
 def accept(world: World, release: app.Release, command: Command) -> None:
@@ -94,20 +97,18 @@ async def deploy_crash(world: World, change: str) -> None:
 @step("up", needs="canary !staged !stopped !failure", sets="rejected", weight=2, share=0.5, overlap="never", change=CHANGES)
 async def deploy_errors(world: World, change: str) -> None:
     release = next_release(world, change, "errors", "45s")
-    canary = begin_canary(world, release)
-    if (await send(world, release)).code != 0:
+    if (await send_canary(world, release)).code != 0:
         reject(world, release)
     else:
-        canary.end = inf
+        world.history.canaries[-1].end = inf
 
 
 @step("up", needs="canary !staged !stopped !failure", sets="staged", weight=2, share=0.5, overlap="never", change=CHANGES)
 async def stage(world: World, change: str) -> None:
     """Starts a canary stage that lasts until `decide`."""
     release = next_release(world, change, stage="1h")
-    begin_canary(world, release)
     world.span("staged", "decision")
-    if (await send(world, release, "up -d")).code == 0:
+    if (await send_canary(world, release, "up -d")).code == 0:
         deadline = world.clock.now() + 60  # a drain or a constraint can keep the canary from starting
         while world.clock.now() < deadline and "serving" not in (await world.machines.orlop(world.witness(), "canary ls")).output:
             await asyncio.sleep(1)
