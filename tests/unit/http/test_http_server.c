@@ -129,9 +129,14 @@ static void turn(int64_t deadline) {
     (void) uv_run(&w.loop, UV_RUN_NOWAIT);
 }
 
+/* After a slow turn the server accepts nothing for a while, so its listen queue can be full. */
 static int client(void) {
+    int64_t deadline = clock_mono_ms() + DEADLINE_MS;
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    assert_int_equal(connect(fd, (struct sockaddr *) &w.at, sizeof w.at), 0);
+    while (connect(fd, (struct sockaddr *) &w.at, sizeof w.at) < 0) {
+        assert_int_equal(errno, EAGAIN);
+        turn(deadline);
+    }
     return fd;
 }
 
