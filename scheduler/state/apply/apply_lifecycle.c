@@ -1,20 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-/* Container lifecycle commands: stop, start, restart, kill, remove. A container is a slot of a service. The planner
- * creates no task for a stopped slot until `start`, `restart` or `up`. Its last task keeps its files, logs and exit
- * code. */
+/* Requests to stop, start, restart, kill, pause or remove containers: which they select, their checks, and the response. */
 #include <errno.h>
 #include <signal.h>
-#include <stdio.h>
 
 #include "apply_internal.h"
+#include "lifecycle_container.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/model/tenant.h"
 #include "proto/validate/check.h"
 #include "scheduler/state/data/data_inventory.h"
-#include "scheduler/state/data/data_unsaved.h"
 #include "scheduler/state/job_state.h"
-#include "scheduler/state/leftovers.h"
 #include "scheduler/state/net_standalone.h"
 #include "scheduler/state/policy.h"
 #include "scheduler/state/rules_move.h"
@@ -22,352 +18,6 @@
 #include "scheduler/state/swap_locks.h"
 
 enum { ANSWER_LIST_MAX = 48 << 10, SIGNAL_MAX = 64 };
-
-struct life {
-    struct state *s;
-    const Orlop__AppLifeRequest *r;
-    const struct map *chosen; /* services that are named */
-    struct service *svc;
-    uint32_t slot;
-    struct task *newest; /* from current_task() */
-    bool touched;        /* the container changes */
-};
-
-static struct task *oldest_task(const struct service *svc, uint32_t slot) {
-    struct task *t = state_newest(svc, slot);
-    while (t && t->older) t = t->older;
-    return t;
-}
-
-/* The task that users see as the container: the newest, or an older live one if the newest failed
- * to replace it. */
-static struct task *current_task(const struct state *s, const struct service *svc, uint32_t slot) {
-    struct task *newest = rule_newest(s, svc, slot);
-    if (!newest || !rule_final(newest)) return newest;
-    for (struct task *t = oldest_task(svc, slot); t; t = t->newer)
-        if (rule_lives(t)) return t;
-    return newest;
-}
-
-/* --- stopped slots ---------------------------------------------------------------------------- */
-
-static void mark_stopped(struct life *l) {
-    l->svc->n_resting += slots_add(&l->svc->resting, l->slot);
-}
-
-static bool clear_stopped(struct life *l) {
-    bool rested = slots_del(&l->svc->resting, l->slot);
-    l->svc->n_resting -= rested;
-    return rested;
-}
-
-void apply__clear_stopped(struct service *svc) {
-    svc->resting = (struct slots){0};
-    svc->n_resting = 0;
-}
-
-/* --- commands -------------------------------------------------------------------------------- */
-
-static int set_stop_timeout(struct state *s, struct task *t, bool has_timeout,
-                            uint64_t timeout_ms) {
-    Orlop__TaskOrders orders = t->more->orders;
-    orders.has_timeout = has_timeout;
-    orders.timeout_ms = timeout_ms;
-    state__touch_task(s, t);
-    return task__set_orders(t, &orders);
-}
-
-static int set_kill_flag(struct task *t) {
-    Orlop__TaskOrders *orders = task__mutable_orders(t);
-    if (orders) orders->kill = true;
-    return orders ? 0 : -ENOMEM;
-}
-
-static int set_stop_signal(struct task *t, int32_t signal) {
-    Orlop__TaskOrders *orders = task__mutable_orders(t);
-    if (orders) orders->stop_signal = signal;
-    return orders ? 0 : -ENOMEM;
-}
-
-static int set_stop_timeout_and_signal(struct life *l) {
-    int r = 0;
-    for (struct task *t = oldest_task(l->svc, l->slot); t && !r; t = t->newer) {
-        if (rule_final(t)) continue;
-        r = set_stop_timeout(l->s, t, l->r->has_timeout, l->r->timeout_ms);
-        if (!r && l->r->signal && l->s->rules >= RULES_STOP_SIGNAL)
-            r = set_stop_signal(t, l->r->signal);
-    }
-    return r;
-}
-
-static void emit_action(struct life *l, const char *what) {
-    l->touched = true;
-    state__emit(l->s, CHANGE_TASK_TOLD, l->svc->app, l->svc, l->newest, what);
-}
-
-static int stop_container(struct life *l) {
-    bool rests = slots_has(&l->svc->resting, l->slot); /* a second stop may shorten the timeout */
-    if (rule_over(l->newest) || (rests && rule_final(l->newest))) return 0;
-    if (set_stop_timeout_and_signal(l) < 0) return -ENOMEM;
-    mark_stopped(l);
-    emit_action(l, "stopped by `orlop stop`");
-    return 0;
-}
-
-/* Clears the recorded completions, so that dependents wait for the new run. */
-static void run_again(struct life *l) {
-    l->newest->renew = true;
-    l->svc->n_facts = 0;
-}
-
-static int start_container(struct life *l) {
-    bool over = rule_over(l->newest), rested = clear_stopped(l);
-    if (!rested && !over) return 0;
-    Orlop__TaskOrders orders = l->newest->more->orders;
-    orders.next_client = l->r->client;
-    if (task__set_orders(l->newest, &orders) < 0) return -ENOMEM;
-    if (rule_final(l->newest)) run_again(l);
-    emit_action(l, "started by `orlop start`");
-    return 0;
-}
-
-static int restart_container(struct life *l) {
-    if (rule_final(l->newest) || slots_has(&l->svc->resting, l->slot)) return start_container(l);
-    if (!l->newest->node || l->newest->want != ORLOP__WANT__WANT_RUN) return 0;
-    if (set_stop_timeout_and_signal(l) < 0) return -ENOMEM;
-    run_again(l);
-    l->svc->restarted_idx = l->s->applied_idx;
-    emit_action(l, "restarted by `orlop restart`");
-    return 0;
-}
-
-static struct task *next_unended(struct task *t) {
-    while (t && rule_final(t)) t = t->newer;
-    return t;
-}
-
-static int kill_now(struct life *l) {
-    if (rule_final(l->newest) || (!l->newest->node && l->s->rules < RULES_KILL_PENDING)) return 0;
-    mark_stopped(l);
-    emit_action(l, "killed by `orlop kill`");
-    for (struct task *t = next_unended(oldest_task(l->svc, l->slot)), *next; t; t = next) {
-        next = next_unended(t->newer); /* stopping T may delete finished tasks */
-        int r = set_kill_flag(t);
-        if (!r) r = apply__stop_task(l->s, t);
-        if (r < 0) return r;
-    }
-    return 0;
-}
-
-/* A container that exits after one of these signals is not restarted. */
-static bool is_termination_signal(int32_t signal) {
-    return signal == SIGTERM || signal == SIGINT || signal == SIGQUIT;
-}
-
-static int send_signal(struct life *l) {
-    struct task *t = l->newest;
-    if (!l->r->signal || l->r->signal == SIGKILL) return kill_now(l);
-    if (t->status.state != ORLOP__TASK_STATE__RUNNING || t->want == ORLOP__WANT__WANT_STOP)
-        return 0;
-    Orlop__TaskOrders *orders = task__mutable_orders(t);
-    if (!orders) return -ENOMEM;
-    orders->signals++;
-    orders->last_signals = orders->last_signals << 8 | (uint8_t) l->r->signal;
-    orders->last |= is_termination_signal(l->r->signal);
-    state__touch_task(l->s, t);
-    char what[48];
-    snprintf(what, sizeof what, "signal %d by `orlop kill`", l->r->signal);
-    emit_action(l, what);
-    return 0;
-}
-
-static int set_paused(struct life *l, bool paused) {
-    struct task *t = l->newest;
-    if (rule_paused(t) == paused || t->status.state != ORLOP__TASK_STATE__RUNNING ||
-        t->want != ORLOP__WANT__WANT_RUN)
-        return 0;
-    Orlop__TaskOrders *orders = task__mutable_orders(t);
-    if (!orders) return -ENOMEM;
-    orders->pause_boot = paused ? t->status.boot : 0;
-    orders->pause_attempt = paused ? t->status.attempt : 0;
-    t->ready_ms = rule_healthy(t) ? l->s->now_ms : 0;
-    state__touch_task(l->s, t);
-    emit_action(l, paused ? "paused by `orlop pause`" : "unpaused");
-    return 0;
-}
-
-static int remove_ended(struct life *l) {
-    bool left = leftovers_may_forget(l->newest) && slots_has(&l->svc->resting, l->slot);
-    if (!rule_final(l->newest) && !left) return 0;
-    for (struct task *t = oldest_task(l->svc, l->slot); t; t = t->newer) {
-        t->forget = true;
-        if (l->r->volumes) unsaved__release(t, UNSAVED_ALL);
-    }
-    mark_stopped(l);
-    emit_action(l, "removed by `orlop rm`");
-    return 0;
-}
-
-static int apply_lifecycle_command(struct life *l) {
-    switch (l->r->verb) {
-    case ORLOP__LIFE_VERB__LIFE_STOP:
-        return stop_container(l);
-    case ORLOP__LIFE_VERB__LIFE_START:
-        return start_container(l);
-    case ORLOP__LIFE_VERB__LIFE_RESTART:
-        return restart_container(l);
-    case ORLOP__LIFE_VERB__LIFE_KILL:
-        return send_signal(l);
-    case ORLOP__LIFE_VERB__LIFE_PAUSE:
-    case ORLOP__LIFE_VERB__LIFE_UNPAUSE:
-        return set_paused(l, l->r->verb == ORLOP__LIFE_VERB__LIFE_PAUSE);
-    case ORLOP__LIFE_VERB__LIFE_REMOVE:
-        return remove_ended(l);
-    case ORLOP__LIFE_VERB__LIFE_RENAME: /* apply__rename */
-    case ORLOP__LIFE_VERB__LIFE_UNSET:
-    case _ORLOP__LIFE_VERB_IS_INT_SIZE:
-        break;
-    }
-    return 0;
-}
-
-static void mark_changed(struct state *s, struct service *svc) {
-    state__bump(&svc->mod, &svc->mod_before, s->applied_idx);
-    state__touch_service(s, svc);
-}
-
-/* --- `up` ------------------------------------------------------------------------------------ */
-
-static bool request_includes_service(const Orlop__AppApplyRequest *r, const char *service) {
-    for (size_t i = 0; i < r->n_only; i++)
-        if (str_eq(r->only[i], service)) return true;
-    for (size_t i = 0; !r->n_only && i < r->app->n_services; i++)
-        if (str_eq(r->app->services[i]->name, service)) return true;
-    return false;
-}
-
-/* Unlike other one-shot services, a `pre_start` step does not run with every `up`. */
-static bool is_completed_step(const struct state *s, const struct service *svc,
-                              const struct spec_service *def) {
-    return s->rules >= RULES_PRE_START && *def->def->pre_start_of &&
-           state__has_completed_hash(svc, def->hash);
-}
-
-uint32_t apply__start_stopped_containers(struct state *s, struct app *a,
-                                         const Orlop__AppApplyRequest *r) {
-    static const Orlop__AppLifeRequest none = ORLOP__APP_LIFE_REQUEST__INIT;
-    uint32_t all = 0;
-    for (size_t i = 0; i < a->spec->app->n_services; i++) {
-        struct life l = {.s = s, .r = &none};
-        uint32_t n = 0;
-        l.svc = map_get(&a->services, a->spec->app->services[i]->name);
-        if (is_completed_step(s, l.svc, &a->spec->services[i])) continue;
-        uint32_t replicas = request_includes_service(r, l.svc->name) ? rule_replicas(l.svc) : 0;
-        for (l.slot = 1; l.slot <= replicas; l.slot++) {
-            l.newest = current_task(s, l.svc, l.slot);
-            l.touched = false;
-            if (!l.newest && clear_stopped(&l)) /* it was removed */
-                emit_action(&l, "to be recreated by `orlop up`");
-            else if (!l.newest)
-                continue;
-            else if (rule_paused(l.newest))
-                (void) set_paused(&l, false);
-            else
-                (void) start_container(&l);
-            n += l.touched;
-        }
-        /* A migration also runs again if it has no current task, as after a rejection. */
-        if (replicas && a->spec->services[i].awaited && s->rules >= RULES_STORED_RELEASE)
-            l.svc->n_facts = 0;
-        if (l.svc->job.stopped && request_includes_service(r, l.svc->name))
-            STATE_FEATURES_NOTIFY(service_stopped, s, l.svc, false);
-        if (n) mark_changed(s, l.svc);
-        all += n;
-    }
-    return all;
-}
-
-/* --- migrations whose work may be lost ------------------------------------------------------- */
-
-static int add_dependents(const Orlop__App *app, struct map *chosen) {
-    for (size_t before = 0; before != map_len(chosen);) {
-        before = map_len(chosen);
-        for (size_t i = 0; i < app->n_services; i++) {
-            const Orlop__Service *def = app->services[i];
-            for (size_t k = 0; k < def->n_depends_on; k++)
-                if (map_get(chosen, def->depends_on[k]->service) &&
-                    map_set(chosen, def->name, chosen) < 0)
-                    return -ENOMEM;
-        }
-    }
-    return 0;
-}
-
-/* A running migration has lost its steps so far, and may wait for ever on its connection to the dead node. */
-static bool has_worked_since(const struct task *t, int64_t since_ms) {
-    if (rule_final(t))
-        return rule_over(t) && t->status.state == ORLOP__TASK_STATE__COMPLETE &&
-               t->ended_ms >= since_ms;
-    return t->want == ORLOP__WANT__WANT_RUN && rule_started(t) && t->node->up &&
-           !slots_has(&t->service->resting, t->slot);
-}
-
-static void repeat_migration(struct state *s, struct service *svc, int64_t since_ms,
-                             const char *reason) {
-    static const Orlop__AppLifeRequest none = ORLOP__APP_LIFE_REQUEST__INIT;
-    struct life l = {.s = s, .r = &none, .svc = svc};
-    for (l.slot = 1; l.slot <= rule_replicas(svc); l.slot++) {
-        l.newest = current_task(s, svc, l.slot);
-        if (!l.newest || !has_worked_since(l.newest, since_ms)) continue;
-        (void) clear_stopped(&l);
-        run_again(&l);
-        emit_action(&l, reason);
-    }
-    if (l.touched) mark_changed(s, svc);
-}
-
-int apply__repeat_migrations(struct state *s, struct app *a, char *const *services, size_t n,
-                             int64_t since_ms) {
-    struct map chosen = {0};
-    int r = 0;
-    for (size_t i = 0; !r && i < n; i++) r = map_set(&chosen, services[i], &chosen);
-    if (!r) r = add_dependents(a->spec->app, &chosen);
-    for (size_t i = 0; !r && i < a->spec->app->n_services; i++) {
-        const struct spec_service *def = &a->spec->services[i];
-        if (def->awaited && map_get(&chosen, def->def->name))
-            repeat_migration(s, map_get(&a->services, def->def->name), since_ms,
-                             "runs again, because the standby copy is older");
-    }
-    map_fini(&chosen);
-    return r;
-}
-
-static bool will_be_replaced(const struct service *svc, const struct spec_service *def) {
-    const struct task *t = current_task(svc->app->state, svc, 1);
-    return t && !spec_is_alike(t->def, def);
-}
-
-int apply__repeat_migrations_for_commit(struct state *s, struct app *a) {
-    if (s->rules < RULES_COMMIT_MIGRATES) return 0;
-
-    struct map affected = {0};
-    int r = 0;
-    for (size_t i = 0; !r && i < a->spec->app->n_services; i++) {
-        const struct spec_service *def = &a->spec->services[i];
-        if (!def->awaited && will_be_replaced(map_get(&a->services, def->def->name), def))
-            r = map_set(&affected, def->def->name, &affected);
-    }
-    if (!r) r = add_dependents(a->spec->app, &affected);
-
-    for (size_t i = 0; !r && i < a->spec->app->n_services; i++) {
-        const struct spec_service *def = &a->spec->services[i];
-        struct service *svc = map_get(&a->services, def->def->name);
-        if (def->awaited && map_get(&affected, svc->name) && !will_be_replaced(svc, def))
-            repeat_migration(s, svc, 0, "runs again, because the commit replaces a dependency");
-    }
-    map_fini(&affected);
-    return r;
-}
 
 /* --- selecting containers --------------------------------------------------------------------- */
 
@@ -441,7 +91,7 @@ static struct task *find_replaced_task(const struct state *s, const struct app *
                                        const char *name) {
     struct task *t = s->rules >= RULES_KILL_OLDER ? state_task(s, name) : NULL;
     bool is = t && t->service->app == a && t->node && !rule_final(t) &&
-              current_task(s, t->service, t->slot) != t;
+              life_current_task(s, t->service, t->slot) != t;
     return is ? t : NULL;
 }
 
@@ -453,7 +103,7 @@ static int check_is_kill(const Orlop__AppLifeRequest *r, const char *name, struc
 
 static bool is_stopping_command(const Orlop__AppLifeRequest *r) {
     if (r->verb == ORLOP__LIFE_VERB__LIFE_KILL)
-        return !r->signal || r->signal == SIGKILL || is_termination_signal(r->signal);
+        return !r->signal || r->signal == SIGKILL || life_is_termination_signal(r->signal);
     return r->verb == ORLOP__LIFE_VERB__LIFE_STOP || r->verb == ORLOP__LIFE_VERB__LIFE_PAUSE ||
            r->verb == ORLOP__LIFE_VERB__LIFE_REMOVE;
 }
@@ -476,7 +126,7 @@ static int check_stop_not_during_swap(const struct state *s, const struct app *a
 
 static bool selects_slot(const void *ctx, const struct service *svc, uint32_t slot) {
     struct life l = *(const struct life *) ctx;
-    l.newest = current_task(svc->app->state, svc, slot);
+    l.newest = life_current_task(svc->app->state, svc, slot);
     if (!l.newest) return false;
     l.svc = l.newest->service;
     return is_container_selected(&l);
@@ -570,11 +220,11 @@ static int apply_to_service(struct life *l, struct answer *out) {
     uint32_t replicas = rule_replicas(l->svc);
     bool any = false;
     for (l->slot = 1; l->slot <= replicas; l->slot++) {
-        l->newest = current_task(l->s, l->svc, l->slot);
+        l->newest = life_current_task(l->s, l->svc, l->slot);
         l->touched = false;
         if (!l->newest || !is_container_selected(l)) continue;
         int r = delete_failed_replacements(l);
-        if (r == 0) r = apply_lifecycle_command(l);
+        if (r == 0) r = life_apply_command(l);
         if (r == 0 && l->touched) r = add_container_to_response(out, l);
         if (r == 0 && l->newest->forget) r = apply__settle_ended(l->s, l->svc, l->slot);
         if (r < 0) return r;
@@ -583,7 +233,7 @@ static int apply_to_service(struct life *l, struct answer *out) {
     if (!any) return 0;
     if (l->svc->oneoff && l->r->verb == ORLOP__LIFE_VERB__LIFE_REMOVE)
         return apply__drop_oneoff(l->s, l->svc);
-    mark_changed(l->s, l->svc);
+    life_mark_changed(l->s, l->svc);
     return 0;
 }
 
@@ -616,10 +266,10 @@ static int apply_to_stopping(struct state *s, const struct app *a, const Orlop__
             if (rule_final(l.newest) || !l.newest->node ||
                 (r->n_names && !is_container_selected(&l)))
                 continue;
-            if (r->has_timeout && set_stop_timeout_and_signal(&l) < 0) return -ENOMEM;
+            if (r->has_timeout && life_set_stop_timeout_and_signal(&l) < 0) return -ENOMEM;
             if (r->verb != ORLOP__LIFE_VERB__LIFE_KILL) continue;
             if (!a->removing && l.newest->more->orders.kill) continue; /* already killed */
-            int e = set_kill_flag(l.newest);
+            int e = life_set_kill_flag(l.newest);
             if (!e) e = apply__stop_task(s, l.newest);
             if (e < 0) return e;
         }
@@ -634,7 +284,7 @@ static int kill_replaced_tasks(struct state *s, const struct app *a,
     for (size_t i = 0; i < r->n_names && !e; i++) {
         struct task *t = find_replaced_task(s, a, r->names[i]);
         if (!t) continue;
-        if (set_kill_flag(t) < 0) return -ENOMEM;
+        if (life_set_kill_flag(t) < 0) return -ENOMEM;
         state__emit(s, CHANGE_TASK_TOLD, t->service->app, t->service, t, "killed by `orlop kill`");
         e = apply__stop_task(s, t);
     }
@@ -670,102 +320,4 @@ int apply__app_lifecycle(struct state *s, const Orlop__AppLifeRequest *r, struct
     arena_fini(&out.arena);
     map_fini(&chosen);
     return e;
-}
-
-/* Creates a task in the stopped state, without an exit event. */
-static int create_stopped(struct life *l) {
-    struct task *t;
-    char id[64];
-    snprintf(id, sizeof id, "%lu.%lu.%u", (unsigned long) l->s->inc,
-             (unsigned long) l->s->applied_idx, ++l->s->next_task);
-    int r = state__add_task(l->s, l->svc, id, l->slot, state_spec_of(l->svc), &t);
-    if (r < 0) return r;
-    t->want = ORLOP__WANT__WANT_STOP;
-    t->generation = l->svc->generation;
-    t->created_ms = t->ended_ms = t->status.ended_unix_ms = l->s->now_ms;
-    t->status.state = ORLOP__TASK_STATE__SHUTDOWN;
-    t->status.gone = true;
-    state__touch_service(l->s, l->svc);
-    state__emit(l->s, CHANGE_TASK_CREATED, l->svc->app, l->svc, t, NULL);
-    mark_stopped(l);
-    l->touched = true;
-    return task__set_reason(t, "not started yet");
-}
-
-int apply__create_missing_containers(struct service *svc) {
-    struct life l = {.s = svc->app->state, .svc = svc};
-    int r = 0;
-    for (l.slot = 1; !r && l.slot <= rule_replicas(svc); l.slot++)
-        if (!state_newest(svc, l.slot) && !rule_is_gap(svc, l.slot)) r = create_stopped(&l);
-    return r;
-}
-
-/* For `up --no-start`: the container has exited, or its definition has changed. */
-static int keep_stopped(struct life *l) {
-    if (!rule_final(l->newest)) {
-        if (set_stop_timeout_and_signal(l) < 0) return -ENOMEM;
-        emit_action(l, "stopped by `orlop up --no-start`: the file has changed");
-    }
-    l->touched = true;
-    mark_stopped(l);
-    return 0;
-}
-
-int apply__create_without_start(struct state *s, struct app *a, const Orlop__AppApplyRequest *r) {
-    static const Orlop__AppLifeRequest none = ORLOP__APP_LIFE_REQUEST__INIT;
-    for (size_t i = 0; i < a->spec->app->n_services; i++) {
-        struct life l = {.s = s, .r = &none};
-        bool any = false;
-        l.svc = map_get(&a->services, a->spec->app->services[i]->name);
-        uint32_t replicas = request_includes_service(r, l.svc->name) ? rule_replicas(l.svc) : 0;
-        for (l.slot = 1; l.slot <= replicas; l.slot++) {
-            int e = 0;
-            if (rule_is_gap(l.svc, l.slot)) continue;
-            l.newest = current_task(s, l.svc, l.slot);
-            l.touched = false;
-            if (slots_has(&l.svc->resting, l.slot) && l.newest) continue; /* `rm` leaves none */
-            if (!l.newest)
-                e = create_stopped(&l);
-            else if (!rule_over(l.newest) && (rule_final(l.newest) || !rule_current(l.newest)))
-                e = keep_stopped(&l);
-            if (e < 0) return e;
-            any |= l.touched;
-        }
-        if (!l.svc->job.last_s && request_includes_service(r, l.svc->name))
-            STATE_FEATURES_NOTIFY(service_stopped, s, l.svc, true);
-        if (any) mark_changed(s, l.svc);
-    }
-    return 0;
-}
-
-int apply__stop_timeout(struct state *s, struct app *a, const Orlop__AppApplyRequest *r) {
-    void *value;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        struct service *svc = value;
-        list_each (it, &svc->tasks) {
-            struct task *t = list_entry(it, struct task, service_link);
-            if (rule_final(t) || (rule_current(t) && !svc->removed)) continue;
-            if (set_stop_timeout(s, t, true, r->timeout_ms) < 0) return -ENOMEM;
-        }
-    }
-    return 0;
-}
-
-/* Includes finished tasks, because the node keeps their anonymous volumes for the successor. */
-int apply__renew_anonymous_volumes(struct state *s, struct app *a) {
-    void *value;
-    for (size_t i = 0; map_next(&a->services, &i, NULL, &value);) {
-        struct service *svc = value;
-        list_each (it, &svc->tasks) {
-            struct task *t = list_entry(it, struct task, service_link);
-            if (rule_current(t) || svc->removed || t->more->orders.renew_volumes ||
-                data_outlives_task(t))
-                continue;
-            Orlop__TaskOrders *orders = task__mutable_orders(t);
-            if (!orders) return -ENOMEM;
-            orders->renew_volumes = true;
-            state__touch_task(s, t);
-        }
-    }
-    return 0;
 }
