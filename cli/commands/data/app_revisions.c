@@ -137,8 +137,9 @@ static int to_revision(struct cli *cli, const struct args *args, uint32_t to, bo
     bool names_app = false;
     int r = client_open(cli, &c);
     if (!r) r = begins_with_app(cli, c, args, &a, &names_app);
-    if (!r && !names_app) r = project_app(cli, false, &project);
+    if (!r && !names_app) r = project_app(cli, args->n > 0, &project);
     if (r) return r;
+    names_app |= !project; /* without a current app, an operand cannot be a service */
 
     Orlop__AppRollbackRequest q = ORLOP__APP_ROLLBACK_REQUEST__INIT;
     q.app = names_app ? args->operands[0] : project;

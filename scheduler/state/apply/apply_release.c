@@ -77,6 +77,18 @@ static bool replace_without_update(const struct service_change *c, bool selected
     return c->edited;
 }
 
+/* Whether the rollback R returns to a migration that had succeeded. With only its code going back, DEF differs from the
+ * target's definition in its secrets and variables. */
+static bool repeats_completed_migration(const struct app *a, const struct spec_service *def,
+                                        const Orlop__AppApplyRequest *r) {
+    if (app_history_succeeded_before(a, def)) return true;
+
+    const char *name = def->def->name;
+    const struct spec *target = r && r->rollback_to ? app_history_find(a, r->rollback_to) : NULL;
+    const struct spec_service *earlier = target ? spec_find(target, name) : NULL;
+    return earlier && partial_selects(r, name) && app_history_succeeded_before(a, earlier);
+}
+
 /* how->ctx has the trials of the newest revision's services, or is NULL if that is accepted at once. */
 static int deploy_service(const struct install *how, const struct service_change *c) {
     struct service *svc = c->svc;
@@ -88,7 +100,7 @@ static int deploy_service(const struct install *how, const struct service_change
 
     if (c->fresh || c->edited)
         svc->repeats_migration = def && def->awaited && requested->cause == SPEC_ROLLBACK &&
-                                 app_history_succeeded_before(a, def);
+                                 repeats_completed_migration(a, def, how->request);
 
     if (!c->def || c->fresh) {
         /* The container that failed earlier does not count as this deployment's attempt. */
