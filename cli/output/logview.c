@@ -42,7 +42,7 @@ struct partial {
     struct buf text;
     char *name;
     uint64_t revision;
-    bool replaced;
+    bool replaced, rejected;
     int64_t time_unix_ns; /* of its first part */
 };
 
@@ -72,7 +72,8 @@ static const char *shown_name(const struct view *l, const char *name) {
 static void write_prefix(struct view *l, const Orlop__LogLine *line) {
     char text[PREFIX_MAX], labelled[PREFIX_MAX / 2];
     const char *name = shown_name(l, line->name);
-    if (l->how.revisions && line->replaced) {
+    /* A rejected container has the newest lines, which must not look like those of the container that serves. */
+    if (line->rejected || (l->how.revisions && line->replaced)) {
         snprintf(labelled, sizeof labelled, "%.100s (rev %" PRIu64 ")", name, line->revision);
         name = labelled;
     }
@@ -164,6 +165,7 @@ static struct partial *partial_of(struct view *l, const char *key, const Orlop__
     p->name = need(mem_strdup(line->name));
     p->revision = line->revision;
     p->replaced = line->replaced;
+    p->rejected = line->rejected;
     buf_init(&p->text, LINE_MAX_BYTES + (256 << 10));
     ensure(map_set(&l->partial, key, p) == 0);
     return p;
@@ -174,6 +176,7 @@ static void write_partial(struct view *l, const char *key, struct partial *p, bo
     line.name = p->name;
     line.revision = p->revision;
     line.replaced = p->replaced;
+    line.rejected = p->rejected;
     line.time_unix_ns = p->time_unix_ns;
     line.text.data = (uint8_t *) p->text.data;
     line.text.len = p->text.len;

@@ -19,6 +19,7 @@
 #include "scheduler/session/agents.h"
 #include "scheduler/state/job_state.h"
 #include "scheduler/state/names.h"
+#include "scheduler/state/release/app_history.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/shares.h"
 
@@ -371,6 +372,7 @@ static void name_lines(struct source *src, struct batch *b) {
         m->lines[i]->name = name ? name : m->lines[i]->task;
         m->lines[i]->revision = k->revision;
         m->lines[i]->replaced = k->replaced;
+        m->lines[i]->rejected = k->rejected;
         m->lines[n++] = m->lines[i];
     }
     m->n_lines = n;
@@ -456,6 +458,7 @@ static struct known *know(struct logs *l, const struct task *t) {
     state_task_name(t, k->name);
     k->revision = t->spec->revision;
     k->replaced = now && !rule_lives(t) && !spec_is_alike(now, t->def);
+    k->rejected = k->replaced && app_history_was_dropped(t);
     k->ended = l->first && l->req->tail > 0 && rule_final(t) && has_tail_elsewhere(l, t);
     return k;
 }

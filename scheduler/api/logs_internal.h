@@ -10,7 +10,7 @@
 struct known { /* a task that is, or was, read */
     char name[STATE_NAME_MAX];
     uint64_t revision;
-    bool replaced;
+    bool replaced, rejected;
     int64_t last_ns;         /* of its newest line */
     unsigned n_last, n_read; /* lines of that time; of those, still to come once more */
     bool owed;               /* its node was away at first: its tail is still to come */

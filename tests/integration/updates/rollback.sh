@@ -116,6 +116,43 @@ case_code_only() {
     expect_absent "the history" '\.v[0-9]' o app history
 }
 
+# The first migration fails on the second one's schema. It gets the current secret, so no revision has its new definition.
+case_code_only_ignores_the_old_migration_after_a_rotation() {
+    export COMPOSE_PROJECT_NAME=migrated
+    cat >migrated.yaml <<'YAML'
+services:
+  migrate: {image: busybox, command: [sh, -c, "test ! -e /data/2 && touch /data/$CODE"], secrets: [password], volumes: ["data:/data"]}
+  web:
+    image: busybox
+    command: [sleep, "${CODE}d"]
+    stop_signal: SIGKILL
+    deploy: {update_config: {monitor: 1ms}}
+    depends_on: {migrate: {condition: service_completed_successfully}}
+secrets: {password: {environment: PASSWORD}}
+volumes: {data: }
+YAML
+    COMPOSE_FILE=migrated.yaml deploy 1
+    COMPOSE_FILE=migrated.yaml PASSWORD=sesame2 deploy 2
+    expect_output 0 "restores the code of revision 1" o app rollback --code-only
+    expect "web's code" 1 "$(code_of web)"
+}
+
+case_rejected_container_is_labelled_in_the_logs() {
+    export COMPOSE_PROJECT_NAME=labelled
+    # shellcheck disable=SC2016
+    echo 'services: {web: {image: busybox, command: [sh, -c, "echo code $CODE; test $CODE = 1 && sleep 1d"], stop_signal: SIGKILL}}' >labelled.yaml
+    COMPOSE_FILE=labelled.yaml deploy 1
+    COMPOSE_FILE=labelled.yaml CODE=2 expect_code 6 orlop up
+    expect_output 0 '^labelled-web-1 \(rev 2\) +\| code 2$' o logs web
+    expect_match "the serving container" '^labelled-web-1 +\| code 1$' "$out"
+}
+
+case_unknown_app_without_a_project() {
+    cd / || return
+    unset COMPOSE_PROJECT_NAME
+    expect_output 5 "no such app: nonesuch" orlop app rollback nonesuch
+}
+
 case_database_behind_a_setup_step() {
     export COMPOSE_PROJECT_NAME=prepared
     cat >prepared.yaml <<'YAML'
