@@ -56,8 +56,9 @@ struct afirewall {
     int64_t retry_ms; /* 0: the last repair succeeded */
     int64_t settled_mono_ms;
     struct firewall_closer closer;
-    uint32_t open[FIREWALL_OPEN_MAX];
-    size_t n_open;
+    uint32_t open[FIREWALL_OPEN_MAX],
+        open_ranges[2 * FIREWALL_OPEN_MAX]; /* as in Orlop__Firewall */
+    size_t n_open, n_open_ranges;
 };
 
 /* ---- commands ---- */
@@ -116,9 +117,16 @@ static void run_commands(struct afirewall *f) {
 /* Records which firewall blocks ports, for `orlop up` and `orlop why`. */
 static void record_blocking_firewall(struct afirewall *f, const struct firewall *seen) {
     f->closer = (struct firewall_closer){0};
-    f->n_open = 0;
+    f->n_open = f->n_open_ranges = 0;
     if (!firewall_closer(seen, &f->closer)) return;
-    for (; f->n_open < seen->n_open; f->n_open++) f->open[f->n_open] = seen->open[f->n_open];
+    for (const struct firewall_ports *p = seen->open; p < seen->open + seen->n_open; p++) {
+        if (p->first == p->last) {
+            f->open[f->n_open++] = p->first;
+        } else {
+            f->open_ranges[f->n_open_ranges++] = p->first;
+            f->open_ranges[f->n_open_ranges++] = p->last;
+        }
+    }
 }
 
 void afirewall_status(struct afirewall *f, Orlop__Firewall *ret) {
@@ -128,6 +136,8 @@ void afirewall_status(struct afirewall *f, Orlop__Firewall *ret) {
     ret->command = f->closer.command;
     ret->open = f->open;
     ret->n_open = f->n_open;
+    ret->open_ranges = f->open_ranges;
+    ret->n_open_ranges = f->n_open_ranges;
 }
 
 static void plan_chain_commands(const struct firewall_chain *c, enum firewall_mode desired_mode,

@@ -101,12 +101,26 @@ static void write_iptables_commands(const struct firewall_chain *c, size_t n_wan
     buf_puts(out, "COMMIT\n");
 }
 
+static bool are_ports_open(const struct firewall *f, struct firewall_ports ports) {
+    for (size_t i = 0; i < f->n_open; i++)
+        if (f->open[i].first <= ports.first && ports.last <= f->open[i].last) return true;
+    return false;
+}
+
+void firewall__add_open_ports(struct firewall *f, struct firewall_ports ports) {
+    if (are_ports_open(f, ports)) return;
+    if (f->n_open == FIREWALL_OPEN_MAX)
+        f->open[0] = FIREWALL_ALL_PORTS;
+    else
+        f->open[f->n_open++] = ports;
+}
+
 bool firewall_blocks_overlay_port(const struct firewall *f) {
-    bool open = false, firewalld = false;
-    for (size_t i = 0; i < f->n_open; i++) open = open || f->open[i] == DEFAULT_OVERLAY_PORT;
+    const struct firewall_ports overlay = {DEFAULT_OVERLAY_PORT, DEFAULT_OVERLAY_PORT};
+    bool firewalld = false;
     for (size_t i = 0; i < f->n; i++)
         firewalld = firewalld || f->chains[i].tool == FIREWALL_FIREWALLD;
-    return firewalld && !open;
+    return firewalld && !are_ports_open(f, overlay);
 }
 
 void firewall_write_update_commands(const struct firewall_chain *c, enum firewall_mode wish,

@@ -52,10 +52,15 @@ enum firewall_mode {
     FIREWALL_CLUSTER, /* also allow overlay traffic */
 };
 
+struct firewall_ports {
+    uint16_t first, last;
+};
+#define FIREWALL_ALL_PORTS ((struct firewall_ports){0, UINT16_MAX})
+
 struct firewall {
     struct firewall_chain chains[FIREWALL_CHAINS_MAX];
     size_t n;
-    uint16_t open[FIREWALL_OPEN_MAX]; /* ports that some rule accepts by their number */
+    struct firewall_ports open[FIREWALL_OPEN_MAX]; /* some rule may accept them by their number */
     size_t n_open;
 };
 
@@ -82,7 +87,8 @@ bool firewall_closer(const struct firewall *f, struct firewall_closer *ret);
 /* One message of nftables: arbitrary input is safe (fuzzed). */
 void firewall__parse_chain(struct firewall *f, const struct nlmsghdr *h);
 void firewall__parse_rule(struct firewall_chain *c, const struct nlmsghdr *h);
-void firewall__parse_accepted_port(struct firewall *f, const struct nlmsghdr *h);
+/* If the list is full, all ports count as open. */
+void firewall__add_open_ports(struct firewall *f, struct firewall_ports ports);
 /* A rule of C, the next one, is SIZE bytes of the kernel's: note whether it is ours. */
 void firewall__record_scanned_rule(struct firewall_chain *c, const void *rule, size_t size,
                                    uint64_t handle);

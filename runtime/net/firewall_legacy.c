@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Reads the rules of iptables-legacy. They are separate from nftables, in a table that is read and
  * written as a whole. */
-#include "firewall.h"
+#include "firewall_rule.h"
 
 /* Must follow <net/if.h>, so that the kernel header omits duplicate definitions. */
 #include <errno.h>
@@ -45,23 +45,29 @@ static void add_legacy_chain(struct firewall *f, const struct ipt_getinfo *info,
     c->drops = t->verdict == -NF_DROP - 1;
 }
 
-/* Ports that a rule of any chain accepts by their number. */
+/* A verdict that is not negative is the offset of the next rule to run. AT is the offset of E. */
+static bool may_accept(const struct ipt_entry *e, size_t at) {
+    const struct xt_standard_target *t = (const void *) ((const char *) e + e->target_offset);
+    if (*t->target.u.user.name) return false;
+
+    const bool jumps = t->verdict >= 0 && (size_t) t->verdict != at + e->next_offset;
+    return jumps || t->verdict == -NF_ACCEPT - 1;
+}
+
+/* Ports that a rule of any chain may accept by their number. */
 static void collect_open_ports(struct firewall *f, const char *entries, size_t size) {
     const struct ipt_entry *e;
     for (size_t at = 0; at < size; at += e->next_offset) {
         e = (const void *) (entries + at);
-        const struct xt_standard_target *t = (const void *) ((const char *) e + e->target_offset);
-        bool accepts = !*t->target.u.user.name && t->verdict == -NF_ACCEPT - 1;
-        if (!accepts || memmem(e, e->next_offset, "orlop:", 6)) continue;
+        if (!may_accept(e, at) || memmem(e, e->next_offset, "orlop:", 6)) continue;
+
+        struct firewall_rule_effect effect = {0};
         const struct xt_entry_match *m;
         for (size_t k = sizeof *e; k < e->target_offset; k += m->u.match_size) {
             m = (const void *) ((const char *) e + k);
-            uint16_t ports[4]; /* source range, destination range; same for TCP and UDP */
-            if (!str_eq(m->u.user.name, "tcp") && !str_eq(m->u.user.name, "udp")) continue;
-            memcpy(ports, m->data, sizeof ports);
-            if (ports[2] == ports[3] && f->n_open < FIREWALL_OPEN_MAX)
-                f->open[f->n_open++] = ports[2];
+            firewall_rule_read_match(&effect, m->u.user.name, m->data, m->u.match_size - sizeof *m);
         }
+        for (size_t i = 0; i < effect.n_ports; i++) firewall__add_open_ports(f, effect.ports[i]);
     }
 }
 

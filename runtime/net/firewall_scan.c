@@ -4,11 +4,10 @@
 #include <errno.h>
 #include <linux/netfilter.h>
 #include <linux/netfilter/nf_tables.h>
-#include <linux/netfilter/nf_tables_compat.h>
 #include <linux/netfilter/nfnetlink.h>
 #include <string.h>
 
-#include "firewall.h"
+#include "firewall_rule.h"
 #include "proto/base/str.h"
 
 enum {
@@ -82,94 +81,6 @@ void firewall__parse_chain(struct firewall *f, const struct nlmsghdr *h) {
     f->chains[f->n++] = c;
 }
 
-/* The relevant parts of a rule. */
-struct meaning {
-    bool asks; /* it has a match condition */
-    bool accepts, refuses;
-    uint32_t port; /* the port that it matches, or 0 */
-};
-
-static void read_verdict(const struct nlattr *data, struct meaning *m) {
-    const struct nlattr *a, *b, *c;
-    netlink_nested(a, data) {
-        if (mnl_attr_get_type(a) != NFTA_IMMEDIATE_DATA) continue;
-        netlink_nested(b, a) {
-            if (mnl_attr_get_type(b) != NFTA_DATA_VERDICT) continue;
-            netlink_nested(c, b) {
-                uint32_t code;
-                if (mnl_attr_get_type(c) != NFTA_VERDICT_CODE || !netlink_u32(c, &code)) continue;
-                m->accepts = ntohl(code) == NF_ACCEPT;
-                m->refuses = ntohl(code) == NF_DROP;
-            }
-        }
-    }
-}
-
-/* nft, and iptables since 1.8.8, match a port with a two-byte comparison. */
-static void read_compared_port(const struct nlattr *data, struct meaning *m) {
-    const struct nlattr *a, *b;
-    netlink_nested(a, data) {
-        if (mnl_attr_get_type(a) != NFTA_CMP_DATA) continue;
-        netlink_nested(b, a) {
-            uint16_t port;
-            if (mnl_attr_get_payload_len(b) != sizeof port) continue;
-            memcpy(&port, mnl_attr_get_payload(b), sizeof port);
-            m->port = ntohs(port);
-        }
-    }
-}
-
-/* Reads an xtables extension: a match or a target. */
-static void read_xtables_extension(const struct nlattr *data, bool match, struct meaning *m) {
-    const struct nlattr *a;
-    char name[32] = "";
-    uint16_t ports[4]; /* source range, destination range */
-    netlink_nested(a, data) {
-        uint16_t type = mnl_attr_get_type(a);
-        if (type == NFTA_MATCH_NAME) (void) netlink_text(a, name, sizeof name);
-        bool has_ports = match && (str_eq(name, "tcp") || str_eq(name, "udp"));
-        if (type != NFTA_MATCH_INFO || !has_ports || mnl_attr_get_payload_len(a) < sizeof ports)
-            continue;
-        memcpy(ports, mnl_attr_get_payload(a), sizeof ports);
-        if (ports[2] == ports[3]) m->port = ports[2];
-    }
-    if (match) m->asks = m->asks || !str_eq(name, "comment");
-    if (!match) m->refuses = str_eq(name, "REJECT");
-}
-
-static void read_expression(const struct nlattr *expression, struct meaning *m) {
-    const struct nlattr *a, *data = NULL;
-    char name[32] = "";
-    netlink_nested(a, expression) {
-        if (mnl_attr_get_type(a) == NFTA_EXPR_NAME) (void) netlink_text(a, name, sizeof name);
-        if (mnl_attr_get_type(a) == NFTA_EXPR_DATA) data = a;
-    }
-    if (str_eq(name, "cmp") || str_eq(name, "lookup") || str_eq(name, "range")) m->asks = true;
-    if (str_eq(name, "reject")) m->refuses = true;
-    if (!data) return;
-    if (str_eq(name, "immediate")) read_verdict(data, m);
-    if (str_eq(name, "cmp")) read_compared_port(data, m);
-    if (str_eq(name, "match") || str_eq(name, "target"))
-        read_xtables_extension(data, str_eq(name, "match"), m);
-}
-
-static struct meaning read_rule(const struct nlmsghdr *h) {
-    struct meaning m = {0};
-    const struct nlattr *a, *b;
-    netlink_attrs(a, h, sizeof(struct nfgenmsg)) {
-        if (mnl_attr_get_type(a) != NFTA_RULE_EXPRESSIONS) continue;
-        netlink_nested(b, a) read_expression(b, &m);
-    }
-    return m;
-}
-
-void firewall__parse_accepted_port(struct firewall *f, const struct nlmsghdr *h) {
-    if (mnl_nlmsg_get_payload_len(h) < sizeof(struct nfgenmsg)) return;
-    struct meaning m = read_rule(h);
-    if (m.accepts && m.port && f->n_open < FIREWALL_OPEN_MAX)
-        f->open[f->n_open++] = (uint16_t) m.port;
-}
-
 void firewall__parse_rule(struct firewall_chain *c, const struct nlmsghdr *h) {
     const struct nlattr *a;
     uint64_t handle = 0;
@@ -180,8 +91,8 @@ void firewall__parse_rule(struct firewall_chain *c, const struct nlmsghdr *h) {
             handle = be64toh(mnl_attr_get_u64(a));
     }
     if (c->tool != FIREWALL_FIREWALLD) {
-        struct meaning m = read_rule(h);
-        if (m.refuses && !m.asks) c->drops = true; /* unconditional, so it acts as the policy */
+        const struct firewall_rule_effect e = firewall_rule_read_nft(h);
+        if (e.refuses && !e.conditional) c->drops = true; /* it acts as the policy */
         firewall__record_scanned_rule(c, h, h->nlmsg_len, handle);
         return;
     }
@@ -214,12 +125,6 @@ static int list_chains(struct netlink *n, struct firewall *f) {
         on_chain, f);
 }
 
-static int collect_accepted_port(const struct nlmsghdr *h, void *arg) {
-    /* Skip Orlop's own rules. */
-    if (!memmem(h, h->nlmsg_len, "orlop:", 6)) firewall__parse_accepted_port(arg, h);
-    return 0;
-}
-
 /* Dumps the rules of chain C, or of its whole table if ALL. */
 static int dump_rules(struct netlink *n, const struct firewall_chain *c, bool all,
                       netlink_each_cb each, void *arg) {
@@ -233,11 +138,57 @@ static int dump_rules(struct netlink *n, const struct firewall_chain *c, bool al
     return netlink_dump(n, h, each, arg);
 }
 
+struct port_scan {
+    struct firewall *firewall;
+    struct strv sets; /* of ports that rules accept; they can be read only after the rules */
+};
+
+static int on_rule_for_ports(const struct nlmsghdr *h, void *arg) {
+    struct port_scan *scan = arg;
+    const struct firewall_rule_effect e = firewall_rule_read_nft(h);
+    const bool is_ours = memmem(h, h->nlmsg_len, "orlop:", 6);
+    if (is_ours || !e.may_accept) return 0;
+
+    if (*e.set) return strv_add(&scan->sets, e.set);
+    for (size_t i = 0; i < e.n_ports; i++) firewall__add_open_ports(scan->firewall, e.ports[i]);
+    return 0;
+}
+
+static int on_set_elements(const struct nlmsghdr *h, void *arg) {
+    firewall_set_read_elements(arg, h);
+    return 0;
+}
+
+static int list_ports_of_set(struct netlink *n, struct firewall *f, const struct firewall_chain *c,
+                             const char *name) {
+    _Alignas(struct nlmsghdr) char buf[512];
+    struct nfgenmsg *g;
+    struct nlmsghdr *h =
+        netlink_begin(buf, NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_GETSETELEM, 0, sizeof *g, &g);
+    g->nfgen_family = c->family;
+    mnl_attr_put_strz(h, NFTA_SET_ELEM_LIST_TABLE, c->table);
+    mnl_attr_put_strz(h, NFTA_SET_ELEM_LIST_SET, name);
+
+    struct firewall_set set = {0};
+    const int r = netlink_dump(n, h, on_set_elements, &set);
+    if (r == 0) firewall_set_open_ports(&set, f);
+    return r;
+}
+
+static int list_open_ports(struct netlink *n, struct firewall *f, const struct firewall_chain *c) {
+    struct port_scan scan = {.firewall = f};
+    int r = dump_rules(n, c, true, on_rule_for_ports, &scan);
+    for (size_t i = 0; r == 0 && i < scan.sets.n; i++)
+        r = list_ports_of_set(n, f, c, scan.sets.v[i]);
+    strv_fini(&scan.sets);
+    return r;
+}
+
 static int list_rules(struct netlink *n, struct firewall *f, struct firewall_chain *c) {
     bool firewalld = c->tool == FIREWALL_FIREWALLD;
     int r = dump_rules(n, c, firewalld, on_rule, c);
     if (r == 0 && (firewalld || (c->hook == NF_INET_LOCAL_IN && c->drops)))
-        r = dump_rules(n, c, true, collect_accepted_port, f);
+        r = list_open_ports(n, f, c);
     return r;
 }
 

@@ -10,9 +10,11 @@
 #include "scheduler/state/rules.h"
 #include "scheduler/state/tables.h"
 
+enum { ADVICE_MAX = 320 };
+
 static bool is_open(const struct agents_firewall *f, uint32_t port) {
     for (size_t i = 0; i < f->n_open; i++)
-        if (f->open[i] == port) return true;
+        if (f->open[i].first <= port && port <= f->open[i].last) return true;
     return false;
 }
 
@@ -27,10 +29,13 @@ static const struct agents_firewall *first_firewall_of_service_nodes(const struc
     return NULL;
 }
 
-/* Replaces the placeholders PORT and PROTOCOL in COMMAND. */
-static void expand_firewall_command(const char *command, uint32_t port, const char *protocol,
-                                    char *ret, size_t size) {
+/* Replaces the placeholders PORT and PROTOCOL in the firewall's command. */
+static void expand_firewall_command(const struct agents_firewall *f, uint32_t port,
+                                    const char *protocol, char *ret, size_t size) {
+    char advice[ADVICE_MAX];
+    const char *command = advice;
     size_t n = 0;
+    snprintf(advice, sizeof advice, "%s%s", f->command, f->persist);
     *ret = 0;
     while (*command && n + 16 < size) {
         if (str_starts(command, "PORT")) {
@@ -48,9 +53,9 @@ static void expand_firewall_command(const char *command, uint32_t port, const ch
 
 char *describe_closed_port(struct describe *d, const char *node, uint32_t port) {
     const struct agents_firewall *f = d->agents ? agents_firewall_of(d->agents, node) : NULL;
-    char command[256];
+    char command[ADVICE_MAX];
     if (!f || is_open(f, port)) return NULL;
-    expand_firewall_command(f->command, port, "tcp", command, sizeof command);
+    expand_firewall_command(f, port, "tcp", command, sizeof command);
     return describe_printf(d, "its firewall (%s) closes port %u to other machines; to open it: %s",
                            f->name, port, command);
 }
@@ -63,10 +68,10 @@ bool describe_closed_ports(struct describe *d, const struct service *svc, char *
     for (size_t i = 0; f && i < wanted->def->n_ports; i++) {
         const Orlop__Port *p = wanted->def->ports[i];
         const char *protocol = p->protocol == ORLOP__PORT__PROTOCOL__UDP ? "udp" : "tcp";
-        char command[256];
+        char command[ADVICE_MAX];
         if (!p->published || is_open(f, p->published)) continue;
         if (str_starts(p->host_ip, "127.") || str_eq(p->host_ip, "::1")) continue;
-        expand_firewall_command(f->command, p->published, protocol, command, sizeof command);
+        expand_firewall_command(f, p->published, protocol, command, sizeof command);
         char *line = describe_printf(
             d, "port %u/%s is closed to other machines by the node's firewall (%s); to open it: %s",
             p->published, protocol, f->name, command);

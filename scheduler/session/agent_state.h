@@ -32,9 +32,12 @@ enum agents_share {
 
 /* A host firewall that blocks published ports. */
 struct agents_firewall {
-    char name[16];     /* "": none */
-    char command[192]; /* opens PORT/PROTOCOL */
-    uint32_t open[256];
+    char name[16];       /* "": none */
+    char command[192];   /* opens PORT/PROTOCOL */
+    const char *persist; /* what the operator must add to COMMAND, for the rule to last */
+    struct {
+        uint16_t first, last;
+    } open[256];
     size_t n_open;
 };
 

@@ -30,18 +30,10 @@ void session_handle_applied_ack(struct session *s, const Orlop__Applied *a) {
     sched_acks_changed(s->agents->sched);
 }
 
-/* Users are advised to run this untrusted text as root, so only the commands that
- * runtime/net/firewall.c produces are accepted. */
-static bool is_firewall_command(const char *command) {
-    static const char *const fixed[] = {
-        "firewall-cmd --add-port=PORT/PROTOCOL", "ufw allow PORT/PROTOCOL",
-        "iptables -I INPUT -p PROTOCOL --dport PORT -j ACCEPT",
-        "iptables-legacy -I INPUT -p PROTOCOL --dport PORT -j ACCEPT"};
+static bool is_nft_command(const char *command) {
     static const char nft[] = "nft insert rule ",
                       letters[] =
                           "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-";
-    for (size_t i = 0; i < array_len(fixed); i++)
-        if (str_eq(command, fixed[i])) return true;
     if (!str_starts(command, nft)) return false;
     command += strlen(nft);
     for (int i = 0; i < 3; i++) { /* family, table, chain */
@@ -51,14 +43,43 @@ static bool is_firewall_command(const char *command) {
     return str_eq(command, "PROTOCOL dport PORT accept");
 }
 
+/* Returns the text that follows COMMAND in the advice. Users run that advice as root, and the node is untrusted, so the
+ * result is NULL unless runtime/net/firewall.c produces COMMAND. */
+static const char *how_to_persist(const char *command) {
+    static const char iptables[] =
+        " (also add that rule to the file that is loaded at boot, such as /etc/iptables/rules.v4)";
+    static const struct {
+        const char *command, *persist;
+    } fixed[] = {
+        {"firewall-cmd --add-port=PORT/PROTOCOL",
+         " && firewall-cmd --permanent --add-port=PORT/PROTOCOL"},
+        {"ufw allow PORT/PROTOCOL", ""},
+        {"iptables -I INPUT -p PROTOCOL --dport PORT -j ACCEPT", iptables},
+        {"iptables-legacy -I INPUT -p PROTOCOL --dport PORT -j ACCEPT", iptables},
+    };
+    for (size_t i = 0; i < array_len(fixed); i++)
+        if (str_eq(command, fixed[i].command)) return fixed[i].persist;
+    if (!is_nft_command(command)) return NULL;
+    return " (also add that rule to the file that is loaded at boot, such as /etc/nftables.conf)";
+}
+
+static void record_open_ports(struct agents_firewall *f, uint32_t first, uint32_t last) {
+    if (f->n_open == array_len(f->open)) return;
+    f->open[f->n_open].first = (uint16_t) first;
+    f->open[f->n_open++].last = (uint16_t) last;
+}
+
 static void record_firewall_status(struct agents_firewall *f, const Orlop__Firewall *m) {
     *f = (struct agents_firewall){0};
     if (!m) return; /* an agent of an older release */
+    const char *persist = how_to_persist(m->command);
     snprintf(f->name, sizeof f->name, "%s", m->name);
-    snprintf(f->command, sizeof f->command, "%s",
-             is_firewall_command(m->command) ? m->command : "see its manual");
-    for (; f->n_open < m->n_open && f->n_open < array_len(f->open); f->n_open++)
-        f->open[f->n_open] = m->open[f->n_open];
+    snprintf(f->command, sizeof f->command, "%s", persist ? m->command : "see its manual");
+    f->persist = persist ? persist : "";
+
+    for (size_t i = 0; i < m->n_open; i++) record_open_ports(f, m->open[i], m->open[i]);
+    for (size_t i = 0; i + 1 < m->n_open_ranges; i += 2)
+        record_open_ports(f, m->open_ranges[i], m->open_ranges[i + 1]);
 }
 
 static void record_occupied_ports(struct agents_taken *t, const Orlop__Heartbeat *h) {

@@ -6,7 +6,7 @@
 #include "proto/base/mem.h"
 #include "runtime/net/conntrack.h"
 #include "runtime/net/fastpath_attach.h"
-#include "runtime/net/firewall.h"
+#include "runtime/net/firewall_rule.h"
 #include "runtime/net/listeners.h"
 #include "runtime/net/netlink.h"
 #include "runtime/net/overlay_netlink.h"
@@ -54,7 +54,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         watch__rt_message(&w, h, &ev);
         firewall__parse_chain(&firewall, h);
         firewall__parse_rule(&chain, h);
-        firewall__parse_accepted_port(&firewall, h);
+        ensure(firewall_rule_read_nft(h).n_ports <= FIREWALL_RULE_RANGES_MAX);
+        struct firewall_set set = {0};
+        firewall_set_read_elements(&set, h);
+        firewall_set_open_ports(&set, &firewall);
         ensure(chain.n_ours <= FIREWALL_OURS_MAX && firewall.n <= FIREWALL_CHAINS_MAX);
     }
     return 0;

@@ -360,7 +360,8 @@ static void check_firewalls(const struct checker *l) {
     if (firewalld)
         report(
             l, DOCTOR_NOTE, "firewall",
-            "firewall-cmd --add-port=7670-7671/tcp --add-port=7671-7672/udp",
+            "firewall-cmd --permanent --add-port=7670-7671/tcp --add-port=7671-7672/udp && "
+            "firewall-cmd --reload",
             "firewalld blocks incoming connections: open the cluster ports; 'orlop up' prints the "
             "command for published ports");
     if (!closed && !firewalld) report(l, DOCTOR_OK, "firewall", "", "neither ufw nor firewalld");

@@ -118,12 +118,32 @@ check "ufw's rules" closed "ufw allow 8080/tcp"
 orlop up 2>&1 | grep -q "ufw allow 8080/tcp" || fail "up does not say that the port is closed"
 ufw "-A ufw-user-input -p tcp --dport 8080 -j ACCEPT"
 check "ufw allow 8080/tcp" open
+for ports in "-m multiport --dports 22,8080" "-m multiport --dports 22,8000:8090,9000" "--dport 8000:8090" "! --dport 22"; do
+    ufw "-A ufw-user-input -p tcp -m multiport --dports 22,8000:8079,8081 -j ACCEPT"
+    check "iptables with other ports" closed "ufw allow 8080/tcp"
+    ufw "-A ufw-user-input -p tcp $ports -j ACCEPT"
+    check "iptables with $ports" open
+done
+ufw "-A ufw-user-input -p tcp --sport 8080 -j ACCEPT"
+check "iptables with a source port" closed "ufw allow 8080/tcp"
+ufw ":ufw-user-limit-accept -
+-A ufw-user-input -p tcp --dport 8080 -j ufw-user-limit-accept
+-A ufw-user-limit-accept -j ACCEPT"
+check "ufw limit 8080/tcp" open
 iptables-nft -S >/dev/null || fail "iptables cannot read its tables any more"
 nft flush ruleset
 native ""
-check "a table of nft" closed "nft insert rule inet wall in tcp dport 8080 accept"
-native "tcp dport 8080 accept"
-check "a table of nft with the port" open
+check "a table of nft" closed "nft insert rule inet wall in tcp dport 8080 accept (also add that rule to the file"
+# The last three are rules that Orlop cannot read.
+for rule in "tcp dport 8080 accept" "tcp dport { 22, 8080 } accept" "tcp dport 8000-8090 accept" "tcp dport { 22, 8000-8080 } accept" \
+    "tcp dport { 22, 8080-65535 } accept" "tcp dport > 1024 accept" "tcp dport vmap { 22 : drop, 8080 : accept }" \
+    "tcp dport != { 22, 23 } accept" "meta l4proto . th dport { tcp . 8080, udp . 53 } accept" \
+    "tcp dport . ip saddr { 8080 . 192.0.2.2, 22 . 192.0.2.3 } accept"; do
+    native "tcp dport { 22, 443 } accept; tcp dport { 8000-8079, 8081-9000 } accept; tcp dport 1-8079 accept; tcp dport > 8080 accept"
+    check "nft with other ports" closed "nft insert rule"
+    native "$rule"
+    check "nft with $rule" open
+done
 nft delete table inet wall
 # Translated from iptables' rules: its names, and what it cannot read.
 nft -f - <<'RULES'
@@ -142,6 +162,10 @@ if iptables-legacy -P FORWARD DROP 2>/dev/null; then # not every kernel has it
     check "iptables-legacy, closed" closed "iptables-legacy -I INPUT -p tcp --dport 8080 -j ACCEPT"
     iptables-legacy -I INPUT -p tcp --dport 8080 -j ACCEPT
     check "iptables-legacy with the port" open
+    iptables-legacy -R INPUT 1 -p tcp -m multiport --dports 22,8000:8079 -j ACCEPT
+    check "iptables-legacy with other ports" closed "also add that rule to the file"
+    iptables-legacy -R INPUT 1 -p tcp -m multiport --dports 22,8000:8080 -j ACCEPT
+    check "iptables-legacy with a list of ports" open
     iptables-legacy -P INPUT ACCEPT
     iptables-legacy -F INPUT
 fi
@@ -154,11 +178,14 @@ if [ -S /run/dbus/system_bus_socket ] && command -v firewalld >/dev/null && ! fi
     firewalld --nofork --nopid >"$test_dir/firewalld" 2>&1 &
     firewalld=$!
     wait_until 60 firewall-cmd --state || fail "firewalld does not start: $(cat "$test_dir/firewalld")"
-    check firewalld closed "firewall-cmd --add-port=8080/tcp"
-    firewall-cmd --quiet --add-port=8080/tcp
+    check firewalld closed "firewall-cmd --add-port=8080/tcp && firewall-cmd --permanent --add-port=8080/tcp"
+    eval "$(says | sed 's/.*to open it: //')" >/dev/null || fail "the advice fails"
     check "firewalld with the port" open
     firewall-cmd --quiet --reload
-    check "firewalld, reloaded" closed "firewall-cmd --add-port=8080/tcp"
+    check "firewalld, reloaded" open
+    firewall-cmd --quiet --permanent --remove-port=8080/tcp
+    firewall-cmd --quiet --reload
+    check "firewalld, reloaded without the port" closed "firewall-cmd --add-port=8080/tcp"
 else
     skip_case "firewalld: needs D-Bus and a firewalld that is not running"
 fi
