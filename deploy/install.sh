@@ -239,6 +239,10 @@ install_dependencies() {
     # The second pass knows the version of Buildah.
     # shellcheck disable=SC2046 # a list of words
     for _ in 1 2; do install_packages $(missing_packages) || break; done
+    # dnf skips a package that no repository has.
+    skipped=$(missing_packages | xargs)
+    [ "$manager" != dnf ] || [ -z "$skipped" ] ||
+        echo "install.sh: warning: no enabled repository has these packages: $skipped; 'orlop doctor' says which features need them" >&2
     # Orlop runs its own HAProxy processes, so the service that came with the package is not needed.
     if [ -z "$had_haproxy" ] && has haproxy && has systemctl; then
         systemctl --quiet disable haproxy.service || true

@@ -193,8 +193,11 @@ struct program_advice host_program_install_advice(const struct host_program *p, 
         (void) snprintf(state, sizeof state, "is installed, but does not start");
         (void) snprintf(a.remedy, sizeof a.remedy, "reinstall %s and its libraries", p->name);
     } else if (m != MANAGER_UNKNOWN && *p->packages[m]) {
-        (void) snprintf(a.remedy, sizeof a.remedy, "%s %s", package_manager_install_command(m),
-                        p->packages[m]);
+        const bool needs_epel = m == MANAGER_DNF && str_eq(p->name, "restic");
+        (void) snprintf(a.remedy, sizeof a.remedy, "%s %s%s", package_manager_install_command(m),
+                        p->packages[m],
+                        needs_epel ? " (on RHEL, AlmaLinux and Rocky Linux, enable EPEL first)"
+                                   : "");
     }
     if (*p->minimum) (void) snprintf(wanted, sizeof wanted, "version %s or later", p->minimum);
     (void) snprintf(a.problem, sizeof a.problem, "%s %s: %s need %s", p->name, state, p->feature,

@@ -160,6 +160,7 @@ echo damaged >"$root/release/$kernel_archive"
 refuses 3 "wrong checksum: orlop-kernel" --microvm "$archive"
 mv "$root/$kernel_archive" "$root/release"
 install_node --microvm
+expect_match "packages that dnf skips" "warning: no enabled repository has .*restic" "$out"
 expect_match "packages" "^dnf .*git-core haproxy restic.*qemu" "$(<"$root/calls")"
 expect_match "a new HAProxy" "disable haproxy" "$(<"$root/calls")"
 install_node --dependencies

@@ -210,6 +210,18 @@ static void test_packages_have_the_hosts_names(void **state) {
     }
 }
 
+static void test_restic_needs_epel(void **state) {
+    struct doctor_host m = machine(*state);
+    char path[PROGRAM_PATH_MAX];
+    const struct program_search search = {.root = *state};
+    assert_true(host_program_find(&search, host_program_named("restic"), path));
+    assert_int_equal(unlink(path), 0);
+    remove_file(*state, "/usr/bin/apt-get");
+    write_file(*state, &(struct file){"/usr/bin/dnf", ""});
+    look(&m, "note packages: restic is not installed: backups need version 0.14 or later [dnf "
+             "install restic (on RHEL, AlmaLinux and Rocky Linux, enable EPEL first)]\n");
+}
+
 static void install_program(const char *root, const char *path, const char *argument,
                             const char *output) {
     auto_free char *script =
@@ -319,6 +331,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_missing_kernel_features_are_named, setup, teardown),
         cmocka_unit_test_setup_teardown(test_v2_controllers_override_proc_cgroups, setup, teardown),
         cmocka_unit_test_setup_teardown(test_packages_have_the_hosts_names, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_restic_needs_epel, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
