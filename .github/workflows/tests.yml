@@ -60,14 +60,14 @@ jobs:
           fetch-depth: 0 # the upgrade tests build earlier releases
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - run: $COMMAND
         env:
           COMMAND: ${{ matrix.command }}
           ORLOP_BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         if: ${{ !cancelled() }}
         with:
           name: results-${{ strategy.job-index }}

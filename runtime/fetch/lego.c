@@ -176,7 +176,8 @@ static int spawn_lego_order(const struct lego *l, const struct acme_order *order
         argv[n++] = "--dns.resolvers";
         argv[n++] = order->dns.resolver;
     }
-    if (is_lego_4(l)) argv[n] = "run";
+    /* lego 5 would also wait for the node's resolver, which may have cached that the record does not exist. */
+    argv[n] = is_lego_4(l) ? "run" : "--dns.propagation.disable-rns";
     return spawn_lego(l, argv, "/dev/null");
 }
 

@@ -26,8 +26,8 @@ static const char *const fixed[] = {
     "qboot.rom",
     "-global",
     "virtio-mmio.force-legacy=false",
-    "-mon",
-    "chardev=monitor,mode=control",
+    "-qmp",
+    "chardev:monitor",
     "-serial",
     "chardev:console",
 };
