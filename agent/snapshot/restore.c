@@ -3,6 +3,7 @@
  *
  *   part     an incomplete restore
  *   new      the complete tree; `tree` holds its ID
+ *   damaged  marker: `new` may differ from its tree, so no other tree is derived from it
  *   whole    for a volume: `new` plus its metadata, ready to be swapped in
  *   begun    marker: the target may have changed
  *   old      the previous files; `identity` has their record (prepare/volume_identity.h)
@@ -226,6 +227,7 @@ static int create_partial_dir_with_quota(const struct restore_dir *f, int dir, s
     char path[SNAPDIR_PATH_MAX + 8];
     uint64_t bytes = f->what->place->machine ? 0 : f->what->limit_bytes;
     int r = fd_remove_tree(dir, "new");
+    if (r == 0) r = fd_remove_tree(dir, "damaged");
     if (r == 0 && mkdirat(dir, "part", 0700) < 0) r = -errno;
     if (r < 0) return err_set(err, r, "cannot create a directory in %s", f->dir);
     snprintf(path, sizeof path, "%s/part", f->dir);
@@ -285,41 +287,94 @@ static int restore_into_staging_dir(const struct restore_dir *f, int dir,
     return r < 0 ? err_set(err, r, "cannot write to %s", f->dir) : 0;
 }
 
+static bool read_staged_tree(int dir, struct snapstore_id *ret) {
+    auto_free char *hex = NULL;
+    return entry_exists(dir, "new") &&
+           fd_read_file(dir, "tree", SNAPSTORE_HEX_MAX, &hex, NULL) == 0 &&
+           snapstore_id_parse(hex, ret) == 0;
+}
+
+/* Another staging directory, whose files supply what the store lacks. A standby's store has no chunks. */
+struct stage_base {
+    int dir, files; /* -1: there is none */
+    struct snapstore_id tree;
+};
+
+static void close_base(struct stage_base *b) {
+    fd_close(&b->dir);
+    fd_close(&b->files);
+}
+
+static bool open_base(const char *path, struct stage_base *b) {
+    b->dir = path ? open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+    if (b->dir >= 0 && !entry_exists(b->dir, "damaged") && read_staged_tree(b->dir, &b->tree))
+        b->files = openat(b->dir, "new", O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (b->files < 0) close_base(b);
+    return b->files >= 0;
+}
+
+/* A standby's swap lasts for months, so it may have staged TREE before the volumes changed their disk. Any other tree from
+ * that time is only in the way. */
+static void choose_base(const struct restore_dir *f, const struct snapstore_id *tree,
+                        struct stage_base *b) {
+    if (open_base(f->unused_dir, b) && snapstore_id_eq(&b->tree, tree)) return;
+    close_base(b);
+    (void) !fd_remove_tree(AT_FDCWD, f->unused_dir);
+    if (!open_base(f->base_dirs[0], b)) (void) open_base(f->base_dirs[1], b);
+}
+
 /* If a different tree is already staged, only the difference is restored. */
-int restore_dir_stage(const struct restore_dir *f, const struct snapstore *store, struct err *err) {
-    struct snapstore_restore how = {.obey_quotas = has_quota(f), .take_loose = f->last_of_tree};
+static int stage_tree(const struct restore_dir *f, const struct snapstore *store,
+                      struct snapstore_restore how, struct err *err) {
     struct snapstore_id has;
     struct snapstore_tree known;
-    auto_free char *staged = NULL;
-    if (is_volume_restore(f) && snapdir_volume_has_driver_opts(f->present))
-        return err_say(err, -EINVAL,
-                       "cannot restore volume %s: it now has driver options, so Orlop does not "
-                       "manage its files",
-                       tenant_bare(f->what->place->volume));
-    /* A standby's swap lasts for months, so what it staged before the volumes changed their disk must go now. */
-    if (is_volume_restore(f)) (void) !fd_remove_tree(AT_FDCWD, f->unused_dir);
-    if (!*f->what->tree) return 0;
-    if (snapstore_id_parse(f->what->tree, &how.tree) < 0)
-        return err_say(err, -EINVAL, "invalid snapshot tree ID");
     auto_fd int dir = open_staging_dir(f);
     if (dir < 0) return err_set(err, dir, "cannot create %s", f->dir);
-    bool is_staged = entry_exists(dir, "new") &&
-                     fd_read_file(dir, "tree", SNAPSTORE_HEX_MAX, &staged, NULL) == 0;
-    if (entry_exists(dir, "begun") || entry_exists(dir, "whole") ||
-        (is_staged && str_eq(staged, f->what->tree)))
-        return 0;
+    const bool is_staged = read_staged_tree(dir, &has),
+               is_intact = is_staged && !entry_exists(dir, "damaged");
+    /* A failover takes even a damaged copy, because it has no other. */
+    const bool is_done = is_staged && snapstore_id_eq(&has, &how.tree) &&
+                         (is_intact || snapstore_check_has_data(store, &has, NULL) < 0);
+    if (is_done || entry_exists(dir, "begun") || entry_exists(dir, "whole")) return 0;
+
     int r = is_staged ? 0 : check_orphan_quota(f, err);
     if (r == 0) r = check_file_count(f, store, &how.tree, err);
+    /* The staged files may be the last copy, which must not make way for a restore that cannot succeed. */
+    if (r == 0 && is_staged && !how.base) r = snapstore_check_has_data(store, &how.tree, err);
     if (r < 0) return r;
+
     r = fd_remove_tree(dir, "part");
     /* An update in place would also change the files of the memory cache. */
-    if (r == 0 && is_staged && !uses_memory_cache(f) && snapstore_id_parse(staged, &has) == 0 &&
+    if (r == 0 && is_intact && !uses_memory_cache(f) &&
         snapstore_stat(store, &has, &known, NULL) == 0)
         how.from = &has;
     if (how.from) r = move_durably(dir, "new", "part");
     if (r < 0) return err_set(err, r, "cannot clean up %s", f->dir);
     if (!how.from) r = create_partial_dir_with_quota(f, dir, err);
     return r < 0 ? r : restore_into_staging_dir(f, dir, store, &how, err);
+}
+
+int restore_dir_stage(const struct restore_dir *f, const struct snapstore *store, struct err *err) {
+    struct snapstore_restore how = {.obey_quotas = has_quota(f), .take_loose = f->last_of_tree};
+    struct stage_base base = {.dir = -1, .files = -1};
+    if (is_volume_restore(f) && snapdir_volume_has_driver_opts(f->present))
+        return err_say(err, -EINVAL,
+                       "cannot restore volume %s: it now has driver options, so Orlop does not "
+                       "manage its files",
+                       tenant_bare(f->what->place->volume));
+    if (!*f->what->tree) return 0;
+    if (snapstore_id_parse(f->what->tree, &how.tree) < 0)
+        return err_say(err, -EINVAL, "invalid snapshot tree ID");
+
+    if (is_volume_restore(f)) choose_base(f, &how.tree, &base);
+    how.base = base.files >= 0 ? &base.tree : NULL;
+    how.base_dir = base.files;
+    const int r = stage_tree(f, store, how, err);
+
+    if (r == -EBADMSG && how.base) (void) !fd_replace_file(base.dir, "damaged", "", 0, 0600);
+    if (r == 0 && is_volume_restore(f)) (void) !fd_remove_tree(AT_FDCWD, f->unused_dir);
+    close_base(&base);
+    return r;
 }
 
 /* ---- swap ---- */

@@ -11,8 +11,9 @@ struct restore_dir {
     const Orlop__SwapFill *what; /* with a validated `place` */
     const struct paths *paths;
     const char *app;
-    const char *dir;        /* the staging directory (snapdir_swap_staging_path) */
-    const char *unused_dir; /* for a volume: the other one of snapdir_volume_staging_paths() */
+    const char *dir;          /* the staging directory (snapdir_swap_staging_path) */
+    const char *unused_dir;   /* for a volume: the other one of snapdir_volume_staging_paths() */
+    const char *base_dirs[2]; /* the same two for the swap that has the tree's base, or NULL */
     const char *
         present; /* the files to replace: a volume's directory (may not exist), or snapdir_latest_replica_part_path */
     uint64_t disk_bytes; /* the tenant's quota according to local tasks; 0: unknown */

@@ -198,6 +198,11 @@ static void choose_staging_directory(struct swap_job *j, struct restore_dir *f) 
         snapdir_swap_staging_path(f->paths, j->request->id, place, dir);
     f->dir = core_require_alloc(arena_strdup(&j->arena, dir));
     f->unused_dir = core_require_alloc(arena_strdup(&j->arena, unused));
+    if (!j->request->base_id || place->kind != ORLOP__SNAP_PLACE__KIND__VOLUME) return;
+
+    snapdir_volume_staging_paths(f->paths, j->request->base_id, f->what, dir, unused);
+    f->base_dirs[0] = core_require_alloc(arena_strdup(&j->arena, dir));
+    f->base_dirs[1] = core_require_alloc(arena_strdup(&j->arena, unused));
 }
 
 static int resolve_restore_target(struct swap_job *j, const Orlop__SwapFill *what,

@@ -105,6 +105,12 @@ uint32_t chunks_find(const struct chunks *c, const struct snapstore_id *id, uint
     return number != CHUNK_NONE && c->all[number].is.len == len ? number : CHUNK_NONE;
 }
 
+bool chunks_cover(const struct chunks *c, const struct listing *l) {
+    for (struct listing_cursor k = {0}; listing_next_chunk(l, &k);)
+        if (chunks_find(c, k.id, k.len) == CHUNK_NONE) return false;
+    return true;
+}
+
 /* ---- stored chunks ---- */
 
 static int load_index(struct chunks *c, const char *file) {

@@ -59,6 +59,8 @@ static inline void chunks__auto_free(struct chunks **c) {
 #define auto_chunks __attribute__((cleanup(chunks__auto_free)))
 
 uint32_t chunks_find(const struct chunks *c, const struct snapstore_id *id, uint32_t len);
+bool chunks_cover(const struct chunks *c,
+                  const struct listing *l); /* whether all chunks of L are stored */
 /* Reads and verifies a chunk into H->data. CHUNK_NONE gives -EBADMSG. */
 must_use int chunks_read(const struct chunks *c, struct chunk_io *h, uint32_t number,
                          struct err *err);

@@ -31,8 +31,4 @@ void fingerprint_fini(struct fingerprint_ctx *p);
 must_use int fingerprint_compute(struct fingerprint_ctx *p, const void *data, size_t n,
                                  struct chunk_fingerprint *ret);
 
-static inline bool snapstore_id_eq(const struct snapstore_id *a, const struct snapstore_id *b) {
-    return memcmp(a, b, sizeof *a) == 0;
-}
-
 #endif

@@ -55,20 +55,12 @@ static void packer_fini(struct packer *p) {
 }
 
 /* Each tree is self-contained, so that packs can be concatenated. */
-static int begin_tree(struct packer *p, size_t tree) {
+static int begin_tree(struct packer *p, size_t tree, bool sends) {
     for (uint32_t i = 0; i < p->chunks->n; i++) p->chunks->all[i].used = false;
     if (!p->pack->bases) return 0;
 
     pack_delta_free(steal_ptr(&p->delta));
-    return pack_delta_begin(p->chunks, p->pipe, &p->pack->bases[tree], &p->delta, p->err);
-}
-
-static size_t chunk_bitmap_bytes(const struct listing *l) {
-    return l->pieces / 8 + 1;
-}
-
-static bool has_bit(const uint8_t *bits, size_t i) {
-    return bits[i / 8] >> i % 8 & 1;
+    return pack_delta_begin(p->chunks, p->pipe, &p->pack->bases[tree], sends, &p->delta, p->err);
 }
 
 /* ---- send ---- */
@@ -96,7 +88,7 @@ static int send_chunks(struct packer *p, const struct snapstore_id *id, const st
     size_t i = 0;
     for (struct listing_cursor k = {0}; listing_next_chunk(l, &k); i++) {
         uint32_t number = chunks_find(p->chunks, k.id, k.len);
-        if (wanted ? !has_bit(wanted, i) : number != CHUNK_NONE && p->chunks->all[number].used)
+        if (wanted ? !pack_has_bit(wanted, i) : number != CHUNK_NONE && p->chunks->all[number].used)
             continue;
         int r = snapdir_check_cancel(&p->dir, p->err);
         if (r == 0 && number == CHUNK_NONE && loose >= 0) {
@@ -123,13 +115,13 @@ static int send_tree(struct packer *p, size_t i) {
     const struct snapstore_id *id = &p->pack->trees[i];
     auto_listing struct listing l = {0};
     int r = snapdir_read_tree(&p->dir, id, &l, p->err);
-    if (r == 0) r = begin_tree(p, i);
+    if (r == 0) r = begin_tree(p, i, true);
     if (r == 0) r = send_listing(p, &l);
     if (r < 0) return r;
     if (!p->pack->dialogue) return send_chunks(p, id, &l, NULL);
-    auto_free uint8_t *wanted = mem_alloc(chunk_bitmap_bytes(&l));
+    auto_free uint8_t *wanted = mem_alloc(pack_bitmap_bytes(&l));
     if (!wanted) return err_set(p->err, -ENOMEM, "cannot send the snapshot");
-    r = p->pipe->read(p->pipe->ctx, wanted, chunk_bitmap_bytes(&l), p->err);
+    r = p->pipe->read(p->pipe->ctx, wanted, pack_bitmap_bytes(&l), p->err);
     return r < 0 ? r : send_chunks(p, id, &l, wanted);
 }
 
@@ -182,10 +174,8 @@ static int receive_listing(struct packer *p, const struct snapstore_id *id, stru
     return r < 0 ? r : listing_parse(steal_ptr(&data), len, ret, p->err);
 }
 
-static int receive_chunk(struct packer *p, const struct listing *l,
-                         const struct listing_cursor *k) {
-    const int r = p->delta ? pack_delta_receive_chunk(p->delta, l, k, &p->io)
-                           : p->pipe->read(p->pipe->ctx, p->io.data, k->len, p->err);
+static int receive_chunk(struct packer *p, const struct listing_cursor *k) {
+    const int r = p->pipe->read(p->pipe->ctx, p->io.data, k->len, p->err);
     return r < 0 ? r : check_digest(p, p->io.data, k->len, k->id);
 }
 
@@ -199,8 +189,7 @@ static int mark_chunks_to_receive(struct packer *p, const struct listing *l, uin
         int r = lacks ? chunks_reserve_incoming(p->chunks, k.id, k.len, &number, p->err) : 0;
         if (r < 0) return r;
         if (lacks) lacking += k.len;
-        if (p->pack->dialogue ? lacks : !p->chunks->all[number].used)
-            coming[i / 8] |= (uint8_t) (1 << i % 8);
+        if (p->pack->dialogue ? lacks : !p->chunks->all[number].used) pack_set_bit(coming, i);
         p->chunks->all[number].used = true;
     }
     p->lacking_bytes += lacking;
@@ -208,21 +197,21 @@ static int mark_chunks_to_receive(struct packer *p, const struct listing *l, uin
 }
 
 static int receive_chunks(struct packer *p, const struct listing *l) {
-    auto_free uint8_t *coming = mem_zalloc(chunk_bitmap_bytes(l));
+    auto_free uint8_t *coming = mem_zalloc(pack_bitmap_bytes(l));
     int r = coming ? mark_chunks_to_receive(p, l, coming)
                    : err_set(p->err, -ENOMEM, "cannot receive the snapshot");
     if (r == 0 && p->pack->dialogue)
-        r = p->pipe->write(p->pipe->ctx, coming, chunk_bitmap_bytes(l), p->err);
+        r = p->pipe->write(p->pipe->ctx, coming, pack_bitmap_bytes(l), p->err);
     size_t i = 0;
     for (struct listing_cursor k = {0}; r == 0 && listing_next_chunk(l, &k); i++) {
-        if (!has_bit(coming, i)) continue;
+        if (!pack_has_bit(coming, i)) continue;
         uint32_t number = chunks_find(p->chunks, k.id, k.len);
         r = snapdir_check_cancel(&p->dir, p->err);
-        if (r == 0) r = receive_chunk(p, l, &k);
+        if (r == 0) r = receive_chunk(p, &k);
         if (r == 0 && number >= p->chunks->first_new)
             r = chunks_write_reserved(p->chunks, &p->io, number, p->err);
     }
-    return r;
+    return r < 0 ? r : chunks_commit(p->chunks, p->err);
 }
 
 /* Commits each tree separately, so that only one listing is in memory and a retry can skip the
@@ -230,12 +219,13 @@ static int receive_chunks(struct packer *p, const struct listing *l) {
 static int receive_tree(struct packer *p, size_t i) {
     const struct snapstore_id *id = &p->pack->trees[i];
     auto_listing struct listing l = {0};
-    int r = begin_tree(p, i);
+    int r = begin_tree(p, i, false);
     if (r == 0) r = receive_listing(p, id, &l);
     if (r == 0 && p->pack->most_bytes && l.bytes > p->pack->most_bytes[i])
         r = err_say(p->err, -EBADMSG, "the snapshot is larger than its recorded size");
-    if (r == 0) r = receive_chunks(p, &l);
-    if (r == 0) r = chunks_commit(p->chunks, p->err);
+    if (r == 0)
+        r = p->delta ? pack_delta_receive_patch(p->delta, id, &l, &p->lacking_bytes)
+                     : receive_chunks(p, &l);
     return r < 0 ? r : snapdir_put_tree(&p->dir, id, l.data, l.len, p->err);
 }
 

@@ -48,16 +48,23 @@ static int find_in_source(int source, const struct listing *l, uint32_t entry) {
                        RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_XDEV);
 }
 
+static int classify_open_error(int r) {
+    bool changed = r == -ENOENT || r == -ENOTDIR || r == -ELOOP || r == -EXDEV || r == -EWOULDBLOCK;
+    return changed ? -ETXTBSY : r;
+}
+
+int references_open_file_in(int dir, const struct listing *l, uint32_t entry) {
+    struct stat st;
+    auto_fd int found = find_in_source(dir, l, entry);
+    if (found >= 0 && (fstat(found, &st) < 0 || !S_ISREG(st.st_mode))) return -ETXTBSY;
+    return classify_open_error(found < 0 ? found : os_reopen_to_read(found));
+}
+
 int references_open_source_file(const struct snapdir *s, const struct snapstore_id *tree,
                                 const struct listing *l, uint32_t entry) {
     char name[SOURCE_NAME_MAX];
-    struct stat st;
     auto_fd int source = openat(s->trees, source_name(tree, name), O_PATH | O_CLOEXEC);
-    auto_fd int found = source < 0 ? -errno : find_in_source(source, l, entry);
-    if (found >= 0 && (fstat(found, &st) < 0 || !S_ISREG(st.st_mode))) return -ETXTBSY;
-    int r = found < 0 ? found : os_reopen_to_read(found);
-    bool changed = r == -ENOENT || r == -ENOTDIR || r == -ELOOP || r == -EXDEV || r == -EWOULDBLOCK;
-    return changed ? -ETXTBSY : r;
+    return source < 0 ? classify_open_error(-errno) : references_open_file_in(source, l, entry);
 }
 
 int references_read_file_chunk(const struct snapdir *s, int fd, const struct listing_head *h,

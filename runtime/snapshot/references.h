@@ -17,6 +17,8 @@ must_use int references_set_source(const struct snapdir *s, const struct snapsto
 /* Opens the file that is now at the path of ENTRY in L, the listing of TREE. -ETXTBSY: there is none. */
 must_use int references_open_source_file(const struct snapdir *s, const struct snapstore_id *tree,
                                          const struct listing *l, uint32_t entry);
+/* The same below DIR. */
+must_use int references_open_file_in(int dir, const struct listing *l, uint32_t entry);
 /* As snapdir_read_file_chunk. -ETXTBSY: the file has changed since the capture. */
 must_use int references_read_file_chunk(const struct snapdir *s, int fd,
                                         const struct listing_head *h, const struct listing_chunk *p,

@@ -12,10 +12,12 @@
 #include "proto/platform/sys.h"
 #include "runtime/snapshot/capture.h"
 #include "runtime/snapshot/loose.h"
+#include "runtime/snapshot/patch.h"
 #include "runtime/snapshot/restore_attrs.h"
 
 enum {
     CHUNKS_PER_JOB = 64,
+    PAGE_BYTES = 4096,
     NAMES_PER_SPACE_CHECK = 256, /* inodes need space beyond the tree's byte count */
     SYNC_EACH_MAX = 256,         /* above this, one syncfs replaces the fsync calls */
 };
@@ -23,6 +25,7 @@ enum {
 struct restore {
     struct snapdir shelf;
     struct chunks *chunks;
+    struct patch *patch; /* or NULL */
     struct thread_pool *pool;
     struct listing to, from;
     bool *touched; /* for each entry of TO */
@@ -53,21 +56,49 @@ static int open_below(int dir, const char *name, int flags) {
 
 /* ---- file data ---- */
 
-static int write_file_chunks(const struct crew_job *job, struct chunk_io *h, struct err *err) {
-    const struct restore *t = job->ctx;
-    const struct listing_head *head = ((const struct listing_entry *) job->what)->head;
-    size_t n;
-    const struct listing_chunk *p = listing_file_chunks(head, &n);
-    for (size_t k = job->from; k < job->to; k++) {
-        uint32_t len = listing_chunk_len(head->size, p[k].place);
-        uint32_t number = chunks_find(t->chunks, &p[k].id, len);
-        if (number == CHUNK_NONE)
-            return err_say(err, -EBADMSG,
-                           "the snapshot store on this node is damaged, or an earlier restore has "
-                           "used the downloaded files");
-        int r = chunks_read(t->chunks, h, number, err);
+/* Reads chunk C of E into H->data. */
+static int load_chunk(const struct restore *t, const struct listing_entry *e,
+                      const struct listing_chunk *c, struct chunk_io *h, struct err *err) {
+    const uint32_t number =
+        chunks_find(t->chunks, &c->id, listing_chunk_len(e->head->size, c->place));
+    if (number != CHUNK_NONE) return chunks_read(t->chunks, h, number, err);
+    if (t->patch)
+        return patch_read_chunk(t->patch, (uint32_t) (e - t->to.entries), c, h->data, err);
+    return err_say(err, -EBADMSG,
+                   "the snapshot store on this node is damaged, or an earlier restore has "
+                   "used the downloaded files");
+}
+
+/* A database changes few pages of a chunk, and reading the others is much cheaper than writing them again. */
+static int write_changed_pages(int fd, const uint8_t *data, size_t len, uint64_t at) {
+    auto_free uint8_t *old = mem_alloc(len);
+    if (!old || snapdir_pread(fd, old, len, at) != (ssize_t) len)
+        return fd_pwrite_all(fd, data, len, at);
+
+    size_t from = 0; /* where the current run of changed pages starts */
+    for (size_t page = 0; page < len; page += PAGE_BYTES) {
+        const size_t n = len - page < PAGE_BYTES ? len - page : PAGE_BYTES;
+        if (memcmp(old + page, data + page, n) != 0) continue;
+        const int r = fd_pwrite_all(fd, data + from, page - from, at + from);
         if (r < 0) return r;
-        r = fd_pwrite_all(job->fd, h->data, len, p[k].place * CHUNK_BYTES);
+        from = page + n;
+    }
+    return fd_pwrite_all(fd, data + from, len - from, at + from);
+}
+
+static int write_chunks(const struct crew_job *job, bool has_old_data, struct chunk_io *h,
+                        struct err *err) {
+    const struct restore *t = job->ctx;
+    const struct listing_entry *e = job->what;
+    size_t n;
+    const struct listing_chunk *p = listing_file_chunks(e->head, &n);
+    for (size_t k = job->from; k < job->to; k++) {
+        const uint32_t len = listing_chunk_len(e->head->size, p[k].place);
+        const uint64_t at = p[k].place * CHUNK_BYTES;
+        int r = load_chunk(t, e, &p[k], h, err);
+        if (r < 0) return r;
+        r = has_old_data ? write_changed_pages(job->fd, h->data, len, at)
+                         : fd_pwrite_all(job->fd, h->data, len, at);
         if (r < 0) return err_set(err, r, "cannot restore a file");
     }
     if (job->to - job->from < CHUNKS_PER_JOB) return 0;
@@ -75,6 +106,14 @@ static int write_file_chunks(const struct crew_job *job, struct chunk_io *h, str
     (void) sync_file_range(job->fd, (off_t) (p[job->from].place * CHUNK_BYTES),
                            (off_t) CHUNKS_PER_JOB * CHUNK_BYTES, SYNC_FILE_RANGE_WRITE);
     return snapdir_check_free_space(&t->shelf, t->disk, 0, err);
+}
+
+static int fill_new_file(const struct crew_job *job, struct chunk_io *h, struct err *err) {
+    return write_chunks(job, false, h, err);
+}
+
+static int update_old_file(const struct crew_job *job, struct chunk_io *h, struct err *err) {
+    return write_chunks(job, true, h, err);
 }
 
 static int punch_chunk_hole(int fd, uint64_t place) {
@@ -90,7 +129,8 @@ static int queue_changed_chunks(struct restore *t, int fd, struct listing_entry 
     size_t n, n_old = 0, o = 0;
     const struct listing_chunk *p = listing_file_chunks(e->head, &n);
     const struct listing_chunk *was = old ? listing_file_chunks(old, &n_old) : NULL;
-    struct crew_job job = {.run = write_file_chunks, .ctx = t, .what = e, .fd = fd};
+    struct crew_job job = {
+        .run = old ? update_old_file : fill_new_file, .ctx = t, .what = e, .fd = fd};
     if (ftruncate(fd, (off_t) e->head->size) < 0) return restore_file_error(t, -errno, e->name);
     for (size_t k = 0; k <= n; k++) {
         uint64_t place = k < n ? p[k].place : (e->head->size + CHUNK_BYTES - 1) / CHUNK_BYTES;
@@ -202,7 +242,8 @@ static int restore_entry(struct restore *t, int dir, uint32_t entry,
     if (same) return 0;
     if (S_ISREG(e->head->mode)) {
         if (!old && t->loose >= 0 && (r = restore_from_loose_file(t, dir, entry)) <= 0) return r;
-        auto_fd int fd = open_below(dir, e->name, O_WRONLY | (old ? O_NONBLOCK : O_CREAT | O_EXCL));
+        auto_fd int fd =
+            open_below(dir, e->name, old ? O_RDWR | O_NONBLOCK : O_WRONLY | O_CREAT | O_EXCL);
         return fd < 0 ? restore_file_error(t, fd, e->name)
                       : queue_changed_chunks(t, fd, e, old ? old->head : NULL);
     }
@@ -296,6 +337,7 @@ static int prepare_restore(struct restore *t, const struct snapstore *s,
         r = what->from ? snapdir_read_tree(&t->shelf, what->from, &t->from, t->err)
                        : check_empty(t);
     if (r == 0) r = lock_and_index_loose_files(t, what);
+    if (r == 0 && !what->path) r = patch_open(&t->shelf, what, &t->to, &t->patch, t->err);
     if (r == 0 && what->path)
         r = listing_narrow_to_subtree(&t->to, what->path, SNAPSTORE_ENTRY, t->err);
     if (r == 0 && what->path && what->from)
@@ -339,7 +381,9 @@ int snapstore_restore(const struct snapstore *s, const struct snapstore_restore 
         err_set(err, r, "cannot remove the downloaded files");
     if (r == 0 && !what->path && t.loose < 0)
         stat_cache_save(&t.shelf, top, NULL, &what->tree, NULL, 0);
+    if (r == 0 && t.patch && what->take_loose) patch_remove(&t.shelf, &what->tree);
     thread_pool_free(t.pool);
+    patch_free(t.patch);
     chunks_free(t.chunks);
     listing_fini(&t.to);
     listing_fini(&t.from);
@@ -348,4 +392,20 @@ int snapstore_restore(const struct snapstore *s, const struct snapstore_restore 
     fd_close(&t.loose);
     snapdir_close(&t.shelf);
     return r;
+}
+
+int snapstore_check_has_data(const struct snapstore *s, const struct snapstore_id *id,
+                             struct err *err) {
+    auto_snapdir struct snapdir dir = SNAPDIR_CLOSED;
+    int r = snapdir_open(&dir, s, SNAPDIR_READ, err);
+    if (r < 0) return r;
+    auto_fd int loose = loose_lock(&dir, id);
+    if (loose >= 0 || patch_exists(&dir, id)) return 0;
+
+    auto_listing struct listing l = {0};
+    auto_chunks struct chunks *chunks = NULL;
+    r = snapdir_read_tree(&dir, id, &l, err);
+    if (r == 0) r = chunks_open(&dir, &chunks, err);
+    if (r < 0 || chunks_cover(chunks, &l)) return r;
+    return err_say(err, -ENODATA, "this node no longer has the files of that copy");
 }

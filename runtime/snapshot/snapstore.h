@@ -11,6 +11,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include "proto/base/err.h"
 #include "runtime/fs/walk.h"
@@ -24,6 +25,9 @@ enum {
 struct snapstore_id { /* a SHA-256 */
     uint8_t v[SNAPSTORE_ID_BYTES];
 };
+static inline bool snapstore_id_eq(const struct snapstore_id *a, const struct snapstore_id *b) {
+    return memcmp(a, b, sizeof *a) == 0;
+}
 const char *snapstore_id_hex(const struct snapstore_id *id, char buf[static SNAPSTORE_HEX_MAX]);
 must_use int snapstore_id_parse(const char *hex, struct snapstore_id *ret); /* -EINVAL */
 
@@ -57,9 +61,12 @@ struct snapstore_tree {
     uint64_t new_bytes; /* bytes that the capture added to the store */
 };
 
-/* Returns a tree's sizes. A stored tree is complete, unless it came as loose files (loose.h). */
+/* Returns a tree's sizes. A stored tree is complete, unless it came as loose files (loose.h) or as a patch (patch.h). */
 must_use int snapstore_stat(const struct snapstore *s, const struct snapstore_id *id,
                             struct snapstore_tree *ret, struct err *err);
+/* -ENODATA if the store has only the tree's listing: neither all its chunks, nor loose files, nor a patch. */
+must_use int snapstore_check_has_data(const struct snapstore *s, const struct snapstore_id *id,
+                                      struct err *err);
 /* -ENOENT unless the tree has the relative PATH. */
 must_use int snapstore_check_path_exists(const struct snapstore *s, const struct snapstore_id *id,
                                          const char *path, struct err *err);
@@ -105,7 +112,11 @@ struct snapstore_restore {
     /* NULL if the directory is empty. Otherwise the tree that it holds, unmodified; only the difference is written. */
     const struct snapstore_id *from;
     bool obey_quotas; /* see sys_obey_quotas */
-    bool take_loose;  /* move the tree's loose files (loose.h) instead of copying them */
+    bool
+        take_loose; /* move the tree's loose files (loose.h) instead of copying them, and delete its patch */
+    /* Unless NULL, the directory BASE_DIR has the files of this tree. They supply what the store lacks (patch.h). */
+    const struct snapstore_id *base;
+    int base_dir;
     /* Unless NULL, restore only this path of the tree ("": its root), under the name SNAPSTORE_ENTRY. */
     const char *path;
 };

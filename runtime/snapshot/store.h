@@ -8,7 +8,7 @@
  * known/NAME      stat cache of a directory's last capture
  * loose/          see loose.h
  * references/     see references.h
- * work/           temporary files */
+ * work/           temporary files, and patches (patch.h) */
 #ifndef ORLOP_RUNTIME_SNAPSHOT_STORE_H
 #define ORLOP_RUNTIME_SNAPSHOT_STORE_H
 

@@ -23,7 +23,7 @@ struct copy_op {
     struct choice choice;
     struct snap_capture *capture;
     struct tree_transfer *transfer;
-    bool holds_gc, unchanged;
+    bool holds_gc, unchanged, uses_base;
 };
 
 static struct copy_op *copy_of(struct operation *op) {
@@ -94,6 +94,7 @@ static int stage_copy(struct operation *op) {
     q.fills = w.fills;
     q.n_fills = w.n_fills;
     q.only_new = true;
+    if (c->uses_base && !c->unchanged) q.base_id = c->row->ready->swap;
     int r = call_standby_node(c, ORLOP__SNAPSHOT_METHOD__NODE_SWAP, &q.base, &op_call_ops);
     return r < 0 ? r : op_await(op, propose_copy_as_ready);
 }
@@ -121,15 +122,15 @@ static int transfer_copy(struct operation *op) {
                        "`orlop snapshot rm`");
     c->copy.parts = m->parts;
     c->copy.n_parts = m->n_parts;
-    /* After a failure, the trees of the ready copy may be missing or damaged. */
-    const bool trusts_ready = !c->tracker->failure.code;
-    c->unchanged = m->n_parts == c->row->ready->n_parts && trusts_ready;
+    /* A copy without a base sends all data, so only damage justifies that. */
+    c->uses_base = c->tracker->failure.code != -EBADMSG;
+    c->unchanged = m->n_parts == c->row->ready->n_parts && !c->tracker->failure.code;
     for (size_t i = 0; i < m->n_parts; i++) {
         const Orlop__SnapPart *p = m->parts[i],
                               *old = standbys_find_volume_part(c->row->ready, p->place->volume);
         c->unchanged &= old && str_eq(old->tree, p->tree);
         trees[i] = (struct tree_transfer_item){p->tree, p->nodes, p->n_nodes, p->bytes,
-                                               old && trusts_ready ? old->tree : NULL};
+                                               old && c->uses_base ? old->tree : NULL};
     }
     c->copy.swap = c->unchanged ? c->row->ready->swap : c->row->spare->swap;
     int r = c->unchanged ? 1 : tree_transfer_begin(op->sched, &q, &c->transfer, &op->err);

@@ -1,5 +1,5 @@
 #!/bin/bash
-# A standby copy sends only the bytes that have changed, and recovers if the previous copy's chunks are damaged.
+# A standby copy sends only the bytes that have changed, and recovers if the previous copy is damaged.
 # shellcheck source=tests/lib/cluster.sh
 . "$(dirname "$0")/../../lib/cluster.sh"
 # shellcheck source=tests/lib/standby.sh
@@ -8,32 +8,47 @@ cluster_new 3 1
 expect_code 0 o image import "$images/busybox.tar" busybox
 write_shop 1s
 expect_code 0 o up
+await_standby
 
 case_small_changes_cost_few_bytes() {
     change_each_chunk
     [ "$copy_kib" -lt 2048 ] || fail "the standby received $copy_kib KiB for 128 changed bytes"
 }
 
+case_standby_stores_no_chunks() {
+    expect_empty "the standby's chunks" ls "$test_dir/$second/state/snapshots/_/chunks"
+}
+
+# Only the first page of the note is damaged, and only its last page changes, so the difference does not replace the damage.
 case_damaged_base() {
-    expect_code 0 o exec -T db sh -c 'echo first-version >/data/note'
-    await_copy
-    mapfile -t segments < <(files_containing first-version "$test_dir/$second/state/snapshots/_/chunks")
-    expect_code 0 sed -i s/first-version/wrong-version/ "${segments[@]}"
+    expect_code 0 o exec -T db sh -c '{ echo first-version; yes "" | head -c 9000; } >/data/note'
+    for word in one two; do put $word && await_copy; done
+    mapfile -t notes < <(files_containing first-version "$test_dir/$second/state/swaps")
+    expect "copies of the note" 2 ${#notes[@]}
+    expect_code 0 sed -i s/first-version/wrong-version/ "${notes[@]}"
 
     expect_code 0 o exec -T db sh -c 'echo more >>/data/note'
     await_copy
     expect_output 0 'ev=standby.copy .*damaged' cat "$test_dir/1/run/logs/scheduler.log"
+    put three
+    await_copy
+    expect_empty "damaged files" files_containing wrong-version "$test_dir/$second/state/swaps"
 }
 
+# The standby gets a disk for its volumes when the primary is gone, so the failover must move the only copy there.
 case_the_copy_is_exact() {
     await_copy
     expect_code 0 o exec -T db md5sum /data/pages
     sum=$out
     machine_kill "$primary"
     await_down "$primary"
+    volumes=$test_dir/$second/state/volumes
+    expect_code 0 on "$second" sh -c "mkdir -p -m 711 $volumes && mount --bind $volumes $volumes"
     expect_code 0 o failover --force --yes db
     eventually "^$sum\$" o exec -T db md5sum /data/pages
     expect "the note" "first-version more" "$(o exec -T db cat /data/note | xargs)"
+    expect_code 0 machine_stop "$second"
+    expect_code 0 on "$second" umount "$volumes"
 }
 
 run_cases "$@"

@@ -28,12 +28,15 @@ enum { BIG_CHUNKS = 32, BIG_BYTES = BIG_CHUNKS * CHUNK_BYTES };
 static const struct snapstore local = {.path = "local"}, remote = {.path = "remote"};
 static const struct snapstore_id no_base;
 static char dir[64];
+static struct snapstore_id spare_tree;
+static bool has_spare;
 static size_t sent_bytes, saved_bytes, flipped_offset;
 
 static int set_up(void **state) {
     (void) state;
     folders_seed(1);
     flipped_offset = SIZE_MAX;
+    has_spare = false;
     snprintf(dir, sizeof dir, "/tmp/orlop-delta-XXXXXX");
     return mkdtemp(dir) && chdir(dir) == 0 ? fd_mkdirs(AT_FDCWD, "data/a", 0755) : -1;
 }
@@ -97,22 +100,44 @@ static int transfer(struct snapstore_id tree, struct snapstore_id base) {
     return r;
 }
 
-static void expect_remote_has_data(struct snapstore_id tree) {
-    assert_int_equal(fd_remove_tree(AT_FDCWD, "out"), 0);
-    assert_int_equal(mkdir("out", 0700), 0);
-    auto_fd int out = open("out", O_PATH | O_CLOEXEC);
-    const struct snapstore_restore what = {.tree = tree};
-    assert_int_equal(snapstore_restore(&remote, &what, out, NULL), 0);
+/* As a standby does, updates the directory `spare` to TREE, and then exchanges it with `ready`, which has BASE. */
+static int apply(struct snapstore_id tree, struct snapstore_id base) {
+    if (!has_spare) assert_int_equal(fd_remove_tree(AT_FDCWD, "spare"), 0);
+    assert_int_equal(fd_mkdirs(AT_FDCWD, "spare", 0700), 0);
+    assert_int_equal(fd_mkdirs(AT_FDCWD, "ready", 0700), 0);
+    auto_fd int spare = open("spare", O_PATH | O_CLOEXEC);
+    auto_fd int ready = open("ready", O_PATH | O_CLOEXEC);
+    const bool has_base = !snapstore_id_eq(&base, &no_base);
+    const struct snapstore_restore what = {.tree = tree,
+                                           .from = has_spare ? &spare_tree : NULL,
+                                           .take_loose = true,
+                                           .base = has_base ? &base : NULL,
+                                           .base_dir = ready};
+    const int r = snapstore_restore(&remote, &what, spare, NULL);
+    has_spare = r == 0 && has_base;
+    spare_tree = base;
+    if (r < 0) return r;
+
+    assert_int_equal(renameat2(AT_FDCWD, "spare", AT_FDCWD, "ready", RENAME_EXCHANGE), 0);
     auto_free char *want = folders_describe("data");
-    auto_free char *got = folders_describe("out");
+    auto_free char *got = folders_describe("ready");
     assert_string_equal(got, want);
+    return 0;
 }
 
 static struct snapstore_id copy_from(struct snapstore_id base) {
     const struct snapstore_id tree = capture();
     assert_int_equal(transfer(tree, base), 0);
-    expect_remote_has_data(tree);
+    assert_int_equal(apply(tree, base), 0);
     return tree;
+}
+
+static size_t count_matches(const char *pattern) {
+    glob_t found = {0};
+    (void) glob(pattern, 0, NULL, &found);
+    const size_t n = found.gl_pathc;
+    globfree(&found);
+    return n;
 }
 
 static struct snapstore_id copy_big_file(void) {
@@ -152,48 +177,99 @@ static void a_small_change_costs_few_bytes(void **state) {
     assert_in_range(sent_bytes, 1, 300); /* less than the listing */
 }
 
+static void a_renamed_file_is_not_sent_again(void **state) {
+    (void) state;
+    const struct snapstore_id tree = copy_big_file();
+    assert_int_equal(rename("data/a/big", "data/renamed"), 0);
+    (void) copy_from(tree);
+    assert_in_range(sent_bytes, 1, 1000);
+}
+
+static void the_receiver_keeps_only_the_listing(void **state) {
+    (void) state;
+    const struct snapstore_id base = copy_big_file();
+    change_each_chunk();
+    const struct snapstore_id tree = capture();
+    assert_int_equal(transfer(tree, base), 0);
+    assert_int_equal(snapstore_check_has_data(&remote, &tree, NULL), 0);
+
+    assert_int_equal(apply(tree, base), 0);
+    assert_int_equal(count_matches("remote/chunks/*") + count_matches("remote/work/*"), 0);
+    assert_int_equal(snapstore_check_has_data(&remote, &tree, NULL), -ENODATA);
+    assert_int_equal(snapstore_check_has_data(&local, &tree, NULL), 0);
+}
+
 static void either_end_may_lack_the_base(void **state) {
-    static const char *const lost[] = {"local", "remote", "local/chunks", "remote/chunks"};
+    static const char *const lost[] = {"local", "remote", "local/chunks"};
     (void) state;
     struct snapstore_id tree = copy_big_file();
     for (size_t i = 0; i < array_len(lost); i++) {
         assert_int_equal(fd_remove_tree(AT_FDCWD, lost[i]), 0);
+        has_spare = false;
         change_each_chunk();
         tree = copy_from(tree);
         assert_true(sent_bytes > BIG_BYTES);
     }
 }
 
-static void a_damaged_base_fails_only_the_transfers_that_use_it(void **state) {
-    glob_t found;
-    (void) state;
-    const struct snapstore_id base = copy_big_file();
-    assert_int_equal(glob("remote/chunks/*.data", 0, NULL, &found), 0);
-    folders_write(found.gl_pathv[0], 100, 8);
-    globfree(&found);
+static void damage_contents(void) {
+    folders_write("ready/a/big", 100, 8);
+}
 
-    change_each_chunk();
-    assert_int_equal(transfer(capture(), base), -EBADMSG);
+static void truncate_file(void) {
+    assert_int_equal(truncate("ready/a/big", CHUNK_BYTES + 1), 0);
+}
+
+static void replace_with_link(void) {
+    assert_int_equal(rename("ready/a/big", "ready/a/target"), 0);
+    assert_int_equal(symlink("target", "ready/a/big"), 0);
+}
+
+static void truncate_patch(void) {
+    glob_t found;
+    assert_int_equal(glob("remote/work/*.patch", 0, NULL, &found), 0);
+    assert_int_equal(found.gl_pathc, 1);
+    assert_int_equal(truncate(found.gl_pathv[0], 20), 0);
+    globfree(&found);
+}
+
+static void sweep_patch(void) {
+    const struct snapstore_sweep keeps_trees = {.spare_since_unix_ms = 0};
+    struct snapstore_swept swept;
+    assert_int_equal(snapstore_sweep(&remote, &keeps_trees, &swept, NULL), 0);
+}
+
+static void damage_fails_only_the_copy_that_uses_it(void **state) {
+    static void (*const faults[])(void) = {truncate_patch, sweep_patch, damage_contents,
+                                           truncate_file, replace_with_link};
+    (void) state;
+    for (size_t i = 0; i < array_len(faults); i++) {
+        const struct snapstore_id base = copy_big_file();
+        folders_write("data/a/big", BIG_BYTES - 1, 2);
+        const struct snapstore_id tree = capture();
+        assert_int_equal(transfer(tree, base), 0);
+        faults[i]();
+        assert_int_equal(apply(tree, base), -EBADMSG);
+    }
     (void) copy_from(no_base);
 }
 
-static void damage_in_transit_is_never_stored(void **state) {
-    struct snapstore_tree stored;
+static void damage_in_transit_is_never_applied(void **state) {
     int refused = 0;
     (void) state;
-    const struct snapstore_id base = copy_big_file();
+    struct snapstore_id base = copy_big_file();
     for (int round = 0; round < 12; round++) {
         change_each_chunk();
         const struct snapstore_id tree = capture();
         flipped_offset = folders_chance(3000);
-        const int r = transfer(tree, base);
+        int r = transfer(tree, base);
+        if (r == 0) r = apply(tree, base);
         if (r == 0) {
-            expect_remote_has_data(tree);
+            base = tree;
             continue;
         }
         refused++;
         assert_int_equal(r, -EBADMSG);
-        assert_int_equal(snapstore_stat(&remote, &tree, &stored, NULL), -ENOENT);
     }
     assert_true(refused > 0);
 }
@@ -247,12 +323,10 @@ static void a_long_listing_is_found_in_its_base(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        TEST(copies_follow_random_changes),
-        TEST(a_small_change_costs_few_bytes),
-        TEST(either_end_may_lack_the_base),
-        TEST(a_damaged_base_fails_only_the_transfers_that_use_it),
-        TEST(damage_in_transit_is_never_stored),
-        TEST(chunks_of_any_two_lengths_round_trip),
+        TEST(copies_follow_random_changes),        TEST(a_small_change_costs_few_bytes),
+        TEST(either_end_may_lack_the_base),        TEST(a_renamed_file_is_not_sent_again),
+        TEST(the_receiver_keeps_only_the_listing), TEST(damage_fails_only_the_copy_that_uses_it),
+        TEST(damage_in_transit_is_never_applied),  TEST(chunks_of_any_two_lengths_round_trip),
         TEST(a_long_listing_is_found_in_its_base),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
