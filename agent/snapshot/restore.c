@@ -307,7 +307,7 @@ static void close_base(struct stage_base *b) {
 
 static bool open_base(const char *path, struct stage_base *b) {
     b->dir = path ? open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
-    if (b->dir >= 0 && !entry_exists(b->dir, "damaged") && read_staged_tree(b->dir, &b->tree))
+    if (b->dir >= 0 && read_staged_tree(b->dir, &b->tree))
         b->files = openat(b->dir, "new", O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (b->files < 0) close_base(b);
     return b->files >= 0;
@@ -320,7 +320,9 @@ static void choose_base(const struct restore_dir *f, const struct snapstore_id *
     if (open_base(f->unused_dir, b) && snapstore_id_eq(&b->tree, tree)) return;
     close_base(b);
     (void) !fd_remove_tree(AT_FDCWD, f->unused_dir);
-    if (!open_base(f->base_dirs[0], b)) (void) open_base(f->base_dirs[1], b);
+
+    const bool found = open_base(f->base_dirs[0], b) || open_base(f->base_dirs[1], b);
+    if (found && entry_exists(b->dir, "damaged")) close_base(b);
 }
 
 /* If a different tree is already staged, only the difference is restored. */
