@@ -239,10 +239,10 @@ static int check_held(const struct volume_hold *h, struct err *err) {
     const char *reason = r == -ENOENT ? NULL : find_reason_to_refuse(name, volume, &now, &record);
     set_missing(name, reason != NULL);
     if (reason)
-        return err_say(err, -ENODATA,
-                       "volume %.64s is missing: %s. Mount its disk, restore it, or accept the "
-                       "loss with `orlop volume rm`",
-                       tenant_bare(name), reason);
+        return err_say(
+            err, -ENODATA,
+            "volume %.64s is missing: %s. Mount its disk; `orlop status` names the other remedies",
+            tenant_bare(name), reason);
 
     update_record(h->paths, h->record, &record, &now);
     return 0;

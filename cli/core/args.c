@@ -60,8 +60,7 @@ static void add_common(struct parser *p, struct cli *cli, bool project, bool dry
         add(p, (struct opt){0, "dry-run", NULL, OPT_FLAG, &cli->dry_run,
                             "show the planned changes without applying them"});
     else
-        add(p, (struct opt){0, "dry-run", NULL, OPT_REFUSED, NULL,
-                            "dry runs cover only container lifecycle changes"});
+        add(p, (struct opt){0, "dry-run", NULL, OPT_REFUSED, NULL, "this command has no dry run"});
     add(p, (struct opt){0, "context", "NAME", OPT_TEXT, &cli->context,
                         "remote cluster to use (ORLOP_CONTEXT; 'orlop context')"});
     add(p, (struct opt){0, "tenant", "NAME", OPT_TEXT, &cli->tenant,

@@ -74,7 +74,7 @@ void lost_primaries_print(const struct lost_primaries *l) {
         render_message("This scheduler has restarted, so it can show the standby copies only after "
                        "the recovery.");
     else if (!l->n)
-        render_message("No service needs a failover.");
+        render_message("No service needs a failover from the nodes that you named.");
     for (size_t i = 0; i < l->n; i++) print_copy(l->v[i]);
 }
 

@@ -153,6 +153,8 @@ int cmd_failover(struct cli *cli, int argc, char **argv) {
     r = read_failover_plan(&f, &a);
     if (r) return r;
     print_failover_plan(f.request.service, f.plan);
+    if (cli->dry_run && f.plan->needs_force && !force)
+        render_message("It may still be running there, so the failover needs --force.");
     if (cli->dry_run) return 0;
     r = confirm_failover(&f, yes);
     if (!r) r = begin_failover(&f, &a);

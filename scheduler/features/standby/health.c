@@ -6,6 +6,7 @@
 #include "scheduler/api/describe.h"
 #include "scheduler/features/backups/state/backups.h"
 #include "scheduler/features/snapshots/leader.h"
+#include "scheduler/features/snapshots/state/info.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/problems/derive.h"
 #include "scheduler/raft/store.h"
@@ -208,8 +209,11 @@ static void report_standby_problems(const struct problem_sink *to, const struct 
                        b->node->name, b->node->name);
     const enum health health = assess_standby_health(s, b, &facts, &why);
     const bool is_due = failover_plan_if_due(&a, b, &facts, &unused, &blocked) < 0;
+    struct finding automatic = f;
+    if (!b->policy->max_loss_ms && b->row && standbys_is_last_copy(b->state, b->row))
+        automatic.template = "run `orlop failover -p APP SERVICE`";
     if (is_due || (health == READY && why.code))
-        problem_report(to, f, "it cannot fail over automatically: %s",
+        problem_report(to, automatic, "it cannot fail over automatically: %s",
                        is_due ? blocked.text : why.text);
 
     const Orlop__Swap *failed = find_failed_failover(b);
@@ -218,6 +222,9 @@ static void report_standby_problems(const struct problem_sink *to, const struct 
     if (health == READY) return;
     if (health == NO_QUORUM) {
         f.kind = PROBLEM_STANDBY_NO_QUORUM;
+        if (b->state->n_members == 1)
+            f.template = "add a second scheduler; `orlop help availability` also has the steps for "
+                         "a server that has returned as a worker";
         problem_report(to, f, "its standby could not take over: %s", why.text);
         return;
     }
@@ -245,6 +252,15 @@ static void report_salvaged_writes(const struct problem_sink *to, const struct a
     for (size_t i = 0; !f.service && i < m->n_services; i++)
         f.service = map_get(&a->services, m->services[i]);
     if (!f.service) return;
+
+    if (snap_is_lost(a->state, m)) {
+        snprintf(remedy, sizeof remedy, "accept that with `orlop snapshot rm %s`", m->name);
+        problem_report(
+            to, f,
+            "it has failed over; any writes after its last standby copy were lost with snapshot %s",
+            m->name);
+        return;
+    }
     snprintf(remedy, sizeof remedy,
              "copy what is missing from `orlop clone %.64s recovered %.64s --snapshot %s`, then "
              "run `orlop snapshot rm %s`",

@@ -83,9 +83,11 @@ case_second_server_takes_over() {
 
     echo "== it becomes a scheduler again, as the manual says"
     expect_code 0 m2 -p recovered down -v
-    expect_code 0 m2 snapshot rm "$(m2 snapshot ls -q | grep failover)"
+    eventually 'a server that has returned as a worker' m2 status
     expect_code 0 m2 node drain m1
     expect_code 0 m2 node rm --force m1
+    eventually 'were lost with snapshot' m2 status
+    expect_code 0 m2 snapshot rm "$(m2 snapshot ls -q | grep failover)"
     expect_output 0 'as scheduler m1\.$' m1 join "$(address 2)" --again --token "$(m2 token create --role scheduler 2>/dev/null)"
     await_copies 1
     machine_kill 2
@@ -101,6 +103,7 @@ case_recover_then_failover() {
     machine_kill 1
     eventually 'take over on m2' no_leader 2
     expect_code 0 m2 recover --lost m1
+    expect_output 0 'needs --force' m2 failover --dry-run db
     expect_output 0 'may be lost' m2 failover --force --yes db
     expect_starts 2 "m1 m2"
 

@@ -522,7 +522,8 @@ static int check_cluster_accepts_restore(const struct restore_plan *p, struct er
     if (!p->request->force && (map_len(&p->present->apps) || map_len(&p->present->homes)))
         return err_say(why, -EEXIST,
                        "this cluster has apps or volumes, which the restore would replace; use "
-                       "--force to proceed, or `orlop restore APP --from NUMBER` for a single app");
+                       "--force to proceed, also for a dry run, or `orlop restore APP --from "
+                       "NUMBER` for a single app");
     return 0;
 }
 
