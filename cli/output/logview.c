@@ -73,7 +73,7 @@ static void write_prefix(struct view *l, const Orlop__LogLine *line) {
     char text[PREFIX_MAX], labelled[PREFIX_MAX / 2];
     const char *name = shown_name(l, line->name);
     /* A rejected container has the newest lines, which must not look like those of the container that serves. */
-    if (line->rejected || (l->how.revisions && line->replaced)) {
+    if ((l->how.rejections && line->rejected) || (l->how.revisions && line->replaced)) {
         snprintf(labelled, sizeof labelled, "%.100s (rev %" PRIu64 ")", name, line->revision);
         name = labelled;
     }

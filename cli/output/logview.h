@@ -17,6 +17,7 @@ struct logview {
     bool to_stderr;               /* only without follow */
     bool short_names;             /* "web-1", without the app's */
     bool revisions;               /* "web-1 (rev 3)" for replaced containers */
+    bool rejections;              /* the same for those of a rejected release */
     struct logview_hooks *beside; /* optional hooks */
 };
 

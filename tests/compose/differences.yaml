@@ -29,9 +29,9 @@ differences:
     orlop: "resolves to a virtual IP, unless `endpoint_mode` is `dnsrr`"
     reason: As in Swarm. Clients keep working through updates
     rules: ['endpoint_mode=vip | addresses of peer | 2 | 1', 'ipam | main resolves to | 172.30.0.9 | ADDRESS']
-  - subject: an unhealthy container
+  - subject: a container that is unhealthy, or has not passed its first health check
     docker: receives connections
-    orlop: receives none through its service's name
+    orlop: receives none through its service's name or published ports; `start --wait` waits for that
     reason: As in Swarm
     rules: ['healthcheck | an unhealthy container resolves | yes | no']
   - subject: "`com.docker.network.bridge.name`"

@@ -107,6 +107,7 @@ int cmd_logs(struct cli *cli, int argc, char **argv) {
     o.how.short_names = mode_of(cli)->attaches;
     q.revision = o.revision;
     q.history = o.since || o.until || o.revision;
+    o.how.rejections = !mode_of(cli)->attaches;
     o.how.revisions = q.history && !mode_of(cli)->attaches;
     if (!r) {
         if (app) q.app = app;
