@@ -118,30 +118,35 @@ check "ufw's rules" closed "ufw allow 8080/tcp"
 orlop up 2>&1 | grep -q "ufw allow 8080/tcp" || fail "up does not say that the port is closed"
 ufw "-A ufw-user-input -p tcp --dport 8080 -j ACCEPT"
 check "ufw allow 8080/tcp" open
+# Only the chain with the ports is replaced, because the agent limits how often it restores its own rules.
+ufw_ports() { iptables-nft -R ufw-user-input 1 -p tcp "$@" || fail "iptables $*"; }
 for ports in "-m multiport --dports 22,8080" "-m multiport --dports 22,8000:8090,9000" "--dport 8000:8090" "! --dport 22"; do
-    ufw "-A ufw-user-input -p tcp -m multiport --dports 22,8000:8079,8081 -j ACCEPT"
-    check "iptables with other ports" closed "ufw allow 8080/tcp"
-    ufw "-A ufw-user-input -p tcp $ports -j ACCEPT"
+    ufw_ports -m multiport --dports 22,8000:8079,8081 -j ACCEPT
+    wait_until 20 says || fail "iptables with other ports"
+    # shellcheck disable=SC2086 # a list of options
+    ufw_ports $ports -j ACCEPT
     check "iptables with $ports" open
 done
-ufw "-A ufw-user-input -p tcp --sport 8080 -j ACCEPT"
+ufw_ports --sport 8080 -j ACCEPT
 check "iptables with a source port" closed "ufw allow 8080/tcp"
-ufw ":ufw-user-limit-accept -
--A ufw-user-input -p tcp --dport 8080 -j ufw-user-limit-accept
--A ufw-user-limit-accept -j ACCEPT"
+iptables-nft -N ufw-user-limit-accept
+iptables-nft -A ufw-user-limit-accept -j ACCEPT
+ufw_ports --dport 8080 -j ufw-user-limit-accept
 check "ufw limit 8080/tcp" open
 iptables-nft -S >/dev/null || fail "iptables cannot read its tables any more"
 nft flush ruleset
 native ""
 check "a table of nft" closed "nft insert rule inet wall in tcp dport 8080 accept (also add that rule to the file"
+expect_code 0 nft "add chain inet wall ports; insert rule inet wall in iifname up0 jump ports"
+native_ports() { nft -f - <<<"flush chain inet wall ports; table inet wall { chain ports { $1; }; }" || fail "nft $1"; }
 # The last three are rules that Orlop cannot read.
 for rule in "tcp dport 8080 accept" "tcp dport { 22, 8080 } accept" "tcp dport 8000-8090 accept" "tcp dport { 22, 8000-8080 } accept" \
     "tcp dport { 22, 8080-65535 } accept" "tcp dport > 1024 accept" "tcp dport vmap { 22 : drop, 8080 : accept }" \
     "tcp dport != { 22, 23 } accept" "meta l4proto . th dport { tcp . 8080, udp . 53 } accept" \
     "tcp dport . ip saddr { 8080 . 192.0.2.2, 22 . 192.0.2.3 } accept"; do
-    native "tcp dport { 22, 443 } accept; tcp dport { 8000-8079, 8081-9000 } accept; tcp dport 1-8079 accept; tcp dport > 8080 accept"
-    check "nft with other ports" closed "nft insert rule"
-    native "$rule"
+    native_ports "tcp dport { 22, 443 } accept; tcp dport { 8000-8079, 8081-9000 } accept; tcp dport 1-8079 accept; tcp dport > 8080 accept"
+    wait_until 20 says || fail "nft with other ports"
+    native_ports "$rule"
     check "nft with $rule" open
 done
 nft delete table inet wall
