@@ -97,6 +97,7 @@ static int begin_store_capture(struct capture *c, const struct snapstore_source 
     if (c->request->limited) store.most_written_bytes = 2 * c->request->room_bytes + 1;
     if (c->owner.set) store.most_memory_bytes = SNAP_TENANT_MEMORY;
     if (c->request->for_backup) store.references = c->request->app;
+    if (c->request->as_patches) store.bases = c->files.bases;
     store.memory_bytes = &c->spent->bytes;
     int r = snapstore_begin(&store, sources, n, ret, &c->err);
     if (r == 0) c->room_bytes += snapstore_estimated_bytes(*ret);
@@ -462,6 +463,13 @@ static struct capture_spent *tenant_memory_counter(const struct asnapshots *p,
     return core_require_alloc(mem_zalloc(sizeof(struct capture_spent)));
 }
 
+static bool can_capture_as_patches(const Orlop__CaptureRequest *q) {
+    for (size_t i = 0; i < q->n_places; i++)
+        if (!q->places[i]->place || q->places[i]->place->kind != ORLOP__SNAP_PLACE__KIND__VOLUME)
+            return false;
+    return !q->for_backup;
+}
+
 void capture_handle_request(struct asnapshots *p, struct bus_stream *s, const uint8_t *body,
                             size_t len) {
     static const struct bus_stream_ops ops = {.data = on_leader_step_request,
@@ -470,7 +478,7 @@ void capture_handle_request(struct asnapshots *p, struct bus_stream *s, const ui
     struct capture *c = core_require_alloc(mem_zalloc(sizeof *c));
     arena_init(&c->arena, ASNAPSHOTS_REQUEST_BUDGET);
     c->request = arena_unpack(&c->arena, &orlop__capture_request__descriptor, body, len);
-    if (!c->request) {
+    if (!c->request || (c->request->as_patches && !can_capture_as_patches(c->request))) {
         bus_fail(s, EBADMSG, "malformed request");
         arena_fini(&c->arena);
         mem_free(c);

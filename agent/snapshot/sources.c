@@ -24,6 +24,8 @@ static int add_directory(struct snap_sources *s, size_t place, const char *path,
     int fd = open(path, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0) return err_set(err, -errno, "cannot open %s", path);
     s->places[s->n] = place;
+    if (snapstore_id_parse(s->request->places[place]->base_tree, &s->bases[s->n]) < 0)
+        s->bases[s->n] = (struct snapstore_id){0};
     s->v[s->n++] = (struct snapstore_source){fd, only};
     return 0;
 }
@@ -82,6 +84,7 @@ int snap_sources_open(struct snap_sources *s, struct arena *a, const struct core
         (struct snap_sources){.request = q,
                               .results = core_require_alloc(arena_alloc(a, n * sizeof *s->results)),
                               .v = core_require_alloc(arena_alloc(a, n * sizeof *s->v)),
+                              .bases = core_require_alloc(arena_alloc(a, n * sizeof *s->bases)),
                               .trees = core_require_alloc(arena_alloc(a, n * sizeof *s->trees)),
                               .places = core_require_alloc(arena_alloc(a, n * sizeof *s->places))};
     s->writers = bind_list_writable_mounts(a, core, q->app);

@@ -16,6 +16,7 @@ struct snap_sources {
     const struct bind_writer *writers;
     /* One for each place that has a directory: */
     struct snapstore_source *v;
+    struct snapstore_id *bases;
     struct snapstore_tree *trees;
     size_t *places;
     size_t n;

@@ -89,7 +89,7 @@ enum {
     RULES_VOLUME_IDS = 10,     /* EntryVolume.report */
     RULES_CACHES = 10,         /* anonymous volumes that are caches do not pin their replica */
     RULES_SHARED_BACKUPS = 10, /* backups include volumes that several apps use */
-    RULES_DIFFERENCES = 10,    /* nodes read PackOrder.bases */
+    RULES_DIFFERENCES = 10,    /* nodes read CaptureRequest.as_patches */
 
     RULES_NEWEST = 10,
 };

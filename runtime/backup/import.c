@@ -246,7 +246,7 @@ static int queue_file_verification(struct tree_import *t, struct thread_pool *po
 
 static int verify_files(struct tree_import *t, struct err *err) {
     struct thread_pool *pool = NULL;
-    int r = thread_pool_new(t->store, false, &pool, err);
+    int r = thread_pool_new(t->store, (struct thread_pool_options){0}, &pool, err);
     for (uint32_t i = 0; r == 0 && i < t->listing.n; i++)
         if (t->names[i]) r = queue_file_verification(t, pool, i, err);
     if (r == 0) r = thread_pool_wait(pool, err);

@@ -24,8 +24,10 @@ enum {
 
 void snapstore_capture_free(struct snapstore_capture *c) {
     if (!c) return;
-    thread_pool_free(c->crew);
+    thread_pool_free(c->pool);
+    thread_pool_free(c->background_pool);
     for (size_t i = 0; i < c->n_sources; i++) {
+        patch_capture_free(c->sources[i].patch);
         scan_clear_source(&c->sources[i]);
         *c->shelf.options.memory_bytes -= c->sources[i].memory_bytes;
         fd_close(&c->sources[i].folder);
@@ -41,10 +43,15 @@ void snapstore_capture_free(struct snapstore_capture *c) {
     mem_free(c);
 }
 
+static void enter_step(struct snapstore_capture *c, enum capture_step step) {
+    c->step = step;
+    c->crew = c->background_pool && step != CAPTURE_SETTLE ? c->background_pool : c->pool;
+}
+
 static int scan_all_sources(struct snapstore_capture *c, enum capture_step step, struct err *err) {
     int r = 0;
     ensure(c->step <= CAPTURE_WARM);
-    c->step = step;
+    enter_step(c, step);
     c->pass++;
     c->flushed = false;
     for (size_t i = 0; r == 0 && i < c->n_sources; i++) {
@@ -70,6 +77,21 @@ static int add_source(struct snapstore_capture *c, const struct snapstore_source
     if (!listing_is_valid_file_name(from->only)) return err_say(err, -EINVAL, "invalid file name");
     s->only = mem_strdup(from->only);
     return s->only ? 0 : err_set(err, -ENOMEM, "cannot open a directory");
+}
+
+static int begin_patch(struct snapstore_capture *c, size_t i, struct err *err) {
+    struct source *s = &c->sources[i];
+    char series[STAT_CACHE_NAME_MAX];
+    const int r = stat_cache_name(&c->shelf, s->folder, s->only, series);
+    if (r < 0) return err_set(err, r, "cannot open a directory");
+    return patch_capture_begin(&c->shelf, &c->shelf.options.bases[i], series, &s->patch, err);
+}
+
+static int begin_patches(struct snapstore_capture *c, struct err *err) {
+    const struct thread_pool_options background = {.low_priority = true};
+    int r = thread_pool_new(&c->shelf, background, &c->background_pool, err);
+    for (size_t i = 0; r == 0 && i < c->n_sources; i++) r = begin_patch(c, i, err);
+    return r;
 }
 
 static int estimate_space(struct snapstore_capture *c, struct err *err) {
@@ -130,8 +152,8 @@ int snapstore_begin(const struct snapstore *s, const struct snapstore_source *so
                        : err_set(err, -ENOMEM, "cannot begin a snapshot");
     if (!s->memory_bytes) c->shelf.options.memory_bytes = &c->memory_bytes;
     for (size_t i = 0; r == 0 && i < n; i++) r = add_source(c, &sources[i], err);
-    if (r == 0) r = chunks_open(&c->shelf, &c->chunks, err);
-    if (r == 0) r = thread_pool_new(&c->shelf, false, &c->crew, err);
+    if (r == 0) r = s->bases ? begin_patches(c, err) : chunks_open(&c->shelf, &c->chunks, err);
+    if (r == 0) r = thread_pool_new(&c->shelf, (struct thread_pool_options){0}, &c->pool, err);
     if (r == 0) r = s->references ? choose_copy_or_reference(c, err) : estimate_space(c, err);
     if (r == 0) c->reflinks = snapdir_make_work_dir(&c->shelf, c->reflinks_name, err);
     if (r == 0 && c->reflinks < 0) r = c->reflinks;
@@ -146,18 +168,27 @@ uint64_t snapstore_estimated_bytes(const struct snapstore_capture *c) {
     return c->room_bytes;
 }
 
+static uint64_t new_bytes(const struct snapstore_capture *c) {
+    if (c->chunks) return c->chunks->new_bytes;
+
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < c->n_sources; i++)
+        bytes += patch_capture_changed_bytes(c->sources[i].patch);
+    return bytes;
+}
+
 /* Pre-copy: each pass stores what was written during the previous one. Repeats while passes get
  * shorter, to minimise the work left for the final pass. */
 int snapstore_precopy(struct snapstore_capture *c, struct err *err) {
     int64_t before_ms = INT32_MAX;
     for (int pass = 0; pass < WARM_PASSES_MAX; pass++) {
-        uint64_t had = c->chunks->new_bytes;
+        uint64_t had = new_bytes(c);
         int64_t began_ms = clock_mono_ms();
         int r = scan_all_sources(c, CAPTURE_WARM, err);
         if (r < 0) return r;
         int64_t took_ms = clock_mono_ms() - began_ms;
-        bool worth_repeating = c->chunks->new_bytes - had > WARM_ENOUGH_BYTES ||
-                               (c->flushed && took_ms > WARM_ENOUGH_MS);
+        bool worth_repeating =
+            new_bytes(c) - had > WARM_ENOUGH_BYTES || (c->flushed && took_ms > WARM_ENOUGH_MS);
         if (!worth_repeating || took_ms > before_ms * 3 / 4) break;
         before_ms = took_ms;
     }
@@ -301,7 +332,8 @@ static int write_tree(struct snapstore_capture *c, const struct source *s,
     ret->listing_bytes = l.len;
     r = snapstore__digest(l.data, l.len, &ret->id);
     if (r < 0) return err_set(err, r, "cannot list the files in the snapshot");
-    r = snapdir_put_tree(&c->shelf, &ret->id, l.data, l.len, err);
+    if (s->patch) r = patch_capture_publish(s->patch, &ret->id, err);
+    if (r == 0) r = snapdir_put_tree(&c->shelf, &ret->id, l.data, l.len, err);
     /* Other file systems are always copied. They may be remote, and must not block a sweep. */
     if (r == 0 && c->shelf.options.references && s->honest_times &&
         (r = references_set_source(&c->shelf, &ret->id, s->folder)) < 0)
@@ -310,15 +342,33 @@ static int write_tree(struct snapstore_capture *c, const struct source *s,
     return r;
 }
 
+static int commit_chunks(struct snapstore_capture *c, struct snapstore_tree *ret, struct err *err) {
+    for (size_t i = 0; i < c->n_sources; i++)
+        mark_source_chunks_used(c->chunks, &c->sources[i], &ret[i]);
+    const int r = hash_new_chunks(c, err);
+    return r < 0 ? r : chunks_commit(c->chunks, err);
+}
+
+static void end_patches(struct snapstore_capture *c, struct snapstore_tree *ret) {
+    for (size_t i = 0; i < c->n_sources; i++) {
+        const struct source *s = &c->sources[i];
+        ret[i] = (struct snapstore_tree){.files = s->n_found,
+                                         .new_bytes = patch_capture_changed_bytes(s->patch)};
+        patch_capture_end_input(s->patch, &s->inodes);
+    }
+}
+
 int snapstore_commit_capture(struct snapstore_capture *c, struct snapstore_tree *ret,
                              struct err *err) {
     ensure(c->step == CAPTURE_SETTLE);
-    c->step = CAPTURE_SEAL;
+    enter_step(c, CAPTURE_SEAL);
     int r = read_reflinks(c, err);
-    for (size_t i = 0; r == 0 && i < c->n_sources; i++)
-        mark_source_chunks_used(c->chunks, &c->sources[i], &ret[i]);
-    if (r == 0) r = hash_new_chunks(c, err);
-    if (r == 0) r = chunks_commit(c->chunks, err);
+    if (r < 0) return r;
+
+    if (c->chunks)
+        r = commit_chunks(c, ret, err);
+    else
+        end_patches(c, ret);
     if (r == 0 && c->shelf.options.references && (r = references_clear(&c->shelf)) < 0)
         return err_set(err, r, "cannot clean up the snapshot store");
     for (size_t i = 0; r == 0 && i < c->n_sources; i++)

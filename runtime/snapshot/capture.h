@@ -7,10 +7,11 @@
 #include <sys/stat.h>
 
 #include "proto/base/map.h"
+#include "runtime/snapshot/patch_capture.h"
 #include "runtime/snapshot/reflink.h"
 #include "runtime/snapshot/thread_pool.h"
 
-enum { CAPTURE_QUIET_MS = 1000 };
+enum { CAPTURE_QUIET_MS = 1000, INODE_KEY_MAX = 40, STAT_CACHE_NAME_MAX = 64 };
 
 enum capture_step { CAPTURE_BEGIN = 1, CAPTURE_WARM, CAPTURE_SETTLE, CAPTURE_SEAL, CAPTURE_OVER };
 
@@ -19,8 +20,9 @@ enum capture_step { CAPTURE_BEGIN = 1, CAPTURE_WARM, CAPTURE_SETTLE, CAPTURE_SEA
 /* Consecutive chunks of a file. */
 struct span {
     struct span *next;
-    uint64_t place;           /* file offset, in chunks */
-    struct snapstore_id *ids; /* of the chunks that are CHUNK_REFERENCED; NULL: all are copied */
+    const struct inode *inode; /* set while it is read */
+    uint64_t place;            /* file offset, in chunks */
+    struct snapstore_id *ids;  /* of the chunks that are CHUNK_REFERENCED; NULL: all are copied */
     uint32_t n;
     uint32_t chunk[]; /* CHUNK_NONE: zeros */
 };
@@ -37,8 +39,9 @@ struct inode {
     char *extra;              /* xattrs; a symlink's target */
     struct span *spans;
     struct reflink reflink;
-    unsigned pass;  /* the last pass that saw it */
-    uint32_t entry; /* its first name in that pass */
+    struct patch_capture *patch; /* of its source */
+    unsigned pass;               /* the last pass that saw it */
+    uint32_t entry;              /* its first name in that pass */
 };
 
 struct found { /* a directory entry seen by the scan */
@@ -49,10 +52,11 @@ struct found { /* a directory entry seen by the scan */
 
 struct source {
     int folder;
-    char *only;          /* see snapstore_source.only */
-    bool honest_times;   /* an mmap write to a clean page updates the timestamps */
-    bool reference_idle; /* the next pass does not copy idle files */
-    bool active;         /* this pass saw an entry that can change without a new ctime */
+    struct patch_capture *patch; /* NULL: its chunks are stored */
+    char *only;                  /* see snapstore_source.only */
+    bool honest_times;           /* an mmap write to a clean page updates the timestamps */
+    bool reference_idle;         /* the next pass does not copy idle files */
+    bool active;                 /* this pass saw an entry that can change without a new ctime */
     enum { REFLINKS_UNTRIED, REFLINKS_WORK, REFLINKS_FAIL } reflinks;
     struct map inodes;
     struct found *found;
@@ -66,9 +70,10 @@ struct source {
 };
 
 struct snapstore_capture {
-    struct snapdir shelf; /* the open store */
-    struct chunks *chunks;
-    struct thread_pool *crew;
+    struct snapdir shelf;                       /* the open store */
+    struct chunks *chunks;                      /* NULL if the sources have patches */
+    struct thread_pool *pool, *background_pool; /* the latter only for patches */
+    struct thread_pool *crew;                   /* the one of these that the current step uses */
     struct source *sources;
     size_t n_sources;
     enum capture_step step;
@@ -83,6 +88,7 @@ struct snapstore_capture {
 
 /* scan.c: runs one pass. Thread pool jobs may still be running afterwards. */
 must_use int scan_source(struct snapstore_capture *c, struct source *s, struct err *err);
+const char *scan_inode_key(uint64_t dev, uint64_t ino, char buf[static INODE_KEY_MAX]);
 must_use struct inode *scan_find_or_add_inode(struct source *s, uint64_t dev,
                                               uint64_t ino); /* finds or creates */
 /* Updates the memory accounting of S. -EDQUOT if all sources together exceed the limit. */
@@ -98,6 +104,8 @@ must_use struct span *content_new_span(struct span ***tail, uint64_t place, uint
 void content_free_spans(struct inode *i); /* frees its spans */
 
 /* stat_cache.c: stat cache from a directory's previous capture. It can safely be lost at any time. */
+must_use int stat_cache_name(const struct snapdir *shelf, int folder, const char *only,
+                             char ret[static STAT_CACHE_NAME_MAX]);
 /* Returns the size of the directory's previous tree; 0 if unknown. */
 uint64_t stat_cache_load(struct snapstore_capture *c, struct source *s);
 /* FOUND: one for each entry of the tree, or none. */

@@ -28,6 +28,8 @@ int chunk_io_init(struct chunk_io *h, const struct snapdir *s) {
 
 void chunk_io_fini(struct chunk_io *h) {
     fingerprint_fini(&h->printer);
+    keyed_id_fini(&h->keyed);
+    delta_codec_free(steal_ptr(&h->codec));
     mem_free(steal_ptr(&h->data));
     fd_close(&h->fd);
 }
@@ -211,12 +213,9 @@ static int begin_segment(struct chunks *c) {
 /* Sets IS->at. Full-size chunks are block-aligned, so that punching one out frees all of its
  * space. */
 static int reserve_chunk(struct chunks *c, struct chunk_record *is, bool has_id, struct err *err) {
-    uint64_t most = c->shelf->options.most_written_bytes;
-    if (most && c->new_bytes + is->len > most)
-        return err_say(err, -EDQUOT,
-                       "the tenant's snapshots would grow above its quota: free space with `orlop "
-                       "snapshot rm`");
-    int r = c->new_fd < 0 ? begin_segment(c) : 0;
+    int r = snapdir_check_quota(c->shelf, c->new_bytes + is->len, err);
+    if (r < 0) return r;
+    r = c->new_fd < 0 ? begin_segment(c) : 0;
     is->at = c->new_bytes + (is->len == CHUNK_BYTES ? -c->new_bytes % BLOCK_BYTES : 0);
     if (r == 0) r = append_chunk(c, is, has_id);
     if (r < 0) return err_set(err, r, "cannot add to the snapshot store");

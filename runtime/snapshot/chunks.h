@@ -8,6 +8,7 @@
 #include <pthread.h>
 
 #include "proto/base/str.h"
+#include "runtime/snapshot/delta.h"
 #include "runtime/snapshot/store.h"
 
 #define CHUNK_NONE UINT32_MAX
@@ -42,8 +43,10 @@ struct chunks {
 /* Per-thread state for chunk I/O. */
 struct chunk_io {
     struct fingerprint_ctx printer;
-    uint8_t *data; /* CHUNK_BYTES */
-    int fd;        /* of the segment that it has read last */
+    struct keyed_id_ctx keyed;
+    struct delta_codec *codec; /* NULL until a patch needs it */
+    uint8_t *data;             /* CHUNK_BYTES */
+    int fd;                    /* of the segment that it has read last */
     uint32_t segment;
 };
 must_use int chunk_io_init(struct chunk_io *h,

@@ -54,23 +54,36 @@ static bool is_zeros(const uint8_t *p, size_t n) {
     return !p[0] && !memcmp(p, p + 1, n - 1);
 }
 
+static int open_block_hashes(const struct inode *i) {
+    char key[INODE_KEY_MAX];
+    if (!i->patch) return -1;
+    return patch_capture_open_hashes(i->patch, scan_inode_key(i->stamp.dev, i->stamp.ino, key),
+                                     i->head.size);
+}
+
+/* H->data is chunk K of S. */
+static int record_chunk(struct snapstore_capture *c, struct span *s, uint32_t k, int hashes,
+                        struct chunk_io *h, uint32_t len, struct err *err) {
+    if (!s->ids) return chunks_add(c->chunks, h, len, c->step == CAPTURE_SETTLE, &s->chunk[k], err);
+
+    s->chunk[k] = CHUNK_REFERENCED;
+    if (s->inode->patch)
+        return patch_capture_add(s->inode->patch, h, len, hashes, s->place + k, &s->ids[k], err);
+    const int r = snapstore__digest(h->data, len, &s->ids[k]);
+    return r < 0 ? err_set(err, r, "cannot hash a file") : 0;
+}
+
 /* JOB->from is the span's length in bytes. JOB->to is nonzero if it must be written back first. */
 static int read_and_store_span(const struct crew_job *job, struct chunk_io *h, struct err *err) {
-    struct snapstore_capture *c = job->ctx;
     struct span *s = job->what;
+    auto_fd int hashes = open_block_hashes(s->inode);
     int r = job->to ? flush_dirty_pages(job->fd, s->place * CHUNK_BYTES, job->from, err) : 0;
     for (uint32_t k = 0; r == 0 && k < s->n; k++) {
         uint32_t len = listing_chunk_len(job->from, k);
         ssize_t n = snapdir_pread(job->fd, h->data, len, (s->place + k) * CHUNK_BYTES);
         if (n < 0) return err_set(err, (int) n, "cannot read a file");
         memset(h->data + n, 0, len - (size_t) n); /* the file has shrunk; the next pass notices */
-        if (is_zeros(h->data, len)) continue;
-        if (!s->ids)
-            r = chunks_add(c->chunks, h, len, c->step == CAPTURE_SETTLE, &s->chunk[k], err);
-        else if ((r = snapstore__digest(h->data, len, &s->ids[k])) < 0)
-            err_set(err, r, "cannot hash a file");
-        else
-            s->chunk[k] = CHUNK_REFERENCED;
+        if (!is_zeros(h->data, len)) r = record_chunk(job->ctx, s, k, hashes, h, len, err);
     }
     return r;
 }
@@ -97,8 +110,10 @@ static int capture_file_chunks(struct snapstore_capture *c, struct inode *i, int
         int r = place < end ? 1 : find_next_data_range(fd, i->head.size, &place, &end);
         if (r <= 0) return r < 0 ? err_set(err, r, "cannot find the holes of a sparse file") : 0;
         n = end - place < SPAN_CHUNKS ? end - place : SPAN_CHUNKS;
-        job.what = content_new_span(&tail, place, (uint32_t) n, referenced);
-        if (!job.what) return err_set(err, -ENOMEM, "cannot read a file");
+        struct span *span = content_new_span(&tail, place, (uint32_t) n, referenced || i->patch);
+        if (!span) return err_set(err, -ENOMEM, "cannot read a file");
+        span->inode = i;
+        job.what = span;
         job.from = (n - 1) * CHUNK_BYTES + listing_chunk_len(i->head.size, place + n - 1);
         r = h ? read_and_store_span(&job, h, err) : thread_pool_submit(c->crew, &job, err);
         if (r == 0) r = snapdir_check_cancel(&c->shelf, err);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/snapshot/digest.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <openssl/evp.h>
 
@@ -64,4 +65,39 @@ int fingerprint_compute(struct fingerprint_ctx *p, const void *data, size_t n,
               EVP_EncryptFinal_ex(p->ctx, ret->v, &len) == 1 &&
               EVP_CIPHER_CTX_ctrl(p->ctx, EVP_CTRL_GCM_GET_TAG, FINGERPRINT_BYTES, ret->v) == 1;
     return ok ? 0 : -ENOMEM;
+}
+
+static_assert(SNAPSTORE_ID_BYTES == FINGERPRINT_BYTES + FINGERPRINT_KEY_BYTES, "a keyed ID fits");
+
+void keyed_id_fini(struct keyed_id_ctx *k) {
+    fingerprint_fini(&k->gmac);
+}
+
+static int use_key(struct keyed_id_ctx *k, const uint8_t key[static FINGERPRINT_KEY_BYTES]) {
+    if (k->gmac.ctx && memcmp(k->key, key, sizeof k->key) == 0) return 0;
+
+    fingerprint_fini(&k->gmac);
+    memcpy(k->key, key, sizeof k->key);
+    const int r = fingerprint_init(&k->gmac, key);
+    if (r < 0) fingerprint_fini(&k->gmac);
+    return r;
+}
+
+int keyed_id_compute(struct keyed_id_ctx *k, const uint8_t key[static FINGERPRINT_KEY_BYTES],
+                     const void *data, size_t n, struct snapstore_id *ret) {
+    struct chunk_fingerprint tag;
+    int r = use_key(k, key);
+    if (r == 0) r = fingerprint_compute(&k->gmac, data, n, &tag);
+    if (r < 0) return r;
+
+    memcpy(ret->v, tag.v, sizeof tag.v);
+    memcpy(ret->v + sizeof tag.v, key, FINGERPRINT_KEY_BYTES);
+    return 0;
+}
+
+int keyed_id_verify(struct keyed_id_ctx *k, const struct snapstore_id *id, const void *data,
+                    size_t n) {
+    struct snapstore_id found;
+    const int r = keyed_id_compute(k, id->v + FINGERPRINT_BYTES, data, n, &found);
+    return r < 0 || snapstore_id_eq(&found, id) ? r : -EBADMSG;
 }

@@ -31,4 +31,21 @@ void fingerprint_fini(struct fingerprint_ctx *p);
 must_use int fingerprint_compute(struct fingerprint_ctx *p, const void *data, size_t n,
                                  struct chunk_fingerprint *ret);
 
+/* The chunks of a patch (patch.h) are never stored, and SHA-256 would be most of their cost. They have a *keyed ID* instead:
+ * a GMAC, the *tag*, followed by its key. Only nodes see listings, so whoever writes the data cannot choose collisions. */
+struct keyed_id_ctx { /* initialize to {0} */
+    struct fingerprint_ctx gmac;
+    uint8_t key[FINGERPRINT_KEY_BYTES];
+};
+
+void keyed_id_fini(struct keyed_id_ctx *k);
+must_use int keyed_id_compute(struct keyed_id_ctx *k,
+                              const uint8_t key[static FINGERPRINT_KEY_BYTES], const void *data,
+                              size_t n, struct snapstore_id *ret);
+must_use int keyed_id_verify(struct keyed_id_ctx *k, const struct snapstore_id *id,
+                             const void *data, size_t n); /* -EBADMSG */
+static inline const struct chunk_fingerprint *keyed_id_tag(const struct snapstore_id *id) {
+    return (const struct chunk_fingerprint *) id->v;
+}
+
 #endif

@@ -31,7 +31,6 @@ struct packer {
     struct snapdir dir;
     struct chunks *chunks;
     struct chunk_io io;
-    struct pack_delta *delta; /* of the current tree; NULL: it is sent as it is */
     uint64_t lacking_bytes;
     struct err *err;
 };
@@ -41,34 +40,46 @@ static int packer_init(struct packer *p, const struct snapstore *s, const struct
     *p = (struct packer){
         .pack = k, .pipe = &k->pipe, .dir = SNAPDIR_CLOSED, .io.fd = -1, .err = err};
     int r = snapdir_open(&p->dir, s, use, err);
-    if (r == 0) r = chunks_open(&p->dir, &p->chunks, err);
+    if (r < 0 || k->bases) return r;
+
+    r = chunks_open(&p->dir, &p->chunks, err);
     if (r == 0 && chunk_io_init(&p->io, &p->dir) < 0)
         r = err_set(err, -ENOMEM, "cannot open the snapshot store");
     return r;
 }
 
 static void packer_fini(struct packer *p) {
-    pack_delta_free(p->delta);
     chunk_io_fini(&p->io);
     chunks_free(p->chunks);
     snapdir_close(&p->dir);
 }
 
 /* Each tree is self-contained, so that packs can be concatenated. */
-static int begin_tree(struct packer *p, size_t tree, bool sends) {
+static void forget_earlier_trees(struct packer *p) {
     for (uint32_t i = 0; i < p->chunks->n; i++) p->chunks->all[i].used = false;
-    if (!p->pack->bases) return 0;
+}
 
-    pack_delta_free(steal_ptr(&p->delta));
-    return pack_delta_begin(p->chunks, p->pipe, &p->pack->bases[tree], sends, &p->delta, p->err);
+static struct pack_delta delta_of_tree(const struct packer *p, size_t i) {
+    return (struct pack_delta){&p->dir, p->pipe, &p->pack->trees[i], &p->pack->bases[i], p->err};
+}
+
+/* The receiver's response to a listing has one bit for each of its chunks. */
+static size_t pack_bitmap_bytes(const struct listing *l) {
+    return l->pieces / 8 + 1;
+}
+
+static bool pack_has_bit(const uint8_t *bits, size_t i) {
+    return bits[i / 8] >> i % 8 & 1;
+}
+
+static void pack_set_bit(uint8_t *bits, size_t i) {
+    bits[i / 8] |= (uint8_t) (1 << i % 8);
 }
 
 /* ---- send ---- */
 
-static int send_loaded_chunk(struct packer *p, const struct listing *l,
-                             const struct listing_cursor *k) {
-    return p->delta ? pack_delta_send_chunk(p->delta, l, k, p->io.data)
-                    : p->pipe->write(p->pipe->ctx, p->io.data, k->len, p->err);
+static int send_loaded_chunk(struct packer *p, const struct listing_cursor *k) {
+    return p->pipe->write(p->pipe->ctx, p->io.data, k->len, p->err);
 }
 
 static int send_chunk_from_loose_file(struct packer *p, int loose, const struct listing *l,
@@ -78,7 +89,7 @@ static int send_chunk_from_loose_file(struct packer *p, int loose, const struct 
     auto_fd int fd = openat(loose, loose_name(k->entry, name), O_RDONLY | O_CLOEXEC);
     int r = fd < 0 ? -errno : snapdir_read_file_chunk(fd, h, listing_chunk_at(l, k), p->io.data);
     if (r < 0) return err_set(p->err, r, "cannot read a downloaded file");
-    return send_loaded_chunk(p, l, k);
+    return send_loaded_chunk(p, k);
 }
 
 /* WANTED is the receiver's bitmap of missing file chunks, or NULL for a one-way stream. */
@@ -96,27 +107,29 @@ static int send_chunks(struct packer *p, const struct snapstore_id *id, const st
             continue;
         }
         if (r == 0) r = chunks_read(p->chunks, &p->io, number, p->err);
-        if (r == 0) r = send_loaded_chunk(p, l, &k);
+        if (r == 0) r = send_loaded_chunk(p, &k);
         if (r < 0) return r;
         p->chunks->all[number].used = true;
     }
     return 0;
 }
 
-static int send_listing(struct packer *p, const struct listing *l) {
-    const uint64_t len = l->len;
-    const int r = p->pipe->write(p->pipe->ctx, &len, sizeof len, p->err);
-    if (r < 0) return r;
-    return p->delta ? pack_delta_send_listing(p->delta, l)
-                    : p->pipe->write(p->pipe->ctx, l->data, l->len, p->err);
+static int send_differences(const struct packer *p, size_t i, const struct listing *l) {
+    const struct pack_delta d = delta_of_tree(p, i);
+    const int r = pack_delta_send_listing(&d, l);
+    return r < 0 ? r : pack_delta_send_patch(&d, l);
 }
 
 static int send_tree(struct packer *p, size_t i) {
     const struct snapstore_id *id = &p->pack->trees[i];
     auto_listing struct listing l = {0};
     int r = snapdir_read_tree(&p->dir, id, &l, p->err);
-    if (r == 0) r = begin_tree(p, i, true);
-    if (r == 0) r = send_listing(p, &l);
+    if (r == 0) r = p->pipe->write(p->pipe->ctx, &(uint64_t){l.len}, sizeof(uint64_t), p->err);
+    if (r < 0) return r;
+    if (p->pack->bases) return send_differences(p, i, &l);
+
+    forget_earlier_trees(p);
+    r = p->pipe->write(p->pipe->ctx, l.data, l.len, p->err);
     if (r < 0) return r;
     if (!p->pack->dialogue) return send_chunks(p, id, &l, NULL);
     auto_free uint8_t *wanted = mem_alloc(pack_bitmap_bytes(&l));
@@ -160,7 +173,9 @@ static int read_plain_listing(struct packer *p, size_t len, char **ret) {
     return r;
 }
 
-static int receive_listing(struct packer *p, const struct snapstore_id *id, struct listing *ret) {
+/* DELTA is NULL unless the listing comes as a difference. */
+static int receive_listing(struct packer *p, const struct pack_delta *delta,
+                           const struct snapstore_id *id, struct listing *ret) {
     uint64_t len = 0, most = p->pack->most_listing_bytes;
     int r = p->pipe->read(p->pipe->ctx, &len, sizeof len, p->err);
     if (r < 0) return r;
@@ -168,8 +183,7 @@ static int receive_listing(struct packer *p, const struct snapstore_id *id, stru
         return err_say(p->err, -EBADMSG, "the snapshot was changed or damaged in transit");
 
     auto_free char *data = NULL;
-    r = p->delta ? pack_delta_receive_listing(p->delta, len, &data)
-                 : read_plain_listing(p, len, &data);
+    r = delta ? pack_delta_receive_listing(delta, len, &data) : read_plain_listing(p, len, &data);
     if (r == 0) r = check_digest(p, data, len, id);
     return r < 0 ? r : listing_parse(steal_ptr(&data), len, ret, p->err);
 }
@@ -197,6 +211,7 @@ static int mark_chunks_to_receive(struct packer *p, const struct listing *l, uin
 }
 
 static int receive_chunks(struct packer *p, const struct listing *l) {
+    forget_earlier_trees(p);
     auto_free uint8_t *coming = mem_zalloc(pack_bitmap_bytes(l));
     int r = coming ? mark_chunks_to_receive(p, l, coming)
                    : err_set(p->err, -ENOMEM, "cannot receive the snapshot");
@@ -219,13 +234,18 @@ static int receive_chunks(struct packer *p, const struct listing *l) {
 static int receive_tree(struct packer *p, size_t i) {
     const struct snapstore_id *id = &p->pack->trees[i];
     auto_listing struct listing l = {0};
-    int r = begin_tree(p, i, false);
-    if (r == 0) r = receive_listing(p, id, &l);
+    const struct pack_delta *delta = NULL;
+    struct pack_delta of_tree;
+    if (p->pack->bases) {
+        of_tree = delta_of_tree(p, i);
+        delta = &of_tree;
+    }
+
+    int r = receive_listing(p, delta, id, &l);
     if (r == 0 && p->pack->most_bytes && l.bytes > p->pack->most_bytes[i])
         r = err_say(p->err, -EBADMSG, "the snapshot is larger than its recorded size");
     if (r == 0)
-        r = p->delta ? pack_delta_receive_patch(p->delta, id, &l, &p->lacking_bytes)
-                     : receive_chunks(p, &l);
+        r = delta ? pack_delta_receive_patch(delta, &l, &p->lacking_bytes) : receive_chunks(p, &l);
     return r < 0 ? r : snapdir_put_tree(&p->dir, id, l.data, l.len, p->err);
 }
 

@@ -28,8 +28,8 @@ struct snapstore_pack {
     const uint64_t *most_bytes; /* receiver's limit on the file data of each tree, or NULL */
     uint64_t
         most_listing_bytes; /* receiver's limit on a listing, which is buffered unverified; 0: none */
-    /* NULL, or in dialogue mode one for each tree, which is then sent as a difference from it (pack_delta.h). The
-     * receiver keeps that as a patch, and only a restore verifies it. */
+    /* NULL, or in dialogue mode the `bases` with which the trees were captured. Their patches are then sent
+     * (pack_delta.h), and only a restore verifies them. */
     const struct snapstore_id *bases;
 };
 

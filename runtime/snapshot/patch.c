@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The file is a sequence of differences, each after its `struct patch_head`. */
 #include "runtime/snapshot/patch.h"
 
 #include <errno.h>
@@ -22,10 +21,9 @@ enum {
     SPACE_CHECK_BYTES = 4 << 20,
 };
 
-struct patch_head {
-    uint64_t place;
-    uint32_t entry, len;
-};
+bool patch_head_is_valid(const struct patch_head *h) {
+    return h->chunk_len <= CHUNK_BYTES && h->len && h->len <= delta_bound(h->chunk_len);
+}
 
 static const char *patch_name(const struct snapstore_id *tree, char buf[static PATCH_NAME_MAX]) {
     char hex[SNAPSTORE_HEX_MAX];
@@ -57,17 +55,18 @@ int patch_writer_begin(struct patch_writer *w, const struct snapdir *s, struct e
     return w->fd < 0 ? write_error(err, -errno) : 0;
 }
 
-int patch_writer_add(struct patch_writer *w, uint32_t entry, uint64_t place,
-                     struct delta_bytes difference, struct err *err) {
-    const struct patch_head head = {place, entry, (uint32_t) difference.len};
-    const uint64_t end = w->bytes + sizeof head + difference.len;
+int patch_writer_add(struct patch_writer *w, const struct patch_head *head, const void *difference,
+                     struct err *err) {
+    const uint64_t end = w->bytes + sizeof *head + head->len;
     const bool checks_space = !w->bytes || end / SPACE_CHECK_BYTES != w->bytes / SPACE_CHECK_BYTES;
-    int r = checks_space ? snapdir_check_free_space(w->store, w->fd, SPACE_CHECK_BYTES, err) : 0;
+    int r = snapdir_check_quota(w->store, end, err);
+    if (r == 0 && checks_space)
+        r = snapdir_check_free_space(w->store, w->fd, SPACE_CHECK_BYTES, err);
     if (r < 0) return r;
 
     w->bytes = end;
-    r = fd_write_all(w->fd, &head, sizeof head);
-    if (r == 0) r = fd_write_all(w->fd, difference.data, difference.len);
+    r = fd_write_all(w->fd, head, sizeof *head);
+    if (r == 0) r = fd_write_all(w->fd, difference, head->len);
     return r < 0 ? write_error(err, r) : 0;
 }
 
@@ -84,27 +83,52 @@ void patch_writer_fini(struct patch_writer *w) {
     fd_close(&w->fd);
 }
 
-/* ---- reading ---- */
+/* ---- reading in sequence ---- */
 
-struct difference {
-    struct patch_head head;
-    uint64_t at;
+int patch_open_file(const struct snapdir *s, const struct snapstore_id *tree) {
+    char name[PATCH_NAME_MAX];
+    const int fd = openat(s->work, patch_name(tree, name), O_RDONLY | O_CLOEXEC);
+    return fd < 0 ? -errno : fd;
+}
+
+static int read_exactly(int fd, void *data, size_t len, uint64_t at) {
+    const ssize_t got = snapdir_pread(fd, data, len, at);
+    if (got < 0) return (int) got;
+    return (size_t) got == len ? 0 : -EBADMSG;
+}
+
+int patch_cursor_next(struct patch_cursor *k) {
+    const uint64_t at = k->at + k->head.len;
+    const ssize_t got = snapdir_pread(k->fd, &k->head, sizeof k->head, at);
+    if (got <= 0) return (int) got;
+
+    k->at = at + sizeof k->head;
+    return got == sizeof k->head && patch_head_is_valid(&k->head) ? 1 : -EBADMSG;
+}
+
+int patch_cursor_read_difference(const struct patch_cursor *k, void *ret) {
+    return read_exactly(k->fd, ret, k->head.len, k->at);
+}
+
+/* ---- restoring ---- */
+
+struct record {
+    struct chunk_fingerprint chunk;
+    uint64_t at; /* of its head */
 };
 
 /* What one thread needs at a time. */
 struct reader {
     struct reader *next_idle;
-    struct delta_codec *codec;
     uint32_t base_entry; /* of `base_file` */
     int base_file;
-    uint8_t encoded[];
+    uint8_t difference[];
 };
 
 struct patch {
-    const struct listing *listing;
     struct base_tree base;
     int base_dir, fd;
-    struct difference *all; /* in the order of the listing */
+    struct record *records; /* sorted */
     size_t n, cap;
     pthread_mutex_t lock;
     struct reader *idle;
@@ -117,42 +141,40 @@ static int read_error(struct err *err, int code) {
     return err_set(err, code, "cannot read the previous copy or its update");
 }
 
-static int list_differences(struct patch *p) {
-    for (uint64_t at = 0;;) {
-        struct patch_head head;
-        const ssize_t got = snapdir_pread(p->fd, &head, sizeof head, at);
-        if (got <= 0) return (int) got;
-        if (got != sizeof head || head.len > delta_bound(CHUNK_BYTES) || p->n == p->listing->pieces)
-            return -EBADMSG;
-        if (array_grow(&p->all, &p->cap, p->n + 1) < 0) return -ENOMEM;
+static int compare_tags(const void *a, const void *b) {
+    return memcmp(a, b, sizeof(struct chunk_fingerprint));
+}
 
-        p->all[p->n++] = (struct difference){head, at + sizeof head};
-        at += sizeof head + head.len;
+static int list_records(struct patch *p) {
+    struct patch_cursor k = {.fd = p->fd};
+    int r;
+    while ((r = patch_cursor_next(&k)) == 1) {
+        if (array_grow(&p->records, &p->cap, p->n + 1) < 0) return -ENOMEM;
+        p->records[p->n++] = (struct record){k.head.chunk, k.at - sizeof k.head};
     }
+
+    if (p->n) qsort(p->records, p->n, sizeof *p->records, compare_tags);
+    return r;
 }
 
 static int load_base(struct patch *p, const struct snapdir *s, const struct snapstore_id *id) {
     if (snapdir_read_tree(s, id, &p->base.listing, NULL) < 0)
         return 0; /* the patch may not need it */
-    const int r = base_tree_pair_with(&p->base, p->listing);
-    return r < 0 ? r : base_tree_sort_by_id(&p->base);
+    return base_tree_index(&p->base);
 }
 
-int patch_open(const struct snapdir *s, const struct snapstore_restore *what,
-               const struct listing *l, struct patch **ret, struct err *err) {
-    char name[PATCH_NAME_MAX];
-    auto_fd int fd = openat(s->work, patch_name(&what->tree, name), O_RDONLY | O_CLOEXEC);
-    if (fd < 0 && errno != ENOENT) return read_error(err, -errno);
+int patch_open(const struct snapdir *s, const struct snapstore_restore *what, struct patch **ret,
+               struct err *err) {
+    auto_fd int fd = patch_open_file(s, &what->tree);
+    if (fd < 0 && fd != -ENOENT) return read_error(err, fd);
     *ret = NULL;
     if (fd < 0 && !what->base) return 0;
 
     struct patch *p = mem_alloc(sizeof *p);
     if (!p) return read_error(err, -ENOMEM);
-    *p = (struct patch){.listing = l,
-                        .base_dir = what->base_dir,
-                        .fd = steal_fd(&fd),
-                        .lock = PTHREAD_MUTEX_INITIALIZER};
-    int r = p->fd >= 0 ? list_differences(p) : 0;
+    *p = (struct patch){
+        .base_dir = what->base_dir, .fd = steal_fd(&fd), .lock = PTHREAD_MUTEX_INITIALIZER};
+    int r = p->fd >= 0 ? list_records(p) : 0;
     if (r == 0 && what->base) r = load_base(p, s, what->base);
     if (r < 0) {
         patch_free(p);
@@ -162,21 +184,16 @@ int patch_open(const struct snapdir *s, const struct snapstore_restore *what,
     return 0;
 }
 
-static void reader_free(struct reader *t) {
-    delta_codec_free(t->codec);
-    fd_close(&t->base_file);
-    mem_free(t);
-}
-
 void patch_free(struct patch *p) {
     if (!p) return;
     for (struct reader *t = p->idle, *next; t; t = next) {
         next = t->next_idle;
-        reader_free(t);
+        fd_close(&t->base_file);
+        mem_free(t);
     }
     base_tree_fini(&p->base);
     fd_close(&p->fd);
-    mem_free(p->all);
+    mem_free(p->records);
     mem_free(p);
 }
 
@@ -188,11 +205,8 @@ static struct reader *take_reader(struct patch *p) {
     if (t) return t;
 
     t = mem_alloc(sizeof *t + delta_bound(CHUNK_BYTES));
-    if (!t) return NULL;
-    *t = (struct reader){.codec = delta_codec_new(), .base_file = -1};
-    if (t->codec) return t;
-    reader_free(t);
-    return NULL;
+    if (t) *t = (struct reader){.base_file = -1};
+    return t;
 }
 
 static void return_reader(struct patch *p, struct reader *t) {
@@ -200,12 +214,6 @@ static void return_reader(struct patch *p, struct reader *t) {
     t->next_idle = p->idle;
     p->idle = t;
     pthread_mutex_unlock(&p->lock);
-}
-
-static int read_exactly(int fd, void *data, size_t len, uint64_t at) {
-    const ssize_t got = snapdir_pread(fd, data, len, at);
-    if (got < 0) return (int) got;
-    return (size_t) got == len ? 0 : -EBADMSG;
 }
 
 static int read_from_base(const struct patch *p, struct reader *t, struct base_chunk c,
@@ -220,43 +228,39 @@ static int read_from_base(const struct patch *p, struct reader *t, struct base_c
     return read_exactly(t->base_file, data, c.len, c.chunk->place * CHUNK_BYTES);
 }
 
-static int compare_positions(const void *a, const void *b) {
-    const struct patch_head *x = a, *y = b;
-    if (x->entry != y->entry) return x->entry < y->entry ? -1 : 1;
-    return (x->place > y->place) - (x->place < y->place);
-}
+static int apply_record(const struct patch *p, struct reader *t, const struct record *record,
+                        struct chunk_io *h, uint32_t len) {
+    struct patch_cursor k = {.fd = p->fd, .at = record->at};
+    int r = patch_cursor_next(&k);
+    if (r != 1) return r < 0 ? r : -EBADMSG;
 
-static int apply_difference(const struct patch *p, struct reader *t, const struct difference *d,
-                            uint8_t *data, uint32_t len) {
-    const struct base_chunk old = base_tree_old_version(&p->base, d->head.entry, d->head.place);
-    int r = old.chunk ? read_from_base(p, t, old, data) : 0;
-    if (r == 0) r = read_exactly(p->fd, t->encoded, d->head.len, d->at);
+    const struct base_chunk old = base_tree_find(&p->base, &k.head.old);
+    r = old.chunk ? read_from_base(p, t, old, h->data) : 0;
+    if (r == 0) r = patch_cursor_read_difference(&k, t->difference);
     if (r < 0) return r;
-    return delta_decode_chunk(t->codec, (struct delta_bytes){t->encoded, d->head.len}, data,
-                              old.len, len);
+
+    if (!h->codec && !(h->codec = delta_codec_new())) return -ENOMEM;
+    const struct delta_bytes difference = {t->difference, k.head.len};
+    return delta_decode_chunk(h->codec, difference, h->data, old.len, len);
 }
 
-static int assemble_chunk(const struct patch *p, struct reader *t, uint32_t entry,
-                          const struct listing_chunk *c, uint8_t *data, uint32_t len) {
-    const struct patch_head key = {.place = c->place, .entry = entry};
-    const struct difference *d =
-        p->n ? bsearch(&key, p->all, p->n, sizeof *p->all, compare_positions) : NULL;
-    if (d) return apply_difference(p, t, d, data, len);
+static int assemble_chunk(const struct patch *p, struct reader *t,
+                          const struct chunk_fingerprint *tag, struct chunk_io *h, uint32_t len) {
+    const struct record *record =
+        p->n ? bsearch(tag, p->records, p->n, sizeof *p->records, compare_tags) : NULL;
+    if (record) return apply_record(p, t, record, h, len);
 
-    const struct base_chunk same = base_tree_find(&p->base, &c->id, len);
-    return same.chunk ? read_from_base(p, t, same, data) : -EBADMSG;
+    const struct base_chunk same = base_tree_find(&p->base, tag);
+    return same.chunk && same.len == len ? read_from_base(p, t, same, h->data) : -EBADMSG;
 }
 
-int patch_read_chunk(struct patch *p, uint32_t entry, const struct listing_chunk *c, uint8_t *data,
-                     struct err *err) {
-    const uint32_t len = listing_chunk_len(p->listing->entries[entry].head->size, c->place);
+int patch_read_chunk(struct patch *p, const struct snapstore_id *id, uint32_t len,
+                     struct chunk_io *h, struct err *err) {
     struct reader *t = take_reader(p);
     if (!t) return read_error(err, -ENOMEM);
-    int r = assemble_chunk(p, t, entry, c, data, len);
+    int r = assemble_chunk(p, t, keyed_id_tag(id), h, len);
     return_reader(p, t);
 
-    struct snapstore_id id;
-    if (r == 0) r = snapstore__digest(data, len, &id);
-    if (r == 0 && !snapstore_id_eq(&id, &c->id)) r = -EBADMSG;
+    if (r == 0) r = keyed_id_verify(&h->keyed, id, h->data, len);
     return r < 0 ? read_error(err, r) : 0;
 }

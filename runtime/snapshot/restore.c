@@ -59,11 +59,10 @@ static int open_below(int dir, const char *name, int flags) {
 /* Reads chunk C of E into H->data. */
 static int load_chunk(const struct restore *t, const struct listing_entry *e,
                       const struct listing_chunk *c, struct chunk_io *h, struct err *err) {
-    const uint32_t number =
-        chunks_find(t->chunks, &c->id, listing_chunk_len(e->head->size, c->place));
+    const uint32_t len = listing_chunk_len(e->head->size, c->place);
+    const uint32_t number = chunks_find(t->chunks, &c->id, len);
     if (number != CHUNK_NONE) return chunks_read(t->chunks, h, number, err);
-    if (t->patch)
-        return patch_read_chunk(t->patch, (uint32_t) (e - t->to.entries), c, h->data, err);
+    if (t->patch) return patch_read_chunk(t->patch, &c->id, len, h, err);
     return err_say(err, -EBADMSG,
                    "the snapshot store on this node is damaged, or an earlier restore has "
                    "used the downloaded files");
@@ -337,14 +336,18 @@ static int prepare_restore(struct restore *t, const struct snapstore *s,
         r = what->from ? snapdir_read_tree(&t->shelf, what->from, &t->from, t->err)
                        : check_empty(t);
     if (r == 0) r = lock_and_index_loose_files(t, what);
-    if (r == 0 && !what->path) r = patch_open(&t->shelf, what, &t->to, &t->patch, t->err);
+    if (r == 0 && !what->path) r = patch_open(&t->shelf, what, &t->patch, t->err);
     if (r == 0 && what->path)
         r = listing_narrow_to_subtree(&t->to, what->path, SNAPSTORE_ENTRY, t->err);
     if (r == 0 && what->path && what->from)
         r = listing_narrow_to_subtree(&t->from, what->path, SNAPSTORE_ENTRY, t->err);
     if (r == 0 && t->to.bytes > t->from.bytes) r = check_free_space(t, t->to.bytes - t->from.bytes);
     if (r == 0) r = chunks_open(&t->shelf, &t->chunks, t->err);
-    if (r == 0) r = thread_pool_new(&t->shelf, what->obey_quotas, &t->pool, t->err);
+    if (r < 0) return r;
+
+    const struct thread_pool_options options = {
+        .obey_quotas = what->obey_quotas, .low_priority = patch_exists(&t->shelf, &what->tree)};
+    r = thread_pool_new(&t->shelf, options, &t->pool, t->err);
     if (r < 0) return r;
     t->touched = mem_array(t->to.n, sizeof *t->touched);
     return t->touched ? 0 : err_set(t->err, -ENOMEM, "cannot restore a directory");
@@ -379,7 +382,7 @@ int snapstore_restore(const struct snapstore *s, const struct snapstore_restore 
     if (what->obey_quotas) sys_obey_quotas(false);
     if (r == 0 && t.take_loose && (r = loose_remove_locked(&t.shelf, &what->tree)) < 0)
         err_set(err, r, "cannot remove the downloaded files");
-    if (r == 0 && !what->path && t.loose < 0)
+    if (r == 0 && !what->path && t.loose < 0 && !t.patch)
         stat_cache_save(&t.shelf, top, NULL, &what->tree, NULL, 0);
     if (r == 0 && t.patch && what->take_loose) patch_remove(&t.shelf, &what->tree);
     thread_pool_free(t.pool);

@@ -16,10 +16,9 @@
 #include "proto/platform/sys.h"
 #include "runtime/snapshot/capture.h"
 
-enum { KEY_MAX = 40 };
 enum {
     NAME_COST = 48,
-    INODE_COST = sizeof(struct inode) + 2 * KEY_MAX
+    INODE_COST = sizeof(struct inode) + 2 * INODE_KEY_MAX
 }; /* including malloc and hash table overhead */
 
 struct scan {
@@ -29,14 +28,14 @@ struct scan {
     struct err *err;
 };
 
-static const char *format_inode_key(uint64_t dev, uint64_t ino, char buf[static KEY_MAX]) {
-    snprintf(buf, KEY_MAX, "%llx:%llx", (unsigned long long) dev, (unsigned long long) ino);
+const char *scan_inode_key(uint64_t dev, uint64_t ino, char buf[static INODE_KEY_MAX]) {
+    snprintf(buf, INODE_KEY_MAX, "%llx:%llx", (unsigned long long) dev, (unsigned long long) ino);
     return buf;
 }
 
 struct inode *scan_find_or_add_inode(struct source *s, uint64_t dev, uint64_t ino) {
-    char key[KEY_MAX];
-    struct inode *i = map_get(&s->inodes, format_inode_key(dev, ino, key));
+    char key[INODE_KEY_MAX];
+    struct inode *i = map_get(&s->inodes, scan_inode_key(dev, ino, key));
     if (i) return i;
     i = mem_zalloc(sizeof *i);
     if (!i || map_set(&s->inodes, key, i) < 0) {
@@ -44,6 +43,7 @@ struct inode *scan_find_or_add_inode(struct source *s, uint64_t dev, uint64_t in
         return NULL;
     }
     i->stamp = (struct stamp){.dev = dev, .ino = ino};
+    i->patch = s->patch;
     return i;
 }
 
@@ -271,14 +271,14 @@ static int scan_opened(struct scan *w, int fd, const char *name, unsigned depth)
 
 static int scan_dir_entry(struct scan *w, int dir, const char *name, unsigned depth) {
     struct stat st;
-    char key[KEY_MAX];
+    char key[INODE_KEY_MAX];
     int r = snapdir_check_cancel(&w->capture->shelf, w->err);
     if (r < 0) return r;
     if (depth > SNAPSTORE_DEPTH_MAX)
         return err_say(w->err, -ELOOP, "directories are nested more than %d deep",
                        SNAPSTORE_DEPTH_MAX);
     if (fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT) == 0) {
-        struct inode *i = map_get(&w->source->inodes, format_inode_key(st.st_dev, st.st_ino, key));
+        struct inode *i = map_get(&w->source->inodes, scan_inode_key(st.st_dev, st.st_ino, key));
         if (i && is_unchanged(i, &st))
             return add_scanned_entry(w, name, depth, i, i->pass == w->capture->pass ? NULL : &st);
     }

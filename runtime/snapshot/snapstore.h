@@ -51,6 +51,9 @@ struct snapstore {
     /* Unless NULL, names a series of captures that copy only what is likely to change. For other files they store
      * digests, and a reader must find the data unchanged in the source. See references.h. */
     const char *references;
+    /* Unless NULL, an earlier tree for each source, or zeros. The capture then stores no chunks, only a patch from that
+     * tree (patch.h), and has a low priority except in the final pass. */
+    const struct snapstore_id *bases;
 };
 
 struct snapstore_tree {

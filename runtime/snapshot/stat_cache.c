@@ -10,20 +10,23 @@
 #include "proto/base/mem.h"
 #include "runtime/snapshot/capture.h"
 
-enum { KNOWN_NAME_MAX = 64, KNOWN_MAX = 256 + LISTING_ENTRIES_MAX * sizeof(struct stamp) };
+enum { KNOWN_MAX = 256 + LISTING_ENTRIES_MAX * sizeof(struct stamp) };
 
 struct known_head {
     struct snapstore_id tree;
     char boot[40];
 };
 
-static bool cache_file_name(int folder, const char *only, char ret[static KNOWN_NAME_MAX]) {
+/* Captures of patches have a cache of their own, because their chunks have other IDs. */
+int stat_cache_name(const struct snapdir *shelf, int folder, const char *only,
+                    char ret[static STAT_CACHE_NAME_MAX]) {
     struct stat st;
-    if (fstat(folder, &st) < 0) return false;
-    snprintf(ret, KNOWN_NAME_MAX, "%llx-%llx-%llx", (unsigned long long) st.st_dev,
+    if (fstat(folder, &st) < 0) return -errno;
+    snprintf(ret, STAT_CACHE_NAME_MAX, "%llx-%llx-%llx%s", (unsigned long long) st.st_dev,
              (unsigned long long) st.st_ino,
-             only ? (unsigned long long) str_hash(only, strlen(only)) : 0);
-    return true;
+             only ? (unsigned long long) str_hash(only, strlen(only)) : 0,
+             shelf->options.bases ? "-patch" : "");
+    return 0;
 }
 
 static bool read_boot_id(struct known_head *h) {
@@ -34,9 +37,9 @@ static bool read_boot_id(struct known_head *h) {
 void stat_cache_save(const struct snapdir *shelf, int folder, const char *only,
                      const struct snapstore_id *tree, const struct found *found, uint32_t n) {
     struct known_head head = {.tree = *tree};
-    char name[KNOWN_NAME_MAX];
+    char name[STAT_CACHE_NAME_MAX];
     struct buf b;
-    if (!cache_file_name(folder, only, name) || !read_boot_id(&head)) return;
+    if (stat_cache_name(shelf, folder, only, name) < 0 || !read_boot_id(&head)) return;
     buf_init(&b, KNOWN_MAX);
     buf_add(&b, &head, sizeof head);
     for (uint32_t i = 0; i < n; i++) buf_add(&b, &found[i].inode->stamp, sizeof(struct stamp));
@@ -54,9 +57,10 @@ static bool load_cached_file_chunks(const struct chunks *chunks, struct inode *i
     for (size_t from = 0, to; from < n; from = to) {
         for (to = from + 1; to < n && p[to].place == p[to - 1].place + 1;) to++;
         struct span *s = content_new_span(&tail, p[from].place, (uint32_t) (to - from),
-                                          chunks->shelf->options.references != NULL);
+                                          i->patch || chunks->shelf->options.references);
         if (!s) return false;
         for (size_t k = from; k < to; k++) {
+            if (i->patch && !patch_capture_base_has(i->patch, &p[k].id)) return false;
             if (s->ids) s->ids[k - from] = p[k].id;
             s->chunk[k - from] =
                 s->ids ? CHUNK_REFERENCED
@@ -80,13 +84,13 @@ static void load_cached_inode(const struct chunks *chunks, struct source *s,
 }
 
 uint64_t stat_cache_load(struct snapstore_capture *c, struct source *s) {
-    char name[KNOWN_NAME_MAX];
+    char name[STAT_CACHE_NAME_MAX];
     auto_free char *data = NULL;
     auto_listing struct listing l = {0};
     struct known_head head, now = {0};
     struct stamp stamp;
     size_t len;
-    if (!cache_file_name(s->folder, s->only, name) ||
+    if (stat_cache_name(&c->shelf, s->folder, s->only, name) < 0 ||
         fd_read_file(c->shelf.known, name, KNOWN_MAX, &data, &len) < 0 || len < sizeof head ||
         snapstore__verify_checksum(data, len) < 0)
         return 0;

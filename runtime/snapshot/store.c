@@ -32,6 +32,14 @@ int snapdir_check_free_space(const struct snapdir *s, int fd, uint64_t bytes, st
         (unsigned long long) keep >> 20);
 }
 
+int snapdir_check_quota(const struct snapdir *s, uint64_t bytes, struct err *err) {
+    const uint64_t most = s->options.most_written_bytes;
+    if (!most || bytes <= most) return 0;
+    return err_say(err, -EDQUOT,
+                   "the tenant's snapshots would grow above its quota: free space with `orlop "
+                   "snapshot rm`");
+}
+
 int snapdir_random_name(char ret[static SNAPDIR_NAME_MAX]) {
     unsigned long long v[2];
     if (getrandom(v, sizeof v, 0) < 0) return -errno;

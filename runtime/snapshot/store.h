@@ -6,6 +6,7 @@
  * chunks/N.data   chunks from one capture or pack; a sweep punches holes in it
  * chunks/N.index  its index, written once the data is durable
  * known/NAME      stat cache of a directory's last capture
+ * blocks/         see block_hashes.h
  * loose/          see loose.h
  * references/     see references.h
  * work/           temporary files, and patches (patch.h) */
@@ -40,6 +41,8 @@ must_use int snapdir_check_cancel(const struct snapdir *s, struct err *err); /* 
 /* Do BYTES more fit the file system of FD? -ENOSPC */
 must_use int snapdir_check_free_space(const struct snapdir *s, int fd, uint64_t bytes,
                                       struct err *err);
+/* May a capture write BYTES in total? -EDQUOT */
+must_use int snapdir_check_quota(const struct snapdir *s, uint64_t bytes, struct err *err);
 /* Generates a unique name of 32 characters. */
 must_use int snapdir_random_name(char ret[static SNAPDIR_NAME_MAX]);
 /* Creates and opens a directory in work/. */

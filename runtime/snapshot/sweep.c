@@ -6,6 +6,7 @@
 
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
+#include "runtime/snapshot/block_hashes.h"
 #include "runtime/snapshot/capture.h"
 #include "runtime/snapshot/loose.h"
 #include "runtime/snapshot/references.h"
@@ -80,6 +81,7 @@ static int sweep_leftovers(const struct snapdir *s, struct err *err) {
     for (size_t i = 0; r == 0 && i < names.n; i++) r = fd_remove_tree(s->work, names.v[i]);
     strv_fini(&names);
     if (r == 0) r = stat_cache_sweep(s);
+    if (r == 0) r = block_hashes_sweep(s);
     if (r == 0) r = references_sweep(s);
     return r < 0 ? err_set(err, r, "cannot clean up the snapshot store") : 0;
 }

@@ -4,12 +4,13 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <sched.h>
+#include <unistd.h>
 
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/platform/sys.h"
 
-enum { THREADS_MIN = 2, THREADS_MAX = 8, WAITING_MAX = 32 };
+enum { THREADS_MIN = 2, THREADS_MAX = 8, WAITING_MAX = 32, LOW_PRIORITY_NICE = 10 };
 
 struct worker {
     struct thread_pool *pool;
@@ -19,7 +20,7 @@ struct worker {
 
 struct thread_pool {
     const struct snapdir *shelf;
-    bool obey_quotas;
+    struct thread_pool_options options;
     struct worker workers[THREADS_MAX];
     size_t n_workers;
     pthread_mutex_t lock; /* guards the fields below */
@@ -50,7 +51,8 @@ static void run_next(struct worker *w) {
 static void *worker_main(void *arg) {
     struct worker *w = arg;
     struct thread_pool *c = w->pool;
-    if (c->obey_quotas) sys_obey_quotas(true);
+    if (c->options.obey_quotas) sys_obey_quotas(true);
+    if (c->options.low_priority) (void) !nice(LOW_PRIORITY_NICE); /* on Linux, of this thread */
     pthread_mutex_lock(&c->lock);
     while (c->n_taken < c->n_given || !c->ending) {
         if (c->n_taken < c->n_given)
@@ -81,12 +83,12 @@ static int start_worker(struct thread_pool *c) {
     return r;
 }
 
-int thread_pool_new(const struct snapdir *s, bool obey_quotas, struct thread_pool **ret,
-                    struct err *err) {
+int thread_pool_new(const struct snapdir *s, struct thread_pool_options options,
+                    struct thread_pool **ret, struct err *err) {
     struct thread_pool *c = mem_alloc(sizeof *c);
     if (!c) return err_set(err, -ENOMEM, "cannot start threads");
     *c = (struct thread_pool){.shelf = s,
-                              .obey_quotas = obey_quotas,
+                              .options = options,
                               .lock = PTHREAD_MUTEX_INITIALIZER,
                               .given = PTHREAD_COND_INITIALIZER,
                               .done = PTHREAD_COND_INITIALIZER};

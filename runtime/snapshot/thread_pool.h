@@ -15,8 +15,13 @@ struct crew_job {
     int fd; /* or -1. The job gets a copy */
 };
 
-must_use int thread_pool_new(const struct snapdir *s, bool obey_quotas, struct thread_pool **ret,
-                             struct err *err);
+struct thread_pool_options {
+    bool obey_quotas;  /* see sys_obey_quotas */
+    bool low_priority; /* a higher nice value, from which BFQ also derives the I/O priority */
+};
+
+must_use int thread_pool_new(const struct snapdir *s, struct thread_pool_options options,
+                             struct thread_pool **ret, struct err *err);
 /* thread_pool_submit blocks while the queue is full. Both return the first job failure, after which no job starts. */
 must_use int thread_pool_submit(struct thread_pool *c, const struct crew_job *job, struct err *err);
 must_use int thread_pool_wait(struct thread_pool *c, struct err *err);

@@ -11,7 +11,6 @@
 #include "images.pb-c.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
-#include "proto/model/state_version.h"
 #include "scheduler/fanout/node_call.h"
 #include "scheduler/features/snapshots/state/info.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
@@ -83,11 +82,6 @@ static bool source_has_tree(const struct tree_transfer *b, const struct tree_tra
     return *t->tree && pb_list_has(t->from, t->n_from, b->source);
 }
 
-static bool supports_differences(const struct tree_transfer *b, const char *node) {
-    const struct node *n = state_node(&b->sched->state, node);
-    return n && n->inventory->rules >= RULES_DIFFERENCES;
-}
-
 static int start_transfer_from_source(struct tree_transfer *b) {
     b->relayed = false;
     b->order.n_trees = 0;
@@ -103,9 +97,7 @@ static int start_transfer_from_source(struct tree_transfer *b) {
             b->order.trees[b->order.n_trees++] = (char *) (uintptr_t) t->tree;
         b->order.bases[k] = (char *) (uintptr_t) t->base;
     }
-    const bool as_differences = b->o.as_differences && supports_differences(b, b->source) &&
-                                supports_differences(b, b->o.node);
-    b->order.n_bases = as_differences ? b->order.n_trees : 0;
+    b->order.n_bases = b->o.as_patches ? b->order.n_trees : 0;
     b->order.n_most_bytes = b->order.n_trees;
     if (getrandom(b->ticket, sizeof b->ticket, 0) < 0)
         return err_set(&b->failure, -errno, "cannot generate a token for the snapshot transfer");

@@ -26,7 +26,7 @@ struct tree_transfer_request {
     /* ERR->code 0: the trees are durable on the node. -EAGAIN, -EBUSY, -ECONNRESET and -ESHUTDOWN are transient. */
     void (*done)(void *ctx, const struct err *err);
     void *ctx;
-    bool as_differences; /* from each tree's base, if both nodes support that */
+    bool as_patches; /* the trees were captured so, each from its `base` */
 };
 
 /* Copies O. Returns 1 if the node already has all trees, or 0 if DONE will be called. */

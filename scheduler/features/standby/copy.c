@@ -5,6 +5,7 @@
 
 #include "proto/base/clock.h"
 #include "proto/base/log.h"
+#include "proto/model/state_version.h"
 #include "scheduler/features/snapshots/api.h"
 #include "scheduler/features/snapshots/snap_capture.h"
 #include "scheduler/features/snapshots/snap_gc.h"
@@ -23,7 +24,7 @@ struct copy_op {
     struct choice choice;
     struct snap_capture *capture;
     struct tree_transfer *transfer;
-    bool holds_gc, unchanged, uses_base;
+    bool holds_gc, unchanged, uses_base, as_patches;
 };
 
 static struct copy_op *copy_of(struct operation *op) {
@@ -58,6 +59,30 @@ static int call_standby_node(struct copy_op *c, uint32_t method, const ProtobufC
                              const struct node_call_ops *ops) {
     int r = node_call_start(c->op.sched, c->tracker->node, method, q, ops, &c->op, &c->op.call);
     return r < 0 ? err_say(&c->op.err, -EAGAIN, "node %s is not connected", c->tracker->node) : 0;
+}
+
+/* The tree from which the volume's differences are taken, or NULL. */
+static char *base_of_volume(const struct copy_op *c, const char *volume) {
+    const Orlop__SnapPart *old = standbys_find_volume_part(c->row->ready, volume);
+    return old && c->uses_base ? old->tree : NULL;
+}
+
+static bool supports_patches(const struct state *s, const char *node) {
+    const struct node *n = state_node(s, node);
+    return n && n->inventory->rules >= RULES_DIFFERENCES;
+}
+
+static void request_patches_if_supported(struct copy_op *c, Orlop__CaptureRequest *q) {
+    const struct state *s = &c->op.sched->state;
+    c->as_patches = supports_patches(s, c->row->primary) && supports_patches(s, c->row->node);
+    /* A copy without a base sends all data, so only damage justifies that. */
+    c->uses_base = c->tracker->failure.code != -EBADMSG;
+
+    q->as_patches = c->as_patches;
+    for (size_t i = 0; i < q->n_places; i++) {
+        char *base = base_of_volume(c, q->places[i]->place->volume);
+        if (base) q->places[i]->base_tree = base;
+    }
 }
 
 /* --- the steps, last first ------------------------------------------------------------------- */
@@ -109,7 +134,7 @@ static int transfer_copy(struct operation *op) {
                                             .n_trees = m->n_parts,
                                             .done = on_capture_or_transfer_done,
                                             .ctx = op,
-                                            .as_differences = true};
+                                            .as_patches = c->as_patches};
     if (m->n_parts != c->choice.n_places)
         return m->n_left_out ? err_say(&op->err, -ENODATA, "cannot copy %s", m->left_out[0])
                              : err_say(&op->err, -EAGAIN, "a volume does not exist on node %s",
@@ -122,15 +147,13 @@ static int transfer_copy(struct operation *op) {
                        "`orlop snapshot rm`");
     c->copy.parts = m->parts;
     c->copy.n_parts = m->n_parts;
-    /* A copy without a base sends all data, so only damage justifies that. */
-    c->uses_base = c->tracker->failure.code != -EBADMSG;
     c->unchanged = m->n_parts == c->row->ready->n_parts && !c->tracker->failure.code;
     for (size_t i = 0; i < m->n_parts; i++) {
         const Orlop__SnapPart *p = m->parts[i],
                               *old = standbys_find_volume_part(c->row->ready, p->place->volume);
         c->unchanged &= old && str_eq(old->tree, p->tree);
         trees[i] = (struct tree_transfer_item){p->tree, p->nodes, p->n_nodes, p->bytes,
-                                               old && c->uses_base ? old->tree : NULL};
+                                               base_of_volume(c, p->place->volume)};
     }
     c->copy.swap = c->unchanged ? c->row->ready->swap : c->row->spare->swap;
     int r = c->unchanged ? 1 : tree_transfer_begin(op->sched, &q, &c->transfer, &op->err);
@@ -147,6 +170,7 @@ static int capture_volumes(struct copy_op *c, const struct standby *b) {
     if (r < 0) return r;
     Orlop__CaptureRequest *q = map_get(&c->choice.nodes, b->primary->name);
     q->skip_unchanged = true;
+    request_patches_if_supported(c, q);
     c->choice.flags |= SELECT_MADE;
     snap_gc_hold(x, c->row->primary, c->row->app);
     snap_gc_hold(x, c->row->node, c->row->app);

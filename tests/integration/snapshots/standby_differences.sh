@@ -15,13 +15,14 @@ case_small_changes_cost_few_bytes() {
     [ "$copy_kib" -lt 2048 ] || fail "the standby received $copy_kib KiB for 128 changed bytes"
 }
 
-case_standby_stores_no_chunks() {
+case_no_node_stores_chunks() {
+    expect_empty "the primary's chunks" ls "$test_dir/$primary/state/snapshots/_/chunks"
     expect_empty "the standby's chunks" ls "$test_dir/$second/state/snapshots/_/chunks"
 }
 
-# Only the first page of the note is damaged, and only its last page changes, so the difference does not replace the damage.
+# The damaged block of the note is in the same chunk as the one that changes, so the difference uses it and does not replace it.
 case_damaged_base() {
-    expect_code 0 o exec -T db sh -c '{ echo first-version; yes "" | head -c 9000; } >/data/note'
+    expect_code 0 o exec -T db sh -c '{ yes "" | head -c 2097152; echo first-version; yes "" | head -c 9000; } >/data/note'
     for word in one two; do put $word && await_copy; done
     mapfile -t notes < <(files_containing first-version "$test_dir/$second/state/swaps")
     expect "copies of the note" 2 ${#notes[@]}
