@@ -57,7 +57,7 @@ static int64_t cost_of_look(const struct rec *r, const struct task *t) {
     size_t tasks = map_len(&r->tasks), dependencies = t->run.first ? 0 : s->spec->n_depends_on;
     size_t services = map_len(r->in.services);
     size_t each = 1 + s->n_addresses * s->n_addresses + borrowed_volumes(s->spec);
-    size_t volumes = s->n_volumes ? rec__volumes_of_replicas(r, t) + r->in.volumes_gone->n : 0;
+    size_t volumes = s->n_volumes ? rec__volumes_of_replicas(t) + r->in.volumes_gone->n : 0;
     return (int64_t) (tasks * each + dependencies * (tasks + services) + services +
                       s->n_volumes * volumes);
 }
@@ -98,16 +98,21 @@ static bool held_back(struct rec *r, struct task *t) {
         return true;
     }
     const uint8_t *preparing = rec__tenant_preparing_counter(r, t);
-    if ((preparing && *preparing >= REC_PREPARES) || !has_turn(r, t)) return true;
+    if (preparing && *preparing >= REC_PREPARES) {
+        rec__wait_for_other_apps(r, t);
+        return true;
+    }
+    if (!has_turn(r, t)) return true;
     const struct task *holder = rec__blocker(r, t);
     if (holder) {
         char text[ERR_TEXT_MAX];
         snprintf(text, sizeof text, "waiting for task %s to release its address or volume",
                  holder->id);
         say_waiting(r, t, text);
+        if (holder->app != t->app) rec__wait_for_other_apps(r, t);
         return true;
     }
-    const char *mate = rec__missing_ns_owner(r, t);
+    const char *mate = rec__missing_ns_owner(t);
     if (mate) {
         char text[ERR_TEXT_MAX];
         snprintf(text, sizeof text, "waiting for service %s to run, whose namespace it shares",
@@ -186,8 +191,11 @@ static bool advance_preparing(struct rec *r, struct task *t) {
     if (t->run.made != MADE_PREPARED) return false;
     if (lost_lease(r, t)) return true;
     uint32_t starting = *rec__starting_counter(r, t);
-    if (!r->keeper_up || (starting && starting + rec__network_interface_count(t) > REC_STARTS))
+    if (!r->keeper_up) return false;
+    if (starting && starting + rec__network_interface_count(t) > REC_STARTS) {
+        rec__wait_for_other_apps(r, t);
         return false;
+    }
     t->signals = t->st->orders.signals;
     rec__set_task_state(r, t, TASK_STARTING, "");
     return true;
@@ -288,7 +296,7 @@ static bool advance_running(struct rec *r, struct task *t) {
     pass_signals(r, t);
     follow_pause(r, t);
     if (t->st->want == ORLOP__WANT__WANT_DRAIN) leave(r, t);
-    if (is_hurried(r, t) || (r->halting && !rec__dependants_live(r, t))) {
+    if (is_hurried(r, t) || (r->halting && !rec__dependants_live(t))) {
         t->run.halted = true;
         rec__act(r, REC_NOTE, t, 0); /* before the signal: the next agent may see how it ends */
         rec__set_task_state(r, t, TASK_STOPPING, "node stopping");
@@ -307,7 +315,7 @@ static bool advance_running(struct rec *r, struct task *t) {
     }
     /* The other's links and addresses are free when nobody is in its network any more. */
     if (r->halting || t->st->want != ORLOP__WANT__WANT_RUN) return false;
-    const char *mate = rec__missing_ns_owner(r, t);
+    const char *mate = rec__missing_ns_owner(t);
     if (!mate) return false;
     rec__set_reason(t, "restarting with service %s, whose namespace it shares", mate);
     rec__set_task_state(r, t, TASK_STOPPING, "namespace owner exited");

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* Internal interfaces of the reconciler: events (reconcile.c), initial state (admit.c), transitions (attempt.c),
- * wait conditions (advance.c) and policies (policy.c). Event loop only; no I/O. */
+ * wait conditions (advance.c), policies (policy.c) and the choice of tasks to advance (apps.c). Event loop only; no I/O. */
 #ifndef ORLOP_AGENT_RECONCILE_INTERNAL_H
 #define ORLOP_AGENT_RECONCILE_INTERNAL_H
 
@@ -42,6 +42,16 @@ bool rec__advance(struct rec *r, struct task *t);
 void rec__derive_initial_state(struct rec *r, struct task *t, const struct rec_entry *e);
 void rec__handle_container_exit(struct rec *r, struct task *t, const struct rec_entry *e);
 
+must_use int rec__join_app(struct rec *r, struct task *t); /* -ENOMEM */
+void rec__leave_app(struct rec *r, struct task *t);
+/* These make apps due, for rec__advance_due_apps. */
+void rec__wake_app(struct rec *r, struct rec_app *app);
+void rec__wake_all_apps(struct rec *r);
+void rec__wake_contending_apps(struct rec *r);
+/* T is held back by something that a task of another app may release. */
+void rec__wait_for_other_apps(struct rec *r, const struct task *t);
+void rec__advance_due_apps(struct rec *r);
+
 /* Discards T's prepared start. */
 void rec__discard_prepared(struct rec *r, struct task *t);
 /* Thaws T if it may be frozen. */
@@ -65,12 +75,12 @@ bool rec__drain_helps(struct rec *r, const struct task *t);
 /* Returns a task that must release an address, volume or root before T starts, or NULL. */
 const struct task *rec__blocker(const struct rec *r, const struct task *t);
 /* An upper bound on rec__blocker's comparisons per volume of T. */
-size_t rec__volumes_of_replicas(const struct rec *r, const struct task *t);
+size_t rec__volumes_of_replicas(const struct task *t);
 const Orlop__Dependency *rec__missing_dependency(const struct rec *r, const struct task *t);
 /* Returns a service whose namespace T shares and that is not running or has exited since T started, or NULL. */
-const char *rec__missing_ns_owner(const struct rec *r, struct task *t);
+const char *rec__missing_ns_owner(struct task *t);
 /* True if a task that depends on T has not stopped yet. */
-bool rec__dependants_live(const struct rec *r, const struct task *t);
+bool rec__dependants_live(const struct task *t);
 int64_t rec__start_ms(const struct task *t); /* start timeout */
 int64_t rec__grace_ms(const struct task *t);
 int64_t rec__drain_ms(const struct task *t);

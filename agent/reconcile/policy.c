@@ -105,11 +105,10 @@ const struct task *rec__blocker(const struct rec *r, const struct task *t) {
     return NULL;
 }
 
-size_t rec__volumes_of_replicas(const struct rec *r, const struct task *t) {
+size_t rec__volumes_of_replicas(const struct task *t) {
     size_t n = 0;
-    void *value;
-    for (size_t i = 0; map_next(&r->tasks, &i, NULL, &value);) {
-        const struct task *o = value;
+    for (size_t i = 0; i < t->app->tasks.n; i++) {
+        const struct task *o = t->app->tasks.v[i];
         if (o->st && o->state < TASK_GONE && same_service(t, o)) n += o->st->spec->n_volumes;
     }
     return n;
@@ -178,14 +177,12 @@ static bool is_over(const struct task *o) {
 
 /* Tasks on this node by what is seen: 1 ready, 0 not, -1 there are none. Of a service that had only
  * to be started, ended ones will do, unless another is still to come. */
-static int judge_local(const struct rec *r, const char *app, const Orlop__Dependency *d) {
+static int judge_local(const struct rec_app *app, const Orlop__Dependency *d) {
     int verdict = -1;
     bool over = false, comes = false;
-    void *value;
-    for (size_t i = 0; map_next(&r->tasks, &i, NULL, &value);) {
-        const struct task *o = value;
-        if (!o->st || !str_eq(o->st->spec->app, app) || !str_eq(o->st->spec->service, d->service))
-            continue;
+    for (size_t i = 0; i < app->tasks.n; i++) {
+        const struct task *o = app->tasks.v[i];
+        if (!o->st || !str_eq(o->st->spec->service, d->service)) continue;
         if (o->end == ORLOP__TASK_STATE__SHUTDOWN) continue; /* stopped, and not to come back */
         if (local_ready(o, d->condition)) return 1;
         over |= is_over(o);
@@ -210,33 +207,32 @@ static int judge_view(const struct rec *r, const char *app, const Orlop__Depende
     return verdict;
 }
 
-static bool dependency_met(const struct rec *r, const char *app, const Orlop__Dependency *d) {
+static bool dependency_met(const struct rec *r, const struct rec_app *app,
+                           const Orlop__Dependency *d) {
     if (d->condition == ORLOP__DEPENDENCY__CONDITION__COMPLETED) {
         char key[SERVICE_KEY_MAX];
-        if (map_get(r->in.facts, service_key(app, d->service, key))) return true;
+        if (map_get(r->in.facts, service_key(app->name, d->service, key))) return true;
     }
-    int verdict = judge_local(r, app, d);
-    if (verdict < 0) verdict = judge_view(r, app, d);
+    int verdict = judge_local(app, d);
+    if (verdict < 0) verdict = judge_view(r, app->name, d);
     return verdict != 0; /* a service without replicas keeps nobody waiting */
 }
 
 const Orlop__Dependency *rec__missing_dependency(const struct rec *r, const struct task *t) {
     const Orlop__Service *s = service_of(t);
     for (size_t i = 0; s && i < s->n_depends_on; i++)
-        if (!dependency_met(r, t->st->spec->app, s->depends_on[i])) return s->depends_on[i];
+        if (!dependency_met(r, t->app, s->depends_on[i])) return s->depends_on[i];
     return NULL;
 }
 
 /* The task of SERVICE in T's slot for which FITS holds: the first from *AT on, which is then its place. */
-static const struct task *mate(const struct rec *r, const struct task *t, const char *service,
+static const struct task *mate(const struct task *t, const char *service,
                                bool (*fits)(const struct task *o, const struct task *t),
                                size_t *at) {
-    void *value;
-    for (size_t i = *at; map_next(&r->tasks, &i, NULL, &value); *at = i) {
-        const struct task *o = value;
+    for (; *at < t->app->tasks.n; ++*at) {
+        const struct task *o = t->app->tasks.v[*at];
         if (o->st && o->st->spec->slot == t->st->spec->slot &&
-            str_eq(o->st->spec->service, service) && str_eq(o->st->spec->app, t->st->spec->app) &&
-            fits(o, t))
+            str_eq(o->st->spec->service, service) && fits(o, t))
             return o;
     }
     *at = 0;
@@ -254,50 +250,45 @@ static bool is_joined(const struct task *o, const struct task *t) {
            o->run.start_ticks <= t->run.start_ticks;
 }
 
-const struct task *rec_namespace_owner(const struct rec *r, const struct task *t,
-                                       const char *service) {
-    return mate(r, t, service, can_be_joined, &(size_t){0});
+const struct task *rec_namespace_owner(const struct task *t, const char *service) {
+    return mate(t, service, can_be_joined, &(size_t){0});
 }
 
 /* In the app of T, the last task of SERVICE with SLOT that was assigned before NEXT. */
-static const struct task *last_before(const struct rec *r, const struct task *t,
-                                      const char *service, uint32_t slot, bool gone,
-                                      const struct task *next) {
+static const struct task *last_before(const struct task *t, const char *service, uint32_t slot,
+                                      bool gone, const struct task *next) {
     const struct task *last = NULL;
     uint64_t before = next ? next->st->spec->assigned_idx : UINT64_MAX;
-    void *value;
-    for (size_t i = 0; map_next(&r->tasks, &i, NULL, &value);) {
-        const struct task *o = value;
+    for (size_t i = 0; i < t->app->tasks.n; i++) {
+        const struct task *o = t->app->tasks.v[i];
         if (!o->st || (gone && o->state != TASK_GONE)) continue;
         const Orlop__TaskSpec *s = o->st->spec;
-        bool same =
-            s->slot == slot && str_eq(s->service, service) && str_eq(s->app, t->st->spec->app);
+        bool same = s->slot == slot && str_eq(s->service, service);
         bool later = !last || s->assigned_idx > last->st->spec->assigned_idx;
         if (same && later && s->assigned_idx < before) last = o;
     }
     return last;
 }
 
-const struct task *rec_predecessor(const struct rec *r, const struct task *t,
-                                   const struct task *next) {
-    return last_before(r, t, t->st->spec->service, t->st->spec->slot, true, next);
+const struct task *rec_predecessor(const struct task *t, const struct task *next) {
+    return last_before(t, t->st->spec->service, t->st->spec->slot, true, next);
 }
 
-const struct task *rec_first_replica(const struct rec *r, const struct task *t, const char *service,
+const struct task *rec_first_replica(const struct task *t, const char *service,
                                      const struct task *next) {
-    return last_before(r, t, service, 1, false, next);
+    return last_before(t, service, 1, false, next);
 }
 
 /* Each that runs is asked at every event: so first where its mate was, and only then from the beginning. */
-const char *rec__missing_ns_owner(const struct rec *r, struct task *t) {
+const char *rec__missing_ns_owner(struct task *t) {
     const char *joined[SHARED_NS_MAX];
     size_t n = shared_ns_services(t->st->spec->spec, joined);
     bool (*fits)(const struct task *, const struct task *) =
         t->state == TASK_RUNNING ? is_joined : can_be_joined;
     for (size_t i = 0; i < n; i++) {
         size_t *at = &t->run.mates[i];
-        if (*at && mate(r, t, joined[i], fits, at)) continue;
-        if (!mate(r, t, joined[i], fits, at)) return joined[i];
+        if (*at && mate(t, joined[i], fits, at)) continue;
+        if (!mate(t, joined[i], fits, at)) return joined[i];
     }
     return NULL;
 }
@@ -315,16 +306,14 @@ int rec_volume_holders(const struct rec *r, struct map *ret) {
 
 static bool depends_on(const struct task *o, const struct task *t) {
     const Orlop__Service *s = service_of(o);
-    if (!s || !str_eq(o->st->spec->app, t->st->spec->app)) return false;
-    for (size_t i = 0; i < s->n_depends_on; i++)
+    for (size_t i = 0; s && i < s->n_depends_on; i++)
         if (str_eq(s->depends_on[i]->service, t->st->spec->service)) return true;
     return false;
 }
 
-bool rec__dependants_live(const struct rec *r, const struct task *t) {
-    void *value;
-    for (size_t i = 0; t->st && map_next(&r->tasks, &i, NULL, &value);) {
-        const struct task *o = value;
+bool rec__dependants_live(const struct task *t) {
+    for (size_t i = 0; t->st && i < t->app->tasks.n; i++) {
+        const struct task *o = t->app->tasks.v[i];
         bool lives = o->state >= TASK_PREPARING && o->state <= TASK_CLOSING;
         if (o != t && lives && depends_on(o, t)) return true;
     }

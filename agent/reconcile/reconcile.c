@@ -39,16 +39,29 @@ void rec__set_reason(struct task *t, const char *fmt, ...) {
 
 /* ---- events ---- */
 
-static struct task *task_new(struct rec *r, const char *id) {
-    struct task *t = mem_zalloc(sizeof *t);
-    if (!t || strlen(id) >= sizeof t->id || map_set(&r->tasks, id, t) < 0) {
-        mem_free(t);
-        return NULL;
-    }
+/* ST is NULL for a stray. */
+static int add_task(struct rec *r, const char *id, const struct astore_task *st) {
+    if (map_get(&r->tasks, id)) return 0;
+
+    auto_free struct task *t = mem_zalloc(sizeof *t);
+    if (!t || strlen(id) >= sizeof t->id) return -ENOMEM;
     snprintf(t->id, sizeof t->id, "%s", id);
+    t->st = st;
     t->deadline_ms = INT64_MAX;
     t->parts.sockets = -1;
-    return t;
+
+    if (rec__join_app(r, t) < 0) return -ENOMEM;
+    if (map_set(&r->tasks, id, t) < 0) {
+        rec__leave_app(r, t);
+        return -ENOMEM;
+    }
+    t = NULL;
+    return 0;
+}
+
+static void delete_task(struct rec *r, struct task *t) {
+    rec__leave_app(r, t);
+    mem_free(map_del(&r->tasks, t->id));
 }
 
 /* A row for every task of the store and of the keeper's list; the only allocation of a step but the actions.
@@ -56,27 +69,22 @@ static struct task *task_new(struct rec *r, const char *id) {
 static int attach(struct rec *r, const struct rec_event *ev) {
     const char *key;
     void *value;
-    for (size_t i = 0; map_next(r->in.tasks, &i, &key, &value);) {
-        struct task *t = map_get(&r->tasks, key);
-        if (t) continue;
-        t = task_new(r, key);
-        if (!t) return -ENOMEM;
-        t->st = value;
-    }
-    for (size_t i = 0; ev->kind == REC_EV_LISTED && i < ev->n_list; i++)
-        if (!map_get(&r->tasks, ev->list[i].task) && !task_new(r, ev->list[i].task)) return -ENOMEM;
-    return 0;
+    int e = 0;
+    for (size_t i = 0; e == 0 && map_next(r->in.tasks, &i, &key, &value);)
+        e = add_task(r, key, value);
+    for (size_t i = 0; e == 0 && ev->kind == REC_EV_LISTED && i < ev->n_list; i++)
+        e = add_task(r, ev->list[i].task, NULL);
+    return e;
 }
 
-static const struct rec_entry *newest_entry(const struct rec_event *ev, const struct task *t) {
-    const struct rec_entry *best = NULL;
+static void note_newest_entries(struct rec *r, const struct rec_event *ev) {
     for (size_t i = 0; i < ev->n_list; i++) {
         const struct rec_entry *e = &ev->list[i];
-        if (!str_eq(e->task, t->id)) continue;
+        struct task *t = map_get(&r->tasks, e->task);
+        const struct rec_entry *best = t->listed;
         if (!best || e->boot > best->boot || (e->boot == best->boot && e->attempt > best->attempt))
-            best = e;
+            t->listed = e;
     }
-    return best;
 }
 
 static void relisted(struct rec *r, struct task *t, const struct rec_entry *e) {
@@ -363,7 +371,7 @@ static void on_task_event(struct rec *r, struct task *t, const struct rec_event 
         return;
     case REC_EV_DELETED:
         ensure(t->state == TASK_DELETING && !task_has_parts(t));
-        mem_free(map_del(&r->tasks, t->id));
+        delete_task(r, t);
         return;
     case REC_EV_DELETE_FAILED: /* tried again, e.g. by the next keeper */
         t->deadline_ms = r->now_ms + REC_RETRY_MS;
@@ -386,16 +394,27 @@ static void on_node_event(struct rec *r, struct task *t, const struct rec_event 
         rec__derive_initial_state(r, t, NULL);
     /* A drain waits for the network view, and then for the proxy. */
     if (ev->kind == REC_EV_VIEW || ev->kind == REC_EV_RESUME) t->run.drain_check_ms = 0;
-    if (ev->kind == REC_EV_LISTED) on_listed(r, t, newest_entry(ev, t));
+    if (ev->kind == REC_EV_LISTED) on_listed(r, t, steal_ptr(&t->listed));
     if (ev->kind == REC_EV_RESUME && t->run.made == MADE_DEFERRED) t->run.made = MADE_NOTHING;
 }
 
-static void on_event(struct rec *r, const struct rec_event *ev) {
-    if (ev->task) {
-        struct task *t = map_get(&r->tasks, ev->task);
-        if (t) on_task_event(r, t, ev);
-        return;
-    }
+/* After a reconnection, the scheduler confirms the status of every task. */
+static bool changes_nothing(const struct task *t, const struct rec_event *ev) {
+    return ev->kind == REC_EV_COMMITTED && t->state != TASK_GONE;
+}
+
+static void dispatch_task_event(struct rec *r, const struct rec_event *ev) {
+    struct task *t = map_get(&r->tasks, ev->task);
+    if (!t || changes_nothing(t, ev)) return;
+
+    rec__wake_app(r, t->app);
+    rec__wake_contending_apps(r);
+    on_task_event(r, t, ev);
+}
+
+static void dispatch_node_event(struct rec *r, const struct rec_event *ev) {
+    rec__wake_all_apps(r);
+    if (ev->kind == REC_EV_LISTED) note_newest_entries(r, ev);
     if (ev->kind == REC_EV_SET) r->knows_takers = false;
     if (ev->kind == REC_EV_VIEW) r->view_idx = ev->idx;
     if (ev->kind == REC_EV_LISTED) r->keeper_up = true;
@@ -416,65 +435,37 @@ static int reserve(struct rec *r, struct rec_actions *out) {
 
 int rec_step(struct rec *r, const struct rec_event *ev, struct rec_actions *out) {
     out->n = 0;
-    /* Thousands answer at once. A look at all for each would take so long that the others are asked again. */
-    bool all = !ev->more || !ev->task;
-    int e = all ? attach(r, ev) : 0;
+    const bool is_node_event = !ev->task && ev->kind != REC_EV_TICK;
+    int e = is_node_event ? attach(r, ev) : 0;
     if (e == 0) e = reserve(r, out);
     if (e < 0) return e;
+
     r->out = out;
     r->now_ms = ev->now_ms;
-    on_event(r, ev);
-    /* What one gives up may be what another waits for; moves go one way, so this ends. */
-    for (bool moved = all; moved;) {
-        moved = false;
-        void *value;
-        for (size_t i = 0; map_next(&r->tasks, &i, NULL, &value);)
-            while (rec__advance(r, value)) moved = true;
-    }
+    if (ev->task) dispatch_task_event(r, ev);
+    if (is_node_event) dispatch_node_event(r, ev);
+    /* Thousands of an app's tasks can respond at once. */
+    if (!ev->more || !ev->task) rec__advance_due_apps(r);
     r->out = NULL;
     return 0;
 }
 
-static int64_t earlier(int64_t a, int64_t b) {
-    return a < b ? a : b;
-}
-
-/* A time that is over is waited for no more: then something else holds the task back. */
-static int64_t ahead(int64_t at_ms, int64_t now_ms) {
-    return at_ms > now_ms ? at_ms : INT64_MAX;
-}
-
-static int64_t task_wake_ms(const struct rec *r, const struct task *t) {
-    const int64_t now_ms = r->now_ms;
-    const struct attempt *a = &t->run;
-    int64_t w = t->deadline_ms;
-    if (t->state == TASK_DRAINING) w = earlier(w, a->drain_check_ms);
-    if (a->freezing && !a->paused) w = earlier(w, a->freeze_check_ms);
-    if (t->dirty) w = earlier(w, ahead(a->clean_after_ms, now_ms));
-    if (t->state == TASK_WAITING) w = earlier(w, ahead(a->not_before_ms, now_ms));
-    if (t->state == TASK_WAITING) w = earlier(w, ahead(a->turn_ms, now_ms));
-    if (t->state == TASK_WAITING) w = earlier(w, ahead(a->deps_deadline_ms, now_ms));
-    if (t->state == TASK_RUNNING) w = earlier(w, ahead(a->describe_after_ms, now_ms));
-    if (t->state == TASK_RUNNING) w = earlier(w, ahead(rec__fence_ms(r, t), now_ms));
-    return w;
-}
-
-int64_t rec_next_ms(const struct rec *r) {
-    int64_t next = ahead(r->hurry_ms, r->now_ms);
-    void *value;
-    for (size_t i = 0; map_next(&r->tasks, &i, NULL, &value);)
-        next = earlier(next, task_wake_ms(r, value));
-    return next;
-}
-
 void rec_init(struct rec *r, const struct rec_input *in, rec_trace_cb trace, void *ctx) {
     *r = (struct rec){.in = *in, .lease_end_ms = INT64_MIN, .trace = trace, .trace_ctx = ctx};
+    list_init(&r->due_apps);
+    list_init(&r->timed_apps);
+    list_init(&r->contending_apps);
 }
 
 void rec_fini(struct rec *r) {
     void *value;
     for (size_t i = 0; map_next(&r->tasks, &i, NULL, &value);) mem_free(value);
+    for (size_t i = 0; map_next(&r->apps, &i, NULL, &value);) {
+        mem_free(((struct rec_app *) value)->tasks.v);
+        mem_free(value);
+    }
     map_fini(&r->tasks);
+    map_fini(&r->apps);
 }
 
 struct task *rec_task(const struct rec *r, const char *id) {

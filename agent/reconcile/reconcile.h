@@ -10,6 +10,7 @@
 #include "agent/reconcile/task.h"
 #include "proto/base/map.h"
 #include "proto/base/ratelimit.h"
+#include "proto/base/vec.h"
 #include "proto/model/defaults.h"
 #include "proto/model/tenant_index.h"
 
@@ -156,8 +157,20 @@ struct rec_input {
 typedef void (*rec_trace_cb)(void *ctx, const struct task *t, const char *from, const char *to,
                              const char *why);
 
+/* The tasks of one app; strays have the name "". See apps.c. */
+struct rec_app {
+    VEC(struct task *) tasks;
+    struct list due, timed, contending; /* in the lists of `struct rec` */
+    int64_t wake_ms;                    /* its earliest timer */
+    char name[];
+};
+
 struct rec {
-    struct map tasks; /* struct task */
+    struct map tasks;            /* struct task */
+    struct map apps;             /* struct rec_app */
+    struct list due_apps;        /* to be advanced */
+    struct list timed_apps;      /* that have a timer */
+    struct list contending_apps; /* with a task that waits for another app */
     struct rec_input in;
     bool keeper_up;       /* its list was received on this connection */
     bool halting;         /* the node is shutting down */
@@ -179,22 +192,21 @@ struct rec {
 void rec_init(struct rec *r, const struct rec_input *in, rec_trace_cb trace, void *ctx);
 void rec_fini(struct rec *r);
 
-/* Handles one event, replacing the contents of OUT. After -ENOMEM nothing has changed: repeat the event, or exit. */
+/* Handles one event, replacing the contents of OUT. That of a task, and a tick, visit only the apps concerned.
+ * After -ENOMEM nothing has changed: repeat the event, or exit. */
 must_use int rec_step(struct rec *r, const struct rec_event *ev, struct rec_actions *out);
 
 /* Returns when the next REC_EV_TICK is due, or INT64_MAX. */
 int64_t rec_next_ms(const struct rec *r);
 
 /* The running task of SERVICE in the slot of T, which shares namespaces with it; NULL = none. */
-const struct task *rec_namespace_owner(const struct rec *r, const struct task *t,
-                                       const char *service);
+const struct task *rec_namespace_owner(const struct task *t, const char *service);
 
 /* Returns the latest finished task in T's slot before NEXT (NULL: the latest of all), or NULL. */
-const struct task *rec_predecessor(const struct rec *r, const struct task *t,
-                                   const struct task *next);
+const struct task *rec_predecessor(const struct task *t, const struct task *next);
 
 /* The first replica of SERVICE in the app of T, alive or not: the last one before NEXT, as above. */
-const struct task *rec_first_replica(const struct rec *r, const struct task *t, const char *service,
+const struct task *rec_first_replica(const struct task *t, const char *service,
                                      const struct task *next);
 
 /* Maps each volume in use to a struct task that holds it; valid until the next step. Call map_fini on RET even after

@@ -151,8 +151,9 @@ struct task_parts {
 struct task {
     char id[TASK_ID_MAX];
     const struct astore_task
-        *st;   /* the stored assignment; NULL: unknown to the store, or being deleted */
-    int state; /* enum task_state */
+        *st;             /* the stored assignment; NULL: unknown to the store, or being deleted */
+    struct rec_app *app; /* the reconciler's group of its app's tasks */
+    int state;           /* enum task_state */
     int64_t state_since_ms;
     int64_t deadline_ms; /* of the state; INT64_MAX: it may wait for ever */
     unsigned pending;    /* enum task_pending */
@@ -173,7 +174,8 @@ struct task {
 
     uint64_t boot; /* the node's boot number for the current attempt */
     uint32_t attempt;
-    struct attempt run; /* the current attempt */
+    const struct rec_entry *listed; /* during REC_EV_LISTED: its newest entry, or NULL */
+    struct attempt run;             /* the current attempt */
     struct task_parts parts;
 };
 

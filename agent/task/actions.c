@@ -54,9 +54,9 @@ struct prepare_job {
 };
 
 /* Who it shares namespaces with runs: the reconciler has looked, but that may be a while ago. */
-static int fill_join(struct agent *a, struct prepare_job *j, const struct task *t,
-                     const char *service, char id[static TASK_ID_MAX]) {
-    const struct task *mate = *service ? rec_namespace_owner(&a->core.rec, t, service) : NULL;
+static int fill_join(struct prepare_job *j, const struct task *t, const char *service,
+                     char id[static TASK_ID_MAX]) {
+    const struct task *mate = *service ? rec_namespace_owner(t, service) : NULL;
     if (mate) snprintf(id, TASK_ID_MAX, "%s", mate->id);
     if (mate || !*service) return 0;
     j->retry = true;
@@ -139,9 +139,9 @@ static int check_tracers(struct agent *a, struct prepare_job *j, const struct ta
 
 static int fill_joins(struct agent *a, struct prepare_job *j, const struct task *t) {
     const Orlop__Service *s = t->st->spec->spec;
-    int r = fill_join(a, j, t, s->network_of, j->in.join_network);
-    if (r == 0) r = fill_join(a, j, t, s->pid_of, j->in.join_pid);
-    if (r == 0) r = fill_join(a, j, t, s->ipc_of, j->in.join_ipc);
+    int r = fill_join(j, t, s->network_of, j->in.join_network);
+    if (r == 0) r = fill_join(j, t, s->pid_of, j->in.join_pid);
+    if (r == 0) r = fill_join(j, t, s->ipc_of, j->in.join_ipc);
     if (r == 0) r = fill_container(a, j, t, s->network_mode, j->in.join_network);
     if (r == 0) r = fill_container(a, j, t, s->pid_mode, j->in.join_pid);
     if (r == 0) r = fill_container(a, j, t, s->ipc_mode, j->in.join_ipc);
@@ -170,7 +170,7 @@ const char **actions_find_borrowed(const struct agent *a, const struct task *t,
         const Orlop__Mount *m = s->mounts[i];
         const struct task *o = NULL;
         if (!*m->of_service) continue;
-        do o = rec_first_replica(&a->core.rec, t, m->of_service, o);
+        do o = rec_first_replica(t, m->of_service, o);
         while (o && !mounts_find_anonymous(&a->core.paths, o->id, m->target, dir));
         if (o) dirs[i] = core_require_alloc(arena_strdup(arena, dir));
     }
@@ -361,7 +361,7 @@ static int inherit_part(const struct agent *a, const struct task *t, const char 
                         struct err *err) {
     const struct task *last = NULL;
     int r = 0;
-    while (r == 0 && (last = rec_predecessor(&a->core.rec, t, last))) {
+    while (r == 0 && (last = rec_predecessor(t, last))) {
         if (!same || goes_on_with(t, last))
             r = prepare_move_task_subdir(&a->core.paths, part, last->id, t->id);
         if (!same && last->st->orders.new_volumes) break; /* `up -V`: not from before it */

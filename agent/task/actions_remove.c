@@ -94,14 +94,12 @@ static void clean_end(struct clean_job *j) {
 
 /* A task that joined the network is stopped as well, and may need it for that. */
 static bool is_shared(const struct clean_job *j) {
-    void *value;
-    for (size_t i = 0; map_next(&j->agent->core.rec.tasks, &i, NULL, &value);) {
-        const struct task *o = value;
+    const struct rec_app *app = map_get(&j->agent->core.rec.apps, j->spec->app);
+    for (size_t i = 0; app && i < app->tasks.n; i++) {
+        const struct task *o = app->tasks.v[i];
         if (!o->st || o->state < TASK_RUNNING || o->state > TASK_CLOSING || o->run.exited) continue;
         const Orlop__TaskSpec *s = o->st->spec;
-        if (s->slot == j->spec->slot && str_eq(s->app, j->spec->app) &&
-            str_eq(s->spec->network_of, j->spec->service))
-            return true;
+        if (s->slot == j->spec->slot && str_eq(s->spec->network_of, j->spec->service)) return true;
     }
     return false;
 }

@@ -207,14 +207,52 @@ static void test_who_shares_a_namespace_costs_an_event_little(void **state) {
         world_run(&w, &(struct world_task){.id = id, .service = "side", .shares = service});
     }
     compared = 0;
-    world_tick(&w, 1);
+    world_simple(&w, REC_EV_CLIENT, "1.1.0");
     assert_in_range(compared, 0, EACH * MANY);
     struct task *t = rec_task(&w.rec, "1.2.7");
     t->run.mates[0] += 5; /* as when tasks before it are deleted */
-    world_tick(&w, 1);
+    world_simple(&w, REC_EV_CLIENT, "1.1.0");
     world_expect(&w, "");
     world_exited(&w, "1.1.7", 1, 0);
     assert_int_equal(t->state, TASK_STOPPING);
+}
+
+/* Each app has a sidecar, so every visit to an app compares names. */
+static void run_many_apps(void) {
+    char id[32], app[32];
+    for (unsigned i = 0; i < MANY; i++) {
+        snprintf(app, sizeof app, "app%u", i);
+        snprintf(id, sizeof id, "1.1.%u", i);
+        world_run(&w, &(struct world_task){.id = id, .app = app, .service = "web"});
+        snprintf(id, sizeof id, "1.2.%u", i);
+        world_run(&w,
+                  &(struct world_task){.id = id, .app = app, .service = "side", .shares = "web"});
+    }
+    compared = 0;
+}
+
+static void test_an_event_visits_only_its_own_app(void **state) {
+    (void) state;
+    run_many_apps();
+    world_exited(&w, "1.1.7", 1, 0);
+    world_tick(&w, 1);
+    assert_in_range(compared, 1, MANY / 2);
+    assert_int_equal(rec_task(&w.rec, "1.2.7")->state, TASK_STOPPING);
+}
+
+static void test_reconnection_and_shutdown_are_linear(void **state) {
+    char id[32];
+    (void) state;
+    run_many_apps();
+    for (unsigned i = 0; i < MANY; i++) {
+        snprintf(id, sizeof id, "1.1.%u", i);
+        world_simple(&w, REC_EV_COMMITTED, id);
+    }
+    assert_in_range(compared, 0, EACH * MANY);
+
+    world_simple(&w, REC_EV_HALT, NULL);
+    assert_in_range(compared, 0, 2 * EACH * MANY);
+    assert_int_equal(rec_task(&w.rec, "1.2.7")->state, TASK_STOPPING);
 }
 
 static struct world_task with_address(unsigned i, Orlop__Want want) {
@@ -266,7 +304,11 @@ static void test_answers_that_come_at_once_cost_one_look_at_all(void **state) {
     struct core *c = &agent.core;
     w.now_ms = clock_mono_ms() + DEFAULT_DRAIN_MS * 1000; /* no deadline passes */
     drain_many();
-    c->rec = w.rec; /* borrowed */
+    c->rec = w.rec; /* borrowed; a list's head cannot be copied */
+    list_init(&c->rec.due_apps);
+    list_init(&c->rec.timed_apps);
+    list_init(&c->rec.contending_apps);
+    list_move_all(&c->rec.timed_apps, &w.rec.timed_apps);
     c->ops = &ops;
     c->ctx = c;
     list_init(&c->events);
@@ -352,6 +394,8 @@ int main(void) {
         T(test_a_list_of_volumes_looks_at_the_tasks_once),
         T(test_volumes_that_wait_for_their_removal_cost_an_event_little),
         T(test_who_shares_a_namespace_costs_an_event_little),
+        T(test_an_event_visits_only_its_own_app),
+        T(test_reconnection_and_shutdown_are_linear),
         T(test_who_drain_look_at_the_services_once),
         T(test_answers_that_come_at_once_cost_one_look_at_all),
         T(test_a_halt_saves_no_time_on_a_tenants_links),
