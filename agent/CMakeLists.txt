@@ -27,7 +27,7 @@ add_library(orlop_agent_forward STATIC logs/cursor.c logs/forward.c logs/message
 target_link_libraries(orlop_agent_forward PUBLIC orlop_agent_streams orlop_logfile orlop_proto PkgConfig::libuv)
 
 # The IMAGE_* requests.
-add_library(orlop_agent_images STATIC images/incoming.c images/redact.c images/call.c images/manage.c images/fetch.c images/images.c images/import.c images/replicate.c images/offer.c images/prefetch.c images/pull.c images/registry.c images/send.c images/evict.c images/source.c images/state_usage.c images/tenant_usage.c)
+add_library(orlop_agent_images STATIC images/incoming.c images/redact.c images/call.c images/manage.c images/fetch.c images/images.c images/import.c images/replicate.c images/offer.c images/omissions.c images/prefetch.c images/pull.c images/registry.c images/send.c images/evict.c images/source.c images/state_usage.c images/tenant_usage.c)
 target_link_libraries(orlop_agent_images PUBLIC orlop_agent_threads orlop_bus orlop_image orlop_proto PkgConfig::libuv
   PRIVATE PkgConfig::jansson)
 

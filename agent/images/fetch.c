@@ -119,6 +119,8 @@ static void describe_progress(const struct fetch *f, struct err *why) {
     if (total >= 100) percent = bytes / (total / 100) / PROGRESS_STEP * PROGRESS_STEP;
     if (!f->from_registry)
         err_say(why, -EAGAIN, "fetching the image from another node");
+    else if (f->pull && pull_is_waiting(f->pull))
+        err_say(why, -EAGAIN, PULL_WAITING_TEXT);
     else if (total < 100)
         err_say(why, -EAGAIN, "looking up the image in its registry");
     else

@@ -41,6 +41,8 @@ int agent_images_new(uv_loop_t *loop, struct image_store *store, agent_images_in
     workq_init(&a->walks, loop, WORKQ_IMAGE_WALKS);
     list_init(&a->imports);
     list_init(&a->pulls);
+    list_init(&a->waiting_imports);
+    list_init(&a->waiting_pulls);
     list_init(&a->sheds);
     list_init(&a->arrivals);
     list_init(&a->offers);
@@ -268,7 +270,7 @@ static void serve(struct agent_images *a, struct bus_stream *s, uint32_t method,
     else if (method == ORLOP__METHOD__REGISTRY_LOGIN)
         agent_images__test_registry_login(a, s, m);
     else if (method == ORLOP__METHOD__IMAGE_FETCH)
-        agent_images__send(a, s, AGENT_IMAGES_BY_SCHEDULER, ref->name, 0);
+        agent_images__send(a, s, AGENT_IMAGES_BY_SCHEDULER, ref->name, NULL);
     else if (method == ORLOP__IMAGES_METHOD__IMAGE_OFFER)
         agent_images__offer_to_peer(a, s, m);
     else if (method == ORLOP__IMAGES_METHOD__IMAGE_KEEP && strchr(ref->name, '@'))

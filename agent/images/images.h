@@ -5,7 +5,9 @@
  * - IMPORTS_MAX imports and fetches from nodes; tenants' fetches are limited like their pulls.
  * - SENDINGS_MAX transfers to nodes, plus as many for nodes that have none in progress.
  * - PULLS_MAX registry requests each for tenants and non-tenants, TENANT_PULLS_MAX per tenant. Up to TENANTS_MAX
- * tenants are guaranteed one; beyond that, a pull older than TURN_MS is preempted. */
+ * tenants are guaranteed one; beyond that, a pull older than TURN_MS is preempted.
+ * Non-tenants' imports and registry requests wait for their turn, up to WAITING_MAX of each. Lookups and logins are short,
+ * so LOOKUPS_MAX more of them may run. */
 #ifndef ORLOP_AGENT_IMAGES_IMAGES_H
 #define ORLOP_AGENT_IMAGES_IMAGES_H
 
@@ -15,6 +17,7 @@
 #include <uv.h>
 
 #include "agent.pb-c.h"
+#include "images.pb-c.h"
 #include "manifest.pb-c.h"
 #include "proto/base/list.h"
 #include "proto/base/paths.h"
@@ -26,6 +29,8 @@ enum {
     AGENT_IMAGES_IMPORTS_MAX = 4,
     AGENT_IMAGES_SENDINGS_MAX = 4,
     AGENT_IMAGES_PULLS_MAX = 4,
+    AGENT_IMAGES_LOOKUPS_MAX = 4,
+    AGENT_IMAGES_WAITING_MAX = 128,
     AGENT_IMAGES_TENANT_PULLS_MAX = 2,
     AGENT_IMAGES_TENANTS_MAX = 16,
     AGENT_IMAGES_TURN_MS = 600000,
@@ -63,7 +68,9 @@ struct agent_images_peer {
     char node[CERT_NAME_MAX + 1];
     uint8_t ticket[AGENT_IMAGES_TICKET_LEN];
     /* Called when the peer presents its ticket. Must accept or fail S. */
-    void (*takes)(struct agent_images_peer *g, struct bus_stream *s, uint64_t from);
+    void (*takes)(struct agent_images_peer *g, struct bus_stream *s, const Orlop__ImageTake *m);
+    void (*lists_blobs)(struct agent_images_peer *g,
+                        struct bus_stream *s); /* the same; may be NULL */
 };
 /* G must have `takes` set and be unlinked. -EOPNOTSUPP: this node cannot listen. */
 must_use int agent_images_authorize_peer(struct agent_images *a, struct agent_images_peer *g,

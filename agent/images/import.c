@@ -3,7 +3,7 @@
  * opens the stream and replaces it if it breaks.
  * If the socket is full, at most one window waits in `pending`, and no credit is returned until the thread reads it.
  * If the stream closes before END, the store discards the partial image. If the thread fails early, further data is
- * dropped and the response is its error. */
+ * dropped and the response is its error. An import that waits for its turn has the socket, but no thread yet. */
 #include <errno.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -21,7 +21,7 @@ enum { PENDING_MAX = BUS_WINDOW + BUS_FRAME_MAX };
 
 struct import {
     struct agent_images *owner;
-    struct fair_share place;   /* in its owner's imports */
+    struct fair_share place;   /* in its owner's imports, or waiting_imports */
     struct bus_stream *stream; /* NULL: closed */
     char *name;
     uv_poll_t poll; /* room in the socket */
@@ -47,9 +47,12 @@ struct import {
     struct err refused;      /* why no more of it came */
 };
 
+static void start_waiting_imports(struct agent_images *a);
+
 static void free_if_over(struct import *m) {
     if (m->handles || m->stream) return;
     fair_share_release(&m->place);
+    start_waiting_imports(m->owner);
     agent_images__unref(m->owner);
     fd_close(&m->write_fd);
     fd_close(&m->read_fd);
@@ -187,8 +190,7 @@ static void on_closed(void *ctx, struct bus_stream *s, const struct err *err) {
     (void) s;
     m->stream = NULL;
     m->owed = m->pending.len - m->taken;
-    if (!m->ended && m->source && source_resume_from_other_node(m->source, m->arrival->bytes))
-        return;
+    if (!m->ended && m->source && source_resume_from_other_node(m->source)) return;
     if (!m->ended) m->refused = *err;
     /* After END the import goes on without its sender; what is still pending is sent. */
     if (!m->ended) end_input(m);
@@ -234,18 +236,31 @@ static void on_done(void *ctx) {
     free_if_over(m);
 }
 
-static int start(struct import *m) {
-    static const struct job_thread_ops thread_ops = {.run = run, .done = on_done};
+static int open_socket(struct import *m) {
     int fds[2];
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) < 0) return -errno;
     m->write_fd = fds[0];
     m->read_fd = fds[1];
     int r = uv_poll_init(m->owner->loop, &m->poll, m->write_fd); /* makes it non-blocking */
-    if (r < 0) return r;
-    m->handles++;
-    r = job_thread_start(m->owner->loop, &thread_ops, m, NULL);
     if (r == 0) m->handles++;
     return r;
+}
+
+static int start_thread(struct import *m) {
+    static const struct job_thread_ops thread_ops = {.run = run, .done = on_done};
+    return job_thread_start(m->owner->loop, &thread_ops, m, NULL);
+}
+
+static int start(struct import *m, bool waits) {
+    int r = open_socket(m);
+    if (r == 0 && !waits) r = start_thread(m);
+    if (r < 0) return r;
+
+    m->handles++; /* the thread's, also while it waits */
+    if (!waits) return 0;
+    list_del(&m->place.node);
+    list_add_tail(&m->owner->waiting_imports, &m->place.node);
+    return 0;
 }
 
 /* Frees an import whose thread did not start. */
@@ -276,10 +291,29 @@ static bool has_place(const struct agent_images *a, const char *app) {
                               AGENT_IMAGES_TENANT_PULLS_MAX);
 }
 
+static void start_waiting_imports(struct agent_images *a) {
+    while (!list_empty(&a->waiting_imports) && has_place(a, "")) {
+        struct import *m = list_entry(a->waiting_imports.next, struct import, place.node);
+        list_del(&m->place.node);
+        list_add_tail(&a->imports, &m->place.node);
+
+        const int r = start_thread(m);
+        if (r == 0) continue;
+        m->result = err_set(&m->err, r, "import");
+        on_done(m);
+    }
+}
+
+static bool may_wait(const struct agent_images *a, const char *owner) {
+    return !tenant_of(owner).set &&
+           fair_share_count(&a->waiting_imports, owner).group < AGENT_IMAGES_WAITING_MAX;
+}
+
 void agent_images__import(struct agent_images *a, struct bus_stream *s,
                           const Orlop__ImageImportRequest *q) {
     char owner[TENANT_FULL_MAX];
-    if (!has_place(a, tenant_full(q->tenant, "", owner))) {
+    const bool waits = !has_place(a, tenant_full(q->tenant, "", owner));
+    if (waits && !may_wait(a, owner)) {
         bus_fail(s, EBUSY, "too many imports are in progress on this node: try again later");
         return;
     }
@@ -289,7 +323,7 @@ void agent_images__import(struct agent_images *a, struct bus_stream *s,
         return;
     }
     agent_images__quota_init(&m->share, a, owner, q->image_bytes);
-    int r = start(m);
+    int r = start(m, waits);
     if (r < 0) {
         bus_fail(s, -r, "import: %s", err_text(r));
         give_up(m);
@@ -323,7 +357,8 @@ static struct import *fetched_new(struct agent_images *a, const char *digest, co
     if (!m) return NULL;
     snprintf(m->digest, sizeof m->digest, "%s", digest);
     m->arrival = incoming_new(&a->arrivals, digest);
-    m->source = m->arrival ? source_new(a, digest, &source_ops, m) : NULL;
+    /* A digest is no secret, so a tenant gets no blob merely by naming it. */
+    m->source = m->arrival ? source_new(a, m->arrival, !tenant_of(app).set, &source_ops, m) : NULL;
     if (m->source) return m;
     if (m->arrival) incoming_end_download(m->arrival);
     free_if_over(m);
@@ -339,7 +374,7 @@ int agent_images__fetch(struct agent_images *a, struct bus_conn *c, const char *
     struct import *m = fetched_new(a, digest, app);
     if (!m) return err_set(err, -ENOMEM, "cannot fetch an image");
     if (w->image_bytes) agent_images__quota_init(&m->share, a, w->app, w->image_bytes);
-    int r = start(m);
+    int r = start(m, false);
     if (r < 0) {
         source_end(m->source, false);
         incoming_end_download(m->arrival);

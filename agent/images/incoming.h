@@ -7,6 +7,7 @@
 
 #include <stdatomic.h>
 
+#include "agent/images/omissions.h"
 #include "proto/base/list.h"
 #include "runtime/image/image.h"
 
@@ -18,6 +19,9 @@ struct arrival {
     bool whole;       /* all bytes were received */
     bool over;        /* the import succeeded or failed */
     unsigned refs;
+    bool is_planned;                 /* the next two are final; no data arrives before that */
+    struct image_export_blobs blobs; /* as its source has listed them; may be empty */
+    struct omissions omitted;        /* what the spool file lacks */
 };
 
 /* The import releases it with incoming_end_download. Returns NULL when out of memory. */
@@ -29,7 +33,7 @@ struct arrival *incoming_find(struct list *all, const char *digest); /* NULL if 
 void incoming_unref(struct arrival *v);                              /* NULL allowed */
 /* Returns a descriptor of the spool file. -EAGAIN: no data yet. */
 must_use int incoming_open_spool_file(struct arrival *v);
-/* Explains an EOF at offset AT. 1: complete; 0: more data will follow; -EPIPE: the download failed. */
+/* Explains an EOF after AT bytes of the spool file. 1: complete; 0: more data will follow; -EPIPE: the download failed. */
 must_use int incoming_is_complete_at(const struct arrival *v, uint64_t at);
 
 #endif

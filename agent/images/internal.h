@@ -30,17 +30,18 @@ struct agent_images {
     const struct paths *paths; /* NULL: the store is in no state directory */
     agent_images_in_use *in_use;
     void *ctx;
-    unsigned refs;          /* the owner's, plus one per request */
-    struct list imports;    /* import.c: struct fair_share */
-    struct list sendings;   /* outgoing transfers (send.c) */
-    struct list pulls;      /* pull.c; the oldest is first */
-    int64_t turn_ms;        /* AGENT_IMAGES_TURN_MS, except in tests */
-    int64_t failure_ms;     /* AGENT_IMAGES_FAILURE_MS, except in tests */
-    int64_t collected_ms;   /* time of the last garbage collection; 0: never */
-    struct map fetches;     /* struct fetch */
-    struct list sheds;      /* evictions (evict.c) */
-    struct list arrivals;   /* images being received (struct arrival) */
-    struct images_use *use; /* NULL until first requested */
+    unsigned refs;                              /* the owner's, plus one per request */
+    struct list imports;                        /* import.c: struct fair_share */
+    struct list sendings;                       /* outgoing transfers (send.c) */
+    struct list pulls;                          /* pull.c; the oldest is first */
+    struct list waiting_imports, waiting_pulls; /* struct fair_share; the oldest is first */
+    int64_t turn_ms;                            /* AGENT_IMAGES_TURN_MS, except in tests */
+    int64_t failure_ms;                         /* AGENT_IMAGES_FAILURE_MS, except in tests */
+    int64_t collected_ms;                       /* time of the last garbage collection; 0: never */
+    struct map fetches;                         /* struct fetch */
+    struct list sheds;                          /* evictions (evict.c) */
+    struct list arrivals;                       /* images being received (struct arrival) */
+    struct images_use *use;                     /* NULL until first requested */
 
     /* Transfers between nodes. */
     struct agent_images_self self; /* no bus: standalone node */
@@ -128,10 +129,10 @@ void agent_images__offer_to_peer(struct agent_images *a, struct bus_stream *s,
 
 /* True if the limits allow another transfer to node TO. */
 bool agent_images__has_send_slot(const struct agent_images *a, const char *to);
-/* Sends DIGEST from byte offset FROM. TO is a node name or AGENT_IMAGES_BY_SCHEDULER. */
+/* Sends DIGEST, or the part that TAKE selects unless it is NULL. TO is a node name or AGENT_IMAGES_BY_SCHEDULER. */
 #define AGENT_IMAGES_BY_SCHEDULER "(scheduler)"
 void agent_images__send(struct agent_images *a, struct bus_stream *s, const char *to,
-                        const char *digest, uint64_t from);
+                        const char *digest, const Orlop__ImageTake *take);
 void agent_images__save(struct agent_images *a, struct bus_stream *s, char *const *names, size_t n);
 
 void agent_images__push(struct agent_images *a, struct bus_stream *s,

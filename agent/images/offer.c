@@ -9,10 +9,12 @@
 #include "agent/images/internal.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
+#include "proto/base/timer.h"
 
 enum {
     TICKET_LEN = AGENT_IMAGES_TICKET_LEN,
-    TAKE_BUDGET = 4096,
+    TAKE_BUDGET = 64 << 10,
+    PLAN_POLL_MS = 20,
     PEER_CONNECTIONS_MAX = 4 * AGENT_IMAGES_SENDINGS_MAX
 };
 
@@ -21,6 +23,10 @@ struct offer {
     struct agent_images_peer guest;
     char digest[IMAGE_DIGEST_MAX];
     bool missing;
+    struct image_export_blobs blobs;  /* of the stored image */
+    struct arrival *arrival;          /* if it is missing */
+    struct bus_stream *blobs_request; /* waiting for the arrival's plan, or NULL */
+    struct timer timer;
 };
 
 /* ---- peer connections ---- */
@@ -77,13 +83,12 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint
     struct agent_images *a = ctx;
     struct arena arena;
     arena_init(&arena, TAKE_BUDGET);
-    const Orlop__ImageTake *m =
-        method == ORLOP__IMAGES_METHOD__IMAGE_TAKE
-            ? arena_unpack(&arena, &orlop__image_take__descriptor, body, len)
-            : NULL;
+    const Orlop__ImageTake *m = arena_unpack(&arena, &orlop__image_take__descriptor, body, len);
     struct agent_images_peer *o = m ? find_offer_for_peer(a, c, &m->ticket) : NULL;
-    if (o)
-        o->takes(o, s, m->from);
+    if (o && method == ORLOP__IMAGES_METHOD__IMAGE_TAKE)
+        o->takes(o, s, m);
+    else if (o && method == ORLOP__IMAGES_METHOD__IMAGE_BLOBS && o->lists_blobs)
+        o->lists_blobs(o, s);
     else
         bus_fail(s, EPERM, "the scheduler has not authorized this transfer");
     arena_fini(&arena);
@@ -133,15 +138,70 @@ void agent_images_revoke_peer(struct agent_images_peer *g) {
 }
 
 static void on_peer_requests_image(struct agent_images_peer *g, struct bus_stream *s,
-                                   uint64_t from) {
+                                   const Orlop__ImageTake *m) {
     const struct offer *o = container_of(g, struct offer, guest);
-    agent_images__send(o->call.owner, s, g->node, o->digest, from);
+    agent_images__send(o->call.owner, s, g->node, o->digest, m);
+}
+
+static void respond_with_blobs(struct bus_stream *s, struct image_export_blobs *blobs) {
+    Orlop__ImageBlob items[IMAGE_EXPORT_BLOBS_MAX], *pointers[IMAGE_EXPORT_BLOBS_MAX];
+    Orlop__ImageBlobs m = ORLOP__IMAGE_BLOBS__INIT;
+    for (size_t i = 0; i < blobs->n; i++) {
+        orlop__image_blob__init(&items[i]);
+        items[i].digest = blobs->v[i].digest;
+        items[i].offset = blobs->v[i].offset;
+        items[i].bytes = blobs->v[i].len;
+        pointers[i] = &items[i];
+    }
+
+    m.blobs = pointers;
+    m.n_blobs = blobs->n;
+    bus_respond_pb(s, &m.base);
+}
+
+/* The stream can outlive the offer. */
+static struct bus_stream *detach_blobs_request(struct offer *o) {
+    static const struct bus_stream_ops no_callbacks = {0};
+    timer_stop(&o->timer);
+    if (o->blobs_request) bus_stream_accept(o->blobs_request, &no_callbacks, NULL);
+    return steal_ptr(&o->blobs_request);
+}
+
+static void respond_once_blobs_are_known(void *ctx) {
+    struct offer *o = ctx;
+    if (o->arrival && !o->arrival->is_planned && !o->arrival->over)
+        timer_start(&o->timer, o->call.owner->loop, PLAN_POLL_MS, respond_once_blobs_are_known, o);
+    else
+        respond_with_blobs(detach_blobs_request(o), o->arrival ? &o->arrival->blobs : &o->blobs);
+}
+
+static void on_blobs_request_closed(void *ctx, struct bus_stream *s, const struct err *err) {
+    struct offer *o = ctx;
+    (void) s;
+    (void) err;
+    timer_stop(&o->timer);
+    o->blobs_request = NULL;
+}
+
+static void on_peer_requests_blobs(struct agent_images_peer *g, struct bus_stream *s) {
+    static const struct bus_stream_ops ops = {.data = agent_images__reject_stream_data,
+                                              .closed = on_blobs_request_closed};
+    struct offer *o = container_of(g, struct offer, guest);
+    if (o->blobs_request) {
+        bus_fail(s, EBUSY, "the previous request is still open");
+        return;
+    }
+
+    o->blobs_request = s;
+    bus_stream_accept(s, &ops, o);
+    respond_once_blobs_are_known(o);
 }
 
 static int look_up_image(struct images_call *call) {
     struct offer *o = container_of(call, struct offer, call);
     char found[IMAGE_DIGEST_MAX];
     int r = image_resolve(call->owner->store, o->digest, found, &call->err);
+    if (r == 0) r = image_export_list_blobs(call->owner->store, o->digest, &o->blobs, &call->err);
     o->missing = r == -ENOENT;
     return o->missing ? 0 : r;
 }
@@ -151,7 +211,10 @@ static void register_offer(struct images_call *call) {
     struct agent_images *a = call->owner;
     Orlop__ImageOffered m = ORLOP__IMAGE_OFFERED__INIT;
     m.port = (uint32_t) bus_listener_port(a->listener);
-    if (o->missing && !incoming_find(&a->arrivals, o->digest)) {
+    o->arrival = o->missing ? incoming_find(&a->arrivals, o->digest) : NULL;
+    if (o->arrival) o->arrival->refs++;
+
+    if (o->missing && !o->arrival) {
         bus_fail(call->stream, ENOENT, "no such image: %s", o->digest);
     } else if (!agent_images__has_send_slot(a, o->guest.node)) {
         bus_fail(call->stream, EBUSY, "this node is already sending %d images",
@@ -164,14 +227,18 @@ static void register_offer(struct images_call *call) {
 
 static void offer_free(struct images_call *call) {
     struct offer *o = container_of(call, struct offer, call);
+    struct bus_stream *waiting = detach_blobs_request(o);
+    if (waiting) bus_fail(waiting, ECANCELED, "the scheduler has withdrawn this transfer");
     list_del(&o->guest.link);
+    incoming_unref(o->arrival);
     mem_free(o);
 }
 
 void agent_images__offer_to_peer(struct agent_images *a, struct bus_stream *s,
                                  const Orlop__ImageOffer *m) {
     static const struct images_call_ops ops = {look_up_image, register_offer, offer_free};
-    struct agent_images_peer guest = {.takes = on_peer_requests_image};
+    struct agent_images_peer guest = {.takes = on_peer_requests_image,
+                                      .lists_blobs = on_peer_requests_blobs};
     struct err err = {0};
     int r = listen_for_peers(a, &err);
     if (r == 0) r = init_peer(&guest, m->node, &m->ticket, &err);

@@ -9,6 +9,7 @@
 #include "agent/core/job_thread.h"
 #include "proto/base/clock.h"
 #include "proto/base/mem.h"
+#include "proto/base/timer.h"
 #include "proto/model/fair_share.h"
 #include "runtime/image/limits.h"
 
@@ -21,7 +22,9 @@ struct layer {
 
 struct pull {
     struct agent_images *owner;
-    struct fair_share place; /* in agent_images.pulls */
+    struct fair_share place; /* in agent_images.pulls, or in waiting_pulls */
+    bool is_waiting;
+    struct timer timer; /* defers a callback while it has no thread */
     const struct pull_ops *ops;
     void *ctx;
     struct job_thread *thread;
@@ -160,6 +163,7 @@ static void pull_free(struct pull *p) {
     image_info_fini(&p->info);
     strv_fini(&p->share.in_use);
     uv_mutex_destroy(&p->mutex);
+    timer_stop(&p->timer);
     fair_share_release(&p->place);
     agent_images__unref(p->owner);
     mem_free(p);
@@ -170,8 +174,12 @@ static void on_progress(void *ctx) {
     if (p->ops->news) p->ops->news(p->ctx, p);
 }
 
+static void start_waiting_pulls(struct agent_images *a);
+
 static void on_done(void *ctx) {
     struct pull *p = ctx;
+    fair_share_release(&p->place);
+    start_waiting_pulls(p->owner);
     if (p->preempted && p->result == -ECANCELED)
         p->result = err_say(
             &p->err, -EAGAIN,
@@ -219,13 +227,12 @@ static void preempt_oldest_pull(const struct agent_images *a) {
 }
 
 /* A registry can stall indefinitely, so the limits keep one tenant's pulls from blocking others. */
-static int check_pull_limits(const struct agent_images *a, const char *owner, struct err *err) {
+static int check_tenant_limits(const struct agent_images *a, const char *owner, struct err *err) {
     const struct share_count n = fair_share_count(&a->pulls, owner);
     const struct tenant_id tenant = tenant_of(owner);
-    bool first = tenant.set && !n.tenant;
-    if (first && n.group < AGENT_IMAGES_TENANTS_MAX) return 0;
-    if (first) preempt_oldest_pull(a);
-    if (tenant.set && n.tenant >= AGENT_IMAGES_TENANT_PULLS_MAX)
+    if (!n.tenant && n.group < AGENT_IMAGES_TENANTS_MAX) return 0;
+    if (!n.tenant) preempt_oldest_pull(a);
+    if (n.tenant >= AGENT_IMAGES_TENANT_PULLS_MAX)
         return err_say(err, -EBUSY, "this node is already pulling %zu images for tenant %s",
                        n.tenant, tenant.name);
     if (n.group >= AGENT_IMAGES_PULLS_MAX)
@@ -233,15 +240,74 @@ static int check_pull_limits(const struct agent_images *a, const char *owner, st
     return 0;
 }
 
+/* --- the queue of non-tenants ----------------------------------------------------------------- */
+
+static int check_queue_limit(const struct agent_images *a, struct err *err) {
+    if (fair_share_count(&a->waiting_pulls, "").group < AGENT_IMAGES_WAITING_MAX) return 0;
+    return err_say(err, -EBUSY, "%d pulls are already waiting on this node: try again later",
+                   AGENT_IMAGES_WAITING_MAX);
+}
+
+static bool has_free_slot(const struct pull *p) {
+    const bool is_lookup = p->ask || p->try_login;
+    const size_t slots = AGENT_IMAGES_PULLS_MAX + (is_lookup ? AGENT_IMAGES_LOOKUPS_MAX : 0);
+    return fair_share_count(&p->owner->pulls, "").group < slots;
+}
+
+static void set_waiting(struct pull *p, bool is_waiting) {
+    p->is_waiting = is_waiting;
+    snprintf(p->waiting, sizeof p->waiting, "%s", is_waiting ? PULL_WAITING_TEXT : " ");
+    p->waiting_fresh = true;
+    timer_start(&p->timer, p->owner->loop, 0, on_progress, p);
+}
+
+static void end_without_thread(struct pull *p, int code) {
+    fair_share_release(&p->place);
+    p->is_waiting = false;
+    p->result = err_set(&p->err, code, "cannot pull an image");
+    timer_start(&p->timer, p->owner->loop, 0, on_done, p);
+}
+
+static int start_thread(struct pull *p, const char *owner) {
+    fair_share_take(&p->owner->pulls, &p->place, owner);
+    p->began_ms = clock_mono_ms();
+    return job_thread_start(p->owner->loop, &thread_ops, p, &p->thread);
+}
+
+static void start_waiting_pulls(struct agent_images *a) {
+    list_each_safe (it, &a->waiting_pulls) {
+        struct pull *p = list_entry(it, struct pull, place.node);
+        if (!has_free_slot(p)) continue;
+
+        fair_share_release(&p->place);
+        set_waiting(p, false);
+        const int r = start_thread(p, "");
+        if (r < 0) end_without_thread(p, r);
+    }
+}
+
+static int start_or_queue(struct pull *p, const char *owner) {
+    if (tenant_of(owner).set || has_free_slot(p)) return start_thread(p, owner);
+
+    fair_share_take(&p->owner->waiting_pulls, &p->place, owner);
+    set_waiting(p, true);
+    return 0;
+}
+
+bool pull_is_waiting(const struct pull *p) {
+    return p->is_waiting;
+}
+
+/* --- start and stop --------------------------------------------------------------------------- */
+
 int pull_start(struct agent_images *a, const struct pull_order *o, const struct pull_ops *ops,
                void *ctx, struct pull **ret, struct err *err) {
     const char *owner = o->owner ? o->owner : "";
-    int r = check_pull_limits(a, owner, err);
+    int r = tenant_of(owner).set ? check_tenant_limits(a, owner, err) : check_queue_limit(a, err);
     if (r < 0) return r;
     struct pull *p = mem_zalloc(sizeof *p);
     if (!p) return err_set(err, -ENOMEM, "cannot pull an image");
     p->owner = a;
-    p->began_ms = clock_mono_ms();
     p->request.unnamed = tenant_of(owner).set; /* local image names are shared by all users */
     agent_images__quota_init(&p->share, a, owner, o->image_bytes);
     p->request.share = p->share.of;
@@ -256,8 +322,7 @@ int pull_start(struct agent_images *a, const struct pull_order *o, const struct 
     arena_init(&p->arena, AGENT_IMAGES_REQUEST_MAX * 2);
     uv_mutex_init(&p->mutex); /* cannot fail with default attributes */
     a->refs++;
-    fair_share_take(&a->pulls, &p->place, owner);
-    r = copy_request(p, o) ? job_thread_start(a->loop, &thread_ops, p, &p->thread) : -ENOMEM;
+    r = copy_request(p, o) ? start_or_queue(p, owner) : -ENOMEM;
     if (r < 0) {
         pull_free(p);
         return err_set(err, r, "cannot pull an image");
@@ -268,6 +333,7 @@ int pull_start(struct agent_images *a, const struct pull_order *o, const struct 
 
 void pull_stop(struct pull *p) {
     atomic_store(&p->stopped, true);
+    if (p->is_waiting) end_without_thread(p, -ECANCELED);
 }
 
 /* --- progress --------------------------------------------------------------------------------- */

@@ -30,6 +30,8 @@ struct pull_ops {
 must_use int pull_start(struct agent_images *a, const struct pull_order *o,
                         const struct pull_ops *ops, void *ctx, struct pull **ret, struct err *err);
 void pull_stop(struct pull *p); /* asynchronous; `over` is still called */
+#define PULL_WAITING_TEXT "waiting for other pulls on this node"
+bool pull_is_waiting(const struct pull *p); /* for its turn */
 
 /* pull_next_progress_message puts the next progress update in M, which borrows from BUF. Returns false if there is none. */
 struct pull_text {

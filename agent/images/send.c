@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /* The sending side of IMAGE_FETCH, IMAGE_TAKE and IMAGE_SAVE. The thread pool reads one chunk at a time, and the next
  * only after it is sent. An image that is still downloading is polled every SPOOL_POLL_MS. A node that reads nothing
- * for STALL_MS is disconnected to free its slot. */
+ * for STALL_MS is disconnected to free its slot.
+ * A receiver that needs a blob which the download omits waits for the download to end, and then gets the stored image. */
 #include <errno.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -23,6 +24,7 @@ struct sending {
     struct image_export *image;
     char digest[IMAGE_DIGEST_MAX]; /* "": IMAGE_SAVE of NAMES */
     struct strv names;
+    struct omissions omitted;
     uint64_t at;             /* offset of the next byte to send */
     struct arrival *arrival; /* the incoming download; NULL if the image is stored */
     int spool;               /* ARRIVAL's file */
@@ -63,19 +65,29 @@ static int open_image_export(struct sending *s) {
                       : image_export_open_named(store, s->names.v, s->names.n, &s->image, &s->err);
 }
 
-static ssize_t read_export_chunk(struct sending *s) {
+static ssize_t read_export_chunk(struct sending *s, size_t len, bool has_skipped) {
     int r = open_image_export(s);
-    return r < 0 ? r : image_export_read(s->image, s->chunk, CHUNK_BYTES, &s->err);
+    if (r == 0 && has_skipped) r = image_export_seek(s->image, s->at, &s->err);
+    return r < 0 ? r : image_export_read(s->image, s->chunk, len, &s->err);
 }
 
-static ssize_t read_partial_download(struct sending *s) {
-    ssize_t n = pread(s->spool, s->chunk, CHUNK_BYTES, (off_t) s->at);
+static uint64_t spool_position(const struct sending *s) {
+    return omissions_count_before(&s->arrival->omitted, s->at);
+}
+
+static ssize_t read_partial_download(struct sending *s, size_t len) {
+    ssize_t n = pread(s->spool, s->chunk, len, (off_t) spool_position(s));
     return n < 0 ? err_set(&s->err, -errno, "cannot read the partially received image") : n;
 }
 
 static void read_chunk(void *ctx) {
     struct sending *s = ctx;
-    s->n = s->arrival ? read_partial_download(s) : read_export_chunk(s);
+    const uint64_t before = s->at;
+    uint64_t run;
+    s->at = omissions_skip(&s->omitted, s->at, &run);
+
+    const size_t len = run < CHUNK_BYTES ? (size_t) run : CHUNK_BYTES;
+    s->n = s->arrival ? read_partial_download(s, len) : read_export_chunk(s, len, s->at != before);
 }
 
 static void queue_read(struct sending *s);
@@ -115,7 +127,7 @@ static void wait_for_download_progress(struct sending *s) {
 }
 
 static void on_end_of_data(struct sending *s) {
-    int r = s->arrival ? incoming_is_complete_at(s->arrival, s->at) : 1;
+    int r = s->arrival ? incoming_is_complete_at(s->arrival, spool_position(s)) : 1;
     if (r < 0)
         bus_fail(s->stream, r, "the source node's own download of the image failed");
     else if (r == 0)
@@ -137,7 +149,19 @@ static void on_chunk_read(void *ctx) {
         send_chunk(s);
 }
 
+static bool spool_has_what_is_wanted(const struct sending *s) {
+    return s->arrival->is_planned && omissions_include(&s->omitted, &s->arrival->omitted);
+}
+
 static void queue_read(struct sending *s) {
+    if (s->arrival && !spool_has_what_is_wanted(s)) {
+        if (!s->arrival->over) {
+            wait_for_download_progress(s);
+            return;
+        }
+        incoming_unref(steal_ptr(&s->arrival));
+    }
+
     int fd = s->arrival && s->spool < 0 ? incoming_open_spool_file(s->arrival) : s->spool;
     if (fd == -EAGAIN) {
         wait_for_download_progress(s);
@@ -197,12 +221,24 @@ static struct sending *sending_new(struct agent_images *a, struct bus_stream *st
     return s;
 }
 
+static int select_part(struct sending *s, const Orlop__ImageTake *take) {
+    int r = 0;
+    s->at = take->from;
+    for (size_t i = 0; r == 0 && i < take->n_omit; i++)
+        r = omissions_add(&s->omitted, take->omit[i]->offset, take->omit[i]->bytes);
+    return r;
+}
+
 void agent_images__send(struct agent_images *a, struct bus_stream *stream, const char *to,
-                        const char *digest, uint64_t from) {
+                        const char *digest, const Orlop__ImageTake *take) {
     struct sending *s = sending_new(a, stream, to);
     if (!s) return;
+    if (take && select_part(s, take) < 0) {
+        bus_fail(stream, EBADMSG, "the request is malformed");
+        return;
+    }
+
     snprintf(s->digest, sizeof s->digest, "%s", digest);
-    s->at = from;
     s->arrival = incoming_find(&a->arrivals, digest);
     if (s->arrival) s->arrival->refs++;
     queue_read(s);

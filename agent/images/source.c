@@ -2,6 +2,7 @@
 /* The scheduler names a source node, which is dialed for IMAGE_TAKE. IMAGE_FETCH through the scheduler is the
  * fallback if the node has no address, is not reached within DIAL_MS or has the wrong identity, or if the scheduler
  * is older. A stream that breaks or stalls for SOURCE_STALL_MS resumes from another node.
+ * The first node is asked for the image's blobs, so that those in this node's store can be omitted.
  * The scheduler request stays open throughout, so that the scheduler can offer this node as a source. */
 #include "agent/images/source.h"
 
@@ -14,7 +15,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/timer.h"
 
-enum { DIAL_MS = 3000, TRIES = 8, ANSWER_BUDGET = 4096, TICKET_MAX = 64 };
+enum { DIAL_MS = 3000, TRIES = 8, ANSWER_BUDGET = 4096, BLOBS_BUDGET = 128 << 10, TICKET_MAX = 64 };
 
 struct source {
     struct agent_images *owner;
@@ -25,11 +26,17 @@ struct source {
     struct bus_stream *source_request; /* the open IMAGE_SOURCE stream, or NULL */
     bool answered;
     struct bus_conn *node; /* NULL: no source node is connected */
-    bool connecting;       /* to that node */
+    bool connecting;       /* to that node, until IMAGE_TAKE is sent */
     char name[CERT_NAME_MAX + 1];
     uint8_t ticket[TICKET_MAX];
     size_t n_ticket;
-    uint64_t from;
+    uint64_t from; /* offset in the whole archive */
+    struct arrival *arrival;
+    bool reuses_blobs;
+    struct bus_stream *blobs_request; /* the open IMAGE_BLOBS stream, or NULL */
+    struct workq_job job;             /* owns the next two while it runs */
+    struct image_export_blobs blobs;
+    struct omissions omitted;
     unsigned tries;
     bool progressed;    /* data arrived since the last stall check */
     struct timer timer; /* DIAL_MS once, then every SOURCE_STALL_MS */
@@ -42,18 +49,24 @@ static void unref(struct source *s) {
     mem_free(s);
 }
 
-struct source *source_new(struct agent_images *a, const char *digest, const struct source_ops *ops,
-                          void *ctx) {
+struct source *source_new(struct agent_images *a, struct arrival *arrival, bool reuses_blobs,
+                          const struct source_ops *ops, void *ctx) {
     struct source *s = mem_zalloc(sizeof *s);
     if (!s) return NULL;
-    *s = (struct source){.owner = a, .ops = ops, .ctx = ctx, .refs = 1};
-    snprintf(s->digest, sizeof s->digest, "%s", digest);
+    s->owner = a;
+    s->arrival = arrival;
+    s->reuses_blobs = reuses_blobs;
+    s->ops = ops;
+    s->ctx = ctx;
+    s->refs = 1;
+    snprintf(s->digest, sizeof s->digest, "%s", arrival->digest);
     a->refs++;
     return s;
 }
 
 static void disconnect_node(struct source *s) {
     timer_stop(&s->timer);
+    s->blobs_request = NULL; /* it closes with the connection */
     if (s->node) bus_conn_close(s->node);
     s->node = NULL;
 }
@@ -81,14 +94,16 @@ static void start_stall_detection(struct source *s, struct bus_stream *stream) {
 
 /* ---- through the scheduler ---- */
 
-/* The relay cannot resume: it always starts at the first byte. */
+/* The relay can neither resume nor omit blobs. */
 static void fetch_via_scheduler(struct source *s) {
     Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
     struct bus_stream *stream;
     disconnect_node(s);
     ref.name = s->digest;
-    int r = s->from ? -EAGAIN : -ENOTCONN;
-    if (!s->from && s->scheduler)
+    s->arrival->is_planned = true;
+    const bool wants_all = !s->from && !s->arrival->omitted.n;
+    int r = wants_all ? -ENOTCONN : -EAGAIN;
+    if (wants_all && s->scheduler)
         r = bus_request_pb(s->scheduler, ORLOP__METHOD__IMAGE_FETCH, &ref.base, s->ops->stream,
                            s->ctx, &stream);
     if (r < 0) {
@@ -102,9 +117,21 @@ static void fetch_via_scheduler(struct source *s) {
 
 static void fetch_from_node(struct source *s) {
     Orlop__ImageTake m = ORLOP__IMAGE_TAKE__INIT;
+    Orlop__ImageBlob ranges[IMAGE_EXPORT_BLOBS_MAX], *pointers[IMAGE_EXPORT_BLOBS_MAX];
+    const struct omissions *omitted = &s->arrival->omitted;
     struct bus_stream *stream;
+    for (size_t i = 0; i < omitted->n; i++) {
+        orlop__image_blob__init(&ranges[i]);
+        ranges[i].offset = omitted->v[i].offset;
+        ranges[i].bytes = omitted->v[i].len;
+        pointers[i] = &ranges[i];
+    }
+
     m.ticket = (ProtobufCBinaryData){s->n_ticket, s->ticket};
     m.from = s->from;
+    m.omit = pointers;
+    m.n_omit = omitted->n;
+    s->connecting = false;
     timer_stop(&s->timer);
     int r = bus_request_pb(s->node, ORLOP__IMAGES_METHOD__IMAGE_TAKE, &m.base, s->ops->stream,
                            s->ctx, &stream);
@@ -124,14 +151,87 @@ static void on_unreachable(struct source *s, const char *why) {
     if (!s->from || !request_other_source(s)) fetch_via_scheduler(s);
 }
 
+static void on_dial_timeout(void *ctx) {
+    on_unreachable(ctx, "no response");
+}
+
+/* ---- the plan: which blobs to omit ---- */
+
+static void find_reusable_blobs(void *ctx) {
+    struct source *s = ctx;
+    for (size_t i = 0; s->reuses_blobs && i < s->blobs.n; i++) {
+        const struct image_export_blob *b = &s->blobs.v[i];
+        if (!image_can_reuse_blob(s->owner->store, b->digest)) continue;
+        if (omissions_add(&s->omitted, b->offset, b->len) < 0) return; /* the rest is fetched */
+    }
+}
+
+static void fetch_as_planned(void *ctx) {
+    struct source *s = ctx;
+    /* The node may have been lost meanwhile, or the fetch cancelled. */
+    if (s->node && !s->arrival->is_planned) {
+        s->arrival->blobs = s->blobs;
+        s->arrival->omitted = s->omitted;
+        s->arrival->is_planned = true;
+        fetch_from_node(s);
+    }
+    unref(s);
+}
+
+static void on_blobs_response(void *ctx, struct bus_stream *stream, const uint8_t *body,
+                              size_t len) {
+    struct source *s = ctx;
+    SCOPED_ARENA(a, BLOBS_BUDGET);
+    const Orlop__ImageBlobs *m = arena_unpack(&a, &orlop__image_blobs__descriptor, body, len);
+    if (stream != s->blobs_request || !m || m->n_blobs > IMAGE_EXPORT_BLOBS_MAX) return;
+
+    s->blobs.n = m->n_blobs;
+    for (size_t i = 0; i < m->n_blobs; i++) {
+        struct image_export_blob *b = &s->blobs.v[i];
+        *b = (struct image_export_blob){.offset = m->blobs[i]->offset, .len = m->blobs[i]->bytes};
+        snprintf(b->digest, sizeof b->digest, "%s", m->blobs[i]->digest);
+    }
+}
+
+/* Release 0.5 refuses the request, and then sends all blobs. */
+static void on_blobs_request_closed(void *ctx, struct bus_stream *stream, const struct err *err) {
+    struct source *s = ctx;
+    (void) err;
+    if (stream != s->blobs_request) return;
+
+    s->blobs_request = NULL;
+    timer_stop(&s->timer);
+    s->refs++;
+    workq_queue(&s->owner->looks, &s->job, "", find_reusable_blobs, fetch_as_planned, s);
+}
+
+static void request_blobs(struct source *s) {
+    static const struct bus_stream_ops ops = {.data = on_blobs_response,
+                                              .closed = on_blobs_request_closed};
+    Orlop__ImageTake m = ORLOP__IMAGE_TAKE__INIT;
+    m.ticket = (ProtobufCBinaryData){s->n_ticket, s->ticket};
+    if (bus_request_pb(s->node, ORLOP__IMAGES_METHOD__IMAGE_BLOBS, &m.base, &ops, s,
+                       &s->blobs_request) < 0) {
+        on_unreachable(s, "cannot send the request");
+        return;
+    }
+
+    bus_end(s->blobs_request);
+    /* The node may still be connecting to its own source. */
+    timer_start(&s->timer, s->owner->loop, SOURCE_STALL_MS, on_dial_timeout, s);
+}
+
+/* ---- the connection ---- */
+
 static void on_up(void *ctx, struct bus_conn *c) {
     struct source *s = ctx;
     if (c != s->node) return;
-    s->connecting = false;
-    if (str_eq(bus_conn_peer(c).name, s->name))
+    if (!str_eq(bus_conn_peer(c).name, s->name))
+        on_unreachable(s, "a different node responded at that address");
+    else if (s->arrival->is_planned)
         fetch_from_node(s);
     else
-        on_unreachable(s, "a different node responded at that address");
+        request_blobs(s);
 }
 
 static void on_dial_failed(void *ctx, struct bus_conn *c, const struct err *why) {
@@ -148,10 +248,6 @@ static void on_down(void *ctx, struct bus_conn *c, const struct err *why) {
     else if (c == s->node)
         disconnect_node(s);
     if (last) unref(s);
-}
-
-static void on_dial_timeout(void *ctx) {
-    on_unreachable(ctx, "no response");
 }
 
 static void dial(struct source *s, const char *address) {
@@ -260,7 +356,8 @@ void source_record_progress(struct source *s) {
     if (s) s->progressed = true;
 }
 
-bool source_resume_from_other_node(struct source *s, uint64_t from) {
+bool source_resume_from_other_node(struct source *s) {
+    const uint64_t from = omissions_offset_after(&s->arrival->omitted, s->arrival->bytes);
     if (!s->node && !from) return false; /* the relay has delivered nothing */
     log_info("image.source", "image=%s node=%s bytes=%llu next=\"try another node\"", s->digest,
              s->name, (unsigned long long) from);

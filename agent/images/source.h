@@ -6,6 +6,7 @@
 #define ORLOP_AGENT_IMAGES_SOURCE_H
 
 #include "agent/images/images.h"
+#include "agent/images/incoming.h"
 
 /* Shorter than a sender's stall timeout, so that nodes downstream do not notice a failover. */
 enum { SOURCE_STALL_MS = 30000 };
@@ -19,12 +20,13 @@ struct source_ops {
     void (*stalled)(void *ctx); /* no progress for SOURCE_STALL_MS: close the stream */
 };
 
-must_use struct source *source_new(struct agent_images *a, const char *digest,
-                                   const struct source_ops *ops, void *ctx);
+/* Plans ARRIVAL, which must outlive source_end. REUSES_BLOBS: those that the store has are not fetched. */
+must_use struct source *source_new(struct agent_images *a, struct arrival *arrival,
+                                   bool reuses_blobs, const struct source_ops *ops, void *ctx);
 void source_start_download(struct source *s, struct bus_conn *scheduler);
 void source_record_progress(struct source *s); /* records progress; S may be NULL */
-/* Resumes a broken transfer at offset FROM. If it returns true, `opened` or `failed` follows. */
-bool source_resume_from_other_node(struct source *s, uint64_t from);
+/* Resumes a broken transfer after the bytes that have arrived. If it returns true, `opened` or `failed` follows. */
+bool source_resume_from_other_node(struct source *s);
 void source_end(struct source *s, bool whole); /* no more callbacks; NULL allowed */
 
 #endif

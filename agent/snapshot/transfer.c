@@ -135,8 +135,9 @@ static void accept_scheduler_stream(struct pack_job *j, struct bus_stream *s) {
     bus_stream_accept(s, &ops, j);
 }
 
-static void on_peer_connected(struct agent_images_peer *g, struct bus_stream *s, uint64_t from) {
-    (void) from;
+static void on_peer_connected(struct agent_images_peer *g, struct bus_stream *s,
+                              const Orlop__ImageTake *m) {
+    (void) m;
     agent_images_revoke_peer(g);
     start_pipe(container_of(g, struct pack_job, guest), s);
 }

@@ -231,9 +231,9 @@ static int create_export(struct image_store *s, char *const *names, size_t n, bo
     return r;
 }
 
-/* Resumes at offset FROM. The earlier bytes may have come from another node's store. */
-static int seek_to(struct image_export *e, uint64_t from, struct err *err) {
-    for (; e->at < e->n && from >= padded_member_size(&e->parts[e->at]); e->at++)
+int image_export_seek(struct image_export *e, uint64_t from, struct err *err) {
+    fd_close(&e->fd);
+    for (e->at = 0; e->at < e->n && from >= padded_member_size(&e->parts[e->at]); e->at++)
         from -= padded_member_size(&e->parts[e->at]);
     if (e->at == e->n && from > 2 * TAR_BLOCK)
         return err_set(err, -ERANGE, "the resume offset is beyond the end of the image");
@@ -249,12 +249,34 @@ int image_export_open(struct image_store *s, const char *digest, uint64_t from,
     snprintf(copy, sizeof copy, "%s", digest);
     int r = create_export(s, names, 1, false, &e, err);
     if (r < 0) return r;
-    r = seek_to(e, from, err);
+    r = image_export_seek(e, from, err);
     if (r < 0)
         image_export_close(e);
     else
         *ret = e;
     return r;
+}
+
+int image_export_list_blobs(struct image_store *s, const char *digest,
+                            struct image_export_blobs *ret, struct err *err) {
+    struct image_export *e;
+    const int r = image_export_open(s, digest, 0, &e, err);
+    if (r < 0) return r;
+
+    const size_t manifest = e->n_documents; /* the importer reads it from the archive */
+    uint64_t offset = 0;
+    ret->n = 0;
+    for (size_t i = 0; i < e->n && ret->n < IMAGE_EXPORT_BLOBS_MAX; i++) {
+        const uint64_t len = padded_member_size(&e->parts[i]);
+        if (i > manifest) {
+            struct image_export_blob *b = &ret->v[ret->n++];
+            *b = (struct image_export_blob){.offset = offset, .len = len};
+            snprintf(b->digest, sizeof b->digest, "sha256:%s", e->parts[i].hex);
+        }
+        offset += len;
+    }
+    image_export_close(e);
+    return 0;
 }
 
 int image_export_open_named(struct image_store *s, char *const *names, size_t n,

@@ -128,7 +128,23 @@ must_use int image_export_open_named(struct image_store *s, char *const *names, 
                                      struct image_export **ret, struct err *err);
 /* Reads N bytes, or fewer at the end. Returns 0 at EOF. */
 must_use ssize_t image_export_read(struct image_export *e, void *buf, size_t n, struct err *err);
+/* Continues at offset FROM. -ERANGE. */
+must_use int image_export_seek(struct image_export *e, uint64_t from, struct err *err);
 void image_export_close(struct image_export *e); /* NULL allowed */
+
+/* The members of an image's export that image_import_digest does not need if the store has those blobs. */
+enum { IMAGE_EXPORT_BLOBS_MAX = 128 };
+struct image_export_blobs {
+    size_t n;
+    struct image_export_blob {
+        char digest[IMAGE_DIGEST_MAX];
+        uint64_t offset, len;
+    } v[IMAGE_EXPORT_BLOBS_MAX];
+};
+must_use int image_export_list_blobs(struct image_store *s, const char *digest,
+                                     struct image_export_blobs *ret, struct err *err);
+/* Whether an import that is not a tenant's would reuse this blob. DIGEST is untrusted. */
+bool image_can_reuse_blob(struct image_store *s, const char *digest);
 
 /* Registry operations (runtime/fetch). Optional strings may be NULL. */
 enum image_layer_state {

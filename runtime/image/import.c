@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "proto/base/fd.h"
 #include "proto/base/image_name.h"
@@ -187,6 +188,15 @@ int image_import_for_tenant(struct image_store *s, int fd, const char *name,
     struct import im = {
         .store = s, .whole = a->whole, .ctx = a->ctx, .share = a->share, .fetched = true};
     return import(s, fd, name, NULL, im, ret, err);
+}
+
+bool image_can_reuse_blob(struct image_store *s, const char *digest) {
+    static const char prefix[] = "sha256:";
+    if (!str_starts(digest, prefix)) return false;
+
+    const char *hex = digest + strlen(prefix);
+    const bool is_valid = strspn(hex, "0123456789abcdef") == IMAGE_HEX_LEN && !hex[IMAGE_HEX_LEN];
+    return is_valid && faccessat(s->blobs, hex, F_OK, 0) == 0 && !image__is_private(s->blobs, hex);
 }
 
 /* Whoever reads the archive may have been taken over by it: nothing but a file of his own is opened. */

@@ -270,6 +270,7 @@ static const struct row {
     ROW_OF(IMAGES_METHOD, IMAGE_SOURCE, image_wanted),
     ROW_OF(IMAGES_METHOD, IMAGE_OFFER, image_offer),
     ROW_OF(IMAGES_METHOD, IMAGE_TAKE, image_take),
+    ROW_OF(IMAGES_METHOD, IMAGE_BLOBS, image_take),
     ROW_OF(DATA_METHOD, DATA_LIST, data_list_request),
     ROW_OF(DATA_METHOD, DATA_REMOVE, data_remove_request),
     ROW_OF(DATA_METHOD, NODE_DATA_SIZES, data_sizes_request),

@@ -32,6 +32,29 @@ before=$(carried)
 runs_everywhere direct
 [ $(($(carried) - before)) -lt $((size / 4)) ] || fail "$(($(carried) - before)) bytes have passed the machine that leads"
 
+# A new layer is all that is sent to the nodes that have the others. One that has none still gets the whole image.
+all_sent() { for m in "${machines[@]}"; do ip -s -j link show "m$m"; done | jq -s 'map(.[0].stats64.tx.bytes) | add'; }
+add_layer() {
+    head -c 1M /dev/urandom >"$1.data"
+    umoci insert --image direct:1 "$1.data" "/$1" && on "$owner" orlop image import direct direct >/dev/null || fail "import $1"
+}
+add_layer second
+before=$(all_sent)
+runs_everywhere direct
+sent=$(($(all_sent) - before))
+[ $sent -lt $((3 * (2 << 20))) ] || fail "three nodes received $sent bytes for a layer of 1 MiB"
+
+on "$owner" orlop node activate "m$leader" >/dev/null || fail "activate"
+add_layer third
+expect_code 0 on "$owner" orlop up --wait
+sum=$(cat direct.data second.data third.data | md5sum)
+expect "replicas" 5 "$(on "$owner" orlop ps -q | wc -l)"
+for id in $(on "$owner" orlop ps -q); do
+    expect "the files of $id" "$sum" "$(on "$owner" orlop exec -T "$id" sh -c 'cat /data /second /third | md5sum' </dev/null)"
+done
+expect_code 0 on "$owner" orlop down
+on "$owner" orlop node cordon "m$leader" >/dev/null || fail "cordon"
+
 # A firewall is in the way.
 for m in "${machines[@]}"; do
     on "$m" nft "add table inet wall; add chain inet wall in { type filter hook input priority 0; }; add rule inet wall in tcp dport 7671 reject" ||

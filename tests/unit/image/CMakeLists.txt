@@ -14,6 +14,7 @@ foreach(name IN ITEMS test_agent_images test_tenant_images test_tenant_pulls tes
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests) # finds orlop-fetch from there
   add_dependencies(${name} orlop-fetch orlop-import)
 endforeach()
+orlop_unit_test(test_omissions SOURCES test_omissions.c ${PROJECT_SOURCE_DIR}/agent/images/omissions.c LIBS orlop_base)
 # The store and the registry are played.
 orlop_unit_test(test_pull_order SOURCES test_pull_order.c ${PROJECT_SOURCE_DIR}/agent/images/pull.c LIBS orlop_agent_threads orlop_proto PkgConfig::libuv)
 orlop_unit_test(test_image_confine SOURCES test_confine.c LIBS image_archive orlop_image_confine)

@@ -67,6 +67,44 @@ static void send_part(struct rig *r, struct bus_stream *s) {
     if (!r->play.stalls) bus_fail(s, ENETDOWN, "the cable is out");
 }
 
+static struct image_export_blob largest_blob(struct rig *r) {
+    auto_free struct image_export_blobs *all = mem_alloc(sizeof *all);
+    ensure(image_export_list_blobs(r->store.store, r->used, all, NULL) == 0);
+    struct image_export_blob largest = {0};
+    for (size_t i = 0; i < all->n; i++)
+        if (all->v[i].len > largest.len) largest = all->v[i];
+    return largest;
+}
+
+static void list_layer(struct rig *r, struct bus_stream *s) {
+    struct image_export_blob layer = largest_blob(r);
+    Orlop__ImageBlob blob = ORLOP__IMAGE_BLOB__INIT, *all[] = {&blob};
+    Orlop__ImageBlobs m = ORLOP__IMAGE_BLOBS__INIT;
+    blob.digest = layer.digest;
+    blob.offset = layer.offset;
+    blob.bytes = layer.len;
+    m.blobs = all;
+    m.n_blobs = 1;
+    bus_respond_pb(s, &m.base);
+}
+
+static void send_part_without_layer(struct rig *r, struct bus_stream *s) {
+    enum { AFTER = 100 };
+    static const struct bus_stream_ops none = {0};
+    const struct image_export_blob layer = largest_blob(r);
+    auto_free char *part = mem_alloc(layer.offset + AFTER);
+    struct image_export *e;
+    ensure(image_export_open(r->store.store, r->used, 0, &e, NULL) == 0);
+    ensure(image_export_read(e, part, layer.offset, NULL) == (ssize_t) layer.offset);
+    ensure(image_export_seek(e, layer.offset + layer.len, NULL) == 0);
+    ensure(image_export_read(e, part + layer.offset, AFTER, NULL) == AFTER);
+    image_export_close(e);
+
+    bus_stream_accept(s, &none, NULL);
+    ensure(bus_send(s, part, layer.offset + AFTER) == 0);
+    bus_fail(s, ENETDOWN, "the cable is out");
+}
+
 static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint32_t method,
                        const uint8_t *body, size_t len) {
     struct rig *r = ctx;
@@ -82,6 +120,10 @@ static void on_request(void *ctx, struct bus_conn *c, struct bus_stream *s, uint
     }
     if (method == ORLOP__IMAGES_METHOD__IMAGE_SOURCE)
         answer_source(r, s, body, len);
+    else if (method == ORLOP__IMAGES_METHOD__IMAGE_BLOBS && r->play.omits_layer)
+        list_layer(r, s);
+    else if (method == ORLOP__IMAGES_METHOD__IMAGE_TAKE && r->play.omits_layer)
+        send_part_without_layer(r, s);
     else if (method == ORLOP__IMAGES_METHOD__IMAGE_TAKE)
         send_part(r, s);
     else if (!agent_images_request(r->images, s, method, body, len))

@@ -66,7 +66,8 @@ struct rig {
         struct bus_stream *asked, *offered;
         struct bus_listener *breaks; /* a node that is lost when it has sent PART bytes */
         bool stalls, sent_part;      /* that node keeps the stream open instead; it has sent them */
-        uint32_t silent_port;        /* if set, the port of the only source node */
+        bool omits_layer;     /* that node lists the blobs, and is lost just after the layer */
+        uint32_t silent_port; /* if set, the port of the only source node */
         unsigned questions;
         char not_from[16]; /* of the last question */
         uint8_t ticket[16];

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* The IMAGE_* requests over a real connection: import with a slow thread, a sender that goes away,
  * and the simple ones. */
+#include "agent/images/incoming.h"
 #include "images_rig.h"
 
 /* Larger than window, socket and chunk by far: goes through by back-pressure alone. */
@@ -101,6 +102,64 @@ static void test_image_goes_from_node_to_node(void **state) {
     if (!wait_for_image(r, r->used, &why)) fail_msg("%s", why.text);
     assert_int_equal(r->play.questions, 2); /* not begun anew */
     assert_string_equal(r->play.not_from, "holder");
+}
+
+static void import_with_labels(struct image_store *store, const char *labels,
+                               char ret[static IMAGE_DIGEST_MAX]) {
+    static char text[20000];
+    struct archive_image im;
+    struct image_info info;
+    struct buf tar;
+    unsigned seed = 1;
+    for (size_t i = 0; i < sizeof text - 1; i++) text[i] = (char) ('a' + rand_r(&seed) % 26);
+    buf_init(&tar, 1 << 20);
+    archive_image_init(&im, &(struct tar_entry){.type = '0', .name = "f", .data = text}, 1);
+    im.labels = labels;
+    archive_image_describe(&im, "example.org/app:1");
+    archive_image_tar(&im, &tar);
+
+    auto_fd int fd = archive_fd(&tar);
+    assert_int_equal(image_import(store, fd, "", &info, NULL), 0);
+    memcpy(ret, info.digest, sizeof info.digest);
+    image_info_fini(&info);
+    buf_fini(&tar);
+    archive_image_fini(&im);
+}
+
+static void test_a_transfer_resumes_behind_an_omitted_layer(void **state) {
+    struct rig *r = rig_of(state);
+    char older[IMAGE_DIGEST_MAX];
+    struct err why = {0};
+    prepare_peers(r);
+    import_with_labels(r->lacking.store, "\"v\":\"1\"", older);
+    import_with_labels(r->store.store, "\"v\":\"2\"", r->used);
+
+    r->play.omits_layer = true;
+    if (!wait_for_image(r, r->used, &why)) fail_msg("%s", why.text);
+    assert_int_equal(r->play.questions, 2); /* it did not start again */
+}
+
+/* The download has no spool file, so the receiver can only get the stored image. */
+static void test_a_receiver_that_needs_an_omitted_layer_waits_for_the_download(void **state) {
+    struct rig *r = rig_of(state);
+    struct call fetch = {0}, later = {0};
+    Orlop__ImageRef ref = ORLOP__IMAGE_REF__INIT;
+    import_with_labels(r->store.store, NULL, r->used);
+    struct arrival *download = incoming_new(&r->images->arrivals, r->used);
+    download->is_planned = true;
+    assert_int_equal(omissions_add(&download->omitted, 2048, 512), 0);
+
+    ref.name = r->used;
+    call_start(r, &fetch, ORLOP__METHOD__IMAGE_FETCH, &ref.base, NULL);
+    assert_int_equal(ref_call(r, &later, ORLOP__METHOD__IMAGE_RESOLVE, r->used, false), 0);
+    assert_false(fetch.closed);
+
+    incoming_end_download(download);
+    until(r, &fetch.closed);
+    assert_int_equal(fetch.err.code, 0);
+    assert_true(fetch.answer.len > 2048);
+    buf_fini(&fetch.answer);
+    buf_fini(&later.answer);
 }
 
 /* The teardown closes the bus, and checks that the fetch ends and releases its references. */
@@ -429,19 +488,28 @@ static void test_import_sender_gone_before_end_leaves_nothing(void **state) {
     buf_fini(&second.answer);
 }
 
-static void test_imports_beyond_the_limit_are_refused(void **state) {
+static void test_imports_beyond_the_limit_wait(void **state) {
+    enum { CALLS = AGENT_IMAGES_IMPORTS_MAX + AGENT_IMAGES_WAITING_MAX };
     struct rig *r = rig_of(state);
-    struct call open[AGENT_IMAGES_IMPORTS_MAX] = {0}, more = {0};
-    struct buf none = {0};
+    auto_free struct call *open = mem_array(CALLS, sizeof *open);
+    struct call *last = &open[CALLS - 1], more = {0};
+    struct buf none = {0}, tar;
     Orlop__ImageImportRequest m = ORLOP__IMAGE_IMPORT_REQUEST__INIT;
     m.name = (char[]){"n"};
-    for (size_t i = 0; i < AGENT_IMAGES_IMPORTS_MAX; i++) {
-        open[i].keep_open = true;
-        call_start(r, &open[i], ORLOP__METHOD__IMAGE_IMPORT, &m.base, &none);
+    rootfs(&tar, 3 << 20);
+    for (struct call *c = open; c < last; c++) {
+        c->keep_open = true;
+        call_start(r, c, ORLOP__METHOD__IMAGE_IMPORT, &m.base, &none);
     }
+    call_start(r, last, ORLOP__METHOD__IMAGE_IMPORT, &m.base, &tar);
     assert_int_equal(import(r, &more, (char[]){"n"}, &none), -EBUSY);
-    for (size_t i = 0; i < AGENT_IMAGES_IMPORTS_MAX; i++) bus_cancel(open[i].s);
-    for (size_t i = 0; i < AGENT_IMAGES_IMPORTS_MAX; i++) until(r, &open[i].closed);
+    assert_false(last->closed);
+
+    for (struct call *c = open; c < last; c++) bus_cancel(c->s);
+    for (struct call *c = open; c <= last; c++) until(r, &c->closed);
+    assert_int_equal(last->err.code, 0);
+    buf_fini(&last->answer);
+    buf_fini(&tar);
 }
 
 static void test_who_may_only_look_sees_no_values_in_a_config(void **state) {
@@ -594,6 +662,8 @@ int main(void) {
         T(test_import_large_then_list_inspect_resolve),
         T(test_image_is_fetched_from_who_has_it),
         T(test_image_goes_from_node_to_node),
+        T(test_a_transfer_resumes_behind_an_omitted_layer),
+        T(test_a_receiver_that_needs_an_omitted_layer_waits_for_the_download),
         T(test_shutdown_during_a_transfer),
         T(test_shutdown_while_connecting_to_the_source),
         T(test_image_that_nobody_has_is_not_waited_for),
@@ -608,7 +678,7 @@ int main(void) {
         T(test_import_of_rubbish_fails_while_it_comes),
         T(test_import_name_that_is_none_fails_before_the_data),
         T(test_import_sender_gone_before_end_leaves_nothing),
-        T(test_imports_beyond_the_limit_are_refused),
+        T(test_imports_beyond_the_limit_wait),
         T(test_who_may_only_look_sees_no_values_in_a_config),
         T(test_who_only_looks_holds_up_no_change),
         T(test_remove_respects_use),

@@ -97,6 +97,7 @@ static void order(const char *owner, const char *name, bool resolve) {
     uv_loop_t loop;
     ref.ask = ORLOP__IMAGE_REF__ASK__ALWAYS;
     list_init(&a.pulls);
+    list_init(&a.waiting_pulls);
     memset(&asked, 0, sizeof asked);
     assert_int_equal(uv_loop_init(&loop), 0);
     a.loop = &loop;
@@ -149,6 +150,7 @@ static void test_tenants_take_turns(void **state) {
     (void) state;
     asked.trickles = true;
     list_init(&a.pulls);
+    list_init(&a.waiting_pulls);
     assert_int_equal(uv_loop_init(&loop), 0);
     a.loop = &loop;
     const struct pull_order o = {.name = "web", .owner = owner};

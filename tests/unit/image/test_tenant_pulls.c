@@ -25,7 +25,7 @@ static void test_pulls_of_tenants_are_in_nobodys_way(void **state) {
     admit_registry(r, name);
     (void) snprintf(name, sizeof name, "127.0.0.1:%u/app", ntohs(a.sin_port));
     char *const who[] = {acme, acme, globex, globex, third, none, none, none, none};
-    struct call going[array_len(who)] = {0}, refused[3] = {0};
+    struct call going[array_len(who)] = {0}, refused[2] = {0}, waiting = {0};
     for (size_t i = 0; i < array_len(who); i++) {
         start_pull(r, &going[i], name, who[i]);
         if (i != 1) continue;
@@ -36,11 +36,14 @@ static void test_pulls_of_tenants_are_in_nobodys_way(void **state) {
                             "this node is already pulling 2 images for tenant acme");
     }
     start_pull(r, &refused[1], name, third);
-    start_pull(r, &refused[2], name, none);
+    start_pull(r, &waiting, name, none);
     until(r, &refused[1].closed);
     assert_string_equal(refused[1].err.text, "this node is already pulling 5 images");
-    until(r, &refused[2].closed);
-    assert_string_equal(refused[2].err.text, "this node is already pulling 4 images");
+    while (!waiting.answer.len && !waiting.closed) uv_run(&r->loop, UV_RUN_ONCE);
+    assert_false(waiting.closed);
+    bus_cancel(waiting.s);
+    until(r, &waiting.closed);
+    buf_fini(&waiting.answer);
     for (size_t i = 0; i < array_len(who); i++) {
         assert_false(going[i].closed);
         bus_cancel(going[i].s);
