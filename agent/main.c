@@ -113,7 +113,7 @@ static void begin_end(struct process *p) {
     asession_close(a->session);
     a->session = NULL;
     daemon_probes_close(a->daemons);
-    oom_close(a->oom);
+    oom_close(steal_ptr(&a->oom));
     anonymous_watch_close(a->anonymous);
     identity_watch_close(&a->volume_identities);
     mount_helper_close(a->places);
@@ -426,6 +426,10 @@ static Orlop__VolumeReport *report_volumes(void *ctx) {
     return identity_watch_report(&((struct agent *) ctx)->volume_identities);
 }
 
+static Orlop__MemoryShortage *report_memory(void *ctx) {
+    return oom_report_shortage(((struct agent *) ctx)->oom);
+}
+
 static void report_anonymous(void *ctx, const struct task *t, Orlop__TaskStatus *status) {
     anonymous_watch_update_task_status(((struct agent *) ctx)->anonymous, t, status);
 }
@@ -440,6 +444,7 @@ static void report_task(void *ctx, struct task *t) {
 
 static const struct asession_ops session_ops = {.proxy = proxy_status,
                                                 .volumes = report_volumes,
+                                                .memory = report_memory,
                                                 .report_anonymous = report_anonymous,
                                                 .report_daemons = report_daemons,
                                                 .disk = disk_check,

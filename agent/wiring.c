@@ -16,6 +16,7 @@
 #include "agent/session/session.h"
 #include "agent/task/actions.h"
 #include "agent/task/live_update.h"
+#include "agent/task/oom.h"
 #include "agent/task/vm_startup.h"
 #include "agent/traffic/traffic.h"
 #include "proto/base/log.h"
@@ -27,13 +28,15 @@
 
 /* ---- the keeper's messages ---- */
 
-static bool killed_by_oom(const struct agent *a, const Orlop__SandboxEntry *e) {
+static void add_oom_details(const struct agent *a, const Orlop__SandboxEntry *e,
+                            struct rec_entry *ret) {
     const struct task *t = rec_task(&a->core.rec, e->task);
     char sandbox[TASK_SANDBOX_MAX], name[CGROUP_NAME_MAX];
     struct cgroup_usage usage;
     task_sandbox_name(e->task, e->boot, e->attempt, sandbox);
     cgroup_name_find_existing(&a->core.paths, sandbox, t && t->st ? t->st->spec : NULL, name);
-    return cgroup_read_usage(a->core.paths.cgroup, name, &usage) == 0 && usage.oom_kills > 0;
+    ret->oom = cgroup_read_usage(a->core.paths.cgroup, name, &usage) == 0 && usage.oom_kills > 0;
+    ret->shortage = ret->oom && oom_was_shortage(a->oom, t, name);
 }
 
 /* Returns the task if it is a micro-VM, or NULL. */
@@ -89,7 +92,7 @@ static struct rec_entry keeper_entry_to_rec_entry(const struct agent *a,
                           .ended_unix_ms = e->ended_unix_ns / 1000000};
     if (e->resumed) prepare_memory_save_resume_result(&a->core.paths, e->task, NULL);
     /* A successful exit is not an OOM kill, even if child processes were killed. */
-    r.oom = e->ended && e->exit_known && e->wait_status != 0 && killed_by_oom(a, e);
+    if (e->ended && e->exit_known && e->wait_status != 0) add_oom_details(a, e, &r);
     if (e->ended && find_vm_task(a, e->task)) add_vm_exit_details(a, e->task, &r);
     if (e->ended && e->relay_lost)
         snprintf(r.why, sizeof r.why,

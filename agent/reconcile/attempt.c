@@ -148,6 +148,7 @@ void rec__record_exit_status(struct task *t, const struct rec_entry *e) {
     t->run.exited = true;
     t->run.exit_known = e && e->exit_known;
     t->run.oom = e && e->oom;
+    t->run.shortage = e && e->shortage;
     t->run.exit_code = t->run.signal = 0;
     if (t->run.exit_known && WIFSIGNALED(e->wait_status)) {
         t->run.signal = WTERMSIG(e->wait_status);

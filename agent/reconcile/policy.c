@@ -7,6 +7,7 @@
 #include "agent/reconcile/internal.h"
 #include "proto/base/backoff.h"
 #include "proto/base/str.h"
+#include "proto/model/memory_shortage.h"
 #include "proto/model/microvm.h"
 #include "proto/model/shared_ns.h"
 
@@ -347,12 +348,12 @@ void rec__describe_exit(const struct task *t, char ret[static ERR_TEXT_MAX]) {
     if (!t->run.exit_known)
         snprintf(ret, ERR_TEXT_MAX, "exit code unknown: the container monitor did not record it");
     else if (t->run.oom && t->run.signal && !killed)
-        snprintf(ret, ERR_TEXT_MAX,
-                 "out of memory: its limit was reached and the kernel killed it");
+        snprintf(ret, ERR_TEXT_MAX, "%s and the kernel killed it",
+                 t->run.shortage ? MEMORY_SHORTAGE_REASON : "out of memory: its limit was reached");
     else if (t->run.oom && !killed)
         snprintf(ret, ERR_TEXT_MAX,
-                 "exited with code %d after the kernel killed one of its processes: out of memory",
-                 t->run.exit_code);
+                 "exited with code %d after the kernel killed one of its processes: %s",
+                 t->run.exit_code, t->run.shortage ? MEMORY_SHORTAGE_REASON : "out of memory");
     else if (t->run.signal)
         snprintf(ret, ERR_TEXT_MAX, "killed by signal %d (SIG%s)", t->run.signal,
                  name ? name : "?");

@@ -10,6 +10,7 @@
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
 #include "proto/base/vec.h"
+#include "proto/model/memory_shortage.h"
 
 enum { EXIT_NOT_FOUND = 127, EXIT_NOT_EXECUTABLE = 126, EXIT_NOT_STARTED = 125 };
 
@@ -230,7 +231,8 @@ static void on_oom(struct rec *r, struct task *t, const struct rec_event *ev) {
         return;
     t->run.oom_kills = ev->idx;
     t->run.oom = true;
-    rec__set_reason(t, "out of memory: the kernel killed %llu process%s in the container",
+    rec__set_reason(t, "%s: the kernel killed %llu process%s in the container",
+                    ev->shortage ? MEMORY_SHORTAGE_REASON : "out of memory",
                     (unsigned long long) ev->idx, ev->idx == 1 ? "" : "es");
     rec__act(r, REC_STATUS, t, 0);
 }

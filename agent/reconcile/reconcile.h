@@ -86,6 +86,7 @@ struct rec_entry {
     int32_t pid;
     uint64_t start_ticks;
     bool ended, closed, exit_known, never_ran, oom;
+    bool shortage; /* the OOM was the node's, not at the container's limit */
     int wait_status;
     int64_t started_unix_ms, ended_unix_ms;
     char why[REC_WHY_MAX]; /* exit reason beyond the exit code, or "" */
@@ -101,6 +102,7 @@ struct rec_event {
     uint64_t idx;
     int64_t expired_ms; /* LEASE: for how long it has been invalid */
     bool retry, moves;  /* moves: progress is being made, so do not time out */
+    bool shortage;      /* OOM: as in rec_entry */
     int error;          /* negative errno */
     const char *phase, *text;
     Orlop__Health health;

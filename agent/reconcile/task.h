@@ -118,6 +118,7 @@ struct attempt {
 
     /* How it ended. */
     bool exited, exit_known, oom;
+    bool shortage;  /* the OOM was the node's, not at the container's limit */
     bool explained; /* the task's `reason` already explains the exit */
     int exit_code, signal;
     int64_t ended_unix_ms;
@@ -143,8 +144,10 @@ struct task_parts {
     struct docker_socket *docker; /* docker_sockets.c: from its start until it is cleaned */
     bool stilled;                 /* snapshot/quiesce.c: it is frozen for a snapshot */
     struct vm_suspension
-        *suspension;    /* vm_suspension.c: while a micro-VM with suspend_after runs */
-    bool asleep;        /* vm_suspension.c: it is suspended, or being saved */
+        *suspension;         /* vm_suspension.c: while a micro-VM with suspend_after runs */
+    bool asleep;             /* vm_suspension.c: it is suspended, or being saved */
+    uint32_t ranked_attempt; /* memory_watch.c: the attempt that has `oom_rank`; 0: none */
+    int oom_rank;
     struct list untold; /* session/: queue of unreported status changes */
 };
 

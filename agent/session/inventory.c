@@ -23,18 +23,30 @@
 
 enum { PROC_MAX = 64 * 1024 };
 
-static uint64_t meminfo(const char *key) {
-    auto_free char *text = NULL;
+static uint64_t meminfo_bytes(const char *text, const char *key) {
     uint64_t kib = 0;
-    if (fd_read_file(AT_FDCWD, "/proc/meminfo", PROC_MAX, &text, NULL) < 0) return 0;
     const char *at = strstr(text, key);
     if (at && sscanf(at + strlen(key), ": %" SCNu64, &kib) != 1) kib = 0;
     return kib * 1024;
 }
 
+void inventory_read_memory(uint64_t *ret_total, uint64_t *ret_available) {
+    auto_free char *text = NULL;
+    const bool is_known = fd_read_file(AT_FDCWD, "/proc/meminfo", PROC_MAX, &text, NULL) == 0;
+    *ret_total = is_known ? meminfo_bytes(text, "MemTotal") : 0;
+    *ret_available = is_known ? meminfo_bytes(text, "MemAvailable") : 0;
+}
+
+static uint64_t total_memory(void) {
+    uint64_t total, available;
+    inventory_read_memory(&total, &available);
+    return total;
+}
+
 uint64_t inventory_memory_used(void) {
-    uint64_t total = meminfo("MemTotal"), free = meminfo("MemAvailable");
-    return total > free ? total - free : 0;
+    uint64_t total, available;
+    inventory_read_memory(&total, &available);
+    return total > available ? total - available : 0;
 }
 
 uint32_t inventory_cpu_permille(void) {
@@ -149,7 +161,7 @@ int inventory_fill(struct arena *a, const struct inventory_net *net, Orlop__Inve
     inv->cgroup_mode = arena_strdup(a, cgroup_mode_name(cgroup_mode()));
     inv->version = arena_strdup(a, ORLOP_VERSION);
     inv->rules = RULES_NEWEST;
-    inv->memory_bytes = meminfo("MemTotal");
+    inv->memory_bytes = total_memory();
     long cpus = sysconf(_SC_NPROCESSORS_ONLN);
     inv->cpu_millis = cpus > 0 ? (uint64_t) cpus * 1000 : 1000;
     if (!inv->hostname || !inv->arch || !inv->kernel || !inv->cgroup_mode || !inv->version)

@@ -254,6 +254,7 @@ void session_send_heartbeat(struct asession *s) {
     up.heartbeat = &h;
     h.proxy = s->ops->proxy ? s->ops->proxy(s->ctx) : NULL;
     h.volumes = s->ops->volumes ? s->ops->volumes(s->ctx) : NULL;
+    h.memory = s->ops->memory ? s->ops->memory(s->ctx) : NULL;
     uint64_t serial = 0;
     h.images = s->ops->image_use ? s->ops->image_use(s->ctx, &serial) : NULL;
     if (s->images_told == serial) h.images = NULL;

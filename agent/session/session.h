@@ -42,6 +42,8 @@ struct asession_ops {
     void (*report_daemons)(void *ctx, const struct task *t, Orlop__TaskStatus *status);
     /* May be NULL. As identity_watch_report. */
     Orlop__VolumeReport *(*volumes)(void *ctx);
+    /* May be NULL. As memory_watch_report. */
+    Orlop__MemoryShortage *(*memory)(void *ctx);
     /* May be NULL. As aroutes_status. */
     Orlop__ProxyStatus *(*proxy)(void *ctx);
     int (*disk)(struct core *c, struct disk_space *ret); /* for each heartbeat; may be NULL */
@@ -84,6 +86,7 @@ struct inventory_net {
 /* Strings are in the arena. */
 must_use int inventory_fill(struct arena *a, const struct inventory_net *net,
                             Orlop__Inventory *ret);
+void inventory_read_memory(uint64_t *ret_total, uint64_t *ret_available); /* zeros: unknown */
 uint64_t inventory_memory_used(void);
 /* CPU in use since the last call, per mille of all. */
 uint32_t inventory_cpu_permille(void);

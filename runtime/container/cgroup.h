@@ -92,6 +92,20 @@ must_use int cgroup_set_rate(const char *parent, const char *name, const struct 
 void cgroup_each_exiting(const char *parent, void (*each)(const char *group, void *arg), void *arg);
 
 must_use int cgroup_read_stats(const char *parent, const char *name, struct cgroup_stats *ret);
+
+struct cgroup_memory {
+    uint64_t used_bytes; /* without the page cache of files */
+    enum {
+        CGROUP_LIMIT_NOT_REACHED,
+        CGROUP_LIMIT_REACHED, /* v1 does not tell whether reclaiming the cache was enough */
+        CGROUP_LIMIT_CAUSED_OOM,
+    } limit; /* the cgroup's own, at any time */
+};
+/* For these two, a NULL NAME is PARENT itself. */
+must_use int cgroup_read_memory(const char *parent, const char *name, struct cgroup_memory *ret);
+uint64_t cgroup_memory_limit(const char *parent,
+                             const char *name); /* UINT64_MAX: none or unknown */
+
 /* Calls EACH for every process, recursively. */
 must_use int cgroup_list_processes(const char *parent, const char *name,
                                    void (*each)(pid_t pid, void *arg), void *arg);

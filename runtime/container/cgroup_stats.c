@@ -144,6 +144,50 @@ void cgroup_read_counters(const char *parent, const char *name, bool all,
     ret[COUNTER_WRITTEN_BYTES] = (int64_t) io.written_bytes;
 }
 
+/* --- memory --- */
+
+uint64_t cgroup_memory_limit(const char *parent, const char *name) {
+    const struct cgroup_id id = {cgroup__forest(), parent, name};
+    struct cgroup_stats stats = {.memory_limit_bytes = UINT64_MAX};
+    return read_memory_limit(&id, &stats) < 0 ? UINT64_MAX : stats.memory_limit_bytes;
+}
+
+static uint64_t read_file_cache_bytes(int dir, bool v1) {
+    int64_t active = 0, inactive = 0;
+    auto_free char *stat = read_file_or_null(dir, "memory.stat");
+    parse_keyed_counter(stat, v1 ? "total_active_file" : "active_file", 1, &active);
+    parse_keyed_counter(stat, v1 ? "total_inactive_file" : "inactive_file", 1, &inactive);
+    return (uint64_t) (active + inactive);
+}
+
+/* A charge that fails at the limit with swap is not in this failcnt, so the peak is compared too. */
+static bool has_reached_v1_limit(int dir) {
+    enum { CHARGE_BATCH_BYTES = 4 << 20 }; /* a refused charge may be this large */
+    uint64_t failures = 0, peak = 0, limit = UINT64_MAX;
+    (void) !cgroup__read_u64(dir, "memory.failcnt", &failures);
+    (void) !cgroup__read_u64(dir, "memory.max_usage_in_bytes", &peak);
+    (void) !cgroup__read_u64(dir, "memory.limit_in_bytes", &limit);
+    return failures > 0 || peak + CHARGE_BATCH_BYTES >= limit;
+}
+
+int cgroup_read_memory(const char *parent, const char *name, struct cgroup_memory *ret) {
+    const struct cgroup_id id = {cgroup__forest(), parent, name};
+    bool v1;
+    uint64_t bytes, ooms = 0;
+    auto_fd int dir = open_controller_dir(&id, "memory", &v1);
+    const int r =
+        dir < 0 ? dir
+                : cgroup__read_u64(dir, v1 ? "memory.usage_in_bytes" : "memory.current", &bytes);
+    if (r < 0) return r;
+
+    const uint64_t cache = read_file_cache_bytes(dir, v1);
+    *ret = (struct cgroup_memory){.used_bytes = bytes > cache ? bytes - cache : 0};
+    if (v1 && has_reached_v1_limit(dir)) ret->limit = CGROUP_LIMIT_REACHED;
+    if (!v1 && cgroup__read_key(dir, "memory.events", "oom", &ooms) == 0 && ooms)
+        ret->limit = CGROUP_LIMIT_CAUSED_OOM;
+    return 0;
+}
+
 int cgroup_list_processes(const char *parent, const char *name, void (*each)(pid_t pid, void *arg),
                           void *arg) {
     const struct cgroup_id id = {cgroup__forest(), parent, name};

@@ -7,6 +7,7 @@
 #include "network_faults.h"
 #include "proto/base/str.h"
 #include "proto/model/defaults.h"
+#include "proto/model/memory_shortage.h"
 #include "scheduler/core/feature.h"
 #include "scheduler/core/task_report.h"
 #include "scheduler/plan/gate.h"
@@ -93,6 +94,23 @@ bool problems_check_placement(const struct problem_sink *to, const struct app_fa
     return true;
 }
 
+static void report_oom_kill(const struct subject *x, const struct task *t) {
+    char name[STATE_NAME_MAX];
+    struct finding f = finding_of(x, PROBLEM_OOM_KILLED);
+    const char *reason = t->status.oom ? t->status.reason : t->more->last_end;
+    if (!strstr(reason, MEMORY_SHORTAGE_REASON)) {
+        problem_report(x->to, f, "%s ran out of memory, and the kernel killed one of its processes",
+                       state_task_name(t, name));
+        return;
+    }
+
+    f.remedy = "give memory limits to the services that use most of the node's memory, and a "
+               "reservation to those that must survive";
+    problem_report(x->to, f,
+                   "the kernel killed a process of %s, because its node ran out of memory",
+                   state_task_name(t, name));
+}
+
 static void check_containers(const struct subject *x, const struct replicas *r) {
     char name[STATE_NAME_MAX];
     const struct task *t = r->looping;
@@ -102,10 +120,7 @@ static void check_containers(const struct subject *x, const struct replicas *r) 
                        t->status.failures > t->more->late_crashes ? t->status.failures
                                                                   : t->more->late_crashes,
                        *t->more->last_end ? ", last: " : "", t->more->last_end);
-    if (r->oom)
-        problem_report(x->to, finding_of(x, PROBLEM_OOM_KILLED),
-                       "%s ran out of memory, and the kernel killed one of its processes",
-                       state_task_name(r->oom, name));
+    if (r->oom) report_oom_kill(x, r->oom);
     if (r->impaired)
         problem_report(x->to, finding_with_startup_delay(x, PROBLEM_IMPAIRED), "%s: %s",
                        state_task_name(r->impaired, name), r->impaired->status.reason);

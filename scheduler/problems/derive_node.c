@@ -148,6 +148,9 @@ void problems_derive_node(const struct problem_sink *to, const struct node *n,
                PROBLEM_INODES_LOW, PROBLEM_INODES_FULL);
     check_disk(to, n, "disk for volumes", facts->volumes_disk, PROBLEM_VOLUME_DISK_LOW,
                PROBLEM_VOLUME_DISK_FULL);
+    if (!str_empty(facts->memory_shortage))
+        problem_report(to, (struct finding){.kind = PROBLEM_MEMORY_LOW, .node = n->name},
+                       "node %s %s", n->name, facts->memory_shortage);
     check_volumes(to, n);
     check_clock(to, n, facts->clock_skew_ms);
     check_certificate(to, n, facts->cert_until_s);

@@ -105,6 +105,8 @@ const struct problem_def problem_defs[PROBLEM__KINDS] = {
                                    "start the schedulers that `orlop node ls` shows as down, or "
                                    "add a scheduler"},
     [PROBLEM_VOLUME_MISSING] = {"volume.missing", PROBLEM_CRITICAL, "see `orlop data ls`"},
+    [PROBLEM_MEMORY_LOW] = {"node.memory_low", PROBLEM_WARNING,
+                            "give the largest users a memory limit, move them, or add memory"},
     [PROBLEM_VOLUME_DISK_LOW] = {"volume.disk_low", PROBLEM_WARNING, free_volumes_disk},
     [PROBLEM_VOLUME_DISK_FULL] = {"volume.disk_full", PROBLEM_CRITICAL, free_volumes_disk},
     [PROBLEM_FAILOVER_BLOCKED] = {"failover.blocked", PROBLEM_WARNING,

@@ -4,6 +4,7 @@
 #define ORLOP_SCHEDULER_SESSION_AGENT_STATE_H
 
 #include "proto/base/disk.h"
+#include "proto/model/memory_shortage.h"
 #include "proto/model/node_path.h"
 #include "scheduler/core/sched.h"
 #include "view_shared.h"
@@ -82,6 +83,7 @@ struct agent {
     uint32_t cpu_permille;
     uint64_t memory_used_bytes;
     struct disk_space disk, volumes_disk;
+    char memory_shortage[MEMORY_SHORTAGE_TEXT_MAX];
     bool clock_known; /* these three as in struct agents_info */
     int64_t clock_skew_ms, cert_until_s;
     int64_t collect_due_ms; /* monotonic: no garbage collection before then */

@@ -281,6 +281,7 @@ struct agents_info agents_info_of(const struct agents *a, const char *node) {
         .cert_until_s = g->cert_until_s,
         .disk = g->disk,
         .volumes_disk = g->volumes_disk,
+        .memory_shortage = g->memory_shortage,
     };
 }
 

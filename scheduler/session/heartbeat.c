@@ -215,6 +215,7 @@ void session_heartbeat(struct session *s, const Orlop__Heartbeat *h) {
     g->heard_ms = clock_mono_ms();
     g->cpu_permille = h->cpu_permille;
     g->memory_used_bytes = h->memory_used_bytes;
+    memory_shortage_describe(h->memory, g->memory_shortage);
     g->disk = disk_space_from_pb(h->disk);
     if (h->volumes) g->volumes_disk = disk_space_from_pb(h->volumes->disk);
     record_firewall_status(&g->firewall, h->firewall);

@@ -1,6 +1,7 @@
 #!/bin/bash
 # An image goes from node to node: the machine that leads carries nothing of it, unless two that need each other do not
 # reach each other.
+# shellcheck source=tests/lib/cluster.sh
 . "$(dirname "$0")/../../lib/cluster.sh"
 cluster_new 5
 cd "$test_dir" || exit 1

@@ -1,0 +1,70 @@
+#!/bin/bash
+# When a node runs out of memory, the careless app is killed and named, not the database. A limit on the parent cgroup of the
+# node's containers stands in for a small machine. The guest of tests/vm runs this with cgroup v2 and negative scores.
+# shellcheck source=tests/lib/node.sh
+. "$(dirname "$0")/../../lib/node.sh"
+[ "$(wc -l </proc/swaps)" = 1 ] || { echo "SKIP: with swap, the node does not run out of memory"; exit 77; }
+node_start
+cd "$test_dir" || exit 1
+expect_code 0 orlop image import "$images/busybox.tar" busybox
+cat >compose.yaml <<'YAML'
+name: shop
+x-idle: &idle {image: busybox, command: [sleep, 1d], stop_grace_period: 0s}
+services:
+  db: {<<: *idle, deploy: {resources: {reservations: {memory: 64M}, limits: {memory: 100M}}}}
+  files: {<<: *idle, volumes: ["files:/data"]}
+  web: *idle
+  explicit: {<<: *idle, oom_score_adj: 7, volumes: ["files:/data"]}
+  modest: {<<: *idle, deploy: {resources: {reservations: {memory: 8M}}}}
+  limited: {<<: *idle, deploy: {resources: {limits: {memory: 16M}}}}
+volumes: {files: }
+YAML
+expect_code 0 orlop up
+read -r limit_file < <(node_cgroups -path "*/$(node_cgroup)/memory.limit_in_bytes" -o -path "*/$(node_cgroup)/memory.max" | grep "/$(node_cgroup)/memory\.")
+echo 200M >"$limit_file" || fail "cannot limit the node's memory"
+
+ordinary=800
+if sh -c 'echo -800 >/proc/self/oom_score_adj' 2>/dev/null; then ordinary=0; fi
+score_of() { orlop exec -T "$1" cat /proc/1/oom_score_adj </dev/null; }
+await_score() { eventually "^$2\$" score_of "$1"; }
+# allocate SERVICE MIB: returns once a process holds that much.
+allocate() {
+    orlop exec -T "$1" sh -c "{ dd if=/dev/zero bs=${2}M count=1 | { head -c 1 >/dev/null; echo; exec sleep 1d >/dev/null; } & } 2>/dev/null | head -n 1" </dev/null
+}
+problem() { { orlop status --format json || true; } | jq -r ".problems[] | select(.code == \"$1\") | .text + \"; \" + .remedy"; }
+
+case_scores_follow_the_ranks() {
+    await_score db $((ordinary - 800))
+    await_score modest $((ordinary - 800))
+    await_score files $((ordinary - 400))
+    await_score web "$ordinary"
+    expect "an explicit score" 7 "$(score_of explicit)"
+
+    expect_code 0 allocate modest 12
+    await_score modest "$ordinary"
+    expect_code 0 orlop exec -T modest killall dd
+    await_score modest $((ordinary - 800))
+}
+
+case_own_limit_is_no_shortage() {
+    allocate limited 32
+    eventually 'shop-limited-1 ran out of memory.*raise' problem service.oom_killed
+    expect_empty "the node's problem" problem node.memory_low
+    expect_code 0 orlop rm --stop --force limited
+}
+
+case_shortage_is_reported_before_a_kill() {
+    expect_code 0 allocate db 48
+    for _ in 1 2 3 4 5 6 7 8 9; do expect_code 0 allocate web 15; done
+    eventually 'is short of memory.* were shop/web \(1.. MiB\), shop/db \(.. MiB\)' problem node.memory_low
+}
+
+case_the_database_survives() {
+    for _ in 1 2 3; do allocate web 15; done
+    eventually 'killed a process of shop/web; the largest users were shop/web' problem node.memory_low
+    eventually 'shop-web-1, because its node ran out of memory; give memory limits' problem service.oom_killed
+    expect_code 0 orlop exec -T db pidof dd
+    expect "problems of the database" 0 "$(problem service.oom_killed | grep -c shop-db)"
+}
+
+run_cases "$@"
