@@ -31,6 +31,7 @@
 #include "agent/snapshot/memory.h"
 #include "agent/snapshot/snapshots.h"
 #include "agent/task/actions.h"
+#include "agent/task/memory_watch.h"
 #include "agent/usage/counters.h"
 #include "agent/volumes/mount_helper.h"
 #include "check.h"
@@ -300,6 +301,26 @@ int cgroup_read_usage(const char *parent, const char *name, struct cgroup_usage 
     (void) name;
     memset(ret, 0, sizeof *ret);
     return 0;
+}
+
+int memory_watch_new(struct core *core, struct memory_watch **ret) {
+    (void) core;
+    *ret = NULL;
+    return 0;
+}
+
+void memory_watch_poll(struct memory_watch *w) {
+    (void) w;
+}
+
+bool memory_watch_explain_kill(struct memory_watch *w, const struct task *t, const char *cgroup) {
+    (void) w, (void) t, (void) cgroup;
+    return false;
+}
+
+Orlop__MemoryShortage *memory_watch_report(struct memory_watch *w) {
+    (void) w;
+    return NULL;
 }
 
 void counters_save_for_next_attempt(const struct paths *p, const Orlop__TaskSpec *spec,
