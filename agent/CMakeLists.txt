@@ -27,7 +27,7 @@ add_library(orlop_agent_forward STATIC logs/cursor.c logs/forward.c logs/message
 target_link_libraries(orlop_agent_forward PUBLIC orlop_agent_streams orlop_logfile orlop_proto PkgConfig::libuv)
 
 # The IMAGE_* requests.
-add_library(orlop_agent_images STATIC images/incoming.c images/redact.c images/call.c images/manage.c images/fetch.c images/images.c images/import.c images/replicate.c images/offer.c images/omissions.c images/prefetch.c images/pull.c images/registry.c images/send.c images/evict.c images/source.c images/state_usage.c images/tenant_usage.c)
+add_library(orlop_agent_images STATIC images/incoming.c images/redact.c images/call.c images/collection.c images/rotated_logs.c images/manage.c images/fetch.c images/images.c images/import.c images/replicate.c images/offer.c images/omissions.c images/prefetch.c images/pull.c images/registry.c images/send.c images/evict.c images/source.c images/state_usage.c images/tenant_usage.c)
 target_link_libraries(orlop_agent_images PUBLIC orlop_agent_threads orlop_bus orlop_image orlop_proto PkgConfig::libuv
   PRIVATE PkgConfig::jansson)
 
@@ -39,7 +39,7 @@ target_link_libraries(orlop_agent_cdi PUBLIC orlop_base orlop_proto orlop_image 
 # The shell: libuv, bus, runtime.
 add_library(orlop_agent STATIC
   ingress/config.c ingress/haproxy.c ingress/routes.c ingress/diff.c ingress/table.c
-  host/disk_check.c host/disk_rates.c host/docker_sockets.c host/kernel_limits.c host/programs.c network/dns_client.c
+  host/disk_check.c host/disk_probe.c host/disk_rates.c host/docker_sockets.c host/kernel_limits.c host/programs.c network/dns_client.c
   task/actions.c task/actions_remove.c core/core.c core/pending_call.c core/process.c core/writer.c health/health.c health/hooks.c core/keeper_client.c session/lease.c task/vm_startup.c task/vm_suspension.c main.c volumes/mount_server.c task/oom.c wiring.c volumes/mount_helper.c requests.c session/schedulers.c health/tail.c
   network/conntrack.c network/faults.c network/firewall.c network/reserved_ports.c network/net_thread.c network/port_owner.c network/ports.c network/relink.c network/listen_check.c network/view.c network/desired.c
   session/inventory.c session/links.c session/send.c session/session.c session/assignments.c session/host_scan.c

@@ -21,6 +21,7 @@
 #include "agent/health/health.h"
 #include "agent/host/daemon_probes.h"
 #include "agent/host/disk_check.h"
+#include "agent/host/disk_probe.h"
 #include "agent/host/disk_rates.h"
 #include "agent/host/kernel_limits.h"
 #include "agent/images/images.h"
@@ -430,6 +431,13 @@ static Orlop__MemoryShortage *report_memory(void *ctx) {
     return oom_report_shortage(((struct agent *) ctx)->oom);
 }
 
+static void report_storage(void *ctx, Orlop__Heartbeat *h) {
+    const struct agent *a = ctx;
+    h->wants_collection = a->image_requests && agent_images_wants_collection(a->image_requests);
+    h->image_names = (uint32_t) image_store_count_names(a->images);
+    h->disk_stalled_ms = disk_probe_stalled_ms(&a->core.paths);
+}
+
 static void report_anonymous(void *ctx, const struct task *t, Orlop__TaskStatus *status) {
     anonymous_watch_update_task_status(((struct agent *) ctx)->anonymous, t, status);
 }
@@ -445,6 +453,7 @@ static void report_task(void *ctx, struct task *t) {
 static const struct asession_ops session_ops = {.proxy = proxy_status,
                                                 .volumes = report_volumes,
                                                 .memory = report_memory,
+                                                .storage = report_storage,
                                                 .report_anonymous = report_anonymous,
                                                 .report_daemons = report_daemons,
                                                 .disk = disk_check,

@@ -9,6 +9,7 @@
 #include "agent/backup/step.h"
 #include "agent/backup/tags.h"
 #include "agent/snapshot/dirs.h"
+#include "proto/base/disk.h"
 #include "proto/base/mem.h"
 #include "proto/model/backup.h"
 
@@ -46,7 +47,7 @@ int backup_check_space(struct backup_step *s, uint64_t bytes) {
     struct statvfs fs;
     if (fstatvfs(s->dir, &fs) < 0) return err_set(&s->err, -errno, "cannot examine %s", s->path);
     uint64_t available = (uint64_t) fs.f_bavail * fs.f_frsize;
-    bytes += SNAPDIR_KEEP_FREE_BYTES;
+    bytes += DISK_RESERVE_BYTES;
     if (available >= bytes) return 0;
     return err_say(&s->err, -ENOSPC,
                    "the disk of %s is too full: %" PRIu64 " MiB are needed, and %" PRIu64

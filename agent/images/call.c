@@ -83,12 +83,14 @@ void agent_images__start_call(struct images_call *c, const struct images_call_op
     agent_images__start_call_on(c, ops, a, s, &a->threads, "");
 }
 
-void agent_images__respond_removed(struct bus_stream *s, const struct image_removed *removed) {
+void agent_images__respond_removed(struct bus_stream *s, const struct image_removed *removed,
+                                   Orlop__Reclaimed *reclaimed) {
     Orlop__ImageRemoveAnswer m = ORLOP__IMAGE_REMOVE_ANSWER__INIT;
     m.untagged = removed->untagged.v;
     m.n_untagged = removed->untagged.n;
     m.deleted = removed->deleted.v;
     m.n_deleted = removed->deleted.n;
     m.freed_bytes = removed->freed_bytes;
+    m.reclaimed = reclaimed;
     bus_respond_pb(s, &m.base);
 }

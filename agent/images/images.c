@@ -39,6 +39,7 @@ int agent_images_new(uv_loop_t *loop, struct image_store *store, agent_images_in
     workq_init(&a->threads, loop, WORKQ_IMAGES);
     workq_init(&a->looks, loop, WORKQ_IMAGE_QUERIES);
     workq_init(&a->walks, loop, WORKQ_IMAGE_WALKS);
+    collection_schedule_init(&a->schedule);
     list_init(&a->imports);
     list_init(&a->pulls);
     list_init(&a->waiting_imports);
@@ -156,7 +157,7 @@ static void answer(struct images_call *call) {
     if (j->method == ORLOP__METHOD__IMAGE_LIST)
         answer_list(j);
     else if (j->method == ORLOP__METHOD__IMAGE_REMOVE)
-        agent_images__respond_removed(call->stream, &j->removed);
+        agent_images__respond_removed(call->stream, &j->removed, NULL);
     else
         answer_one(j);
 }
@@ -259,8 +260,6 @@ static const ProtobufCMessageDescriptor *request_of(uint32_t method) {
 
 static void serve(struct agent_images *a, struct bus_stream *s, uint32_t method, const void *m) {
     const Orlop__ImageRef *ref = m;
-    if (method == ORLOP__METHOD__IMAGE_IMPORT || method == ORLOP__METHOD__IMAGE_PULL)
-        agent_images__request_prune(a, bus_stream_conn(s));
     if (method == ORLOP__METHOD__IMAGE_IMPORT)
         agent_images__import(a, s, m);
     else if (method == ORLOP__METHOD__IMAGE_PULL)

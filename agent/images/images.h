@@ -105,6 +105,9 @@ void agent_images_enforce_quota(struct agent_images *a, const char *app, uint64_
  * the store changed. *RET_SERIAL counts results from 1. */
 Orlop__ImageUse *agent_images_tenant_usage(struct agent_images *a, uint64_t *ret_serial);
 
+/* Whether the leader should start a garbage collection (collection.h). */
+bool agent_images_wants_collection(const struct agent_images *a);
+
 /* Requests in progress keep the loop alive (an import until its stream closes), so free the store only after the
  * loop exits. A may be NULL. */
 void agent_images_free(struct agent_images *a);

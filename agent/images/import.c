@@ -24,6 +24,7 @@ struct import {
     struct fair_share place;   /* in its owner's imports, or waiting_imports */
     struct bus_stream *stream; /* NULL: closed */
     char *name;
+    bool built;
     uv_poll_t poll; /* room in the socket */
     int write_fd, read_fd;
     unsigned handles; /* the poll handle and the thread */
@@ -88,6 +89,8 @@ static void run(void *ctx) {
         m->result = image_import_digest(s, m->read_fd, m->digest, &a, &m->info, &m->err);
     else if (m->share.of.tenant)
         m->result = image_import_for_tenant(s, m->read_fd, m->name, &a, &m->info, &m->err);
+    else if (m->built)
+        m->result = image_import_built(s, m->read_fd, m->name, is_whole, m, &m->info, &m->err);
     else
         m->result = image_import_if(s, m->read_fd, m->name, is_whole, m, &m->info, &m->err);
     fd_close(&m->read_fd); /* the loop's writes fail from here on */
@@ -226,6 +229,7 @@ static void answer(struct import *m) {
 static void on_done(void *ctx) {
     struct import *m = ctx;
     m->finished = true;
+    collection_record_arrival(m->owner, m->result, m->place.owner.set);
     drop_pending(m);
     end_input(m);
     if (m->over)
@@ -322,6 +326,7 @@ void agent_images__import(struct agent_images *a, struct bus_stream *s,
         bus_fail(s, ENOMEM, "out of memory");
         return;
     }
+    m->built = q->built;
     agent_images__quota_init(&m->share, a, owner, q->image_bytes);
     int r = start(m, waits);
     if (r < 0) {

@@ -6,6 +6,7 @@
 #include <stdatomic.h>
 
 #include "agent/core/work_queue.h"
+#include "agent/images/collection.h"
 #include "agent/images/images.h"
 #include "api.pb-c.h"
 #include "images.pb-c.h"
@@ -37,11 +38,11 @@ struct agent_images {
     struct list waiting_imports, waiting_pulls; /* struct fair_share; the oldest is first */
     int64_t turn_ms;                            /* AGENT_IMAGES_TURN_MS, except in tests */
     int64_t failure_ms;                         /* AGENT_IMAGES_FAILURE_MS, except in tests */
-    int64_t collected_ms;                       /* time of the last garbage collection; 0: never */
-    struct map fetches;                         /* struct fetch */
-    struct list sheds;                          /* evictions (evict.c) */
-    struct list arrivals;                       /* images being received (struct arrival) */
-    struct images_use *use;                     /* NULL until first requested */
+    struct collection_schedule schedule;
+    struct map fetches;     /* struct fetch */
+    struct list sheds;      /* evictions (evict.c) */
+    struct list arrivals;   /* images being received (struct arrival) */
+    struct images_use *use; /* NULL until first requested */
 
     /* Transfers between nodes. */
     struct agent_images_self self; /* no bus: standalone node */
@@ -103,7 +104,9 @@ void agent_images__finish_call(struct images_call *c);
 /* Data callback that fails streams which accept no data. */
 void agent_images__reject_stream_data(void *ctx, struct bus_stream *s, const uint8_t *body,
                                       size_t len);
-void agent_images__respond_removed(struct bus_stream *s, const struct image_removed *removed);
+/* RECLAIMED may be NULL. */
+void agent_images__respond_removed(struct bus_stream *s, const struct image_removed *removed,
+                                   Orlop__Reclaimed *reclaimed);
 
 /* Responds with INFO, or with error R and ERR. S is NULL if the client has disconnected. */
 void agent_images__answer_info(struct bus_stream *s, int r, const struct err *err,
@@ -139,9 +142,6 @@ void agent_images__push(struct agent_images *a, struct bus_stream *s,
                         const Orlop__ImagePushRequest *m);
 void agent_images__test_registry_login(struct agent_images *a, struct bus_stream *s,
                                        const Orlop__RegistryLogin *m);
-
-/* Call when an image arrives over C: runs garbage collection if it is due. */
-void agent_images__request_prune(struct agent_images *a, struct bus_conn *c);
 
 /* IMAGE_TAG, _PRUNE, _USAGE, _SAVE. False: METHOD is none of these. */
 bool agent_images__handle_management(struct agent_images *a, struct bus_stream *s, uint32_t method,

@@ -1,18 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-/* IMAGE_TAG, IMAGE_NAME, IMAGE_PRUNE, IMAGE_USAGE, and periodic garbage collection. */
+/* IMAGE_TAG, IMAGE_NAME, IMAGE_PRUNE and IMAGE_USAGE. */
 #include <errno.h>
 
 #include "agent/images/internal.h"
 #include "agent/images/state_usage.h"
 #include "bus.pb-c.h"
-#include "proto/base/clock.h"
-#include "proto/base/log.h"
 #include "proto/base/mem.h"
-#include "runtime/linux/build_cache.h"
-
-enum {
-    COLLECT_MS = 3600 * 1000, /* minimum interval */
-};
 
 struct manage_call {
     struct images_call call;
@@ -21,6 +14,7 @@ struct manage_call {
     const void *request;
 
     struct image_removed removed;
+    struct collection collection; /* if its request is set */
     struct image_usage *usage;
     size_t n;
     uint64_t bytes;
@@ -30,6 +24,7 @@ struct manage_call {
 
 static void manage_call_free(struct images_call *call) {
     struct manage_call *c = container_of(call, struct manage_call, call);
+    if (c->collection.request) collection_end(&c->collection, call->owner);
     image_removed_fini(&c->removed);
     if (c->usage) image_usage_free(c->usage, c->n);
     arena_fini(&c->arena);
@@ -42,27 +37,23 @@ void agent_images_set_paths(struct agent_images *a, const struct paths *p) {
     a->paths = p;
 }
 
-static void remove_build_cache(const struct paths *p) {
-    struct err err = {0};
-    uint64_t freed;
-    int r = build_cache_remove(p, &freed, &err);
-    if (r < 0 && r != -EBUSY) log_warn("build.collect", "err=\"%s\"", err.text);
-    if (freed) log_info("build.collect", "freed_bytes=%llu", (unsigned long long) freed);
-}
-
 static int measure_usage(struct manage_call *c) {
     const Orlop__ImageUsageRequest *q = c->request;
     const struct agent_images *a = c->call.owner;
-    int r = image_usage(a->store, &c->usage, &c->n, &c->bytes, &c->call.err);
+    auto_free struct image_group *groups = mem_array(q->n_apps + 1, sizeof *groups);
+    if (!groups) return err_set(&c->call.err, -ENOMEM, "cannot measure the images");
+    for (size_t i = 0; i < q->n_apps; i++)
+        groups[i] =
+            (struct image_group){.digests = q->apps[i]->images, .n_digests = q->apps[i]->n_images};
+
+    int r = image_usage(a->store, groups, q->n_apps, &c->usage, &c->n, &c->bytes, &c->call.err);
     if (r < 0 || !q->state || !a->paths) return r;
-    return state_usage_measure(a->paths->state, &c->arena, &c->state, &c->call.err);
+    return state_usage_measure(a->paths->state, q, groups, &c->arena, &c->state, &c->call.err);
 }
 
 static int prune_images(struct manage_call *c) {
     const Orlop__ImagePruneRequest *q = c->request;
     const struct agent_images *a = c->call.owner;
-    if (q->until_roomy && a->paths && image_store_is_low_on_space(a->store))
-        remove_build_cache(a->paths);
     const struct strv only = {.v = q->only, .n = q->n_only};
     const struct image_prune p = {.in_use = &c->call.in_use,
                                   .takes = c->call.takes,
@@ -70,11 +61,10 @@ static int prune_images(struct manage_call *c) {
                                   .n_keep = q->n_keep,
                                   .only = q->filtered ? &only : NULL,
                                   .all = q->all,
-                                  .while_low = q->until_roomy,
-                                  .unused_ms = q->unused_ms,
-                                  .excess_bytes =
-                                      q->until_roomy ? image_store_bytes_to_free(a->store) : 0};
-    return image_prune(a->store, &p, &c->removed, &c->call.err);
+                                  .unused_ms = q->unused_ms};
+    const int r = image_prune(a->store, &p, &c->removed, &c->call.err);
+    if (r < 0 || !q->until_roomy) return r;
+    return collection_run(&c->collection, a, &p, &c->removed, &c->call.err);
 }
 
 static int tag_image(struct manage_call *c) {
@@ -137,9 +127,16 @@ static void send_response(struct images_call *call) {
     if (c->method == ORLOP__METHOD__IMAGE_TAG || c->method == ORLOP__METHOD__IMAGE_NAME)
         bus_respond_pb(call->stream, &tagged.base);
     else if (c->method == ORLOP__METHOD__IMAGE_PRUNE)
-        agent_images__respond_removed(call->stream, &c->removed);
+        agent_images__respond_removed(call->stream, &c->removed,
+                                      c->collection.request ? &c->collection.reclaimed : NULL);
     else
         respond_with_usage(c);
+}
+
+static void begin_prune(struct manage_call *c, struct agent_images *a) {
+    const Orlop__ImagePruneRequest *q = c->request;
+    agent_images__collect_in_use(&c->call, a);
+    if (q->until_roomy) collection_begin(&c->collection, a, q);
 }
 
 static const ProtobufCMessageDescriptor *request_descriptor(uint32_t method) {
@@ -178,7 +175,7 @@ bool agent_images__handle_management(struct agent_images *a, struct bus_stream *
         return true;
     }
     if (c->request && method != ORLOP__METHOD__IMAGE_SAVE) {
-        if (method == ORLOP__METHOD__IMAGE_PRUNE) agent_images__collect_in_use(&c->call, a);
+        if (method == ORLOP__METHOD__IMAGE_PRUNE) begin_prune(c, a);
         agent_images__start_call(&c->call, &ops, a, s);
         return true;
     }
@@ -188,22 +185,4 @@ bool agent_images__handle_management(struct agent_images *a, struct bus_stream *
         bus_fail(s, EBADMSG, "the request is malformed");
     manage_call_free(&c->call);
     return true;
-}
-
-/* ---- garbage collection ---- */
-
-/* Asks the scheduler to prune, since only it knows which images stored revisions need. Garbage
- * grows only when images arrive, so there is no timer. The leader prunes a nearly full disk by
- * itself (scheduler/features/images/node_gc.h). */
-void agent_images__request_prune(struct agent_images *a, struct bus_conn *c) {
-    static const struct bus_stream_ops no_callbacks = {0};
-    Orlop__ImagePruneRequest q = ORLOP__IMAGE_PRUNE_REQUEST__INIT;
-    struct bus_stream *s;
-    int64_t now = clock_mono_ms();
-    if (a->collected_ms && now - a->collected_ms < COLLECT_MS) return;
-    a->collected_ms = now;
-    q.unused_ms = image_gc_min_idle_ms(image_store_bytes_to_free(a->store));
-    q.until_roomy = true;
-    if (bus_request_pb(c, ORLOP__METHOD__IMAGE_PRUNE, &q.base, &no_callbacks, NULL, &s) == 0)
-        bus_end(s);
 }

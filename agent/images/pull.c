@@ -29,6 +29,8 @@ struct pull {
     void *ctx;
     struct job_thread *thread;
     int64_t began_ms;
+    struct space_waiter space; /* after its first attempt has found the disk full */
+    bool has_awaited_space;
     bool preempted; /* in favour of another tenant */
     atomic_bool stopped;
 
@@ -176,8 +178,32 @@ static void on_progress(void *ctx) {
 
 static void start_waiting_pulls(struct agent_images *a);
 
+static void retry_with_space(void *ctx);
+
+static void set_waiting_text(struct pull *p, const char *text) {
+    snprintf(p->waiting, sizeof p->waiting, "%s", text);
+    p->waiting_fresh = true;
+    timer_start(&p->timer, p->owner->loop, 0, on_progress, p);
+}
+
+/* Returns true if P keeps its turn, and is repeated once the node has freed disk space. */
+static bool await_space(struct pull *p) {
+    if (p->result != -ENOSPC || p->place.owner.set || p->has_awaited_space) return false;
+    if (atomic_load(&p->stopped)) return false;
+
+    p->has_awaited_space = true;
+    set_waiting_text(p, "freeing disk space");
+    collection_await_space(p->owner, &p->space, retry_with_space, p);
+    return true;
+}
+
 static void on_done(void *ctx) {
     struct pull *p = ctx;
+    if (!p->ask && !p->push && !p->try_login) {
+        collection_record_arrival(p->owner, p->result, p->place.owner.set);
+        if (await_space(p)) return;
+    }
+
     fair_share_release(&p->place);
     start_waiting_pulls(p->owner);
     if (p->preempted && p->result == -ECANCELED)
@@ -192,6 +218,19 @@ static void on_done(void *ctx) {
 
 static const struct job_thread_ops thread_ops = {
     .run = run_pull_thread, .progress = on_progress, .done = on_done};
+
+static void retry_with_space(void *ctx) {
+    struct pull *p = ctx;
+    const struct err no_space = p->err;
+    p->err = (struct err){0};
+    set_waiting_text(p, " ");
+    if (!atomic_load(&p->stopped) &&
+        job_thread_start(p->owner->loop, &thread_ops, p, &p->thread) == 0)
+        return;
+
+    p->err = no_space;
+    on_done(p);
+}
 
 /* Copies O's strings into P's arena. Returns false if out of memory. */
 static bool copy_request(struct pull *p, const struct pull_order *o) {
@@ -256,9 +295,7 @@ static bool has_free_slot(const struct pull *p) {
 
 static void set_waiting(struct pull *p, bool is_waiting) {
     p->is_waiting = is_waiting;
-    snprintf(p->waiting, sizeof p->waiting, "%s", is_waiting ? PULL_WAITING_TEXT : " ");
-    p->waiting_fresh = true;
-    timer_start(&p->timer, p->owner->loop, 0, on_progress, p);
+    set_waiting_text(p, is_waiting ? PULL_WAITING_TEXT : " ");
 }
 
 static void end_without_thread(struct pull *p, int code) {
@@ -333,6 +370,7 @@ int pull_start(struct agent_images *a, const struct pull_order *o, const struct 
 
 void pull_stop(struct pull *p) {
     atomic_store(&p->stopped, true);
+    collection_stop_waiting(p->owner, &p->space);
     if (p->is_waiting) end_without_thread(p, -ECANCELED);
 }
 

@@ -76,6 +76,5 @@ void agent_images__replicate(struct agent_images *a, struct bus_stream *s,
     snprintf(k->digest, sizeof k->digest, "%s", m->name);
     (void) tenant_full(m->tenant, "", k->owner);
     k->image_bytes = m->image_bytes;
-    agent_images__request_prune(a, bus_stream_conn(s));
     agent_images__start_call(&k->call, &ops, a, s);
 }

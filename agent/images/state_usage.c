@@ -6,10 +6,12 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "proto/model/app_disk_usage.h"
 #include "proto/model/disk_space.h"
 #include "runtime/fs/usage.h"
 #include "runtime/linux/anonymous_volume.h"
@@ -30,7 +32,14 @@ struct survey {
     struct disk_usage of[TYPES];
     struct volume largest[LARGEST_MAX + 1]; /* descending; the last one is about to be dropped */
     size_t n_largest;
+    struct map volumes, tasks; /* those of apps -> uint64_t[TYPES], bytes */
 };
+
+/* Adds what was measured for the volume or task NAME to its entry in ITEMS, if an app has it. */
+static void attribute(const struct map *items, const char *name, enum type t, uint64_t bytes) {
+    uint64_t *of = map_get(items, name);
+    if (of) of[t] += bytes;
+}
 
 typedef void visit_fn(struct survey *s, int dir, const char *name);
 
@@ -64,6 +73,7 @@ static void visit_volume(struct survey *s, int dir, const char *name) {
     s->of[VOLUMES].bytes += v.usage.bytes;
     s->of[VOLUMES].inodes += v.usage.inodes;
     s->of[VOLUMES].partial |= v.usage.partial;
+    attribute(&s->volumes, name, VOLUMES, v.usage.bytes);
     if (*name == '.') return; /* being created or removed */
     double share = fraction_of_disk_used(&s->disk, &v.usage);
     size_t i = s->n_largest;
@@ -79,7 +89,11 @@ static void visit_task_dir_entry(struct survey *s, int dir, const char *name) {
 }
 
 static void visit_task(struct survey *s, int dir, const char *name) {
+    struct disk_usage before[TYPES];
+    memcpy(before, s->of, sizeof before);
     visit_entries(s, dir, name, visit_task_dir_entry);
+    for (enum type t = IMAGES; t < TYPES; t++)
+        attribute(&s->tasks, name, t, s->of[t].bytes - before[t].bytes);
 }
 
 static enum type usage_type_of_dir(const char *name) {
@@ -121,15 +135,72 @@ static void add_usage_to_response(struct response *x, size_t i, enum type t,
     x->message.partial |= u->partial;
 }
 
-int state_usage_measure(const char *state, struct arena *a, Orlop__StateUsage **ret,
+/* --- apps --- */
+
+static int track_items(struct map *items, char *const *names, size_t n, struct arena *a) {
+    for (size_t i = 0; i < n; i++) {
+        uint64_t *bytes = arena_alloc(a, TYPES * sizeof *bytes);
+        if (!bytes || map_set(items, names[i], memset(bytes, 0, TYPES * sizeof *bytes)) < 0)
+            return -ENOMEM;
+    }
+    return 0;
+}
+
+static int track_apps(struct survey *s, const Orlop__ImageUsageRequest *q, struct arena *a) {
+    int r = 0;
+    for (size_t i = 0; r == 0 && i < q->n_apps; i++) {
+        r = track_items(&s->volumes, q->apps[i]->volumes, q->apps[i]->n_volumes, a);
+        if (r == 0) r = track_items(&s->tasks, q->apps[i]->tasks, q->apps[i]->n_tasks, a);
+    }
+    return r;
+}
+
+static void add_items(Orlop__AppDiskUsage *to, const struct map *items, char *const *names,
+                      size_t n) {
+    for (size_t i = 0; i < n; i++) {
+        const uint64_t *bytes = map_get(items, names[i]);
+        to->volume_bytes += bytes[VOLUMES];
+        to->container_bytes += bytes[CONTAINERS];
+        to->log_bytes += bytes[LOGS];
+    }
+}
+
+static int list_apps(struct response *x, const Orlop__ImageUsageRequest *q,
+                     const struct image_group *images, struct arena *a) {
+    Orlop__StateUsage *m = &x->message;
+    Orlop__AppDiskUsage *all = arena_alloc(a, (q->n_apps + 1) * sizeof *all);
+    m->apps = arena_alloc(a, (q->n_apps + 1) * sizeof(void *));
+    if (!all || !m->apps) return -ENOMEM;
+
+    for (size_t i = 0; i < q->n_apps; i++) {
+        const Orlop__AppFiles *files = q->apps[i];
+        Orlop__AppDiskUsage *usage = &all[i];
+        orlop__app_disk_usage__init(usage);
+        usage->app = files->app;
+        usage->image_bytes = images[i].usage.shared_bytes + images[i].usage.own_bytes;
+        add_items(usage, &x->survey.volumes, files->volumes, files->n_volumes);
+        add_items(usage, &x->survey.tasks, files->tasks, files->n_tasks);
+        if (app_disk_usage_total(usage)) m->apps[m->n_apps++] = usage;
+    }
+    app_disk_usage_sort(m->apps, m->n_apps);
+    return 0;
+}
+
+int state_usage_measure(const char *state, const Orlop__ImageUsageRequest *q,
+                        const struct image_group *images, struct arena *a, Orlop__StateUsage **ret,
                         struct err *err) {
     struct response *x = arena_alloc(a, sizeof *x);
     if (!x) return err_set(err, -ENOMEM, "cannot measure %s", state);
     *x = (struct response){.message = ORLOP__STATE_USAGE__INIT};
     struct survey *s = &x->survey;
     int r = disk_space_read(state, &s->disk);
+    if (r == 0) r = track_apps(s, q, a);
+    if (r == 0) visit_entries(s, AT_FDCWD, state, visit_state_dir_entry);
+    if (r == 0) r = list_apps(x, q, images, a);
+    map_fini(&s->volumes);
+    map_fini(&s->tasks);
     if (r < 0) return err_set(err, r, "cannot measure %s", state);
-    visit_entries(s, AT_FDCWD, state, visit_state_dir_entry);
+
     for (enum type t = IMAGES; t < TYPES; t++) add_usage_to_response(x, t, t, &s->of[t]);
     for (size_t i = 0; i < s->n_largest; i++) {
         add_usage_to_response(x, TYPES + i, VOLUMES, &s->largest[i].usage);

@@ -5,9 +5,11 @@
 
 #include "api.pb-c.h"
 #include "proto/codec/arena.h"
+#include "runtime/image/image.h"
 
-/* *RET is allocated in A. */
-must_use int state_usage_measure(const char *state, struct arena *a, Orlop__StateUsage **ret,
-                                 struct err *err);
+/* IMAGES has the measured images of each app of Q. *RET is allocated in A, and borrows from Q. */
+must_use int state_usage_measure(const char *state, const Orlop__ImageUsageRequest *q,
+                                 const struct image_group *images, struct arena *a,
+                                 Orlop__StateUsage **ret, struct err *err);
 
 #endif

@@ -9,6 +9,7 @@
 
 #include "agent/core/pending_call.h"
 #include "proto/base/clock.h"
+#include "proto/base/disk.h"
 #include "proto/base/fd.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
@@ -89,6 +90,8 @@ static int open_directory(const struct metric_store *m) {
 static void flush_unsaved_samples(struct metric_store *m, int directory) {
     bool prunes = clock_mono_ms() > m->pruned_ms + PRUNE_EVERY_MS || !m->pruned_ms;
     int error = directory < 0 ? directory : 0;
+    if (!error && disk_has_less_than(directory, DISK_RESERVE_BYTES)) error = -ENOSPC;
+    const bool may_write = !error;
     void *value;
     pthread_mutex_lock(&m->samples_lock);
     struct map taken = m->unsaved;
@@ -96,7 +99,7 @@ static void flush_unsaved_samples(struct metric_store *m, int directory) {
     pthread_mutex_unlock(&m->samples_lock);
     for (size_t i = 0; map_next(&taken, &i, NULL, &value);) {
         auto_free struct unsaved *u = value;
-        const int r = directory < 0 ? 0 : metric_files_add(directory, u->key, u->step, &u->sums);
+        const int r = may_write ? metric_files_add(directory, u->key, u->step, &u->sums) : 0;
         prunes |= r > 0;
         if (r < 0) error = r;
     }

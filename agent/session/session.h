@@ -44,6 +44,8 @@ struct asession_ops {
     Orlop__VolumeReport *(*volumes)(void *ctx);
     /* May be NULL. As memory_watch_report. */
     Orlop__MemoryShortage *(*memory)(void *ctx);
+    /* May be NULL. Sets the fields about garbage collection, images and a stalled disk. */
+    void (*storage)(void *ctx, Orlop__Heartbeat *h);
     /* May be NULL. As aroutes_status. */
     Orlop__ProxyStatus *(*proxy)(void *ctx);
     int (*disk)(struct core *c, struct disk_space *ret); /* for each heartbeat; may be NULL */

@@ -12,6 +12,7 @@
 #include "agent/prepare/microvm.h"
 #include "agent/prepare/orphans.h"
 #include "agent/prepare/volumes.h"
+#include "proto/base/disk.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/base/subpath.h"
@@ -25,7 +26,7 @@ struct snapstore snapdir_tenant_store(const struct paths *p, const char *of,
     snprintf(buf, SNAPDIR_PATH_MAX, "%s/" SNAPDIR_STORES "/%s", p->state,
              *owner.name ? owner.name : SNAPDIR_NO_TENANT);
     return (struct snapstore){.path = buf,
-                              .keep_free_bytes = SNAPDIR_KEEP_FREE_BYTES,
+                              .keep_free_bytes = DISK_RESERVE_BYTES,
                               .cancel = cancel,
                               .most_small_chunks = *owner.name ? SNAPDIR_TENANT_SMALL_CHUNKS : 0};
 }

@@ -10,7 +10,6 @@
 
 enum {
     SNAPDIR_PATH_MAX = PREPARE_PATH_MAX + 256,
-    SNAPDIR_KEEP_FREE_BYTES = 128 << 20,   /* enough for a scheduler on this node to keep writing */
     SNAPDIR_TENANT_SMALL_CHUNKS = 2000000, /* 200 MB of our memory */
 };
 #define SNAPDIR_STORES "snapshots"

@@ -8,6 +8,7 @@
 #include <sys/statvfs.h>
 
 #include "agent/prepare/cgroup_name.h"
+#include "proto/base/disk.h"
 #include "proto/base/fd.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
@@ -30,7 +31,7 @@ static int check_disk_space_for_dump(const struct paths *p, const struct task *t
     if (statvfs(p->state, &disk) < 0) return err_set(err, -errno, "cannot stat %s", p->state);
     *bytes += usage.memory_bytes;
     uint64_t has = (uint64_t) disk.f_bavail * disk.f_frsize,
-             needs = 2 * *bytes + SNAPDIR_KEEP_FREE_BYTES;
+             needs = 2 * *bytes + DISK_RESERVE_BYTES;
     if (needs <= has) return 0;
     return err_say(err, -ENOSPC,
                    "saving memory needs %llu MiB of the node's disk, but only %llu MiB are free",

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "agent/traffic/log_writer.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <sys/statvfs.h>
 
 #include "agent/traffic/request_log.h"
 #include "proto/base/clock.h"
+#include "proto/base/disk.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 
@@ -28,10 +30,13 @@ static void write_batch(void *ctx) {
     struct log_writer *w = ctx;
     const char *app;
     void *value;
+    struct disk_space disk;
+    const bool is_in_reserve = disk_space_read(w->core->paths.state, &disk) == 0 && disk.bytes &&
+                               disk.free_bytes < DISK_RESERVE_BYTES;
     w->result = 0;
     for (size_t i = 0; map_next(&w->batch, &i, &app, &value);) {
         struct buf *lines = value;
-        int r = buf_error(lines);
+        int r = is_in_reserve ? -ENOSPC : buf_error(lines);
         if (!r) r = request_log_append(w->path, app, lines, clock_unix_ms());
         if (r < 0) w->result = r;
         w->unpruned_bytes += lines->len;

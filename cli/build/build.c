@@ -22,12 +22,15 @@
 #include "cli/images/image_import.h"
 #include "cli/images/image_pull.h"
 #include "cli/operations/build/spec.h"
+#include "disk_room.h"
 #include "mount_guard.h"
+#include "proto/base/disk.h"
 #include "proto/base/fd.h"
 #include "proto/base/image_name.h"
 #include "proto/base/mem.h"
 #include "proto/platform/program.h"
 #include "result.h"
+#include "runtime/linux/build_cache.h"
 #include "step.h"
 #include "step_order.h"
 
@@ -70,8 +73,12 @@ static int remove_killed_build_leftovers(struct build *b, struct err *err) {
 /* Builds share the lock. One that can take it exclusively cleans up first. */
 static int open_store(struct build *b, struct err *err) {
     char path[PATHS_FULL_MAX + 8];
+    uint64_t freed;
     int r = fd_mkdirs(AT_FDCWD, b->store, 0700);
     if (r < 0) return err_set(err, r, "cannot create %s", b->store);
+    r = build_cache_expire(&b->cli->paths, &freed, err);
+    if (r < 0) return r;
+
     snprintf(path, sizeof path, "%s/lock", b->store);
     b->lock = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (b->lock < 0) return err_set(err, -errno, "cannot open %s", path);
@@ -257,7 +264,15 @@ static int run_buildah(struct build *b, const struct strv *args, const struct st
     struct err err = {0};
     *error = 0;
     if (build__write_path_allowlist(b, &err) < 0) return cli_fail(EXIT_FAILED, "%s", err.text);
-    return build_sandbox_run(&room, b->program, args, env, error);
+
+    const int r = build_sandbox_run(&room, b->program, args, env, error);
+    if (r != -ENOSPC) return r;
+    *b->ret_no_space = true;
+    snprintf(error, BUILD_SANDBOX_LINE_MAX,
+             "the build was stopped, because it would leave less than %d MiB of free space on the "
+             "disk of %.200s; `orlop system df` shows what uses it",
+             DISK_IMAGE_RESERVE_BYTES >> 20, b->cli->paths.state);
+    return EXIT_FAILED;
 }
 
 /* Only Buildah sees the files of another stage, and it fails if no pattern of a COPY matches. The earlier steps are cached by then. */
@@ -283,7 +298,7 @@ int build__run_dockerfile(struct build *b, const char *text) {
                        *why = build_progress_locate_error(&progress, reason);
         r = cli_fail(EXIT_FAILED, "%s: %s", b->what->image, why);
     }
-    if (b->what->no_cache && step_order_newest_first(b->cache, &err) < 0)
+    if (b->what->no_cache && !*b->ret_no_space && step_order_newest_first(b->cache, &err) < 0)
         r = cli_fail(EXIT_FAILED, "%s", err.text);
     return r ? EXIT_FAILED : 0;
 }
@@ -348,7 +363,7 @@ static int export_result(struct build *b, const json_t *image, const struct strv
         return cli_fail(EXIT_FAILED, "%s: %s", b->what->image, err.text);
     /* The audit log records the request's name, which replaces those in the archive. */
     char *name = names->n == 1 ? names->v[0] : NULL;
-    return image_import_quietly(b->client, out, name, b->ret_digest);
+    return image_import_built_result(b->client, out, name, b->ret_digest, b->ret_no_space);
 }
 
 /* Returns an exit code, or -EAGAIN if the translation is outdated. */
@@ -358,7 +373,7 @@ static int reuse_or_build(struct build *b, const struct dockerfile *d, const str
     struct err err = {0};
     if (digest && build_result_reuse(&b->base, digest, layout, names)) {
         if (!b->quiet) fputs("--> Using cache for all steps\n", stderr);
-        return image_import_quietly(b->client, layout, NULL, b->ret_digest);
+        return image_import_built_result(b->client, layout, NULL, b->ret_digest, b->ret_no_space);
     }
     int r = build__run_dockerfile(b, buf_str(&d->text));
     if (build__found_new_setgid_dirs(b)) return -EAGAIN;
@@ -429,9 +444,9 @@ static int run_build(struct build *b, const struct strv *names) {
     return r;
 }
 
-int build__build_image(struct cli *cli, struct client *c, const struct compose_build *what,
-                       bool quiet, const struct build_peer *peer,
-                       char ret_digest[static IMPORT_DIGEST_MAX]) {
+static int try_build(struct cli *cli, struct client *c, const struct compose_build *what,
+                     bool quiet, const struct build_peer *peer,
+                     char ret_digest[static IMPORT_DIGEST_MAX], bool *ret_no_space) {
     static struct build b; /* too large for the stack */
     b = (struct build){.cli = cli,
                        .client = c,
@@ -439,6 +454,7 @@ int build__build_image(struct cli *cli, struct client *c, const struct compose_b
                        .quiet = quiet,
                        .peer = peer,
                        .ret_digest = ret_digest,
+                       .ret_no_space = ret_no_space,
                        .lock = -1,
                        .results.dir = -1,
                        .piped = -1};
@@ -447,13 +463,11 @@ int build__build_image(struct cli *cli, struct client *c, const struct compose_b
                         "%s is built by Buildah, which is not installed: install the packages "
                         "buildah, crun, netavark and slirp4netns",
                         what->image);
-    int r = cli_paths(cli);
-    if (r) return r;
     init_build_paths(&b);
     b.origins = need(json_array());
     arena_init(&b.arena, CLIENT_ARENA_MAX);
     struct strv names = {0};
-    r = full_names(&b, &names);
+    int r = full_names(&b, &names);
     if (!r && !quiet && !peer) fprintf(stderr, "%s: building\n", what->image);
     if (!r) r = run_build(&b, &names);
     build_base_close(&b.base);
@@ -467,6 +481,26 @@ int build__build_image(struct cli *cli, struct client *c, const struct compose_b
     fd_close(&b.lock);
     fd_close(&b.piped);
     fd_close(&b.results.dir);
+    return r;
+}
+
+int build__build_image(struct cli *cli, struct client *c, const struct compose_build *what,
+                       bool quiet, const struct build_peer *peer,
+                       char ret_digest[static IMPORT_DIGEST_MAX]) {
+    int r = cli_paths(cli);
+    if (r) return r;
+
+    const uint64_t free_before = disk_room_free_bytes(&cli->paths);
+    bool no_space = false;
+    r = try_build(cli, c, what, quiet, peer, ret_digest, &no_space);
+    if (!no_space || !disk_room_make(c, &cli->paths, free_before)) return r;
+
+    /* A remote client sends its contexts only once, and their copies were part of the cache. */
+    if (peer) return cli_fail(r, "the node has now freed disk space; build again");
+    fprintf(stderr, "%s: the node has now freed disk space; building again\n", what->image);
+    no_space = false;
+    r = try_build(cli, c, what, quiet, peer, ret_digest, &no_space);
+    if (no_space) (void) disk_room_make(c, &cli->paths, free_before);
     return r;
 }
 

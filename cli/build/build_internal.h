@@ -33,6 +33,7 @@ struct build {
     bool quiet;
     const struct build_peer *peer; /* NULL: the user is on this node */
     char *ret_digest;
+    bool *ret_no_space; /* set if it fails because the disk is too full */
     char program[PROGRAM_PATH_MAX];
     char version[256];          /* output of `buildah --version` */
     char store[PATHS_FULL_MAX]; /* STATE/build */

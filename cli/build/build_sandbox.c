@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
@@ -19,6 +20,7 @@
 #include "cli/linux/ip_batch.h"
 #include "piped_secret.h"
 #include "proto/base/buf.h"
+#include "proto/base/disk.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "proto/platform/program.h"
@@ -152,9 +154,21 @@ static void handle_output_line(struct output_reader *h) {
     buf_reset(&h->line);
 }
 
-static void read_output(struct output_reader *h, int fd) {
+/* Waits until FD is readable. False: the file system of DISK has come down to its reserve. */
+static bool await_output(int fd, int disk) {
+    enum { DISK_POLL_MS = 20 };
+    struct pollfd output = {.fd = fd, .events = POLLIN};
+    do {
+        if (disk_has_less_than(disk, DISK_IMAGE_RESERVE_BYTES)) return false;
+    } while (poll(&output, 1, DISK_POLL_MS) <= 0);
+    return true;
+}
+
+/* Returns 0 at the end of the output, or -ENOSPC as soon as the build must stop. */
+static int read_output(struct output_reader *h, int fd, int disk) {
     char piece[4096];
     for (;;) {
+        if (!await_output(fd, disk)) return -ENOSPC;
         ssize_t n = read(fd, piece, sizeof piece);
         if (n < 0 && errno == EINTR) continue;
         if (n <= 0) break;
@@ -165,6 +179,14 @@ static void read_output(struct output_reader *h, int fd) {
         }
     }
     if (h->line.len) handle_output_line(h);
+    return 0;
+}
+
+/* The supervisor's death kills the sandbox, whose processes hold FD open until they have exited. */
+static void kill_sandbox(pid_t supervisor, int fd) {
+    char piece[4096];
+    (void) kill(supervisor, SIGKILL); /* it is an unreaped child */
+    while (fd_read_full(fd, piece, sizeof piece) > 0) continue;
 }
 
 /* Saves the current values of ENV's variables, which a later build may use as arguments. */
@@ -225,10 +247,12 @@ int build_sandbox_run(const struct build_sandbox *room, const char *program,
     struct output_reader h = {.progress = room->progress, .error = ret_error, .quiet = room->quiet};
     buf_init(&h.line, BUILD_SANDBOX_LINE_MAX);
     buf_init(&h.shown, 16 << 20);
-    read_output(&h, from);
+    auto_fd int disk = open(room->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const bool is_stopped = read_output(&h, from, disk) == -ENOSPC;
+    if (is_stopped) kill_sandbox(pid, from);
     r = exit_code(program_wait(pid));
     if (r && h.quiet) fputs(buf_str(&h.shown), stderr);
     buf_fini(&h.line);
     buf_fini(&h.shown);
-    return r;
+    return is_stopped ? -ENOSPC : r;
 }

@@ -27,7 +27,8 @@ struct build_sandbox {
 enum { BUILD_SANDBOX_LINE_MAX = 4096 };
 
 /* Runs PROGRAM with ENV added to the environment. Output goes to stderr, except a final "Error: ..." line, which
- * goes to RET_ERROR. Returns the exit code. A setup error is printed and leaves RET_ERROR empty. */
+ * goes to RET_ERROR. Returns the exit code. A setup error is printed and leaves RET_ERROR empty.
+ * Kills PROGRAM and returns -ENOSPC once the disk has less than DISK_IMAGE_RESERVE_BYTES free. */
 must_use int build_sandbox_run(const struct build_sandbox *room, const char *program,
                                const struct strv *args, const struct strv *env,
                                char ret_error[static BUILD_SANDBOX_LINE_MAX]);

@@ -29,7 +29,7 @@ struct import {
     struct inlet in;
     pid_t tar; /* packs a directory; 0: none */
     int tar_status;
-    bool end, show;
+    bool end, show, built;
     int fd, read_error;
     char pending[CHUNK_MAX];
     size_t n_pending;
@@ -222,6 +222,7 @@ static int say_result(struct import *m, enum import_print says) {
 static int transfer(struct import *m, char *name) {
     Orlop__ImageImportRequest q = ORLOP__IMAGE_IMPORT_REQUEST__INIT;
     if (name) q.name = name;
+    q.built = m->built;
     int r = inlet_open(&m->in, client_loop(m->client), m->fd, on_input, m);
     if (r == 0)
         r = client_request(m->client, ORLOP__METHOD__IMAGE_IMPORT, &q.base, &ops, m, &m->stream);
@@ -249,14 +250,16 @@ static int await_node(struct client *c) {
     return r == -EINTR ? cli_fail(cli_exit_of(r), "%s", err.text) : 0;
 }
 
+/* Only a built image has RET_DIGEST. */
 static int import(struct client *c, char *source, char *name, enum import_print says,
-                  char *ret_digest) {
+                  char *ret_digest, bool *ret_no_space) {
     static struct import m; /* not for the stack */
     memset(&m, 0, sizeof m);
     m.source = source;
     m.name = name;
     m.client = c;
     m.ret_digest = ret_digest;
+    m.built = ret_digest != NULL;
     m.fd = -1;
     m.show = says == IMPORT_PRINT_ALL && isatty(STDERR_FILENO);
     buf_init(&m.answer, ANSWER_MAX);
@@ -268,17 +271,18 @@ static int import(struct client *c, char *source, char *name, enum import_print 
     fd_close(&m.fd);    /* a tar that still packs gets SIGPIPE */
     if (m.tar) (void) program_wait(m.tar);
     if (!r) r = say_result(&m, says);
+    if (ret_no_space && m.err.code == -ENOSPC) *ret_no_space = true;
     buf_fini(&m.answer);
     return r;
 }
 
 int image_import_run(struct client *c, char *source, char *name, enum import_print says) {
-    return import(c, source, name, says, NULL);
+    return import(c, source, name, says, NULL, NULL);
 }
 
-int image_import_quietly(struct client *c, char *source, char *name,
-                         char ret_digest[static IMPORT_DIGEST_MAX]) {
-    return import(c, source, name, IMPORT_PRINT_NOTHING, ret_digest);
+int image_import_built_result(struct client *c, char *source, char *name,
+                              char ret_digest[static IMPORT_DIGEST_MAX], bool *ret_no_space) {
+    return import(c, source, name, IMPORT_PRINT_NOTHING, ret_digest, ret_no_space);
 }
 
 int image_await_name(struct client *c, char *name, const char *digest) {

@@ -18,6 +18,11 @@ int disk_space_read(const char *path, struct disk_space *ret) {
     return 0;
 }
 
+bool disk_has_less_than(int fd, uint64_t bytes) {
+    struct statvfs v;
+    return fstatvfs(fd, &v) == 0 && v.f_blocks && (uint64_t) v.f_bavail * v.f_frsize < bytes;
+}
+
 /* A percentage alone would warn too late on a small disk, and far too early on a large one. */
 static enum disk_level level_of(uint64_t total, uint64_t left, uint64_t full, uint64_t plenty) {
     if (!total || left >= plenty) return DISK_OK;

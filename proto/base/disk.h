@@ -11,6 +11,13 @@
 
 enum { DISK_FULL_BYTES = 64 << 20, DISK_FULL_INODES = 128, DISK_TEXT_MAX = 128 };
 
+enum {
+    /* Orlop's own files leave this much to the data of apps and to the cluster state. */
+    DISK_RESERVE_BYTES = 128 << 20,
+    /* Pulls and builds write fast and in parallel, so they stop earlier. */
+    DISK_IMAGE_RESERVE_BYTES = 2 * DISK_RESERVE_BYTES,
+};
+
 /* A total of 0 means unknown or unlimited: btrfs, for example, has no fixed number of inodes. */
 struct disk_space {
     uint64_t bytes, free_bytes, inodes, free_inodes;
@@ -18,12 +25,14 @@ struct disk_space {
 
 enum disk_level {
     DISK_OK,
-    DISK_LOW,  /* nearly full: the build cache and unused images are collected */
+    DISK_LOW,  /* nearly full: garbage collection frees what can be had again */
     DISK_FULL, /* only stops and removals are certain to work */
 };
 
 /* Of the file system that holds PATH. */
 must_use int disk_space_read(const char *path, struct disk_space *ret);
+/* Whether the file system of FD has less than BYTES free. False if that is unknown. */
+bool disk_has_less_than(int fd, uint64_t bytes);
 
 enum disk_level disk_bytes_level(const struct disk_space *d);
 enum disk_level disk_inodes_level(const struct disk_space *d);

@@ -12,6 +12,7 @@
 #include "err.h"
 
 enum { IMAGE_HEX_LEN = 64, IMAGE_HEX_MAX = 65 };
+enum { IMAGE_NAMES_MAX = 16384 }; /* on one node; an image without a name counts as one */
 
 /* Marks a blob or layer that only tenants have supplied. The builder also reads the store. */
 #define IMAGE_PRIVATE_XATTR "trusted.orlop.private"

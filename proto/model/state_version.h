@@ -87,6 +87,7 @@ enum {
     RULES_COMMIT_MIGRATES =
         10,                    /* a commit repeats the migrations of the services that it changes */
     RULES_VOLUME_IDS = 10,     /* EntryVolume.report */
+    RULES_LONG_HISTORY = 10,   /* an app keeps up to STATE_HISTORY_MAX older revisions */
     RULES_CACHES = 10,         /* anonymous volumes that are caches do not pin their replica */
     RULES_SHARED_BACKUPS = 10, /* backups include volumes that several apps use */
     RULES_DIFFERENCES = 10,    /* nodes read CaptureRequest.as_patches */

@@ -2,6 +2,7 @@
 #include "runtime/image/commit.h"
 
 #include <errno.h>
+#include <stdio.h>
 
 #include "proto/base/log.h"
 #include "runtime/image/query.h"
@@ -32,6 +33,16 @@ static bool has_all_imported_images(const struct image_index *x, const struct im
     return true;
 }
 
+/* An image that the store already had is wanted again, and must not be collected before it is deployed. */
+static void record_arrival(struct image_store *s, const struct image_index *found) {
+    char digest[IMAGE_DIGEST_MAX] = "";
+    for (size_t i = 0; i < found->n; i++) {
+        if (i && str_eq(found->v[i].hex, found->v[i - 1].hex)) continue;
+        snprintf(digest, sizeof digest, "sha256:%s", found->v[i].hex);
+        image_use(s, digest);
+    }
+}
+
 /* Saving the index is the commit point. The caller holds the mutex. */
 static int save_index_with_entries(struct image_store *s, const struct image_index *found,
                                    struct err *err) {
@@ -40,6 +51,7 @@ static int save_index_with_entries(struct image_store *s, const struct image_ind
     if (r == 0) r = add_imported_entries(&x, found);
     if (r < 0) (void) err_set(err, r, "cannot write the index of the image store");
     if (r == 0) r = image__store_swap(s, &x, err);
+    if (r == 0) record_arrival(s, found);
     image__index_fini(&x);
     return r;
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* The image eviction policy, as pure functions; maintenance.c applies it. */
+/* The image eviction policy, as pure functions; prune.c applies it. */
 #ifndef ORLOP_RUNTIME_IMAGE_EVICTION_H
 #define ORLOP_RUNTIME_IMAGE_EVICTION_H
 
@@ -7,14 +7,19 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "runtime/image/image.h"
+
 struct garbage_image {
-    bool used;        /* by a task, or a revision names it */
-    bool pulled;      /* every name can be pulled again */
-    uint64_t idle_ms; /* since its last use */
+    bool used;             /* by a task or a transfer on this node */
+    bool held;             /* by something in the cluster state, such as a revision */
+    bool superseded;       /* only releases before an app's previous one have used it */
+    bool has_own_tag;      /* a person has tagged or imported it */
+    bool has_built_tag;    /* a build has tagged it */
+    int64_t last_use_ms;   /* Unix time */
+    int64_t superseded_ms; /* likewise; 0: unknown, or it is not superseded */
 };
 
-/* Returns the least recently used evictable image, or N if there is none. */
-size_t image__pick_eviction_victim(const struct garbage_image *v, size_t n);
+enum image_garbage image__classify_garbage(const struct garbage_image *image, int64_t now_ms);
 
 /* Returns the bytes to free to get below the disk usage threshold. */
 uint64_t image__bytes_above_disk_limit(uint64_t total, uint64_t available);

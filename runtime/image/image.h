@@ -99,6 +99,10 @@ must_use int image_import(struct image_store *s, int fd, const char *name, struc
 must_use int image_import_if(struct image_store *s, int fd, const char *name,
                              bool (*whole)(void *ctx), void *ctx, struct image_info *ret,
                              struct err *err);
+/* The same for the result of a build. Unlike a person's tags, its names do not keep it from expiring. */
+must_use int image_import_built(struct image_store *s, int fd, const char *name,
+                                bool (*whole)(void *ctx), void *ctx, struct image_info *ret,
+                                struct err *err);
 
 /* Imports only DIGEST, unnamed, from another store's export. STAGED is called on this thread with a borrowed
  * directory for image_spool_open. */
@@ -239,13 +243,22 @@ must_use int image_untag(struct image_store *s, const char *name, struct image_r
                          struct err *err);
 void image_removed_fini(struct image_removed *r);
 
-/* ---- maintenance.c ---- */
+/* ---- maintenance.c, prune.c ---- */
 
 /* Tags image NAME as TO, moving the tag if it exists. PULLED: TO can be pulled again. */
 must_use int image_tag(struct image_store *s, const char *name, const char *to, bool pulled,
                        struct err *err);
 
-/* Removes unnamed images (with ALL, any) that are not in IN_USE or KEEP (digests) and have been idle for UNUSED_MS. */
+/* Which images garbage collection may remove, in the order in which it does (eviction.h). */
+enum image_garbage {
+    IMAGE_GARBAGE_NONE,
+    IMAGE_GARBAGE_EXPIRED,     /* of a superseded release, and nothing holds it */
+    IMAGE_GARBAGE_UNUSED,      /* pulled or untagged, and nothing holds it */
+    IMAGE_GARBAGE_OLD_RELEASE, /* only revisions before the previous release hold it */
+};
+
+/* Without GARBAGE, removes unnamed images (with ALL, any) that are not in IN_USE or KEEP (digests) and have been idle for
+ * UNUSED_MS. With it, removes the images of that class. */
 struct image_prune {
     const struct strv *in_use;
     uint64_t takes; /* image_takes() when IN_USE was collected */
@@ -254,18 +267,19 @@ struct image_prune {
     const struct strv *only; /* restrict to these digests; NULL: all */
     bool all;
     uint64_t unused_ms;
-    uint64_t excess_bytes; /* also evict named, pulled images until this much is freed */
-    bool while_low;        /* also go on while image_store_is_low_on_space */
+
+    enum image_garbage garbage;
+    bool oldest_only; /* of that class, only the least recently used */
+    /* Optional: digest -> int64_t, the Unix time in ms since which only old releases use it. The store remembers these. */
+    const struct map *superseded;
 };
 must_use int image_prune(struct image_store *s, const struct image_prune *p,
                          struct image_removed *ret, struct err *err);
 
-/* Returns the retention time of unused, unnamed images, which is shorter under disk pressure. */
-uint64_t image_gc_min_idle_ms(uint64_t excess_bytes);
 /* Returns the bytes to free to get below the disk usage threshold, or 0. */
 uint64_t image_store_bytes_to_free(const struct image_store *s);
-bool image_store_is_low_on_space(
-    const struct image_store *s); /* on bytes or inodes: proto/base/disk.h */
+/* The number of entries in the index, of which there may be IMAGE_NAMES_MAX. Does not block. */
+size_t image_store_count_names(const struct image_store *s);
 /* Updates the image's last-used time. */
 void image_use(struct image_store *s, const char *digest);
 
@@ -275,9 +289,16 @@ struct image_usage {
     struct strv names;
     uint64_t shared_bytes, own_bytes;
 };
+/* Images that are measured together, so that what they share counts once. The store need not have them. */
+struct image_group {
+    char *const *digests;
+    size_t n_digests;
+    struct image_usage usage; /* zero it; its two sizes are the result */
+};
 /* *ret_bytes is the total, counting shared data once. */
-must_use int image_usage(struct image_store *s, struct image_usage **ret, size_t *ret_n,
-                         uint64_t *ret_bytes, struct err *err);
+must_use int image_usage(struct image_store *s, struct image_group *groups, size_t n_groups,
+                         struct image_usage **ret, size_t *ret_n, uint64_t *ret_bytes,
+                         struct err *err);
 void image_usage_free(struct image_usage *u, size_t n);
 
 #endif

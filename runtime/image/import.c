@@ -21,7 +21,8 @@ struct import {
     void (*staged)(void *ctx, int stage); /* NULL: nobody reads along */
     void *ctx;
     struct image_quota share;
-    bool fetched;   /* it may be a tenant's: unpacked without the store's lock */
+    bool fetched; /* it may be a tenant's: unpacked without the store's lock */
+    bool built;
     bool ingesting; /* holds that lock */
 };
 
@@ -144,6 +145,7 @@ static int import(struct image_store *s, int fd, const char *name, const char *d
     if (r == 0) r = image__stage_index(&g, &found, err);
     for (size_t i = 0; i < found.n; i++) { /* whatever its reader says */
         found.v[i].pulled = false;
+        found.v[i].built = im.built;
         *found.v[i].index = 0;
         str_make_printable(found.v[i].platforms, "");
     }
@@ -167,6 +169,12 @@ static int import(struct image_store *s, int fd, const char *name, const char *d
 int image_import_if(struct image_store *s, int fd, const char *name, bool (*whole)(void *ctx),
                     void *ctx, struct image_info *ret, struct err *err) {
     struct import im = {.store = s, .whole = whole, .ctx = ctx};
+    return import(s, fd, name, NULL, im, ret, err);
+}
+
+int image_import_built(struct image_store *s, int fd, const char *name, bool (*whole)(void *ctx),
+                       void *ctx, struct image_info *ret, struct err *err) {
+    struct import im = {.store = s, .whole = whole, .ctx = ctx, .built = true};
     return import(s, fd, name, NULL, im, ret, err);
 }
 

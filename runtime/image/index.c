@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "proto/base/fd.h"
+#include "proto/base/image_name.h"
 #include "proto/base/mem.h"
 #include "proto/base/vec.h"
 #include "runtime/image/alias.h"
@@ -99,7 +100,7 @@ static void take_name(struct image_index *x, size_t i) {
     }
     mem_free(x->v[i].name);
     x->v[i].name = NULL;
-    x->v[i].pulled = false;
+    x->v[i].pulled = x->v[i].built = false;
     *x->v[i].index = 0;
 }
 
@@ -151,6 +152,7 @@ void image__index_mark(struct image_index *x, const struct image_entry *e) {
     for (size_t i = 0; e->name && i < x->n; i++) {
         if (!x->v[i].name || !str_eq(x->v[i].name, e->name)) continue;
         x->v[i].pulled |= e->pulled;
+        x->v[i].built |= e->built;
         memcpy(x->v[i].platforms, e->platforms, sizeof e->platforms);
         memcpy(x->v[i].index, e->index, sizeof e->index);
     }
@@ -186,7 +188,7 @@ int image__index_load(int dirfd, struct image_index *ret, struct err *err) {
     size_t n = 0;
     struct image_index_doc doc = {0};
     struct image_index x = {0};
-    int r = fd_read_file(dirfd, file_name, IMAGE_JSON_MAX, &text, &n);
+    int r = fd_read_file(dirfd, file_name, IMAGE_STORE_INDEX_BYTES_MAX, &text, &n);
     if (r == -ENOENT) {
         *ret = x;
         return 0;
@@ -194,11 +196,15 @@ int image__index_load(int dirfd, struct image_index *ret, struct err *err) {
     if (r < 0) return err_set(err, r, "cannot read the image store's %s", file_name);
     r = verify(text, n, err);
     if (r < 0) return r;
-    r = image__index_parse(text, n, "the image store's index.json", &doc, err);
+    r = image__store_index_parse(text, n, &doc, err);
     if (r < 0) return r;
     for (size_t i = 0; r == 0 && i < doc.n; i++) {
         const struct image_descriptor *d = &doc.entries[i];
-        struct image_entry e = {.size = d->size, .removed = d->removed, .pulled = d->pulled};
+        struct image_entry e = {.size = d->size,
+                                .removed = d->removed,
+                                .pulled = d->pulled,
+                                .built = d->built,
+                                .superseded = d->superseded};
         memcpy(e.hex, d->hex, sizeof e.hex);
         memcpy(e.type, d->type, sizeof e.type);
         memcpy(e.platforms, d->platforms, sizeof e.platforms);
@@ -227,6 +233,9 @@ static json_t *entry_json(const struct image_entry *e) {
         return NULL;
     if (e->pulled && json_object_set_new(a, "dev.orlop.pulled", json_string("true")) < 0)
         return NULL;
+    if (e->built && json_object_set_new(a, "dev.orlop.built", json_string("true")) < 0) return NULL;
+    if (e->superseded && json_object_set_new(a, "dev.orlop.superseded", json_string("true")) < 0)
+        return NULL;
     if (*e->platforms &&
         json_object_set_new(a, "dev.orlop.platforms", json_string(e->platforms)) < 0)
         return NULL;
@@ -253,8 +262,11 @@ int image__index_save(int dirfd, const struct image_index *x, struct err *err) {
     int h = at ? check_of(text, n, at, check) : -EBADMSG;
     if (h < 0) return err_set(err, h, "cannot write the image store's %s", file_name);
     memcpy(at, check, IMAGE_HEX_LEN);
-    if (n > IMAGE_JSON_MAX || x->n > IMAGE_MEMBERS_MAX)
-        return err_say(err, -EFBIG, "the image store has too many images");
+    if (n > IMAGE_STORE_INDEX_BYTES_MAX || x->n > IMAGE_NAMES_MAX)
+        return err_say(err, -EFBIG,
+                       "this node has too many images: the limit is %d names; remove some with "
+                       "`orlop image prune --all`",
+                       IMAGE_NAMES_MAX);
     int r = fd_replace_file(dirfd, file_name, text, n, 0600);
     return r < 0 ? err_set(err, r, "cannot write the image store's %s", file_name) : 0;
 }

@@ -20,6 +20,8 @@ struct image_entry {
     char *name;                          /* full; NULL = none */
     bool removed;                        /* removal is deferred while a task uses it */
     bool pulled;                         /* can be pulled again, and so evicted */
+    bool built;                          /* a build has set the name, and not a person */
+    bool superseded;                     /* as in struct garbage_image */
     char platforms[IMAGE_PLATFORMS_MAX]; /* for an alias (alias.h): the platforms in its index */
     char index[IMAGE_HEX_MAX]; /* the name's index, if all platforms are stored; else "" */
     bool if_known;             /* when adding: keep INDEX only if the store already has it */
@@ -43,7 +45,7 @@ must_use int image__index_add(struct image_index *x, const char *hex, uint64_t s
 void image__index_set_pulled(struct image_index *x, const char *full);
 /* Each of its names came from its registry, or it has none. */
 bool image__index_is_pulled(const struct image_index *x, const char *hex);
-/* Copies `pulled` (if set), `platforms` and `index` from E to the entry of the same name. */
+/* Copies `pulled` and `built` (if set), `platforms` and `index` from E to the entry of the same name. */
 void image__index_mark(struct image_index *x, const struct image_entry *e);
 /* Take the name from entry I; the image stays as one without name when it was the last. */
 void image__index_untag(struct image_index *x, size_t i);

@@ -43,8 +43,12 @@ int image__json_admit(const char *data, size_t n, const char *what, struct err *
 }
 
 int image__json_load(const char *data, size_t n, const char *what, json_t **ret, struct err *err) {
-    if (n > IMAGE_JSON_MAX)
-        return err_say(err, -EFBIG, "%s: larger than %d MiB", what, IMAGE_JSON_MAX >> 20);
+    return image__json_load_up_to(data, n, IMAGE_JSON_MAX, what, ret, err);
+}
+
+int image__json_load_up_to(const char *data, size_t n, size_t max, const char *what, json_t **ret,
+                           struct err *err) {
+    if (n > max) return err_say(err, -EFBIG, "%s: larger than %zu MiB", what, max >> 20);
     if (shape_of(data, n).depth > IMAGE_JSON_DEPTH_MAX)
         return err_set(err, -EINVAL, "%s: nested deeper than %d", what, IMAGE_JSON_DEPTH_MAX);
     json_error_t e;

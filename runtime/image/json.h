@@ -22,6 +22,9 @@ must_use int image__json_admit(const char *data, size_t n, const char *what, str
 /* DATA needs no NUL. WHAT names the document in messages. -EINVAL, -EFBIG, -ENOMEM. */
 must_use int image__json_load(const char *data, size_t n, const char *what, json_t **ret,
                               struct err *err);
+/* The same with another size limit than IMAGE_JSON_MAX. */
+must_use int image__json_load_up_to(const char *data, size_t n, size_t max, const char *what,
+                                    json_t **ret, struct err *err);
 
 /* Members of OBJ. An absent or null one gives NULL (0, nothing added) and success. -EINVAL. */
 must_use int image__json_string(const json_t *obj, const char *key, const char **ret,

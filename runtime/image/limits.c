@@ -5,6 +5,8 @@
 #include <inttypes.h>
 #include <sys/statvfs.h>
 
+#include "proto/base/disk.h"
+
 enum { LOOK_BYTES = 16 << 20 };
 
 const struct image_limits image__limits_default = {
@@ -12,7 +14,7 @@ const struct image_limits image__limits_default = {
     .entries = 2000000,
     .ratio = 200,
     .ratio_free = UINT64_C(256) << 20,
-    .reserve_bytes = UINT64_C(256) << 20,
+    .reserve_bytes = DISK_IMAGE_RESERVE_BYTES,
     .reserve_inodes = 10000,
     .tenant_images = 512,
     .tenants_index = IMAGE_MEMBERS_MAX - IMAGE_MEMBERS_MAX / 4,

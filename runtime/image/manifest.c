@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <sys/utsname.h>
 
+#include "proto/base/image_name.h"
 #include "proto/base/mem.h"
 #include "runtime/image/json.h"
 #include "runtime/image/limits.h"
@@ -101,6 +102,8 @@ static int parse_annotations(const json_t *obj, struct image_descriptor *d, stru
         memcpy(d->index, index, sizeof d->index);
     d->removed = removed != NULL;
     d->pulled = pulled != NULL;
+    d->built = json_object_get(a, "dev.orlop.built") != NULL;
+    d->superseded = json_object_get(a, "dev.orlop.superseded") != NULL;
     if (platforms) (void) snprintf(d->platforms, sizeof d->platforms, "%s", platforms);
     if (full) name = full;
     if (!name) return 0;
@@ -234,12 +237,12 @@ void image__manifest_fini(struct image_manifest *m) {
     *m = (struct image_manifest){0};
 }
 
-static int index_from(const json_t *doc, struct image_index_doc *d, struct err *err) {
+static int index_from(const json_t *doc, size_t max, struct image_index_doc *d, struct err *err) {
     const char *type = NULL;
     int r = check_kind(doc, IMAGE_MEDIA_INDEX, &type, err);
     if (r < 0) return r;
     const json_t *list = json_object_get(doc, "manifests");
-    r = parse_descriptors(doc, "manifests", IMAGE_MEMBERS_MAX, &d->entries, &d->n, err);
+    r = parse_descriptors(doc, "manifests", max, &d->entries, &d->n, err);
     for (size_t i = 0; r == 0 && i < d->n; i++) {
         const json_t *obj = json_array_get(list, i);
         r = parse_platform(obj, &d->entries[i], err);
@@ -248,19 +251,31 @@ static int index_from(const json_t *doc, struct image_index_doc *d, struct err *
     return r;
 }
 
-int image__index_parse(const char *data, size_t n, const char *what, struct image_index_doc *ret,
-                       struct err *err) {
-    auto_json json_t *doc = NULL;
+static int read_index(const json_t *doc, size_t max, const char *what, struct image_index_doc *ret,
+                      struct err *err) {
     struct image_index_doc d = {0};
-    int r = image__json_load(data, n, what, &doc, err);
-    if (r < 0) return r;
-    r = index_from(doc, &d, err);
+    const int r = index_from(doc, max, &d, err);
     if (r < 0) {
         image__index_doc_fini(&d);
         return err_wrap(err, r, "%s", what);
     }
     *ret = d;
     return 0;
+}
+
+int image__index_parse(const char *data, size_t n, const char *what, struct image_index_doc *ret,
+                       struct err *err) {
+    auto_json json_t *doc = NULL;
+    const int r = image__json_load(data, n, what, &doc, err);
+    return r < 0 ? r : read_index(doc, IMAGE_MEMBERS_MAX, what, ret, err);
+}
+
+int image__store_index_parse(const char *data, size_t n, struct image_index_doc *ret,
+                             struct err *err) {
+    static const char what[] = "the image store's index.json";
+    auto_json json_t *doc = NULL;
+    const int r = image__json_load_up_to(data, n, IMAGE_STORE_INDEX_BYTES_MAX, what, &doc, err);
+    return r < 0 ? r : read_index(doc, IMAGE_NAMES_MAX, what, ret, err);
 }
 
 void image__index_doc_fini(struct image_index_doc *d) {

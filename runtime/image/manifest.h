@@ -39,9 +39,9 @@ struct image_descriptor {
     /* Of an index's entries only: */
     bool has_platform, fits;            /* fits: the platform is this node's, or unspecified */
     char os[16], arch[16], variant[16]; /* "" = none, or longer than any that exists */
-    char *name;           /* org.opencontainers.image.ref.name, or containerd's full one */
-    bool removed, pulled; /* Orlop's annotations: see struct image_entry */
-    char platforms[IMAGE_PLATFORMS_MAX]; /* with `index`, also as in struct image_entry */
+    char *name; /* org.opencontainers.image.ref.name, or containerd's full one */
+    bool removed, pulled, built, superseded; /* Orlop's annotations: see struct image_entry */
+    char platforms[IMAGE_PLATFORMS_MAX];     /* with `index`, also as in struct image_entry */
     char index[IMAGE_HEX_MAX];
 };
 
@@ -79,6 +79,9 @@ must_use int image__manifest_parse(const char *data, size_t n, const char *what,
 void image__manifest_fini(struct image_manifest *m);
 must_use int image__index_parse(const char *data, size_t n, const char *what,
                                 struct image_index_doc *ret, struct err *err);
+/* The same for the store's own index, which may be larger. */
+must_use int image__store_index_parse(const char *data, size_t n, struct image_index_doc *ret,
+                                      struct err *err);
 void image__index_doc_fini(struct image_index_doc *d);
 
 /* The text of an OCI manifest; always the same for the same parts. mem_free. */

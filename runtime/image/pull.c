@@ -195,8 +195,8 @@ int pull__check_space(const struct pull *p, struct err *err) {
     room -= room < s->limits.reserve_bytes ? room : s->limits.reserve_bytes;
     if (need <= room) return 0;
     return err_say(err, -ENOSPC,
-                   "its layers need %llu MiB, and the disk of %s has room for %llu: 'orlop image "
-                   "prune' frees some",
+                   "its layers need %llu MiB, and the disk of %s has room for %llu; `orlop system "
+                   "df` shows what uses it",
                    (unsigned long long) (need >> 20) + 1, s->path,
                    (unsigned long long) (room >> 20));
 }

@@ -143,7 +143,7 @@ static int add_paths(struct image_store *s, const struct image_config_doc *c, st
     return 0;
 }
 
-/* The time of its config is that of its last use: maintenance.c. Better older than not. */
+/* The time of its config is that of its last use: prune.c. Better older than not. */
 static void touch(struct image_store *s, const struct image_manifest *m) {
     (void) utimensat(s->blobs, m->config.hex, NULL, 0);
 }

@@ -55,6 +55,7 @@ static int mark_layout(struct image_store *s, struct err *err) {
 static int open_all(struct image_store *s, struct err *err) {
     int r = open_root(s, err);
     if (r == 0) r = image__index_load(s->dir, &s->index, err);
+    s->n_names = s->index.n;
     if (r == 0) r = open_sub(s, "blobs/sha256", &s->blobs, err);
     if (r == 0) r = open_sub(s, "layers", &s->layers, err);
     if (r == 0) r = open_sub(s, "vmroot", &s->disks, err);
@@ -120,10 +121,15 @@ int image__store_swap(struct image_store *s, struct image_index *x, struct err *
     if (r < 0) return r;
     image__index_fini(&s->index);
     s->index = *x;
+    s->n_names = x->n;
     image__drop_uses_of_removed(s);
     s->changes++;
     *x = (struct image_index){0};
     return 0;
+}
+
+size_t image_store_count_names(const struct image_store *s) {
+    return s->n_names;
 }
 
 bool image__is_private(int dir, const char *hex) {

@@ -26,6 +26,7 @@ struct image_store {
     pthread_mutex_t ingest, mutex; /* see the locking rules above */
     struct image_index index;      /* guarded by mutex */
     _Atomic uint64_t changes;      /* counts index changes and new disks */
+    _Atomic size_t n_names;        /* index.n, for readers without the mutex */
     _Atomic uint64_t takes;        /* image use counter (image_take); incremented under mutex */
     struct image_limits limits;
     uint64_t next_stage; /* guarded by mutex */

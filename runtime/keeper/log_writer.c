@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "proto/base/disk.h"
 #include "proto/base/fd.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
@@ -199,12 +200,26 @@ static bool ends_with_newline(const struct sink *s) {
     return s->size == 0 || (pread(s->data, &c, 1, (off_t) (s->size - 1)) == 1 && c == '\n');
 }
 
+/* Looks at the disk once for each SINK_SHORT_BYTES of output. */
+static void check_disk_space(struct sink *s) {
+    if (s->unchecked_bytes < SINK_SHORT_BYTES) return;
+    s->unchecked_bytes = 0;
+    s->is_short_of_space = disk_has_less_than(s->data, DISK_RESERVE_BYTES);
+    if (!s->is_short_of_space || s->was_trimmed) return;
+
+    s->was_trimmed = true;
+    log_warn("log.trim", "dir=\"%s\" why=\"the disk is nearly full\" next=\"delete older output\"",
+             s->dir);
+}
+
 static bool rotation_due(const struct sink *s) {
-    uint64_t index_max = s->max_bytes > INDEX_BYTES_MIN ? s->max_bytes : INDEX_BYTES_MIN;
+    const bool is_capped = s->is_short_of_space && s->max_bytes > SINK_SHORT_BYTES;
+    const uint64_t max_bytes = is_capped ? SINK_SHORT_BYTES : s->max_bytes;
+    uint64_t index_max = max_bytes > INDEX_BYTES_MIN ? max_bytes : INDEX_BYTES_MIN;
     uint64_t index_bytes = s->records * sizeof(struct log_record);
-    if (s->size < s->max_bytes && index_bytes < index_max) return false;
+    if (s->size < max_bytes && index_bytes < index_max) return false;
     if (s->number >= UINT32_MAX - 1) return false;
-    bool must = s->size >= s->max_bytes + SINK_OVER_MAX || index_bytes >= index_max * 2;
+    bool must = s->size >= max_bytes + SINK_OVER_MAX || index_bytes >= index_max * 2;
     return must || ends_with_newline(s);
 }
 
@@ -212,6 +227,10 @@ static int rotate(struct sink *s) {
     auto_fd int dir = open(s->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
     if (dir < 0) return -errno;
     int r = open_number(s, dir, s->number + 1);
+    if (r == 0 && s->is_short_of_space && s->max_files > SINK_SHORT_FILES) {
+        uint32_t highest = 0;
+        return scan(dir, s->number + 1 - SINK_SHORT_FILES, &highest);
+    }
     if (r < 0 || s->number <= s->max_files) return r;
     char name[NAME_SIZE];
     uint32_t old = s->number - s->max_files; /* data first: an index alone harms nobody */
@@ -232,6 +251,7 @@ int64_t log_writer_move(struct sink *s, int fifo, unsigned stream, uint64_t max,
         ssize_t n = splice(fifo, NULL, s->data, NULL, max, SPLICE_F_NONBLOCK);
         return n >= 0 ? n : errno == EAGAIN ? 0 : -errno;
     }
+    check_disk_space(s);
     if (rotation_due(s)) {
         int r = rotate(s);
         if (r < 0) return r;
@@ -244,5 +264,6 @@ int64_t log_writer_move(struct sink *s, int fifo, unsigned stream, uint64_t max,
     ssize_t n = splice(fifo, NULL, s->data, &offset, max, SPLICE_F_NONBLOCK);
     if (n < 0) return errno == EAGAIN ? 0 : -errno;
     s->size += (uint64_t) n;
+    s->unchecked_bytes += (uint64_t) n;
     return n;
 }

@@ -15,6 +15,9 @@ enum {
     SINK_BYTES_MIN = 4096,
     SINK_OVER_MAX =
         256 * 1024, /* a file ends in the middle of a line when it is this much too long */
+    /* While the disk is down to its reserve, a log keeps only this many files of this size. */
+    SINK_SHORT_FILES = 2,
+    SINK_SHORT_BYTES = 256 * 1024,
 };
 
 struct sink {  /* a task's open log */
@@ -26,6 +29,8 @@ struct sink {  /* a task's open log */
     struct log_record last; /* record number records - 1 */
     uint64_t max_bytes;
     uint32_t max_files;
+    uint64_t unchecked_bytes; /* written since the last look at the disk's free space */
+    bool is_short_of_space, was_trimmed;
 };
 
 /* Go on in DIR (made when missing), or NULL. 0 for the maxima means the defaults. */

@@ -1,9 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "build_cache.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <string.h>
 #include <sys/file.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
 
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
@@ -31,4 +36,48 @@ int build_cache_remove(const struct paths *p, uint64_t *ret_freed, struct err *e
     }
     *ret_freed = before - build_cache_bytes(p);
     return 0;
+}
+
+/* The first call after a build starts the count. The file is removed with the cache. */
+static time_t cache_age_s(const struct paths *p) {
+    char path[PATHS_FULL_MAX];
+    struct stat st;
+    auto_fd int fd =
+        open(paths_state(p, "build/made/since", path), O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
+    return fd < 0 || fstat(fd, &st) < 0 ? 0 : time(NULL) - st.st_mtime;
+}
+
+static size_t count_steps(const struct paths *p) {
+    char path[PATHS_FULL_MAX];
+    size_t n = 0;
+    auto_dir DIR *d = opendir(paths_state(p, "build/cache/overlay-images", path));
+    for (const struct dirent *e; d && (e = fd_next_entry(d)) != NULL;) n += !strchr(e->d_name, '.');
+    return n;
+}
+
+int build_cache_expire(const struct paths *p, uint64_t *ret_freed, struct err *err) {
+    enum { DAY_S = 24 * 3600 };
+    *ret_freed = 0;
+    if (cache_age_s(p) / DAY_S < BUILD_CACHE_DAYS && count_steps(p) < BUILD_CACHE_STEPS) return 0;
+
+    const int r = build_cache_remove(p, ret_freed, err);
+    return r == -EBUSY ? 0 : r;
+}
+
+static const char request_file[] = "build.needs-space";
+
+int build_space_request(const struct paths *p) {
+    char path[PATHS_FULL_MAX];
+    auto_fd int fd = open(paths_run(p, request_file, path), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    return fd < 0 ? -errno : 0;
+}
+
+bool build_space_is_requested(const struct paths *p) {
+    char path[PATHS_FULL_MAX];
+    return access(paths_run(p, request_file, path), F_OK) == 0;
+}
+
+void build_space_end_request(const struct paths *p) {
+    char path[PATHS_FULL_MAX];
+    (void) unlink(paths_run(p, request_file, path)); /* there may be none */
 }

@@ -4,6 +4,7 @@
 #ifndef ORLOP_RUNTIME_LINUX_BUILD_CACHE_H
 #define ORLOP_RUNTIME_LINUX_BUILD_CACHE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/paths.h"
@@ -11,5 +12,15 @@
 uint64_t build_cache_bytes(const struct paths *p);
 /* -EBUSY: a build is running. */
 must_use int build_cache_remove(const struct paths *p, uint64_t *ret_freed, struct err *err);
+/* Removes the whole cache once it is BUILD_CACHE_DAYS old or has BUILD_CACHE_STEPS steps: Buildah reads all steps for
+ * each build, and does not record when it last used one. Does nothing while a build is running. */
+enum { BUILD_CACHE_DAYS = 30, BUILD_CACHE_STEPS = 1000 };
+must_use int build_cache_expire(const struct paths *p, uint64_t *ret_freed, struct err *err);
+
+/* A build that has run out of disk space asks the agent to free some. The request is a file in the run directory, which
+ * the agent removes once it has done what it can. These do not block. */
+must_use int build_space_request(const struct paths *p);
+bool build_space_is_requested(const struct paths *p);
+void build_space_end_request(const struct paths *p);
 
 #endif

@@ -153,10 +153,10 @@ const char *events_kind_at(size_t i) {
     enum { STATES = ORLOP__TASK_STATE__ORPHANED + 1, CHANGES = 256 };
     /* Those that depend on more than the change, and those of events_emit. */
     static const char *const others[] = {
-        "task.paused",          "task.unpaused",  "task.healthy",    "task.unhealthy",
-        "task.health_starting", "image.pulled",   "image.imported",  "image.tagged",
-        "image.untagged",       "image.deleted",  "volume.created",  "volume.removed",
-        "events.missed",        "problem.opened", "problem.resolved"};
+        "task.paused",          "task.unpaused",  "task.healthy",     "task.unhealthy",
+        "task.health_starting", "image.pulled",   "image.imported",   "image.tagged",
+        "image.untagged",       "image.deleted",  "volume.created",   "volume.removed",
+        "events.missed",        "problem.opened", "problem.resolved", "node.space_freed"};
     if (i < STATES) return state_kind((Orlop__TaskState) i);
     i -= STATES;
     if (i >= CHANGES) return i - CHANGES < array_len(others) ? others[i - CHANGES] : NULL;

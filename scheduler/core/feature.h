@@ -35,8 +35,8 @@ struct feature {
                         struct err *why);
     /* The pending or failed result of CHECK_IMAGES for SVC, or NULL. */
     const struct err *(*image_status)(const struct sched *s, const struct service *svc);
-    /* NODE's disk is nearly full. Repeated at a limited rate while that lasts. */
-    void (*disk_pressure)(struct sched *s, const char *node);
+    /* NODE has asked for it, or its disk is nearly full. Repeated at a limited rate while that lasts. */
+    void (*collect_garbage)(struct sched *s, const char *node);
 
     /* Around the handler of each decoded request. BEFORE_REQUEST returns 0 or -ENOMEM; memory from A lasts until
      * AFTER_REQUEST, which also follows a request that was rejected before either. */

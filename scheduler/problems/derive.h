@@ -46,6 +46,8 @@ struct node_facts {
     struct disk_space disk, volumes_disk;
     int64_t clock_skew_ms; /* its clock minus the leader's */
     int64_t cert_until_s;
+    const char *disk_users; /* the largest apps on a nearly full disk; NULL or "": unknown */
+    uint64_t disk_stalled_ms;
     const char *memory_shortage; /* see memory_shortage_describe */
     const Orlop__PathFault *path_faults;
     size_t n_path_faults;

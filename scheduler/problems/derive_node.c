@@ -59,13 +59,24 @@ void problems_derive_schedulers(const struct problem_sink *to,
 }
 
 static void check_disk(const struct problem_sink *to, const struct node *n, const char *disk,
-                       struct disk_space d, enum problem_kind low, enum problem_kind full) {
+                       struct disk_space d, const char *users, enum problem_kind low,
+                       enum problem_kind full) {
     char text[DISK_TEXT_MAX];
     enum disk_level level = disk_level(&d);
     if (level == DISK_OK) return;
     problem_report(to, (struct finding){.kind = level == DISK_FULL ? full : low, .node = n->name},
-                   "the %s of node %s is %s: %s", disk, n->name,
-                   level == DISK_FULL ? "full" : "nearly full", disk_describe(&d, text));
+                   "the %s of node %s is %s: %s%s%s", disk, n->name,
+                   level == DISK_FULL ? "full" : "nearly full", disk_describe(&d, text),
+                   str_empty(users) ? "" : "; its largest apps are ", users ? users : "");
+}
+
+static void check_disk_stall(const struct problem_sink *to, const struct node *n,
+                             uint64_t stalled_ms) {
+    enum { STALL_S = 20 };
+    if (stalled_ms / 1000 < STALL_S) return;
+    problem_report(to, (struct finding){.kind = PROBLEM_DISK_STALLED, .node = n->name},
+                   "the disk of node %s has not completed a write for more than %d s", n->name,
+                   STALL_S);
 }
 
 static void check_clock(const struct problem_sink *to, const struct node *n, int64_t skew_ms) {
@@ -142,12 +153,13 @@ void problems_derive_node(const struct problem_sink *to, const struct node *n,
                        n->returning_idx ? "reconnecting" : "down");
     }
     check_disk(to, n, "disk", (struct disk_space){.bytes = d->bytes, .free_bytes = d->free_bytes},
-               PROBLEM_DISK_LOW, PROBLEM_DISK_FULL);
+               facts->disk_users, PROBLEM_DISK_LOW, PROBLEM_DISK_FULL);
     check_disk(to, n, "disk",
-               (struct disk_space){.inodes = d->inodes, .free_inodes = d->free_inodes},
+               (struct disk_space){.inodes = d->inodes, .free_inodes = d->free_inodes}, NULL,
                PROBLEM_INODES_LOW, PROBLEM_INODES_FULL);
-    check_disk(to, n, "disk for volumes", facts->volumes_disk, PROBLEM_VOLUME_DISK_LOW,
+    check_disk(to, n, "disk for volumes", facts->volumes_disk, NULL, PROBLEM_VOLUME_DISK_LOW,
                PROBLEM_VOLUME_DISK_FULL);
+    check_disk_stall(to, n, facts->disk_stalled_ms);
     if (!str_empty(facts->memory_shortage))
         problem_report(to, (struct finding){.kind = PROBLEM_MEMORY_LOW, .node = n->name},
                        "node %s %s", n->name, facts->memory_shortage);

@@ -105,6 +105,8 @@ const struct problem_def problem_defs[PROBLEM__KINDS] = {
                                    "start the schedulers that `orlop node ls` shows as down, or "
                                    "add a scheduler"},
     [PROBLEM_VOLUME_MISSING] = {"volume.missing", PROBLEM_CRITICAL, "see `orlop data ls`"},
+    [PROBLEM_DISK_STALLED] = {"node.disk_stalled", PROBLEM_CRITICAL,
+                              "check the disk and the kernel's log on NODE"},
     [PROBLEM_MEMORY_LOW] = {"node.memory_low", PROBLEM_WARNING,
                             "give the largest users a memory limit, move them, or add memory"},
     [PROBLEM_VOLUME_DISK_LOW] = {"volume.disk_low", PROBLEM_WARNING, free_volumes_disk},

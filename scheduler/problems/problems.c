@@ -132,6 +132,8 @@ static void derive_node_problems(struct sched *s, const struct problem_sink *to)
         if (n->up || info.connected) {
             facts.disk = info.disk;
             facts.volumes_disk = info.volumes_disk;
+            facts.disk_users = info.disk_users;
+            facts.disk_stalled_ms = info.disk_stalled_ms;
             facts.memory_shortage = info.memory_shortage;
             facts.clock_skew_ms = info.clock_known ? info.clock_skew_ms : 0;
             facts.cert_until_s = info.cert_until_s;

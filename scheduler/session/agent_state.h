@@ -71,6 +71,12 @@ struct agents_lag {
 bool agents_is_stuck(struct agents_lag *lag, uint64_t acked_idx, uint64_t newest_idx,
                      int64_t now_ms);
 
+/* The apps that use most of a nearly full disk. Reset once it has space. */
+struct agents_disk_users {
+    char text[320];
+    int64_t due_ms; /* monotonic: when to measure again */
+};
+
 struct agent {
     char name[64];
     struct session *session;
@@ -86,7 +92,11 @@ struct agent {
     char memory_shortage[MEMORY_SHORTAGE_TEXT_MAX];
     bool clock_known; /* these three as in struct agents_info */
     int64_t clock_skew_ms, cert_until_s;
-    int64_t collect_due_ms; /* monotonic: no garbage collection before then */
+    uint64_t disk_stalled_ms;
+    uint32_t image_names;
+    struct agents_disk_users disk_users;
+    int64_t collected_ms;            /* monotonic: its last garbage collection; 0: none */
+    enum disk_level collected_level; /* of its disk then */
     struct agents_firewall firewall;
     struct agents_taken taken;
     struct agents_path_fault path_faults[NODE_PATH_FAULTS_MAX];

@@ -282,7 +282,15 @@ struct agents_info agents_info_of(const struct agents *a, const char *node) {
         .disk = g->disk,
         .volumes_disk = g->volumes_disk,
         .memory_shortage = g->memory_shortage,
+        .disk_users = g->disk_users.text,
+        .disk_stalled_ms = g->disk_stalled_ms,
+        .image_names = g->image_names,
     };
+}
+
+struct agents_disk_users *agents_disk_users_of(const struct agents *a, const char *node) {
+    struct agent *g = map_get(&a->by_node, node);
+    return g ? &g->disk_users : NULL;
 }
 
 int64_t agents_silent_ms(const struct agents *a, const char *node) {

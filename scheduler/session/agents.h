@@ -17,6 +17,9 @@ struct agents_info {
     int64_t cert_until_s;  /* when its certificate expires; 0: unknown, or it does not */
     struct disk_space disk, volumes_disk; /* from its last heartbeat; zeros: unknown */
     const char *memory_shortage;          /* likewise; NULL or "": none */
+    const char *disk_users;               /* NULL or "": unknown */
+    uint64_t disk_stalled_ms;             /* this and the next: see Heartbeat */
+    uint32_t image_names;
 };
 
 must_use int agents_new(struct sched *s, struct agents **ret);
@@ -45,6 +48,8 @@ struct agents_info agents_info_of(const struct agents *a, const char *node);
 int64_t agents_silent_ms(const struct agents *a, const char *node);
 /* The largest disk usage of TENANT's images on any connected node. */
 uint64_t agents_image_bytes(const struct agents *a, const char *tenant);
+/* NULL if the node has not reported. */
+struct agents_disk_users *agents_disk_users_of(const struct agents *a, const char *node);
 /* These two return NULL if the node has not reported. */
 const struct agents_firewall *agents_firewall_of(const struct agents *a, const char *node);
 const struct agents_proxy *agents_proxy_of(const struct agents *a, const char *node);

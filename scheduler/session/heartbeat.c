@@ -201,13 +201,21 @@ static void answer_heartbeat(void *ctx, int status) {
     session_unref(s);
 }
 
-static void request_cleanup_if_disk_low(struct agents *a, struct agent *g) {
-    enum { NODE_INTERVAL_MS = 60000, CLUSTER_INTERVAL_MS = 100 };
-    if (disk_level(&g->disk) == DISK_OK) return;
-    if (g->heard_ms < g->collect_due_ms || g->heard_ms < a->collect_due_ms) return;
-    g->collect_due_ms = g->heard_ms + NODE_INTERVAL_MS;
+static void collect_garbage_if_due(struct agents *a, struct agent *g, bool is_requested) {
+    enum { URGENT_INTERVAL_MS = 2000, LOW_DISK_INTERVAL_MS = 60000, CLUSTER_INTERVAL_MS = 100 };
+    const bool is_low = disk_level(&g->disk) != DISK_OK;
+    if (!is_low) g->disk_users = (struct agents_disk_users){0};
+    if (!is_low && !is_requested) return;
+
+    const bool is_urgent = is_requested || disk_level(&g->disk) > g->collected_level;
+    const int64_t interval_ms = is_urgent ? URGENT_INTERVAL_MS : LOW_DISK_INTERVAL_MS;
+    const bool is_due = !g->collected_ms || g->heard_ms - g->collected_ms >= interval_ms;
+    if (!is_due || g->heard_ms < a->collect_due_ms) return;
+
+    g->collected_ms = g->heard_ms;
+    g->collected_level = disk_level(&g->disk);
     a->collect_due_ms = g->heard_ms + CLUSTER_INTERVAL_MS;
-    feature_each (f, disk_pressure) f->disk_pressure(a->sched, g->name);
+    feature_each (f, collect_garbage) f->collect_garbage(a->sched, g->name);
 }
 
 void session_heartbeat(struct session *s, const Orlop__Heartbeat *h) {
@@ -217,6 +225,8 @@ void session_heartbeat(struct session *s, const Orlop__Heartbeat *h) {
     g->memory_used_bytes = h->memory_used_bytes;
     memory_shortage_describe(h->memory, g->memory_shortage);
     g->disk = disk_space_from_pb(h->disk);
+    g->disk_stalled_ms = h->disk_stalled_ms;
+    g->image_names = h->image_names;
     if (h->volumes) g->volumes_disk = disk_space_from_pb(h->volumes->disk);
     record_firewall_status(&g->firewall, h->firewall);
     record_occupied_ports(&g->taken, h);
@@ -239,7 +249,7 @@ void session_heartbeat(struct session *s, const Orlop__Heartbeat *h) {
     session_search_lost_volumes(s);
     session_handle_volume_report(s, h->volumes);
     session_propose_up(s);
-    request_cleanup_if_disk_low(s->agents, g);
+    collect_garbage_if_due(s->agents, g, h->wants_collection);
     if (h->leased) propose_node_uses_lease(s);
     session_propose_pending_statuses(s); /* retry statuses rejected by a full disk */
     struct beat *b = mem_zalloc(sizeof *b);

@@ -29,8 +29,10 @@
 #include "task.h"
 
 enum {
-    STATE_HISTORY = 10,       /* older revisions kept for each app */
-    STATE_ENDED_PER_SLOT = 2, /* ended tasks kept for logs and `why` */
+    STATE_HISTORY = 10,     /* older revisions kept for each app, with their images */
+    STATE_HISTORY_MAX = 30, /* without their images, and unless the app is a tenant's */
+    STATE_HISTORY_EXTRA_BYTES = 128 << 10, /* of the manifests beyond STATE_HISTORY */
+    STATE_ENDED_PER_SLOT = 2,              /* ended tasks kept for logs and `why` */
     STATE_CLIENTS_MAX = 4096, /* cached responses; the oldest are evicted, subject to shares.h */
     STATE_CLIENT_DAYS = 7,
     STATE_FACTS_MAX = 8,                   /* completion records per service */

@@ -20,7 +20,9 @@ says() {
 }
 says compose "$(value DEFAULT_LOG_FILES) files of $(mib DEFAULT_LOG_BYTES)"
 says compose "up to $(seconds DEFAULT_DRAIN_MS) to end"
-says apps "keeps $(value STATE_HISTORY) older revisions"
+says apps "keeps $(value STATE_HISTORY_MAX) older revisions, and the [images](images.md#holders) of the last $(value STATE_HISTORY)."
+says reference/disk "leaves the last $(mib DISK_RESERVE_BYTES)"
+says reference/disk "$(value BUILD_CACHE_DAYS) days old or has $(value BUILD_CACHE_STEPS) steps"
 says trouble "each stop takes $(seconds DEFAULT_STOP_GRACE_MS)"
 says trouble "truncated when it exceeds $(mib ROLE_LOG_MAX)"
 says cluster "| $(port DEFAULT_PORT)/tcp | schedulers"

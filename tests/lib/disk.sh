@@ -1,11 +1,11 @@
 # Small file systems for tests of a full disk. Source it after node.sh or cluster.sh.
 # shellcheck shell=bash
 
-# disk_mount DIR: 400 MiB and 8192 inodes. ext4 on a loop device; a tmpfs with ORLOP_DISK_FS=tmpfs or without loop devices.
+# disk_mount DIR [MIB INODES]: 400 MiB, and 8192 inodes. ext4 on a loop device; a tmpfs with ORLOP_DISK_FS=tmpfs or without loop devices.
 disk_mount() {
     mkdir -p "$1"
-    { [ "${ORLOP_DISK_FS:-ext4}" = ext4 ] && truncate -s 400M "$1.img" && mkfs.ext4 -q -m 0 -b 4096 -N 8192 "$1.img" && mount -o loop "$1.img" "$1"; } ||
-        mount -t tmpfs -o size=400m,nr_inodes=8192 orlop-test-disk "$1" || fail "mount a file system on $1"
+    { [ "${ORLOP_DISK_FS:-ext4}" = ext4 ] && truncate -s "${2:-400}M" "$1.img" && mkfs.ext4 -q -m 0 -b 4096 -N "${3:-8192}" "$1.img" && mount -o loop "$1.img" "$1"; } ||
+        mount -t tmpfs -o "size=${2:-400}m,nr_inodes=${3:-8192}" orlop-test-disk "$1" || fail "mount a file system on $1"
     chmod 0700 "$1"
 }
 disk_free_kib() { df --output=avail "$1" | tail -n 1; }

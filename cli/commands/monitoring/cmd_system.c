@@ -13,6 +13,7 @@
 #include "cli/core/local_node.h"
 #include "cli/output/render.h"
 #include "proto/base/mem.h"
+#include "proto/model/app_disk_usage.h"
 #include "proto/model/disk_space.h"
 #include "proto/platform/program.h"
 
@@ -98,6 +99,37 @@ static void print_largest_volumes(const Orlop__ImageUsageAnswer *m, bool all) {
     table_print(&t);
 }
 
+/* Without ALL, lists only the largest apps of each node. */
+static void print_apps(const Orlop__ImageUsageAnswer *m, bool all) {
+    enum { LARGEST_APPS = 10 };
+    static const char *const head[] = {"APP",        "SIZE", "IMAGES", "VOLUMES",
+                                       "CONTAINERS", "LOGS", "NODE"};
+    char size[RENDER_BYTES_MAX];
+    struct table_out t;
+    size_t rows = 0, omitted = 0;
+    bool named = *m->nodes[0]->node;
+    for (size_t i = 0; i < m->n_nodes; i++) {
+        const Orlop__StateUsage *n = m->nodes[i];
+        const size_t shown = all || n->n_apps < LARGEST_APPS ? n->n_apps : LARGEST_APPS;
+        omitted += n->n_apps - shown;
+        for (size_t k = 0; k < shown; k++) {
+            const Orlop__AppDiskUsage *app = n->apps[k];
+            if (!rows++) table_begin(&t, head, array_len(head) - !named);
+            table_cell(&t, "%s", app->app);
+            table_cell(&t, "%s", render_bytes(app_disk_usage_total(app), size));
+            table_cell(&t, "%s", render_bytes(app->image_bytes, size));
+            table_cell(&t, "%s", render_bytes(app->volume_bytes, size));
+            table_cell(&t, "%s", render_bytes(app->container_bytes, size));
+            table_cell(&t, "%s", render_bytes(app->log_bytes, size));
+            if (named) table_cell(&t, "%s", n->node);
+        }
+    }
+    if (!rows) return;
+    putchar('\n');
+    table_print(&t);
+    if (omitted) printf("and %zu smaller; --verbose lists all\n", omitted);
+}
+
 static void print_disks(const Orlop__ImageUsageAnswer *m) {
     static const char *const head[] = {"DISK", "SIZE",        "USED BY ORLOP",
                                        "FREE", "FREE INODES", "NODE"};
@@ -156,6 +188,7 @@ static void print_table(const Orlop__ImageUsageAnswer *m, bool each, uint64_t bu
         add_usage_row(&t, types[i].type, sum_usage_of_type(m, types[i].type), types[i].remedy);
     table_print(&t);
     if (!m->n_nodes) return;
+    print_apps(m, each);
     print_largest_volumes(m, each);
     print_disks(m);
 }
@@ -170,10 +203,10 @@ static int system_df(struct cli *cli, int argc, char **argv) {
     const char *format = NULL;
     bool each = false, json;
     auto_args struct args args = {0};
-    const struct opt opts[] = {
-        {'v', "verbose", NULL, OPT_FLAG, &each, "each image, and each node's largest volumes"},
-        {0, "format", "table|json", OPT_TEXT, &format, "output format"},
-        {0}};
+    const struct opt opts[] = {{'v', "verbose", NULL, OPT_FLAG, &each,
+                                "each image and app, and each node's largest volumes"},
+                               {0, "format", "table|json", OPT_TEXT, &format, "output format"},
+                               {0}};
     int r = args_parse(cli, &df_usage, opts, false, argc, argv, &args);
     if (r) return args_exit(r);
     Orlop__ImageUsageRequest q = ORLOP__IMAGE_USAGE_REQUEST__INIT;

@@ -199,7 +199,7 @@ static int upload_bind_as_image(const struct app_images *how, const Orlop__App *
     if (!how->quiet) render_message("%s: sending a read-only copy", source);
     auto_free char *path = need(mem_printf(OS_FD_PATH, tar));
     m->image_digest = need(arena_alloc(a, IMPORT_DIGEST_MAX));
-    return image_import_quietly(how->client, path, m->source, m->image_digest);
+    return image_import_built_result(how->client, path, m->source, m->image_digest, NULL);
 }
 
 static int upload_or_keep_node_path(const struct app_images *how, const Orlop__App *app,

@@ -78,7 +78,7 @@ static const char *identify_caller(const struct sched *s, struct bus_stream *str
     return role_name(ROLE_ADMIN);
 }
 
-/* Agents collect unused images with the method of `orlop image prune`. */
+/* Agents up to release 0.5 collect unused images with the method of `orlop image prune`. */
 static bool is_garbage_collection(const struct scope *q, const ProtobufCMessage *req) {
     bool from_node =
         (q->role == ROLE_NONE || q->role == ROLE_SCHEDULER) && !*q->local_user && !*q->task;

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "restore_room.h"
 
+#include "proto/base/disk.h"
 #include "scheduler/features/snapshots/state/pb_list.h"
 #include "scheduler/session/agents.h"
 #include "state/coverage.h"
 
 enum {
-    ROOM_KEEP_FREE_BYTES = 128 << 20, /* what an agent's snapshot store leaves free */
     ROOM_MARGIN_PERCENT = 10,
 };
 
@@ -51,7 +51,7 @@ void restore_room_report_low_disk(const struct sched *s, const Orlop__BackupReco
         const struct node *n = state_node(&s->state, m->node);
         if (!n || !n->up) continue;
         const struct disk_space disk = agents_info_of(s->agents, n->name).disk;
-        const uint64_t bytes = m->bytes + ROOM_KEEP_FREE_BYTES;
+        const uint64_t bytes = m->bytes + DISK_RESERVE_BYTES;
         if (!disk.bytes || disk.free_bytes >= bytes + bytes / 100 * ROOM_MARGIN_PERCENT) continue;
         problem_report(to, (struct finding){.kind = PROBLEM_BACKUP_NO_ROOM, .node = n->name},
                        "node %s has %s disk space to restore %s: that needs %s, and %s is free",

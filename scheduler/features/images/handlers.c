@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "app_files.h"
 #include "builds.h"
 #include "distribute.h"
 #include "handlers.h"
@@ -13,6 +14,7 @@
 #include "proto/base/image_name.h"
 #include "proto/base/mem.h"
 #include "proto/base/str.h"
+#include "prune_lists.h"
 #include "removal_check.h"
 #include "scheduler/api/api.h"
 #include "scheduler/fanout/fanout.h"
@@ -287,14 +289,6 @@ static void handle_image_resolve(struct sched *s, struct bus_stream *stream,
     image_names_resolve(s, stream, &r);
 }
 
-static int append_digests(struct arena *a, const struct map *digests, char ***list, size_t *n) {
-    void *digest;
-    *list = fanout_grow_array(a, *list, *n, map_len(digests));
-    if (!*list) return -ENOMEM;
-    for (size_t i = 0; map_next(digests, &i, NULL, &digest);) (*list)[(*n)++] = digest;
-    return 0;
-}
-
 /* The removal of a tag reports the tag. A removal by ID may have nothing to report, so it says why. */
 static int mark_kept_image(const struct sched *s, const ProtobufCMessage *req,
                            ProtobufCMessage *sum) {
@@ -335,7 +329,7 @@ static int protect_held_images(struct arena *a, const struct sched *s, Orlop__Im
     int r = image_holders_visit(&s->state, HOLDERS_ALL, image_holders_add_digest, &keep);
     for (size_t i = 0; deletes_anyway && map_next(&keep, &i, &digest, NULL);)
         if (str_starts(digest, target)) (void) map_del(&keep, digest);
-    if (!r) r = append_digests(a, &keep, &q->in_use, &q->n_in_use);
+    if (!r) r = prune_lists_append_digests(a, &keep, &q->in_use, &q->n_in_use);
     map_fini(&keep);
     return r;
 }
@@ -420,26 +414,12 @@ static void handle_image_usage(struct sched *s, struct bus_stream *stream,
     static const struct fanout_ops kind = {.answer = &orlop__image_usage_answer__descriptor,
                                            .merge = merge_usage,
                                            .mark = mark_protected_usage_in_use};
-    fanout_all(s, stream, ORLOP__METHOD__IMAGE_USAGE, req, &kind);
-}
-
-/* Keeps images whose tag is stored on an unavailable node; other nodes see them as untagged. */
-static int keep_images_tagged_on_down_nodes(struct map *keep, const struct sched *s) {
-    const Orlop__ImageName *m;
-    int r = 0;
-    for (size_t i = 0; !r && (m = images_next(&s->state, &i));)
-        if (image_names_node_is_unavailable(s, m)) r = map_set(keep, m->digest, m->digest);
-    return r;
-}
-
-int images_add_to_prune_keep_list(struct arena *a, const struct sched *s,
-                                  Orlop__ImagePruneRequest *q) {
-    struct map keep = {0};
-    int r = image_holders_visit(&s->state, HOLDERS_ALL, image_holders_add_digest, &keep);
-    if (!r && !q->all) r = keep_images_tagged_on_down_nodes(&keep, s);
-    if (!r) r = append_digests(a, &keep, &q->keep, &q->n_keep);
-    map_fini(&keep);
-    return r;
+    Orlop__ImageUsageRequest q = *(const Orlop__ImageUsageRequest *) (const void *) req;
+    SCOPED_ARENA(a, API_BUDGET_BYTES);
+    if (app_files_add(&a, &s->state, &q) < 0)
+        bus_fail(stream, -ENOMEM, "out of memory");
+    else
+        fanout_all(s, stream, ORLOP__METHOD__IMAGE_USAGE, &q.base, &kind);
 }
 
 static void handle_image_prune(struct sched *s, struct bus_stream *stream,
@@ -449,7 +429,7 @@ static void handle_image_prune(struct sched *s, struct bus_stream *stream,
                                            .done = image_names_on_removed};
     Orlop__ImagePruneRequest q = *(const Orlop__ImagePruneRequest *) (const void *) req;
     SCOPED_ARENA(a, API_BUDGET_BYTES);
-    if (images_add_to_prune_keep_list(&a, s, &q) < 0)
+    if (prune_lists_add(&a, s, &q) < 0)
         bus_fail(stream, -ENOMEM, "out of memory");
     else
         fanout_all(s, stream, ORLOP__METHOD__IMAGE_PRUNE, &q.base, &kind);

@@ -7,8 +7,4 @@
 
 extern const struct method_binding images_methods[];
 
-/* Adds to Q->keep, in A, the images that no prune may remove. -ENOMEM. */
-must_use int images_add_to_prune_keep_list(struct arena *a, const struct sched *s,
-                                           Orlop__ImagePruneRequest *q);
-
 #endif

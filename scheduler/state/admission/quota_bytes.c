@@ -49,7 +49,7 @@ static size_t freed_bytes(const struct app *a, measure_cb of) {
     if (!a || a->n_history < STATE_HISTORY) return 0;
     if (!counts_sealed_size_and_logins(a->state, a->spec))
         return of(a->state, a->history[a->n_history - 1]);
-    for (size_t i = STATE_HISTORY - 1; i < a->n_history; i++)
+    for (size_t i = app_history_count_retained(a, 1); i < a->n_history; i++)
         if (a->history[i]->refs == 1) n += of(a->state, a->history[i]);
     return n;
 }

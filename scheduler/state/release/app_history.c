@@ -176,17 +176,36 @@ static bool only_adds_idle_services(const struct spec *older, const struct spec 
     return shared == older->app->n_services;
 }
 
-struct spec *app_history_rollback_target(const struct app *a) {
-    struct spec *served =
-        legacy_applies(a) ? legacy_served_revision(a) : revision_before_rollout(a);
-    if (served) return served;
-
-    for (size_t i = previous_release(a, 0); i <= a->n_history; i = previous_release(a, i)) {
+/* The last revision before the one at INDEX that was accepted as a whole, and that differs from CURRENT. */
+static struct spec *find_earlier_release(const struct app *a, size_t index,
+                                         const struct spec *current) {
+    for (size_t i = previous_release(a, index); i <= a->n_history; i = previous_release(a, i)) {
         struct spec *p = revision_at(a, i);
-        const bool differs = !same_release(a->spec, p) && !only_adds_idle_services(p, a->spec);
+        const bool differs = !same_release(current, p) && !only_adds_idle_services(p, current);
         if (differs && !app_history_has_unaccepted(a, p)) return p;
     }
     return NULL;
+}
+
+static struct spec *find_served_revision(const struct app *a) {
+    return legacy_applies(a) ? legacy_served_revision(a) : revision_before_rollout(a);
+}
+
+struct spec *app_history_rollback_target(const struct app *a) {
+    struct spec *served = find_served_revision(a);
+    return served ? served : find_earlier_release(a, 0, a->spec);
+}
+
+void app_history_recent_releases(const struct app *a,
+                                 const struct spec *ret[static APP_RECENT_RELEASES]) {
+    const struct spec *served = find_served_revision(a);
+    size_t index = 0;
+    while (served && index < a->n_history && revision_at(a, index)->revision > served->revision)
+        index++;
+
+    ret[0] = revision_at(a, 0);
+    ret[1] = served;
+    ret[2] = find_earlier_release(a, index, served ? served : a->spec);
 }
 
 enum spec_cause app_history_cause(const struct app *a, const Orlop__AppApplyRequest *r) {
@@ -285,12 +304,24 @@ static bool has_variant(const struct releases *r, const struct spec *p) {
     return false;
 }
 
-/* Revisions that a task or a possible rollback still references are kept beyond STATE_HISTORY. So is the newest unrestricted
+size_t app_history_count_retained(const struct app *a, size_t n_newer) {
+    const bool has_long_history = a->state->rules >= RULES_LONG_HISTORY && !a->owner.set;
+    const size_t most = (has_long_history ? STATE_HISTORY_MAX : STATE_HISTORY) - n_newer;
+    size_t n = 0, extra_bytes = 0;
+    for (; n < a->n_history && n < most; n++) {
+        if (n + n_newer < STATE_HISTORY) continue;
+        extra_bytes += protobuf_c_message_get_packed_size(&a->history[n]->app->base);
+        if (extra_bytes > STATE_HISTORY_EXTRA_BYTES) break;
+    }
+    return n;
+}
+
+/* Revisions that a task or a possible rollback still references are kept beyond those. So is the newest unrestricted
  * one (app_access.h). */
 void app_history_trim(struct app *a) {
     trim_variants(&a->release);
 
-    size_t kept = a->n_history < STATE_HISTORY ? a->n_history : STATE_HISTORY;
+    size_t kept = app_history_count_retained(a, 0);
     bool found = !revision_at(a, 0)->restricted;
     for (size_t i = 0; i < kept; i++) found |= !a->history[i]->restricted;
     for (size_t i = kept; i < a->n_history; i++) {

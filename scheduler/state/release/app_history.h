@@ -10,7 +10,9 @@
 must_use int app_history_add(struct app *a, struct spec *p);
 /* Inserts OLD behind the newest revision, and takes over the reference. -ENOMEM. */
 must_use int app_history_push(struct app *a, struct spec *old);
-/* Deletes unused variants, and revisions beyond STATE_HISTORY. */
+/* How many of A's older revisions are retained in any case, after N_NEWER (0 or 1) more have been added. */
+size_t app_history_count_retained(const struct app *a, size_t n_newer);
+/* Deletes unused variants, and unused revisions beyond that number. */
 void app_history_trim(struct app *a);
 /* The candidate of A has failed because of SERVICE, which may be "". */
 void app_history_record_failure(const struct app *a, const char *service, const char *reason);
@@ -51,7 +53,11 @@ bool app_history_is_rejected(const struct app *a);
 
 /* The last revision that was accepted as a whole, and that differs from the newest. NULL: none is retained. */
 struct spec *app_history_rollback_target(const struct app *a);
-/* Whether the search for that target skips P, because a rollback has undone it or it was staged. */
+/* The newest revision, the one that serves while that is not accepted, and the release before. Each may be NULL. */
+enum { APP_RECENT_RELEASES = 3 };
+void app_history_recent_releases(const struct app *a,
+                                 const struct spec *ret[static APP_RECENT_RELEASES]);
+/* Whether the search for a rollback's target skips P, because a rollback has undone it or it was staged. */
 bool app_history_rollback_skips(const struct app *a, const struct spec *p);
 
 /* Index 0 is the newest revision. NULL: beyond the oldest retained one. */

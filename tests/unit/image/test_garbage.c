@@ -10,24 +10,36 @@
 #include "runtime/image/eviction.h"
 #include "runtime/image/image.h"
 
-#define HOUR UINT64_C(3600000)
+#define HOUR INT64_C(3600000)
+#define NOW (1000 * HOUR)
 #define GIB (UINT64_C(1) << 30)
 
-static void test_the_longest_unused_goes_first(void **state) {
+#define expect_class(class, ...)                                                                   \
+    assert_int_equal(image__classify_garbage(&(struct garbage_image){__VA_ARGS__}, NOW),           \
+                     IMAGE_GARBAGE_##class)
+
+static void test_what_is_needed_or_was_tagged_stays(void **state) {
     (void) state;
-    struct garbage_image v[] = {
-        {.pulled = true, .idle_ms = 3 * HOUR},
-        {.pulled = true, .idle_ms = 90 * HOUR, .used = true},
-        {.pulled = false, .idle_ms = 80 * HOUR}, /* from a file */
-        {.pulled = true, .idle_ms = 7 * HOUR},
-        {.pulled = true, .idle_ms = HOUR - 1}, /* no app names it yet */
-    };
-    assert_int_equal(image__pick_eviction_victim(v, 5), 3);
-    v[3].used = true;
-    assert_int_equal(image__pick_eviction_victim(v, 5), 0);
-    v[0].used = true;
-    assert_int_equal(image__pick_eviction_victim(v, 5), 5);
-    assert_int_equal(image__pick_eviction_victim(v, 0), 0);
+    expect_class(NONE, .used = true, .superseded = true);
+    expect_class(NONE, .has_own_tag = true, .superseded = true);
+    expect_class(NONE, .held = true);
+    expect_class(NONE, .has_built_tag = true);
+}
+
+static void test_classes_of_garbage(void **state) {
+    (void) state;
+    expect_class(UNUSED, .last_use_ms = NOW - HOUR);
+    expect_class(EXPIRED, .superseded = true);
+    expect_class(EXPIRED, .superseded = true, .has_built_tag = true);
+    expect_class(OLD_RELEASE, .superseded = true, .held = true);
+}
+
+static void test_an_image_that_may_be_deployed_soon_stays_for_an_hour(void **state) {
+    (void) state;
+    expect_class(NONE, .last_use_ms = NOW - HOUR + 1);
+    expect_class(NONE, .last_use_ms = NOW + HOUR); /* the clock was set back */
+    expect_class(NONE, .superseded = true, .last_use_ms = NOW - 1, .superseded_ms = NOW - 2);
+    expect_class(EXPIRED, .superseded = true, .last_use_ms = NOW - 2, .superseded_ms = NOW - 1);
 }
 
 static void test_excess_is_what_is_above_the_watermark(void **state) {
@@ -36,12 +48,13 @@ static void test_excess_is_what_is_above_the_watermark(void **state) {
     assert_int_equal(image__bytes_above_disk_limit(100 * GIB, 15 * GIB), 0);
     assert_int_equal(image__bytes_above_disk_limit(100 * GIB, 5 * GIB), 10 * GIB);
     assert_int_equal(image__bytes_above_disk_limit(0, 0), 0);
-    assert_true(image_gc_min_idle_ms(1) < image_gc_min_idle_ms(0));
 }
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_longest_unused_goes_first),
+        cmocka_unit_test(test_what_is_needed_or_was_tagged_stays),
+        cmocka_unit_test(test_classes_of_garbage),
+        cmocka_unit_test(test_an_image_that_may_be_deployed_soon_stays_for_an_hour),
         cmocka_unit_test(test_excess_is_what_is_above_the_watermark),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

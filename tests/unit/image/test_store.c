@@ -318,14 +318,44 @@ static void test_full_disk_takes_what_a_registry_gives_again(void **state) {
     assert_int_equal(image_tag(t->store, "tagged", "mine", false, NULL), 0);
     test_store_reopen(t); /* the store remembers which are which */
     expect_prune(t, &p, NULL);
-    p.excess_bytes = 1; /* one is enough */
+    p.garbage = IMAGE_GARBAGE_UNUSED;
+    p.oldest_only = true;
     expect_prune(t, &p, older);
     image_use(t->store, old);
     expect_prune(t, &p, NULL);
     pulled(t, "docker.io/library/old:latest", old, 2);
-    p.excess_bytes = UINT64_MAX;
+    p.oldest_only = false;
     expect_prune(t, &p, old);
     assert_int_equal(images(t), 3);
+}
+
+static void test_the_store_remembers_superseded_images_until_they_are_held_again(void **state) {
+    struct test_store *t = store_of(state);
+    char gone[IMAGE_DIGEST_MAX], revived[IMAGE_DIGEST_MAX];
+    put(t, "gone", "1", gone);
+    put(t, "revived", "2", revived);
+    pulled(t, "docker.io/library/gone:latest", gone, 2);
+    pulled(t, "docker.io/library/revived:latest", revived, 2);
+
+    /* Old revisions hold both. */
+    int64_t since_ms = 1;
+    struct map superseded = {0};
+    char *keep[] = {revived, gone};
+    struct image_prune p = {
+        .keep = keep, .n_keep = 2, .garbage = IMAGE_GARBAGE_EXPIRED, .superseded = &superseded};
+    assert_int_equal(map_set(&superseded, gone, &since_ms), 0);
+    assert_int_equal(map_set(&superseded, revived, &since_ms), 0);
+    expect_prune(t, &p, NULL);
+
+    /* A rollback makes one current. */
+    (void) map_del(&superseded, revived);
+    expect_prune(t, &p, NULL);
+
+    /* The app is removed. */
+    map_fini(&superseded);
+    p.n_keep = 0;
+    test_store_reopen(t);
+    expect_prune(t, &p, gone);
 }
 
 static void test_open_of_damaged_index_touches_nothing(void **state) {
@@ -575,6 +605,7 @@ int main(void) {
         T(test_lost_layer_comes_back_from_its_blob),
         T(test_damaged_blob_is_seen_and_keeps_garbage),
         T(test_full_disk_takes_what_a_registry_gives_again),
+        T(test_the_store_remembers_superseded_images_until_they_are_held_again),
         T(test_open_of_damaged_index_touches_nothing),
         T(test_open_clears_leftovers),
         T(test_store_is_closed_to_others),

@@ -23,7 +23,7 @@ endforeach()
 foreach(name test_crafted test_going_back)
   orlop_unit_test(${name} SOURCES ${name}.c crafted_rig.c LIBS orlop_scheduler_testlib)
 endforeach()
-foreach(name test_snaps test_tenants test_quota test_quota_bytes test_quota_disk test_shares test_alike test_untrusted test_work)
+foreach(name test_old_revisions test_snaps test_tenants test_quota test_quota_bytes test_quota_disk test_shares test_alike test_untrusted test_work)
   orlop_unit_test(${name} SOURCES ${name}.c LIBS orlop_scheduler_testlib)
 endforeach()
 target_link_options(test_work PRIVATE -Wl,--wrap=strcmp,--wrap=image_name_parse,--wrap=template_gives_volume,--wrap=preemption_may_take,--wrap=str_to_ipv4,--wrap=blocks_of,--wrap=preemption_claimant,--wrap=place__refuse,--wrap=task_head,--wrap=map_get)
@@ -92,7 +92,7 @@ foreach(name test_sched test_sched_crafted test_sched_logs test_sched_nodes)
 endforeach()
 
 # protobuf-c's text fields are char *; literals for them are the bread of these tests.
-set_source_files_properties(scenario.c scenario_nodes.c test_state.c test_bounds.c tenancy.c test_snaps.c test_preemption.c test_tenants.c test_quota.c test_quota_bytes.c test_quota_disk.c test_shares.c test_crafted.c test_alike.c test_work.c test_turns.c rig.c test_identities.c
+set_source_files_properties(test_old_revisions.c scenario.c scenario_nodes.c test_state.c test_bounds.c tenancy.c test_snaps.c test_preemption.c test_tenants.c test_quota.c test_quota_bytes.c test_quota_disk.c test_shares.c test_crafted.c test_alike.c test_work.c test_turns.c rig.c test_identities.c
   shop.c test_sched.c test_sched_crafted.c test_sched_logs.c test_sched_nodes.c test_lockout.c test_taken_node.c test_taken_images.c test_taken_lists.c test_session.c test_held.c
   bounds_rig.c test_told.c crafted_rig.c test_going_back.c turns_rig.c test_requests.c session_rig.c test_rounds.c lockout_rig.c test_insistent.c test_untrusted.c
   PROPERTIES COMPILE_OPTIONS -Wno-write-strings)

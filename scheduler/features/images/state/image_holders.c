@@ -71,14 +71,36 @@ static void visit_release(struct holder_walk *w, const struct app *a, const Orlo
     }
 }
 
+static enum image_holder_kind revision_kind(const struct spec *p, size_t index,
+                                            const struct spec *const *recent) {
+    for (size_t i = 0; i < APP_RECENT_RELEASES; i++)
+        if (p == recent[i]) return HOLDER_REVISION;
+    const bool is_referenced = p->refs > 1;
+    return index <= STATE_HISTORY || is_referenced ? HOLDER_OLD_REVISION : FORMER_HOLDER_REVISION;
+}
+
+static void visit_revisions(struct holder_walk *w, const struct app *a) {
+    const struct spec *recent[APP_RECENT_RELEASES], *p;
+    app_history_recent_releases(a, recent);
+    for (size_t i = 0; (p = app_history_at(a, i)); i++) {
+        struct image_holder h = {.kind = revision_kind(p, i, recent),
+                                 .app = p->app,
+                                 .replaced_ms = i ? app_history_at(a, i - 1)->created_ms : 0};
+        for (size_t k = 0; wants(w, h.kind) && k < p->app->n_services; k++) {
+            h.service = p->app->services[k];
+            visit_service(w, h);
+        }
+    }
+}
+
 static void visit_app(struct holder_walk *w, const struct app *a) {
     const struct spec *p;
     if (a->removing) return;
 
     for (size_t i = 0; wants(w, HOLDERS_DEPLOYED) && (p = release_claim(a, i)); i++)
         visit_release(w, a, p->app);
-    for (size_t i = 0; wants(w, HOLDER_REVISION) && (p = app_history_at(a, i)); i++)
-        visit_manifest(w, HOLDER_REVISION, p->app);
+    if (wants(w, HOLDER_REVISION | HOLDER_OLD_REVISION | FORMER_HOLDER_REVISION))
+        visit_revisions(w, a);
 }
 
 static void visit_snapshot(void *ctx, const Orlop__App *app) {

@@ -12,11 +12,15 @@ enum image_holder_kind {
     HOLDER_STOPPED_SERVICE = 1 << 2, /* the same after `stop` or `rm` */
     HOLDER_SNAPSHOT = 1 << 3,        /* or an unfinished restore or move */
     HOLDER_TEMPLATE = 1 << 4,        /* of sandboxes */
-    HOLDER_REVISION = 1 << 5,        /* retained for a rollback */
+    HOLDER_REVISION = 1 << 5,        /* the newest, or the previous release */
     HOLDER_REMOVED_APP = 1 << 6,     /* a manifest that is kept with the app's data (data_apps.h) */
     HOLDER_NEXT_DEPLOYMENT = 1 << 7, /* an update that has lost its tag (tag_choice.h) */
+    HOLDER_OLD_REVISION =
+        1 << 8, /* up to STATE_HISTORY others; they give way on a nearly full disk */
 
-    HOLDERS_ALL = (1 << 8) - 1,
+    HOLDERS_ALL = (1 << 9) - 1,
+    /* Not a holder: a revision that is retained without its images. */
+    FORMER_HOLDER_REVISION = 1 << 9,
     HOLDERS_DEPLOYED = HOLDER_SERVICE | HOLDER_STOPPED_SERVICE,
     /* Not even `image rm --force` deletes the images of these. */
     HOLDERS_REQUIRED = HOLDER_CONTAINER | HOLDER_SERVICE | HOLDER_SNAPSHOT | HOLDER_TEMPLATE,
@@ -30,6 +34,7 @@ struct image_holder {
     const Orlop__App *app;
     const Orlop__Service *service;
     const struct task *task; /* HOLDER_CONTAINER; otherwise NULL */
+    int64_t replaced_ms;     /* for an older revision: when the next one was deployed; 0: unknown */
 };
 
 typedef int image_holder_visitor(void *ctx, const struct image_holder *h);
