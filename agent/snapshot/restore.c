@@ -379,6 +379,20 @@ int restore_dir_stage(const struct restore_dir *f, const struct snapstore *store
     return r;
 }
 
+static bool has_staged(const char *path, const struct snapstore_id *tree) {
+    struct snapstore_id has;
+    auto_fd int dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return dir >= 0 && read_staged_tree(dir, &has) && snapstore_id_eq(&has, tree);
+}
+
+int restore_dir_verify(const struct restore_dir *f, struct err *err) {
+    struct snapstore_id tree;
+    if (snapstore_id_parse(f->what->tree, &tree) < 0)
+        return err_say(err, -EINVAL, "invalid snapshot tree ID");
+    if (has_staged(f->dir, &tree) || has_staged(f->unused_dir, &tree)) return 0;
+    return err_say(err, -ENODATA, "%s is gone or unreadable", f->dir);
+}
+
 /* ---- swap ---- */
 
 /* A standby's staging directory is reused, so it may hold another tree than the leader has recorded. */

@@ -23,7 +23,8 @@ struct restore_dir {
 
 must_use int restore_dir_stage(const struct restore_dir *f, const struct snapstore *store,
                                struct err *err);
-/* -ENODATA: the requested tree is not staged. */
+/* Both give -ENODATA if the requested tree is not staged. The first changes nothing, and reads no file of the tree. */
+must_use int restore_dir_verify(const struct restore_dir *f, struct err *err);
 must_use int restore_dir_swap(const struct restore_dir *f, struct err *err);
 must_use int restore_dir_undo(const struct restore_dir *f, struct err *err);
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "agent/snapshot/swap.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -8,7 +9,9 @@
 #include <unistd.h>
 
 #include "agent/core/pending_call.h"
+#include "agent/prepare/volume_identity.h"
 #include "agent/snapshot/restore_path.h"
+#include "proto/base/fd.h"
 #include "proto/base/log.h"
 #include "proto/base/mem.h"
 #include "proto/base/subpath.h"
@@ -34,6 +37,11 @@ static void free_swap_job(struct swap_job *j) {
 static bool step_modifies_live_data(const Orlop__NodeSwapRequest *q) {
     return q->step == ORLOP__NODE_SWAP_REQUEST__STEP__SWAP ||
            q->step == ORLOP__NODE_SWAP_REQUEST__STEP__BACK;
+}
+
+/* The leader repeats it every few seconds for each standby, and it must not hold up a failover. */
+static bool is_verification(const Orlop__NodeSwapRequest *q) {
+    return q->step == ORLOP__NODE_SWAP_REQUEST__STEP__VERIFY;
 }
 
 static int check_subpath(const Orlop__SwapFill *f, const struct snapstore *store, struct err *err) {
@@ -73,6 +81,7 @@ static int run_swap_step(Orlop__NodeSwapRequest__Step step, const struct restore
                          const struct snapstore *store, struct err *err) {
     bool is_path = restore_is_path(f->what);
     if (step == ORLOP__NODE_SWAP_REQUEST__STEP__CHECK) return check_subpath(f->what, store, err);
+    if (step == ORLOP__NODE_SWAP_REQUEST__STEP__VERIFY) return restore_dir_verify(f, err);
     if (step == ORLOP__NODE_SWAP_REQUEST__STEP__STAGE) return stage(f, store, err);
     if (step == ORLOP__NODE_SWAP_REQUEST__STEP__SWAP)
         return is_path ? restore_path_swap(f, store, err) : restore_dir_swap(f, err);
@@ -113,9 +122,10 @@ static void swap_job_done(void *ctx) {
     struct swap_job *j = ctx;
     struct bus_stream *s = pending_call_detach_stream(&j->call);
     list_del(&j->link);
-    log_info("snapshot.swap", "app=%s id=%016llx step=%d err=\"%s\"", j->request->app,
-             (unsigned long long) j->request->id, (int) j->request->step,
-             j->err.code ? j->err.text : "");
+    if (!is_verification(j->request))
+        log_info("snapshot.swap", "app=%s id=%016llx step=%d err=\"%s\"", j->request->app,
+                 (unsigned long long) j->request->id, (int) j->request->step,
+                 j->err.code ? j->err.text : "");
     if (s && j->err.code)
         bus_fail(s, j->err.code, "%s", j->err.text);
     else if (s)
@@ -138,11 +148,23 @@ static int check_volume_not_in_use(const struct asnapshots *p, const char *volum
     return err_say(err, -EBUSY, "volume %s is still being removed", tenant_bare(volume));
 }
 
+/* What a failover leaves on the old primary, if only the volume's `_data` had been lost. */
+static bool is_empty_remnant(const char *volume, const char *dir) {
+    char path[SNAPDIR_PATH_MAX + 8];
+    snprintf(path, sizeof path, "%s/disk", dir);
+    if (!volume_identity_is_missing(volume) || access(path, F_OK) == 0) return false;
+
+    snprintf(path, sizeof path, "%s/_data", dir);
+    auto_dir DIR *data = opendir(path);
+    return data ? !fd_next_entry(data) : errno == ENOENT;
+}
+
 static int check_volume_is_new(const struct asnapshots *p, const char *volume, const char *dir,
                                struct err *err) {
     if (!dir || access(dir, F_OK) < 0) return 0;
     if (strv_has(astore_volumes_gone(p->core->store), volume) || map_get(p->volumes_going, volume))
         return err_say(err, -EBUSY, "volume %s is still being removed", tenant_bare(volume));
+    if (is_empty_remnant(volume, dir)) return 0;
     return err_say(err, -EEXIST,
                    "volume %s already exists on the node; save what you need from that copy, "
                    "remove it with `orlop volume rm --node %s %s`, and try again",
@@ -234,7 +256,7 @@ static int read_swap_request(struct swap_job *j, const uint8_t *body, size_t len
     const Orlop__NodeSwapRequest *q = j->request =
         arena_unpack(&j->arena, &orlop__node_swap_request__descriptor, body, len);
     if (!q || q->step < ORLOP__NODE_SWAP_REQUEST__STEP__STAGE ||
-        q->step > ORLOP__NODE_SWAP_REQUEST__STEP__CHECK)
+        q->step > ORLOP__NODE_SWAP_REQUEST__STEP__VERIFY)
         return err_say(err, -EBADMSG, "malformed request");
     if (swap_is_running(j->part, q->id))
         return err_say(err, -EBUSY, "the previous restore step is still in progress");
@@ -269,13 +291,18 @@ void swap_handle_request(struct asnapshots *p, struct bus_stream *s, const uint8
     }
     list_add_tail(&p->swaps, &j->link);
     pending_call_accept(&j->call, s);
-    core_queue_job(p->core, step_only_renames(j) ? CORE_FROZEN : CORE_SNAPSHOTS, j->request->app,
-                   run_swap_job, swap_job_done, j);
+    if (is_verification(j->request))
+        core_queue_job(p->core, CORE_QUERIES, j->request->app, run_swap_job, swap_job_done, j);
+    else
+        core_queue_job(p->core, step_only_renames(j) ? CORE_FROZEN : CORE_SNAPSHOTS,
+                       j->request->app, run_swap_job, swap_job_done, j);
 }
 
 bool swap_is_running(const struct asnapshots *p, uint64_t id) {
-    list_each (it, &p->swaps)
-        if (list_entry(it, struct swap_job, link)->request->id == id) return true;
+    list_each (it, &p->swaps) {
+        const Orlop__NodeSwapRequest *q = list_entry(it, struct swap_job, link)->request;
+        if (q->id == id && !is_verification(q)) return true;
+    }
     return false;
 }
 

@@ -92,15 +92,29 @@ static void unknown(struct compose_project *c, const struct cf_node *at, const s
              near ? "; did you mean \"" : "", near ? near : "", near ? "\"?" : "");
 }
 
+/* Extensions are ignored, so a typing error in Orlop's own would silently remove a standby or a route. */
+static void check_extension(struct compose_project *c, const struct cf_node *at,
+                            const struct cf_table *t, const char *name) {
+    static const char *const own[] = {"x-orlop"};
+    if (!cf_key_of(t, own[0])) return;
+
+    const size_t len = strlen(own[0]);
+    if (str_starts(name, "x-orlop."))
+        cf_warn(c, at, "extension", "it is ignored; write x-orlop: {%.60s: ...}", name + len + 1);
+    else if (str_starts(name, "x-o") && strlen(name) <= len + 1 && nearest_name(name, own, 1))
+        cf_warn(c, at, "extension", "it is ignored; did you mean \"x-orlop\"?");
+}
+
 static void check_object(struct compose_project *c, const struct cf_node *n,
                          const struct cf_table *t) {
     for (uint32_t i = 0; i < n->n; i++) {
         const char *name = n->entries[i].key;
         const struct cf_key *k = cf_key_of(t, name);
-        if (!k && !t->closed && str_starts(name, "x-")) continue;
         size_t mark = cf_enter(c, name);
         if (k)
             cf_check(c, n->entries[i].value, k);
+        else if (!t->closed && str_starts(name, "x-"))
+            check_extension(c, n->entries[i].value, t, name);
         else
             unknown(c, n->entries[i].value, t, name);
         cf_leave(c, mark);

@@ -53,7 +53,7 @@ static const char *duration_part(const char **s, uint64_t *total) {
         }
     if (!digits) return "a number is missing";
     size_t len = unit(p, &ns);
-    if (!len) return *p ? "unknown unit" : "missing unit";
+    if (!len || isalpha((unsigned char) p[len])) return *p ? "unknown unit" : "missing unit";
     if (__builtin_mul_overflow(whole, ns, &v)) return "out of range";
     if (isfinite(scale)) v += (uint64_t) (fraction * ((double) ns / scale));
     if (__builtin_add_overflow(*total, v, total) || *total > (uint64_t) INT64_MAX)

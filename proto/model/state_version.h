@@ -90,7 +90,7 @@ enum {
     RULES_LONG_HISTORY = 10,   /* an app keeps up to STATE_HISTORY_MAX older revisions */
     RULES_CACHES = 10,         /* anonymous volumes that are caches do not pin their replica */
     RULES_SHARED_BACKUPS = 10, /* backups include volumes that several apps use */
-    RULES_DIFFERENCES = 10,    /* nodes read CaptureRequest.as_patches */
+    RULES_DIFFERENCES = 10,    /* nodes read CaptureRequest.as_patches, and verify staged copies */
 
     RULES_NEWEST = 10,
 };

@@ -158,6 +158,8 @@ static int swap_files(const Orlop__NodeSwapRequest *q) {
     struct files *here = &machines[sim.machine];
     struct staged *dir = find_staged(sim.machine, q->id);
     const int64_t tree_ms = strtoll(q->fills[0]->tree, NULL, 16);
+    if (q->step == ORLOP__NODE_SWAP_REQUEST__STEP__VERIFY)
+        return dir && dir->written_ms == tree_ms ? 0 : -ENODATA;
     if (!dir) dir = find_staged(sim.machine, 0);
     ensure(dir);
     dir->swap = q->id;

@@ -48,6 +48,8 @@ static void print_failover_plan(const char *service, const Orlop__FailoverPlan *
     if (copy && copy->lag_known)
         render_message("The standby copy of %s on %s is %s old.", service, copy->node,
                        duration_exact(copy->lag_ms, age));
+    else if (copy && !copy->copy_unix_ms)
+        render_message("%s has no standby copy on %s yet.", service, copy->node);
     else if (copy)
         render_message("The age of the standby copy of %s on %s is unknown.", service, copy->node);
     if (copy && *copy->reason) render_message("Warning: %s.", copy->reason);
@@ -142,13 +144,21 @@ int cmd_failover(struct cli *cli, int argc, char **argv) {
     auto_free char *app = NULL;
     auto_client struct client *c = NULL;
     SCOPED_ARENA(a, CLIENT_ARENA_MAX);
-    r = project_app(cli, false, &app);
+    char *service = args.operands[0], *slash = strchr(service, '/'); /* as `status` names it */
+    if (slash) {
+        app = need(mem_strndup(service, (size_t) (slash - service)));
+        service = slash + 1;
+    } else {
+        r = project_app(cli, false, &app);
+    }
+    if (slash && cli->project.name && !str_eq(cli->project.name, app))
+        return args_error(&failover_usage, "-p names another app than the operand");
     if (!r) r = client_open(cli, &c);
     if (!r) r = client_require_feature(c, GATED_STANDBY);
     if (r) return r;
     struct failover f = {.client = c, .request = ORLOP__FAILOVER_REQUEST__INIT};
     f.request.app = app;
-    f.request.service = args.operands[0];
+    f.request.service = service;
     f.request.force = force;
     r = read_failover_plan(&f, &a);
     if (r) return r;

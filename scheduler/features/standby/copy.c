@@ -13,7 +13,7 @@
 #include "scheduler/features/snapshots/state/snaps_quota.h"
 #include "scheduler/features/snapshots/tree_transfer.h"
 
-enum { CLOCK_TIMEOUT_MS = 10000, CLOCK_RESPONSE_BYTES = 4096 };
+enum { CLOCK_TIMEOUT_MS = 10000, CLOCK_RESPONSE_BYTES = 4096, LAYOUT_MAX = 17 };
 
 struct copy_op {
     struct operation op;
@@ -24,6 +24,7 @@ struct copy_op {
     struct choice choice;
     struct snap_capture *capture;
     struct tree_transfer *transfer;
+    char layout[LAYOUT_MAX]; /* the current one, which the record gets with the copy */
     bool holds_gc, unchanged, uses_base, as_patches;
 };
 
@@ -61,6 +62,10 @@ static int call_standby_node(struct copy_op *c, uint32_t method, const ProtobufC
     return r < 0 ? err_say(&c->op.err, -EAGAIN, "node %s is not connected", c->tracker->node) : 0;
 }
 
+static bool is_changing_layout(const struct copy_op *c) {
+    return !str_eq(c->layout, c->row->layout);
+}
+
 /* The tree from which the volume's differences are taken, or NULL. */
 static char *base_of_volume(const struct copy_op *c, const char *volume) {
     const Orlop__SnapPart *old = standbys_find_volume_part(c->row->ready, volume);
@@ -72,11 +77,13 @@ static bool supports_patches(const struct state *s, const char *node) {
     return n && n->inventory->rules >= RULES_DIFFERENCES;
 }
 
-static void request_patches_if_supported(struct copy_op *c, Orlop__CaptureRequest *q) {
+static void request_patches_if_supported(struct copy_op *c, const struct standby *b,
+                                         Orlop__CaptureRequest *q) {
     const struct state *s = &c->op.sched->state;
     c->as_patches = supports_patches(s, c->row->primary) && supports_patches(s, c->row->node);
     /* A copy without a base sends all data, so only damage justifies that. */
-    c->uses_base = c->tracker->failure.code != -EBADMSG;
+    c->uses_base =
+        c->tracker->failure.code != -EBADMSG && !standby_tracker_has_lost_copy(c->tracker, b);
 
     q->as_patches = c->as_patches;
     for (size_t i = 0; i < q->n_places; i++) {
@@ -99,8 +106,14 @@ static int check_copy_was_recorded(struct operation *op) {
 static int propose_copy_as_ready(struct operation *op) {
     struct copy_op *c = copy_of(op);
     Orlop__Standby next = *c->row;
+    Orlop__StandbyCopy unused = ORLOP__STANDBY_COPY__INIT;
     if (!c->unchanged) next.spare = next.ready;
     next.ready = &c->copy;
+    if (is_changing_layout(c)) {
+        unused.swap = snapshots_new_swap_id();
+        next.spare = &unused;
+        next.layout = c->layout;
+    }
     return propose_record(c, next, check_copy_was_recorded);
 }
 
@@ -147,7 +160,8 @@ static int transfer_copy(struct operation *op) {
                        "`orlop snapshot rm`");
     c->copy.parts = m->parts;
     c->copy.n_parts = m->n_parts;
-    c->unchanged = m->n_parts == c->row->ready->n_parts && !c->tracker->failure.code;
+    c->unchanged = m->n_parts == c->row->ready->n_parts && !c->tracker->failure.code &&
+                   c->uses_base && !is_changing_layout(c);
     for (size_t i = 0; i < m->n_parts; i++) {
         const Orlop__SnapPart *p = m->parts[i],
                               *old = standbys_find_volume_part(c->row->ready, p->place->volume);
@@ -170,7 +184,7 @@ static int capture_volumes(struct copy_op *c, const struct standby *b) {
     if (r < 0) return r;
     Orlop__CaptureRequest *q = map_get(&c->choice.nodes, b->primary->name);
     q->skip_unchanged = true;
-    request_patches_if_supported(c, q);
+    request_patches_if_supported(c, b, q);
     c->choice.flags |= SELECT_MADE;
     snap_gc_hold(x, c->row->primary, c->row->app);
     snap_gc_hold(x, c->row->node, c->row->app);
@@ -189,11 +203,12 @@ static uint64_t hash_volume_layout(const struct standby *b) {
     return hash;
 }
 
-/* A staging directory keeps its volumes and their size limits, so changing either needs new directories. */
+/* A staging directory keeps its volumes and their size limits, so changing either needs new directories. The ready one has
+ * the only copy, and is replaced once the next copy is complete. Until then the record's layout is "spare " and the digest. */
 static int update_layout_then_capture(struct operation *op) {
     struct copy_op *c = copy_of(op);
     const bool was_proposed = c->row != NULL;
-    char layout[17];
+    char of_spare[sizeof "spare " + LAYOUT_MAX];
     struct standby b;
     c->row = NULL;
     if (find_standby_if_unchanged(c, &b) < 0 || standby_check_primary_volumes(&b, &op->err) < 0)
@@ -201,12 +216,14 @@ static int update_layout_then_capture(struct operation *op) {
     if (!c->copy.clock)
         return err_say(&op->err, -EBADMSG, "node %s sent an invalid time", b.row->node);
     if (!(c->row = arena_copy(&op->arena, &b.row->base))) return -ENOMEM;
-    snprintf(layout, sizeof layout, "%016llx", (unsigned long long) hash_volume_layout(&b));
-    if (str_eq(layout, c->row->layout)) return capture_volumes(c, &b);
+
+    snprintf(c->layout, sizeof c->layout, "%016llx", (unsigned long long) hash_volume_layout(&b));
+    snprintf(of_spare, sizeof of_spare, "spare %s", c->layout);
+    if (!is_changing_layout(c) || str_eq(of_spare, c->row->layout)) return capture_volumes(c, &b);
     if (was_proposed) return err_say(&op->err, -EAGAIN, "the volumes changed during the copy");
+
     Orlop__Standby next = *c->row;
-    next.layout = layout;
-    next.ready->swap = snapshots_new_swap_id();
+    next.layout = of_spare;
     next.spare->swap = snapshots_new_swap_id();
     return propose_record(c, next, update_layout_then_capture);
 }

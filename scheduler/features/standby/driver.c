@@ -17,6 +17,7 @@
 #include "scheduler/state/leftovers.h"
 #include "scheduler/state/rules.h"
 #include "scheduler/state/shares.h"
+#include "verify.h"
 
 enum {
     COPIES_AT_ONCE = 64,
@@ -162,7 +163,7 @@ static bool is_copy_due(struct sched *s, const struct standby *b, const struct s
     if (!*t->clock.boot_id) return true;
     if (t->failure.code && !snapshots_is_transient(t->failure.code))
         interval_ms = interval_ms < STANDBY_BACKOFF_MS ? interval_ms : STANDBY_BACKOFF_MS;
-    else if (t->failure.code || !standby_has_copy(b))
+    else if (t->failure.code || !standby_has_copy(b) || standby_tracker_has_lost_copy(t, b))
         interval_ms = STANDBY_RETRY_MS;
     for (unsigned i = 1; i < t->failures && 2 * interval_ms <= (int64_t) b->policy->every_ms; i++)
         interval_ms *= 2;
@@ -206,6 +207,7 @@ static struct standby_tracker *maintain_standby(struct sched *s, const struct st
     }
     replace_standby_node_if_unfit(s, b, t);
     if (b->node->up) fetch_images(s, b, t);
+    standby_verify_if_due(s, b, t);
     fail_over_if_due(s, b, t);
     return is_copy_due(s, b, t) ? t : NULL;
 }

@@ -53,7 +53,9 @@ static Orlop__StandbyStatus *describe_standby(struct sched *s, struct arena *a,
     const struct service *svc = f->standby.owner;
     Orlop__StandbyStatus *m = standby_status(s, &f->standby, a);
     if (!m) return NULL;
-    const char *flaw = f->plan.lossless ? "" : m->reason;
+    /* What has prevented every copy will probably prevent this one too. */
+    const bool has_no_copy = !m->copy_unix_ms && str_eq(m->state, "missing");
+    const char *flaw = f->plan.lossless && !has_no_copy ? "" : m->reason;
     if (standby_service_should_run(svc))
         snprintf(text, sizeof text, "%s", flaw);
     else

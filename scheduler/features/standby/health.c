@@ -67,6 +67,10 @@ static enum health assess_copy(const struct sched *s, const struct standby *b,
     if (r < 0)
         return r == -ENOSPC && b->node->mode == ORLOP__NODE_MODE__NODE_ACTIVE ? NO_ROOM : MISSING;
     if (!standby_has_copy(b)) return assess_first_copy(b, &failure, why);
+    if (facts->copy_is_gone) {
+        err_say(why, -ENODATA, "the files of its copy are gone from node %s", b->row->node);
+        return MISSING;
+    }
     if (standby_check_covers_all_data(b, why) < 0) return MISSING;
     *why = facts->images;
     if (why->code) return why->code == -EINPROGRESS ? COPYING : MISSING;
@@ -102,16 +106,20 @@ static const Orlop__Swap *find_failed_failover(const struct standby *b) {
     const bool has_failed = w->back || w->phase == ORLOP__SWAP__PHASE__FAILED;
     const bool is_same =
         str_eq(w->failover->service, b->owner->name) && str_eq(w->failover->to, b->row->node);
-    return has_failed && is_same && *w->text ? w : NULL;
+    /* A copy takes the same steps as a failover does before it changes anything. */
+    const bool is_disproved = !w->back && b->row->ready->unix_ms > w->since_unix_ms;
+    return has_failed && is_same && !is_disproved && *w->text ? w : NULL;
 }
 
 /* What the user should know about a ready standby, if WHY says nothing yet. */
 static void add_reservation(const struct sched *s, const struct standby *b, struct err *why) {
     const Orlop__Swap *failed = find_failed_failover(b);
+    /* A primary that has only lost its volumes still votes. */
+    const bool is_last_copy = standbys_is_last_copy(b->state, b->row);
     if (why->code) return;
     if (failed)
         err_say(why, -EIO, "its last failover did not succeed: %s", failed->text);
-    else if (quorum_without_primary(s, b) == QUORUM_NEEDS_TAKEOVER)
+    else if (!is_last_copy && quorum_without_primary(s, b) == QUORUM_NEEDS_TAKEOVER)
         err_say(why, -ENOLINK,
                 "node %s has the only vote, so a failover needs `orlop recover` first",
                 b->primary->name);
@@ -210,7 +218,8 @@ static void report_standby_problems(const struct problem_sink *to, const struct 
     const enum health health = assess_standby_health(s, b, &facts, &why);
     const bool is_due = failover_plan_if_due(&a, b, &facts, &unused, &blocked) < 0;
     struct finding automatic = f;
-    if (!b->policy->max_loss_ms && b->row && standbys_is_last_copy(b->state, b->row))
+    if (!b->policy->max_loss_ms && b->row && standbys_is_last_copy(b->state, b->row) &&
+        !facts.copy_is_gone)
         automatic.template = "run `orlop failover -p APP SERVICE`";
     if (is_due || (health == READY && why.code))
         problem_report(to, automatic, "it cannot fail over automatically: %s",
@@ -231,6 +240,9 @@ static void report_standby_problems(const struct problem_sink *to, const struct 
     f.kind = health == LATE      ? PROBLEM_STANDBY_LATE
              : health == NO_ROOM ? PROBLEM_STANDBY_NO_ROOM
                                  : PROBLEM_STANDBY_MISSING;
+    if (facts.copy_is_gone && standbys_is_last_copy(b->state, b->row))
+        f.template = "bring back the primary's volumes, or mount the standby's disk; otherwise see "
+                     "`orlop help standby`";
     if (health == COPYING) f.delay_ms = PROBLEM_STARTUP_MS;
     if (health == LATE && standbys_is_last_copy(b->state, b->row))
         f.template = standbys_primary_status(b->state, b->row) == SOURCE_DOWN

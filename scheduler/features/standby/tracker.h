@@ -16,6 +16,20 @@ struct standby_clock {
     int64_t requested_ms; /* by this machine's CLOCK_BOOTTIME */
 };
 
+/* The last check that the ready copy still exists (verify.h). */
+struct standby_verification {
+    struct node_call *call;
+    int64_t due_ms;
+    uint64_t swap; /* this and the next identify the copy */
+    int64_t copy_unix_ms;
+    bool is_gone;
+};
+
+static inline bool standby_verification_is_current(const struct standby_verification *v,
+                                                   const struct standby *b) {
+    return v->swap == b->row->ready->swap && v->copy_unix_ms == b->row->ready->unix_ms;
+}
+
 /* Of one standby record. Times are monotonic. */
 struct standby_tracker {
     struct operation *op;              /* the running copy or clock request, or NULL */
@@ -24,6 +38,7 @@ struct standby_tracker {
     unsigned failures; /* copies that froze the service in vain since the last success */
     uint32_t pause_us;
     struct standby_clock clock;
+    struct standby_verification verification;
     uint64_t images_hash; /* of the definitions to which the next applies */
     struct err images;
     int64_t fit_ms;                    /* when the standby node was last usable */
@@ -50,6 +65,8 @@ struct standby_tracker *standby_tracker_find_or_create(struct sched *s, const st
 void standby_trackers_prune(struct sched *s);
 /* Cancels the operation of T (may be NULL). False: its last entry is still pending. */
 bool standby_tracker_cancel_copy(struct standby_tracker *t);
+/* Whether the standby node has lost the files of B's ready copy. */
+bool standby_tracker_has_lost_copy(const struct standby_tracker *t, const struct standby *b);
 /* Call on each tick, so that the lost interval covers tasks that end during the silence. */
 void standby_tracker_record_fence_timeout(struct standby_tracker *t, const struct standby *b);
 struct standby_facts standby_facts_of(const struct sched *s, const struct standby *b);

@@ -34,6 +34,14 @@ case_failover_with_a_project_file() {
     expect_output 0 '^create table$' o exec -T db cat /init.sql
 }
 
+case_misspelled_extension_gets_a_warning() {
+    write_shop 2s
+    sed 's/x-orlop:/x-orlpo:/' compose.yaml >swapped.yaml
+    expect_output 0 'x-orlpo: it is ignored; did you mean "x-orlop"' o -f swapped.yaml config -q
+    sed 's/x-orlop: .*/x-orlop.standby: 2s/' compose.yaml >dotted.yaml
+    expect_output 0 'write x-orlop: \{standby: ' o -f dotted.yaml config -q
+}
+
 case_dead_disk_does_not_overwrite_the_copy() {
     deploy 2s precious
     reboot_with_empty_disk "$primary"
@@ -48,6 +56,56 @@ case_dead_disk_does_not_overwrite_the_copy() {
     expect_db "$second" precious
     await_copy
     expect_absent "problems" '^volume.missing$' problems
+}
+
+case_emptied_volume_does_not_block_the_next_standby() {
+    deploy 2s emptied
+    local old=$primary
+    rm -r "$test_dir/$old/state/volumes/shop_data/_data"
+    eventually '^volume.missing$' problems
+    expect_output 0 'may be lost' o failover --yes shop/db
+    expect_db "$second" emptied
+    await_copy
+    expect "the new standby" "$old" "$second"
+    expect_output 0 'no writes were lost' o failover db
+    expect_db "$old" emptied
+}
+
+case_deleted_copy_is_noticed() {
+    deploy 2s deleted
+    write_shop 1h
+    expect_code 0 o up
+    await_standby
+    machine_kill "$primary"
+    await_down "$primary"
+    rm -r "$test_dir/$second"/state/volumes/.swaps/*
+    eventually '^missing$' standby .state
+    expect_output 1 "the files of its copy are gone from node m$second" o failover --force --yes db
+
+    local since
+    since=$(date +%s%3N)
+    machine_boot "$primary"
+    await_standby "$since"
+    expect_db "$primary" deleted
+}
+
+case_copy_survives_a_change_of_volumes() {
+    deploy 2s before
+    # The copy that would follow the change cannot be stored.
+    chattr +i "$test_dir/$second/state/volumes/.swaps" || fail "make the staging directory immutable"
+    sed -i 's|"wal:/wal"|&, "extra:/extra"|; s|wal: }|wal: , extra: }|' compose.yaml
+    expect_code 0 o up
+    eventually 'not permitted' standby .reason
+    chattr -i "$test_dir/$second/state/volumes/.swaps"
+    machine_kill "$primary"
+    await_down "$primary"
+
+    write_shop 2s
+    expect_code 0 o up -d
+    expect_code 0 o failover --force --yes db
+    expect_db "$second" before
+    machine_boot "$primary"
+    await_copy
 }
 
 case_dead_disk_fails_over_automatically() {

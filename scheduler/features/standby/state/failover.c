@@ -117,6 +117,11 @@ static int plan_promotion(struct arena *a, const struct standby *b,
                           struct err *why) {
     struct err omitted = {0};
     if (!b->row->ready->n_parts) return err_say(why, -ENODATA, "its first copy was not completed");
+    if (facts->copy_is_gone)
+        return err_say(why, -ENODATA,
+                       "the files of its copy are gone from node %s; if a disk is unmounted there, "
+                       "mount it",
+                       b->row->node);
     for (size_t i = 0; i < b->group.n_volumes; i++) {
         const char *volume = b->group.volumes[i]->name;
         /* After the removal of the primary, it is unknown whether the volume ever existed. */
@@ -168,6 +173,11 @@ int failover_plan(struct arena *a, const struct standby *b, const struct standby
     if (source == SOURCE_REPLACED)
         return err_say(why, -ENODATA, "it has no standby copy; see `orlop status`");
     int r = swaps_check_none_in_progress(b->state, b->row->app, why);
+    if (!r && b->node && !b->node->up)
+        r = err_say(why, -EHOSTDOWN,
+                    "its standby node %s is down; start that node, or wait until Orlop has made "
+                    "another standby",
+                    b->node->name);
     if (!r) r = standby_check_node(b, b->node, why);
     if (!r)
         r = source == SOURCE_UP ? plan_lossless_move(a, b, ret, why)
