@@ -17,9 +17,11 @@ boot_guest() {
     truncate -s 4G data.img
     mkfs.ext4 -q data.img
     cat >job/main <<SH
-#!/bin/sh -e
+#!/bin/bash -e
+set -o pipefail
 modprobe -a nf_tables nf_conntrack nf_conntrack_netlink nft_ct veth bridge overlay fuse tun
-ORLOP_IN_GUEST=1 ORLOP_TEST_PATIENCE=5 ORLOP_DEPLOYMENTS=$deployments ORLOP_BUILD=$build $root/tests/vm/small_server.sh
+ORLOP_IN_GUEST=1 ORLOP_TEST_PATIENCE=5 ORLOP_DEPLOYMENTS=$deployments ORLOP_BUILD=$build $root/tests/vm/small_server.sh 2>&1 |
+    tee /dev/console # so that a guest that hangs shows how far it came
 SH
     chmod +x job/main
     mapfile -t files < <(find "$build"/{cli,runtime} -type f -perm -u+x -name 'orlop*' ! -name orlop-sim ! -name orlop-client)
