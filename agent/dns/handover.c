@@ -3,12 +3,15 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
 #include "runtime/keeper/fdstore.h"
 #include "runtime/keeper/outq.h"
+#include "runtime/linux/user.h"
 
 enum {
     KEEPER_TIMEOUT_MS = 2000,
@@ -80,12 +83,22 @@ static bool is_connected(const struct dns_handover *k) {
     return k->connection >= 0 && packet_receive(k->connection, &byte, 1, fds, &n) == -EAGAIN;
 }
 
+/* Only of this thread, unlike setresuid(). The effective UID, and so all permissions, stay. */
+static bool set_real_uid(uid_t uid) {
+    return syscall(SYS_setresuid, uid, -1, -1) == 0;
+}
+
+/* The kernel counts unread descriptors for the sender's real UID. An unprivileged process of that UID cannot pass any once they
+ * exceed its RLIMIT_NOFILE, so some hundred networks would break nginx and CRIU in each container that runs as root. */
 static int send_sockets_to_keeper(const struct dns_handover *k, const int *fds, size_t n) {
+    const uid_t own = getuid();
+    const bool is_switched = set_real_uid(USER_PARKED_DESCRIPTORS); /* it may be unmapped */
     int r = 0;
     for (size_t i = 0, some; r == 0 && i < n; i += some) {
         some = n - i < PACKET_FDS ? n - i : PACKET_FDS;
         r = packet_send(k->connection, "", 1, fds + i, some);
     }
+    if (is_switched) ensure(set_real_uid(own));
     return r;
 }
 

@@ -24,6 +24,8 @@ enum {
 /* UIDs reserved for micro-VM jails, far from ordinary users and /etc/subuid. The kernel has per-user limits, such as
  * descriptors in flight, so a process with a jail's UID could make its execs and health checks fail. */
 enum { USER_JAILS_FIRST = 0x60000000, USER_JAILS = 0x10000000 };
+/* The descriptors that the agent parks in a socket count for this UID, which would be the jail of inode 0. */
+enum { USER_PARKED_DESCRIPTORS = USER_JAILS_FIRST };
 
 struct user_identity {
     uid_t uid;
