@@ -38,7 +38,7 @@ fi
 
 # shellcheck source=tests/lib/node.sh
 . "$root/tests/lib/node.sh"
-mkdir -m 700 "$ORLOP_STATE_DIR" && mount /dev/vdc "$ORLOP_STATE_DIR" || fail "mount the data disk"
+mkdir "$ORLOP_STATE_DIR" && mount /dev/vdc "$ORLOP_STATE_DIR" && chmod 700 "$ORLOP_STATE_DIR" || fail "mount the data disk"
 test_cleanup() { umount "$ORLOP_STATE_DIR"; }
 cd "$test_dir" || exit 1
 node_start >/dev/null
