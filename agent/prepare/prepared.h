@@ -43,7 +43,8 @@ struct prepare_input {
     uint64_t boot;
     uint32_t attempt;
     bool keeper_knows_groups;
-    bool has_run;                                    /* exempts the task from the image quota */
+    int oom_score; /* unless the service sets one: oom_initial_score() */
+    bool has_run;  /* exempts the task from the image quota */
     struct prepare_network networks[LIMIT_NETWORKS]; /* in the order of task->addresses */
     size_t n_networks;
     /* Running tasks whose namespaces it shares: their ids, "" = none. */

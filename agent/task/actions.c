@@ -27,6 +27,7 @@
 #include "agent/snapshot/snapshots.h"
 #include "agent/task/actions.h"
 #include "agent/task/live_update.h"
+#include "agent/task/oom.h"
 #include "agent/task/vm_suspension.h"
 #include "agent/volumes/mount_helper.h"
 #include "proto/base/log.h"
@@ -202,6 +203,7 @@ static void prepare_fill(struct agent *a, struct prepare_job *j, const struct ta
                                    .boot = t->boot,
                                    .attempt = t->attempt,
                                    .keeper_knows_groups = klink_knows_groups(a->klink),
+                                   .oom_score = oom_initial_score(a->oom),
                                    .has_run = t->ran,
                                    .ret_missing = j->missing};
     arena_init(&j->arena, 64 << 20);

@@ -140,6 +140,10 @@ static void start_ranking_ordinary_containers(struct memory_watch *w) {
     (void) update_ranks(w, false);
 }
 
+int memory_watch_initial_score(const struct memory_watch *w) {
+    return w->ranks_ordinary ? oom_rank_score(OOM_RANK_OTHER, w->may_lower) : 0;
+}
+
 /* ---- the shortage ---- */
 
 static void add_if_among_largest(struct memory_watch *w, const char *name, uint64_t bytes) {

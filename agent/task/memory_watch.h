@@ -12,6 +12,9 @@ struct memory_watch;
 must_use int memory_watch_new(struct core *core, struct memory_watch **ret); /* mem_free it */
 void memory_watch_poll(struct memory_watch *w); /* about once a second */
 
+/* The oom_score_adj of an ordinary container. A new one must not start with a better score, and so have others killed. */
+int memory_watch_initial_score(const struct memory_watch *w);
+
 /* The kernel has killed a process in CGROUP, which is T's; T may be NULL. Returns whether the cause was the node's memory,
  * not the container's limit. */
 bool memory_watch_explain_kill(struct memory_watch *w, const struct task *t, const char *cgroup);

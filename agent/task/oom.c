@@ -34,6 +34,10 @@ static uint64_t kills_on_this_machine(void) {
     return at && sscanf(at + sizeof key - 1, "%" SCNu64, &n) == 1 ? n : 0;
 }
 
+int oom_initial_score(const struct oom *o) {
+    return o ? memory_watch_initial_score(o->memory) : 0;
+}
+
 bool oom_was_shortage(struct oom *o, const struct task *t, const char *cgroup) {
     return o && memory_watch_explain_kill(o->memory, t, cgroup);
 }

@@ -14,7 +14,8 @@ enum { OOM_POLL_MS = 1000 };
 must_use int oom_new(struct core *core, struct oom **ret);
 void oom_close(struct oom *o);
 
-/* As memory_watch_explain_kill and memory_watch_report. O may be NULL. */
+/* As memory_watch_initial_score, memory_watch_explain_kill and memory_watch_report. O may be NULL. */
+int oom_initial_score(const struct oom *o);
 bool oom_was_shortage(struct oom *o, const struct task *t, const char *cgroup);
 Orlop__MemoryShortage *oom_report_shortage(struct oom *o);
 

@@ -313,6 +313,11 @@ void memory_watch_poll(struct memory_watch *w) {
     (void) w;
 }
 
+int memory_watch_initial_score(const struct memory_watch *w) {
+    (void) w;
+    return 0;
+}
+
 bool memory_watch_explain_kill(struct memory_watch *w, const struct task *t, const char *cgroup) {
     (void) w, (void) t, (void) cgroup;
     return false;

@@ -39,6 +39,7 @@ case_scores_follow_the_ranks() {
     await_score files $((ordinary - 400))
     await_score web "$ordinary"
     expect "an explicit score" 7 "$(score_of explicit)"
+    expect_output 0 "^$ordinary\$" orlop run --rm -T web cat /proc/self/oom_score_adj </dev/null
 
     expect_code 0 allocate modest 12
     await_score modest "$ordinary"
