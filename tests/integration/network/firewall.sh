@@ -165,14 +165,19 @@ if iptables-legacy -P FORWARD DROP 2>/dev/null; then # not every kernel has it
     iptables-legacy -A INPUT -i lo -j ACCEPT
     iptables-legacy -A INPUT -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT
     check "iptables-legacy, closed" closed "iptables-legacy -I INPUT -p tcp --dport 8080 -j ACCEPT"
-    iptables-legacy -I INPUT -p tcp --dport 8080 -j ACCEPT
+    # In a chain of their own, because Orlop inserts a rule into INPUT at any time.
+    iptables-legacy -N ports
+    iptables-legacy -A INPUT -j ports
+    iptables-legacy -I ports -p tcp --dport 8080 -j ACCEPT
     check "iptables-legacy with the port" open
-    iptables-legacy -R INPUT 1 -p tcp -m multiport --dports 22,8000:8079 -j ACCEPT
+    iptables-legacy -R ports 1 -p tcp -m multiport --dports 22,8000:8079 -j ACCEPT
     check "iptables-legacy with other ports" closed "also add that rule to the file"
-    iptables-legacy -R INPUT 1 -p tcp -m multiport --dports 22,8000:8080 -j ACCEPT
+    iptables-legacy -R ports 1 -p tcp -m multiport --dports 22,8000:8080 -j ACCEPT
     check "iptables-legacy with a list of ports" open
     iptables-legacy -P INPUT ACCEPT
     iptables-legacy -F INPUT
+    iptables-legacy -F ports
+    iptables-legacy -X ports
 fi
 ufw ""
 check "ufw's rules again" closed ""

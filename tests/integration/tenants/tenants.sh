@@ -89,12 +89,12 @@ send \x03
 eof
 PTY
 
-# What ended containers leave with another one counts on.
+# What ended containers leave with another one counts on. The kernel must kill the writer: without `holds`, the next one waits.
 cat >left.yaml <<'YAML'
 name: left
 services:
   holds: {image: busybox, command: [sleep, "100000"], ipc: shareable, mem_limit: 8m, memswap_limit: 8m}
-  writes: {image: busybox, profiles: [run], ipc: "service:holds", mem_limit: 16m, memswap_limit: 16m}
+  writes: {image: busybox, profiles: [run], ipc: "service:holds", oom_score_adj: 1000, mem_limit: 16m, memswap_limit: 16m}
 YAML
 on 1 orlop tenant create initech --isolation any --memory 24m >/dev/null || fail "tenant create"
 left() { on 1 orlop --tenant initech -f left.yaml "$@"; }
