@@ -88,6 +88,7 @@ enum {
         10,                    /* a commit repeats the migrations of the services that it changes */
     RULES_VOLUME_IDS = 10,     /* EntryVolume.report */
     RULES_LONG_HISTORY = 10,   /* an app keeps up to STATE_HISTORY_MAX older revisions */
+    RULES_EXPIRED_TAGS = 10,   /* a tag that garbage collection has removed leaves no record */
     RULES_CACHES = 10,         /* anonymous volumes that are caches do not pin their replica */
     RULES_SHARED_BACKUPS = 10, /* backups include volumes that several apps use */
     RULES_DIFFERENCES = 10,    /* nodes read CaptureRequest.as_patches, and verify staged copies */

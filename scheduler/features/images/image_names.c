@@ -256,12 +256,15 @@ static bool may_untag(const struct sched *s, const ProtobufCMessage *req, const 
 void image_names_on_removed(struct sched *s, const ProtobufCMessage *req,
                             const ProtobufCMessage *one, const char *node) {
     const Orlop__ImageRemoveAnswer *m = (const void *) one;
+    /* Only garbage collection reports what it has reclaimed. See images_store_name(). */
+    const Orlop__ImageOrigin origin = m->reclaimed ? ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY
+                                                   : ORLOP__IMAGE_ORIGIN__IMAGE_ORIGIN_UNSET;
     struct map done = {0};
     for (size_t i = 0; i < m->n_untagged; i++) {
         auto_free char *full = qualified_tag_name(m->untagged[i]);
         if (!full || map_get(&done, full) || !may_untag(s, req, full, node)) continue;
         emit_image_event(s, "image.untagged", image_name_short(full), "");
-        propose_image_name(s, full, "", node, ORLOP__IMAGE_ORIGIN__IMAGE_ORIGIN_UNSET, "");
+        propose_image_name(s, full, "", node, origin, "");
         (void) !map_set(&done, full, s); /* a failure only risks a duplicate entry */
     }
     for (size_t i = 0; forward_is_scheduler_node(s, node) && i < m->n_deleted; i++)

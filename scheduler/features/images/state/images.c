@@ -36,6 +36,11 @@ static bool is_tenant_image_name(const struct state *s, const char *name) {
     return s->rules >= RULES_TENANT_IMAGES && image_name_is_of_tenant(name);
 }
 
+/* With one tag for each commit, such removals would fill the table and evict the names that are in use. */
+static bool has_expired(const struct state *s, const Orlop__ImageName *removal) {
+    return s->rules >= RULES_EXPIRED_TAGS && removal->origin == ORLOP__IMAGE_ORIGIN__IMAGE_REGISTRY;
+}
+
 static void evict_oldest_name(struct state *s) {
     const char *name;
     for (size_t i = 0; map_next(&s->images, &i, &name, NULL);) {
@@ -51,7 +56,7 @@ int images_store_name(struct state *s, const Orlop__ImageName *m, struct err *wh
     if (!r) r = row_new(&m->base, ROW_BYTES, "the name of an image", &row, why);
     if (r < 0) return r;
     row_free(map_del(&s->images, m->name)); /* reinserting makes it the newest entry */
-    if (!*m->digest && is_tenant_image_name(s, m->name)) {
+    if (!*m->digest && (is_tenant_image_name(s, m->name) || has_expired(s, m))) {
         row_free(row);
         return 0;
     }

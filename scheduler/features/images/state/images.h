@@ -30,7 +30,8 @@ bool images_name_expands_to(const char *image, const char *full);
 /* Whether a service of APP runs or mounts DIGEST. */
 bool images_app_uses(const Orlop__App *app, const char *digest);
 
-/* Stores a name from a log entry or Raft snapshot. Returns 0, -ENOMEM (fatal), or a rejection. */
+/* Stores a name from a log entry or Raft snapshot. A removal is stored too, unless its origin is
+ * IMAGE_REGISTRY, which says that the tag has expired. Returns 0, -ENOMEM (fatal), or a rejection. */
 must_use int images_store_name(struct state *s, const Orlop__ImageName *m, struct err *why);
 must_use int images_save_state(struct arena *a, const struct state *s, Orlop__Snapshot *out);
 void images_fini(struct state *s);
