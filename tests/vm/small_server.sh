@@ -2,6 +2,8 @@
 # A server with 1 GiB of memory, a 4 GiB disk and cgroup v2. Postgres takes writes while other apps leak memory, flood their
 # logs, and are built and deployed ORLOP_DEPLOYMENTS times (default 50). No write fails, no command is needed, and `status`
 # names each culprit.
+#
+# An emulated guest needs hours. With --host it runs on this machine, with a loop device and a limit on the containers' cgroup.
 set -u
 root=$(cd "$(dirname "$0")/../.." && pwd)
 deployments=${ORLOP_DEPLOYMENTS:-50}
@@ -31,14 +33,20 @@ SH
     cat results/main.out
     exit $status
 }
-if [ -z "${ORLOP_IN_GUEST-}" ]; then
+if [ -z "${ORLOP_IN_GUEST-}" ] && [ "${1-}" != --host ]; then
     set -e
     boot_guest
 fi
 
 # shellcheck source=tests/lib/node.sh
 . "$root/tests/lib/node.sh"
-mkdir "$ORLOP_STATE_DIR" && mount /dev/vdc "$ORLOP_STATE_DIR" && chmod 700 "$ORLOP_STATE_DIR" || fail "mount the data disk"
+# shellcheck source=tests/lib/disk.sh
+. "$test_root/tests/lib/disk.sh"
+if [ -n "${ORLOP_IN_GUEST-}" ]; then
+    mkdir "$ORLOP_STATE_DIR" && mount /dev/vdc "$ORLOP_STATE_DIR" && chmod 700 "$ORLOP_STATE_DIR" || fail "mount the data disk"
+else
+    disk_mount "$ORLOP_STATE_DIR" 4096 262144
+fi
 test_cleanup() { umount "$ORLOP_STATE_DIR"; }
 cd "$test_dir" || exit 1
 node_start >/dev/null
@@ -88,6 +96,10 @@ services:
 YAML
 
 expect_code 0 orlop -f shop/compose.yaml up --wait
+if [ -z "${ORLOP_IN_GUEST-}" ]; then
+    read -r limit < <(node_cgroups -name memory.limit_in_bytes -o -name memory.max | grep "/$(node_cgroup)/memory\.")
+    echo 800M >"$limit" || fail "cannot limit the containers' memory"
+fi
 sql() { orlop -p shop exec -T db psql -qAtU postgres -v ON_ERROR_STOP=1 "$@"; }
 expect_code 0 sql -c 'create table orders (n int, details text)' </dev/null
 
@@ -102,7 +114,10 @@ write_orders() {
     echo $n >written
 }
 watch_status() { until [ -e stop ]; do orlop status >>status.log 2>&1; nap 5; done; }
-(echo -1000 >/proc/self/oom_score_adj && write_orders | sql >writer.log 2>&1) &
+(
+    [ -z "${ORLOP_IN_GUEST-}" ] || echo -1000 >/proc/self/oom_score_adj # it stands for a client on another machine
+    write_orders | sql >writer.log 2>&1
+) &
 writer=$!
 watch_status &
 watcher=$!
