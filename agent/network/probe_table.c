@@ -51,9 +51,17 @@ static void set_fault(struct probe_table *t, struct probe_peer *p, Orlop__PathFa
     p->fault = fault;
 }
 
+static void probe_next(struct probe_table *t, struct probe_peer *p, enum probe_kind kind) {
+    if (p->next < kind) p->next = kind;
+    list_del(&p->queue);
+    list_add_head(&t->idle, &p->queue);
+}
+
 static void send_probe(struct probe_table *t, struct probe_peer *p) {
-    t->ops->send(t->ctx, p, p->missed_full || !p->confirmed);
-    p->missed_full++;
+    p->last = p->unanswered || !p->confirmed ? PROBE_KIND_DIAGNOSE : p->next;
+    p->next = PROBE_KIND_SMALL;
+    t->ops->send(t->ctx, p, p->last);
+    p->unanswered++;
     p->missed_any++;
     p->prompted = false;
     if (p->notice_rounds) p->notice_rounds--;
@@ -117,7 +125,7 @@ static void reconnect_if_due(struct probe_table *t, struct probe_peer *p) {
 }
 
 static void retry_probe(struct probe_table *t, struct probe_peer *p) {
-    if (p->missed_full >= PROBE_LIMIT) {
+    if (p->unanswered >= PROBE_LIMIT) {
         set_fault(t, p,
                   p->missed_any < PROBE_LIMIT ? ORLOP__PATH_FAULT__KIND__MTU
                   : p->notice_rounds          ? ORLOP__PATH_FAULT__KIND__ONE_WAY
@@ -128,27 +136,57 @@ static void retry_probe(struct probe_table *t, struct probe_peer *p) {
     send_probe(t, p);
 }
 
+/* Moves the idle peers whose size check is due to the front, and returns their count. The others get full-size probes anyway. */
+static size_t schedule_size_checks(struct probe_table *t) {
+    const size_t period = (t->n + PROBE_BATCH - 1) / PROBE_BATCH + PROBE_SIZE_LAG_ROUNDS;
+    size_t count = 0;
+    for (size_t i = (t->own_number + t->round) % period; i < t->n; i += period) {
+        if (t->peers[i].unanswered) continue;
+        probe_next(t, &t->peers[i], PROBE_KIND_OUTBOUND);
+        count++;
+    }
+    return count;
+}
+
 bool probe_table_run_round(struct probe_table *t) {
     bool overdue = !list_empty(&t->pending) || !list_empty(&t->failed);
     for (size_t n = count_up_to(&t->failed, PROBE_BATCH); n > 0; n--)
         retry_probe(t, peer_of_list_entry(t->failed.next));
     list_each_safe (it, &t->pending) retry_probe(t, peer_of_list_entry(it));
-    start_probes(t, PROBE_BATCH);
+    start_probes(t, PROBE_BATCH + schedule_size_checks(t));
+    t->round++;
     return overdue;
+}
+
+static void return_to_idle(struct probe_table *t, struct probe_peer *p) {
+    p->unanswered = 0;
+    set_fault(t, p, ORLOP__PATH_FAULT__KIND__NONE);
+    move_peer_to_queue(&t->idle, p);
+}
+
+/* A small probe has passed, but the full-size one before it has not. */
+static void retry_full_size(struct probe_table *t, struct probe_peer *p) {
+    if (p->last != PROBE_KIND_DIAGNOSE || p->fault) return; /* once per round */
+    p->last = PROBE_KIND_ECHO;
+    for (int i = 0; i < PROBE_SIZE_RETRIES; i++) t->ops->send(t->ctx, p, p->last);
+    p->unanswered += PROBE_SIZE_RETRIES;
 }
 
 void probe_table_handle_response(struct probe_table *t, struct probe_peer *p, bool full_size) {
     bool was_silent = p->missed_any >= PROBE_LIMIT && p->fault != ORLOP__PATH_FAULT__KIND__MTU;
     p->missed_any = p->notice_rounds = 0;
-    /* Full-size probes that were lost together with the small ones do not indicate an MTU fault. */
-    if (!p->missed_full || (!full_size && !was_silent)) return;
-    p->missed_full = 0;
-    set_fault(t, p, ORLOP__PATH_FAULT__KIND__NONE);
-    list_del(&p->queue);
-    if (full_size)
-        list_add_tail(&t->idle, &p->queue);
-    else
-        list_add_head(&t->idle, &p->queue);
+    if (!p->unanswered) return;
+
+    if (full_size || p->last == PROBE_KIND_SMALL) {
+        return_to_idle(t, p);
+    } else if (
+        was_silent) { /* probes of all sizes were lost, which does not indicate an MTU fault */
+        return_to_idle(t, p);
+        probe_next(t, p, PROBE_KIND_ECHO);
+    } else {
+        retry_full_size(t, p);
+    }
+
     if (p->confirmed || !full_size) return;
     p->confirmed = t->changed = true;
     t->n_confirmed++;
@@ -158,10 +196,8 @@ void probe_table_handle_fault_notice(struct probe_table *t, struct probe_peer *p
     p->notice_rounds = PROBE_LIMIT / 2;
     if (p->prompted) return;
     p->prompted = true;
-    if (p->missed_full) { /* our probes failed, but the peer's notice arrived, so retry now */
-        t->ops->send(t->ctx, p, false);
-    } else { /* the peer suspects a fault, so check our side next */
-        list_del(&p->queue);
-        list_add_head(&t->idle, &p->queue);
-    }
+    if (p->unanswered) /* our probes failed, but the peer's notice arrived, so retry now */
+        t->ops->send(t->ctx, p, PROBE_KIND_ECHO);
+    else /* the peer suspects a fault, so check our side next */
+        probe_next(t, p, PROBE_KIND_ECHO);
 }

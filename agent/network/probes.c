@@ -120,13 +120,18 @@ static void schedule_unreachable_update(struct aprobes *p) {
 
 /* ---- packets ---- */
 
-static void send_probes(void *ctx, const struct probe_peer *peer, bool diagnose) {
+static void send_probes(void *ctx, const struct probe_peer *peer, enum probe_kind kind) {
     const struct probe_socket *s = &((struct aprobes *) ctx)->socket;
-    uint32_t full = probe_socket_max_payload_bytes(s, peer->encrypted);
-    probe_socket_send(s, (struct probe_packet){peer->number, PROBE_REQUEST, full});
-    if (!diagnose) return;
-    probe_socket_send(s, (struct probe_packet){peer->number, PROBE_REQUEST, PROBE_SMALL_BYTES});
-    probe_socket_send(s, (struct probe_packet){peer->number, PROBE_NOTICE, PROBE_SMALL_BYTES});
+    const struct probe_packet small = {peer->number, PROBE_REQUEST, PROBE_SMALL_BYTES, 0};
+    struct probe_packet full = small, notice = small;
+    full.bytes = probe_socket_max_payload_bytes(s, peer->encrypted);
+    full.flags = kind == PROBE_KIND_OUTBOUND ? PROBE_ACCEPTS_ACK : 0;
+    notice.type = PROBE_NOTICE;
+
+    probe_socket_send(s, kind == PROBE_KIND_SMALL ? small : full);
+    if (kind != PROBE_KIND_DIAGNOSE) return;
+    probe_socket_send(s, small);
+    probe_socket_send(s, notice);
 }
 
 static void receive_probe_packets(struct aprobes *p) {
@@ -134,9 +139,11 @@ static void receive_probe_packets(struct aprobes *p) {
     for (; p->reads < READS_PER_ROUND && probe_socket_receive(&p->socket, &in); p->reads++) {
         struct probe_peer *peer = probe_table_find(&p->table, in.node);
         if (in.node && in.type == PROBE_REQUEST)
-            probe_socket_send(&p->socket, (struct probe_packet){in.node, PROBE_RESPONSE, in.bytes});
+            probe_socket_send(&p->socket, probe_response_to(in));
         else if (peer && in.type == PROBE_RESPONSE)
             probe_table_handle_response(&p->table, peer, in.bytes > PROBE_SMALL_BYTES);
+        else if (peer && in.type == PROBE_ACK)
+            probe_table_handle_response(&p->table, peer, true);
         else if (peer && in.type == PROBE_NOTICE)
             probe_table_handle_fault_notice(&p->table, peer);
     }
@@ -177,7 +184,7 @@ static void on_peers_reconnected(struct net_thread_job *j) {
     struct aprobes *p = container_of(j, struct aprobes, job);
     for (size_t i = 0; i < p->n_reconnects; i++) {
         const struct probe_peer *peer = probe_table_find(&p->table, p->reconnects[i].number);
-        if (peer) send_probes(p, peer, true);
+        if (peer) send_probes(p, peer, PROBE_KIND_DIAGNOSE);
     }
     p->n_reconnects = 0;
     p->reconnecting = false;

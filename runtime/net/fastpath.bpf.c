@@ -519,16 +519,19 @@ inline int refresh_route(const struct now *n, struct fastpath_flow *f) {
 inline int respond_to_overlay_probe(const struct now *n) {
     struct {
         struct ethhdr ethernet;
-        __u8 type;
+        struct probe_header probe;
     } __attribute__((packed)) in, out;
     if (n->skb->ifindex != n->set->overlay || bpf_skb_load_bytes(n->skb, 0, &in, sizeof in) < 0 ||
-        in.type != PROBE_REQUEST)
+        in.probe.type != PROBE_REQUEST)
         return TC_ACT_OK;
     if (n->skb->pkt_type != PACKET_HOST) return TC_ACT_SHOT;
     __builtin_memcpy(out.ethernet.h_dest, in.ethernet.h_source, ETH_ALEN);
     __builtin_memcpy(out.ethernet.h_source, in.ethernet.h_dest, ETH_ALEN);
     out.ethernet.h_proto = in.ethernet.h_proto;
-    out.type = PROBE_RESPONSE;
+    out.probe = (struct probe_header){.type = PROBE_RESPONSE};
+    if (in.probe.flags & PROBE_ACCEPTS_ACK &&
+        bpf_skb_change_tail(n->skb, ETH_HLEN + PROBE_SMALL_BYTES, 0) == 0)
+        out.probe.type = PROBE_ACK;
     if (bpf_skb_store_bytes(n->skb, 0, &out, sizeof out, 0) < 0) return TC_ACT_SHOT;
     return bpf_redirect(n->skb->ifindex, 0);
 }

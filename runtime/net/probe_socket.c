@@ -56,8 +56,14 @@ uint32_t probe_socket_max_wire_bytes(const struct probe_socket *s, bool encrypte
     return bytes + (ipv6 ? OVERLAY_HEADERS6 : OVERLAY_HEADERS);
 }
 
+struct probe_packet probe_response_to(struct probe_packet request) {
+    if (request.flags & PROBE_ACCEPTS_ACK)
+        return (struct probe_packet){request.node, PROBE_ACK, PROBE_SMALL_BYTES, 0};
+    return (struct probe_packet){request.node, PROBE_RESPONSE, request.bytes, 0};
+}
+
 void probe_socket_send(const struct probe_socket *s, struct probe_packet p) {
-    const uint8_t payload[PROBE_FULL_BYTES] = {p.type};
+    const uint8_t payload[PROBE_FULL_BYTES] = {p.type, p.flags};
     struct sockaddr_ll to = packet_address_for_device(s->device);
     uint32_t limit = probe_socket_max_payload_bytes(s, false);
     overlay_mac(p.node, to.sll_addr);
@@ -69,12 +75,15 @@ void probe_socket_send(const struct probe_socket *s, struct probe_packet p) {
 bool probe_socket_receive(const struct probe_socket *s, struct probe_packet *ret) {
     struct sockaddr_ll from = {0};
     socklen_t size = sizeof from;
-    uint8_t type = 0, mac[ETH_ALEN];
-    ssize_t n = recvfrom(s->fd, &type, 1, MSG_TRUNC, (struct sockaddr *) &from, &size);
+    struct probe_header header = {0};
+    uint8_t mac[ETH_ALEN];
+    ssize_t n =
+        recvfrom(s->fd, &header, sizeof header, MSG_TRUNC, (struct sockaddr *) &from, &size);
     if (n < 0) return false;
     const uint8_t *a = from.sll_addr;
     uint32_t node = (uint32_t) a[3] << 16 | (uint32_t) a[4] << 8 | a[5];
     overlay_mac(node, mac);
-    *ret = (struct probe_packet){memcmp(mac, a, sizeof mac) == 0 ? node : 0, type, (uint32_t) n};
+    *ret = (struct probe_packet){memcmp(mac, a, sizeof mac) == 0 ? node : 0, header.type,
+                                 (uint32_t) n, header.flags};
     return true;
 }

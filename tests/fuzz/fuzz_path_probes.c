@@ -32,8 +32,8 @@ static void check_peer(void *ctx, const struct probe_peer *p) {
     ensure(probe_table_find(ctx, p->number) == p);
 }
 
-static void send_probe(void *ctx, const struct probe_peer *p, bool diagnose) {
-    (void) diagnose;
+static void send_probe(void *ctx, const struct probe_peer *p, enum probe_kind kind) {
+    (void) kind;
     check_peer(ctx, p);
 }
 
@@ -43,6 +43,7 @@ static void receive_frame(struct probe_table *t) {
     struct probe_peer *p = probe_table_find(t, packet.node);
     if (p && packet.type == PROBE_RESPONSE)
         probe_table_handle_response(t, p, packet.bytes > PROBE_SMALL_BYTES);
+    if (p && packet.type == PROBE_ACK) probe_table_handle_response(t, p, true);
     if (p && packet.type == PROBE_NOTICE) probe_table_handle_fault_notice(t, p);
 }
 

@@ -28,22 +28,28 @@ static void run(int netns, const char *script) {
 }
 
 /* No process reads probes on machine TO, so its kernel must respond. */
-static void expect_probe_response(int from, int to) {
+static void expect_response(int from, int to, uint8_t flags) {
     struct probe_socket s;
     struct probe_packet in = {0};
     world_enter(f.machine[from]);
     assert_int_equal(probe_socket_open(&s), 0);
     probe_socket_refresh_device(&s);
     const struct probe_packet out = {(uint32_t) to + 1, PROBE_REQUEST,
-                                     probe_socket_max_payload_bytes(&s, f.sealed)};
+                                     probe_socket_max_payload_bytes(&s, f.sealed), flags};
     for (int i = 0; i < TRIES && !probe_socket_receive(&s, &in); i++) {
         probe_socket_send(&s, out);
         (void) world_await(s.fd);
     }
     probe_socket_close(&s);
-    assert_int_equal(in.type, PROBE_RESPONSE);
+    const struct probe_packet expected = probe_response_to(out);
+    assert_int_equal(in.type, expected.type);
     assert_int_equal(in.node, out.node);
-    assert_int_equal(in.bytes, out.bytes);
+    assert_int_equal(in.bytes, flags ? PROBE_SMALL_BYTES : out.bytes);
+    assert_int_equal(in.bytes, expected.bytes);
+}
+
+static void expect_probe_response(int from, int to) {
+    expect_response(from, to, 0);
 }
 
 static void use_ipv6(void) {
@@ -59,8 +65,10 @@ static void use_ipv6(void) {
 static void test_the_kernel_responds_to_probes(void **state) {
     (void) state;
     expect_probe_response(0, 1);
+    expect_response(0, 1, PROBE_ACCEPTS_ACK);
     use_ipv6();
     expect_probe_response(0, 1);
+    expect_response(0, 1, PROBE_ACCEPTS_ACK);
 }
 
 static void test_reconnect_restores_a_forwarding_entry(void **state) {
