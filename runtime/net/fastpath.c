@@ -21,7 +21,12 @@
 #include "proto/base/str.h"
 #include "proto/base/vec.h"
 
-enum { LINKS_MAX = 65536 };
+enum {
+    LINKS_MAX = 65536,
+    /* With tcx, the first attachment to a link waits for an RCU grace period: 10 ms or more. The agent registers with the
+     * scheduler only after fastpath_apply, so that leaves the remaining links to the scan thread. */
+    APPLY_ATTACHMENTS_MAX = 16,
+};
 
 static const struct net__state nothing;
 
@@ -53,11 +58,9 @@ static void attach_link(struct fastpath *f, struct netlink *rt, uint32_t index, 
     log_debug("net.fastpath", "link=%u err=\"%s\"", index, err_text(r));
 }
 
-static void attach_if_changed(struct fastpath *f, struct netlink *rt, uint32_t index,
-                              uint32_t kind) {
+static bool is_registered(const struct fastpath *f, uint32_t index, uint32_t kind) {
     uint32_t known;
-    if (bpf_map_lookup_elem(f->links, &index, &known) < 0 || known != kind)
-        attach_link(f, rt, index, kind);
+    return bpf_map_lookup_elem(f->links, &index, &known) == 0 && known == kind;
 }
 
 void fastpath_link(struct fastpath *f, struct netlink *rt, uint32_t index,
@@ -67,7 +70,7 @@ void fastpath_link(struct fastpath *f, struct netlink *rt, uint32_t index,
         if (bpf_map_delete_elem(f->links, &index) == 0) invalidate_routes(f);
         return;
     }
-    if (f->told) attach_if_changed(f, rt, index, kind);
+    if (f->told && !is_registered(f, index, kind)) attach_link(f, rt, index, kind);
 }
 
 struct links {
@@ -106,13 +109,21 @@ static void prune_deleted_links(struct fastpath *f) {
     }
 }
 
-static void attach_all(struct fastpath *f, struct netlink *rt) {
+/* Attaches the program to at most LIMIT links that lack it. Returns false if more remain. */
+static bool attach_missing(struct fastpath *f, struct netlink *rt, size_t limit) {
     struct links s = {0};
     int r = list_links(rt, &s);
     if (r < 0) log_debug("net.fastpath", "what=links err=\"%s\"", err_text(r));
-    for (size_t i = 0; i < s.n; i++) attach_if_changed(f, rt, s.v[i].index, s.v[i].kind);
+
+    size_t i = 0;
+    for (; i < s.n && !atomic_load(&f->cancel_scan); i++) {
+        if (is_registered(f, s.v[i].index, s.v[i].kind)) continue;
+        if (limit-- == 0) break;
+        attach_link(f, rt, s.v[i].index, s.v[i].kind);
+    }
     mem_free(s.v);
     prune_deleted_links(f);
+    return i == s.n;
 }
 
 static void *scan_thread(void *arg) {
@@ -120,7 +131,7 @@ static void *scan_thread(void *arg) {
     struct netlink rt;
     struct err err;
     if (netlink_open(&rt, NETLINK_ROUTE, &err) == 0) {
-        attach_all(f, &rt);
+        (void) attach_missing(f, &rt, LINKS_MAX);
         netlink_close(&rt);
     } else {
         log_debug("net.fastpath", "what=links err=\"%s\"", err.text);
@@ -130,7 +141,7 @@ static void *scan_thread(void *arg) {
 }
 
 void fastpath_start_link_scan(struct fastpath *f) {
-    if (!f->open || !f->told || f->looking) return;
+    if (!f->open || !f->told || fastpath_link_scan_is_running(f)) return;
     sigset_t all, before; /* signals are for other threads */
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
@@ -146,7 +157,9 @@ bool fastpath_link_scan_is_running(struct fastpath *f) {
 }
 
 void fastpath__join_scan_thread(struct fastpath *f) {
+    atomic_store(&f->cancel_scan, true);
     if (f->looking) (void) pthread_join(f->thread, NULL);
+    atomic_store(&f->cancel_scan, false);
     f->looking = false;
 }
 
@@ -160,7 +173,9 @@ static void replace_previous_program(struct fastpath *f, struct netlink *rt) {
         if (fastpath__attached_program_id(rt, s.v[i].index))
             (void) bpf_map_update_elem(f->links, &s.v[i].index, &kind, BPF_ANY);
     }
-    for (size_t i = 0; i < s.n; i++) attach_link(f, rt, s.v[i].index, s.v[i].kind);
+    for (size_t i = 0; i < s.n; i++)
+        if (is_registered(f, s.v[i].index, s.v[i].kind))
+            attach_link(f, rt, s.v[i].index, s.v[i].kind);
     mem_free(s.v);
 }
 
@@ -208,7 +223,7 @@ void fastpath_apply(struct fastpath *f, struct netlink *rt, const struct net__st
         invalidate_routes(f);
         replace_previous_program(f, rt);
     }
-    if (!told) attach_all(f, rt);
+    if (!told && !attach_missing(f, rt, APPLY_ATTACHMENTS_MAX)) fastpath_start_link_scan(f);
     uint32_t overlay = want->own.number ? ifname_index(OVERLAY_DEVICE) : 0;
     if (overlay) fastpath_link(f, rt, overlay, FASTPATH_OVERLAY);
     invalidate_routes(f);

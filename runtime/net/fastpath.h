@@ -21,10 +21,10 @@ struct fastpath {
     int64_t sweep_mono_ms; /* next expiry scan */
     bool looking;          /* THREAD is scanning devices; it sets LOOKED when done */
     pthread_t thread;
-    atomic_bool looked;
+    atomic_bool looked, cancel_scan;
 };
 
-void fastpath_close(struct fastpath *f); /* leaves the kernel as it is */
+void fastpath_close(struct fastpath *f); /* leaves the kernel as it is, and cancels a scan */
 
 /* From OLD to WANT; one that is not open yet takes all of WANT. */
 void fastpath_apply(struct fastpath *f, struct netlink *rt, const struct net__state *old,

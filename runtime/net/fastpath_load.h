@@ -10,7 +10,7 @@ must_use int fastpath__open_flow_map(uint32_t program);
 /* Loads the program, reusing the flow TABLE unless it is -1. */
 must_use int fastpath__load(struct fastpath *f, int table);
 
-void fastpath__join_scan_thread(
-    struct fastpath *f); /* waits for the scan thread; call before closing the maps */
+/* Cancels the scan thread and waits for it. Call it before closing the maps. */
+void fastpath__join_scan_thread(struct fastpath *f);
 
 #endif

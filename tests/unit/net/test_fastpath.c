@@ -19,6 +19,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/fd.h"
 #include "proto/base/mem.h"
+#include "proto/platform/program.h"
 #include "runtime/net/fastpath.h"
 
 static bool never(void) {
@@ -371,6 +372,58 @@ static void test_what_is_over_is_forgotten(void **state) {
     netlink_close(&rt);
 }
 
+/* --- many links --- */
+
+static _Thread_local int attachments;
+
+/* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
+int __real_fastpath__attach(struct netlink *rt, uint32_t link, int program);
+int __wrap_fastpath__attach(struct netlink *rt, uint32_t link, int program);
+int __wrap_fastpath__attach(struct netlink *rt, uint32_t link, int program) {
+    attachments++;
+    return __real_fastpath__attach(rt, link, program);
+}
+/* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
+
+static void add_task_links(int first, int last) {
+    char *argv[] = {(char[]){"sh"}, (char[]){"-e"}, NULL}, script[256], output[256];
+    snprintf(script, sizeof script,
+             "seq %d %d | sed 's/.*/link add olv& up group %d type veth/' | ip -batch -", first,
+             last, NET__GROUP_BASE + 1);
+    if (program_run("/bin/sh", argv, script, 120000, output, sizeof output) != 0)
+        fail_msg("%s: %s", script, output);
+}
+
+/* The previous agent exited before it had attached its program to most links. */
+static void test_a_restart_leaves_new_links_to_the_scan_thread(void **state) {
+    enum { OLD = 2, ALL = 40 };
+    static const struct net__state nothing;
+    static struct net__self task;
+    static struct net__state one = {.selfs = &task, .n_selfs = 1};
+    struct fastpath previous = {0}, next = {0};
+    struct netlink rt;
+    (void) state;
+    world_enter(f.outside);
+    assert_int_equal(netlink_open(&rt, NETLINK_ROUTE, NULL), 0);
+    add_task_links(1, OLD);
+    fastpath_apply(&previous, &rt, &nothing, &one);
+    fastpath_close(&previous);
+    add_task_links(OLD + 1, ALL);
+
+    attachments = 0;
+    fastpath_apply(&next, &rt, &nothing, &one);
+    assert_in_range(attachments, OLD, ALL / 2);
+
+    while (fastpath_link_scan_is_running(&next)) (void) poll(NULL, 0, 10);
+    int registered = 0;
+    for (uint32_t index = 0, *key = NULL; bpf_map_get_next_key(next.links, key, &index) == 0;
+         key = &index)
+        registered++;
+    assert_int_equal(registered, ALL);
+    fastpath_close(&next);
+    netlink_close(&rt);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         FAR(test_tasks_talk_past_other_rules),
@@ -385,6 +438,7 @@ int main(void) {
         FAR(test_who_asks_lives_where_the_frame_comes_from),
         FAR(test_a_machine_ends_no_connection_of_others),
         FAR(test_a_task_chooses_no_vlan),
+        FAR(test_a_restart_leaves_new_links_to_the_scan_thread),
     };
     if (geteuid() == 0 && libbpf_probe_bpf_prog_type(BPF_PROG_TYPE_SCHED_CLS, NULL) != 1) {
         printf("skipped: this kernel runs no programs for packets\n");
