@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "proto/base/mem.h"
+#include "proto/base/str.h"
 
 void workq_set_threadpool_size(void) {
     char text[16];
@@ -20,16 +21,24 @@ void workq_init(struct workq *t, uv_loop_t *loop, size_t most) {
     list_init(&t->taken);
 }
 
+static bool may_start(const struct workq *t, const struct workq_job *j) {
+    return fair_share_is_free(&t->taken, j->share.app, t->most, t->most / 2);
+}
+
 /* Prefers the owner with the fewest running jobs. NULL if no waiting job may start. */
 static struct workq_job *pick_next_job(const struct workq *t) {
     struct workq_job *best = NULL;
+    const char *previous_app = NULL;
     size_t fewest = SIZE_MAX;
     list_each (it, &t->waiting) {
         struct workq_job *j = list_entry(it, struct workq_job, share.node);
-        const char *app = j->share.app;
-        struct share_count n = fair_share_count(&t->taken, app);
+        if (previous_app && str_eq(j->share.app, previous_app))
+            continue; /* it would lose the tie */
+        previous_app = j->share.app;
+
+        struct share_count n = fair_share_count(&t->taken, j->share.app);
         size_t has = j->share.owner.set ? n.tenant : n.app;
-        if (has >= fewest || !fair_share_is_free(&t->taken, app, t->most, t->most / 2)) continue;
+        if (has >= fewest || !may_start(t, j)) continue;
         best = j;
         fewest = has;
         if (has == 0) break;
@@ -37,29 +46,28 @@ static struct workq_job *pick_next_job(const struct workq *t) {
     return best;
 }
 
-static void dispatch(struct workq *t);
+static void start_job(struct workq *t, struct workq_job *j);
 
 static void run_job(uv_work_t *w) {
     struct workq_job *j = container_of(w, struct workq_job, work);
     j->run(j->ctx);
 }
 
-/* AFTER comes last, because it may free the queue. */
+/* No waiting job could start before, so the free thread admits at most one. AFTER comes last, because it may free the queue. */
 static void job_done(uv_work_t *w, int status) {
     struct workq_job *j = container_of(w, struct workq_job, work);
     (void) status;
     fair_share_release(&j->share);
-    dispatch(j->threads);
+    struct workq_job *next = pick_next_job(j->threads);
+    if (next) start_job(j->threads, next);
     j->after(j->ctx);
 }
 
-static void dispatch(struct workq *t) {
-    for (struct workq_job *j; (j = pick_next_job(t)) != NULL;) {
-        list_del(&j->share.node);
-        list_add_tail(&t->taken, &j->share.node);
-        int r = uv_queue_work(t->loop, &j->work, run_job, job_done);
-        ensure(r == 0); /* fails only for a NULL callback */
-    }
+static void start_job(struct workq *t, struct workq_job *j) {
+    list_del(&j->share.node);
+    list_add_tail(&t->taken, &j->share.node);
+    int r = uv_queue_work(t->loop, &j->work, run_job, job_done);
+    ensure(r == 0); /* fails only for a NULL callback */
 }
 
 int workq_check_queue_limit(const struct workq *t, const char *of, struct err *why) {
@@ -76,7 +84,7 @@ void workq_queue(struct workq *t, struct workq_job *j, const char *of, workq_fn 
                  workq_fn *after, void *ctx) {
     *j = (struct workq_job){.threads = t, .run = run, .after = after, .ctx = ctx};
     fair_share_take(&t->waiting, &j->share, of);
-    dispatch(t);
+    if (may_start(t, j)) start_job(t, j); /* no earlier job may, or it would be running */
 }
 
 size_t workq_count_tenant_waiting(const struct workq *t, const char *of) {
