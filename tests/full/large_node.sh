@@ -1,7 +1,7 @@
 #!/bin/bash
-# A node with ORLOP_CONTAINERS (default 1,500) containers restarts Orlop with a tenth of a core for all its daemons. It becomes healthy,
-# stays so, and restarts no container. Then, without that limit, the systemd unit's stop command succeeds within the unit's timeout.
-# That needs a quiet machine.
+# A node with ORLOP_CONTAINERS (default 1,500) containers has a tenth of a core for all of Orlop's daemons. After a restart, a
+# reconnection and an expired lease, it becomes healthy, stays so, and restarts no container. Then, without that limit, the systemd
+# unit's stop command succeeds within the unit's timeout. That needs a quiet machine.
 # shellcheck source=tests/lib/node.sh
 . "$(dirname "$0")/../lib/node.sh"
 # shellcheck source=tests/lib/large_node.sh
@@ -29,18 +29,17 @@ times_marked_down() { log_count scheduler 'ev=node.down'; }
 
 # await_recovery FULL-SYNCS-BEFORE. The stored state says "healthy" until the node's lease expires, so a new session must come first.
 await_recovery() {
-    local start=$SECONDS
     wait_until 600 has_synced_since "$1" || fail "the agent has no new session"
     wait_until 600 is_healthy || fail "the node is not healthy: $(orlop status 2>&1 | head -n 20)"
-    echo "healthy after $((SECONDS - start)) s"
 }
 expect_to_stay_healthy() {
-    local end=$((SECONDS + 30)) # six leases
+    local end=$((SECONDS + 30)) before # six leases
+    before=$(times_marked_down)
     while [ $SECONDS -lt $end ]; do
         is_healthy || fail "the node has not stayed healthy: $(orlop status 2>&1 | head -n 20)"
         nap 5
     done
-    expect "times that the node was marked down" 0 "$(times_marked_down)"
+    expect "times that the node was marked down" "$before" "$(times_marked_down)"
     expect "the containers' processes" "$processes" "$(node_processes | cksum)"
 }
 
@@ -69,12 +68,23 @@ case_reconnect_with_a_tenth_of_a_core() {
     expect_to_stay_healthy
 }
 
+case_return_after_being_marked_down() {
+    local syncs agent
+    syncs=$(full_syncs) agent=$(holder agent)
+    kill -STOP "$agent"
+    wait_until 120 output_matches ' down ' orlop node ls
+    local was_down=$?
+    kill -CONT "$agent"
+    [ $was_down = 0 ] || fail "the node is not marked down"
+    await_recovery "$syncs"
+    expect_to_stay_healthy
+}
+
 case_shutdown_within_the_units_timeout() {
-    local start=$SECONDS timeout
+    local timeout
     timeout=$(sed -n 's/^ExecStop=.* --timeout \([0-9]*\).*/\1/p' "$test_root/deploy/systemd/orlop-drain.service")
     set_cpu_limit max
     expect_code 0 orlop dev --stop --shutdown --timeout "${timeout:?the unit has no timeout}"
-    echo "stopped after $((SECONDS - start)) s"
     expect "processes of containers" "" "$(node_processes)"
 }
 
