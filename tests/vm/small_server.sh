@@ -63,6 +63,24 @@ services:
     environment: [POSTGRES_HOST_AUTH_METHOD=trust]
     volumes: ["data:/var/lib/postgresql/data"]
     healthcheck: {test: [CMD, pg_isready, -h, 127.0.0.1], interval: 1h, start_period: 10m, start_interval: 1s}
+  # One session that commits ten times a second. It exits if a write fails.
+  writer:
+    image: postgres
+    depends_on: {db: {condition: service_healthy}}
+    deploy: {resources: {reservations: {memory: 32M}}}
+    entrypoint: [bash, -o, pipefail, -c]
+    command:
+      - |
+        orders() {
+          echo 'create table orders (n int, details text);'
+          for ((n = 1; ; n++)); do
+            echo "insert into orders values ($$n, repeat(md5(random()::text), 30));"
+            [ ! -e /tmp/stop ] || break
+            read -rt 0.1 <> <(:)
+          done
+          echo "written $$n" >&2
+        }
+        orders | psql -qh db -U postgres -v ON_ERROR_STOP=1
 volumes: {data: }
 YAML
 # Many small processes: by size alone, the kernel would pick Postgres.
@@ -101,24 +119,8 @@ if [ -z "${ORLOP_IN_GUEST-}" ]; then
     echo 800M >"$limit" || fail "cannot limit the containers' memory"
 fi
 sql() { orlop -p shop exec -T db psql -qAtU postgres -v ON_ERROR_STOP=1 "$@"; }
-expect_code 0 sql -c 'create table orders (n int, details text)' </dev/null
 
-# --- in the background: one session that commits ten times a second, and the operator's monitoring ---
-
-write_orders() {
-    local n=0
-    until [ -e stop ]; do
-        echo "insert into orders values ($((++n)), repeat(md5(random()::text), 30));"
-        nap 0.1
-    done
-    echo $n >written
-}
 watch_status() { until [ -e stop ]; do orlop status >>status.log 2>&1; nap 5; done; }
-(
-    [ -z "${ORLOP_IN_GUEST-}" ] || echo -1000 >/proc/self/oom_score_adj # it stands for a client on another machine
-    write_orders | sql >writer.log 2>&1
-) &
-writer=$!
 watch_status &
 watcher=$!
 
@@ -137,15 +139,18 @@ wait_until 300 grep -q 'ran out of memory.*largest users were leaky/worker' stat
 wait_until 300 grep -q 'largest apps are.*chatty ([0-9]* MiB, mostly logs)' status.log
 touch stop
 wait $watcher
-wait $writer || fail "a write has failed: $(cat writer.log)"
+orlop -p shop exec -T writer touch /tmp/stop </dev/null
+eventually 'Exited' orlop -p shop ps -a writer
+expect_output 0 'Exited \(0\)' orlop -p shop ps -a writer
+written=$(orlop -p shop logs --no-log-prefix writer 2>&1 | sed -n 's/^written //p')
 
 orlop events --since 24h --until 0s | grep node.space_freed | tail -n 10
 orlop system df
 grep -E 'memory|disk' status.log | sed 's/[0-9]\+/N/g' | sort | uniq -c | sort -rn | head -n 12
-expect "orders" "$(cat written)" "$(sql -c 'select count(*) from orders' </dev/null)"
+expect "orders" "$written" "$(sql -c 'select count(*) from orders' </dev/null)"
 expect_empty "problems of the database" awk '/shop-db/' status.log
 expect_output 0 . grep -m 1 'ran out of memory.*largest users were leaky/worker' status.log
 expect_output 0 . grep -m 1 'largest apps are.*chatty ([0-9]* MiB, mostly logs)' status.log
 expect "failed deployments" 0 $failed
 expect_output 0 "^$deployments\$" orlop -p site exec -T web cat /version
-echo "$(cat written) writes and $deployments deployments have succeeded"
+echo "$written writes and $deployments deployments have succeeded"
