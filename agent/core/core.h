@@ -15,6 +15,7 @@
 #include "proto/base/list.h"
 #include "proto/base/paths.h"
 #include "proto/base/timer.h"
+#include "proto/model/node_limits.h"
 
 enum core_stop {
     CORE_RUNS,
@@ -52,6 +53,7 @@ struct core {
     bool limits_disk;                   /* the state directory supports disk quotas */
     uint8_t wireguard_key[32];          /* public key; zeros if standalone or without WireGuard */
     struct map unreachable;             /* the names of nodes to which probes fail */
+    struct limit_usage limits[NODE_LIMIT__COUNT];
 
     struct rec rec; /* the reconciler */
     size_t jobs;    /* background work in progress; shutdown waits for it */
@@ -85,6 +87,12 @@ char *core_app_of_task(const struct core *c, const char *id);
 void core_queue_job(struct core *c, enum core_work kind, const char *of, workq_fn *run,
                     workq_fn *after, void *ctx);
 void core_init_work_queues(struct core *c);
+
+/* `orlop status` warns while USED is at least 80% of MAX. */
+static inline void core_set_limit_usage(struct core *c, enum node_limit limit, uint64_t used,
+                                        uint64_t max) {
+    c->limits[limit] = (struct limit_usage){used, max};
+}
 
 /* Logs the error and exits. All durable state is outside the process. */
 _Noreturn void core_fatal(const char *what, int code);

@@ -529,6 +529,7 @@ static Orlop__ProxyWant *build(struct ports *p, struct arena *a) {
     if (n > 1) qsort(wanted, n, sizeof *wanted, by_age);
     size_t fits = fit(p, wanted, n), most = share(wanted, fits);
     p->full = fits < n;
+    core_set_limit_usage(p->core, NODE_LIMIT_PORTS, n, LIMIT_PORTS);
     w->ports = arena_alloc(a, (fits + 1) * sizeof *w->ports);
     for (size_t i = 0; w->ports && i < fits; i++)
         if (add_port(p, a, w, &wanted[i], most) < 0) return NULL;

@@ -222,6 +222,23 @@ bool session_send_resync(struct asession *s) {
     return send_to_leader(s, &up);
 }
 
+struct near_limits {
+    Orlop__LimitUsage items[NODE_LIMIT__COUNT], *list[NODE_LIMIT__COUNT];
+};
+
+static void add_near_limits(const struct core *core, struct near_limits *room,
+                            Orlop__Heartbeat *h) {
+    h->limits = room->list;
+    for (uint32_t i = 0; i < NODE_LIMIT__COUNT; i++) {
+        if (!limit_is_near(core->limits[i])) continue;
+        Orlop__LimitUsage *m = h->limits[h->n_limits++] = &room->items[i];
+        orlop__limit_usage__init(m);
+        m->limit = i;
+        m->used = core->limits[i].used;
+        m->max = core->limits[i].max;
+    }
+}
+
 void session_send_heartbeat(struct asession *s) {
     Orlop__AgentUp up = ORLOP__AGENT_UP__INIT;
     Orlop__Heartbeat h = ORLOP__HEARTBEAT__INIT;
@@ -249,6 +266,8 @@ void session_send_heartbeat(struct asession *s) {
     char *crowded[NET_CROWDED_MAX];
     h.crowded = crowded;
     h.n_crowded = aview_crowded(s->view, crowded);
+    struct near_limits limits;
+    add_near_limits(s->core, &limits, &h);
     aview_report(s->view, &h);
     up.what_case = ORLOP__AGENT_UP__WHAT_HEARTBEAT;
     up.heartbeat = &h;

@@ -90,6 +90,7 @@ enum {
     RULES_CACHES = 10,         /* anonymous volumes that are caches do not pin their replica */
     RULES_SHARED_BACKUPS = 10, /* backups include volumes that several apps use */
     RULES_DIFFERENCES = 10,    /* nodes read CaptureRequest.as_patches */
+    RULES_LARGER_LIMITS = 10,  /* more snapshots, routes, sources, secrets, tokens and networks */
 
     RULES_NEWEST = 10,
 };

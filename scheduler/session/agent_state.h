@@ -5,6 +5,7 @@
 
 #include "proto/base/disk.h"
 #include "proto/model/memory_shortage.h"
+#include "proto/model/node_limits.h"
 #include "proto/model/node_path.h"
 #include "scheduler/core/sched.h"
 #include "view_shared.h"
@@ -84,7 +85,8 @@ struct agent {
     uint64_t memory_used_bytes;
     struct disk_space disk, volumes_disk;
     char memory_shortage[MEMORY_SHORTAGE_TEXT_MAX];
-    bool clock_known; /* these three as in struct agents_info */
+    struct limit_usage limits[NODE_LIMIT__COUNT]; /* those that are nearly reached */
+    bool clock_known;                             /* these three as in struct agents_info */
     int64_t clock_skew_ms, cert_until_s;
     int64_t collect_due_ms; /* monotonic: no garbage collection before then */
     struct agents_firewall firewall;

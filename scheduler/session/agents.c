@@ -282,6 +282,7 @@ struct agents_info agents_info_of(const struct agents *a, const char *node) {
         .disk = g->disk,
         .volumes_disk = g->volumes_disk,
         .memory_shortage = g->memory_shortage,
+        .limits = g->limits,
     };
 }
 

@@ -17,6 +17,7 @@ struct agents_info {
     int64_t cert_until_s;  /* when its certificate expires; 0: unknown, or it does not */
     struct disk_space disk, volumes_disk; /* from its last heartbeat; zeros: unknown */
     const char *memory_shortage;          /* likewise; NULL or "": none */
+    const struct limit_usage *limits;     /* likewise, by enum node_limit; may be NULL */
 };
 
 must_use int agents_new(struct sched *s, struct agents **ret);

@@ -210,6 +210,16 @@ static void request_cleanup_if_disk_low(struct agents *a, struct agent *g) {
     feature_each (f, disk_pressure) f->disk_pressure(a->sched, g->name);
 }
 
+/* A newer node may report limits that this release does not know. */
+static void record_limit_usage(struct agent *g, const Orlop__Heartbeat *h) {
+    memset(g->limits, 0, sizeof g->limits);
+    for (size_t i = 0; i < h->n_limits; i++) {
+        const Orlop__LimitUsage *m = h->limits[i];
+        if (m->limit < NODE_LIMIT__COUNT)
+            g->limits[m->limit] = (struct limit_usage){m->used, m->max};
+    }
+}
+
 void session_heartbeat(struct session *s, const Orlop__Heartbeat *h) {
     struct agent *g = s->agent;
     g->heard_ms = clock_mono_ms();
@@ -223,6 +233,7 @@ void session_heartbeat(struct session *s, const Orlop__Heartbeat *h) {
     path_faults_record(g, h);
     record_clock_skew_and_cert_expiry(g, h);
     record_proxy_status(&g->proxy, h->proxy);
+    record_limit_usage(g, h);
     record_ipv4_only_ports(&s->agents->sched->state, g, h);
     report_connection_limits(s, h);
     denials_record_egress(g, &s->agents->sched->state, h);
