@@ -247,7 +247,14 @@ void config_write(const struct config *c, struct buf *out) {
     write_frontend(c, true, out);
     buf_puts(out, no_route);
     buf_puts(out, "backend crowd\n  stick-table type ipv6 size 32k expire 1m store conn_cur\n");
-    for (uint32_t i = 0; i < ROUTE_DIFF_BACKENDS; i++) write_backend(i, out);
+    for (uint32_t i = 0; i < c->n_backends; i++) write_backend(i, out);
+}
+
+uint32_t config_count_backends(const char *text) {
+    static const char section[] = "\nbackend b";
+    uint32_t n = 0;
+    for (const char *at = text; n < ROUTE_DIFF_BACKENDS && (at = strstr(at, section)); at++) n++;
+    return n;
 }
 
 /* Advances *TEXT past the version. Returns 0 if the agent cannot use that version. */

@@ -30,10 +30,12 @@ struct config {
     int fds[CONFIG_LISTENERS]; /* HTTP by IPv4 and IPv6, then HTTPS; -1: none */
     uint32_t files;            /* descriptor limit; each client needs two */
     int log_fd;                /* for the request log */
+    uint32_t n_backends;       /* route_diff_backends_for() */
 };
 
 void config_write(const struct config *c, struct buf *out);
 /* Returns the version of configuration TEXT, and its ports. Returns 0, without ports, if it is incompatible. */
 int config_parse_version_and_ports(const char *text, uint32_t *ret_http, uint32_t *ret_https);
+uint32_t config_count_backends(const char *text);
 
 #endif

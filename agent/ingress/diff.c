@@ -19,11 +19,13 @@ const char *const route_diff_queries[ROUTE_DIFF_QUERIES] = {"show map routes",
                                                             "show map trusted_proxies",
                                                             "show map proxy_protocol"};
 
-static const uint32_t pool_start[TABLE_BACKEND_KINDS + 1] = {0, ROUTES_MAX, ROUTES_MAX + 250,
-                                                             ROUTES_MAX + 500, ROUTE_DIFF_BACKENDS};
+static const uint32_t pool_start[TABLE_BACKEND_KINDS + 1] = {
+    0, ROUTE_DIFF_SMALL_ROUTES, ROUTE_DIFF_SMALL_ROUTES + 250, ROUTE_DIFF_SMALL_ROUTES + 500,
+    ROUTE_DIFF_SMALL_BACKENDS};
 
 unsigned route_diff_backend_kind(uint32_t backend) {
     unsigned kind = 0;
+    if (backend >= ROUTE_DIFF_SMALL_BACKENDS && backend < ROUTE_DIFF_BACKENDS) return 0;
     while (kind < TABLE_BACKEND_KINDS && backend >= pool_start[kind + 1]) kind++;
     return kind;
 }
@@ -41,7 +43,7 @@ struct planner {
     struct map stored, listed; /* certificate names; "*<name>": uncommitted change */
     bool busy[ROUTE_DIFF_BACKENDS], wanted[ROUTE_DIFF_BACKENDS];
     bool full; /* no backend was free for some route */
-    uint32_t next_free[TABLE_BACKEND_KINDS];
+    uint32_t n_backends, next_free[TABLE_BACKEND_KINDS];
     int error;
 };
 
@@ -149,9 +151,10 @@ static void plan_server_update(struct planner *p, uint32_t backend, const struct
 }
 
 static uint32_t allocate_free_backend(struct planner *p, unsigned kind) {
-    uint32_t *next = &p->next_free[kind], end = pool_start[kind + 1];
-    while (*next < end && p->busy[*next]) ++*next;
-    return *next < end ? (*next)++ : ROUTE_DIFF_BACKENDS;
+    uint32_t *next = &p->next_free[kind];
+    while (*next < p->n_backends && (p->busy[*next] || route_diff_backend_kind(*next) != kind))
+        ++*next;
+    return *next < p->n_backends ? (*next)++ : ROUTE_DIFF_BACKENDS;
 }
 
 /* A backend of the wrong kind is better than none. */
@@ -319,9 +322,9 @@ static void plan_all(struct planner *p) {
     plan_route_map_entry(p, ROUTE_DIFF_READY, "yes");
 }
 
-int route_diff_plan(const struct route_table *t, char *const answers[static ROUTE_DIFF_QUERIES],
-                    struct route_diff *ret) {
-    struct planner p = {.t = t, .out = ret};
+int route_diff_plan(const struct route_table *t, uint32_t n_backends,
+                    char *const answers[static ROUTE_DIFF_QUERIES], struct route_diff *ret) {
+    struct planner p = {.t = t, .out = ret, .n_backends = n_backends};
     memcpy(p.next_free, pool_start, sizeof p.next_free);
     *ret = (struct route_diff){0};
     buf_init(&ret->commands, STEPS_BYTES);

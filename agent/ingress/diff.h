@@ -9,8 +9,18 @@
 #include "proto/base/buf.h"
 
 /* HAProxy cannot add or reconfigure backends at run time, so there is a pool for each kind (TABLE_SUSPENDS and
- * TABLE_WEIGHTED). The spare ones also cover removed routes that still have connections. */
-enum { ROUTE_DIFF_BACKENDS = ROUTES_MAX + 550 };
+ * TABLE_WEIGHTED). The spare ones also cover removed routes that still have connections.
+ * Each backend costs memory, so HAProxy starts with the small number unless it needs more. The large one adds plain
+ * backends at the end. */
+enum {
+    ROUTE_DIFF_SMALL_ROUTES = 1000,
+    ROUTE_DIFF_SPARE_BACKENDS = 550,
+    ROUTE_DIFF_SMALL_BACKENDS = ROUTE_DIFF_SMALL_ROUTES + ROUTE_DIFF_SPARE_BACKENDS,
+    ROUTE_DIFF_BACKENDS = ROUTES_MAX + ROUTE_DIFF_SPARE_BACKENDS,
+};
+static inline uint32_t route_diff_backends_for(size_t n_routes) {
+    return n_routes <= ROUTE_DIFF_SMALL_ROUTES ? ROUTE_DIFF_SMALL_BACKENDS : ROUTE_DIFF_BACKENDS;
+}
 unsigned route_diff_backend_kind(uint32_t backend);
 
 /* Deletions of draining servers attempted per round. */
@@ -36,8 +46,8 @@ struct route_diff {
     struct err fault;    /* why part of the table cannot be applied */
 };
 
-/* ANSWERS are the responses to route_diff_queries, and are modified. Call route_diff_fini even after -ENOMEM. */
-must_use int route_diff_plan(const struct route_table *t,
+/* HAProxy has N_BACKENDS. ANSWERS are the responses to route_diff_queries, and are modified. Call route_diff_fini even after -ENOMEM. */
+must_use int route_diff_plan(const struct route_table *t, uint32_t n_backends,
                              char *const answers[static ROUTE_DIFF_QUERIES],
                              struct route_diff *ret);
 void route_diff_fini(struct route_diff *s);

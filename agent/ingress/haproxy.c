@@ -120,8 +120,9 @@ static void adopt_running_haproxy(struct haproxy *h) {
     int pidfd = sys_pidfd_open(who.pid, 0);
     h->pidfd = pidfd < 0 ? -1 : pidfd;
     h->http_port = h->https_port = 0;
-    if (fd_read_file(dir, CONFIG_FILE, HAPROXY_FILE_MAX, &text, NULL) == 0)
-        h->version = config_parse_version_and_ports(text, &h->http_port, &h->https_port);
+    if (fd_read_file(dir, CONFIG_FILE, HAPROXY_FILE_MAX, &text, NULL) < 0) return;
+    h->version = config_parse_version_and_ports(text, &h->http_port, &h->https_port);
+    h->n_backends = config_count_backends(text);
 }
 
 void haproxy_stop_gracefully(struct haproxy *h) {
@@ -269,7 +270,8 @@ static int start_proxy(struct haproxy *h, struct err *err) {
     if (log < 0) return err_set(err, log, "cannot open %s", h->request_pipe);
     auto_fd int output = create_output_memfd();
     if (output < 0) return err_set(err, output, "cannot create a file for HAProxy's output");
-    struct config c = {h->http_port, h->https_port, {-1, -1, -1, -1}, CONFIG_FILES_MAX, log};
+    struct config c = {h->http_port,     h->https_port, {-1, -1, -1, -1},
+                       CONFIG_FILES_MAX, log,           h->n_backends};
     struct rlimit files;
     if (getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_max < c.files)
         c.files = (uint32_t) files.rlim_max;
@@ -286,11 +288,11 @@ static int start_proxy(struct haproxy *h, struct err *err) {
 }
 
 int haproxy_ensure_running(struct haproxy *h, uint32_t http_port, uint32_t https_port,
-                           int min_version, struct err *err) {
+                           int min_version, uint32_t min_backends, struct err *err) {
     if (h->leaving >= 0 && process_exits_within(h->leaving, 0)) kill_and_reap(&h->leaving);
     adopt_running_haproxy(h);
     if (h->pidfd >= 0 && h->http_port == http_port && h->https_port == https_port &&
-        h->version >= min_version)
+        h->version >= min_version && h->n_backends >= min_backends)
         return 0;
     if (h->pidfd >= 0) {
         haproxy_stop_gracefully(h);
@@ -298,6 +300,7 @@ int haproxy_ensure_running(struct haproxy *h, uint32_t http_port, uint32_t https
         (void) process_exits_within(h->leaving, 10 * HAPROXY_LOOK_MS);
     }
     h->version = CONFIG_VERSION;
+    h->n_backends = min_backends;
     h->http_port = http_port;
     h->https_port = https_port;
     return start_proxy(h, err);

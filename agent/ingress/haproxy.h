@@ -18,6 +18,7 @@ struct haproxy {
     int leaving; /* pidfd of the previous, draining process, or -1 */
     uint32_t http_port, https_port;
     int version; /* of its configuration (config.h) */
+    uint32_t n_backends;
 };
 
 void haproxy_init(struct haproxy *h, const struct paths *paths);
@@ -28,7 +29,7 @@ bool haproxy_is_running(const struct haproxy *h);
 
 /* Ensures that HAProxy runs on these ports. ERR includes advice for the user. */
 must_use int haproxy_ensure_running(struct haproxy *h, uint32_t http_port, uint32_t https_port,
-                                    int min_version, struct err *err);
+                                    int min_version, uint32_t min_backends, struct err *err);
 /* Graceful stop: HAProxy stops listening, and exits after its last connection or 30 s. */
 void haproxy_stop_gracefully(struct haproxy *h);
 /* Kills all HAProxy processes and removes RUN/routes. */

@@ -93,7 +93,7 @@ static int plan_haproxy_commands(struct aroutes *r, const struct route_table *t,
         e = haproxy_command(&r->haproxy, route_diff_queries[i], answer, &r->outcome);
         if (!e) answers[i] = core_require_alloc(mem_strdup(buf_str(answer)));
     }
-    if (!e && (e = route_diff_plan(t, answers, ret)) < 0)
+    if (!e && (e = route_diff_plan(t, r->haproxy.n_backends, answers, ret)) < 0)
         (void) err_set(&r->outcome, e, "cannot compute the ingress route changes");
     for (size_t i = 0; i < ROUTE_DIFF_QUERIES; i++) mem_free(answers[i]);
     return e;
@@ -143,6 +143,12 @@ static int required_config_version(const struct desired_routes *w) {
     return CONFIG_VERSION_OLDEST;
 }
 
+static uint32_t required_backends(const struct desired_routes *w) {
+    size_t n_routes = 0;
+    for (size_t i = 0; i < w->n_services; i++) n_routes += w->services[i]->n_routes;
+    return route_diff_backends_for(n_routes);
+}
+
 static void sync_routes(struct aroutes *r) {
     const struct desired_routes *w = &r->wish;
     struct astore_proxy_message proxy;
@@ -156,7 +162,7 @@ static void sync_routes(struct aroutes *r) {
         return;
     }
     if (haproxy_ensure_running(&r->haproxy, w->proxy.http_port, w->proxy.https_port,
-                               required_config_version(w), &r->outcome) < 0)
+                               required_config_version(w), required_backends(w), &r->outcome) < 0)
         return;
     if (table_make(&t, w->services, w->n_services, astore_proxy_to_pb(&w->proxy, &proxy)) < 0)
         core_fatal("cannot build the route table", -ENOMEM);
