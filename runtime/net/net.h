@@ -117,7 +117,7 @@ struct net_change {
 must_use int net_open(const struct net_config *cfg, struct net **ret, struct err *err);
 void net_free(struct net *n); /* leaves the kernel as it is: tasks go on */
 
-/* For the views that follow: pools change only while there are no networks. */
+/* For the views that follow: while there are networks, the task pool can only grow. */
 void net_set_pools(struct net *n, const struct pools *p);
 
 /* Invalid or excess items are skipped individually: see net_refuses, net_check_service and net_has_task. */

@@ -15,8 +15,9 @@ int subnet_check_pools(const struct net_config *cfg, struct err *err) {
         if (prefix < 8 || prefix > 30 || (pools[i][0] & (UINT32_MAX >> prefix)) != 0)
             return err_say(err, -EINVAL, "the %s pool is not a valid subnet", i ? "VIP" : "task");
     }
-    uint32_t shorter = pools[0][1] < pools[1][1] ? pools[0][1] : pools[1][1];
-    if ((pools[0][0] ^ pools[1][0]) >> (32 - shorter) == 0)
+    /* A task pool that has grown may contain the VIP pool. No network does. */
+    if (cfg->task_pool_prefix >= cfg->vip_pool_prefix &&
+        (cfg->task_pool ^ cfg->vip_pool) >> (32 - cfg->vip_pool_prefix) == 0)
         return err_say(err, -EINVAL, "the task pool and the VIP pool overlap");
     return 0;
 }
